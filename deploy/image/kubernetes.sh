@@ -2,13 +2,14 @@
 # The steps that the Helm chart runs in its pods. The chart sets the variables that they read.
 #
 #   cairn-kubernetes start       starts the node in the zone of its Kubernetes node
-#   cairn-kubernetes pre-stop    decommissions the pod's node if its ordinal has been scaled away
+#   cairn-kubernetes pre-stop    decommissions a node that is scaled away, or delays an unsafe upgrade
 #   cairn-kubernetes shrink N    decommissions the nodes of all pods with an ordinal of N or more
 #   cairn-kubernetes backup ...  waits for the cluster, and runs `cairnctl backup ...`
 set -euo pipefail
 ACCOUNT=/var/run/secrets/kubernetes.io/serviceaccount
 NODES_MIN=3
 PROBE_SECONDS=20 # The chart's readiness probe needs three failures, each of which may take 5 seconds.
+USELESS_SECONDS=60 # A node that has not been ready for this long is of no use to its cluster.
 
 note() { echo "cairn-kubernetes: $*" >&2; }
 
@@ -52,8 +53,7 @@ is_scaled_away() {
 
 has_left() { [ -e "$CAIRN_STORE/REMOVED" ] || [ ! -e "$CAIRN_STORE/IDENTITY" ]; }
 
-pre_stop() {
-    if [ "${POD_NAME##*-}" -lt $NODES_MIN ] || has_left || ! is_scaled_away; then return; fi
+decommission_self() {
     note "decommissioning this node, because its pod has been scaled away"
     sleep "$CAIRN_SHUTDOWN_DELAY" # The Service stops sending clients meanwhile.
     # While the cluster refuses, the node keeps its replicas available.
@@ -62,6 +62,67 @@ pre_stop() {
         is_scaled_away || return 0
     done
     until has_left; do sleep 1; done
+}
+
+# Prints the number of replicas if the StatefulSet is replacing this pod with another revision, and else 0.
+# The controller deletes the first pod before it records the new revision. Fails if the API does not answer.
+count_upgrading_pods() {
+    local set
+    if ! set=$(get_object "/apis/apps/v1/namespaces/$POD_NAMESPACE/statefulsets/${POD_NAME%-*}" 2>&1); then
+        [[ $set == *'error: 40'[134]* ]] && echo 0 # The release is being uninstalled.
+        return
+    fi
+    awk -v revision="$POD_REVISION" '
+        /^[^ ]/ { part = $1 }
+        /^  [^ ]/ { field[part $1] = $2 }
+        END {
+            is_outdated = field["status:updateRevision:"] != revision ||
+                field["status:observedGeneration:"] != field["metadata:generation:"]
+            print (is_outdated && field["metadata:deletionTimestamp:"] == "" ? field["spec:replicas:"] + 0 : 0)
+        }' <<<"$set"
+}
+
+get_readiness() { curl -fs --noproxy '*' --max-time 5 "http://$1:7480/ready"; }
+
+# try_to_drain PODS. The cluster grants a drain only if the nodes that are up and not drained keep every
+# quorum. A replica that is far behind would stall its group, so it must catch up first.
+try_to_drain() {
+    local ordinal pod
+    for ((ordinal = 0; ordinal < $1; ordinal++)); do
+        pod=${POD_NAME%-*}-$ordinal
+        if [ "$pod" != "$POD_NAME" ] && [[ $(get_readiness "$pod.${CAIRN_ADVERTISE_HOST#*.}") == *$'\n'lag:* ]]; then
+            echo "$pod is catching up"
+            return 1
+        fi
+    done
+    cairnctl node drain self --url 127.0.0.1:7480
+}
+
+await_turn() {
+    local pods reason reported='' ready_at=$SECONDS earliest=$((SECONDS + MIN_READY_SECONDS))
+    while [ $((SECONDS - ready_at)) -lt $USELESS_SECONDS ]; do
+        pods=$(count_upgrading_pods) || pods=$NODES_MIN
+        [ "$pods" -ge $NODES_MIN ] || return 0
+        # Kubernetes ignores minReadySeconds under the Parallel policy.
+        if [ $SECONDS -ge $earliest ]; then
+            if reason=$(try_to_drain "$pods" 2>&1); then return; fi
+            [ "$reason" = "$reported" ] || note "waiting until the cluster can spare this node: $reason"
+            reported=$reason
+        fi
+        sleep 2
+        if get_readiness 127.0.0.1 >/dev/null; then ready_at=$SECONDS; fi
+    done
+    note "this node is not ready, so it stops without waiting any longer"
+}
+
+pre_stop() {
+    if has_left; then
+        return
+    elif [ "${POD_NAME##*-}" -ge $NODES_MIN ] && is_scaled_away; then
+        decommission_self
+    elif [ -n "${POD_REVISION:-}" ]; then # Earlier charts do not set it.
+        await_turn
+    fi
 }
 
 shrink() {

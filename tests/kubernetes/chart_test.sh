@@ -48,6 +48,10 @@ check 'a line break in a setting is refused' fails_with 'line break' render --se
 check 'a numeric tag stays as it is' prints registry.example/cairn:20270101 query StatefulSet '.spec.template.spec.containers[0].image'
 check 'the certificate has the name that Prometheus expects' grep -xF \
     "$(query ServiceMonitor '.spec.endpoints[0].tlsConfig.serverName')" <(query Certificate '.spec.dnsNames[]?')
+check 'a load balancer can leave out the HTTP port' prints sql query Service 'select(.spec.type == "LoadBalancer").spec.ports[].name'
+check 'the schedule can be continuous' grep -xe --continuous <(query Job '.spec.template.spec.containers[0].command[]')
+check 'an upgrade can reuse values that lack the newer keys' is_valid \
+    --set app=null,upgrade=null,service.publishHttp=null,backup.continuous=null
 check 'scaling restarts no pod' prints "$(pod_template --set replicas=3)" pod_template --set replicas=5
 
 while read -r values message; do
@@ -56,6 +60,8 @@ done <<'END'
 replica=5 replica
 replicas=2 two nodes tolerate no failure
 auth.username=cairn cannot be cairn
+app.username=postgres names a new role
+app.existingSecret=a needs app.username
 backup.destination=s3://a/b needs backup.endpoint
 backup.destination=/tmp/a must be below /backups
 END

@@ -7,6 +7,7 @@ ARCHIVE=${1:?usage: tests/kubernetes/kubernetes_test.sh ARCHIVE}
 . deploy/checks.sh
 PATH=$PWD/build/conda/bin:$PATH
 KUBE=tests/kubernetes/kube.sh CHART=deploy/helm/cairn DOMAIN=default.svc.cluster.local LOAD=''
+RELEASED_CHART=989bf026
 WORK=$(mktemp -d)
 export RETRY_SECONDS=2 PGCONNECT_TIMEOUT=30 PGSSLMODE=verify-full PGSSLROOTCERT=$WORK/ca.crt
 export PGPORT=7432 PGUSER=postgres PGDATABASE=postgres PGHOST PGPASSWORD
@@ -16,7 +17,7 @@ helm() { $KUBE run helm "$@"; }
 sql() { $KUBE run psql -XqAtw -c "$1"; }
 ctl() { kubectl exec cairn-1 -- cairnctl "$@"; }
 secret() { kubectl get secret "$1" -o go-template="{{index .data \"$2\" | base64decode}}"; }
-install_release() { helm install "$1" $CHART -f tests/kubernetes/values.yaml --wait --wait-for-jobs --timeout 10m "${@:2}"; }
+install_release() { helm install "$@" -f tests/kubernetes/values.yaml --wait --wait-for-jobs --timeout 10m; }
 upgrade() { helm upgrade cairn $CHART --reuse-values --wait --timeout 10m "$@"; }
 connect_to() { PGHOST=$1.$DOMAIN PGPASSWORD=$(secret "$1-auth" password); }
 
@@ -91,8 +92,48 @@ refuse_to_shrink() {
     ctl replication set 5 --wait --timeout 300 && fails_with pre-upgrade upgrade --set replicas=3 && settles 5 &&
         ctl replication set 3 --wait --timeout 300
 }
+
+# A deleted pod stays pending while its volume asks for a label that the machine lacks. Jobs still run.
+volume_of() { kubectl get pvc "data-$1" -o 'jsonpath={.spec.volumeName}'; }
+take_down() {
+    kubectl label pv "$(volume_of "$1")" topology.kubernetes.io/zone=elsewhere && kubectl delete pod "$1" &&
+        eventually prints Unschedulable kubectl get pod "$1" -o 'jsonpath={.status.conditions[0].reason}'
+}
+bring_back() { kubectl label pv "$(volume_of "$1")" topology.kubernetes.io/zone-; }
+list_pods() {
+    kubectl get pods -l app.kubernetes.io/component=node -o 'jsonpath={..metadata.uid} {..deletionTimestamp}'
+}
+has_logged() { kubectl logs "$1" | grep -F "$2"; }
+refuse_to_upgrade() {
+    local before
+    before=$(list_pods)
+    fails_with pre-upgrade upgrade --timeout 20s && eventually has_logged job/cairn-await 'catch up: cairn-0.' &&
+        prints "$before" list_pods && kubectl delete job cairn-await --cascade=foreground
+}
+upgrade_after_return() {
+    upgrade --set backup.continuous=true &
+    eventually has_logged job/cairn-await cairn-0 && bring_back cairn-0 && wait $! && settles 3
+}
 roll() {
-    upgrade --set image.tag=next,settings.max_connections=150 && settles 3 && prints 150 sql 'SHOW max_connections'
+    upgrade --set image.tag=next,settings.max_connections=150,upgrade.awaitPods=false &
+    eventually has_logged cairn-2 'would lose its quorum' && sleep 20 && sql 'UPDATE greeting SET text = text' &&
+        bring_back cairn-1 && wait $! && settles 3 && prints 150 sql 'SHOW max_connections'
+}
+add_app_role() {
+    upgrade --set app.username=shop --wait-for-jobs &&
+        prints 'shop|shop|off' $KUBE run psql -XqAtw "$(secret cairn-app uri)" -c 'CREATE TABLE orders ()' \
+            -c "SELECT user, current_database(), current_setting('is_superuser')"
+}
+list_sizes() { kubectl get statefulset/cairn pvc/data-cairn-{0,1,2} -o 'jsonpath={..requests.storage}'; }
+refuse_to_grow() {
+    fails_with pre-upgrade upgrade --set storage.size=1.5Gi && has_logged job/cairn-grow allowVolumeExpansion &&
+        prints '1Gi 1Gi 1Gi 1Gi' list_sizes
+}
+grow_volumes() {
+    local before
+    before=$(list_pods)
+    kubectl patch storageclass local -p '{"allowVolumeExpansion": true}' && upgrade --set storage.size=1.5Gi &&
+        settles 3 && prints '1536Mi 1536Mi 1536Mi 1536Mi' list_sizes && prints "$before" list_pods
 }
 lose_volume() {
     local before
@@ -120,7 +161,8 @@ trap clean_up EXIT
 trap 'exit 1' INT TERM
 check 'Kubernetes starts' $KUBE up || finish
 step 'the image is loaded' prepare
-step 'helm install' install_release cairn --set backup.destination=/backups/first
+git archive "$RELEASED_CHART" $CHART | tar -x -C "$WORK"
+step 'helm installs the released chart' install_release cairn "$WORK/$CHART" --set backup.destination=/backups/first
 connect_to cairn
 secret cairn-auth ca.crt >"$PGSSLROOTCERT"
 step 'pgbench loads its tables' $KUBE run pgbench -i -q
@@ -129,10 +171,18 @@ check 'the monitoring role reads the metrics' scrape
 
 run_load &
 LOAD=$!
+step 'a pod is down' take_down cairn-0
+step 'helm does not begin to upgrade the chart' refuse_to_upgrade
+step 'a waiting upgrade goes on when the pod is back' upgrade_after_return
+step 'an application gets a role that is no superuser' add_app_role
+step 'volumes do not grow if their class forbids it' refuse_to_grow
+step 'volumes grow, and no pod restarts' grow_volumes
+check 'volumes cannot shrink' fails_with 'cannot be less than 1536Mi' upgrade --set storage.size=1Gi
 step 'helm scales from 3 to 5' scale_with_helm 5
 step 'helm refuses to go below the replication factor' refuse_to_shrink
 step 'helm scales from 5 to 3' scale_with_helm 3
-step 'a rolling upgrade' roll
+step 'a pod is down' take_down cairn-1
+step 'a rolling upgrade that was not held back keeps the quorum' roll
 step 'a pod without its volume joins again' lose_volume
 step 'kubectl scales from 3 to 5, on the volumes of removed nodes' scale_with_kubectl 5
 step 'the new nodes receive replicas' ctl rebalance status --wait --timeout 300
@@ -148,7 +198,7 @@ check 'the first-start script ran once' prints 1 sql 'SELECT count(*) FROM greet
 step 'a scheduled backup has all writes' wait_for_backup
 step 'helm uninstall' helm uninstall cairn --wait --cascade foreground
 step 'a wildcard certificate is issued' make_certificate cairn-copy
-step 'a new release restores the backup' install_release cairn-copy \
+step 'a new release restores the backup' install_release cairn-copy $CHART \
     --set init.restoreFrom=/backups/first,backup.destination=/backups/second,tls.existingSecret=cairn-copy-tls
 connect_to cairn-copy
 check 'it has all writes' has_all_writes

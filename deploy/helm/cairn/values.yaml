@@ -20,6 +20,11 @@ init:
   restoreFrom: "" # A backup to restore instead of running the scripts.
   restoreAsOf: "" # A time with a time zone. The default is the latest point.
 
+# A role for applications, which is no superuser and owns a database of the same name.
+app:
+  username: "" # Empty means no such role.
+  existingSecret: "" # A Secret with the key password. Without it, the chart generates one.
+
 # By default, the chart generates a certificate authority, with which the nodes sign their certificates.
 tls:
   names: [] # More host names, such as that of an external load balancer.
@@ -34,7 +39,7 @@ storeKeySecret: ""
 settings: {} # For example, {max_connections: 500}. A change restarts the pods one at a time.
 
 storage:
-  size: 10Gi
+  size: 10Gi # It can grow if the storage class allows volume expansion.
   className: "" # The default is the cluster's default class.
 
 resources:
@@ -51,12 +56,14 @@ spread: preferred
 service:
   type: ClusterIP
   port: 7432
+  publishHttp: true # Whether the Service also has port 7480, for the console and cairnctl.
   annotations: {}
 
 backup:
   destination: "" # s3://BUCKET/PREFIX, or /backups/NAME with existingClaim. Empty means no backups.
   every: 1d # The units are s, min, h, d and w.
   keep: 14d
+  continuous: false # Archive all changes, so that any point in time can be restored.
   extraArgs: [] # More options of `cairnctl backup schedule`, such as [--at, "02:00"].
   # The remaining values also apply to init.restoreFrom.
   endpoint: ""
@@ -74,10 +81,13 @@ metrics:
 
 # How long a stopping node still accepts clients while the Service learns that it is not ready.
 shutdownDelaySeconds: 10
-# A pod that `kubectl scale` removes must move its data within this time. Other pods stop in seconds.
+# A pod that `kubectl scale` removes must move its data within this time. During an upgrade, a pod
+# also waits up to this long until the cluster can spare it. Other pods stop in seconds.
 terminationGracePeriodSeconds: 3600
 # A rolling update gives each restarted node this long to catch up.
 minReadySeconds: 10
+upgrade:
+  awaitPods: true # An upgrade that restarts the pods does not begin while one of them is down.
 
 clusterDomain: cluster.local
 podSecurityContext:

@@ -53,6 +53,10 @@ is the same for three and more replicas, so that scaling restarts no pod.
 {{ .Values.auth.existingSecret | default (print (include "cairn.name" .) "-auth") }}
 {{- end }}
 
+{{- define "cairn.appSecret" -}}
+{{ .Values.app.existingSecret | default (print (include "cairn.name" .) "-app") }}
+{{- end }}
+
 {{- define "cairn.generatesCA" -}}
 {{ if not (or .Values.tls.existingSecret .Values.tls.certManager.enabled) }}true{{ end }}
 {{- end }}
@@ -89,8 +93,8 @@ securityContext:
   capabilities: {drop: [ALL]}
 {{- end }}
 
-{{/* The pod template of a Job that administers the cluster. The arguments are the root context and the command. */}}
-{{- define "cairn.adminPod" -}}
+{{/* The pod template of a Job. The arguments are the root context and the command. It ends within `env`. */}}
+{{- define "cairn.jobPod" -}}
 {{- $command := last . }}
 {{- with first . -}}
 metadata:
@@ -103,8 +107,18 @@ spec:
   containers:
     - {{ include "cairn.container" . | indent 6 | trim }}
       command: {{ toJson $command }}
+      resources:
+        requests: {cpu: 10m, memory: 32Mi}
+        limits: {memory: 256Mi}
       env:
         - {name: STATEFUL_SET, value: {{ include "cairn.name" . }}}
+{{- end }}
+{{- end }}
+
+{{/* The same for a Job that logs in as the superuser. */}}
+{{- define "cairn.adminPod" -}}
+{{ include "cairn.jobPod" . }}
+{{- with first . }}
         - {name: CAIRN_URL, value: {{ include "cairn.founders" (list . 7480) | quote }}}
         - {name: CAIRN_SHUTDOWN_DELAY, value: {{ quote .Values.shutdownDelaySeconds }}}
         - {name: PGSSLMODE, value: verify-full}
@@ -112,9 +126,6 @@ spec:
         - {name: PGUSER, value: {{ quote .Values.auth.username }}}
         - name: PGPASSWORD
           valueFrom: {secretKeyRef: {name: {{ include "cairn.authSecret" . }}, key: password}}
-      resources:
-        requests: {cpu: 10m, memory: 32Mi}
-        limits: {memory: 256Mi}
       volumeMounts:
         - {name: certs, mountPath: /etc/cairn/certs, readOnly: true}
   volumes:
@@ -123,6 +134,27 @@ spec:
         secretName: {{ include "cairn.tlsSecret" . }}
         items: [{key: ca.crt, path: ca.crt}]
 {{- end }}
+{{- end }}
+
+{{/* The annotations of a hook that runs before an upgrade. The argument is its place in their order. */}}
+{{- define "cairn.beforeUpgrade" -}}
+annotations:
+  helm.sh/hook: pre-upgrade
+  helm.sh/hook-weight: {{ quote . }}
+  helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+{{- end }}
+
+{{/* The bytes in a quantity such as 1.5Gi. Kubernetes rewrites a quantity with a fraction in a smaller unit. */}}
+{{- define "cairn.bytes" -}}
+{{- $units := dict "m" 0.001 "" 1 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "P" 1e15
+    "Ki" 0x1p10 "Mi" 0x1p20 "Gi" 0x1p30 "Ti" 0x1p40 "Pi" 0x1p50 }}
+{{- mulf (regexFind "^[0-9.]+" .) (get $units (regexFind "[a-zA-Z]*$" .)) | ceil | int64 }}
+{{- end }}
+
+{{/* A connection string. The arguments are the root context, the role, its password and the database. */}}
+{{- define "cairn.uri" -}}
+{{ printf "postgresql://%s:%s@%s:%d/%s?sslmode=require" (urlquery (index . 1)) (urlquery (index . 2))
+    (include "cairn.host" (first .)) (int (first .).Values.service.port) (urlquery (last .)) | replace "+" "%20" }}
 {{- end }}
 
 {{/* The settings file. toJson keeps large numbers out of scientific notation. */}}

@@ -6,6 +6,9 @@
 {{- if hasPrefix "s3://" .destination }}
 {{- $arguments = concat $arguments (list "--endpoint" .endpoint "--region" (.region | default "us-east-1")) }}
 {{- end }}
+{{- if .continuous }}
+{{- $arguments = append $arguments "--continuous" }}
+{{- end }}
 {{- if .keySecret }}
 {{- $arguments = concat $arguments (list "--key" "file:/etc/cairn/backup-key/key") }}
 {{- end }}

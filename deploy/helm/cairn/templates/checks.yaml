@@ -21,6 +21,12 @@
 {{- if has .Values.auth.username (list "cairn" "monitor") }}
 {{- fail "auth.username cannot be cairn or monitor, which the pods and Prometheus use." }}
 {{- end }}
+{{- if has (.Values.app).username (list "cairn" "monitor" "postgres" .Values.auth.username .Values.auth.database) }}
+{{- fail "app.username cannot be cairn, monitor, postgres, auth.username or auth.database. It names a new role and its database." }}
+{{- end }}
+{{- if and (.Values.app).existingSecret (not (.Values.app).username) }}
+{{- fail "app.existingSecret needs app.username." }}
+{{- end }}
 {{- if and .Values.tls.existingSecret (or .Values.tls.certManager.enabled .Values.tls.names) }}
 {{- fail "tls.existingSecret cannot be combined with tls.certManager or tls.names." }}
 {{- end }}

@@ -4,13 +4,13 @@ kind: ServiceAccount
 metadata:
   {{- include "cairn.metadata" (list . "") | nindent 2 }}
 ---
-# A stopping pod reads the number of replicas to find out whether it will return.
+# A stopping pod reads its StatefulSet to find out whether it is being removed or upgraded.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
   {{- include "cairn.metadata" (list . "") | nindent 2 }}
 rules:
-  - {apiGroups: [apps], resources: [statefulsets/scale], resourceNames: [{{ $name }}], verbs: [get]}
+  - {apiGroups: [apps], resources: [statefulsets, statefulsets/scale], resourceNames: [{{ $name }}], verbs: [get]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

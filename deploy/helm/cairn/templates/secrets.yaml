@@ -16,8 +16,6 @@ data: {{ toJson $ca }}
 {{- if not .Values.auth.existingSecret }}
 {{- $old := (lookup "v1" "Secret" .Release.Namespace (include "cairn.authSecret" .)).data | default dict }}
 {{- $password := get $old "password" | b64dec | default (randAlphaNum 32) }}
-{{- $uri := printf "postgresql://%s:%s@%s:%d/%s?sslmode=require" (urlquery .Values.auth.username) (urlquery $password)
-    (include "cairn.host" .) (int .Values.service.port) (urlquery .Values.auth.database) | replace "+" "%20" }}
 ---
 apiVersion: v1
 kind: Secret
@@ -27,9 +25,26 @@ metadata:
 data:
   username: {{ b64enc .Values.auth.username | quote }}
   password: {{ b64enc $password | quote }}
-  uri: {{ b64enc $uri }}
+  uri: {{ include "cairn.uri" (list . .Values.auth.username $password .Values.auth.database) | b64enc }}
   monitor-username: {{ b64enc "monitor" }}
   monitor-password: {{ get $old "monitor-password" | default (randAlphaNum 32 | b64enc) | quote }}
+  {{- with get $ca "ca.crt" }}
+  ca.crt: {{ . }}
+  {{- end }}
+{{- end }}
+{{- if and (.Values.app).username (not (.Values.app).existingSecret) }}
+{{- $old := (lookup "v1" "Secret" .Release.Namespace (include "cairn.appSecret" .)).data | default dict }}
+{{- $password := get $old "password" | b64dec | default (randAlphaNum 32) }}
+---
+apiVersion: v1
+kind: Secret
+metadata:
+  {{- include "cairn.metadata" (list . "-app") | nindent 2 }}
+  annotations: {helm.sh/resource-policy: keep}
+data:
+  username: {{ b64enc .Values.app.username | quote }}
+  password: {{ b64enc $password | quote }}
+  uri: {{ include "cairn.uri" (list . .Values.app.username $password .Values.app.username) | b64enc }}
   {{- with get $ca "ca.crt" }}
   ca.crt: {{ . }}
   {{- end }}

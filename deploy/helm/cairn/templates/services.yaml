@@ -9,7 +9,9 @@ spec:
     {{- include "cairn.selector" . | nindent 4 }}
   ports:
     - {name: sql, port: {{ .Values.service.port }}, targetPort: sql}
+    {{- if dig "publishHttp" true .Values.service }}
     - {name: http, port: 7480, targetPort: http}
+    {{- end }}
 ---
 apiVersion: v1
 kind: Service

@@ -6,9 +6,7 @@ apiVersion: batch/v1
 kind: Job
 metadata:
   {{- include "cairn.metadata" (list . "-shrink") | nindent 2 }}
-  annotations:
-    helm.sh/hook: pre-upgrade
-    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+  {{- include "cairn.beforeUpgrade" 0 | nindent 2 }}
 spec:
   backoffLimit: 2
   template:

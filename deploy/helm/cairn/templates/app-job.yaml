@@ -1,0 +1,14 @@
+{{- with (.Values.app).username }}
+{{- $pod := include "cairn.adminPod" (list $ (list "bash" "-c" ($.Files.Get "files/declare_app.sh") "declare_app.sh" .)) | fromYaml }}
+{{- $container := first $pod.spec.containers }}
+{{- $source := dict "secretKeyRef" (dict "name" (include "cairn.appSecret" $) "key" "password") }}
+{{- $_ := set $container "env" (append $container.env (dict "name" "APP_PASSWORD" "valueFrom" $source)) }}
+# Creates the application's role and database. A Job cannot be changed, so its name depends on its contents.
+apiVersion: batch/v1
+kind: Job
+metadata:
+  {{- include "cairn.metadata" (list $ (print "-app-" (toJson $pod | sha256sum | trunc 8))) | nindent 2 }}
+spec:
+  backoffLimit: 6
+  template: {{ toJson $pod }}
+{{- end }}
