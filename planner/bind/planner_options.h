@@ -73,6 +73,8 @@ struct planner_options {
     struct plan_machine machine;
     /* Collects index recommendations (opt/index_advisor.h). NULL if none are wanted. */
     struct advice *advice;
+    /* The statement is known to scan, so its parameters do not select a partial index. */
+    bool is_seen_scanning;
     /* Estimates the number of rows and bytes in a physical table. */
     void (*size_est)(void *ctx, const struct kv_schema *schema, uint64_t *rows, uint64_t *bytes);
     /* Estimates the rows and bytes of a physical table that are not yet flushed to files. May be

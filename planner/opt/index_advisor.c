@@ -3,13 +3,16 @@
 
 #include <string.h>
 
+#include "planner/catalog/deparse/partition.h"
 #include "planner/opt/node/estimate.h"
 
 enum { ROWS_LEAST = 1000, DEPTH_MAX = 100 };
 
-static const struct cat_object *add_index(struct planner *p, const struct assumed_index *a)
+/* `to` is the table of the index, or one of its partitions. */
+static const struct cat_object *add_index(struct planner *p, const struct assumed_index *a,
+                                          const struct cat_object *to)
 {
-    struct cat_object *table = arena_memdup(p->arena, a->table, sizeof *table);
+    struct cat_object *table = arena_memdup(p->arena, to, sizeof *table);
     const struct cat_relation *old = table->relation;
     struct cat_relation *r = table->relation = arena_memdup(p->arena, old, sizeof *r);
     r->indexes = arena_array(p->arena, struct cat_index, old->n_indexes + 1);
@@ -23,7 +26,8 @@ static const struct cat_object *add_index(struct planner *p, const struct assume
                             .n_keys = a->n_keys,
                             .keys = arena_array(p->arena, struct cat_key_part, a->n_keys)};
     for (uint32_t k = 0; k < a->n_keys; k++) {
-        const struct cat_column *c = cat_column_at(r, a->attnums[k]);
+        const struct cat_column *c =
+            cat_column_named(r, cat_column_at(a->table->relation, a->attnums[k])->name);
         x->keys[k] = (struct cat_key_part){
             .attnum = c->attnum, .type_oid = c->type_oid, .typmod = c->typmod};
     }
@@ -36,10 +40,19 @@ static const struct cat_object *add_index(struct planner *p, const struct assume
 void advice_assume(struct planner *p)
 {
     const struct assumed_index *a = p->opt->advice->assumed;
-    const struct cat_object *table = a ? add_index(p, a) : NULL;
+    const struct cat_object *table = a ? add_index(p, a, a->table) : NULL;
     for (uint32_t i = 0; a && i < p->b->n_rels; i++)
-        if (p->b->rels[i]->kind == REL_TABLE && p->b->rels[i]->object == a->table)
+        if (p->b->rels[i]->kind == REL_TABLE && p->b->rels[i]->object == a->table &&
+            !p->b->rels[i]->partitioned)
             p->b->rels[i]->object = table;
+}
+
+const struct cat_object *advice_assume_partition(struct planner *p, const struct cat_object *parent,
+                                                 const struct cat_object *partition)
+{
+    const struct assumed_index *a = p->opt->advice ? p->opt->advice->assumed : NULL;
+    bool has_index = a && (a->table == partition || (a->table == parent && is_partitioned(parent)));
+    return has_index ? add_index(p, a, partition) : partition;
 }
 
 /* ---- candidates ---- */
@@ -90,26 +103,39 @@ static const struct expr *first_arm(const struct expr *e)
     return e;
 }
 
+/* A partition can number its columns differently. Returns 0 for a column that `to` lacks. */
+static int32_t map_column(const struct rel *from, int32_t attnum, const struct rel *to)
+{
+    for (uint32_t i = 0; from != to && i < to->n_visible; i++)
+        if (from->columns[i].attnum == attnum)
+            return to->columns[i].attnum;
+    return from == to ? attnum : 0;
+}
+
 /* Proposes indexes for the filters of the scan `n`. `sort` is the Sort with a LIMIT that consumes
  * the scan's rows, or NULL if there is none. */
 static void collect_scan(struct planner *p, const struct pnode *n, const struct pnode *sort)
 {
+    /* The scan of a partition asks for an index on the table that the statement names. */
+    const struct rel *named = p->b->rels[n->rel->number];
+    const struct rel *rel = is_partitioned(named->object) ? named : n->rel;
     struct filtered f = {0};
     struct column_facts facts;
     for (uint32_t i = 0; i < n->n_tests; i++)
-        note_filter(p, n->rel, (int32_t)n->tests[i].column_id, n->tests[i].op == PLAN_TEST_EQ, &f);
+        note_filter(p, rel, map_column(n->rel, (int32_t)n->tests[i].column_id, rel),
+                    n->tests[i].op == PLAN_TEST_EQ, &f);
     for (uint32_t i = 0; i < n->n_terms; i++) {
         const struct expr *e = first_arm(n->terms[i]);
         struct comparison c;
-        if (read_comparison(p, e, &c) && !c.negated && c.rel == n->rel)
-            note_filter(p, n->rel, c.column->attnum, c.op == STRATEGY_EQ, &f);
+        if (read_comparison(p, e, &c) && !c.negated && c.rel == rel)
+            note_filter(p, rel, c.column->attnum, c.op == STRATEGY_EQ, &f);
         else if ((e->op == EXPR_IN || e->op == EXPR_ANY_ARRAY) && !e->sub &&
-                 column_facts_of(p, e->args[0], &facts) && facts.rel == n->rel)
-            note_filter(p, n->rel, facts.stats.attnum, true, &f);
+                 column_facts_of(p, e->args[0], &facts) && facts.rel == rel)
+            note_filter(p, rel, facts.stats.attnum, true, &f);
     }
-    propose(p, n->rel, with_key(f.equal, f.range));
-    if (sort && column_facts_of(p, sort->sort->expr, &facts) && facts.rel == n->rel)
-        propose(p, n->rel, with_key(f.equal, facts.stats.attnum));
+    propose(p, rel, with_key(f.equal, f.range));
+    if (sort && column_facts_of(p, sort->sort->expr, &facts) && facts.rel == rel)
+        propose(p, rel, with_key(f.equal, facts.stats.attnum));
 }
 
 static void collect_keys(struct planner *p, struct expr *const *keys, uint32_t n)

@@ -31,5 +31,8 @@ struct pnode;
  * the plan search, and advice_collect gathers candidates from the finished plan. */
 void advice_assume(struct planner *p);
 void advice_collect(struct planner *p, const struct pnode *root);
+/* Returns a partition or child of `parent`, with the hypothetical index if it would have it. */
+const struct cat_object *advice_assume_partition(struct planner *p, const struct cat_object *parent,
+                                                 const struct cat_object *partition);
 
 #endif

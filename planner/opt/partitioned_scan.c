@@ -6,6 +6,7 @@
 #include "base/sort.h"
 #include "planner/bind/leakproof.h"
 #include "planner/catalog/deparse/partition_index.h"
+#include "planner/opt/index_advisor.h"
 #include "planner/opt/partitioned.h"
 #include "planner/stat/stat_combine.h"
 
@@ -322,7 +323,8 @@ int plan_partitioned_scan(struct planner *p, struct rel *rel, struct expr **term
     struct rel **parts = arena_array(p->arena, struct rel *, n);
     const struct partition_node *node = rel->read;
     for (uint32_t i = 0; i < n; i++, node = node->next) {
-        parts[i] = bind_partition_rel(p->b, rel, node->table);
+        parts[i] =
+            bind_partition_rel(p->b, rel, advice_assume_partition(p, rel->object, node->table));
         if (scan_partition(&s, parts[i], &scans[i], err))
             return err->code;
     }

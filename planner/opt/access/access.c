@@ -780,6 +780,8 @@ static struct pnode *try_guarded(struct planner *p, const struct search *s, stru
     const struct cat_relation *r = s->rel->object->relation;
     struct pnode *sure = choice.best;
     struct expr *best_guard = NULL;
+    if (p->opt->is_seen_scanning)
+        return sure;
     for (uint32_t i = 0; i < r->n_indexes; i++) {
         const struct cat_index *x = &r->indexes[i];
         struct expr *guard = x->form == INDEX_ORDERED ? index_guard(p, s, x) : NULL;
