@@ -31,7 +31,7 @@ struct batch_store {
     struct spill_space *space;
     struct piece *pieces;
     size_t piece_count, piece_capacity;
-    uint64_t row_count, memory_bytes, file_bytes;
+    uint64_t row_count, memory_bytes, file_bytes, charged_bytes;
     bool spills;
     struct buf tail; /* The encoded records that have not been written to the file yet. */
     uint64_t tail_row;
@@ -63,6 +63,7 @@ void batch_store_destroy(struct task *task, struct batch_store *store)
         if (fs_unlink(task, store->path, &result, &ignored) != 0)
             err_clear(&ignored);
     }
+    spill_space_release(store->space, &store->charged_bytes);
     mem_release(store->account, store->piece_capacity * sizeof *store->pieces);
     buf_done(&store->tail);
     free(store->pieces);
@@ -114,10 +115,13 @@ static void add_piece(struct batch_store *store, struct piece piece)
 
 static int write_tail(struct task *task, struct batch_store *store, struct err *err)
 {
+    if (spill_space_charge(store->space, store->tail.len, &store->charged_bytes, err))
+        return err->code;
     if (!store->file) {
+        struct spill_space *whole = spill_space_whole(store->space);
         enum fs_result result;
-        snprintf(store->path, sizeof store->path, "%s/%llu", store->space->dir,
-                 (unsigned long long)atomic_fetch_add(&store->space->next, 1));
+        snprintf(store->path, sizeof store->path, "%s/%llu", whole->dir,
+                 (unsigned long long)atomic_fetch_add(&whole->next, 1));
         if (file_open(task, store->path, FILE_READ | FILE_WRITE | FILE_CREATE | FILE_TRUNCATE,
                       &result, &store->file, err))
             return err->code;

@@ -108,6 +108,9 @@ struct exec_env {
     /* *settled false: a violation that may not wait. May be NULL where nothing is written. */
     int (*foreign)(void *ctx, struct task *task, const struct exec_foreign *event, bool *settled,
                    struct err *err);
+    /* Counts the searches of a foreign key check in a table or an index. It may be NULL. */
+    void (*count_searches)(void *ctx, uint32_t table_oid, uint64_t storage, uint32_t searches,
+                           uint32_t rows);
     void *foreign_ctx;
     struct trigger_host *triggers; /* NULL where no table with triggers is written */
 };

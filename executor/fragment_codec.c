@@ -8,6 +8,7 @@
 #include "base/runtime/compute.h"
 #include "executor/portable_env.h"
 #include "executor/rows/batch_codec.h"
+#include "executor/spill.h"
 #include "planner/plan/plan_fragment.h"
 
 enum { FILTER_WORDS_MAX = KEY_FILTER_SPARSE_WORDS_MAX, FILTER_WORD_BYTES = 5 };
@@ -74,6 +75,7 @@ static void put_session(struct buf *out, const struct exec *x)
     buf_put_varint(out, x->env.lanes.count_max);
     buf_put_varint(out, x->env.lanes.cost_min);
     buf_put_varint(out, x->env.account ? x->env.account->limit_bytes : 0);
+    buf_put_svarint(out, x->env.spill && x->env.spill->whole ? x->env.spill->limit_kb : -1);
     portable_env_encode(x->expr_env.env, out);
 }
 
@@ -108,6 +110,7 @@ static int take_session(struct buf_reader *in, struct arena *arena, struct fragm
     start->lanes.count_max = (uint32_t)buf_take_varint(in);
     start->lanes.cost_min = (uint32_t)buf_take_varint(in);
     start->memory_limit_bytes = buf_take_varint(in);
+    start->temp_file_limit_kb = buf_take_svarint(in);
     if (portable_env_decode(in, arena, &start->types, err))
         return err->code;
     return in->bad ? 0 : kv_read_decode(read, read_len, arena, &start->read, err);

@@ -27,6 +27,7 @@ struct fragment_start {
     struct kv_read read;
     struct exec_lanes lanes;
     uint64_t memory_limit_bytes;
+    int64_t temp_file_limit_kb;
     struct type_env types; /* The caller of the decoder sets the node's defaults. */
 };
 

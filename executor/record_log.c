@@ -11,7 +11,8 @@ enum { READ_BYTES = 64 * 1024, PATH_BYTES = 560 };
 
 static void format_path(const struct record_log *log, char path[PATH_BYTES])
 {
-    snprintf(path, PATH_BYTES, "%s/%llu", log->space->dir, (unsigned long long)log->file_number);
+    snprintf(path, PATH_BYTES, "%s/%llu", spill_space_whole(log->space)->dir,
+             (unsigned long long)log->file_number);
 }
 
 uint64_t record_log_begin(struct record_log *log)
@@ -23,10 +24,15 @@ uint64_t record_log_begin(struct record_log *log)
 
 static int write_tail(struct task *task, struct record_log *log, struct err *err)
 {
+    uint64_t end = record_log_size(log); /* After a truncation, the file's space is used again. */
+    if (end > log->charged_file_bytes &&
+        spill_space_charge(log->space, end - log->charged_file_bytes, &log->charged_file_bytes,
+                           err))
+        return err->code;
     if (!log->file) {
         enum fs_result result;
         char path[PATH_BYTES];
-        log->file_number = atomic_fetch_add(&log->space->next, 1);
+        log->file_number = atomic_fetch_add(&spill_space_whole(log->space)->next, 1);
         format_path(log, path);
         if (file_open(task, path, FILE_READ | FILE_WRITE | FILE_CREATE | FILE_TRUNCATE, &result,
                       &log->file, err))
@@ -107,6 +113,7 @@ void record_log_truncate(struct record_log *log, uint64_t offset)
 
 void record_log_done(struct task *task, struct record_log *log)
 {
+    spill_space_release(log->space, &log->charged_file_bytes);
     if (log->file) {
         enum fs_result result;
         struct err ignored;

@@ -26,7 +26,7 @@ struct record_log {
     struct buf tail;           /* The records that follow those in the file. */
     size_t charged_bytes;
     struct file *file;
-    uint64_t file_number, file_bytes;
+    uint64_t file_number, file_bytes, charged_file_bytes;
 };
 
 static inline uint64_t record_log_size(const struct record_log *log)

@@ -22,6 +22,7 @@
 #include "executor/fragment_value.h"
 #include "executor/rows/batch_codec.h"
 #include "executor/shuffle.h"
+#include "executor/spill.h"
 #include "planner/plan/plan_fragment.h"
 #include "storage/kv_deferred_snapshot.h"
 
@@ -289,6 +290,7 @@ struct start {
     struct buf_reader rest; /* The part of the request that has not been decoded. */
     struct mem_account account;
     struct arena arena;
+    struct spill_space spill;
     struct shuffle_output *output; /* The rows of a shuffle's producer. */
     struct shuffle_ticket ticket;
 };
@@ -387,7 +389,7 @@ static int run_fragment(struct task *task, struct exec_remote *r, struct exec_pl
                            .params = f->params,
                            .n_params = f->param_count,
                            .account = &s->account,
-                           .spill = r->spill,
+                           .spill = r->spill ? &s->spill : NULL,
                            .timing = true,
                            .log = core_of(r, task)->log,
                            .lanes = f->lanes};
@@ -434,7 +436,7 @@ static int receive_broadcasts(struct task *task, struct exec_remote *r, struct e
         if (exchange->exchange != PLAN_EXCHANGE_BROADCAST)
             continue;
         struct fragment_input *input = fragment_find_input(instance->inputs, exchange->fragment);
-        input->rows = batch_store_create(&s->account, r->spill);
+        input->rows = batch_store_create(&s->account, r->spill ? &s->spill : NULL);
         if (plan_is_on_demand(&plan->plan, exchange)) {
             input->value = arena_new(&s->arena, struct fragment_value);
             input->value->gateway = stream;
@@ -485,6 +487,8 @@ static int serve_instance(struct task *task, struct exec_remote *r, struct exec_
     arena_init(&s->arena, &s->account);
     int rc = fragment_start_decode(&s->rest, plan, &s->arena, &s->fragment, err);
     s->account.limit_bytes = s->fragment.memory_limit_bytes;
+    s->spill.whole = r->spill;
+    s->spill.limit_kb = s->fragment.temp_file_limit_kb;
     if (!rc)
         rc = receive_broadcasts(task, r, plan, s, stream, err);
     if (!rc)

@@ -33,7 +33,8 @@ struct partition {
 
 struct shuffle_output {
     uint64_t id;
-    uint32_t refs; /* The producer and each running request hold one reference. */
+    uint32_t refs;            /* The producer and each running request hold one reference. */
+    struct spill_space spill; /* The output can outlive its producer's share. */
     struct mem_account account;
     struct arena arena; /* It holds the messages. */
     struct buf scratch;
@@ -192,11 +193,16 @@ int shuffle_produce(struct shuffle_service *service, struct exec *x, struct shuf
     output->refs = 1;
     output->account.parent = x->env.account->parent;
     output->account.limit_bytes = x->env.account->limit_bytes;
+    if (x->env.spill) {
+        output->spill.whole = spill_space_whole(x->env.spill);
+        output->spill.limit_kb = x->env.spill->whole ? x->env.spill->limit_kb : -1;
+    }
     output->partition_count = x->instance->reader->instance_count;
     arena_init(&output->arena, &output->account);
     for (uint32_t i = 0; i < output->partition_count; i++) {
         output->partitions[i].tail = &output->partitions[i].messages;
-        output->partitions[i].overflow = batch_store_create(&output->account, x->env.spill);
+        output->partitions[i].overflow =
+            batch_store_create(&output->account, x->env.spill ? &output->spill : NULL);
     }
     bool computes = compute_open(task);
     int rc = add_all_rows(x, output, err);

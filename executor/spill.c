@@ -16,11 +16,13 @@ enum { BLOCK = 64 * 1024, SHARE_BYTES_MIN = 1024 * 1024 };
 
 struct spill {
     struct exec *x;
+    struct spill_space *space;
     struct file *file; /* NULL: all of it is in buf */
     char path[560];
     struct buf buf;      /* writing: not in the file yet; reading: what was read of it */
     size_t taken;        /* reading: bytes of buf given out */
     uint64_t size, read; /* of the file; read: how far it is in buf or gone */
+    uint64_t charged_bytes;
     bool reading;
     struct buf cache; /* The part of the file that spill_read_at read last. */
     uint64_t cache_offset;
@@ -47,6 +49,25 @@ int spill_space_open(struct task *task, struct spill_space *space, const char *d
     return rc;
 }
 
+int spill_space_charge(struct spill_space *space, uint64_t bytes, uint64_t *charged_bytes,
+                       struct err *err)
+{
+    int64_t limit_kb = space->whole ? atomic_load(&space->limit_kb) : -1;
+    uint64_t used_bytes = atomic_fetch_add(&space->used_bytes, bytes) + bytes;
+    *charged_bytes += bytes;
+    if (limit_kb < 0 || used_bytes <= (uint64_t)limit_kb * 1024)
+        return 0;
+    return err_set(err, ERR_CONFIGURATION_LIMIT_EXCEEDED,
+                   "temporary file size exceeds temp_file_limit (%lldkB)", (long long)limit_kb);
+}
+
+void spill_space_release(struct spill_space *space, uint64_t *charged_bytes)
+{
+    if (*charged_bytes)
+        atomic_fetch_sub(&space->used_bytes, *charged_bytes);
+    *charged_bytes = 0;
+}
+
 bool spill_wanted(const struct exec *x, uint64_t own_bytes, uint64_t more_bytes)
 {
     const struct mem_account *a = x->env.account;
@@ -68,6 +89,7 @@ struct spill *spill_create(struct exec *x)
 {
     struct spill *s = mem_zalloc(1, sizeof *s);
     s->x = x;
+    s->space = x->env.spill;
     buf_init(&s->buf);
     return s;
 }
@@ -75,9 +97,11 @@ struct spill *spill_create(struct exec *x)
 static int write_records(struct task *task, struct spill *s, const struct buf *records,
                          struct err *err)
 {
+    if (spill_space_charge(s->space, records->len, &s->charged_bytes, err))
+        return err->code;
     if (!s->file) {
         enum fs_result result;
-        struct spill_space *space = s->x->env.spill;
+        struct spill_space *space = spill_space_whole(s->space);
         snprintf(s->path, sizeof s->path, "%s/%llu", space->dir,
                  (unsigned long long)atomic_fetch_add(&space->next, 1));
         int rc = file_open(task, s->path, FILE_READ | FILE_WRITE | FILE_CREATE | FILE_TRUNCATE,
@@ -245,6 +269,7 @@ void spill_destroy(struct spill *s)
         if (fs_unlink(s->x->env.task, s->path, &result, &ignored) != 0)
             err_clear(&ignored);
     }
+    spill_space_release(s->space, &s->charged_bytes);
     buf_done(&s->buf);
     buf_done(&s->cache);
     free(s);

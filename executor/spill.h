@@ -29,11 +29,26 @@ struct exec;
 struct spill;
 struct task;
 
-/* One a node; in exec_env. */
+/* A node has one. A session or a fragment has a share of it, which has no `dir` of its own. */
 struct spill_space {
     char dir[512];
     _Atomic uint64_t next;
+    struct spill_space *whole; /* NULL unless this is a share. */
+    _Atomic int64_t limit_kb;  /* The temp_file_limit of a share, or -1. */
+    _Atomic uint64_t used_bytes;
 };
+
+/* Returns the node's space, which names the files. */
+static inline struct spill_space *spill_space_whole(struct spill_space *space)
+{
+    return space->whole ? space->whole : space;
+}
+/* Counts bytes that are about to be written, and adds them to *charged_bytes. Fails with
+ * configuration_limit_exceeded (53400) if they exceed the limit of a share. */
+int spill_space_charge(struct spill_space *space, uint64_t bytes, uint64_t *charged_bytes,
+                       struct err *err) MUST_CHECK;
+/* Gives back what a file was charged, and zeroes *charged_bytes. */
+void spill_space_release(struct spill_space *space, uint64_t *charged_bytes);
 
 /* Makes the directory, empty. */
 int spill_space_open(struct task *task, struct spill_space *space, const char *dir,

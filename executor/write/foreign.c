@@ -233,6 +233,14 @@ static int next_match(struct target *t, const struct search *s, struct kv_scan *
     }
 }
 
+static void count_searches(const struct exec *x, const struct plan_foreign_key *f,
+                           uint32_t searches, uint32_t rows)
+{
+    if (x->env.count_searches)
+        x->env.count_searches(x->env.foreign_ctx, f->other_oid,
+                              f->full_scan ? 0 : x->plan->schemas[f->schema]->id, searches, rows);
+}
+
 /* Looks for a row with the key at `read`, without a lock. */
 static int see_row(struct target *t, const struct search *s, const struct kv_read *read,
                    struct arena *arena, struct foreign_match *match, bool *found, struct err *err)
@@ -247,6 +255,7 @@ static int see_row(struct target *t, const struct search *s, const struct kv_rea
     rc = next_match(t, s, scan, &b, &row, err);
     kv_scan_close(x->env.task, scan);
     *found = b != NULL;
+    count_searches(x, s->f, 1, *found);
     if (!rc && b)
         rc = foreign_read_match(x, s->f, &s->spec, b, row, arena, match, err);
     batch_destroy(b);
@@ -611,8 +620,10 @@ static int scan_probes(struct exec *x, const struct kv_read *read, struct probe 
             probe->is_found = true;
         }
         task_tick(x->env.task, batch_count(rows));
+        count_searches(x, probes[0].f, 0, batch_count(rows));
         batch_destroy(rows);
     }
+    count_searches(x, probes[0].f, count, 0);
     kv_scan_close(x->env.task, scan);
     return rc;
 }
@@ -736,6 +747,7 @@ static void list_parents(struct foreign_batch *batch, struct buf *lists, struct 
                 keys[first + list.n_keys++] = make_row_key(&x->plan->plan, &probes[i], arena);
             batch->results[probes[i].index] = &list.results[list.n_keys - 1];
         }
+        count_searches(x, probes[first].f, end - first, end - first);
         struct foreign_key_list listed = {x, probes[first].f, list};
         buf_put(lists, &listed, sizeof listed);
     }
