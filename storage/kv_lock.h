@@ -92,6 +92,9 @@ struct kv_client {
     uint32_t process; /* The process ID that users see. It appears in deadlock reports. */
     /* The head of the session's list of transactions. The storage layer maintains it. */
     struct kv_txn *first;
+    /* Is called before a wait fails with a deadlock, and may wait itself. `report` is the error's
+     * detail. The callback may be NULL. */
+    void (*on_deadlock)(struct kv_client *client, const char *report);
 };
 
 /* Returns whether the session is waiting for a lock that another transaction holds. A wait becomes

@@ -210,6 +210,9 @@ void log_fields(struct log *log, enum log_level level, const char *event,
                 const struct log_field *fields)
 {
     atomic_fetch_add_explicit(&log->counts[level], 1, memory_order_relaxed);
+    struct log_observer *observer = atomic_load(&log->observer);
+    if (observer && level >= LOG_INFO)
+        observer->see(observer, level, event, fields);
     if (!log_wants(log, level))
         return;
     char text[LINE_MAX_BYTES];

@@ -36,6 +36,14 @@ enum log_level { LOG_DEBUG, LOG_INFO, LOG_WARN, LOG_ERROR, LOG_LEVEL_COUNT };
 /* The values of the setting log_format. */
 enum log_style { LOG_STYLE_TEXT, LOG_STYLE_JSON, LOG_STYLE_POSTGRESQL };
 
+struct log_field;
+
+/* Sees the events from LOG_INFO on, whatever the log's level is. It is called on any thread. */
+struct log_observer {
+    void (*see)(struct log_observer *observer, enum log_level level, const char *event,
+                const struct log_field *fields);
+};
+
 struct log {
     struct env *env;
     uint32_t node_id;
@@ -43,6 +51,7 @@ struct log {
     _Atomic int style;      /* enum log_style */
     _Atomic bool user_data; /* write LOG_USER values in full */
     _Atomic uint64_t counts[LOG_LEVEL_COUNT];
+    struct log_observer *_Atomic observer; /* It may be NULL. */
 };
 
 enum log_kind {

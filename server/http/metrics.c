@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "base/metric.h"
+#include "base/os/process_clock.h"
 #include "raft/raft.h"
 #include "server/http/http_int.h"
 #include "server/sql/job/job_node.h"
@@ -209,6 +210,8 @@ void metrics_page(struct task *task, struct sql_node *node, struct buf *out)
               http_is_ready(task, node));
     put_gauge(out, "process_resident_bytes", "Resident memory of the process",
               memory.resident_bytes);
+    put_counter(out, "process_cpu_us", "CPU time of the process in microseconds",
+                env_process_cpu_ns(node->env) / 1000);
     put_gauge(out, "sql_sessions", "Open SQL sessions", atomic_load(&node->n_sessions));
     put_counter(out, "bugs", "Internal errors (XX000) that failed a statement", bug_count());
     int64_t left_s = node->login && ready ? credentials_time_left(node->login->credentials) : 0;

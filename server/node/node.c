@@ -28,10 +28,12 @@
 #include "server/sql/dispatch/forward.h"
 #include "server/sql/dispatch/job_host.h"
 #include "server/sql/history/history_fetch.h"
+#include "server/sql/history/journal.h"
 #include "server/sql/history/monitor_history.h"
 #include "server/sql/learn/learned_sync.h"
 #include "server/sql/learn/learning.h"
 #include "server/sql/monitor/gather.h"
+#include "server/sql/monitor/ledger.h"
 #include "server/sql/monitor/reset.h"
 #include "server/sql/notify/notify.h"
 #include "server/sql/plan/calibration.h"
@@ -311,6 +313,8 @@ static int open_rpc(struct task *task, struct node *node, struct err *err)
     node->ddl_ready = !rc;
     activity_serve(&node->sql);
     gather_serve(&node->sql);
+    ledger_create(&node->sql);
+    journal_create(&node->sql);
     history_fetch_serve(&node->sql);
     learned_sync_serve(&node->sql);
     reset_serve(&node->sql);
@@ -685,6 +689,24 @@ static bool drain_sessions(struct task *task, struct node *node, int looks)
     return false;
 }
 
+/* Frees what is left once nothing runs any more. */
+static void free_parts(struct node *node)
+{
+    if (node->sql.kv)
+        kv_node_destroy(node->sql.kv);
+    exec_remote_destroy(node->fragments);
+    admit_queue_destroy(node->sql.admit_queue);
+    backup_scheduler_destroy(node->backups);
+    ledger_destroy(&node->sql);
+    journal_destroy(&node->sql);
+    backup_status_destroy(node->sql.backups);
+    node_catalog_destroy(node->sql.catalog);
+    node_settings_destroy(node->settings);
+    zone_cache_destroy(node->sql.zones);
+    cost_models_destroy(node->sql.models);
+    free(node->listeners);
+}
+
 static void stop_all(struct task *task, struct node *node)
 {
     task_cancel_clear(task);
@@ -702,6 +724,7 @@ static void stop_all(struct task *task, struct node *node)
     if (!drain_sessions(task, node, 1000))
         log_event(node->sql.log, LOG_WARN, "sessions_left_at_shutdown",
                   LOG_U64("sessions", atomic_load(&node->sql.n_sessions)));
+    ledger_hand_over(task, &node->sql);
     /* A follower does this too, because the leader may have no majority once this node is gone. */
     if (node->kv_started)
         kv_counters_write_back(task, node->sql.kv);
@@ -745,17 +768,7 @@ static void stop_all(struct task *task, struct node *node)
     }
     security_close(node);
     on_each_core(task, node, close_core, NULL);
-    if (node->sql.kv)
-        kv_node_destroy(node->sql.kv);
-    exec_remote_destroy(node->fragments);
-    admit_queue_destroy(node->sql.admit_queue);
-    backup_scheduler_destroy(node->backups);
-    backup_status_destroy(node->sql.backups);
-    node_catalog_destroy(node->sql.catalog);
-    node_settings_destroy(node->settings);
-    zone_cache_destroy(node->sql.zones);
-    cost_models_destroy(node->sql.models);
-    free(node->listeners);
+    free_parts(node);
 }
 
 static void stop_arrived(struct core *core, struct core_msg *msg)

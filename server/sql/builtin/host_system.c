@@ -214,6 +214,10 @@ static void add_backend(struct system_rows *rows, const struct session_info *i, 
     system_row_int(rows, "usesysid", i->role_oid);
     system_row_text(rows, "usename", i->role);
     system_row_text(rows, "application_name", i->application_name);
+    if (i->xid)
+        system_row_int(rows, "backend_xid", i->xid);
+    if (i->xmin)
+        system_row_int(rows, "backend_xmin", i->xmin);
     if (!is_shown) {
         system_row_text(rows, "query", "<insufficient privilege>");
         return;

@@ -8,6 +8,7 @@
 #include "base/control_character.h"
 #include "planner/catalog/deparse/system_def.h"
 #include "planner/opt/index_advisor.h"
+#include "server/sql/history/index_question.h"
 #include "server/sql/portal/portal.h"
 
 enum { SHOWN_MAX = 3 };
@@ -84,45 +85,82 @@ static void put_index(const struct session *s, const struct assumed_index *x, st
     buf_put_text(out, ")\n");
 }
 
-static void put_best(const struct session *s, const struct advice *a, double now, double *costs,
-                     struct buf *out)
+struct trial {
+    struct advice advice;
+    double now_us, costs_us[ADVICE_MAX];
+};
+
+static int try_candidates(struct task *task, struct session *s, const struct ast_node *query,
+                          struct planner_options options, struct trial *t, struct err *err)
 {
-    for (uint32_t shown = 0; shown < SHOWN_MAX; shown++) {
-        uint32_t best = 0;
-        double least = HUGE_VAL;
-        for (uint32_t i = 0; i < a->n_candidates; i++) {
-            double weighed = costs[i] * pow(KEY_PRICE, a->candidates[i].n_keys);
-            if (costs[i] < WORTH * now && weighed < least) {
-                best = i;
-                least = weighed;
-            }
-        }
-        if (least == HUGE_VAL) {
-            buf_put_text(out, shown ? "" : "Advice: no new index would help\n");
-            return;
-        }
-        buf_printf(out, "Advice: %.3f ms -> %.3f ms with ", now / 1e3, costs[best] / 1e3);
-        put_index(s, &a->candidates[best], out);
-        costs[best] = now;
+    options.advice = &t->advice;
+    options.judge = NULL;
+    options.explain = false;
+    int rc = plan_cost(task, s, query, &options, &t->now_us, err);
+    for (uint32_t i = 0; !rc && i < t->advice.n_candidates; i++) {
+        t->advice.assumed = &t->advice.candidates[i];
+        rc = plan_cost(task, s, query, &options, &t->costs_us[i], err);
     }
+    return rc;
+}
+
+/* Returns false if no candidate is worth an index. */
+static bool find_best(const struct trial *t, uint32_t *best)
+{
+    double least = HUGE_VAL;
+    for (uint32_t i = 0; i < t->advice.n_candidates; i++) {
+        double weighed = t->costs_us[i] * pow(KEY_PRICE, t->advice.candidates[i].n_keys);
+        if (t->costs_us[i] < WORTH * t->now_us && weighed < least) {
+            *best = i;
+            least = weighed;
+        }
+    }
+    return least < HUGE_VAL;
 }
 
 int explain_advice(struct task *task, struct session *s, const struct ast_node *query,
                    const struct planner_options *options, struct buf *out, struct err *err)
 {
-    struct advice advice = {0};
-    struct planner_options own = *options;
-    double now = 0, costs[ADVICE_MAX] = {0};
-    own.advice = &advice;
-    own.judge = NULL;
-    own.explain = false;
-    int rc = plan_cost(task, s, query, &own, &now, err);
-    for (uint32_t i = 0; !rc && i < advice.n_candidates; i++) {
-        advice.assumed = &advice.candidates[i];
-        rc = plan_cost(task, s, query, &own, &costs[i], err);
-    }
+    struct trial t = {0};
+    uint32_t shown = 0, best = 0;
+    if (try_candidates(task, s, query, *options, &t, err))
+        return err->code;
     indent_false_advice(out);
-    if (!rc)
-        put_best(s, &advice, now, costs, out);
-    return rc;
+    for (; shown < SHOWN_MAX && find_best(&t, &best); shown++) {
+        buf_printf(out, "Advice: %.3f ms -> %.3f ms with ", t.now_us / 1e3, t.costs_us[best] / 1e3);
+        put_index(s, &t.advice.candidates[best], out);
+        t.costs_us[best] = t.now_us;
+    }
+    buf_put_text(out, shown ? "" : "Advice: no new index would help\n");
+    return 0;
+}
+
+int explain_advice_answer(struct task *task, struct session *s, struct index_question *question,
+                          struct err *err)
+{
+    const char *text = question->statement;
+    struct parse_result parsed;
+    struct session_host host;
+    struct planner_options options;
+    struct trial t = {0};
+    uint32_t best = 0;
+    if (session_view_refresh(task, s, err) ||
+        statement_parse(task, s, &s->message_arena, text, strlen(text), &parsed, err))
+        return err->code;
+    if (parsed.count != 1 || !statement_is_plannable(parsed.statements[0].node))
+        return 0;
+    session_host_init(&host, s, &s->view, session_clock(s));
+    session_planner_options(s, &host.host.env, text, strlen(text), &options);
+    options.params_extend = true;
+    options.is_seen_scanning = true;
+    if (try_candidates(task, s, parsed.statements[0].node, options, &t, err))
+        return err->code;
+    if (!find_best(&t, &best))
+        return 0;
+    const struct assumed_index *index = &t.advice.candidates[best];
+    question->table_oid = index->table->oid;
+    question->key_count = index->n_keys;
+    memcpy(question->attnums, index->attnums, sizeof index->attnums);
+    question->speedup = t.now_us / fmax(t.costs_us[best], 1);
+    return 0;
 }

@@ -11,5 +11,8 @@
 int explain_advice(struct task *task, struct session *s, const struct ast_node *query,
                    const struct planner_options *options, struct buf *out,
                    struct err *err) MUST_CHECK;
+/* Fills in the best index for a statement, whose parameters stay unknown. Nothing is executed. */
+int explain_advice_answer(struct task *task, struct session *s, struct index_question *question,
+                          struct err *err) MUST_CHECK;
 
 #endif

@@ -233,7 +233,9 @@ static bool run_at_leader(struct task *task, struct session *s, const struct for
      * the DDL, and the deadlock detector would not see that cycle. */
     object_unlock_to(task, s, 0);
     struct forward_answer answer;
+    s->monitor.is_forwarded = true;
     forward_channel_run(task, s, run, leader, hint->group, &answer, err);
+    s->monitor.is_forwarded = false;
     learn_from_proxy(s, key, &answer);
     if (answer.done.status == FORWARD_DECLINED)
         core->declined_until[leader] = s->core->now + FORWARD_SECOND;

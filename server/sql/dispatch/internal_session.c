@@ -4,8 +4,11 @@
 
 #include <string.h>
 
+#include "base/config/tool_session.h"
 #include "server/sql/catalog/node_catalog.h"
+#include "server/sql/command/explain_advice.h"
 #include "server/sql/dispatch/sql.h"
+#include "server/sql/history/index_question.h"
 
 /* A stand-in for a client connection that records only the last error. */
 struct own_client {
@@ -54,7 +57,17 @@ struct own_run {
     struct session_start start;
     struct own_client own;
     const char *sql;
+    struct index_question *question; /* It takes the place of `sql`. */
 };
+
+static void answer_question(struct task *task, struct session *s, struct own_run *run)
+{
+    session_message_begin(task, s, NULL, 0);
+    txn_enter(s, false);
+    (void)!explain_advice_answer(task, s, run->question, &run->own.err);
+    session_fail(task, s);
+    session_message_end(s, true);
+}
 
 static void run_session(struct task *task, void *arg)
 {
@@ -62,8 +75,48 @@ static void run_session(struct task *task, void *arg)
     struct session *s;
     if (session_create(task, run->node, &run->start, &s, &run->own.err))
         return;
-    session_query(task, s, run->sql, strlen(run->sql));
+    if (run->question)
+        answer_question(task, s, run);
+    else
+        session_query(task, s, run->sql, strlen(run->sql));
     session_destroy(task, s);
+}
+
+/* The caller sets the options and the work of `run`. */
+static int run_in_database(struct task *task, struct own_run *run, uint32_t db_oid, struct err *err)
+{
+    uint64_t number;
+    struct catalog *catalog = node_catalog_get(run->node->catalog, &number);
+    const struct cat_object *role = catalog_find(catalog, OID_ROLE_CAIRN),
+                            *db = catalog_find(catalog, db_oid);
+    run->own.client.ops = &own_ops;
+    run->start.client = &run->own.client;
+    run->start.user = role ? role->name : "";
+    run->start.database = db ? db->name : "";
+    run->start.client_address = "";
+    run->start.is_internal = true;
+    err_clear(&run->own.err);
+    /* Run the session in its own fiber. The end of a statement clears its fiber's cancellation, so
+     * on the caller's fiber it could lose a request to shut down the node. */
+    struct task_group group;
+    task_group_init(&group, task_core(task));
+    task_group_spawn(&group, TASK_TXN, "own_session", run_session, run);
+    int rc = task_group_wait(task, &group, err);
+    catalog_unref(catalog);
+    return rc;
+}
+
+int internal_session_advise(struct task *task, struct sql_node *node,
+                            struct index_question *question, struct err *err)
+{
+    const char *const options[] = {"statement_timeout",     "2s",
+                                   TOOL_SESSION_PLANS_ONLY, "on",
+                                   "search_path",           question->search_path};
+    struct own_run run = {
+        .node = node,
+        .start = {.n_options = sizeof options / sizeof *options, .options = options},
+        .question = question};
+    return run_in_database(task, &run, question->db_oid, err);
 }
 
 int internal_session_run_with_timeout(struct task *task, struct sql_node *node, uint32_t db_oid,
@@ -73,26 +126,11 @@ int internal_session_run_with_timeout(struct task *task, struct sql_node *node, 
     /* In a deadlock, the first transaction to check for it is aborted. The short deadlock_timeout
      * ensures that this internal session is aborted rather than a client's. */
     const char *const options[] = {"statement_timeout", timeout, "deadlock_timeout", "1ms"};
-    uint64_t number;
-    struct catalog *catalog = node_catalog_get(node->catalog, &number);
-    const struct cat_object *role = catalog_find(catalog, OID_ROLE_CAIRN),
-                            *db = catalog_find(catalog, db_oid);
-    struct own_run run = {.node = node, .own = {.client = {&own_ops}}, .sql = sql};
-    run.start = (struct session_start){.client = &run.own.client,
-                                       .user = role ? role->name : "",
-                                       .database = db ? db->name : "",
-                                       .client_address = "",
-                                       .n_options = sizeof options / sizeof *options,
-                                       .options = options,
-                                       .is_internal = true};
-    err_clear(&run.own.err);
-    /* Run the session in its own fiber. The end of a statement clears its fiber's cancellation, so
-     * on the caller's fiber it could lose a request to shut down the node. */
-    struct task_group group;
-    task_group_init(&group, task_core(task));
-    task_group_spawn(&group, TASK_TXN, "own_session", run_session, &run);
-    int rc = task_group_wait(task, &group, err);
-    catalog_unref(catalog);
+    struct own_run run = {
+        .node = node,
+        .start = {.n_options = sizeof options / sizeof *options, .options = options},
+        .sql = sql};
+    int rc = run_in_database(task, &run, db_oid, err);
     *failure = run.own.err;
     return rc;
 }

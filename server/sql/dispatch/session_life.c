@@ -15,6 +15,7 @@
 #include "server/sql/dispatch/internal_session.h"
 #include "server/sql/dispatch/lock_wait_log.h"
 #include "server/sql/dispatch/statement.h"
+#include "server/sql/history/deadlock_report.h"
 #include "server/sql/large_object/large_object.h"
 #include "server/sql/large_object/large_store.h"
 #include "server/sql/monitor/counters.h"
@@ -144,6 +145,7 @@ static void name_session(struct session *s)
 {
     s->pid = activity_number(s->sql_core);
     s->kv_client.process = s->pid;
+    s->kv_client.on_deadlock = deadlock_report;
     env_random(s->node->env, &s->secret, sizeof s->secret);
     env_random(s->node->env, &s->number, sizeof s->number);
     uint64_t seed;
@@ -171,6 +173,7 @@ static const struct session_above above = {.foreign_event = foreign_event,
                                            .follow_shared = ddl_temp_follow,
                                            .setting_text = utility_setting_text,
                                            .run_internal = internal_session_run_with_timeout,
+                                           .advise_index = internal_session_advise,
                                            .large_call = large_object_call,
                                            .large_set_owner = large_object_set_owner,
                                            .large_owned = large_store_owned,
@@ -188,6 +191,7 @@ int session_create(struct task *task, struct sql_node *node, const struct sessio
     s->client = start->client;
     s->is_background = start->is_internal;
     s->above = &above;
+    s->spill.whole = &node->spill;
     core_timer_init(&s->transaction_timer, NULL);
     routine_session_init(s);
     s->task = task;

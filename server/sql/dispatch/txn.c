@@ -14,6 +14,7 @@
 #include "server/sql/dispatch/forward.h"
 #include "server/sql/dispatch/lock_wait_log.h"
 #include "server/sql/dispatch/statement.h"
+#include "server/sql/history/schema_event.h"
 #include "server/sql/lock/object_lock.h"
 #include "server/sql/monitor/counters.h"
 #include "server/sql/monitor/stat_snapshot.h"
@@ -104,8 +105,10 @@ int txn_commit(struct task *task, struct session *s, struct err *err)
         t->kv = NULL;
         rc = kv_commit(task, kv, &commit_ts, err);
         wait_event_end(task, outer);
-        if (!rc && !catalog_overlay_empty(t->overlay))
+        if (!rc && !catalog_overlay_empty(t->overlay)) {
+            schema_event_commit(task, s, commit_ts);
             rc = ddl_after_commit(task, s, commit_ts, err);
+        }
         if (rc)
             portal_drop_since(task, s, 0, false);
     }

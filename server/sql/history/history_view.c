@@ -1,16 +1,20 @@
 #include "server/sql/history/history_view.h"
 
+#include <stdlib.h>
+
 #include "planner/catalog/role.h"
 #include "server/sql/history/insight.h"
+#include "server/sql/history/journal.h"
 #include "server/sql/session/session_role.h"
 
 /* The OIDs in history_view.def. The first three are in the order of enum node_tier. */
 enum { VIEW_HOUR = 13030, VIEW_DAY, VIEW_WEEK, VIEW_STATEMENTS, VIEW_INSIGHTS };
+enum { VIEW_WAITS = VIEW_INSIGHTS + 1, VIEW_DEADLOCKS, VIEW_EVENTS };
 enum { ROW_WORK_UNITS = 20 };
 
 bool history_view_exists(uint32_t oid)
 {
-    return oid >= VIEW_HOUR && oid <= VIEW_INSIGHTS;
+    return oid >= VIEW_HOUR && oid <= VIEW_EVENTS;
 }
 
 static void begin_row(struct task *task, struct system_rows *rows, uint32_t node, uint64_t time_us,
@@ -84,6 +88,69 @@ static int add_node(struct task *task, void *rows, uint32_t node,
     return task_check(task, err);
 }
 
+static const char *const field_columns[JOURNAL_FIELD_COUNT] = {
+#define JOURNAL_FIELD(column) #column,
+#include "server/sql/history/journal_field.def"
+#undef JOURNAL_FIELD
+};
+
+struct journal_view {
+    struct system_rows *rows;
+    bool has_spans;
+    bool is_read[JOURNAL_FIELD_COUNT];
+};
+
+static bool is_number(enum journal_field field)
+{
+    return field == FIELD_pid || field == FIELD_blocking_pid || field == FIELD_root_pid ||
+           field == FIELD_victim_pid || field == FIELD_queryid ||
+           field == FIELD_blocking_xact_start || field == FIELD_root_xact_start;
+}
+
+static void add_entry(void *arg, uint32_t node, const struct journal_entry *entry)
+{
+    const struct journal_view *view = arg;
+    struct system_rows *rows = view->rows;
+    const char *texts[JOURNAL_FIELD_COUNT];
+    system_row_begin(rows);
+    system_row_int(rows, "node_id", node);
+    system_row_int(rows, view->has_spans ? "first_seen" : "event_time",
+                   (int64_t)(entry->first_us - SQL_EPOCH_US));
+    if (view->has_spans) {
+        uint64_t sampled_ms = entry->sampled_us / 1000;
+        system_row_int(rows, "last_seen", (int64_t)(entry->last_us - SQL_EPOCH_US));
+        system_row_float(rows, "seconds", (double)sampled_ms / 1e3);
+    }
+    journal_entry_read(entry, texts);
+    for (int field = 0; field < JOURNAL_FIELD_COUNT; field++) {
+        if (!texts[field] || !view->is_read[field])
+            continue;
+        if (is_number(field))
+            system_row_int(rows, field_columns[field], strtoll(texts[field], NULL, 10));
+        else
+            system_row_text(rows, field_columns[field], texts[field]);
+    }
+}
+
+static int add_rows(struct task *task, struct session *s, uint32_t oid, struct system_rows *rows,
+                    struct node_set *missing, struct err *err)
+{
+    static const uint32_t streams[] = {
+        1 << JOURNAL_ACTIVITY | 1 << JOURNAL_LOCK_WAITS, 1 << JOURNAL_DEADLOCKS,
+        1 << JOURNAL_CLUSTER | 1 << JOURNAL_LEADERS | 1 << JOURNAL_SCHEMA | 1 << JOURNAL_JOBS};
+    if (oid == VIEW_INSIGHTS)
+        return insight_add_rows(task, s, rows, missing, err);
+    if (oid < VIEW_INSIGHTS) {
+        uint32_t parts = oid < VIEW_STATEMENTS ? HISTORY_TIER(oid - VIEW_HOUR) : HISTORY_USAGE;
+        return history_fetch_tables(task, s->node, parts, add_node, rows, missing, err);
+    }
+    struct journal_view view = {.rows = rows, .has_spans = oid == VIEW_WAITS};
+    for (int field = 0; field < JOURNAL_FIELD_COUNT; field++)
+        view.is_read[field] = system_rows_read_column(rows, field_columns[field]);
+    return history_fetch_journal(task, s->node, streams[oid - VIEW_WAITS], add_entry, &view,
+                                 missing, err);
+}
+
 int history_view_add_rows(struct task *task, struct session *s, uint32_t oid,
                           struct system_rows *rows, struct err *err)
 {
@@ -93,10 +160,7 @@ int history_view_add_rows(struct task *task, struct session *s, uint32_t oid,
         return err_hint(err, "Only members of pg_monitor or pg_read_all_stats can read it.");
     }
     struct node_set missing = NODE_SET_EMPTY;
-    uint32_t parts = oid < VIEW_STATEMENTS ? HISTORY_TIER(oid - VIEW_HOUR) : HISTORY_USAGE;
-    int rc = oid == VIEW_INSIGHTS
-                 ? insight_add_rows(task, s, rows, &missing, err)
-                 : history_fetch_tables(task, s->node, parts, add_node, rows, &missing, err);
+    int rc = add_rows(task, s, oid, rows, &missing, err);
     for (uint32_t id = 0; !rc && (id = node_set_next(missing, id));)
         session_notice(s, "WARNING", ERR_WARNING,
                        "the result is incomplete because node %u did not send its history", id);

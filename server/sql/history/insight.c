@@ -216,6 +216,7 @@ int insight_add_rows(struct task *task, struct session *s, struct system_rows *r
 {
     uint64_t number, interval_us = (uint64_t)s->node->defaults->s.history_interval * 1000;
     struct insight_report report = {.task = task,
+                                    .session = s,
                                     .catalog = node_catalog_get(s->node->catalog, &number),
                                     .rows = rows,
                                     .clock = {env_wall_us(task->env), interval_us},

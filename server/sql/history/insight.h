@@ -18,12 +18,14 @@ MUST_CHECK int insight_add_rows(struct task *task, struct session *s, struct sys
 
 struct insight_report {
     struct task *task;
+    const struct session *session;
     struct catalog *catalog;
     struct system_rows *rows;
     struct trend_clock clock;
     struct usage_log usage;       /* Of all nodes, in the order of usage_log_sort. */
     struct record_set statements; /* The texts and plans that insights need. */
     struct hashmap advised;       /* The missing indexes that have been reported. */
+    uint32_t question_count;      /* How often the index advisor has been asked. */
     struct buf evidence;          /* The JSON members of the next insight. */
     struct arena arena;
     struct err failure;

@@ -1,6 +1,8 @@
 /* insight_index.c: reports missing and unused indexes. */
 #include <stdlib.h>
 
+#include "planner/catalog/deparse/partition.h"
+#include "server/sql/history/index_question.h"
 #include "server/sql/history/insight.h"
 #include "server/sql/history/usage_sampler.h"
 #include "types/type/json.h"
@@ -11,6 +13,8 @@ enum {
     MISSING_ROWS_MIN = 5000,
     MISSING_SELECTIVITY = 100, /* The filter keeps at most one in this many rows. */
     MISSING_COLUMNS_MAX = 4,
+    MISSING_SPEEDUP_MIN = 2,
+    QUESTIONS_MAX = 200, /* It bounds the planning that one query of the insights causes. */
     UNUSED_INTERVALS_MIN = 10 * INTERVALS_PER_MINUTE,
     UNUSED_ACCESSES_MIN = 1000,
 };
@@ -37,12 +41,23 @@ static const char *qualify(struct insight_report *report, const struct cat_objec
 
 /* ---- missing indexes ---- */
 
-/* One operator of a sampled plan. */
+/* What a sampled plan has read of one table, including all of its partitions. */
 struct scan {
-    const char *table, *columns[MISSING_COLUMNS_MAX];
+    struct scan *next;
+    const struct cat_object *table;
+    const char *name, *columns[MISSING_COLUMNS_MAX];
     uint32_t column_count;
     bool has_expression; /* An index on a column does not serve a filter on lower(column). */
     double rows_kept, rows_read;
+};
+
+struct suspect {
+    struct insight_report *report;
+    const struct usage *usage;
+    const char *text;
+    struct catalog_view view;
+    struct scan *scans;
+    struct buf search_path;
 };
 
 bool insight_index_is_candidate(const struct insight_report *report, const struct usage *usage)
@@ -52,100 +67,66 @@ bool insight_index_is_candidate(const struct insight_report *report, const struc
            trend_is_recent(report->clock, usage->last_us, INTERVALS_PER_HOUR);
 }
 
-/* Returns whether the table has the filtered columns, and no index that starts with one of them. */
-static bool lacks_index(const struct cat_relation *table, const struct scan *scan)
+static const struct cat_object *find_root(const struct suspect *s, const struct cat_object *table)
 {
-    for (uint32_t i = 0; i < scan->column_count; i++) {
-        const struct cat_column *column = cat_column_named(table, scan->columns[i]);
-        if (!column)
-            return false;
-        for (uint32_t k = 0; k < table->n_indexes; k++) {
-            const struct cat_index *index = &table->indexes[k];
-            if (index->valid && index->n_keys && index->keys[0].attnum == column->attnum)
-                return false;
-        }
-    }
-    return true;
+    while (is_partition(table) && partition_parent(&s->view, table))
+        table = partition_parent(&s->view, table);
+    return table;
 }
 
-/* Returns the SQL name of the scanned table, or NULL if it needs no index. A plan does not name the
- * schema, so the name stays unqualified if several schemas have such a table. */
-static const char *find_table(struct insight_report *report, uint64_t db_oid,
-                              const struct scan *scan)
+static struct scan *find_scan(const struct suspect *s, const struct cat_object *table)
 {
-    const struct cat_object *table, *found = NULL;
-    uint32_t count = 0;
-    for (uint64_t at = 0; (table = catalog_next_of(report->catalog, CLASS_RELATION, &at));) {
-        task_tick(report->task, 1);
-        if (table->db_oid != db_oid || !table->relation || !table->relation->schema ||
-            strcmp(table->name, scan->table) != 0)
+    struct scan *scan = s->scans;
+    while (scan && scan->table != table)
+        scan = scan->next;
+    return scan;
+}
+
+/* A plan does not name the schema, so an operator counts for each table with that name. The schemas
+ * of these tables stand in for the statement's search path, which is not recorded. */
+static void add_operator(struct suspect *s, const struct scan *op)
+{
+    const struct cat_object *table;
+    for (uint64_t at = 0; op->name && (table = catalog_view_next(&s->view, CLASS_RELATION, &at));) {
+        task_tick(s->report->task, 1);
+        if (!table->relation->schema || strcmp(table->name, op->name) != 0)
             continue;
-        count++;
-        found = lacks_index(table->relation, scan) ? table : found;
+        table = find_root(s, table);
+        struct scan *scan = find_scan(s, table);
+        if (scan) {
+            scan->rows_read += op->rows_read;
+            scan->rows_kept += op->rows_kept;
+            continue;
+        }
+        scan = arena_memdup(&s->report->arena, op, sizeof *op);
+        scan->table = table;
+        scan->next = s->scans;
+        s->scans = scan;
+        buf_printf(&s->search_path, "%s,",
+                   quote(s->report, catalog_view_namespace_name(&s->view, table->namespace_oid)));
     }
-    if (!found)
-        return NULL;
-    return count > 1 ? quote(report, found->name) : qualify(report, found, found->name);
-}
-
-static void examine_scan(struct insight_report *report, const struct usage *usage, const char *text,
-                         const struct scan *scan)
-{
-    if (!scan->table || !scan->column_count || scan->has_expression ||
-        scan->rows_read < MISSING_ROWS_MIN ||
-        scan->rows_kept * MISSING_SELECTIVITY > scan->rows_read)
-        return;
-    struct arena *arena = &report->arena;
-    const char *table = find_table(report, usage->db_oid, scan), *columns = "";
-    if (!table)
-        return;
-    for (uint32_t i = 0; i < scan->column_count; i++)
-        columns =
-            arena_printf(arena, "%s%s%s", columns, i ? ", " : "", quote(report, scan->columns[i]));
-    char *key = arena_printf(arena, "%u %s %s", (uint32_t)usage->db_oid, table, columns);
-    if (hashmap_put(&report->advised, key, strlen(key), key))
-        return;
-    struct insight insight = {.kind = "missing_index",
-                              .severity = "warning",
-                              .subject = table,
-                              .db_oid = usage->db_oid,
-                              .query_id = usage->id,
-                              .since_us = usage->first_us};
-    insight.summary = arena_printf(
-        arena, "A statement reads %.0f rows of %s to find %.0f, without an index on %s.",
-        scan->rows_read, table, scan->rows_kept, columns);
-    insight.advice = arena_printf(
-        arena, "If the filter is an equality or a range, run CREATE INDEX CONCURRENTLY ON %s (%s);",
-        table, columns);
-    insight_put_text(report, "query", text);
-    insight_put_text(report, "filter_columns", columns);
-    insight_put_number(report, "rows_read", scan->rows_read);
-    insight_put_number(report, "rows_kept", scan->rows_kept);
-    insight_put_number(report, "calls", (double)usage->calls);
-    insight_put_number(report, "mean_ms", trend_per_call(usage->total_us, usage) / 1e3);
-    insight_add(report, &insight);
 }
 
 /* The members of an operator precede its children, so each brace ends the members of one. */
-void insight_index_add_missing(struct insight_report *report, const struct usage *usage,
-                               const struct stat_record *statement)
+static void read_plan(struct suspect *s, const char *plan)
 {
+    struct insight_report *report = s->report;
     struct json_reader json;
     struct scan scan = {0};
     struct buf member = {0};
-    json_open(&json, statement->plan, strlen(statement->plan), true);
+    json_open(&json, plan, strlen(plan), true);
     while (!report->failure.code && !json_next(&json, &report->failure) &&
            json.event != JSON_DONE) {
         const char *name = buf_text(&member), *value = buf_text(&json.value);
         task_tick(report->task, 1);
         if (json.event == JSON_OBJECT || json.event == JSON_OBJECT_END) {
-            examine_scan(report, usage, statement->text, &scan);
+            add_operator(s, &scan);
             scan = (struct scan){0};
         } else if (json.event == JSON_KEY) {
             buf_reset(&member);
             buf_put_text(&member, value);
         } else if (json.event == JSON_STRING && strcmp(name, "Relation Name") == 0) {
-            scan.table = arena_strdup(&report->arena, value);
+            scan.name = arena_strdup(&report->arena, value);
         } else if (json.event == JSON_STRING && strcmp(name, "Filter Columns") == 0 &&
                    scan.column_count < MISSING_COLUMNS_MAX) {
             scan.columns[scan.column_count++] = arena_strdup(&report->arena, value);
@@ -159,6 +140,97 @@ void insight_index_add_missing(struct insight_report *report, const struct usage
     }
     json_close(&json);
     buf_done(&member);
+}
+
+static void add_advice(const struct suspect *s, const struct cat_object *table,
+                       const struct scan *scan, const struct index_question *answer)
+{
+    struct insight_report *report = s->report;
+    struct arena *arena = &report->arena;
+    const char *name = qualify(report, table, table->name), *columns = "";
+    for (uint32_t i = 0; i < answer->key_count; i++) {
+        const struct cat_column *column = cat_column_at(table->relation, answer->attnums[i]);
+        if (!column)
+            return; /* The advisor has seen a newer catalog. */
+        columns =
+            arena_printf(arena, "%s%s%s", columns, i ? ", " : "", quote(report, column->name));
+    }
+    char *key = arena_printf(arena, "%u %s", table->oid, columns);
+    if (hashmap_put(&report->advised, key, strlen(key), key))
+        return;
+    struct insight insight = {.kind = "missing_index",
+                              .severity = "warning",
+                              .subject = name,
+                              .db_oid = s->usage->db_oid,
+                              .query_id = s->usage->id,
+                              .since_us = s->usage->first_us};
+    const char *found = scan->rows_kept < scan->rows_read
+                            ? arena_printf(arena, " to find %.0f", scan->rows_kept)
+                            : "";
+    insight.summary =
+        arena_printf(arena, "A statement reads %.0f rows of %s%s, without an index on %s.",
+                     scan->rows_read, name, found, columns);
+    insight.advice =
+        arena_printf(arena, "%s, run CREATE INDEX %sON %s (%s);",
+                     answer->statement == s->text ? "To make it faster"
+                                                  : "If the filter is an equality or a range",
+                     is_partitioned(table) ? "" : "CONCURRENTLY ", name, columns);
+    insight_put_text(report, "query", s->text);
+    insight_put_text(report, "filter_columns", columns);
+    insight_put_number(report, "rows_read", scan->rows_read);
+    insight_put_number(report, "rows_kept", scan->rows_kept);
+    insight_put_number(report, "calls", (double)s->usage->calls);
+    insight_put_number(report, "mean_ms", trend_per_call(s->usage->total_us, s->usage) / 1e3);
+    if (answer->statement == s->text)
+        insight_put_number(report, "predicted_speedup", answer->speedup);
+    insight_add(report, &insight);
+}
+
+/* Reports the index that the advisor finds for `statement`. Returns false if there is none. */
+static bool ask_advisor(struct suspect *s, const char *statement)
+{
+    struct insight_report *report = s->report;
+    struct index_question question = {
+        .db_oid = s->view.db_oid, .search_path = buf_text(&s->search_path), .statement = statement};
+    if (!statement || report->failure.code || ++report->question_count > QUESTIONS_MAX ||
+        report->session->above->advise_index(report->task, report->session->node, &question,
+                                             &report->failure) ||
+        question.speedup < MISSING_SPEEDUP_MIN)
+        return false;
+    const struct cat_object *table = catalog_find(report->catalog, question.table_oid);
+    const struct scan *scan = table ? find_scan(s, find_root(s, table)) : NULL;
+    if (!scan || scan->rows_read < MISSING_ROWS_MIN)
+        return false;
+    add_advice(s, table, scan, &question);
+    return true;
+}
+
+/* Without its constants, a narrow range looks wide, and some statements cannot be planned. An OR
+ * can need several indexes. The advisor is therefore asked about each column of a filter that has
+ * kept few rows. */
+static void ask_about_filter(struct suspect *s, const struct scan *scan)
+{
+    struct insight_report *report = s->report;
+    if (scan->has_expression || scan->rows_read < MISSING_ROWS_MIN ||
+        scan->rows_kept * MISSING_SELECTIVITY > scan->rows_read)
+        return;
+    for (uint32_t i = 0; i < scan->column_count; i++)
+        ask_advisor(s, arena_printf(&report->arena, "SELECT * FROM %s WHERE %s = $1",
+                                    qualify(report, scan->table, scan->table->name),
+                                    quote(report, scan->columns[i])));
+}
+
+void insight_index_add_missing(struct insight_report *report, const struct usage *usage,
+                               const struct stat_record *statement)
+{
+    struct suspect s = {report, usage, statement->text,
+                        .view = {.catalog = report->catalog, .db_oid = (uint32_t)usage->db_oid}};
+    read_plan(&s, statement->plan);
+    buf_put_text(&s.search_path, "public");
+    if (s.scans && !ask_advisor(&s, s.text))
+        for (const struct scan *scan = s.scans; scan; scan = scan->next)
+            ask_about_filter(&s, scan);
+    buf_done(&s.search_path);
 }
 
 /* ---- unused indexes ---- */

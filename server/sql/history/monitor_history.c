@@ -9,7 +9,10 @@
 #include "server/secure/hba.h"
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/history/history_codec.h"
+#include "server/sql/history/journal.h"
 #include "server/sql/history/usage_sampler.h"
+#include "server/sql/history/wait_sampler.h"
+#include "server/sql/monitor/ledger.h"
 #include "storage/tablet/store.h"
 
 enum {
@@ -27,13 +30,14 @@ struct totals {
 
 struct monitor_history {
     struct sql_node *node;
-    struct task *recorder;
+    struct task *recorder, *watcher, *writer;
     uint64_t interval_us;
     struct mutex mutex; /* Only the recorder changes `tables`, and it holds this mutex to do so. */
     struct history_tables tables;
     struct totals totals;           /* At the latest sample. */
     struct usage_log fresh;         /* The entries of the sample that is being taken. */
     struct usage_sampler *samplers; /* One for each core. */
+    bool has_counted;               /* Statements have run since the last ledger_tick. */
     bool has_unsaved_usage, has_save_failed;
     struct lock login_lock;
     struct usage_log logins; /* Since the latest sample. */
@@ -144,7 +148,7 @@ static void sample_usage(struct task *task, struct monitor_history *h, uint64_t 
     h->tables.usage = h->fresh;
     mutex_unlock(task, &h->mutex);
     h->fresh = (struct usage_log){0};
-    h->has_unsaved_usage = true;
+    h->has_unsaved_usage = h->has_counted = true;
 }
 
 /* A sample belongs to the step that contains the middle of the time that it covers. */
@@ -156,6 +160,7 @@ static void take_sample(struct task *task, struct monitor_history *h)
     uint64_t middle_us = h->totals.wall_us - elapsed_us / 2;
     sample_usage(task, h, h->totals.wall_us - elapsed_us, middle_us);
     sample_node(task, h, &before, middle_us);
+    h->has_counted |= h->totals.statement_us != before.statement_us;
 }
 
 void monitor_history_note_login(const struct session *s)
@@ -234,6 +239,54 @@ static void run_recorder(struct task *task, void *arg)
     }
 }
 
+/* A sample stands for the time since the previous one, unless the process was suspended. */
+static void run_watcher(struct task *task, void *node)
+{
+    enum { DELAYED_SAMPLES_MAX = 5 };
+    uint64_t period_us = journal_sample_us(node), before_us = env_mono_ns(task->env) / 1000;
+    struct err canceled;
+    while (!task_sleep(task, period_us * 1000, &canceled)) {
+        uint64_t passed_us = env_mono_ns(task->env) / 1000 - before_us;
+        before_us += passed_us;
+        wait_sampler_run(task, node,
+                         passed_us > DELAYED_SAMPLES_MAX * period_us ? period_us : passed_us);
+    }
+}
+
+/* It has its own fiber, so that a slow disk does not hold up the samples. */
+static void run_writer(struct task *task, void *arg)
+{
+    struct monitor_history *h = arg;
+    struct err canceled;
+    while (!task_sleep(task, journal_sample_us(h->node) * 1000, &canceled)) {
+        bool has_counted = h->has_counted;
+        h->has_counted = false;
+        journal_tick(task, h->node);
+        ledger_tick(task, h->node, has_counted);
+    }
+}
+
+/* Keeps the first sample from taking the restored counters for new work. */
+static void take_baseline(struct task *task, struct monitor_history *h)
+{
+    uint64_t number;
+    struct usage_log ignored = {0};
+    struct catalog *catalog = node_catalog_get(h->node->catalog, &number);
+    struct usage_sampling sampling = {.catalog = catalog, .out = &ignored, .is_baseline = true};
+    for (uint32_t i = 0; i < h->node->runtime->core_count; i++) {
+        sampling.sampler = &h->samplers[i];
+        core_call(task, h->node->runtime->cores[i], TASK_TXN, usage_sampler_run, &sampling);
+    }
+    catalog_unref(catalog);
+    buf_done(&ignored.entries);
+}
+
+static void stop_fiber(struct task *task, struct task *fiber)
+{
+    task_cancel(fiber, ERR_ADMIN_SHUTDOWN, "the server is shutting down");
+    task_join(task, fiber);
+}
+
 void monitor_history_open(struct task *task, struct sql_node *node)
 {
     struct monitor_history *h = mem_zalloc(1, sizeof *h);
@@ -246,8 +299,13 @@ void monitor_history_open(struct task *task, struct sql_node *node)
         usage_sampler_init(&h->samplers[i]);
     snprintf(h->path, sizeof h->path, "%s/HISTORY", node->store_path);
     load(task, h);
+    ledger_open(task, node);
+    take_baseline(task, h);
+    journal_open(task, node);
     h->totals = read_totals(node);
     h->recorder = task_spawn_joinable(task->core, TASK_BACKGROUND, "history", run_recorder, h);
+    h->watcher = task_spawn_joinable(task->core, TASK_TXN, "wait_sampler", run_watcher, node);
+    h->writer = task_spawn_joinable(task->core, TASK_BACKGROUND, "journal", run_writer, h);
     node->history = h;
 }
 
@@ -256,8 +314,13 @@ void monitor_history_close(struct task *task, struct sql_node *node)
     struct monitor_history *h = node->history;
     if (!h)
         return;
-    task_cancel(h->recorder, ERR_ADMIN_SHUTDOWN, "the server is shutting down");
-    task_join(task, h->recorder);
+    struct err logged;
+    stop_fiber(task, h->watcher);
+    stop_fiber(task, h->writer);
+    stop_fiber(task, h->recorder);
+    journal_close(task, node);
+    if (!store_log_stalled_ms(node->store))
+        (void)!ledger_save(task, node, &logged);
     take_sample(task, h);
     save(task, h);
     for (uint32_t i = 0; i < node->runtime->core_count; i++)

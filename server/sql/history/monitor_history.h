@@ -2,7 +2,7 @@
  *
  * One fiber on core 0 takes a sample at each multiple of history_interval on the wall clock, so the
  * steps of all nodes line up. The history is not replicated. A file that cannot be read or written
- * causes a warning and never stops the node.
+ * causes a warning and never stops the node. This module also drives the journal and the ledger.
  */
 #ifndef CAIRN_SERVER_SQL_HISTORY_MONITOR_HISTORY_H
 #define CAIRN_SERVER_SQL_HISTORY_MONITOR_HISTORY_H

@@ -106,7 +106,8 @@ static bool age_entry(struct usage *entry, uint64_t now_us, uint64_t interval_us
     static const struct {
         uint64_t age, step; /* In intervals. */
     } tiers[] = {{INTERVALS_PER_HOUR / 6, INTERVALS_PER_HOUR / 12},
-                 {INTERVALS_PER_DAY / 8, INTERVALS_PER_DAY / 8}};
+                 {INTERVALS_PER_DAY / 8, INTERVALS_PER_HOUR / 2},
+                 {INTERVALS_PER_DAY, INTERVALS_PER_DAY / 8}};
     for (size_t i = 0; entry->step_us && i < sizeof tiers / sizeof *tiers; i++) {
         uint64_t step_us = tiers[i].step * interval_us;
         uint64_t start_us = entry->time_us - entry->time_us % step_us;

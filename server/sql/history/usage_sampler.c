@@ -117,7 +117,7 @@ static void sample_statements(const struct usage_sampling *s, const struct recor
             continue;
         struct reading *reading = get_reading(s->sampler, record);
         if (reading->first_us != record->values[STATEMENT_FIRST_US]) {
-            if (++new_count > NEW_STATEMENTS_MAX)
+            if (++new_count > NEW_STATEMENTS_MAX && !s->is_baseline)
                 continue;
             *reading = (struct reading){.round = reading->round,
                                         .first_us = record->values[STATEMENT_FIRST_US]};

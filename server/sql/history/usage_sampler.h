@@ -16,6 +16,7 @@ struct usage_sampling {
     uint64_t time_us, step_us; /* The step that this sample belongs to. */
     const struct catalog *catalog;
     struct usage_log *out;
+    bool is_baseline; /* It only reads the restored counters, before any client runs. */
 };
 
 void usage_sampler_init(struct usage_sampler *sampler);

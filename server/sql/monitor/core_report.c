@@ -1,8 +1,6 @@
 /* core_report.c: turns the state of one core into records. */
 #include "server/sql/monitor/core_report.h"
 
-#include <math.h>
-
 #include "base/hash.h"
 #include "server/sql/monitor/counters.h"
 #include "server/sql/monitor/record_codec.h"
@@ -96,7 +94,8 @@ static void add_node(struct record_set *set, struct core *core)
     for (int i = 0; i < NODE_VALUE_COUNT; i++)
         values[i] -= sql->counters->at_reset[i];
     for (size_t i = 0; i < sizeof times / sizeof *times; i++)
-        values[times[i]] = fmax(sql->counters->at_reset[times[i]], (double)sql->node->boot_us);
+        values[times[i]] = sql->counters->at_reset[times[i]] > 0 ? sql->counters->at_reset[times[i]]
+                                                                 : (double)sql->node->boot_us;
 }
 
 static void add_current_state(struct task *task, uint32_t parts, struct record_set *set)

@@ -125,6 +125,24 @@ struct stat_record *counters_get_database(struct session *s)
     return get_object(s, &counters->databases, &counters->databases_kept, key);
 }
 
+void counters_add_searches(void *session, uint32_t table_oid, uint64_t storage, uint32_t searches,
+                           uint32_t rows)
+{
+    struct session *s = session;
+    const struct cat_object *table = catalog_view_object(&s->view, table_oid);
+    uint32_t index_oid = 0;
+    if (!s->settings->s.track_counts || !table || !table->relation)
+        return;
+    for (uint32_t i = 0; storage && i < table->relation->n_indexes; i++) {
+        const struct cat_index *index = &table->relation->indexes[i];
+        if (index->storage == storage || (index->primary && table->relation->storage == storage))
+            index_oid = index->oid;
+    }
+    double *values = counters_get_relation(s, table_oid, index_oid)->values;
+    values[RELATION_SCANS] += searches;
+    values[RELATION_ROWS_READ] += rows;
+}
+
 /* Proxies and the node's own sessions have no client address. */
 static bool is_client(const struct session *s)
 {
@@ -162,6 +180,7 @@ void counters_end_transaction(struct session *s, bool is_committed)
     if (s->txn.settings && s->settings->s.track_counts && is_client(s))
         counters_get_database(s)->values[is_committed ? DATABASE_COMMITS : DATABASE_ROLLBACKS]++;
     s->monitor.idle_since_ns = 0;
+    s->monitor.schema_notes = NULL;
     if (s->monitor.transaction_counts) {
         record_set_done(s->monitor.transaction_counts);
         free(s->monitor.transaction_counts);
@@ -180,6 +199,48 @@ void counters_list_backends(const struct sql_core *core, struct record_set *out)
         values[DATABASE_BACKENDS]++;
         values[DATABASE_SESSION_MS] +=
             measure_session_ms(s, record_values(&core->counters->databases, key));
+    }
+}
+
+/* The views subtract `at_reset`, so a negative value adds the earlier counts. */
+static void restore_node(struct counters *counters, const double *values, bool is_first_core)
+{
+    for (int i = 0; i < NODE_VALUE_COUNT; i++) {
+        if (i == NODE_WAL_RESET_US || i == NODE_BGWRITER_RESET_US || i == NODE_ARCHIVER_RESET_US ||
+            i == NODE_STATEMENTS_RESET_US)
+            counters->at_reset[i] = values[i];
+        else if (is_first_core)
+            counters->at_reset[i] = -values[i];
+    }
+}
+
+void counters_restore(struct task *task, void *records)
+{
+    enum { RECORD_WORK_UNITS = 50 };
+    const struct record_set *saved = records;
+    const struct sql_core *core = sql_core_of(task->core);
+    struct counters *counters = core->counters;
+    struct record_set *sets[] = {[RECORD_STATEMENT] = &counters->statements,
+                                 [RECORD_RELATION] = &counters->relations,
+                                 [RECORD_DATABASE] = &counters->databases};
+    uint32_t position = 0;
+    list_each(struct stat_record, old, &saved->records, link)
+    {
+        task_tick(task, RECORD_WORK_UNITS);
+        if (old->key.kind == RECORD_NODE)
+            restore_node(counters, old->values, task->core->index == 0);
+        if (old->key.kind >= RECORD_NODE ||
+            position++ % core->node->runtime->core_count != task->core->index)
+            continue;
+        struct record_set *set = sets[old->key.kind];
+        struct stat_record *record = record_get(set, old->key);
+        record_merge_values(record, old->values);
+        record_set_string(set, &record->text, old->text, old->text ? strlen(old->text) : 0);
+        record_set_string(set, &record->plan, old->plan, old->plan ? strlen(old->plan) : 0);
+        if (old->key.kind == RECORD_STATEMENT)
+            record->tag = (uint32_t)fmin(old->values[STATEMENT_CALLS] / 2, USAGE_MAX);
+        if (old->key.kind == RECORD_DATABASE)
+            record->values[DATABASE_BACKENDS] = 0;
     }
 }
 

@@ -36,5 +36,10 @@ void counters_end_transaction(struct session *s, bool is_committed);
 void counters_list_backends(const struct sql_core *core, struct record_set *out);
 /* Reads the core's share of RECORD_NODE since the node started. Core 0 reports for the store. */
 void counters_read_node(struct core *core, double values[NODE_VALUE_COUNT]);
+/* Adds the running core's share of a struct record_set that the node had before it restarted. */
+void counters_restore(struct task *task, void *records);
+/* Implements exec_env.count_searches for a session. */
+void counters_add_searches(void *session, uint32_t table_oid, uint64_t storage, uint32_t searches,
+                           uint32_t rows);
 
 #endif

@@ -6,6 +6,7 @@
 
 #include "server/sql/monitor/counters.h"
 #include "server/sql/monitor/gather.h"
+#include "server/sql/monitor/ledger.h"
 #include "server/sql/monitor/record_codec.h"
 #include "storage/tablet/node_fan_out.h"
 #include "storage/tablet/store.h"
@@ -30,14 +31,35 @@ static void remove_matching(struct record_set *set, const struct record_key *fil
     }
 }
 
-/* Resets the values from `first` up to `time`, which is the time of their reset. */
-static void reset_node_values(struct task *task, enum node_value first, enum node_value time)
+/* Returns whether the reset covers a value of RECORD_NODE, and sets *is_time if that value is the
+ * time of the reset. */
+static bool covers_node_value(const struct reset *reset, uint32_t value, bool *is_time)
+{
+    static const struct {
+        uint32_t first, time;
+    } ranges[RESET_SCOPE_COUNT] = {
+        [RESET_STATEMENTS] = {NODE_EVICTIONS, NODE_STATEMENTS_RESET_US},
+        [RESET_WAL] = {NODE_WAL_RECORDS, NODE_WAL_RESET_US},
+        [RESET_BGWRITER] = {NODE_BLOCKS_LOADED, NODE_BGWRITER_RESET_US},
+        [RESET_ARCHIVER] = {NODE_ARCHIVER_RESET_US, NODE_ARCHIVER_RESET_US},
+    };
+    const struct record_key *filter = &reset->filter;
+    uint32_t time = ranges[reset->scope].time;
+    *is_time = value == time;
+    if (reset->scope == RESET_STATEMENTS && (filter->db_oid || filter->role_oid || filter->id))
+        return false;
+    return time && value >= ranges[reset->scope].first && value <= time;
+}
+
+static void reset_node_values(struct task *task, const struct reset *reset)
 {
     double now[NODE_VALUE_COUNT] = {0};
+    bool is_time;
     counters_read_node(task->core, now);
-    now[time] = (double)env_wall_us(task->env);
-    for (uint32_t i = first; i <= time; i++)
-        sql_core_of(task->core)->counters->at_reset[i] = now[i];
+    for (uint32_t i = 0; i < NODE_VALUE_COUNT; i++)
+        if (covers_node_value(reset, i, &is_time))
+            sql_core_of(task->core)->counters->at_reset[i] =
+                is_time ? (double)env_wall_us(task->env) : now[i];
 }
 
 static void reset_relation(struct record_set *relations, const struct reset *reset)
@@ -62,8 +84,7 @@ static void reset_core(struct task *task, void *arg)
     switch (reset->scope) {
     case RESET_STATEMENTS:
         remove_matching(&counters->statements, filter);
-        if (!filter->db_oid && !filter->role_oid && !filter->id)
-            reset_node_values(task, NODE_EVICTIONS, NODE_STATEMENTS_RESET_US);
+        reset_node_values(task, reset);
         break;
     case RESET_DATABASE:
         remove_matching(&counters->relations, &database);
@@ -72,23 +93,48 @@ static void reset_core(struct task *task, void *arg)
             (double)env_wall_us(task->env);
         break;
     case RESET_WAL:
-        reset_node_values(task, NODE_WAL_RECORDS, NODE_WAL_RESET_US);
-        break;
     case RESET_BGWRITER:
-        reset_node_values(task, NODE_BLOCKS_LOADED, NODE_BGWRITER_RESET_US);
-        break;
     case RESET_ARCHIVER:
-        reset_node_values(task, NODE_ARCHIVER_RESET_US, NODE_ARCHIVER_RESET_US);
+        reset_node_values(task, reset);
         break;
     default:
         reset_relation(&counters->relations, reset);
     }
 }
 
+/* Resets the last known counts of a node, which would otherwise return when the node is absent. */
+static void reset_report(struct record_set *report, void *arg)
+{
+    const struct reset *reset = arg;
+    struct stat_record *node = record_find(report, (struct record_key){RECORD_NODE});
+    bool is_time;
+    if (node) {
+        for (uint32_t i = 0; i < NODE_VALUE_COUNT; i++)
+            if (covers_node_value(reset, i, &is_time))
+                node->values[i] = is_time ? (double)env_wall_us(reset->node->env) : 0;
+    } else if (reset->scope == RESET_RELATION) {
+        reset_relation(report, reset);
+    } else if (reset->scope == RESET_DATABASE) {
+        remove_matching(report, &(struct record_key){.db_oid = reset->filter.db_oid});
+    } else {
+        remove_matching(report, &reset->filter);
+    }
+}
+
 static void reset_this_node(struct task *task, struct reset *reset)
 {
+    static const uint32_t kinds[RESET_SCOPE_COUNT] = {
+        [RESET_STATEMENTS] = GATHER(RECORD_STATEMENT) | GATHER(RECORD_NODE),
+        [RESET_DATABASE] = GATHER(RECORD_RELATION) | GATHER(RECORD_DATABASE),
+        [RESET_RELATION] = GATHER(RECORD_RELATION),
+        [RESET_WAL] = GATHER(RECORD_NODE),
+        [RESET_BGWRITER] = GATHER(RECORD_NODE),
+        [RESET_ARCHIVER] = GATHER(RECORD_NODE),
+    };
     for (uint32_t i = 0; i < reset->node->runtime->core_count; i++)
         core_call(task, reset->node->runtime->cores[i], TASK_TXN, reset_core, reset);
+    if (kinds[reset->scope])
+        ledger_edit(task, reset->node, kinds[reset->scope], reset_report, reset);
 }
 
 static int serve_reset(struct task *task, void *ctx, const struct rpc_in *in, struct rpc_out *out,
@@ -100,9 +146,10 @@ static int serve_reset(struct task *task, void *ctx, const struct rpc_in *in, st
     reset.filter = record_codec_take_key(&request);
     if (request.bad || version != MONITOR_MESSAGE_VERSION || reset.scope >= RESET_SCOPE_COUNT)
         return err_set(err, ERR_PROTOCOL_VIOLATION, "malformed request to reset statistics");
-    /* A node that is starting has no counters yet, and one that is stopping loses them. */
     if (atomic_load(&reset.node->accepting))
         reset_this_node(task, &reset);
+    else if (out)
+        return err_set(err, ERR_CANNOT_CONNECT_NOW, "the node is starting or stopping");
     return 0;
 }
 

@@ -5,6 +5,7 @@
 
 #include "base/config/optimization.h"
 #include "base/mem.h"
+#include "server/sql/monitor/ledger.h"
 
 struct collection {
     struct collection *next;
@@ -57,13 +58,13 @@ static struct collection *get_collection(struct session *s, uint32_t parts)
     return *at;
 }
 
-static void report_missing(struct session *s, struct stat_snapshot *snapshot)
+static void report_missing(struct session *s, struct stat_snapshot *snapshot, bool has_last_known)
 {
     struct node_set unreported = node_set_minus(snapshot->missing, snapshot->reported);
     for (uint32_t id = 0; (id = node_set_next(unreported, id));) {
         struct err warning;
-        err_set(&warning, ERR_WARNING, "the statistics of node %u are missing from this result",
-                id);
+        err_set(&warning, ERR_WARNING, "the statistics of node %u are %s this result", id,
+                has_last_known ? "out of date in" : "missing from");
         err_hint(&warning, "The node is down, does not answer, or runs an older release. Run "
                            "\"cairnctl status\".");
         session_notice_err(s, "WARNING", &warning);
@@ -75,6 +76,7 @@ int stat_snapshot_get(struct task *task, struct session *s, uint32_t parts,
                       const struct record_set **out, struct err *err)
 {
     struct collection *c = get_collection(s, parts);
+    bool is_kept = ledger_covers(s->node, parts);
     /* Sizes change only at a commit, and the sizes of a missing node have a substitute. */
     bool is_sizes = parts & GATHER(RECORD_TABLET);
     if (env_mono_ns(task->env) >= c->expires_ns ||
@@ -82,13 +84,15 @@ int stat_snapshot_get(struct task *task, struct session *s, uint32_t parts,
         c->expires_ns = 0;
         record_set_done(&c->set);
         record_set_init(&c->set, &s->account);
-        if (gather_cluster(task, s->node, parts, &c->set, &s->monitor.snapshot->missing, err))
+        struct node_set *missing = &s->monitor.snapshot->missing;
+        if (is_kept ? ledger_gather(task, s->node, parts, &c->set, missing, err)
+                    : gather_cluster(task, s->node, parts, &c->set, missing, err))
             return err->code;
         c->portal_count = s->portal_count;
         c->expires_ns = env_mono_ns(task->env) + (uint64_t)OPTIMIZATION(statistics_cache_us) * 1000;
     }
     if (!is_sizes)
-        report_missing(s, s->monitor.snapshot);
+        report_missing(s, s->monitor.snapshot, is_kept && !(parts & GATHER_BY_NODE));
     *out = &c->set;
     return 0;
 }

@@ -80,7 +80,7 @@ static void add_row(struct view *v, const struct stat_record *sum, const struct 
         return;
     }
     view_set_int(v, "queryid", (int64_t)key->id);
-    view_set_text(v, "query", latest->text);
+    view_set_text(v, "query", v->flags & VIEW_WITHOUT_TEXT ? NULL : latest->text);
     if (key->sub_id)
         view_set_int(v, "planid", (int64_t)key->sub_id);
     view_set_time(v, "sampled_at", latest->values[STATEMENT_SAMPLED_US]);

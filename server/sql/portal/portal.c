@@ -14,6 +14,7 @@
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/learn/learning.h"
 #include "server/sql/lock/object_lock.h"
+#include "server/sql/monitor/counters.h"
 #include "server/sql/plan/plan_guard.h"
 #include "server/sql/portal/auto_explain.h"
 #include "server/sql/portal/portal_access.h"
@@ -44,6 +45,7 @@ static struct portal *new_portal(struct session *s, const char *name)
     p->arena = arena;
     p->name = name ? arena_strdup(&p->arena, name) : NULL;
     p->account = statement_account(s);
+    p->host.session = s;
     p->number = s->portal_count++;
     p->view_number = s->view_number;
     p->view_changes = s->view_changes;
@@ -396,7 +398,7 @@ int portal_open(struct task *task, struct session *s, struct portal *p, bool def
                            .system = &p->host.system,
                            .remote = p->reads_locally ? NULL : s->node->remote,
                            .account = &p->account,
-                           .spill = &s->node->spill,
+                           .spill = session_spill(s),
                            .row_id = session_row_id,
                            .row_id_in_bucket = session_row_id_in_bucket,
                            .lanes = allowed_lanes(s),
@@ -408,6 +410,7 @@ int portal_open(struct task *task, struct session *s, struct portal *p, bool def
                            .before = p->before,
                            .row_id_ctx = s->node,
                            .foreign = s->above->foreign_event,
+                           .count_searches = counters_add_searches,
                            .foreign_ctx = s,
                            .triggers = session_triggers(s)};
     rc = exec_open(p->plan->exec, &env, &p->exec, err);
@@ -512,7 +515,7 @@ static int deliver(struct task *task, struct session *s, struct portal *p,
 static int store_batch(struct task *task, struct portal *p, struct batch *batch, struct err *err)
 {
     if (!p->stored)
-        p->stored = batch_store_create(&p->account, &sql_core_of(task->core)->node->spill);
+        p->stored = batch_store_create(&p->account, session_spill(p->host.session));
     int rc = batch_store_add(task, p->stored, batch, err);
     p->stored_rows = batch_store_rows(p->stored);
     if (rc)

@@ -3,6 +3,7 @@
 #include "server/sql/portal/retry_point.h"
 
 #include "base/config/optimization.h"
+#include "base/metric.h"
 #include "server/sql/lock/object_lock.h"
 #include "server/sql/sequence/sequence.h"
 #include "server/sql/session/advisory.h"
@@ -66,6 +67,7 @@ static void restore_settings(struct session_settings **settings, struct session_
 void retry_point_restore(struct task *task, const struct retry_point *point, struct session *s,
                          enum kv_retry retry)
 {
+    metric_add(task->core->metrics, METRIC_sql_retries, 1);
     portal_drop_since(task, s, point->portal_count, false);
     advisory_undo(task, s, point->advisory_steps);
     if (retry == KV_RETRY_GATE || retry == KV_RETRY_TXN)

@@ -10,12 +10,13 @@
 #include "server/sql/session/login_facts.h"
 #include "server/sql/session/session_forward.h"
 #include "server/sql/session/session_locks.h"
+#include "server/sql/session/session_txid.h"
 #include "storage/tablet/store.h"
 
 enum { METHOD_LIST = 170, METHOD_END = 171, NODE_SPAN = 10000000, MESSAGE_VERSION = 1 };
 enum { HIGH_NODE_FIRST = NODE_MASK_MAX + 1, HIGH_NODE_SPAN = NODE_SPAN / 2 };
 /* Of a list of sessions: with what each has locked, and its TLS, for who asks by that number. */
-enum { WITH_LOCKS = 2, WITH_TLS = 3 };
+enum { WITH_LOCKS = 2, WITH_TLS = 3, WITH_XIDS = 4 };
 #define ANSWER_NS UINT64_C(1000000000)
 
 static uint32_t self(const struct sql_node *node)
@@ -125,7 +126,7 @@ static void describe_wait_event(enum wait_event event, struct session_info *out)
     snprintf(out->wait_event, sizeof out->wait_event, "%s", names[event][1]);
 }
 
-static void describe_session(const struct session *s, struct arena *arena, struct session_info *out)
+void activity_describe(const struct session *s, struct session_info *out)
 {
     bool active = s->activity == SESSION_ACTIVE;
     *out = (struct session_info){.pid = s->pid,
@@ -135,6 +136,7 @@ static void describe_session(const struct session *s, struct arena *arena, struc
                                  .transaction_us = s->transaction_us,
                                  .statement_us = s->statement_us,
                                  .activity_us = s->activity_us};
+    out->is_well_formed = !s->has_syntax_error;
     memcpy(out->database, s->database, sizeof out->database);
     memcpy(out->role, s->session_role, sizeof out->role);
     memcpy(out->client_address, s->client_address, sizeof out->client_address);
@@ -163,6 +165,19 @@ static void describe_session(const struct session *s, struct arena *arena, struc
         snprintf(out->wait_event, sizeof out->wait_event, "%s",
                  wait == ADMIT_WAIT_CPU ? "CPU" : "Memory");
     }
+}
+
+/* A transaction that has written gets its ID only now, which keeps that work from every write. */
+static void describe_session(struct session *s, struct arena *arena, struct session_info *out)
+{
+    activity_describe(s, out);
+    if (session_has_txid(s) && !session_is_proxy(s))
+        out->xid = (uint32_t)session_txid(s);
+    if (s->txn.kv && s->txn.ran_statement && s->txn.isolation != KV_READ_COMMITTED &&
+        s->transaction_us)
+        out->xmin = (uint32_t)session_txid_at(s->node, s->transaction_us);
+    else if (s->activity == SESSION_ACTIVE)
+        out->xmin = (uint32_t)session_txid_at(s->node, s->statement_us);
     list_locks(s, arena, out);
     if (s->login && s->login->has_tls)
         describe_tls(&s->login->tls, &out->tls);
@@ -249,6 +264,11 @@ static void put_info(struct buf *out, const struct session_info *i, uint8_t vers
     buf_put_le32(out, i->tls.bits);
     for (int k = 0; k < 5; k++)
         put_text(out, of_tls[k]);
+    if (version < WITH_XIDS)
+        return;
+    buf_put_le32(out, i->xid);
+    buf_put_le32(out, i->xmin);
+    buf_put_u8(out, i->is_well_formed);
 }
 
 static void take_text(struct buf_reader *in, char *out, size_t size)
@@ -310,6 +330,11 @@ static void take_info(struct buf_reader *in, uint8_t version, struct arena *aren
     take_text(in, i->tls.client_dn, sizeof i->tls.client_dn);
     take_text(in, i->tls.client_serial, sizeof i->tls.client_serial);
     take_text(in, i->tls.issuer_dn, sizeof i->tls.issuer_dn);
+    if (version < WITH_XIDS)
+        return;
+    i->xid = buf_take_le32(in);
+    i->xmin = buf_take_le32(in);
+    i->is_well_formed = buf_take_u8(in);
 }
 
 static int serve_list(struct task *task, void *ctx, const struct rpc_in *in, struct rpc_out *out,
@@ -324,7 +349,7 @@ static int serve_list(struct task *task, void *ctx, const struct rpc_in *in, str
     }
     list_here(task, ctx, &call);
     uint8_t version = in->msg_len && in->msg[0] >= WITH_LOCKS ? in->msg[0] : MESSAGE_VERSION;
-    version = version < WITH_TLS ? version : WITH_TLS;
+    version = version < WITH_XIDS ? version : WITH_XIDS;
     buf_put_u8(&out->msg, version);
     buf_put_le32(&out->msg, call.n);
     for (uint32_t i = 0; i < call.n; i++)
@@ -379,7 +404,7 @@ static void ask_for_list(struct task *task, void *arg)
     struct asked *a = arg;
     struct err err;
     struct buf msg = {0};
-    buf_put_u8(&msg, WITH_TLS);
+    buf_put_u8(&msg, WITH_XIDS);
     a->answered = !ask(task, a->node, a->to, METHOD_LIST, &msg, &a->reply, &err);
     buf_done(&msg);
     if (!a->answered)
@@ -392,7 +417,7 @@ static void take_list(struct asked *a, struct list_call *call)
     struct buf_reader in = buf_reader_of(a->reply.msg, a->reply.msg_len);
     uint8_t version = buf_take_u8(&in);
     uint32_t n = buf_take_le32(&in);
-    for (uint32_t i = 0; i < n && !in.bad && version <= WITH_TLS; i++) {
+    for (uint32_t i = 0; i < n && !in.bad && version <= WITH_XIDS; i++) {
         struct session_info info;
         take_info(&in, version, call->arena, &info);
         if (!in.bad)

@@ -32,11 +32,15 @@ struct session_info {
     char wait_type[16], wait_event[32]; /* "" = it runs */
     char query[1024];
     uint64_t connected_us, transaction_us, statement_us, activity_us; /* wall clock; 0 = none */
+    uint32_t xid, xmin;  /* 0 = none */
+    bool is_well_formed; /* No syntax error has been found in `query`. */
     uint32_t n_locks;
     struct session_lock *locks;
     struct session_tls tls;
 };
 
+/* Describes a session of the running core, except for its locks, TLS and transaction IDs. */
+void activity_describe(const struct session *s, struct session_info *out);
 /* Takes a free number for a session of the running core. */
 uint32_t activity_number(struct sql_core *core);
 /* Returns the number of the node that assigns this process ID. */

@@ -70,7 +70,7 @@ static const struct pg_group cost_based_vacuum_delay = {
     "Resource Usage / Cost-Based Vacuum Delay",
     "compaction removes old row versions automatically"};
 static const struct pg_group disk = {"Resource Usage / Disk",
-                                     "statements spill as much as they need"};
+                                     "temp_file_limit bounds temporary files"};
 static const struct pg_group kernel_resources = {"Resource Usage / Kernel Resources",
                                                  "only the operating system limits open files"};
 static const struct pg_group memory = {"Resource Usage / Memory",

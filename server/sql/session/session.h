@@ -88,6 +88,8 @@ struct sql_node {
     struct notify_node *notify; /* server/sql/notify */
     struct login_node *login;   /* server/sql/login; NULL: --insecure */
     struct monitor_history *history; /* server/sql/history */
+    struct journal *journal;         /* history/journal.h */
+    struct ledger *ledger;           /* monitor/ledger.h */
     struct backup_status *backups; /* status/backup_status.h; only core 0 uses it */
     struct zone_cache *zones;
     struct learning *_Atomic learning; /* learn/learning.h */
@@ -258,6 +260,7 @@ struct session {
 
     struct mem_account account;
     struct admit_ticket ticket;
+    struct spill_space spill; /* see session_spill */
     struct arena message_arena; /* reset at every message */
     struct prng random;
     bool random_seeded;
@@ -370,6 +373,12 @@ void session_notice_err(struct session *s, const char *severity, const struct er
 /* now() and statement_timestamp() clocks: us since 2000-01-01. */
 int64_t session_clock(struct session *s);
 uint64_t session_row_id(void *sql_node);
+/* Returns the session's share of the temporary files, under its current temp_file_limit. */
+static inline struct spill_space *session_spill(struct session *s)
+{
+    atomic_store_explicit(&s->spill.limit_kb, s->settings->s.temp_file_limit, memory_order_relaxed);
+    return &s->spill;
+}
 /* 0A000 "<what> is not supported". */
 int session_unsupported(struct err *err, const char *what);
 /* 25001 "<what> cannot run inside a transaction block", nor behind another statement of a pipeline.

@@ -8,6 +8,7 @@
 #include "types/expr/host.h"
 
 struct routine_above;
+struct index_question;
 struct session;
 struct sql_node;
 
@@ -32,6 +33,9 @@ struct session_above {
     /* Runs SQL in a new session (see dispatch/internal_session.h). */
     int (*run_internal)(struct task *task, struct sql_node *node, uint32_t db_oid, const char *sql,
                         const char *timeout, struct err *failure, struct err *err);
+    /* Asks the index advisor about a statement of any database (dispatch/internal_session.h). */
+    int (*advise_index)(struct task *task, struct sql_node *node, struct index_question *question,
+                        struct err *err);
     /* The callbacks for large objects (see large_object/large_object.h and large_store.h). */
     int (*large_call)(struct task *task, struct session *s, enum host_func func,
                       const struct datum *args, struct arena *arena, struct datum *out,

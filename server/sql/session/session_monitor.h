@@ -2,6 +2,7 @@
 #ifndef CAIRN_SERVER_SQL_SESSION_SESSION_MONITOR_H
 #define CAIRN_SERVER_SQL_SESSION_SESSION_MONITOR_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 /* The numbers of these two enums are sent between nodes. */
@@ -45,6 +46,9 @@ struct session_monitor {
     struct stat_snapshot *snapshot;
     struct session_progress progress;
     enum session_ending ending;
+    struct schema_note *schema_notes; /* The transaction's DDL statements, in its arena. */
+    uint64_t last_deadlock;           /* A hash that identifies the deadlock recorded last. */
+    bool is_forwarded;                /* A proxy on another node runs the statement. */
 };
 
 #endif

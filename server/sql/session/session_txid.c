@@ -44,6 +44,12 @@ int64_t session_txid(struct session *s)
     return (int64_t)s->txn.txid;
 }
 
+uint64_t session_txid_at(const struct sql_node *node, uint64_t wall_us)
+{
+    uint64_t tick = wall_us > EPOCH_US ? (wall_us - EPOCH_US) / TICK_US : 0;
+    return first_txid(tick, store_has_high_numbers(node->store));
+}
+
 bool session_has_txid(const struct session *s)
 {
     return s->txn.txid || (s->txn.kv && kv_txn_wrote(s->txn.kv));

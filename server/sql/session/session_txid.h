@@ -18,6 +18,8 @@
 
 /* Returns the transaction's ID, which is assigned on the first call. */
 int64_t session_txid(struct session *s);
+/* Returns the lowest ID that any node assigns at a time of the wall clock. */
+uint64_t session_txid_at(const struct sql_node *node, uint64_t wall_us);
 /* Returns true if the transaction has been assigned an ID or has written data. */
 bool session_has_txid(const struct session *s);
 

@@ -7,6 +7,7 @@
 #include <strings.h>
 
 #include "base/err_text.h"
+#include "base/metric.h"
 #include "base/password_text.h"
 #include "base/runtime/log_session.h"
 #include "base/utf8.h"
@@ -147,6 +148,8 @@ void statement_log_error(struct sql_node *node, struct session *s, const char *c
     struct log *log = node->log;
     if (s && error->code == ERR_INSUFFICIENT_PRIVILEGE)
         audit_refusal(s, error);
+    if (s && error->code == ERR_SERIALIZATION_FAILURE)
+        metric_add(s->core->metrics, METRIC_txn_serialization_failures, 1);
     if (s)
         s->has_syntax_error |= error->code == ERR_SYNTAX_ERROR;
     if (settings->log_min_error_statement > (is_fatal ? FATAL : ERROR) || !log_wants(log, LOG_INFO))

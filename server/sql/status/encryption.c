@@ -8,6 +8,8 @@
 #include "base/crypto/keyring.h"
 #include "base/json_writer.h"
 #include "base/mem.h"
+#include "server/sql/history/journal.h"
+#include "server/sql/monitor/ledger.h"
 #include "storage/kv_cluster_version.h"
 #include "storage/tablet/store_reencrypt.h"
 
@@ -127,6 +129,10 @@ static void run_rewrite(struct task *task, void *arg)
     while (!rc && number != keyring_current(e->ring)) {
         number = keyring_current(e->ring);
         rc = store_reencrypt(task, e->node->store, number, &err);
+        if (!rc)
+            rc = ledger_save(task, e->node, &err);
+        if (!rc)
+            rc = journal_rewrite(task, e->node, &err);
         mutex_lock_always(task, &e->writing);
         if (!rc)
             rc = keyring_note_renewed(task, e->ring, number, &err);

@@ -451,6 +451,9 @@ bool kv_txn_may_jump_queue(struct kv_txn *txn)
 
 int txn_fail_deadlock(const struct kv_txn *txn, struct err *err)
 {
+    struct kv_client *client = txn->options.client;
+    if (client && client->on_deadlock)
+        client->on_deadlock(client, txn->report ? txn->report : "");
     err_set(err, ERR_DEADLOCK_DETECTED, "deadlock detected");
     return txn->report ? err_detail(err, "%s", txn->report) : ERR_DEADLOCK_DETECTED;
 }

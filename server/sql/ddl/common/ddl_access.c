@@ -10,6 +10,7 @@
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/object_class.h"
 #include "planner/catalog/routine.h"
+#include "server/sql/history/schema_event.h"
 #include "server/sql/session/audit.h"
 #include "storage/kv_cluster_version.h"
 #include "types/stored/stored_text.h"
@@ -277,6 +278,10 @@ void ddl_access_end(struct ddl *d, const struct ast_node *stmt, int rc, const st
     uint32_t traits = statement_traits(stmt);
     if ((traits & STMT_NOT_AUDITED) || rc == ERR_SERIALIZATION_FAILURE)
         return;
+    if (!rc)
+        schema_event_note(d->s, has_text ? d->text + stmt->start : "",
+                          has_text ? stmt->end - stmt->start : 0, (const void *)d->changed.data,
+                          (uint32_t)(d->changed.len / sizeof(uint32_t)));
     uint8_t class = (traits & STMT_CHANGES_ACCESS ? AUDIT_ROLE : AUDIT_DDL) |
                     (traits & STMT_AUDITED_AS_WRITE ? AUDIT_WRITE : 0);
     audit_statement(
