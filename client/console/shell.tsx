@@ -13,6 +13,7 @@ import { insightsPage } from "./pages/insights";
 import { jobsPage } from "./pages/jobs";
 import { nodePage, nodesPage } from "./pages/nodes";
 import { overviewPage } from "./pages/overview";
+import { historyPage } from "./pages/past";
 import { sessionsPage } from "./pages/sessions";
 import { statementPage } from "./pages/statement";
 import { statementsPage } from "./pages/statements";
@@ -44,6 +45,7 @@ const SECTIONS: Section[] = [
   { name: "jobs", title: "Jobs", pages: { jobs: jobsPage } },
   { name: "insights", title: "Insights", pages: { insights: insightsPage } },
   { name: "sql", title: "SQL editor", pages: { sql: editorPage } },
+  { name: "history", title: "History", pages: { history: historyPage } },
 ];
 
 function currentSection(): Section | undefined {

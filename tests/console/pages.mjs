@@ -17,6 +17,7 @@ const PAGES = {
   sessions: MARKUP,
   jobs: "No replica is moving",
   insights: "What Cairn has noticed",
+  history: "Active sessions",
   sql: "Results appear here",
   constructor: "There is no such page",
 };

@@ -30,6 +30,9 @@ interface ChartStyle {
   format: Formatter;
   type?: "line" | "bar";
   max?: number;
+  isStacked?: boolean;
+  /** Receives the time that the user has clicked. */
+  onPick?: (time: number) => void;
 }
 
 export function Swatch({ color }: { color: number }): JSX.Element {
@@ -65,7 +68,8 @@ function byteStep({ series }: ChartData): number {
   return 2 ** Math.ceil(Math.log2(largest / 4));
 }
 
-function buildOptions(data: ChartData, { format, max }: ChartStyle): ChartOptions<"line" | "bar"> {
+function buildOptions(data: ChartData, style: ChartStyle): ChartOptions<"line" | "bar"> {
+  const { format, max, isStacked, onPick } = style;
   const isTime = typeof data.x[0] === "number";
   const ticks = {
     color: themeValue("muted"),
@@ -77,11 +81,13 @@ function buildOptions(data: ChartData, { format, max }: ChartStyle): ChartOption
     animation: false,
     maintainAspectRatio: false,
     interaction: { mode: "index", intersect: false },
+    onClick: (_, [bar]) => bar && onPick?.(Number(data.x[bar.index])),
     scales: {
       x: isTime
         ? {
             type: "linear",
             bounds: "data",
+            stacked: isStacked,
             grid,
             afterBuildTicks: placeTimeTicks,
             min: data.x.length === 1 ? Number(data.x[0]) - 60_000 : undefined,
@@ -91,6 +97,7 @@ function buildOptions(data: ChartData, { format, max }: ChartStyle): ChartOption
         : { type: "category", grid, ticks: { ...ticks, maxRotation: 45 } },
       y: {
         beginAtZero: true,
+        stacked: isStacked,
         max,
         grid: { color: themeValue("line"), drawBorder: false, drawTicks: false },
         ticks: {
@@ -119,9 +126,10 @@ function buildOptions(data: ChartData, { format, max }: ChartStyle): ChartOption
 
 function buildDataset(
   { label, color, values }: Series,
-  { type }: ChartStyle,
+  { type, isStacked }: ChartStyle,
 ): ChartDataset<"line" | "bar", (number | null)[]> {
   const stroke = themeValue(`series-${color % COLOR_COUNT}`);
+  if (isStacked) return { label, data: values, backgroundColor: stroke, categoryPercentage: 1 };
   if (type === "bar")
     return { label, data: values, backgroundColor: stroke, borderRadius: 3, maxBarThickness: 56 };
   // A value between two gaps has no line, so it needs a point.
@@ -179,7 +187,7 @@ export class ChartView {
         <span>
           <Swatch color={color} />
           {label}{" "}
-          {typeof data.x[0] === "number" && (
+          {typeof data.x[0] === "number" && !this.style.isStacked && (
             <b>{this.style.format(values.at(-1) ?? values.at(-2))}</b>
           )}
         </span>

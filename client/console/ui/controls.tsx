@@ -9,7 +9,7 @@ const TYPING_PAUSE_MS = 150;
 interface ChoiceProps<Key extends string> {
   label: string;
   options: Record<Key, string>;
-  value: Key;
+  value: Key | undefined;
   onChange: (value: Key) => void;
 }
 
@@ -21,7 +21,7 @@ export function Choice<Key extends string>({
   onChange,
 }: ChoiceProps<Key>): JSX.Element {
   const group = <div class="choice" role="group" aria-label={label} />;
-  const draw = (chosen: Key): void =>
+  const draw = (chosen?: Key): void =>
     patch(
       group,
       (Object.keys(options) as Key[]).map((key) => (

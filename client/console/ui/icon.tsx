@@ -11,6 +11,7 @@ const PATHS = {
   jobs: `${CIRCLE}M12 7v5l3 2`,
   insights: "M9 17v-2a6.5 6.5 0 1 1 6 0v2zM10 21h4",
   sql: "M4 6l6 6-6 6M13 18h7",
+  history: "M3.5 9A9 9 0 1 1 3 13M3 4v5h5M12 8v4l3 2",
   good: `${CIRCLE}M8 12l3 3 5-6`,
   info: `${CIRCLE}M12 11v5M12 8h.01`,
   neutral: `${CIRCLE}M8 12h8`,
