@@ -8,8 +8,8 @@ bool index_job_is_possible(const struct ddl *d, const struct cat_object *table)
     return job_is_available(d->s->node) && !temp_is_own(d->view, table->oid);
 }
 
-static int create_job(struct ddl *d, enum index_job_kind kind, uint32_t table_oid, const uint8_t *oids,
-                      size_t len, struct err *err)
+static int create_job(struct ddl *d, enum index_job_kind kind, uint32_t table_oid,
+                      const uint8_t *oids, size_t len, struct err *err)
 {
     uint8_t *arguments = arena_alloc(d->arena, 1 + len);
     arguments[0] = (uint8_t)kind;
