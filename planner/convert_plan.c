@@ -168,7 +168,10 @@ int plan_conversion(const struct conversion *c, bool only_key,
         return err->code;
     if (c->target->relation->hidden_rowid && conversion_keeps_key(c))
         row[width++] = source->outs[source->n_outs - 1];
-    struct pnode *fill = node_new(&p, PLAN_OP_FILL, node_project(&p, source, row, width), NULL);
+    struct pnode *project = node_new(&p, PLAN_OP_PROJECT, source, NULL);
+    project->defs = project->outs = row;
+    project->n_outs = width;
+    struct pnode *fill = node_new(&p, PLAN_OP_FILL, project, NULL);
     fill->rel = bind_object_rel(&b, reduce_target(c, arena));
     fill->fill = PLAN_FILL_CONVERTED;
     int rc = emit_plan(&p, &(struct query){.command = PLAN_INSERT}, fill, out, err);

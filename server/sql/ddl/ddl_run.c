@@ -6,7 +6,7 @@
 #include "server/sql/ddl/common/ddl_access.h"
 #include "server/sql/ddl/common/ddl_int.h"
 #include "server/sql/ddl/common/ddl_temp.h"
-#include "server/sql/ddl/common/ddl_version_check.h"
+#include "server/sql/ddl/ddl_rewrite.h"
 #include "server/sql/ddl/partition/ddl_partition.h"
 #include "server/sql/ddl/privilege/ddl_large_object.h"
 #include "server/sql/ddl/table/ddl_matview.h"
@@ -26,7 +26,7 @@ static int dispatch(struct ddl *d, const struct ast_node *stmt, struct err *err)
     }
 }
 
-static int run_element(struct ddl *d, const struct ast_node *stmt, struct err *err)
+int ddl_run_command(struct ddl *d, const struct ast_node *stmt, struct err *err)
 {
     return ddl_partition_run(d, dispatch, stmt, err);
 }
@@ -34,7 +34,7 @@ static int run_element(struct ddl *d, const struct ast_node *stmt, struct err *e
 int ddl_create_schema_with_elements(struct ddl *d, const struct ast_create_schema_stmt *stmt,
                                     struct err *err)
 {
-    return ddl_create_schema(d, stmt, run_element, err);
+    return ddl_create_schema(d, stmt, ddl_run_command, err);
 }
 
 int ddl_create_from_query(struct ddl *d, const struct ast_create_table_as *stmt, struct err *err)
@@ -53,44 +53,6 @@ int ddl_alter_relation(struct ddl *d, const struct ast_alter_table_stmt *stmt, s
 int ddl_refuse_unsupported(struct ddl *d, const struct ast_unsupported_stmt *stmt, struct err *err)
 {
     return session_unsupported(err, stmt->name);
-}
-
-int ddl_begin(struct ddl *d, struct err *err)
-{
-    struct session *s = d->s;
-    session_views_keep(s);
-    d->acting = s->who.acting_oid;
-    d->view = &s->view;
-    session_host_init(&d->host, s, &s->view, session_clock(s));
-    session_planner_options(s, &d->host.host.env, d->text, d->text ? strlen(d->text) : 0, &d->po);
-    ddl_version_check_begin(d);
-    int rc = session_view_refresh(d->task, d->s, err);
-    if (rc)
-        return rc;
-    d->txn = session_kv(d->s);
-    const struct kv_schema *schemas[] = {catalog_storage_schema(CATALOG_OBJECT),
-                                         catalog_storage_schema(CATALOG_NAME)};
-    struct kv_read read;
-    /* DDL itself needs no snapshot of the two catalog tables, because it always reads their latest
-     * rows, and temporary objects have no catalog rows. Their Raft leader is therefore asked for a
-     * snapshot only if the isolation level keeps one snapshot for the whole transaction. */
-    uint32_t n = s->txn.isolation == KV_READ_COMMITTED ? 0 : 2;
-    /* LOCK TABLE takes no snapshot, so that a REPEATABLE READ transaction sees the commits that the
-     * lock waited for. */
-    if (!d->changes_nothing)
-        rc = kv_stmt_begin(d->task, d->txn, schemas, n, NULL, &read, err);
-    if (rc)
-        return rc;
-    d->seq = kv_savepoint(d->txn);
-    return 0;
-}
-
-void ddl_done(struct ddl *d)
-{
-    session_act_as(d->s, d->acting);
-    buf_done(&d->changed);
-    session_views_drop(d->s);
-    arena_done(d->arena);
 }
 
 int ddl_run(struct task *task, struct session *s, const struct ast_node *stmt, const char *text,
@@ -113,7 +75,9 @@ int ddl_run(struct task *task, struct session *s, const struct ast_node *stmt, c
         rc = ddl_access_begin(&d, stmt, err);
     /* Binding modifies names in the syntax tree. Run the command on a copy, so that the statement
      * can be executed again. */
-    if (!rc)
+    if (!rc && ddl_rewrite_handles(stmt))
+        rc = ddl_rewrite_run(&d, stmt, err);
+    else if (!rc)
         rc = ddl_large_handles(stmt) ? ddl_large_run(&d, stmt, err)
                                      : ddl_partition_run(&d, dispatch, ast_copy(&arena, stmt), err);
     if (!rc)

@@ -440,7 +440,7 @@ enum { LOST_MAX = 20 };
 static int run_ddl_steps(struct task *task, struct utility_run *u, bool *begun, struct err *err)
 {
     struct session *s = u->s;
-    struct command_result result = {0};
+    struct command_result result = {.is_alone = u->last && u->top_level && txn_is_new(s)};
     int rc = run_ddl_once(task, u, &result, err);
     if (!rc && result.job_id)
         rc = attend_job(task, s, result.job_id, begun, err);

@@ -54,7 +54,7 @@ bool ddl_defer_rewrite(struct ddl *d, const struct cat_object *table,
     struct ddl_deferral *deferral = d->deferral;
     if (!deferral)
         return false;
-    if (deferral->mode == DEFERRAL_REFUSED && !deferral->has_rewrite)
+    if (deferral->refusal && !deferral->has_rewrite)
         session_notice(d->s, "NOTICE", ERR_OK,
                        "table \"%s\" is locked while it is rewritten, because %s", table->name,
                        deferral->refusal);
@@ -69,7 +69,7 @@ bool ddl_defer_rewrite(struct ddl *d, const struct cat_object *table,
 
 bool ddl_defer_foreign_key(struct ddl *d, const struct cat_constraint *key)
 {
-    if (!d->deferral || d->deferral->mode == DEFERRAL_REFUSED)
+    if (!d->deferral)
         return false;
     ddl_oids_add(&d->deferral->foreign_keys, key->oid, d->arena);
     return true;

@@ -29,12 +29,12 @@ struct deferred_value {
 enum deferral_mode {
     DEFERRAL_DRY_RUN, /* All work is deferred, and all locks are weak. It must be rolled back. */
     DEFERRAL_SWITCH,  /* The work on `tables` has been done. */
-    DEFERRAL_REFUSED, /* Nothing is deferred, and the first rewrite reports `refusal`. */
+    DEFERRAL_DIRECT,  /* Only foreign keys are deferred, to the end of the statement. */
 };
 
 struct ddl_deferral {
     enum deferral_mode mode;
-    const char *refusal;
+    const char *refusal; /* If not NULL, the first rewrite reports it as the reason for its lock. */
     bool has_rewrite;
     struct ddl_oids tables;       /* Their rows must be converted, indexed or checked. */
     struct ddl_oids foreign_keys; /* These constraints must be validated. */

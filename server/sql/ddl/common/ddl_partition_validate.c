@@ -59,9 +59,8 @@ static int check_key_columns(const struct cat_object *old, const struct cat_obje
     return 0;
 }
 
-/* Checks a partitioned table that foreign keys reference. The type of a unique key column cannot be
- * changed, because the foreign keys would be revalidated before the partitions have been altered.
- */
+/* Checks a partitioned table that foreign keys reference. The type of a unique key column can change
+ * only in a statement that defers the foreign keys until the partitions have been altered. */
 static int check_referenced(struct ddl *d, const struct cat_object *old,
                             const struct cat_object *new, struct err *err)
 {
@@ -70,7 +69,7 @@ static int check_referenced(struct ddl *d, const struct cat_object *old,
         for (uint32_t k = 0; x->unique && k < x->n_keys; k++) {
             const struct cat_column *was = cat_column_at(old->relation, x->keys[k].attnum),
                                     *is = cat_column_at(r, x->keys[k].attnum);
-            if (was && (was->type_oid != is->type_oid || was->typmod != is->typmod))
+            if (was && !d->deferral && (was->type_oid != is->type_oid || was->typmod != is->typmod))
                 return session_unsupported(
                     err, "changing the type of a referenced key column of a partitioned table");
         }

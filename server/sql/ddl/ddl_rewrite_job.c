@@ -1,0 +1,259 @@
+/* ddl_rewrite_job.c: runs the job of an online rewrite, and makes its switch. */
+#include <string.h>
+
+#include "planner/catalog/deparse/inherit.h"
+#include "planner/catalog/physical.h"
+#include "server/sql/ddl/ddl_rewrite.h"
+#include "server/sql/ddl/partition/ddl_partition.h"
+#include "server/sql/ddl/rewrite/rewrite.h"
+#include "server/sql/ddl/type/ddl_type.h"
+#include "server/sql/sequence/sequence.h"
+
+/* The switch waits at most this long for a lock that the plan has not foreseen. */
+enum { SWITCH_WAIT_MS = 100 };
+enum { SOURCES = 1, TARGETS = 2, KEY_MAPS = 4 };
+
+static struct kv_tables list_tables(const struct rewrite_plan *plan, uint32_t kinds,
+                                    struct arena *arena)
+{
+    uint32_t room = 0, count = 0;
+    for (uint32_t i = 0; i < plan->table_count; i++)
+        room += plan->tables[i].conversion.target->relation->n_indexes + 3;
+    const struct kv_schema **schemas = arena_array(arena, const struct kv_schema *, room);
+    for (const struct rewrite_table *t = plan->tables; t < plan->tables + plan->table_count; t++) {
+        const struct cat_relation *to = t->conversion.target->relation;
+        if (kinds & SOURCES)
+            schemas[count++] = t->conversion.source->relation->schema;
+        if (kinds & KEY_MAPS && t->key_map)
+            schemas[count++] = t->key_map;
+        if (kinds & TARGETS)
+            schemas[count++] = to->schema;
+        for (uint32_t i = phys_primary(to) ? 1 : 0; kinds & TARGETS && i < to->n_indexes; i++)
+            schemas[count++] = to->indexes[i].schema;
+    }
+    return (struct kv_tables){schemas, count};
+}
+
+static int check_sources(const struct rewrite *r, struct err *err)
+{
+    for (uint32_t i = 0; i < r->plan.table_count; i++)
+        if (rewrite_check_source(r->copy.d->view, &r->plan.tables[i], err))
+            return err->code;
+    return 0;
+}
+
+/* ---- the switch ---- */
+
+/* Gives the altered table the physical tables of its target, and drops those of the source. */
+static int install_target(struct ddl *d, const struct rewrite_table *t, struct err *err)
+{
+    const struct cat_relation *from = t->conversion.target->relation;
+    const struct cat_object *old = catalog_find(d->view->catalog, t->conversion.source->oid);
+    const struct cat_object *altered = catalog_view_object(d->view, old->oid);
+    if (altered == old || rewrite_fingerprint(d->view, altered) != t->target_fingerprint)
+        return rewrite_fail_changed(altered, err);
+    struct cat_object *table = cat_object_copy(altered);
+    for (uint32_t i = 0; i < from->n_columns; i++) {
+        struct cat_column *c = &table->relation->columns[i];
+        c->absent_len = from->columns[i].absent_len;
+        c->absent = c->absent_len
+                        ? arena_memdup(table->arena, from->columns[i].absent, c->absent_len)
+                        : NULL;
+    }
+    int rc = ddl_take_storages(table, t->conversion.target, err);
+    if (!rc)
+        rc = ddl_drop_storages(d, old, err);
+    return ddl_put_unless(rc, d, altered, table, err);
+}
+
+/* Returns whether the job has validated every foreign key that the statement now needs. A new one
+ * has another OID than in the plan, and the fingerprint of its table covers it. */
+static bool has_validated_keys(struct ddl *d, const struct rewrite_plan *plan)
+{
+    struct ddl_oids needed = rewrite_foreign_select(d, plan);
+    for (uint32_t i = 0; i < needed.count; i++) {
+        const struct cat_constraint *key;
+        if (!ddl_oids_has(&plan->foreign_keys, needed.items[i]) &&
+            !rewrite_plan_find(plan, catalog_view_constraint(d->view, needed.items[i], &key)->oid))
+            return false;
+    }
+    return true;
+}
+
+/* A partition that is newer than the plan is rewritten under the locks, so it must be small. */
+static bool has_large_new_partition(struct ddl *d, const struct rewrite_plan *plan,
+                                    const struct cat_object *table)
+{
+    const struct cat_object **family;
+    uint64_t bytes = 0;
+    for (uint32_t i = inherit_family(d->view, table, d->arena, &family); i--;)
+        if (!ddl_oids_has(&plan->locks, family[i]->oid) &&
+            !ddl_oids_has(&plan->weak_locks, family[i]->oid))
+            bytes += rewrite_estimate_bytes(d, family[i]);
+    return bytes >= REWRITE_BRIEF_BYTES;
+}
+
+/* Runs the statement, without the work that the job has done (A7). */
+static int run_statement(struct rewrite *r, struct err *err)
+{
+    struct ddl *d = r->copy.d;
+    const struct rewrite_plan *plan = &r->plan;
+    const struct cat_object *table = catalog_view_object(d->view, r->job->object_oid);
+    struct ddl_deferral done = {.mode = DEFERRAL_SWITCH, .weak_locks = plan->weak_locks};
+    struct parse_result parsed;
+    if (!table)
+        return rewrite_fail_changed(plan->tables[0].conversion.source, err);
+    if (parse_sql(plan->sql, strlen(plan->sql), d->arena, NULL, &parsed, err))
+        return err->code;
+    for (uint32_t i = 0; i < plan->table_count; i++)
+        ddl_oids_add(&done.tables, plan->tables[i].conversion.source->oid, d->arena);
+    for (uint32_t i = 0; i < plan->sequence_count; i++)
+        ddl_oids_add(&done.sequences, plan->sequences[i]->oid, d->arena);
+    struct ast_alter_table_stmt *stmt = ast_to(alter_table_stmt, parsed.statements[0].node);
+    struct ast_range_var *name = ddl_partition_name(d, table); /* It may have been renamed. */
+    name->only = stmt->relation->only;
+    stmt->relation = name;
+    if (!name->only && has_large_new_partition(d, plan, table))
+        return rewrite_fail_changed(table, err);
+    d->deferral = &done;
+    int rc = ddl_run_command(d, &stmt->node, err);
+    if (!rc && !has_validated_keys(d, plan))
+        rc = rewrite_fail_changed(table, err);
+    d->deferral = NULL;
+    return rc;
+}
+
+static int switch_tables(struct rewrite *r, struct err *err)
+{
+    struct ddl *d = r->copy.d;
+    object_locks_need(d->s)->patience_ms = SWITCH_WAIT_MS;
+    d->seq = kv_savepoint(d->txn);
+    d->s->txn.start_us = r->plan.now_us;
+    int rc = check_sources(r, err);
+    if (!rc)
+        rc = run_statement(r, err);
+    for (uint32_t i = 0; !rc && i < r->plan.table_count; i++)
+        rc = install_target(d, &r->plan.tables[i], err);
+    if (!rc)
+        rc = kv_stage_adopt(d->task, r->copy.stage, d->txn,
+                            list_tables(&r->plan, TARGETS, d->arena), true, err);
+    if (!rc)
+        rc = ddl_reshape(d, err);
+    if (rc == ERR_LOCK_NOT_AVAILABLE)
+        return ddl_again(d, r->plan.tables[0].conversion.source->name, err);
+    object_locks_need(d->s)->patience_ms = 0;
+    return rc ? rc : job_complete(d->task, r->job, err);
+}
+
+/* ---- running ---- */
+
+static int run_round(struct online_copy *copy, struct err *err)
+{
+    struct rewrite *r = copy->arg;
+    /* A round is recorded with its first rows. Until then the previous one may be repeated. */
+    copy->stage->round = r->recorded_round;
+    job_set_phase(r->job, copy->round.known ? "catching up" : "copying rows");
+    if (rewrite_run_round(r, err))
+        return err->code;
+    /* After the first round, the targets are too far behind the other tables to be compared. */
+    return copy->round.known ? rewrite_foreign_validate(r, err) : 0;
+}
+
+/* A new sequence stays locked by the transaction that uses it, and the check of an exclusion
+ * constraint does not see the rows of other workers. */
+static bool needs_one_worker(const struct rewrite_plan *plan)
+{
+    for (uint32_t i = 0; i < plan->table_count; i++) {
+        const struct cat_relation *to = plan->tables[i].conversion.target->relation;
+        for (uint32_t k = 0; k < to->n_indexes; k++)
+            if (to->indexes[k].keys[0].oper)
+                return true;
+    }
+    return plan->sequence_count;
+}
+
+static int copy_and_switch(struct rewrite *r, struct err *err)
+{
+    struct online_copy *copy = &r->copy;
+    struct ddl *d = copy->d;
+    struct kv_tables staged = list_tables(&r->plan, TARGETS | KEY_MAPS, d->arena);
+    uint64_t total = 0, rows, bytes;
+    copy->oids = r->plan.locks.items;
+    copy->oid_count = r->plan.locks.count;
+    copy->sources = list_tables(&r->plan, SOURCES, d->arena);
+    /* Only the validation of foreign keys uses the transaction of the switch during a round. */
+    copy->may_unlock_any_time = !r->plan.foreign_keys.count;
+    r->is_serial = needs_one_worker(&r->plan);
+    for (uint32_t i = 0; i < copy->sources.count; i++) {
+        kv_size_est(d->s->node->kv, copy->sources.schemas[i], &rows, &bytes);
+        total += rows;
+    }
+    job_set_total(r->job, total);
+    if (check_sources(r, err) || rewrite_load_round(d->task, r, err))
+        return err->code;
+    copy->stage->round = copy->round.number;
+    if ((copy->round.ts ? kv_stage_resume : kv_stage_create)(d->task, copy->stage, staged, err) ||
+        online_copy_run(copy, err))
+        return err->code;
+    return switch_tables(r, err);
+}
+
+static int decode(const struct job *job, struct arena *arena, struct rewrite_plan *plan,
+                  struct err *err)
+{
+    return rewrite_plan_decode(buf_reader_of(job->arguments, job->arguments_len), arena, plan, err);
+}
+
+/* This transaction holds no lock before the switch. The workers commit the rows. */
+static int run_step(struct task *task, struct job *job, void *arg, struct err *err)
+{
+    struct session *s = job->s;
+    struct arena arena;
+    arena_init(&arena, &s->account);
+    struct ddl d = {
+        .task = task, .s = s, .arena = &arena, .result = &(struct command_result){.tag = ""}};
+    struct kv_stage stage = {.kv = s->node->kv, .job = job->id, .epoch = (uint32_t)job->epoch};
+    struct rewrite r = {.job = job};
+    r.copy = (struct online_copy){.d = &d, .stage = &stage, .run_round = run_round, .arg = &r};
+    int rc = ddl_begin(&d, err);
+    if (!rc)
+        rc = decode(job, &arena, &r.plan, err);
+    if (!rc)
+        rc = copy_and_switch(&r, err);
+    rewrite_foreign_done(&r);
+    rewrite_plan_done(&r.plan);
+    ddl_done(&d);
+    return rc;
+}
+
+static int run(struct task *task, struct job *job, struct err *err)
+{
+    return job_transact(task, job, run_step, NULL, err);
+}
+
+static int remove_sequences(struct task *task, struct job *job, void *arg, struct err *err)
+{
+    const struct rewrite_plan *plan = arg;
+    for (uint32_t i = 0; i < plan->sequence_count; i++)
+        if (sequence_remove(task, job->s, plan->sequences[i], err))
+            return err->code;
+    return 0;
+}
+
+static int clean_up(struct task *task, struct job *job, struct err *err)
+{
+    struct arena arena;
+    struct rewrite_plan plan = {0};
+    arena_init(&arena, &job->s->account);
+    int rc = decode(job, &arena, &plan, err);
+    if (!rc)
+        rc = kv_stage_close(task, job->s->node->kv, job->id,
+                            list_tables(&plan, SOURCES | TARGETS | KEY_MAPS, &arena), err);
+    if (!rc && plan.sequence_count && job->outcome != JOB_SUCCEEDED)
+        rc = job_transact(task, job, remove_sequences, &plan, err);
+    rewrite_plan_done(&plan);
+    arena_done(&arena);
+    return rc;
+}
+
+const struct job_ops rewrite_job_ops = {.run = run, .cleanup = clean_up};
