@@ -918,6 +918,12 @@ static int lock_storage(struct serving *s, uint64_t storage, uint8_t mode, struc
     return code;
 }
 
+static int fail_exists(uint64_t storage, struct err *err)
+{
+    return err_set(err, ERR_DUPLICATE_OBJECT, "physical table %llu already exists",
+                   (unsigned long long)storage);
+}
+
 int txn_eval_change(struct task *task, struct txn_group *g, const struct txn_call *call,
                     struct txn_result *result, struct err *err)
 {
@@ -931,6 +937,9 @@ int txn_eval_change(struct task *task, struct txn_group *g, const struct txn_cal
         return ERR_SERIALIZATION_FAILURE;
     if (in.bad)
         return err_set(err, ERR_PROTOCOL_VIOLATION, "storage change is malformed");
+    /* A late copy of the request must not lock the table that its transaction has created. */
+    if (op == LOCK_OP_CREATE && is_created(g, s.storage))
+        return fail_exists(s.storage, err);
     struct lock_row *row;
     uint64_t table =
         op == LOCK_OP_CREATE ? s.storage : kv_schema_encoded_home(in.at, buf_reader_left(&in));
@@ -942,8 +951,7 @@ int txn_eval_change(struct task *task, struct txn_group *g, const struct txn_cal
     if (code || !row)
         return code;
     if (op == LOCK_OP_CREATE && is_created(g, s.storage))
-        return err_set(err, ERR_DUPLICATE_OBJECT, "physical table %llu already exists",
-                       (unsigned long long)s.storage);
+        return fail_exists(s.storage, err);
     assert(mode >= KV_SHARE_UPDATE_EXCLUSIVE && !(row->writer && row->writer != s.txn));
     code = op == LOCK_OP_DROP ? mark_span(&s, (struct kv_span){0}, 0, err) : 0;
     if (code)
