@@ -64,6 +64,8 @@ small="SET statement_mem_limit = '8MB'; SET temp_file_limit"
 refusal='ERROR:  temporary file size exceeds temp_file_limit (100kB)'
 check 'a sort' "$refusal" "$(on 2 "$small = 100; $sort")"
 check 'a held cursor' "$refusal" "$(on 2 "$small = 100; DECLARE c CURSOR WITH HOLD FOR $rows")"
+on 2 "CREATE TABLE wide (t) AS $rows" >/dev/null
+check 'a sort on the nodes of the data' "$refusal" "$(on 3 "$small = 100; SELECT FROM wide ORDER BY t || t || t OFFSET 40000")"
 check 'removed files do not count' '39999 39999 39999 39999' "$(on 2 "$small = '30MB'; $sort $sort $sort $sort")"
 check 'the limit is imposed' 'ERROR:  permission denied to set parameter "temp_file_limit"' \
     "$(on 2 'SET ROLE ann; SET temp_file_limit = -1')"

@@ -52,6 +52,7 @@ struct entry_sorter {
     struct mem_account *account;
     struct spill_space *space;
     uint64_t budget_bytes, charged_bytes, longest_bytes, count;
+    uint64_t charged_file_bytes;
     bool has_tags, is_reading;
     struct buf skipped_below;
 
@@ -84,7 +85,7 @@ struct entry_sorter *entry_sorter_create(struct session *s, const struct kv_sche
         if (a->limit_bytes && a->limit_bytes / 4 / share < bytes)
             bytes = a->limit_bytes / 4 / share;
     *sorter = (struct entry_sorter){
-        .schema = schema, .account = &s->account, .space = &s->node->spill, .budget_bytes = bytes};
+        .schema = schema, .account = &s->account, .space = session_spill(s), .budget_bytes = bytes};
     return sorter;
 }
 
@@ -106,6 +107,7 @@ static void clear(struct task *task, struct entry_sorter *s)
         file_close(task, s->file);
         (void)!fs_unlink(task, s->path, &result, &ignored);
     }
+    spill_space_release(s->space, &s->charged_file_bytes);
     end_merge(s);
     buf_done(&s->records);
     buf_done(&s->scratch);
@@ -295,10 +297,13 @@ static inline int take_record(struct task *task, struct entry_sorter *s, struct 
 
 static int write_block(struct task *task, struct entry_sorter *s, struct err *err)
 {
+    if (spill_space_charge(s->space, s->unwritten.len, &s->charged_file_bytes, err))
+        return err->code;
     if (!s->file) {
         enum fs_result result;
-        snprintf(s->path, sizeof s->path, "%s/%llu", s->space->dir,
-                 (unsigned long long)atomic_fetch_add(&s->space->next, 1));
+        struct spill_space *whole = spill_space_whole(s->space);
+        snprintf(s->path, sizeof s->path, "%s/%llu", whole->dir,
+                 (unsigned long long)atomic_fetch_add(&whole->next, 1));
         if (file_open(task, s->path, FILE_READ | FILE_WRITE | FILE_CREATE | FILE_TRUNCATE, &result,
                       &s->file, err))
             return err->code;
