@@ -157,7 +157,7 @@ int plan_conversion(const struct conversion *c, bool only_key,
     struct planner p = {.b = &b, .opt = &own, .arena = arena, .writes = true};
     struct rel *from = bind_object_rel(&b, copy_alone(c->source, arena));
     struct pnode *source = node_new(&p, PLAN_OP_SOURCE, NULL, NULL);
-    source->n_outs = row_width(c->source->relation) + c->source->relation->hidden_rowid;
+    source->n_outs = row_width(c->source->relation) + c->source->relation->hidden_rowid + 1;
     source->outs = arena_array(arena, struct expr *, source->n_outs + 1);
     for (uint32_t i = 0; i < source->n_outs; i++)
         source->outs[i] =
@@ -167,7 +167,7 @@ int plan_conversion(const struct conversion *c, bool only_key,
     if (bind_row(&b, c, from, source->outs, only_key, row, err))
         return err->code;
     if (c->target->relation->hidden_rowid && conversion_keeps_key(c))
-        row[width++] = source->outs[source->n_outs - 1];
+        row[width++] = source->outs[row_width(c->source->relation)];
     struct pnode *project = node_new(&p, PLAN_OP_PROJECT, source, NULL);
     project->defs = project->outs = row;
     project->n_outs = width;

@@ -18,8 +18,9 @@ bool conversion_keeps_column(const struct conversion *c, int32_t attnum);
 /* Returns whether the target's key consists of values of the source row. */
 bool conversion_keeps_key(const struct conversion *c);
 
-/* Builds a PLAN_FILL_CONVERTED plan whose source supplies full rows of c->source. With `only_key`,
- * the columns outside the target's key are null. Fails if a value cannot be bound or assigned. */
+/* Builds a PLAN_FILL_CONVERTED plan whose source supplies full rows of c->source, each followed by
+ * its key. With `only_key`, the columns outside the target's key are null. Fails if a value cannot
+ * be bound or assigned. */
 MUST_CHECK int plan_conversion(const struct conversion *c, bool only_key,
                                const struct planner_options *options, struct arena *arena,
                                struct plan *out, struct err *err);

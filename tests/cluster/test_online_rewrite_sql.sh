@@ -7,4 +7,7 @@ start_cluster "$1"
 slt_everywhere "$1" tests/sql/pg/alter_table.slt tests/sql/pg/alter_online.slt
 round_is 'the answers are those of PostgreSQL' $?
 check 'the rewrites were jobs' t "$(sql "$(node_url 1)" -c "SELECT count(*) > 20 FROM cairn_jobs WHERE kind = 'rewrite'")"
+check 'USING can use ctid and temporary objects' 5 "$(sql "$(node_url 1)" \
+    -c "CREATE TABLE t AS SELECT 'a' AS v" -c 'ALTER TABLE t ALTER v TYPE text USING ctid::text' \
+    -c 'CREATE TEMP SEQUENCE s START 5' -c "ALTER TABLE t ALTER v TYPE int USING nextval('s')" -c 'TABLE t')"
 end_rounds

@@ -48,6 +48,26 @@ static uint64_t estimate_work(struct ddl *d, const struct cat_object *table)
     return bytes;
 }
 
+/* Stops a walk at what may name a temporary object, or at a user's function, which may read one.
+ * The sessions of a job do not see such objects. */
+static int find_temporary(struct ast_node *node, void *arg)
+{
+    const struct ddl *d = arg;
+    const char *name = ddl_text_of(node);
+    if (ast_is(func_call, node)) {
+        const struct ast_list *parts = ast_to(func_call, node)->name;
+        uint32_t count = ast_count(parts);
+        const char *schema = count > 1 ? ast_string_at(parts, count - 2) : NULL;
+        return catalog_view_on_path(d->view, CLASS_PROC, schema, ast_string_at(parts, count - 1))
+                   ? -1
+                   : 0;
+    }
+    bool is_found = name && (strstr(name, "pg_temp") ||
+                             catalog_view_named(d->view, CLASS_RELATION, d->s->temp.oid, name) ||
+                             catalog_view_named(d->view, CLASS_TYPE, d->s->temp.oid, name));
+    return is_found ? -1 : 0;
+}
+
 /* Returns why the statement cannot be a job, as far as that is known before the dry run. */
 static const char *find_refusal(struct ddl *d, const struct ast_alter_table_stmt *stmt,
                                 const struct cat_object *table)
@@ -71,8 +91,8 @@ static const char *find_refusal(struct ddl *d, const struct ast_alter_table_stmt
     for (uint32_t i = catalog_type_holders(d->view, table, d->arena, &related); i-- > 1;)
         if (related[i]->relation && related[i]->relation->schema)
             return "another table stores values of its row type";
-    if (d->s->temp.oid && strstr(ast_print(d->arena, &stmt->node), "pg_temp"))
-        return "the statement uses a temporary object";
+    if (d->s->temp.oid && ast_walk((struct ast_node *)&stmt->node, d->arena, find_temporary, d))
+        return "the statement may use a temporary object";
     return NULL;
 }
 

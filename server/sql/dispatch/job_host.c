@@ -3,9 +3,9 @@
 
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/check/check.h"
+#include "server/sql/ddl/ddl_rewrite.h"
 #include "server/sql/ddl/index/index_job.h"
 #include "server/sql/ddl/table/reshard_job.h"
-#include "server/sql/ddl/ddl_rewrite.h"
 #include "server/sql/dispatch/statement.h"
 
 enum { STEP_ATTEMPTS_MAX = 50, TRANSACTION_ATTEMPTS_MAX = 5, RETRY_NS = 100000000 };

@@ -59,8 +59,8 @@ static int check_key_columns(const struct cat_object *old, const struct cat_obje
     return 0;
 }
 
-/* Checks a partitioned table that foreign keys reference. The type of a unique key column can change
- * only in a statement that defers the foreign keys until the partitions have been altered. */
+/* Checks a partitioned table that foreign keys reference. The type of a unique key column can
+ * change only if the foreign keys are validated after the partitions have been altered. */
 static int check_referenced(struct ddl *d, const struct cat_object *old,
                             const struct cat_object *new, struct err *err)
 {

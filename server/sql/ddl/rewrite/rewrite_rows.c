@@ -223,7 +223,7 @@ static int convert(void *arg, struct batch *take_rows, struct err *err)
     struct run_as_owner loan = {0};
     if (has_computed_index(conversion->target->relation))
         run_as_owner_begin(s, conversion->source->owner, &loan);
-    take_rows->n_cols--; /* The plan does not take the key. */
+    take_rows->n_cols -= c->action == CONVERT_REMOVE; /* Only a conversion can use the key. */
     d->host.read = &c->read;
     int rc =
         exec_convert(c->plan, &env, c->action, take_rows, wants_keys ? &c->new_keys : NULL, err);
