@@ -3,6 +3,7 @@
 # On a single node, writes fail with disk_full (53100) and reads continue. In both cases the node
 # recovers by itself when space is freed, and no acknowledged write is lost.
 . "$(dirname "$0")/common.sh"
+. "$(dirname "$0")/jobs.sh"
 DIR=$(mktemp -d)
 small=$DIR/nodes/n1
 unmount() { umount -l "$small" 2>/dev/null; }
@@ -64,6 +65,8 @@ until sql "$(node_url 1)" -c 'CREATE TABLE big (t bytea)' 2>/dev/null || [ "$i" 
     sleep 0.1
 done
 sql "$(node_url 1)" -c 'CREATE TABLE keep (id int PRIMARY KEY)' -c 'INSERT INTO keep SELECT generate_series(1, 100)'
+job_start 1 "SELECT cairn_check('keep')" 1
+job_sql "SELECT cairn_job_pause($JOB)" >/dev/null
 dd if=/dev/zero of="$small/filler" bs=1M count=130 2>/dev/null
 written=0
 # WAL truncation and compaction free space, so a small write may succeed after a large one failed.
@@ -79,6 +82,8 @@ check 'the only disk is full' 53100 "$large"
 check 'a small write' 53100 "$tiny"
 check 'its status says why' 1 "$("$BUILD/cairnctl" status --url "127.0.0.1:$((PORT + 200))" |
     grep -c '^node 1: the disk of .* is full')"
+check 'a job can be canceled' 'canceling|canceled' "$(job_sql "SELECT cairn_job_cancel($JOB), cairn_job_wait($JOB)")"
+check 'a check runs' true "$(job_sql "SELECT cairn_check('keep') ->> 'ok'")"
 check 'reads go on' "5050|$written" \
     "$(sql "$(node_url 1)" -c 'SELECT (SELECT sum(id) FROM keep), (SELECT count(*) FROM big)')"
 rm "$small/filler"

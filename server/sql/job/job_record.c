@@ -12,14 +12,16 @@ enum { VERSION = 1 };
     X(id)                                                                                          \
     X(db_oid)                                                                                      \
     X(role_oid)                                                                                    \
-    X(object_oid) X(is_internal) X(epoch) X(node) X(boot_us) X(token) X(resumptions) X(started_us) \
-        X(finished_us)
+    X(object_oid)                                                                                  \
+    X(is_internal) X(epoch) X(node) X(boot_us) X(token) X(resumptions) X(started_us) X(finished_us)
 #define RECORD_TEXTS(X)                                                                            \
     X(description)                                                                                 \
     X(error.message)                                                                               \
     X(error.detail)                                                                                \
-    X(error.hint) X(error.where) X(error.schema_name) X(error.table_name) X(error.column_name)     \
-        X(error.type_name) X(error.constraint_name)
+    X(error.hint)                                                                                  \
+    X(error.where)                                                                                 \
+    X(error.schema_name)                                                                           \
+    X(error.table_name) X(error.column_name) X(error.type_name) X(error.constraint_name)
 #define PROGRESS_NUMBERS(X)                                                                        \
     X(done) X(total) X(repeated) X(updated_us) X(base_us) X(base_done) X(node) X(pid)
 

@@ -11,6 +11,7 @@ enum {
     REPORT_MS = 1000,
     RETRY_MS = 200,
     FUTILE_RUNS_MAX = 20,
+    CHECK_OUTAGES_MAX = 3,
     /* A client waits this long for the end of a job that has stopped working. The rest is done in
      * the background. */
     ENDING_MS_MAX = 10000,
@@ -119,6 +120,9 @@ static bool may_pass(struct job_runner *r, int code)
 {
     if (job_is_conflict(code))
         return ++r->futile_count < FUTILE_RUNS_MAX;
+    /* A check must report a lost group rather than wait for it. */
+    if (r->record.kind == JOB_CHECK && ++r->futile_count > CHECK_OUTAGES_MAX)
+        return false;
     return code == ERR_SYSTEM_ERROR || code == ERR_CONNECTION_FAILURE ||
            code == ERR_CONNECTION_DOES_NOT_EXIST || code == ERR_CANNOT_CONNECT_NOW;
 }

@@ -6,6 +6,7 @@
 #include "base/config/optimization.h"
 #include "server/sql/catalog/catalog_store.h"
 #include "server/sql/job/job_int.h"
+#include "storage/kv_full_disk.h"
 
 enum { ATTEMPTS_MAX = 30, RETRY_MS = 10 };
 /* A statement that waits for a job must have the time to read its outcome. */
@@ -176,9 +177,12 @@ static int run_retrying(struct task *task, struct sql_node *node, job_store_fn *
 {
     struct kv_txn_options options = {.isolation = KV_READ_COMMITTED, .class_ = TASK_TXN};
     env_random(node->env, &options.session, sizeof options.session);
+    bool uses_reserve = false;
     for (uint64_t attempt = 1;; attempt++) {
         struct job_txn t = {task, node, kv_txn_begin(node->kv, &options)};
         struct kv_read read;
+        if (uses_reserve)
+            kv_full_disk_use_reserve(t.kv);
         int rc = kv_stmt_begin(task, t.kv, NULL, 0, NULL, &read, err);
         if (!rc)
             rc = fn(&t, arg, err);
@@ -190,6 +194,8 @@ static int run_retrying(struct task *task, struct sql_node *node, job_store_fn *
         } else {
             rc = kv_commit(task, t.kv, NULL, err);
         }
+        if (rc == ERR_DISK_FULL && t.changes_job && !uses_reserve)
+            may_retry = uses_reserve = true;
         if (!(may_retry || job_is_conflict(rc)) || attempt == ATTEMPTS_MAX)
             return rc;
         if (task_sleep(task, attempt * RETRY_MS * JOB_MS, err))
@@ -257,6 +263,7 @@ int job_store_get_record(struct job_txn *t, uint64_t id, enum kv_lock_mode lock,
     struct buf value = {0};
     memset(out, 0, sizeof *out);
     int rc = get_row(t, (struct job_key){JOB_SECTION_UNFINISHED, id}, lock, &value, err);
+    t->changes_job |= lock == KV_LOCK_UPDATE && value.len;
     if (!rc && !value.len)
         rc = job_store_get(t, (struct job_key){JOB_SECTION_FINISHED, id}, &value, err);
     if (!rc && value.len)

@@ -27,6 +27,9 @@ struct job_txn {
     struct task *task;
     struct sql_node *node;
     struct kv_txn *kv;
+    /* It changes the state or the runner of a job. That must work while a disk is full, because the
+     * job's cleanup may be what frees the space. */
+    bool changes_job;
 };
 
 /* Creates the table unless it exists. */
