@@ -24,8 +24,8 @@ close_session() {
     wait "$session"
 }
 
-# during COMMANDS CHANGE ERROR runs CHANGE after all rows have been copied once. A reader keeps the
-# rewrite from making its switch until then, and commits the change itself.
+# during COMMANDS CHANGE [MESSAGE [SEVERITY]] runs CHANGE after all rows have been copied once. A
+# reader keeps the rewrite from making its switch until then, and commits the change itself.
 during() {
     open_session 'BEGIN; LOCK t IN ACCESS SHARE MODE'
     sql -v VERBOSITY=terse "$(node_url 2)" -c "ALTER TABLE t $1" >"$DIR/alter" 2>&1 &
@@ -33,7 +33,7 @@ during() {
     eventually is_waiting
     close_session "$2; COMMIT"
     wait "$alter"
-    check "$1 beside $2" "ready ${3:+ERROR:  $3}" "$(cat "$DIR/out") $(cat "$DIR/alter")"
+    check "$1 beside $2" "ready ${3:+${4:-ERROR}:  $3}" "$(cat "$DIR/out") $(cat "$DIR/alter")"
 }
 
 rekey='DROP CONSTRAINT t_pkey, ADD PRIMARY KEY (v)'
@@ -52,8 +52,11 @@ check 'the table is as it was' '(1,1,x)|integer|' \
 fresh
 during "$rekey" 'UPDATE t SET v = 301 - v'
 check 'rows that swap their keys are no duplicates' 300 "$(q 'SELECT count(*) FROM t WHERE id + v = 301')"
-during 'ALTER id TYPE bigint' 'ALTER TABLE t ADD z int' 'table "t" was altered while it was being rewritten'
-during 'ALTER id TYPE bigint' 'TRUNCATE t' 'table "t" was altered while it was being rewritten'
+again='table "t" was altered while it was being rewritten, so the statement starts again'
+during 'ALTER id TYPE bigint' 'ALTER TABLE t ADD z int DEFAULT 2' "$again" NOTICE
+check 'both changes are kept' 'bigint|600' "$(q 'SELECT pg_typeof(min(id)), sum(z) FROM t')"
+during 'ALTER id TYPE int' 'TRUNCATE t' "$again" NOTICE
+check 'truncated rows do not return' 0 "$(q 'SELECT count(*) FROM t')"
 during 'ALTER id TYPE bigint' 'DROP TABLE t' 'table "t" was dropped while it was being rewritten'
 
 fresh

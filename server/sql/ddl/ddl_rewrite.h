@@ -11,6 +11,10 @@ bool ddl_rewrite_handles(const struct ast_node *node);
  * online. Otherwise runs the statement. */
 MUST_CHECK int ddl_rewrite_run(struct ddl *d, const struct ast_node *stmt, struct err *err);
 
+/* Returns whether a statement should run again because another schema change has failed its job
+ * with `err`. If so, sends a notice and clears the error. */
+bool ddl_rewrite_restarts(struct session *s, uint32_t restart_count, struct err *err);
+
 extern const struct job_ops rewrite_job_ops;
 
 #endif

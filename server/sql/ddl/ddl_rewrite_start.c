@@ -332,3 +332,13 @@ int ddl_rewrite_run(struct ddl *d, const struct ast_node *stmt, struct err *err)
     }
     return rc;
 }
+
+bool ddl_rewrite_restarts(struct session *s, uint32_t restart_count, struct err *err)
+{
+    enum { RESTARTS_MAX = 10 };
+    if (restart_count == RESTARTS_MAX || !rewrite_is_changed_error(err))
+        return false;
+    session_notice(s, "NOTICE", ERR_OK, "%s, so the statement starts again", err->message);
+    err_clear(err);
+    return true;
+}

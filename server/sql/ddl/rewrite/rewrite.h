@@ -47,6 +47,7 @@ uint64_t rewrite_estimate_bytes(struct ddl *d, const struct cat_object *table);
 uint64_t rewrite_fingerprint(const struct catalog_view *view, const struct cat_object *table);
 /* Fails with object_not_in_prerequisite_state (55000) because `table` has been changed. */
 int rewrite_fail_changed(const struct cat_object *table, struct err *err);
+bool rewrite_is_changed_error(const struct err *err);
 /* Fails if the source has been dropped or altered since the job was planned. */
 MUST_CHECK int rewrite_check_source(const struct catalog_view *view, const struct rewrite_table *t,
                                     struct err *err);

@@ -235,10 +235,16 @@ uint64_t rewrite_fingerprint(const struct catalog_view *view, const struct cat_o
     return sum;
 }
 
+static const char changed[] = "was altered while it was being rewritten";
+
+bool rewrite_is_changed_error(const struct err *err)
+{
+    return err->code == ERR_OBJECT_NOT_IN_PREREQUISITE_STATE && strstr(err->message, changed);
+}
+
 int rewrite_fail_changed(const struct cat_object *table, struct err *err)
 {
-    err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
-            "table \"%s\" was altered while it was being rewritten", table->name);
+    err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "table \"%s\" %s", table->name, changed);
     return err_hint(err, "Run the ALTER TABLE again.");
 }
 
