@@ -8,6 +8,7 @@
 #include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/deparse/system_def.h"
 #include "server/sql/ddl/common/ddl_access.h"
+#include "server/sql/ddl/index/index_job.h"
 #include "storage/kv_cluster_version.h"
 
 enum { INDEX_COLUMNS_MAX = 32 };
@@ -165,7 +166,10 @@ int ddl_create_index(struct ddl *d, const struct ast_index_stmt *stmt, struct er
         return rc;
     }
     uint32_t oid = table->oid, index = x->oid;
+    bool has_job = stmt->concurrent && index_job_is_possible(d, table);
     rc = ddl_put(d, old, table, err);
+    if (!rc && has_job)
+        return index_job_create(d, oid, index, err);
     if (!rc && stmt->concurrent)
         d->result->build = (struct index_build){.step = BUILD_DRAIN, .table = oid, .index = index};
     return rc;
