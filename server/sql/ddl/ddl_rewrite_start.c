@@ -1,7 +1,7 @@
 /* ddl_rewrite_start.c: decides whether an ALTER TABLE runs online, and creates its job.
  *
  * A dry run of the statement shows which tables it rewrites and what they become. The dry run takes
- * only weak locks, and is rolled back.
+ * no lock that blocks writers, and is rolled back.
  */
 #include <string.h>
 

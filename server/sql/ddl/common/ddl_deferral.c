@@ -75,11 +75,16 @@ bool ddl_defer_foreign_key(struct ddl *d, const struct cat_constraint *key)
     return true;
 }
 
-bool ddl_defer_lock(struct ddl *d, uint32_t oid)
+enum kv_table_lock ddl_deferral_lock_mode(struct ddl *d, uint32_t oid, enum kv_table_lock mode)
 {
-    if (is_in_mode(d, DEFERRAL_DRY_RUN))
-        ddl_oids_add(&d->deferral->weak_locks, oid, d->arena);
-    return d->deferral && ddl_oids_has(&d->deferral->weak_locks, oid);
+    if (!d->deferral || mode <= KV_ROW_EXCLUSIVE)
+        return mode;
+    if (!is_in_mode(d, DEFERRAL_DRY_RUN))
+        return ddl_oids_has(&d->deferral->weak_locks, oid) ? KV_ACCESS_SHARE : mode;
+    /* With a weak lock, the dry run would wait for the catalog row of another schema change, and
+     * would deadlock when that change raises its own lock. */
+    ddl_oids_add(&d->deferral->weak_locks, oid, d->arena);
+    return KV_SHARE_UPDATE_EXCLUSIVE;
 }
 
 uint32_t ddl_deferral_sequence_oid(struct ddl *d, uint32_t fresh)

@@ -27,7 +27,7 @@ struct deferred_value {
 };
 
 enum deferral_mode {
-    DEFERRAL_DRY_RUN, /* All work is deferred, and all locks are weak. It must be rolled back. */
+    DEFERRAL_DRY_RUN, /* All work is deferred, and no lock blocks writers. It is rolled back. */
     DEFERRAL_SWITCH,  /* The work on `tables` has been done. */
     DEFERRAL_DIRECT,  /* Only foreign keys are deferred, to the end of the statement. */
 };
@@ -38,7 +38,7 @@ struct ddl_deferral {
     bool has_rewrite;
     struct ddl_oids tables;       /* Their rows must be converted, indexed or checked. */
     struct ddl_oids foreign_keys; /* These constraints must be validated. */
-    struct ddl_oids weak_locks;   /* These objects get a weak lock in place of a strong one. */
+    struct ddl_oids weak_locks;   /* These objects get a weaker lock than is requested. */
     struct ddl_oids sequences;    /* The switch gives new sequences the OIDs of the dry run. */
     uint32_t sequence_count;      /* The number of sequences that this run has created. */
     struct deferred_value *values;
@@ -56,8 +56,8 @@ bool ddl_defer_rewrite(struct ddl *d, const struct cat_object *table,
                        const struct ddl_value *values, uint32_t count);
 /* Returns whether to skip the validation of a foreign key. */
 bool ddl_defer_foreign_key(struct ddl *d, const struct cat_constraint *key);
-/* Returns whether ACCESS SHARE takes the place of a strong lock on the object. */
-bool ddl_defer_lock(struct ddl *d, uint32_t oid);
+/* Returns the lock to take on the object in place of `mode`. */
+enum kv_table_lock ddl_deferral_lock_mode(struct ddl *d, uint32_t oid, enum kv_table_lock mode);
 /* Returns the OID for a new sequence of a column, which is `fresh` except in the switch. */
 uint32_t ddl_deferral_sequence_oid(struct ddl *d, uint32_t fresh);
 

@@ -64,10 +64,9 @@ int ddl_lock_object(struct ddl *d, uint32_t oid, enum kv_table_lock mode, struct
     bool held = false;
     if (oid < CATALOG_OID_FIRST && oid != OID_PUBLIC)
         return 0;
+    mode = ddl_deferral_lock_mode(d, oid, mode);
     if (mode <= KV_ROW_EXCLUSIVE)
         return use_object(d, oid, (uint8_t)mode, err);
-    if (ddl_defer_lock(d, oid))
-        return use_object(d, oid, KV_ACCESS_SHARE, err);
     /* Whom it waited for may have given the table another storage. Objects that this transaction
      * made are known to nobody else. */
     while (!held && (known = catalog_find(d->view->catalog, oid))) {
