@@ -102,6 +102,62 @@ static int lock_entries(struct target *t, uint32_t index, const struct bytes_vie
     return rc;
 }
 
+struct owners {
+    const struct bytes_view *row_keys;
+    uint32_t *rows; /* The row for which each point is read. */
+    bool *own;
+};
+
+static int compare_owners(struct target *t, struct batch *entries, const struct owners *owners,
+                          struct err *err)
+{
+    const struct target_index *table = &t->indexes[0];
+    struct buf key = {0};
+    int rc = 0;
+    for (uint32_t i = 0; !rc && i < batch_count(entries); i++) {
+        uint32_t at = batch_row(entries, i);
+        uint32_t row = owners->rows[vec_datum(&entries->cols[table->plan->key.n], at).u.i32];
+        const struct bytes_view *row_key = &owners->row_keys[row];
+        buf_reset(&key);
+        for (uint32_t k = 0; !rc && k < table->plan->key.n; k++) {
+            struct datum value = vec_datum(&entries->cols[k], at);
+            rc = key_put(&key, table->parts[k], &value, err);
+        }
+        owners->own[row] = !key_compare(key.data, key.len, view_data(row_key), row_key->len);
+    }
+    buf_done(&key);
+    return rc;
+}
+
+/* Reads the latest entries at `points` with one scan, and sets owners->own for those that exist. */
+static int read_owners(struct target *t, uint32_t index, const struct kv_span *points, uint32_t n,
+                       const struct owners *owners, struct arena *arena, struct err *err)
+{
+    const struct exec_env *env = &t->x->env;
+    const struct target_index *table = &t->indexes[0];
+    uint32_t *all = target_ids(t), *ids = arena_array(arena, uint32_t, table->plan->key.n);
+    struct kv_scan_spec spec = {.schema = t->indexes[index].schema,
+                                .column_ids = ids,
+                                .n_columns = (uint16_t)table->plan->key.n,
+                                .spans = points,
+                                .n_spans = n,
+                                .with_span = true};
+    struct kv_read read;
+    struct kv_scan *scan;
+    struct batch *entries;
+    for (uint32_t k = 0; k < spec.n_columns; k++)
+        ids[k] = all[table->parts[k]->column];
+    int rc = kv_read_latest(env->task, env->txn, &spec.schema, 1, &read, err);
+    if (rc || (rc = kv_scan_open(env->task, env->kv, env->txn, &read, &spec, &scan, err)))
+        return rc;
+    while (!rc && !(rc = kv_scan_next(env->task, scan, BATCH_ROWS, &entries, err)) && entries) {
+        rc = compare_owners(t, entries, owners, err);
+        batch_destroy(entries);
+    }
+    kv_scan_close(env->task, scan);
+    return rc;
+}
+
 /* Acts as target_own_entries. With `writes`, the keys are locked first, and a key without an entry
  * counts as the row's own. Its tombstone then keeps the build from adding an entry for the old row
  * (index-builds.md, N5). */
@@ -120,16 +176,18 @@ static int find_own_entries(struct target *t, uint32_t index, struct batch *rows
         rc = target_keys(t, 0, rows, pick, keys, arena, err);
     if (rc == 0 && writes)
         rc = lock_entries(t, index, entries, n, arena, err);
+    struct kv_span *points = arena_array(arena, struct kv_span, n + 1);
+    struct owners owners = {keys, arena_array(arena, uint32_t, n + 1), *own};
+    uint32_t count = 0;
     for (uint32_t i = 0; rc == 0 && i < n; i++) {
-        struct buf key = {0};
-        bool found = false;
-        if (entries[i].len)
-            rc = follow_index(t, index, &entries[i], &key, &found, err);
-        (*own)[i] = found ? !key_compare(key.data, key.len, view_data(&keys[i]), keys[i].len)
-                          : writes && entries[i].len;
-        buf_done(&key);
+        if (!entries[i].len)
+            continue;
+        (*own)[i] = writes;
+        owners.rows[count] = i;
+        points[count++] = (struct kv_span){
+            .start = view_data(&entries[i]), .start_len = entries[i].len, .point = true};
     }
-    return rc;
+    return rc || !count ? rc : read_owners(t, index, points, count, &owners, arena, err);
 }
 
 int target_own_entries(struct target *t, uint32_t index, struct batch *rows, const bool *pick,
