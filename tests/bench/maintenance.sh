@@ -10,13 +10,14 @@
 #   STEPS="retype index reshard"   int to bigint on the key, CREATE INDEX CONCURRENTLY, resharding
 #   INTERRUPT=1     kills the node that runs a step at 25% of its work, and all nodes at 55%
 #   RATE=60         the transactions per second of all writers; 0 runs none
+#   READER=SECONDS  a transaction uses the table for this long from the start of each step
 #   NODE_MB=256     node_mem_limit
 #   GROUP_MB        also limits each node and its page cache with a control group, which needs root
 #   TABLETS=6       the tablets of the table; resharding doubles them
 #   ROW_BYTES=1000  the incompressible bytes in a row
 #   KEEP=1          keeps the stores and the logs
 set -euo pipefail
-[ $# -eq 3 ] || { sed -n '2,17s/^# \?//p' "$0"; exit 2; }
+[ $# -eq 3 ] || { sed -n '2,18s/^# \?//p' "$0"; exit 2; }
 BUILD=$1 PORT=$2 DIR=$(mktemp -d)
 : "${STEPS:=retype index reshard}" "${INTERRUPT:=}" "${RATE:=60}" "${NODE_MB:=256}" "${GROUP_MB:=}"
 : "${TABLETS:=6}" "${ROW_BYTES:=1000}"
@@ -71,7 +72,9 @@ start_nodes() {
 kill_nodes() {
     local n
     for n; do
-        cat "/proc/${pid[n]}"/{stat,io} >>"$DIR/ended" && kill -KILL "${pid[n]}" && wait "${pid[n]}" || true
+        cat "/proc/${pid[n]}"/{stat,io} >>"$DIR/ended" || continue
+        kill -KILL "${pid[n]}"
+        wait "${pid[n]}" || true
     done 2>/dev/null
 }
 
@@ -141,12 +144,10 @@ verify() { # STEP
     local wanted sums='SELECT count(*), sum(id), sum(n * (id % 9973)) FROM big'
     wanted=$(sql -c "SELECT sum(count), sum(count * id), sum(n * (id % 9973)) FROM (TABLE ledger UNION ALL
         SELECT i, 1, i * 7919 % 1000003 FROM generate_series(1::bigint, $ROWS) i) AS changes")
-    check "$1: the rows" "$wanted" "$(NODE=2 sql -c 'SET enable_indexscan = off' -c 'SET enable_indexonlyscan = off' -c "$sums")"
+    check "$1: the rows" "$wanted" "$(NODE=2 sql -c "$sums")"
     check "$1: the long values" "$bodies" "$(NODE=3 sum_bodies)"
-    if [ -n "$(sql -c "SELECT to_regclass('big_n')")" ]; then
-        check "$1: the plan" big_n "$(sql -c 'SET enable_seqscan = off' -c "EXPLAIN $sums WHERE n >= 0" | grep -om 1 big_n)"
-        check "$1: the index" "$wanted" "$(sql -c 'SET enable_seqscan = off' -c "$sums WHERE n >= 0")"
-    fi
+    "$BUILD/cairnctl" check big --database cairn --url "127.0.0.1:$((PORT + 6))" >"$DIR/check" 2>&1 ||
+        check "$1: the index and the replicas" 'no findings' "$(cat "$DIR/check")"
     echo "$1: checksums $wanted $bodies"
 }
 
@@ -181,6 +182,7 @@ run_interrupted() { # STEP STATEMENT
 run_step() { # STEP STATEMENT
     local before
     start_writers
+    [ -z "${READER:-}" ] || NODE=2 sql -1 -o /dev/null -c 'SELECT FROM big LIMIT 1' -c "SELECT pg_sleep($READER)" &
     before=$(counters)
     if [ -n "$INTERRUPT" ]; then run_interrupted "$@"; else sql -c "$2"; fi
     echo "$before $(counters)" | awk -v step="$1" '{

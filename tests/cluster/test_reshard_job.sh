@@ -10,9 +10,8 @@ digest() { echo "SELECT count(*), sum(hashtext(t::text)) FROM $1 t"; }
 on_both() { job_sql "$(echo "$1" | sed s/@/item/); $(echo "$1" | sed s/@/twin/)" || exit 1; }
 change_rows() { on_both "DELETE FROM @ WHERE id % 97 = $1" && on_both "UPDATE @ SET n = n + 1 WHERE id % 89 = $1"; }
 compare() { # NAME TABLETS
-    wanted=$(job_sql "$(digest twin)")
-    check "$1" "$2 $wanted $wanted" \
-        "$(tablets_of item) $(job_sql "$(digest item)") $(job_sql "SET enable_seqscan = off; $(digest item) WHERE n >= 0")"
+    check "$1" "$2 $(job_sql "$(digest twin)")" "$(tablets_of item) $(job_sql "$(digest item)")"
+    check "$1, the index" 0 "$(ctl check item --database cairn | cut -d ' ' -f 1)"
 }
 control() { job_sql "SELECT cairn_job_$1($JOB)" >/dev/null && job_await_state "$JOB" "$2"; }
 reshard() { job_start 2 "ALTER TABLE item SET (tablets = $1)" "${2:-80}"; }
