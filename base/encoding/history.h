@@ -66,6 +66,8 @@ enum history_flag {
     HISTORY_DROPPED = 8,  /* The tablet has been dropped. */
     /* The page may lack rows of a transaction whose outcome depends on an unavailable group. */
     HISTORY_IN_DOUBT = 16,
+    /* The page has deletions, and omits the rows that have not changed since `known`. */
+    HISTORY_CHANGES_ONLY = 32,
 };
 
 #endif

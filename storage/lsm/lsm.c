@@ -276,7 +276,10 @@ const struct kv_schema *lsm_schema(const struct lsm *lsm)
 
 void lsm_alter(struct lsm *lsm, const struct kv_schema *schema)
 {
-    if (schema->version <= lsm->schema->schema->version)
+    const struct kv_schema *now = lsm->schema->schema;
+    /* Columns that were kept for a backup go without a new version. */
+    if (schema->version < now->version ||
+        (schema->version == now->version && schema->n_columns >= now->n_columns))
         return;
     struct lsm_schema *old = lsm->schema;
     lsm->schema = lsm_schema_create(schema);

@@ -23,6 +23,7 @@ struct compact_job {
     struct lsm_merge merge;
     struct lsm_out out;
     struct lsm_gc gc;
+    struct tombstone_log tombstones;
     struct buf last_key;
     bool any_key;
     uint64_t rows_dropped, hash_dropped;
@@ -65,10 +66,13 @@ static int drop_or_add(struct task *task, struct compact_job *job, const struct 
         buf_put(&job->last_key, row->key, row->key_len);
         job->any_key = true;
     }
+    bool is_superseded = job->gc.covered;
     if (lsm_gc_keep(&job->gc, row->ts, row->deleted)) {
         int code = cut_before(task, job, row);
         return code ? code : lsm_out_add(task, &job->out, row, &job->err);
     }
+    if (!is_superseded)
+        tombstone_log_add(&job->tombstones, row->key, row->key_len, row->ts);
     lsm_carry_drop(&job->out.carry, row);
     job->rows_dropped++;
     job->hash_dropped += job->merge.hash_last;
@@ -128,6 +132,7 @@ static struct manifest_commit *start_commit(struct task *task, struct lsm *lsm,
         manifest_edit_file_remove(edit, lsm->id, job->inputs[i]->meta.number);
     for (size_t i = 0; i < job->out.n_files; i++)
         manifest_edit_file_add(edit, lsm->id, &job->out.files[i]);
+    lsm_log_tombstones(lsm, edit, &job->tombstones);
     return manifest_commit_start(task, lsm->node->manifest, edit);
 }
 
@@ -239,6 +244,7 @@ static int run_step(struct task *task, struct compact_job job, uint64_t run, boo
     lsm_merge_done(&job.merge);
     lsm_out_done(&job.out);
     buf_done(&job.last_key);
+    buf_done(&job.tombstones.versions);
     lsm_schema_unref(job.schema);
     return code;
 }

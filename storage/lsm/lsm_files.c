@@ -349,6 +349,7 @@ int lsm_replace(struct task *task, struct lsm *lsm, const struct manifest_file *
     for (size_t i = 0; i < n_files; i++)
         manifest_edit_file_add(edit, lsm->id, &files[i]);
     manifest_edit_flushed(edit, lsm->id, index);
+    lsm_log_tombstones(lsm, edit, &(struct tombstone_log){.forgotten_ts = lsm->received_ts});
     int code = manifest_commit(task, lsm->node->manifest, edit, err);
     if (code == 0) {
         lsm_install_received(lsm, files, n_files, old, n_old);

@@ -1,5 +1,6 @@
 #include <stdlib.h>
 
+#include "base/cluster_version.h"
 #include "base/config/optimization.h"
 #include "base/mem.h"
 #include "storage/lsm/lsm_int.h"
@@ -21,6 +22,7 @@ struct flush_job {
     bool bottom;
     struct lsm_out out;
     uint64_t dropped;
+    struct tombstone_log tombstones;
     bool *is_inherited; /* A flag for each column of the current row. */
     int code;
     struct err err;
@@ -109,7 +111,10 @@ static int merge_mems(struct task *task, struct flush_job *job, struct mem_node 
         if (same && last->ts == n->ts)
             continue; /* the same version in two tables */
         last = n;
+        bool is_superseded = gc.covered;
         if (!lsm_gc_keep(&gc, n->ts, n->deleted)) {
+            if (!is_superseded)
+                tombstone_log_add(&job->tombstones, mem_node_key(n), n->key_len, n->ts);
             if (drop_node(job, n, values))
                 return job->err.code;
             continue;
@@ -173,10 +178,19 @@ static void begin_output(struct lsm *lsm, struct flush_job *job)
     lsm_out_init(&job->out, lsm->node, job->schema->schema, large, run);
 }
 
+void lsm_log_tombstones(const struct lsm *lsm, struct manifest_edit *edit,
+                        const struct tombstone_log *log)
+{
+    const _Atomic uint32_t *level = lsm->node->config.level;
+    if (level && atomic_load(level) >= BACKUP_HOLD_LEVEL &&
+        lsm->schema->schema->home == lsm->id.storage)
+        manifest_put_tombstones(&edit->body, lsm->id, log);
+}
+
 /* The edit is queued before anything else can happen on this core. */
 struct manifest_commit *lsm_commit_flushed(struct task *task, struct lsm *lsm,
                                            const struct manifest_file *files, size_t n_files,
-                                           uint64_t index)
+                                           uint64_t index, const struct tombstone_log *dropped)
 {
     struct manifest_edit *edit = manifest_edit_create();
     if (!lsm->schema_stored)
@@ -186,6 +200,8 @@ struct manifest_commit *lsm_commit_flushed(struct task *task, struct lsm *lsm,
     for (size_t i = 0; i < n_files; i++)
         manifest_edit_file_add(edit, lsm->id, &files[i]);
     manifest_edit_flushed(edit, lsm->id, index);
+    if (dropped)
+        lsm_log_tombstones(lsm, edit, dropped);
     return manifest_commit_start(task, lsm->node->manifest, edit);
 }
 
@@ -243,8 +259,8 @@ static int flush_some(struct task *task, struct lsm *lsm, struct err *err)
     if (code == 0 && atomic_load(&lsm->dropped)) {
         lsm_out_abort(task, &job.out);
     } else if (code == 0) {
-        struct manifest_commit *commit =
-            lsm_commit_flushed(task, lsm, job.out.files, job.out.n_files, max_index);
+        struct manifest_commit *commit = lsm_commit_flushed(
+            task, lsm, job.out.files, job.out.n_files, max_index, &job.tombstones);
         code = manifest_commit_wait(task, commit, err);
         if (code == 0)
             install_flush(lsm, &job, max_index);
@@ -253,6 +269,7 @@ static int flush_some(struct task *task, struct lsm *lsm, struct err *err)
         memtable_unref(mems[i]);
     lsm_schema_unref(job.schema);
     lsm_out_done(&job.out);
+    buf_done(&job.tombstones.versions);
     return code;
 }
 

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "base/sort.h"
 #include "storage/lsm/lsm_read.h"
 
 /* The costs that are reported to task_tick. */
@@ -19,13 +20,17 @@ struct source {
     struct lsm_found at; /* The current position. It is empty once the source is exhausted. */
     struct history_version version;
     struct buf key;
+    /* If the source is the tombstone log, these are its current version and the following ones. */
+    const struct history_version *dropped;
+    size_t dropped_count;
 };
 
 struct walk {
     struct task *task;
     const struct lsm_snapshot *snapshot;
     const struct history_range *range;
-    hlc_time above; /* Versions at or below this timestamp are skipped. */
+    hlc_time above;     /* Versions at or below this timestamp are skipped. */
+    struct buf dropped; /* A sorted array of struct history_version from the tombstone log. */
     struct source *sources;
     size_t n_sources;
     struct buf key, row; /* `key` and `ts` identify the last version that was processed. */
@@ -84,6 +89,11 @@ static int load_block(struct walk *w, struct source *s, struct err *err)
 
 static int advance(struct walk *w, struct source *s, struct err *err)
 {
+    if (s->dropped) {
+        if (--s->dropped_count)
+            s->version = *++s->dropped;
+        return 0;
+    }
     if (!s->run) {
         seek_wanted_node(w, s, mem_node_next(s->at.node));
         return 0;
@@ -110,6 +120,12 @@ static int open_sources(struct walk *w, struct err *err)
     const struct history_range *r = w->range;
     int code = 0;
     w->sources = mem_zalloc(snapshot->n_mems + snapshot->version->n_runs + 1, sizeof *w->sources);
+    const struct history_version *dropped = (const struct history_version *)w->dropped.data;
+    if (w->dropped.len)
+        w->sources[w->n_sources++] =
+            (struct source){.version = *dropped,
+                            .dropped = dropped,
+                            .dropped_count = w->dropped.len / sizeof *dropped};
     for (size_t i = 0; i < snapshot->n_mems; i++) {
         const struct memtable *m = snapshot->mems[i];
         if (atomic_load_explicit(&m->max_ts, memory_order_relaxed) > w->above)
@@ -128,7 +144,8 @@ static struct source *find_first(const struct walk *w)
 {
     struct source *first = NULL;
     for (struct source *s = w->sources; s < w->sources + w->n_sources; s++)
-        if (lsm_found_any(&s->at) && (!first || history_compare(&s->version, &first->version) < 0))
+        if ((s->dropped_count || lsm_found_any(&s->at)) &&
+            (!first || history_compare(&s->version, &first->version) < 0))
             first = s;
     return first;
 }
@@ -145,10 +162,10 @@ static int put_version(struct walk *w, const struct source *s, struct buf *out, 
     buf_reset(&w->key);
     buf_put(&w->key, v.key, v.key_len);
     w->ts = v.ts;
-    v.kind = lsm_found_deleted(&s->at) ? HISTORY_DELETE
-             : v.ts <= r->known        ? HISTORY_KNOWN
-                                       : HISTORY_PUT;
-    if (v.kind == HISTORY_DELETE && v.ts <= r->floor)
+    v.kind = s->dropped || lsm_found_deleted(&s->at) ? HISTORY_DELETE
+             : v.ts <= r->known                      ? HISTORY_KNOWN
+                                                     : HISTORY_PUT;
+    if (v.kind == HISTORY_DELETE && v.ts <= r->floor && !w->above)
         return 0;
     if (v.kind == HISTORY_PUT) {
         const struct kv_schema *schema = w->snapshot->schema->schema;
@@ -163,18 +180,13 @@ static int put_version(struct walk *w, const struct source *s, struct buf *out, 
     return 0;
 }
 
-int lsm_history_read(struct task *task, struct lsm_snapshot *snapshot,
-                     const struct history_range *range, size_t bytes_max, struct buf *out,
-                     bool *last, struct err *err)
+static int read_page(struct walk w, size_t bytes_max, struct buf *out, bool *last, struct err *err)
 {
-    struct walk w = {.task = task,
-                     .snapshot = snapshot,
-                     .range = range,
-                     .above = range->floor == range->known ? range->known : 0,
-                     .row = {.task = task},
-                     .ts = range->after_ts};
+    struct task *task = w.task;
     struct source *s = NULL;
-    buf_put(&w.key, range->after, range->after_len);
+    w.row.task = task;
+    w.ts = w.range->after_ts;
+    buf_put(&w.key, w.range->after, w.range->after_len);
     int code = open_sources(&w, err);
     while (!code && (s = find_first(&w)) && out->len < bytes_max) {
         task_tick(task, TICK_ROW);
@@ -192,4 +204,52 @@ int lsm_history_read(struct task *task, struct lsm_snapshot *snapshot,
     buf_done(&w.key);
     buf_done(&w.row);
     return code;
+}
+
+int lsm_history_read(struct task *task, struct lsm_snapshot *snapshot,
+                     const struct history_range *range, size_t bytes_max, struct buf *out,
+                     bool *last, struct err *err)
+{
+    struct walk w = {.task = task,
+                     .snapshot = snapshot,
+                     .range = range,
+                     .above = range->floor == range->known ? range->known : 0};
+    return read_page(w, bytes_max, out, last, err);
+}
+
+/* ---- changes whose tombstones have been dropped ---- */
+
+static int compare_versions(const void *a, const void *b, void *ctx)
+{
+    return history_compare(a, b);
+}
+
+/* The manifest changes before the tablet does, so the log covers all that the snapshot lacks. */
+int lsm_history_read_changes(struct task *task, struct lsm *lsm, const struct history_range *range,
+                             struct buf *out, uint8_t *flags, struct err *err)
+{
+    struct lsm_snapshot *snapshot = lsm_snapshot_take(lsm);
+    struct walk w = {.task = task, .snapshot = snapshot, .range = range};
+    struct history_version v;
+    struct buf log = {0};
+    bool is_last = false;
+    if (manifest_tombstones(lsm->node->manifest, lsm->id, range->known, &log))
+        w.above = range->known;
+    for (struct buf_reader in = buf_reader_of(log.data, log.len); history_take(&in, &v);)
+        if (is_wanted(&w, v.ts, v.ts))
+            buf_put(&w.dropped, &v, sizeof v);
+    if (w.dropped.len)
+        sort_stable(w.dropped.data, w.dropped.len / sizeof v, sizeof v, compare_versions, NULL,
+                    NULL);
+    int code = read_page(w, HISTORY_PAGE_BYTES, out, &is_last, err);
+    *flags |= (w.above ? HISTORY_CHANGES_ONLY : 0) | (is_last ? HISTORY_LAST : 0);
+    lsm_snapshot_release(snapshot);
+    buf_done(&w.dropped);
+    buf_done(&log);
+    return code;
+}
+
+void lsm_history_expect_files(struct lsm *lsm, hlc_time ts)
+{
+    lsm->received_ts = ts;
 }

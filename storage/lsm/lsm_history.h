@@ -17,5 +17,13 @@
 int lsm_history_read(struct task *task, struct lsm_snapshot *snapshot,
                      const struct history_range *range, size_t bytes_max, struct buf *out,
                      bool *last, struct err *err) MUST_CHECK;
+/* Acts as lsm_history_read on a new snapshot, but omits the rows that have not changed since
+ * range->known, and includes the deletions since then. If the tablet has forgotten some of those
+ * deletions, it omits nothing. It adds HISTORY_LAST and HISTORY_CHANGES_ONLY to *flags as they
+ * apply. range->known must be from BACKUP_HOLD_LEVEL or later. It runs on the tablet's core. */
+int lsm_history_read_changes(struct task *task, struct lsm *lsm, const struct history_range *range,
+                             struct buf *out, uint8_t *flags, struct err *err) MUST_CHECK;
+/* Says that the next files from another replica may lack tombstones up to `ts`. */
+void lsm_history_expect_files(struct lsm *lsm, hlc_time ts);
 
 #endif

@@ -60,7 +60,7 @@ int lsm_ingest_files(struct task *task, struct lsm *lsm, struct lsm *from, hlc_t
     struct lsm_snapshot *pinned = lsm_snapshot_take(from);
     size_t n;
     struct manifest_file *files = list_stamped(lsm, pinned->version, ts, &n);
-    struct manifest_commit *commit = lsm_commit_flushed(task, lsm, files, n, index);
+    struct manifest_commit *commit = lsm_commit_flushed(task, lsm, files, n, index, NULL);
     int code = manifest_commit_wait(task, commit, err);
     if (code == 0) {
         lsm_install_received(lsm, files, n, NULL, 0);

@@ -134,6 +134,7 @@ struct lsm {
     uint64_t idle_index;  /* The last log entry that had written to the tablet at idle_since. */
     mono_ns idle_since;
     uint64_t sampled_index; /* The value of idle_index when shrinkage was last sampled. */
+    hlc_time received_ts;   /* Files from another replica may lack tombstones up to this time. */
 };
 
 struct lsm_node {
@@ -217,6 +218,9 @@ void lsm_purge_note_carry(struct lsm *lsm, const struct lsm_carry *carry);
 bool lsm_purge_awaits_horizon(const struct lsm *lsm);
 
 /* ---- lsm_flush.c ---- */
+/* Adds the log to the edit if the tablet belongs to a table, and the cluster version allows it. */
+void lsm_log_tombstones(const struct lsm *lsm, struct manifest_edit *edit,
+                        const struct tombstone_log *log);
 int lsm_flush_frozen(struct task *task, struct lsm *lsm, struct err *err) MUST_CHECK;
 uint64_t lsm_next_run(const struct lsm *lsm);
 /* The key comes after all that are in files. */
@@ -224,7 +228,7 @@ bool lsm_lies_behind(const struct lsm_version *v, const void *key, uint32_t key_
 /* Queues the edit by which the tablet has these files too, and with them all up to `index`. */
 struct manifest_commit *lsm_commit_flushed(struct task *task, struct lsm *lsm,
                                            const struct manifest_file *files, size_t n_files,
-                                           uint64_t index);
+                                           uint64_t index, const struct tombstone_log *dropped);
 
 /* ---- lsm_files.c ---- */
 /* Files keep the runs they name: they may overlap each other. */

@@ -128,6 +128,7 @@ int lsm_mend_finish(struct task *task, struct lsm *lsm, struct manifest_file *fi
     for (size_t i = 0; i < n_files; i++)
         manifest_edit_file_add(edit, lsm->id, &files[i]);
     manifest_edit_flushed(edit, lsm->id, index);
+    lsm_log_tombstones(lsm, edit, &(struct tombstone_log){.forgotten_ts = lsm->received_ts});
     code = manifest_commit(task, lsm->node->manifest, edit, err);
     if (code == 0) {
         lsm_install_received(lsm, files, n_files, old, n_old);

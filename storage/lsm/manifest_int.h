@@ -22,6 +22,7 @@
  *      7 group       group index number size crc (a file of its own)
  *      8 drop group  group                                  9 next number   number
  *     11 file        as 3; all its rows have the timestamp max_ts (level 9)
+ *     12 tombstones  storage shard forgotten_ts versions: added to its tombstone log (level 13)
  *
  * In an encrypted store a body is the byte 10 and a sealed record (base/crypto/keyring.h) of such a
  * list, for generation and number (u64). The checksum covers the sealed bytes.
@@ -34,6 +35,7 @@
 #include "base/list.h"
 #include "base/lock.h"
 #include "storage/lsm/manifest.h"
+#include "storage/lsm/tombstone_log.h"
 
 enum manifest_op {
     MF_TABLET = 1,
@@ -47,6 +49,7 @@ enum manifest_op {
     MF_NEXT_NUMBER,
     MF_SEALED,
     MF_FILE_STAMPED,
+    MF_TOMBSTONES,
 };
 enum { MANIFEST_INLINE_MAX = 4096, MANIFEST_HEADER_BYTES = 32, MANIFEST_REC_BYTES = 24 };
 
@@ -58,6 +61,7 @@ struct mf_tablet {
     struct buf schema;
     struct manifest_file *files; /* keys malloc'ed: min_key holds both */
     size_t n_files, cap_files;
+    struct tombstone_log tombstones;
 };
 
 struct mf_group {
@@ -90,6 +94,11 @@ struct mf_tablet **manifest_state_sorted(const struct manifest_state *s);
 void manifest_put_file(struct buf *out, struct tablet_id id, const struct manifest_file *f);
 void manifest_put_tablet(struct buf *out, struct tablet_id id, uint32_t group, uint64_t flushed,
                          const void *schema, size_t schema_len);
+/* Appends nothing if the log is empty. */
+void manifest_put_tombstones(struct buf *out, struct tablet_id id, const struct tombstone_log *log);
+/* Appends the versions in the tablet's tombstone log. Returns false instead if the log lacks some
+ * that are newer than `since`. */
+bool manifest_tombstones(struct manifest *m, struct tablet_id id, hlc_time since, struct buf *out);
 
 /* A big group state that has to be in a file of its own before the edit is written. */
 struct manifest_blob {

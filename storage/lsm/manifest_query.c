@@ -124,6 +124,17 @@ bool manifest_tablet(struct manifest *m, struct tablet_id id, struct manifest_ta
     return t != NULL;
 }
 
+bool manifest_tombstones(struct manifest *m, struct tablet_id id, hlc_time since, struct buf *out)
+{
+    lock_take(&m->lock);
+    const struct mf_tablet *t = manifest_state_tablet(&m->state, id);
+    bool is_complete = !t || t->tombstones.forgotten_ts <= since;
+    if (t && is_complete)
+        buf_put(out, t->tombstones.versions.data, t->tombstones.versions.len);
+    lock_give(&m->lock);
+    return is_complete;
+}
+
 void manifest_stats_get(struct manifest *m, struct manifest_stats *out)
 {
     lock_take(&m->lock);

@@ -18,6 +18,7 @@ static void free_tablet(struct mf_tablet *t)
         free((void *)(uintptr_t)t->files[i].min_key);
     free(t->files);
     buf_done(&t->schema);
+    buf_done(&t->tombstones.versions);
     free(t);
 }
 
@@ -253,6 +254,16 @@ static void apply_flushed(struct manifest_state *s, struct buf_reader *in)
         t->flushed = index;
 }
 
+static void apply_tombstones(struct manifest_state *s, struct buf_reader *in)
+{
+    struct mf_tablet *t = manifest_state_tablet(s, take_id(in));
+    hlc_time forgotten_ts = buf_take_varint(in);
+    size_t len = 0;
+    const uint8_t *versions = buf_take_sized(in, &len);
+    if (t && !in->bad)
+        in->bad = !tombstone_log_merge(&t->tombstones, forgotten_ts, buf_reader_of(versions, len));
+}
+
 bool manifest_state_apply(struct manifest_state *s, const uint8_t *body, size_t len)
 {
     struct buf_reader in = buf_reader_of(body, len);
@@ -275,6 +286,9 @@ bool manifest_state_apply(struct manifest_state *s, const uint8_t *body, size_t 
             break;
         case MF_FLUSHED:
             apply_flushed(s, &in);
+            break;
+        case MF_TOMBSTONES:
+            apply_tombstones(s, &in);
             break;
         case MF_GROUP_INLINE:
             apply_group(s, &in, false);
@@ -334,6 +348,16 @@ void manifest_put_file(struct buf *out, struct tablet_id id, const struct manife
     buf_put_sized(out, f->max_key, f->max_key_len);
 }
 
+void manifest_put_tombstones(struct buf *out, struct tablet_id id, const struct tombstone_log *log)
+{
+    if (!log->forgotten_ts && !log->versions.len)
+        return;
+    buf_put_u8(out, MF_TOMBSTONES);
+    put_id(out, id);
+    buf_put_varint(out, log->forgotten_ts);
+    buf_put_sized(out, log->versions.data, log->versions.len);
+}
+
 static void dump_group(const struct mf_group *g, struct buf *out)
 {
     buf_put_u8(out, g->number ? MF_GROUP_FILE : MF_GROUP_INLINE);
@@ -358,6 +382,7 @@ void manifest_state_dump(const struct manifest_state *s, struct buf *out)
         manifest_put_tablet(out, t->id, t->group, t->flushed, t->schema.data, t->schema.len);
         for (size_t k = 0; k < t->n_files; k++)
             manifest_put_file(out, t->id, &t->files[k]);
+        manifest_put_tombstones(out, t->id, &t->tombstones);
     }
     free(sorted);
     for (size_t i = 0; i < s->groups.entry_count; i++)

@@ -18,6 +18,7 @@
  */
 #include <stdlib.h>
 
+#include "storage/lsm/lsm_history.h"
 #include "storage/tablet/group_int.h"
 #include "storage/tablet/tablet_stream.h"
 
@@ -152,6 +153,7 @@ static int repair_from(struct task *task, struct group *group, struct lsm *lsm, 
                      "the tablet is being replaced by a snapshot");
     if (!rc && in.tablets->n_files && store_has_bug(store, STORE_BUG_MEND_SHORT))
         in.tablets->n_files--;
+    lsm_history_expect_files(lsm, hlc_now(&store->hlc));
     if (!rc)
         rc = lsm_mend_finish(task, lsm, in.tablets->files, in.tablets->n_files, in.tablets->flushed,
                              err);

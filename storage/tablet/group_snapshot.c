@@ -24,6 +24,7 @@
 
 #include "base/mem.h"
 #include "storage/kv_cluster_version.h"
+#include "storage/lsm/lsm_history.h"
 #include "storage/tablet/group_int.h"
 #include "storage/tablet/snapshot_inbox.h"
 #include "storage/tablet/tablet_stream.h"
@@ -451,6 +452,7 @@ static int replace_tablets(struct task *task, struct group *group, const struct 
         manifest_edit_tablet_put(edit, got->id, group->id, schema.data, schema.len);
         tablet->durable_version = got->schema->version;
         group_tablet_use(tablet);
+        lsm_history_expect_files(tablet->lsm, hlc_now(&group->store->hlc));
         rc = lsm_replace(task, tablet->lsm, got->files, got->n_files, got->flushed, NULL, err);
         group_tablet_unuse(tablet);
     }
@@ -496,6 +498,7 @@ static int install(struct task *task, struct group *group, struct receiving *r, 
     }
     struct manifest_edit *edit = manifest_edit_create();
     drop_others(group, r, edit);
+    hlc_merge_trusted(&group->store->hlc, head.clock);
     rc = replace_tablets(task, group, r, edit, err);
     if (!rc) {
         manifest_edit_group_put(edit, group->id, head.index, r->in.state.data, r->in.state.len);

@@ -17,6 +17,7 @@
 #include "base/mem.h"
 #include "storage/lsm/lsm_ingest.h"
 #include "storage/tablet/group_int.h"
+#include "storage/tablet/group_retired.h"
 
 enum { WRITE_UNITS = 12 }; /* of task_tick: about a microsecond */
 enum { FULL_WAIT_MS = 500 };
@@ -115,8 +116,10 @@ void group_tablet_alter(struct group_apply *apply, const struct kv_schema *schem
 {
     struct group_tablet *tablet =
         group_tablet_find(apply->group, (struct tablet_id){schema->id, shard});
-    if (tablet)
-        lsm_alter(tablet->lsm, schema);
+    if (!tablet)
+        return;
+    lsm_alter(tablet->lsm, schema);
+    tablet->durable_version = 0; /* The columns can change without the version. */
 }
 
 static void run_drops(struct task *task, void *arg)
@@ -238,7 +241,7 @@ bool group_tablet_adopt(struct group_apply *apply, struct group_tablet_name to,
     struct err err; /* who fails ends the store, unless that is ending anyway */
     assert(apply->task && group->applying);
     for (bool told = false;; told = true) {
-        struct lsm *lsm = group_tablet(group, to.storage, to.shard);
+        struct lsm *lsm = group_tablet_or_retired(group, to.storage, to.shard);
         struct lsm *source = group_tablet(group, from.storage, from.shard);
         bool is_full;
         if (!lsm || !source || lsm_flushed(lsm) >= apply->index)
@@ -258,7 +261,18 @@ bool group_tablet_adopt(struct group_apply *apply, struct group_tablet_name to,
 
 /* ---- looking ---- */
 
+static bool is_visible(const struct group_tablet *tablet)
+{
+    return tablet && lsm_schema(tablet->lsm)->version != GROUP_RETIRED_VERSION;
+}
+
 struct lsm *group_tablet(const struct group *group, uint64_t storage, uint16_t shard)
+{
+    struct group_tablet *tablet = group_tablet_find(group, (struct tablet_id){storage, shard});
+    return is_visible(tablet) ? tablet->lsm : NULL;
+}
+
+struct lsm *group_tablet_or_retired(const struct group *group, uint64_t storage, uint16_t shard)
 {
     struct group_tablet *tablet = group_tablet_find(group, (struct tablet_id){storage, shard});
     return tablet ? tablet->lsm : NULL;
@@ -275,7 +289,7 @@ const struct kv_schema *group_tablet_schema(const struct group *group, uint64_t 
                                             uint16_t shard)
 {
     struct group_tablet *tablet = group_tablet_find(group, (struct tablet_id){storage, shard});
-    return tablet ? lsm_schema(tablet->lsm) : NULL;
+    return is_visible(tablet) ? lsm_schema(tablet->lsm) : NULL;
 }
 
 void group_tablet_each(struct group *group, uint64_t storage,
@@ -286,6 +300,7 @@ void group_tablet_each(struct group *group, uint64_t storage,
         struct group_tablet *tablet = group->tablets[i];
         if (storage && tablet->id.storage != storage)
             return;
-        visit(arg, tablet->id.storage, tablet->id.shard, tablet->lsm);
+        if (is_visible(tablet))
+            visit(arg, tablet->id.storage, tablet->id.shard, tablet->lsm);
     }
 }

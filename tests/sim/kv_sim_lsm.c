@@ -452,6 +452,12 @@ int lsm_history_read(struct task *task, struct lsm_snapshot *snapshot,
     return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "modelled tablets are not backed up");
 }
 
+int lsm_history_read_changes(struct task *task, struct lsm *lsm, const struct history_range *range,
+                             struct buf *out, uint8_t *flags, struct err *err)
+{
+    return lsm_history_read(task, NULL, range, 0, out, NULL, err);
+}
+
 /* Modelled tablets are too small to be cut. */
 int lsm_snapshot_split(struct task *task, struct lsm_snapshot *snapshot, const struct kv_span *span,
                        uint32_t n, struct buf *keys, uint32_t *ends, uint32_t *n_keys,

@@ -11,6 +11,7 @@
 
 #include "storage/tablet/group_follower.h"
 #include "storage/tablet/group_recovery.h"
+#include "storage/tablet/group_retired.h"
 #include "storage/tablet/store_requests.h"
 #include "storage/tablet/store_stall.h"
 #include "storage/txn/entry/txn_command.h"
@@ -166,6 +167,11 @@ struct lsm *group_tablet(const struct group *group, uint64_t storage, uint16_t s
 
 void group_tablet_count_request(struct group *group, uint64_t storage, uint16_t shard)
 {
+}
+
+struct lsm *group_tablet_or_retired(const struct group *group, uint64_t storage, uint16_t shard)
+{
+    return group_tablet(group, storage, shard);
 }
 
 const struct kv_schema *group_tablet_schema(const struct group *group, uint64_t storage,

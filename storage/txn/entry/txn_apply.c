@@ -8,6 +8,7 @@
 #include "storage/txn/entry/txn_copy.h"
 #include "storage/txn/entry/txn_expire.h"
 #include "storage/txn/entry/txn_fault.h"
+#include "storage/txn/entry/txn_hold.h"
 #include "storage/txn/entry/txn_ingest.h"
 #include "storage/txn/entry/txn_spill.h"
 #include "storage/txn/entry/txn_stage.h"
@@ -248,27 +249,13 @@ static void note_young(struct applying *a, const struct txn_item *item, hlc_time
 
 static void apply_change(struct applying *a, const struct txn_item *item, hlc_time ts)
 {
-    struct arena arena;
-    struct kv_schema *schema;
-    arena_init(&arena, NULL);
-    if (kv_schema_decode(item->data, item->data_len, &arena, &schema, NULL) == 0) {
-        for (uint32_t i = 0; i < schema->n_shards; i++) {
-            if (schema->groups[i] != group_id(a->group))
-                continue;
-            if (item->op == LOCK_OP_CREATE)
-                group_tablet_create(a->apply, schema, (uint16_t)i);
-            else if (item->op == LOCK_OP_ALTER)
-                group_tablet_alter(a->apply, schema, (uint16_t)i);
-            else
-                group_tablet_drop(a->apply, schema->id, (uint16_t)i);
-        }
-    }
+    bool is_committed = a->c->kind != TXN_BULK && a->c->kind != TXN_BULK_DROP;
+    txn_hold_change_tablets(a->apply, item, is_committed ? ts : 0);
     uint8_t key[TXN_KEY_MAX];
-    if (a->c->kind != TXN_BULK && a->c->kind != TXN_BULK_DROP) {
+    if (is_committed) {
         group_state_del(a->apply, key, txn_key_storage(key, 'B', item->storage));
         note_young(a, item, ts);
     }
-    arena_done(&arena);
 }
 
 /* The entry that commits them names the rows in the side tablet: from now on they have a timestamp,
@@ -938,6 +925,9 @@ uint64_t txn_apply(struct group_apply *apply, uint64_t faults, const struct txn_
         break;
     case TXN_STAGE:
         return txn_stage_apply(apply, command, answer);
+    case TXN_HOLD:
+        txn_hold_apply(apply, command, answer);
+        break;
     case TXN_ALLOC:
         apply_alloc(&a);
         break;
@@ -945,6 +935,7 @@ uint64_t txn_apply(struct group_apply *apply, uint64_t faults, const struct txn_
         assert(command->ts >= group_gc_threshold(a.group) || !is_judged(&a)); /* R5 */
         group_gc_threshold_set(apply, command->ts);
         txn_expire(apply, command);
+        txn_hold_complete_changes(apply, command->ts);
         answer->verdict = TXN_DONE;
         break;
     }

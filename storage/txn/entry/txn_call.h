@@ -103,6 +103,7 @@ enum txn_op {
     TXN_OP_READ_INDEX = 60, /* txn_read_index.h */
     TXN_OP_CLOCK = 70,      /* clock_service.h */
     TXN_OP_HISTORY_WITHOUT = 75,
+    TXN_OP_HISTORY_HELD = 76, /* As HISTORY, with the rules of kv_hold.h. Level 13. */
     TXN_OP_COPY_READ = 77,
     TXN_OP_COPY_CONFLICTS = 78, /* txn_copy_conflicts.h */
 };

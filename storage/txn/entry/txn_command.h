@@ -29,6 +29,7 @@
  *     'S' + gateway, boot epoch, slot: outcome      'G' generation         'I' next storage id
  *     'B' + storage: bulk rows of a running transaction    'H' rows held in a side tablet
  *     'K' locks kept over a change of leader: the bytes of their KEEP entry
+ *     'A', 'D': the holds of backups, and the drops that they defer (txn_hold.h)
  *     'L' + table: read leases may exist (no value)
  *     'Y' + storage: since when it is there (u64) and how it came (u8 enum txn_made)
  *     'V' + storage: the table from which resharding copied it (txn_copy.h)
@@ -64,7 +65,8 @@ enum txn_kind {
     TXN_KEEP,       /* locks that stay when the leader changes */
     TXN_LEASE,      /* Writes or removes the 'L' key of a table (read_leases.h). Level 10. */
     TXN_STAGE,      /* Acts on the staged tablets of a job (txn_stage.h). Level 13. */
-    TXN_KIND_LAST = TXN_STAGE,
+    TXN_HOLD,       /* Writes a hold of a backup (txn_hold.h). Level 13. */
+    TXN_KIND_LAST = TXN_HOLD,
 };
 
 enum { LOCK_SHARD_CHANGES = 0xffff };

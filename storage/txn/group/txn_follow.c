@@ -97,6 +97,7 @@ static void follow_apply(struct txn_group *g, const struct txn_command *c,
     case TXN_KEEP:
     case TXN_LEASE:
     case TXN_STAGE:
+    case TXN_HOLD:
     case TXN_SPILL:
     case TXN_SPILL_DROP:
     case TXN_BULK:

@@ -256,6 +256,7 @@ static int dispatch_call(struct task *task, struct txn_group *g, const struct tx
         return eval_kept(g, call, result);
     case TXN_OP_HISTORY:
     case TXN_OP_COPY_READ:
+    case TXN_OP_HISTORY_HELD:
     case TXN_OP_HISTORY_WITHOUT:
         return txn_eval_history(task, g, call, result, err);
     case TXN_OP_COPY_CONFLICTS:

@@ -1,6 +1,9 @@
 /* txn_eval_history.c: serves a page of a tablet's row versions at the leader. See
  * storage/kv_history.h. */
+#include "base/config/optimization.h"
 #include "storage/lsm/lsm_history.h"
+#include "storage/tablet/group_retired.h"
+#include "storage/txn/entry/txn_hold.h"
 #include "storage/txn/leader/txn_leader.h"
 #include "storage/txn/route/txn_route.h"
 
@@ -130,6 +133,17 @@ static void put_age(const struct txn_group *g, uint64_t storage, hlc_time floor,
     buf_put_u8(out, young >= floor ? made : TXN_MADE_REWRITTEN);
 }
 
+static int read_versions(struct task *task, struct lsm *lsm, const struct history_range *range,
+                         struct buf *out, uint8_t *flags, struct err *err)
+{
+    struct lsm_snapshot *snapshot = lsm_snapshot_take(lsm);
+    bool last = false;
+    int code = lsm_history_read(task, snapshot, range, HISTORY_PAGE_BYTES, out, &last, err);
+    *flags |= last ? HISTORY_LAST : 0;
+    lsm_snapshot_release(snapshot);
+    return code;
+}
+
 int txn_eval_history(struct task *task, struct txn_group *g, const struct txn_call *call,
                      struct txn_result *result, struct err *err)
 {
@@ -148,29 +162,30 @@ int txn_eval_history(struct task *task, struct txn_group *g, const struct txn_ca
     buf_done(&doubts.txns);
     if (code || result->status != TXN_OK)
         return code;
-    struct lsm *lsm = group_tablet(g->group, id.storage, id.shard);
+    bool is_held = call->op == TXN_OP_HISTORY_HELD;
+    bool is_marked = is_held && txn_hold_has_mark(g->group, range.known);
+    struct lsm *lsm = is_held ? group_tablet_or_retired(g->group, id.storage, id.shard)
+                              : group_tablet(g->group, id.storage, id.shard);
     if (!lsm) {
         buf_put_u8(&result->body, HISTORY_DROPPED | HISTORY_LAST);
         return 0;
     }
-    const struct kv_schema *schema = group_tablet_schema(g->group, id.storage, id.shard);
-    flags |= has_columns(schema, in) ? 0 : HISTORY_NARROWED;
+    flags |= has_columns(lsm_schema(lsm), in) ? 0 : HISTORY_NARROWED;
     bool is_copy = call->op == TXN_OP_COPY_READ;
     if (is_copy && !range.known)
         range.floor = group_gc_threshold(g->group);
-    if (range.floor < group_gc_threshold(g->group)) {
+    if (range.floor < group_gc_threshold(g->group) || (is_held && range.known && !is_marked)) {
         range.floor = range.ts;
         flags |= HISTORY_COLLECTED;
     }
-    struct lsm_snapshot *snapshot = lsm_snapshot_take(lsm);
-    bool last = false;
     buf_put_u8(&result->body, 0);
     if (is_copy)
         put_age(g, id.storage, range.known ? 0 : range.floor, &result->body);
     result->body.task = task;
-    code = lsm_history_read(task, snapshot, &range, HISTORY_PAGE_BYTES, &result->body, &last, err);
+    code = is_marked && range.floor != range.known && OPTIMIZATION(backup_changes_only)
+               ? lsm_history_read_changes(task, lsm, &range, &result->body, &flags, err)
+               : read_versions(task, lsm, &range, &result->body, &flags, err);
     result->body.task = NULL;
-    result->body.data[0] = flags | (last ? HISTORY_LAST : 0);
-    lsm_snapshot_release(snapshot);
+    result->body.data[0] = flags;
     return code;
 }

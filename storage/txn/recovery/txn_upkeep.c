@@ -18,6 +18,7 @@
 #include "base/runtime/periodic.h"
 #include "storage/kv_availability.h"
 #include "storage/tablet/store_sparse.h"
+#include "storage/txn/entry/txn_hold.h"
 #include "storage/txn/entry/txn_stage.h"
 #include "storage/txn/group/clock_service.h"
 #include "storage/txn/group/kv_size.h"
@@ -509,7 +510,7 @@ static bool needs_new_threshold(struct txn_group *g, hlc_time threshold)
                      hlc_micros(threshold) >= hlc_micros(current) + GC_STEP_US;
     if (!is_needed && threshold > current)
         group_tablet_each(g->group, 0, note_dead_rows, &is_needed);
-    return is_needed;
+    return is_needed || (threshold > current && txn_hold_has_due_changes(g->group, threshold));
 }
 
 static void tend_threshold(struct task *task, struct txn_group *g)
@@ -521,6 +522,8 @@ static void tend_threshold(struct task *task, struct txn_group *g)
     struct err err;
     uint8_t status;
     hlc_time hold = txn_stage_oldest_hold(g->group, hlc_now(g->kv->hlc));
+    threshold = hold < threshold ? hold : threshold;
+    hold = txn_hold_floor(g->group, hlc_now(g->kv->hlc));
     threshold = hold < threshold ? hold : threshold;
     if (!needs_new_threshold(g, threshold))
         return;

@@ -1,0 +1,33 @@
+/* kv_hold.h: keeps the history of all groups for a backup, over restarts and changes of leader.
+ *
+ * A hold is a record in the replicated state of every group. tests/model/archive_explorer.c checks
+ * these rules:
+ *
+ * 1. The garbage collection threshold does not pass the floor of a hold that has not expired.
+ * 2. While such a hold exists, dropped tables and columns stay in their tablets until the threshold
+ *    has passed the drop. Only kv_hold_read sees a dropped table.
+ * 3. The holder raises the floor only to a timestamp whose data it has stored durably.
+ * 4. The holder marks a timestamp after it has read that data, and before it stores the data. A
+ *    group that has lost any of those writes has therefore lost the mark too. Changes are served
+ *    only on top of a marked timestamp.
+ *
+ * A hold expires when its step has not changed for backup_hold_s. Its marks remain, and keep no
+ * data. Holds need BACKUP_HOLD_LEVEL.
+ */
+#ifndef CAIRN_STORAGE_KV_HOLD_H
+#define CAIRN_STORAGE_KV_HOLD_H
+
+#include "base/encoding/history_hold.h"
+#include "storage/kv_history.h"
+
+/* Writes the hold to all groups but those in `unavailable` (a u32 each). Sets *is_intact to true if
+ * they all had the mark hold->previous, and can still be read as of that time. */
+int kv_hold_set(struct task *task, struct kv *kv, const struct history_hold *hold,
+                const struct buf *unavailable, bool *is_intact, struct err *err) MUST_CHECK;
+/* Acts as kv_history_read, with rules 2 and 4. Where it can, it answers a request for a comparison
+ * with a page that has the flag HISTORY_CHANGES_ONLY. */
+int kv_hold_read(struct task *task, struct kv_txn *txn, const struct kv_schema *schema,
+                 uint16_t shard, const struct history_range *range, struct buf *page,
+                 struct err *err) MUST_CHECK;
+
+#endif

@@ -1,0 +1,32 @@
+/* txn_hold.h: the holds in a group's state, and the drops that they defer (storage/kv_hold.h).
+ *
+ * A TXN_HOLD entry has the hold's lifetime in seconds as its epoch, and a hold
+ * (base/encoding/history_hold.h) in place of items. The state store has these keys:
+ *
+ *     'A' + id        the hold, then u64 timestamp of its expiry
+ *     'D' + storage   u64 timestamp of the deferred change, u8 enum lock_op, then its schema
+ */
+#ifndef CAIRN_STORAGE_TXN_ENTRY_TXN_HOLD_H
+#define CAIRN_STORAGE_TXN_ENTRY_TXN_HOLD_H
+
+#include "storage/tablet/group.h"
+#include "storage/txn/entry/txn_command.h"
+
+/* Applies a TXN_HOLD entry. answer->first is 1 if the group is intact, as kv_hold_set defines
+ * it. */
+void txn_hold_apply(struct group_apply *apply, const struct txn_command *command,
+                    struct txn_answer *answer);
+/* Returns the lowest floor of the holds that have not expired at `now`, or UINT64_MAX. */
+hlc_time txn_hold_floor(const struct group *group, hlc_time now);
+bool txn_hold_has_mark(const struct group *group, hlc_time ts);
+
+/* Creates, alters or drops the group's tablets of a storage, but defers what a hold forbids.
+ * `commit_ts` is 0 if no transaction commits the change. */
+void txn_hold_change_tablets(struct group_apply *apply, const struct txn_item *item,
+                             hlc_time commit_ts);
+/* Returns true if moving the garbage collection threshold there would complete a deferred
+ * change. */
+bool txn_hold_has_due_changes(const struct group *group, hlc_time threshold);
+void txn_hold_complete_changes(struct group_apply *apply, hlc_time threshold);
+
+#endif

@@ -1,0 +1,51 @@
+/* kv_hold.c: sends a hold to all groups, and reads under it. */
+#include "storage/kv_hold.h"
+
+#include "base/config/optimization.h"
+#include "base/runtime/fan_out.h"
+#include "storage/txn/gateway/kv_txn.h"
+
+struct holding {
+    struct kv *kv;
+    const struct buf *unavailable;
+    struct buf command;
+    bool is_intact;
+};
+
+static int hold_group(struct task *task, void *arg, uint32_t index, struct err *err)
+{
+    struct holding *h = arg;
+    uint32_t group = PLACE_SYSTEM_GROUP + index;
+    struct txn_answer answer = {0};
+    uint8_t status;
+    for (size_t at = 0; at < h->unavailable->len; at += 4)
+        if (load_le32(h->unavailable->data + at) == group)
+            return 0;
+    if (txn_send_command(task, h->kv, group, &h->command, 0, &answer, &status, err))
+        return err->code;
+    if (status != TXN_OK)
+        return err_set(err, ERR_SYSTEM_ERROR, "group %u did not answer", group);
+    h->is_intact &= answer.first != 0;
+    return 0;
+}
+
+int kv_hold_set(struct task *task, struct kv *kv, const struct history_hold *hold,
+                const struct buf *unavailable, bool *is_intact, struct err *err)
+{
+    struct holding h = {.kv = kv, .unavailable = unavailable, .is_intact = true};
+    struct txn_command head = {.kind = TXN_HOLD, .epoch = (uint32_t)OPTIMIZATION(backup_hold_s)};
+    txn_command_begin(&h.command, &head, NULL);
+    history_hold_put(&h.command, hold);
+    int rc = fan_out(task, "hold", store_group_count(kv->store), hold_group, &h, err);
+    buf_done(&h.command);
+    *is_intact = h.is_intact;
+    return rc;
+}
+
+int kv_hold_read(struct task *task, struct kv_txn *txn, const struct kv_schema *schema,
+                 uint16_t shard, const struct history_range *range, struct buf *page,
+                 struct err *err)
+{
+    return kv_history_request(task, txn, TXN_OP_HISTORY_HELD, NULL, schema, shard, range, page,
+                              err);
+}
