@@ -12,8 +12,8 @@ static const char spaces[] = " \t\r\n";
 const char *backup_schedule_field_name(enum backup_schedule_field field)
 {
     static const char *const names[SCHEDULE_FIELD_COUNT] = {
-        "to",   "every", "at",       "keep",   "full-every", "verify-every",
-        "pace", "key",   "endpoint", "region", "addressing", "part-size"};
+        "to",  "every",      "at",       "keep",   "full-every", "verify-every", "pace",
+        "key", "continuous", "endpoint", "region", "addressing", "part-size"};
     return names[field];
 }
 
@@ -155,6 +155,10 @@ int backup_schedule_parse(const char *text, struct backup_schedule *out, struct 
         return refuse(SCHEDULE_PACE, "must be between 1 and 100", err);
     if (!read_number(out->values[SCHEDULE_PART_SIZE], 5, 5120, &out->part_size_mb))
         return refuse(SCHEDULE_PART_SIZE, "must be between 5 and 5120 megabytes", err);
+    const char *continuous = out->values[SCHEDULE_CONTINUOUS];
+    out->is_continuous = strcmp(continuous, "on") == 0;
+    if (*continuous && !out->is_continuous && strcmp(continuous, "off") != 0)
+        return refuse(SCHEDULE_CONTINUOUS, "must be on or off", err);
     return check_destination(out, err) ? err->code : read_times(out, err);
 }
 

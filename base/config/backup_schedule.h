@@ -19,6 +19,7 @@ enum backup_schedule_field {
     SCHEDULE_VERIFY_EVERY,
     SCHEDULE_PACE,
     SCHEDULE_KEY,
+    SCHEDULE_CONTINUOUS,
     SCHEDULE_ENDPOINT,
     SCHEDULE_REGION,
     SCHEDULE_ADDRESSING,
@@ -32,6 +33,7 @@ struct backup_schedule {
     /* The numeric fields, with their defaults. */
     uint64_t every_us, at_us, keep_us, full_every_us, verify_every_us;
     uint32_t pace_percent, part_size_mb;
+    bool is_continuous;
 };
 
 const char *backup_schedule_field_name(enum backup_schedule_field field);

@@ -15,6 +15,13 @@
  *     OPEN_AVAILABLE   as OPEN, u8 partial         -> u64 ts, u64 from, unavailable groups (sized;
  *                                                     u32 each), their tables (sized; table x n),
  *                                                     table x n
+ *     OPEN_HELD   as OPEN, u8 tolerant, and if it is 1, u8 partial
+ *                                                  -> as OPEN or OPEN_AVAILABLE, with these before
+ *                                                     the tables: u32 ms between checkpoints, u32
+ *                                                     ms between rounds, u8 lanes, drop x n
+ *                                                     (sized), (u64 rows, u64 bytes) x n (sized)
+ *     READ_HELD   as READ, for up to `lanes` shards -> page (sized) x n
+ *     HOLD     a hold (history_hold.h)             -> u8 intact (storage/kv_hold.h)
  *     NOTE     place (sized)                       -> nothing
  *     END      nothing                             -> nothing, and the statement ends
  *
@@ -27,6 +34,7 @@
  *     COMMIT   nothing                             -> nothing, and the statement ends
  *
  *     table := u64 storage, u16 shards, name (sized; empty: a part of the catalog)
+ *     drop  := u64 commit timestamp, u8 enum backup_drop, name of the table (sized)
  *
  * OPEN protects the row versions above `floor` from garbage collection until the next OPEN. In its
  * response, `from` is the latest time in [floor, ts] at which a table or a column was dropped. The
@@ -34,6 +42,9 @@
  *
  * OPEN_AVAILABLE (BACKUP_PARTIAL_LEVEL) succeeds even if data groups are unavailable. With
  * `partial`, READ does not wait for the transactions that depend on these groups.
+ *
+ * OPEN_HELD, READ_HELD and HOLD need BACKUP_HOLD_LEVEL. Their tables include those that were
+ * dropped after `floor`, so drops do not raise `from`.
  *
  * NOTE (BACKUP_NOTE_LEVEL) says that the last OPEN has become a complete backup, whose age the
  * cluster then reports.
@@ -56,9 +67,19 @@ enum backup_request {
     BACKUP_ASK_OPEN_AVAILABLE,
     BACKUP_ASK_NOTE,
     BACKUP_ASK_END,
+    BACKUP_ASK_OPEN_HELD,
+    BACKUP_ASK_READ_HELD,
+    BACKUP_ASK_HOLD,
+};
+
+enum backup_drop {
+    BACKUP_DROP_TABLE = 1,
+    BACKUP_DROP_ROWS, /* The table was truncated, rewritten or resharded. */
+    BACKUP_DROP_COLUMN,
 };
 
 enum {
+    BACKUP_LANES_MAX = 4,
     BACKUP_OBJECTS = 1, /* The ID of the physical table that holds the catalog's objects. */
     /* The maximum size of a backup request or block, which allows for a page of row versions plus
      * the longest row. */

@@ -14,6 +14,11 @@ struct backup_name {
     char schema[64], table[64];
 };
 
+struct backup_bar;
+/* Is told the progress after each page, and says whether to pause. An error ends the backup. */
+typedef int backup_watch_fn(void *context, const struct backup_bar *progress, bool *is_paused,
+                            struct err *err);
+
 struct backup_job {
     struct backup_chain chain; /* The backup's chain of files, already opened. */
     struct backup_link link;   /* The connection to the cluster, if the subcommand needs one. */
@@ -22,6 +27,13 @@ struct backup_job {
     bool names_place; /* Whether the JSON of `ls` and `verify` has the member "place". */
     /* Whether the tables of unavailable groups may be left out, or be restored empty. */
     bool allows_partial;
+    bool detaches;
+    bool is_scheduled, supersedes; /* They are passed on in holds (history_hold.h). */
+    hlc_time held_floor;           /* The floor of the last hold that was sent. */
+    uint64_t quiet_us; /* A round without changes writes no file until the last is this old. */
+    uint64_t suggested_every_us; /* The cluster's interval for the rounds of a schedule. */
+    backup_watch_fn *watch;      /* It may be NULL. */
+    void *watch_context;
     uint32_t pace_percent;
     uint64_t every_us, lock_wait_us;
     hlc_time as_of; /* The point in time to restore, or 0 for the latest. */
@@ -31,6 +43,11 @@ struct backup_job {
 
 int backup_create(struct backup_job *job, struct err *err) MUST_CHECK;
 int backup_archive(struct backup_job *job, struct err *err) MUST_CHECK;
+/* Archives the changes up to now, prints nothing, and leaves a hold in the cluster. If the chain is
+ * empty, its full backup also covers the time from `since`, unless that is 0. */
+int backup_archive_once(struct backup_job *job, hlc_time since, struct err *err) MUST_CHECK;
+/* Releases the job's hold, if it has one. A failure is only a warning, because holds expire. */
+void backup_release(struct backup_job *job);
 /* The following three functions require a chain with at least one file. */
 int backup_list(struct backup_job *job, struct err *err) MUST_CHECK;
 int backup_verify(struct backup_job *job, struct err *err) MUST_CHECK;

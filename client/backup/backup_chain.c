@@ -10,6 +10,51 @@ static uint64_t name_shard(uint64_t storage, uint16_t shard)
     return storage << 16 | shard;
 }
 
+static void forget_saved(struct backup_chain *c)
+{
+    intmap_done(&c->saved);
+    intmap_init(&c->saved);
+}
+
+/* Returns false if the segment's run has already ended. */
+static bool add_segment(struct backup_chain *c, struct backup_run *segment)
+{
+    uint64_t name = name_shard(segment->storage, segment->shard);
+    struct backup_run *run = intmap_get(&c->saved, name);
+    if (!run) {
+        segment->last_segment = segment;
+        intmap_put(&c->saved, name, segment);
+        return true;
+    }
+    if (!run->position.key_len)
+        return false;
+    segment->is_continuation = true;
+    run->last_segment->rest = segment;
+    run->last_segment = segment;
+    run->kind = segment->kind;
+    run->position = segment->position;
+    run->n_versions += segment->n_versions;
+    return true;
+}
+
+/* The runs of a round count once its last file is there. Returns false if they do not fit. */
+static bool add_runs(struct backup_chain *c, struct backup_file *f)
+{
+    for (struct backup_run *run = f->runs; run; run = run->next)
+        if (!add_segment(c, run))
+            return false;
+    if (f->is_checkpoint)
+        return true;
+    for (size_t i = 0; i < c->saved.entry_count; i++) {
+        struct backup_run *run = c->saved.entries[i].value;
+        /* A resumed round can omit a dropped table whose history has expired. */
+        run->kind = run->position.key_len ? BACKUP_CUT : run->kind;
+        run->older = intmap_put(&c->shards, name_shard(run->storage, run->shard), run);
+    }
+    forget_saved(c);
+    return true;
+}
+
 static int load_next(struct backup_chain *c, struct err *err)
 {
     static const struct backup_file none;
@@ -17,13 +62,14 @@ static int load_next(struct backup_chain *c, struct err *err)
     struct backup_file *f = arena_new(&c->arena, struct backup_file);
     if (backup_file_load(c->store, c->n_files + 1, &c->arena, f, err))
         return err->code;
-    if (memcmp(f->sum_before, before->sum, BACKUP_SUM_BYTES) != 0 || f->ts <= before->ts)
+    if (f->ts != before->ts)
+        forget_saved(c);
+    if (memcmp(f->sum_before, before->sum, BACKUP_SUM_BYTES) != 0 || f->ts < before->ts ||
+        (f->ts == before->ts && !before->is_checkpoint) || !add_runs(c, f))
         return err_set(
             err, ERR_DATA_CORRUPTED,
             "%s does not continue the previous file: it was renamed or belongs to another backup",
             f->path);
-    for (struct backup_run *run = f->runs; run; run = run->next)
-        run->older = intmap_put(&c->shards, name_shard(run->storage, run->shard), run);
     c->files = mem_resize(c->files, (c->n_files + 1) * sizeof(struct backup_file *));
     c->files[c->n_files++] = f;
     return 0;
@@ -35,6 +81,7 @@ int backup_chain_open(struct backup_chain *c, struct backup_store *take_store, s
     *c = (struct backup_chain){.store = take_store};
     arena_init(&c->arena, NULL);
     intmap_init(&c->shards);
+    intmap_init(&c->saved);
     if (c->store->ops->list(c->store, &highest, err))
         return err->code;
     while (c->n_files < highest && !load_next(c, &c->broken))
@@ -53,12 +100,22 @@ void backup_chain_close(struct backup_chain *c)
     c->store->ops->close(c->store);
     free(c->files);
     intmap_done(&c->shards);
+    intmap_done(&c->saved);
     arena_done(&c->arena);
 }
 
 const struct backup_file *backup_chain_last(const struct backup_chain *c)
 {
-    return c->n_files ? c->files[c->n_files - 1] : NULL;
+    size_t count = c->n_files;
+    while (count && c->files[count - 1]->is_checkpoint)
+        count--;
+    return count ? c->files[count - 1] : NULL;
+}
+
+const struct backup_run *backup_chain_saved_run(const struct backup_chain *c, uint64_t storage,
+                                                uint16_t shard)
+{
+    return intmap_get(&c->saved, name_shard(storage, shard));
 }
 
 const struct backup_run *backup_chain_run(const struct backup_chain *c,

@@ -18,6 +18,10 @@ struct backup_chain {
     struct backup_file **files;
     size_t n_files;
     struct intmap shards; /* Maps each shard to its newest run. */
+    struct intmap saved;  /* The same for the checkpoints at the end of the chain. */
+    /* If it is not NULL, verification calls it after each block, so that other work can go on. */
+    void (*yield)(void *context);
+    void *yield_context;
     /* The reason why `files` ends early. Its code is 0 if the chain is complete. */
     struct err broken;
 };
@@ -28,13 +32,16 @@ int backup_chain_open(struct backup_chain *c, struct backup_store *take_store,
                       struct err *err) MUST_CHECK;
 void backup_chain_close(struct backup_chain *c);
 
-/* Returns NULL if the chain is empty. */
+/* Returns the last file that is not a checkpoint, or NULL. */
 const struct backup_file *backup_chain_last(const struct backup_chain *c);
 /* Returns the shard's newest run in the files up to and including `last`, or NULL if the backup
  * does not have the shard's rows. */
 const struct backup_run *backup_chain_run(const struct backup_chain *c,
                                           const struct backup_file *last, uint64_t storage,
                                           uint16_t shard);
+/* Returns the shard's run in the checkpoints at the end of the chain, or NULL. */
+const struct backup_run *backup_chain_saved_run(const struct backup_chain *c, uint64_t storage,
+                                                uint16_t shard);
 
 /* These functions add a file. backup_chain_begin opens it for writing, and backup_chain_commit
  * makes it part of the chain. backup_chain_end must be called afterward, even after a failure. */

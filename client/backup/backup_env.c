@@ -1,14 +1,19 @@
 /* backup_env.c: implements backup_env.h with libpq and the operating system. */
 #include "client/backup/backup_env.h"
 
+#include <fcntl.h>
 #include <libpq-fe.h>
 #include <poll.h>
 #include <stdio.h>
+#include <stdlib.h>
+#include <sys/wait.h>
 #include <time.h>
+#include <unistd.h>
 
 enum { SECOND_US = 1000000 };
 
 static volatile sig_atomic_t *stop_flag;
+static int parent_fd = -1;
 
 static int fail_connection(const struct backup_link *l, struct err *err)
 {
@@ -110,6 +115,39 @@ uint64_t backup_clock_us(void)
 void backup_sleep_us(uint64_t us)
 {
     nanosleep(&(struct timespec){(time_t)(us / SECOND_US), (long)(us % SECOND_US) * 1000}, NULL);
+}
+
+void backup_detach_begin(void)
+{
+    int ends[2], status = 0;
+    char byte;
+    pid_t child = pipe2(ends, O_CLOEXEC) ? -1 : fork();
+    if (child < 0) {
+        perror("cairnctl: could not start a process");
+        _exit(EXIT_FAILURE);
+    }
+    close(ends[child != 0]);
+    parent_fd = ends[1];
+    if (!child)
+        return;
+    if (read(ends[0], &byte, 1) != 1)
+        waitpid(child, &status, 0);
+    _exit(WIFEXITED(status) ? WEXITSTATUS(status) : EXIT_FAILURE);
+}
+
+void backup_detach_finish(uint64_t job_id, bool json)
+{
+    printf(json ? "{\"job\":%llu}\n" : "job %llu continues in the background\n",
+           (unsigned long long)job_id);
+    fflush(stdout);
+    setsid();
+    int null_fd = open("/dev/null", O_RDWR | O_CLOEXEC);
+    for (int fd = STDIN_FILENO; null_fd >= 0 && fd <= STDERR_FILENO; fd++)
+        dup2(null_fd, fd);
+    if (null_fd > STDERR_FILENO)
+        close(null_fd);
+    (void)!write(parent_fd, "", 1);
+    close(parent_fd);
 }
 
 static void note_signal(int number)

@@ -31,4 +31,10 @@ void backup_sleep_us(uint64_t us);
  * sleep early. */
 void backup_catch_stop(volatile sig_atomic_t *flag);
 
+/* Continues in a child process. The parent waits, and exits with the child's status or, after
+ * backup_detach_finish, with 0. It must be called before any store, thread or connection exists. */
+void backup_detach_begin(void);
+/* Prints the job's ID, leaves the terminal and lets the parent exit. */
+void backup_detach_finish(uint64_t job_id, bool json);
+
 #endif

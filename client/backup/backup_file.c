@@ -10,6 +10,7 @@
 enum {
     FORMAT = 1,
     FORMAT_PARTIAL = 2,
+    FORMAT_SEGMENTS = 3,
     KIND_IN_DOUBT = 128,
     MAGIC_BYTES = 8,
     HEAD_BYTES = 12,
@@ -58,6 +59,10 @@ static bool take_run(struct buf_reader *in, uint64_t *offset, struct backup_run 
     run->n_blocks = buf_take_le32(in);
     run->blocks = buf_take(in, (size_t)run->n_blocks * ENTRY_BYTES);
     run->offset = *offset;
+    if (run->file->has_segments) {
+        run->position.ts = buf_take_le64(in);
+        run->position.key = buf_take_sized(in, &run->position.key_len);
+    }
     for (size_t i = 0; run->blocks && i < run->n_blocks; i++) {
         const uint8_t *entry = run->blocks + i * ENTRY_BYTES;
         uint32_t stored = load_le32(entry), bytes = load_le32(entry + 4);
@@ -66,6 +71,17 @@ static bool take_run(struct buf_reader *in, uint64_t *offset, struct backup_run 
         *offset += stored;
     }
     return !in->bad && run->kind && run->kind <= BACKUP_CUT;
+}
+
+static void take_round(struct buf_reader *in, struct backup_file *out)
+{
+    size_t len = 0;
+    out->is_checkpoint = buf_take_u8(in);
+    out->floor = buf_take_le64(in);
+    const uint8_t *drops = buf_take_sized(in, &len);
+    out->drops = buf_reader_of(drops, drops ? len : 0);
+    out->round_from = out->from;
+    out->from = out->is_checkpoint ? 0 : out->from;
 }
 
 uint64_t backup_index_decode(const uint8_t *index, size_t len, struct arena *arena,
@@ -80,6 +96,8 @@ uint64_t backup_index_decode(const uint8_t *index, size_t len, struct arena *are
     size_t missing_len = 0;
     const uint8_t *missing = out->is_partial ? buf_take_sized(&in, &missing_len) : NULL;
     out->missing = buf_reader_of(missing, missing ? missing_len : 0);
+    if (out->has_segments)
+        take_round(&in, out);
     if (!names || in.bad || !out->ts || out->from > out->ts)
         return 0;
     memcpy(out->cluster, names, BACKUP_CLUSTER_BYTES);
@@ -108,7 +126,8 @@ static int check_head(struct backup_file *f, struct buf *bytes, struct err *err)
     if (memcmp(bytes->data, magic, MAGIC_BYTES) != 0)
         return fail_damaged(f->path, "head", 0, err);
     f->is_partial = load_le32(bytes->data + MAGIC_BYTES) == FORMAT_PARTIAL;
-    if (!f->is_partial && load_le32(bytes->data + MAGIC_BYTES) != FORMAT)
+    f->has_segments = load_le32(bytes->data + MAGIC_BYTES) == FORMAT_SEGMENTS;
+    if (!f->is_partial && !f->has_segments && load_le32(bytes->data + MAGIC_BYTES) != FORMAT)
         return err_set(
             err, ERR_FEATURE_NOT_SUPPORTED,
             "%s has format version %u instead of %d: it requires a newer cairnctl or is corrupt",
@@ -154,7 +173,7 @@ int backup_file_load(struct backup_store *store, uint64_t number, struct arena *
 /* Reads the run's next block, along with following blocks up to the store's read-ahead size. */
 static int read_ahead(struct backup_cursor *c, struct err *err)
 {
-    const struct backup_run *run = c->run;
+    const struct backup_run *run = c->segment;
     size_t len = 0, i = c->block_at;
     do
         len += load_le32(run->blocks + i++ * ENTRY_BYTES);
@@ -169,24 +188,37 @@ static int load_block(struct backup_cursor *c, struct err *err)
 {
     if (!buf_reader_left(&c->ahead) && read_ahead(c, err))
         return err->code;
-    const uint8_t *entry = c->run->blocks + (size_t)c->block_at++ * ENTRY_BYTES;
+    const uint8_t *entry = c->segment->blocks + (size_t)c->block_at++ * ENTRY_BYTES;
     uint32_t stored_bytes = load_le32(entry), bytes = load_le32(entry + 4);
     const uint8_t *stored = buf_take(&c->ahead, stored_bytes);
     buf_reset(&c->block);
     uint8_t *block = buf_extend(&c->block, bytes);
     if (!has_sum(stored, stored_bytes, entry + 8) ||
         ZSTD_decompress(block, bytes, stored, stored_bytes) != bytes)
-        return fail_damaged(c->run->file->path, "block", c->run->offset + c->passed_bytes, err);
+        return fail_damaged(c->segment->file->path, "block", c->segment->offset + c->passed_bytes,
+                            err);
     c->passed_bytes += stored_bytes;
     c->in = buf_reader_of(block, bytes);
     return 0;
+}
+
+/* Moves to the segment with the next block. Returns false at the end of the run. */
+static bool find_block(struct backup_cursor *c)
+{
+    c->segment = c->segment ? c->segment : c->run;
+    while (c->block_at == c->segment->n_blocks && c->segment->rest) {
+        c->segment = c->segment->rest;
+        c->block_at = 0;
+        c->passed_bytes = 0;
+    }
+    return c->block_at < c->segment->n_blocks;
 }
 
 int backup_cursor_next(struct backup_cursor *c, struct err *err)
 {
     const struct backup_run *run = c->run;
     struct history_version before = c->version;
-    if (!buf_reader_left(&c->in) && c->block_at < run->n_blocks) {
+    if (!buf_reader_left(&c->in) && find_block(c)) {
         buf_reset(&c->key);
         buf_put(&c->key, before.key, before.key_len);
         before.key = c->key.data;
@@ -215,16 +247,18 @@ static uint64_t find_end(const struct backup_writer *w)
     return w->file->size_bytes ? w->file->size_bytes : HEAD_BYTES;
 }
 
-static int append_stored(struct backup_writer *w, struct err *err)
+static int append_bytes(struct backup_writer *w, const struct buf *bytes, struct err *err)
 {
     struct backup_store *store = w->file->store;
     uint8_t head[HEAD_BYTES];
     memcpy(head, magic, MAGIC_BYTES);
-    store_le32(head + MAGIC_BYTES, w->file->is_partial ? FORMAT_PARTIAL : FORMAT);
+    store_le32(head + MAGIC_BYTES, w->file->has_segments ? FORMAT_SEGMENTS
+                                   : w->file->is_partial ? FORMAT_PARTIAL
+                                                         : FORMAT);
     if (!w->file->size_bytes && store->ops->append(store, head, HEAD_BYTES, err))
         return err->code;
-    w->file->size_bytes = find_end(w) + w->stored.len;
-    return store->ops->append(store, w->stored.data, w->stored.len, err);
+    w->file->size_bytes = find_end(w) + bytes->len;
+    return bytes->len ? store->ops->append(store, bytes->data, bytes->len, err) : 0;
 }
 
 static int write_block(struct backup_writer *w, struct err *err)
@@ -240,7 +274,10 @@ static int write_block(struct backup_writer *w, struct err *err)
     SHA256(w->stored.data, len, buf_extend(&w->blocks, BACKUP_SUM_BYTES));
     buf_reset(&w->block);
     w->run.n_blocks++;
-    return append_stored(w, err);
+    if (!w->is_spool)
+        return append_bytes(w, &w->stored, err);
+    buf_put(&w->spooled, w->stored.data, len);
+    return 0;
 }
 
 void backup_writer_begin_run(struct backup_writer *w, uint64_t storage, uint16_t shard)
@@ -265,7 +302,7 @@ int backup_writer_end_run(struct backup_writer *w, enum backup_run_kind kind, st
     w->run.kind = kind;
     w->file->has_doubts |= w->run.is_in_doubt;
     w->run.blocks = w->blocks.data;
-    if (kind == BACKUP_CHANGES && !w->run.n_versions && !w->run.is_in_doubt)
+    if (kind == BACKUP_CHANGES && !w->is_spool && !w->run.n_versions && !w->run.is_in_doubt)
         return 0;
     buf_put_le64(&w->runs, w->run.storage);
     buf_put_le16(&w->runs, w->run.shard);
@@ -273,6 +310,20 @@ int backup_writer_end_run(struct backup_writer *w, enum backup_run_kind kind, st
     buf_put_le64(&w->runs, w->run.n_versions);
     buf_put_le32(&w->runs, w->run.n_blocks);
     buf_put(&w->runs, w->blocks.data, w->blocks.len);
+    return 0;
+}
+
+int backup_writer_add_segment(struct backup_writer *w, struct backup_writer *spool,
+                              enum backup_run_kind kind, struct err *err)
+{
+    if (backup_writer_end_run(spool, kind, err) || append_bytes(w, &spool->spooled, err))
+        return err->code;
+    buf_put(&w->runs, spool->runs.data, spool->runs.len);
+    buf_put_le64(&w->runs, spool->run.position.ts);
+    buf_put_sized(&w->runs, spool->run.position.key, spool->run.position.key_len);
+    buf_reset(&spool->runs);
+    buf_reset(&spool->spooled);
+    backup_writer_begin_run(spool, spool->run.storage, spool->run.shard);
     return 0;
 }
 
@@ -288,11 +339,16 @@ int backup_writer_finish(struct backup_writer *w, struct err *err)
     buf_put_le32(index, f->level);
     if (f->is_partial)
         buf_put_sized(index, f->missing.at, buf_reader_left(&f->missing));
+    if (f->has_segments) {
+        buf_put_u8(index, f->is_checkpoint);
+        buf_put_le64(index, f->floor);
+        buf_put_sized(index, f->drops.at, f->is_checkpoint ? 0 : buf_reader_left(&f->drops));
+    }
     buf_put(index, w->runs.data, w->runs.len);
     buf_put_le64(index, index->len);
     SHA256(index->data, index->len, f->sum);
     buf_put(index, f->sum, BACKUP_SUM_BYTES);
-    return append_stored(w, err);
+    return append_bytes(w, index, err);
 }
 
 void backup_writer_done(struct backup_writer *w)
@@ -301,4 +357,5 @@ void backup_writer_done(struct backup_writer *w)
     buf_done(&w->stored);
     buf_done(&w->blocks);
     buf_done(&w->runs);
+    buf_done(&w->spooled);
 }

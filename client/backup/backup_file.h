@@ -1,7 +1,7 @@
 /* backup_file.h: one file of a backup, which holds the changes to the cluster's tablets since the
  * previous file.
  *
- *      0  "CAIRNBAK"      8  u32 format (1, or 2 if the file is partial)
+ *      0  "CAIRNBAK"      8  u32 format (1; 2 if the file is partial; 3 if it has segments)
  *     12  block x n       zstd frames of versions (base/encoding/history.h), in index order
  *         index
  *    -40  u64 size of the index     -32  the file's checksum: SHA-256 of the index and its size
@@ -14,6 +14,12 @@
  * A partial file was written while Raft groups were unavailable. In its index, the runs are
  * preceded by the tables that it lacks (sized; each as in base/encoding/backup_wire.h), whose runs
  * are all cut. The kind of a run has 128 added if the run is in doubt.
+ *
+ * In format 3, the runs are preceded by u8 checkpoint, u64 floor and the drops (sized; each as in
+ * backup_wire.h). Each run is followed by a position: u64 timestamp and key (sized). If the key is
+ * not empty, the run is only a segment, and the shard's next run continues it after that version.
+ * A checkpoint restores nothing by itself. The next file continues it if it has the same ts, and
+ * otherwise the checkpoint was abandoned.
  *
  * Integers are little endian. `storage` is the ID of a physical table, and `level` is the cluster
  * version. The file does not refer to Raft groups or nodes. A row is identified by (storage, shard,
@@ -59,6 +65,11 @@ struct backup_run {
     struct backup_run *next; /* The next run in the same file. */
     /* The previous run of the same shard. It is set when the chain is loaded. */
     const struct backup_run *older;
+    struct history_version position; /* Where an unfinished run continues. */
+    /* The chain links the segments of a run. The first segment then stands for the whole run, and
+     * has its kind, position and number of versions. */
+    struct backup_run *rest, *last_segment;
+    bool is_continuation;
 };
 
 struct backup_file {
@@ -69,7 +80,10 @@ struct backup_file {
     uint8_t sum[BACKUP_SUM_BYTES], sum_before[BACKUP_SUM_BYTES];
     hlc_time ts, from;
     uint32_t level;
-    bool is_partial;
+    bool is_partial, has_segments, is_checkpoint;
+    /* The floor of the file's round. A loaded checkpoint has its `from` in round_from instead. */
+    hlc_time floor, round_from;
+    struct buf_reader drops;
     bool has_doubts;           /* Whether any of its runs is in doubt. */
     struct buf_reader missing; /* The tables that a partial file lacks (backup_partial.h). */
     uint64_t size_bytes, n_versions;
@@ -80,7 +94,8 @@ struct backup_file {
 int backup_file_load(struct backup_store *store, uint64_t number, struct arena *arena,
                      struct backup_file *out, struct err *err) MUST_CHECK;
 /* Decodes a file's index into *out, whose runs then point into `index`. The caller sets
- * out->is_partial. Returns the file offset at which the blocks end, or 0 if the index is malformed.
+ * out->is_partial and out->has_segments. Returns the file offset at which the blocks end, or 0 if
+ * the index is malformed.
  */
 uint64_t backup_index_decode(const uint8_t *index, size_t len, struct arena *arena,
                              struct backup_file *out);
@@ -91,6 +106,7 @@ struct backup_cursor {
     const struct backup_run *run;
     /* The current version, valid until the next call. Its kind is 0 at the end of the run. */
     struct history_version version;
+    const struct backup_run *segment;
     uint32_t block_at;
     uint64_t passed_bytes, passed_versions;
     struct buf stored, block, key;
@@ -107,13 +123,17 @@ struct backup_writer {
     /* The current run. It is complete between backup_writer_end_run and the next
      * backup_writer_begin_run. */
     struct backup_run run;
-    struct buf block, stored, blocks, runs;
+    bool is_spool; /* Whether it collects its blocks in `spooled` instead of writing them. */
+    struct buf block, stored, blocks, runs, spooled;
 };
 void backup_writer_begin_run(struct backup_writer *w, uint64_t storage, uint16_t shard);
 int backup_writer_add(struct backup_writer *w, const struct history_version *v,
                       struct err *err) MUST_CHECK;
 int backup_writer_end_run(struct backup_writer *w, enum backup_run_kind kind,
                           struct err *err) MUST_CHECK;
+/* Moves the current run of `spool` into the file, and begins the next segment of the same shard. */
+int backup_writer_add_segment(struct backup_writer *w, struct backup_writer *spool,
+                              enum backup_run_kind kind, struct err *err) MUST_CHECK;
 /* Appends the index and the checksum that end the file. */
 int backup_writer_finish(struct backup_writer *w, struct err *err) MUST_CHECK;
 void backup_writer_done(struct backup_writer *w);

@@ -2,6 +2,7 @@
  * Neither needs a cluster. */
 #include <stdio.h>
 
+#include "base/sort.h"
 #include "client/backup/backup.h"
 #include "client/backup/backup_partial.h"
 #include "client/backup/backup_text.h"
@@ -25,16 +26,20 @@ static bool next_restorable_range(const struct backup_chain *c, size_t *at,
                                   struct restorable_range *s)
 {
     *s = (struct restorable_range){0};
-    for (; *at < c->n_files; ++*at) {
-        const struct backup_file *f = c->files[*at];
+    for (size_t end = *at; end < c->n_files; end++) {
+        const struct backup_file *f = c->files[end];
+        if (f->is_checkpoint)
+            continue;
         if (s->from && (f->from != s->to || !backup_is_whole(f) || !backup_is_whole(s->last)))
             break;
         s->last = f;
         s->from = s->from ? s->from : f->from;
         s->to = f->ts;
-        s->files++;
-        s->rows += f->n_versions;
-        s->bytes += f->size_bytes;
+        for (; *at <= end; ++*at) {
+            s->files++;
+            s->rows += c->files[*at]->n_versions;
+            s->bytes += c->files[*at]->size_bytes;
+        }
     }
     return s->from != 0;
 }
@@ -45,6 +50,61 @@ static void end_json(const struct backup_job *job, const char *closing)
     if (job->names_place)
         print_json("\"%s\"", job->chain.store->place);
     printf("}\n");
+}
+
+struct drop {
+    hlc_time ts;
+    uint8_t kind; /* An enum backup_drop. */
+    char table[200];
+};
+
+static int compare_drops(const void *a, const void *b, void *ctx)
+{
+    const struct drop *x = a, *y = b;
+    return (x->ts > y->ts) - (x->ts < y->ts);
+}
+
+/* Appends a struct drop for each drop in the file whose preceding moment can be restored. */
+static void collect_drops(const struct backup_file *f, struct buf *out)
+{
+    for (struct buf_reader in = f->drops; f->from && buf_reader_left(&in);) {
+        struct drop drop = {.ts = buf_take_le64(&in)};
+        size_t len = 0;
+        drop.kind = buf_take_u8(&in);
+        const char *name = (const char *)buf_take_sized(&in, &len);
+        if (in.bad || !drop.kind || drop.kind > BACKUP_DROP_COLUMN)
+            return;
+        snprintf(drop.table, sizeof drop.table, "%.*s", (int)len, name);
+        if (drop.ts > f->from)
+            buf_put(out, &drop, sizeof drop);
+    }
+}
+
+/* The text for a single chain ends with its latest range, which scripts read, so it has no
+ * drops. */
+static void print_drops(const struct backup_job *job)
+{
+    static const char *const changes[] = {[BACKUP_DROP_TABLE] = "dropped",
+                                          [BACKUP_DROP_ROWS] = "truncated or rewritten",
+                                          [BACKUP_DROP_COLUMN] = "column dropped"};
+    struct buf list = {0};
+    for (size_t i = 0; (job->json || job->names_place) && i < job->chain.n_files; i++)
+        collect_drops(job->chain.files[i], &list);
+    struct drop *drops = (struct drop *)list.data;
+    size_t count = list.len / sizeof *drops;
+    if (count)
+        sort_stable(drops, count, sizeof *drops, compare_drops, NULL, NULL);
+    if (count && !job->json)
+        printf("\n%-29s  %-22s  %s\n", "last moment before", "change", "table");
+    for (size_t i = 0; i < count; i++) {
+        struct backup_text before = backup_text_timestamp(hlc_make(hlc_micros(drops[i].ts) - 1, 0));
+        if (job->json)
+            print_json("%s{\"before\":\"%s\",\"change\":\"%s\",\"table\":\"%s\"}", i ? "," : "",
+                       before.s, changes[drops[i].kind], drops[i].table);
+        else
+            printf("%-29s  %-22s  %s\n", before.s, changes[drops[i].kind], drops[i].table);
+    }
+    buf_done(&list);
 }
 
 int backup_list(struct backup_job *job, struct err *err)
@@ -73,37 +133,46 @@ int backup_list(struct backup_job *job, struct err *err)
             printf("}");
     }
     if (job->json)
+        printf("],\"drops\":[");
+    print_drops(job);
+    if (job->json)
         end_json(job, "]");
     *err = c->broken;
     return err->code;
 }
 
-static int verify_file(const struct backup_file *f, struct backup_bar *bar, struct err *err)
+/* A run is read with its first segment, and may extend into the later files of its round. */
+static int verify_file(const struct backup_chain *chain, const struct backup_file *f,
+                       struct backup_bar *bar, struct err *err)
 {
-    uint64_t bytes_before = bar->done;
     int rc = 0;
     for (const struct backup_run *run = f->runs; run && !rc; run = run->next) {
         struct backup_cursor c = {.run = run};
-        while (!(rc = backup_cursor_next(&c, err)) && c.version.kind) {
-            bar->done = bytes_before + run->offset + c.passed_bytes;
-            if (!buf_reader_left(&c.in))
-                backup_progress_bar(bar, "%s: %s of %s", f->path,
-                                    backup_text_size(run->offset + c.passed_bytes).s,
-                                    backup_text_size(f->size_bytes).s);
+        while (!run->is_continuation && !(rc = backup_cursor_next(&c, err)) && c.version.kind) {
+            bar->done++;
+            if (buf_reader_left(&c.in))
+                continue;
+            const struct backup_file *read = c.segment->file;
+            backup_progress_bar(bar, "%s: %s of %s", read->path,
+                                backup_text_size(c.segment->offset + c.passed_bytes).s,
+                                backup_text_size(read->size_bytes).s);
+            if (chain->yield)
+                chain->yield(chain->yield_context);
         }
         backup_cursor_done(&c);
     }
-    bar->done = bytes_before + f->size_bytes;
     return rc;
 }
 
 int backup_verify_chain(const struct backup_chain *c, const struct backup_file **latest,
                         struct err *err)
 {
-    struct backup_bar bar = {.total = count_bytes(c)};
+    struct backup_bar bar = {0};
+    for (size_t i = 0; i < c->n_files; i++)
+        bar.total += c->files[i]->n_versions;
     *latest = NULL;
     *err = c->broken;
-    for (size_t i = 0; i < c->n_files && !verify_file(c->files[i], &bar, err); i++)
+    for (size_t i = 0; i < c->n_files && !verify_file(c, c->files[i], &bar, err); i++)
         *latest = c->files[i]->from ? c->files[i] : *latest;
     backup_progress_clear();
     return err->code;

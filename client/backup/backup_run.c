@@ -2,12 +2,16 @@
 #include "client/backup/backup_run.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <time.h>
 
 #include "base/config/backup_schedule.h"
+#include "base/mem.h"
 #include "base/os/env_uv_key.h"
 #include "client/backup/backup.h"
+#include "client/backup/backup_env.h"
 #include "client/backup/backup_series.h"
+#include "client/backup/backup_tracker.h"
 #include "client/s3/s3_lease.h"
 
 #define SECOND_US UINT64_C(1000000)
@@ -15,7 +19,9 @@
 #define LOCK_WAIT_US ((S3_LEASE_S + 10) * SECOND_US)
 
 /* A chain of this length is not continued, because each run reads the index of every file. */
-enum { CHAIN_FILES_MAX = 2000 };
+enum { CHAIN_FILES_MAX = 2000, CONTINUOUS_FILES_MAX = 20000 };
+/* An archive writes a file this often even without changes. That renews its hold. */
+#define QUIET_US_MAX (300 * SECOND_US)
 
 struct run {
     struct backup_schedule schedule;
@@ -23,6 +29,11 @@ struct run {
     const struct backup_link *link;
     uint64_t point_us; /* The recovery point of this run's backup. */
     bool has_damage;
+    struct backup_tracker tracker;
+    /* The remaining fields belong to a continuous schedule. */
+    struct backup_job *archive; /* The chain that receives the changes, or NULL. */
+    struct err archive_failure;
+    uint64_t round_due_us;
 };
 
 static void report(const char *word, const char *text, const char *hint)
@@ -63,6 +74,14 @@ static int check_destination(struct run *r, struct err *err)
     return rc ? err_hint(err, "Give the schedule a destination of its own.") : 0;
 }
 
+static size_t count_rounds(const struct backup_chain *chain)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < chain->n_files; i++)
+        count += !chain->files[i]->is_checkpoint;
+    return count;
+}
+
 /* Sets *may_continue to false if the newest chain is too old, too long or unreadable. */
 static int examine_newest(struct run *r, bool *may_continue, struct err *err)
 {
@@ -72,7 +91,7 @@ static int examine_newest(struct run *r, bool *may_continue, struct err *err)
     uint64_t first_us = hlc_micros(backup_first_point(&chain));
     /* The full backup belongs to the run that is nearest to its time. */
     uint64_t reach_us = (uint64_t)time(NULL) * SECOND_US + r->schedule.every_us / 2;
-    *may_continue = !chain.broken.code && chain.n_files < CHAIN_FILES_MAX &&
+    *may_continue = !chain.broken.code && count_rounds(&chain) < CHAIN_FILES_MAX &&
                     (!first_us || reach_us < first_us + r->schedule.full_every_us);
     *err = chain.broken;
     backup_chain_close(&chain);
@@ -84,29 +103,107 @@ static const char *newest_place(const struct run *r)
     return r->series.folders[r->series.count - 1].place;
 }
 
-static int extend_newest(struct run *r, struct err *err)
+/* Accepts NULL. The job's hold stays in the cluster, for the next run. */
+static void close_job(struct backup_job *job)
 {
-    struct backup_job job = {
-        .link = *r->link, .pace_percent = r->schedule.pace_percent, .is_recorded = true};
+    if (!job)
+        return;
+    backup_link_end(&job->link);
+    backup_link_done(&job->link);
+    backup_chain_close(&job->chain);
+    free(job);
+}
+
+/* Locks and loads a chain, and connects to the node. Returns NULL after a failure. */
+static struct backup_job *open_job(const struct run *r, const char *place, struct err *err)
+{
     struct backup_store *store;
-    if (backup_place_open(newest_place(r), r->series.access, &store, err))
-        return err->code;
+    if (backup_place_open(place, r->series.access, &store, err))
+        return NULL;
     if (backup_place_lock(store, LOCK_WAIT_US, err)) {
         store->ops->close(store);
+        return NULL;
+    }
+    struct backup_job *job = mem_alloc(sizeof *job);
+    *job = (struct backup_job){.link = *r->link,
+                               .pace_percent = r->schedule.pace_percent,
+                               .is_recorded = true,
+                               .is_scheduled = true,
+                               .supersedes = !r->archive};
+    if (!backup_chain_open(&job->chain, store, err) && !backup_link_connect(&job->link, err))
+        return job;
+    close_job(job);
+    return NULL;
+}
+
+/* Replaces the archive. The next hold of the new one releases that of the old one. */
+static void archive_into(struct run *r, struct backup_job *take_job)
+{
+    close_job(r->archive);
+    err_clear(&r->archive_failure);
+    r->archive = take_job;
+    r->round_due_us = 0;
+    if (!take_job)
+        return;
+    take_job->watch = NULL;
+    take_job->supersedes = true;
+    take_job->held_floor = 0;
+    take_job->pace_percent = 100; /* No change is safe until the round ends. */
+    take_job->quiet_us = r->schedule.every_us < QUIET_US_MAX ? r->schedule.every_us : QUIET_US_MAX;
+}
+
+/* The interval counts from the end of a round, so that slow rounds leave time for other work. */
+static void archive_if_due(void *run)
+{
+    struct run *r = run;
+    struct err err;
+    if (!r->archive || r->archive_failure.code || backup_clock_us() < r->round_due_us)
+        return;
+    if (backup_archive_once(r->archive, 0, &err))
+        r->archive_failure = err;
+    r->point_us = hlc_micros(backup_chain_last(&r->archive->chain)->ts);
+    r->round_due_us = backup_clock_us() + r->archive->suggested_every_us;
+}
+
+static int watch_backup(void *run, const struct backup_bar *progress, bool *is_paused,
+                        struct err *err)
+{
+    struct run *r = run;
+    archive_if_due(r);
+    if (r->archive_failure.code && r->archive_failure.code != ERR_DATA_CORRUPTED) {
+        *err = r->archive_failure;
         return err->code;
     }
-    int rc = backup_chain_open(&job.chain, store, err);
+    return backup_tracker_watch(&r->tracker, progress, is_paused, err);
+}
+
+static int extend_newest(struct run *r, struct err *err)
+{
+    struct backup_job *job = open_job(r, newest_place(r), err);
+    if (!job)
+        return err->code;
+    if (r->archive)
+        r->archive->supersedes = false;
+    hlc_time since = r->archive ? backup_chain_last(&r->archive->chain)->ts : 0;
+    job->watch = watch_backup;
+    job->watch_context = r;
+    backup_tracker_open(&r->tracker, job);
+    int rc =
+        r->schedule.is_continuous ? backup_archive_once(job, since, err) : backup_create(job, err);
+    backup_tracker_close(&r->tracker, rc ? err : NULL);
     if (!rc)
-        rc = backup_link_connect(&job.link, err);
-    if (!rc)
-        rc = backup_create(&job, err);
-    if (!rc) {
-        r->point_us = hlc_micros(backup_chain_last(&job.chain)->ts);
-        backup_link_end(&job.link);
-    }
-    backup_link_done(&job.link);
-    backup_chain_close(&job.chain);
-    return rc;
+        r->point_us = hlc_micros(backup_chain_last(&job->chain)->ts);
+    bool is_discarded = rc == ERR_QUERY_CANCELED && !backup_first_point(&job->chain);
+    if (is_discarded)
+        backup_release(job);
+    if (!rc && r->schedule.is_continuous)
+        archive_into(r, job);
+    else
+        close_job(job);
+    struct err failure;
+    if (is_discarded && backup_series_delete(&r->series, --r->series.count, &failure))
+        *err = failure;
+    return rc ? err->code : 0;
 }
 
 static int start_chain(struct run *r, struct err *err)
@@ -182,7 +279,101 @@ static int prune(struct run *r, struct err *err)
             return err_hint(err, "The backup was taken, but an expired one was not deleted.");
         report("deleted", r->series.folders[i].place, "");
     }
+    r->series.count -= anchor;
+    memmove(r->series.folders, r->series.folders + anchor,
+            r->series.count * sizeof *r->series.folders);
     return 0;
+}
+
+/* ---- a continuous schedule ---- */
+
+/* Opens the newest chain as the archive, or the one before it if the newest is unfinished. */
+static int resume_archive(struct run *r, bool *is_unfinished, struct err *err)
+{
+    for (size_t back = 1; back <= 2 && back <= r->series.count && !r->archive; back++) {
+        struct backup_job *job = open_job(r, r->series.folders[r->series.count - back].place, err);
+        if (!job)
+            return err->code == ERR_CONFIG_FILE_ERROR ? take_damage(r, err) : err->code;
+        *err = job->chain.broken;
+        if (!err->code && backup_first_point(&job->chain))
+            archive_into(r, job);
+        else
+            close_job(job);
+        if (err->code)
+            return take_damage(r, err);
+        *is_unfinished |= !r->archive;
+    }
+    return 0;
+}
+
+/* Archives if a round is due, and returns the archive's failure. A corrupt chain is given up. */
+static int check_archive(struct run *r, struct err *err)
+{
+    archive_if_due(r);
+    *err = r->archive_failure;
+    if (err->code != ERR_DATA_CORRUPTED)
+        return err->code;
+    archive_into(r, NULL);
+    return take_damage(r, err);
+}
+
+/* With a time of day, the full backup belongs to the scheduled time that is nearest to its own. */
+static bool needs_new_chain(const struct run *r, uint64_t now_us)
+{
+    const struct backup_schedule *s = &r->schedule;
+    uint64_t due_us =
+        r->series.folders[r->series.count - 1].created_s * SECOND_US + s->full_every_us;
+    if (*s->values[SCHEDULE_AT] && s->every_us <= s->full_every_us)
+        due_us = backup_schedule_next_us(s, due_us - s->every_us / 2);
+    return now_us >= due_us || count_rounds(&r->archive->chain) >= CONTINUOUS_FILES_MAX;
+}
+
+static uint64_t wall_clock_us(void)
+{
+    return (uint64_t)time(NULL) * SECOND_US;
+}
+
+static int verify_and_prune(struct run *r, bool verifies, struct err *err)
+{
+    if ((verifies && verify_all(r, err)) || prune(r, err) || check_archive(r, err))
+        return err->code;
+    r->has_damage = false;
+    report("succeeded", newest_place(r), "");
+    return 0;
+}
+
+static int run_continuously(struct run *r, bool verifies, struct err *err)
+{
+    uint64_t due_us = 0, postponed_us = 0, verified_us = verifies ? 0 : wall_clock_us();
+    bool is_unfinished = false;
+    r->series.yield = archive_if_due;
+    r->series.yield_context = r;
+    if (resume_archive(r, &is_unfinished, err))
+        return err->code;
+    for (;; is_unfinished = false) {
+        if (r->archive)
+            r->archive->supersedes = !is_unfinished;
+        if (check_archive(r, err))
+            return err->code;
+        uint64_t now_us = wall_clock_us();
+        if (is_unfinished || !r->archive ||
+            (now_us >= postponed_us && needs_new_chain(r, now_us))) {
+            int rc = is_unfinished ? extend_newest(r, err) : start_chain(r, err);
+            if (rc && (rc != ERR_QUERY_CANCELED || !r->archive))
+                return rc;
+            postponed_us = rc ? backup_schedule_next_us(&r->schedule, wall_clock_us()) : 0;
+            due_us = 0;
+        }
+        verifies = !verified_us || now_us >= verified_us + r->schedule.verify_every_us;
+        if (verifies || now_us >= due_us) {
+            if (verify_and_prune(r, verifies, err))
+                return err->code;
+            verified_us = verifies ? wall_clock_us() : verified_us;
+            due_us = backup_schedule_next_us(&r->schedule, wall_clock_us());
+        }
+        now_us = backup_clock_us();
+        backup_sleep_us(r->round_due_us > now_us ? r->round_due_us - now_us : 0);
+    }
 }
 
 /* ---- the run ---- */
@@ -207,9 +398,9 @@ static int run_steps(struct run *r, bool verifies, struct err *err)
     bool has_failed =
         backup_series_open(&r->series, r->schedule.values[SCHEDULE_TO], &access, err) ||
         backup_place_lock(r->series.root, LOCK_WAIT_US, err) || check_destination(r, err) ||
-        back_up(r, err) || (verifies && verify_all(r, err)) || prune(r, err);
-    if (!has_failed)
-        report("succeeded", newest_place(r), "");
+        (r->schedule.is_continuous ? run_continuously(r, verifies, err)
+                                   : back_up(r, err) || verify_and_prune(r, verifies, err));
+    close_job(r->archive);
     backup_series_close(&r->series);
     aead_wipe(&keys, sizeof keys);
     return has_failed ? err->code : 0;
@@ -221,6 +412,6 @@ bool backup_run_schedule(const char *text, const struct backup_link *link, bool 
     struct err err = {0};
     if (!backup_schedule_parse(text, &r.schedule, &err) && !run_steps(&r, verifies, &err))
         return true;
-    report("failed", err.message, err.hint);
+    report(err.code == ERR_QUERY_CANCELED ? "canceled" : "failed", err.message, err.hint);
     return false;
 }

@@ -9,7 +9,13 @@
  * 3. The files of a chain are deleted from the last to the first.
  *
  * The run reports to its node in lines on standard output, each with a word, a tab and a text. The
- * words are "verified", "damaged" and "deleted", and in the last line "succeeded" or "failed".
+ * words are "verified", "damaged" and "deleted", and in the last line "succeeded", "failed" or
+ * "canceled".
+ *
+ * The run of a continuous schedule ends only by a failure, and reports "succeeded" repeatedly. It
+ * archives into the newest complete chain, also between the steps of all its other work. A new
+ * chain begins at a time that the old one has reached, and replaces it when its full backup is
+ * complete.
  */
 #ifndef CAIRN_CLIENT_BACKUP_BACKUP_RUN_H
 #define CAIRN_CLIENT_BACKUP_BACKUP_RUN_H

@@ -127,6 +127,8 @@ int backup_series_read(const struct backup_series *s, size_t index, struct backu
     if (rc)
         return rc;
     rc = backup_chain_open(out, store, err);
+    out->yield = s->yield;
+    out->yield_context = s->yield_context;
     if (rc)
         backup_chain_close(out);
     return rc;
@@ -140,6 +142,19 @@ hlc_time backup_first_point(const struct backup_chain *chain)
     return 0;
 }
 
+/* Returns true if the chain at `index` is intact and ends after `ts`. */
+static bool ends_after(const struct backup_series *s, size_t index, hlc_time ts)
+{
+    struct backup_chain chain;
+    struct err ignored; /* The newer chain is used then. */
+    if (backup_series_read(s, index, &chain, &ignored))
+        return false;
+    const struct backup_file *last = backup_chain_last(&chain);
+    bool is_later = !chain.broken.code && last && last->from && last->ts > ts;
+    backup_chain_close(&chain);
+    return is_later;
+}
+
 int backup_series_find(const struct backup_series *s, hlc_time as_of, size_t *index,
                        struct err *err)
 {
@@ -151,6 +166,12 @@ int backup_series_find(const struct backup_series *s, hlc_time as_of, size_t *in
             return rc;
         hlc_time first = backup_first_point(&chain);
         bool is_found = as_of ? first && first <= as_of : first || chain.broken.code;
+        const struct backup_file *last = backup_chain_last(&chain);
+        /* The previous chain has archived the changes during a continuous schedule's full
+         * backup. */
+        if (is_found && last && last->from == first && first < last->ts && !chain.broken.code &&
+            (!as_of || as_of > last->ts))
+            is_found = !ends_after(s, at - 1, last->ts);
         backup_chain_close(&chain);
         if (is_found)
             break;
@@ -169,8 +190,11 @@ int backup_series_delete(const struct backup_series *s, size_t index, struct err
     rc = store->ops->lock(store, err);
     if (!rc)
         rc = store->ops->list(store, &number, err);
-    for (; !rc && number; number--)
+    for (; !rc && number; number--) {
         rc = store->ops->remove(store, number, err);
+        if (s->yield)
+            s->yield(s->yield_context);
+    }
     if (!rc)
         store->ops->remove_folder(store);
     store->ops->close(store);

@@ -30,6 +30,9 @@ struct backup_series {
     struct backup_folder *folders; /* The oldest comes first. */
     size_t count;
     struct arena arena;
+    /* If it is not NULL, verification and deletion call it often, so that other work can go on. */
+    void (*yield)(void *context);
+    void *yield_context;
 };
 
 bool backup_place_is_bucket(const char *place);

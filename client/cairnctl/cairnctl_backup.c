@@ -10,8 +10,10 @@
 #include "base/err_text.h"
 #include "base/os/env_uv_key.h"
 #include "client/backup/backup.h"
+#include "client/backup/backup_env.h"
 #include "client/backup/backup_series.h"
 #include "client/backup/backup_text.h"
+#include "client/backup/backup_tracker.h"
 #include "client/cairnctl/cairnctl_contact.h"
 #include "client/cairnctl/cairnctl_exit.h"
 #include "client/cairnctl/cairnctl_sql.h"
@@ -23,7 +25,7 @@ static const struct verb {
     int kind;
     int (*run)(struct backup_job *job, struct err *err);
 } verbs[] = {
-    {"create", CREATE, backup_create},
+    {"create", CREATE, backup_create_tracked},
     {"archive", ARCHIVE, backup_archive},
     {"ls", LOOK, backup_list},
     {"verify", LOOK, backup_verify},
@@ -49,6 +51,7 @@ enum option {
     DRY_RUN,
     ALLOW_PARTIAL,
     WAIT,
+    DETACH,
     OPTION_COUNT
 };
 static const struct {
@@ -67,6 +70,7 @@ static const struct {
     [KEY] = {"--key", ANY},
     [TIMEOUT] = {"--timeout", ANY},
     [WAIT] = {"--wait", ANY},
+    [DETACH] = {"--detach", CREATE},
     [JSON] = {"--json", ANY},
     [DRY_RUN] = {"--dry-run", ANY},
     [ALLOW_PARTIAL] = {"--allow-partial", CREATE | RESTORE},
@@ -161,6 +165,9 @@ static int read_values(const char *const *values, const struct verb *verb, struc
                         values[TIMEOUT]);
     if (values[ALLOW_PARTIAL] && values[TABLE])
         return complain("--table cannot be combined with", "--allow-partial");
+    if (values[DETACH] && values[DRY_RUN])
+        return complain("--detach cannot be combined with", "--dry-run");
+    job->detaches = values[DETACH];
     job->allows_partial = values[ALLOW_PARTIAL];
     job->lock_wait_us = (uint64_t)(timeout * 1e6);
     job->pace_percent = (uint32_t)pace;
@@ -245,7 +252,7 @@ static int run_on_chain(const struct request *q, const char *dir, struct err *er
         rc = connect_cluster(q->values, &chain->arena, &job->link, err);
     if (!rc)
         rc = q->verb->run(job, err);
-    if (!rc && writes)
+    if ((!rc || rc == ERR_QUERY_CANCELED) && writes)
         backup_link_end(&job->link);
     backup_link_done(&job->link);
     backup_chain_close(chain);
@@ -381,5 +388,7 @@ int ctl_backup_main(int argc, char **argv)
         return CTL_WRONG_ARGUMENTS;
     /* Exceeding the file size limit then fails the write instead of killing the process. */
     signal(SIGXFSZ, SIG_IGN);
+    if (job.detaches)
+        backup_detach_begin();
     return run(verb, words[1], line.values, &job, &err) ? report_error(&err, job.json) : 0;
 }

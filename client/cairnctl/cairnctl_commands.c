@@ -159,7 +159,7 @@ const struct ctl_subcommand ctl_subcommands[] = {
      ctl_cluster_main},
     {"backup schedule", "DIR", "Make the cluster back itself up regularly.",
      "--url --json --wait --timeout --every --at --keep --full-every --verify-every --pace "
-     "--part-size " STORE_OPTIONS,
+     "--continuous --part-size " STORE_OPTIONS,
      "DIR is s3://BUCKET/PREFIX, or an absolute directory that all nodes share. The nodes\n"
      "take the backups, so $AWS_* must be set for cairnd, and --key must be a file on\n"
      "every node. The command replaces the whole schedule. The first backup starts at\n"
@@ -176,7 +176,7 @@ const struct ctl_subcommand ctl_subcommands[] = {
      "The exit status is 3 if scheduled backups fail, are overdue or are corrupt.\n",
      ctl_backup_status_main},
     {"backup create", "DIR", "Back up all databases. Later runs add only the changes.",
-     CHANGE_OPTIONS " --database --pace --allow-partial --part-size " STORE_OPTIONS,
+     CHANGE_OPTIONS " --database --pace --allow-partial --detach --part-size " STORE_OPTIONS,
      STORE_HELP "--wait waits for another writer of DIR to finish.\n"
                 "\n"
                 "Example\n"
@@ -337,6 +337,8 @@ const struct ctl_option ctl_options[] = {
     {"--every", "INTERVAL", "The time between two backup files."},
     {"--at", "HH:MM", "The time of day, in UTC, at which intervals start. Default: 00:00"},
     {"--keep", "INTERVAL", "How long backups remain restorable. Default: 14d"},
+    {"--continuous", NULL, "Also archive all changes, so that any point in time can be restored."},
+    {"--detach", NULL, "Print the ID of the job and return, while the job continues."},
     {"--full-every", "INTERVAL",
      "The time between full backups. Default: 7d, or --keep if that is shorter"},
     {"--verify-every", "INTERVAL", "The time between checks of every byte. Default: 1d"},

@@ -102,10 +102,12 @@ static void print_state(const struct view *v)
     printf("schedule       %s\n",
            has_schedule ? text : "none; see cairnctl backup schedule --help");
     if (has_schedule && !backup_schedule_parse(text, &s, &err))
-        printf(
-            "               every %s, full every %s, verified every %s, kept for %s\n",
-            format_duration(s.every_us / 1000000).s, format_duration(s.full_every_us / 1000000).s,
-            format_duration(s.verify_every_us / 1000000).s, format_duration(s.keep_us / 1000000).s);
+        printf("               %s%s, full every %s, verified every %s, kept for %s\n",
+               s.is_continuous ? "continuous" : "every ",
+               s.is_continuous ? "" : format_duration(s.every_us / 1000000).s,
+               format_duration(s.full_every_us / 1000000).s,
+               format_duration(s.verify_every_us / 1000000).s,
+               format_duration(s.keep_us / 1000000).s);
     if (json_number(v->backup, "running_on"))
         printf("next backup    running on node %u\n",
                (unsigned)json_number(v->backup, "running_on"));
@@ -192,7 +194,8 @@ static enum ctl_exit read_schedule(const struct ctl_arguments *a, struct buf *te
         char option[32];
         snprintf(option, sizeof option, "--%s", backup_schedule_field_name(field));
         if (ctl_argument(a, option))
-            backup_schedule_put(text, field, ctl_argument(a, option));
+            backup_schedule_put(text, field,
+                                field == SCHEDULE_CONTINUOUS ? "on" : ctl_argument(a, option));
     }
     if (backup_schedule_parse(buf_text(text), &schedule, &err))
         return ctl_arguments_refuse(a, "%s", err.message);

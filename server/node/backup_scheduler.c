@@ -12,6 +12,7 @@
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/status/backup_status.h"
 #include "storage/kv_cluster_version.h"
+#include "storage/kv_hold.h"
 #include "storage/tablet/store.h"
 #include "storage/tablet/store_dir.h"
 
@@ -25,7 +26,7 @@ struct backup_scheduler {
     struct sql_node *node;
     struct buf address, path;
     struct task *fiber;
-    bool is_loaded;
+    bool is_loaded, had_schedule;
     uint32_t gossip_node; /* The node that was last sent the unchanged events. */
     mono_ns gossip_ns;
     mono_ns informed_ns;  /* By then, a node that has just started has heard of the last run. */
@@ -148,6 +149,7 @@ struct run {
     struct child_process child;
     struct buf output;
     bool has_result;
+    struct backup_event success; /* The last success of a continuous run, which goes on after it. */
     struct err err;
 };
 
@@ -175,11 +177,21 @@ static void take_output(struct sql_node *node, struct run *run)
         const char *word = strsep(&text, "\t");
         if (text && strcmp(word, "deleted") == 0)
             log_event(node->log, LOG_INFO, "backup_deleted", LOG_TEXT("place", text));
+        if (text && strcmp(word, "canceled") == 0) {
+            note(node, BACKUP_EVENT_FAILED, text);
+            node->backups->events.last[BACKUP_EVENT_FAILED].attempts = BACKUP_CANCELED;
+            run->has_result = true;
+        }
         for (int kind = 0; text && kind < BACKUP_EVENT_COUNT; kind++) {
             if (!words[kind] || strcmp(word, words[kind]) != 0)
                 continue;
             note(node, kind, text);
-            run->has_result |= kind == BACKUP_EVENT_SUCCEEDED || kind == BACKUP_EVENT_FAILED;
+            if (kind == BACKUP_EVENT_SUCCEEDED && node->backups->schedule.is_continuous) {
+                run->success = node->backups->events.last[kind];
+                note(node, BACKUP_EVENT_RUNNING, "");
+            } else {
+                run->has_result |= kind == BACKUP_EVENT_SUCCEEDED || kind == BACKUP_EVENT_FAILED;
+            }
         }
         buf_consume(&run->output, (size_t)(end + 1 - word));
     }
@@ -234,8 +246,22 @@ static int start_child(struct task *task, struct backup_scheduler *b, struct run
     return run->err.code;
 }
 
-/* Follows the child until it ends, and returns true. Returns false if the node stops or the
- * schedule changes before that. */
+/* Settles a conflict between two continuous runs. Returns false if this one is to end. */
+static bool keeps_running(struct sql_node *node, const struct run *run)
+{
+    if (!node->backups->schedule.is_continuous || run->has_result)
+        return true;
+    uint32_t runner = backup_status_runner(node);
+    const struct backup_event *last = backup_status_last_run(node->backups);
+    if (run->success.order && last && last->attempts) { /* The other has not got the lock. */
+        note(node, BACKUP_EVENT_SUCCEEDED, run->success.text);
+        note(node, BACKUP_EVENT_RUNNING, "");
+    }
+    return !runner || runner >= store_node_id(node->store);
+}
+
+/* Follows the child until it ends, and returns true. Returns false if the node stops, the schedule
+ * changes or another node takes over before that. */
 static bool follow_child(struct task *task, struct backup_scheduler *b, struct run *run,
                          int *status)
 {
@@ -245,6 +271,8 @@ static bool follow_child(struct task *task, struct backup_scheduler *b, struct r
         take_output(b->node, run);
         if (has_ended)
             return true;
+        if (!keeps_running(b->node, run))
+            break;
         if (polls % (HEARTBEAT_S * POLLS_PER_S) == 0 && !run->has_result)
             note(b->node, BACKUP_EVENT_RUNNING, "");
         publish_events(task, b);
@@ -313,11 +341,25 @@ static bool is_own_turn(struct backup_scheduler *b)
            find_rank(node->store, last_run) * SECOND_NS * TAKEOVER_S;
 }
 
+/* When the schedule is removed, the first live node releases the history that was kept for it. */
+static void release_if_unscheduled(struct task *task, struct backup_scheduler *b)
+{
+    const struct store *store = b->node->store;
+    bool is_intact, has_schedule = backup_status_get(b->node)->schedule_hash;
+    struct err ignored; /* The holds expire by themselves. */
+    if (b->had_schedule && !has_schedule && store_level(store) >= BACKUP_HOLD_LEVEL &&
+        next_live_node(store, 0) == store_node_id(store))
+        (void)!kv_hold_set(task, b->node->kv, &(struct history_hold){.supersedes = true},
+                           &(struct buf){0}, &is_intact, &ignored);
+    b->had_schedule = has_schedule;
+}
+
 static void run_scheduler(struct task *task, void *arg)
 {
     struct backup_scheduler *b = arg;
     struct err err;
     do {
+        release_if_unscheduled(task, b);
         if (env_mono_ns(task->env) >= b->informed_ns && is_own_turn(b))
             run_backup(task, b);
         publish_events(task, b);

@@ -73,6 +73,7 @@ check "before the DDL or after it" t "$(q "SELECT c::text || n::text IN ('(1)(1,
 
 ends 0 'whole as of' backup create "$BAK" --pace 100
 q "DELETE FROM big WHERE id % 1000 IN (0, 1); UPDATE big SET pad = 'new' WHERE id = 77"
+UNARCHIVED=$(moment)
 echo rubbish >"$BAK/partial"
 ends 0 ' 41 changed rows' backup create "$BAK" --pace 100
 BIG_EARLY=$(big big)
@@ -111,7 +112,9 @@ BIG_LAST=$(big big)
 
 ends 0 'every byte' backup verify "$BAK"
 ends 0 '"moments":[{"from"' backup ls "$BAK" --json
-ends 5 'The nearest values for --as-of' restore "$BAK" --table cut --as-of "$UNREAD"
+ends 0 '2 rows' restore "$BAK" --table cut --as cut3 --as-of "$UNREAD"
+q "DROP TABLE cut3"
+ends 5 'The nearest values for --as-of' restore "$BAK" --table cut --as-of "$UNARCHIVED"
 ends 5 'none before' restore "$BAK" --as-of '2020-01-01T00:00:00Z'
 ends 5 'has no table' restore "$BAK" --table cut
 ends 0 '1 rows' restore "$BAK" --table cut --as-of "$BETWEEN"

@@ -15,7 +15,7 @@ enum { ENTRY_BYTES = 8 + BACKUP_SUM_BYTES };
 static void try_index(const uint8_t *data, size_t size)
 {
     struct arena arena;
-    struct backup_file file = {0};
+    struct backup_file file = {.has_segments = size && data[0] & 1};
     arena_init(&arena, NULL);
     uint64_t end = backup_index_decode(data, size, &arena, &file);
     for (const struct backup_run *run = file.runs; end && run; run = run->next) {

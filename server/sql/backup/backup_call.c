@@ -4,14 +4,15 @@
 
 #include <stdio.h>
 
+#include "base/config/optimization.h"
 #include "base/encoding/backup_wire.h"
-#include "server/sql/backup/backup_view.h"
+#include "base/runtime/fan_out.h"
+#include "server/sql/backup/backup_sources.h"
 #include "server/sql/backup/restore_call.h"
-#include "server/sql/ddl/ddl_restore.h"
 #include "server/sql/session/audit.h"
 #include "server/sql/status/backup_status.h"
 #include "storage/kv_counter.h"
-#include "storage/kv_history.h"
+#include "storage/kv_hold.h"
 #include "storage/kv_recovery.h"
 #include "storage/tablet/store.h"
 #include "storage/tablet/store_dir.h"
@@ -26,10 +27,10 @@ struct call {
      * request. */
     struct kv_txn *keeper;
     hlc_time ts; /* The timestamp of the last OPEN request. */
-    /* The groups that the last OPEN request found unavailable, as a u32 each. After that request,
-     * it is empty unless the backup is partial. */
+    /* The groups that the last OPEN request found unavailable, as a u32 each. */
     struct buf unavailable;
-    struct backup_view view;
+    struct buf passed_over; /* The same if the backup is partial, and otherwise empty. */
+    struct backup_sources sources;
     struct restore_call *restore; /* It is NULL before the first request of a restore. */
     bool has_ended;
     bool is_audited; /* True once this backup has been written to the audit log. */
@@ -61,25 +62,44 @@ static bool uses_any(struct kv *kv, const struct kv_schema *schema, const struct
  * first, because those are the most likely to be dropped during the backup. */
 static void put_user_tables(struct call *c, const struct buf *groups, struct buf *out)
 {
-    for (size_t i = c->view.tables.entry_count; i-- > 0; task_tick(c->task, 10)) {
-        const struct cat_object *table = c->view.tables.entries[i].value;
-        char name[200];
-        if (ddl_restore_is_temporary(&c->view.objects, table) ||
-            (groups && !uses_any(c->s->node->kv, table->relation->schema, groups)))
-            continue;
-        snprintf(name, sizeof name, "%s.%s.%s", backup_view_name(&c->view, table->db_oid),
-                 backup_view_name(&c->view, table->namespace_oid), table->name);
-        put_table(out, table->relation->schema, name);
+    for (size_t i = c->sources.tables.entry_count; i-- > 0; task_tick(c->task, 10)) {
+        const struct backup_source *table = c->sources.tables.entries[i].value;
+        if (!groups || uses_any(c->s->node->kv, table->schema, groups))
+            put_table(out, table->schema, table->name);
     }
 }
 
-/* Appends the list of physical tables to the answer. The catalog's counter and sequence tables come
- * first. Its name table is left out, because it is derived from the objects. */
+/* The catalog's name table is left out, because it is derived from the objects. */
+static const storage_id catalog_tables[] = {CATALOG_OBJECT, CATALOG_COUNTER, CATALOG_SEQUENCE};
+enum { CATALOG_TABLE_COUNT = sizeof catalog_tables / sizeof *catalog_tables };
+
 static void put_tables(struct call *c)
 {
-    put_table(&c->answer, catalog_storage_schema(CATALOG_COUNTER), "");
-    put_table(&c->answer, catalog_storage_schema(CATALOG_SEQUENCE), "");
+    for (size_t i = 0; i < CATALOG_TABLE_COUNT; i++)
+        put_table(&c->answer, catalog_storage_schema(catalog_tables[i]), "");
     put_user_tables(c, NULL, &c->answer);
+}
+
+/* Appends what only the response to OPEN_HELD has. The estimates are in the order of put_tables. */
+static void put_round(struct call *c)
+{
+    struct buf estimates = {0};
+    for (size_t i = c->sources.tables.entry_count + CATALOG_TABLE_COUNT; i-- > 0;) {
+        uint64_t rows = 0, bytes = 0;
+        if (i < c->sources.tables.entry_count) {
+            const struct backup_source *table = c->sources.tables.entries[i].value;
+            kv_size_est(c->s->node->kv, table->schema, &rows, &bytes);
+        }
+        buf_put_le64(&estimates, rows);
+        buf_put_le64(&estimates, bytes);
+        task_tick(c->task, 10);
+    }
+    buf_put_le32(&c->answer, (uint32_t)OPTIMIZATION(backup_checkpoint_ms));
+    buf_put_le32(&c->answer, (uint32_t)OPTIMIZATION(backup_round_ms));
+    buf_put_u8(&c->answer, OPTIMIZATION(backup_parallel_tablets) ? BACKUP_LANES_MAX : 1);
+    buf_put_sized(&c->answer, c->sources.drops.data, c->sources.drops.len);
+    buf_put_sized(&c->answer, estimates.data, estimates.len);
+    buf_done(&estimates);
 }
 
 static void put_unavailable(struct call *c)
@@ -117,13 +137,19 @@ static int find_now(struct call *c, hlc_time *now, struct err *err)
     return rc;
 }
 
+static bool allows_holds(const struct call *c)
+{
+    return store_level(c->s->node->store) >= BACKUP_HOLD_LEVEL;
+}
+
 static int serve_open(struct call *c, uint8_t request, struct buf_reader *in, struct err *err)
 {
     struct kv_txn_options options = {.read_only = true, .class_ = TASK_BACKGROUND};
-    hlc_time floor = buf_take_le64(in), ts = buf_take_le64(in), now = 0, from = 0;
-    bool needs_all = request == BACKUP_ASK_OPEN;
+    hlc_time floor = buf_take_le64(in), ts = buf_take_le64(in), now = 0;
+    bool is_held = request == BACKUP_ASK_OPEN_HELD;
+    bool needs_all = is_held ? !buf_take_u8(in) : request == BACKUP_ASK_OPEN;
     bool is_partial = !needs_all && buf_take_u8(in);
-    if (in->bad || c->restore ||
+    if (in->bad || c->restore || (is_held && !allows_holds(c)) ||
         (!needs_all && store_level(c->s->node->store) < BACKUP_PARTIAL_LEVEL))
         return refuse_request(err);
     if (!c->keeper)
@@ -142,36 +168,86 @@ static int serve_open(struct call *c, uint8_t request, struct buf_reader *in, st
         return err_set(err, ERR_SERIALIZATION_FAILURE,
                        "the cluster's clock is earlier than the latest time in the backup");
     kv_history_keep(c->keeper, floor);
-    backup_view_clear(c->task, &c->view);
-    /* The view must wait for the same schema changes as the READ of the objects will. */
-    const struct buf *passed_over = is_partial ? &c->unavailable : &(struct buf){0};
-    if (backup_view_read(c->task, &c->view, c->keeper, passed_over, floor, c->ts, &from, err))
+    buf_reset(&c->passed_over);
+    if (is_partial)
+        buf_put(&c->passed_over, c->unavailable.data, c->unavailable.len);
+    /* The sources must wait for the same schema changes as the READ of the objects will. */
+    struct backup_sources_request wanted = {c->keeper, &c->passed_over, floor, c->ts,
+                                            is_held && !c->passed_over.len};
+    if (backup_sources_read(c->task, &c->sources, &wanted, err))
         return err->code;
     buf_put_le64(&c->answer, c->ts);
-    buf_put_le64(&c->answer, from);
+    buf_put_le64(&c->answer, c->sources.from);
     if (!needs_all)
         put_unavailable(c);
-    if (!is_partial)
-        buf_reset(&c->unavailable);
-    put_table(&c->answer, catalog_storage_schema(CATALOG_OBJECT), "");
+    if (is_held)
+        put_round(c);
     put_tables(c);
     return 0;
 }
 
-static int serve_read(struct call *c, struct buf_reader *in, struct err *err)
+struct read {
+    struct kv_txn *txn;
+    const struct kv_schema *schema;
+    uint16_t shard;
+    struct history_range range;
+    struct buf page;
+};
+
+/* Returns false if the request is malformed, or does not belong to the last OPEN. */
+static bool take_read(const struct call *c, struct buf_reader *in, struct read *out)
 {
     storage_id id = buf_take_le64(in);
-    uint16_t shard = buf_take_le16(in);
-    const struct cat_object *table = intmap_get(&c->view.tables, id);
-    const struct kv_schema *schema = table ? table->relation->schema : NULL;
-    struct history_range range;
+    const struct backup_source *table = intmap_get(&c->sources.tables, id);
+    *out = (struct read){c->keeper, table ? table->schema : NULL, buf_take_le16(in)};
     if (id >= CATALOG_OBJECT && id <= CATALOG_SEQUENCE)
-        schema = catalog_storage_schema(id);
-    if (!history_range_take(in, &range) || range.ts != c->ts || !schema ||
-        shard >= schema->n_shards)
+        out->schema = catalog_storage_schema(id);
+    return history_range_take(in, &out->range) && out->range.ts == c->ts && out->schema &&
+           out->shard < out->schema->n_shards;
+}
+
+static int serve_read(struct call *c, struct buf_reader *in, struct err *err)
+{
+    struct read r;
+    if (!take_read(c, in, &r))
         return refuse_request(err);
-    return kv_history_read_without(c->task, c->keeper, &c->unavailable, schema, shard, &range,
+    return kv_history_read_without(c->task, r.txn, &c->passed_over, r.schema, r.shard, &r.range,
                                    &c->answer, err);
+}
+
+static int read_lane(struct task *task, void *reads, uint32_t index, struct err *err)
+{
+    struct read *r = (struct read *)reads + index;
+    return kv_hold_read(task, r->txn, r->schema, r->shard, &r->range, &r->page, err);
+}
+
+static int serve_read_held(struct call *c, struct buf_reader *in, struct err *err)
+{
+    struct read reads[BACKUP_LANES_MAX];
+    uint32_t count = 0;
+    while (buf_reader_left(in))
+        if (count == BACKUP_LANES_MAX || !allows_holds(c) || !take_read(c, in, &reads[count++]))
+            return refuse_request(err);
+    int rc = fan_out(c->task, "backup_read", count, read_lane, reads, err);
+    c->answer.task = c->task;
+    for (uint32_t i = 0; i < count; i++) {
+        buf_put_sized(&c->answer, reads[i].page.data, reads[i].page.len);
+        buf_done(&reads[i].page);
+    }
+    c->answer.task = NULL;
+    return rc;
+}
+
+static int serve_hold(struct call *c, struct buf_reader *in, struct err *err)
+{
+    struct history_hold hold;
+    bool is_intact = false;
+    if (!history_hold_take(in, &hold) || c->restore || !allows_holds(c))
+        return refuse_request(err);
+    if (kv_hold_set(c->task, c->s->node->kv, &hold, &c->unavailable, &is_intact, err))
+        return err->code;
+    buf_put_u8(&c->answer, is_intact);
+    return 0;
 }
 
 struct note {
@@ -208,10 +284,15 @@ static int serve(struct call *c, struct err *err)
     case BACKUP_ASK_HELLO:
         return serve_hello(c);
     case BACKUP_ASK_OPEN:
+    case BACKUP_ASK_OPEN_HELD:
     case BACKUP_ASK_OPEN_AVAILABLE:
         return serve_open(c, request, &in, err);
     case BACKUP_ASK_READ:
         return serve_read(c, &in, err);
+    case BACKUP_ASK_READ_HELD:
+        return serve_read_held(c, &in, err);
+    case BACKUP_ASK_HOLD:
+        return serve_hold(c, &in, err);
     case BACKUP_ASK_NOTE:
         return serve_note(c, &in, err);
     case BACKUP_ASK_END:
@@ -270,14 +351,15 @@ int backup_call_run(struct task *task, struct utility_run *u, struct err *err)
     if (!role || !role->role || !role->role->superuser)
         return err_set(err, ERR_INSUFFICIENT_PRIVILEGE, "must be superuser to back up or restore");
     int rc = session_forbid_block(u->s, "CALL cairn_backup()", err);
-    backup_view_init(&c.view);
+    backup_sources_init(&c.sources);
     while (!rc && !c.has_ended)
         rc = serve_one_request(&c, err);
     if (c.restore)
         restore_call_destroy(c.restore, rc ? err : NULL);
     if (c.keeper)
         kv_abort(task, c.keeper);
-    backup_view_clear(task, &c.view);
+    backup_sources_done(&c.sources);
+    buf_done(&c.passed_over);
     buf_done(&c.request);
     buf_done(&c.answer);
     buf_done(&c.unavailable);

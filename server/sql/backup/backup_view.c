@@ -6,11 +6,10 @@
 #include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/deparse/partition.h"
 #include "planner/catalog/physical.h"
-#include "storage/kv_history.h"
 #include "storage/kv_schema.h"
 #include "types/type/type.h"
 
-enum { COLUMN_BODY = 3, KEY_BYTES = 32, TICK_OBJECT = 100 };
+enum { COLUMN_BODY = 3, TICK_OBJECT = 100 };
 
 void backup_view_init(struct backup_view *view)
 {
@@ -37,8 +36,8 @@ static const struct kv_schema *schema_of(const struct cat_object *obj)
     return obj && obj->relation ? obj->relation->schema : NULL;
 }
 
-static int decode_object(struct task *task, const struct history_version *v,
-                         struct cat_object **out, struct err *err)
+int backup_view_decode(struct task *task, const struct history_version *v, struct cat_object **out,
+                       struct err *err)
 {
     struct datum body;
     task_tick(task, TICK_OBJECT + (uint32_t)(v->row_len / 16));
@@ -100,7 +99,7 @@ int backup_view_add(struct task *task, struct backup_view *view, struct buf_read
     int rc = 0;
     while (!rc && history_take(versions, &v)) {
         struct cat_object *obj = NULL;
-        rc = decode_object(task, &v, &obj, err);
+        rc = backup_view_decode(task, &v, &obj, err);
         if (obj && obj->relation && !backup_view_is_sound(obj->relation))
             rc = fail_malformed(err);
         else if (obj)
@@ -108,96 +107,6 @@ int backup_view_add(struct task *task, struct backup_view *view, struct buf_read
         cat_object_unref(obj);
     }
     return versions->bad ? fail_malformed(err) : rc;
-}
-
-/* Returns true if the change from schema `old` to schema `new` discarded data. NULL stands for a
- * table that does not exist. */
-static bool has_lost_values(const struct kv_schema *old, const struct kv_schema *new)
-{
-    for (uint32_t i = 0; old && i < old->n_columns; i++)
-        if (!new || new->id != old->id || kv_schema_column(new, old->columns[i].id) < 0)
-            return true;
-    return false;
-}
-
-struct reading {
-    /* `key`, `ts` and `object` describe the previously read version. Versions are read newest
-     * first. */
-    struct buf key;
-    hlc_time ts;
-    struct cat_object *object;
-    /* Pairs of a schema OID (u32) and the time (u64) at which a table in that schema lost data, for
-     * example because it or one of its columns was dropped. */
-    struct buf losses;
-    struct intmap temporary; /* The OIDs of temporary schemas, including dropped ones. */
-};
-
-static int take_version(struct task *task, struct backup_view *view, struct reading *r,
-                        const struct history_version *v, struct err *err)
-{
-    struct cat_object *obj = NULL;
-    bool is_newest = key_compare(v->key, v->key_len, r->key.data, r->key.len) != 0;
-    if (v->kind == HISTORY_PUT && decode_object(task, v, &obj, err))
-        return err->code;
-    if (obj && obj->class_oid == CLASS_NAMESPACE && temp_is_schema_name(obj->name))
-        intmap_put(&r->temporary, obj->oid, r);
-    if (obj && !is_newest && has_lost_values(schema_of(obj), schema_of(r->object))) {
-        buf_put_le32(&r->losses, obj->namespace_oid);
-        buf_put_le64(&r->losses, r->ts);
-    }
-    cat_object_unref(r->object);
-    r->object = obj;
-    r->ts = v->ts;
-    buf_reset(&r->key);
-    buf_put(&r->key, v->key, v->key_len);
-    return is_newest && obj ? add_object(view, obj, err) : 0;
-}
-
-/* Returns the last time at which DDL discarded a table's data, for example by dropping the table or
- * a column, or `floor` if that is later. Temporary tables are ignored, because they are not part of
- * a backup. */
-static hlc_time find_last_loss(const struct reading *r, hlc_time floor)
-{
-    hlc_time last = floor;
-    for (struct buf_reader in = buf_reader_of(r->losses.data, r->losses.len);
-         buf_reader_left(&in);) {
-        uint32_t schema = buf_take_le32(&in);
-        hlc_time ts = buf_take_le64(&in);
-        last = ts > last && !intmap_get(&r->temporary, schema) ? ts : last;
-    }
-    return last;
-}
-
-int backup_view_read(struct task *task, struct backup_view *view, struct kv_txn *txn,
-                     const struct buf *unavailable, hlc_time floor, hlc_time ts, hlc_time *from,
-                     struct err *err)
-{
-    const struct kv_schema *schema = catalog_storage_schema(CATALOG_OBJECT);
-    struct reading r = {0};
-    struct buf page = {0};
-    uint8_t flags = 0;
-    int rc = 0;
-    intmap_init(&r.temporary);
-    buf_reserve(&r.key, KEY_BYTES);
-    while (!rc && !(flags & HISTORY_LAST)) {
-        struct history_range range = {0, floor, ts, r.ts, r.key.data, r.key.len};
-        struct history_version v;
-        rc = kv_history_read_without(task, txn, unavailable, schema, 0, &range, &page, err);
-        struct buf_reader in = buf_reader_of(page.data, page.len);
-        flags |= buf_take_u8(&in);
-        while (!rc && history_take(&in, &v))
-            rc = take_version(task, view, &r, &v, err);
-        if (!rc && in.bad)
-            rc = fail_malformed(err);
-    }
-    if (!rc)
-        *from = flags & HISTORY_COLLECTED ? ts : find_last_loss(&r, floor);
-    cat_object_unref(r.object);
-    intmap_done(&r.temporary);
-    buf_done(&r.losses);
-    buf_done(&r.key);
-    buf_done(&page);
-    return rc;
 }
 
 const char *backup_view_name(const struct backup_view *view, uint32_t oid)

@@ -1,10 +1,10 @@
 /* backup_view.h: the catalog as of a backup's point in time, built from row versions of the
- * catalog's object table. A backup reads those versions from storage, and a restore receives them
- * from cairnctl. */
+ * catalog's object table. A restore receives them from cairnctl. */
 #ifndef CAIRN_SERVER_SQL_BACKUP_VIEW_H
 #define CAIRN_SERVER_SQL_BACKUP_VIEW_H
 
 #include "base/buf.h"
+#include "base/encoding/history.h"
 #include "base/hashmap.h"
 #include "planner/catalog/catalog.h"
 
@@ -25,12 +25,9 @@ bool backup_view_is_sound(const struct cat_relation *r);
  * (XX001) if an object is malformed or a relation is inconsistent. */
 int backup_view_add(struct task *task, struct backup_view *view, struct buf_reader *versions,
                     struct err *err) MUST_CHECK;
-/* Reads the catalog objects as of `ts`. Sets *from to the last time at which a table or column was
- * dropped, or to `floor` if that is later. If the history has been garbage-collected, *from is
- * `ts`. `unavailable` is passed to kv_history_read_without. */
-int backup_view_read(struct task *task, struct backup_view *view, struct kv_txn *txn,
-                     const struct buf *unavailable, hlc_time floor, hlc_time ts, hlc_time *from,
-                     struct err *err) MUST_CHECK;
+/* Decodes the object in a row version. The caller releases it. */
+int backup_view_decode(struct task *task, const struct history_version *v, struct cat_object **out,
+                       struct err *err) MUST_CHECK;
 
 /* Returns the name of the object with this OID, or "" if there is none. */
 const char *backup_view_name(const struct backup_view *view, uint32_t oid);

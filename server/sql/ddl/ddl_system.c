@@ -41,8 +41,12 @@ static int check_backup_schedule(struct ddl *d, const char *value, struct err *e
 {
     if (!role_is_superuser(d->view, d->s->role_oid))
         return err_set(err, ERR_INSUFFICIENT_PRIVILEGE, "must be superuser to schedule backups");
-    if (backup_schedule_parse(value, arena_new(d->arena, struct backup_schedule), err))
+    struct backup_schedule *schedule = arena_new(d->arena, struct backup_schedule);
+    if (backup_schedule_parse(value, schedule, err))
         return err->code;
+    if (*schedule->values[SCHEDULE_CONTINUOUS])
+        return kv_level_known(d->task, d->s->node->kv, BACKUP_HOLD_LEVEL,
+                              "schedule continuous backups", err);
     return kv_level_known(d->task, d->s->node->kv, KV_LEVEL_OPERATIONS, "schedule backups", err);
 }
 
@@ -197,17 +201,47 @@ int ddl_alter_system(struct ddl *d, const struct ast_alter_system_stmt *stmt, st
     return change_setting(d, name, set, err);
 }
 
+/* Fails with the reason if a restore must not bring this setting back. */
+static int check_restored(struct ddl *d, const char *name, const char *value, struct err *err)
+{
+    if (strcmp(name, "backup_schedule") == 0)
+        return err_set(err, ERR_OBJECT_IN_USE, "its destination belongs to the original cluster");
+    if (strcmp(name, "login_rules") == 0)
+        return login_check_restored_rules(d->s, value, err);
+    if (strcmp(name, "privileges") == 0 && strcmp(value, "enforce") != 0)
+        return err_set(err, ERR_INSUFFICIENT_PRIVILEGE,
+                       "it would stop privileges from being enforced");
+    if (find_setting(name))
+        return 0;
+    return check_name(name, err) ? err->code : check_value(d, name, value, err);
+}
+
+/* Returns the value that the new cluster has been given under any name of the setting, or NULL. */
+static const char *find_own_value(const struct ddl *d, const char *name)
+{
+    const struct cat_object *own = catalog_find(d->view->catalog, OID_CLUSTER);
+    for (uint32_t i = 0; own && i < own->n_settings; i++)
+        if (is_same_setting(own->settings[i].name, name))
+            return own->settings[i].value;
+    return NULL;
+}
+
 int ddl_restore_system(struct ddl *d, const struct cat_object *saved, struct err *err)
 {
     int rc = 0;
     for (uint32_t i = 0; !rc && i < saved->n_settings; i++) {
         const char *name = saved->settings[i].name, *value = saved->settings[i].value;
-        const char *here = cluster_setting(d->view->catalog, name);
-        if (strcmp(name, "audit") == 0 && !here) {
-            rc = store(d, name, value, err);
-        } else if (strcmp(name, "revoked_certificates") == 0) {
+        const char *here = find_own_value(d, name);
+        struct err reason;
+        if (strcmp(name, "revoked_certificates") == 0) {
             value = here ? arena_printf(d->arena, "%s,%s", here, value) : value;
             rc = check_revoked(d, value, err) ? err->code : store(d, name, value, err);
+        } else if (!here && !check_restored(d, name, value, &reason)) {
+            rc = store(d, name, value, err);
+        } else if (!here) {
+            session_notice(d->s, "WARNING", ERR_WARNING,
+                           "setting \"%s\" was not restored: %s. Its value was:\n%s", name,
+                           reason.message, value);
         }
     }
     return rc;

@@ -200,6 +200,24 @@ int login_check_rules(struct session *s, const char *text, struct err *err)
     return err_hint(err, "If that is intended, set the rules through a node's Unix socket.");
 }
 
+int login_check_restored_rules(struct session *s, const char *text, struct err *err)
+{
+    int rc = login_check_rules(s, text, err);
+    if (rc || !s->login || strcmp(s->login->method, rule_method_name(RULE_SCRAM)) == 0)
+        return rc;
+    struct login_facts facts = *s->login;
+    struct login login = {.facts = &facts, .role = s->session_role, .database = s->database};
+    /* A restored password can be needed under the present rules too. */
+    if (authenticate(s->task, s->node, &s->view, login_rules(s->view.catalog), &login, err) ||
+        login.wants_password)
+        return 0;
+    rc = authenticate(s->task, s->node, &s->view, text, &login, err);
+    if (rc || !login.wants_password)
+        return rc;
+    return err_set(err, ERR_INVALID_PARAMETER_VALUE,
+                   "these login rules ask for a password, which the current session has not given");
+}
+
 /* ---- the result ---- */
 
 static uint64_t key_of(const struct sql_node *node, const struct login *login)

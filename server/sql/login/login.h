@@ -70,6 +70,9 @@ const char *login_revoked(const struct catalog *catalog);
 /* Validates new authentication rules for ALTER SYSTEM. Fails with invalid_parameter_value (22023)
  * if the text is malformed or would lock the current session out. */
 MUST_CHECK int login_check_rules(struct session *s, const char *text, struct err *err);
+/* Acts as login_check_rules, but also fails if the rules would newly ask this client for a
+ * password. */
+int login_check_restored_rules(struct session *s, const char *text, struct err *err) MUST_CHECK;
 /* Computes the value to store for PASSWORD 'text', in the arena. Sets *out to NULL if the password
  * is empty. A text that already is a verifier is stored unchanged. */
 MUST_CHECK int login_make_verifier(struct task *task, struct session *s, const char *text,

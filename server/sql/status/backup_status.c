@@ -17,6 +17,7 @@
 
 enum {
     RETRY_DOUBLINGS_MAX = 10, /* The pause after a failure grows from 2 s to about 17 minutes. */
+    CONTINUOUS_DOUBLINGS_MAX = 6,
     RUNNING_SILENCE_S = 30,
     OVERDUE_S_MIN = 600,
     CLOCK_SLACK_S = 60,
@@ -72,7 +73,7 @@ void backup_status_note(struct sql_node *node, enum backup_event_kind kind, uint
         if (s->events.last[i].order >= event.order)
             event.order = s->events.last[i].order + 1;
     if (kind == BACKUP_EVENT_FAILED)
-        event.attempts = run ? run->attempts + 1 : 1;
+        event.attempts = run && run->attempts != BACKUP_CANCELED ? run->attempts + 1 : 1;
     snprintf(event.text, sizeof event.text, "%s", text);
     repair_text(event.text);
     s->events.last[kind] = event;
@@ -114,6 +115,12 @@ uint64_t backup_status_due_us(const struct backup_status *s, uint64_t now_us)
         return s->declared_us < now_us ? s->declared_us : now_us;
     uint32_t doublings = run->attempts < RETRY_DOUBLINGS_MAX ? run->attempts : RETRY_DOUBLINGS_MAX;
     uint64_t next_us = backup_schedule_next_us(&s->schedule, run->time_us);
+    if (run->attempts == BACKUP_CANCELED)
+        return next_us;
+    if (s->schedule.is_continuous && !run->attempts)
+        return now_us;
+    if (s->schedule.is_continuous && doublings > CONTINUOUS_DOUBLINGS_MAX)
+        doublings = CONTINUOUS_DOUBLINGS_MAX;
     uint64_t retry_us = run->time_us + (SECOND_US << doublings);
     return run->attempts && retry_us < next_us ? retry_us : next_us;
 }
@@ -148,11 +155,15 @@ bool backup_status_has_problem(struct sql_node *node, char *text, size_t size)
     const struct backup_event *run = backup_status_last_run(s);
     const struct backup_event *damage = &s->events.last[BACKUP_EVENT_DAMAGED];
     uint64_t now_us = env_wall_us(node->env), due_us = backup_status_due_us(s, now_us);
+    uint64_t taken_us = s->events.last[BACKUP_EVENT_TAKEN].time_us;
     if (run && run->attempts)
         snprintf(text, size, "the scheduled backup failed on node %u: %s", run->node, run->text);
     else if (now_us > due_us + OVERDUE_S_MIN * SECOND_US + s->schedule.every_us)
         snprintf(text, size, "a scheduled backup was due %llu minutes ago, and has not finished",
                  (unsigned long long)((now_us - due_us) / SECOND_US / 60));
+    else if (run && s->schedule.is_continuous && now_us > taken_us + OVERDUE_S_MIN * SECOND_US)
+        snprintf(text, size, "the continuous backup has archived nothing for %llu minutes",
+                 (unsigned long long)((now_us - taken_us) / SECOND_US / 60));
     else if (later_of(s, BACKUP_EVENT_VERIFIED, BACKUP_EVENT_DAMAGED) == damage)
         snprintf(text, size, "a backup failed its verification: %s", damage->text);
     else

@@ -11,6 +11,9 @@
 #include "base/encoding/backup_events.h"
 #include "server/sql/session/session.h"
 
+/* A failure with this number of attempts is a cancellation, which is not retried. */
+#define BACKUP_CANCELED UINT32_MAX
+
 struct backup_status {
     struct backup_events events;
     bool is_unsaved, is_unsent;

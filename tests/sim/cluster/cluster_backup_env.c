@@ -78,6 +78,7 @@ int backup_env_finish(struct backup_link *l, struct err *err)
 void backup_env_disconnect(struct backup_link *l)
 {
     sql_close(&world.conn.c);
+    l->conn = NULL;
 }
 
 void backup_env_peer(const struct backup_link *l, char *out, size_t size)

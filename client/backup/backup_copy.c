@@ -1,0 +1,298 @@
+/* backup_copy.c: reads the shards of a round, several at a time.
+ *
+ * A shard that is already in the backup is updated in one of two ways, which may change from page
+ * to page:
+ * - By changes. The leader knows all changes and deletions since the last file, and sends those.
+ * - By comparison. The leader has forgotten deletions or may have lost writes, so it sends the
+ *   newer rows and the keys of all other rows. A key that exists only in the backup has been
+ *   deleted.
+ */
+#include <stdio.h>
+
+#include "base/encoding/key.h"
+#include "client/backup/backup_env.h"
+#include "client/backup/backup_merge.h"
+#include "client/backup/backup_partial.h"
+#include "client/backup/backup_round_int.h"
+
+enum { SEGMENT_BYTES = 4 << 20, REST_US_MAX = 500000 };
+
+/* A shard that is being read. */
+struct lane {
+    bool is_active;
+    struct backup_table table;
+    uint16_t shard;
+    /* The shard's newest run in the backup, or NULL if the shard is new. */
+    const struct backup_run *had;
+    struct history_range range;
+    struct buf after;
+    /* A held round collects each segment in `spool`. Other rounds write straight to the file. */
+    struct backup_writer spool, *writer;
+    /* Reads the backup's existing rows for the comparison. It is opened on first use. */
+    struct backup_merge *merge;
+    const struct history_version *old;
+    uint64_t rows_read, rows_estimate, work;
+};
+
+struct copying {
+    struct backup_round *r;
+    struct lane lanes[BACKUP_LANES_MAX];
+    struct backup_table table; /* The table of the next shard. */
+    uint16_t shard;
+    uint64_t shard_rows, shard_work;
+    uint64_t work_done; /* The work of the finished shards. */
+};
+
+static const char *name_of(const struct lane *l)
+{
+    return *l->table.name ? l->table.name : "the catalog";
+}
+
+/* ---- one page ---- */
+
+static int compare_keys(const struct history_version *a, const uint8_t *key, size_t key_len)
+{
+    return key_compare(a->key, a->key_len, key, key_len);
+}
+
+/* Advances through the backup's rows up to the key of `v`, or to the end if `v` is NULL. The
+ * cluster no longer has the rows between the previous key and that one, so they are written as
+ * deletions. Fails if `v` refers to a row that the backup should have but lacks. */
+static int compare_up_to(struct lane *l, const struct history_version *v, struct err *err)
+{
+    bool is_known = false;
+    int cmp;
+    if (!l->merge && (backup_merge_open(l->had, l->range.known, &l->merge, err) ||
+                      backup_merge_next(l->merge, &l->old, err)))
+        return err->code;
+    while (l->old && (cmp = v ? compare_keys(l->old, v->key, v->key_len) : -1) <= 0) {
+        struct history_version gone = {.kind = HISTORY_DELETE,
+                                       .ts = l->range.ts,
+                                       .key = l->old->key,
+                                       .key_len = l->old->key_len};
+        bool is_gone = cmp < 0 && compare_keys(l->old, l->range.after, l->range.after_len) > 0;
+        is_known = cmp == 0 && l->old->ts == v->ts;
+        if ((is_gone && backup_writer_add(l->writer, &gone, err)) ||
+            backup_merge_next(l->merge, &l->old, err))
+            return err->code;
+    }
+    if (!v || v->kind != HISTORY_KNOWN || is_known)
+        return 0;
+    err_set(err, ERR_DATA_CORRUPTED, "%s has an old row that is missing from the backup",
+            name_of(l));
+    return err_hint(err, "The cluster may have lost writes. Keep this backup, and start a new one "
+                         "in another directory.");
+}
+
+static void continue_after(struct lane *l, const struct history_version *v)
+{
+    buf_reset(&l->after);
+    buf_put(&l->after, v->key, v->key_len);
+    l->range.after = l->after.data;
+    l->range.after_len = l->after.len;
+    l->range.after_ts = v->ts;
+}
+
+static int take_versions(struct lane *l, uint8_t flags, struct buf_reader *in, struct err *err)
+{
+    bool compares = l->had && l->range.floor != l->range.known && !(flags & HISTORY_CHANGES_ONLY);
+    struct history_version v = {0};
+    for (; history_take(in, &v); l->rows_read++)
+        if ((compares && compare_up_to(l, &v, err)) ||
+            (v.kind != HISTORY_KNOWN && backup_writer_add(l->writer, &v, err)))
+            return err->code;
+    if (in->bad)
+        return backup_link_fail_answer(err);
+    if (flags & HISTORY_LAST)
+        return compares && !(flags & HISTORY_DROPPED) ? compare_up_to(l, NULL, err) : 0;
+    continue_after(l, &v);
+    return 0;
+}
+
+/* Ends the lane's segment after a page with these flags. */
+static int end_segment(struct backup_round *r, struct lane *l, uint8_t flags, struct err *err)
+{
+    enum backup_run_kind kind = flags & HISTORY_DROPPED ? BACKUP_CUT
+                                : l->had                ? BACKUP_CHANGES
+                                                        : BACKUP_BASE;
+    if (!r->is_held)
+        return backup_writer_end_run(l->writer, kind, err);
+    if (kind == BACKUP_CHANGES && !l->spool.run.n_versions && !l->after.len)
+        return 0;
+    if (!(flags & HISTORY_LAST))
+        l->spool.run.position = (struct history_version){
+            .ts = l->range.after_ts, .key = l->after.data, .key_len = l->after.len};
+    if (backup_round_begin_file(r, err))
+        return err->code;
+    return backup_writer_add_segment(&r->writer, &l->spool, kind, err);
+}
+
+static void close_lane(struct lane *l)
+{
+    backup_merge_close(l->merge);
+    backup_writer_done(&l->spool);
+    buf_done(&l->after);
+    *l = (struct lane){0};
+}
+
+static int take_page(struct copying *c, struct lane *l, struct buf_reader in, struct err *err)
+{
+    struct backup_round *r = c->r;
+    uint8_t flags = buf_take_u8(&in);
+    if (flags & HISTORY_COLLECTED)
+        l->range.floor = r->file.from = r->file.ts;
+    l->writer->run.is_in_doubt |= (flags & HISTORY_IN_DOUBT) != 0;
+    if (flags & (HISTORY_NARROWED | HISTORY_DROPPED))
+        snprintf(r->lost, sizeof r->lost, "%s", name_of(l));
+    if (take_versions(l, flags, &in, err))
+        return err->code;
+    if (!(flags & HISTORY_LAST))
+        return l->spool.spooled.len >= SEGMENT_BYTES ? end_segment(r, l, flags, err) : 0;
+    int rc = end_segment(r, l, flags, err);
+    c->work_done += l->work;
+    close_lane(l);
+    return rc;
+}
+
+/* ---- all shards ---- */
+
+/* Returns false if no shard is left. Without estimates, each shard is one unit of work. */
+static bool find_shard(struct copying *c)
+{
+    while (c->shard == c->table.n_shards) {
+        if (!backup_table_take(&c->r->tables, &c->table))
+            return false;
+        uint16_t count = c->table.n_shards ? c->table.n_shards : 1;
+        c->shard = 0;
+        c->shard_rows = buf_take_le64(&c->r->estimates) / count + 1;
+        c->shard_work = buf_take_le64(&c->r->estimates) / count + 1;
+    }
+    return true;
+}
+
+/* Gives the next shard to the lane. The lane stays inactive if the shard need not be read. */
+static int open_lane(struct copying *c, struct lane *l, struct err *err)
+{
+    struct backup_round *r = c->r;
+    const struct backup_chain *chain = &r->job->chain;
+    const struct backup_file *last = backup_chain_last(chain);
+    *l = (struct lane){.table = c->table,
+                       .shard = c->shard++,
+                       .range = {0, r->floor, r->file.ts},
+                       .spool = {.file = &r->file, .is_spool = true},
+                       .writer = r->is_held ? &l->spool : &r->writer,
+                       .rows_estimate = c->shard_rows,
+                       .work = c->shard_work};
+    const struct backup_run *saved =
+        r->is_resumed ? backup_chain_saved_run(chain, l->table.storage, l->shard) : NULL;
+    bool is_missing = backup_lacks_table(&r->file, l->table.storage);
+    backup_writer_begin_run(l->writer, l->table.storage, l->shard);
+    l->is_active = !is_missing && (!saved || saved->position.key_len);
+    if (!l->is_active) {
+        c->work_done += l->work;
+        /* A cut run makes the next file copy all rows again. */
+        return is_missing ? backup_writer_end_run(l->writer, BACKUP_CUT, err) : 0;
+    }
+    l->had = backup_chain_run(chain, last, l->table.storage, l->shard);
+    if (l->had && l->had->is_in_doubt)
+        l->had = NULL;
+    l->range.known = l->had ? last->ts : 0;
+    l->rows_read = saved ? saved->n_versions : 0;
+    if (saved)
+        continue_after(l, &saved->position);
+    return 0;
+}
+
+/* Reads one page in each lane. Sets *has_ended if there was none to read. */
+static int read_pages(struct copying *c, bool *has_ended, struct err *err)
+{
+    struct backup_round *r = c->r;
+    struct backup_link *link = &r->job->link;
+    struct buf *request =
+        backup_link_request(link, r->is_held ? BACKUP_ASK_READ_HELD : BACKUP_ASK_READ);
+    *has_ended = true;
+    for (struct lane *l = c->lanes; l < c->lanes + r->lane_count; l++) {
+        while (!l->is_active && find_shard(c))
+            if (open_lane(c, l, err))
+                return err->code;
+        if (!l->is_active)
+            continue;
+        *has_ended = false;
+        buf_put_le64(request, l->table.storage);
+        buf_put_le16(request, l->shard);
+        history_range_put(request, &l->range);
+    }
+    int rc = *has_ended ? 0 : backup_round_ask(r, err);
+    struct buf_reader in = buf_reader_of(link->answer.data, link->answer.len);
+    for (struct lane *l = c->lanes; !rc && l < c->lanes + r->lane_count; l++) {
+        if (!l->is_active)
+            continue;
+        size_t len = buf_reader_left(&in);
+        const uint8_t *page = r->is_held ? buf_take_sized(&in, &len) : in.at;
+        rc = in.bad ? backup_link_fail_answer(err) : take_page(c, l, buf_reader_of(page, len), err);
+    }
+    return rc;
+}
+
+/* Shows the progress, and sleeps in proportion to the work, to keep to --pace. A busy cluster
+ * therefore gets longer pauses. Reading history is not paced, because it must keep up with writers.
+ */
+static void show_and_rest(const struct copying *c, uint64_t worked_us)
+{
+    struct backup_round *r = c->r;
+    uint64_t us = worked_us * (100 - r->job->pace_percent) / r->job->pace_percent;
+    const char *name = c->table.name;
+    bool is_paced = false;
+    r->bar.done = c->work_done;
+    for (const struct lane *l = c->lanes; l < c->lanes + r->lane_count; l++) {
+        if (!l->is_active)
+            continue;
+        double share = (double)l->rows_read / (double)l->rows_estimate;
+        r->bar.done += share < 1 ? (uint64_t)(share * (double)l->work) : l->work - 1;
+        is_paced |= l->range.floor != l->range.known;
+        name = l->table.name;
+    }
+    backup_progress_bar(&r->bar, "%llu rows, %s written; reading %s",
+                        (unsigned long long)r->saved_rows + r->file.n_versions,
+                        backup_text_size(r->saved_bytes + r->file.size_bytes).s, name);
+    if (is_paced)
+        backup_sleep_us(us < REST_US_MAX ? us : REST_US_MAX);
+}
+
+static int save_checkpoint(struct copying *c, struct err *err)
+{
+    for (struct lane *l = c->lanes; l < c->lanes + c->r->lane_count; l++)
+        if (l->is_active && end_segment(c->r, l, 0, err))
+            return err->code;
+    return c->r->has_begun_file ? backup_round_commit(c->r, true, err) : 0;
+}
+
+static int yield(struct copying *c, struct err *err)
+{
+    struct backup_round *r = c->r;
+    const struct backup_job *job = r->job;
+    if (job->watch && job->watch(job->watch_context, &r->bar, &r->is_paused, err))
+        return err->code;
+    bool is_due = r->is_paused || backup_clock_us() - r->saved_us >= r->checkpoint_us;
+    if (r->is_held && is_due && save_checkpoint(c, err))
+        return err->code;
+    r->must_restart = r->is_paused;
+    return r->is_paused ? err_set(err, ERR_QUERY_CANCELED, "the backup is paused") : 0;
+}
+
+int backup_copy_tables(struct backup_round *r, struct err *err)
+{
+    struct copying c = {.r = r};
+    int rc = 0;
+    for (bool has_ended = false; !rc;) {
+        uint64_t began_us = backup_clock_us();
+        rc = read_pages(&c, &has_ended, err);
+        if (rc || has_ended)
+            break;
+        show_and_rest(&c, backup_clock_us() - began_us);
+        rc = yield(&c, err);
+    }
+    for (size_t i = 0; i < BACKUP_LANES_MAX; i++)
+        close_lane(&c.lanes[i]);
+    return rc;
+}
