@@ -113,6 +113,7 @@ int ddl_comment(struct ddl *d, const struct ast_comment_stmt *stmt, struct err *
         if (!ddl_class_of_kind(stmt->kind))
             return session_unsupported(
                 err, arena_printf(d->arena, "COMMENT ON %s", ast_object_kind_name(stmt->kind)));
+        d->comments = true;
         rc = ddl_find_object(d, stmt->kind, stmt->object, KV_SHARE_UPDATE_EXCLUSIVE, false, &obj,
                              err);
     }

@@ -50,6 +50,7 @@ struct ddl {
     bool nowait;
     uint32_t needs;      /* of each table that the statement lists (ddl_access.h) */
     bool drops;          /* DROP, which the owner of a schema may do to all in it */
+    bool comments;       /* COMMENT, which blocks no user of the table that an object belongs to */
     bool reads_as_user;  /* ddl_run_latest runs a user's query, not one of its own */
     uint32_t acting;     /* session.acting_oid when it began */
     struct buf changed;  /* OIDs, for the audit log */

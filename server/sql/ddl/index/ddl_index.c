@@ -4,11 +4,13 @@
 
 #include <string.h>
 
+#include "base/config/optimization.h"
 #include "parser/parser.h"
 #include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/deparse/system_def.h"
 #include "server/sql/ddl/common/ddl_access.h"
 #include "server/sql/ddl/index/index_job.h"
+#include "server/sql/ddl/rows/index_hash.h"
 #include "storage/kv_cluster_version.h"
 
 enum { INDEX_COLUMNS_MAX = 32 };
@@ -134,13 +136,56 @@ int ddl_copy_index(struct ddl *d, const struct cat_object *from, const struct ca
     return ddl_shape_index(d, table, stmt, "idx", &copy, err);
 }
 
+static bool has_same_rows(const struct cat_relation *a, const struct cat_relation *b)
+{
+    bool same = a->storage == b->storage && a->n_columns == b->n_columns &&
+                kv_version_form(a->schema->version) == kv_version_form(b->schema->version);
+    for (uint32_t i = 0; same && i < a->n_columns; i++)
+        same = a->columns[i].type_oid == b->columns[i].type_oid &&
+               a->columns[i].typmod == b->columns[i].typmod &&
+               a->columns[i].collation == b->columns[i].collation;
+    return same;
+}
+
+/* Builds the index `x` of `draft`, a copy of its table, and only then locks the table's catalog row
+ * and adds the index to the newest version. Several builds can thus run at once (S15). */
+static int build_and_add(struct ddl *d, struct cat_object *draft, struct cat_index *x,
+                         struct err *err)
+{
+    if (index_hash_measure_rows(d, draft, x, err) || ddl_create_index_storage(d, draft, x, err) ||
+        ddl_fill_index(d, draft, x, err) || ddl_own(d, draft->oid, err))
+        return err->code;
+    const struct cat_object *newest = catalog_view_object(d->view, draft->oid);
+    if (!newest || !has_same_rows(draft->relation, newest->relation) ||
+        ddl_name_taken(d, newest->namespace_oid, x->name))
+        return ddl_again(d, draft->name, err);
+    struct cat_object *borrowing = cat_object_copy(newest);
+    *ddl_append_index(borrowing, false) = *x;
+    struct cat_object *table = cat_object_copy(borrowing);
+    cat_object_unref(borrowing);
+    return ddl_put_unless(ddl_oblige_writers(d, newest, table, err), d, newest, table, err);
+}
+
+/* A statement on a table with partitions or a parent restarts if the table has changed, so it must
+ * lock the catalog row before it builds. */
+static bool may_overlap(const struct ddl *d, const struct ast_index_stmt *stmt)
+{
+    const struct cat_object *table =
+        catalog_view_relation(d->view, stmt->relation->schema, stmt->relation->name);
+    const struct cat_relation *r = table ? table->relation : NULL;
+    return OPTIMIZATION(overlapping_index_builds) && !stmt->concurrent && r &&
+           !r->partition_key.n && !r->partition_bound.n && !r->n_parents && !r->had_heirs;
+}
+
 int ddl_create_index(struct ddl *d, const struct ast_index_stmt *stmt, struct err *err)
 {
     const struct cat_object *old;
     int rc = stmt->concurrent ? session_forbid_block(d->s, "CREATE INDEX CONCURRENTLY", err) : 0;
+    bool overlaps = d->changes_nothing = may_overlap(d, stmt);
     if (!rc)
         rc = ddl_find(d, stmt->relation, "rm",
                       stmt->concurrent ? KV_SHARE_UPDATE_EXCLUSIVE : KV_SHARE, false, &old, err);
+    d->changes_nothing = false;
     if (!rc) /* a statement that is under way would go on without it */
         rc = d->s->above->check_unused(d->s, old, "CREATE INDEX", err);
     if (rc)
@@ -159,9 +204,9 @@ int ddl_create_index(struct ddl *d, const struct ast_index_stmt *stmt, struct er
         rc = session_need(d->s, ACL_OF_SCHEMA, old->namespace_oid, ACL_CREATE, err);
     if (!rc) {
         x->valid = !stmt->concurrent;
-        rc = ddl_build_index(d, old, table, x, err);
+        rc = overlaps ? build_and_add(d, table, x, err) : ddl_build_index(d, old, table, x, err);
     }
-    if (rc) {
+    if (rc || overlaps) {
         cat_object_unref(table);
         return rc;
     }

@@ -11,8 +11,10 @@
 #include "parser/ast_print.h"
 #include "parser/parser.h"
 #include "planner/catalog/deparse/system_def.h"
+#include "planner/catalog/index_kind.h"
 #include "types/expr/imply.h"
 #include "types/type/array.h"
+#include "types/type/collator.h"
 #include "types/type/user_type.h"
 
 enum { DEPTH_MAX = 12 };
@@ -36,9 +38,34 @@ static struct expr *make_null_test(struct arena *arena, struct expr *subject, bo
     return test;
 }
 
+/* Rewrites (a, b) < (x, y) as a < x OR (a = x AND b < y). Returns `e` itself if a pair of fields
+ * does not compare by the default operators of one type. */
+static struct expr *expand_row_comparison(struct arena *arena, struct expr *e)
+{
+    uint32_t width = e->n_args / 2;
+    bool is_less = e->sub == STRATEGY_LT || e->sub == STRATEGY_LE;
+    bool admits_equal = e->sub == STRATEGY_LE || e->sub == STRATEGY_GE;
+    struct expr *rest = NULL;
+    for (uint32_t i = width; i--;) {
+        struct expr *a = e->args[i], *b = e->args[width + i];
+        const struct opclass_info *class = opclass_default(INDEX_BTREE, a->type);
+        if (!class || class->type != a->type || a->type != b->type || width > DEPTH_MAX ||
+            collation_is_icu(a->collation | b->collation))
+            return e;
+        uint32_t strict = is_less ? class->lt : class->gt, loose = is_less ? class->le : class->ge;
+        struct expr *first =
+            expr_oper(arena, oper_info(!rest && admits_equal ? loose : strict), a, b);
+        struct expr *tie[] = {expr_oper(arena, oper_info(class->eq), a, b), rest};
+        rest = rest ? expr_or(arena, (struct expr *[]){first, expr_and(arena, tie, 2)}, 2) : first;
+    }
+    return rest ? rest : e;
+}
+
 /* Returns `e`, or its negation, with each NOT moved below AND and OR. */
 static struct expr *push_not(struct arena *arena, struct expr *e, bool negates, uint32_t depth)
 {
+    if (e->op == EXPR_ROW_COMPARE)
+        e = expand_row_comparison(arena, e);
     if (e->op == EXPR_NOT && depth < DEPTH_MAX)
         return push_not(arena, e->args[0], !negates, depth + 1);
     if (e->op == EXPR_IS_NULL && !type_is_record(e->args[0]->type))

@@ -194,7 +194,8 @@ static int find(struct ddl *d, enum ast_object_kind kind, const struct ast_node 
     *out = NULL;
     /* The schema's owner may drop the table, but must not expose its rows by dropping a policy. */
     d->drops = false;
-    int rc = ddl_find(d, &rv, "r", KV_ACCESS_EXCLUSIVE, missing_ok, &table, err);
+    enum kv_table_lock mode = d->comments ? KV_ACCESS_SHARE : KV_ACCESS_EXCLUSIVE;
+    int rc = ddl_find(d, &rv, "r", mode, missing_ok, &table, err);
     if (rc || !table)
         return rc;
     *out = catalog_view_named(d->view, CLASS_POLICY, table->oid, own);

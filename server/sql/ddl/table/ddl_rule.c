@@ -151,7 +151,8 @@ static int find(struct ddl *d, enum ast_object_kind kind, const struct ast_node 
     const char *own = ddl_split_table_name(name, &rv);
     const struct cat_object *relation;
     *out = NULL;
-    int rc = ddl_find(d, &rv, "rv", KV_ACCESS_EXCLUSIVE, missing_ok, &relation, err);
+    enum kv_table_lock mode = d->comments ? KV_ACCESS_SHARE : KV_ACCESS_EXCLUSIVE;
+    int rc = ddl_find(d, &rv, "rv", mode, missing_ok, &relation, err);
     if (rc || !relation)
         return rc;
     *out = catalog_view_named(d->view, CLASS_RULE, relation->oid, own);

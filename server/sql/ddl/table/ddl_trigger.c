@@ -322,7 +322,8 @@ static int find(struct ddl *d, enum ast_object_kind kind, const struct ast_node 
     const char *own = ddl_split_table_name(name, &rv);
     const struct cat_object *table;
     *out = NULL;
-    int rc = ddl_find(d, &rv, "rv", KV_SHARE_ROW_EXCLUSIVE, missing_ok, &table, err);
+    enum kv_table_lock mode = d->comments ? KV_ACCESS_SHARE : KV_SHARE_ROW_EXCLUSIVE;
+    int rc = ddl_find(d, &rv, "rv", mode, missing_ok, &table, err);
     if (rc || !table)
         return rc;
     *out = catalog_view_named(d->view, CLASS_TRIGGER, table->oid, own);

@@ -255,7 +255,9 @@ static int enforce_on_table(struct ddl *d, const struct new_constraint *new_cons
                             uint32_t oid, const struct cat_object *const *holders, uint32_t n,
                             struct err *err)
 {
-    int rc = ddl_lock_object(d, oid, KV_SHARE_ROW_EXCLUSIVE, err);
+    enum kv_table_lock mode =
+        new_constraint->validates ? KV_SHARE_ROW_EXCLUSIVE : KV_SHARE_UPDATE_EXCLUSIVE;
+    int rc = ddl_lock_object(d, oid, mode, err);
     const struct cat_object *table = rc ? NULL : catalog_view_object(d->view, oid);
     if (!table)
         return rc;
