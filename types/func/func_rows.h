@@ -10,7 +10,7 @@
 #include "types/func/func.h"
 #include "types/type/array.h"
 
-enum { FUNC_ROWS_VALUES_MAX = 6 }; /* The maximum number of columns in a result row. */
+enum { FUNC_ROWS_VALUES_MAX = 23 }; /* The maximum number of columns in a result row. */
 
 /* Returns true if `func` is a set-returning function that has a kernel. */
 bool func_rows_is(uint32_t func);
