@@ -12,6 +12,7 @@
 #include "client/backup/backup_text.h"
 #include "client/cairnctl/cairnctl_contact.h"
 #include "client/cairnctl/cairnctl_cost.h"
+#include "client/cairnctl/cairnctl_job.h"
 #include "client/cairnctl/cairnctl_json.h"
 #include "client/cairnctl/cairnctl_sql.h"
 
@@ -25,7 +26,7 @@ static const char check_options[] =
 
 struct checking {
     const char *url, *database;
-    bool json, plain, quiet;
+    bool json, plain, quiet, detach;
     const char **tables;
     int table_count;
 
@@ -36,6 +37,7 @@ struct checking {
     uint64_t finding_count, skipped_count;
     /* For --json, the elements of the "findings" and "skipped" arrays collected so far. */
     struct buf findings, skipped;
+    struct buf jobs; /* The IDs of the detached jobs, separated by commas. */
     struct backup_bar bar;
 };
 
@@ -190,19 +192,62 @@ static enum ctl_exit ask(struct checking *c, const char *sql, const char *value,
     }
 }
 
-static enum ctl_exit run_check(struct checking *c, const char *sql, const char *value)
+static enum ctl_exit take_job(struct checking *c, uint64_t id)
 {
-    PGresult *r = NULL;
-    enum ctl_exit status = ask(c, sql, value, &r);
+    char database[64];
+    struct ctl_job_link link = {&c->cluster, database, c->json, c->quiet, c->conn};
+    struct buf result = {0};
+    if (c->detach) {
+        buf_printf(&c->jobs, "%s%llu", c->jobs.len ? "," : "", (unsigned long long)id);
+        if (!c->json)
+            printf("%llu\n", (unsigned long long)id);
+        return CTL_DONE;
+    }
+    (void)snprintf(database, sizeof database, "%s", PQdb(c->conn));
+    enum ctl_exit status = ctl_job_follow(&link, id, &result);
+    c->conn = link.conn;
+    c->node = link.node ? link.node : c->node;
+    if (status == CTL_DONE)
+        take_result(c, buf_text(&result));
+    buf_done(&result);
+    return status;
+}
+
+/* Handles the answer of a check function, which is either the result or the ID of a job. */
+static enum ctl_exit take_answer(struct checking *c, const PGresult *r)
+{
+    enum ctl_exit status = CTL_DONE;
     const char *result = PQntuples(r) ? PQgetvalue(r, 0, 0) : NULL;
     char id[sizeof c->cluster.id];
     if (*json_text(result, "cluster", id, sizeof id) && strcmp(id, c->cluster.id) != 0) {
         ctl_print_error("from this machine, that node's address leads to another cluster", "",
                         "08006", c->json);
         status = CTL_UNAVAILABLE;
+    } else if (json_member(result, "job")) {
+        status = take_job(c, json_number(result, "job"));
+    } else if (c->detach && *id) {
+        ctl_print_error("the cluster cannot run the check as a job",
+                        "Finalize the upgrade, or leave out --detach.", "0A000", c->json);
+        status = CTL_REFUSED;
     } else if (result) {
         take_result(c, result);
     }
+    return status;
+}
+
+/* A node of an older version refuses the setting, and then runs the check in the statement. */
+static void ask_for_jobs(struct checking *c)
+{
+    PQclear(PQexec(c->conn, "SET detach_jobs = on"));
+}
+
+static enum ctl_exit run_check(struct checking *c, const char *sql, const char *value)
+{
+    PGresult *r = NULL;
+    ask_for_jobs(c);
+    enum ctl_exit status = ask(c, sql, value, &r);
+    if (status == CTL_DONE)
+        status = take_answer(c, r);
     PQclear(r);
     return status;
 }
@@ -219,6 +264,25 @@ static enum ctl_exit connect_database(struct checking *c, const char *database, 
     return CTL_DONE;
 }
 
+/* Checks the catalog and the tables in one job. Returns false if the cluster cannot start one. */
+static bool check_in_job(struct checking *c, const PGresult *tables, enum ctl_exit *status)
+{
+    struct buf sql = {0};
+    buf_put_text(&sql, "SELECT cairn_check_selection('{");
+    for (int i = 0; i < PQntuples(tables); i++)
+        buf_printf(&sql, "%s%s", i ? "," : "", PQgetvalue(tables, i, 0));
+    buf_put_text(&sql, "}')");
+    ask_for_jobs(c);
+    PGresult *r = PQexec(c->conn, buf_text(&sql));
+    const char *sqlstate = PQresultErrorField(r, PG_DIAG_SQLSTATE);
+    bool has_jobs = !sqlstate || !strstr("42883 0A000 53100", sqlstate);
+    if (has_jobs)
+        *status = PQntuples(r) ? take_answer(c, r) : ctl_report_failure(c->conn, r, c->json);
+    PQclear(r);
+    buf_done(&sql);
+    return has_jobs;
+}
+
 static enum ctl_exit check_database(struct checking *c, const char *database)
 {
     static const char list[] =
@@ -230,8 +294,6 @@ static enum ctl_exit check_database(struct checking *c, const char *database)
     PGresult *tables = NULL;
     enum ctl_exit status = connect_database(c, database, check_options);
     if (status == CTL_DONE)
-        status = run_check(c, "SELECT cairn_check_catalog()", NULL);
-    if (status == CTL_DONE)
         status = ask(c, list, NULL, &tables);
     if (status == CTL_DONE && !c->quiet) {
         char name[80];
@@ -240,6 +302,11 @@ static enum ctl_exit check_database(struct checking *c, const char *database)
         backup_progress_clear();
         (void)fprintf(stderr, "checking database %s (tables: %d)\n", name, PQntuples(tables));
     }
+    if (status != CTL_DONE || check_in_job(c, tables, &status)) {
+        PQclear(tables);
+        return status;
+    }
+    status = run_check(c, "SELECT cairn_check_catalog()", NULL);
     for (int i = 0; status == CTL_DONE && i < PQntuples(tables); i++) {
         char text[300];
         (void)snprintf(text, sizeof text, "database %s, table %d of %d: %s", database, i + 1,
@@ -353,6 +420,8 @@ static enum ctl_exit read_arguments(int argc, char **argv, struct checking *c)
             c->plain = true;
         } else if (strcmp(arg, "--quiet") == 0) {
             c->quiet = true;
+        } else if (strcmp(arg, "--detach") == 0) {
+            c->detach = true;
         } else if (*arg == '-') {
             return complain("unknown option", arg);
         } else if (has_command) {
@@ -375,7 +444,10 @@ static enum ctl_exit run(struct checking *c)
     backup_progress_clear();
     if (status != CTL_DONE)
         return status;
-    print_summary(c);
+    if (!c->detach)
+        print_summary(c);
+    else if (c->json)
+        printf("{\"jobs\":[%s],\"skipped\":[%s]}\n", buf_text(&c->jobs), buf_text(&c->skipped));
     return c->finding_count ? CTL_NOT_HEALTHY : c->skipped_count ? CTL_NOT_YET : CTL_DONE;
 }
 
@@ -390,6 +462,7 @@ int ctl_check_main(int argc, char **argv)
     cluster_done(&c->cluster);
     buf_done(&c->findings);
     buf_done(&c->skipped);
+    buf_done(&c->jobs);
     free(c->tables);
     free(c);
     return status;

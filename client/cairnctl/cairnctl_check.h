@@ -1,6 +1,6 @@
-/* cairnctl_check.h: `cairnctl check`, which calls cairn_check() for one table after another.
+/* cairnctl_check.h: `cairnctl check`, which runs a job for each database or named table.
  *
- * Each call is its own transaction, so only the table that is being checked is locked against DDL.
+ * In a cluster without jobs, it calls cairn_check() for one table after another.
  */
 #ifndef CAIRN_CLIENT_CAIRNCTL_CAIRNCTL_CHECK_H
 #define CAIRN_CLIENT_CAIRNCTL_CAIRNCTL_CHECK_H

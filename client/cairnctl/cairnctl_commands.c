@@ -9,6 +9,7 @@
 #include "client/cairnctl/cairnctl_check.h"
 #include "client/cairnctl/cairnctl_files.h"
 #include "client/cairnctl/cairnctl_help.h"
+#include "client/cairnctl/cairnctl_job.h"
 #include "client/cairnctl/cairnctl_migrate.h"
 #include "client/cairnctl/cairnctl_profile.h"
 #include "client/cairnctl/cairnctl_schedule.h"
@@ -61,7 +62,7 @@ const struct ctl_subcommand ctl_subcommands[] = {
      "  cairnctl tablet ls orders --plain | cut -f5 | sort -u\n",
      ctl_cluster_main},
     {"check", "[TABLE...]", "Verify indexes, constraints and replicas.",
-     "--url --database --json --plain --quiet",
+     "--url --database --json --plain --quiet --detach",
      "The check changes nothing, and writers do not wait for it. For each finding it\n"
      "prints the SQL that repairs it. Without TABLE and --database, it covers all\n"
      "databases. Names are written as in SQL: orders, shop.orders, '\"Orders\"'. A superuser\n"
@@ -85,6 +86,41 @@ const struct ctl_subcommand ctl_subcommands[] = {
      "Example\n"
      "  cairnctl check orders --database shop\n",
      ctl_check_main},
+    {"job ls", "", "List finished and running jobs with their progress.", "--url --plain --json",
+     "Concurrent index builds, online rewrites, resharding, checks, backups and restores\n"
+     "are jobs. A job continues when its node fails. Unfinished jobs are listed last. A\n"
+     "role sees its own jobs, and a member of pg_monitor sees all.\n"
+     "\n"
+     "Example: start a job in the background and watch it\n"
+     "  psql -c 'SET detach_jobs = on' -c 'CREATE INDEX CONCURRENTLY ON orders (day)'\n"
+     "  cairnctl job ls\n",
+     ctl_job_main},
+    {"job show", "ID", "Show a job's details, its error and its findings.", "--url --json",
+     "The fields are the columns of the view cairn_jobs.\n"
+     "\n"
+     "Example: print the repairs that a check has proposed\n"
+     "  cairnctl job show 12 --json | jq -r '.result.findings[].repair'\n",
+     ctl_job_main},
+    {"job wait", "ID", "Show a job's progress until it has finished.",
+     "--url --json --quiet --timeout",
+     "The command moves to another node if its node fails. Ctrl-C ends only the wait.\n"
+     "The exit status is 0 if the job has succeeded, 3 if it has failed or was canceled,\n"
+     "and 6 after the timeout. A check succeeds even if it has findings.\n"
+     "\n"
+     "Example\n"
+     "  cairnctl job wait 12 --timeout 3600 && ./deploy\n",
+     ctl_job_main},
+    {"job pause", "ID", "Stop a job, and keep its progress.", "--url --json",
+     "The job releases its locks, and stays paused until \"cairnctl job resume\". A statement\n"
+     "that waits for the job keeps waiting.\n",
+     ctl_job_main},
+    {"job resume", "ID", "Continue a paused job from its checkpoints.", "--url --json",
+     "If the process of a backup or restore has ended, also run its command again.\n",
+     ctl_job_main},
+    {"job cancel", "ID", "End a job, and discard its progress.", "--url --json",
+     "A statement that waits for the job fails. The exit status is 5 if the job has already\n"
+     "succeeded or failed. \"cairnctl job wait\" returns when the cleanup is done.\n",
+     ctl_job_main},
     {"node ls", "", "List the nodes with their hosts, states and addresses.",
      "--url --plain --json",
      "The state is up, starting, DOWN, or silent if the node is alive but does not answer\n"

@@ -6,6 +6,7 @@
 . "$(dirname "$0")/jobs.sh"
 ROWS=${ROWS:-20000}
 export OPTIMIZATIONS="job_checkpoint_ms=${CHECKPOINT_MS:-1}"
+[ "$ROWS" -gt 20000 ] || use_ram_disk
 start_cluster "$1"
 as() { sql "$(node_url 2)" -c "SET ROLE $1" -c "$2" 2>&1 | head -n 1; }
 q() { as cairn "$1"; }
@@ -76,6 +77,23 @@ q "SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE application_name = 
 wait $client
 check "the client's cancel ends the job" canceled "$(q "SELECT cairn_job_wait($JOB)")"
 
+# ---- cairnctl ----
+q 'ALTER SYSTEM SET debug_job_hold_percent = 50'
+JOB=$(status check t --detach --quiet)
+ends 6 "job $JOB: running" job wait "$JOB" --timeout 0
+ends 0 "{\"id\":$JOB,\"state\":\"paus" job pause "$JOB" --json
+job_await_state "$JOB" paused
+check 'job ls' "$JOB check paused" "$(status job ls --plain | tail -n 1 | cut -f 1-3 | xargs)"
+ends 0 '{"jobs":[{"id":1,"kind":"check"' job ls --json
+ends 0 "job $JOB: running" job resume "$JOB"
+ends 0 '"result":{"ok":true' job wait "$JOB" --json
+ends 0 '"table":"public.bad"' job show 1
+ends 3 'canceled' job wait $((JOB - 1))
+ends 5 'has already succeeded' job cancel 1
+ends 5 'there is no such job' job show 999
+ends 2 'is not the ID of a job' job show x
+q 'ALTER SYSTEM RESET debug_job_hold_percent'
+
 # ---- a job of an outside process ----
 id=$(q "SELECT cairn_job_begin('backup', 'test', 'key')")
 first=$(q "SELECT cairn_job_claim($id)")
@@ -104,7 +122,12 @@ stop_node 2
 start_node 2
 wait_healthy
 finishes 'a stop'
-start_check 1
+q 'ALTER SYSTEM SET debug_job_hold_percent = 50'
+status check t >"$DIR/client" 2>&1 &
+client=$!
+job_await_held
 job_kill_runner "$JOB"
 finishes 'the loss of its node'
+wait $client
+check 'cairnctl check follows its job to another node' '0 1' "$? $(grep -c "findings: 0.*rows: $ROWS" "$DIR/client")"
 end_rounds

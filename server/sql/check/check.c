@@ -11,6 +11,8 @@
 #include "server/sql/ddl/type/ddl_type_repair.h"
 #include "storage/kv_replica.h"
 #include "storage/kv_temp.h"
+#include "storage/tablet/store.h"
+#include "storage/tablet/store_dir.h"
 #include "types/type/array.h"
 
 /* ---- tables ---- */
@@ -200,7 +202,9 @@ static int run_as_job(struct check *c, enum host_func func, const struct datum *
     buf_done(&units);
     if (rc || !c->d.s->settings->s.detach_jobs)
         return rc ? rc : job_follow(c->d.task, c->d.s, id, json, err);
-    json_printf(json, "{\"job\":%llu}", (unsigned long long)id);
+    char cluster[33];
+    store_cluster_text(store_cluster_id(c->d.s->node->store), cluster);
+    json_printf(json, "{\"job\":%llu,\"cluster\":\"%s\"}", (unsigned long long)id, cluster);
     return 0;
 }
 
@@ -209,10 +213,12 @@ static int run_check(struct check *c, enum host_func func, const struct datum *a
 {
     if (check_job_is_possible(c->d.s)) {
         int rc = run_as_job(c, func, args, json, err);
-        if (rc != ERR_DISK_FULL)
+        if (rc != ERR_DISK_FULL || func == HOST_CHECK_SELECTION)
             return rc;
         session_notice(c->d.s, "NOTICE", ERR_OK,
                        "the check runs without a job, because a disk is full");
+    } else if (func == HOST_CHECK_SELECTION) {
+        return session_unsupported(err, "cairn_check_selection() without a job");
     } else if (c->d.s->settings->s.detach_jobs) {
         session_notice(c->d.s, "NOTICE", ERR_OK,
                        "this check cannot run as a job, so it is not detached");
