@@ -266,6 +266,19 @@ static int check_values(struct ddl *d, const struct rewrite_plan *plan, struct e
     return rc;
 }
 
+/* Waits for a job without any locks, because deadlock detection does not see this wait. An earlier
+ * attempt of the statement, which is alone in its transaction, may have left some. */
+static int wait_unlocked(struct ddl *d, uint64_t job_id, struct err *err)
+{
+    enum { FIRST_SAVEPOINT = 1 };
+    if (kv_rollback_to(d->task, d->txn, FIRST_SAVEPOINT, err))
+        return err->code;
+    ddl_rollback_to(d->s, FIRST_SAVEPOINT, true);
+    kv_unlock_since(d->task, d->txn, FIRST_SAVEPOINT);
+    object_unlock_to(d->task, d->s, 0);
+    return job_wait(d->task, d->s, job_id, err);
+}
+
 static int create_job(struct ddl *d, const struct cat_object *table,
                       const struct rewrite_plan *plan, struct err *err)
 {
@@ -276,8 +289,7 @@ static int create_job(struct ddl *d, const struct cat_object *table,
         if (job_find_for_object(d->task, d->s, plan->tables[i].conversion.source->oid, &other, err))
             return err->code;
         if (other)
-            return job_wait(d->task, d->s, other, err) ? (int)err->code
-                                                       : ddl_again(d, table->name, err);
+            return wait_unlocked(d, other, err) ? (int)err->code : ddl_again(d, table->name, err);
     }
     struct buf arguments = {0};
     rewrite_plan_encode(plan, &arguments);
