@@ -82,6 +82,21 @@ static size_t count_rounds(const struct backup_chain *chain)
     return count;
 }
 
+/* An incremental backup does not read the earlier rows, so their corruption is found only by a
+ * verification. The catalog of the full backup is small, and every restore needs it. */
+static int verify_catalog(const struct backup_chain *chain, struct err *err)
+{
+    struct backup_cursor c = {
+        .run = backup_chain_run(chain, backup_chain_last(chain), BACKUP_OBJECTS, 0)};
+    int rc = 0;
+    while (c.run && c.run->older)
+        c.run = c.run->older;
+    while (c.run && !(rc = backup_cursor_next(&c, err)) && c.version.kind)
+        ;
+    backup_cursor_done(&c);
+    return rc;
+}
+
 /* Sets *may_continue to false if the newest chain is too old, too long or unreadable. */
 static int examine_newest(struct run *r, bool *may_continue, struct err *err)
 {
@@ -94,6 +109,7 @@ static int examine_newest(struct run *r, bool *may_continue, struct err *err)
     *may_continue = !chain.broken.code && count_rounds(&chain) < CHAIN_FILES_MAX &&
                     (!first_us || reach_us < first_us + r->schedule.full_every_us);
     *err = chain.broken;
+    *may_continue = *may_continue && !verify_catalog(&chain, err);
     backup_chain_close(&chain);
     return err->code ? take_damage(r, err) : 0;
 }
