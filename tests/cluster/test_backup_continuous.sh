@@ -54,9 +54,12 @@ for statement in 'DROP TABLE dropped' 'TRUNCATE truncated' 'ALTER TABLE narrowed
     check "$statement" '' "$(q "$statement")"
 done
 check 'the kept rows and columns are invisible' '0|(1,1)' "$(q 'SELECT (SELECT count(*) FROM truncated), t FROM narrowed t WHERE id = 1')"
-[ -z "${LONG:-}" ] || { job_restart_all && sleep 25; }
-job_kill_node "$runner"
+# Without the archive's session, only its hold keeps the history.
+q "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE query = 'CALL cairn_backup()'" >/dev/null
+[ -z "${LONG:-}" ] || sleep 25
 kill -KILL "$archiver"
+[ -z "${LONG:-}" ] || job_restart_all
+job_kill_node "$runner"
 eventually job_sql 'INSERT INTO ticks VALUES (now())'
 catch_up
 start_node "$runner"
@@ -89,6 +92,8 @@ catch_up
 ends 0 restored restore "$DEST" --table dropped_before --as again
 check 'the newest chain is complete' "$SUM" "$(sum_of again)"
 ends 0 'none' backup unschedule
+sleep 1.5 # The scheduler releases the holds in its next turn.
+ends 0 'whole as of' backup create "$DIR/manual" --pace 100
 
 if [ -n "${LONG:-}" ]; then
     q "DROP TABLE again, ticks, $(echo "$TABLES " | sed 's/ /_before, /g') truncated, narrowed, rewritten, resharded"

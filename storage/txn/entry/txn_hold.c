@@ -96,6 +96,8 @@ void txn_hold_apply(struct group_apply *apply, const struct txn_command *command
         new.hold.previous = 0;
     answer->first = new.hold.previous &&new.hold.previous >= group_gc_threshold(group);
     struct record old = settle_others(apply, &new.hold);
+    if (!new.hold.id) /* Such a request only releases other holds. */
+        return;
     if (new.hold.latest < old.hold.latest || !new.hold.latest) {
         new.hold.previous = old.hold.previous;
         new.hold.latest = old.hold.latest;
