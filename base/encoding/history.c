@@ -2,13 +2,14 @@
 #include "base/encoding/history.h"
 
 #include "base/encoding/key.h"
+#include "base/varint.h"
 
 void history_put(struct buf *out, const struct history_version *v)
 {
-    buf_put_u8(out, v->kind);
-    buf_put_le64(out, v->ts);
-    buf_put_sized(out, v->key, v->key_len);
-    buf_put_sized(out, v->row, v->row_len);
+    uint8_t *head = buf_extend(out, 1 + sizeof v->ts);
+    head[0] = v->kind;
+    store_le64(head + 1, v->ts);
+    (void)varint_put_pair(out, v->key, v->key_len, v->row, v->row_len);
 }
 
 bool history_take(struct buf_reader *in, struct history_version *out)
@@ -16,10 +17,12 @@ bool history_take(struct buf_reader *in, struct history_version *out)
     struct history_version v;
     if (!buf_reader_left(in))
         return false;
-    v.kind = buf_take_u8(in);
-    v.ts = buf_take_le64(in);
-    v.key = buf_take_sized(in, &v.key_len);
-    v.row = buf_take_sized(in, &v.row_len);
+    struct buf_reader rest = *in; /* The copy stays in registers. */
+    v.kind = buf_take_u8(&rest);
+    v.ts = buf_take_le64(&rest);
+    v.key = varint_take_sized(&rest, &v.key_len);
+    v.row = varint_take_sized(&rest, &v.row_len);
+    *in = rest;
     in->bad |=
         !v.kind || v.kind > HISTORY_KNOWN || !v.key_len || (v.kind != HISTORY_PUT && v.row_len);
     if (!in->bad)

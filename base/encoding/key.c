@@ -131,8 +131,11 @@ void key_append(struct buf *out, const struct key_part *part, const struct datum
  * one. */
 static size_t measure_bytes(const uint8_t *at, const uint8_t *end, uint8_t flip, size_t *len)
 {
-    size_t n = 0;
-    for (const uint8_t *p = at; p < end; p++, n++) {
+    const uint8_t *first_escape = memchr(at, flip, (size_t)(end - at));
+    if (!first_escape)
+        return 0;
+    size_t n = (size_t)(first_escape - at);
+    for (const uint8_t *p = first_escape; p < end; p++, n++) {
         if ((uint8_t)(*p ^ flip) != 0)
             continue;
         if (p + 1 >= end)

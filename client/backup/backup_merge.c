@@ -48,7 +48,8 @@ static int start(struct backup_merge *m, const struct backup_run *runs, size_t n
  * *out to NULL at the end. */
 static int find_next(struct backup_merge *m, const struct history_version **out, struct err *err)
 {
-    int rc = 0;
+    /* The version that was returned last is still the first in the order. */
+    int rc = m->key.len && m->n_order ? advance(m, m->order[--m->n_order], err) : 0;
     *out = NULL;
     while (m->n_order && !rc) {
         const struct history_version *v = &m->order[m->n_order - 1]->version;

@@ -38,16 +38,19 @@ static uint64_t mask_of(uint32_t width)
 
 static void pack_group(const uint64_t *values, uint32_t width, uint8_t *out)
 {
-    uint32_t words[32 * 4] = {0};
-    for (uint32_t i = 0; i < BITPACK_GROUP; i++) {
-        uint32_t lane = i % 4, bit = i / 4 * width, v = (uint32_t)values[i];
-        uint32_t word = bit / 32, shift = bit % 32;
-        words[word * 4 + lane] |= v << shift;
-        if (shift + width > 32)
-            words[(word + 1) * 4 + lane] |= v >> (32 - shift);
+    for (size_t lane = 0; lane < 4; lane++) {
+        uint64_t pending = 0;
+        for (size_t i = lane, word = lane, bits = 0; i < BITPACK_GROUP; i += 4) {
+            pending |= (uint64_t)(uint32_t)values[i] << bits;
+            bits += width;
+            if (bits < 32)
+                continue;
+            store_le32(out + word * 4, (uint32_t)pending);
+            word += 4;
+            pending >>= 32;
+            bits -= 32;
+        }
     }
-    for (uint32_t i = 0; i < width * 4; i++)
-        store_le32(out + i * 4, words[i]);
 }
 
 void bitpack_pack(const uint64_t *values, uint32_t n, uint32_t width, uint8_t *out)

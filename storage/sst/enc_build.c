@@ -243,23 +243,27 @@ static bool rows_equal(const struct enc_build *b, uint32_t i, uint32_t k)
         return x_len == y_len && (x_len == 0 || memcmp(x, y, x_len) == 0);
     }
     size_t w = stored_width(b);
+    if (w == 8)
+        return int64_at(b, i) == int64_at(b, k);
     return memcmp(b->values.data + i * w, b->values.data + k * w, w) == 0;
 }
 
 static void survey_int64(const struct enc_build *b, struct survey *s)
 {
     int64_t lo = INT64_MAX, hi = INT64_MIN, before = 0;
+    uint32_t runs = 0, first_valid = UINT32_MAX;
     for (uint32_t i = 0; i < b->n; i++) {
         int64_t v = int64_at(b, i);
-        s->runs += i == 0 || v != before;
+        runs += i == 0 || v != before;
         before = v;
         if (!row_valid(b, i))
             continue;
-        if (s->first_valid == UINT32_MAX)
-            s->first_valid = i;
+        first_valid = i < first_valid ? i : first_valid;
         lo = v < lo ? v : lo;
         hi = v > hi ? v : hi;
     }
+    s->runs = runs;
+    s->first_valid = first_valid;
     s->all_equal = lo >= hi;
     s->min = lo <= hi ? lo : 0;
     s->max = lo <= hi ? hi : 0;
@@ -441,8 +445,11 @@ static void write_for(const struct enc_build *b, const struct survey *s, struct 
     dir->width = (uint8_t)bitpack_width((uint64_t)((uint128)s->max - (uint128)s->min));
     put_int128(out, s->min);
     uint64_t *off = mem_alloc(sizeof *off * b->n);
-    for (uint32_t i = 0; i < b->n; i++)
-        off[i] = row_valid(b, i) ? (uint64_t)((uint128)integer_at(b, i) - (uint128)s->min) : 0;
+    /* The differences fit into 64 bits, so the low half of a wider value is enough. */
+    const uint8_t *values = b->values.data, *valid = b->null_count ? b->valid.data : NULL;
+    uint64_t min = (uint64_t)s->min;
+    for (size_t i = 0, n = b->n, width = stored_width(b); i < n; i++)
+        off[i] = !valid || valid[i] ? load_le64(values + i * width) - min : 0;
     write_packed(out, off, b->n, dir->width);
     free(off);
 }

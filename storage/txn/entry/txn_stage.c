@@ -5,6 +5,7 @@
 
 #include "storage/sst/sst_compress.h"
 #include "storage/tablet/recovery_record.h"
+#include "base/varint.h"
 #include "storage/txn/entry/txn_copy.h"
 
 #define HOLD_US (KV_STAGE_HOLD_HOURS * UINT64_C(3600000000))
@@ -38,13 +39,12 @@ void txn_stage_begin(struct buf *out, const struct kv_stage *stage, enum txn_sta
 size_t txn_stage_put_version(struct buf *out, uint32_t shard, const struct history_version *version,
                              hlc_time previous_ts)
 {
-    buf_put_varint(out, 2 * shard + (version->ts != previous_ts));
+    buf_reserve(out, VARINT_BYTES_MAX);
+    out->len = (size_t)(varint_put(out->data + out->len, 2 * shard + (version->ts != previous_ts)) -
+                        out->data);
     if (version->ts != previous_ts)
         buf_put_le64(out, version->ts);
-    buf_put_sized(out, version->key, version->key_len);
-    size_t key_at = out->len - version->key_len;
-    buf_put_sized(out, version->row, version->row_len);
-    return key_at;
+    return varint_put_pair(out, version->key, version->key_len, version->row, version->row_len);
 }
 
 /* Afterwards command->items points to the versions. */
@@ -202,11 +202,11 @@ static uint64_t write_versions(struct group_apply *apply, storage_id table, stru
     uint64_t count = 0;
     for (hlc_time ts = 0; buf_reader_left(&in); count++) {
         size_t key_len, row_len;
-        uint64_t head = buf_take_varint(&in);
+        uint64_t head = varint_take(&in);
         uint16_t shard = (uint16_t)(head / 2);
         ts = head % 2 ? buf_take_le64(&in) : ts;
-        const uint8_t *key = buf_take_sized(&in, &key_len);
-        const uint8_t *row = buf_take_sized(&in, &row_len);
+        const uint8_t *key = varint_take_sized(&in, &key_len);
+        const uint8_t *row = varint_take_sized(&in, &row_len);
         if (in.bad)
             break;
         /* During log replay, the tablet may have been dropped already. */

@@ -130,7 +130,14 @@ static int give_rows(void *ctx, struct task *task, uint32_t rows_max, struct bat
                      struct err *err)
 {
     struct row_source *source = ctx;
-    *out = source->rows ? batch_compact(source->rows, &source->d->s->account) : NULL;
+    const struct batch *rows = source->rows;
+    if (rows && source->sorters && !rows->sel) { /* A sorter copies what it needs at once. */
+        *out = batch_create(rows->n_cols, &source->d->s->account);
+        (*out)->n_rows = rows->n_rows;
+        memcpy((*out)->cols, rows->cols, rows->n_cols * sizeof *rows->cols);
+    } else {
+        *out = rows ? batch_compact(rows, &source->d->s->account) : NULL;
+    }
     source->rows = NULL;
     return *out ? raise_pending_denial(source, err) : 0;
 }
