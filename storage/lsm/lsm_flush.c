@@ -4,6 +4,7 @@
 #include "base/config/optimization.h"
 #include "base/mem.h"
 #include "storage/lsm/lsm_int.h"
+#include "storage/sst/sst_rows.h"
 
 /* Frozen memtables become one run. The job works on memtables nobody changes; the edit and the
  * new version are the core's. One flush a tablet at a time. */
@@ -93,15 +94,41 @@ static int add_node(struct task *task, struct flush_job *job, const struct mem_n
     return lsm_out_add(task, &job->out, &row, &job->err);
 }
 
+/* Consecutive rows that may be added one column at a time. */
+struct pending {
+    struct sst_rows rows;
+    const struct mem_node *nodes[SST_ROWS_MAX];
+    struct arena arena;
+};
+
+static int add_pending(struct task *task, struct flush_job *job, struct pending *p,
+                       struct datum *values)
+{
+    struct lsm_out *out = &job->out;
+    bool is_worthwhile = p->rows.count && p->rows.count >= OPTIMIZATION(flush_by_column_rows);
+    bool is_decoded = is_worthwhile && sst_rows_decode(&p->rows, job->schema->schema, &p->arena);
+    for (uint32_t i = 0; i < p->rows.count; i++) {
+        if (is_decoded && out->builder && !out->carry.is_held)
+            i = sst_builder_add_rows(out->builder, &p->rows, i, out->node->config.file_bytes_max);
+        if (i < p->rows.count && add_node(task, job, p->nodes[i], values))
+            return job->err.code;
+    }
+    p->rows.count = 0;
+    if (is_worthwhile)
+        arena_reset(&p->arena);
+    return 0;
+}
+
 static int merge_mems(struct task *task, struct flush_job *job, struct mem_node **at,
-                      struct datum *values)
+                      struct pending *p, struct datum *values)
 {
     struct lsm_gc gc = {.horizon = job->horizon, .bottom = job->bottom};
     const struct mem_node *last = NULL;
     for (;;) {
         size_t i = pick_smallest(at, job->n_mems);
         if (i == SIZE_MAX)
-            return lsm_out_finish(task, &job->out, &job->err);
+            return add_pending(task, job, p, values) ? job->err.code
+                                                     : lsm_out_finish(task, &job->out, &job->err);
         const struct mem_node *n = at[i];
         at[i] = mem_node_next(n);
         bool same = last && key_compare(mem_node_key(last), last->key_len, mem_node_key(n),
@@ -112,7 +139,21 @@ static int merge_mems(struct task *task, struct flush_job *job, struct mem_node 
             continue; /* the same version in two tables */
         last = n;
         bool is_superseded = gc.covered;
-        if (!lsm_gc_keep(&gc, n->ts, n->deleted)) {
+        bool is_kept = lsm_gc_keep(&gc, n->ts, n->deleted);
+        bool is_plain = is_kept && !same && !n->deleted && n->row_len <= SST_BLOB_THRESHOLD_BYTES &&
+                        !row_inherits(mem_node_row(n), n->row_len);
+        if ((!is_plain || p->rows.count == SST_ROWS_MAX) && add_pending(task, job, p, values))
+            return job->err.code;
+        if (is_plain) {
+            p->nodes[p->rows.count] = n;
+            p->rows.versions[p->rows.count++] = (struct history_version){
+                HISTORY_PUT, n->ts, mem_node_key(n), mem_node_row(n), n->key_len, n->row_len};
+            /* Rows that were written in key order lie behind each other. */
+            __builtin_prefetch((const char *)n + 1024);
+            __builtin_prefetch((const char *)n + 1088);
+            continue;
+        }
+        if (!is_kept) {
             if (!is_superseded)
                 tombstone_log_add(&job->tombstones, mem_node_key(n), n->key_len, n->ts);
             if (drop_node(job, n, values))
@@ -133,7 +174,11 @@ static void run_flush(struct task *task, void *arg)
     for (size_t i = 0; i < job->n_mems; i++)
         at[i] = memtable_first(job->mems[i]);
     job->is_inherited = mem_zalloc(job->schema->schema->n_columns + 1u, sizeof(bool));
-    job->code = merge_mems(task, job, at, values);
+    struct pending *pending = mem_zalloc(1, sizeof *pending);
+    arena_init(&pending->arena, NULL);
+    job->code = merge_mems(task, job, at, pending, values);
+    arena_done(&pending->arena);
+    free(pending);
     if (job->code)
         lsm_out_abort(task, &job->out);
     free(at);

@@ -18,12 +18,13 @@
 #include "storage/sst/sst_index.h"
 #include "storage/sst/sst_keys.h"
 #include "storage/sst/sst_page.h"
+#include "storage/sst/sst_rows.h"
 
 enum { WRITE_BYTES = 1 << 20, BLOCK_STRETCH = 4 };
 /* A block with fewer rows holds long values, beside which its own cost does not matter. */
 enum { STRETCH_ROWS_MIN = 128 };
-/* Only longer values are ever stored in blob blocks and in pages, respectively. */
-enum { BLOB_BYTES_MIN = 64, WIDE_BYTES_MIN = 16 };
+/* Only longer values are ever stored in blob blocks. */
+enum { BLOB_BYTES_MIN = 64 };
 _Static_assert(+BLOB_BYTES_MIN > +ROW_REFERENCE_BYTES, "sst_is_inherited goes by the length");
 
 struct zone_column {
@@ -457,7 +458,7 @@ static bool should_page(const struct sst_builder *b, uint16_t i, const struct en
     enum { HEAP_SHARE = 8 };
     const struct enc_build *col = &b->cols[i];
     size_t bytes_min = (size_t)OPTIMIZATION(paged_block_bytes);
-    size_t width_min = col->blob_count ? BLOB_BYTES_MIN : WIDE_BYTES_MIN;
+    size_t width_min = col->blob_count ? BLOB_BYTES_MIN : SST_WIDE_BYTES_MIN;
     return b->config.with_pages && dir->kind == PHYS_BYTES && dir->enc == ENC_PLAIN &&
            i < b->config.schema->n_columns && !b->in_key[b->source[i]] &&
            b->block_bytes >= bytes_min && b->block_bytes <= SST_PAGED_BYTES_MAX &&
@@ -640,7 +641,7 @@ static int put_value(struct task *task, struct sst_builder *b, struct enc_build 
                      const struct datum *d, struct err *err)
 {
     if (!is_long(b, d)) {
-        if (!d->null && d->kind == PHYS_BYTES && d->u.bytes.len > WIDE_BYTES_MIN)
+        if (!d->null && d->kind == PHYS_BYTES && d->u.bytes.len > SST_WIDE_BYTES_MIN)
             b->wide_bytes += d->u.bytes.len;
         b->block_bytes += d->null                 ? 0
                           : d->kind == PHYS_BYTES ? d->u.bytes.len + 2u
@@ -796,6 +797,47 @@ int sst_builder_add(struct task *task, struct sst_builder *b, const struct sst_r
     b->info.raw_bytes += b->block_bytes - before;
     note_row(b, row, repeat);
     return 0;
+}
+
+uint32_t sst_builder_add_rows(struct sst_builder *b, const struct sst_rows *rows, uint32_t from,
+                              uint64_t file_bytes_max)
+{
+    const struct history_version *v = &rows->versions[from];
+    uint32_t to = from, n_columns = b->config.schema->n_columns;
+    size_t before = b->block_bytes;
+    /* The caller may end a file after the first row of a block. */
+    if (b->first_bits.len < 2 || b->any_repeat || b->any_moved || b->chain_flags)
+        return from;
+    assert(key_compare(b->last_key.data, b->last_key.len, v->key, v->key_len) < 0);
+    hlc_time min_ts = b->block_min_ts, max_ts = b->block_max_ts;
+    buf_reserve(&b->first_bits, rows->count);
+    for (; to < rows->count && !is_block_full(b) && sst_builder_bytes(b) < file_bytes_max; to++) {
+        v = &rows->versions[to];
+        b->first_bits.len++;
+        b->block_bytes += rows->bytes[to];
+        b->wide_bytes += rows->wide_bytes[to];
+        min_ts = v->ts < min_ts ? v->ts : min_ts;
+        max_ts = v->ts > max_ts ? v->ts : max_ts;
+        enc_build_put_integer(&b->cols[n_columns + 1], (int64_t)v->ts);
+        if (!b->config.without_filter)
+            buf_put_le64(&b->hashes, sst_bloom_hash(v->key, (uint32_t)v->key_len));
+    }
+    if (to == from)
+        return from;
+    for (uint32_t i = 0; i < n_columns; i++)
+        sst_rows_put_column(&rows->columns[b->source[i]], from, to, &b->cols[i]);
+    memset(b->first_bits.data + b->deleted_bits.len, true, to - from);
+    memset(buf_extend(&b->deleted_bits, to - from), false, to - from);
+    b->block_min_ts = min_ts;
+    b->block_max_ts = max_ts;
+    b->info.min_ts = min_ts < b->info.min_ts ? min_ts : b->info.min_ts;
+    b->info.max_ts = max_ts > b->info.max_ts ? max_ts : b->info.max_ts;
+    b->info.raw_bytes += b->block_bytes - before;
+    b->info.row_count += to - from;
+    b->info.key_count += to - from;
+    buf_reset(&b->last_key);
+    buf_put(&b->last_key, v->key, v->key_len);
+    return to;
 }
 
 uint64_t sst_builder_bytes(const struct sst_builder *b)

@@ -3,9 +3,9 @@
 
 #include <stdlib.h>
 
+#include "base/varint.h"
 #include "storage/sst/sst_compress.h"
 #include "storage/tablet/recovery_record.h"
-#include "base/varint.h"
 #include "storage/txn/entry/txn_copy.h"
 
 #define HOLD_US (KV_STAGE_HOLD_HOURS * UINT64_C(3600000000))
