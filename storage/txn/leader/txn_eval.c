@@ -116,14 +116,15 @@ static int eval_look(struct txn_group *g, const struct txn_call *call, struct tx
 {
     struct txn_answer answer = {.verdict = TXN_NONE};
     struct txn_record record;
-    if (txn_state_record(g->group, &call->txn, &record)) {
+    /* A large request of a job first asks whether the leader is ready, and has no transaction. */
+    if (call->txn.gateway && txn_state_record(g->group, &call->txn, &record)) {
         answer.verdict = record.status;
         answer.epoch = record.epoch;
         answer.ts = record.ts;
         answer.n_groups = record.n_groups;
         for (uint32_t i = 0; i < record.n_groups && i < TXN_GROUPS_MAX; i++)
             answer.groups[i] = load_le32(record.groups + 4 * i);
-    } else {
+    } else if (call->txn.gateway) {
         txn_state_outcome(g->group, &call->txn, call->session, &answer);
     }
     txn_answer_put(&result->body, &answer);
