@@ -26,8 +26,9 @@ enum {
 struct kv_stage {
     struct kv *kv;
     uint64_t job;
-    uint32_t epoch; /* It rises with each new runner of the job. */
-    uint32_t round; /* A job that only loads rows can leave it at 0. */
+    uint32_t epoch;         /* It rises with each new runner of the job. */
+    uint32_t round;         /* A job that only loads rows can leave it at 0. */
+    bool skips_compression; /* This saves CPU time, and makes the log entries of rows larger. */
 };
 
 struct kv_tables {

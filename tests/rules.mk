@@ -25,7 +25,7 @@ $(B)/tests/unit/support/%: $(B)/obj/tests/unit/support/%.o $(B)/lib/libsupport.a
 
 # The model checkers and benchmark programs are standalone. They link no library of the server.
 OBJ_explorer := $(patsubst %.c,$(B)/obj/%.o,tests/model/search.c tests/model/explorer.c)
-PROTOCOLS := archive retention clock follower floor txn snapshot stream schema roster recovery reuse lock_order removal copy serial park keys lease sequence buffer forward fragment value job
+PROTOCOLS := archive retention clock follower floor restore txn snapshot stream schema roster recovery reuse lock_order removal copy serial park keys lease sequence buffer forward fragment value job backfill rewrite stage
 EXPLORERS := $(PROTOCOLS:%=$(B)/tests/model/%_explorer)
 define EXPLORER_RULES
 $(B)/tests/model/$(1)_explorer: $(patsubst %.c,$(B)/obj/%.o,$(sort $(wildcard tests/model/$(1)_*.c))) $(OBJ_explorer)
@@ -204,7 +204,7 @@ $(B)/tests/sim/kv_stack_sim: $(B)/obj/tests/sim/kv_stack_sim.o $(OBJ_kv_work) $(
 
 # Simulates a whole cluster, from SQL clients to disks: build/tests/sim/cluster_sim --seeds 1..50.
 OBJ_cluster_sim := $(patsubst %.c,$(B)/obj/%.o,$(sort $(wildcard tests/sim/cluster/*.c)) \
-	$(addprefix client/backup/backup_,chain.c create.c file.c link.c merge.c partial.c restore.c encrypted.c store.c text.c dir.c))
+	client/backup/restore_send.c $(addprefix client/backup/backup_,chain.c copy.c round.c create.c file.c link.c merge.c partial.c restore.c encrypted.c store.c text.c dir.c))
 $(OBJ_cluster_sim): | $(foreach n,server $(NEEDS_server),$(GEN_HDR_$(n)))
 $(B)/tests/sim/cluster_sim: $(OBJ_cluster_sim) $(B)/lib/libsim.a $(foreach n,server $(NEEDS_server),$(B)/lib/lib$(n).a)
 	@mkdir -p $(@D)

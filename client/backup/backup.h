@@ -7,6 +7,7 @@
 #ifndef CAIRN_CLIENT_BACKUP_H
 #define CAIRN_CLIENT_BACKUP_H
 
+#include "base/encoding/restore_wire.h"
 #include "client/backup/backup_chain.h"
 #include "client/backup/backup_link.h"
 
@@ -37,7 +38,10 @@ struct backup_job {
     uint32_t pace_percent;
     uint64_t every_us, lock_wait_us;
     hlc_time as_of; /* The point in time to restore, or 0 for the latest. */
-    /* The table to restore and its new name. Both are empty to restore the whole cluster. */
+    enum restore_scope scope;
+    bool accepts_bare;     /* A cluster before version 13 may restore the table bare. */
+    uint32_t stream_count; /* The connections that restore rows, or 0 for the default. */
+    /* What to restore, and its new name. A database has no schema, and the cluster has no name. */
     struct backup_name table, as;
 };
 

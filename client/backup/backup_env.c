@@ -28,6 +28,8 @@ static int await_bytes(struct backup_link *l, struct err *err)
 {
     struct pollfd socket = {.fd = PQsocket(l->conn), .events = POLLIN};
     int ms = l->silence_ms_max;
+    if (l->is_interrupted && *l->is_interrupted)
+        return err_set(err, ERR_QUERY_CANCELED, "interrupted");
     if (socket.fd < 0 || poll(&socket, 1, ms ? ms : -1) != 0)
         return PQconsumeInput(l->conn) ? 0 : fail_connection(l, err);
     l->silence_ms_max = ms < INT32_MAX / 2 ? 2 * ms : ms;
@@ -64,6 +66,8 @@ int backup_env_call(struct backup_link *l, struct err *err)
 
 int backup_env_send(struct backup_link *l, struct err *err)
 {
+    if (l->is_interrupted && *l->is_interrupted)
+        return err_set(err, ERR_QUERY_CANCELED, "interrupted");
     if (expect(l, PGRES_COPY_IN, err))
         return err->code;
     for (size_t at = 0, n; at < l->request.len; at += n) {
@@ -87,6 +91,19 @@ int backup_env_receive(struct backup_link *l, struct err *err)
         PQfreemem(data);
     }
     return n == -1 ? 0 : fail_connection(l, err);
+}
+
+bool backup_env_await_any(struct backup_link *const *links, size_t count, int timeout_ms)
+{
+    struct pollfd sockets[BACKUP_STREAMS_MAX];
+    for (size_t i = 0; i < count; i++) {
+        if (!PQconsumeInput(links[i]->conn) || !PQisBusy(links[i]->conn) ||
+            (links[i]->is_interrupted && *links[i]->is_interrupted))
+            return true;
+        sockets[i] = (struct pollfd){.fd = PQsocket(links[i]->conn), .events = POLLIN};
+    }
+    return timeout_ms && poll(sockets, count, timeout_ms) > 0 &&
+           backup_env_await_any(links, count, 0);
 }
 
 int backup_env_finish(struct backup_link *l, struct err *err)

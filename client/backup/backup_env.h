@@ -18,6 +18,9 @@ int backup_env_call(struct backup_link *l, struct err *err) MUST_CHECK;
 int backup_env_send(struct backup_link *l, struct err *err) MUST_CHECK; /* Sends l->request. */
 /* Receives a response into l->answer. */
 int backup_env_receive(struct backup_link *l, struct err *err) MUST_CHECK;
+/* Waits up to `timeout_ms` until a response or an error has begun to arrive on one of up to
+ * BACKUP_STREAMS_MAX links. Returns whether that has happened. */
+bool backup_env_await_any(struct backup_link *const *links, size_t count, int timeout_ms);
 /* Waits for the CALL statement to end and returns its error, if any. */
 int backup_env_finish(struct backup_link *l, struct err *err) MUST_CHECK;
 /* Closes the connection, if there is one. */

@@ -10,14 +10,14 @@ int backup_link_fail_answer(struct err *err)
     return err_set(err, ERR_PROTOCOL_VIOLATION, "the node's response is malformed");
 }
 
-struct buf *backup_link_request(struct backup_link *l, enum backup_request request)
+struct buf *backup_link_request(struct backup_link *l, uint8_t request)
 {
     buf_reset(&l->request);
     buf_put_u8(&l->request, request);
     return &l->request;
 }
 
-static int receive(struct backup_link *l, struct err *err)
+int backup_link_receive(struct backup_link *l, struct err *err)
 {
     l->awaits = false;
     buf_reset(&l->answer);
@@ -26,7 +26,7 @@ static int receive(struct backup_link *l, struct err *err)
 
 int backup_link_send(struct backup_link *l, struct err *err)
 {
-    if ((l->awaits && receive(l, err)) || backup_env_send(l, err))
+    if ((l->awaits && backup_link_receive(l, err)) || backup_env_send(l, err))
         return err->code;
     l->awaits = true;
     return 0;
@@ -34,7 +34,7 @@ int backup_link_send(struct backup_link *l, struct err *err)
 
 int backup_link_ask(struct backup_link *l, struct err *err)
 {
-    return backup_link_send(l, err) ? err->code : receive(l, err);
+    return backup_link_send(l, err) ? err->code : backup_link_receive(l, err);
 }
 
 int backup_link_finish(struct backup_link *l, struct err *err)

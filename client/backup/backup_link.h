@@ -7,9 +7,13 @@
 #ifndef CAIRN_CLIENT_BACKUP_LINK_H
 #define CAIRN_CLIENT_BACKUP_LINK_H
 
+#include <signal.h>
+
 #include "base/buf.h"
 #include "base/encoding/backup_wire.h"
 #include "base/runtime/hlc.h"
+
+enum { BACKUP_STREAMS_MAX = 64 };
 
 struct backup_link {
     /* The ID of the cluster to connect to. Nodes are tried in turn, and a node of another cluster
@@ -22,6 +26,8 @@ struct backup_link {
     /* How long to wait for a silent node, or 0 to wait forever. It doubles after each timeout, in
      * case the request itself is slow. */
     int silence_ms_max;
+    /* If it points to true, a wait for the node fails with query_canceled (57014). */
+    const volatile sig_atomic_t *is_interrupted;
 
     struct pg_conn *conn;
     uint32_t level;   /* The cluster version reported in the last handshake. */
@@ -39,12 +45,14 @@ void backup_link_done(struct backup_link *l);
 
 /* Starts a new request of the given type. The caller appends the arguments to the returned buffer.
  */
-struct buf *backup_link_request(struct backup_link *l, enum backup_request request);
+struct buf *backup_link_request(struct backup_link *l, uint8_t request);
 /* Sends l->request and waits for the response, which is stored in l->answer. */
 int backup_link_ask(struct backup_link *l, struct err *err) MUST_CHECK;
 /* Sends l->request without waiting for the response. If the request fails, the next request reports
  * the error. */
 int backup_link_send(struct backup_link *l, struct err *err) MUST_CHECK;
+/* Waits for the response to the request that was sent last, and stores it in l->answer. */
+int backup_link_receive(struct backup_link *l, struct err *err) MUST_CHECK;
 /* Waits for the CALL statement to end, as it does after COMMIT, and returns its error, if any. */
 int backup_link_finish(struct backup_link *l, struct err *err) MUST_CHECK;
 /* Returns true if the error is transient, so that a retry on the same or another node may succeed.

@@ -1,48 +1,43 @@
-/* backup_restore.c: restores a backup.
+/* backup_restore.c: runs a restore, and resumes it after failures (base/encoding/restore_wire.h).
  *
- * The client sends a node the catalog objects as of the chosen point in time, and the node replies
- * with the tables whose rows it needs. The client sends those rows, and a single commit makes
- * everything visible (server/sql/ddl/ddl_restore.h).
+ * A job is identified by the backup and by the command's arguments, so the same command finds the
+ * job of an earlier process.
  */
 #include <stdio.h>
 
-#include "client/backup/backup.h"
-#include "client/backup/backup_merge.h"
+#include "client/backup/backup_env.h"
 #include "client/backup/backup_partial.h"
-#include "client/backup/backup_text.h"
+#include "client/backup/restore_send.h"
 
-enum { REQUEST_BYTES = 1024 * 1024 };
+enum { RETRY_US = 500000, PATIENCE_US = 120000000, ABANDON_MS_MAX = 20000 };
 
-struct restoring {
-    struct backup_job *job;
-    const struct backup_file *file; /* The backup file that covers `moment`. */
-    hlc_time moment;
-    uint32_t n_tables;
-    unsigned long long n_rows;
-    struct backup_bar bar; /* Counts row versions. */
+struct attempts {
+    struct restoring r;
+    struct buf key;
+    bool is_one_transaction, is_committing, has_succeeded;
 };
 
 /* Returns the file that covers the requested point in time, or sets `err` and returns NULL. Users
  * give times in microseconds, so a file that ends within the requested microsecond also matches. */
-static const struct backup_file *find_moment(const struct backup_job *job, struct err *err)
+static const struct backup_file *find_moment(const struct backup_job *job, hlc_time as_of,
+                                             struct err *err)
 {
     const struct backup_file *before = NULL, *after = NULL;
     for (size_t i = 0; i < job->chain.n_files && !after; i++) {
         const struct backup_file *f = job->chain.files[i];
-        if (f->from && job->as_of && f->from > job->as_of)
+        if (f->from && as_of && f->from > as_of)
             after = f;
         else if (f->from)
             before = f;
     }
-    if (before &&
-        (job->as_of ? hlc_micros(job->as_of) <= hlc_micros(before->ts) : !job->chain.broken.code))
+    if (before && (as_of ? hlc_micros(as_of) <= hlc_micros(before->ts) : !job->chain.broken.code))
         return before;
     if (!after && job->chain.broken.code)
         *err = job->chain.broken;
     else
         err_set(err, ERR_INVALID_PARAMETER_VALUE,
                 "the backup does not contain the point in time %s",
-                job->as_of ? backup_text_timestamp(job->as_of).s : "for which it was started");
+                as_of ? backup_text_timestamp(as_of).s : "for which it was started");
     err_hint(err,
              "The nearest values for --as-of: %s before, %s after. \"cairnctl backup ls\" lists "
              "all recovery points.",
@@ -51,64 +46,21 @@ static const struct backup_file *find_moment(const struct backup_job *job, struc
     return NULL;
 }
 
-static int send_shard(struct restoring *r, const struct backup_table *table, uint16_t shard,
-                      struct err *err)
+static int choose_moment(struct restoring *r, hlc_time as_of, struct err *err)
 {
-    struct backup_link *link = &r->job->link;
-    const struct backup_run *run = backup_chain_run(&r->job->chain, r->file, table->storage, shard);
-    const struct history_version *row = NULL;
-    struct backup_merge *merge;
-    bool is_objects = table->storage == BACKUP_OBJECTS;
-    if (backup_merge_open(run, r->moment, &merge, err))
+    r->file = find_moment(r->job, as_of, err);
+    if (!r->file)
         return err->code;
-    int rc = backup_merge_next(merge, &row, err);
-    while (!rc && row) {
-        struct buf *request =
-            backup_link_request(link, is_objects ? BACKUP_ASK_OBJECTS : BACKUP_ASK_ROWS);
-        if (!is_objects)
-            buf_put_le64(request, table->storage);
-        for (; !rc && row && request->len < REQUEST_BYTES;
-             rc = backup_merge_next(merge, &row, err)) {
-            history_put(request, row);
-            r->bar.done += !is_objects;
-            r->n_rows += *table->name != 0;
-        }
-        if (!rc && (is_objects || !r->job->dry_run))
-            rc = backup_link_send(link, err);
-        backup_progress_bar(&r->bar, "%llu rows; restoring %s", r->n_rows,
-                            *table->name ? table->name : "the catalog");
-    }
-    backup_merge_close(merge);
-    return rc;
+    r->moment = as_of && as_of < r->file->ts ? as_of : r->file->ts;
+    if (r->file->level > r->job->link.level)
+        return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                       "the backup has cluster version %u, which is newer than this cluster's "
+                       "version %u: upgrade the cluster and finalize the upgrade",
+                       r->file->level, r->job->link.level);
+    return 0;
 }
 
-/* Returns the number of the table's row versions, which is an upper bound for its rows. */
-static uint64_t count_versions(const struct restoring *r, const struct backup_table *table)
-{
-    uint64_t count = 0;
-    for (uint16_t shard = 0; shard < table->n_shards; shard++) {
-        const struct backup_run *run =
-            backup_chain_run(&r->job->chain, r->file, table->storage, shard);
-        for (; run; run = run->kind == BACKUP_CHANGES ? run->older : NULL)
-            count += run->n_versions;
-    }
-    return count;
-}
-
-static int send_table(struct restoring *r, const struct backup_table *table, struct err *err)
-{
-    int rc = 0;
-    bool is_missing = backup_lacks_table(r->file, table->storage);
-    uint64_t done_after = r->bar.done + count_versions(r, table);
-    r->n_tables += *table->name && !is_missing;
-    for (uint16_t shard = 0; shard < table->n_shards && !is_missing && !rc; shard++)
-        rc = send_shard(r, table, shard, err);
-    r->bar.done = done_after;
-    buf_put_le64(backup_link_request(&r->job->link, BACKUP_ASK_INDEX), table->storage);
-    return rc || r->job->dry_run ? rc : backup_link_ask(&r->job->link, err);
-}
-
-/* Fails if the backup lacks a table in `plan`, unless the whole cluster may be restored in part. */
+/* Fails if the backup lacks a table in `plan`, unless that is allowed. */
 static int check_complete(const struct restoring *r, struct buf_reader plan, struct err *err)
 {
     const struct backup_job *job = r->job;
@@ -117,7 +69,7 @@ static int check_complete(const struct restoring *r, struct buf_reader plan, str
     bool lacks = false;
     while (!lacks && backup_table_take(&plan, &table))
         lacks = backup_lacks_table(r->file, table.storage);
-    bool has_doubts = r->file->has_doubts && !*job->table.table;
+    bool has_doubts = r->file->has_doubts && !*job->table.schema;
     if (!(lacks || has_doubts) || job->allows_partial)
         return 0;
     for (size_t i = 0; job->chain.files[i] != r->file; i++)
@@ -132,76 +84,294 @@ static int check_complete(const struct restoring *r, struct buf_reader plan, str
     buf_done(&names);
     return err_hint(err, "The last complete point in time for --as-of is: %s.%s",
                     earlier ? backup_text_timestamp(earlier->ts).s : "none",
-                    *job->table.table ? "" : " With --allow-partial, these tables are left empty.");
+                    *job->table.schema ? ""
+                                       : " With --allow-partial, these tables are left empty.");
 }
 
-static int send_all(struct restoring *r, struct err *err)
+/* ---- the job ---- */
+
+static void describe(const struct backup_job *job, struct buf *out)
 {
-    struct backup_job *job = r->job;
-    const char *names[] = {job->table.schema, job->table.table, job->as.schema, job->as.table};
-    struct backup_table table = {.storage = BACKUP_OBJECTS};
-    if (send_shard(r, &table, 0, err))
+    if (job->scope == RESTORE_CLUSTER)
+        buf_printf(out, "restore the cluster");
+    else if (job->scope == RESTORE_DATABASE)
+        buf_printf(out, "restore database %s as %s", job->table.table, job->as.table);
+    else
+        buf_printf(out, "restore table %s.%s as %s.%s", job->table.schema, job->table.table,
+                   job->as.schema, job->as.table);
+}
+
+static void make_key(const struct backup_job *job, struct buf *out)
+{
+    describe(job, out);
+    buf_printf(out, " %d %llu ", job->scope, (unsigned long long)job->as_of);
+    for (int i = 0; i < BACKUP_SUM_BYTES; i++)
+        buf_printf(out, "%02x", job->chain.files[0]->sum[i]);
+}
+
+/* A job keeps its point in time, even if the backup has grown since it began. */
+static int find_job(struct attempts *a, struct err *err)
+{
+    struct backup_link *link = &a->r.job->link;
+    struct buf *request = backup_link_request(link, RESTORE_ASK_FIND);
+    buf_put_sized(request, a->key.data, a->key.len);
+    buf_put_le64(request, a->r.job_id);
+    if (backup_link_ask(link, err))
         return err->code;
-    struct buf *request = backup_link_request(&job->link, BACKUP_ASK_PLAN);
-    for (int i = 0; i < 4; i++)
-        buf_put_sized(request, names[i], strlen(names[i]));
-    if (backup_link_ask(&job->link, err))
+    struct buf_reader in = buf_reader_of(link->answer.data, link->answer.len);
+    unsigned long long id = buf_take_le64(&in);
+    hlc_time moment = buf_take_le64(&in);
+    a->has_succeeded = buf_take_u8(&in);
+    a->is_committing = false;
+    if (!moment || a->r.job_id)
+        return 0;
+    fprintf(stderr, "cairnctl: resuming job %llu, as of %s\n", id, backup_text_timestamp(moment).s);
+    return choose_moment(&a->r, moment, err);
+}
+
+static int start_job(struct attempts *a, struct err *err)
+{
+    struct restoring *r = &a->r;
+    struct backup_link *link = &r->job->link;
+    struct buf *request = backup_link_request(link, RESTORE_ASK_START);
+    size_t begun = buf_begin_sized(request);
+    describe(r->job, request);
+    buf_printf(request, " as of %s", backup_text_timestamp(r->moment).s);
+    buf_end_sized(request, begun);
+    if (backup_link_ask(link, err))
         return err->code;
-    struct buf plan = job->link.answer;
-    struct buf_reader in = buf_reader_of(plan.data, plan.len);
-    job->link.answer = (struct buf){0};
-    for (struct buf_reader all = in; backup_table_take(&all, &table);)
-        r->bar.total += count_versions(r, &table);
-    backup_link_request(&job->link, BACKUP_ASK_BEGIN);
-    int rc = check_complete(r, in, err);
-    if (!rc && !job->dry_run)
-        rc = backup_link_ask(&job->link, err);
-    while (!rc && backup_table_take(&in, &table))
-        rc = send_table(r, &table, err);
-    buf_done(&plan);
+    struct buf_reader in = buf_reader_of(link->answer.data, link->answer.len);
+    r->job_id = buf_take_le64(&in);
+    r->epoch = buf_take_le64(&in);
+    if (in.bad)
+        return backup_link_fail_answer(err);
+    if (r->job->detaches)
+        backup_detach_finish(r->job_id, r->job->json);
+    r->job->detaches = false;
+    backup_link_request(link, RESTORE_ASK_STAGE);
+    if (backup_link_ask(link, err))
+        return err->code;
+    buf_reset(&r->positions);
+    buf_put(&r->positions, link->answer.data, link->answer.len);
+    return 0;
+}
+
+/* Ends the job as failed, or as canceled if `reason` is empty. Returns whether it has ended. */
+static bool abandon_job(struct attempts *a, const char *reason)
+{
+    struct backup_link *link = &a->r.job->link;
+    struct err failure;
+    link->is_interrupted = NULL;
+    link->silence_ms_max = ABANDON_MS_MAX;
+    if (backup_link_connect(link, &failure))
+        return false;
+    struct buf *request = backup_link_request(link, RESTORE_ASK_ABANDON);
+    buf_put_le64(request, a->r.job_id);
+    buf_put_le64(request, a->r.epoch);
+    buf_put_sized(request, reason, strlen(reason));
+    if (backup_link_ask(link, &failure))
+        return false;
+    a->has_succeeded = link->answer.len && link->answer.data[0];
+    a->is_committing = false;
+    (void)!backup_link_finish(link, &failure);
+    return true;
+}
+
+/* ---- attempts ---- */
+
+static int end_statement(struct backup_link *link, uint8_t request, struct err *err)
+{
+    backup_link_request(link, request);
+    return backup_link_ask(link, err) ? err->code : backup_link_finish(link, err);
+}
+
+static int attempt(struct attempts *a, struct err *err)
+{
+    struct restoring *r = &a->r;
+    struct backup_link *link = &r->job->link;
+    if (!a->is_one_transaction && find_job(a, err))
+        return err->code;
+    if (a->has_succeeded)
+        return end_statement(link, RESTORE_ASK_LEAVE, err);
+    if (restore_send_plan(r, err) ||
+        check_complete(r, buf_reader_of(r->tables.data, r->tables.len), err))
+        return err->code;
+    if (!a->is_one_transaction && (start_job(a, err) || restore_send_staged(r, err)))
+        return err->code;
+    if (restore_send_final(r, err))
+        return err->code;
+    restore_send_close(r, true);
+    if (r->job->dry_run)
+        return link->level < KV_LEVEL_LIVE_DATA ? 0 : end_statement(link, RESTORE_ASK_LEAVE, err);
+    a->is_committing = true;
+    if (end_statement(link, BACKUP_ASK_COMMIT, err))
+        return err->code;
+    buf_reset(&r->notes);
+    buf_put(&r->notes, link->answer.data, link->answer.len);
+    return 0;
+}
+
+static bool is_transient(int code)
+{
+    return backup_link_may_retry(code) || strncmp(err_sqlstate(code), "40", 2) == 0;
+}
+
+/* Returns whether the same command can continue after an operator has removed the cause. */
+static bool may_resume(int code)
+{
+    return is_transient(code) || strncmp(err_sqlstate(code), "53", 2) == 0 ||
+           code == ERR_IO_ERROR || code == ERR_DUPLICATE_TABLE || code == ERR_DUPLICATE_DATABASE ||
+           code == ERR_LOCK_NOT_AVAILABLE || code == ERR_INVALID_AUTHORIZATION_SPECIFICATION;
+}
+
+static bool is_interrupted(const struct backup_link *link)
+{
+    return link->is_interrupted && *link->is_interrupted;
+}
+
+/* Repeats the attempt until it has made no progress for PATIENCE_US. */
+static int persist(struct attempts *a, struct err *err)
+{
+    struct restoring *r = &a->r;
+    uint64_t furthest = 0, deadline_us = 0;
+    int rc = attempt(a, err);
+    for (; rc && !a->has_succeeded; r->was_paused = false) {
+        restore_send_close(r, false);
+        if (!r->job_id || !is_transient(rc) || is_interrupted(&r->job->link))
+            break;
+        if (!deadline_us || r->bar.done > furthest || r->was_paused) {
+            furthest = r->bar.done;
+            deadline_us = backup_clock_us() + PATIENCE_US;
+            backup_progress_clear();
+            fprintf(stderr, "cairnctl: %s; job %llu continues from its checkpoints\n", err->message,
+                    (unsigned long long)r->job_id);
+        } else if (backup_clock_us() > deadline_us) {
+            break;
+        }
+        backup_env_disconnect(&r->job->link);
+        backup_sleep_us(RETRY_US);
+        rc = backup_link_connect(&r->job->link, err) ? err->code : attempt(a, err);
+    }
     return rc;
 }
 
-static int commit(struct backup_link *link, struct err *err)
+static int run(struct attempts *a, struct err *err)
 {
-    backup_link_request(link, BACKUP_ASK_COMMIT);
-    if (!backup_link_ask(link, err) && !backup_link_finish(link, err))
+    struct backup_link *link = &a->r.job->link;
+    const volatile sig_atomic_t *interrupt = link->is_interrupted;
+    int rc = persist(a, err);
+    if (rc && a->r.job_id && !a->has_succeeded && (is_interrupted(link) || !may_resume(rc)) &&
+        abandon_job(a, is_interrupted(link) ? "" : err->message))
+        a->r.job_id = 0;
+    if (rc == ERR_COLLATION_MISMATCH && !a->is_one_transaction && !a->r.job_id) {
+        fprintf(stderr, "cairnctl: %s; starting again as one transaction, which cannot resume\n",
+                err->message);
+        a->is_one_transaction = true;
+        link->is_interrupted = interrupt;
+        link->silence_ms_max = 0;
+        rc = backup_link_connect(link, err) ? err->code : attempt(a, err);
+    }
+    if (a->has_succeeded && a->r.job->scope == RESTORE_TABLE)
+        fprintf(stderr,
+                "cairnctl: interrupted after the commit; foreign keys may remain NOT VALID\n");
+    if (!rc || a->has_succeeded)
         return 0;
-    return err_detail(err,
-                      "The failure occurred during the commit, so either everything or nothing was "
-                      "restored. Run the command again: it is refused if the restore succeeded.");
+    if (a->is_committing)
+        return err_detail(
+            err, "The failure occurred during the commit, so either everything or nothing was "
+                 "restored. Run the command again: it is refused if the restore succeeded.");
+    if (!a->r.job_id)
+        return err_detail(err, "Nothing was restored.");
+    return err_detail(
+        err,
+        "Nothing was restored. Run the same command to resume, or \"cairnctl job cancel %llu\".",
+        (unsigned long long)a->r.job_id);
+}
+
+/* ---- the result ---- */
+
+/* Scripts read the one line that describes a bare table, so its notes go to the standard error. */
+static void print_notes(const struct restoring *r)
+{
+    struct buf_reader in = buf_reader_of(r->notes.data, r->notes.len);
+    bool is_bare = r->job->scope == RESTORE_BARE_TABLE;
+    for (const char *separator = ""; buf_reader_left(&in) && !in.bad; separator = ",") {
+        char text[1000];
+        size_t len = 0;
+        const char *note = (const char *)buf_take_sized(&in, &len);
+        snprintf(text, sizeof text, "%.*s", (int)len, note ? note : "");
+        if (r->job->json)
+            print_json("%s\"%s\"", separator, text);
+        else
+            fprintf(is_bare ? stderr : stdout, "%s\n", text);
+    }
+    if (is_bare && r->notes.len && !r->job->json)
+        fprintf(stderr, "The option --complete restores a table with its whole definition.\n");
+}
+
+static void print_result(const struct restoring *r)
+{
+    const struct backup_job *job = r->job;
+    const char *done = job->dry_run ? "would restore" : "restored";
+    struct backup_text moment = backup_text_timestamp(r->moment);
+    backup_progress_clear();
+    if (!job->json)
+        print_notes(r);
+    if (job->json)
+        print_json("{\"as_of\":\"%s\",\"tables\":%u,\"rows\":%llu,\"dry_run\":%s", moment.s,
+                   r->table_count, r->row_count, job->dry_run ? "true" : "false");
+    else if (*job->as.schema)
+        printf("%s %s.%s as of %s: %llu rows, keys and indexes%s\n", done, job->as.schema,
+               job->as.table, moment.s, r->row_count,
+               job->scope == RESTORE_BARE_TABLE ? "; no defaults, checks or foreign keys"
+               : r->notes.len                   ? "; complete except as noted above"
+                                                : "; complete");
+    else
+        printf("%s%s%s as of %s: %u tables, %llu rows\n", done, *job->as.table ? " database " : "",
+               job->as.table, moment.s, r->table_count, r->row_count);
+    if (job->scope == RESTORE_CLUSTER || job->allows_partial)
+        backup_print_missing(r->file, "left empty:", job->json);
+    if (job->json && job->scope != RESTORE_CLUSTER) {
+        printf(",\"notes\":[");
+        print_notes(r);
+        printf("]");
+    }
+    if (job->json)
+        printf("}\n");
+}
+
+static int check_version(struct backup_job *job, struct err *err)
+{
+    if (job->link.level >= KV_LEVEL_LIVE_DATA)
+        return 0;
+    if (job->scope == RESTORE_TABLE && job->accepts_bare)
+        job->scope = RESTORE_BARE_TABLE;
+    const char *feature = job->scope == RESTORE_DATABASE ? "restoring one database"
+                          : job->scope == RESTORE_TABLE  ? "--complete"
+                          : job->detaches                ? "--detach"
+                          : job->stream_count > 1        ? "--jobs"
+                                                         : NULL;
+    return !feature
+               ? 0
+               : err_set(
+                     err, ERR_FEATURE_NOT_SUPPORTED,
+                     "%s requires cluster version %d: upgrade the cluster and finalize the upgrade",
+                     feature, KV_LEVEL_LIVE_DATA);
 }
 
 int backup_restore(struct backup_job *job, struct err *err)
 {
-    struct restoring r = {.job = job, .file = find_moment(job, err)};
-    if (!r.file)
+    struct attempts a = {
+        .r.job = job, .is_one_transaction = job->dry_run || job->link.level < KV_LEVEL_LIVE_DATA};
+    if (choose_moment(&a.r, job->as_of, err) || check_version(job, err))
         return err->code;
-    r.moment = job->as_of && job->as_of < r.file->ts ? job->as_of : r.file->ts;
-    if (r.file->level > job->link.level)
-        return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
-                       "the backup has cluster version %u, which is newer than this cluster's "
-                       "version %u: upgrade the cluster and finalize the upgrade",
-                       r.file->level, job->link.level);
-    if (send_all(&r, err))
-        return err_detail(err, "Nothing was restored.");
-    if (!job->dry_run && commit(&job->link, err))
-        return err->code;
-    backup_progress_clear();
-    const char *done = job->dry_run ? "would restore" : "restored";
-    struct backup_text moment = backup_text_timestamp(r.moment);
-    if (job->json)
-        print_json("{\"as_of\":\"%s\",\"tables\":%u,\"rows\":%llu,\"dry_run\":%s", moment.s,
-                   r.n_tables, r.n_rows, job->dry_run ? "true" : "false");
-    else if (*job->as.table)
-        printf("%s %s.%s as of %s: %llu rows, keys and indexes; no defaults, checks or foreign "
-               "keys\n",
-               done, job->as.schema, job->as.table, moment.s, r.n_rows);
-    else
-        printf("%s as of %s: %u tables, %llu rows\n", done, moment.s, r.n_tables, r.n_rows);
-    if (!*job->as.table)
-        backup_print_missing(r.file, "left empty:", job->json);
-    if (job->json)
-        printf("}\n");
-    return 0;
+    make_key(job, &a.key);
+    int rc = run(&a, err);
+    if (!rc)
+        print_result(&a.r);
+    buf_done(&a.key);
+    buf_done(&a.r.tables);
+    buf_done(&a.r.positions);
+    buf_done(&a.r.notes);
+    return rc;
 }

@@ -20,6 +20,24 @@
 
 enum { CREATE = 1, ARCHIVE = 2, LOOK = 4, RESTORE = 8, WRITES = CREATE | ARCHIVE, ANY = 15 };
 
+static volatile sig_atomic_t is_interrupted;
+
+static void note_interrupt(int number)
+{
+    is_interrupted = true;
+}
+
+/* Ctrl-C cancels the job. Any other signal leaves it for the same command to resume. */
+static int restore_until_interrupted(struct backup_job *job, struct err *err)
+{
+    sigaction(
+        SIGINT,
+        &(struct sigaction){.sa_handler = note_interrupt, .sa_flags = SA_RESETHAND | SA_RESTART},
+        NULL);
+    job->link.is_interrupted = &is_interrupted;
+    return backup_restore(job, err);
+}
+
 static const struct verb {
     const char *name;
     int kind;
@@ -29,7 +47,7 @@ static const struct verb {
     {"archive", ARCHIVE, backup_archive},
     {"ls", LOOK, backup_list},
     {"verify", LOOK, backup_verify},
-    {"restore", RESTORE, backup_restore},
+    {"restore", RESTORE, restore_until_interrupted},
 };
 
 /* The command-line options. Those listed before JSON take a value. */
@@ -47,11 +65,14 @@ enum option {
     PART_SIZE,
     KEY,
     TIMEOUT,
+    JOBS,
     JSON,
     DRY_RUN,
     ALLOW_PARTIAL,
     WAIT,
     DETACH,
+    COMPLETE,
+    BARE,
     OPTION_COUNT
 };
 static const struct {
@@ -70,7 +91,10 @@ static const struct {
     [KEY] = {"--key", ANY},
     [TIMEOUT] = {"--timeout", ANY},
     [WAIT] = {"--wait", ANY},
-    [DETACH] = {"--detach", CREATE},
+    [DETACH] = {"--detach", CREATE | RESTORE},
+    [JOBS] = {"--jobs", RESTORE},
+    [COMPLETE] = {"--complete", RESTORE},
+    [BARE] = {"--bare", RESTORE},
     [JSON] = {"--json", ANY},
     [DRY_RUN] = {"--dry-run", ANY},
     [ALLOW_PARTIAL] = {"--allow-partial", CREATE | RESTORE},
@@ -135,10 +159,44 @@ static bool read_name(const char *text, const char *schema, struct backup_name *
     return true;
 }
 
+static bool read_database(const char *text, struct backup_name *out)
+{
+    return *text && (size_t)snprintf(out->table, sizeof out->table, "%s", text) < sizeof out->table;
+}
+
+/* Reads the options that say what to restore, and how. */
+static int read_scope(const char *const *values, struct backup_job *job)
+{
+    const char *as = values[AS] ? values[AS] : values[TABLE];
+    double streams = 0;
+    if (values[JOBS] && (!read_number(values[JOBS], 1, BACKUP_STREAMS_MAX, &streams) ||
+                         streams != (uint32_t)streams))
+        return complain("--jobs must be between 1 and 64, not", values[JOBS]);
+    job->stream_count = (uint32_t)streams;
+    if (values[COMPLETE] && values[BARE])
+        return complain("--complete cannot be combined with", "--bare");
+    if (values[TABLE]) {
+        if (!read_name(values[TABLE], "public", &job->table))
+            return complain("--table must be NAME or SCHEMA.NAME, not", values[TABLE]);
+        if (!read_name(as, job->table.schema, &job->as))
+            return complain("--as must be NAME or SCHEMA.NAME, not", as);
+        job->accepts_bare = !values[COMPLETE];
+        job->scope =
+            values[BARE] || (values[AS] && !values[COMPLETE]) ? RESTORE_BARE_TABLE : RESTORE_TABLE;
+    } else if (values[COMPLETE] || values[BARE]) {
+        return complain("--complete and --bare require", "--table");
+    } else if (as) {
+        if (!values[DATABASE] || !read_database(values[DATABASE], &job->table) ||
+            !read_database(as, &job->as))
+            return complain("--as requires --table or --database, and names of 1 to 63 bytes:", as);
+        job->scope = RESTORE_DATABASE;
+    }
+    return 0;
+}
+
 static int read_values(const char *const *values, const struct verb *verb, struct backup_job *job)
 {
     double pace = 10, every = 5, part_mb = 0, timeout = values[WAIT] ? 1e9 : 0;
-    const char *as = values[AS] ? values[AS] : values[TABLE];
     for (int o = 0; o < OPTION_COUNT; o++)
         if (values[o] && !(options[o].verbs & verb->kind))
             return complain("this command does not accept the option", options[o].name);
@@ -156,10 +214,8 @@ static int read_values(const char *const *values, const struct verb *verb, struc
         return complain(
             "--as-of must be a date, time and zone such as '2026-12-19 14:31:07.811+01', not",
             values[AS_OF]);
-    if (values[TABLE] && !read_name(values[TABLE], "public", &job->table))
-        return complain("--table must be NAME or SCHEMA.NAME, not", values[TABLE]);
-    if (as && (!values[TABLE] || !read_name(as, job->table.schema, &job->as)))
-        return complain("--as requires --table and must be NAME or SCHEMA.NAME:", as);
+    if (read_scope(values, job))
+        return CTL_WRONG_ARGUMENTS;
     if (values[TIMEOUT] && !(values[WAIT] && read_number(values[TIMEOUT], 0, 1e9, &timeout)))
         return complain("--timeout requires --wait and must be a number of seconds:",
                         values[TIMEOUT]);
@@ -211,7 +267,8 @@ static int connect_cluster(const char *const *values, struct arena *arena, struc
     struct contacts *c = arena_new(arena, struct contacts);
     struct ctl_contact_failure failure;
     struct buf in = {0};
-    c->database = values[DATABASE];
+    /* A database that is to be restored need not exist. */
+    c->database = values[AS] && !values[TABLE] ? NULL : values[DATABASE];
     const char *status = ctl_contact_ask(values[URL], &c->cluster, &in, &failure);
     if (status && cluster_learn(&c->cluster, status))
         list_nodes(c, link);
@@ -390,5 +447,8 @@ int ctl_backup_main(int argc, char **argv)
     signal(SIGXFSZ, SIG_IGN);
     if (job.detaches)
         backup_detach_begin();
-    return run(verb, words[1], line.values, &job, &err) ? report_error(&err, job.json) : 0;
+    int status = run(verb, words[1], line.values, &job, &err) ? report_error(&err, job.json) : 0;
+    if (status && is_interrupted && fflush(stdout) == 0)
+        raise(SIGINT);
+    return status;
 }

@@ -234,12 +234,18 @@ const struct ctl_subcommand ctl_subcommands[] = {
      "The arguments are the value of backup_schedule, the node's Unix socket or SQL\n"
      "address, and the cluster ID.\n",
      ctl_backup_run_main},
-    {"restore", "DIR", "Restore everything into a new cluster, or one table.",
-     "--url --json --dry-run --as-of --table --as --database --allow-partial " STORE_OPTIONS,
+    {"restore", "DIR", "Restore a whole cluster, one database or one table.",
+     "--url --json --dry-run --as-of --table --as --complete --bare --database --jobs "
+     "--detach --allow-partial " STORE_OPTIONS,
      STORE_HELP
      "\n"
-     "Example: get back rows that were deleted by mistake at 14:31:08\n"
-     "  cairnctl restore DIR --as-of '2026-12-19 14:31:07+01' --table orders --as before\n",
+     "A whole cluster needs new, empty nodes. Run an interrupted command again to resume.\n"
+     "Ctrl-C cancels it.\n"
+     "\n"
+     "Examples: a dropped table, a copy of a table's rows, and a copy of a database\n"
+     "  cairnctl restore DIR --as-of '2026-12-19 14:31:07+01' --table orders\n"
+     "  cairnctl restore DIR --as-of '2026-12-19 14:31:07+01' --table orders --as before\n"
+     "  cairnctl restore DIR --as-of '2026-12-19 14:31:07+01' --database app --as before\n",
      ctl_backup_main},
     {"import postgresql://...", "", "Move a running PostgreSQL database in.",
      "--url --database --dry-run --once --cutover --abandon --jobs --no-owner --skip-unsupported "
@@ -385,7 +391,10 @@ const struct ctl_option ctl_options[] = {
     {"--as-of", "TIME", "Restore this point in time instead of the latest."},
     {"--table", "[SCHEMA.]NAME",
      "Restore only this table, into a running cluster. Spell the name as \\dt shows it."},
-    {"--as", "[SCHEMA.]NAME", "Give the restored table another name."},
+    {"--as", "[SCHEMA.]NAME",
+     "The name for the restored table, or else for the restored database."},
+    {"--complete", NULL, "Restore the table's whole definition. This is the default without --as."},
+    {"--bare", NULL, "Restore only rows, keys and indexes. This is the default with --as."},
     {"--key", "KEY", "The backup's encryption key: file:PATH or command:LINE."},
     {"--endpoint", "URL", "The object store's address. Default: $AWS_ENDPOINT_URL"},
     {"--region", "NAME", "Its region. Default: $AWS_REGION, or else us-east-1"},
@@ -396,7 +405,8 @@ const struct ctl_option ctl_options[] = {
     {"--once", NULL, "Exit after catching up and comparing checksums."},
     {"--cutover", NULL, "Make the source read-only, end its sessions, and finish."},
     {"--abandon", NULL, "Remove the import's slot and publication from the source."},
-    {"--jobs", "N", "How many connections work at once. Default: 4"},
+    {"--jobs", "N",
+     "How many connections work at once. Default: 4, or for a restore one per node (2 to 8)"},
     {"--no-owner", NULL, "Do not copy owners and privileges."},
     {"--skip-unsupported", NULL, "Leave out what the report lists as unsupported."},
     {"--on-switch", "COMMAND", "A shell command that points the application at Cairn."},

@@ -53,7 +53,7 @@ check 'without triggers and checks' 1 "$(q 'INSERT INTO booking2 (id) VALUES (50
 check 'with its exclusion' 1 "$(q "INSERT INTO booking2 (id, during) VALUES (20, '[11,12)')" | grep -c 'ERROR.*"booking2_during_excl"')"
 check 'and its deferrable key' 1 "$(q "INSERT INTO booking2 (id, seat) VALUES (20, 1)" | grep -c 'ERROR.*"booking2_seat_key"')"
 ends 0 ': 9 rows' restore "$BAK" --table reading_early --as early2
-ends 5 'Restore its partitions instead' restore "$BAK" --table reading --as reading2
+ends 0 ': 15 rows' restore "$BAK" --table reading --as reading2
 ends 0 ': 3 rows' restore "$BAK" --table per_hue --as per_hue2
 check 'a materialized view as a table' 'r' "$(q "DELETE FROM per_hue2; SELECT relkind FROM pg_class WHERE relname = 'per_hue2'")"
 q "ALTER TYPE hue RENAME VALUE 'red' TO 'white'"

@@ -42,10 +42,16 @@ void cat_numbers_put(struct intmap *numbers, uint32_t old_oid, uint32_t new_oid)
     intmap_put(numbers, bare(old_oid), (void *)(uintptr_t)bare(new_oid));
 }
 
+uint32_t cat_numbers_get(const struct intmap *numbers, uint32_t old_oid)
+{
+    uint32_t found = (uint32_t)(uintptr_t)intmap_get(numbers, bare(old_oid));
+    return found ? found | (old_oid & KIND_BITS) : 0;
+}
+
 static uint32_t renumber(const struct intmap *numbers, uint32_t oid)
 {
-    uint32_t found = (uint32_t)(uintptr_t)intmap_get(numbers, bare(oid));
-    return found ? found | (oid & KIND_BITS) : oid;
+    uint32_t found = cat_numbers_get(numbers, oid);
+    return found ? found : oid;
 }
 
 /* ---- strings ---- */
@@ -174,12 +180,13 @@ void cat_list_oids(const struct cat_object *obj, struct buf *out)
     arena_done(&arena);
 }
 
-/* Renumbers the OIDs that casts and range types store as text, in their name or in an attribute. */
+/* Renumbers the OIDs that some objects store as text, in their name or in an attribute. */
 static void renumber_attributes(const struct intmap *numbers, const struct cat_object *obj,
                                 Cairn__CatObject *stored, struct arena *arena)
 {
     const char *name = obj->class_oid == CLASS_CAST ? "function" : "subtype_diff";
-    if (obj->class_oid == CLASS_CAST)
+    if (obj->class_oid == CLASS_CAST || obj->class_oid == CLASS_DEFAULT_ACL ||
+        obj->class_oid == CLASS_ACL_HOLDER)
         stored->name = renumber_text(numbers, MARK_OID_LIST, stored->name, arena);
     else if (!obj->type)
         return;
@@ -217,7 +224,7 @@ static bool is_name_type(uint32_t type)
 {
     return type == TYPE_REGCLASS || type == TYPE_REGTYPE || type == TYPE_REGPROC ||
            type == TYPE_REGPROCEDURE || type == TYPE_REGNAMESPACE || type == TYPE_REGCONFIG ||
-           type == TYPE_REGDICTIONARY;
+           type == TYPE_REGDICTIONARY || type == TYPE_REGROLE;
 }
 
 bool cat_type_has_oids(uint32_t type)

@@ -19,6 +19,8 @@
 void cat_list_oids(const struct cat_object *obj, struct buf *out);
 /* Adds a mapping from `old_oid` to `new_oid`. */
 void cat_numbers_put(struct intmap *numbers, uint32_t old_oid, uint32_t new_oid);
+/* Returns the OID that replaces `old_oid`, or 0 if there is no mapping. */
+uint32_t cat_numbers_get(const struct intmap *numbers, uint32_t old_oid);
 /* Creates a copy of `obj` in *out with its OIDs replaced according to `numbers`. */
 int cat_renumber(const struct intmap *numbers, const struct cat_object *obj,
                  struct cat_object **out, struct err *err) MUST_CHECK;

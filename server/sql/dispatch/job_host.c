@@ -5,6 +5,7 @@
 #include "server/sql/check/check.h"
 #include "server/sql/ddl/ddl_rewrite.h"
 #include "server/sql/ddl/index/index_job.h"
+#include "server/sql/ddl/restore/restore_load.h"
 #include "server/sql/ddl/table/reshard_job.h"
 #include "server/sql/dispatch/statement.h"
 
@@ -71,6 +72,7 @@ const struct job_host job_host = {
     .kinds[JOB_RESHARD] = &reshard_job_ops,
     .kinds[JOB_CHECK] = &check_job_ops,
     .kinds[JOB_REWRITE] = &rewrite_job_ops,
+    .kinds[JOB_RESTORE] = &restore_job_ops,
     .open_session = open_session,
     .close_session = session_destroy,
     .transact = transact,

@@ -85,9 +85,16 @@ uint64_t row_id_next_in_bucket(struct row_id_buckets *buckets, struct hlc *clock
     return 0;
 }
 
-bool row_id_may_recur(struct hlc *clock, uint64_t id)
+uint64_t row_id_choose_shift(struct hlc *clock, uint64_t newest_us)
 {
     /* The extra minute allows for the clocks of other nodes. */
-    uint64_t tick = (id >> 8) % (UINT64_C(1) << TICK_BITS);
-    return id >> 63 && tick + LAG_TICKS_MAX + TICKS_A_MINUTE >= current_tick(clock);
+    uint64_t now = current_tick(clock), margin = LAG_TICKS_MAX + TICKS_A_MINUTE;
+    uint64_t newest = newest_us > EPOCH_US ? (newest_us - EPOCH_US) / TICK_US : now;
+    return newest + margin > now ? newest + margin - now : 0;
+}
+
+uint64_t row_id_shift(uint64_t id, uint64_t shift)
+{
+    const uint64_t ticks = ((UINT64_C(1) << TICK_BITS) - 1) << 8;
+    return id >> 63 ? (id & ~ticks) | ((id - (shift << 8)) & ticks) : id;
 }

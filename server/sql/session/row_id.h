@@ -40,9 +40,11 @@ void row_id_buckets_skip(struct row_id_buckets *buckets, struct hlc *clock);
  * Returns 0 if none has one. Any core may call it. */
 uint64_t row_id_next_in_bucket(struct row_id_buckets *buckets, struct hlc *clock, uint32_t bucket,
                                uint32_t n_shards, uint32_t life, uint32_t node, uint32_t banks);
-/* Returns whether `id` has a bucket and is so recent that a node may still generate it. Such an ID
- * must be replaced if it comes from another cluster. */
-bool row_id_may_recur(struct hlc *clock, uint64_t id);
+/* Returns by how many ticks the IDs of another cluster must move into the past, so that no node of
+ * this cluster generates them again. They date from before `newest_us`, or now if it is 0. */
+uint64_t row_id_choose_shift(struct hlc *clock, uint64_t newest_us);
+/* Moves an ID that has a bucket into the past. Different IDs stay different. */
+uint64_t row_id_shift(uint64_t id, uint64_t shift);
 /* The implementation of exec_env.row_id_in_bucket. */
 uint64_t session_row_id_in_bucket(void *sql_node, uint32_t bucket, uint32_t n_shards);
 

@@ -47,18 +47,20 @@ static struct entry *find_entry(struct kv_stage_writer *w, uint32_t group)
 }
 
 /* Proposes the entry until its outcome is known. */
-static int propose(struct task *task, struct kv *kv, const struct entry *e, uint8_t *verdict,
-                   struct err *err)
+static int propose(struct task *task, const struct kv_stage *stage, const struct entry *e,
+                   uint8_t *verdict, struct err *err)
 {
     struct txn_result result = {0};
     struct txn_answer answer;
     struct buf compressed = {0};
-    const struct buf *body = txn_stage_compress(&e->bytes, &compressed) ? &compressed : &e->bytes;
+    const struct buf *body = !stage->skips_compression && txn_stage_compress(&e->bytes, &compressed)
+                                 ? &compressed
+                                 : &e->bytes;
     struct txn_call call = {
         .op = TXN_OP_PROPOSE, .group = e->group, .body = body->data, .body_len = body->len};
     int code;
     do
-        code = txn_send(task, kv, &call, true, &result, err);
+        code = txn_send(task, stage->kv, &call, true, &result, err);
     while (!code && result.status == TXN_UNSURE && !(code = task_check(task, err)));
     if (!code && txn_answer_decode(result.body.data, result.body.len, &answer))
         *verdict = answer.verdict;
@@ -81,7 +83,7 @@ static int send_entry(struct task *task, void *writer, uint32_t index, struct er
         store_stall_wait(task, w->stage.kv->store, e->group, e->bytes.len, err))
         return err->code;
     do {
-        if (propose(task, w->stage.kv, e, &verdict, err) ||
+        if (propose(task, &w->stage, e, &verdict, err) ||
             (verdict == TXN_PREPARED && task_sleep(task, OUTCOME_POLL_NS, err)))
             return err->code;
     } while (verdict == TXN_PREPARED);

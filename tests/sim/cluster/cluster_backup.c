@@ -69,8 +69,10 @@ static void expect_none(struct client *cl, const char *what, const char *query)
 static void restore(struct client *cl, hlc_time moment)
 {
     char text[600];
-    struct backup_job job = {
-        .as_of = moment, .table = {"public", "accounts"}, .as = {"public", "accounts_then"}};
+    struct backup_job job = {.as_of = moment,
+                             .scope = RESTORE_BARE_TABLE,
+                             .table = {"public", "accounts"},
+                             .as = {"public", "accounts_then"}};
     insist(cl, backup_restore, &job);
     job.table = (struct backup_name){"public", "journal"};
     job.as = (struct backup_name){"public", "journal_then"};

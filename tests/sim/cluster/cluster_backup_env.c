@@ -70,6 +70,13 @@ int backup_env_receive(struct backup_link *l, struct err *err)
     return await(l, 'c', err);
 }
 
+/* The simulated client has one connection, so it can do the waiting in backup_env_receive. */
+bool backup_env_await_any(struct backup_link *const *links, size_t count, int timeout_ms)
+{
+    assert(count == 1);
+    return true;
+}
+
 int backup_env_finish(struct backup_link *l, struct err *err)
 {
     return await(l, 'Z', err);
@@ -104,6 +111,11 @@ void backup_sleep_us(uint64_t us)
 void backup_catch_stop(volatile sig_atomic_t *flag)
 {
     world.stop_flag = flag;
+}
+
+void backup_detach_finish(uint64_t job_id, bool json)
+{
+    assert(!"the simulated operator never detaches");
 }
 
 /* ---- files ---- */
@@ -176,6 +188,7 @@ int backup_job_open(struct task *task, struct cluster_work *w, struct backup_job
     static struct backup_store store = {.ops = &ops, .place = "memory"};
     world.task = task;
     world.w = w;
+    job->stream_count = 1;
     job->link = (struct backup_link){.cluster = w->cluster,
                                      .connect = connect_node,
                                      .n_nodes = w->n_nodes,

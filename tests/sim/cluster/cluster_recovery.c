@@ -242,7 +242,9 @@ static void check_backup(struct scene *s)
 {
     run_backup_command(s, (struct backup_job){0}, backup_create);
     run_backup_command(s,
-                       (struct backup_job){.table = {"public", "small"}, .as = {"public", "copy"}},
+                       (struct backup_job){.scope = RESTORE_BARE_TABLE,
+                                           .table = {"public", "small"},
+                                           .as = {"public", "copy"}},
                        backup_restore);
     await_answer(s, "SELECT (SELECT count(*) FROM small) = (SELECT count(*) FROM copy)", "t");
     if (!s->survivor_lags)

@@ -98,7 +98,7 @@ static void test_buckets(void **state)
     hlc_done(&clock);
 }
 
-/* An ID that is not reported as one that may recur is older than all that are generated later. */
+/* An ID that has been shifted is older than all that are generated later. */
 static void test_old_ids_do_not_recur(void **state)
 {
     struct hlc clock;
@@ -107,10 +107,13 @@ static void test_old_ids_do_not_recur(void **state)
     struct row_id_buckets *target = row_id_buckets_create(&clock);
     wall_us += 1000;
     uint64_t id = row_id_next_in_bucket(source, &clock, 7, 3, 1, 1, 1);
+    uint64_t shifted = row_id_shift(id, row_id_choose_shift(&clock, wall_us));
+    assert_true(row_id_next_in_bucket(target, &clock, 7, 3, 1, 1, 1) > shifted);
+    assert_int_equal(shifted >> KEY_ROW_ID_BUCKET_SHIFT, id >> KEY_ROW_ID_BUCKET_SHIFT);
     hlc_merge_trusted(&clock, hlc_make(wall_us + UINT64_C(3600000000), 0));
-    assert_true(row_id_may_recur(&clock, id));
+    assert_true(row_id_choose_shift(&clock, wall_us) > 0);
     hlc_merge_trusted(&clock, hlc_make(wall_us + UINT64_C(3661000000), 0));
-    assert_false(row_id_may_recur(&clock, id));
+    assert_int_equal(row_id_choose_shift(&clock, wall_us), 0);
     assert_true(row_id_next_in_bucket(target, &clock, 7, 3, 1, 1, 1) > id);
     free(source);
     free(target);

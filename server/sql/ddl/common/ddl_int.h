@@ -20,7 +20,7 @@
  *     ddl_view.c, ddl_schema.c, ddl_database.c; ddl_setting.c: ALTER DATABASE SET
  *     ddl_access.h      who may; roles, GRANT, policies
  *     ddl_sequence.c    CREATE and ALTER SEQUENCE
- *     ddl_restore.c     objects and rows out of a backup
+ *     restore/          objects and rows out of a backup
  */
 #ifndef CAIRN_SERVER_SQL_DDL_COMMON_DDL_INT_H
 #define CAIRN_SERVER_SQL_DDL_COMMON_DDL_INT_H

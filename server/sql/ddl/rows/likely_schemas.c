@@ -160,21 +160,54 @@ static void move_schema(struct search *s, uint32_t oid, bool is_own, struct like
     out->own_count += is_own;
 }
 
+static void run_search(struct search *s)
+{
+    intmap_init(&s->words);
+    intmap_init(&s->schemas);
+    intmap_init(&s->distrusted_schemas);
+    begin_search(s);
+    for (size_t read = 0; read < s->objects.entry_count;) {
+        size_t word_count = s->words.count;
+        while (read < s->objects.entry_count)
+            read_object(s, s->objects.entries[read++].value);
+        if (s->words.count > word_count)
+            collect_mentioned(s);
+    }
+}
+
+static void end_search(struct search *s)
+{
+    intmap_done(&s->objects);
+    intmap_done(&s->words);
+    intmap_done(&s->schemas);
+    intmap_done(&s->distrusted_schemas);
+}
+
+bool likely_schemas_may_read_database(struct ddl *d, const struct cat_object *table, uint32_t part)
+{
+    static const char *const words[] = {"execute",          "ts_stat",        "ts_rewrite",
+                                        "query_to_xml",     "lo_get",         "lo_open",
+                                        "current_database", "current_catalog"};
+    struct search s = {.d = d, .table = table, .part = part};
+    uint64_t at = 0;
+    run_search(&s);
+    /* A function's body can use a cast without naming the cast's function. */
+    bool may_read = s.words.count && catalog_view_next(d->view, CLASS_CAST, &at);
+    for (size_t i = 0; i < sizeof words / sizeof *words; i++)
+        may_read |= is_mentioned(&s, words[i]);
+    for (size_t i = 0; i < s.objects.entry_count; i++) {
+        const struct cat_object *obj = s.objects.entries[i].value;
+        may_read |= obj->relation && obj->relation->kind != 'c';
+    }
+    end_search(&s);
+    return may_read;
+}
+
 struct likely_schemas likely_schemas_find(struct ddl *d, const struct cat_object *table,
                                           uint32_t part)
 {
     struct search s = {.d = d, .table = table, .part = part};
-    intmap_init(&s.words);
-    intmap_init(&s.schemas);
-    intmap_init(&s.distrusted_schemas);
-    begin_search(&s);
-    for (size_t read = 0; read < s.objects.entry_count;) {
-        size_t word_count = s.words.count;
-        while (read < s.objects.entry_count)
-            read_object(&s, s.objects.entries[read++].value);
-        if (s.words.count > word_count)
-            collect_mentioned(&s);
-    }
+    run_search(&s);
     struct likely_schemas out = {.names = arena_array(d->arena, const char *, s.schemas.count + 1)};
     for (size_t i = 0; i < s.direct_count; i++)
         move_schema(&s, ((const struct cat_object *)s.objects.entries[i].value)->namespace_oid,
@@ -182,9 +215,6 @@ struct likely_schemas likely_schemas_find(struct ddl *d, const struct cat_object
     move_schema(&s, table->namespace_oid, true, &out);
     for (size_t i = 0; i < s.schemas.entry_count; i++)
         move_schema(&s, (uint32_t)s.schemas.entries[i].key, false, &out);
-    intmap_done(&s.objects);
-    intmap_done(&s.words);
-    intmap_done(&s.schemas);
-    intmap_done(&s.distrusted_schemas);
+    end_search(&s);
     return out;
 }

@@ -27,6 +27,8 @@ struct likely_schemas {
  *
  * Returns whether the part uses a stored object that can run user-defined code. */
 bool likely_schemas_are_needed(struct ddl *d, const struct cat_object *table, uint32_t part);
+/* Returns whether that code mentions a table, view or sequence, or runs dynamic SQL. */
+bool likely_schemas_may_read_database(struct ddl *d, const struct cat_object *table, uint32_t part);
 /* Returns the schemas, in the arena of `d`. */
 struct likely_schemas likely_schemas_find(struct ddl *d, const struct cat_object *table,
                                           uint32_t part);

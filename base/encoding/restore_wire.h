@@ -1,0 +1,51 @@
+/* restore_wire.h: the requests of a restore from cluster version 13 on. They extend backup_wire.h.
+ *
+ *     FIND     key (sized), u64 job (0: any)       -> u64 job, u64 moment, u8 has succeeded
+ *     PLAN     u8 enum restore_scope, u8 is same cluster, u64 moment,
+ *              schema, name, new schema, new name (sized)
+ *                                                  -> notes (sized), table x n
+ *     START    description (sized)                 -> u64 job, u64 epoch
+ *     STAGE    nothing                             -> (u64 saved rows, u8 is finished) for each
+ *                                                     shard of each table that has a name
+ *     JOIN     u64 job, u64 epoch                  -> nothing
+ *     ROWS     u64 storage, u16 shard, u64 rows before these, versions, u8 is last
+ *                                                  -> nothing
+ *     SAVE     nothing                             -> nothing
+ *     REPORT   u64 done, u64 total, u8 is ending               -> u8 is paused
+ *     LEAVE    nothing                             -> nothing, and the statement ends
+ *     ABANDON  u64 job, u64 epoch, error (sized; empty: canceled)
+ *                                                  -> u8 has succeeded, and the statement ends
+ *
+ * FIND looks for the unfinished job that has the key, or for the given job. Every connection sends
+ * OBJECTS and PLAN. The first one then creates or takes over that job with START, and its tablets
+ * with STAGE. The others JOIN it. One connection sends the rows of a shard, starting after the
+ * saved ones. The node saves checkpoints when it sees fit, and at SAVE.
+ *
+ * When all shards are saved, the first connection sends BEGIN, then ROWS and INDEX of backup_wire.h
+ * for the catalog's tables, and COMMIT. Without START, all tables are sent in that way. The
+ * response to COMMIT has the notes, which are sized sentences about differences from the backup.
+ */
+#ifndef CAIRN_BASE_ENCODING_RESTORE_WIRE_H
+#define CAIRN_BASE_ENCODING_RESTORE_WIRE_H
+
+enum restore_ask {
+    RESTORE_ASK_FIND = 32,
+    RESTORE_ASK_PLAN,
+    RESTORE_ASK_START,
+    RESTORE_ASK_STAGE,
+    RESTORE_ASK_JOIN,
+    RESTORE_ASK_ROWS,
+    RESTORE_ASK_SAVE,
+    RESTORE_ASK_REPORT,
+    RESTORE_ASK_LEAVE,
+    RESTORE_ASK_ABANDON,
+};
+
+enum restore_scope {
+    RESTORE_CLUSTER,
+    RESTORE_DATABASE,
+    RESTORE_TABLE,
+    RESTORE_BARE_TABLE, /* Only the columns, keys, indexes and partitions of a table. */
+};
+
+#endif

@@ -1,0 +1,15 @@
+/* restore_table.h: plans the restore of one table with its partitions.
+ *
+ * A complete table keeps every part whose dependencies exist. Under its old name, it also gets back
+ * the views and foreign keys that were dropped with it. A bare table refers to no other table.
+ * Each part that is left out gets a note.
+ */
+#ifndef CAIRN_SERVER_SQL_DDL_RESTORE_RESTORE_TABLE_H
+#define CAIRN_SERVER_SQL_DDL_RESTORE_RESTORE_TABLE_H
+
+#include "server/sql/ddl/restore/restore_plan.h"
+
+/* Fails if the new name is taken, or if a type or function of the columns or indexes is missing. */
+int restore_table_plan(struct restore_plan *p, struct err *err) MUST_CHECK;
+
+#endif
