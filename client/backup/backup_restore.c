@@ -306,7 +306,7 @@ static void print_notes(const struct restoring *r)
             fprintf(is_bare ? stderr : stdout, "%s\n", text);
     }
     if (is_bare && r->notes.len && !r->job->json)
-        fprintf(stderr, "The option --complete restores a table with its whole definition.\n");
+        fprintf(stderr, "With --complete, defaults, constraints and triggers are kept.\n");
 }
 
 static void print_result(const struct restoring *r)

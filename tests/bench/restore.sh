@@ -13,6 +13,7 @@ chmod 755 "$DIR"
 export PEER_DIR="$DIR/pg" PEER_PORT="${PEER_PORT:-$(free_port 1)}" PEER_CONF='autovacuum = off
 shared_buffers = 256MB'
 peer() { "$(dirname "$0")/pg_peer.sh" "$@"; }
+code=0
 trap 'code=$?; peer destroy; (exit $code); finish' EXIT
 
 fill() { # URL ORDERS
