@@ -209,6 +209,16 @@ static int eval_unlocked_rows(struct task *task, struct txn_group *g, const stru
                                    : txn_eval_bulk(task, g, call, result, err);
 }
 
+/* Serves the requests that keep, list and take over the transactions of PREPARE TRANSACTION. */
+static int eval_prepared(struct task *task, struct txn_group *g, const struct txn_call *call,
+                         struct txn_result *result, struct err *err)
+{
+    if (call->op == TXN_OP_ADOPT)
+        return txn_eval_adopt(g, call, result, err);
+    return call->op == TXN_OP_PARK ? txn_eval_park(task, g, call, result, err)
+                                   : txn_eval_parked(task, g, call, result, err);
+}
+
 static int dispatch_call(struct task *task, struct txn_group *g, const struct txn_call *call,
                          struct txn_result *result, struct err *err)
 {
@@ -273,11 +283,9 @@ static int dispatch_call(struct task *task, struct txn_group *g, const struct tx
     case TXN_OP_END:
         return txn_eval_end(g, call, err);
     case TXN_OP_PARK:
-        return txn_eval_park(task, g, call, result, err);
     case TXN_OP_ADOPT:
-        return txn_eval_adopt(g, call, result, err);
     case TXN_OP_PARKED:
-        return txn_eval_parked(task, g, call, result, err);
+        return eval_prepared(task, g, call, result, err);
     case TXN_OP_SCAN:
     case TXN_OP_FIRST_SCAN:
         break;
