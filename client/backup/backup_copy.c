@@ -284,6 +284,7 @@ int backup_copy_tables(struct backup_round *r, struct err *err)
 {
     struct copying c = {.r = r};
     int rc = 0;
+    backup_progress_bar(&r->bar, "reading the tables");
     for (bool has_ended = false; !rc;) {
         uint64_t began_us = backup_clock_us();
         rc = read_pages(&c, &has_ended, err);
