@@ -101,7 +101,7 @@ $(B)/tests/fuzz/fuzz_sql: $(B)/obj/tests/fuzz/fuzz_sql.o $(B)/lib/libparser.a $(
 # Simulates the transaction layer under faults, with mock Raft groups and tablets:
 #   build/tests/sim/kv_sim --seeds 1..500, or --bugs
 OBJ_kv_work := $(patsubst %,$(B)/obj/tests/sim/kv_%.o,work work_combined work_end work_follower work_keys work_lazy skew two_phase)
-OBJ_kv_sim := $(OBJ_kv_work) $(patsubst %.c,$(B)/obj/%.o,$(filter-out %/kv_replica.c,$(sort $(wildcard tests/sim/kv_sim*.c storage/txn/*.c storage/txn/*/*.c))) tests/support/kv_rows.c storage/kv_schema.c storage/tablet/place.c \
+OBJ_kv_sim := $(OBJ_kv_work) $(patsubst %.c,$(B)/obj/%.o,$(filter-out %/kv_replica.c,$(sort $(wildcard tests/sim/kv_sim*.c storage/txn/*.c storage/txn/*/*.c))) tests/support/kv_rows.c storage/kv_schema.c storage/sst/sst_compress.c storage/tablet/place.c \
 	storage/tablet/node_fan_out.c storage/tablet/node_set.c storage/tablet/state_map.c)
 $(patsubst %.c,$(B)/obj/%.o,$(wildcard tests/sim/kv_*.c)): | $(GEN_HDR_base) $(GEN_HDR_raft) $(GEN_HDR_storage)
 $(B)/tests/sim/kv_sim: $(OBJ_kv_sim) $(B)/lib/libbase.a
@@ -305,7 +305,7 @@ $(B)/tests/fuzz/fuzz_raft_msg: $(B)/obj/tests/fuzz/fuzz_raft_msg.o $(B)/lib/libr
 
 # Fuzzers for client input, which an in-process node handles, for notifications from other nodes,
 # and for cost models.
-FUZZ_SERVER := plan_memory http metric_history normalize statistics login pgwire notes cost_model fragment job
+FUZZ_SERVER := plan_memory http metric_history normalize statistics login pgwire notes cost_model fragment job journal
 $(foreach f,$(FUZZ_SERVER),$(B)/obj/tests/fuzz/fuzz_$(f).o): CFLAGS_ALL += -DFUZZ_STANDALONE
 $(foreach f,$(FUZZ_SERVER),$(B)/obj/tests/fuzz/fuzz_$(f).o): | $(foreach n,server $(NEEDS_server),$(GEN_HDR_$(n)))
 $(foreach f,$(FUZZ_SERVER),$(B)/tests/fuzz/fuzz_$(f)): $(B)/tests/fuzz/%: $(B)/obj/tests/fuzz/%.o \

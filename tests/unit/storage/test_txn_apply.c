@@ -69,6 +69,15 @@ const struct kv_schema *group_tablet_schema(const struct group *g, uint64_t stor
 {
     return NULL;
 }
+void group_apply_refuse(struct group_apply *a, const char *what)
+{
+    fail_msg("the entry was refused: %s", what);
+}
+void group_tablet_each(struct group *g, uint64_t storage,
+                       void (*visit)(void *arg, uint64_t storage, uint16_t shard, struct lsm *lsm),
+                       void *arg)
+{
+}
 void group_tablet_drop(struct group_apply *a, uint64_t storage, uint16_t shard)
 {
 }
