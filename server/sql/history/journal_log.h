@@ -42,7 +42,7 @@ bool journal_entry_take(struct buf_reader *in, struct journal_entry *out);
 /* The owner sets the first three fields, and zeroes the rest. */
 struct journal_log {
     size_t bytes_max;
-    /* Entries with equal fields are merged if they lie in one step, or are at most a gap apart.
+    /* Entries with equal fields are merged if they are in one step, or are at most a gap apart.
      * Both are 0 for events. */
     uint64_t step_us, gap_us;
     size_t size_bytes;

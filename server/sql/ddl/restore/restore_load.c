@@ -31,7 +31,7 @@ struct restore_load {
     struct entry_sorter **sorters; /* They are numbered as for ddl_sort_rows. */
     uint32_t sorter_count;
     struct restore_position *positions; /* One for each shard. Its ID is 0 if nothing is unsaved. */
-    struct writer_settings settings; /* They lie in the arena of `indexed`, once they are needed. */
+    struct writer_settings settings; /* Allocated in the arena of `indexed` on first use. */
     mono_ns began_at;
 };
 
