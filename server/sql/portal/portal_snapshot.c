@@ -8,7 +8,8 @@
 #include "storage/kv_retry.h"
 #include "storage/kv_statement_snapshot.h"
 
-/* A conflict may pass at the same snapshot, for example if a fragment has met a table lock. */
+/* A conflict may pass at the same snapshot, for example if a fragment has met a table lock
+ * at a leader of an earlier release. */
 enum { SHARED_CONFLICTS_MAX = 4 };
 
 /* Returns the snapshot that this statement of a STABLE routine shares, or NULL if it takes its

@@ -126,7 +126,8 @@ void kv_txn_note_error(struct kv_txn *txn, const struct err *err)
 {
     switch (err->code) {
     case ERR_SERIALIZATION_FAILURE:
-        kv_txn_fail(txn, KV_RETRY_STATEMENT);
+        kv_txn_fail(txn, strcmp(err->detail, KV_TABLE_LOCKED_DETAIL) == 0 ? KV_RETRY_GATE
+                                                                          : KV_RETRY_STATEMENT);
         break;
     case ERR_CONNECTION_DOES_NOT_EXIST:
     case ERR_CONNECTION_FAILURE:

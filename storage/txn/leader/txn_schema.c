@@ -3,6 +3,7 @@
 #include <assert.h>
 
 #include "base/config/optimization.h"
+#include "storage/kv_retry.h"
 #include "storage/txn/leader/txn_leader.h"
 
 int txn_fail_schema(uint64_t storage, struct txn_result *result, struct err *err)
@@ -68,8 +69,9 @@ int txn_check_table_locks(struct task *task, struct txn_group *g, const struct t
     struct lock_txn *ending = find_ending(use, user, row);
     if (!ending) {
         result->retry = KV_RETRY_GATE;
-        return err_set(err, ERR_SERIALIZATION_FAILURE,
-                       "could not serialize access due to a concurrent change of the table");
+        err_set(err, ERR_SERIALIZATION_FAILURE,
+                "could not serialize access due to a concurrent change of the table");
+        return err_detail(err, KV_TABLE_LOCKED_DETAIL);
     }
     bool ended;
     hlc_time ts;
