@@ -1,7 +1,7 @@
 #!/bin/sh
 # Runs the transcripts in scenes/ with tests/sql/iso.c. They use sessions on several nodes while
 # nodes are paused, killed and restarted. iso calls this script for each node command, which is
-# `sleep SECONDS`, or pause, resume, kill or start with a node number.
+# `sleep SECONDS`, or pause, resume, kill or start with a node number. start accepts several.
 #
 # With REMOTE=1, the node of the session under test leads nothing when a scene starts, and the
 # tables have five tablets and scattered updates.
@@ -16,8 +16,11 @@ if [ -n "${SCENE_DIR:-}" ]; then
     resume) kill -CONT "$(node_pid "$2")" ;;
     kill) kill_node "$2" ;;
     start)
-        start_node "$2"
-        until sql -c 'SELECT 1' "$(node_url "$2")" >/dev/null 2>&1; do sleep 0.05; done
+        shift
+        for n; do start_node "$n"; done
+        for n; do
+            until sql -c 'SELECT 1' "$(node_url "$n")" >/dev/null 2>&1; do sleep 0.05; done
+        done
         ;;
     *) exit 1 ;;
     esac

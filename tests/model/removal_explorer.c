@@ -1,16 +1,19 @@
 /* removal_explorer.c: the model checker for removing an index or a partition during traffic, and
- * for attaching a partition (transactions.md, S28 to S31).
+ * for attaching a partition (transactions.md, S28 to S32).
  *
  * Two nodes each run any number of transactions, one at a time. A node learns of a committed step
  * at any later moment. A statement is planned with its node's catalog and runs later. A transaction
  * that has written can be prepared, after which only the Raft group knows about it.
+ *
+ * Node 1 can lose its catalog lease at any moment. The change then ignores its transaction, and the
+ * node loads the catalog before it plans another statement.
  */
 #include "tests/model/explorer.h"
 
 enum { NODES = 2 };
 enum scenario { DROP_INDEX, DETACH, ATTACH, SCENARIOS };
 
-enum rule { PUBLISH, AWAIT, VERSION, DRAIN, KEEP, LOCK_DEFAULT, RULES };
+enum rule { PUBLISH, AWAIT, VERSION, DRAIN, KEEP, LOCK_DEFAULT, CONFIRM, LOST, RULES };
 static const struct rule_words rules[RULES] = {
     {"publish", "S28", "users are listed after every node has the previous step"},
     {"await", "S28", "the next step waits for the listed users"},
@@ -18,6 +21,8 @@ static const struct rule_words rules[RULES] = {
     {"drain", "S29", "an index is dropped after the writers of older versions have ended"},
     {"keep", "S30", "a transaction keeps a partition that its snapshot has seen"},
     {"lock-default", "S31", "ATTACH waits for the writers of the default partition"},
+    {"confirm", "S32", "a statement checks the lease and its plan after it has its snapshot"},
+    {"lost", "S32", "a transaction fails if its partition was detached without waiting for it"},
 };
 
 enum violation { NONE, BAD_READ, BAD_WRITE, UNREPEATABLE, STUCK };
@@ -30,8 +35,10 @@ static const char *const violations[] = {"none", "a statement uses what has been
 enum stage { IN_USE, HIDDEN, RETIRED, DROPPED };
 
 struct node {
-    uint8_t known, planned; /* Each is an enum stage. */
+    uint8_t known, view, planned; /* Each is an enum stage. */
     uint8_t is_user, is_running, has_seen, has_written, is_listed, is_awaited;
+    uint8_t must_load, is_revoked;
+    uint8_t has_snapshot, snapshot; /* The stage in which the running statement took it. */
 };
 
 struct state {
@@ -52,8 +59,26 @@ static enum stage last_stage(const struct model *m)
 static void run_statement(const struct model *m, struct state next, int i, struct taker *taker)
 {
     struct node *n = &next.nodes[i];
-    n->is_running = false;
-    if (m->scenario != ATTACH && n->planned == IN_USE && next.stage >= RETIRED)
+    if (!n->has_snapshot) {
+        n->has_snapshot = true;
+        /* The transactions of DETACH keep their first snapshot. */
+        n->snapshot = m->scenario == DETACH && n->has_seen ? IN_USE : next.stage;
+        taker_step(taker, &next, "node %d takes a snapshot", i);
+        return;
+    }
+    bool is_late = n->snapshot >= RETIRED;
+    n->is_running = n->has_snapshot = false;
+    n->snapshot = IN_USE;
+    if (m->on[CONFIRM] && n->is_revoked) {
+        if (n->must_load)
+            return;
+        bool is_lost = m->on[LOST] && m->scenario == DETACH && n->has_seen && n->known == RETIRED;
+        if (is_lost || n->known != n->view) {
+            taker_step(taker, &next, "node %d discards the statement's result", i);
+            return;
+        }
+    }
+    if (m->scenario != ATTACH && n->planned == IN_USE && is_late)
         next.violation = BAD_READ;
     if (m->scenario == DETACH && n->has_seen && n->planned != IN_USE)
         next.violation = UNREPEATABLE;
@@ -70,7 +95,16 @@ static void move_node(const struct model *m, const struct state *s, int i, struc
 {
     struct state next = *s;
     struct node *n = &next.nodes[i];
+    if (i == 1) {
+        n->must_load = true;
+        n->is_revoked = n->is_user;
+        n->is_listed |= s->stage == HIDDEN;
+        n->is_awaited = false;
+        taker_step(taker, &next, "node %d loses its lease", i);
+        next = *s;
+    }
     n->known = s->stage;
+    n->must_load = false;
     taker_step(taker, &next, "node %d learns of the step", i);
     next = *s;
     if (s->stage == HIDDEN && !n->is_listed && (n->known == HIDDEN || !m->on[PUBLISH])) {
@@ -83,10 +117,14 @@ static void move_node(const struct model *m, const struct state *s, int i, struc
         run_statement(m, next, i, taker);
         return;
     }
+    if (n->must_load)
+        return;
+    bool keeps = m->scenario == DETACH && m->on[KEEP] && n->has_seen && n->known == HIDDEN;
     n->is_user = n->is_running = true;
-    n->planned = m->scenario == DETACH && m->on[KEEP] && n->has_seen ? IN_USE : n->known;
+    n->view = n->known;
+    n->planned = keeps ? IN_USE : n->known;
     taker_step(taker, &next, "node %d plans a statement", i);
-    next.has_prepared |= n->has_written;
+    next.has_prepared |= n->has_written && !n->is_revoked;
     *n = (struct node){.known = n->known, .is_listed = n->is_listed};
     taker_step(taker, &next, "node %d ends or prepares its transaction", i);
 }
@@ -128,9 +166,9 @@ static const void *make_model(int i, const bool *on)
 static struct world world_at(int i)
 {
     static const struct world worlds[SCENARIOS] = {
-        {"index", "DROP INDEX CONCURRENTLY", true, true, 3577},
-        {"detach", "DETACH PARTITION CONCURRENTLY", true, true, 404},
-        {"attach", "ATTACH PARTITION beside a default partition", true, true, 216},
+        {"index", "DROP INDEX CONCURRENTLY", true, true, 42056},
+        {"detach", "DETACH PARTITION CONCURRENTLY", true, true, 5261},
+        {"attach", "ATTACH PARTITION beside a default partition", true, true, 1920},
     };
     return worlds[i];
 }
@@ -139,7 +177,8 @@ static const struct planted planted[] = {
     {"index", {"publish"}, BAD_READ},        {"index", {"await"}, BAD_READ},
     {"index", {"drain"}, BAD_WRITE},         {"detach", {"await"}, BAD_READ},
     {"detach", {"keep"}, UNREPEATABLE},      {"attach", {"version"}, BAD_WRITE},
-    {"attach", {"lock-default"}, BAD_WRITE},
+    {"attach", {"lock-default"}, BAD_WRITE}, {"index", {"confirm"}, BAD_READ},
+    {"detach", {"confirm"}, BAD_READ},       {"detach", {"lost"}, UNREPEATABLE},
 };
 
 const struct protocol protocol = PROTOCOL("removal_explorer", SCENARIOS, NULL, make_model);

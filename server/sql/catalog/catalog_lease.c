@@ -69,6 +69,15 @@ bool catalog_lease_held_since(const struct sql_node *node, uint64_t since_us)
     return !node->store || store_has_quorum_since(node->store, since_us);
 }
 
+bool catalog_lease_covers(const struct sql_node *node, hlc_time ts)
+{
+    uint64_t leased_at_us = atomic_load(&node->catalog->leased_at_us);
+    uint64_t now_us = hlc_wall_us(store_hlc(node->store));
+    uint64_t lapse_us = store_clock_us(node->store) - leased_at_us;
+    /* The other half of the grace period allows for the offset between the clocks. */
+    return hlc_micros(ts) + lapse_us <= now_us + GRACE_US / 2;
+}
+
 int catalog_lease_unrevoked_since(struct task *task, struct sql_node *node, uint64_t since_us,
                                   bool *is_unrevoked, struct err *err)
 {

@@ -34,6 +34,9 @@ int catalog_lease_hold(struct task *task, struct sql_node *node, struct err *err
 int catalog_lease_hold_for(struct task *task, struct session *s, struct err *err) MUST_CHECK;
 /* Without a lapse since then (store_clock_us)? */
 bool catalog_lease_held_since(const struct sql_node *node, uint64_t since_us);
+/* Returns whether `ts` is older than any schema change that has gone ahead without this node since
+ * the node last held its lease. */
+bool catalog_lease_covers(const struct sql_node *node, hlc_time ts);
 /* Waits for a lease and tells whether no majority has revoked it since then. A node that stays cut
  * off counts as revoked. Fails when the task is canceled or the node stops. */
 int catalog_lease_unrevoked_since(struct task *task, struct sql_node *node, uint64_t since_us,

@@ -150,8 +150,9 @@ static void keep_partitions(struct session *s, const struct cat_object *table,
     const struct catalog_view older = {.catalog = s->view.catalog, .db_oid = s->db_oid};
     const struct cat_object *below;
     for (uint64_t at = 0; (below = partition_next(&older, table, &at));) {
-        if (!partition_is_detaching(below) &&
-            partition_is_detaching(catalog_find(newer, below->oid)))
+        const struct cat_object *now = catalog_find(newer, below->oid);
+        s->txn.locks->has_lost_partition |= !now || now->parent_oid != table->oid;
+        if (!partition_is_detaching(below) && partition_is_detaching(now))
             keep_partition(s, below->oid);
         keep_partitions(s, below, newer);
     }

@@ -18,6 +18,7 @@
 #include "server/sql/plan/plan_guard.h"
 #include "server/sql/portal/auto_explain.h"
 #include "server/sql/portal/portal_access.h"
+#include "server/sql/portal/portal_confirm.h"
 #include "server/sql/portal/portal_follower.h"
 #include "server/sql/portal/portal_key.h"
 #include "server/sql/portal/portal_measure.h"
@@ -365,18 +366,29 @@ static struct exec_lanes allowed_lanes(const struct session *s)
                                cost < UINT32_MAX ? (uint32_t)cost : UINT32_MAX};
 }
 
+/* Gives the portal a plan and a snapshot that fit each other. */
+static int plan_and_begin(struct task *task, struct session *s, struct portal *p, bool *defers,
+                          struct err *err)
+{
+    for (bool is_outdated = true; is_outdated;) {
+        if (settle_plan(task, s, p, err))
+            return err->code;
+        portal_measure_plan(s, p);
+        int16_t format = p->binary;
+        if (!p->bound)
+            portal_set_formats(p, &p->plan->shape, &format, 1);
+        s->txn.ran_statement = true;
+        if (portal_begin_reading(task, s, p, defers, err) ||
+            portal_confirm_plan(task, s, p, *defers, &is_outdated, err))
+            return err->code;
+    }
+    return 0;
+}
+
 int portal_open(struct task *task, struct session *s, struct portal *p, bool defers,
                 struct err *err)
 {
-    int rc = settle_plan(task, s, p, err);
-    if (rc)
-        return rc;
-    portal_measure_plan(s, p);
-    int16_t format = p->binary;
-    if (!p->bound)
-        portal_set_formats(p, &p->plan->shape, &format, 1);
-    s->txn.ran_statement = true;
-    rc = portal_begin_reading(task, s, p, &defers, err);
+    int rc = plan_and_begin(task, s, p, &defers, err);
     if (rc)
         return rc;
     take_view(s, p);
@@ -433,7 +445,8 @@ int portal_open(struct task *task, struct session *s, struct portal *p, bool def
 enum { WITHHELD_STEP_ROWS = 256 };
 
 /* The next rows, at most `most` and what a batch holds; NULL: it has given all. */
-static int pull(struct portal *p, uint64_t most, struct batch **out, struct err *err)
+static int pull(struct task *task, struct portal *p, uint64_t most, struct batch **out,
+                struct err *err)
 {
     struct session *s = p->host.session;
     bool pinned = p->pinned;
@@ -448,6 +461,8 @@ static int pull(struct portal *p, uint64_t most, struct batch **out, struct err 
     p->caller = s->running;
     s->running = p;
     int rc = auto_explain_next(p, most < BATCH_ROWS ? (uint32_t)most : BATCH_ROWS, out, err);
+    if (!rc && p->snapshot.is_unconfirmed)
+        rc = portal_confirm_batch(task, s, p, out, err);
     s->running = p->caller;
     p->computes = false;
     p->pinned = pinned;
@@ -532,7 +547,7 @@ int portal_store_until(struct task *task, struct portal *p, uint64_t rows, struc
 {
     while (p->exec && p->stored_rows < rows) {
         struct batch *batch = NULL;
-        int rc = pull(p, rows - p->stored_rows, &batch, err);
+        int rc = pull(task, p, rows - p->stored_rows, &batch, err);
         if (rc || !batch)
             portal_trial_note(task, p, rc ? err : NULL);
         if (rc)
@@ -643,7 +658,7 @@ int portal_run(struct task *task, struct session *s, struct portal *p, struct ro
             return 0;
         }
         struct batch *batch = NULL;
-        int rc = pull(p, want, &batch, err);
+        int rc = pull(task, p, want, &batch, err);
         if (rc || !batch)
             portal_trial_note(task, p, rc ? err : NULL);
         if (rc)

@@ -24,6 +24,7 @@ struct portal_snapshot {
     bool may_restart;     /* The snapshot is not known to be final. */
     bool avoids_indexes;  /* An index may be newer than the shared snapshot. */
     bool caller_restarts; /* Only a retry of an enclosing statement can help. */
+    bool is_unconfirmed;  /* The plan must be confirmed after the first batch (portal_confirm.h). */
     uint8_t conflicts;    /* The number of attempts that the shared snapshot has failed. */
 };
 

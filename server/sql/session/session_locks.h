@@ -36,6 +36,8 @@ struct object_locks {
     /* The partitions whose concurrent detach waits for this transaction, and which its snapshot
      * still includes (transactions.md, S30). The list ends with 0, and may be NULL. */
     const uint32_t *kept_partitions;
+    /* Whether a locked table has lost a partition to another transaction (transactions.md, S32). */
+    bool has_lost_partition;
 };
 
 /* Returns the kept partitions of `locks`, which may be NULL. */
