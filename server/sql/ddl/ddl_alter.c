@@ -79,7 +79,9 @@ static int evaluate_default(struct ddl *d, const struct cat_column *c, const cha
         bool has;
     } keep = {.arena = d->arena};
     struct buf sql = {0}, type = {0};
-    type_format(c->type_oid, c->typmod, &type);
+    /* A cast would cut a string that is too long, but an interval literal needs its fields. */
+    bool is_interval = c->type_oid == TYPE_INTERVAL;
+    type_format(c->type_oid, is_interval ? c->typmod : -1, &type);
     buf_put_text(&sql, "SELECT CAST(");
     int rc = system_def_expr(d->view, bound, 0, &sql, err);
     buf_printf(&sql, " AS %s)", buf_text(&type));
@@ -92,9 +94,10 @@ static int evaluate_default(struct ddl *d, const struct cat_column *c, const cha
                                 keep_first, &keep, &affected, err);
     buf_done(&sql);
     buf_done(&type);
-    if (!rc)
-        *value = keep.has ? keep.value : datum_null(PHYS_BYTES);
-    return rc;
+    struct datum found = keep.has ? keep.value : datum_null(PHYS_BYTES);
+    if (rc)
+        return rc;
+    return type_coerce_length(c->type_oid, c->typmod, false, &found, d->arena, value, err);
 }
 
 static int has_rows(struct ddl *d, const struct cat_object *table, bool *any, struct err *err)

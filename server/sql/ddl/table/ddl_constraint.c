@@ -16,6 +16,7 @@
 #include "storage/kv_cluster_version.h"
 #include "types/func/func.h"
 #include "types/type/type.h"
+#include "types/type/user_type.h"
 
 enum { KEY_COLUMNS_MAX = 32, AM_BTREE = 403 };
 
@@ -710,9 +711,11 @@ int ddl_validate_not_null(struct ddl *d, const struct cat_object *table, const s
     struct buf sql = {0};
     buf_put_text(&sql, "SELECT 1 FROM ONLY ");
     put_table(d, table, &sql);
-    buf_put_text(&sql, " WHERE ");
-    system_def_name(&sql, c->name);
-    buf_put_text(&sql, " IS NULL LIMIT 1");
+    /* IS NULL is also true for a row whose fields are all null. */
+    if (type_is_record(c->type_oid))
+        buf_printf(&sql, " WHERE pg_catalog.num_nulls(%s) = 1 LIMIT 1", name);
+    else
+        buf_printf(&sql, " WHERE %s IS NULL LIMIT 1", name);
     bool any = false;
     int rc = any_row(d, buf_text(&sql), &any, err);
     buf_done(&sql);
