@@ -46,4 +46,7 @@ stop_cluster
 start_with_icu "$1" 2f
 q 'REINDEX INDEX CONCURRENTLY person_city' && DB=other q 'REINDEX DATABASE other'
 usable 'after REINDEX of another index'
+q 'REINDEX INDEX CONCURRENTLY note_body_key'
+check 'a job rebuilds an index of another ICU version' 'succeeded|true' \
+    "$(q "SELECT state, cairn_check('note') ->> 'ok' FROM cairn_jobs WHERE kind = 'index' AND relid = 'note'::regclass")"
 end_rounds

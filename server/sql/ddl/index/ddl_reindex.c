@@ -176,13 +176,13 @@ static int choose_indexes(struct ddl *d, const struct cat_object *table, struct 
     b->any = false;
     for (uint32_t i = 0; i < r->n_indexes; i++) {
         const struct cat_index *x = &r->indexes[i];
-        bool is_named = !b->only || x->oid == b->only;
+        bool is_named =
+            (!b->only || x->oid == b->only) && !(b->concurrently && is_for_job(d, table, x));
         /* Every entry of every index contains the primary key. */
         bool is_needed = x->primary && ddl_compare_stamps(d->view, x) == KEY_STAMP_OTHER;
         is_needed |= is_named && !b->concurrently && index_hash_is_doubtful(d, r, x);
         b->any |= b->chosen[i] = is_needed || (is_named && is_doubtful(d, x, b->concurrently));
-        verifies |= wanted[i] = is_named && !b->chosen[i] && can_differ(d, r, x) &&
-                                !(b->concurrently && is_for_job(d, table, x));
+        verifies |= wanted[i] = is_named && !b->chosen[i] && can_differ(d, r, x);
     }
     if (!verifies || (phys_primary(r) && b->chosen[0]))
         return 0;
