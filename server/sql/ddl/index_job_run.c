@@ -94,15 +94,25 @@ static int make_valid(struct ddl *d, void *arg, struct err *err)
 
 /* ---- rebuilding ---- */
 
-/* An index that has been dropped is passed over. */
+/* Returns the table of the index that is to be rebuilt next, or NULL if the job passes over it. The
+ * index has then been dropped, or has got a new layout as a primary or deferrable key. */
+static const struct cat_object *find_original(struct ddl *d, const struct index_job *j,
+                                              uint32_t *at)
+{
+    const struct cat_object *table =
+        catalog_view_index_by_oid(d->view, get_index_oid(j->job, j->saved.finished_count), at);
+    const struct cat_index *x = table ? &table->relation->indexes[*at] : NULL;
+    return x && !x->primary && !x->keys->oper ? table : NULL;
+}
+
 static int add_spare(struct ddl *d, void *arg, struct err *err)
 {
     const struct index_job *j = arg;
-    uint32_t at, oid = get_index_oid(j->job, j->saved.finished_count);
-    const struct cat_object *table = catalog_view_index_by_oid(d->view, oid, &at);
+    uint32_t at;
+    const struct cat_object *table = find_original(d, j, &at);
     if (table && ddl_lock_object(d, table->oid, KV_SHARE_UPDATE_EXCLUSIVE, err))
         return err->code;
-    if (!(table = catalog_view_index_by_oid(d->view, oid, &at)))
+    if (!(table = find_original(d, j, &at)))
         return save_stage(d, j, STAGE_NO_SPARE, 0, err);
     const char *name = ddl_choose_name(d, table->namespace_oid, table->relation->indexes[at].name,
                                        NULL, "ccnew", table);
@@ -130,8 +140,7 @@ static int exchange(struct ddl *d, void *arg, struct err *err)
         index_fill_lock_table(d, j->saved.spare_oid, KV_SHARE_UPDATE_EXCLUSIVE, &spare_at, err);
     if (!table || save_stage(d, j, STAGE_DROPPING, j->saved.spare_oid, err))
         return err->code;
-    if (table->relation->indexes[spare_at].valid ||
-        !catalog_view_index_by_oid(d->view, get_index_oid(j->job, j->saved.finished_count), &at))
+    if (table->relation->indexes[spare_at].valid || !find_original(d, j, &at))
         return 0;
     struct cat_object *copy = cat_object_copy(table);
     struct cat_index *x = &copy->relation->indexes[at], *spare = &copy->relation->indexes[spare_at];
