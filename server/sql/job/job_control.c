@@ -24,6 +24,32 @@ static int draw_id(struct job_txn *t, void *id, struct err *err)
     return job_store_next_id(t, id, err);
 }
 
+struct tally {
+    uint32_t role_oid, count;
+};
+
+static int count_job(struct job_txn *t, const struct job_record *record, void *arg, struct err *err)
+{
+    struct tally *tally = arg;
+    tally->count += record->role_oid == tally->role_oid;
+    return 0;
+}
+
+/* Each job has sessions of its own, and no connection limit covers those of a detached job. */
+static int check_detached_limit(struct task *task, struct session *s, struct err *err)
+{
+    enum { UNFINISHED_JOBS_MAX = 64 };
+    struct tally tally = {s->role_oid};
+    if (!s->settings->s.detach_jobs || s->who.is_superuser)
+        return 0;
+    int rc = job_store_each_unfinished(task, s->node, count_job, &tally, err);
+    if (rc || tally.count < UNFINISHED_JOBS_MAX)
+        return rc;
+    err_set(err, ERR_CONFIGURATION_LIMIT_EXCEEDED, "role \"%s\" has too many unfinished jobs",
+            s->role);
+    return err_hint(err, "Wait for some of its jobs or cancel them. See the view cairn_jobs.");
+}
+
 static int reserve(struct task *task, struct creation *c, struct err *err)
 {
     if (!job_is_available(c->s->node)) {
@@ -31,7 +57,7 @@ static int reserve(struct task *task, struct creation *c, struct err *err)
                 KV_LEVEL_LIVE_DATA);
         return err_hint(err, "Upgrade all nodes, and run \"cairnctl upgrade finalize\".");
     }
-    if (job_store_prepare(task, c->s->node, err) ||
+    if (job_store_prepare(task, c->s->node, err) || check_detached_limit(task, c->s, err) ||
         job_store_run(task, c->s->node, draw_id, &c->id, err) || bug_if(!c->id, err))
         return err->code;
     return 0;
@@ -55,7 +81,9 @@ static int write_job(struct job_txn *t, void *arg, struct err *err)
     struct buf arguments = {0}, settings = {0};
     memcpy(record.description, text, utf8_cut(text, strlen(text), sizeof record.description - 1));
     buf_put(&arguments, spec->arguments, spec->arguments_len);
-    job_session_encode_settings(c->s, &settings);
+    /* A check runs in the background even while its statement waits for it. */
+    job_session_encode_settings(c->s, spec->kind == JOB_CHECK && !c->s->settings->s.detach_jobs,
+                                &settings);
     bool has_failed =
         job_store_put_record(t, &record, err) ||
         job_store_put(t, (struct job_key){JOB_SECTION_ARGUMENTS, c->id}, &arguments, err) ||

@@ -93,7 +93,7 @@ struct job_session {
     struct session *parent; /* The session that receives its notices, or NULL. */
 };
 
-void job_session_encode_settings(const struct session *s, struct buf *out);
+void job_session_encode_settings(const struct session *s, bool keeps_lock_timeout, struct buf *out);
 /* Opens a session like that of the job's creator. If that is no longer possible, it opens one for
  * the cleanup and sets *ending. */
 int job_session_open(struct task *task, struct sql_node *node, const struct job_record *record,

@@ -6,6 +6,8 @@
  */
 #include "server/sql/job/job_record.h"
 
+#include "base/sqlstate.h"
+
 enum { VERSION = 1 };
 
 #define RECORD_NUMBERS(X)                                                                          \
@@ -81,7 +83,7 @@ int job_record_decode(struct buf_reader in, struct job_record *out, struct err *
         return err_set(err, ERR_DATA_CORRUPTED, "the record of a job is malformed");
     out->kind = kind;
     out->state = state;
-    out->error.code = *sqlstate ? err_code_of_sqlstate(sqlstate) : 0;
+    out->error.code = *sqlstate ? sqlstate_code(sqlstate) : 0;
     return 0;
 }
 

@@ -127,6 +127,13 @@ static bool may_pass(struct job_runner *r, int code)
            code == ERR_CONNECTION_DOES_NOT_EXIST || code == ERR_CANNOT_CONNECT_NOW;
 }
 
+/* Returns whether a user's function has chosen the SQLSTATE, which then says nothing about the
+ * cluster. */
+static bool is_from_raise(const struct err *err)
+{
+    return strcmp(err->file, "raise.c") == 0;
+}
+
 /* Calls the kind's code, and sets the ending unless the job is to continue. */
 static void run_once(struct job_runner *r)
 {
@@ -145,7 +152,7 @@ static void run_once(struct job_runner *r)
         rc == ERR_ADMIN_SHUTDOWN && !strstr(err.message, "terminating connection");
     if (r->is_interrupted) {
         rc = task_check(r->task, &err);
-    } else if (is_remote_stop || may_pass(r, rc)) {
+    } else if (!is_from_raise(&err) && (is_remote_stop || may_pass(r, rc))) {
         log_event(node->log, LOG_INFO, "job_delayed", LOG_U64("id", r->job.id), LOG_ERR(&err));
         rc = task_sleep(r->task, (r->futile_count + 1) * JOB_MS * RETRY_MS, &err);
     }

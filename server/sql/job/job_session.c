@@ -60,7 +60,7 @@ static void put_setting(const struct session *s, const char *name, struct buf *o
     buf_done(&value);
 }
 
-void job_session_encode_settings(const struct session *s, struct buf *out)
+void job_session_encode_settings(const struct session *s, bool keeps_lock_timeout, struct buf *out)
 {
     /* These affect values, so they must not follow the defaults of another node or a later time. */
     static const char *const pinned[] = {
@@ -79,6 +79,8 @@ void job_session_encode_settings(const struct session *s, struct buf *out)
         put_setting(s, pinned[i], out);
     for (size_t i = 0; i < sizeof lifted / sizeof *lifted; i++)
         put_pair(out, lifted[i], "0");
+    if (keeps_lock_timeout)
+        put_setting(s, "lock_timeout", out);
 }
 
 static void replace_settings(struct session *s, struct session_settings *settings)
