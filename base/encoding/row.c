@@ -333,3 +333,26 @@ FLATTENED bool row_decode(const struct row_columns *columns, uint32_t at, const 
     }
     return ok;
 }
+
+FLATTENED bool row_decode_whole(const struct row_columns *columns, uint32_t at, const void *row,
+                                size_t len, struct arena *arena)
+{
+    struct row_reader r;
+    if (!row_reader_init(&r, row, len))
+        return false;
+    for (const struct row_column *c = columns->items; c < columns->items + columns->n; c++) {
+        if (take_in_place(&r, c->id, c->to, at))
+            continue;
+        struct row_reader ahead = r;
+        struct datum value;
+        uint32_t id = 0;
+        int got = take_column(&ahead, &id, &value);
+        if (got < 0 || (got && id < c->id))
+            return false;
+        bool is_present = got && id == c->id;
+        if (!store_datum(c->to, at, is_present ? &value : c->absent, arena))
+            return false;
+        r = is_present ? ahead : r;
+    }
+    return r.at == r.end;
+}

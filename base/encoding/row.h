@@ -52,5 +52,8 @@ void row_encode(const struct row_columns *columns, uint32_t at, struct buf *out)
  * of another kind than its vector. */
 bool row_decode(const struct row_columns *columns, uint32_t at, const void *row, size_t len,
                 struct arena *arena);
+/* Acts as row_decode for distinct IDs, but also returns false if the row has any other column. */
+bool row_decode_whole(const struct row_columns *columns, uint32_t at, const void *row, size_t len,
+                      struct arena *arena);
 
 #endif

@@ -73,6 +73,30 @@ static bool decode_key(const struct kv_schema *schema, const struct key_part *pa
     return at == v->key + v->key_len;
 }
 
+static void encode_values(struct task *task, const struct row_columns *values,
+                          struct restore_rows *rows, uint32_t row, struct arena *arena)
+{
+    struct buf bytes = {.task = task};
+    row_encode(values, row, &bytes);
+    rows->versions[row].row = arena_memdup(arena, bytes.data, bytes.len);
+    rows->versions[row].row_len = bytes.len;
+    buf_done(&bytes);
+}
+
+/* A backup reads a row with the columns that its tablet has then, which may have been added after
+ * the restored point in time. They are removed, because ADD COLUMN will use their IDs again. */
+static bool decode_values(struct task *task, const struct row_columns *values,
+                          struct restore_rows *rows, struct arena *arena)
+{
+    const struct history_version *v = &rows->versions[rows->count];
+    if (row_decode_whole(values, rows->count, v->row, v->row_len, arena))
+        return true;
+    if (!row_decode(values, rows->count, v->row, v->row_len, arena))
+        return false;
+    encode_values(task, values, rows, rows->count, arena);
+    return true;
+}
+
 static bool decode_rows(struct task *task, const struct kv_schema *schema,
                         struct buf_reader *versions, struct arena *arena, struct restore_rows *rows,
                         struct row_columns *values)
@@ -80,7 +104,7 @@ static bool decode_rows(struct task *task, const struct kv_schema *schema,
     uint32_t rows_max = 1 + VALUES_AT_ONCE / (schema->n_columns + 1u);
     struct key_part *parts = arena_array(arena, struct key_part, schema->n_key);
     rows_max = rows_max < BATCH_ROWS ? rows_max : BATCH_ROWS;
-    *values = (struct row_columns){arena_array(arena, struct row_column, schema->n_columns + 1)};
+    *values = (struct row_columns){arena_array(arena, struct row_column, schema->n_columns)};
     *rows =
         (struct restore_rows){.columns = arena_array(arena, struct vec, schema->n_columns),
                               .versions = arena_alloc(arena, rows_max * sizeof *rows->versions)};
@@ -95,17 +119,11 @@ static bool decode_rows(struct task *task, const struct kv_schema *schema,
                                                              &schema->columns[c].absent};
     }
     row_columns_sort(values);
-    /* Rows are stored as they are. Asking for a column that none has checks them to their end. */
-    struct row_columns checked = {values->items, values->n + 1};
-    static const struct datum absent = {.kind = PHYS_BOOL, .dec_scale = -1};
-    struct vec *unused = arena_new(arena, struct vec);
-    vec_alloc(unused, PHYS_BOOL, rows_max, arena);
-    checked.items[values->n] = (struct row_column){UINT32_MAX, NULL, unused, &absent};
     for (; rows->count < rows_max && history_take(versions, &rows->versions[rows->count]);
          rows->count++) {
         const struct history_version *v = &rows->versions[rows->count];
         if (v->kind != HISTORY_PUT || !decode_key(schema, parts, v, rows, arena) ||
-            !row_decode(&checked, rows->count, v->row, v->row_len, arena))
+            !decode_values(task, values, rows, arena))
             return false;
         task_tick(task, schema->n_columns);
     }
@@ -159,19 +177,16 @@ static int compute_key(const struct restore_target *t, struct restore_rows *rows
 static int renumber_row(const struct restore_target *t, struct restore_rows *rows, uint32_t row,
                         const struct row_columns *values, struct arena *arena, struct err *err)
 {
-    struct buf bytes = {.task = t->plan->d->task};
+    struct task *task = t->plan->d->task;
     for (uint32_t c = 0; c < t->schema->n_columns; c++) {
         if (!t->oid_types[c] || vec_is_null(&rows->columns[c], row))
             continue;
         struct datum value = vec_datum(&rows->columns[c], row);
         if (cat_renumber_value(&t->plan->numbers, t->oid_types[c], &value, arena, err))
             return err->code;
-        vec_put_slowly(bytes.task, &rows->columns[c], row, &value, arena);
+        vec_put_slowly(task, &rows->columns[c], row, &value, arena);
     }
-    row_encode(values, row, &bytes);
-    rows->versions[row].row = arena_memdup(arena, bytes.data, bytes.len);
-    rows->versions[row].row_len = bytes.len;
-    buf_done(&bytes);
+    encode_values(task, values, rows, row, arena);
     return 0;
 }
 
