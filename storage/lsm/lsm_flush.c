@@ -2,6 +2,7 @@
 
 #include "base/cluster_version.h"
 #include "base/config/optimization.h"
+#include "base/encoding/backup_wire.h"
 #include "base/mem.h"
 #include "storage/lsm/lsm_int.h"
 #include "storage/sst/sst_rows.h"
@@ -227,8 +228,10 @@ void lsm_log_tombstones(const struct lsm *lsm, struct manifest_edit *edit,
                         const struct tombstone_log *log)
 {
     const _Atomic uint32_t *level = lsm->node->config.level;
+    storage_id home = lsm->schema->schema->home;
+    /* All tables of the catalog have one home, as if they were its indexes. */
     if (level && atomic_load(level) >= BACKUP_HOLD_LEVEL &&
-        lsm->schema->schema->home == lsm->id.storage)
+        (home == lsm->id.storage || home == BACKUP_OBJECTS))
         manifest_put_tombstones(&edit->body, lsm->id, log);
 }
 
