@@ -1,7 +1,7 @@
 /* restore_wire.h: the requests of a restore from cluster version 13 on. They extend backup_wire.h.
  *
  *     FIND     key (sized), u64 job (0: any)       -> u64 job, u64 moment, u8 has succeeded
- *     PLAN     u8 enum restore_scope, u8 is same cluster, u64 moment,
+ *     PLAN     u8 enum restore_scope, u8 is same cluster, u8 has settings, u64 moment,
  *              schema, name, new schema, new name (sized)
  *                                                  -> notes (sized), table x n
  *     START    description (sized)                 -> u64 job, u64 epoch

@@ -30,8 +30,10 @@ struct backup_job {
     bool allows_partial;
     bool detaches;
     bool is_scheduled, supersedes; /* They are passed on in holds (history_hold.h). */
-    hlc_time held_floor;           /* The floor of the last hold that was sent. */
-    uint64_t quiet_us; /* A round without changes writes no file until the last is this old. */
+    /* It tells apart backups whose places have the same name, such as those on two machines. */
+    uint64_t site_hash;
+    hlc_time held_floor; /* The floor of the last hold that was sent. */
+    uint64_t quiet_us;   /* A round without changes writes no file until the last is this old. */
     uint64_t suggested_every_us; /* The cluster's interval for the rounds of a schedule. */
     backup_watch_fn *watch;      /* It may be NULL. */
     void *watch_context;
@@ -39,7 +41,7 @@ struct backup_job {
     uint64_t every_us, lock_wait_us;
     hlc_time as_of; /* The point in time to restore, or 0 for the latest. */
     enum restore_scope scope;
-    bool accepts_bare;     /* A cluster before version 13 may restore the table bare. */
+    bool omits_settings;   /* Whether a restored cluster keeps its own settings and login rules. */
     uint32_t stream_count; /* The connections that restore rows, or 0 for the default. */
     /* What to restore, and its new name. A database has no schema, and the cluster has no name. */
     struct backup_name table, as;

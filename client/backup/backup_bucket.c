@@ -418,6 +418,7 @@ int backup_bucket_open(const char *place, const struct s3_config *config, struct
         return err->code;
     }
     b->upload.s3 = b->s3;
+    b->store.endpoint = s3_get_endpoint(b->s3);
     *out = &b->store;
     return 0;
 }

@@ -270,8 +270,7 @@ static int save_checkpoint(struct copying *c, struct err *err)
 static int yield(struct copying *c, struct err *err)
 {
     struct backup_round *r = c->r;
-    const struct backup_job *job = r->job;
-    if (job->watch && job->watch(job->watch_context, &r->bar, &r->is_paused, err))
+    if (backup_round_watch(r, err))
         return err->code;
     bool is_due = r->is_paused || backup_clock_us() - r->saved_us >= r->checkpoint_us;
     if (r->is_held && is_due && save_checkpoint(c, err))

@@ -88,10 +88,19 @@ int backup_archive_once(struct backup_job *job, hlc_time since, struct err *err)
     return rc;
 }
 
-int backup_archive(struct backup_job *job, struct err *err)
+/* A pause ends the wait, and the next round then takes it. */
+static int await_round(struct backup_round *r, uint64_t due_us, struct err *err)
 {
-    if (job->dry_run)
-        return backup_create(job, err);
+    for (uint64_t now; !is_stopping && !r->is_paused && (now = backup_clock_us()) < due_us;) {
+        if (backup_round_watch(r, err))
+            return err->code;
+        backup_sleep_us(due_us - now < PAUSE_US ? due_us - now : PAUSE_US);
+    }
+    return 0;
+}
+
+static int archive_until_stopped(struct backup_job *job, struct err *err)
+{
     for (bool has_begun = false;;) {
         const struct backup_file *last = backup_chain_last(&job->chain);
         struct backup_round r = {
@@ -118,12 +127,20 @@ int backup_archive(struct backup_job *job, struct err *err)
         if (!rc && !job->json && !has_begun)
             fprintf(stderr, "archiving all changes every %g s; press Ctrl-C to stop\n",
                     (double)job->every_us / 1e6);
-        if (is_last) {
-            backup_release(job);
+        if (is_last)
             return 0;
-        }
         has_begun |= !rc;
-        for (uint64_t now; !is_stopping && (now = backup_clock_us()) < next_us;)
-            backup_sleep_us(next_us - now < PAUSE_US ? next_us - now : PAUSE_US);
+        if (await_round(&r, next_us, err))
+            return err->code;
     }
+}
+
+int backup_archive(struct backup_job *job, struct err *err)
+{
+    if (job->dry_run)
+        return backup_create(job, err);
+    int rc = archive_until_stopped(job, err);
+    if (!rc || rc == ERR_QUERY_CANCELED)
+        backup_release(job);
+    return rc;
 }

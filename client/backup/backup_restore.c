@@ -344,8 +344,6 @@ static int check_version(struct backup_job *job, struct err *err)
 {
     if (job->link.level >= KV_LEVEL_LIVE_DATA)
         return 0;
-    if (job->scope == RESTORE_TABLE && job->accepts_bare)
-        job->scope = RESTORE_BARE_TABLE;
     const char *feature = job->scope == RESTORE_DATABASE ? "restoring one database"
                           : job->scope == RESTORE_TABLE  ? "--complete"
                           : job->detaches                ? "--detach"

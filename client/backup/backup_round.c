@@ -101,7 +101,7 @@ int backup_round_ask(struct backup_round *r, struct err *err)
 static void put_hold(struct backup_job *job, struct history_hold hold)
 {
     const char *place = job->chain.store->place;
-    hold.id = hash_bytes(place, strlen(place), 0);
+    hold.id = hash_bytes(place, strlen(place), job->site_hash);
     hold.step = job->chain.n_files;
     hold.is_scheduled = job->is_scheduled;
     hold.supersedes = job->supersedes;
@@ -348,6 +348,14 @@ static int write_round(struct backup_round *r, struct err *err)
     return 0;
 }
 
+int backup_round_watch(struct backup_round *r, struct err *err)
+{
+    const struct backup_job *job = r->job;
+    int rc = job->watch ? job->watch(job->watch_context, &r->bar, &r->is_paused, err) : 0;
+    r->is_paused &= !r->stop || !*r->stop; /* An archive that is told to stop fetches once more. */
+    return rc;
+}
+
 /* A paused backup ends its statement, so only its hold keeps row versions, and that expires. */
 static int wait_while_paused(struct backup_round *r, struct err *err)
 {
@@ -357,7 +365,7 @@ static int wait_while_paused(struct backup_round *r, struct err *err)
     fprintf(stderr, "cairnctl: the backup is paused\n");
     while (r->is_paused) {
         backup_sleep_us(PAUSE_US);
-        if (job->watch(job->watch_context, &r->bar, &r->is_paused, err))
+        if (backup_round_watch(r, err))
             return err->code;
     }
     return 0;

@@ -45,6 +45,8 @@ int backup_round_run(struct backup_round *r, struct err *err) MUST_CHECK;
 
 /* Sends the link's request. After a transient error, it tries the other nodes. */
 int backup_round_ask(struct backup_round *r, struct err *err) MUST_CHECK;
+/* Reports the progress to the job's watcher, and updates r->is_paused. */
+int backup_round_watch(struct backup_round *r, struct err *err) MUST_CHECK;
 /* Begins the next file, unless that has been done. */
 int backup_round_begin_file(struct backup_round *r, struct err *err) MUST_CHECK;
 /* Commits the file, which is either a checkpoint or the last one of the round. */

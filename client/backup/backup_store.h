@@ -27,6 +27,7 @@ struct backup_store {
     const struct backup_store_ops *ops;
     const char *place;       /* The directory or URL as the user typed it. */
     size_t read_ahead_bytes; /* The preferred number of bytes to read at once. */
+    const char *endpoint;    /* The address of the object store, or NULL for a directory. */
 };
 
 struct backup_store_ops {

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "base/hash.h"
 #include "client/backup/backup_env.h"
 
 enum { REPORT_US = 1000000, RETRY_US = 5000000, SILENCE_MS = 5000 };
@@ -63,16 +64,26 @@ static int call(struct backup_tracker *t, const char *sql, const char *const *va
     return rc;
 }
 
-/* The directory of a manual backup is identified by its machine and its absolute path. */
+/* A manual backup is identified by its endpoint, or by its machine and its absolute path. */
+static void put_site(const struct backup_job *job, struct buf *out)
+{
+    const struct backup_store *store = job->chain.store;
+    char path[PATH_MAX], host[HOST_NAME_MAX + 1] = "";
+    if (!job->is_scheduled && store->endpoint)
+        buf_printf(out, "%s at %s", store->place, store->endpoint);
+    else if (!job->is_scheduled && realpath(store->place, path) &&
+             !gethostname(host, HOST_NAME_MAX))
+        buf_printf(out, "%s on %s", path, host);
+    else
+        buf_put_text(out, store->place);
+}
+
 static int claim(struct backup_tracker *t, struct err *err)
 {
-    const char *place = t->job->chain.store->place;
-    char path[PATH_MAX], host[HOST_NAME_MAX + 1] = "";
     struct buf text = {0};
-    bool is_local =
-        !t->job->is_scheduled && realpath(place, path) && !gethostname(host, HOST_NAME_MAX);
-    buf_printf(&text, "%sbackup to %s%s%s", t->job->is_scheduled ? "scheduled " : "",
-               is_local ? path : place, is_local ? " on " : "", host);
+    buf_printf(&text, "%s%s to ", t->job->is_scheduled ? "scheduled " : "",
+               t->is_archive ? "archive" : "backup");
+    put_site(t->job, &text);
     int rc = call(t, "SELECT pg_catalog.cairn_job_begin('backup', $1, $1)",
                   (const char *[]){buf_text(&text), NULL}, t->id, err);
     buf_done(&text);
@@ -81,21 +92,32 @@ static int claim(struct backup_tracker *t, struct err *err)
                      t->epoch, err);
 }
 
-void backup_tracker_open(struct backup_tracker *t, const struct backup_job *job)
+static void claim_or_warn(struct backup_tracker *t)
 {
     struct err err;
-    *t = (struct backup_tracker){.job = job, .turn = job->link.turn - 1};
-    if (job->link.level >= BACKUP_HOLD_LEVEL && !job->dry_run && claim(t, &err))
+    *t->epoch = *t->state = 0;
+    if (t->job->link.level >= BACKUP_HOLD_LEVEL && !t->job->dry_run && claim(t, &err))
         fprintf(stderr, "cairnctl: this backup will not be listed as a job: %s\n", err.message);
 }
 
-static int report(struct backup_tracker *t, uint64_t done_bytes, struct err *err)
+void backup_tracker_open(struct backup_tracker *t, const struct backup_job *job)
+{
+    *t = (struct backup_tracker){.job = job, .turn = job->link.turn - 1};
+    claim_or_warn(t);
+}
+
+/* After its full backup, an archive has no total, and its work is the number of its files. */
+static int report(struct backup_tracker *t, struct err *err)
 {
     char done[BACKUP_TRACKER_VALUE_BYTES], total[BACKUP_TRACKER_VALUE_BYTES];
-    snprintf(done, sizeof done, "%llu", (unsigned long long)done_bytes);
+    bool is_endless = t->is_archive && backup_chain_last(&t->job->chain);
+    const char *phase = is_endless ? "archiving changes" : "reading tables";
+    if (is_endless)
+        t->progress = (struct backup_bar){.done = t->job->chain.n_files};
+    snprintf(done, sizeof done, "%llu", (unsigned long long)t->progress.done);
     snprintf(total, sizeof total, "%llu", (unsigned long long)t->progress.total);
-    return call(t, "SELECT pg_catalog.cairn_job_report($1, $2, 'reading tables', $3, $4)",
-                (const char *[]){t->id, t->epoch, done, total, NULL}, t->state, err);
+    return call(t, "SELECT pg_catalog.cairn_job_report($1, $2, $3, $4, $5)",
+                (const char *[]){t->id, t->epoch, phase, done, total, NULL}, t->state, err);
 }
 
 int backup_tracker_watch(void *tracker, const struct backup_bar *progress, bool *is_paused,
@@ -105,8 +127,13 @@ int backup_tracker_watch(void *tracker, const struct backup_bar *progress, bool 
     int rc = 0;
     t->progress = *progress;
     if (*t->epoch && backup_clock_us() >= t->due_us) {
-        rc = report(t, progress->done, err);
+        rc = report(t, err);
         t->due_us = backup_clock_us() + (rc ? RETRY_US : REPORT_US);
+    }
+    /* The job expires during a long outage, but an archive waits for the cluster forever. */
+    if (rc == ERR_OBJECT_NOT_IN_PREREQUISITE_STATE && t->is_archive) {
+        claim_or_warn(t);
+        rc = 0;
     }
     *is_paused = strcmp(t->state, "paused") == 0;
     if (rc != ERR_QUERY_CANCELED && rc != ERR_OBJECT_NOT_IN_PREREQUISITE_STATE)
@@ -125,11 +152,16 @@ void backup_tracker_close(struct backup_tracker *t, const struct err *failure)
     *t = (struct backup_tracker){0};
 }
 
-int backup_create_tracked(struct backup_job *job, struct err *err)
+static int run_tracked(struct backup_job *job, bool is_archive, struct err *err)
 {
-    struct backup_tracker tracker;
+    struct backup_tracker tracker = {
+        .job = job, .is_archive = is_archive, .turn = job->link.turn - 1};
+    struct buf site = {0};
     int rc = 0;
-    backup_tracker_open(&tracker, job);
+    put_site(job, &site);
+    job->site_hash = hash_bytes(site.data, site.len, 0);
+    buf_done(&site);
+    claim_or_warn(&tracker);
     if (job->detaches && !*tracker.epoch) {
         err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
                 "only a backup that is a job can be detached");
@@ -139,9 +171,20 @@ int backup_create_tracked(struct backup_job *job, struct err *err)
     }
     job->watch = backup_tracker_watch;
     job->watch_context = &tracker;
-    rc = rc ? rc : backup_create(job, err);
+    if (!rc)
+        rc = is_archive ? backup_archive(job, err) : backup_create(job, err);
     job->watch = NULL;
     job->watch_context = NULL;
     backup_tracker_close(&tracker, rc ? err : NULL);
     return rc;
+}
+
+int backup_archive_tracked(struct backup_job *job, struct err *err)
+{
+    return run_tracked(job, true, err);
+}
+
+int backup_create_tracked(struct backup_job *job, struct err *err)
+{
+    return run_tracked(job, false, err);
 }

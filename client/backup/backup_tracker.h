@@ -15,6 +15,7 @@ enum { BACKUP_TRACKER_VALUE_BYTES = 24 };
 struct backup_tracker {
     const struct backup_job *job;
     struct pg_conn *conn;
+    bool is_archive;
     size_t turn;
     char id[BACKUP_TRACKER_VALUE_BYTES], epoch[BACKUP_TRACKER_VALUE_BYTES];
     char state[BACKUP_TRACKER_VALUE_BYTES];
@@ -30,7 +31,9 @@ int backup_tracker_watch(void *tracker, const struct backup_bar *progress, bool 
 /* Ends the job. `failure` is NULL after a success. */
 void backup_tracker_close(struct backup_tracker *t, const struct err *failure);
 
-/* Runs backup_create as a job. With job->detaches, it calls backup_detach_finish first. */
+/* These functions run backup_archive or backup_create as a job. With job->detaches, they call
+ * backup_detach_finish first. */
+int backup_archive_tracked(struct backup_job *job, struct err *err) MUST_CHECK;
 int backup_create_tracked(struct backup_job *job, struct err *err) MUST_CHECK;
 
 #endif

@@ -97,6 +97,8 @@ static int ask_plan(struct restoring *r, struct backup_link *link, struct err *e
         backup_link_request(link, RESTORE_ASK_PLAN);
         buf_put_u8(request, job->scope);
         buf_put_u8(request, strcmp(r->file->cluster, link->cluster) == 0);
+        /* The releases that wrote older backups promised that no setting comes back. */
+        buf_put_u8(request, !job->omits_settings && r->file->level >= KV_LEVEL_LIVE_DATA);
         buf_put_le64(request, r->moment);
     }
     for (int i = 0; i < 4; i++)

@@ -44,7 +44,7 @@ static const struct verb {
     int (*run)(struct backup_job *job, struct err *err);
 } verbs[] = {
     {"create", CREATE, backup_create_tracked},
-    {"archive", ARCHIVE, backup_archive},
+    {"archive", ARCHIVE, backup_archive_tracked},
     {"ls", LOOK, backup_list},
     {"verify", LOOK, backup_verify},
     {"restore", RESTORE, restore_until_interrupted},
@@ -72,7 +72,7 @@ enum option {
     WAIT,
     DETACH,
     COMPLETE,
-    BARE,
+    NO_SETTINGS,
     OPTION_COUNT
 };
 static const struct {
@@ -91,10 +91,10 @@ static const struct {
     [KEY] = {"--key", ANY},
     [TIMEOUT] = {"--timeout", ANY},
     [WAIT] = {"--wait", ANY},
-    [DETACH] = {"--detach", CREATE | RESTORE},
+    [DETACH] = {"--detach", WRITES | RESTORE},
     [JOBS] = {"--jobs", RESTORE},
     [COMPLETE] = {"--complete", RESTORE},
-    [BARE] = {"--bare", RESTORE},
+    [NO_SETTINGS] = {"--no-settings", RESTORE},
     [JSON] = {"--json", ANY},
     [DRY_RUN] = {"--dry-run", ANY},
     [ALLOW_PARTIAL] = {"--allow-partial", CREATE | RESTORE},
@@ -173,18 +173,17 @@ static int read_scope(const char *const *values, struct backup_job *job)
                          streams != (uint32_t)streams))
         return complain("--jobs must be between 1 and 64, not", values[JOBS]);
     job->stream_count = (uint32_t)streams;
-    if (values[COMPLETE] && values[BARE])
-        return complain("--complete cannot be combined with", "--bare");
+    if (values[NO_SETTINGS] && as)
+        return complain("only a restore of the whole cluster accepts", "--no-settings");
+    job->omits_settings = values[NO_SETTINGS];
     if (values[TABLE]) {
         if (!read_name(values[TABLE], "public", &job->table))
             return complain("--table must be NAME or SCHEMA.NAME, not", values[TABLE]);
         if (!read_name(as, job->table.schema, &job->as))
             return complain("--as must be NAME or SCHEMA.NAME, not", as);
-        job->accepts_bare = !values[COMPLETE];
-        job->scope =
-            values[BARE] || (values[AS] && !values[COMPLETE]) ? RESTORE_BARE_TABLE : RESTORE_TABLE;
-    } else if (values[COMPLETE] || values[BARE]) {
-        return complain("--complete and --bare require", "--table");
+        job->scope = values[COMPLETE] ? RESTORE_TABLE : RESTORE_BARE_TABLE;
+    } else if (values[COMPLETE]) {
+        return complain("--complete requires", "--table");
     } else if (as) {
         if (!values[DATABASE] || !read_database(values[DATABASE], &job->table) ||
             !read_database(as, &job->as))
@@ -301,9 +300,11 @@ static int run_on_chain(const struct request *q, const char *dir, struct err *er
         return err->code;
     }
     int rc = backup_chain_open(chain, store, err);
-    if (!rc && !chain->n_files && !writes) {
+    if (!rc && !backup_chain_last(chain) && !writes) {
         *err = chain->broken;
         rc = err->code ? err->code : err_set(err, ERR_IO_ERROR, "there is no backup in %s", dir);
+        if (chain->n_files && !chain->broken.code)
+            err_detail(err, "The first backup was not finished.");
     }
     if (!rc && q->verb->kind != LOOK)
         rc = connect_cluster(q->values, &chain->arena, &job->link, err);

@@ -219,7 +219,7 @@ const struct ctl_subcommand ctl_subcommands[] = {
                 "  cairnctl backup create /backups/week51\n",
      ctl_backup_main},
     {"backup archive", "DIR", "Back up, then archive all changes until stopped.",
-     CHANGE_OPTIONS " --database --every --pace --part-size " STORE_OPTIONS,
+     CHANGE_OPTIONS " --database --every --pace --detach --part-size " STORE_OPTIONS,
      STORE_HELP
      "--wait waits for another writer of DIR to finish. --every takes a number of seconds,\n"
      "and its default is 5.\n",
@@ -235,7 +235,7 @@ const struct ctl_subcommand ctl_subcommands[] = {
      "address, and the cluster ID.\n",
      ctl_backup_run_main},
     {"restore", "DIR", "Restore a whole cluster, one database or one table.",
-     "--url --json --dry-run --as-of --table --as --complete --bare --database --jobs "
+     "--url --json --dry-run --as-of --table --as --complete --no-settings --database --jobs "
      "--detach --allow-partial " STORE_OPTIONS,
      STORE_HELP
      "\n"
@@ -243,7 +243,7 @@ const struct ctl_subcommand ctl_subcommands[] = {
      "Ctrl-C cancels it.\n"
      "\n"
      "Examples: a dropped table, a copy of a table's rows, and a copy of a database\n"
-     "  cairnctl restore DIR --as-of '2026-12-19 14:31:07+01' --table orders\n"
+     "  cairnctl restore DIR --as-of '2026-12-19 14:31:07+01' --table orders --complete\n"
      "  cairnctl restore DIR --as-of '2026-12-19 14:31:07+01' --table orders --as before\n"
      "  cairnctl restore DIR --as-of '2026-12-19 14:31:07+01' --database app --as before\n",
      ctl_backup_main},
@@ -393,8 +393,9 @@ const struct ctl_option ctl_options[] = {
      "Restore only this table, into a running cluster. Spell the name as \\dt shows it."},
     {"--as", "[SCHEMA.]NAME",
      "The name for the restored table, or else for the restored database."},
-    {"--complete", NULL, "Restore the table's whole definition. This is the default without --as."},
-    {"--bare", NULL, "Restore only rows, keys and indexes. This is the default with --as."},
+    {"--complete", NULL,
+     "Restore the table's whole definition, not only its rows, keys and indexes."},
+    {"--no-settings", NULL, "Do not restore the cluster's settings and login rules."},
     {"--key", "KEY", "The backup's encryption key: file:PATH or command:LINE."},
     {"--endpoint", "URL", "The object store's address. Default: $AWS_ENDPOINT_URL"},
     {"--region", "NAME", "Its region. Default: $AWS_REGION, or else us-east-1"},

@@ -175,6 +175,11 @@ int s3_open(const struct s3_config *config, struct s3 **out, struct err *err)
     return rc;
 }
 
+const char *s3_get_endpoint(const struct s3 *s3)
+{
+    return s3->config.endpoint;
+}
+
 void s3_close(struct s3 *s3)
 {
     if (!s3)

@@ -59,6 +59,8 @@ struct s3;
 
 /* Creates a client without sending a request. The strings in `config` must outlive the client. */
 int s3_open(const struct s3_config *config, struct s3 **out, struct err *err) MUST_CHECK;
+/* Returns the endpoint in effect, which may come from the environment. */
+const char *s3_get_endpoint(const struct s3 *s3);
 void s3_close(struct s3 *s3);
 /* Makes the client retry transient failures for as long as *stop is 0. It then also waits for an
  * expired token to be renewed in the credentials file. */

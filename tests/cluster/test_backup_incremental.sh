@@ -47,12 +47,14 @@ SUMS=$(sums)
 RULES='host all clerk all reject
 host all all all trust
 local all all trust'
-for setting in "statement_timeout = '77min'" "lock_timeout = '77s'" "login_rules = '$RULES'" "backup_schedule = 'to=$DIR/scheduled pace=100'"; do
+for setting in "statement_timeout = '77min'" "lock_timeout = '77s'" "login_rules = '$RULES'" "backup_schedule = 'to=$DIR/scheduled pace=100'" \
+    "revoked_certificates = '12345'"; do
     check "$setting" '' "$(q "ALTER SYSTEM SET $setting")"
 done
 ends 0 'whole as of' backup create "$BAK"
 check 'rules for the socket only' '' "$(sql -h "$(node_store 1)" -p "$PORT" -U cairn -c "ALTER SYSTEM SET login_rules = 'local all all trust'" 2>&1)"
-sql -h "$(node_store 1)" -p "$PORT" -U cairn -c "ALTER SYSTEM SET backup_schedule = 'to=$DIR/strict pace=100'"
+sql -h "$(node_store 1)" -p "$PORT" -U cairn -c 'ALTER SYSTEM SET default_transaction_read_only = on' \
+    -c 'SET default_transaction_read_only = off' -c "ALTER SYSTEM SET backup_schedule = 'to=$DIR/strict pace=100'"
 has_strict_backup() { "$BUILD/cairnctl" backup ls "$DIR/strict"; }
 eventually has_strict_backup
 
@@ -64,12 +66,18 @@ new_cluster() {
 }
 new_cluster
 q "ALTER SYSTEM SET lock_timeout = '5s'"
+q "ALTER SYSTEM SET revoked_certificates = '678'"
 ends 0 'setting "backup_schedule" was not restored' restore "$BAK"
 check 'the rows' "$SUMS" "$(sums)"
 check 'the settings' "77min|5s|" "$(q "SELECT current_setting('statement_timeout'), current_setting('lock_timeout'),
     cairn_status() #>> '{backup,schedule}'")"
+check 'the revocations of both clusters' 678,12345 "$(q 'SHOW revoked_certificates')"
 ends 0 'clerk' rules show
 new_cluster
 ends 0 'setting "login_rules" was not restored' restore "$DIR/strict"
 check 'the client is not locked out' 77min "$(q 'SHOW statement_timeout')"
+check 'the cluster accepts writes' '' "$(q 'DROP TABLE many')"
+new_cluster
+ends 0 'restored as of' restore "$BAK" --no-settings
+check 'no setting has come back' 0 "$(q 'SHOW statement_timeout')"
 end_rounds

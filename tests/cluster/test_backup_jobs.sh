@@ -42,7 +42,7 @@ eventually has_progress
 job_sql "SELECT cairn_job_pause($JOB)" >/dev/null
 is_idle() { [ "$(q "SELECT count(*) FROM pg_stat_activity WHERE query = 'CALL cairn_backup()'")" = 0 ]; }
 eventually is_idle
-ends 6 'was not finished' backup verify "$@"
+ends 5 'was not finished' backup verify "$@"
 job_restart_all
 job_sql "SELECT cairn_job_resume($JOB)" >/dev/null
 job_await_state "$JOB" succeeded

@@ -21,7 +21,7 @@ ends 0 'whole as of' backup create "$BAK" --pace 100
 dump shop >"$DIR/before"
 
 ends 2 'requires --table or --database' restore "$BAK" --as copy
-ends 2 'require "--table"' restore "$BAK" --complete
+ends 2 'requires "--table"' restore "$BAK" --complete
 ends 5 'has no database "none"' restore "$BAK" --database none --as copy
 ends 5 'already exists' restore "$BAK" --database shop --as shop
 ends 0 'would restore database copy' restore "$BAK" --database shop --as copy --dry-run
@@ -33,8 +33,8 @@ ends 0 'restored database first' restore "$BAK" --database cairn --as first
 check 'a copy of the initial database' 1 "$(ask first 'CREATE TABLE t AS SELECT 1; TABLE t')"
 
 ask shop 'DROP TABLE orders, event CASCADE' >/dev/null
-table ': 9 rows, keys and indexes; complete' orders
-table '"tables":4,"rows":20,"dry_run":false,"notes":[]' event --json
+table ': 9 rows, keys and indexes; complete' orders --complete
+table '"tables":4,"rows":20,"dry_run":false,"notes":[]' event --complete --json
 is_whole 'dropped tables' shop
 check 'an insert' '10|10|14|new!' "$(ask shop 'SET ROLE clerk; INSERT INTO orders (customer, amount) VALUES (1, 7) RETURNING id, number, doubled, note')"
 check 'the outgoing key' 'ERROR:  23503' "$(ask shop 'DELETE FROM customer WHERE id = 2')"
@@ -45,16 +45,16 @@ check 'bare partitions' 'bare_1|9 bare_later_0|11' "$(ask shop 'SELECT tableoid:
 table '; complete' event --as twin --complete
 check 'a twin has its own sequence' '21|x!|21' "$(ask shop "INSERT INTO twin (day, note) VALUES (50, 'x') RETURNING id, note, nextval('event_id_seq')")"
 ask shop 'DROP TABLE twin, bare, event_1'
-table 'left out: the attachment as a partition of "event"' event_1
+table 'left out: the attachment as a partition of "event"' event_1 --complete
 check 'a partition can be attached' 20 "$(ask shop 'ALTER TABLE event ATTACH PARTITION event_1 FOR VALUES FROM (0) TO (10); SELECT count(*) FROM event')"
 
 ask shop 'DROP TABLE orders CASCADE; DROP FUNCTION stamp, allowed CASCADE; DELETE FROM customer WHERE id = 2; DROP TABLE item' >/dev/null
-table 'complete except as noted above' orders
+table 'complete except as noted above' orders --complete
 said 'left out: trigger "stamped" of "orders", because "stamp" is missing'
 said 'left out: foreign key "item_order_id_fkey" of "item"'
 said 'NOT VALID: foreign key "orders_customer_fkey"'
 check 'a missing restrictive policy reveals nothing' 0 "$(ask shop 'SET ROLE clerk; SELECT count(*) FROM orders')"
-table '"notes":[]' item --json
+table '"notes":[]' item --complete --json
 check 'a key between two restored tables' 'ERROR:  23503' "$(ask shop 'INSERT INTO item VALUES (99)')"
 
 stop_cluster

@@ -211,6 +211,11 @@ static int check_restored(struct ddl *d, const char *name, const char *value, st
     if (strcmp(name, "privileges") == 0 && strcmp(value, "enforce") != 0)
         return err_set(err, ERR_INSUFFICIENT_PRIVILEGE,
                        "it would stop privileges from being enforced");
+    if (strcmp(name, "revoked_certificates") == 0)
+        return check_revoked(d, value, err);
+    /* A cluster is commonly made read-only for its last backup before a move. */
+    if (strcmp(name, "default_transaction_read_only") == 0)
+        return err_set(err, ERR_READ_ONLY_SQL_TRANSACTION, "a restored cluster accepts writes");
     if (find_setting(name))
         return 0;
     return check_name(name, err) ? err->code : check_value(d, name, value, err);
@@ -233,16 +238,16 @@ int ddl_restore_system(struct ddl *d, const struct cat_object *saved, struct err
         const char *name = saved->settings[i].name, *value = saved->settings[i].value;
         const char *here = find_own_value(d, name);
         struct err reason;
-        if (strcmp(name, "revoked_certificates") == 0) {
-            value = here ? arena_printf(d->arena, "%s,%s", here, value) : value;
-            rc = check_revoked(d, value, err) ? err->code : store(d, name, value, err);
-        } else if (!here && !check_restored(d, name, value, &reason)) {
-            rc = store(d, name, value, err);
-        } else if (!here) {
+        if (here && (strcmp(name, "revoked_certificates") != 0 || !*value))
+            continue;
+        if (here && *here)
+            value = arena_printf(d->arena, "%s,%s", here, value);
+        if (check_restored(d, name, value, &reason))
             session_notice(d->s, "WARNING", ERR_WARNING,
                            "setting \"%s\" was not restored: %s. Its value was:\n%s", name,
                            reason.message, value);
-        }
+        else
+            rc = store(d, name, value, err);
     }
     return rc;
 }

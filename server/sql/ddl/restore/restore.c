@@ -281,8 +281,10 @@ static int put_settings(struct restore *r, struct err *err)
 {
     const struct restore_request *request = r->plan.request;
     const struct cat_object *obj = restore_plan_saved(&r->plan, OID_CLUSTER);
+    if (request->scope == RESTORE_CLUSTER && request->has_settings && obj)
+        return ddl_restore_system(&r->d, obj, err);
     if (request->scope != RESTORE_DATABASE)
-        return obj && request->scope == RESTORE_CLUSTER ? ddl_restore_system(&r->d, obj, err) : 0;
+        return 0;
     for (size_t at = 0; (obj = restore_plan_next(request->backup, &at));)
         for (uint32_t i = 0; obj->role && i < obj->n_settings; i++)
             if (obj->settings[i].db_oid == request->root->oid &&

@@ -17,6 +17,7 @@ struct restore_request {
     const struct cat_object *root; /* The database or table in `backup`, or NULL for the cluster. */
     char schema[64], name[64];     /* The new name. A table goes into the session's database. */
     bool is_same_cluster;          /* Whether an OID of the backup means the same object here. */
+    bool has_settings;             /* Whether a whole cluster gets the backup's settings. */
     hlc_time moment;               /* The point in time, or 0 if the client has not named it. */
 };
 
