@@ -5,6 +5,8 @@
 
 #include "base/mem.h"
 
+enum { SUMMARY_BYTES_MAX = 64 << 20 };
+
 static uint64_t name_shard(uint64_t storage, uint16_t shard)
 {
     return storage << 16 | shard;
@@ -40,9 +42,13 @@ static bool add_segment(struct backup_chain *c, struct backup_run *segment)
 /* The runs of a round count once its last file is there. Returns false if they do not fit. */
 static bool add_runs(struct backup_chain *c, struct backup_file *f)
 {
-    for (struct backup_run *run = f->runs; run; run = run->next)
+    bool is_full = !c->shards.count;
+    c->full_bytes += is_full ? f->size_bytes : 0;
+    for (struct backup_run *run = f->runs; run; run = run->next) {
         if (!add_segment(c, run))
             return false;
+        c->later_run_count += !is_full && !run->is_continuation;
+    }
     if (f->is_checkpoint)
         return true;
     for (size_t i = 0; i < c->saved.entry_count; i++) {
@@ -55,12 +61,29 @@ static bool add_runs(struct backup_chain *c, struct backup_file *f)
     return true;
 }
 
-static int load_next(struct backup_chain *c, struct err *err)
+/* Returns the file that may summarize the next ones, or NULL. */
+static struct backup_file *load_ahead(struct backup_chain *c, uint64_t highest)
+{
+    struct backup_file *f = arena_new(&c->arena, struct backup_file);
+    uint64_t number = c->n_files + BACKUP_SUMMARY_FILES;
+    struct err ignored; /* It is reported when the chain has reached that file. */
+    return number > highest || backup_file_load(c->store, number, &c->arena, f, &ignored) ? NULL
+                                                                                          : f;
+}
+
+/* `ahead` is the result of load_ahead, whose summary this function consumes. */
+static int load_next(struct backup_chain *c, struct backup_file *ahead, struct err *err)
 {
     static const struct backup_file none;
     const struct backup_file *before = c->n_files ? c->files[c->n_files - 1] : &none;
-    struct backup_file *f = arena_new(&c->arena, struct backup_file);
-    if (backup_file_load(c->store, c->n_files + 1, &c->arena, f, err))
+    bool is_loaded = ahead && ahead->number == c->n_files + 1;
+    struct backup_file *f = is_loaded ? ahead : arena_new(&c->arena, struct backup_file);
+    /* The first file is always read, because its checksum tells whether a summary belongs here. */
+    if (ahead && !is_loaded)
+        is_loaded =
+            backup_file_load_summarized(c->store, c->n_files + 1, &ahead->summary, &c->arena, f) &&
+            c->n_files && memcmp(f->sum_before, before->sum, BACKUP_SUM_BYTES) == 0;
+    if (!is_loaded && backup_file_load(c->store, c->n_files + 1, &c->arena, f, err))
         return err->code;
     if (f->ts != before->ts)
         forget_saved(c);
@@ -84,8 +107,12 @@ int backup_chain_open(struct backup_chain *c, struct backup_store *take_store, s
     intmap_init(&c->saved);
     if (c->store->ops->list(c->store, &highest, err))
         return err->code;
-    while (c->n_files < highest && !load_next(c, &c->broken))
-        ;
+    for (struct backup_file *ahead = NULL; c->n_files < highest;) {
+        if (c->n_files % BACKUP_SUMMARY_FILES == 0)
+            ahead = load_ahead(c, highest);
+        if (load_next(c, ahead, &c->broken))
+            break;
+    }
     /* Connection, key and credential errors do not mean that the chain is broken, so they fail the
      * whole operation. */
     if (c->broken.code != ERR_CONNECTION_FAILURE && c->broken.code != ERR_CONFIG_FILE_ERROR &&
@@ -99,6 +126,7 @@ void backup_chain_close(struct backup_chain *c)
 {
     c->store->ops->close(c->store);
     free(c->files);
+    buf_done(&c->summary);
     intmap_done(&c->shards);
     intmap_done(&c->saved);
     arena_done(&c->arena);
@@ -126,6 +154,15 @@ const struct backup_run *backup_chain_run(const struct backup_chain *c,
     while (run && run->file->ts > last->ts)
         run = run->older;
     return run && run->kind != BACKUP_CUT ? run : NULL;
+}
+
+/* A restore needs one request for each run, which takes about as long as restoring RUN_COST_BYTES
+ * of a full backup. RUNS_MAX bounds the memory for the indexes to a few hundred megabytes. */
+bool backup_chain_is_fragmented(const struct backup_chain *c)
+{
+    enum { FILES_MIN = 20000, RUN_COST_BYTES = 256 * 1024, RUNS_MAX = 2000000 };
+    return c->n_files >= FILES_MIN &&
+           (c->later_run_count >= RUNS_MAX || c->later_run_count * RUN_COST_BYTES >= c->full_bytes);
 }
 
 /* Checks that the writer still holds the lock and that the first and last files are unchanged
@@ -162,6 +199,11 @@ int backup_chain_begin(struct backup_chain *c, struct backup_file *file, struct 
         memcpy(file->sum_before, c->files[c->n_files - 1]->sum, BACKUP_SUM_BYTES);
     file->store = c->store;
     file->number = c->n_files + 1;
+    buf_reset(&c->summary);
+    size_t count = file->number % BACKUP_SUMMARY_FILES ? 0 : BACKUP_SUMMARY_FILES - 1;
+    for (size_t i = c->n_files - count; i < c->n_files && c->summary.len < SUMMARY_BYTES_MAX; i++)
+        backup_file_summarize(c->files[i], &c->summary);
+    file->summary = buf_reader_of(c->summary.data, c->summary.len);
     return c->store->ops->begin(c->store, file->number, err);
 }
 
@@ -169,7 +211,7 @@ int backup_chain_commit(struct backup_chain *c, struct err *err)
 {
     if (check_in_place(c, err) || c->store->ops->commit(c->store, err))
         return err->code;
-    return load_next(c, err);
+    return load_next(c, NULL, err);
 }
 
 void backup_chain_end(struct backup_chain *c)

@@ -1,9 +1,12 @@
 /* backup_chain.h: a backup is a chain of files in a store. The files are numbered from 1, and each
  * contains the checksum of the previous one.
  *
+ * An archive has thousands of files, and an object store needs several requests for each index.
+ * The last file of each BACKUP_SUMMARY_FILES therefore repeats the indexes of the others.
+ *
  * Invariants:
  * 1. `files` ends before the first file that is missing, has a corrupt index, or belongs to another
- *    backup.
+ *    backup. Only a verification reads an index that a summary repeats.
  * 2. A writer stops as soon as its lock, the first file or the last file is no longer in the store.
  */
 #ifndef CAIRN_CLIENT_BACKUP_CHAIN_H
@@ -12,13 +15,18 @@
 #include "base/hashmap.h"
 #include "client/backup/backup_file.h"
 
+enum { BACKUP_SUMMARY_FILES = 128 };
+
 struct backup_chain {
     struct backup_store *store;
     struct arena arena;
     struct backup_file **files;
     size_t n_files;
-    struct intmap shards; /* Maps each shard to its newest run. */
-    struct intmap saved;  /* The same for the checkpoints at the end of the chain. */
+    uint64_t full_bytes;      /* The size of the files of the first round. */
+    uint64_t later_run_count; /* The number of runs in all other files. */
+    struct buf summary;       /* The summary for the file that is being written. */
+    struct intmap shards;     /* Maps each shard to its newest run. */
+    struct intmap saved;      /* The same for the checkpoints at the end of the chain. */
     /* If it is not NULL, verification calls it after each block, so that other work can go on. */
     void (*yield)(void *context);
     void *yield_context;
@@ -42,6 +50,9 @@ const struct backup_run *backup_chain_run(const struct backup_chain *c,
 /* Returns the shard's run in the checkpoints at the end of the chain, or NULL. */
 const struct backup_run *backup_chain_saved_run(const struct backup_chain *c, uint64_t storage,
                                                 uint16_t shard);
+
+/* Returns whether an archive has so many runs that a new full backup is worth its cost. */
+bool backup_chain_is_fragmented(const struct backup_chain *c);
 
 /* These functions add a file. backup_chain_begin opens it for writing, and backup_chain_commit
  * makes it part of the chain. backup_chain_end must be called afterward, even after a failure. */

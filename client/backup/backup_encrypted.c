@@ -111,7 +111,8 @@ static int measure(struct backup_store *store, uint64_t number, bool fresh, uint
     if (*bytes == BACKUP_MISSING)
         return 0;
     *bytes = aead_text_bytes(*bytes);
-    return find_key(s, number, err) ? 0 : err->code;
+    /* A wrong key must not pass for a wrong size. One file is enough to tell. */
+    return s->file_keys.count || find_key(s, number, err) ? 0 : err->code;
 }
 
 /* ---- writing ---- */

@@ -11,6 +11,8 @@ enum {
     FORMAT = 1,
     FORMAT_PARTIAL = 2,
     FORMAT_SEGMENTS = 3,
+    FLAG_CHECKPOINT = 1,
+    FLAG_SUMMARY = 2,
     KIND_IN_DOUBT = 128,
     MAGIC_BYTES = 8,
     HEAD_BYTES = 12,
@@ -76,10 +78,13 @@ static bool take_run(struct buf_reader *in, uint64_t *offset, struct backup_run 
 static void take_round(struct buf_reader *in, struct backup_file *out)
 {
     size_t len = 0;
-    out->is_checkpoint = buf_take_u8(in);
+    uint8_t flags = buf_take_u8(in);
+    out->is_checkpoint = flags & FLAG_CHECKPOINT;
     out->floor = buf_take_le64(in);
     const uint8_t *drops = buf_take_sized(in, &len);
     out->drops = buf_reader_of(drops, drops ? len : 0);
+    const uint8_t *summary = flags & FLAG_SUMMARY ? buf_take_sized(in, &len) : NULL;
+    out->summary = buf_reader_of(summary, summary ? len : 0);
     out->round_from = out->from;
     out->from = out->is_checkpoint ? 0 : out->from;
 }
@@ -147,21 +152,29 @@ static int load_index(struct backup_file *f, struct arena *arena, struct buf *by
     memcpy(f->sum, bytes->data + 8, BACKUP_SUM_BYTES);
     if (read_at(f, bytes, len + 8, end - len, err))
         return err->code;
+    f->index = buf_reader_of(arena_memdup(arena, bytes->data, len + 8), len + 8);
     if (!has_sum(bytes->data, len + 8, f->sum) ||
-        backup_index_decode(arena_memdup(arena, bytes->data, len + 8), len, arena, f) != end - len)
+        backup_index_decode(f->index.at, len, arena, f) != end - len)
         return fail_damaged(f->path, "index", end - len, err);
     return 0;
+}
+
+static int find_file(struct backup_store *store, uint64_t number, struct arena *arena,
+                     struct backup_file *out, struct err *err)
+{
+    *out = (struct backup_file){.store = store, .number = number};
+    out->path = arena_printf(arena, "%s/%s", store->place, backup_store_name_of(number).s);
+    int rc = store->ops->size(store, number, false, &out->size_bytes, err);
+    if (!rc && out->size_bytes == BACKUP_MISSING)
+        rc = err_set(err, ERR_IO_ERROR, "%s is missing", out->path);
+    return rc;
 }
 
 int backup_file_load(struct backup_store *store, uint64_t number, struct arena *arena,
                      struct backup_file *out, struct err *err)
 {
     struct buf bytes = {0};
-    *out = (struct backup_file){.store = store, .number = number};
-    out->path = arena_printf(arena, "%s/%s", store->place, backup_store_name_of(number).s);
-    int rc = store->ops->size(store, number, false, &out->size_bytes, err);
-    if (!rc && out->size_bytes == BACKUP_MISSING)
-        rc = err_set(err, ERR_IO_ERROR, "%s is missing", out->path);
+    int rc = find_file(store, number, arena, out, err);
     if (!rc)
         rc = check_head(out, &bytes, err);
     if (!rc)
@@ -169,6 +182,53 @@ int backup_file_load(struct backup_store *store, uint64_t number, struct arena *
     buf_done(&bytes);
     return rc;
 }
+
+/* ---- summaries ---- */
+
+static uint8_t get_format(const struct backup_file *f)
+{
+    return f->has_segments ? FORMAT_SEGMENTS : f->is_partial ? FORMAT_PARTIAL : FORMAT;
+}
+
+void backup_file_summarize(const struct backup_file *f, struct buf *summary)
+{
+    buf_put_u8(summary, get_format(f));
+    buf_put_sized(summary, f->index.at, buf_reader_left(&f->index));
+}
+
+bool backup_file_load_summarized(struct backup_store *store, uint64_t number,
+                                 struct buf_reader *summary, struct arena *arena,
+                                 struct backup_file *out)
+{
+    struct err ignored; /* The caller then reads the file itself. */
+    size_t len = 0;
+    uint8_t format = buf_take_u8(summary);
+    const uint8_t *index = buf_take_sized(summary, &len);
+    if (summary->bad || len < 8 || find_file(store, number, arena, out, &ignored))
+        return false;
+    out->is_partial = format == FORMAT_PARTIAL;
+    out->has_segments = format == FORMAT_SEGMENTS;
+    out->is_from_summary = true;
+    out->index = buf_reader_of(index, len);
+    SHA256(index, len, out->sum);
+    uint64_t end = backup_index_decode(index, len - 8, arena, out);
+    return end && end + len + BACKUP_SUM_BYTES == out->size_bytes;
+}
+
+int backup_file_verify_index(const struct backup_file *f, struct err *err)
+{
+    struct backup_file stored;
+    struct arena arena;
+    arena_init(&arena, NULL);
+    int rc = backup_file_load(f->store, f->number, &arena, &stored, err);
+    arena_done(&arena);
+    if (rc ||
+        (memcmp(stored.sum, f->sum, sizeof f->sum) == 0 && get_format(&stored) == get_format(f)))
+        return rc;
+    return fail_damaged(f->path, "end", f->size_bytes - TAIL_BYTES, err);
+}
+
+/* ---- cursors ---- */
 
 /* Reads the run's next block, along with following blocks up to the store's read-ahead size. */
 static int read_ahead(struct backup_cursor *c, struct err *err)
@@ -252,9 +312,7 @@ static int append_bytes(struct backup_writer *w, const struct buf *bytes, struct
     struct backup_store *store = w->file->store;
     uint8_t head[HEAD_BYTES];
     memcpy(head, magic, MAGIC_BYTES);
-    store_le32(head + MAGIC_BYTES, w->file->has_segments ? FORMAT_SEGMENTS
-                                   : w->file->is_partial ? FORMAT_PARTIAL
-                                                         : FORMAT);
+    store_le32(head + MAGIC_BYTES, get_format(w->file));
     if (!w->file->size_bytes && store->ops->append(store, head, HEAD_BYTES, err))
         return err->code;
     w->file->size_bytes = find_end(w) + bytes->len;
@@ -340,9 +398,13 @@ int backup_writer_finish(struct backup_writer *w, struct err *err)
     if (f->is_partial)
         buf_put_sized(index, f->missing.at, buf_reader_left(&f->missing));
     if (f->has_segments) {
-        buf_put_u8(index, f->is_checkpoint);
+        size_t summary_len = buf_reader_left(&f->summary);
+        buf_put_u8(index,
+                   (f->is_checkpoint ? FLAG_CHECKPOINT : 0) | (summary_len ? FLAG_SUMMARY : 0));
         buf_put_le64(index, f->floor);
         buf_put_sized(index, f->drops.at, f->is_checkpoint ? 0 : buf_reader_left(&f->drops));
+        if (summary_len)
+            buf_put_sized(index, f->summary.at, summary_len);
     }
     buf_put(index, w->runs.data, w->runs.len);
     buf_put_le64(index, index->len);

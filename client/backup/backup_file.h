@@ -15,11 +15,14 @@
  * preceded by the tables that it lacks (sized; each as in base/encoding/backup_wire.h), whose runs
  * are all cut. The kind of a run has 128 added if the run is in doubt.
  *
- * In format 3, the runs are preceded by u8 checkpoint, u64 floor and the drops (sized; each as in
- * backup_wire.h). Each run is followed by a position: u64 timestamp and key (sized). If the key is
- * not empty, the run is only a segment, and the shard's next run continues it after that version.
- * A checkpoint restores nothing by itself. The next file continues it if it has the same ts, and
- * otherwise the checkpoint was abandoned.
+ * In format 3, the runs are preceded by u8 flags (1: checkpoint), u64 floor and the drops (sized;
+ * each as in backup_wire.h). Each run is followed by a position: u64 timestamp and key (sized). If
+ * the key is not empty, the run is only a segment, and the shard's next run continues it after that
+ * version. A checkpoint restores nothing by itself. The next file continues it if it has the same
+ * ts, and otherwise the checkpoint was abandoned.
+ *
+ * With the flag 2, the drops are followed by a summary (sized) of earlier files (backup_chain.h).
+ * For each of them, it has the u8 format, and the index together with its u64 size (sized).
  *
  * Integers are little endian. `storage` is the ID of a physical table, and `level` is the cluster
  * version. The file does not refer to Raft groups or nodes. A row is identified by (storage, shard,
@@ -83,7 +86,9 @@ struct backup_file {
     bool is_partial, has_segments, is_checkpoint;
     /* The floor of the file's round. A loaded checkpoint has its `from` in round_from instead. */
     hlc_time floor, round_from;
-    struct buf_reader drops;
+    struct buf_reader drops, summary;
+    struct buf_reader index;   /* The index of a loaded file, followed by its size. */
+    bool is_from_summary;      /* The file's own header and index have not been read. */
     bool has_doubts;           /* Whether any of its runs is in doubt. */
     struct buf_reader missing; /* The tables that a partial file lacks (backup_partial.h). */
     uint64_t size_bytes, n_versions;
@@ -93,6 +98,15 @@ struct backup_file {
 /* Reads and verifies the header and the index of file `number`. */
 int backup_file_load(struct backup_store *store, uint64_t number, struct arena *arena,
                      struct backup_file *out, struct err *err) MUST_CHECK;
+/* Appends a loaded file to a summary. */
+void backup_file_summarize(const struct backup_file *f, struct buf *summary);
+/* Loads file `number` from the next entry of a summary, into which *out then points. Returns false
+ * if there is no valid entry, or if the store has no such file of the same size. */
+bool backup_file_load_summarized(struct backup_store *store, uint64_t number,
+                                 struct buf_reader *summary, struct arena *arena,
+                                 struct backup_file *out);
+/* Reads the header and the index of a file that was loaded from a summary, and compares them. */
+int backup_file_verify_index(const struct backup_file *f, struct err *err) MUST_CHECK;
 /* Decodes a file's index into *out, whose runs then point into `index`. The caller sets
  * out->is_partial and out->has_segments. Returns the file offset at which the blocks end, or 0 if
  * the index is malformed.

@@ -145,7 +145,9 @@ int backup_list(struct backup_job *job, struct err *err)
 static int verify_file(const struct backup_chain *chain, const struct backup_file *f,
                        struct backup_bar *bar, struct err *err)
 {
-    int rc = 0;
+    int rc = f->is_from_summary ? backup_file_verify_index(f, err) : 0;
+    if (chain->yield)
+        chain->yield(chain->yield_context);
     for (const struct backup_run *run = f->runs; run && !rc; run = run->next) {
         struct backup_cursor c = {.run = run};
         while (!run->is_continuation && !(rc = backup_cursor_next(&c, err)) && c.version.kind) {

@@ -19,7 +19,7 @@
 #define LOCK_WAIT_US ((S3_LEASE_S + 10) * SECOND_US)
 
 /* A chain of this length is not continued, because each run reads the index of every file. */
-enum { CHAIN_FILES_MAX = 2000, CONTINUOUS_FILES_MAX = 20000 };
+enum { CHAIN_FILES_MAX = 2000 };
 /* An archive writes a file this often even without changes. That renews its hold. */
 #define QUIET_US_MAX (300 * SECOND_US)
 
@@ -341,7 +341,7 @@ static bool needs_new_chain(const struct run *r, uint64_t now_us)
         r->series.folders[r->series.count - 1].created_s * SECOND_US + s->full_every_us;
     if (*s->values[SCHEDULE_AT] && s->every_us <= s->full_every_us)
         due_us = backup_schedule_next_us(s, due_us - s->every_us / 2);
-    return now_us >= due_us || count_rounds(&r->archive->chain) >= CONTINUOUS_FILES_MAX;
+    return now_us >= due_us || backup_chain_is_fragmented(&r->archive->chain);
 }
 
 static uint64_t wall_clock_us(void)

@@ -15,7 +15,7 @@ enum { ENTRY_BYTES = 8 + BACKUP_SUM_BYTES };
 static void try_index(const uint8_t *data, size_t size)
 {
     struct arena arena;
-    struct backup_file file = {.has_segments = size && data[0] & 1};
+    struct backup_file file = {.has_segments = size && data[0] & 2};
     arena_init(&arena, NULL);
     uint64_t end = backup_index_decode(data, size, &arena, &file);
     for (const struct backup_run *run = file.runs; end && run; run = run->next) {
@@ -97,12 +97,23 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
 static void draw_index(struct prng *prng, struct buf *out)
 {
-    memset(buf_extend(out, 84), 1, 84);
+    bool has_segments = prng_below(prng, 2);
+    memset(buf_extend(out, 84), 1 + has_segments, 84);
+    if (has_segments) {
+        buf_put_u8(out, 2); /* The file has a summary. */
+        buf_put_le64(out, 1);
+        buf_put_sized(out, "drops", 5);
+        buf_put_sized(out, "summary", 7);
+    }
     for (uint64_t runs = prng_below(prng, 4); runs-- > 0;) {
         uint32_t n = (uint32_t)prng_below(prng, 3);
         memset(buf_extend(out, 19), BACKUP_BASE, 19);
         buf_put_le32(out, n);
         memset(buf_extend(out, (size_t)n * ENTRY_BYTES), 1, (size_t)n * ENTRY_BYTES);
+        if (has_segments) {
+            buf_put_le64(out, 1);
+            buf_put_sized(out, "key", n);
+        }
     }
 }
 

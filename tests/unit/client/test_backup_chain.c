@@ -26,10 +26,12 @@ static void write_file(struct backup_chain *chain, struct prng *prng)
 {
     struct err err;
     struct backup_file file = {.ts = (chain->n_files + 1) * STEP,
-                               .from = chain->n_files * STEP + 1};
-    struct backup_writer w = {.file = &file};
+                               .from = chain->n_files * STEP + 1,
+                               .has_segments = chain->n_files >= 2};
+    struct backup_writer w = {.file = &file}, spool = {.file = &file, .is_spool = true};
+    struct backup_writer *rows = file.has_segments ? &spool : &w;
     assert_int_equal(backup_chain_begin(chain, &file, &err), 0);
-    backup_writer_begin_run(&w, STORAGE, 0);
+    backup_writer_begin_run(rows, STORAGE, 0);
     for (int k = 0; k < KEYS; k++) {
         for (hlc_time ts = file.ts; ts >= file.from; ts--) {
             uint8_t key = (uint8_t)k, kind = prng_below(prng, 3) ? HISTORY_PUT : HISTORY_DELETE;
@@ -38,11 +40,14 @@ static void write_file(struct backup_chain *chain, struct prng *prng)
             if (chain->n_files && prng_below(prng, 1 + k * k))
                 continue;
             kinds[ts][k] = kind;
-            assert_int_equal(backup_writer_add(&w, &v, &err), 0);
+            assert_int_equal(backup_writer_add(rows, &v, &err), 0);
         }
     }
     enum backup_run_kind kind = chain->n_files ? BACKUP_CHANGES : BACKUP_BASE;
-    assert_int_equal(backup_writer_end_run(&w, kind, &err), 0);
+    assert_int_equal(file.has_segments ? backup_writer_add_segment(&w, &spool, kind, &err)
+                                       : backup_writer_end_run(&w, kind, &err),
+                     0);
+    backup_writer_done(&spool);
     assert_int_equal(backup_writer_finish(&w, &err), 0);
     assert_int_equal(backup_chain_commit(chain, &err), 0);
     backup_chain_end(chain);
@@ -119,6 +124,61 @@ static int verify(void)
     int rc = backup_verify(&job, &err);
     backup_chain_close(&job.chain);
     return rc;
+}
+
+/* Opens the chain again. Returns how many files it has, and checks how many of them were read. */
+static size_t reopen(size_t read_count)
+{
+    struct backup_chain chain;
+    struct err err;
+    assert_int_equal(backup_chain_open(&chain, backup_dir_open(dir), &err), 0);
+    size_t count = chain.n_files;
+    for (size_t i = 0; i < count; i++)
+        read_count -= !chain.files[i]->is_from_summary;
+    assert_int_equal(read_count, 0);
+    check_moment(&chain, count * STEP);
+    backup_chain_close(&chain);
+    return count;
+}
+
+static void damage_checksum(const struct backup_file *f)
+{
+    int fd = open(f->path, O_WRONLY);
+    assert_int_equal(pwrite(fd, "harm", 4, (off_t)f->size_bytes - 4), 4);
+    close(fd);
+}
+
+static void test_summary(void **state)
+{
+    struct backup_chain chain;
+    make_chain(&chain, FILES);
+    assert_int_equal(reopen(FILES - BACKUP_SUMMARY_FILES + 2), FILES);
+    assert_int_equal(verify(), 0);
+    damage_checksum(chain.files[100]);
+    assert_int_equal(reopen(FILES - BACKUP_SUMMARY_FILES + 2), FILES);
+    assert_int_equal(verify(), ERR_DATA_CORRUPTED);
+    assert_int_equal(truncate(chain.files[90]->path, 100), 0);
+    assert_int_equal(reopen(1), 90);
+    unlink(chain.files[80]->path);
+    assert_int_equal(reopen(1), 80);
+    damage_checksum(chain.files[BACKUP_SUMMARY_FILES - 1]);
+    assert_int_equal(reopen(80), 80);
+    remove_chain(&chain);
+}
+
+static void test_fragmentation(void **state)
+{
+    struct backup_chain chain;
+    make_chain(&chain, 3);
+    assert_int_equal(chain.full_bytes, chain.files[0]->size_bytes);
+    assert_int_equal(chain.later_run_count, 2);
+    assert_false(backup_chain_is_fragmented(&chain));
+    remove_chain(&chain);
+    struct backup_chain week = {.n_files = 120960, .later_run_count = 1209600};
+    week.full_bytes = UINT64_C(300) << 30;
+    assert_false(backup_chain_is_fragmented(&week));
+    week.full_bytes = UINT64_C(50) << 30;
+    assert_true(backup_chain_is_fragmented(&week));
 }
 
 static void test_every_byte(void **state)
@@ -199,7 +259,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_every_moment),  cmocka_unit_test(test_every_byte),
         cmocka_unit_test(test_lost_and_cut),  cmocka_unit_test(test_tidied_under_a_writer),
-        cmocka_unit_test(test_typed_moments),
+        cmocka_unit_test(test_typed_moments), cmocka_unit_test(test_summary),
+        cmocka_unit_test(test_fragmentation),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
