@@ -63,7 +63,7 @@ bool restore_layout_apply(const struct restore_layout *layout, struct cat_object
     return true;
 }
 
-static void encode_body(const struct restore_layout *layout, struct buf *out)
+void restore_layout_encode(const struct restore_layout *layout, struct buf *out)
 {
     buf_put_le64(out, layout->row_id_shift);
     buf_put_le32(out, (uint32_t)layout->numbers.entry_count);
@@ -87,7 +87,7 @@ static int fail_malformed(struct err *err)
     return err_set(err, ERR_DATA_CORRUPTED, "the checkpoint of the restore is malformed");
 }
 
-static int decode_body(struct buf_reader in, struct restore_layout *layout, struct err *err)
+int restore_layout_decode(struct buf_reader in, struct restore_layout *layout, struct err *err)
 {
     layout->row_id_shift = buf_take_le64(&in);
     for (uint32_t n = buf_take_le32(&in); n && !in.bad; n--) {
@@ -115,7 +115,7 @@ int restore_layout_save(struct task *task, struct job *job, const struct restore
     struct buf body = {0}, piece = {0};
     uint32_t count = 0;
     int rc = 0;
-    encode_body(layout, &body);
+    restore_layout_encode(layout, &body);
     for (size_t at = 0; !rc && at < body.len; at += PIECE_BYTES, buf_reset(&piece)) {
         buf_put(&piece, body.data + at, body.len - at < PIECE_BYTES ? body.len - at : PIECE_BYTES);
         rc = job_save_now(task, job, ++count, &piece, 0, err);
@@ -145,11 +145,11 @@ int restore_layout_load(struct task *task, struct job *job, struct restore_layou
              slot++)
             buf_put(&body, piece.data, piece.len);
         if (!rc)
-            rc = body.len
-                     ? decode_body(buf_reader_of(arena_memdup(&layout->arena, body.data, body.len),
-                                                 body.len),
-                                   layout, err)
-                     : fail_malformed(err);
+            rc = body.len ? restore_layout_decode(
+                                buf_reader_of(arena_memdup(&layout->arena, body.data, body.len),
+                                              body.len),
+                                layout, err)
+                          : fail_malformed(err);
     }
     buf_done(&body);
     buf_done(&piece);

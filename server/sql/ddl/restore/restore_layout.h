@@ -29,6 +29,11 @@ void restore_layout_add(struct restore_layout *layout, storage_id saved_id,
  * storage ID of 0. Returns false if the table itself has none. */
 bool restore_layout_apply(const struct restore_layout *layout, struct cat_object *table);
 
+/* Appends the body. */
+void restore_layout_encode(const struct restore_layout *layout, struct buf *out);
+/* Fills an empty layout from a body, which must outlive it. */
+int restore_layout_decode(struct buf_reader in, struct restore_layout *layout,
+                          struct err *err) MUST_CHECK;
 int restore_layout_save(struct task *task, struct job *job, const struct restore_layout *layout,
                         struct err *err) MUST_CHECK;
 /* Fills an empty layout. It stays empty if the job has saved none. */
