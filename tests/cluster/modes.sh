@@ -22,8 +22,11 @@ check "the mode is in effect" t "$(sql "$(node_url 1)" -c \
 add_results slt_everywhere "$1" tests/sql/pg/*.slt tests/sql/walls/*.slt
 add_results "$1/tests/sql/wire" --url "$URLS" tests/sql/wire/*.wire
 add_results "$1/tests/sql/slt" --mode "$2" --url "$URLS" tests/sql/session/temporary*.slt
-# Two transcripts show row estimates and the predicate locks of a plan, which a mode may change.
+# Two transcripts show row estimates and the predicate locks of a plan, which a mode may change. Two
+# others show that a rewrite and a wait are avoided, which is what the mode "off" disables.
+excluded='analyze|serializable_index'
+case $2 in off*) excluded="$excluded|catalog_only_change|overlapping_index_builds" ;; esac
 # shellcheck disable=SC2046
-add_results "$1/tests/sql/iso" --url "$URLS" $(find tests/sql/isolation -name '*.iso' \
-    ! -name analyze.iso ! -name serializable_index.iso | LC_ALL=C sort)
+add_results "$1/tests/sql/iso" --url "$URLS" $(find tests/sql/isolation -name '*.iso' |
+    grep -Ev "/($excluded)\.iso" | LC_ALL=C sort)
 end_rounds

@@ -56,7 +56,7 @@ static int keep_bound(struct ddl *d, const struct cat_object *table, struct err 
             return err->code;
         all = all ? arena_printf(d->arena, "(%s) AND (%s)", one, all) : one;
     }
-    return !all || ddl_proof_holds(d, table, all) ? 0 : add_check(d, table->oid, all, NULL, err);
+    return !all || ddl_proof_exists(d, table, all) ? 0 : add_check(d, table->oid, all, NULL, err);
 }
 
 static int await_users(struct ddl *d, const struct cat_object *parent, struct err *err)

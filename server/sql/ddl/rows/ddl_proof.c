@@ -178,10 +178,10 @@ static struct facts read_constraints(struct ddl *d, const struct cat_object *tab
     return all;
 }
 
-bool ddl_proof_holds(struct ddl *d, const struct cat_object *table, const char *condition)
+bool ddl_proof_exists(struct ddl *d, const struct cat_object *table, const char *condition)
 {
     struct expr *claim = read_condition(d, table, condition);
-    if (!claim || !OPTIMIZATION(constraint_proofs))
+    if (!claim)
         return false;
     struct facts constraints = read_constraints(d, table), known = {d->arena};
     /* The second round uses what the first has found out about nulls. */
@@ -192,4 +192,9 @@ bool ddl_proof_holds(struct ddl *d, const struct cat_object *table, const char *
         known = (struct facts){d->arena, items, constraints.count};
     }
     return expr_implies(known.items, known.count, claim);
+}
+
+bool ddl_proof_holds(struct ddl *d, const struct cat_object *table, const char *condition)
+{
+    return OPTIMIZATION(constraint_proofs) && ddl_proof_exists(d, table, condition);
 }

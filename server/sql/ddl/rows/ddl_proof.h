@@ -7,6 +7,8 @@
 
 /* Returns true if the SQL expression `condition` is certain to be true for each row of `table` and
  * of its partitions. False means that no proof was found. */
+bool ddl_proof_exists(struct ddl *d, const struct cat_object *table, const char *condition);
+/* Acts as ddl_proof_exists for callers that only save a scan, which can be switched off. */
 bool ddl_proof_holds(struct ddl *d, const struct cat_object *table, const char *condition);
 
 #endif
