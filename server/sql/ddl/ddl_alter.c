@@ -12,6 +12,7 @@
 #include "planner/catalog/relkind.h"
 #include "server/sql/ddl/common/ddl_access.h"
 #include "server/sql/ddl/common/ddl_deferral.h"
+#include "server/sql/ddl/ddl_key_swap.h"
 #include "server/sql/ddl/ddl_relabel.h"
 #include "server/sql/ddl/index/ddl_index.h"
 #include "server/sql/ddl/partition/ddl_inherit.h"
@@ -485,6 +486,8 @@ static int rebuild_deferrable(struct ddl *d, const struct cat_object *old, struc
         x++;
     if (find_pointing(d, old, x->oid, &child))
         return session_unsupported(err, "deferring an index that a foreign key references");
+    if (ddl_defers_storage(d, old) && ddl_defer_rewrite(d, old, NULL, 0))
+        return 0; /* An online rewrite builds the index without blocking the table. */
     int rc = ddl_drop_index_storage(d, old, x, err);
     return rc ? rc : ddl_build_index(d, old, copy, x, err);
 }
@@ -982,7 +985,7 @@ int ddl_alter_table(struct ddl *d, const struct ast_alter_table_stmt *stmt, stru
         return reshard_job_submit(d, obj, stmt, err);
     if (!rc)
         rc = ddl_retype_identities(d, oid, stmt, err);
-    for (enum pass pass = PASS_DROP; pass <= PASS_MISC && !rc; pass++)
-        rc = run_pass(d, oid, stmt, pass, err);
+    if (!rc)
+        rc = ddl_key_swap_run(d, oid, stmt, run_pass, err);
     return rc ? rc : ddl_reshard_family(d, oid, stmt, err);
 }
