@@ -18,6 +18,12 @@
 
 /* ---- which statements qualify ---- */
 
+/* A deferrable key cannot use the entries of a unique index. */
+static bool changes_layout(const struct ast_constraint *added)
+{
+    return added->kind == AST_CONSTR_PRIMARY || (added->index_name && added->deferrable);
+}
+
 bool ddl_rewrite_handles(const struct ast_node *node)
 {
     if (!ast_is(alter_table_stmt, node))
@@ -27,8 +33,7 @@ bool ddl_rewrite_handles(const struct ast_node *node)
         const struct ast_alter_table_cmd *cmd = ast_to(alter_table_cmd, stmt->cmds->items[i]);
         if (cmd->kind == AST_AT_ALTER_TYPE || cmd->kind == AST_AT_ADD_COLUMN ||
             cmd->kind == AST_AT_DROP_COLUMN || cmd->kind == AST_AT_DROP_CONSTRAINT ||
-            (cmd->kind == AST_AT_ADD_CONSTRAINT &&
-             ast_to(constraint, cmd->def)->kind == AST_CONSTR_PRIMARY))
+            (cmd->kind == AST_AT_ADD_CONSTRAINT && changes_layout(ast_to(constraint, cmd->def))))
             return true;
     }
     return false;
