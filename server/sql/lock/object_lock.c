@@ -593,3 +593,47 @@ void object_unlock_all(struct task *task, struct session *s)
     s->view_stamp += object_locks_kept(s->txn.locks) != NULL; /* Plans must omit them now. */
     s->txn.locks = NULL;
 }
+
+/* ---- marks without a lock ---- */
+
+void object_announce(struct task *task, struct session *s, uint32_t oid, uint8_t mode)
+{
+    struct object_mark mark = {.owner = kv_txn_id_of(session_kv(s)), .oid = oid, .mode = mode};
+    struct buf msg = {0}, answer = {0};
+    object_locks_need(s)->id = mark.owner;
+    put_mark(&msg, &mark.owner, oid, mode);
+    send_to_other_nodes(task, s->node, METHOD_MARK, &msg);
+    answer_mark(task, s->node, &mark, &answer);
+    buf_done(&msg);
+    buf_done(&answer);
+}
+
+void object_retract(struct task *task, struct session *s, uint32_t oid, uint8_t mode)
+{
+    forget(task, s, oid, mode);
+}
+
+static bool is_reserved(struct session *s, uint32_t oid, struct kv_txn_id *owner)
+{
+    struct kv_txn_id self = kv_txn_id_of(session_kv(s));
+    return object_marks_find_reservation(&s->node->locks->marks, &self, oid,
+                                         env_mono_ns(s->node->env), owner);
+}
+
+int object_await_reservation(struct task *task, struct session *s, uint32_t oid, uint8_t mode,
+                             struct err *err)
+{
+    struct kv_txn_id owner;
+    struct object_wait wait;
+    int rc = 0;
+    if (object_modes_held(s->txn.locks, oid) || !is_reserved(s, oid, &owner))
+        return 0;
+    object_awaits(s, oid, mode);
+    object_wait_begin(s, oid, mode, &wait);
+    wait.hope = KV_WAIT_IN_QUEUE;
+    while (!rc && !wait.passes && is_reserved(s, oid, &owner))
+        rc = object_wait_more(task, s, &wait, &owner, 1, err);
+    object_wait_end(s);
+    object_awaits(s, 0, 0);
+    return rc;
+}

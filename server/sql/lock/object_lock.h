@@ -68,6 +68,17 @@ void object_unlock_all(struct task *task, struct session *s);
  * permission to use its cached catalog) has lapsed. */
 int object_locks_check(struct task *task, struct session *s, struct err *err) MUST_CHECK;
 
+/* Sets a mark on all nodes without waiting for them or for the object's users. New requests queue
+ * behind it, but it grants nothing, so correctness must not depend on it. It lasts until
+ * object_retract or the end of the transaction, and needs cluster version 13. */
+void object_announce(struct task *task, struct session *s, uint32_t oid, uint8_t mode);
+void object_retract(struct task *task, struct session *s, uint32_t oid, uint8_t mode);
+/* Waits, without blocking others, while another transaction has announced OBJECT_RESERVED. The wait
+ * is shown as one for `mode`. It ends early if that transaction needs this one to end. Fails on a
+ * lock timeout or cancellation. */
+int object_await_reservation(struct task *task, struct session *s, uint32_t oid, uint8_t mode,
+                             struct err *err) MUST_CHECK;
+
 /* Returns PostgreSQL's name for a lock mode, such as "AccessExclusiveLock". */
 const char *object_mode_name(uint8_t mode);
 

@@ -242,6 +242,20 @@ bool object_marks_find_conflict(struct object_marks *m, const struct kv_txn_id *
     return found;
 }
 
+bool object_marks_find_reservation(struct object_marks *m, const struct kv_txn_id *self,
+                                   uint32_t oid, mono_ns now, struct kv_txn_id *owner)
+{
+    lock_take(&m->lock);
+    const struct mark *at = intmap_get(&m->by_oid, oid);
+    while (at && (at->m.mode != OBJECT_RESERVED || at->m.until <= now ||
+                  object_txn_same(&at->m.owner, self)))
+        at = at->next;
+    if (at)
+        *owner = at->m.owner;
+    lock_give(&m->lock);
+    return at != NULL;
+}
+
 uint32_t object_marks_of(struct object_marks *m, node_id gateway, struct arena *arena,
                          struct object_mark **out)
 {

@@ -106,7 +106,8 @@ static bool is_listed(const struct buf *users, const uint8_t *user)
 }
 
 struct waiting {
-    struct buf users; /* The identities from the first answers. A process ID names its node. */
+    struct object_users *users; /* Those of the first answers. A process ID names its node. */
+    enum scope scope;
     bool has_listed;
     struct node_set nodes; /* The nodes that must be asked again. */
     struct kv_txn_id blockers[BLOCKERS_MAX];
@@ -119,45 +120,70 @@ static void read_answer(struct waiting *w, uint32_t from, const struct buf *answ
     for (size_t at = 1; at + USER_BYTES <= answer->len; at += USER_BYTES) {
         const uint8_t *user = answer->data + at;
         if (!w->has_listed)
-            buf_put(&w->users, user, IDENTITY_BYTES);
-        else if (!is_listed(&w->users, user))
+            buf_put(&w->users->identities, user, IDENTITY_BYTES);
+        else if (!is_listed(&w->users->identities, user))
             continue;
         struct kv_txn_id id = {load_le32(user + 12), load_le32(user + 16), load_le64(user + 20)};
         if (id.number && w->blocker_count < BLOCKERS_MAX)
             w->blockers[w->blocker_count++] = id;
+        w->users->pid = load_le32(user);
         is_busy = true;
     }
     if (!is_busy)
         w->nodes = node_set_minus(w->nodes, node_set_of(from));
 }
 
+static int poll_nodes(struct task *task, struct session *s, struct waiting *w, struct err *err)
+{
+    struct buf answer = {0};
+    struct search search = {w->scope, w->scope == SCOPE_OBJECT ? w->users->oid : s->db_oid, s,
+                            &answer};
+    int rc = 0;
+    w->blocker_count = w->users->pid = 0;
+    for (uint32_t to = 0; (to = node_set_next(w->nodes, to)) && !(rc = ask(task, search, to, err));)
+        read_answer(w, to, &answer);
+    w->has_listed = true;
+    buf_done(&answer);
+    return rc;
+}
+
+static int await_nodes(struct task *task, struct session *s, struct waiting w, uint8_t mode,
+                       struct err *err)
+{
+    struct object_wait wait;
+    int rc = 0;
+    w.nodes = store_nodes(s->node->store);
+    object_awaits(s, w.users->oid, mode);
+    object_wait_begin(s, w.users->oid, mode, &wait);
+    while (!rc && !(rc = poll_nodes(task, s, &w, err)) && !node_set_is_empty(w.nodes))
+        rc = object_wait_more(task, s, &wait, w.blockers, w.blocker_count, err);
+    object_wait_end(s);
+    object_awaits(s, 0, 0);
+    return rc;
+}
+
 static int await_scope(struct task *task, struct session *s, enum scope scope, uint32_t oid,
                        struct err *err)
 {
-    struct buf answer = {0};
-    struct search search = {scope, scope == SCOPE_OBJECT ? oid : s->db_oid, s, &answer};
-    struct waiting w = {.nodes = store_nodes(s->node->store)};
-    struct object_wait wait;
-    int rc = 0;
-    object_awaits(s, oid, KV_SHARE_UPDATE_EXCLUSIVE);
-    object_wait_begin(s, oid, KV_SHARE_UPDATE_EXCLUSIVE, &wait);
-    while (!rc) {
-        w.blocker_count = 0;
-        for (uint32_t to = 0; (to = node_set_next(w.nodes, to));) {
-            if ((rc = ask(task, search, to, err)))
-                break;
-            read_answer(&w, to, &answer);
-        }
-        w.has_listed = true;
-        if (rc || node_set_is_empty(w.nodes))
-            break;
-        rc = object_wait_more(task, s, &wait, w.blockers, w.blocker_count, err);
-    }
-    object_wait_end(s);
-    object_awaits(s, 0, 0);
-    buf_done(&answer);
-    buf_done(&w.users);
+    struct object_users users = {.oid = oid};
+    int rc = await_nodes(task, s, (struct waiting){&users, scope}, KV_SHARE_UPDATE_EXCLUSIVE, err);
+    buf_done(&users.identities);
     return rc;
+}
+
+int object_users_list(struct task *task, struct session *s, struct object_users *users,
+                      struct err *err)
+{
+    struct waiting w = {users, SCOPE_OBJECT, .nodes = store_nodes(s->node->store)};
+    buf_reset(&users->identities);
+    return poll_nodes(task, s, &w, err);
+}
+
+int object_users_await(struct task *task, struct session *s, struct object_users *users,
+                       struct err *err)
+{
+    struct waiting w = {users, SCOPE_OBJECT, .has_listed = true};
+    return await_nodes(task, s, w, KV_ACCESS_EXCLUSIVE, err);
 }
 
 int object_await_users(struct task *task, struct session *s, uint32_t oid, struct err *err)

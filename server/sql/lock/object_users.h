@@ -20,4 +20,18 @@ int object_await_users(struct task *task, struct session *s, uint32_t oid,
 int object_await_serializable(struct task *task, struct session *s, uint32_t oid,
                               struct err *err) MUST_CHECK;
 
+/* Some transactions that use an object. The caller sets `oid`, and frees `identities`. */
+struct object_users {
+    uint32_t oid;
+    struct buf identities;
+    uint32_t pid; /* The process of one that had not ended at the last look, or 0. */
+};
+
+/* Replaces the set with the other transactions that now hold a lock on the object. */
+int object_users_list(struct task *task, struct session *s, struct object_users *users,
+                      struct err *err) MUST_CHECK;
+/* Waits for the set as object_await_users does. The wait is shown as one for ACCESS EXCLUSIVE. */
+int object_users_await(struct task *task, struct session *s, struct object_users *users,
+                       struct err *err) MUST_CHECK;
+
 #endif

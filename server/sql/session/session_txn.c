@@ -61,8 +61,11 @@ struct kv_txn *session_kv(struct session *s)
     struct session_txn *t = &s->txn;
     struct kv_txn_options options = session_kv_options(s);
     /* A prepared transaction has no session, so the wait for it takes place in the storage. */
-    if (t->locks && t->locks->patience_ms)
+    if (t->locks && t->locks->patience_ms) {
         options.lock_timeout_ns = t->locks->patience_ms * 1000000;
+        /* The wait may end before deadlock_timeout, and its repetitions would hide a deadlock. */
+        options.deadlock_ns = 1000000;
+    }
     if (t->kv) {
         kv_txn_set_deadline(t->kv, options.deadline_ns, options.lock_timeout_ns);
         kv_txn_set_deadlock(t->kv, options.deadlock_ns);
