@@ -136,6 +136,8 @@ list_simulations() {
     simulation cluster_lists cluster --seeds 1..4 --lists
     simulation cluster_rewrites cluster --seeds 1..2 --changes retype,primary,foreign,tablets --backup \
         --optimizations online_rewrite_bytes=eager
+    simulation cluster_jobs cluster --seeds 60..62 --optimizations eager \
+        --changes concurrently,primary,tablets,retype,column,truncate,foreign
     simulation cluster_lists_eager cluster --seeds 5..7 --lists --optimizations eager
     simulation cluster_recovery cluster --seeds 1..12 --recovery
     simulation cluster_freeze cluster --seeds 1..1 --freeze

@@ -10,10 +10,10 @@ bool ddl_rewrite_handles(const struct ast_node *node);
 /* Creates a job and sets d->result->job_id if such a statement rewrites a large table and can do so
  * online. Otherwise runs the statement. */
 MUST_CHECK int ddl_rewrite_run(struct ddl *d, const struct ast_node *stmt, struct err *err);
-
-/* Returns whether a statement should run again because another schema change has failed its job
- * with `err`. If so, sends a notice and clears the error. */
-bool ddl_rewrite_restarts(struct session *s, uint32_t restart_count, struct err *err);
+/* Plans the statement of a job again, and appends the plan to `plan`. If the statement no longer
+ * needs a job or cannot be one, or if `refusal` gives a reason, it runs the statement instead. */
+MUST_CHECK int ddl_rewrite_replan(struct ddl *d, const struct ast_alter_table_stmt *stmt,
+                                  const char *refusal, struct buf *plan, struct err *err);
 
 extern const struct job_ops rewrite_job_ops;
 

@@ -1,6 +1,7 @@
 /* ddl_rewrite_job.c: runs the job of an online rewrite, and makes its switch. */
 #include <string.h>
 
+#include "base/config/optimization.h"
 #include "planner/catalog/deparse/inherit.h"
 #include "planner/catalog/physical.h"
 #include "server/sql/ddl/ddl_rewrite.h"
@@ -32,6 +33,67 @@ static struct kv_tables list_tables(const struct rewrite_plan *plan, uint32_t ki
             schemas[count++] = to->indexes[i].schema;
     }
     return (struct kv_tables){schemas, count};
+}
+
+/* Returns the tables whose changes the job reads. */
+static struct kv_tables list_followed(struct ddl *d, const struct rewrite_plan *plan)
+{
+    if (!plan->foreign_keys.count)
+        return list_tables(plan, SOURCES, d->arena);
+    struct kv_tables own = list_tables(plan, SOURCES | TARGETS, d->arena);
+    const struct kv_schema **all =
+        arena_array(d->arena, const struct kv_schema *, own.count + plan->locks.count);
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < plan->locks.count; i++) {
+        const struct cat_object *table = catalog_find(d->view->catalog, plan->locks.items[i]);
+        if (table && table->relation && table->relation->schema)
+            all[count++] = table->relation->schema;
+    }
+    for (uint32_t i = 0; i < own.count; i++)
+        all[count++] = own.schemas[i];
+    return (struct kv_tables){all, count};
+}
+
+/* Decodes the plan in a slot. If the slot is empty, the plan stays without tables. */
+static int load_slot(struct task *task, struct job *job, uint64_t slot, struct arena *arena,
+                     struct rewrite_plan *plan, struct err *err)
+{
+    struct buf bytes = {0};
+    int rc = job_load(task, job, slot, &bytes, NULL, err);
+    if (!rc && bytes.len)
+        rc = rewrite_plan_decode(buf_reader_of(bytes.data, bytes.len), arena, plan, err);
+    buf_done(&bytes);
+    return rc;
+}
+
+static int load_plan(struct task *task, struct job *job, struct arena *arena,
+                     struct rewrite_plan *plan, bool *is_first, struct err *err)
+{
+    int rc = load_slot(task, job, REWRITE_SLOT_PLAN, arena, plan, err);
+    *is_first = !plan->table_count;
+    if (rc || !*is_first)
+        return rc;
+    return rewrite_plan_decode(buf_reader_of(job->arguments, job->arguments_len), arena, plan, err);
+}
+
+/* Returns the statement with the current name of its table, or NULL after an error. */
+static struct ast_alter_table_stmt *parse_statement(struct rewrite *r, struct err *err)
+{
+    struct ddl *d = r->copy.d;
+    const struct cat_object *table = catalog_view_object(d->view, r->job->object_oid);
+    struct parse_result parsed;
+    if (parse_sql(r->plan.sql, strlen(r->plan.sql), d->arena, NULL, &parsed, err))
+        return NULL;
+    struct ast_alter_table_stmt *stmt = ast_to(alter_table_stmt, parsed.statements[0].node);
+    if (!table) {
+        err_set(err, ERR_UNDEFINED_TABLE, "table \"%s\" was dropped while it was being rewritten",
+                stmt->relation->name);
+        return NULL;
+    }
+    struct ast_range_var *name = ddl_partition_name(d, table);
+    name->only = stmt->relation->only;
+    stmt->relation = name;
+    return stmt;
 }
 
 static int check_sources(const struct rewrite *r, struct err *err)
@@ -100,20 +162,14 @@ static int run_statement(struct rewrite *r, struct err *err)
     const struct rewrite_plan *plan = &r->plan;
     const struct cat_object *table = catalog_view_object(d->view, r->job->object_oid);
     struct ddl_deferral done = {.mode = DEFERRAL_SWITCH, .weak_locks = plan->weak_locks};
-    struct parse_result parsed;
-    if (!table)
-        return rewrite_fail_changed(plan->tables[0].conversion.source, err);
-    if (parse_sql(plan->sql, strlen(plan->sql), d->arena, NULL, &parsed, err))
+    struct ast_alter_table_stmt *stmt = parse_statement(r, err);
+    if (!stmt)
         return err->code;
     for (uint32_t i = 0; i < plan->table_count; i++)
         ddl_oids_add(&done.tables, plan->tables[i].conversion.source->oid, d->arena);
     for (uint32_t i = 0; i < plan->sequence_count; i++)
         ddl_oids_add(&done.sequences, plan->sequences[i]->oid, d->arena);
-    struct ast_alter_table_stmt *stmt = ast_to(alter_table_stmt, parsed.statements[0].node);
-    struct ast_range_var *name = ddl_partition_name(d, table); /* It may have been renamed. */
-    name->only = stmt->relation->only;
-    stmt->relation = name;
-    if (!name->only && has_large_new_partition(d, plan, table))
+    if (!stmt->relation->only && has_large_new_partition(d, plan, table))
         return rewrite_fail_changed(table, err);
     d->deferral = &done;
     int rc = ddl_run_command(d, &stmt->node, err);
@@ -155,6 +211,8 @@ static int run_round(struct online_copy *copy, struct err *err)
     job_set_phase(r->job, copy->round.known ? "catching up" : "copying rows");
     if (rewrite_run_round(r, err))
         return err->code;
+    if (r->blocked_count >= OPTIMIZATION(rewrite_restarts))
+        return rewrite_fail_changed(r->plan.tables[0].conversion.source, err);
     /* After the first round, the targets are too far behind the other tables to be compared. */
     return copy->round.known ? rewrite_foreign_validate(r, err) : 0;
 }
@@ -172,63 +230,45 @@ static bool needs_one_worker(const struct rewrite_plan *plan)
     return plan->sequence_count;
 }
 
+/* Creates the staged tablets, in place of those of an earlier plan. */
+static int create_tablets(struct rewrite *r, struct kv_tables staged, struct err *err)
+{
+    struct ddl *d = r->copy.d;
+    struct rewrite_plan old = {0};
+    int rc = load_slot(d->task, r->job, REWRITE_SLOT_OLD_PLAN, d->arena, &old, err);
+    if (!rc && old.table_count)
+        rc = kv_stage_drop(d->task, r->copy.stage, list_tables(&old, TARGETS | KEY_MAPS, d->arena),
+                           err);
+    rewrite_plan_done(&old);
+    return rc ? rc : kv_stage_create(d->task, r->copy.stage, staged, err);
+}
+
 static int copy_and_switch(struct rewrite *r, struct err *err)
 {
     struct online_copy *copy = &r->copy;
     struct ddl *d = copy->d;
     struct kv_tables staged = list_tables(&r->plan, TARGETS | KEY_MAPS, d->arena);
-    uint64_t total = 0, rows, bytes;
+    uint64_t total = rewrite_foreign_estimate_rows(d, &r->plan), rows, bytes;
     copy->oids = r->plan.locks.items;
     copy->oid_count = r->plan.locks.count;
     copy->sources = list_tables(&r->plan, SOURCES, d->arena);
-    /* Only the validation of foreign keys uses the transaction of the switch during a round. */
-    copy->may_unlock_any_time = !r->plan.foreign_keys.count;
+    copy->held = list_followed(d, &r->plan);
     r->is_serial = needs_one_worker(&r->plan);
     for (uint32_t i = 0; i < copy->sources.count; i++) {
         kv_size_est(d->s->node->kv, copy->sources.schemas[i], &rows, &bytes);
         total += rows;
     }
     job_set_total(r->job, total);
-    if (check_sources(r, err) || rewrite_load_round(d->task, r, err))
+    online_copy_reserve(d->task, copy, true);
+    if (check_sources(r, err) || rewrite_load_round(d->task, r, err) ||
+        rewrite_foreign_load(r, err))
         return err->code;
     copy->stage->round = copy->round.number;
-    if ((copy->round.ts ? kv_stage_resume : kv_stage_create)(d->task, copy->stage, staged, err) ||
+    if ((copy->round.ts ? kv_stage_resume(d->task, copy->stage, staged, err)
+                        : create_tablets(r, staged, err)) ||
         online_copy_run(copy, err))
         return err->code;
     return switch_tables(r, err);
-}
-
-static int decode(const struct job *job, struct arena *arena, struct rewrite_plan *plan,
-                  struct err *err)
-{
-    return rewrite_plan_decode(buf_reader_of(job->arguments, job->arguments_len), arena, plan, err);
-}
-
-/* This transaction holds no lock before the switch. The workers commit the rows. */
-static int run_step(struct task *task, struct job *job, void *arg, struct err *err)
-{
-    struct session *s = job->s;
-    struct arena arena;
-    arena_init(&arena, &s->account);
-    struct ddl d = {
-        .task = task, .s = s, .arena = &arena, .result = &(struct command_result){.tag = ""}};
-    struct kv_stage stage = {.kv = s->node->kv, .job = job->id, .epoch = (uint32_t)job->epoch};
-    struct rewrite r = {.job = job};
-    r.copy = (struct online_copy){.d = &d, .stage = &stage, .run_round = run_round, .arg = &r};
-    int rc = ddl_begin(&d, err);
-    if (!rc)
-        rc = decode(job, &arena, &r.plan, err);
-    if (!rc)
-        rc = copy_and_switch(&r, err);
-    rewrite_foreign_done(&r);
-    rewrite_plan_done(&r.plan);
-    ddl_done(&d);
-    return rc;
-}
-
-static int run(struct task *task, struct job *job, struct err *err)
-{
-    return job_transact(task, job, run_step, NULL, err);
 }
 
 static int remove_sequences(struct task *task, struct job *job, void *arg, struct err *err)
@@ -240,15 +280,109 @@ static int remove_sequences(struct task *task, struct job *job, void *arg, struc
     return 0;
 }
 
+/* ---- starting again (A9) ---- */
+
+struct attempt {
+    bool must_replan, is_complete;
+    const char *refusal; /* If not NULL, it says why the job gives up copying online. */
+};
+
+static int replace_plan(struct rewrite *r, const struct buf *next, struct err *err)
+{
+    struct task *task = r->copy.d->task;
+    struct buf old = {0};
+    rewrite_plan_encode(&r->plan, &old);
+    bool has_failed = rewrite_reset_rounds(task, r, err) ||
+                      job_save(task, r->job, REWRITE_SLOT_OLD_PLAN, &old, 0, err) ||
+                      job_save(task, r->job, REWRITE_SLOT_PLAN, next, 0, err);
+    buf_done(&old);
+    return has_failed ? (int)err->code : 0;
+}
+
+static int replan(struct rewrite *r, struct attempt *attempt, struct err *err)
+{
+    struct ddl *d = r->copy.d;
+    struct buf next = {0};
+    const struct ast_alter_table_stmt *stmt = parse_statement(r, err);
+    if (!stmt)
+        return err->code;
+    job_set_phase(r->job, attempt->refusal ? "rewriting the locked table" : "starting again");
+    int rc = ddl_rewrite_replan(d, stmt, attempt->refusal, &next, err);
+    attempt->is_complete = !next.len;
+    if (!rc)
+        rc = remove_sequences(d->task, r->job, &r->plan, err);
+    if (!rc)
+        rc = next.len ? replace_plan(r, &next, err) : ddl_reshape(d, err);
+    buf_done(&next);
+    return rc || !attempt->is_complete ? rc : job_complete(d->task, r->job, err);
+}
+
+/* ---- the job ---- */
+
+/* This transaction holds no lock before the switch. The workers commit the rows. */
+static int run_step(struct task *task, struct job *job, void *arg, struct err *err)
+{
+    struct attempt *attempt = arg;
+    struct session *s = job->s;
+    struct arena arena;
+    arena_init(&arena, &s->account);
+    struct ddl d = {.task = task,
+                    .s = s,
+                    .arena = &arena,
+                    .result = &(struct command_result){.is_alone = true}};
+    struct kv_stage stage = {.kv = s->node->kv, .job = job->id, .epoch = (uint32_t)job->epoch};
+    struct rewrite r = {.job = job};
+    bool is_first;
+    r.copy = (struct online_copy){
+        .d = &d, .job = job, .stage = &stage, .run_round = run_round, .arg = &r};
+    int rc = ddl_begin(&d, err);
+    if (!rc)
+        rc = load_plan(task, job, &arena, &r.plan, &is_first, err);
+    if (!rc)
+        rc = attempt->must_replan ? replan(&r, attempt, err) : copy_and_switch(&r, err);
+    if (rc)
+        rc = online_copy_fail(&r.copy, err);
+    if (r.blocked_count >= OPTIMIZATION(rewrite_restarts))
+        attempt->refusal = "the statement calls a function that uses the table";
+    rewrite_foreign_done(&r);
+    rewrite_plan_done(&r.plan);
+    ddl_done(&d);
+    return rc;
+}
+
+static int run(struct task *task, struct job *job, struct err *err)
+{
+    for (int64_t restart_count = 1;; restart_count++) {
+        struct attempt attempt = {0};
+        int rc = job_transact(task, job, run_step, &attempt, err);
+        if (!rc || !rewrite_is_changed_error(err))
+            return rc;
+        struct err cause = *err;
+        err_clear(err);
+        if (!attempt.refusal && restart_count >= OPTIMIZATION(rewrite_restarts))
+            attempt.refusal = "other statements keep altering it";
+        attempt.must_replan = true;
+        rc = job_transact(task, job, run_step, &attempt, err);
+        if (rc || attempt.is_complete)
+            return rc;
+        session_notice(job->s, "NOTICE", ERR_OK, "%s, so the statement starts again",
+                       cause.message);
+        job_retreat(job, UINT64_MAX);
+    }
+}
+
 static int clean_up(struct task *task, struct job *job, struct err *err)
 {
     struct arena arena;
     struct rewrite_plan plan = {0};
     arena_init(&arena, &job->s->account);
-    int rc = decode(job, &arena, &plan, err);
+    bool is_first;
+    int rc = load_plan(task, job, &arena, &plan, &is_first, err);
+    struct kv_tables used = {0}; /* The empty list stands for all groups. */
+    if (!rc && is_first && !plan.foreign_keys.count)
+        used = list_tables(&plan, SOURCES | TARGETS | KEY_MAPS, &arena);
     if (!rc)
-        rc = kv_stage_close(task, job->s->node->kv, job->id,
-                            list_tables(&plan, SOURCES | TARGETS | KEY_MAPS, &arena), err);
+        rc = kv_stage_close(task, job->s->node->kv, job->id, used, err);
     if (!rc && plan.sequence_count && job->outcome != JOB_SUCCEEDED)
         rc = job_transact(task, job, remove_sequences, &plan, err);
     rewrite_plan_done(&plan);

@@ -331,14 +331,12 @@ static int try_online(struct ddl *d, const struct ast_alter_table_stmt *stmt, co
     return rc;
 }
 
-int ddl_rewrite_run(struct ddl *d, const struct ast_node *stmt, struct err *err)
+static int run_directly(struct ddl *d, const struct ast_node *stmt, const char *refusal,
+                        struct err *err)
 {
-    struct ddl_deferral direct = {.mode = DEFERRAL_DIRECT};
-    int rc = try_online(d, ast_to(alter_table_stmt, stmt), &direct.refusal, err);
-    if (rc || d->result->job_id)
-        return rc;
+    struct ddl_deferral direct = {.mode = DEFERRAL_DIRECT, .refusal = refusal};
     d->deferral = &direct;
-    rc = ddl_run_command(d, ast_copy(d->arena, stmt), err);
+    int rc = ddl_run_command(d, ast_copy(d->arena, stmt), err);
     d->deferral = NULL;
     /* Only now do all partitions have the column types of their parents. */
     for (uint32_t i = 0; !rc && i < direct.foreign_keys.count; i++) {
@@ -350,12 +348,28 @@ int ddl_rewrite_run(struct ddl *d, const struct ast_node *stmt, struct err *err)
     return rc;
 }
 
-bool ddl_rewrite_restarts(struct session *s, uint32_t restart_count, struct err *err)
+int ddl_rewrite_run(struct ddl *d, const struct ast_node *stmt, struct err *err)
 {
-    enum { RESTARTS_MAX = 10 };
-    if (restart_count == RESTARTS_MAX || !rewrite_is_changed_error(err))
-        return false;
-    session_notice(s, "NOTICE", ERR_OK, "%s, so the statement starts again", err->message);
-    err_clear(err);
-    return true;
+    const char *refusal = NULL;
+    int rc = try_online(d, ast_to(alter_table_stmt, stmt), &refusal, err);
+    return rc || d->result->job_id ? rc : run_directly(d, stmt, refusal, err);
+}
+
+int ddl_rewrite_replan(struct ddl *d, const struct ast_alter_table_stmt *stmt, const char *refusal,
+                       struct buf *plan, struct err *err)
+{
+    const struct ast_range_var *name = stmt->relation;
+    const struct cat_object *table = catalog_view_relation(d->view, name->schema, name->name);
+    struct rewrite_plan next = {.sql = ast_print(d->arena, &stmt->node),
+                                .now_us = d->s->txn.start_us};
+    if (bug_if(!table, err))
+        return err->code;
+    refusal = refusal ? refusal : find_refusal(d, stmt, table);
+    int rc = refusal ? 0 : dry_run(d, stmt, &next, &refusal, err);
+    if (!rc && catalog_view_relation(d->view, name->schema, name->name) != table)
+        rc = ddl_again(d, name->name, err);
+    if (!rc && next.table_count)
+        rewrite_plan_encode(&next, plan);
+    rewrite_plan_done(&next);
+    return rc || plan->len ? rc : run_directly(d, &stmt->node, refusal, err);
 }

@@ -14,7 +14,6 @@
 #include "server/sql/copy/copy.h"
 #include "server/sql/ddl/common/ddl.h"
 #include "server/sql/ddl/common/ddl_temp.h"
-#include "server/sql/ddl/ddl_rewrite.h"
 #include "server/sql/dispatch/forward.h"
 #include "server/sql/dispatch/statement.h"
 #include "server/sql/job/job_node.h"
@@ -478,11 +477,9 @@ static int run_ddl(struct task *task, struct utility_run *u, struct err *err)
     bool alone = u->last && u->top_level && txn_is_new(s);
     uint64_t mark = s->client->ops->mark(s->client);
     mono_ns until = env_mono_ns(task->env) + AGAIN_NS;
-    for (uint32_t restart_count = 0;;) {
+    for (;;) {
         bool begun = false;
         int rc = run_ddl_steps(task, u, &begun, err);
-        if (rc && alone && begun && ddl_rewrite_restarts(s, restart_count++, err))
-            continue;
         if (!rc && alone) {
             begun |= s->txn.advisory_steps != NULL; /* so do the session's own locks */
             rc = txn_commit(task, s, err);

@@ -118,6 +118,9 @@ static int call_run(struct job_runner *r, struct err *err)
 
 static bool may_pass(struct job_runner *r, int code)
 {
+    /* The node starts its own job again at a better time. */
+    if (r->record.is_internal && code == ERR_DEADLOCK_DETECTED)
+        return false;
     if (job_is_conflict(code))
         return ++r->futile_count < FUTILE_RUNS_MAX;
     /* A check must report a lost group rather than wait for it. */

@@ -58,6 +58,33 @@ static int use_object(struct ddl *d, uint32_t oid, uint8_t mode, struct err *err
     return 0;
 }
 
+/* A change waits for an online copy of its table, whose work it would undo (resharding.md, T20). */
+static int await_online_copy(struct ddl *d, uint32_t oid, uint8_t mode, struct err *err)
+{
+    const struct object_locks *locks = d->s->txn.locks;
+    bool only_locks = d->result && strcmp(d->result->tag, "LOCK TABLE") == 0;
+    if (only_locks || d->nowait || d->s->is_background || (locks && locks->patience_ms))
+        return 0;
+    return object_await_reservation(d->task, d->s, oid, mode, err);
+}
+
+/* Locks the catalog row, unless the table turns out to have another storage than `locked`. The
+ * holder of the lock on the new storage needs that row, so keeping it would cause a deadlock. */
+static int own_unless_moved(struct ddl *d, uint32_t oid, storage_id locked, struct err *err)
+{
+    uint32_t own_count = ddl_txn_need(d->s)->n_own, seq = kv_savepoint(d->txn);
+    if (ddl_own(d, oid, err))
+        return err->code;
+    const struct cat_object *now = catalog_find(d->view->catalog, oid);
+    if (!now || !rows_of(now) || rows_of(now)->id == locked)
+        return 0;
+    if (kv_rollback_to(d->task, d->txn, seq, err))
+        return err->code;
+    kv_unlock_since(d->task, d->txn, seq);
+    ddl_txn_need(d->s)->n_own = own_count;
+    return 0;
+}
+
 int ddl_lock_object(struct ddl *d, uint32_t oid, enum kv_table_lock mode, struct err *err)
 {
     const struct cat_object *known;
@@ -67,9 +94,12 @@ int ddl_lock_object(struct ddl *d, uint32_t oid, enum kv_table_lock mode, struct
     mode = ddl_deferral_lock_mode(d, oid, mode);
     if (mode <= KV_ROW_EXCLUSIVE)
         return use_object(d, oid, (uint8_t)mode, err);
+    if (await_online_copy(d, oid, (uint8_t)mode, err))
+        return err->code;
     /* Whom it waited for may have given the table another storage. Objects that this transaction
      * made are known to nobody else. */
     while (!held && (known = catalog_find(d->view->catalog, oid))) {
+        storage_id locked = rows_of(known) ? rows_of(known)->id : 0;
         cat_object_ref(known);
         int rc =
             object_lock(d->task, d->s, oid, rows_of(known), (uint8_t)mode, d->nowait, &held, err);
@@ -77,7 +107,7 @@ int ddl_lock_object(struct ddl *d, uint32_t oid, enum kv_table_lock mode, struct
         if (!rc && !held)
             rc = session_view_refresh(d->task, d->s, err);
         if (!rc && !d->changes_nothing)
-            rc = ddl_own(d, oid, err);
+            rc = locked && !held ? own_unless_moved(d, oid, locked, err) : ddl_own(d, oid, err);
         if (rc)
             return rc;
     }

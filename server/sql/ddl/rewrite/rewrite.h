@@ -54,12 +54,19 @@ MUST_CHECK int rewrite_check_source(const struct catalog_view *view, const struc
 
 /* ---- a run of the job ---- */
 
+/* The job's slots. Those below them belong to rewrite_round.c. */
+#define REWRITE_SLOT_PLAN (UINT64_C(1) << 32)         /* It replaces the job's arguments. */
+#define REWRITE_SLOT_OLD_PLAN (REWRITE_SLOT_PLAN + 1) /* Its tablets must be dropped. */
+#define REWRITE_SLOT_FOREIGN (REWRITE_SLOT_PLAN + 2)  /* Each foreign key has one from here on. */
+
 struct rewrite {
     struct job *job;
     struct rewrite_plan plan;
     struct online_copy copy;
     uint32_t recorded_round, finished_round;
-    bool is_serial; /* One worker copies all tablets. */
+    uint32_t blocked_count; /* The last rounds in which a worker waited for the switch's locks. */
+    uint32_t waiting_count; /* The workers that have long been waiting for a lock. */
+    bool is_serial;         /* One worker copies all tablets. */
     struct foreign_validation *validations;
 };
 
@@ -84,6 +91,8 @@ MUST_CHECK int rewrite_transact(struct task *task, struct rewrite *r, struct job
 void rewrite_show_object(struct ddl *d, const struct cat_object *object);
 /* Sets r->copy.round to the last round that was recorded, if there is one. */
 MUST_CHECK int rewrite_load_round(struct task *task, struct rewrite *r, struct err *err);
+/* Within a step of the job, discards the checkpoints of r->plan. */
+MUST_CHECK int rewrite_reset_rounds(struct task *task, struct rewrite *r, struct err *err);
 /* Runs or continues r->copy.round. */
 MUST_CHECK int rewrite_run_round(struct rewrite *r, struct err *err);
 
@@ -108,6 +117,11 @@ MUST_CHECK int rewrite_list_changes(struct rewrite_step *step, const struct kv_s
 MUST_CHECK int rewrite_fetch(struct rewrite_step *step, struct kv_scan_spec spec, hlc_time ts,
                              const struct buf *keys, rewrite_rows_fn *fn, void *arg,
                              struct err *err);
+/* Passes the next rows of a tablet as of `ts` to `fn`, until the step is full. Each row is followed
+ * by its key. */
+MUST_CHECK int rewrite_scan_next(struct rewrite_step *step, struct kv_scan_spec spec, hlc_time ts,
+                                 struct rewrite_cursor *cursor, rewrite_rows_fn *fn, void *arg,
+                                 struct err *err);
 /* Copies the next rows of the first round, until the step is full. */
 MUST_CHECK int rewrite_copy_rows(struct rewrite_step *step, const struct rewrite_table *t,
                                  struct rewrite_cursor *cursor, struct err *err);
@@ -125,7 +139,11 @@ struct ddl_oids rewrite_foreign_select(struct ddl *d, const struct rewrite_plan 
 /* Sets *out to `table` and its partitions, and returns their number. */
 uint32_t rewrite_foreign_parents(struct ddl *d, const struct cat_object *table,
                                  const struct cat_object ***out);
-/* Validates what has changed since the last call, which at first is everything. Under the locks of
+/* Returns the work that the validation adds to the job. */
+uint64_t rewrite_foreign_estimate_rows(struct ddl *d, const struct rewrite_plan *plan);
+/* Loads the state of the validation from the job's checkpoints. */
+MUST_CHECK int rewrite_foreign_load(struct rewrite *r, struct err *err);
+/* Validates what has changed since the last call, and more of the other rows. Under the locks of
  * the switch, it proves the foreign keys, fails with foreign_key_violation (23503), or unlocks. */
 MUST_CHECK int rewrite_foreign_validate(struct rewrite *r, struct err *err);
 void rewrite_foreign_done(struct rewrite *r);

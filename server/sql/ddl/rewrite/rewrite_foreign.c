@@ -1,9 +1,12 @@
 /* rewrite_foreign.c: validates foreign keys while both of their tables change (A8).
  *
  * A suspect is a key that is referenced but missing in some snapshot. It may only show that a
- * target lags behind the other table. The first validation reads both tables. Each later one looks
- * at the suspects and at the keys of changed rows. A suspect that remains under the locks of the
+ * target lags behind the other table. Each validation looks at the suspects, at the keys of changed
+ * rows, and at some rows that it has not seen yet. A suspect that remains under the locks of the
  * switch is a violation. Keys are kept as the text of a VALUES list.
+ *
+ *     slot := u64 ts, u64 storages, u32 suspect count, u8 is_incomplete, u8 is_scanning, u16 shard,
+ *             last key (sized), suspects
  */
 #include <stdio.h>
 #include <string.h>
@@ -24,7 +27,17 @@ struct foreign_validation {
     struct buf suspects;
     uint32_t suspect_count;
     bool is_incomplete; /* There were more suspects than were kept. */
+    bool is_scanning;   /* The referencing rows after the cursor have not been seen yet. */
+    struct rewrite_cursor cursor;
+    uint64_t row_count; /* The rows before the cursor, which count as work of the job. */
 };
+
+static void clear_validation(struct foreign_validation *validation)
+{
+    buf_done(&validation->suspects);
+    buf_done(&validation->cursor.after);
+    *validation = (struct foreign_validation){0};
+}
 
 struct validator {
     struct rewrite_step *step;
@@ -78,6 +91,44 @@ uint32_t rewrite_foreign_parents(struct ddl *d, const struct cat_object *table,
 {
     uint32_t count = inherit_family(d->view, table, d->arena, out);
     return is_partitioned(table) ? count : 1;
+}
+
+/* Returns whether the tables are too large for one query, which could not be resumed. */
+static bool is_stepwise(struct ddl *d, const struct cat_object *child,
+                        const struct cat_object *parent)
+{
+    const struct cat_object **parents;
+    uint64_t bytes = rewrite_estimate_bytes(d, catalog_find(d->view->catalog, child->oid));
+    for (uint32_t i = rewrite_foreign_parents(d, parent, &parents); i--;)
+        bytes += rewrite_estimate_bytes(d, catalog_find(d->view->catalog, parents[i]->oid));
+    return bytes >= (uint64_t)OPTIMIZATION(rewrite_stepwise_check_bytes);
+}
+
+static void show_targets(struct ddl *d, const struct rewrite_plan *plan)
+{
+    for (uint32_t i = 0; i < plan->table_count; i++)
+        rewrite_show_object(d, plan->tables[i].conversion.target);
+}
+
+uint64_t rewrite_foreign_estimate_rows(struct ddl *d, const struct rewrite_plan *plan)
+{
+    uint64_t total = 0, rows, bytes;
+    show_targets(d, plan);
+    for (uint32_t i = 0; i < plan->foreign_keys.count; i++) {
+        const struct cat_constraint *key;
+        const struct cat_object *child =
+            catalog_view_constraint(d->view, plan->foreign_keys.items[i], &key);
+        const struct cat_object *parent =
+            child ? catalog_view_object(d->view, key->ref_table) : NULL;
+        const struct cat_object *stored =
+            parent ? catalog_find(d->view->catalog, child->oid) : NULL;
+        if (!stored || !is_stepwise(d, child, parent))
+            continue;
+        kv_size_est(d->s->node->kv, stored->relation->schema, &rows, &bytes);
+        total += rows;
+    }
+    catalog_overlay_rollback(d->s->txn.overlay, d->seq);
+    return total;
 }
 
 /* ---- keys as text ---- */
@@ -296,27 +347,59 @@ static int check_rows(void *arg, struct batch *take_rows, struct err *err)
     return rc;
 }
 
+static struct kv_scan_spec key_columns_of(const struct validator *v, const struct cat_object *table)
+{
+    uint32_t *ids = arena_array(v->step->d->arena, uint32_t, v->key->n_columns);
+    struct kv_scan_spec spec = {.schema = table->relation->schema, .column_ids = ids};
+    for (; spec.n_columns < v->key->n_columns; spec.n_columns++) {
+        const char *name = column_of(v, v->is_parent_side, spec.n_columns)->name;
+        ids[spec.n_columns] = (uint32_t)cat_column_named(table->relation, name)->attnum;
+    }
+    return spec;
+}
+
+static void leave_finished_tablet(struct rewrite_cursor *cursor)
+{
+    if (!cursor->is_at_end)
+        return;
+    buf_done(&cursor->after);
+    *cursor = (struct rewrite_cursor){.shard = cursor->shard + 1};
+}
+
+/* Checks the next referencing rows, until a checkpoint is due. */
+static int scan_more(struct validator *v, struct err *err)
+{
+    struct rewrite_step *step = v->step;
+    struct foreign_validation *next = &v->next;
+    v->is_parent_side = false;
+    struct kv_scan_spec spec = key_columns_of(v, v->child);
+    do {
+        step->row_count = step->size_bytes = 0;
+        if (rewrite_scan_next(step, spec, next->ts, &next->cursor, check_rows, v, err))
+            return err->code;
+        next->row_count += step->row_count;
+        job_advance(step->worker, step->row_count);
+        if (job_yield(step->d->task, step->worker, err))
+            return err->code;
+        leave_finished_tablet(&next->cursor);
+        next->is_scanning = next->cursor.shard < spec.schema->n_shards && !next->is_incomplete;
+    } while (next->is_scanning && !job_is_save_due(step->worker));
+    return 0;
+}
+
 /* Checks the keys that changed rows have now, or had before on the referenced side. */
 static int check_changes(struct validator *v, const struct cat_object *table, hlc_time known,
                          struct err *err)
 {
     struct rewrite_step *step = v->step;
     struct copy_round round = {.known = known, .ts = v->next.ts};
-    uint32_t *ids = arena_array(step->d->arena, uint32_t, v->key->n_columns);
-    struct kv_scan_spec spec = {.schema = table->relation->schema, .column_ids = ids};
+    struct kv_scan_spec spec = key_columns_of(v, table);
     struct rewrite_cursor cursor = {0};
     struct buf keys = {0};
     int rc = 0;
-    for (; spec.n_columns < v->key->n_columns; spec.n_columns++) {
-        const char *name = column_of(v, v->is_parent_side, spec.n_columns)->name;
-        ids[spec.n_columns] = (uint32_t)cat_column_named(table->relation, name)->attnum;
-    }
     while (!rc && cursor.shard < spec.schema->n_shards) {
         rc = rewrite_list_changes(step, spec.schema, &round, &cursor, &keys, err);
-        if (cursor.is_at_end) {
-            buf_done(&cursor.after);
-            cursor = (struct rewrite_cursor){.shard = cursor.shard + 1};
-        }
+        leave_finished_tablet(&cursor);
         if (rc || (cursor.shard < spec.schema->n_shards && !rewrite_step_is_full(step)))
             continue;
         rc = rewrite_fetch(step, spec, v->is_parent_side ? known : round.ts, &keys, check_rows, v,
@@ -346,13 +429,16 @@ static int follow(struct validator *v, struct foreign_validation *last, struct e
     }
     bool starts_over = !last->ts || last->storages != v->next.storages ||
                        (last->is_incomplete && !last->suspect_count);
-    if (starts_over && v->step->rewrite->copy.is_locked)
+    if ((starts_over || last->is_scanning) && v->step->rewrite->copy.is_locked)
         return 0;
     if (kv_stmt_begin(d->task, d->txn, schemas, count + 1, NULL, &read, err))
         return err->code;
     v->next.ts = read.read_ts > last->ts ? read.read_ts : last->ts;
-    if (starts_over)
-        return find_suspects(v, NULL, err);
+    if (starts_over) {
+        job_retreat(v->step->worker, last->row_count);
+        return is_stepwise(d, v->child, v->parent) ? scan_more(v, err)
+                                                   : find_suspects(v, NULL, err);
+    }
     v->next.is_incomplete = last->is_incomplete;
     v->is_parent_side = false;
     if (check_keys(v, &last->suspects, err) || check_changes(v, v->child, last->ts, err))
@@ -361,7 +447,10 @@ static int follow(struct validator *v, struct foreign_validation *last, struct e
     for (uint32_t i = 0; i < count; i++)
         if (check_changes(v, parents[i], last->ts, err))
             return err->code;
-    return 0;
+    v->next.row_count = last->row_count;
+    v->next.cursor.shard = last->cursor.shard;
+    buf_put(&v->next.cursor.after, last->cursor.after.data, last->cursor.after.len);
+    return last->is_scanning ? scan_more(v, err) : 0;
 }
 
 /* Validates all foreign keys in a catalog in which the targets replace their sources. */
@@ -369,8 +458,7 @@ static int validate_step(struct rewrite_step *step, void *arg, struct err *err)
 {
     struct rewrite *r = step->rewrite;
     struct ddl *d = step->d;
-    for (uint32_t i = 0; i < r->plan.table_count; i++)
-        rewrite_show_object(d, r->plan.tables[i].conversion.target);
+    show_targets(d, &r->plan);
     for (uint32_t i = 0; i < r->plan.foreign_keys.count; i++) {
         struct validator v = {.step = step};
         v.child = catalog_view_constraint(d->view, r->plan.foreign_keys.items[i], &v.key);
@@ -380,21 +468,107 @@ static int validate_step(struct rewrite_step *step, void *arg, struct err *err)
             is_intact = !column_of(&v, true, k)->dropped;
         if (!is_intact)
             return rewrite_fail_changed(r->plan.tables[0].conversion.source, err);
-        if (follow(&v, &r->validations[i], err)) {
-            buf_done(&v.next.suspects);
-            return err->code;
-        }
-        buf_done(&r->validations[i].suspects);
+        int rc = follow(&v, &r->validations[i], err);
+        if (rc)
+            clear_validation(&v.next);
+        /* If the versions since the checkpoint are gone, the validation starts again. */
+        if (rc && rc != ERR_SNAPSHOT_TOO_OLD)
+            return rc;
+        err_clear(err);
+        clear_validation(&r->validations[i]);
         r->validations[i] = v.next;
     }
     return 0;
 }
 
+/* ---- checkpoints ---- */
+
+static int save_validation(struct task *task, struct job *worker, uint64_t slot,
+                           const struct foreign_validation *v, struct err *err)
+{
+    enum { RECORD_BYTES_MAX = 1000 << 10 }; /* Beyond it, the previous checkpoint stays. */
+    struct buf out = {0};
+    buf_put_le64(&out, v->ts);
+    buf_put_le64(&out, v->storages);
+    buf_put_le32(&out, v->suspect_count);
+    buf_put_u8(&out, v->is_incomplete);
+    buf_put_u8(&out, v->is_scanning);
+    buf_put_le16(&out, v->cursor.shard);
+    buf_put_sized(&out, v->cursor.after.data, v->cursor.after.len);
+    buf_put(&out, v->suspects.data, v->suspects.len);
+    int rc =
+        out.len <= RECORD_BYTES_MAX ? job_save(task, worker, slot, &out, v->row_count, err) : 0;
+    buf_done(&out);
+    return rc;
+}
+
+static int decode_validation(struct buf_reader in, struct foreign_validation *v, struct err *err)
+{
+    size_t len;
+    v->ts = buf_take_le64(&in);
+    v->storages = buf_take_le64(&in);
+    v->suspect_count = buf_take_le32(&in);
+    v->is_incomplete = buf_take_u8(&in);
+    v->is_scanning = buf_take_u8(&in);
+    v->cursor.shard = buf_take_le16(&in);
+    const uint8_t *key = buf_take_sized(&in, &len);
+    if (in.bad)
+        return err_set(err, ERR_DATA_CORRUPTED, "a checkpoint of a table rewrite is malformed");
+    buf_put(&v->cursor.after, key, len);
+    buf_put(&v->suspects, in.at, buf_reader_left(&in));
+    return 0;
+}
+
+/* Tells the driver what the checkpoints need. */
+static void update_driver(struct rewrite *r)
+{
+    r->copy.hold_max = 0;
+    r->copy.has_other_work = false;
+    for (uint32_t i = 0; i < r->plan.foreign_keys.count; i++) {
+        const struct foreign_validation *v = &r->validations[i];
+        r->copy.has_other_work |= !v->ts || v->is_scanning;
+        if (v->ts && (!r->copy.hold_max || v->ts < r->copy.hold_max))
+            r->copy.hold_max = v->ts;
+    }
+}
+
+int rewrite_foreign_load(struct rewrite *r, struct err *err)
+{
+    struct ddl *d = r->copy.d;
+    struct buf record = {0};
+    int rc = 0;
+    r->validations =
+        arena_array(d->arena, struct foreign_validation, r->plan.foreign_keys.count + 1);
+    for (uint32_t i = 0; !rc && i < r->plan.foreign_keys.count; i++) {
+        struct foreign_validation *v = &r->validations[i];
+        rc = job_load(d->task, r->job, REWRITE_SLOT_FOREIGN + i, &record, &v->row_count, err);
+        if (!rc && record.len)
+            rc = decode_validation(buf_reader_of(record.data, record.len), v, err);
+    }
+    buf_done(&record);
+    update_driver(r);
+    return rc;
+}
+
+/* ---- a validation after each round ---- */
+
 /* All queries must read the snapshot at which the list of changes ends. */
 static int validate_unlocked(struct task *task, struct job *worker, uint32_t unit, void *arg,
                              struct err *err)
 {
-    return rewrite_transact(task, arg, worker, KV_REPEATABLE_READ, validate_step, NULL, err);
+    struct rewrite *r = arg;
+    int rc = rewrite_transact(task, r, worker, KV_REPEATABLE_READ, validate_step, NULL, err);
+    for (uint32_t i = 0; !rc && i < r->plan.foreign_keys.count; i++)
+        rc = save_validation(task, worker, REWRITE_SLOT_FOREIGN + i, &r->validations[i], err);
+    update_driver(r);
+    return rc;
+}
+
+static int validate_locked(struct online_copy *copy, struct err *err)
+{
+    int rc = validate_step(&(struct rewrite_step){.rewrite = copy->arg, .d = copy->d}, NULL, err);
+    catalog_overlay_rollback(copy->d->s->txn.overlay, copy->d->seq);
+    return rc;
 }
 
 int rewrite_foreign_validate(struct rewrite *r, struct err *err)
@@ -403,13 +577,10 @@ int rewrite_foreign_validate(struct rewrite *r, struct err *err)
     uint32_t count = r->plan.foreign_keys.count;
     if (!count)
         return 0;
-    if (!r->validations)
-        r->validations = arena_array(d->arena, struct foreign_validation, count);
     job_set_phase(r->job, "validating foreign keys");
     if (!r->copy.is_locked)
         return job_for_each(d->task, r->job, 1, validate_unlocked, r, err);
-    int rc = validate_step(&(struct rewrite_step){.rewrite = r, .d = d}, NULL, err);
-    catalog_overlay_rollback(d->s->txn.overlay, d->seq);
+    int rc = online_copy_use_locks(&r->copy, validate_locked, err);
     for (uint32_t i = 0; !rc && i < count; i++)
         if (!r->validations[i].ts || r->validations[i].is_incomplete)
             return online_copy_unlock(d->task, &r->copy, err);
@@ -419,5 +590,5 @@ int rewrite_foreign_validate(struct rewrite *r, struct err *err)
 void rewrite_foreign_done(struct rewrite *r)
 {
     for (uint32_t i = 0; r->validations && i < r->plan.foreign_keys.count; i++)
-        buf_done(&r->validations[i].suspects);
+        clear_validation(&r->validations[i]);
 }

@@ -244,8 +244,8 @@ bool rewrite_is_changed_error(const struct err *err)
 
 int rewrite_fail_changed(const struct cat_object *table, struct err *err)
 {
-    err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "table \"%s\" %s", table->name, changed);
-    return err_hint(err, "Run the ALTER TABLE again.");
+    return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "table \"%s\" %s", table->name,
+                   changed);
 }
 
 int rewrite_check_source(const struct catalog_view *view, const struct rewrite_table *t,
@@ -254,8 +254,7 @@ int rewrite_check_source(const struct catalog_view *view, const struct rewrite_t
     const struct cat_object *planned = t->conversion.source;
     const struct cat_object *now = catalog_find(view->catalog, planned->oid);
     if (!now)
-        return err_set(err, ERR_UNDEFINED_TABLE,
-                       "table \"%s\" was dropped while it was being rewritten", planned->name);
+        return rewrite_fail_changed(planned, err);
     if (now->relation->storage != planned->relation->storage || now->owner != planned->owner ||
         rewrite_fingerprint(view, now) != rewrite_fingerprint(view, planned))
         return rewrite_fail_changed(now, err);

@@ -12,6 +12,8 @@
 
 /* While writers wait for the switch, a worker waits at most this long for a lock. */
 enum { LOCKED_WAIT_MS = 100 };
+/* While schema changes wait for the job, a worker waits at most this long for a lock. */
+enum { RESERVED_WAIT_MS = 3000 };
 
 /* ---- transactions ---- */
 
@@ -28,6 +30,7 @@ struct transaction {
     enum kv_isolation isolation;
     rewrite_step_fn *fn;
     void *arg;
+    uint64_t wait_ms;
 };
 
 static int run_step(struct task *task, struct job *worker, void *arg, struct err *err)
@@ -43,7 +46,8 @@ static int run_step(struct task *task, struct job *worker, void *arg, struct err
         return err->code;
     s->txn.isolation = (uint8_t)call->isolation;
     s->txn.start_us = r->plan.now_us; /* now() is the same for all rows. */
-    object_locks_need(s)->patience_ms = r->copy.is_locked ? LOCKED_WAIT_MS : 0;
+    object_locks_need(s)->patience_ms = call->wait_ms;
+    task->cls = r->copy.is_locked ? TASK_TXN : TASK_ANALYTICS;
     arena_init(&arena, &s->account);
     struct ddl d = {
         .task = task, .s = s, .arena = &arena, .result = &(struct command_result){.tag = ""}};
@@ -65,15 +69,32 @@ static int run_step(struct task *task, struct job *worker, void *arg, struct err
 int rewrite_transact(struct task *task, struct rewrite *r, struct job *worker,
                      enum kv_isolation isolation, rewrite_step_fn *fn, void *arg, struct err *err)
 {
-    struct transaction call = {r, isolation, fn, arg};
-    bool was_locked = r->copy.is_locked;
-    int rc = job_transact(task, worker, run_step, &call, err);
-    if (rc != ERR_LOCK_NOT_AVAILABLE || !was_locked)
+    struct transaction call = {r, isolation, fn, arg, LOCKED_WAIT_MS};
+    int rc;
+    if (r->copy.is_locked) {
+        if ((rc = job_transact(task, worker, run_step, &call, err)) != ERR_LOCK_NOT_AVAILABLE)
+            return rc;
+        /* A function in a conversion may need a table that the switch has locked. */
+        err_clear(err);
+        r->blocked_count += r->copy.is_locked;
+        if (online_copy_unlock(task, &r->copy, err))
+            return err->code;
+    }
+    uint64_t timeout_ms = (uint64_t)worker->s->settings->s.lock_timeout;
+    call.wait_ms = timeout_ms && timeout_ms <= RESERVED_WAIT_MS ? 0 : RESERVED_WAIT_MS;
+    rc = job_transact(task, worker, run_step, &call, err);
+    if (rc != ERR_LOCK_NOT_AVAILABLE || !call.wait_ms)
         return rc;
-    /* A function in a conversion may need a table that the switch has locked. */
+    /* The holder may be waiting for the job. Deadlock detection does not connect the job with its
+     * workers, so the holder must be let through. */
     err_clear(err);
-    rc = online_copy_unlock(task, &r->copy, err);
-    return rc ? rc : job_transact(task, worker, run_step, &call, err);
+    call.wait_ms = 0;
+    if (!r->waiting_count++)
+        online_copy_reserve(task, &r->copy, false);
+    rc = job_transact(task, worker, run_step, &call, err);
+    if (!--r->waiting_count)
+        online_copy_reserve(task, &r->copy, true);
+    return rc;
 }
 
 /* ---- the start of a round ---- */
@@ -91,6 +112,19 @@ int rewrite_load_round(struct task *task, struct rewrite *r, struct err *err)
         if (in.bad)
             rc = err_set(err, ERR_DATA_CORRUPTED, "a checkpoint of a table rewrite is malformed");
     }
+    buf_done(&record);
+    return rc;
+}
+
+static int save_round(struct task *task, struct job *job, const struct copy_round *round,
+                      bool is_finished, struct err *err)
+{
+    struct buf record = {0};
+    buf_put_le32(&record, round->number);
+    buf_put_le64(&record, round->known);
+    buf_put_le64(&record, round->ts);
+    buf_put_u8(&record, is_finished);
+    int rc = job_save(task, job, 0, &record, 0, err);
     buf_done(&record);
     return rc;
 }
@@ -115,7 +149,6 @@ static int begin_step(struct rewrite_step *step, void *is_finished, struct err *
     const struct rewrite_plan *plan = &step->rewrite->plan;
     const struct copy_round *round = &step->rewrite->copy.round;
     struct buf *keys = arena_array(step->d->arena, struct buf, plan->table_count);
-    struct buf record = {0};
     int rc = 0;
     for (uint32_t i = 0; !rc && round->known && i < plan->table_count; i++)
         rc = list_table(step, &plan->tables[i], &keys[i], err);
@@ -127,14 +160,7 @@ static int begin_step(struct rewrite_step *step, void *is_finished, struct err *
             rc = rewrite_insert_rows(step, &plan->tables[i], &keys[i], err);
         buf_done(&keys[i]);
     }
-    buf_put_le32(&record, round->number);
-    buf_put_le64(&record, round->known);
-    buf_put_le64(&record, round->ts);
-    buf_put_u8(&record, fits);
-    if (!rc)
-        rc = job_save(step->d->task, step->worker, 0, &record, 0, err);
-    buf_done(&record);
-    return rc;
+    return rc ? rc : save_round(step->d->task, step->worker, round, fits, err);
 }
 
 static int begin_round(struct task *task, struct job *worker, uint32_t unit, void *arg,
@@ -227,7 +253,8 @@ static int pass_tablet(struct task *task, struct job *worker, uint32_t unit, voi
     while (!rc && !p.cursor.is_at_end &&
            !(rc = rewrite_transact(task, r, worker, KV_READ_COMMITTED, tablet_step, &p, err))) {
         job_advance(worker, p.copied_count);
-        rc = r->copy.is_locked ? 0 : job_yield(task, worker, err);
+        /* The later rounds run at full speed, because they have to overtake the writers. */
+        rc = r->copy.round.known ? task_check(task, err) : job_yield(task, worker, err);
     }
     buf_done(&p.cursor.after);
     return rc;
@@ -258,6 +285,21 @@ static int run_pass(struct rewrite *r, bool inserts, struct err *err)
         err_clear(err);
     }
     return job_for_each(task, r->job, 1, pass_serially, &pass, err);
+}
+
+int rewrite_reset_rounds(struct task *task, struct rewrite *r, struct err *err)
+{
+    const struct buf empty = {0};
+    uint64_t slot = 1;
+    int rc = rewrite_load_round(task, r, err);
+    for (uint32_t i = 0; i < r->plan.table_count; i++)
+        for (uint32_t left = count_tablets(&r->plan.tables[i]); !rc && left; left--)
+            rc = job_save(task, r->job, slot++, &empty, 0, err);
+    for (uint32_t i = 0; !rc && i < r->plan.foreign_keys.count; i++)
+        rc = job_save(task, r->job, REWRITE_SLOT_FOREIGN + i, &empty, 0, err);
+    /* The number keeps rising, because the groups refuse earlier rounds (resharding.md, T13). */
+    struct copy_round none = {.number = r->recorded_round + 1};
+    return rc ? rc : save_round(task, r->job, &none, true, err);
 }
 
 int rewrite_run_round(struct rewrite *r, struct err *err)

@@ -65,6 +65,23 @@ int rewrite_list_changes(struct rewrite_step *step, const struct kv_schema *sche
     return rc;
 }
 
+static void advance_cursor(struct rewrite_step *step, struct rewrite_cursor *cursor,
+                           const struct batch *rows)
+{
+    uint32_t count = batch_count(rows);
+    struct bytes_view last =
+        vec_datum(&rows->cols[rows->n_cols - 1], batch_row(rows, count - 1)).u.bytes;
+    buf_reset(&cursor->after);
+    buf_put(&cursor->after, view_data(&last), last.len);
+    step->row_count += count;
+    for (const struct vec *v = rows->cols; v < rows->cols + rows->n_cols; v++) {
+        step->size_bytes += count * sizeof(uint64_t);
+        for (uint32_t i = 0; v->kind == PHYS_BYTES && i < count; i++)
+            if (!vec_is_null(v, batch_row(rows, i)))
+                step->size_bytes += vec_datum(v, batch_row(rows, i)).u.bytes.len;
+    }
+}
+
 /* Passes the scan's batches to `fn`. With a cursor, it stops when the step is full. */
 static int scan(struct rewrite_step *step, const struct kv_scan_spec *spec, hlc_time ts,
                 struct rewrite_cursor *cursor, rewrite_rows_fn *fn, void *arg, struct err *err)
@@ -100,11 +117,31 @@ static int scan(struct rewrite_step *step, const struct kv_scan_spec *spec, hlc_
             break;
         for (uint32_t c = 0; c < batch->n_cols; c++)
             vec_flatten(&batch->cols[c], batch->sel, batch->n_sel, batch->arena);
+        if (cursor && batch_count(batch))
+            advance_cursor(step, cursor, batch);
         rc = fn(arg, batch, err);
-        if (!rc && d != copy->d)
+        if (!rc)
             rc = online_copy_tick(d->task, copy, err);
     }
     kv_scan_close(d->task, rows);
+    return rc;
+}
+
+int rewrite_scan_next(struct rewrite_step *step, struct kv_scan_spec spec, hlc_time ts,
+                      struct rewrite_cursor *cursor, rewrite_rows_fn *fn, void *arg,
+                      struct err *err)
+{
+    struct buf start = {0};
+    if (cursor->after.len) { /* A zero byte makes the smallest key after the last one. */
+        buf_put(&start, cursor->after.data, cursor->after.len);
+        buf_put_u8(&start, 0);
+    }
+    spec.spans = &(struct kv_span){.start = start.data, .start_len = (uint32_t)start.len};
+    spec.shards = &cursor->shard;
+    spec.n_spans = spec.n_shards = 1;
+    spec.ordered = spec.with_key = true;
+    int rc = scan(step, &spec, ts, cursor, fn, arg, err);
+    buf_done(&start);
     return rc;
 }
 
@@ -161,7 +198,6 @@ struct converter {
     struct exec_plan *plan;
     const struct err *refusal; /* The role may not call a function of the plan. */
     struct kv_read read;
-    struct rewrite_cursor *cursor; /* Only the first round has one. */
     struct buf old_keys, new_keys;
 };
 
@@ -286,28 +322,10 @@ static int take_from_map(void *arg, struct batch *take_entries, struct err *err)
 
 /* ---- inserting and removing ---- */
 
-static void advance_cursor(struct converter *c, const struct batch *rows)
-{
-    uint32_t count = batch_count(rows);
-    struct bytes_view last =
-        vec_datum(&rows->cols[rows->n_cols - 1], batch_row(rows, count - 1)).u.bytes;
-    buf_reset(&c->cursor->after);
-    buf_put(&c->cursor->after, view_data(&last), last.len);
-    c->step->row_count += count;
-    for (const struct vec *v = rows->cols; v < rows->cols + rows->n_cols; v++) {
-        c->step->size_bytes += count * sizeof(uint64_t);
-        for (uint32_t i = 0; v->kind == PHYS_BYTES && i < count; i++)
-            if (!vec_is_null(v, batch_row(rows, i)))
-                c->step->size_bytes += vec_datum(v, batch_row(rows, i)).u.bytes.len;
-    }
-}
-
 static int insert(void *arg, struct batch *take_rows, struct err *err)
 {
     struct converter *c = arg;
     uint32_t count = batch_count(take_rows);
-    if (c->cursor && count)
-        advance_cursor(c, take_rows);
     if (!c->table->key_map || !count)
         return convert(c, take_rows, err);
     struct buf map_keys = {0};
@@ -325,22 +343,12 @@ static int insert(void *arg, struct batch *take_rows, struct err *err)
 int rewrite_copy_rows(struct rewrite_step *step, const struct rewrite_table *t,
                       struct rewrite_cursor *cursor, struct err *err)
 {
-    struct converter c = {.step = step, .table = t, .action = CONVERT_INSERT, .cursor = cursor};
-    struct kv_scan_spec spec = full_rows_of(step->d, t->conversion.source);
-    struct buf start = {0};
-    if (cursor->after.len) { /* A zero byte makes the smallest key after the last one. */
-        buf_put(&start, cursor->after.data, cursor->after.len);
-        buf_put_u8(&start, 0);
-    }
-    spec.spans = &(struct kv_span){.start = start.data, .start_len = (uint32_t)start.len};
-    spec.shards = &cursor->shard;
-    spec.n_spans = spec.n_shards = 1;
-    spec.ordered = true;
+    struct converter c = {.step = step, .table = t, .action = CONVERT_INSERT};
     int rc = open_converter(&c, err);
     if (!rc)
-        rc = scan(step, &spec, step->rewrite->copy.round.ts, cursor, insert, &c, err);
+        rc = rewrite_scan_next(step, full_rows_of(step->d, t->conversion.source),
+                               step->rewrite->copy.round.ts, cursor, insert, &c, err);
     close_converter(&c);
-    buf_done(&start);
     return rc;
 }
 

@@ -18,7 +18,6 @@
 #include "server/sql/ddl/common/ddl_int.h"
 #include "server/sql/ddl/rows/ddl_reshard.h"
 #include "server/sql/monitor/progress.h"
-#include "storage/kv_history.h"
 #include "storage/kv_schema.h"
 
 #define MS UINT64_C(1000000)
@@ -324,19 +323,13 @@ static int run_units(struct reshard_copy *c, struct err *err)
 static int run_round(struct online_copy *driver, struct err *err)
 {
     struct reshard_copy *c = driver->arg;
-    struct ddl *d = driver->d;
     c->unit_count = c->next_unit = 0;
     for (uint32_t i = 0; i < c->copy_count; i++) {
         c->copies[i].known = driver->round.known;
         c->unit_count += c->copies[i].from->n_shards;
     }
     job_set_phase(c->job, driver->round.known ? "copying changes" : "copying rows");
-    /* The hold protects the source, so the other groups can go on collecting garbage. */
-    kv_history_keep(d->txn, 0);
-    if (save_plan(c, err) || run_units(c, err))
-        return err->code;
-    job_set_phase(c->job, driver->is_locked ? "switching" : "waiting for the table lock");
-    return 0;
+    return save_plan(c, err) ? (int)err->code : run_units(c, err);
 }
 
 int reshard_copy_run(struct ddl *d, struct reshard_copy *copy, const struct cat_object *old,
@@ -351,13 +344,13 @@ int reshard_copy_run(struct ddl *d, struct reshard_copy *copy, const struct cat_
                              .round = copy->driver.round,
                              .run_round = run_round,
                              .arg = copy,
-                             .may_unlock_any_time = true,
+                             .job = copy->job,
                              .attempts_max = d->s->is_background ? DDL_RESHARD_TRIES : 0};
     if (reshard_copy_can_resume(copy, old, new) ? resume(copy, new, err) : start(copy, new, err))
         return err->code;
     for (uint32_t i = 0; i < copy->copy_count; i++)
         copy->copies[i].from = schema_at(old->relation, i);
-    copy->driver.sources = (struct kv_tables){&copy->copies[0].from, 1};
+    copy->driver.held = copy->driver.sources = (struct kv_tables){&copy->copies[0].from, 1};
     progress_set_phase(d->s, PHASE_COPYING, old->oid, 0, NULL);
     if (online_copy_run(&copy->driver, err))
         return err->code;

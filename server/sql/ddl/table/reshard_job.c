@@ -194,10 +194,11 @@ static int take_step(struct task *task, struct job *job, void *arg, struct err *
     bool has_failed =
         ddl_begin(&d, err) || job_load(task, job, SLOT_MEMBER, &position, NULL, err) ||
         reshard_copy_load(task, &copy, &arena, err) || reshard_next(&d, &copy, &position, run, err);
+    int rc = has_failed ? online_copy_fail(&copy.driver, err) : 0;
     reshard_copy_done(&copy);
     buf_done(&position);
     ddl_done(&d);
-    return has_failed ? (int)err->code : 0;
+    return rc;
 }
 
 static int run_job(struct task *task, struct job *job, struct err *err)
