@@ -1,7 +1,7 @@
 #!/bin/sh
 # Cumulative statistics do not fall, through any node, when a node crashes, stops or is removed.
 . "$(dirname "$0")/common.sh"
-# With this interval, a node rarely saves its counts, so after a crash they come from its peers.
+# With this interval, a node rarely saves its counts on its own.
 export CORES=2 SETTINGS='history_interval = 60000'
 NODES=4 start_cluster "$1"
 
@@ -24,6 +24,7 @@ for n in 1 2 3 4; do work $n; done
 counts 'all nodes answer' 3 4
 kill_node 3
 counts 'only the dead node had been asked' 2 4
+rm -f "$(node_store 3)"/STATISTICS.* # A power failure loses them, so the counts come from the peers.
 start_node 3
 wait_healthy
 counts 'after a crash' 3 4
@@ -41,6 +42,16 @@ check 'plans remain' t "$(on 1 "SELECT count(plan) > 0 FROM cairn_stat_plans WHE
 check 'absent nodes have no sessions' 1 "$(on 1 'SELECT sum(numbackends) FROM pg_stat_database')"
 check 'the crash is an event' 3 "$(on 1 "SELECT node_id FROM cairn_history_events WHERE detail ~ 'after a crash'")"
 check 'so is the removal' t "$(on 1 "SELECT count(*) > 0 FROM cairn_history_events WHERE category = 'membership'")"
+
+for n in 1 2 3; do work $n; done
+counts 'before a crash of all nodes' 3 8
+for n in 1 2 3; do kill_node $n; done
+for n in 1 2; do start_node $n; done
+for n in 1 2; do eventually on $n 'SELECT 1'; done
+counts 'after that crash, without the node that was asked' 1 8
+start_node 3
+wait_healthy
+counts 'after that crash, with all nodes' 3 8
 
 on 1 'SELECT pg_stat_statements_reset(), pg_stat_reset()' >/dev/null
 check 'a reset covers the removed node' '|0' "$(on 2 "$totals" | cut -d '|' -f 1,2)"

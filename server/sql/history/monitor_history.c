@@ -314,13 +314,11 @@ void monitor_history_close(struct task *task, struct sql_node *node)
     struct monitor_history *h = node->history;
     if (!h)
         return;
-    struct err logged;
     stop_fiber(task, h->watcher);
     stop_fiber(task, h->writer);
     stop_fiber(task, h->recorder);
     journal_close(task, node);
-    if (!store_log_stalled_ms(node->store))
-        (void)!ledger_save(task, node, &logged);
+    ledger_close(task, node);
     take_sample(task, h);
     save(task, h);
     for (uint32_t i = 0; i < node->runtime->core_count; i++)

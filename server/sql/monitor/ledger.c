@@ -1,11 +1,9 @@
 /* ledger.c: stores and exchanges the reports of nodes. Only core 0 touches the ledger.
  *
- *     report    0 node (u16)   2 kind (u8)   3 stamp (u64)   11 records (sized, record_codec.h)
- *     file      reports, in a sealed_file.h
+ *     file      reports (report_table.h), in a sealed_file.h
  *     request   0 version (u8)   1 the wanted kinds, as GATHER bits (u8)
  *               2 whether the receiver's own reports are wanted (u8)
- *               3 for each node number and wanted kind, the stamp above which a report is wanted
- *               (varint), and then reports for the receiver to keep
+ *               3 stamps, and then reports for the receiver to keep
  *     reply     reports
  */
 #include "server/sql/monitor/ledger.h"
@@ -15,20 +13,15 @@
 #include "base/mem.h"
 #include "base/runtime/sync.h"
 #include "server/sql/monitor/counters.h"
+#include "server/sql/monitor/recent_reports.h"
 #include "server/sql/monitor/record_codec.h"
 #include "server/sql/monitor/sealed_file.h"
 #include "storage/tablet/node_fan_out.h"
 #include "storage/tablet/store.h"
 
 enum { METHOD_LEDGER = 217, KEEPER_COUNT = 2, RECORD_WORK_UNITS = 50 };
-enum { KIND_COUNT = RECORD_NODE + 1, ALL_KINDS = GATHER(KIND_COUNT) - 1 };
 /* Between reads, the statements of other nodes take at most this much. */
 enum { STATEMENT_BYTES_MAX = 32 << 20, MEMORY_SHARE = 32 };
-
-struct report {
-    uint64_t stamp; /* It is 0 if there is no report. */
-    struct buf records;
-};
 
 struct ledger {
     struct sql_node *node;
@@ -38,7 +31,8 @@ struct ledger {
     uint32_t self; /* It is 0 until the ledger is open. */
     uint32_t reader_count;
     bool is_unsaved;
-    struct report reports[NODE_SET_MAX + 1][KIND_COUNT];
+    struct report_table table;
+    struct recent_reports recent;
 };
 
 /* ---- reports ---- */
@@ -67,57 +61,17 @@ static void encode_records(struct task *task, const struct record_set *set, stru
     }
 }
 
-static void replace_report(struct report *report, uint64_t stamp, struct buf *take_records)
-{
-    if (stamp <= report->stamp) {
-        buf_done(take_records);
-        return;
-    }
-    buf_done(&report->records);
-    *report = (struct report){stamp, *take_records};
-}
-
-static void put_report(const struct ledger *l, uint32_t id, uint32_t kind, struct buf *out)
-{
-    const struct report *report = &l->reports[id][kind];
-    buf_put_le16(out, (uint16_t)id);
-    buf_put_u8(out, (uint8_t)kind);
-    buf_put_le64(out, report->stamp);
-    buf_put_sized(out, report->records.data, report->records.len);
-}
-
-static void put_reports(const struct ledger *l, uint32_t id, uint32_t kinds, struct buf *out)
-{
-    for (uint32_t kind = 0; kind < KIND_COUNT; kind++)
-        if (kinds & GATHER(kind) && l->reports[id][kind].stamp)
-            put_report(l, id, kind, out);
-}
-
 /* Keeps the reports that are newer than the ledger's. Returns false if the bytes are invalid. */
 static bool take_reports(struct ledger *l, struct buf_reader in)
 {
-    while (!in.bad && buf_reader_left(&in)) {
-        uint32_t id = buf_take_le16(&in), kind = buf_take_u8(&in);
-        uint64_t stamp = buf_take_le64(&in);
-        size_t len;
-        const uint8_t *bytes = buf_take_sized(&in, &len);
-        if (in.bad || !id || id > NODE_SET_MAX || kind >= KIND_COUNT)
-            return false;
-        if (id == l->self)
-            continue;
-        struct buf records = {0};
-        buf_put(&records, bytes, len);
-        l->is_unsaved |= stamp > l->reports[id][kind].stamp;
-        replace_report(&l->reports[id][kind], stamp, &records);
-    }
-    return !in.bad;
+    return report_table_take(&l->table, in, l->self, &l->is_unsaved);
 }
 
 static void renew_own_reports(struct task *task, struct ledger *l, uint32_t parts)
 {
     task_mask(task); /* A report must not lack a core. */
     mutex_lock_always(task, &l->reporting);
-    for (uint32_t kind = 0; kind < KIND_COUNT; kind++) {
+    for (uint32_t kind = 0; kind < REPORT_KIND_COUNT; kind++) {
         if (!(parts & GATHER(kind)))
             continue;
         struct record_set set;
@@ -127,9 +81,9 @@ static void renew_own_reports(struct task *task, struct ledger *l, uint32_t part
         encode_records(task, &set, &records);
         record_set_done(&set);
         /* The gap leaves room for the stamps that ledger_edit gives to the previous report. */
-        struct report *report = &l->reports[l->self][kind];
+        struct report *report = &l->table.reports[l->self][kind];
         uint64_t now_us = env_wall_us(task->env), least = report->stamp + 1000;
-        replace_report(report, now_us > least ? now_us : least, &records);
+        report_table_replace(report, now_us > least ? now_us : least, &records);
     }
     mutex_unlock(task, &l->reporting);
     task_unmask(task);
@@ -142,7 +96,7 @@ static void trim_statements(struct ledger *l)
     room = room < STATEMENT_BYTES_MAX ? room : STATEMENT_BYTES_MAX;
     for (uint32_t i = 1; !l->reader_count && i <= NODE_SET_MAX; i++) {
         uint32_t id = (l->self + NODE_SET_MAX + 1 - i) % (NODE_SET_MAX + 1);
-        struct report *report = &l->reports[id][RECORD_STATEMENT];
+        struct report *report = &l->table.reports[id][RECORD_STATEMENT];
         if (report->records.len <= room) {
             room -= report->records.len;
         } else {
@@ -150,6 +104,13 @@ static void trim_statements(struct ledger *l)
             *report = (struct report){0};
         }
     }
+}
+
+/* Makes the reports survive a crash of the process now, and a power failure after the next save. */
+static void keep_reports(struct task *task, struct ledger *l, uint32_t kinds)
+{
+    l->is_unsaved = true;
+    recent_reports_write(task, &l->recent, kinds);
 }
 
 /* ---- between nodes ---- */
@@ -168,16 +129,16 @@ static void answer(struct task *task, void *arg)
     uint32_t version = buf_take_u8(&s->request), kinds = buf_take_u8(&s->request);
     if (version != MONITOR_MESSAGE_VERSION)
         return;
-    if (buf_take_u8(&s->request)) {
+    bool wants_new = buf_take_u8(&s->request);
+    if (wants_new) {
         renew_own_reports(task, l, kinds);
-        put_reports(l, l->self, kinds, s->reply);
+        report_table_put(&l->table, l->self, kinds, s->reply);
     }
-    for (uint32_t id = 1; id <= NODE_SET_MAX; id++)
-        for (uint32_t kind = 0; kind < KIND_COUNT; kind++)
-            if (kinds & GATHER(kind) && l->reports[id][kind].stamp > buf_take_varint(&s->request))
-                put_report(l, id, kind, s->reply);
+    report_table_put_newer(&l->table, kinds, &s->request, s->reply);
     s->is_valid = take_reports(l, s->request);
     trim_statements(l);
+    if (wants_new)
+        keep_reports(task, l, kinds);
 }
 
 static int serve(struct task *task, void *ctx, const struct rpc_in *in, struct rpc_out *out,
@@ -214,14 +175,9 @@ static int ask_member(struct task *task, void *arg, uint32_t to, struct err *err
     buf_put_u8(&request, MONITOR_MESSAGE_VERSION);
     buf_put_u8(&request, (uint8_t)x->wanted_kinds);
     buf_put_u8(&request, x->wants_new);
-    for (uint32_t id = 1; id <= NODE_SET_MAX; id++)
-        for (uint32_t kind = 0; kind < KIND_COUNT; kind++)
-            if (x->wanted_kinds & GATHER(kind))
-                buf_put_varint(&request, node_set_has(x->unwanted, id)
-                                             ? UINT64_MAX
-                                             : l->reports[id][kind].stamp);
+    report_table_put_stamps(&l->table, x->wanted_kinds, x->unwanted, &request);
     for (uint32_t id = 0; node_set_has(x->keepers, to) && (id = node_set_next(x->given, id));)
-        put_reports(l, id, x->given_kinds, &request);
+        report_table_put(&l->table, id, x->given_kinds, &request);
     bool has_answer = gather_ask(task, l->node, to, METHOD_LEDGER, &request, &reply);
     if (has_answer) {
         has_answer = !reply.msg_len || take_reports(l, buf_reader_of(reply.msg, reply.msg_len));
@@ -287,18 +243,18 @@ static void collect_reports(struct task *task, void *arg)
         ask_members(task, &(struct exchange){l, x->wanted_kinds, .unwanted = r->present,
                                              .missing = x->missing});
     for (uint32_t id = 1; id <= NODE_SET_MAX; id++)
-        for (uint32_t kind = 0; kind < KIND_COUNT; kind++)
-            if (x->wanted_kinds & GATHER(kind) && l->reports[id][kind].records.len)
-                buf_put(&r->records[id], l->reports[id][kind].records.data,
-                        l->reports[id][kind].records.len);
+        for (uint32_t kind = 0; kind < REPORT_KIND_COUNT; kind++)
+            if (x->wanted_kinds & GATHER(kind) && l->table.reports[id][kind].records.len)
+                buf_put(&r->records[id], l->table.reports[id][kind].records.data,
+                        l->table.reports[id][kind].records.len);
     l->reader_count--;
-    l->is_unsaved = true; /* What a client has seen should also survive a crash of all nodes. */
     trim_statements(l);
+    keep_reports(task, l, x->wanted_kinds);
 }
 
 bool ledger_covers(const struct sql_node *node, uint32_t parts)
 {
-    return !(parts & ~(uint32_t)(ALL_KINDS | GATHER_TEXTS | GATHER_BY_NODE)) &&
+    return !(parts & ~(uint32_t)(REPORT_ALL_KINDS | GATHER_TEXTS | GATHER_BY_NODE)) &&
            atomic_load(&node->accepting) && store_level(node->store) >= HISTORY_LEVEL;
 }
 
@@ -306,8 +262,9 @@ int ledger_gather(struct task *task, struct sql_node *node, uint32_t parts, stru
                   struct node_set *missing, struct err *err)
 {
     struct reading *r = mem_zalloc(1, sizeof *r);
-    r->exchange = (struct exchange){node->ledger, parts & ALL_KINDS, parts & ALL_KINDS,
-                                    .wants_new = true, .missing = *missing};
+    r->exchange =
+        (struct exchange){node->ledger, parts & REPORT_ALL_KINDS, parts & REPORT_ALL_KINDS,
+                          .wants_new = true, .missing = *missing};
     core_call(task, node->runtime->cores[0], TASK_TXN, collect_reports, r);
     for (uint32_t id = 1; id <= NODE_SET_MAX; id++)
         if (!(parts & GATHER_BY_NODE) && !node_set_has(r->present, id))
@@ -344,7 +301,7 @@ static void edit_report(struct task *task, const struct editing *e, struct repor
     e->edit(&set, e->arg);
     encode_records(task, &set, &records);
     record_set_done(&set);
-    replace_report(report, stamp + 1, &records);
+    report_table_replace(report, stamp + 1, &records);
 }
 
 static void edit_reports(struct task *task, void *arg)
@@ -353,11 +310,11 @@ static void edit_reports(struct task *task, void *arg)
     struct ledger *l = e->ledger;
     mutex_lock_always(task, &l->reporting);
     for (uint32_t id = 1; id <= NODE_SET_MAX; id++)
-        for (uint32_t kind = 0; kind < KIND_COUNT; kind++)
-            if (e->kinds & GATHER(kind) && l->reports[id][kind].stamp)
-                edit_report(task, e, &l->reports[id][kind]);
-    l->is_unsaved = true;
+        for (uint32_t kind = 0; kind < REPORT_KIND_COUNT; kind++)
+            if (e->kinds & GATHER(kind) && l->table.reports[id][kind].stamp)
+                edit_report(task, e, &l->table.reports[id][kind]);
     mutex_unlock(task, &l->reporting);
+    keep_reports(task, l, e->kinds);
 }
 
 void ledger_edit(struct task *task, struct sql_node *node, uint32_t kinds,
@@ -381,9 +338,8 @@ void ledger_create(struct sql_node *node)
 
 void ledger_destroy(struct sql_node *node)
 {
-    for (uint32_t id = 1; node->ledger && id <= NODE_SET_MAX; id++)
-        for (uint32_t kind = 0; kind < KIND_COUNT; kind++)
-            buf_done(&node->ledger->reports[id][kind].records);
+    if (node->ledger)
+        report_table_done(&node->ledger->table);
     free(node->ledger);
     node->ledger = NULL;
 }
@@ -393,8 +349,8 @@ static void restore_counters(struct task *task, struct ledger *l, const struct r
 {
     struct record_set newest;
     record_set_init(&newest, NULL);
-    for (uint32_t kind = 0; kind < KIND_COUNT; kind++)
-        decode_records(task, &l->reports[l->self][kind].records, 0, &newest);
+    for (uint32_t kind = 0; kind < REPORT_KIND_COUNT; kind++)
+        decode_records(task, &l->table.reports[l->self][kind].records, 0, &newest);
     list_each(struct stat_record, old, &saved->records, link)
     {
         struct stat_record *record = record_find(&newest, old->key);
@@ -417,8 +373,9 @@ void ledger_open(struct task *task, struct sql_node *node)
         take_reports(l, buf_reader_of(bytes.data, bytes.len));
     buf_done(&bytes);
     record_set_init(&saved, NULL);
-    decode_records(task, &l->reports[self][RECORD_STATEMENT].records, 0, &saved);
-    struct exchange x = {.ledger = l, .wanted_kinds = ALL_KINDS};
+    decode_records(task, &l->table.reports[self][RECORD_STATEMENT].records, 0, &saved);
+    recent_reports_open(task, &l->recent, node, &l->table);
+    struct exchange x = {.ledger = l, .wanted_kinds = REPORT_ALL_KINDS};
     for (uint32_t id = 0; (id = node_set_next(store_nodes(node->store), id));)
         if (id != self && gather_may_ask(node, id))
             node_set_add(&x.unwanted, id);
@@ -435,9 +392,9 @@ void ledger_hand_over(struct task *task, struct sql_node *node)
     struct ledger *l = node->ledger;
     if (!l || !l->self)
         return;
-    struct exchange x = {.ledger = l, .given_kinds = ALL_KINDS};
+    struct exchange x = {.ledger = l, .given_kinds = REPORT_ALL_KINDS};
     struct node_set members = store_nodes(node->store);
-    renew_own_reports(task, l, ALL_KINDS);
+    renew_own_reports(task, l, REPORT_ALL_KINDS);
     for (uint32_t id = 1; id <= NODE_SET_MAX; id++)
         if (id == l->self || !node_set_has(members, id) || !gather_may_ask(node, id))
             node_set_add(&x.given, id);
@@ -450,14 +407,25 @@ int ledger_save(struct task *task, struct sql_node *node, struct err *err)
     struct buf bytes = {0};
     mutex_lock_always(task, &l->saving);
     l->is_unsaved = false;
-    renew_own_reports(task, l, ALL_KINDS | GATHER_PLANS);
+    renew_own_reports(task, l, REPORT_ALL_KINDS | GATHER_PLANS);
     for (uint32_t id = 1; id <= NODE_SET_MAX; id++)
-        put_reports(l, id, ALL_KINDS, &bytes);
+        report_table_put(&l->table, id, REPORT_ALL_KINDS, &bytes);
+    uint64_t request_count = l->recent.request_count;
     int rc = sealed_file_save(task, &l->file, &bytes, err);
+    if (!rc)
+        recent_reports_remove(task, &l->recent, request_count);
     l->is_unsaved |= rc != 0;
     mutex_unlock(task, &l->saving);
     buf_done(&bytes);
     return rc;
+}
+
+void ledger_close(struct task *task, struct sql_node *node)
+{
+    struct err logged;
+    recent_reports_close(task, &node->ledger->recent);
+    if (!store_log_stalled_ms(node->store))
+        (void)!ledger_save(task, node, &logged);
 }
 
 void ledger_tick(struct task *task, struct sql_node *node, bool has_counted)

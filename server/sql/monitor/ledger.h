@@ -9,6 +9,8 @@
  *    least two nodes. A node that stops hands over its last reports.
  * 3. A node that starts counts on from the newest report under its number, wherever that is. A new
  *    node that reuses a number thereby takes over the counts of its predecessor.
+ * 4. A node writes its reports to recent_reports.h before it answers a reader or a client, so what
+ *    a client has seen also survives a crash of all processes.
  *
  * Nodes exchange reports only in these cases, and only from HISTORY_LEVEL on.
  */
@@ -25,6 +27,8 @@ void ledger_destroy(struct sql_node *node);
 
 /* Restores the node's counters. It must be called before the node accepts clients. */
 void ledger_open(struct task *task, struct sql_node *node);
+/* Saves the file for the last time. */
+void ledger_close(struct task *task, struct sql_node *node);
 /* Sends the last reports of a stopping node to other members. */
 void ledger_hand_over(struct task *task, struct sql_node *node);
 /* Saves the file if it is due. `has_counted` says that counters changed since the last call. */

@@ -39,7 +39,8 @@ void sealed_file_load(struct task *task, struct sealed_file *file, struct buf *o
     format_path(file, path);
     if (file_read_all(task, path, &bytes, &result, &err) ||
         (result == FS_OK && unseal(file, &bytes, out, &err))) {
-        log_event(file->node->log, LOG_WARN, "metric_history_lost", LOG_ERR(&err));
+        if (!file->is_unsynced)
+            log_event(file->node->log, LOG_WARN, "metric_history_lost", LOG_ERR(&err));
         buf_reset(out);
     }
     file->saved_ns = env_mono_ns(task->env);
@@ -80,6 +81,31 @@ static void seal(struct task *task, void *arg)
     buf_put_le32(&s->bytes, crc32c(0, s->bytes.data, s->bytes.len));
 }
 
+static int write_in_place(struct task *task, const char *path, const struct buf *bytes,
+                          struct err *err)
+{
+    enum fs_result result;
+    struct file *file;
+    int rc = file_open(task, path, FILE_READ | FILE_WRITE | FILE_CREATE | FILE_TRUNCATE, &result,
+                       &file, err);
+    if (rc)
+        return rc;
+    if (result != FS_OK)
+        return err_set(err, ERR_IO_ERROR, "could not create file \"%s\"", path);
+    rc = file_pwrite(task, file, bytes->data, bytes->len, 0, err);
+    file_close(task, file);
+    return rc;
+}
+
+void sealed_file_remove(struct task *task, const struct sealed_file *file)
+{
+    char path[PATH_BYTES];
+    enum fs_result result;
+    struct err ignored;
+    format_path(file, path);
+    (void)!fs_unlink(task, path, &result, &ignored);
+}
+
 int sealed_file_save(struct task *task, struct sealed_file *file, const struct buf *contents,
                      struct err *err)
 {
@@ -87,8 +113,10 @@ int sealed_file_save(struct task *task, struct sealed_file *file, const struct b
     struct sealing sealing = {.file = file, .contents = contents};
     format_path(file, path);
     job_run(task, seal, &sealing);
-    int rc = file_replace(task, path, sealing.bytes.data, sealing.bytes.len, err);
-    if (rc && !file->has_failed)
+    int rc = file->is_unsynced
+                 ? write_in_place(task, path, &sealing.bytes, err)
+                 : file_replace(task, path, sealing.bytes.data, sealing.bytes.len, err);
+    if (rc && !file->has_failed && !file->is_unsynced)
         log_event(file->node->log, LOG_WARN, "metric_history_unsaved", LOG_ERR(err));
     file->has_failed = rc != 0;
     file->saved_ns = env_mono_ns(task->env);

@@ -11,10 +11,12 @@
 
 #include "server/sql/session/session.h"
 
-/* The owner sets the first two fields, and zeroes the rest. */
+/* The owner sets the first three fields, and zeroes the rest. */
 struct sealed_file {
     const struct sql_node *node;
     const char *name;
+    /* Such a file is written in place. A crash can damage it, so its failures are not logged. */
+    bool is_unsynced;
     mono_ns saved_ns;
     size_t size_bytes;
     bool has_failed;
@@ -28,5 +30,7 @@ bool sealed_file_is_due(const struct sealed_file *file, uint64_t pause_us);
 /* Replaces the file. Calls for one file must not overlap. */
 MUST_CHECK int sealed_file_save(struct task *task, struct sealed_file *file,
                                 const struct buf *contents, struct err *err);
+/* Removes the file if it can. */
+void sealed_file_remove(struct task *task, const struct sealed_file *file);
 
 #endif
