@@ -16,6 +16,9 @@ enum wait_event {
     WAIT_EVENT_REMOTE_NODE,
     WAIT_EVENT_SLEEP,
     WAIT_EVENT_WRITE_STALL,
+    WAIT_EVENT_JOB_DELAY,
+    WAIT_EVENT_JOB_FINISH,
+    WAIT_EVENT_NEXT_REQUEST, /* A statement that serves requests has none, so it counts as idle. */
 };
 
 /* Returns the value to pass to wait_event_end. */

@@ -7,8 +7,10 @@
 #include "base/config/optimization.h"
 #include "base/encoding/backup_wire.h"
 #include "base/runtime/fan_out.h"
+#include "base/runtime/wait_event.h"
 #include "server/sql/backup/backup_sources.h"
 #include "server/sql/backup/restore_call.h"
+#include "server/sql/monitor/measurement.h"
 #include "server/sql/session/audit.h"
 #include "server/sql/status/backup_status.h"
 #include "storage/kv_counter.h"
@@ -315,7 +317,7 @@ static void audit_call(struct call *c)
     c->is_audited = true;
 }
 
-static int serve_one_request(struct call *c, struct err *err)
+static int read_request(struct call *c, struct err *err)
 {
     struct session_client *client = c->s->client;
     buf_reset(&c->request);
@@ -325,6 +327,33 @@ static int serve_one_request(struct call *c, struct err *err)
         rc = c->request.len > BACKUP_BYTES_MAX
                  ? refuse_request(err)
                  : client->ops->copy_in(c->task, client, &c->request, &end, err);
+    return rc;
+}
+
+/* An archive stays connected for days. Its session is shown as idle between requests, so that
+ * monitors do not take it for one long statement and transaction. */
+static int await_backup_request(struct call *c, struct err *err)
+{
+    struct session *s = c->s;
+    mono_ns idle_since = env_mono_ns(c->task->env);
+    uint8_t outer = wait_event_begin(c->task, WAIT_EVENT_NEXT_REQUEST);
+    s->transaction_us = 0;
+    int rc = read_request(c, err);
+    wait_event_end(c->task, outer);
+    measurement_exclude(s, env_mono_ns(c->task->env) - idle_since);
+    s->statement_us = s->activity_us = env_wall_us(c->task->env);
+    return rc;
+}
+
+static int serve_one_request(struct call *c, struct err *err)
+{
+    struct session_client *client = c->s->client;
+    int rc = c->keeper ? await_backup_request(c, err) : read_request(c, err);
+    /* A schedule stops its archive by ending the process. Only a restore leaves work undone. */
+    if (rc == ERR_CONNECTION_FAILURE && !c->restore) {
+        c->has_ended = true;
+        return 0;
+    }
     if (rc || task_check(c->task, err) || serve(c, err))
         return err->code;
     /* The audit record is written before any data leaves the node. */

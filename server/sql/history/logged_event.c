@@ -52,12 +52,50 @@ static void put_values(const struct log_field *fields, struct buf *out)
     }
 }
 
+/* These events are described by their field "state", so that a failed job stands out. */
+static const struct outcome {
+    const char *event, *state_prefix, *text;
+    enum log_level level;
+} outcomes[] = {
+    {"job_controlled", "cancel", "A role canceled a job.", LOG_INFO},
+    {"job_controlled", "paus", "A role paused a job.", LOG_INFO},
+    {"job_controlled", "running", "A role resumed a job.", LOG_INFO},
+    {"job_finished", "canceled", "A job was canceled.", LOG_INFO},
+    {"job_finished", "failed", "A job failed. The view cairn_jobs has its error.", LOG_WARN},
+    {"job_finished", "succeeded", "A job succeeded.", LOG_INFO},
+};
+
+static bool has_prefix(const char *text, const char *prefix)
+{
+    return strncmp(text, prefix, strlen(prefix)) == 0;
+}
+
+/* Returns the event's description, and may change *level. */
+static const char *describe(const char *event, const struct log_field *fields,
+                            enum log_level *level)
+{
+    const char *state = "";
+    for (const struct log_field *f = fields; f->key; f++)
+        if (f->kind == LOG_KIND_TEXT && f->bytes && strcmp(f->key, "state") == 0)
+            state = f->bytes;
+    for (size_t i = 0; i < sizeof outcomes / sizeof *outcomes; i++) {
+        if (strcmp(outcomes[i].event, event) == 0 && has_prefix(state, outcomes[i].state_prefix)) {
+            *level = outcomes[i].level;
+            return outcomes[i].text;
+        }
+    }
+    for (size_t i = 0; i < sizeof descriptions / sizeof *descriptions; i++)
+        if (strcmp(descriptions[i].name, event) == 0)
+            return descriptions[i].text;
+    return NULL;
+}
+
 bool logged_event_describe(enum log_level level, const char *event, const struct log_field *fields,
                            enum journal_stream *stream, struct buf *out)
 {
     static const char *const severities[LOG_LEVEL_COUNT] = {"info", "info", "warning", "critical"};
     const struct rule *rule = rules, *end = rules + sizeof rules / sizeof *rules;
-    while (rule < end && strncmp(event, rule->prefix, strlen(rule->prefix)) != 0)
+    while (rule < end && !has_prefix(event, rule->prefix))
         rule++;
     if (rule == end)
         return false;
@@ -66,11 +104,9 @@ bool logged_event_describe(enum log_level level, const char *event, const struct
     *stream = rule->stream;
     journal_put_text(out, FIELD_category, rule->category);
     journal_put_text(out, FIELD_event, event);
+    journal_put_text(out, FIELD_detail, describe(event, fields, &level));
     journal_put_text(out, FIELD_severity, severities[level]);
     journal_put_text(out, FIELD_object, buf_text(&values));
-    for (size_t i = 0; i < sizeof descriptions / sizeof *descriptions; i++)
-        if (strcmp(descriptions[i].name, event) == 0)
-            journal_put_text(out, FIELD_detail, descriptions[i].text);
     buf_done(&values);
     return true;
 }

@@ -3,6 +3,7 @@
 #include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/cluster_setting.h"
 #include "planner/catalog/object_class.h"
+#include "planner/catalog/relkind.h"
 #include "server/sql/history/session_fields.h"
 
 enum { CHANGE_WORK_UNITS = 100 };
@@ -28,7 +29,7 @@ void schema_event_note(struct session *s, const char *text, size_t len, const ui
 }
 
 struct event {
-    const char *category, *name, *object, *detail, *query;
+    const char *category, *name, *object, *detail, *query, *database;
 };
 
 static void add_event(const struct session *s, enum journal_stream stream,
@@ -41,7 +42,7 @@ static void add_event(const struct session *s, enum journal_stream stream,
     journal_put_text(&fields, FIELD_object, event->object);
     journal_put_text(&fields, FIELD_detail, event->detail);
     journal_put_text(&fields, FIELD_query, event->query);
-    journal_put_text(&fields, FIELD_datname, s->database);
+    journal_put_text(&fields, FIELD_datname, event->database);
     journal_put_text(&fields, FIELD_usename, s->session_role);
     journal_put_text(&fields, FIELD_application_name, s->settings->s.application_name);
     journal_add(s->node, stream, hlc_micros(commit_ts), 0, &fields);
@@ -82,7 +83,7 @@ static const char *noun_of(const struct cat_object *object)
     const struct object_class *class = object_class_find(object->class_oid);
     if (!object->relation)
         return class ? class->noun : "object";
-    switch (object->relation->kind) {
+    switch (cat_relkind(object->relation)) {
     case 'v':
         return "view";
     case 'm':
@@ -107,6 +108,29 @@ static bool is_bookkeeping(const struct cat_object *old, const struct cat_object
             a->n_columns == b->n_columns);
 }
 
+/* Finds an object even if the transaction has dropped it. */
+static const struct cat_object *find_object(const struct session *s, uint32_t oid)
+{
+    const struct cat_object *object = oid ? catalog_view_object(&s->view, oid) : NULL;
+    return object || !oid ? object : catalog_find(s->view.catalog, oid);
+}
+
+/* Returns the qualified name, or NULL for a temporary object. The namespace of a trigger or a
+ * policy is its table. */
+static const char *qualify(const struct session *s, const struct cat_object *object,
+                           struct arena *arena)
+{
+    const char *name = object->name;
+    for (int depth = 0; depth < 2; depth++) {
+        const struct cat_object *parent = find_object(s, object->namespace_oid);
+        if (!parent)
+            break;
+        name = arena_printf(arena, "%s.%s", parent->name, name);
+        object = parent;
+    }
+    return temp_is_schema_name(object->name) ? NULL : name;
+}
+
 static void add_change(const struct session *s, const struct catalog_change *change,
                        const char *query, hlc_time commit_ts, struct arena *arena)
 {
@@ -115,21 +139,21 @@ static void add_change(const struct session *s, const struct catalog_change *cha
     const struct cat_object *object = new ? new : old;
     if (!object || (!query && is_bookkeeping(old, new)))
         return;
-    const struct cat_object *schema = catalog_view_object(&s->view, object->namespace_oid);
-    schema = schema ? schema : catalog_find(s->view.catalog, object->namespace_oid);
-    if (temp_is_schema_name((schema ? schema : object)->name))
-        return;
     const char *verb = !new ? "dropped" : old ? "altered" : "created";
-    struct event event = {.category = "schema", .name = verb, .query = query};
-    event.object = schema ? arena_printf(arena, "%s.%s", schema->name, object->name) : object->name;
+    struct event event = {"schema", verb, qualify(s, object, arena), .query = query};
+    if (!event.object)
+        return;
+    const struct cat_object *db =
+        object->class_oid == CLASS_DATABASE ? object : find_object(s, object->db_oid);
+    event.database = db ? db->name : s->database;
     event.detail = arena_printf(arena, "The %s was %s.", noun_of(object), verb);
     struct buf settings = {0};
     if (new &&
         (change->oid == OID_CLUSTER || (old && (new->role || new->class_oid == CLASS_DATABASE))))
         compare_settings(old, new, &settings);
     if (settings.len)
-        event =
-            (struct event){"setting", "setting_changed", event.object, buf_text(&settings), query};
+        event = (struct event){"setting", "setting_changed", event.object, buf_text(&settings),
+                               query,     event.database};
     if (settings.len || change->oid != OID_CLUSTER)
         add_event(s, change->oid == OID_CLUSTER ? JOURNAL_CLUSTER : JOURNAL_SCHEMA, &event,
                   commit_ts);

@@ -36,7 +36,7 @@ static void list_running(struct task *task, void *arg)
     struct sample *sample = arg;
     list_each(struct session, s, &sql_core_of(task->core)->sessions, link)
     {
-        if (s->activity != SESSION_ACTIVE || s->monitor.is_forwarded)
+        if (!activity_is_running(s) || s->monitor.is_forwarded)
             continue;
         struct running *r = arena_new(&sample->arena, struct running);
         activity_describe(s, &r->info);

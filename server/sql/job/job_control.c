@@ -1,4 +1,5 @@
 /* job_control.c: creates jobs, changes their state, and waits for them. */
+#include "base/runtime/wait_event.h"
 #include "base/utf8.h"
 #include "server/sql/job/job_int.h"
 #include "storage/kv_cluster_version.h"
@@ -227,9 +228,13 @@ static int wait_for(struct task *task, struct session *s, struct job_record *rec
         if (rc || record->finished_us)
             return rc;
         silent_ms = silent_ms >= NOTICE_MS ? 0 : silent_ms + ms;
-        if ((sends_phases && !silent_ms && send_phase(task, s, id, err)) ||
-            task_sleep(task, ms * JOB_MS, err))
+        if (sends_phases && !silent_ms && send_phase(task, s, id, err))
             return err->code;
+        uint8_t outer = wait_event_begin(task, WAIT_EVENT_JOB_FINISH);
+        rc = task_sleep(task, ms * JOB_MS, err);
+        wait_event_end(task, outer);
+        if (rc)
+            return rc;
     }
 }
 

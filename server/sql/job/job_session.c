@@ -117,6 +117,14 @@ static int apply_settings(struct session *s, struct buf *pairs, struct err *err)
 
 /* ---- opening ---- */
 
+/* The history of waits keeps only the text of a statement that has been identified. */
+static void show_activity(struct task *task, struct session *s, const char *text, uint64_t query_id)
+{
+    session_activity_begin(task, s, text, strlen(text));
+    s->monitor.query_id = query_id;
+    s->monitor.query_number = s->statement_count;
+}
+
 static int open_in(struct task *task, struct sql_node *node, uint32_t db_oid,
                    struct job_session *out, struct err *err)
 {
@@ -176,7 +184,7 @@ int job_session_open(struct task *task, struct sql_node *node, const struct job_
         *ending = (struct job_ending){JOB_FAILED, failure};
     }
     if (!rc)
-        session_activity_begin(task, out->s, record->description, strlen(record->description));
+        show_activity(task, out->s, record->description, 0);
     buf_done(&settings);
     return rc;
 }
@@ -193,7 +201,7 @@ int job_session_open_worker(struct task *task, struct session *parent, struct jo
     s->who = parent->who;
     s->who.usable_sequence = 0;
     (void)session_role_follow(s);
-    session_activity_begin(task, s, parent->statement_text, strlen(parent->statement_text));
+    show_activity(task, s, parent->statement_text, parent->monitor.query_id);
     return 0;
 }
 

@@ -3,6 +3,7 @@
 
 #include "base/config/optimization.h"
 #include "base/mem.h"
+#include "base/runtime/wait_event.h"
 #include "base/utf8.h"
 #include "server/sql/job/job_int.h"
 
@@ -211,6 +212,14 @@ void job_progress_restart(struct job_progress *progress, const struct session *s
     progress->phase[0] = 0;
 }
 
+static int rest(struct task *task, uint64_t ms, struct err *err)
+{
+    uint8_t outer = wait_event_begin(task, WAIT_EVENT_JOB_DELAY);
+    int rc = task_sleep(task, ms * JOB_MS, err);
+    wait_event_end(task, outer);
+    return rc;
+}
+
 int job_yield(struct task *task, struct job *job, struct err *err)
 {
     uint64_t percent = (uint64_t)job->s->settings->s.job_time_percent;
@@ -218,7 +227,7 @@ int job_yield(struct task *task, struct job *job, struct err *err)
     uint64_t worked_ms = (now - job->rested_at) / JOB_MS;
     if (must_hold(job)) {
         job->runner->is_held = true;
-        while (!task_sleep(task, REST_MS_MAX * JOB_MS, err))
+        while (!rest(task, REST_MS_MAX, err))
             continue;
         return err->code;
     }
@@ -227,7 +236,7 @@ int job_yield(struct task *task, struct job *job, struct err *err)
         return task_check(task, err);
     }
     uint64_t rest_ms = worked_ms * (100 - percent) / percent;
-    int rc = task_sleep(task, (rest_ms < REST_MS_MAX ? rest_ms : REST_MS_MAX) * JOB_MS, err);
+    int rc = rest(task, rest_ms < REST_MS_MAX ? rest_ms : REST_MS_MAX, err);
     job->rested_at = env_mono_ns(task->env);
     return rc ? rc : task_check(task, err);
 }
@@ -278,7 +287,9 @@ int job_for_each(struct task *task, struct job *job, uint32_t count, job_unit_fn
     task_group_init(&pool.group, task_core(task));
     for (uint32_t i = 0; i < worker_count && i < count; i++)
         task_group_spawn(&pool.group, TASK_ANALYTICS, "job_worker", run_worker, &pool);
+    uint8_t outer = wait_event_begin(task, WAIT_EVENT_JOB_FINISH);
     int rc = task_group_wait(task, &pool.group, err);
+    wait_event_end(task, outer);
     job->rested_at = env_mono_ns(task->env);
     return rc;
 }

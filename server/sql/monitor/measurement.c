@@ -49,6 +49,12 @@ void measurement_stop(struct session *s, struct measurement *m, int code)
     s->monitor.idle_since_ns = txn_in_block(s) ? now : 0;
 }
 
+void measurement_exclude(struct session *s, uint64_t idle_ns)
+{
+    if (s->monitor.running)
+        s->monitor.running->started_ns += idle_ns;
+}
+
 static unsigned choose_flags(const struct session *s)
 {
     return s->settings->s.standard_conforming_strings ? 0 : NORMALIZE_BACKSLASHES;

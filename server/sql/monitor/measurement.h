@@ -32,6 +32,8 @@ struct measurement {
  * Otherwise the caller must call measurement_stop with the statement's result. */
 bool measurement_start(struct session *s, struct measurement *m);
 void measurement_stop(struct session *s, struct measurement *m, int code);
+/* Takes time in which the running statement had nothing to do out of its execution time. */
+void measurement_exclude(struct session *s, uint64_t idle_ns);
 uint64_t measurement_query_id(const struct session *s, const char *text, size_t len);
 /* Names the statement that is running. A utility command has the plan ID 0. */
 void measurement_identify(struct session *s, struct measurement *m, uint64_t query_id,

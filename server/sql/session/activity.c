@@ -121,14 +121,23 @@ static void describe_wait_event(enum wait_event event, struct session_info *out)
         [WAIT_EVENT_REMOTE_NODE] = {"IPC", "RemoteNode"},
         [WAIT_EVENT_SLEEP] = {"Timeout", "PgSleep"},
         [WAIT_EVENT_WRITE_STALL] = {"IO", "WriteStall"},
+        [WAIT_EVENT_JOB_DELAY] = {"Timeout", "JobDelay"},
+        [WAIT_EVENT_JOB_FINISH] = {"IPC", "JobFinish"},
+        [WAIT_EVENT_NEXT_REQUEST] = {"Client", "ClientRead"},
     };
     snprintf(out->wait_type, sizeof out->wait_type, "%s", names[event][0]);
     snprintf(out->wait_event, sizeof out->wait_event, "%s", names[event][1]);
 }
 
+bool activity_is_running(const struct session *s)
+{
+    return s->activity == SESSION_ACTIVE &&
+           !(s->task && s->task->wait_event == WAIT_EVENT_NEXT_REQUEST);
+}
+
 void activity_describe(const struct session *s, struct session_info *out)
 {
-    bool active = s->activity == SESSION_ACTIVE;
+    bool active = activity_is_running(s);
     *out = (struct session_info){.pid = s->pid,
                                  .db_oid = s->db_oid,
                                  .role_oid = s->session_role_oid,
@@ -176,7 +185,7 @@ static void describe_session(struct session *s, struct arena *arena, struct sess
     if (s->txn.kv && s->txn.ran_statement && s->txn.isolation != KV_READ_COMMITTED &&
         s->transaction_us)
         out->xmin = (uint32_t)session_txid_at(s->node, s->transaction_us);
-    else if (s->activity == SESSION_ACTIVE)
+    else if (activity_is_running(s))
         out->xmin = (uint32_t)session_txid_at(s->node, s->statement_us);
     list_locks(s, arena, out);
     if (s->login && s->login->has_tls)

@@ -41,6 +41,8 @@ struct session_info {
 
 /* Describes a session of the running core, except for its locks, TLS and transaction IDs. */
 void activity_describe(const struct session *s, struct session_info *out);
+/* Returns whether the session is shown as active. */
+bool activity_is_running(const struct session *s);
 /* Takes a free number for a session of the running core. */
 uint32_t activity_number(struct sql_core *core);
 /* Returns the number of the node that assigns this process ID. */
