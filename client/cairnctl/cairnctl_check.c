@@ -33,6 +33,7 @@ struct checking {
     struct ctl_cluster cluster;
     const struct ctl_node *node;
     PGconn *conn;
+    const PGresult *selection; /* The tables of the job that checks a database, or NULL. */
     uint64_t counters[COUNTER_COUNT];
     uint64_t finding_count, skipped_count;
     /* For --json, the elements of the "findings" and "skipped" arrays collected so far. */
@@ -98,29 +99,48 @@ static void print_entry(const struct checking *c, const char *entry, bool is_fin
     printf("\n");
 }
 
-static void take_entries(struct checking *c, const char *list, bool are_findings)
+static void take_entry(struct checking *c, const char *entry, bool is_finding)
 {
-    struct buf *kept = are_findings ? &c->findings : &c->skipped;
-    for (const char *entry = json_next(list, NULL); entry; entry = json_next(list, entry)) {
-        bool has_control = false;
-        ++*(are_findings ? &c->finding_count : &c->skipped_count);
-        if (c->json) {
-            buf_put_text(kept, kept->len ? "," : "");
-            buf_put(kept, entry, (size_t)(find_end(entry, &has_control) - entry));
+    struct buf *kept = is_finding ? &c->findings : &c->skipped;
+    bool has_control = false;
+    ++*(is_finding ? &c->finding_count : &c->skipped_count);
+    if (c->json) {
+        buf_put_text(kept, kept->len ? "," : "");
+        buf_put(kept, entry, (size_t)(find_end(entry, &has_control) - entry));
+    } else {
+        backup_progress_clear();
+        print_entry(c, entry, is_finding);
+    }
+}
+
+/* Returns the position of the entry's table in c->selection, or -1. */
+static int find_position(const struct checking *c, const char *entry)
+{
+    char table[300];
+    int position = PQntuples(c->selection) - 1;
+    json_text(entry, "table", table, sizeof table);
+    while (position >= 0 && strcmp(PQgetvalue(c->selection, position, 1), table) != 0)
+        position--;
+    return position;
+}
+
+/* Prints table by table, first the findings and then what was skipped. */
+static void take_result(struct checking *c, const char *result)
+{
+    const char *findings = json_member(result, "findings"), *finding = json_next(findings, NULL);
+    const char *skips = json_member(result, "skipped"), *skip = json_next(skips, NULL);
+    for (int i = 0; i < COUNTER_COUNT; i++)
+        c->counters[i] += json_number(result, counter_names[i]);
+    while (finding || skip) {
+        if (finding && (!skip || find_position(c, finding) <= find_position(c, skip))) {
+            take_entry(c, finding, true);
+            finding = json_next(findings, finding);
         } else {
-            backup_progress_clear();
-            print_entry(c, entry, are_findings);
+            take_entry(c, skip, false);
+            skip = json_next(skips, skip);
         }
     }
     (void)fflush(stdout);
-}
-
-static void take_result(struct checking *c, const char *result)
-{
-    for (int i = 0; i < COUNTER_COUNT; i++)
-        c->counters[i] += json_number(result, counter_names[i]);
-    take_entries(c, json_member(result, "findings"), true);
-    take_entries(c, json_member(result, "skipped"), false);
 }
 
 static void print_summary(struct checking *c)
@@ -276,8 +296,10 @@ static bool check_in_job(struct checking *c, const PGresult *tables, enum ctl_ex
     PGresult *r = PQexec(c->conn, buf_text(&sql));
     const char *sqlstate = PQresultErrorField(r, PG_DIAG_SQLSTATE);
     bool has_jobs = !sqlstate || !strstr("42883 0A000 53100", sqlstate);
+    c->selection = tables;
     if (has_jobs)
         *status = PQntuples(r) ? take_answer(c, r) : ctl_report_failure(c->conn, r, c->json);
+    c->selection = NULL;
     PQclear(r);
     buf_done(&sql);
     return has_jobs;
