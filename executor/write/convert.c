@@ -3,8 +3,8 @@
 
 #include <string.h>
 
-#include "base/runtime/compute.h"
 #include "executor/write/exclusion.h"
+#include "executor/write/fill_target.h"
 
 /* Rewords the violation of a constraint of the table by a new row as one by an existing row. */
 static int report_existing_row(struct target *t, struct err *err)
@@ -64,20 +64,26 @@ static int give_once(void *ctx, struct task *task, uint32_t rows_max, struct bat
     return 0;
 }
 
-static int run(struct exec *x, enum convert_action action, struct buf *keys, struct err *err)
+struct request {
+    enum convert_action action;
+    struct buf *keys;
+};
+
+static int run(struct target *target, void *arg, struct err *err)
 {
-    struct target target = {0};
-    int rc = target_open(x, ((const struct plan_fill *)x->root->plan)->target, &target, err);
+    const struct request *request = arg;
+    struct exec *x = target->x;
+    int rc = 0;
     while (!rc) {
         struct batch *in = NULL;
-        rc = action == CONVERT_REMOVE
+        rc = request->action == CONVERT_REMOVE
                  ? give_once(x->env.source_ctx, x->env.task, BATCH_ROWS, &in, err)
                  : op_next(x->root->child[0], BATCH_ROWS, &in, err);
         if (rc || !in)
             break;
-        struct batch *rows = target_full_rows(&target, in);
+        struct batch *rows = target_full_rows(target, in);
         batch_destroy(in);
-        rc = apply(&target, action, rows, keys, err);
+        rc = apply(target, request->action, rows, request->keys, err);
         batch_destroy(rows);
     }
     return rc;
@@ -87,16 +93,9 @@ int exec_convert(struct exec_plan *plan, const struct exec_env *env, enum conver
                  struct batch *take_rows, struct buf *keys, struct err *err)
 {
     struct exec_env own = *env;
-    struct exec *x;
     own.source = give_once;
     own.source_ctx = &take_rows;
-    int rc = exec_open(plan, &own, &x, err);
-    if (!rc) {
-        bool computes = compute_open(env->task);
-        rc = run(x, action, keys, err);
-        compute_close(env->task, computes);
-        exec_close(x);
-    }
+    int rc = fill_target_run_loaded(plan, &own, run, &(struct request){action, keys}, err);
     batch_destroy(take_rows);
     return rc;
 }

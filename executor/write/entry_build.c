@@ -7,10 +7,11 @@
 #include "base/mem.h"
 #include "base/runtime/compute.h"
 #include "executor/write/exclusion.h"
+#include "executor/write/fill_target.h"
 #include "executor/write/postings.h"
 
 struct builder {
-    struct target target;
+    struct target *target;
     const struct entry_sink *sink;
     struct postings
         *postings; /* The entries of each inverted index that the sink has yet to get. */
@@ -61,7 +62,7 @@ static int add_inverted(struct builder *b, struct batch *rows, struct err *err)
     for (uint32_t from = 0; !rc && from < rows->n_rows; from += ROWS_AT_ONCE) {
         for (uint32_t i = 0; i < rows->n_rows; i++)
             pick[i] = i >= from && i < from + ROWS_AT_ONCE;
-        rc = target_postings(&b->target, b->index, rows, pick, entries, err);
+        rc = target_postings(b->target, b->index, rows, pick, entries, err);
         if (!rc && entries->arena.total_bytes >= b->postings_bytes_max)
             rc = pass_postings(b, err);
     }
@@ -73,17 +74,17 @@ static int add_ordered(struct builder *b, struct batch *rows, struct arena *aren
     const struct buf *duplicate = b->sink->duplicate;
     struct bytes_view *keys = arena_alloc(arena, rows->n_rows * sizeof *keys);
     struct vec *values;
-    if (target_keys(&b->target, b->index, rows, NULL, keys, arena, err))
+    if (target_keys(b->target, b->index, rows, NULL, keys, arena, err))
         return err->code;
     for (uint32_t i = 0; duplicate && i < rows->n_rows; i++)
         if (!key_compare(view_data(&keys[i]), keys[i].len, duplicate->data, duplicate->len))
-            return target_duplicated(&b->target, b->index, rows, i, err);
+            return target_duplicated(b->target, b->index, rows, i, err);
     if (duplicate)
         return 0;
-    if (target_values(&b->target, b->index, rows, &values, arena, err))
+    if (target_values(b->target, b->index, rows, &values, arena, err))
         return err->code;
     if (mem_is_over(arena->account))
-        return exec_no_memory(b->target.x, "an index's entries", err);
+        return exec_no_memory(b->target->x, "an index's entries", err);
     struct kv_write write = {.n_rows = rows->n_rows, .keys = keys, .columns = values};
     return b->sink->add(b->sink->ctx, b->index, &write, err);
 }
@@ -111,7 +112,7 @@ static struct batch *make_dense(struct target *t, struct batch *in)
 
 static int add_batch(struct builder *b, struct batch *in, struct err *err)
 {
-    struct target *t = &b->target;
+    struct target *t = b->target;
     struct batch *rows = make_dense(t, in);
     int rc = b->sink->is_wanted[0] ? check_key_nulls(t, rows, err) : 0;
     for (b->index = 0; !rc && b->index < t->n_indexes; b->index++) {
@@ -132,27 +133,26 @@ static int add_batch(struct builder *b, struct batch *in, struct err *err)
 
 static int add_source(struct builder *b, struct err *err)
 {
-    const struct exec_env *env = &b->target.x->env;
+    const struct exec_env *env = &b->target->x->env;
     struct batch *in = NULL;
     int rc = 0;
     while (!rc && !(rc = env->source(env->source_ctx, env->task, BATCH_ROWS, &in, err)) && in) {
         rc = batch_count(in) ? add_batch(b, in, err) : 0;
         batch_destroy(in);
     }
-    for (b->index = 0; !rc && b->index < b->target.n_indexes; b->index++)
+    for (b->index = 0; !rc && b->index < b->target->n_indexes; b->index++)
         if (b->postings[b->index].entries.n)
             rc = pass_postings(b, err);
     if (rc || !b->sink->store || (rc = b->sink->store(b->sink->ctx, err)))
         return rc;
-    return exclusion_check_written(&b->target, EXCLUSION_BUILD, err);
+    return exclusion_check_written(b->target, EXCLUSION_BUILD, err);
 }
 
-static int build_entries(struct exec *x, const struct entry_sink *sink, struct err *err)
+static int build_entries(struct target *target, void *sink, struct err *err)
 {
-    struct builder b = {.sink = sink};
-    if (target_open(x, ((const struct plan_fill *)x->root->plan)->target, &b.target, err))
-        return err->code;
-    uint32_t n = b.target.n_indexes;
+    struct builder b = {.target = target, .sink = sink};
+    struct exec *x = target->x;
+    uint32_t n = b.target->n_indexes;
     if (!n) /* A partitioned table has no rows of its own. */
         return 0;
     uint64_t room = mem_room(x->env.account) / 8 / n;
@@ -161,9 +161,7 @@ static int build_entries(struct exec *x, const struct entry_sink *sink, struct e
     b.postings = op_alloc(x, n * sizeof *b.postings);
     for (uint32_t i = 0; i < n; i++)
         postings_init(&b.postings[i], x->env.account);
-    bool computes = compute_open(x->env.task);
     int rc = add_source(&b, err);
-    compute_close(x->env.task, computes);
     for (uint32_t i = 0; i < n; i++)
         postings_clear(&b.postings[i]);
     return rc;
@@ -172,16 +170,5 @@ static int build_entries(struct exec *x, const struct entry_sink *sink, struct e
 int exec_build_entries(const struct plan *plan, const struct exec_env *env,
                        const struct entry_sink *sink, struct err *err)
 {
-    struct exec_plan *loaded;
-    struct exec *x;
-    int rc = exec_plan_load(plan, &loaded, err);
-    if (rc)
-        return rc;
-    rc = exec_open(loaded, env, &x, err);
-    if (!rc) {
-        rc = build_entries(x, sink, err);
-        exec_close(x);
-    }
-    exec_plan_unref(loaded);
-    return rc;
+    return fill_target_run(plan, env, build_entries, (void *)sink, err);
 }

@@ -2,7 +2,7 @@
 #include "executor/write/key_sample.h"
 
 #include "base/runtime/compute.h"
-#include "executor/write/write_int.h"
+#include "executor/write/fill_target.h"
 
 static int add_keys(struct target *t, struct batch *sampled, const struct key_sampler *sampler,
                     struct err *err)
@@ -19,35 +19,23 @@ static int add_keys(struct target *t, struct batch *sampled, const struct key_sa
     return rc;
 }
 
-static int sample_source(struct exec *x, const struct key_sampler *sampler, struct err *err)
+static int sample_source(struct target *target, void *arg, struct err *err)
 {
-    struct target target = {0};
+    const struct key_sampler *sampler = arg;
+    struct exec *x = target->x;
     struct batch *rows = NULL;
-    bool computes = compute_open(x->env.task);
-    int rc = target_open(x, ((const struct plan_fill *)x->root->plan)->target, &target, err);
+    int rc = 0;
     while (!rc && !(rc = x->env.source(x->env.source_ctx, x->env.task, BATCH_ROWS, &rows, err)) &&
            rows) {
         sampler->thin(sampler->skew, rows);
-        rc = batch_count(rows) ? add_keys(&target, rows, sampler, err) : compute_check(100, err);
+        rc = batch_count(rows) ? add_keys(target, rows, sampler, err) : compute_check(100, err);
         batch_destroy(rows);
     }
-    compute_close(x->env.task, computes);
     return rc;
 }
 
 int exec_sample_keys(const struct plan *plan, const struct exec_env *env,
                      const struct key_sampler *sampler, struct err *err)
 {
-    struct exec_plan *loaded;
-    struct exec *x;
-    int rc = exec_plan_load(plan, &loaded, err);
-    if (rc)
-        return rc;
-    rc = exec_open(loaded, env, &x, err);
-    if (!rc) {
-        rc = sample_source(x, sampler, err);
-        exec_close(x);
-    }
-    exec_plan_unref(loaded);
-    return rc;
+    return fill_target_run(plan, env, sample_source, (void *)sampler, err);
 }
