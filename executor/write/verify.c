@@ -3,6 +3,7 @@
 
 #include "base/runtime/compute.h"
 #include "executor/write/exclusion.h"
+#include "executor/write/fill_target.h"
 #include "executor/write/postings.h"
 
 /* The number of rows whose inverted index keys are extracted at once. One row may have thousands.
@@ -10,11 +11,11 @@
 enum { INVERTED_ROWS = 64 };
 
 struct verifier {
-    struct target target;
+    struct target *target;
     struct table_verification *result;
+    struct kv_read read;
     struct arena arena; /* Scratch memory for one batch and one index. */
     uint32_t index;     /* The index that is being verified. */
-    bool only_counts;   /* The current rows are known to be sound. */
 };
 
 /* The entries that an index must have for a set of rows. */
@@ -28,8 +29,8 @@ struct expected {
 static int open_scan(const struct verifier *v, const struct kv_scan_spec *spec,
                      struct kv_scan **scan, struct err *err)
 {
-    struct exec *x = v->target.x;
-    return kv_scan_open(x->env.task, x->env.kv, x->env.txn, &x->read, spec, scan, err);
+    struct exec *x = v->target->x;
+    return kv_scan_open(x->env.task, x->env.kv, x->env.txn, &v->read, spec, scan, err);
 }
 
 static struct kv_span point_of(const struct bytes_view *key)
@@ -60,8 +61,8 @@ static bool has_values(const struct batch *entries, uint32_t entry, const struct
 
 static int look_up(struct verifier *v, const struct expected *e, struct err *err)
 {
-    struct task *task = v->target.x->env.task;
-    const struct kv_schema *schema = v->target.indexes[v->index].schema;
+    struct task *task = v->target->x->env.task;
+    const struct kv_schema *schema = v->target->indexes[v->index].schema;
     uint32_t *ids = arena_array(&v->arena, uint32_t, schema->n_columns), matched = 0;
     struct kv_scan_spec spec = {.schema = schema,
                                 .column_ids = ids,
@@ -73,10 +74,8 @@ static int look_up(struct verifier *v, const struct expected *e, struct err *err
             ids[spec.n_columns++] = schema->columns[c].id;
     struct kv_scan *scan;
     struct batch *found;
-    if (!e->count || v->only_counts) {
-        v->result->indexes[v->index].matched += e->count;
+    if (!e->count)
         return 0;
-    }
     int rc = open_scan(v, &spec, &scan, err);
     if (rc)
         return rc;
@@ -103,8 +102,8 @@ static int verify_ordered(struct verifier *v, struct batch *rows, struct err *er
     struct expected e = {.keys = arena_array(&v->arena, struct kv_span, rows->n_rows),
                          .rows = arena_array(&v->arena, uint32_t, rows->n_rows)};
     struct vec *values;
-    if (target_keys(&v->target, v->index, rows, NULL, keys, &v->arena, err) ||
-        target_values(&v->target, v->index, rows, &values, &v->arena, err))
+    if (target_keys(v->target, v->index, rows, NULL, keys, &v->arena, err) ||
+        target_values(v->target, v->index, rows, &values, &v->arena, err))
         return err->code;
     e.values = values;
     for (uint32_t i = 0; i < rows->n_rows; i++) {
@@ -135,8 +134,8 @@ static int verify_inverted(struct verifier *v, struct batch *rows, struct err *e
         struct postings entries;
         for (uint32_t i = 0; i < rows->n_rows; i++)
             picked[i] = i >= from && i < from + INVERTED_ROWS;
-        postings_init(&entries, v->target.x->env.account);
-        rc = target_postings(&v->target, v->index, rows, picked, &entries, err);
+        postings_init(&entries, v->target->x->env.account);
+        rc = target_postings(v->target, v->index, rows, picked, &entries, err);
         if (!rc)
             rc = postings_write(&entries, BATCH_ROWS, look_up_postings, v, err);
         postings_clear(&entries);
@@ -149,14 +148,14 @@ static int verify_inverted(struct verifier *v, struct batch *rows, struct err *e
  * they may conflict with. */
 static int verify_exclusion(struct verifier *v, struct batch *rows, struct err *err)
 {
-    struct exclusion *e = v->target.indexes[v->index].exclusion;
+    struct exclusion *e = v->target->indexes[v->index].exclusion;
     struct index_verification *result = &v->result->indexes[v->index];
-    if (!e || result->has_conflict || v->only_counts)
+    if (!e || result->has_conflict)
         return 0;
     e->written = (struct item_list){.arena = &v->arena};
-    int rc = target_note_rows(&v->target, v->index, rows, NULL, err);
+    int rc = target_note_rows(v->target, v->index, rows, NULL, err);
     if (!rc)
-        rc = exclusion_check_written(&v->target, EXCLUSION_BUILD, err);
+        rc = exclusion_check_written(v->target, EXCLUSION_BUILD, err);
     if (rc != ERR_EXCLUSION_VIOLATION && rc != ERR_UNIQUE_VIOLATION)
         return rc;
     result->has_conflict = true;
@@ -168,7 +167,7 @@ static int verify_own_keys(struct verifier *v, struct batch *rows, const struct 
                            struct err *err)
 {
     struct bytes_view *keys = arena_array(&v->arena, struct bytes_view, rows->n_rows);
-    if (target_keys(&v->target, 0, rows, NULL, keys, &v->arena, err))
+    if (target_keys(v->target, 0, rows, NULL, keys, &v->arena, err))
         return err->code;
     for (uint32_t i = 0; i < rows->n_rows; i++) {
         struct datum stored = vec_datum(stored_keys, i);
@@ -179,27 +178,11 @@ static int verify_own_keys(struct verifier *v, struct batch *rows, const struct 
     return 0;
 }
 
-static void note_sound_rows(struct verifier *v, const struct vec *keys, uint32_t count)
-{
-    struct table_verification *result = v->result;
-    struct datum last = vec_datum(keys, count - 1);
-    for (uint32_t i = 0; i < v->target.n_indexes; i++)
-        if (result->indexes[i].missing || result->indexes[i].has_conflict)
-            return;
-    for (uint32_t c = 0; c < v->target.n_row; c++)
-        if (result->null_counts[c] && result->is_not_null[c])
-            return;
-    buf_reset(result->sound_below);
-    buf_put(result->sound_below, view_data(&last.u.bytes), last.u.bytes.len);
-    buf_put_u8(result->sound_below, 0);
-    result->sound_count = result->row_count;
-}
-
 /* Verifies one dense batch against all indexes. `rows` has all columns of the table, followed by
  * the key under which each row is stored. */
 static int verify_rows(struct verifier *v, struct batch *rows, struct err *err)
 {
-    struct target *t = &v->target;
+    struct target *t = v->target;
     rows->n_cols = t->n_row;
     for (uint32_t c = 0; c < t->n_row; c++)
         for (uint32_t i = 0; i < rows->n_rows; i++)
@@ -214,29 +197,59 @@ static int verify_rows(struct verifier *v, struct batch *rows, struct err *err)
     }
     arena_reset(&v->arena);
     v->result->row_count += rows->n_rows;
-    if (!rc && v->result->sound_below && !v->only_counts)
-        note_sound_rows(v, &rows->cols[t->n_row], rows->n_rows);
-    if (!rc && v->result->progress && !v->only_counts)
+    if (!rc && v->result->progress)
         rc = v->result->progress(v->result->progress_ctx, v->result, err);
     return rc ? rc : compute_check(rows->n_rows, err);
 }
 
-static int scan_table(struct verifier *v, const struct kv_span *span, struct err *err)
+void tablet_cursor_restrict(const struct tablet_cursor *cursor, struct kv_read *read,
+                            struct kv_scan_spec *spec, struct arena *arena)
 {
-    struct exec *x = v->target.x;
-    struct kv_scan_spec spec = {.schema = v->target.indexes[0].schema,
-                                .column_ids = target_ids(&v->target),
-                                .n_columns = (uint16_t)v->target.n_row,
-                                .spans = span,
-                                .n_spans = span != NULL,
-                                .ordered = v->result->sound_below && !v->only_counts,
+    struct kv_span *rest = arena_new(arena, struct kv_span);
+    rest->start_len = (uint32_t)cursor->next.len;
+    rest->start = rest->start_len ? arena_memdup(arena, cursor->next.data, rest->start_len)
+                                  : (const void *)"";
+    spec->spans = rest;
+    spec->shards = &cursor->shard;
+    spec->n_spans = spec->n_shards = 1;
+    spec->ordered = spec->with_key = true;
+    read->read_ts = read->uncertain_limit = cursor->ts;
+    read->n_opened = read->n_pending = 0;
+}
+
+bool tablet_cursor_advance(struct tablet_cursor *cursor, struct batch *rows)
+{
+    cursor->is_at_end = !rows;
+    if (rows && batch_count(rows)) {
+        struct vec *keys = &rows->cols[rows->n_cols - 1];
+        vec_flatten(keys, rows->sel, rows->n_sel, rows->arena);
+        struct datum last = vec_datum(keys, batch_row(rows, batch_count(rows) - 1));
+        buf_reset(&cursor->next);
+        buf_put(&cursor->next, view_data(&last.u.bytes), last.u.bytes.len);
+        buf_put_u8(&cursor->next, 0); /* This gives the smallest key after it. */
+    }
+    return rows != NULL;
+}
+
+static int scan_table(struct verifier *v, struct arena *arena, struct err *err)
+{
+    struct exec *x = v->target->x;
+    struct tablet_cursor *cursor = v->result->cursor;
+    struct kv_scan_spec spec = {.schema = v->target->indexes[0].schema,
+                                .column_ids = target_ids(v->target),
+                                .n_columns = (uint16_t)v->target->n_row,
                                 .with_key = true};
     struct kv_scan *scan;
     struct batch *found;
+    if (cursor)
+        tablet_cursor_restrict(cursor, &v->read, &spec, arena);
     int rc = open_scan(v, &spec, &scan, err);
     if (rc)
         return rc;
-    while (!rc && !(rc = kv_scan_next(x->env.task, scan, BATCH_ROWS, &found, err)) && found) {
+    while (!rc && !(cursor && cursor->should_stop)) {
+        rc = kv_scan_next(x->env.task, scan, BATCH_ROWS, &found, err);
+        if (rc || !(cursor ? tablet_cursor_advance(cursor, found) : found != NULL))
+            break;
         struct batch *rows = batch_compact(found, x->env.account);
         batch_destroy(found);
         rc = rows->n_rows ? verify_rows(v, rows, err) : 0;
@@ -246,97 +259,43 @@ static int scan_table(struct verifier *v, const struct kv_span *span, struct err
     return rc;
 }
 
-static int count_entries(struct verifier *v, uint32_t index, const struct kv_span *span,
-                         uint64_t *count, struct err *err)
+static int count_surplus(struct verifier *v, uint32_t index, struct err *err)
 {
-    struct task *task = v->target.x->env.task;
-    struct kv_scan_spec spec = {
-        .schema = v->target.indexes[index].schema, .spans = span, .n_spans = span != NULL};
+    struct task *task = v->target->x->env.task;
+    struct kv_scan_spec spec = {.schema = v->target->indexes[index].schema};
+    struct index_verification *result = &v->result->indexes[index];
     struct kv_scan *scan;
     struct batch *found;
+    uint64_t count = 0;
     int rc = open_scan(v, &spec, &scan, err);
     if (rc)
         return rc;
     while (!rc && !(rc = kv_scan_next(task, scan, BATCH_ROWS, &found, err)) && found) {
-        *count += batch_count(found);
+        count += batch_count(found);
         batch_destroy(found);
         rc = compute_check(100, err);
     }
     kv_scan_close(task, scan);
+    index_verification_set_entries(result, count);
     return rc;
 }
 
-static int count_surplus(struct verifier *v, uint32_t index, struct err *err)
+static int verify_table(struct target *target, void *result, struct err *err)
 {
-    struct index_verification *result = &v->result->indexes[index];
-    uint64_t count = 0;
-    int rc = count_entries(v, index, NULL, &count, err);
-    /* Two rows that are stored with the same primary key can match one entry. */
-    result->surplus = count > result->matched ? count - result->matched : 0;
-    return rc;
-}
-
-static int count_sound_rows(struct verifier *v, const struct kv_span *span, struct err *err)
-{
-    struct table_verification *result = v->result;
-    bool has_entry_per_row = !result->has_partial_index;
-    for (uint32_t i = 1; i < v->target.n_indexes; i++)
-        has_entry_per_row &= !v->target.indexes[i].plan->items.n;
-    v->only_counts = true;
-    int rc = has_entry_per_row ? count_entries(v, 0, span, &result->row_count, err)
-                               : scan_table(v, span, err);
-    v->only_counts = false;
-    for (uint32_t i = 0; has_entry_per_row && i < v->target.n_indexes; i++)
-        result->indexes[i].matched = result->row_count;
-    result->sound_count = result->row_count;
-    return rc;
-}
-
-static int scan_rest(struct verifier *v, struct err *err)
-{
-    const struct buf *sound_below = v->result->sound_below;
-    struct buf key = {0};
-    if (!sound_below || !sound_below->len)
-        return scan_table(v, NULL, err);
-    buf_put(&key, sound_below->data, sound_below->len);
-    struct kv_span sound = {.start = key.data, .end = key.data, .end_len = (uint32_t)key.len};
-    struct kv_span rest = {.start = key.data, .start_len = (uint32_t)key.len};
-    int rc = count_sound_rows(v, &sound, err);
-    if (!rc)
-        rc = scan_table(v, &rest, err);
-    buf_done(&key);
-    return rc;
-}
-
-static int verify_table(struct exec *x, struct table_verification *result, struct err *err)
-{
-    struct verifier v = {.result = result};
-    const struct plan_fill *fill = (const struct plan_fill *)x->root->plan;
-    bool computes = compute_open(x->env.task);
-    arena_init(&v.arena, x->env.account);
-    int rc = target_open(x, fill->target, &v.target, err);
-    if (!rc)
-        rc = scan_rest(&v, err);
-    for (uint32_t i = 1; !rc && i < v.target.n_indexes; i++)
+    struct verifier v = {.target = target, .result = result, .read = target->x->read};
+    struct arena scan_arena;
+    arena_init(&scan_arena, target->x->env.account);
+    arena_init(&v.arena, target->x->env.account);
+    int rc = scan_table(&v, &scan_arena, err);
+    arena_done(&scan_arena);
+    for (uint32_t i = 1; !rc && !v.result->cursor && i < target->n_indexes; i++)
         rc = count_surplus(&v, i, err);
     arena_done(&v.arena);
-    compute_close(x->env.task, computes);
     return rc;
 }
 
 int exec_verify(const struct plan *plan, const struct exec_env *env,
                 struct table_verification *result, struct err *err)
 {
-    struct exec_plan *loaded;
-    struct exec *x;
-    int rc = exec_plan_load(plan, &loaded, err);
-    if (rc)
-        return rc;
-    rc = exec_open(loaded, env, &x, err);
-    if (!rc) {
-        rc = verify_table(x, result, err);
-        exec_close(x);
-    }
-    exec_plan_unref(loaded);
-    return rc;
+    return fill_target_run(plan, env, verify_table, result, err);
 }

@@ -18,6 +18,28 @@ struct index_verification {
     bool has_conflict;
 };
 
+/* Sets the surplus from the number of all entries. Two rows that are stored with the same primary
+ * key can match one entry. */
+static inline void index_verification_set_entries(struct index_verification *index, uint64_t count)
+{
+    index->surplus = count > index->matched ? count - index->matched : 0;
+}
+
+/* A position in one tablet, from which another transaction can continue a scan. */
+struct tablet_cursor {
+    uint16_t shard;
+    hlc_time ts;
+    struct buf next; /* The keys below this one have been read. */
+    bool is_at_end;
+    bool should_stop; /* The progress callback may set it. */
+};
+
+/* Makes a scan return the rest of the tablet in key order, with the key as its last column. */
+void tablet_cursor_restrict(const struct tablet_cursor *cursor, struct kv_read *read,
+                            struct kv_scan_spec *spec, struct arena *arena);
+/* Moves the cursor past a batch of that scan. Returns false at the end, where `rows` is NULL. */
+bool tablet_cursor_advance(struct tablet_cursor *cursor, struct batch *rows);
+
 struct table_verification {
     uint64_t row_count;
     /* The result for each index. The first element describes the table's own key, and counts a row
@@ -28,14 +50,9 @@ struct table_verification {
     /* Called after each batch. May be NULL. */
     int (*progress)(void *ctx, const struct table_verification *so_far, struct err *err);
     void *progress_ctx;
-    /* If not NULL, the rows below this key are sound, and the key follows the scan up to
-     * the first fault. The entries of those rows are not looked up. They are only counted, because
-     * surplus entries are found by counts at one snapshot. */
-    struct buf *sound_below;
-    uint64_t sound_count; /* The number of those rows. */
-    /* These two must be set with `sound_below`. The array is indexed like `null_counts`. */
-    const bool *is_not_null;
-    bool has_partial_index;
+    /* If not NULL, only the rows from this position on are compared, as of its timestamp, and no
+     * surplus is computed. */
+    struct tablet_cursor *cursor;
 };
 
 /* Verifies the indexes of a table. `plan` must come from plan_fill and cover the whole table. All

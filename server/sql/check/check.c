@@ -7,7 +7,7 @@
 #include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/deparse/partition.h"
 #include "planner/catalog/physical.h"
-#include "server/sql/check/check_int.h"
+#include "server/sql/check/check_sweep.h"
 #include "server/sql/ddl/type/ddl_type_repair.h"
 #include "storage/kv_replica.h"
 #include "storage/kv_temp.h"
@@ -32,9 +32,11 @@ static int check_all_replicas(struct check *c, struct err *err)
                           "replicas were not compared, because this transaction altered the table");
         return 0;
     }
-    int rc = check_replicas(c, r->schema, c->table->name, err);
+    int rc = check_replicas(c, r->schema, c->table->name,
+                            check_sweep_has_passed(c, SWEEP_REPLICAS, 0), err);
     for (uint32_t i = phys_primary(r) ? 1 : 0; !rc && i < r->n_indexes; i++)
-        rc = check_replicas(c, r->indexes[i].schema, r->indexes[i].name, err);
+        rc = check_replicas(c, r->indexes[i].schema, r->indexes[i].name,
+                            check_sweep_has_passed(c, SWEEP_REPLICAS, i + 1), err);
     return rc;
 }
 
@@ -42,7 +44,8 @@ static int check_rows(struct check *c, struct err *err)
 {
     if (check_job_begin_step(c) && (check_indexes(c, err) || check_job_end_step(c, err)))
         return err->code;
-    if (check_job_begin_step(c) && (check_arrays(c, err) || check_job_end_step(c, err)))
+    if (check_job_begin_step(c) && !check_sweep_has_passed(c, SWEEP_ARRAYS, 0) &&
+        (check_arrays(c, err) || check_job_end_step(c, err)))
         return err->code;
     return check_constraints(c, err);
 }
@@ -50,7 +53,16 @@ static int check_rows(struct check *c, struct err *err)
 /* Checks one table. Findings are listed in the order in which they must be repaired. Replicas come
  * first, because later steps read rows from the leaders. Indexes come next, because a row cannot be
  * deleted while an index is unusable. */
-static int check_table(struct check *c, uint32_t oid, struct err *err)
+static int check_table(struct check *c, void *arg, struct err *err)
+{
+    if (check_job_resume_table(c, err) || check_all_replicas(c, err) ||
+        (!is_partitioned(c->table) && check_rows(c, err)))
+        return err->code;
+    c->table_count++;
+    return 0;
+}
+
+int check_with_table(struct check *c, uint32_t oid, check_table_fn *fn, void *arg, struct err *err)
 {
     struct ddl *d = &c->d;
     struct arena arena, *outer = d->arena;
@@ -63,11 +75,7 @@ static int check_table(struct check *c, uint32_t oid, struct err *err)
     d->arena = &arena;
     c->table = table;
     c->table_name = check_qualify(c, table->namespace_oid, table->name);
-    check_job_resume_table(c);
-    rc = check_all_replicas(c, err);
-    if (!rc && !is_partitioned(table))
-        rc = check_rows(c, err);
-    c->table_count++;
+    rc = fn(c, arg, err);
     c->table = NULL;
     c->table_name = "";
     d->arena = outer;
@@ -136,7 +144,7 @@ static int check_catalog_itself(struct check *c, struct err *err)
     int rc = 0;
     for (storage_id id = CATALOG_OBJECT; !rc && id <= CATALOG_SEQUENCE; id++)
         if (c->d.s->who.is_superuser)
-            rc = check_replicas(c, catalog_storage_schema(id), names[id], err);
+            rc = check_replicas(c, catalog_storage_schema(id), names[id], false, err);
     if (!rc)
         check_types(c);
     return rc;
@@ -145,8 +153,10 @@ static int check_catalog_itself(struct check *c, struct err *err)
 int check_run_unit(struct check *c, uint32_t oid, struct err *err)
 {
     if (!c->listed)
-        return oid ? check_table(c, oid, err) : check_catalog_itself(c, err);
+        return oid ? check_with_table(c, oid, check_table, NULL, err)
+                   : check_catalog_itself(c, err);
     buf_put_le32(c->listed, oid);
+    buf_put_u8(c->listed, oid && check_sweep_is_worthwhile(c, catalog_view_object(c->d.view, oid)));
     return 0;
 }
 

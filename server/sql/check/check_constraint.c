@@ -4,7 +4,7 @@
 #include "planner/canonical/canonical.h"
 #include "planner/catalog/deparse/partition.h"
 #include "planner/catalog/deparse/system_def.h"
-#include "server/sql/check/check_int.h"
+#include "server/sql/check/check_sweep.h"
 #include "server/sql/constraint/foreign.h"
 #include "server/sql/portal/portal.h"
 #include "server/sql/session/run_as_owner.h"
@@ -40,16 +40,19 @@ static int take_count(void *count, struct batch *batch, struct err *err)
 int check_count_rows(struct check *c, const char *condition, uint64_t *count, struct err *err)
 {
     struct session *s = c->d.s;
-    const char *sql =
-        arena_printf(c->d.arena, "SELECT pg_catalog.count(*) FROM ONLY %s AS c WHERE %s",
-                     c->table_name, condition);
+    const char *sql = arena_printf(
+        c->d.arena, "SELECT pg_catalog.count(*) FROM ONLY %s AS c WHERE %s(%s)", c->table_name,
+        c->ctids ? "c.ctid OPERATOR(pg_catalog.=) ANY ($1) AND " : "", condition);
     bool was_tables_only = s->txn.tables_only;
     struct run_as_owner saved;
     /* Do not use secondary indexes, because a corrupt index would hide rows. */
     s->txn.tables_only = true;
     s->view_stamp++;
     run_as_owner_begin(s, c->table->owner, &saved);
-    int rc = run_as_owner_end(s, &saved, ddl_run_latest(&c->d, sql, take_count, count, err), err);
+    int rc = c->ctids ? statement_run_text(c->d.task, s, sql, &(uint32_t){TYPE_TID_ARRAY}, c->ctids,
+                                           1, take_count, count, err)
+                      : ddl_run_latest(&c->d, sql, take_count, count, err);
+    rc = run_as_owner_end(s, &saved, rc, err);
     s->txn.tables_only = was_tables_only;
     s->view_stamp++;
     return rc;
@@ -195,22 +198,32 @@ static int check_bounds(struct check *c, const void *partition, struct err *err)
     return 0;
 }
 
+struct check_step check_constraint_step(const struct check *c, uint32_t at)
+{
+    if (at == c->table->relation->n_constraints)
+        return (struct check_step){"partition bounds", 0, check_bounds, c->table};
+    const struct cat_constraint *constraint = &c->table->relation->constraints[at];
+    return (struct check_step){constraint->name, constraint->oid, check_one, constraint};
+}
+
+static int run_step(struct check *c, uint32_t at, struct err *err)
+{
+    if (!check_job_begin_step(c))
+        return 0;
+    if (check_sweep_has_passed(c, SWEEP_CONSTRAINT, at))
+        c->constraint_count++;
+    else if (check_run_step(c, check_constraint_step(c, at), err))
+        return err->code;
+    return check_job_end_step(c, err);
+}
+
 int check_constraints(struct check *c, struct err *err)
 {
     const struct cat_relation *r = c->table->relation;
-    int rc = 0;
-    for (uint32_t i = 0; !rc && i < r->n_constraints; i++) {
-        const struct cat_constraint *constraint = &r->constraints[i];
-        if ((constraint->kind != 'c' && constraint->kind != 'f') || !constraint->validated ||
-            !check_job_begin_step(c))
-            continue;
-        rc = check_run_step(
-            c, (struct check_step){constraint->name, constraint->oid, check_one, constraint}, err);
-        if (!rc)
-            rc = check_job_end_step(c, err);
+    for (uint32_t i = 0; i < r->n_constraints; i++) {
+        const struct cat_constraint *k = &r->constraints[i];
+        if ((k->kind == 'c' || k->kind == 'f') && k->validated && run_step(c, i, err))
+            return err->code;
     }
-    if (!rc && is_partition(c->table))
-        rc = check_run_step(c, (struct check_step){"partition bounds", 0, check_bounds, c->table},
-                            err);
-    return rc;
+    return is_partition(c->table) ? run_step(c, r->n_constraints, err) : 0;
 }

@@ -8,7 +8,7 @@
 #include "planner/catalog/deparse/system_def.h"
 #include "planner/catalog/index_kind.h"
 #include "planner/catalog/physical.h"
-#include "server/sql/check/check_int.h"
+#include "server/sql/check/check_sweep.h"
 #include "server/sql/ddl/common/ddl_collation_use.h"
 #include "server/sql/ddl/rows/likely_schemas.h"
 #include "server/sql/ddl/type/ddl_collation.h"
@@ -175,7 +175,7 @@ static bool admit_index(struct check *c, const struct cat_index *x)
 static int report_progress(void *c, const struct table_verification *so_far, struct err *err)
 {
     check_progress(c, "%llu rows compared with the indexes", (unsigned long long)so_far->row_count);
-    return check_job_note_scan(c, so_far, err);
+    return check_job_note_scan(c, so_far->row_count, err);
 }
 
 /* Scans the table once and reports on each index i for which wanted[i] is set. `is_first` is set
@@ -185,9 +185,9 @@ static int verify(struct check *c, const bool *wanted, bool is_first, struct err
 {
     const struct cat_relation *r = c->table->relation;
     struct table_verification found = {.progress = report_progress, .progress_ctx = c};
-    if (is_first)
-        check_job_resume_scan(c, wanted, &found);
-    int rc = ddl_verify_indexes(&c->d, c->table, wanted, &found, err);
+    int rc = check_sweep_recall(c, wanted, is_first, &found)
+                 ? 0
+                 : ddl_verify_indexes(&c->d, c->table, wanted, &found, err);
     for (uint32_t i = 0; !rc && i < r->n_indexes; i++)
         if (r->indexes[i].primary ? is_first : wanted[i])
             rc = report_index(c, &r->indexes[i], &found.indexes[i], err);
@@ -212,6 +212,12 @@ static int verify_one(struct check *c, const void *subject, struct err *err)
     return 0;
 }
 
+bool check_index_needs_own_scan(struct check *c, const struct cat_index *x)
+{
+    return (x->predicate || index_has_expressions(x)) &&
+           check_needs_settings(c, likely_schemas_part_of(x));
+}
+
 /* Indexes that can depend on settings are verified one at a time, because each may need other
  * settings. If the combined scan of the others fails, all are verified one at a time. This
  * identifies the index that caused the failure and still verifies the rest. */
@@ -227,9 +233,7 @@ int check_indexes(struct check *c, struct err *err)
          * them all. */
         if (!wanted[i] && x->primary)
             return 0;
-        bool is_plain = !x->predicate && !index_has_expressions(x);
-        combined[i] =
-            wanted[i] && (is_plain || !check_needs_settings(c, likely_schemas_part_of(x)));
+        combined[i] = wanted[i] && !check_index_needs_own_scan(c, x);
     }
     int rc = verify(c, combined, true, err);
     if (rc && !ddl_verify_is_fatal(rc)) {

@@ -20,10 +20,12 @@ struct check {
     /* The settings of the current step, which its repair commands need too, or NULL. */
     const struct writer_settings *settings;
     uint32_t settings_path;
-    /* If not NULL, nothing is checked, and the OIDs of the units are appended as u32. */
+    /* If not NULL, nothing is checked, and the units are appended for check_job_submit. */
     struct buf *listed;
     struct job *job; /* These two are NULL unless a job runs the check. */
     struct check_unit *unit;
+    const struct check_sweep *sweep; /* The finished sweep of the table, or NULL. */
+    const struct datum *ctids;       /* If not NULL, queries look only at the rows in this array. */
 };
 
 /* Returns true if the current user has the privileges of the object's owner. */
@@ -34,6 +36,10 @@ static inline bool check_is_permitted(const struct check *c, const struct cat_ob
 
 /* ---- check.c ---- */
 
+typedef int check_table_fn(struct check *c, void *arg, struct err *err);
+/* Locks a table and calls `fn` with c->table set, unless it is gone or may not be checked. */
+int check_with_table(struct check *c, uint32_t oid, check_table_fn *fn, void *arg,
+                     struct err *err) MUST_CHECK;
 /* Checks one table, or the catalog itself if `oid` is 0. */
 int check_run_unit(struct check *c, uint32_t oid, struct err *err) MUST_CHECK;
 
@@ -43,15 +49,20 @@ int check_run_unit(struct check *c, uint32_t oid, struct err *err) MUST_CHECK;
 bool check_job_is_possible(struct session *s);
 /* Starts a job for the listed units. */
 int check_job_submit(struct check *c, uint32_t table_oid, uint64_t *id, struct err *err) MUST_CHECK;
-/* The next functions do nothing outside a job. This one restores the checkpoint of c->table. */
-void check_job_resume_table(struct check *c);
+/* Calls check_with_table in a transaction of the job, and discards what `fn` reports. */
+int check_job_transact(struct task *task, struct job *job, uint32_t oid, check_table_fn *fn,
+                       void *arg, struct err *err) MUST_CHECK;
+/* Fails with data_corrupted (XX001) because a checkpoint cannot be decoded. */
+int check_job_fail_malformed(struct err *err);
+/* Returns a checksum of a table's definition that ignores statistics, comments and privileges. */
+uint64_t check_definition_sum(const struct cat_object *table);
+/* The next functions do nothing outside a unit. This one restores the checkpoint of c->table. */
+int check_job_resume_table(struct check *c, struct err *err) MUST_CHECK;
 /* Counts a step of the unit, and returns false if the checkpoint includes it. */
 bool check_job_begin_step(struct check *c);
 int check_job_end_step(struct check *c, struct err *err) MUST_CHECK;
-/* Makes the unit's first scan resumable, and restores its checkpoint. */
-void check_job_resume_scan(struct check *c, const bool *wanted, struct table_verification *scan);
-int check_job_note_scan(struct check *c, const struct table_verification *scan,
-                        struct err *err) MUST_CHECK;
+/* Notes that a scan of the table has read `row_count` rows so far, and yields. */
+int check_job_note_scan(struct check *c, uint64_t row_count, struct err *err) MUST_CHECK;
 
 /* ---- check_report.c ---- */
 
@@ -95,8 +106,14 @@ bool check_needs_settings(struct check *c, uint32_t part);
 /* Runs the step, and handles its error as check_skip_on_error does. A step that needs settings
  * passes if it does so under one of the writers' likely settings, or under those of the session. */
 int check_run_step(struct check *c, struct check_step step, struct err *err) MUST_CHECK;
+/* Runs the step only under the settings that check_run_step tries first. */
+int check_try_step(struct check *c, struct check_step step, struct err *err) MUST_CHECK;
 
 /* ---- check_constraint.c ---- */
+
+/* Returns the step for the table's constraint `at`. The position after the last constraint stands
+ * for the partition bounds. */
+struct check_step check_constraint_step(const struct check *c, uint32_t at);
 
 /* A query of the check refers to functions and operators by OID, so that it cannot call a closer
  * match that was created later. A repair command has names and casts, as in a dump. */
@@ -115,12 +132,17 @@ const char *check_delete_rows(struct check *c, const char *condition);
 /* ---- check steps, which require the table to be locked ---- */
 
 int check_indexes(struct check *c, struct err *err) MUST_CHECK;
+/* Returns whether the index is compared by itself, because it can depend on settings. */
+bool check_index_needs_own_scan(struct check *c, const struct cat_index *x);
 int check_constraints(struct check *c, struct err *err) MUST_CHECK;
 int check_arrays(struct check *c, struct err *err) MUST_CHECK;
 /* Compares the replicas of every tablet of a table or index. `name` identifies that table or index
- * in the findings. */
+ * in the findings. With `is_verified`, the tablets are only counted. */
 int check_replicas(struct check *c, const struct kv_schema *schema, const char *name,
-                   struct err *err) MUST_CHECK;
+                   bool is_verified, struct err *err) MUST_CHECK;
+/* Compares the replicas of one tablet. */
+int check_tablet_replicas(struct check *c, const struct kv_schema *schema, const char *name,
+                          uint16_t shard, struct err *err) MUST_CHECK;
 /* Checks the collations, range types and casts that the current user owns. */
 void check_types(struct check *c);
 

@@ -26,28 +26,37 @@ static void report_replica(struct check *c, const struct kv_schema *schema, cons
     check_add_finding(c, (struct finding){"replica", name, what, repair});
 }
 
+int check_tablet_replicas(struct check *c, const struct kv_schema *schema, const char *name,
+                          uint16_t shard, struct err *err)
+{
+    struct kv_replicas all;
+    bool is_complete = true;
+    check_progress(c, "replicas of %s, shard %u of %u", name, shard + 1, schema->n_shards);
+    int rc = kv_replicas_compare(c->d.task, c->d.s->node->kv, schema, shard, c->d.arena, &all, err);
+    if (rc)
+        return rc;
+    for (const struct kv_replica *r = all.items; r < all.items + all.count; r++) {
+        is_complete &= r->state != KV_REPLICA_UNCHECKED;
+        if (r->state != KV_REPLICA_AGREES)
+            report_replica(c, schema, name, shard, &all, r);
+    }
+    c->tablet_count += is_complete;
+    return 0;
+}
+
 int check_replicas(struct check *c, const struct kv_schema *schema, const char *name,
-                   struct err *err)
+                   bool is_verified, struct err *err)
 {
     for (uint16_t shard = 0; shard < schema->n_shards; shard++) {
-        struct kv_replicas all;
-        bool is_complete = true;
         if (!check_job_begin_step(c))
             continue;
-        check_progress(c, "replicas of %s, shard %u of %u", name, shard + 1, schema->n_shards);
-        int rc =
-            kv_replicas_compare(c->d.task, c->d.s->node->kv, schema, shard, c->d.arena, &all, err);
+        c->tablet_count += is_verified;
+        int rc = is_verified ? 0 : check_tablet_replicas(c, schema, name, shard, err);
         if (rc) {
             while (++shard < schema->n_shards)
                 (void)check_job_begin_step(c);
             return check_skip_on_error(c, name, rc, err);
         }
-        for (const struct kv_replica *r = all.items; r < all.items + all.count; r++) {
-            is_complete &= r->state != KV_REPLICA_UNCHECKED;
-            if (r->state != KV_REPLICA_AGREES)
-                report_replica(c, schema, name, shard, &all, r);
-        }
-        c->tablet_count += is_complete;
         if (check_job_end_step(c, err))
             return err->code;
     }

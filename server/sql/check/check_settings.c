@@ -29,6 +29,14 @@ bool check_needs_settings(struct check *c, uint32_t part)
     return w.stored_count != 0;
 }
 
+int check_try_step(struct check *c, struct check_step step, struct err *err)
+{
+    struct writer_settings w = {0};
+    if (check_needs_settings(c, step.part))
+        writer_settings_init(&w, &c->d, c->table, step.part);
+    return run_under(c, &w, 0, &step, err);
+}
+
 int check_run_step(struct check *c, struct check_step step, struct err *err)
 {
     struct writer_settings w = {0};

@@ -77,7 +77,7 @@ static int run_retrying(struct ddl *d, const struct cat_object *table, const str
         bool repeats = rc ? rc == ERR_SERIALIZATION_FAILURE && attempt < ATTEMPTS_MAX &&
                                 kv_txn_retry(d->txn) == KV_RETRY_STATEMENT
                           : attempt == 1 && OPTIMIZATION(verify_indexes_retry);
-        if (!repeats)
+        if (!repeats || result->cursor) /* The caller must move a cursor back first. */
             return rc;
         err_clear(err);
     }
