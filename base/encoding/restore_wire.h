@@ -6,10 +6,13 @@
  *                                                  -> notes (sized), table x n
  *     START    description (sized)                 -> u64 job, u64 epoch
  *     STAGE    nothing                             -> (u64 saved rows, u8 is finished) for each
- *                                                     shard of each table that has a name
+ *                                                     shard of each table that has a name,
+ *                                                     u8 accepts BLOCKS
  *     JOIN     u64 job, u64 epoch                  -> nothing
  *     ROWS     u64 storage, u16 shard, u64 rows before these, versions, u8 is last
  *                                                  -> nothing
+ *     BLOCKS   u64 storage, u16 shard, u64 rows of the shard, u8 is first, u8 is last,
+ *              Zstandard frame of versions (sized) x n         -> nothing
  *     SAVE     nothing                             -> nothing
  *     REPORT   u64 done, u64 total, u8 is ending               -> u8 is paused
  *     LEAVE    nothing                             -> nothing, and the statement ends
@@ -19,7 +22,8 @@
  * FIND looks for the unfinished job that has the key, or for the given job. Every connection sends
  * OBJECTS and PLAN. The first one then creates or takes over that job with START, and its tablets
  * with STAGE. The others JOIN it. One connection sends the rows of a shard, starting after the
- * saved ones. The node saves checkpoints when it sees fit, and at SAVE.
+ * saved ones. The node saves checkpoints when it sees fit, and at SAVE. BLOCKS replaces ROWS for
+ * a shard that is sent from its start, and whose stored blocks have exactly its rows.
  *
  * When all shards are saved, the first connection sends BEGIN, then ROWS and INDEX of backup_wire.h
  * for the catalog's tables, and COMMIT. Without START, all tables are sent in that way. The
@@ -39,7 +43,10 @@ enum restore_ask {
     RESTORE_ASK_REPORT,
     RESTORE_ASK_LEAVE,
     RESTORE_ASK_ABANDON,
+    RESTORE_ASK_BLOCKS,
 };
+
+enum { RESTORE_BLOCK_BYTES_MAX = 1 << 20 }; /* A node decompresses a frame without yielding. */
 
 enum restore_scope {
     RESTORE_CLUSTER,

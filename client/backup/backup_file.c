@@ -1,6 +1,7 @@
 /* backup_file.c: reads and writes the backup file format. */
 #include "client/backup/backup_file.h"
 
+#include <assert.h>
 #include <openssl/sha.h>
 #include <zstd.h>
 
@@ -244,24 +245,6 @@ static int read_ahead(struct backup_cursor *c, struct err *err)
     return 0;
 }
 
-static int load_block(struct backup_cursor *c, struct err *err)
-{
-    if (!buf_reader_left(&c->ahead) && read_ahead(c, err))
-        return err->code;
-    const uint8_t *entry = c->segment->blocks + (size_t)c->block_at++ * ENTRY_BYTES;
-    uint32_t stored_bytes = load_le32(entry), bytes = load_le32(entry + 4);
-    const uint8_t *stored = buf_take(&c->ahead, stored_bytes);
-    buf_reset(&c->block);
-    uint8_t *block = buf_extend(&c->block, bytes);
-    if (!has_sum(stored, stored_bytes, entry + 8) ||
-        ZSTD_decompress(block, bytes, stored, stored_bytes) != bytes)
-        return fail_damaged(c->segment->file->path, "block", c->segment->offset + c->passed_bytes,
-                            err);
-    c->passed_bytes += stored_bytes;
-    c->in = buf_reader_of(block, bytes);
-    return 0;
-}
-
 /* Moves to the segment with the next block. Returns false at the end of the run. */
 static bool find_block(struct backup_cursor *c)
 {
@@ -272,6 +255,48 @@ static bool find_block(struct backup_cursor *c)
         c->passed_bytes = 0;
     }
     return c->block_at < c->segment->n_blocks;
+}
+
+uint64_t backup_run_count_blocks(const struct backup_run *run, uint32_t bytes_max)
+{
+    uint64_t count = 0;
+    for (; run; run = run->rest)
+        for (size_t i = 0; i < run->n_blocks; i++, count++)
+            if (load_le32(run->blocks + i * ENTRY_BYTES + 4) > bytes_max)
+                return 0;
+    return count;
+}
+
+int backup_cursor_next_block(struct backup_cursor *c, struct buf_reader *stored, struct err *err)
+{
+    bool exists = find_block(c);
+    assert(exists);
+    if (!buf_reader_left(&c->ahead) && read_ahead(c, err))
+        return err->code;
+    const uint8_t *entry = c->segment->blocks + (size_t)c->block_at++ * ENTRY_BYTES;
+    uint32_t len = load_le32(entry);
+    const uint8_t *bytes = buf_take(&c->ahead, len);
+    if (!has_sum(bytes, len, entry + 8))
+        return fail_damaged(c->segment->file->path, "block", c->segment->offset + c->passed_bytes,
+                            err);
+    c->passed_bytes += len;
+    *stored = buf_reader_of(bytes, len);
+    return 0;
+}
+
+static int load_block(struct backup_cursor *c, struct err *err)
+{
+    uint64_t offset = c->segment->offset + c->passed_bytes;
+    uint32_t bytes = load_le32(c->segment->blocks + (size_t)c->block_at * ENTRY_BYTES + 4);
+    struct buf_reader stored = {0};
+    if (backup_cursor_next_block(c, &stored, err))
+        return err->code;
+    buf_reset(&c->block);
+    uint8_t *block = buf_extend(&c->block, bytes);
+    if (ZSTD_decompress(block, bytes, stored.at, buf_reader_left(&stored)) != bytes)
+        return fail_damaged(c->segment->file->path, "block", offset, err);
+    c->in = buf_reader_of(block, bytes);
+    return 0;
 }
 
 int backup_cursor_next(struct backup_cursor *c, struct err *err)

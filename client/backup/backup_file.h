@@ -127,6 +127,12 @@ struct backup_cursor {
     struct buf_reader ahead, in; /* The unread parts of `stored` and of `block`. */
 };
 int backup_cursor_next(struct backup_cursor *c, struct err *err) MUST_CHECK;
+/* Returns the number of the run's blocks, or 0 if one of them has more than `bytes_max`. */
+uint64_t backup_run_count_blocks(const struct backup_run *run, uint32_t bytes_max);
+/* Instead of backup_cursor_next, reads the next block and verifies only its checksum. The block
+ * must exist. Sets *stored to its compressed bytes, which are valid until the next call. */
+int backup_cursor_next_block(struct backup_cursor *c, struct buf_reader *stored,
+                             struct err *err) MUST_CHECK;
 void backup_cursor_done(struct backup_cursor *c);
 
 /* Writes a backup file by appending to file->store, in which the caller has begun a file.

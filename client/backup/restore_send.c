@@ -6,6 +6,7 @@
 
 enum {
     REQUEST_BYTES = 1024 * 1024,
+    REQUEST_BLOCKS = REQUEST_BYTES / HISTORY_PAGE_BYTES,
     SKIPPED_ROWS_MAX = 4096, /* Other connections get their turn after this many saved rows. */
     SMALL_VERSIONS = 20000,  /* A smaller restore opens no additional connection by default. */
     DEFAULT_STREAMS_MAX = 8,
@@ -44,7 +45,9 @@ static int open_shard(struct restoring *r, struct restore_stream *s, struct err 
 static void close_shard(struct restore_stream *s)
 {
     backup_merge_close(s->merge);
+    backup_cursor_done(&s->blocks);
     s->merge = NULL;
+    s->blocks = (struct backup_cursor){0};
 }
 
 static int put_rows(struct restoring *r, struct restore_stream *s, struct buf *request,
@@ -136,7 +139,7 @@ struct shard_queue {
     struct backup_table table;
     uint16_t shard;
     uint64_t saved_count;
-    bool is_finished;
+    bool is_finished, accepts_blocks;
 };
 
 static bool advance_queue(struct shard_queue *q)
@@ -218,17 +221,55 @@ static int report(struct restoring *r, struct backup_link *link, bool is_ending,
     return 0;
 }
 
+/* Returns true if the shard needs no merge. A round without history has one version of each row. */
+static bool open_blocks(const struct restoring *r, struct restore_stream *s)
+{
+    const struct backup_run *run = find_run(r, s->table.storage, s->shard);
+    if (s->saved_count || !run || run->kind != BACKUP_BASE || run->file->floor != run->file->ts ||
+        r->moment < run->file->ts)
+        return false;
+    s->row_count = 0;
+    s->unsent_block_count = backup_run_count_blocks(run, RESTORE_BLOCK_BYTES_MAX);
+    s->blocks.run = s->unsent_block_count ? run : NULL;
+    return s->blocks.run;
+}
+
+static int send_blocks(struct restoring *r, struct restore_stream *s, struct err *err)
+{
+    struct buf *request = backup_link_request(s->link, RESTORE_ASK_BLOCKS);
+    uint64_t before = s->row_count, total = s->blocks.run->n_versions;
+    buf_put_le64(request, s->table.storage);
+    buf_put_le16(request, s->shard);
+    buf_put_le64(request, total);
+    buf_put_u8(request, !s->blocks.segment);
+    buf_put_u8(request, s->unsent_block_count <= REQUEST_BLOCKS);
+    for (int n = 0; n < REQUEST_BLOCKS && s->unsent_block_count; n++) {
+        struct buf_reader stored;
+        if (backup_cursor_next_block(&s->blocks, &stored, err))
+            return err->code;
+        buf_put_sized(request, stored.at, buf_reader_left(&stored));
+        s->row_count += (total - s->row_count) / s->unsent_block_count--;
+    }
+    r->row_count += s->row_count - before;
+    r->bar.done += s->row_count - before;
+    backup_progress_bar(&r->bar, "%llu rows; restoring %s", r->row_count, s->table.name);
+    if (!s->unsent_block_count)
+        close_shard(s);
+    s->has_unsaved = true;
+    return backup_link_send(s->link, err);
+}
+
 /* Sends the next request of a stream, if it has one. */
 static int feed_stream(struct restoring *r, struct restore_stream *s, struct shard_queue *q,
                        bool is_paused, struct err *err)
 {
-    bool has_shard = s->merge && !is_paused;
+    bool has_shard = (s->merge || s->blocks.run) && !is_paused;
     while (!has_shard && !is_paused && advance_queue(q)) {
         s->table = q->table;
         s->shard = q->shard;
         s->saved_count = q->saved_count;
         has_shard = !q->is_finished;
-        if (has_shard && open_shard(r, s, err))
+        if (has_shard && !(q->accepts_blocks && open_blocks(r, s)) && open_shard(r, s, err))
             return err->code;
     }
     if (!has_shard) {
@@ -237,6 +278,8 @@ static int feed_stream(struct restoring *r, struct restore_stream *s, struct sha
         backup_link_request(s->link, RESTORE_ASK_SAVE);
         return must_save ? backup_link_send(s->link, err) : 0;
     }
+    if (s->blocks.run)
+        return send_blocks(r, s, err);
     for (int n = 0; s->row && s->row_count < s->saved_count; s->row_count++) {
         if (n++ == SKIPPED_ROWS_MAX)
             return 0;
@@ -292,6 +335,7 @@ int restore_send_staged(struct restoring *r, struct err *err)
         r->bar.done +=
             all.is_finished ? count_versions(r, all.table.storage, all.shard) : all.saved_count;
     }
+    queue.accepts_blocks = buf_take_u8(&all.positions);
     if (all.positions.bad)
         return backup_link_fail_answer(err);
     if (report(r, &r->job->link, false, &is_paused, err) || open_streams(r, shard_count, err))

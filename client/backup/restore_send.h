@@ -15,6 +15,9 @@ struct restore_stream {
     struct backup_table table;
     uint16_t shard;
     uint64_t row_count, saved_count; /* The rows that were read, and those not to send again. */
+    /* They replace `merge` if the blocks are sent as stored. row_count is then an estimate. */
+    struct backup_cursor blocks;
+    uint64_t unsent_block_count;
     bool has_unsaved;
 };
 

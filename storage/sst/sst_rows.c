@@ -65,7 +65,9 @@ bool sst_rows_decode(struct sst_rows *rows, const struct kv_schema *schema, stru
     row_columns_sort(&values);
     for (uint32_t i = 0; i < rows->count; i++) {
         const struct history_version *v = &rows->versions[i];
-        if ((values.n || v->row_len != 1) && !row_decode(&values, i, v->row, v->row_len, arena))
+        if ((values.n || v->row_len != 1) &&
+            !row_decode_whole(&values, i, v->row, v->row_len, arena) &&
+            !row_decode(&values, i, v->row, v->row_len, arena))
             return false;
         at[i] = v->key;
         rows->bytes[i] = (uint32_t)v->key_len + TIMESTAMP_BYTES;

@@ -3,7 +3,9 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <zstd.h>
 
+#include "base/config/optimization.h"
 #include "base/encoding/backup_wire.h"
 #include "base/mem.h"
 #include "base/utf8.h"
@@ -15,7 +17,7 @@
 #include "server/sql/session/audit.h"
 
 #define CLEANUP_NS_MAX UINT64_C(5000000000)
-enum { VALIDATION_ATTEMPTS_MAX = 3 };
+enum { VALIDATION_ATTEMPTS_MAX = 3, BYTES_PER_TICK = 64 };
 
 /* The values are bits, so that a request can be allowed in several phases. */
 enum phase { COLLECTING = 1, PLANNED = 2, STARTED = 4, LOADING = 8, JOINED = 16, BEGUN = 32 };
@@ -32,6 +34,8 @@ struct restore_call {
     uint64_t job_id; /* The job that FIND has found, or 0. */
     struct job *job;
     struct restore_load *load;
+    struct restore_position position; /* How far BLOCKS has come in its shard. */
+    struct buf block;
 };
 
 static int refuse_request(struct err *err)
@@ -228,6 +232,7 @@ static int serve_stage(struct restore_call *c, struct buf_reader *in, struct err
             buf_put_u8(c->answer, position.is_finished);
         }
     }
+    buf_put_u8(c->answer, OPTIMIZATION(restore_stored_blocks) != 0);
     return 0;
 }
 
@@ -250,7 +255,44 @@ static int serve_staged_rows(struct restore_call *c, struct buf_reader *in, stru
         return refuse_request(err);
     struct buf_reader versions = buf_reader_of(in->at, buf_reader_left(in) - 1);
     position.is_finished = in->at[buf_reader_left(in) - 1];
-    return restore_load_rows(c->load, position, &versions, err);
+    return restore_load_rows(c->load, &position, &versions, err);
+}
+
+static int load_block(struct restore_call *c, struct buf_reader *in, struct err *err)
+{
+    size_t len = 0;
+    const uint8_t *frame = buf_take_sized(in, &len);
+    if (in->bad)
+        return refuse_request(err);
+    buf_reserve(&c->block, RESTORE_BLOCK_BYTES_MAX);
+    len = ZSTD_decompress(c->block.data, RESTORE_BLOCK_BYTES_MAX, frame, len);
+    if (ZSTD_isError(len))
+        return restore_rows_fail(c->position.saved_id, "cannot be decompressed", err);
+    task_tick(c->task, (uint32_t)(len / BYTES_PER_TICK));
+    struct buf_reader versions = buf_reader_of(c->block.data, len);
+    return restore_load_rows(c->load, &c->position, &versions, err);
+}
+
+static int serve_blocks(struct restore_call *c, struct buf_reader *in, struct err *err)
+{
+    struct restore_position start = {.saved_id = buf_take_le64(in)};
+    start.shard = buf_take_le16(in);
+    uint64_t row_count = buf_take_le64(in);
+    bool is_first = buf_take_u8(in), is_last = buf_take_u8(in);
+    if (is_first)
+        c->position = start;
+    if (in->bad || c->position.saved_id != start.saved_id || c->position.shard != start.shard ||
+        c->position.is_finished)
+        return refuse_request(err);
+    while (buf_reader_left(in))
+        if (load_block(c, in, err))
+            return err->code;
+    if (!is_last)
+        return 0;
+    if (c->position.row_count != row_count)
+        return restore_rows_fail(start.saved_id, "differ in number from its index", err);
+    c->position.is_finished = true;
+    return restore_load_rows(c->load, &c->position, in, err);
 }
 
 static int serve_save(struct restore_call *c, struct buf_reader *in, struct err *err)
@@ -413,6 +455,7 @@ static const struct {
     {RESTORE_ASK_STAGE, STARTED, false, serve_stage},
     {RESTORE_ASK_JOIN, PLANNED, false, serve_join},
     {RESTORE_ASK_ROWS, LOADING | JOINED, false, serve_staged_rows},
+    {RESTORE_ASK_BLOCKS, LOADING | JOINED, false, serve_blocks},
     {RESTORE_ASK_SAVE, LOADING | JOINED, false, serve_save},
     {RESTORE_ASK_REPORT, LOADING | JOINED, false, serve_report},
     {RESTORE_ASK_LEAVE, COLLECTING | PLANNED | JOINED, true, serve_leave},
@@ -461,5 +504,6 @@ void restore_call_destroy(struct restore_call *c, const struct err *failure)
     job_close(c->job);
     backup_view_clear(c->task, &c->view);
     buf_done(&c->key);
+    buf_done(&c->block);
     free(c);
 }

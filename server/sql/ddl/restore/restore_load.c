@@ -31,7 +31,7 @@ struct restore_load {
     struct entry_sorter **sorters; /* They are numbered as for ddl_sort_rows. */
     uint32_t sorter_count;
     struct restore_position *positions; /* One for each shard. Its ID is 0 if nothing is unsaved. */
-    struct writer_settings settings; /* Allocated in the arena of `indexed` on first use. */
+    struct writer_settings settings;    /* Allocated in the arena of `indexed` on first use. */
     mono_ns began_at;
 };
 
@@ -375,22 +375,22 @@ static int load_batches(struct restore_load *load, struct restore_position *posi
     return rc;
 }
 
-int restore_load_rows(struct restore_load *load, struct restore_position position,
+int restore_load_rows(struct restore_load *load, struct restore_position *position,
                       struct buf_reader *versions, struct err *err)
 {
     struct restore *r = load->r;
-    const struct restore_target *t = intmap_get(&r->targets, position.saved_id);
-    if (!t || !t->table || position.shard >= t->schema->n_shards)
-        return restore_rows_fail(position.saved_id, "were not expected", err);
+    const struct restore_target *t = intmap_get(&r->targets, position->saved_id);
+    if (!t || !t->table || position->shard >= t->schema->n_shards)
+        return restore_rows_fail(position->saved_id, "were not expected", err);
     if (load->target != t && restore_load_save(load, err))
         return err->code;
     if (!load->target)
         begin_table(load, t);
     if (ddl_switch_database(&r->d, t->table->db_oid, err) ||
-        load_batches(load, &position, versions, err) ||
+        load_batches(load, position, versions, err) ||
         ddl_switch_database(&r->d, r->own_db_oid, err))
         return err->code;
-    load->positions[position.shard] = position;
+    load->positions[position->shard] = *position;
     uint64_t unsaved_ms = (env_mono_ns(r->d.task->env) - load->began_at) / 1000000;
     if (unsaved_ms >= (uint64_t)OPTIMIZATION(restore_checkpoint_ms) && restore_load_save(load, err))
         return err->code;

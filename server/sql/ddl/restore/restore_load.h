@@ -27,9 +27,10 @@ void restore_load_close(struct restore_load *load); /* Accepts NULL. */
 /* Reads the checkpoint of the shard that *position names. */
 int restore_load_find_position(struct task *task, struct job *job,
                                struct restore_position *position, struct err *err) MUST_CHECK;
-/* Loads the rows that follow position.row_count. Fails with collation_mismatch (42P21) if their
- * primary keys change with this version of ICU, because only a transaction can find duplicates. */
-int restore_load_rows(struct restore_load *load, struct restore_position position,
+/* Loads the rows that follow position->row_count, and adds them to it. Fails with
+ * collation_mismatch (42P21) if their primary keys change with this version of ICU, because only a
+ * transaction can find duplicates. */
+int restore_load_rows(struct restore_load *load, struct restore_position *position,
                       struct buf_reader *versions, struct err *err) MUST_CHECK;
 int restore_load_save(struct restore_load *load, struct err *err) MUST_CHECK;
 

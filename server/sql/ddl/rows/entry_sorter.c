@@ -398,6 +398,9 @@ int entry_sorter_add(struct task *task, struct entry_sorter *sorter, const struc
     struct row_columns values = kv_row_columns(sorter->schema, write->columns, &arena);
     sorter->has_tags = tags != NULL;
     sorter->records.task = task;
+    /* Doubling would copy the run and touch its memory twice. Unused pages cost nothing. */
+    if (sorter->records.len > BLOCK_BYTES_MAX && sorter->records.len < sorter->budget_bytes)
+        buf_reserve(&sorter->records, sorter->budget_bytes - sorter->records.len);
     for (uint32_t i = 0; !rc && i < write->n_rows; i++) {
         if (write->keys[i].len)
             rc = put_record(sorter, &write->keys[i], &values, i, tags, err);
