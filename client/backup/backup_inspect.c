@@ -2,8 +2,8 @@
  * Neither needs a cluster. */
 #include <stdio.h>
 
-#include "base/sort.h"
 #include "client/backup/backup.h"
+#include "client/backup/backup_drops.h"
 #include "client/backup/backup_partial.h"
 #include "client/backup/backup_text.h"
 
@@ -52,61 +52,6 @@ static void end_json(const struct backup_job *job, const char *closing)
     printf("}\n");
 }
 
-struct drop {
-    hlc_time ts;
-    uint8_t kind; /* An enum backup_drop. */
-    char table[200];
-};
-
-static int compare_drops(const void *a, const void *b, void *ctx)
-{
-    const struct drop *x = a, *y = b;
-    return (x->ts > y->ts) - (x->ts < y->ts);
-}
-
-/* Appends a struct drop for each drop in the file whose preceding moment can be restored. */
-static void collect_drops(const struct backup_file *f, struct buf *out)
-{
-    for (struct buf_reader in = f->drops; f->from && buf_reader_left(&in);) {
-        struct drop drop = {.ts = buf_take_le64(&in)};
-        size_t len = 0;
-        drop.kind = buf_take_u8(&in);
-        const char *name = (const char *)buf_take_sized(&in, &len);
-        if (in.bad || !drop.kind || drop.kind > BACKUP_DROP_COLUMN)
-            return;
-        snprintf(drop.table, sizeof drop.table, "%.*s", (int)len, name);
-        if (drop.ts > f->from)
-            buf_put(out, &drop, sizeof drop);
-    }
-}
-
-/* The text for a single chain ends with its latest range, which scripts read, so it has no
- * drops. */
-static void print_drops(const struct backup_job *job)
-{
-    static const char *const changes[] = {[BACKUP_DROP_TABLE] = "dropped",
-                                          [BACKUP_DROP_ROWS] = "truncated or rewritten",
-                                          [BACKUP_DROP_COLUMN] = "column dropped"};
-    struct buf list = {0};
-    for (size_t i = 0; (job->json || job->names_place) && i < job->chain.n_files; i++)
-        collect_drops(job->chain.files[i], &list);
-    struct drop *drops = (struct drop *)list.data;
-    size_t count = list.len / sizeof *drops;
-    if (count)
-        sort_stable(drops, count, sizeof *drops, compare_drops, NULL, NULL);
-    if (count && !job->json)
-        printf("\n%-29s  %-22s  %s\n", "last moment before", "change", "table");
-    for (size_t i = 0; i < count; i++) {
-        struct backup_text before = backup_text_timestamp(hlc_make(hlc_micros(drops[i].ts) - 1, 0));
-        if (job->json)
-            print_json("%s{\"before\":\"%s\",\"change\":\"%s\",\"table\":\"%s\"}", i ? "," : "",
-                       before.s, changes[drops[i].kind], drops[i].table);
-        else
-            printf("%-29s  %-22s  %s\n", before.s, changes[drops[i].kind], drops[i].table);
-    }
-    buf_done(&list);
-}
-
 int backup_list(struct backup_job *job, struct err *err)
 {
     const struct backup_chain *c = &job->chain;
@@ -134,7 +79,7 @@ int backup_list(struct backup_job *job, struct err *err)
     }
     if (job->json)
         printf("],\"drops\":[");
-    print_drops(job);
+    backup_drops_print(job);
     if (job->json)
         end_json(job, "]");
     *err = c->broken;

@@ -39,10 +39,12 @@ hlc_time backup_text_parse_timestamp(const char *text)
     struct tm tm = {0}, zone = {0};
     uint64_t micros = 0;
     const char *at = strptime(text, "%Y-%m-%d", &tm);
-    at = at && (*at == ' ' || *at == 'T') ? strptime(at + 1, "%H:%M:%S", &tm) : NULL;
+    at = at && (*at == ' ' || *at == 'T') ? strptime(at + 1, "%H:%M", &tm) : NULL;
+    bool has_seconds = at && *at == ':';
+    at = has_seconds ? strptime(at, ":%S", &tm) : at;
     if (!at)
         return 0;
-    if (*at == '.')
+    if (has_seconds && *at == '.')
         for (uint64_t worth = SECOND_US / 10; isdigit((unsigned char)*++at); worth /= 10)
             micros += worth * (uint64_t)(*at - '0');
     at = strcmp(at, " UTC") == 0 ? "" : strptime(at, "%z", &zone);

@@ -5,11 +5,13 @@
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <time.h>
 
 #include "base/config/flag.h"
 #include "base/err_text.h"
 #include "base/os/env_uv_key.h"
 #include "client/backup/backup.h"
+#include "client/backup/backup_drops.h"
 #include "client/backup/backup_env.h"
 #include "client/backup/backup_series.h"
 #include "client/backup/backup_text.h"
@@ -287,6 +289,19 @@ struct request {
     struct backup_job *job;
 };
 
+/* Says how to restore a table or a database that was not found. */
+static void advise_restore(const struct request *q, struct err *err)
+{
+    const char *database = q->values[DATABASE];
+    char absence[100]; /* libpq gives no SQLSTATE for a refused connection. */
+    snprintf(absence, sizeof absence, "database \"%s\" does not exist", database ? database : "");
+    if (database && strstr(err->message, absence))
+        err_hint(err, "To restore the whole database, use --database %s --as %s.", database,
+                 database);
+    else if (err->code == ERR_UNDEFINED_TABLE || err->code == ERR_INVALID_CATALOG_NAME)
+        backup_drops_hint(q->job, database, err);
+}
+
 static int run_on_chain(const struct request *q, const char *dir, struct err *err)
 {
     struct backup_job *job = q->job;
@@ -312,6 +327,8 @@ static int run_on_chain(const struct request *q, const char *dir, struct err *er
         rc = q->verb->run(job, err);
     if ((!rc || rc == ERR_QUERY_CANCELED) && writes)
         backup_link_end(&job->link);
+    if (rc && q->verb->kind == RESTORE)
+        advise_restore(q, err);
     backup_link_done(&job->link);
     backup_chain_close(chain);
     return rc;
@@ -355,6 +372,29 @@ static int look_at_series(const struct request *q, const struct backup_series *s
     return err->code;
 }
 
+/* A continuous schedule is some seconds behind, so a restore waits for a very recent time. */
+static int await_archive(const struct backup_series *series, size_t index, hlc_time as_of,
+                         struct err *err)
+{
+    enum { SECOND_US = 1000000, LAG_S_MAX = 20 };
+    for (bool is_first = true;; is_first = false) {
+        struct backup_chain chain;
+        int64_t age_s = (int64_t)time(NULL) - (int64_t)(hlc_micros(as_of) / SECOND_US);
+        if (age_s < -1 || age_s > LAG_S_MAX)
+            return 0;
+        if (backup_series_read(series, index, &chain, err))
+            return err->code;
+        const struct backup_file *last = backup_chain_last(&chain);
+        bool is_behind = last && !chain.broken.code && hlc_micros(last->ts) < hlc_micros(as_of);
+        backup_chain_close(&chain);
+        if (!is_behind)
+            return 0;
+        if (is_first)
+            fprintf(stderr, "cairnctl: waiting for the backup to reach that point in time\n");
+        backup_sleep_us(SECOND_US);
+    }
+}
+
 static int run_on_series(const struct request *q, const struct backup_series *series,
                          struct err *err)
 {
@@ -365,7 +405,8 @@ static int run_on_series(const struct request *q, const struct backup_series *se
     }
     if (q->verb->kind == LOOK)
         return look_at_series(q, series, err);
-    if (backup_series_find(series, q->job->as_of, &index, err))
+    if (backup_series_find(series, q->job->as_of, &index, err) ||
+        await_archive(series, index, q->job->as_of, err))
         return err->code;
     return run_on_chain(q, series->folders[index].place, err);
 }
