@@ -980,6 +980,7 @@ int ddl_alter_table(struct ddl *d, const struct ast_alter_table_stmt *stmt, stru
     if (rc || !obj)
         return rc;
     uint32_t oid = obj->oid;
+    d->alters_only = stmt->relation->only;
     rc = d->s->above->check_unused(d->s, obj, "ALTER TABLE", err);
     if (!rc && reshard_job_handles(d, obj, stmt))
         return reshard_job_submit(d, obj, stmt, err);

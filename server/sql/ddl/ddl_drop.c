@@ -5,7 +5,7 @@
 
 #include "parser/ast_print.h"
 #include "planner/catalog/catalog_extension.h"
-#include "planner/catalog/deparse/partition.h"
+#include "planner/catalog/deparse/inherit.h"
 #include "planner/catalog/physical.h"
 #include "planner/catalog/relkind.h"
 #include "server/sql/ddl/common/ddl_access.h"
@@ -266,6 +266,25 @@ static void note_keys_above(struct ddl *d, struct drop_plan *p, const struct cat
     }
 }
 
+/* Returns whether the DROP COLUMN that the plan belongs to also drops this column. */
+static bool goes_with_column(struct ddl *d, const struct drop_plan *p,
+                             const struct cat_object *table, const struct cat_column *c)
+{
+    const struct cat_object *parent;
+    bool goes = false;
+    if (table->oid == p->table_oid)
+        return c->attnum == p->attnum;
+    if (!p->what || (inherit_is_child(table) && (d->alters_only || !c->inherited)))
+        return false;
+    for (uint32_t i = 0; (parent = inherit_parent(d->view, table, i)); i++) {
+        const struct cat_column *above = cat_column_named(parent->relation, c->name);
+        task_tick(d->task, 5);
+        if (above && !(goes = goes_with_column(d, p, parent, above)))
+            break;
+    }
+    return goes;
+}
+
 static void note_defaults(struct ddl *d, struct drop_plan *p, const struct cat_object *obj)
 {
     uint64_t at = 0;
@@ -279,6 +298,8 @@ static void note_defaults(struct ddl *d, struct drop_plan *p, const struct cat_o
             if (!draws_from(c, obj->oid) || (table->oid == p->table_oid && c->attnum == p->attnum))
                 continue;
             add_oid(d, &p->loses, table->oid);
+            if (goes_with_column(d, p, table, c))
+                continue;
             note_dependant(d, p,
                            arena_printf(d->arena, "default value for column %s of %s",
                                         ast_print_name(d->arena, c->name), ddl_describe(d, table)),

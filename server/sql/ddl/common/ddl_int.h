@@ -57,6 +57,7 @@ struct ddl {
     bool quiet; /* what CASCADE takes along is not told */
     struct ddl_reshaped *reshaped; /* row types it has changed (ddl_reshape.c) */
     bool restores_all; /* objects come in any order, before those they use too */
+    bool alters_only;  /* The current ALTER TABLE leaves child tables alone. */
     struct command_result *result;
     struct ddl_deferral *deferral; /* It is NULL except in a rewrite (ddl_deferral.h). */
 };
@@ -106,6 +107,8 @@ void ddl_done(struct ddl *d);
 /* Whoever changes an object locks its row in the catalog first, then looks at it: afterwards the
  * view has what is committed, and nobody else changes that until the transaction ends. */
 int ddl_own(struct ddl *d, uint32_t oid, struct err *err) MUST_CHECK;
+/* Records that the object's row is locked and holds what the view has. */
+void ddl_remember_own(struct ddl *d, uint32_t oid);
 /* The statement was made from what is no longer so: it runs again by itself. Returns err->code. */
 int ddl_again(struct ddl *d, const char *name, struct err *err) MUST_CHECK;
 /* What a query that was just bound reads: locked, or ddl_again. */
