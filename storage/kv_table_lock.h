@@ -1,4 +1,4 @@
-/* kv_table_lock.h: locks many tables at once, and drops an index under a weaker lock. */
+/* kv_table_lock.h: locks and drops many tables at once, and drops an index under a weaker lock. */
 #ifndef CAIRN_STORAGE_KV_TABLE_LOCK_H
 #define CAIRN_STORAGE_KV_TABLE_LOCK_H
 
@@ -11,6 +11,10 @@
 int kv_table_locks_acquire(struct task *task, struct kv_txn *txn,
                            const struct kv_schema *const *schemas, uint32_t n_schemas, uint8_t mode,
                            struct err *err) MUST_CHECK;
+
+/* Acts as kv_storage_drop for physical tables that are not temporary, with combined requests. */
+int kv_storages_drop(struct task *task, struct kv_txn *txn, const struct kv_schema *const *schemas,
+                     uint32_t count, struct err *err) MUST_CHECK;
 
 /* Drops an index's physical table under SHARE UPDATE EXCLUSIVE instead of ACCESS EXCLUSIVE. No
  * transaction may have written it or be able to (transactions.md, S29). */

@@ -4,11 +4,13 @@
 #include "base/config/optimization.h"
 #include "planner/catalog/deparse/inherit.h"
 #include "planner/catalog/physical.h"
+#include "server/sql/ddl/common/ddl_batch.h"
 #include "server/sql/ddl/ddl_rewrite.h"
 #include "server/sql/ddl/partition/ddl_partition.h"
 #include "server/sql/ddl/rewrite/rewrite.h"
 #include "server/sql/ddl/type/ddl_type.h"
 #include "server/sql/sequence/sequence.h"
+#include "storage/kv_table_lock.h"
 
 /* The switch waits at most this long for a lock that the plan has not foreseen. */
 enum { SWITCH_WAIT_MS = 100 };
@@ -106,7 +108,7 @@ static int check_sources(const struct rewrite *r, struct err *err)
 
 /* ---- the switch ---- */
 
-/* Gives the altered table the physical tables of its target, and drops those of the source. */
+/* Gives the altered table the physical tables of its target. */
 static int install_target(struct ddl *d, const struct rewrite_table *t, struct err *err)
 {
     const struct cat_relation *from = t->conversion.target->relation;
@@ -123,9 +125,25 @@ static int install_target(struct ddl *d, const struct rewrite_table *t, struct e
                         : NULL;
     }
     int rc = ddl_take_storages(table, t->conversion.target, err);
-    if (!rc)
-        rc = ddl_drop_storages(d, old, err);
     return ddl_put_unless(rc, d, altered, table, err);
+}
+
+static int drop_sources(struct ddl *d, const struct rewrite_plan *plan, struct err *err)
+{
+    const size_t item_bytes = sizeof(const struct kv_schema *);
+    struct buf schemas = {0};
+    for (const struct rewrite_table *t = plan->tables; t < plan->tables + plan->table_count; t++) {
+        const struct cat_relation *old =
+            catalog_find(d->view->catalog, t->conversion.source->oid)->relation;
+        for (uint32_t i = phys_primary(old) ? 1 : 0; i < old->n_indexes; i++)
+            if (old->indexes[i].schema)
+                buf_put(&schemas, &old->indexes[i].schema, item_bytes);
+        buf_put(&schemas, &old->schema, item_bytes);
+    }
+    int rc = kv_storages_drop(d->task, d->txn, (const void *)schemas.data,
+                              (uint32_t)(schemas.len / item_bytes), err);
+    buf_done(&schemas);
+    return rc;
 }
 
 /* Returns whether the job has validated every foreign key that the statement now needs. A new one
@@ -155,13 +173,15 @@ static bool has_large_new_partition(struct ddl *d, const struct rewrite_plan *pl
     return bytes >= REWRITE_BRIEF_BYTES;
 }
 
-/* Runs the statement, without the work that the job has done (A7). */
+/* Runs the statement, without the work that the job has done (A7), and installs the targets. */
 static int run_statement(struct rewrite *r, struct err *err)
 {
     struct ddl *d = r->copy.d;
     const struct rewrite_plan *plan = &r->plan;
     const struct cat_object *table = catalog_view_object(d->view, r->job->object_oid);
-    struct ddl_deferral done = {.mode = DEFERRAL_SWITCH, .weak_locks = plan->weak_locks};
+    struct ddl_oids unwritten = {0};
+    struct ddl_deferral done = {
+        .mode = DEFERRAL_SWITCH, .weak_locks = plan->weak_locks, .unwritten = &unwritten};
     struct ast_alter_table_stmt *stmt = parse_statement(r, err);
     if (!stmt)
         return err->code;
@@ -175,8 +195,10 @@ static int run_statement(struct rewrite *r, struct err *err)
     int rc = ddl_run_command(d, &stmt->node, err);
     if (!rc && !has_validated_keys(d, plan))
         rc = rewrite_fail_changed(table, err);
+    for (uint32_t i = 0; !rc && i < plan->table_count; i++)
+        rc = install_target(d, &plan->tables[i], err);
     d->deferral = NULL;
-    return rc;
+    return rc ? rc : ddl_batch_flush(d, &unwritten, err);
 }
 
 static int switch_tables(struct rewrite *r, struct err *err)
@@ -188,8 +210,8 @@ static int switch_tables(struct rewrite *r, struct err *err)
     int rc = check_sources(r, err);
     if (!rc)
         rc = run_statement(r, err);
-    for (uint32_t i = 0; !rc && i < r->plan.table_count; i++)
-        rc = install_target(d, &r->plan.tables[i], err);
+    if (!rc)
+        rc = drop_sources(d, &r->plan, err);
     if (!rc)
         rc = kv_stage_adopt(d->task, r->copy.stage, d->txn,
                             list_tables(&r->plan, TARGETS, d->arena), true, err);

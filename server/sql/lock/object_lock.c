@@ -13,6 +13,8 @@
  *     CONFIRM  X, oid, mode, number   -> u8, true if that mark has stayed in place
  *     RENEW    n x (X, oid, mode)     no reply
  *     FORGET   X, oid (0: all), mode  no reply
+ *
+ * A message may have several requests, whose replies are then concatenated.
  */
 #include "server/sql/lock/object_lock.h"
 
@@ -25,6 +27,7 @@
 #include "server/sql/catalog/session_catalog.h"
 #include "server/sql/lock/object_mark.h"
 #include "server/sql/lock/object_users.h"
+#include "storage/kv_table_lock.h"
 #include "storage/tablet/node_fan_out.h"
 #include "storage/tablet/store.h"
 
@@ -515,6 +518,123 @@ int object_lock(struct task *task, struct session *s, uint32_t oid, const struct
         remember_marks(&a, &l->held[at]);
     return rc;
 }
+
+/* ---- locking several tables together ---- */
+
+struct joint_request {
+    struct lock_request request; /* It comes first, because ask_all passes it on. */
+    const uint32_t *oids;
+    uint32_t count;
+    uint32_t free_count; /* No node has reported a conflict on this many leading tables. */
+    struct buf numbers[NODE_SET_MAX + 1]; /* Each node's mark numbers, as u64. */
+};
+
+/* Sends one message for the tables from `first` up to, but not including, `end`. */
+static int ask_jointly(struct task *task, struct joint_request *j, uint32_t to, uint16_t method,
+                       uint32_t first, uint32_t end, struct buf *answer, struct err *err)
+{
+    struct lock_request *a = &j->request;
+    struct buf_reader numbers = buf_reader_of(j->numbers[to].data, j->numbers[to].len);
+    struct buf msg = {0};
+    bool answered = false;
+    for (uint32_t i = first; i < end; i++) {
+        put_mark(&msg, &a->id, j->oids[i], a->mode);
+        if (method == METHOD_CONFIRM)
+            buf_put_le64(&msg, buf_reader_left(&numbers) ? buf_take_le64(&numbers) : 0);
+    }
+    int rc = ask(task, a, to, method, &msg, answer, &answered, err);
+    a->nodes[to].gone = !answered;
+    buf_done(&msg);
+    return rc;
+}
+
+static int mark_jointly(struct task *task, void *arg, uint32_t to, struct err *err)
+{
+    struct joint_request *j = arg;
+    struct buf answer = {0};
+    uint32_t count = 0;
+    int rc = ask_jointly(task, j, to, METHOD_MARK, 0, j->count, &answer, err);
+    for (struct buf_reader in = buf_reader_of(answer.data, answer.len);
+         buf_reader_left(&in) && buf_take_u8(&in) == 1; count++)
+        buf_put_le64(&j->numbers[to], buf_take_le64(&in));
+    if (!j->request.nodes[to].gone && count < j->free_count)
+        j->free_count = count;
+    buf_done(&answer);
+    return rc;
+}
+
+static int confirm_jointly(struct task *task, void *arg, uint32_t to, struct err *err)
+{
+    struct joint_request *j = arg;
+    struct buf answer = {0};
+    int rc = ask_jointly(task, j, to, METHOD_CONFIRM, 0, j->free_count, &answer, err);
+    j->request.confirmed &=
+        j->request.nodes[to].gone ||
+        (answer.len && answer.len == j->free_count && !memchr(answer.data, 0, answer.len));
+    buf_done(&answer);
+    return rc;
+}
+
+/* Waits for the answer, so that the next MARK of these tables cannot overtake the message. */
+static int forget_jointly(struct task *task, void *arg, uint32_t to, struct err *err)
+{
+    struct joint_request *j = arg;
+    struct buf answer = {0};
+    int rc = ask_jointly(task, j, to, METHOD_FORGET, j->free_count, j->count, &answer, err);
+    buf_done(&answer);
+    return rc;
+}
+
+/* Takes each step of lock_once for all free tables before the next step. */
+static int lock_jointly(struct joint_request *j, const struct kv_schema *const *tables,
+                        struct err *err)
+{
+    struct lock_request *a = &j->request;
+    struct kv_txn *txn = session_kv(a->s);
+    uint32_t seq = kv_savepoint(txn);
+    bool confirmed = true;
+    if (ask_all(a, mark_jointly, err) ||
+        (j->free_count &&
+         (kv_table_locks_acquire(a->task, txn, tables, j->free_count, a->mode, err) ||
+          confirm(a, confirm_jointly, &confirmed, err))))
+        return err->code;
+    if (!confirmed) {
+        if (kv_rollback_to(a->task, txn, seq, err))
+            return err->code;
+        kv_unlock_since(a->task, txn, seq);
+        j->free_count = 0;
+    }
+    return j->free_count < j->count ? ask_all(a, forget_jointly, err) : 0;
+}
+
+int object_lock_free_tables(struct task *task, struct session *s, const uint32_t *oids,
+                            const struct kv_schema *const *tables, uint32_t *count, struct err *err)
+{
+    struct object_locks *l = object_locks_need(s);
+    uint32_t at = l->n;
+    l->id = kv_txn_id_of(session_kv(s));
+    struct joint_request j = {
+        .request = {.task = task, .s = s, .id = l->id, .mode = KV_ACCESS_EXCLUSIVE},
+        .oids = oids,
+        .count = *count,
+        .free_count = *count};
+    for (uint32_t i = 0; i < j.count; i++)
+        object_remember(s, oids[i], KV_ACCESS_EXCLUSIVE)->waits = true;
+    int rc = lock_jointly(&j, tables, err);
+    for (uint32_t node = 0; node <= NODE_SET_MAX; node++)
+        buf_done(&j.numbers[node]);
+    if (rc)
+        return rc;
+    for (uint32_t i = 0; i < j.free_count; i++) {
+        l->held[at + i].waits = false;
+        l->held[at + i].storage = tables[i]->id;
+    }
+    l->n = at + j.free_count;
+    *count = j.free_count;
+    return 0;
+}
+
+/* ---- checking the locks before a commit ---- */
 
 static int confirm_held_node(struct task *task, void *arg, uint32_t to, struct err *err)
 {

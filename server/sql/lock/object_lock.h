@@ -59,6 +59,12 @@ int object_table_lock_wait(struct task *task, struct session *s, uint32_t n,
  * stores no rows. Sets *held if the transaction already had the lock. */
 int object_lock(struct task *task, struct session *s, uint32_t oid, const struct kv_schema *table,
                 uint8_t mode, bool nowait, bool *held, struct err *err) MUST_CHECK;
+/* Takes ACCESS EXCLUSIVE on up to *count tables, with the messages that one table needs. It stops
+ * before the first table that another transaction uses or awaits, and sets *count to the number
+ * that it has locked. The tables must not be temporary, or already be locked in this mode. */
+int object_lock_free_tables(struct task *task, struct session *s, const uint32_t *oids,
+                            const struct kv_schema *const *tables, uint32_t *count,
+                            struct err *err) MUST_CHECK;
 /* Releases all but the transaction's first `n` object locks. It is the counterpart of
  * kv_unlock_since. */
 void object_unlock_to(struct task *task, struct session *s, uint32_t n);

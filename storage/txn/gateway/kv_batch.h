@@ -40,6 +40,11 @@ void kv_note_locked_row(struct kv_txn *txn, uint32_t group, const struct kv_sche
 
 /* ---- kv_write.c ---- */
 
+/* Tells the leaders of a change (LOCK_OP_CREATE or LOCK_OP_DROP) of several physical tables. */
+int kv_storages_change(struct task *task, struct kv_txn *txn, uint8_t op, bool is_rewritten,
+                       const struct kv_schema *const *schemas, uint32_t count,
+                       struct err *err) MUST_CHECK;
+
 /* The rows of a write that belong to one Raft group. */
 struct kv_write_share {
     uint32_t group;

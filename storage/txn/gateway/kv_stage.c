@@ -9,7 +9,7 @@
 #include "base/runtime/fan_out.h"
 #include "storage/tablet/store_stall.h"
 #include "storage/txn/entry/txn_stage.h"
-#include "storage/txn/gateway/kv_txn.h"
+#include "storage/txn/gateway/kv_batch.h"
 
 #define OUTCOME_POLL_NS (20 * TXN_MS)
 enum { WRITER_BYTES_MAX = 4 << 20 }; /* The entries of a writer shrink to fit into this size. */
@@ -252,14 +252,12 @@ int kv_stage_hold(struct task *task, const struct kv_stage *stage, struct kv_tab
 static int adopt(struct task *task, const struct kv_stage *stage, struct kv_txn *txn,
                  struct operation seal, bool is_rewritten, struct err *err)
 {
-    if (run(task, stage, seal, err))
+    if (run(task, stage, seal, err) ||
+        kv_storages_change(task, txn, LOCK_OP_CREATE, is_rewritten, seal.tables.schemas,
+                           seal.tables.count, err))
         return err->code;
     for (uint32_t i = 0; i < seal.tables.count; i++) {
-        const struct kv_schema *table = seal.tables.schemas[i];
-        /* A snapshot that is too old for an index can still do without it. */
-        if (kv_storage_announce(task, txn, table, is_rewritten && table->home == table->id, err))
-            return err->code;
-        struct kv_private *adopted = kv_txn_add_private(txn, table);
+        struct kv_private *adopted = kv_txn_add_private(txn, seal.tables.schemas[i]);
         adopted->plain_rows = true; /* This forbids a bulk load. */
         adopted->has_versions = seal.items != NULL;
     }

@@ -577,31 +577,82 @@ int kv_lock(struct task *task, struct kv_txn *txn, const struct kv_lock_request 
 
 /* ---- storage changes ------------------------------------------------------------------------ */
 
+static void encode_change(uint8_t op, bool rewritten, const struct kv_schema *schema,
+                          struct buf *body)
+{
+    buf_put_u8(body, op);
+    buf_put_u8(body, rewritten);
+    buf_put_varint(body, schema->id);
+    kv_schema_encode(schema, body);
+}
+
+/* Lists the distinct groups of a physical table, and makes them take part in the commit. */
+static uint32_t enlist_groups(struct kv_txn *txn, const struct kv_schema *schema, uint32_t *groups)
+{
+    uint32_t n = 0;
+    for (uint32_t shard = 0; shard < schema->n_shards; shard++) {
+        uint32_t group = kv_group_of(txn->kv, schema, shard), at = 0;
+        while (at < n && groups[at] != group)
+            at++;
+        if (at == n)
+            groups[n++] = group;
+        kv_txn_part(txn, group)->rows = true;
+    }
+    return n;
+}
+
 static int change_storage(struct task *task, struct kv_txn *txn, uint8_t op, bool rewritten,
                           const struct kv_schema *schema, struct err *err)
 {
     struct buf body = {0};
-    uint32_t groups[TXN_GROUP_ID_MAX], n = 0;
+    uint32_t groups[TXN_GROUP_ID_MAX];
     int code = check_writable(txn, err);
     txn->retry = KV_RETRY_NONE;
-    buf_put_u8(&body, op);
-    buf_put_u8(&body, rewritten);
-    buf_put_varint(&body, schema->id);
-    kv_schema_encode(schema, &body);
-    for (uint32_t shard = 0; shard < schema->n_shards && !code; shard++) {
-        uint32_t group = kv_group_of(txn->kv, schema, shard);
-        bool told = false;
-        for (uint32_t i = 0; i < shard && !told; i++)
-            told = kv_group_of(txn->kv, schema, i) == group;
-        if (told)
-            continue;
-        kv_txn_part(txn, group)->rows = true;
-        groups[n++] = group;
-    }
+    encode_change(op, rewritten, schema, &body);
     if (!code)
-        code = kv_groups_request(task, txn, groups, n, TXN_OP_CHANGE, &body, err);
+        code = kv_groups_request(task, txn, groups, enlist_groups(txn, schema, groups),
+                                 TXN_OP_CHANGE, &body, err);
     buf_done(&body);
     return code;
+}
+
+int kv_storages_change(struct task *task, struct kv_txn *txn, uint8_t op, bool is_rewritten,
+                       const struct kv_schema *const *schemas, uint32_t count, struct err *err)
+{
+    struct buf list = {0};
+    uint32_t groups[TXN_GROUP_ID_MAX];
+    int code = check_writable(txn, err);
+    txn->retry = KV_RETRY_NONE;
+    for (uint32_t i = 0; !code && i < count; i++) {
+        const struct kv_schema *schema = schemas[i];
+        for (uint32_t n = enlist_groups(txn, schema, groups); n--;) {
+            struct kv_operation change = {.group = groups[n], .op = TXN_OP_CHANGE};
+            /* A snapshot that is too old for an index can still do without it. */
+            encode_change(op, is_rewritten && schema->home == schema->id, schema, &change.body);
+            buf_put(&list, &change, sizeof change);
+        }
+        struct kv_operation *changes = (void *)list.data;
+        uint32_t change_count = (uint32_t)(list.len / sizeof *changes);
+        if (i + 1 < count && change_count < OPTIMIZATION(switch_batch_tables))
+            continue;
+        code = kv_send_operations(task, txn, changes, change_count, err);
+        for (uint32_t k = 0; !code && k < change_count; k++)
+            code = bug_if(!changes[k].done, err) ? (int)err->code : 0;
+        kv_operations_done(changes, change_count);
+        buf_reset(&list);
+    }
+    buf_done(&list);
+    return code;
+}
+
+int kv_storages_drop(struct task *task, struct kv_txn *txn, const struct kv_schema *const *schemas,
+                     uint32_t count, struct err *err)
+{
+    txn->drops = true;
+    for (uint32_t i = 0; i < count; i++)
+        if (kv_table_lock_acquire(task, txn, schemas[i], KV_ACCESS_EXCLUSIVE, KV_WAIT, err))
+            return err->code;
+    return kv_storages_change(task, txn, LOCK_OP_DROP, false, schemas, count, err);
 }
 
 int kv_storage_create(struct task *task, struct kv_txn *txn, struct kv_schema *schema,

@@ -13,6 +13,7 @@
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/catalog/session_catalog.h"
 #include "server/sql/ddl/common/ddl_access.h"
+#include "server/sql/ddl/common/ddl_batch.h"
 #include "server/sql/ddl/common/ddl_class.h"
 #include "server/sql/ddl/common/ddl_distribution_check.h"
 #include "server/sql/ddl/common/ddl_temp.h"
@@ -333,7 +334,7 @@ static bool is_own(const struct ddl *d, uint32_t oid)
     return false;
 }
 
-static void remember_own(struct ddl *d, uint32_t oid)
+void ddl_remember_own(struct ddl *d, uint32_t oid)
 {
     struct ddl_txn *t = ddl_txn_need(d->s);
     if (t->n_own == t->own_capacity) {
@@ -383,7 +384,7 @@ int ddl_own(struct ddl *d, uint32_t oid, struct err *err)
         bool same = is_stored_so(stored, known);
         cat_object_unref(stored);
         if (same) {
-            remember_own(d, oid);
+            ddl_remember_own(d, oid);
             return 0;
         }
         /* Its last change was committed, and is on its way here. */
@@ -443,7 +444,7 @@ int ddl_put(struct ddl *d, const struct cat_object *old, struct cat_object *take
     if (!rc && d->s->temp.oid)
         rc = ddl_temp_keep(d, old, take_new, &is_kept, err);
     if (!rc && !is_kept)
-        rc = catalog_store_write(d->task, d->txn, old, take_new, err);
+        rc = ddl_batch_write(d, old, take_new, err);
     if (rc) {
         cat_object_unref(take_new);
         return rc;

@@ -110,9 +110,10 @@ typedef int rewrite_rows_fn(void *arg, struct batch *take_rows, struct err *err)
 /* Returns whether the step has read as much as one transaction should. */
 bool rewrite_step_is_full(const struct rewrite_step *step);
 /* Appends the next keys that changed in `round` to `keys`, until the step is full. */
-MUST_CHECK int rewrite_list_changes(struct rewrite_step *step, const struct kv_schema *schema,
-                                    const struct copy_round *round, struct rewrite_cursor *cursor,
-                                    struct buf *keys, struct err *err);
+MUST_CHECK int rewrite_list_changes(struct task *task, struct rewrite_step *step,
+                                    const struct kv_schema *schema, const struct copy_round *round,
+                                    struct rewrite_cursor *cursor, struct buf *keys,
+                                    struct err *err);
 /* Passes the rows with these keys to `fn`, as of `ts`, or as they are now if that is 0. */
 MUST_CHECK int rewrite_fetch(struct rewrite_step *step, struct kv_scan_spec spec, hlc_time ts,
                              const struct buf *keys, rewrite_rows_fn *fn, void *arg,

@@ -398,7 +398,7 @@ static int check_changes(struct validator *v, const struct cat_object *table, hl
     struct buf keys = {0};
     int rc = 0;
     while (!rc && cursor.shard < spec.schema->n_shards) {
-        rc = rewrite_list_changes(step, spec.schema, &round, &cursor, &keys, err);
+        rc = rewrite_list_changes(step->d->task, step, spec.schema, &round, &cursor, &keys, err);
         leave_finished_tablet(&cursor);
         if (rc || (cursor.shard < spec.schema->n_shards && !rewrite_step_is_full(step)))
             continue;

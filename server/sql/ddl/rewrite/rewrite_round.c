@@ -7,11 +7,13 @@
  *     slot 0          := u32 round, u64 known, u64 ts, u8 is_finished
  *     slot 1 + tablet := u32 pass (2 * round, plus 1 for inserting), u8 is_at_end, last key
  */
+#include "base/runtime/fan_out.h"
 #include "planner/catalog/catalog_type.h"
 #include "server/sql/ddl/rewrite/rewrite.h"
 
 /* While writers wait for the switch, a worker waits at most this long for a lock. */
 enum { LOCKED_WAIT_MS = 100 };
+enum { LISTING_FIBERS = 16 }; /* A round asks this many tablets for their changes at once. */
 /* While schema changes wait for the job, a worker waits at most this long for a lock. */
 enum { RESERVED_WAIT_MS = 3000 };
 
@@ -129,15 +131,26 @@ static int save_round(struct task *task, struct job *job, const struct copy_roun
     return rc;
 }
 
-/* Lists the changed keys of a table, unless they fill the step. */
-static int list_table(struct rewrite_step *step, const struct rewrite_table *t, struct buf *keys,
-                      struct err *err)
+struct listing {
+    struct rewrite_step *step;
+    struct buf *keys;      /* There is one list for each table. */
+    uint32_t table, shard; /* This tablet comes next. */
+};
+
+/* Lists the changed keys of the tablets that no other fiber has taken, until the step is full. */
+static int list_tablets(struct task *task, void *arg, uint32_t fiber, struct err *err)
 {
-    const struct kv_schema *source = t->conversion.source->relation->schema;
-    int rc = rewrite_check_source(step->d->view, t, err);
-    for (uint16_t shard = 0; !rc && shard < source->n_shards; shard++) {
-        struct rewrite_cursor cursor = {.shard = shard};
-        rc = rewrite_list_changes(step, source, &step->rewrite->copy.round, &cursor, keys, err);
+    struct listing *l = arg;
+    const struct rewrite *r = l->step->rewrite;
+    int rc = 0;
+    while (!rc && l->table < r->plan.table_count) {
+        const struct kv_schema *source =
+            r->plan.tables[l->table].conversion.source->relation->schema;
+        struct rewrite_cursor cursor = {.shard = (uint16_t)l->shard};
+        struct buf *keys = &l->keys[l->table];
+        l->shard = (l->shard + 1) % source->n_shards;
+        l->table += !l->shard;
+        rc = rewrite_list_changes(task, l->step, source, &r->copy.round, &cursor, keys, err);
         buf_done(&cursor.after);
     }
     return rc;
@@ -151,7 +164,10 @@ static int begin_step(struct rewrite_step *step, void *is_finished, struct err *
     struct buf *keys = arena_array(step->d->arena, struct buf, plan->table_count);
     int rc = 0;
     for (uint32_t i = 0; !rc && round->known && i < plan->table_count; i++)
-        rc = list_table(step, &plan->tables[i], &keys[i], err);
+        rc = rewrite_check_source(step->d->view, &plan->tables[i], err);
+    if (!rc && round->known)
+        rc = fan_out(step->d->task, "rewrite_changes", LISTING_FIBERS, list_tablets,
+                     &(struct listing){.step = step, .keys = keys}, err);
     bool fits = *(bool *)is_finished = round->known && !rewrite_step_is_full(step);
     for (uint32_t i = 0; i < plan->table_count; i++) {
         if (!rc && fits)
@@ -198,8 +214,9 @@ static int apply_next(struct rewrite_step *step, struct tablet_pass *p, struct e
         return rewrite_copy_rows(step, p->table, &p->cursor, err);
     int rc = rewrite_check_source(step->d->view, p->table, err);
     if (!rc)
-        rc = rewrite_list_changes(step, p->table->conversion.source->relation->schema, round,
-                                  &p->cursor, &keys, err);
+        rc =
+            rewrite_list_changes(step->d->task, step, p->table->conversion.source->relation->schema,
+                                 round, &p->cursor, &keys, err);
     if (!rc)
         rc = (p->pass->inserts ? rewrite_insert_rows : rewrite_remove_rows)(step, p->table, &keys,
                                                                             err);

@@ -42,9 +42,9 @@ static int take_changes(struct rewrite_step *step, struct buf_reader in,
     return in.bad ? err_set(err, ERR_PROTOCOL_VIOLATION, "a page of row versions is malformed") : 0;
 }
 
-int rewrite_list_changes(struct rewrite_step *step, const struct kv_schema *schema,
-                         const struct copy_round *round, struct rewrite_cursor *cursor,
-                         struct buf *keys, struct err *err)
+int rewrite_list_changes(struct task *task, struct rewrite_step *step,
+                         const struct kv_schema *schema, const struct copy_round *round,
+                         struct rewrite_cursor *cursor, struct buf *keys, struct err *err)
 {
     struct ddl *d = step->d;
     struct buf page = {0};
@@ -57,7 +57,7 @@ int rewrite_list_changes(struct rewrite_step *step, const struct kv_schema *sche
                                       .after_ts = round->known,
                                       .after = cursor->after.data,
                                       .after_len = cursor->after.len};
-        rc = kv_history_read(d->task, d->txn, schema, cursor->shard, &range, &page, err);
+        rc = kv_history_read(task, d->txn, schema, cursor->shard, &range, &page, err);
         if (!rc)
             rc = take_changes(step, buf_reader_of(page.data, page.len), cursor, keys, err);
     }

@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "base/config/optimization.h"
-#include "server/sql/ddl/common/ddl_int.h"
+#include "server/sql/ddl/common/ddl_batch.h"
 #include "server/sql/job/job.h"
 #include "server/sql/lock/object_users.h"
 #include "storage/kv_history.h"
@@ -249,11 +249,18 @@ static int request_locks(struct online_copy *copy, uint64_t timeout_ms, struct e
     copy->own_count = ddl_txn_need(d->s)->n_own;
     copy->savepoint = kv_savepoint(d->txn);
     show_wait(copy, 0);
-    for (uint32_t i = 0; !rc && i < copy->oid_count; i++) {
+    for (uint32_t i = 0, next_batch = 1; !rc && i < copy->oid_count; i++) {
         uint64_t spent_ms = (now_ns(copy) - began) / MS;
         limit_waits(copy, spent_ms < timeout_ms ? timeout_ms - spent_ms : 1);
         uint32_t oid = copy->order[i];
-        rc = ddl_lock_object(d, oid, KV_ACCESS_EXCLUSIVE, err);
+        /* The first relation, and the one that ends a batch, are probably in use. */
+        if (copy->job && i == next_batch) {
+            uint32_t count = 0;
+            rc = ddl_batch_lock(d, copy->order + i, copy->oid_count - i, &count, err);
+            next_batch += count + 1;
+        }
+        if (!rc)
+            rc = ddl_lock_object(d, oid, KV_ACCESS_EXCLUSIVE, err);
         /* Its users may be waiting for an earlier relation, so it comes first next time. */
         if (rc) {
             memmove(copy->order + 1, copy->order, i * sizeof oid);
