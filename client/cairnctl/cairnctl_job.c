@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "base/mem.h"
 #include "client/backup/backup_env.h"
@@ -121,8 +122,10 @@ static void show_progress(struct backup_bar *bar, const PGresult *r)
     const char *phase = get_field(r, "phase"), *remaining = get_field(r, "time_remaining");
     bar->done = strtoull(get_field(r, "work_done"), NULL, 10);
     bar->total = strtoull(get_field(r, "work_total"), NULL, 10);
-    backup_progress_bar(bar, "job %s: %s%s%s", get_field(r, "id"),
-                        *phase ? phase : get_field(r, "state"),
+    /* Only a terminal gets the bar, which has the percentage. */
+    const char *percent = isatty(STDERR_FILENO) ? "" : get_field(r, "percent_done");
+    backup_progress_bar(bar, "job %s: %s%s%s%s%s", get_field(r, "id"), percent,
+                        *percent ? "%, " : "", *phase ? phase : get_field(r, "state"),
                         *remaining ? ", time remaining " : "", remaining);
 }
 
@@ -200,8 +203,10 @@ static enum ctl_exit list_jobs(struct ctl_job_link *link, const struct ctl_argum
     enum ctl_exit status =
         ask(link,
             "SELECT id, kind, state, percent_done || '%', time_remaining, date_trunc('second', "
-            "started), datname, left(regexp_replace(description, '\\s+', ' ', 'g'), 60) FROM "
-            "cairn_jobs ORDER BY finished IS NULL, id",
+            "started), datname, CASE WHEN length(line) > 80 THEN left(line, 77) || '...' ELSE line "
+            "END FROM "
+            "cairn_jobs, regexp_replace(description, '\\s+', ' ', 'g') line ORDER BY finished IS "
+            "NULL, id",
             NULL, 0, &r);
     if (status != CTL_DONE)
         return status;

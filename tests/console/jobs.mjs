@@ -56,6 +56,11 @@ await runSteps(
       for (const width of [1280, 400]) {
         await browser.resize(width);
         await browser.until(() => document.documentElement.scrollWidth <= innerWidth);
+        await browser.until(() =>
+          [...document.querySelectorAll("main button")].every(
+            (button) => button.getBoundingClientRect().right <= innerWidth,
+          ),
+        );
         if (process.env.SCREENSHOTS)
           await browser.screenshot(`${process.env.SCREENSHOTS}/jobs-${width}.png`);
       }

@@ -118,10 +118,17 @@ function actions(job: Job, reload: () => void): Child {
   return [button(job, toggle, reload), " ", button(job, "cancel", reload)];
 }
 
-const COMMON: Column<Job>[] = [
-  { title: "Job", style: "fill", cell: describe },
-  { title: "State", cell: state },
-];
+/** A narrow window has no room for more columns, so it shows their contents below the job. */
+function narrowStatus(job: Job, reload: () => void): Child {
+  return (
+    <div class="narrow">
+      {state(job)}
+      {progress(job)}
+      {job.remaining_ms !== null && <span>{duration(job.remaining_ms)} left</span>}
+      <span>{actions(job, reload)}</span>
+    </div>
+  );
+}
 
 export function unfinishedJobs(jobs: Job[], reload: () => void): Child {
   const rows = jobs.filter((job) => job.finished_ms === null);
@@ -132,11 +139,12 @@ export function unfinishedJobs(jobs: Job[], reload: () => void): Child {
       </Empty>
     );
   const columns: Column<Job>[] = [
-    ...COMMON,
-    { title: "Progress", style: "number", cell: progress },
+    { title: "Job", style: "fill", cell: (job) => [describe(job), narrowStatus(job, reload)] },
+    { title: "State", style: "wide", cell: state },
+    { title: "Progress", style: "number wide", cell: progress },
     numberColumn("Elapsed", "elapsed_ms", duration, "wide"),
     numberColumn("Remaining", "remaining_ms", duration, "wide"),
-    { title: "Actions", style: "number", cell: (job) => actions(job, reload) },
+    { title: "Actions", style: "number wide", cell: (job) => actions(job, reload) },
   ];
   return <Table columns={columns} rows={rows} />;
 }
@@ -145,8 +153,9 @@ export function finishedJobs(jobs: Job[]): Child {
   const rows = jobs.filter((job) => job.finished_ms !== null);
   if (!rows.length) return null;
   const columns: Column<Job>[] = [
-    ...COMMON,
-    { title: "Work", style: "number", cell: (job) => amount(job, job.work_done) },
+    { title: "Job", style: "fill", cell: describe },
+    { title: "State", cell: state },
+    { title: "Work", style: "number wide", cell: (job) => amount(job, job.work_done) },
     numberColumn("Took", "elapsed_ms", duration, "wide"),
     { title: "Finished", style: "wide", cell: (job) => dateTime(job.finished_ms) },
   ];

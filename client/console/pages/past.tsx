@@ -95,9 +95,10 @@ const WAITING_COLUMNS: Column<past.Waiting>[] = [
   {
     title: "Wait",
     cell: ({ type, event }) => (
-      <span title={event ?? type}>
+      <div>
         <Swatch color={colorOf(type)} /> {type}
-      </span>
+        <small>{event}</small>
+      </div>
     ),
   },
   numberColumn("Time", "ms", duration),

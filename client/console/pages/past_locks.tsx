@@ -25,7 +25,8 @@ export function recordedSql(text: string | null): JSX.Element {
 function describeLock({ wait_event: event, mode, relname, behind }: Blocked): string {
   const lock =
     event === "advisory" ? "an advisory lock" : mode.startsWith("For ") ? "a row lock" : mode;
-  const queue = behind === null ? "" : `, behind ${behind.slice(0, 60) || "another waiter"}`;
+  const ahead = behind && behind.length > 60 ? `${behind.slice(0, 60)}…` : behind;
+  const queue = ahead === null ? "" : `, behind ${ahead || "another waiter"}`;
   return `waited for ${lock}${relname ? ` on ${relname}` : ""}${queue}`;
 }
 
