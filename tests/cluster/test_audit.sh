@@ -71,4 +71,13 @@ ask 1 'SELECT cairn_node_drain(1, true)' >/dev/null
 ask 1 'SELECT cairn_node_drain(1)' >/dev/null
 check 'changes of the cluster, but no dry runs' '1 1' "$(entries 'FINALIZE UPGRADE') $(entries 'ALTER NODE 1.*node_drain')"
 
+ask 1 'INSERT INTO vault SELECT generate_series(1, 40000)'
+ask 1 'ALTER TABLE vault ALTER n TYPE smallint' >/dev/null
+check 'a rewrite that fails' '1 1' "$(entries 'TYPE smallint') $(entries 'public.vault.*smallint","job":[0-9]*,"sqlstate":"22003"')"
+ask 1 'ALTER TABLE vault ALTER n TYPE bigint'
+check 'a rewrite that succeeds' '1 1' "$(entries 'TYPE bigint') $(entries 'bigint","job":[0-9]*,"sqlstate":"00000"')"
+as_clerk -c 'RESET SESSION AUTHORIZATION; SET detach_jobs = on' -c 'CREATE UNIQUE INDEX CONCURRENTLY ON vault ((n % 2))' \
+    -c 'SELECT cairn_job_wait(max(id)) FROM cairn_jobs' >/dev/null
+check 'a detached job' '1 1' "$(entries 'CONCURRENTLY.*"job":[0-9]*}') $(entries '"JOB".*CONCURRENTLY.*"23505"')"
+
 end_rounds

@@ -13,6 +13,7 @@
 #include "server/sql/constraint/foreign.h"
 #include "server/sql/copy/copy.h"
 #include "server/sql/ddl/common/ddl.h"
+#include "server/sql/ddl/common/ddl_access.h"
 #include "server/sql/ddl/common/ddl_temp.h"
 #include "server/sql/dispatch/forward.h"
 #include "server/sql/dispatch/statement.h"
@@ -442,7 +443,8 @@ static int run_ddl_steps(struct task *task, struct utility_run *u, bool *begun, 
     struct session *s = u->s;
     struct command_result result = {.is_alone = u->last && u->top_level && txn_is_new(s)};
     int rc = run_ddl_once(task, u, &result, err);
-    if (!rc && result.job_id)
+    bool has_job = !rc && result.job_id;
+    if (has_job)
         rc = attend_job(task, s, result.job_id, begun, err);
     for (int lost = 0; !rc && result.build.step;) {
         rc = txn_commit(task, s, err);
@@ -464,6 +466,9 @@ static int run_ddl_steps(struct task *task, struct utility_run *u, bool *begun, 
         txn_enter(s, false);
         rc = task_sleep(task, UINT64_C(100000000), err);
     }
+    if (has_job || (rc && *begun))
+        ddl_access_end_later(s, u->node, u->text, &result, rc ? err : NULL);
+    buf_done(&result.audited);
     buf_done(&result.build.after);
     buf_done(&result.build.end);
     return rc;

@@ -5,6 +5,7 @@
  */
 #include "base/mem.h"
 #include "server/sql/job/job_int.h"
+#include "server/sql/session/audit.h"
 
 enum {
     REPORT_MS_MIN = 100,
@@ -193,6 +194,25 @@ static int finish(struct job_txn *t, void *arg, struct err *err)
     return rc || !is_owner(r) ? rc : job_store_finish(t, &r->record, err);
 }
 
+/* The first runner is a statement, which writes its own line. */
+static void audit_outcome(const struct job_runner *r)
+{
+    const struct job_record *record = &r->record;
+    if (r->job.epoch == JOB_FIRST_EPOCH || record->is_internal || record->kind == JOB_CHECK ||
+        job_kind_is_external(record->kind))
+        return;
+    struct audit_statement line = {.class = AUDIT_DDL,
+                                   .command = "JOB",
+                                   .text = record->description,
+                                   .len = strlen(record->description),
+                                   .objects = &record->object_oid,
+                                   .n_objects = 1,
+                                   .failure =
+                                       record->state == JOB_SUCCEEDED ? NULL : &record->error,
+                                   .job_id = record->id};
+    audit_statement(r->job.s, &line);
+}
+
 static int clean_up(struct job_runner *r, struct err *err)
 {
     struct session *s = r->job.s;
@@ -203,6 +223,8 @@ static int clean_up(struct job_runner *r, struct err *err)
     int rc = get_ops(r)->cleanup ? get_ops(r)->cleanup(r->task, &r->job, err) : 0;
     if (s->txn.settings || s->txn.kv)
         s->node->jobs->host->abort(r->task, s);
+    if (!rc)
+        audit_outcome(r);
     if (rc || job_store_run(r->task, s->node, finish, r, err))
         return err->code;
     if (record->epoch != r->job.epoch)

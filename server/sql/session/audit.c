@@ -105,15 +105,20 @@ static void put_statement(struct buf *line, const char *text, size_t len)
     buf_done(&redacted);
 }
 
-static void end_line(struct buf *line, struct sql_node *node, const struct err *failure)
+static void write_line(struct buf *line, struct sql_node *node)
 {
-    put_field(line, "sqlstate", failure ? err_sqlstate(failure->code) : "00000");
     buf_put_text(line, "}\n");
     if (log_is_postgresql(node->log))
         log_session_message(node->log, NULL, &(struct log_message){"LOG", buf_text(line)});
     else
         node->env->ops->log_write(node->env, (const char *)line->data, line->len);
     buf_done(line);
+}
+
+static void end_line(struct buf *line, struct sql_node *node, const struct err *failure)
+{
+    put_field(line, "sqlstate", failure ? err_sqlstate(failure->code) : "00000");
+    write_line(line, node);
 }
 
 /* ---- events ---- */
@@ -183,7 +188,12 @@ void audit_statement(struct session *s, const struct audit_statement *statement)
         buf_put_text(&line, "]");
     }
     put_statement(&line, statement->text, statement->len);
-    end_line(&line, s->node, statement->failure);
+    if (statement->job_id)
+        json_printf(&line, ",\"job\":%llu", (unsigned long long)statement->job_id);
+    if (statement->is_detached)
+        write_line(&line, s->node);
+    else
+        end_line(&line, s->node, statement->failure);
 }
 
 /* Returns whether the error comes from RAISE in PL/pgSQL. The message and context of such an error

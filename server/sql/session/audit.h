@@ -64,6 +64,8 @@ struct audit_statement {
     /* Instead of `objects`, the name of an object that is not in the catalog. */
     const char *object_name;
     const struct err *failure; /* The error, or NULL if the statement did not fail. */
+    uint64_t job_id;           /* The job that does the statement's work, or 0. */
+    bool is_detached;          /* That job has no outcome yet, so the line has no SQLSTATE. */
 };
 /* Writes the audit record for a statement, if one of its classes is audited. */
 void audit_statement(struct session *s, const struct audit_statement *statement);

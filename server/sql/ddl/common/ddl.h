@@ -49,6 +49,8 @@ struct command_result {
     struct index_build build;
     bool is_alone;   /* The caller sets it if the statement is all of its transaction. */
     uint64_t job_id; /* The job that continues the statement after its commit (job/job.h), or 0. */
+    /* The OIDs for the audit log, if the statement continues after its commit. */
+    struct buf audited;
 };
 
 /* Runs CREATE, ALTER, DROP, TRUNCATE, COMMENT, GRANT, REVOKE, REINDEX, LOCK TABLE ... `text` is the

@@ -271,27 +271,45 @@ void ddl_note_changed(struct ddl *d, uint32_t oid)
         buf_put(&d->changed, &oid, sizeof oid);
 }
 
-void ddl_access_end(struct ddl *d, const struct ast_node *stmt, int rc, const struct err *err)
+static struct audit_statement describe(const struct ast_node *stmt, const char *text,
+                                       const struct command_result *result, const struct buf *oids,
+                                       const struct err *failure)
 {
-    bool has_text = d->text && stmt->start < stmt->end && stmt->end <= strlen(d->text);
-    session_act_as(d->s, d->acting);
+    bool has_text = text && stmt->start < stmt->end && stmt->end <= strlen(text);
     uint32_t traits = statement_traits(stmt);
-    if ((traits & STMT_NOT_AUDITED) || rc == ERR_SERIALIZATION_FAILURE)
-        return;
-    if (!rc)
-        schema_event_note(d->s, has_text ? d->text + stmt->start : "",
-                          has_text ? stmt->end - stmt->start : 0, (const void *)d->changed.data,
-                          (uint32_t)(d->changed.len / sizeof(uint32_t)));
     uint8_t class = (traits & STMT_CHANGES_ACCESS ? AUDIT_ROLE : AUDIT_DDL) |
                     (traits & STMT_AUDITED_AS_WRITE ? AUDIT_WRITE : 0);
-    audit_statement(
-        d->s, &(struct audit_statement){.class = class,
-                                        .command = d->result->tag,
-                                        .text = has_text ? d->text + stmt->start : "",
-                                        .len = has_text ? stmt->end - stmt->start : 0,
-                                        .objects = (const void *)d->changed.data,
-                                        .n_objects = (uint32_t)(d->changed.len / sizeof(uint32_t)),
-                                        .failure = rc ? err : NULL});
+    return (struct audit_statement){.class = traits & STMT_NOT_AUDITED ? 0 : class,
+                                    .command = result->tag,
+                                    .text = has_text ? text + stmt->start : "",
+                                    .len = has_text ? stmt->end - stmt->start : 0,
+                                    .objects = (const void *)oids->data,
+                                    .n_objects = (uint32_t)(oids->len / sizeof(uint32_t)),
+                                    .failure = failure};
+}
+
+void ddl_access_end(struct ddl *d, const struct ast_node *stmt, int rc, const struct err *err)
+{
+    struct command_result *result = d->result;
+    struct audit_statement line = describe(stmt, d->text, result, &d->changed, rc ? err : NULL);
+    session_act_as(d->s, d->acting);
+    if (!line.class || rc == ERR_SERIALIZATION_FAILURE)
+        return;
+    if (!rc)
+        schema_event_note(d->s, line.text, line.len, line.objects, line.n_objects);
+    if (!rc && (result->job_id || result->build.step))
+        buf_put(&result->audited, d->changed.data, d->changed.len);
+    if (rc || !result->job_id)
+        audit_statement(d->s, &line);
+}
+
+void ddl_access_end_later(struct session *s, const struct ast_node *stmt, const char *text,
+                          const struct command_result *result, const struct err *failure)
+{
+    struct audit_statement line = describe(stmt, text, result, &result->audited, failure);
+    line.job_id = result->job_id;
+    line.is_detached = !failure && result->job_id && s->settings->s.detach_jobs;
+    audit_statement(s, &line);
 }
 
 /* ---- checks on objects being stored ---- */
