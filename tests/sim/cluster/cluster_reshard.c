@@ -40,11 +40,11 @@ static void write_twins(struct client *cl)
     (void)client_fate(cl, sql_run(cl->task, &cl->c, "COMMIT"), "commit of both twins");
 }
 
-static bool read_twin(struct client *cl, const char *table, const char *where, char *out)
+static bool read_twin(struct client *cl, const char *table, char *out)
 {
     enum sql_result result =
-        sql_run(cl->task, &cl->c, "SELECT string_agg(id || '=' || n, ' ' ORDER BY id) FROM %s %s",
-                table, where);
+        sql_run(cl->task, &cl->c, "SELECT string_agg(id || '=' || n, ' ' ORDER BY id) FROM %s",
+                table);
     if (result == SQL_REFUSED && !cl->w->upgrades && strstr(cl->c.message, "change of the table"))
         cluster_work_fail(cl->w, "resharding failed a read-only transaction: %s", cl->c.message);
     if (!client_did(cl, result, "read of a twin"))
@@ -77,12 +77,12 @@ static void read_twins(struct client *cl)
     bool is_serializable = !cl->w->upgrades && client_chance(cl, 0.3);
     if (!step(cl, is_serializable ? "BEGIN ISOLATION LEVEL SERIALIZABLE READ ONLY"
                                   : "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY") ||
-        !read_twin(cl, "fixed", "", wanted))
+        !read_twin(cl, "fixed", wanted))
         return;
     change_meanwhile(cl);
     for (int i = 0; i < 2; i++) {
-        if ((i && !step(cl, "SET LOCAL enable_seqscan = off")) ||
-            !read_twin(cl, "moved", i ? "WHERE n >= 0" : "", got))
+        /* The order and the limit, which exceeds TWIN_ROWS, make the index the cheaper way. */
+        if (!read_twin(cl, i ? "(TABLE moved ORDER BY n LIMIT 25) sorted" : "moved", got))
             return;
         if (strcmp(wanted, got) != 0)
             cluster_work_fail(cl->w, "a resharded table reads \"%s\" instead of \"%s\"", got,
