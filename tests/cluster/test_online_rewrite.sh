@@ -47,8 +47,8 @@ checksum() { q "SELECT count(*), sum(hashtext(concat_ws(' ', id, u, n, $2))) FRO
 verify() {
     check "$1: checksum" "$(checksum mirror pad)" "$(checksum t 'md5(pad)')"
     check "$1: job" succeeded "$(q "SELECT state FROM cairn_jobs WHERE description LIKE '%$1%'")"
-    check "$1: indexes" "$ROWS|$ROWS" "$(q 'SET enable_seqscan = off;
-        SELECT (SELECT count(*) FROM t WHERE u > 0), (SELECT count(*) FROM t WHERE n >= 0)')"
+    check "$1: indexes" "$ROWS|$ROWS" "$(q "SELECT (SELECT count(*) FROM (SELECT u FROM t ORDER BY u LIMIT 2 * $ROWS) u),
+        (SELECT count(*) FROM (SELECT n FROM t ORDER BY n LIMIT 2 * $ROWS) n)")"
 }
 has_advanced() { [ "$(q 'SELECT last_value FROM ids')" -gt "$1" ] || ! kill -0 "$LOAD_PID"; }
 await_writes() { eventually has_advanced $(($(q 'SELECT last_value FROM ids') + 2)); }
