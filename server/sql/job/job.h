@@ -38,7 +38,7 @@ struct job {
     size_t arguments_len;
     enum job_state outcome;    /* It is valid during cleanup. */
     struct job_runner *runner; /* The workers of a job share it. */
-    mono_ns saved_at, rested_at;
+    mono_ns saved_at;
     bool is_in_transaction;
 };
 

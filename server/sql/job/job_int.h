@@ -4,6 +4,7 @@
 
 #include "server/sql/job/job_node.h"
 #include "server/sql/job/job_store.h"
+#include "storage/tablet/node_set.h"
 
 #define JOB_MS UINT64_C(1000000)
 #define JOB_HELD_PHASE "held by debug_job_hold_percent"
@@ -18,13 +19,20 @@ struct job_node {
     /* Only core 0 uses these three. */
     bool is_scanning, was_leader;
     mono_ns scan_at;
-    _Atomic uint64_t running_count, resumed_count, finished_counts[JOB_CANCELED + 1];
+    _Atomic uint64_t running_count, resumed_count, rested_ms, finished_counts[JOB_CANCELED + 1];
 };
 
 /* An outcome that is to be recorded. The state is JOB_RUNNING if there is none. */
 struct job_ending {
     enum job_state state;
     struct err error;
+};
+
+struct job_pace {
+    uint64_t statement_us[NODE_SET_MAX + 1]; /* What each node reported last. */
+    uint64_t added_us, load_percent;
+    mono_ns sampled_at, rests_until;
+    bool is_sampling;
 };
 
 struct job_runner {
@@ -34,6 +42,7 @@ struct job_runner {
     struct job_progress progress;
     struct buf arguments;
     struct job_ending *ending;
+    struct job_pace pace;
     mono_ns started_at;
     uint64_t saved_work;   /* The work of all checkpoints when `run` was last called. */
     uint32_t futile_count; /* The calls in a row that ended in a conflict and saved no work. */
@@ -52,6 +61,13 @@ int job_check_owner(const struct job_record *record, uint64_t epoch, bool is_cle
                     struct err *err) MUST_CHECK;
 /* Starts the progress of a new runner at `done`, and counts what was lost as repeated. */
 void job_progress_restart(struct job_progress *progress, const struct session *s, uint64_t done);
+
+/* ---- job_pace.c ---- */
+
+/* Registers the RPC handler. */
+void job_pace_serve(struct sql_node *node);
+/* Sleeps while the job rests. All its workers rest at the same time. */
+int job_pace_rest(struct task *task, struct job_runner *r, struct err *err) MUST_CHECK;
 
 /* ---- job_runner.c ---- */
 

@@ -220,6 +220,7 @@ void job_node_open(struct sql_node *node, const struct job_host *host)
     for (uint32_t i = 0; i < node->runtime->core_count; i++)
         list_init(&jobs->fibers[i]);
     node->jobs = jobs;
+    job_pace_serve(node);
 }
 
 bool job_node_stop_core(struct sql_node *node, struct core *core)
@@ -250,6 +251,9 @@ void job_node_put_metrics(const struct sql_node *node, struct buf *out)
                  (double)jobs->running_count);
     metric_print(out, "jobs_resumed", "Jobs that this node has continued from their checkpoints",
                  METRIC_COUNTER, (double)jobs->resumed_count);
+    metric_print(out, "jobs_rested_seconds",
+                 "Time for which the jobs of this node have given way to the application",
+                 METRIC_COUNTER, (double)jobs->rested_ms / 1000);
     metric_print(out, "jobs_succeeded", "Jobs that have succeeded on this node", METRIC_COUNTER,
                  (double)jobs->finished_counts[JOB_SUCCEEDED]);
     metric_print(out, "jobs_failed", "Jobs that have failed on this node", METRIC_COUNTER,

@@ -102,7 +102,7 @@ static int call_run(struct job_runner *r, struct err *err)
     if (bug_if(!get_ops(r)->run, err))
         return err->code;
     job_progress_restart(&r->progress, s, r->saved_work);
-    r->job.saved_at = r->job.rested_at = env_mono_ns(task->env);
+    r->job.saved_at = env_mono_ns(task->env);
     struct task *reporter =
         task_spawn_joinable(task_core(task), TASK_TXN, "job_reporter", run_reporter, r);
     int rc = get_ops(r)->run(task, &r->job, err);

@@ -7,9 +7,6 @@
 #include "base/utf8.h"
 #include "server/sql/job/job_int.h"
 
-/* A job rests only after its first two seconds, so that a short statement is not delayed. */
-enum { UNPACED_MS = 2000, WORK_MS_MIN = 20, REST_MS_MAX = 2000 };
-
 static struct job_txn get_session_txn(struct task *task, const struct job *job)
 {
     return (struct job_txn){task, job->s->node, session_kv(job->s)};
@@ -212,33 +209,18 @@ void job_progress_restart(struct job_progress *progress, const struct session *s
     progress->phase[0] = 0;
 }
 
-static int rest(struct task *task, uint64_t ms, struct err *err)
-{
-    uint8_t outer = wait_event_begin(task, WAIT_EVENT_JOB_DELAY);
-    int rc = task_sleep(task, ms * JOB_MS, err);
-    wait_event_end(task, outer);
-    return rc;
-}
-
 int job_yield(struct task *task, struct job *job, struct err *err)
 {
-    uint64_t percent = (uint64_t)job->s->settings->s.job_time_percent;
-    mono_ns now = env_mono_ns(task->env);
-    uint64_t worked_ms = (now - job->rested_at) / JOB_MS;
-    if (must_hold(job)) {
-        job->runner->is_held = true;
-        while (!rest(task, REST_MS_MAX, err))
-            continue;
-        return err->code;
-    }
-    if (worked_ms < WORK_MS_MIN || now - job->runner->started_at < UNPACED_MS * JOB_MS) {
-        task_yield(task);
-        return task_check(task, err);
-    }
-    uint64_t rest_ms = worked_ms * (100 - percent) / percent;
-    int rc = rest(task, rest_ms < REST_MS_MAX ? rest_ms : REST_MS_MAX, err);
-    job->rested_at = env_mono_ns(task->env);
-    return rc ? rc : task_check(task, err);
+    bool is_held = must_hold(job);
+    uint8_t outer = wait_event_begin(task, WAIT_EVENT_JOB_DELAY);
+    job->runner->is_held |= is_held;
+    int rc =
+        is_held ? task_sleep_until(task, TASK_FOREVER, err) : job_pace_rest(task, job->runner, err);
+    wait_event_end(task, outer);
+    if (rc)
+        return rc;
+    task_yield(task);
+    return task_check(task, err);
 }
 
 /* ---- workers ---- */
@@ -271,7 +253,7 @@ static void run_worker(struct task *task, void *arg)
     }
     worker.s = session.s;
     worker.is_in_transaction = false;
-    worker.saved_at = worker.rested_at = env_mono_ns(task->env);
+    worker.saved_at = env_mono_ns(task->env);
     if (take_units(task, pool, &worker, &err))
         task_group_fail(&pool->group, &err);
     job_session_close(task, &session);
@@ -290,7 +272,6 @@ int job_for_each(struct task *task, struct job *job, uint32_t count, job_unit_fn
     uint8_t outer = wait_event_begin(task, WAIT_EVENT_JOB_FINISH);
     int rc = task_group_wait(task, &pool.group, err);
     wait_event_end(task, outer);
-    job->rested_at = env_mono_ns(task->env);
     return rc;
 }
 
@@ -306,7 +287,6 @@ int job_open(struct task *task, struct session *s, uint64_t id, uint64_t epoch, 
                           .epoch = epoch,
                           .runner = r,
                           .saved_at = r->started_at,
-                          .rested_at = r->started_at,
                           .is_in_transaction = true};
     int rc = job_store_read_record(task, s->node, id, &r->record, err);
     if (!rc && !job_kind_is_external(r->record.kind))
