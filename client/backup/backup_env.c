@@ -10,7 +10,7 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { SECOND_US = 1000000 };
+enum { SECOND_US = 1000000, PROBE_AFTER_MS = 10000, REFUSAL_US_MAX = 2 * SECOND_US };
 
 static volatile sig_atomic_t *stop_flag;
 static int parent_fd = -1;
@@ -24,14 +24,36 @@ static int fail_connection(const struct backup_link *l, struct err *err)
     return err_set(err, code, "%.*s", (int)strcspn(why, "\n"), why);
 }
 
-static int await_bytes(struct backup_link *l, struct err *err)
+/* A frozen process keeps its sockets open, and TCP needs a quarter of an hour to give up a machine
+ * that owes it an acknowledgment. A quick refusal, as for too many clients, is a sign of life. */
+static bool probe_has_failed(struct backup_link *l)
 {
-    struct pollfd socket = {.fd = PQsocket(l->conn), .events = POLLIN};
+    uint64_t began_us = backup_clock_us();
+    if (!l->probes || l->has_vanished || began_us - l->heard_us < PROBE_AFTER_MS * UINT64_C(1000))
+        return l->has_vanished;
+    PGconn *probe = l->connect(l->ctx, (l->turn - 1) % l->n_nodes);
+    l->heard_us = backup_clock_us();
+    l->has_vanished = PQstatus(probe) != CONNECTION_OK && l->heard_us - began_us > REFUSAL_US_MAX;
+    PQfinish(probe);
+    return l->has_vanished;
+}
+
+/* Waits for `events` and reads what has arrived. It may return early. */
+static int await_socket(struct backup_link *l, short events, struct err *err)
+{
+    struct pollfd socket = {.fd = PQsocket(l->conn), .events = events};
     int ms = l->silence_ms_max;
     if (l->is_interrupted && *l->is_interrupted)
         return err_set(err, ERR_QUERY_CANCELED, "interrupted");
-    if (socket.fd < 0 || poll(&socket, 1, ms ? ms : -1) != 0)
+    if (l->has_vanished)
+        return err_set(err, ERR_CONNECTION_FAILURE, "%s:%s has stopped responding", PQhost(l->conn),
+                       PQport(l->conn));
+    if (socket.fd < 0 || poll(&socket, 1, ms ? ms : PROBE_AFTER_MS) != 0)
         return PQconsumeInput(l->conn) ? 0 : fail_connection(l, err);
+    if (!ms) {
+        (void)probe_has_failed(l);
+        return 0;
+    }
     l->silence_ms_max = ms < INT32_MAX / 2 ? 2 * ms : ms;
     return err_set(err, ERR_CONNECTION_FAILURE, "%s:%s has not responded for %d s", PQhost(l->conn),
                    PQport(l->conn), ms / 1000);
@@ -40,7 +62,7 @@ static int await_bytes(struct backup_link *l, struct err *err)
 static int expect(struct backup_link *l, ExecStatusType status, struct err *err)
 {
     while (PQisBusy(l->conn))
-        if (await_bytes(l, err))
+        if (await_socket(l, POLLIN, err))
             return err->code;
     PGresult *result = PQgetResult(l->conn);
     const char *state = PQresultErrorField(result, PG_DIAG_SQLSTATE);
@@ -59,9 +81,20 @@ static int expect(struct backup_link *l, ExecStatusType status, struct err *err)
 
 int backup_env_call(struct backup_link *l, struct err *err)
 {
-    if (PQstatus(l->conn) != CONNECTION_OK || !PQsendQuery(l->conn, "CALL cairn_backup()"))
+    if (PQstatus(l->conn) != CONNECTION_OK || !PQsendQuery(l->conn, "CALL cairn_backup()") ||
+        PQsetnonblocking(l->conn, true))
         return fail_connection(l, err);
     return 0;
+}
+
+static int flush(struct backup_link *l, struct err *err)
+{
+    int unsent;
+    l->heard_us = backup_clock_us();
+    while ((unsent = PQflush(l->conn)) > 0)
+        if (await_socket(l, POLLIN | POLLOUT, err))
+            return err->code;
+    return unsent ? fail_connection(l, err) : 0;
 }
 
 int backup_env_send(struct backup_link *l, struct err *err)
@@ -74,8 +107,10 @@ int backup_env_send(struct backup_link *l, struct err *err)
         n = l->request.len - at < BUF_LONG ? l->request.len - at : BUF_LONG;
         if (PQputCopyData(l->conn, (const char *)l->request.data + at, (int)n) != 1)
             return fail_connection(l, err);
+        if (at + n < l->request.len && flush(l, err))
+            return err->code;
     }
-    return PQputCopyEnd(l->conn, NULL) == 1 ? 0 : fail_connection(l, err);
+    return PQputCopyEnd(l->conn, NULL) == 1 ? flush(l, err) : fail_connection(l, err);
 }
 
 int backup_env_receive(struct backup_link *l, struct err *err)
@@ -85,7 +120,7 @@ int backup_env_receive(struct backup_link *l, struct err *err)
     if (expect(l, PGRES_COPY_OUT, err))
         return err->code;
     while ((n = PQgetCopyData(l->conn, &data, true)) >= 0) {
-        if (!n && await_bytes(l, err))
+        if (!n && await_socket(l, POLLIN, err))
             return err->code;
         buf_put(&l->answer, data, (size_t)n);
         PQfreemem(data);
@@ -98,7 +133,7 @@ bool backup_env_await_any(struct backup_link *const *links, size_t count, int ti
     struct pollfd sockets[BACKUP_STREAMS_MAX];
     for (size_t i = 0; i < count; i++) {
         if (!PQconsumeInput(links[i]->conn) || !PQisBusy(links[i]->conn) ||
-            (links[i]->is_interrupted && *links[i]->is_interrupted))
+            (links[i]->is_interrupted && *links[i]->is_interrupted) || probe_has_failed(links[i]))
             return true;
         sockets[i] = (struct pollfd){.fd = PQsocket(links[i]->conn), .events = POLLIN};
     }
@@ -115,6 +150,7 @@ void backup_env_disconnect(struct backup_link *l)
 {
     PQfinish(l->conn);
     l->conn = NULL;
+    l->has_vanished = false;
 }
 
 void backup_env_peer(const struct backup_link *l, char *out, size_t size)

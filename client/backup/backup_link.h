@@ -26,13 +26,18 @@ struct backup_link {
     /* How long to wait for a silent node, or 0 to wait forever. It doubles after each timeout, in
      * case the request itself is slow. */
     int silence_ms_max;
+    /* Whether a silent node is given up once it also ignores a new connection. This suits requests
+     * that can take any time. */
+    bool probes;
     /* If it points to true, a wait for the node fails with query_canceled (57014). */
     const volatile sig_atomic_t *is_interrupted;
 
     struct pg_conn *conn;
-    uint32_t level;   /* The cluster version reported in the last handshake. */
-    hlc_time boot_ts; /* The time at which the connected node started. */
-    bool awaits;      /* A request has been sent whose response has not been read yet. */
+    uint32_t level;    /* The cluster version reported in the last handshake. */
+    hlc_time boot_ts;  /* The time at which the connected node started. */
+    bool awaits;       /* A request has been sent whose response has not been read yet. */
+    uint64_t heard_us; /* When the node last showed that it is alive. */
+    bool has_vanished; /* Whether the node of `conn` has failed a probe. */
     struct buf request, answer;
 };
 

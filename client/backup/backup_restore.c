@@ -189,6 +189,7 @@ static int attempt(struct attempts *a, struct err *err)
 {
     struct restoring *r = &a->r;
     struct backup_link *link = &r->job->link;
+    link->probes = !a->is_one_transaction;
     if (!a->is_one_transaction && find_job(a, err))
         return err->code;
     if (a->has_succeeded)

@@ -178,6 +178,7 @@ static int open_streams(struct restoring *r, size_t shard_count, struct err *err
                                            .ctx = first->ctx,
                                            .n_nodes = first->n_nodes,
                                            .turn = first->turn - 1 + r->stream_count++,
+                                           .probes = true,
                                            .is_interrupted = first->is_interrupted};
         if (backup_link_connect(s->link, err) || ask_plan(r, s->link, err))
             return err->code;

@@ -1,7 +1,7 @@
 #!/bin/sh
 # A restore continues from its checkpoints after every kind of interruption, and shows nothing before
 # its end. ROWS sets the size, at about 200 bytes a row. From a million rows on, the interruptions hit
-# a restore that is working, and not one that is held.
+# a restore that is working, and not one that is held. LONG=1 also freezes a node.
 # shellcheck source=tests/cluster/common.sh
 . "$(dirname "$0")/common.sh"
 # shellcheck source=tests/cluster/jobs.sh
@@ -16,12 +16,13 @@ await_halfway() {
     if [ "$HOLDS" = 0 ]; then eventually is_halfway; else job_await_held; fi
     echo "job $JOB is interrupted after $(job_field "$JOB" 'now() - started') at $(job_field "$JOB" work_done) rows"
 }
-begin() {
+start_restore() {
+    : >"$DIR/beside"
     "$BUILD/cairnctl" restore "$BAK" --url "$(node_http 1)" "$@" >"$DIR/beside" 2>&1 &
     CTL=$!
     STARTED="$STARTED $CTL"
-    await_halfway
 }
+begin() { start_restore "$@" && await_halfway; }
 exits() {
     wait "$CTL" 2>/dev/null
     got=$?
@@ -83,6 +84,27 @@ check 'each row is counted once' 1 "$(grep -c ": $ROWS rows, keys" "$DIR/beside"
 start_node "$JOB_NODE"
 wait_healthy
 is_restored 'a kill of the node' copy
+
+for node in ${LONG:+1 2}; do
+    hold
+    begin --table big --as copy
+    job_sql "SELECT cairn_job_pause($JOB)" >/dev/null
+    release
+    kill -KILL "$CTL" # Only the first process of a job is held.
+    exits 137
+    start_restore --table big --as copy
+    eventually grep 'is paused' "$DIR/beside"
+    kill -STOP "$CTL"
+    job_sql "SELECT cairn_job_resume($JOB)" >/dev/null
+    kill -STOP "$(node_pid "$node")"
+    kill -CONT "$CTL"
+    timeout 90 tail --pid "$CTL" -f /dev/null
+    check "the restore has ended without node $node" 1 "$(grep -c ": $ROWS rows, keys" "$DIR/beside")"
+    kill -CONT "$(node_pid "$node")"
+    exits 0
+    wait_healthy
+    is_restored 'a frozen node' copy
+done
 
 # With a checkpoint after each request, only the requests in flight can be repeated.
 stop_cluster
