@@ -877,6 +877,13 @@ static void print_alter_extension_stmt(struct printer *p, const void *node)
 {
     const struct ast_alter_extension_stmt *s = node;
     print_verb(p, "ALTER EXTENSION ", s->name, "");
+    if (s->object) {
+        print_text(p, s->is_drop ? " DROP " : " ADD ");
+        print_text(p, ast_object_kind_name(s->kind));
+        print_text(p, " ");
+        print_object(p, s->kind, s->object);
+        return;
+    }
     print_text(p, s->version ? " UPDATE TO " : " UPDATE");
     if (s->version)
         print_literal(p, s->version);

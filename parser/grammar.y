@@ -2252,6 +2252,34 @@ stmt(A) ::= ALTER(S) EXTENSION name(N) UPDATE opt_extension_version(V). {
     n->name = N.text; n->version = V; A = &n->node; }
 stmt(A) ::= ALTER(S) EXTENSION name(E) SET SCHEMA name(N). {
     A = build_set_schema(ps, S.start, AST_OBJ_EXTENSION, NULL, STRING(E), N.text, 0); }
+stmt(A) ::= ALTER(S) EXTENSION name(N) extension_action(D) extension_member(M). {
+    struct ast_alter_extension_stmt *n = NEW(alter_extension_stmt, S);
+    n->name = N.text; n->is_drop = D.value; n->kind = ast_to(comment_stmt, M)->kind;
+    n->object = ast_to(comment_stmt, M)->object; A = &n->node; }
+stmt(A) ::= ALTER(S) EXTENSION name extension_action OPERATOR comment_opclass any_name USING name. {
+    A = build_unsupported_stmt(ps, S.start, "ALTER EXTENSION with an operator class or family"); }
+stmt(A) ::= ALTER(S) EXTENSION name extension_action TRANSFORM FOR type_name LANGUAGE name. {
+    A = build_unsupported_stmt(ps, S.start, "ALTER EXTENSION with a transform"); }
+extension_action(A) ::= ADD(B). { A = B; A.value = 0; }
+extension_action(A) ::= DROP(B). { A = B; A.value = 1; }
+/* A member is named as in COMMENT, whose node carries its kind and name. */
+%type extension_member {struct ast_node *}
+extension_member(A) ::= object_type_any_name(K) any_name(N). {
+    A = build_comment(ps, K.start, K.value, build_name_node(ps, N), NULL); }
+extension_member(A) ::= object_type_name(K) name(N). {
+    A = build_comment(ps, K.start, K.value, build_name_node(ps, LIST1(STRING(N))), NULL); }
+extension_member(A) ::= routine_kind(K) function_with_argtypes(N). {
+    A = build_comment(ps, K.start, K.value, &N->node, NULL); }
+extension_member(A) ::= TYPE(K) type_name(N). {
+    A = build_comment(ps, K.start, AST_OBJ_TYPE, &N->node, NULL); }
+extension_member(A) ::= DOMAIN(K) type_name(N). {
+    A = build_comment(ps, K.start, AST_OBJ_DOMAIN, &N->node, NULL); }
+extension_member(A) ::= AGGREGATE(K) aggregate_with_argtypes(N). {
+    A = build_comment(ps, K.start, AST_OBJ_AGGREGATE, &N->node, NULL); }
+extension_member(A) ::= OPERATOR(K) operator_with_argtypes(N). {
+    A = build_comment(ps, K.start, AST_OBJ_OPERATOR, &N->node, NULL); }
+extension_member(A) ::= CAST(K) cast_types(N). {
+    A = build_comment(ps, K.start, AST_OBJ_CAST, &N->node, NULL); }
 %type opt_extension_version {const char *}
 opt_extension_version(A) ::= . { A = NULL; }
 opt_extension_version(A) ::= TO name(B). { A = B.text; }

@@ -17,10 +17,11 @@ $(B)/gen/planner/catalog/collation_names.h: tools/collation_names.c
 	@$(HOST_CC) -std=gnu11 -o $(B)/gen/collation_names $< -licuuc
 	@$(B)/gen/collation_names > $@.new && mv $@.new $@
 
-# Bodies of routines and the constants of their calls, mutated without libFuzzer.
-$(B)/obj/tests/fuzz/fuzz_pl.o: CFLAGS_ALL += -DFUZZ_STANDALONE
-$(B)/obj/tests/fuzz/fuzz_pl.o: | $(foreach n,planner $(NEEDS_planner),$(GEN_HDR_$(n)))
-$(B)/tests/fuzz/fuzz_pl: $(B)/obj/tests/fuzz/fuzz_pl.o $(foreach n,planner $(NEEDS_planner),$(B)/lib/lib$(n).a)
+# Bodies of routines and the constants of their calls, and control files, mutated without libFuzzer.
+PLANNER_FUZZERS := fuzz_pl fuzz_extension
+$(PLANNER_FUZZERS:%=$(B)/obj/tests/fuzz/%.o): CFLAGS_ALL += -DFUZZ_STANDALONE
+$(PLANNER_FUZZERS:%=$(B)/obj/tests/fuzz/%.o): | $(foreach n,planner $(NEEDS_planner),$(GEN_HDR_$(n)))
+$(PLANNER_FUZZERS:%=$(B)/tests/fuzz/%): $(B)/tests/fuzz/%: $(B)/obj/tests/fuzz/%.o $(foreach n,planner $(NEEDS_planner),$(B)/lib/lib$(n).a)
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"
 	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $< -Wl,--start-group $(call libs_of,planner) -Wl,--end-group $(LIBS_SYS)

@@ -7,6 +7,7 @@
 #include "client/cairnctl/cairnctl_backup_run.h"
 #include "client/cairnctl/cairnctl_bundle.h"
 #include "client/cairnctl/cairnctl_check.h"
+#include "client/cairnctl/cairnctl_extension.h"
 #include "client/cairnctl/cairnctl_files.h"
 #include "client/cairnctl/cairnctl_help.h"
 #include "client/cairnctl/cairnctl_job.h"
@@ -86,6 +87,20 @@ const struct ctl_subcommand ctl_subcommands[] = {
      "Example\n"
      "  cairnctl check orders --database shop\n",
      ctl_check_main},
+    {"extension ls", "", "List the extensions that CREATE EXTENSION can use.",
+     "--url --plain --json", "The list has the built-in extensions and the installed ones.\n",
+     ctl_extension_list_main},
+    {"extension install", "FILE [DIR...]", "Install an extension that is written in SQL.", "--url",
+     "FILE is PostgreSQL's control file, NAME.control. The files NAME--*.sql and\n"
+     "NAME--*.control are read from its directory, or else from up to three DIRs. They\n"
+     "replace the extension's earlier files on all nodes. Only a superuser may do this.\n"
+     "\n"
+     "Example: install pgTAP, and add it to a database\n"
+     "  cairnctl extension install /usr/share/postgresql/15/extension/pgtap.control\n"
+     "  psql -c 'CREATE EXTENSION pgtap'\n",
+     ctl_extension_install_main},
+    {"extension uninstall", "NAME", "Remove the files of an extension.", "--url",
+     "The command is refused while a database has the extension.\n", ctl_extension_uninstall_main},
     {"job ls", "", "List finished and running jobs with their progress.", "--url --plain --json",
      "Concurrent index builds, online rewrites, resharding, checks, backups and restores\n"
      "are jobs. A job continues when its node fails. Unfinished jobs are listed last. A\n"

@@ -52,6 +52,10 @@ static const struct {
     {UNSUPPORTED,
      "SELECT format('Large objects cannot be followed, and the source has %s.', count(*))"
      " FROM pg_largeobject_metadata HAVING count(*) > 0"},
+    {UNSUPPORTED,
+     "SELECT format('The contents of %s, which configures the extension %I, cannot be followed."
+     " Copy them with pg_dump --data-only.', t::regclass, extname)"
+     " FROM pg_extension, unnest(extconfig) t"},
     {UNSUPPORTED, "SELECT format('Subscription %I cannot be moved.', subname) FROM pg_subscription"
                   " JOIN pg_database d ON d.oid = subdbid WHERE datname = current_database()"},
     {NOTE,

@@ -6,16 +6,27 @@
 
 #include "types/stored/stored_name.h"
 
+bool extension_is_built_in(const char *name)
+{
+    return extension_named(name) || strcmp(name, "plpgsql") == 0;
+}
+
+const struct cat_object *catalog_extension_named(const struct catalog_view *v, const char *name)
+{
+    const struct cat_object *obj;
+    for (uint64_t at = 0; (obj = catalog_view_next(v, CLASS_EXTENSION, &at));)
+        if (strcmp(obj->name, name) == 0)
+            return obj;
+    return NULL;
+}
+
 const struct cat_object *catalog_extension(const struct catalog_view *v, uint32_t oid)
 {
     const struct extension *x = extension_of(oid);
     if (!x || !v || !v->catalog)
         return NULL;
     const struct cat_object *obj = catalog_view_on_path(v, CLASS_EXTENSION, NULL, x->name);
-    for (uint64_t at = 0; !obj || strcmp(obj->name, x->name) != 0;)
-        if (!(obj = catalog_view_next(v, CLASS_EXTENSION, &at)))
-            return NULL;
-    return obj;
+    return obj ? obj : catalog_extension_named(v, x->name);
 }
 
 uint32_t cat_extension_number(const struct cat_object *obj)

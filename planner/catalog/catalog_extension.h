@@ -1,4 +1,5 @@
-/* catalog_extension.h: name lookup for the objects of extensions.
+/* catalog_extension.h: name lookup for the objects of built-in extensions. extension_member.h
+ * describes the extensions that are written in SQL.
  *
  * CREATE EXTENSION stores one object of CLASS_EXTENSION, which has only a name and a schema. The
  * extension's types, functions, operators and casts are compiled in (types/type/extension.h). They
@@ -19,6 +20,9 @@
 
 enum { OID_PLPGSQL = 16 };
 
+bool extension_is_built_in(const char *name);
+/* Returns the database's extension of either kind that has this name, or NULL. */
+const struct cat_object *catalog_extension_named(const struct catalog_view *v, const char *name);
 /* Returns the catalog object of an installed extension, or NULL if it is not installed. `oid` is
  * the extension's number or the OID of one of its members. */
 const struct cat_object *catalog_extension(const struct catalog_view *v, uint32_t oid);

@@ -43,6 +43,7 @@ needs() {
 }
 
 open_store "$1" level7
+needs 'install an extension' "SCHEMA x; SELECT cairn_install_extension('x', '{}', '{}')"
 needs '' "VIEW x AS SELECT age('2020-01-01'::timestamp), point(1, 2) <-> point(2, 3), polygon(box '0,0,1,1')"
 needs 'function age' "VIEW x AS SELECT age('1'::xid)"
 needs 'operator ?#' "TABLE x (a path CHECK (a ?# a))"

@@ -26,6 +26,29 @@ static void put_acl(struct system_rows *rows, const char *column, const struct a
     system_row_privileges(rows, column, items, acl->n);
 }
 
+/* Adds the row of pg_init_privs for an extension's member. It leaves out dropped roles, from which
+ * a dump would otherwise revoke the privileges. */
+static void add_member_privileges(struct system_rows *rows, uint32_t oid, const struct acl *stored)
+{
+    const struct cat_object *member = catalog_view_object(rows->view, oid);
+    struct acl initial = {0};
+    if (!member)
+        return;
+    for (uint32_t i = 0; i < stored->n; i++) {
+        const struct acl_item *item = &stored->items[i];
+        if (role_name(rows->view, item->grantor) &&
+            (!item->grantee || role_name(rows->view, item->grantee)))
+            acl_add(&initial, item, rows->arena);
+    }
+    struct object_address address = object_address_of(member);
+    system_row_begin(rows);
+    system_row_int(rows, "objoid", address.oid);
+    system_row_int(rows, "classoid", address.class_oid);
+    system_row_int(rows, "objsubid", stored->attnum);
+    system_row_char(rows, "privtype", 'e');
+    put_acl(rows, "initprivs", &initial);
+}
+
 void system_row_acl(struct system_rows *rows, const char *column, enum acl_kind kind, uint32_t oid,
                     int32_t attnum)
 {
@@ -71,6 +94,9 @@ void make_pg_parameter_acl(struct system_rows *rows)
 void make_pg_init_privs(struct system_rows *rows)
 {
     const struct cat_object *obj;
+    for (uint64_t at = 0; (obj = catalog_view_next(rows->view, CLASS_EXTENSION_MEMBER, &at));)
+        for (uint32_t i = 0; i < obj->n_acls; i++)
+            add_member_privileges(rows, obj->parent_oid, &obj->acls[i]);
     for (uint64_t at = 0; (obj = catalog_view_next(rows->view, CLASS_ACL_HOLDER, &at));) {
         enum acl_kind kind = (enum acl_kind)obj->name[0];
         uint32_t class_oid = kind == ACL_OF_TABLE      ? CLASS_RELATION
@@ -163,6 +189,8 @@ void make_pg_shdepend(struct system_rows *rows)
     const struct cat_object *obj;
     for (uint64_t at = 0; !rows->rc && (obj = system_rows_next(rows, 0, &at));) {
         const struct object_class *class = object_class_find(obj->class_oid);
+        if (obj->class_oid == CLASS_EXTENSION_MEMBER)
+            continue;
         if (class && class->has_owner)
             add_shared(rows, obj, 0, obj->owner, 'o');
         for (uint32_t i = 0; i < obj->n_acls; i++)

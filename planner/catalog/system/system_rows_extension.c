@@ -1,10 +1,16 @@
 /* system_rows_extension.c: the system catalogs for extensions and text search. */
+#include <stdlib.h>
+#include <string.h>
+
 #include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/collation.h"
+#include "planner/catalog/extension_file.h"
+#include "planner/catalog/extension_member.h"
 #include "planner/catalog/system/system_rows_int.h"
 #include "planner/catalog/text_search.h"
 #include "types/func/func.h"
 #include "types/index/index_class.h"
+#include "types/type/array.h"
 #include "types/type/module/language.h"
 
 static const struct extension plpgsql = {0, "plpgsql", "1.0", "PL/pgSQL procedural language"};
@@ -17,17 +23,122 @@ static void add_extension(struct system_rows *rows, const struct extension *x,
     system_row_text(rows, "extname", x->name);
     system_row_int(rows, "extowner", obj ? obj->owner : OID_ROLE_CAIRN);
     system_row_int(rows, "extnamespace", obj ? obj->namespace_oid : OID_PG_CATALOG);
-    system_row_bool(rows, "extrelocatable", obj != NULL);
+    system_row_bool(rows, "extrelocatable",
+                    obj && (x->number || cat_attribute(obj, "relocatable")));
     system_row_text(rows, "extversion", x->version);
+}
+
+static int compare_positions(const void *a, const void *b)
+{
+    uint64_t x = extension_membership_position(*(const struct cat_object *const *)a);
+    uint64_t y = extension_membership_position(*(const struct cat_object *const *)b);
+    return (x > y) - (x < y);
+}
+
+static void put_config_tables(struct system_rows *rows, uint32_t oid)
+{
+    const size_t size_bytes = sizeof(const struct cat_object *);
+    const struct cat_object *membership;
+    struct buf found = {0};
+    for (uint64_t at = 0; (membership = extension_membership_next(rows->view, oid, &at));)
+        if (cat_attribute(membership, "condition"))
+            buf_put(&found, &membership, size_bytes);
+    if (!found.data)
+        return;
+    uint32_t count = (uint32_t)(found.len / size_bytes);
+    const struct cat_object **sorted = (void *)found.data;
+    int64_t *tables = arena_array(rows->arena, int64_t, count);
+    const char **conditions = arena_array(rows->arena, const char *, count);
+    qsort(sorted, count, size_bytes, compare_positions);
+    for (uint32_t i = 0; i < count; i++) {
+        tables[i] = sorted[i]->parent_oid;
+        conditions[i] = cat_attribute(sorted[i], "condition");
+    }
+    system_row_ints(rows, "extconfig", TYPE_OID_ARRAY, tables, count);
+    system_row_texts(rows, "extcondition", conditions, count);
+    buf_done(&found);
 }
 
 void make_pg_extension(struct system_rows *rows)
 {
     const struct cat_object *obj;
     add_extension(rows, &plpgsql, NULL);
-    for (uint64_t at = 0; (obj = catalog_view_next(rows->view, CLASS_EXTENSION, &at));)
-        if (extension_named(obj->name))
-            add_extension(rows, extension_named(obj->name), obj);
+    for (uint64_t at = 0; (obj = catalog_view_next(rows->view, CLASS_EXTENSION, &at));) {
+        struct extension scripted = {0, obj->name, extension_script_version(obj)};
+        const struct extension *x = scripted.version ? &scripted : extension_named(obj->name);
+        if (!x)
+            continue;
+        add_extension(rows, x, obj);
+        if (system_row_wants(rows, "extconfig") || system_row_wants(rows, "extcondition"))
+            put_config_tables(rows, obj->oid);
+    }
+}
+
+static bool read_control(struct system_rows *rows, const char *name, const char *version,
+                         struct extension_control *out)
+{
+    if (!rows->rc)
+        rows->rc = extension_file_control(rows->view, name, version, rows->arena, out, rows->err);
+    return !rows->rc;
+}
+
+static void put_required(struct system_rows *rows, const struct cat_texts *required)
+{
+    struct array_builder list;
+    array_begin(&list, TYPE_NAME);
+    for (uint32_t i = 0; i < required->n; i++) {
+        struct datum name = datum_bytes(required->items[i], (uint32_t)strlen(required->items[i]));
+        array_add(&list, &name);
+    }
+    struct datum all = array_end(&list, rows->arena);
+    system_row_datum(rows, "requires", &all);
+}
+
+/* Adds the versions that can be created. An update changes neither the schema nor the comment. */
+static void add_versions(struct system_rows *rows, const char *name, const char *current)
+{
+    struct extension_version *all = extension_file_versions(rows->view, name, rows->arena);
+    for (const struct extension_version *v = all; v; v = v->next) {
+        struct cat_texts path = extension_file_path(all, NULL, v->name, rows->arena);
+        struct extension_control first, own;
+        if (!path.n || !read_control(rows, name, path.items[0], &first) ||
+            !read_control(rows, name, v->name, &own))
+            continue;
+        system_row_begin(rows);
+        system_row_text(rows, "name", name);
+        system_row_text(rows, "version", v->name);
+        if (cat_column_named(rows->relation, "installed"))
+            system_row_bool(rows, "installed", current && strcmp(current, v->name) == 0);
+        system_row_bool(rows, "superuser", own.needs_superuser);
+        system_row_bool(rows, "trusted", own.is_trusted);
+        system_row_bool(rows, "relocatable", own.is_relocatable);
+        system_row_text(rows, "schema", first.schema);
+        if (own.required.n)
+            put_required(rows, &own.required);
+        system_row_text(rows, "comment", first.comment);
+    }
+}
+
+static void add_available_files(struct system_rows *rows, bool as_versions)
+{
+    const struct cat_object *file;
+    for (uint64_t at = 0; (file = catalog_view_next(rows->view, CLASS_EXTENSION_FILE, &at));) {
+        struct extension_control control;
+        if (!file->signature || strcmp(file->signature, ".control") != 0)
+            continue;
+        const struct cat_object *created = catalog_extension_named(rows->view, file->name);
+        const char *current = created ? extension_script_version(created) : NULL;
+        if (as_versions) {
+            add_versions(rows, file->name, current);
+        } else if (read_control(rows, file->name, NULL, &control)) {
+            system_row_begin(rows);
+            system_row_text(rows, "name", file->name);
+            system_row_text(rows, "default_version", control.default_version);
+            if (cat_column_named(rows->relation, "installed_version"))
+                system_row_text(rows, "installed_version", current);
+            system_row_text(rows, "comment", control.comment);
+        }
+    }
 }
 
 /* Generates pg_available_extensions or pg_available_extension_versions. The functions of the same
@@ -54,6 +165,7 @@ static void add_available(struct system_rows *rows, bool as_versions)
         }
         system_row_text(rows, "comment", x->comment);
     }
+    add_available_files(rows, as_versions);
 }
 
 void make_pg_available_extensions(struct system_rows *rows)

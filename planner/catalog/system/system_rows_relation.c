@@ -14,6 +14,7 @@
 #include "planner/catalog/deparse/system_def.h"
 #include "planner/catalog/dependency.h"
 #include "planner/catalog/distribution.h"
+#include "planner/catalog/extension_member.h"
 #include "planner/catalog/index_kind.h"
 #include "planner/catalog/privilege/acl.h"
 #include "planner/catalog/relkind.h"
@@ -705,6 +706,12 @@ static void add_object_depends(struct system_rows *rows, const struct cat_object
     struct cat_use *uses;
     struct view_columns columns = {0};
     struct object_address own = object_address_of(obj);
+    const struct cat_object *extension = extension_of_member(rows->view, obj->oid);
+    if (obj->class_oid == CLASS_EXTENSION_MEMBER)
+        return;
+    if (extension)
+        add_dependency(rows, &(struct dependency){own.class_oid, own.oid, 0, CLASS_EXTENSION,
+                                                  extension->oid, 0, 'e'});
     if (catalog_view_namespace_name(rows->view, obj->namespace_oid))
         add_dependency(rows, &(struct dependency){own.class_oid, own.oid, 0, CLASS_NAMESPACE,
                                                   obj->namespace_oid, 0, 'n'});
@@ -725,6 +732,8 @@ static void add_object_depends(struct system_rows *rows, const struct cat_object
 static void add_depends_once(struct system_rows *rows, struct hashmap *seen,
                              const struct cat_object *obj)
 {
+    if (obj && obj->class_oid == CLASS_EXTENSION_MEMBER)
+        obj = catalog_view_object(rows->view, obj->parent_oid);
     if (!obj || (obj->relation && obj->relation->system) || role_predefined(obj->oid) ||
         hashmap_get(seen, &obj->oid, sizeof obj->oid))
         return;

@@ -483,6 +483,9 @@ static int wait_call(struct task *task, struct expr_host *host, enum host_func f
         return s->above->large_call(task, s, func, args, arena, out, err);
     case HOST_JOB_RESULT ... HOST_JOB_END:
         return job_sql_call(task, s, func, args, arena, out, err);
+    case HOST_PG_EXTENSION_CONFIG_DUMP ... HOST_UNINSTALL_EXTENSION:
+        answer_text(&a, ""); /* void */
+        return s->above->extension_call(task, s, func, args, err);
     case HOST_CHECK_SELECTION:
     case HOST_CHECK ... HOST_REPAIR_REPLICA:
         return s->above->check_call(task, s, func, args, arena, out, err);

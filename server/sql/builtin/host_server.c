@@ -4,6 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/runtime/compute.h"
+#include "planner/catalog/catalog_extension.h"
+#include "planner/catalog/extension_file.h"
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/session/node_settings.h"
 #include "server/sql/session/session_role.h"
@@ -12,7 +15,6 @@
 #include "storage/wal/wal.h"
 #include "storage/wal/wal_format.h"
 #include "types/type/array.h"
-#include "types/type/extension.h"
 #include "types/type/record.h"
 
 /* The size of the log's segments, unless a single write is larger. */
@@ -84,16 +86,48 @@ static void list_databases(struct host_answer *a)
     *a->out = array_end(&rows, a->arena);
 }
 
-/* Every extension has one version, so there is no path from one version to another. */
+static void add_update_path(struct array_builder *rows, struct extension_version *all,
+                            const char *from, const char *to)
+{
+    struct buf row = {0}, joined = {0};
+    struct arena arena;
+    arena_init(&arena, NULL);
+    struct cat_texts path = extension_file_path(all, from, to, &arena);
+    for (uint32_t i = 0; i < path.n; i++)
+        buf_printf(&joined, "%s%s", i ? "--" : "", path.items[i]);
+    const char *fields[] = {from, to, buf_text(&joined)};
+    record_begin(&row, 3);
+    for (size_t i = 0; i < 3; i++) {
+        struct datum text = datum_bytes(fields[i], (uint32_t)strlen(fields[i]));
+        text.null = !*fields[i];
+        record_add(&row, TYPE_TEXT, "", 0, &text);
+    }
+    struct datum record = datum_bytes(row.data, (uint32_t)row.len);
+    array_add(rows, &record);
+    buf_done(&row);
+    buf_done(&joined);
+    arena_done(&arena);
+}
+
+/* A built-in extension has no files, and thus no path from one version to another. */
 static int list_update_paths(struct host_answer *a, struct err *err)
 {
     const char *name = arg_text(a, 0);
+    struct extension_control control;
     struct array_builder rows;
-    if (!extension_named(name) && strcmp(name, "plpgsql") != 0)
-        return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "extension \"%s\" is not available", name);
+    int rc = extension_is_built_in(name)
+                 ? 0
+                 : extension_file_control(a->view, name, NULL, a->arena, &control, err);
+    struct extension_version *all = extension_file_versions(a->view, name, a->arena);
     array_begin(&rows, TYPE_RECORD);
+    for (const struct extension_version *from = all; from && !rc; from = from->next) {
+        for (const struct extension_version *to = all; to; to = to->next, compute_tick(100))
+            if (from != to)
+                add_update_path(&rows, all, from->name, to->name);
+        rc = compute_reserve(rows.bytes.len, err);
+    }
     *a->out = array_end(&rows, a->arena);
-    return 0;
+    return rc;
 }
 
 /* Agrees with pg_class.relfilenode, which is the OID of every relation that has storage. */

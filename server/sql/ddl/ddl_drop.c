@@ -10,6 +10,7 @@
 #include "planner/catalog/relkind.h"
 #include "server/sql/ddl/common/ddl_access.h"
 #include "server/sql/ddl/common/ddl_class.h"
+#include "server/sql/ddl/common/ddl_membership.h"
 #include "server/sql/ddl/index/ddl_index_drop.h"
 #include "server/sql/ddl/routine/ddl_routine.h"
 #include "server/sql/lock/object_users.h"
@@ -169,6 +170,14 @@ static bool needs_whole(struct ddl *d, const struct cat_object *user, uint32_t o
     return false;
 }
 
+/* Returns the extension without which the object cannot be dropped, or NULL. An extension's own
+ * script may drop its members. */
+static const struct cat_object *find_holder(struct ddl *d, uint32_t oid)
+{
+    const struct cat_object *extension = extension_of_member(d->view, oid);
+    return extension && extension->oid != ddl_running_extension(d->s) ? extension : NULL;
+}
+
 /* used_as: what its dependants call it. */
 static void add_dependants_of(struct ddl *d, struct drop_plan *p, const struct cat_object *obj,
                               uint32_t used_as)
@@ -179,7 +188,16 @@ static void add_dependants_of(struct ddl *d, struct drop_plan *p, const struct c
         const struct cat_sequence *sequence = other->relation ? other->relation->sequence : NULL;
         uint32_t parent = sequence ? sequence->owner_table : other->parent_oid;
         bool inside = other->namespace_oid == obj->oid;
-        if (parent == obj->oid) {
+        const struct cat_object *holder = find_holder(d, other->oid);
+        if (other->class_oid == CLASS_EXTENSION_MEMBER) {
+            add_oid(d, &p->drop, parent); /* ddl_put removes the membership with the member. */
+        } else if (holder) {
+            if (!has_oid(&p->drop, holder->oid) &&
+                (parent == obj->oid || inside || needs_whole(d, other, used_as))) {
+                note_dependant(d, p, ddl_describe(d, holder), obj);
+                add_oid(d, &p->drop, holder->oid);
+            }
+        } else if (parent == obj->oid) {
             add_oid(d, &p->drop, other->oid);
             add_oid(d, &p->asked, other->oid);
         } else if (!has_oid(&p->drop, other->oid) && (inside || needs_whole(d, other, used_as))) {
@@ -206,6 +224,8 @@ static void note_parts(struct ddl *d, struct drop_plan *p, const struct cat_obje
     uint32_t used_as = cat_extension_number(obj) ? cat_extension_number(obj) : obj->oid;
     const struct cat_object *other;
     while ((other = catalog_view_next_dependant(d->view, used_as, &at))) {
+        if (other->class_oid == CLASS_EXTENSION_MEMBER)
+            continue;
         struct cat_use *uses;
         uint32_t n = has_oid(&p->drop, other->oid) ? 0 : cat_uses_list(other, d->arena, &uses);
         for (uint32_t i = 0; i < n; i++) {
@@ -416,6 +436,20 @@ static int check_identity(struct ddl *d, uint32_t oid, struct err *err)
     return err_hint(err, "You can drop %s instead.", column);
 }
 
+static int check_members(struct ddl *d, const struct drop_plan *p, struct err *err)
+{
+    for (uint32_t i = 0; i < p->n_named; i++) {
+        const struct cat_object *holder = find_holder(d, p->asked.oids[i]);
+        if (!holder || has_oid(&p->asked, holder->oid))
+            continue;
+        const char *extension = ddl_describe(d, holder);
+        err_set(err, ERR_DEPENDENT_OBJECTS_STILL_EXIST, "cannot drop %s because %s requires it",
+                ddl_describe(d, catalog_view_object(d->view, p->asked.oids[i])), extension);
+        return err_hint(err, "You can drop %s instead.", extension);
+    }
+    return 0;
+}
+
 /* While a lock is waited for, others may change what hangs on these objects: it is looked for again
  * until everything that goes, is written or stands in the way was locked before. */
 static int finish_plan(struct ddl *d, struct drop_plan *p, struct err *err)
@@ -428,6 +462,8 @@ static int finish_plan(struct ddl *d, struct drop_plan *p, struct err *err)
             return rc;
     }
     do {
+        if (check_members(d, p, err))
+            return err->code;
         n_locks = object_lock_count(d->s);
         find_dependants(d, p);
         int rc = lock_all(d, &p->drop, err);

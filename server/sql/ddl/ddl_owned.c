@@ -22,6 +22,8 @@ static bool is_owned_by(const struct cat_object *obj, uint32_t role)
 
 static bool is_listed_in(const struct cat_object *obj, uint32_t role)
 {
+    if (obj->class_oid == CLASS_EXTENSION_MEMBER) /* Its ACLs grant nothing. */
+        return false;
     for (uint32_t i = 0; i < obj->n_acls; i++) {
         const struct acl *acl = &obj->acls[i];
         const struct cat_column *c =

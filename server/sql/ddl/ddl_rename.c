@@ -5,6 +5,7 @@
 
 #include "server/sql/ddl/common/ddl_access.h"
 #include "server/sql/ddl/common/ddl_column_name.h"
+#include "server/sql/ddl/extension/ddl_extension.h"
 #include "server/sql/ddl/table/ddl_rule.h"
 #include "server/sql/ddl/type/ddl_type.h"
 
@@ -165,6 +166,28 @@ static int rename_object(struct ddl *d, const struct ast_rename_stmt *stmt, stru
     return rc ? rc : ddl_move_object(d, obj, obj->namespace_oid, stmt->new_name, err);
 }
 
+static int move_relation(struct ddl *d, const struct cat_object *obj, uint32_t ns, struct err *err)
+{
+    int rc;
+    if (ddl_name_taken(d, ns, obj->name))
+        return err_set(err, ERR_DUPLICATE_TABLE, "relation \"%s\" already exists in schema \"%s\"",
+                       obj->name, catalog_view_namespace_name(d->view, ns));
+    uint64_t at = 0;
+    const struct cat_object *seq;
+    while (!(rc = ddl_next_owned(d, obj->oid, 0, &at, &seq, err)) && seq) {
+        struct cat_object *moved = cat_object_copy(seq);
+        moved->namespace_oid = ns;
+        rc = ddl_put(d, seq, moved, err);
+        if (rc)
+            return rc;
+    }
+    if (rc)
+        return rc;
+    struct cat_object *copy = cat_object_copy(obj);
+    copy->namespace_oid = ns;
+    return ddl_put(d, obj, copy, err);
+}
+
 static int move_object(struct ddl *d, const struct ast_alter_schema_stmt *stmt, struct err *err)
 {
     const struct cat_object *obj;
@@ -172,6 +195,8 @@ static int move_object(struct ddl *d, const struct ast_alter_schema_stmt *stmt, 
     int rc = ddl_find_object(d, stmt->kind, stmt->object, KV_ACCESS_EXCLUSIVE, false, &obj, err);
     if (!rc)
         rc = ddl_namespace(d, stmt->new_schema, &ns, err);
+    if (!rc && ns != obj->namespace_oid && obj->class_oid == CLASS_EXTENSION)
+        rc = ddl_extension_move_members(d, obj, ns, move_relation, err);
     return rc || ns == obj->namespace_oid ? rc : ddl_move_object(d, obj, ns, obj->name, err);
 }
 
@@ -220,23 +245,7 @@ int ddl_set_schema(struct ddl *d, const struct ast_alter_schema_stmt *stmt, stru
         rc = ddl_namespace(d, stmt->new_schema, &ns, err);
     if (rc || !obj || ns == obj->namespace_oid)
         return rc;
-    if (ddl_name_taken(d, ns, obj->name))
-        return err_set(err, ERR_DUPLICATE_TABLE, "relation \"%s\" already exists in schema \"%s\"",
-                       obj->name, stmt->new_schema);
-    uint64_t at = 0;
-    const struct cat_object *seq;
-    while (!(rc = ddl_next_owned(d, obj->oid, 0, &at, &seq, err)) && seq) {
-        struct cat_object *moved = cat_object_copy(seq);
-        moved->namespace_oid = ns;
-        rc = ddl_put(d, seq, moved, err);
-        if (rc)
-            return rc;
-    }
-    if (rc)
-        return rc;
-    struct cat_object *copy = cat_object_copy(obj);
-    copy->namespace_oid = ns;
-    return ddl_put(d, obj, copy, err);
+    return move_relation(d, obj, ns, err);
 }
 
 static int give_large_object(struct ddl *d, const struct ast_alter_owner_stmt *stmt,

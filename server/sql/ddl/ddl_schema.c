@@ -4,6 +4,7 @@
 #include "parser/parser.h"
 #include "server/sql/ddl/common/ddl_access.h"
 #include "server/sql/ddl/common/ddl_class.h"
+#include "server/sql/ddl/common/ddl_membership.h"
 #include "server/sql/ddl/common/ddl_temp.h"
 
 /* Returns the relation that the schema element `e` refers to, or NULL. Sets *pass to the pass in
@@ -78,7 +79,8 @@ int ddl_create_schema(struct ddl *d, const struct ast_create_schema_stmt *stmt,
             return err_set(err, ERR_DUPLICATE_SCHEMA, "schema \"%s\" already exists", name);
         session_notice(d->s, "NOTICE", ERR_DUPLICATE_SCHEMA,
                        "schema \"%s\" already exists, skipping", name);
-        return 0;
+        return ddl_membership_check_reuse(d, catalog_view_named(d->view, CLASS_NAMESPACE, 0, name),
+                                          err);
     }
     rc = ddl_oid(d, &oid, err);
     if (rc)

@@ -5,6 +5,7 @@
 #include "parser/parser.h"
 #include "planner/bind/bind_dml.h"
 #include "server/sql/ddl/common/ddl_access.h"
+#include "server/sql/ddl/common/ddl_membership.h"
 #include "server/sql/ddl/common/ddl_temp.h"
 #include "server/sql/ddl/table/ddl_view_option.h"
 #include "types/type/type.h"
@@ -145,6 +146,8 @@ int ddl_create_view(struct ddl *d, const struct ast_view_stmt *stmt, struct err 
         return err_set(err, ERR_DUPLICATE_TABLE, "relation \"%s\" already exists",
                        stmt->relation->name);
     rc = find_replaced(d, stmt->relation, ns, &old, err);
+    if (!rc)
+        rc = ddl_membership_check_reuse(d, old, err);
     if (!rc && !old)
         rc = ddl_oid_in(d, ns, &oid, err);
     if (rc)

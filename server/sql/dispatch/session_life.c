@@ -11,6 +11,7 @@
 #include "server/sql/check/check.h"
 #include "server/sql/constraint/foreign.h"
 #include "server/sql/ddl/common/ddl_temp.h"
+#include "server/sql/ddl/extension/ddl_extension.h"
 #include "server/sql/dispatch/forward.h"
 #include "server/sql/dispatch/internal_session.h"
 #include "server/sql/dispatch/lock_wait_log.h"
@@ -170,6 +171,8 @@ static const struct session_above above = {.foreign_event = foreign_event,
                                            .check_unused = routine_check_unused,
                                            .routines = &for_routines,
                                            .check_call = check_call,
+                                           .run_command = run_for_routine,
+                                           .extension_call = ddl_extension_call,
                                            .follow_shared = ddl_temp_follow,
                                            .setting_text = utility_setting_text,
                                            .run_internal = internal_session_run_with_timeout,

@@ -11,6 +11,7 @@ struct routine_above;
 struct index_question;
 struct session;
 struct sql_node;
+struct utility_run;
 
 struct session_above {
     /* Handles a foreign key action or a deferred foreign key check, which run statements of their
@@ -56,6 +57,11 @@ struct session_above {
     /* Appends the value of a SET statement to `out` as a single string. */
     int (*setting_text)(struct session *s, const struct ast_variable_set_stmt *stmt,
                         struct buf *out, struct err *err);
+    /* Runs a utility command inside another statement, and stores its rows in u->keeps. */
+    int (*run_command)(struct task *task, struct utility_run *u, struct err *err);
+    /* Runs the functions that change extensions (see ddl/extension/ddl_extension.h). */
+    int (*extension_call)(struct task *task, struct session *s, enum host_func func,
+                          const struct datum *args, struct err *err);
 };
 
 #endif

@@ -16,6 +16,7 @@
 #include "server/sql/ddl/common/ddl_batch.h"
 #include "server/sql/ddl/common/ddl_class.h"
 #include "server/sql/ddl/common/ddl_distribution_check.h"
+#include "server/sql/ddl/common/ddl_membership.h"
 #include "server/sql/ddl/common/ddl_temp.h"
 #include "server/sql/sequence/sequence.h"
 #include "storage/kv_cluster_version.h"
@@ -89,7 +90,7 @@ static uint32_t find_namespace(const struct ddl *d, const char *name)
     if (name)
         return catalog_view_namespace(d->view, name);
     for (uint32_t i = 0; i < d->view->n_search_path; i++)
-        if (d->view->search_path[i] != OID_PG_CATALOG)
+        if (d->view->search_path[i] != OID_PG_CATALOG || ddl_running_extension(d->s))
             return d->view->search_path[i];
     return 0;
 }
@@ -456,7 +457,7 @@ int ddl_put(struct ddl *d, const struct cat_object *old, struct cat_object *take
         d->s->view.overlay = d->s->txn.overlay;
     }
     catalog_overlay_put(d->s->txn.overlay, oid, take_new, d->seq);
-    return 0;
+    return ddl_membership_follow(d, old, take_new, err);
 }
 
 /* ---- the transaction's end ---- */

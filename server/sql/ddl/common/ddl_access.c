@@ -231,7 +231,6 @@ int ddl_access_begin(struct ddl *d, const struct ast_node *stmt, struct err *err
     int rc = session_need_schemas(d->s, stmt, find_created(stmt), err);
     switch (rc ? AST_TAG_COUNT : ast_tag_of(stmt)) {
     case AST_create_schema_stmt:
-    case AST_create_extension_stmt:
         return session_need(d->s, ACL_OF_DATABASE, d->s->db_oid, ACL_CREATE, err);
     case AST_create_database_stmt:
         return ddl_need_create_db(d, "create", err);

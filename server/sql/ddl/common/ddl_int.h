@@ -71,6 +71,7 @@ struct ddl_own { /* an object whose row in the catalog is locked */
 struct ddl_txn {
     uint32_t n_own, own_capacity;
     struct ddl_own *own;
+    uint32_t extension_oid; /* The extension whose script is running, or 0. */
 };
 struct ddl_txn *ddl_txn_need(struct session *s);
 

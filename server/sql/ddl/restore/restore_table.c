@@ -294,7 +294,9 @@ static void add_attached(struct selection *s)
         table = intmap_get(&s->p->objects, obj->parent_oid);
         if (is_planned(s, obj->oid))
             continue;
-        if (table && is_inherited_trigger(s, obj))
+        if (table && obj->class_oid == CLASS_EXTENSION_MEMBER)
+            note_tie(s, "the membership in extension", obj->n_uses ? obj->uses[0] : 0);
+        else if (table && is_inherited_trigger(s, obj))
             restore_plan_note(s->p, "left out: trigger \"%s\", which ATTACH PARTITION adds",
                               obj->name);
         else if (table && !leaves_out(s, table, noun_of(obj), obj->name,

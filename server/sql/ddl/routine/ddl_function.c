@@ -6,6 +6,7 @@
 #include "planner/bind/bound_body.h"
 #include "planner/catalog/catalog_type.h"
 #include "server/sql/ddl/common/ddl_access.h"
+#include "server/sql/ddl/common/ddl_membership.h"
 #include "server/sql/ddl/routine/ddl_routine.h"
 #include "server/sql/session/reserved_name.h"
 #include "storage/kv_cluster_version.h"
@@ -388,6 +389,8 @@ static int find_replaced(struct ddl *d, const struct cat_object *new, bool repla
         if (!replace)
             return err_set(err, ERR_DUPLICATE_FUNCTION,
                            "function \"%s\" already exists with same argument types", new->name);
+        if (ddl_membership_check_reuse(d, *old, err))
+            return err->code;
         if ((*old)->oid == locked)
             return check_replaces(d, *old, new, err);
         locked = (*old)->oid;

@@ -136,7 +136,7 @@ static void collect_mentioned(struct search *s)
 {
     const struct cat_object *obj;
     for (uint64_t at = 0; (obj = catalog_view_next(s->d->view, 0, &at)); task_tick(s->d->task, 5)) {
-        bool is_extension = obj->class_oid == CLASS_EXTENSION;
+        bool is_extension = cat_extension_number(obj) != 0;
         if (!is_mentioned(s, obj->name) && !(is_extension && is_member_mentioned(s, obj)))
             continue;
         const struct cat_object *schema = catalog_view_object(s->d->view, obj->namespace_oid);

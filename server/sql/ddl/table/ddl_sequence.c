@@ -3,6 +3,7 @@
 
 #include "server/sql/ddl/common/ddl_deferral.h"
 #include "server/sql/ddl/common/ddl_int.h"
+#include "server/sql/ddl/common/ddl_membership.h"
 #include "server/sql/sequence/sequence.h"
 #include "types/type/type.h"
 
@@ -318,7 +319,8 @@ int ddl_create_sequence(struct ddl *d, const struct ast_create_seq_stmt *stmt, s
                            stmt->relation->name);
         session_notice(d->s, "NOTICE", ERR_DUPLICATE_TABLE,
                        "relation \"%s\" already exists, skipping", stmt->relation->name);
-        return 0;
+        return ddl_membership_check_reuse(
+            d, catalog_view_named(d->view, CLASS_RELATION, ns, stmt->relation->name), err);
     }
     rc = ddl_oid_in(d, ns, &oid, err);
     if (rc)

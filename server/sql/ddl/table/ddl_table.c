@@ -8,6 +8,7 @@
 #include "planner/catalog/collation.h"
 #include "server/sql/ddl/common/ddl_column_name.h"
 #include "server/sql/ddl/common/ddl_int.h"
+#include "server/sql/ddl/common/ddl_membership.h"
 #include "server/sql/ddl/common/ddl_temp.h"
 #include "server/sql/ddl/rows/ddl_distribution.h"
 #include "server/sql/ddl/rows/ddl_reshard.h"
@@ -333,7 +334,8 @@ static int check_exists(struct ddl *d, uint32_t ns, const char *name, bool if_no
         return err_set(err, ERR_DUPLICATE_TABLE, "relation \"%s\" already exists", name);
     session_notice(d->s, "NOTICE", ERR_DUPLICATE_TABLE, "relation \"%s\" already exists, skipping",
                    name);
-    return 0;
+    return ddl_membership_check_reuse(d, catalog_view_named(d->view, CLASS_RELATION, ns, name),
+                                      err);
 }
 
 static int add_elements(struct ddl *d, struct cat_object *table, const struct ast_list *elements,

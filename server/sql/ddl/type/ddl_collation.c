@@ -5,6 +5,7 @@
 #include <strings.h>
 
 #include "parser/ast_print.h"
+#include "server/sql/ddl/common/ddl_membership.h"
 
 /* ---- attributes ---- */
 
@@ -181,7 +182,8 @@ static int create_collation(struct ddl *d, const struct ast_define_stmt *stmt, s
     if (stmt->if_not_exists && catalog_view_named(d->view, CLASS_COLLATION, namespace_oid, name)) {
         session_notice(d->s, "NOTICE", ERR_DUPLICATE_OBJECT,
                        "collation \"%s\" already exists, skipping", name);
-        return 0;
+        return ddl_membership_check_reuse(
+            d, catalog_view_named(d->view, CLASS_COLLATION, namespace_oid, name), err);
     }
     if (ddl_check_name_free(d, CLASS_COLLATION, namespace_oid, name, err) || ddl_oid(d, &oid, err))
         return err->code;
