@@ -223,9 +223,10 @@ bool tablet_cursor_advance(struct tablet_cursor *cursor, struct batch *rows)
     if (rows && batch_count(rows)) {
         struct vec *keys = &rows->cols[rows->n_cols - 1];
         vec_flatten(keys, rows->sel, rows->n_sel, rows->arena);
-        struct datum last = vec_datum(keys, batch_row(rows, batch_count(rows) - 1));
+        const struct bytes_view *last =
+            (const struct bytes_view *)keys->data + batch_row(rows, batch_count(rows) - 1);
         buf_reset(&cursor->next);
-        buf_put(&cursor->next, view_data(&last.u.bytes), last.u.bytes.len);
+        buf_put(&cursor->next, view_data(last), last->len);
         buf_put_u8(&cursor->next, 0); /* This gives the smallest key after it. */
     }
     return rows != NULL;
