@@ -35,6 +35,33 @@ for first in '' 'CREATE INDEX ON t (id);'; do
     done
 done
 
+# ---- the types and functions of a rewrite change ----
+rewrite() { # SETUP NEW_TYPE CHANGE OUTCOME
+    fresh "$1"
+    while_paused "ALTER TABLE t ALTER v TYPE $2" "$3"
+    check "$2 beside $3" "$4" "$(job_field "$JOB" 'coalesce(sqlstate, state)') $(q 'SELECT v FROM t WHERE id IN (1, 500) ORDER BY id')"
+}
+rewrite 'CREATE TYPE c AS (a int, b text)' "c[] USING ARRAY[(v, '07')::c]" \
+    'ALTER TYPE c ALTER ATTRIBUTE b TYPE int' 'succeeded {(1,7)} {(500,7)}'
+rewrite 'CREATE DOMAIN d AS int; CREATE TABLE c (a d)' 'c USING ROW(v)' 'ALTER DOMAIN d ADD CHECK (VALUE > 1)' '23514 1 500'
+rewrite "CREATE TYPE e AS ENUM ('a', 'b')" "e USING 'a'" \
+    "ALTER TYPE e RENAME VALUE 'a' TO 'c'; ALTER TYPE e RENAME VALUE 'b' TO 'a'" 'succeeded a a'
+rewrite "CREATE FUNCTION g() RETURNS int LANGUAGE sql RETURN 1;
+    CREATE FUNCTION f() RETURNS int LANGUAGE plpgsql AS 'BEGIN /* no update */ RETURN G(); END'" 'bigint USING f()' \
+    'CREATE OR REPLACE FUNCTION g() RETURNS int LANGUAGE sql RETURN 2' 'succeeded 2 2'
+
+# ---- new values that need the client's session or transaction ----
+fresh "CREATE SEQUENCE s; CREATE TABLE log (v int); CREATE DOMAIN d AS int;
+    CREATE FUNCTION last() RETURNS bigint LANGUAGE sql RETURN lastval();
+    CREATE FUNCTION note(v int) RETURNS int LANGUAGE sql BEGIN ATOMIC INSERT INTO log VALUES (v) RETURNING v; END"
+check 'the state of the session' '1 500|500|t' "$(q "SELECT nextval('s')" "ALTER TABLE t ADD a int DEFAULT currval('s')" \
+    'ALTER TABLE t ADD b int DEFAULT last()' 'ALTER TABLE t ALTER v TYPE d USING pg_backend_pid()' \
+    'SELECT sum(a), sum(b), every(v = pg_backend_pid()) FROM t')"
+check 'the writes of a failed statement' 'ERROR: 22012 0' \
+    "$(q 'ALTER TABLE t ALTER v TYPE bigint USING note(id) / (id - 500)' 'SELECT count(*) FROM log')"
+check 'a cast that leaves the domain' 'ERROR: 23514' \
+    "$(q 'ALTER DOMAIN d ADD CHECK (VALUE < 0) NOT VALID' 'ALTER TABLE t ALTER v TYPE d USING v::int')"
+
 # ---- errors of functions ----
 for code in 08006 40001 57P01 58000 AB123; do
     fresh "CREATE FUNCTION f(int) RETURNS int IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RAISE SQLSTATE ''$code''; END'"

@@ -201,13 +201,25 @@ static int run_statement(struct rewrite *r, struct err *err)
     return rc ? rc : ddl_batch_flush(d, &unwritten, err);
 }
 
+/* Keeps the types and functions of the new values as they are until the targets are visible. */
+static int lock_uses(struct ddl *d, const struct rewrite_plan *plan, struct err *err)
+{
+    for (const struct rewrite_table *t = plan->tables; t < plan->tables + plan->table_count; t++)
+        for (uint32_t i = 0; i < t->uses.count; i++)
+            if (ddl_lock_object(d, t->uses.items[i], KV_ACCESS_SHARE, err))
+                return err->code;
+    return 0;
+}
+
 static int switch_tables(struct rewrite *r, struct err *err)
 {
     struct ddl *d = r->copy.d;
     object_locks_need(d->s)->patience_ms = SWITCH_WAIT_MS;
     d->seq = kv_savepoint(d->txn);
     d->s->txn.start_us = r->plan.now_us;
-    int rc = check_sources(r, err);
+    int rc = lock_uses(d, &r->plan, err);
+    if (!rc)
+        rc = check_sources(r, err);
     if (!rc)
         rc = run_statement(r, err);
     if (!rc)

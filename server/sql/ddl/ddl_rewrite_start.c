@@ -11,6 +11,7 @@
 #include "planner/catalog/deparse/inherit.h"
 #include "server/sql/ddl/ddl_rewrite.h"
 #include "server/sql/ddl/rewrite/rewrite.h"
+#include "server/sql/ddl/rewrite/rewrite_uses.h"
 #include "server/sql/ddl/rows/ddl_distribution.h"
 #include "server/sql/ddl/rows/ddl_reshard.h"
 #include "server/sql/sequence/sequence.h"
@@ -111,7 +112,7 @@ static bool is_plain_cast(struct ddl *d, const char *sql, const struct cat_colum
     struct err ignored; /* Binding the value reports any error. */
     uint32_t type;
     int32_t typmod;
-    if (!from || !*sql || !type_is_equal_alike(from->type_oid, TYPE_INT8) ||
+    if (!from || !*sql || to->domain_oid || !type_is_equal_alike(from->type_oid, TYPE_INT8) ||
         !type_is_equal_alike(to->type_oid, TYPE_INT8) ||
         parse_expression(sql, strlen(sql), d->arena, &node, &ignored) || !ast_is(type_cast, node))
         return false;
@@ -149,6 +150,9 @@ static int add_table(struct ddl *d, uint32_t oid, struct rewrite_plan *plan, str
         c->absent = NULL; /* That value has the old type. */
         c->absent_len = 0;
     }
+    const char *refusal = rewrite_uses_find(d, &t->conversion, &t->uses);
+    d->deferral->refusal = refusal ? refusal : d->deferral->refusal;
+    t->uses_fingerprint = rewrite_uses_fingerprint(d->view->catalog, &t->uses);
     if (ddl_plan_storages(d, target, err))
         return err->code;
     return conversion_keeps_key(&t->conversion)
@@ -246,6 +250,11 @@ static int dry_run(struct ddl *d, const struct ast_alter_table_stmt *stmt,
             *refusal = "the statement restarts or alters a sequence that it creates";
     if (!rc && found.has_rewrite && !*refusal)
         rc = make_plan(d, plan, err);
+    if (found.refusal) {
+        *refusal = found.refusal;
+        rewrite_plan_done(plan);
+        plan->table_count = plan->sequence_count = 0;
+    }
     d->deferral = NULL;
     d->reshaped = NULL;
     if (rc || kv_rollback_to(d->task, d->txn, d->seq, err))

@@ -21,6 +21,8 @@ struct rewrite_table {
     storage_id key_map_id; /* It is 0 if the new key can be computed from the old row (A4). */
     const struct kv_schema *key_map;
     uint64_t target_fingerprint;
+    struct ddl_oids uses; /* See rewrite_uses.h. */
+    uint64_t uses_fingerprint;
 };
 
 /* It holds a reference to each of its catalog objects. */
@@ -48,7 +50,7 @@ uint64_t rewrite_fingerprint(const struct catalog_view *view, const struct cat_o
 /* Fails with object_not_in_prerequisite_state (55000) because `table` has been changed. */
 int rewrite_fail_changed(const struct cat_object *table, struct err *err);
 bool rewrite_is_changed_error(const struct err *err);
-/* Fails if the source has been dropped or altered since the job was planned. */
+/* Fails if the source, or a type or function of its new values, has changed since the plan. */
 MUST_CHECK int rewrite_check_source(const struct catalog_view *view, const struct rewrite_table *t,
                                     struct err *err);
 

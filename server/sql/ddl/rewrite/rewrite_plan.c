@@ -1,8 +1,9 @@
 /* rewrite_plan.c: encodes the plan of an online rewrite, and compares it with the catalog.
  *
- *     plan   := u8 version (1), u64 now, sql (sized), oids foreign_keys, oids locks,
+ *     plan   := u8 version (2), u64 now, sql (sized), oids foreign_keys, oids locks,
  *               oids weak_locks, varint n, object x n (the sequences), varint n, table x n
- *     table  := object source, object target, u64 key map, u64 fingerprint, value x columns
+ *     table  := object source, object target, u64 key map, u64 fingerprint, oids uses,
+ *               u64 fingerprint of the uses, value x columns
  *     value  := u8 0 | u8 1, sql (sized)
  *     object := an encoded catalog object (sized)
  *     oids   := varint n, u32 x n
@@ -11,8 +12,9 @@
 
 #include "planner/catalog/catalog_type.h"
 #include "server/sql/ddl/rewrite/rewrite.h"
+#include "server/sql/ddl/rewrite/rewrite_uses.h"
 
-enum { REWRITE_PLAN_VERSION = 1 };
+enum { REWRITE_PLAN_VERSION = 2 };
 
 static void put_text(struct buf *out, const char *text)
 {
@@ -57,6 +59,8 @@ void rewrite_plan_encode(const struct rewrite_plan *plan, struct buf *out)
         put_object(out, c->target);
         buf_put_le64(out, plan->tables[i].key_map_id);
         buf_put_le64(out, plan->tables[i].target_fingerprint);
+        put_oids(out, &plan->tables[i].uses);
+        buf_put_le64(out, plan->tables[i].uses_fingerprint);
         for (uint32_t k = 0; k < c->target->relation->n_columns; k++) {
             buf_put_u8(out, c->values[k] != NULL);
             if (c->values[k])
@@ -120,6 +124,8 @@ static void take_table(struct buf_reader *in, struct rewrite_table *t, struct ar
     c->target = take_object(in);
     t->key_map_id = buf_take_le64(in);
     t->target_fingerprint = buf_take_le64(in);
+    take_oids(in, &t->uses, arena);
+    t->uses_fingerprint = buf_take_le64(in);
     in->bad = in->bad || !c->source || !c->target || !c->source->relation->schema ||
               !c->target->relation->schema;
     if (in->bad)
@@ -256,6 +262,7 @@ int rewrite_check_source(const struct catalog_view *view, const struct rewrite_t
     if (!now)
         return rewrite_fail_changed(planned, err);
     if (now->relation->storage != planned->relation->storage || now->owner != planned->owner ||
+        rewrite_uses_fingerprint(view->catalog, &t->uses) != t->uses_fingerprint ||
         rewrite_fingerprint(view, now) != rewrite_fingerprint(view, planned))
         return rewrite_fail_changed(now, err);
     return 0;
