@@ -3,6 +3,7 @@
 #include <strings.h>
 
 #include "planner/catalog/catalog_extension.h"
+#include "planner/catalog/catalog_type.h"
 #include "planner/catalog/deparse/system_def.h"
 #include "planner/catalog/routine.h"
 #include "server/sql/builtin/host_int.h"
@@ -110,23 +111,44 @@ static int find_procedure(struct session_host *h, const char *text, struct arena
     return 0;
 }
 
+/* Counts the built-in and stored operators called `name` in `schema`, or on the search path if that
+ * is 0. Sets *oid to one of them. */
+static uint32_t count_operators(const struct catalog_view *view, uint32_t schema, const char *name,
+                                uint32_t *oid)
+{
+    const struct cat_object *stored;
+    uint32_t first, n = oper_find(name, strlen(name), &first);
+    uint32_t count = routine_find(view, schema, name, NULL, &stored);
+    if (count && stored->function->kind == 'o')
+        *oid = stored->oid;
+    else
+        count = 0;
+    for (uint32_t i = 0; i < n; i++) {
+        if (catalog_builtin_is_at(view, oper_by_name(first + i)->oid, schema)) {
+            *oid = oper_by_name(first + i)->oid;
+            count++;
+        }
+    }
+    return count;
+}
+
 static int find_operator(struct session_host *h, const char *text, struct arena *arena,
                          uint32_t *oid, struct err *err)
 {
     struct host_name name;
-    uint32_t schema, first;
+    uint32_t schema, found = 0;
     int rc = host_name_split(text, arena, &name, err);
     if (!rc)
         rc = host_name_schema(h, &name, &schema, err);
     if (rc)
         return rc;
     const char *last = name.parts[name.n - 1];
-    uint32_t n = schema && schema != OID_PG_CATALOG ? 0 : oper_find(last, strlen(last), &first);
+    uint32_t n = count_operators(h->view, schema, last, &found);
     if (n == 0)
         return err_set(err, ERR_UNDEFINED_FUNCTION, "operator does not exist: %s", text);
     if (n > 1)
         return err_set(err, ERR_AMBIGUOUS_FUNCTION, "more than one operator named %s", text);
-    *oid = oper_by_name(first)->oid;
+    *oid = found;
     return 0;
 }
 
@@ -149,12 +171,19 @@ static int find_operator_of(struct session_host *h, const char *text, struct are
     rc = host_name_schema(h, &sig.name, &schema, err);
     if (rc)
         return rc;
-    const struct oper_info *o = NULL;
-    if (!schema || schema == OID_PG_CATALOG)
-        o = oper_exact(sig.name.parts[sig.name.n - 1], sig.args[0], sig.args[1]);
-    if (!o)
+    const char *name = sig.name.parts[sig.name.n - 1];
+    const struct oper_info *o = oper_exact(name, sig.args[0], sig.args[1]);
+    if (o && (!schema || catalog_builtin_is_at(h->view, o->oid, schema))) {
+        *oid = o->oid;
+        return 0;
+    }
+    const struct cat_object *stored;
+    uint32_t skipped = !sig.args[0];
+    if (!routine_find(h->view, schema, name,
+                      routine_signature(sig.args + skipped, 2 - skipped, arena), &stored) ||
+        stored->function->kind != 'o')
         return err_set(err, ERR_UNDEFINED_FUNCTION, "operator does not exist: %s", text);
-    *oid = o->oid;
+    *oid = stored->oid;
     return 0;
 }
 
@@ -168,10 +197,10 @@ int host_oper_of(struct session_host *h, uint32_t reg, const char *text, struct 
 
 /* ---- printing ---- */
 
-static void put_type(struct buf *out, uint32_t oid)
+static void put_type(const struct catalog_view *view, uint32_t oid, struct buf *out)
 {
     if (oid)
-        type_format(oid, TYPMOD_UNASKED, out);
+        catalog_type_format(view, oid, TYPMOD_UNASKED, out);
     else
         buf_put_text(out, "NONE");
 }
@@ -202,21 +231,30 @@ static bool put_function(const struct catalog_view *view, uint32_t oid, bool sig
     return true;
 }
 
-static bool put_operator(uint32_t oid, bool signature, struct buf *out)
+static bool put_operator(const struct catalog_view *view, uint32_t oid, bool signature,
+                         struct buf *out)
 {
-    uint32_t first;
     const struct oper_info *o = oper_info(oid);
-    if (!o)
+    const struct cat_object *stored = o ? NULL : catalog_view_object(view, oid);
+    const struct cat_function *f = stored ? stored->function : NULL;
+    if (!o && !(f && f->kind == 'o'))
         return false;
-    if (!signature && oper_find(o->name, strlen(o->name), &first) > 1)
-        buf_put_text(out, "pg_catalog.");
-    buf_put_text(out, o->name);
+    uint32_t other;
+    const char *name = o ? o->name : stored->name;
+    const char *schema = catalog_view_namespace_name(view, o ? catalog_builtin_schema(view, oid)
+                                                             : stored->namespace_oid);
+    bool is_visible = o ? catalog_builtin_is_at(view, oid, 0) : routine_is_visible(view, stored);
+    if (schema && (!is_visible || (!signature && count_operators(view, 0, name, &other) > 1))) {
+        system_def_name(out, schema);
+        buf_put_text(out, ".");
+    }
+    buf_put_text(out, name);
     if (!signature)
         return true;
     buf_put_text(out, "(");
-    put_type(out, o->left);
+    put_type(view, o ? o->left : f->n_params > 1 ? f->params[0].type : 0, out);
     buf_put_text(out, ",");
-    put_type(out, o->right);
+    put_type(view, o ? o->right : f->params[f->n_params - 1].type, out);
     buf_put_text(out, ")");
     return true;
 }
@@ -229,7 +267,7 @@ bool host_oper_name(const struct catalog_view *view, uint32_t reg, uint32_t oid,
         return put_function(view, oid, reg == TYPE_REGPROCEDURE, out);
     case TYPE_REGOPER:
     case TYPE_REGOPERATOR:
-        return put_operator(oid, reg == TYPE_REGOPERATOR, out);
+        return put_operator(view, oid, reg == TYPE_REGOPERATOR, out);
     default:
         return false;
     }

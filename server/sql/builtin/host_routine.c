@@ -66,6 +66,7 @@ int host_routine_call(struct host_answer *a, enum host_func func, bool *handled,
         if (*handled)
             answer_null(a);
         return 0;
+    case HOST_PG_OPERATOR_IS_VISIBLE:
     case HOST_PG_FUNCTION_IS_VISIBLE:
         obj = catalog_view_object(a->view, arg_oid(a, 0));
         if ((*handled = obj && obj->function))

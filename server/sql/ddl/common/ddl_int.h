@@ -348,10 +348,10 @@ int ddl_drop_cascading(struct ddl *d, uint32_t oid, struct err *err) MUST_CHECK;
 int ddl_drop_object(struct ddl *d, const struct cat_object *obj,
                     struct err *err) MUST_CHECK; /* one relation, no dependants */
 
-/* DEFAULT NULL is no default. */
+/* DEFAULT NULL is no default, unless PostgreSQL would call a function to apply a type modifier. */
 static inline bool ddl_is_null(const struct expr *e)
 {
-    return e->op == EXPR_CONST && e->value.null;
+    return e->op == EXPR_CONST && e->value.null && (e->typmod < 0 || e->type == TYPE_INTERVAL);
 }
 
 #endif
