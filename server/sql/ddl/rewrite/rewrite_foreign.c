@@ -44,7 +44,7 @@ struct validator {
     const struct cat_constraint *key;
     const struct cat_object *child, *parent;
     bool is_parent_side; /* The keys at hand have the types of the referenced columns. */
-    struct buf missing;
+    struct buf unchecked, missing;
     struct foreign_validation next;
 };
 
@@ -335,16 +335,23 @@ static int check_keys(struct validator *v, struct buf *keys, struct err *err)
 
 /* ---- following the changes ---- */
 
+static int check_collected(struct validator *v, struct err *err)
+{
+    int rc = check_keys(v, &v->unchecked, err);
+    buf_done(&v->unchecked);
+    return rc;
+}
+
 static int check_rows(void *arg, struct batch *take_rows, struct err *err)
 {
     struct validator *v = arg;
-    struct buf keys = {0};
-    int rc = put_keys(v, v->is_parent_side, take_rows, &keys, err);
+    int rc = put_keys(v, v->is_parent_side, take_rows, &v->unchecked, err);
     batch_destroy(take_rows);
-    if (!rc)
-        rc = check_keys(v, &keys, err);
-    buf_done(&keys);
-    return rc;
+    /* A query may visit all partitions, so their keys are collected for one query. */
+    if (rc ||
+        (v->is_parent_side && v->unchecked.len < (size_t)OPTIMIZATION(rewrite_key_list_bytes)))
+        return rc;
+    return check_collected(v, err);
 }
 
 static struct kv_scan_spec key_columns_of(const struct validator *v, const struct cat_object *table)
@@ -447,6 +454,8 @@ static int follow(struct validator *v, struct foreign_validation *last, struct e
     for (uint32_t i = 0; i < count; i++)
         if (check_changes(v, parents[i], last->ts, err))
             return err->code;
+    if (check_collected(v, err))
+        return err->code;
     v->next.row_count = last->row_count;
     v->next.cursor.shard = last->cursor.shard;
     buf_put(&v->next.cursor.after, last->cursor.after.data, last->cursor.after.len);
@@ -469,6 +478,7 @@ static int validate_step(struct rewrite_step *step, void *arg, struct err *err)
         if (!is_intact)
             return rewrite_fail_changed(r->plan.tables[0].conversion.source, err);
         int rc = follow(&v, &r->validations[i], err);
+        buf_done(&v.unchecked);
         if (rc)
             clear_validation(&v.next);
         /* If the versions since the checkpoint are gone, the validation starts again. */
