@@ -88,7 +88,7 @@ int job_follow(struct task *task, struct session *s, uint64_t id, struct buf *re
 /* Sets *id to the oldest unfinished job that changes the object, or to 0. Checks do not count. */
 int job_find_for_object(struct task *task, struct session *s, uint32_t object_oid, uint64_t *id,
                         struct err *err) MUST_CHECK;
-/* Waits until a job has finished, whatever its outcome. */
+/* Waits until a job has finished, whatever its outcome. lock_timeout limits the wait. */
 int job_wait(struct task *task, struct session *s, uint64_t id, struct err *err) MUST_CHECK;
 
 /* ---- working ---- */

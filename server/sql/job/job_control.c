@@ -197,6 +197,8 @@ int job_control_change(struct task *task, struct session *s, struct job_record *
     if (c.has_changed && !epoch)
         log_event(s->node->log, LOG_INFO, "job_controlled", LOG_U64("id", c.id),
                   LOG_TEXT("state", job_state_name(record)), LOG_TEXT("role", s->role));
+    if (record->state == JOB_PAUSED)
+        s->node->jobs->wants_scan = true; /* This node then watches for a DROP of its table. */
     bool needs_runner = job_has_outcome(record) ||
                         (record->state == JOB_RUNNING && !job_kind_is_external(record->kind));
     if (needs_runner && record->id && !record->finished_us && !record->node)
@@ -220,13 +222,15 @@ static int send_phase(struct task *task, struct session *s, uint64_t id, struct 
 }
 
 static int wait_for(struct task *task, struct session *s, struct job_record *record,
-                    bool sends_phases, struct err *err)
+                    bool sends_phases, mono_ns lock_deadline, struct err *err)
 {
     uint64_t id = record->id, silent_ms = 0;
     for (uint64_t ms = 2;; ms += ms < POLL_MS_MAX ? ms / 2 : 0) {
         int rc = job_store_read_record(task, s->node, id, record, err);
         if (rc || record->finished_us)
             return rc;
+        if (env_mono_ns(task->env) >= lock_deadline)
+            return err_set(err, ERR_LOCK_NOT_AVAILABLE, "canceling statement due to lock timeout");
         silent_ms = silent_ms >= NOTICE_MS ? 0 : silent_ms + ms;
         if (sends_phases && !silent_ms && send_phase(task, s, id, err))
             return err->code;
@@ -241,12 +245,24 @@ static int wait_for(struct task *task, struct session *s, struct job_record *rec
 int job_control_wait(struct task *task, struct session *s, struct job_record *record,
                      struct err *err)
 {
-    return wait_for(task, s, record, false, err);
+    return wait_for(task, s, record, false, TASK_FOREVER, err);
 }
 
 int job_wait(struct task *task, struct session *s, uint64_t id, struct err *err)
 {
-    return job_control_wait(task, s, &(struct job_record){.id = id}, err);
+    uint64_t timeout_ms = (uint64_t)s->settings->s.lock_timeout;
+    mono_ns deadline = timeout_ms ? env_mono_ns(task->env) + timeout_ms * JOB_MS : TASK_FOREVER;
+    struct job_record record;
+    struct err notice;
+    if (job_store_read_record(task, s->node, id, &record, err))
+        return err->code;
+    if (record.state == JOB_PAUSED) {
+        err_set(&notice, ERR_OK, "the statement waits for job %llu, which is paused",
+                (unsigned long long)id);
+        err_hint(&notice, "Resume or cancel that job.");
+        session_notice_err(s, "NOTICE", &notice);
+    }
+    return wait_for(task, s, &record, false, deadline, err);
 }
 
 static int return_outcome(const struct job_record *record, struct err *err)
@@ -280,7 +296,7 @@ int job_follow(struct task *task, struct session *s, uint64_t id, struct buf *re
                struct err *err)
 {
     struct job_record record = {.id = id};
-    int rc = wait_for(task, s, &record, result != NULL, err);
+    int rc = wait_for(task, s, &record, result != NULL, TASK_FOREVER, err);
     record.id = id;
     rc = rc ? stop_waiting(task, s, &record, err) : return_outcome(&record, err);
     return rc || !result ? rc

@@ -16,8 +16,9 @@ struct job_node {
     _Atomic uint32_t fiber_count;
     struct list *fibers;     /* The background fibers of each core. */
     _Atomic bool wants_scan; /* Any core may set it. */
-    /* Only core 0 uses these three. */
-    bool is_scanning, was_leader;
+    /* Only core 0 uses these five. */
+    bool is_scanning, was_leader, has_seen_paused;
+    uint64_t scanned_catalog_number;
     mono_ns scan_at;
     _Atomic uint64_t running_count, resumed_count, rested_ms, finished_counts[JOB_CANCELED + 1];
 };

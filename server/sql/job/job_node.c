@@ -5,6 +5,7 @@
 
 #include "base/mem.h"
 #include "base/metric.h"
+#include "server/sql/catalog/node_catalog.h"
 #include "server/sql/job/job_int.h"
 #include "storage/tablet/store.h"
 
@@ -157,6 +158,35 @@ static int expire_if_abandoned(struct job_txn *t, const struct job_record *recor
     return 0;
 }
 
+/* Sets *cause if this node's catalog lacks the database or the table of the job. */
+static bool is_orphaned(struct sql_node *node, const struct job_record *record, struct err *cause)
+{
+    uint64_t number;
+    struct catalog *catalog = node_catalog_get(node->catalog, &number);
+    bool has_database = catalog_find(catalog, record->db_oid) != NULL;
+    bool has_table = !record->object_oid || catalog_find(catalog, record->object_oid);
+    catalog_unref(catalog);
+    if (!has_database)
+        err_set(cause, ERR_INVALID_CATALOG_NAME, "the database of the job was dropped");
+    else if (!has_table)
+        err_set(cause, ERR_UNDEFINED_TABLE, "the table of the job was dropped");
+    return !has_database || !has_table;
+}
+
+/* Fails a paused job that can never continue, so that its cleanup frees the space. */
+static int end_if_orphaned(struct job_txn *t, const struct job_record *record, struct err *err)
+{
+    struct job_ending ending = {JOB_FAILED};
+    if (!node_catalog_number(t->node->catalog) || !is_orphaned(t->node, record, &ending.error))
+        return 0;
+    /* A node that was cut off may not know the table yet. */
+    if (node_catalog_load(t->task, t->node, err))
+        return err->code;
+    if (is_orphaned(t->node, record, &ending.error))
+        job_node_launch(t->node, record->id, record->epoch, &ending);
+    return 0;
+}
+
 static int examine(struct job_txn *t, const struct job_record *record, void *arg, struct err *err)
 {
     struct sql_node *node = t->node;
@@ -165,9 +195,10 @@ static int examine(struct job_txn *t, const struct job_record *record, void *arg
         scan_within(node, SCAN_WAITING_MS);
         return expire_if_abandoned(t, record, err);
     }
+    node->jobs->has_seen_paused |= record->state == JOB_PAUSED;
     if (record->state == JOB_PAUSED && !record->node)
-        return 0;
-    if (is_leader)
+        return end_if_orphaned(t, record, err);
+    if (is_leader || record->state == JOB_PAUSED)
         scan_within(node, SCAN_MS);
     bool may_adopt = is_leader || record->node == store_node_id(node->store) ||
                      (!record->node && !job_node_should_leave(node));
@@ -199,13 +230,17 @@ void job_node_tick(struct task *task, struct sql_node *node)
     if (jobs->is_scanning || !job_is_available(node))
         return;
     bool is_leader = store_leads_roster(node->store);
+    uint64_t catalog_number = node_catalog_number(node->catalog);
     bool is_due = atomic_exchange(&jobs->wants_scan, false) ||
                   env_mono_ns(node->env) >= jobs->scan_at ||
+                  (jobs->has_seen_paused && catalog_number != jobs->scanned_catalog_number) ||
                   (is_leader && (!jobs->was_leader || is_any_node_away(node->store)));
     jobs->was_leader = is_leader;
     if (!is_due)
         return;
     jobs->is_scanning = true;
+    jobs->has_seen_paused = false;
+    jobs->scanned_catalog_number = catalog_number;
     jobs->scan_at = TASK_FOREVER;
     start_fiber(&(struct fiber){.node = node, .run = scan});
 }
