@@ -1,3 +1,4 @@
+# shellcheck shell=sh
 # jobs.sh interrupts jobs and counts their work. Source it after common.sh.
 #
 # A session with debug_job_hold_percent = N holds its job at N percent of the work, until the job is

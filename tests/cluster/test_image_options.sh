@@ -12,5 +12,4 @@ check 'settings' '0.0.0.0:7432|start|-c|search_path=a, b-c|-c|work_mem=8MB|-c|lo
 check 'the port and the file' '0.0.0.0:5432|start|--settings|/a.conf|' \
     "$(enter -p 5432 -c 'listen_addresses=*' -c config_file=/a.conf)"
 check 'another option is refused' 1 "$(enter -D /data | grep -c '"postgres -D" is not supported')"
-echo "$passed passed, $failed failed"
-[ "$failed" -eq 0 ]
+end_rounds

@@ -38,5 +38,4 @@ kill -KILL "$(cat "$DIR/n2.pid")" "$(cat "$DIR/n3.pid")"
 said 1 'majority'
 check 'without a quorum, it agrees with /ready' 'not ready cairn_ready 0' \
     "$(get /ready | head -n 1) $(get /metrics | grep '^cairn_ready')"
-echo "$passed passed, $failed failed"
-[ "$failed" -eq 0 ]
+end_rounds
