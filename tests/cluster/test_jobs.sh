@@ -29,8 +29,9 @@ ANALYZE t;
 SQL
 
 # ---- results ----
-inline=$(q 'BEGIN; SELECT cairn_check(); COMMIT')
-check 'a job finds what a check in a transaction finds' "$inline" "$(q 'SELECT cairn_check()')"
+findings() { q "$1" | grep -v '^NOTICE:  checking '; } # A slow check also reports its progress.
+inline=$(findings 'BEGIN; SELECT cairn_check(); COMMIT')
+check 'a job finds what a check in a transaction finds' "$inline" "$(findings 'SELECT cairn_check()')"
 check 'its findings are kept' 'check|succeeded|100|public.bad' \
     "$(job_field 1 "kind, state, percent_done, cairn_job_result(id) #>> '{findings,0,table}'")"
 check 'a finished job stays finished' 'ERROR:  job 1 has already succeeded' "$(q 'SELECT cairn_job_cancel(1)')"
