@@ -19,4 +19,6 @@ rewrite 100
 check 'a job that must not rest' 0 "$(rested)"
 rewrite 50
 check 'a busy cluster' 1 "$(rested)"
+kill -0 "$LOAD_PID"
+check 'the application is still running' 0 $?
 end_rounds

@@ -34,6 +34,7 @@ eventually is_at_work
 sql "$A" -c 'DROP DATABASE shop' 2>"$DIR/drop.err" 3>&- &
 drop=$!
 eventually has_ended_with 57014
+printf '%s\n' '\q' >&3 # The shell of the DROP DATABASE keeps a copy of the descriptor.
 exec 3>&-
 # Retry if the first DROP DATABASE reached its five-second timeout.
 wait $drop || {
