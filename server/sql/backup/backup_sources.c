@@ -48,6 +48,7 @@ static const struct kv_schema *schema_of(const struct cat_object *obj)
 
 static uint8_t classify_change(const struct kv_schema *old, const struct kv_schema *new)
 {
+    assert(old);
     if (!new || new->id != old->id)
         return new ? BACKUP_DROP_ROWS : BACKUP_DROP_TABLE;
     for (uint32_t i = 0; i < old->n_columns; i++)

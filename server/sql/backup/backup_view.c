@@ -49,6 +49,7 @@ int backup_view_decode(struct task *task, const struct history_version *v, struc
 
 static int add_object(struct backup_view *view, struct cat_object *obj, struct err *err)
 {
+    assert(obj);
     const struct kv_schema *schema = schema_of(obj);
     if (intmap_get(&view->objects, obj->oid) || (schema && intmap_get(&view->tables, schema->id)))
         return fail_malformed(err);
