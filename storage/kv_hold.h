@@ -5,7 +5,8 @@
  *
  * 1. The garbage collection threshold does not pass the floor of a hold that has not expired.
  * 2. While such a hold exists, dropped tables and columns stay in their tablets until the threshold
- *    has passed the drop. Only kv_hold_read sees a dropped table.
+ *    has passed the drop. Only kv_hold_read sees a dropped table. A leader whose disk is full frees
+ *    them at once, with a TXN_GC entry that has the flag TXN_FREES.
  * 3. The holder raises the floor only to a timestamp whose data it has stored durably.
  * 4. The holder marks a timestamp after it has read that data, and before it stores the data. A
  *    group that has lost any of those writes has therefore lost the mark too. Changes are served

@@ -91,6 +91,11 @@ int backup_round_ask(struct backup_round *r, struct err *err)
             break;
         backup_progress(&r->bar.shown_us, "waiting for the cluster: %s", err->message);
         backup_sleep_us(PAUSE_US);
+        /* Canceling a stalled archive must release its hold, which may keep a disk full. */
+        if (r->stop && backup_link_may_retry(rc) && backup_round_watch(r, err)) {
+            rc = err->code;
+            backup_env_disconnect(link);
+        }
     }
     buf_done(&request);
     return rc;

@@ -95,6 +95,11 @@ done
 [ "$i" -le 100 ] || cat "$DIR/why"
 check 'writes go on once there is room' "5151|$written" \
     "$(sql "$(node_url 1)" -c 'SELECT (SELECT sum(id) FROM keep), (SELECT count(*) FROM big)')"
+# An archive that fetches nothing must not keep the dropped table.
+"$BUILD/cairnctl" backup archive "$DIR/backup" --every 1000 --pace 100 --url "$(node_http 1)" >"$DIR/archive" 2>&1 &
+archive=$!
+STARTED="$STARTED $archive"
+eventually grep archiving "$DIR/archive"
 check 'full again' 53100 "$(write 1 60)"
 check 'a table can go' '' "$(sql "$(node_url 1)" -c 'DROP TABLE big' 2>&1)"
 i=0
@@ -103,5 +108,8 @@ until sql "$(node_url 1)" -c 'INSERT INTO keep VALUES (102)' 2>"$DIR/why" || [ "
     sleep 0.1
 done
 check 'and leaves room' 5253 "$(sql "$(node_url 1)" -c 'SELECT sum(id) FROM keep')"
+kill "$archive"
+wait "$archive"
+check 'the archive reports its gap' '0 1' "$? $(grep -c 'cannot be restored' "$DIR/archive")"
 echo "$passed passed, $failed failed"
 [ "$failed" -eq 0 ]

@@ -3,7 +3,8 @@
  * One group has one table, which is written in every tick until it is dropped. An archive opens a
  * round, reads, marks the group, and commits a file. It can crash at any step. The group collects
  * garbage, the hold can expire, and the group can be reverted once to an earlier copy. A file must
- * never claim what it lacks. There must be no gap unless the hold has expired or writes were lost.
+ * never claim what it lacks. There must be no gap unless the hold has expired, the disk was full,
+ * or writes were lost.
  */
 #include "tests/model/explorer.h"
 
@@ -114,6 +115,10 @@ static void cause_trouble(const struct state *s, struct taker *taker)
     if (s->group.floor != UINT8_MAX)
         taker_step(taker, &next, "the hold expires in tick %d", s->now);
     next = *s;
+    next.group.is_gone = next.is_excused = true;
+    if (s->group.dropped_at && !s->group.is_gone)
+        taker_step(taker, &next, "a full disk frees the dropped table in tick %d", s->now);
+    next = *s;
     next.copies++;
     next.copy = s->copies ? (struct group){0} : s->group;
     if (!s->copies)
@@ -141,7 +146,7 @@ static bool is_at_rest(const void *model, const void *state)
 static struct world world_at(int i)
 {
     return (struct world){"drop", "a table is dropped beside a failing archive", true, true,
-                          552923};
+                          620513};
 }
 
 static const struct planted planted[] = {{"drop", {"floor"}, GAP}, {"drop", {"retire"}, GAP},

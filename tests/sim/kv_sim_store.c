@@ -758,6 +758,11 @@ uint32_t store_roster_version(const struct store *store)
     return 1;
 }
 
+bool store_is_disk_full(const struct store *store)
+{
+    return false;
+}
+
 uint32_t store_level(const struct store *store)
 {
     return RPC_LEVEL;

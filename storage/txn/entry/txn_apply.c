@@ -935,7 +935,7 @@ uint64_t txn_apply(struct group_apply *apply, uint64_t faults, const struct txn_
         assert(command->ts >= group_gc_threshold(a.group) || !is_judged(&a)); /* R5 */
         group_gc_threshold_set(apply, command->ts);
         txn_expire(apply, command);
-        txn_hold_complete_changes(apply, command->ts);
+        txn_hold_complete_changes(apply, command->flags & TXN_FREES ? HLC_MAX : command->ts);
         answer->verdict = TXN_DONE;
         break;
     }

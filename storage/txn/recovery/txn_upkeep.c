@@ -525,11 +525,15 @@ static void tend_threshold(struct task *task, struct txn_group *g)
     threshold = hold < threshold ? hold : threshold;
     hold = txn_hold_floor(g->group, hlc_now(g->kv->hlc));
     threshold = hold < threshold ? hold : threshold;
-    if (!needs_new_threshold(g, threshold))
+    struct txn_command head = {.kind = TXN_GC, .ts = threshold, .stamp = traces_old};
+    /* A full disk can stall a backup, which must not keep the tables dropped to make room. */
+    if (txn_hold_has_due_changes(g->group, HLC_MAX) && store_is_disk_full(g->kv->store)) {
+        head.flags = TXN_FREES;
+        head.ts = group_gc_threshold(g->group);
+    } else if (!needs_new_threshold(g, threshold)) {
         return;
-    txn_command_begin(&command,
-                      &(struct txn_command){.kind = TXN_GC, .ts = threshold, .stamp = traces_old},
-                      NULL);
+    }
+    txn_command_begin(&command, &head, NULL);
     if (!txn_group_propose(task, g, &command, &status, &answer, &err) && status == TXN_OK)
         g->gc_applied = group_applied(g->group);
     buf_done(&command);
