@@ -55,7 +55,8 @@ sql "$(node_url 1 | sed 's/cairn$/gone/')" -c 'CREATE TABLE u AS SELECT 1' \
 job_await_held
 pause
 q 'DROP DATABASE gone'
-check 'a dropped database' 'failed the database of the job was dropped' "$(resume) $(job_field "$JOB" error)"
+job_await_state "$JOB" failed
+check 'a dropped database' 'the database of the job was dropped' "$(job_field "$JOB" error)"
 
 # ---- resumed checks ----
 agrees() {

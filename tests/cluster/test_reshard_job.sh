@@ -71,7 +71,7 @@ eventually has_stored $((before + 4))
 reshard 6 1
 control pause paused
 job_sql 'DROP TABLE item'
-control resume failed
+job_await_state "$JOB" failed
 check 'a dropped table' 42P01 "$(job_field "$JOB" sqlstate)"
 eventually has_stored $((before - 6))
 
