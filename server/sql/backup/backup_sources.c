@@ -1,6 +1,8 @@
 /* backup_sources.c: finds the tables and the drops in the row versions of the catalog. */
 #include "server/sql/backup/backup_sources.h"
 
+#include <assert.h>
+
 #include "base/encoding/backup_wire.h"
 #include "base/runtime/task.h"
 #include "planner/catalog/catalog_temp.h"

@@ -1,6 +1,8 @@
 /* backup_view.c: builds and validates the catalog of a backup from row versions. */
 #include "server/sql/backup/backup_view.h"
 
+#include <assert.h>
+
 #include "base/encoding/row.h"
 #include "base/runtime/task.h"
 #include "planner/catalog/catalog_temp.h"

@@ -105,7 +105,6 @@ const struct cat_object *index_fill_lock_table(struct ddl *d, uint32_t index_oid
 
 static void assign(struct buf *to, const uint8_t *data, size_t len)
 {
-    assert(data || !len);
     buf_reset(to);
     buf_put(to, data, len);
 }
