@@ -9,6 +9,8 @@
  */
 #include "server/sql/ddl/index_fill.h"
 
+#include <assert.h>
+
 #include "base/config/optimization.h"
 #include "base/runtime/fan_out.h"
 #include "server/sql/ddl/rows/ddl_backfill.h"
@@ -298,6 +300,7 @@ static void note_doubtful_rows(struct filling *f, const struct entry_lane *lane)
         size_t len;
         const uint8_t *row_key = buf_take_sized(&tags, &len);
         struct kv_entry entry = kv_entry_take(&entries);
+        assert(entry.key);
         if (results[i] != KV_ROW_OK)
             buf_put_sized(&f->doubtful_rows, row_key, len);
         if (results[i] == KV_ROW_EXISTS && !f->duplicate.len)
