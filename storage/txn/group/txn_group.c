@@ -174,6 +174,9 @@ static bool is_late_bulk(struct txn_group *g, const struct buf *command)
     const uint8_t *value;
     size_t len;
     bool has_tablets = false;
+    /* The table may have been dropped since, with its tablets retired for a backup. */
+    if (group_state_get(g->group, key, txn_key_storage(key, 'D', item.storage), &value, &len))
+        return true;
     if (!group_state_get(g->group, key, txn_key_storage(key, 'B', item.storage), &value, &len))
         group_tablet_each(g->group, item.storage, note_tablet, &has_tablets);
     return has_tablets;
