@@ -86,6 +86,9 @@ static inline uint32_t find_table_shard(const struct kv_schema *table,
                             .desc = part->desc,
                             .nulls_first = part->nulls_first,
                             .dec_scale = part->dec_scale};
+    if (table->hash_method == KEY_HASH_SORTED_TEXT)
+        return key_bucket_shard(key_bucket_of_sorted_text(&form, key, (uint32_t)len),
+                                table->n_shards);
     return key_bucket_shard(key_bucket_of_value(&form, key, (uint32_t)len), table->n_shards);
 }
 

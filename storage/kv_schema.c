@@ -9,7 +9,7 @@
 
 enum { SCHEMA_FORMAT = 1, COLUMN_NULL = 1, COLUMN_DEC = 2, PART_DESC = 1, PART_NULLS_FIRST = 2 };
 /* The hash method is stored above n_hash_parts, where older releases reject it as malformed. */
-enum { HASH_METHOD_SHIFT = 14 };
+enum { HASH_METHOD_SHIFT = 14, HASH_SORTED_TEXT = 1 << 13 };
 
 struct key_part kv_schema_key_part(const struct kv_schema *schema, uint32_t i)
 {
@@ -98,6 +98,8 @@ static uint32_t bucket_of(const struct kv_schema *schema, const uint8_t *key, ui
     uint32_t last = schema->n_hash_parts - 1u;
     uint32_t at = kv_schema_prefix_len(schema, last, key, len, &ok);
     struct key_part part = kv_schema_key_part(schema, last);
+    if (schema->hash_method == KEY_HASH_SORTED_TEXT)
+        return key_bucket_of_sorted_text(&part, key + at, len - at);
     return schema->hash_method == KEY_HASH_ROW_ID ? key_bucket_of_row_id(&part, key + at, len - at)
                                                   : key_bucket_of_value(&part, key + at, len - at);
 }
@@ -273,7 +275,10 @@ void kv_schema_encode(const struct kv_schema *schema, struct buf *out)
     buf_put_le16(out, schema->n_columns);
     buf_put_le16(out, schema->n_key);
     buf_put_le16(out, schema->n_shards);
-    buf_put_le16(out, (uint16_t)(schema->n_hash_parts | schema->hash_method << HASH_METHOD_SHIFT));
+    int method = schema->hash_method == KEY_HASH_SORTED_TEXT
+                     ? HASH_SORTED_TEXT
+                     : schema->hash_method << HASH_METHOD_SHIFT;
+    buf_put_le16(out, (uint16_t)(schema->n_hash_parts | method));
     for (uint32_t i = 0; i < schema->n_shards; i++)
         buf_put_le32(out, schema->groups ? schema->groups[i] : 0);
     for (uint32_t i = 0; i < schema->n_columns; i++) {
@@ -350,8 +355,12 @@ int kv_schema_decode(const uint8_t *data, size_t len, struct arena *arena, struc
     schema->n_key = buf_take_le16(&r);
     schema->n_shards = buf_take_le16(&r);
     uint16_t hash = buf_take_le16(&r);
-    schema->n_hash_parts = hash % (1 << HASH_METHOD_SHIFT);
+    schema->n_hash_parts = hash % HASH_SORTED_TEXT;
     schema->hash_method = (uint8_t)(hash >> HASH_METHOD_SHIFT);
+    if (hash & HASH_SORTED_TEXT) {
+        r.bad |= schema->hash_method != 0;
+        schema->hash_method = KEY_HASH_SORTED_TEXT;
+    }
     r.bad |= schema->hash_method && !schema->n_hash_parts;
     schema->groups = arena_array(arena, uint32_t, schema->n_shards);
     schema->columns = arena_array(arena, struct kv_column, schema->n_columns);

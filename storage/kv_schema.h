@@ -13,6 +13,8 @@
  *             absent value (a row of one column, fixed32 length first; only when not null)
  *   part   := column (fixed16) flags(1 = desc, 2 = nulls first)
  *
+ * The hash method KEY_HASH_SORTED_TEXT is stored as bit 13 instead.
+ *
  * Pure functions; memory from the caller's arena.
  */
 #ifndef CAIRN_STORAGE_KV_SCHEMA_H

@@ -41,6 +41,16 @@ uint32_t key_bucket_of_value(const struct key_part *part, const uint8_t *bytes, 
     return (uint32_t)(value * GOLDEN_RATIO >> (64 - KEY_BUCKET_BITS));
 }
 
+uint32_t key_bucket_of_sorted_text(const struct key_part *part, const uint8_t *bytes, uint32_t len)
+{
+    uint8_t zero = part->desc ? 0xff : 0;
+    /* A zero is encoded as two bytes. The second one takes the place of the marker. */
+    for (uint32_t i = 2; i < len; i++)
+        if (bytes[i - 1] == zero)
+            return key_bucket_of_value(part, bytes + i, len - i);
+    return 0;
+}
+
 uint32_t key_bucket_of_row_id(const struct key_part *part, const uint8_t *bytes, uint32_t len)
 {
     uint64_t id = len > 1 && is_integer(part) ? read_integer(part, bytes, len) : 0;

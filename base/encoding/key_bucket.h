@@ -18,6 +18,9 @@ enum key_hash_method {
     /* As KEY_HASH_PREFIX, but a hash of the whole key if one of these parts is null (version
      * 13). */
     KEY_HASH_UNLESS_NULL,
+    /* As KEY_HASH_VALUE, for a part that holds a sort key, a zero byte and a text. Only the text is
+     * hashed, because sort keys differ between versions of ICU (version 13). */
+    KEY_HASH_SORTED_TEXT,
 };
 
 enum {
@@ -30,7 +33,9 @@ enum {
 /* Returns the bucket of the value in one well-formed key part of `len` bytes. It does not depend on
  * the sort order of the part or on the width of an integer. */
 uint32_t key_bucket_of_value(const struct key_part *part, const uint8_t *bytes, uint32_t len);
-/* The same for a part that holds a hidden row ID. */
+/* Returns the bucket of the text in a part that KEY_HASH_SORTED_TEXT describes. */
+uint32_t key_bucket_of_sorted_text(const struct key_part *part, const uint8_t *bytes, uint32_t len);
+/* Returns the bucket of a part that holds a hidden row ID. */
 uint32_t key_bucket_of_row_id(const struct key_part *part, const uint8_t *bytes, uint32_t len);
 
 /* Each shard has a contiguous range of buckets. */

@@ -65,7 +65,8 @@ static const struct {
     {NOTE, "SELECT format('Publication %I stays on the source.', pubname) FROM pg_publication"
            " WHERE pubname !~ '^cairn_import_'"},
     {NOTE,
-     "SELECT format('The source sorts text by the locale %s, and Cairn by bytes.', datcollate)"
+     "SELECT format('The source sorts text by the locale %s. Cairn sorts by bytes unless the"
+     " target database was created with a locale.', datcollate)"
      " FROM pg_database WHERE datname = current_database() AND datcollate !~ '^(C|POSIX)\\M'"},
     {NOTE, "SELECT format('The source''s time zone %s is not copied. Use ALTER DATABASE ... SET"
            " TimeZone in Cairn.', reset_val) FROM pg_settings WHERE name = 'TimeZone'"

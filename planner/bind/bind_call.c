@@ -99,7 +99,7 @@ static int bind_agg_order(struct binder *b, struct scope *s, const struct ast_fu
         if (rc == 0)
             rc = coerce_unknown_text(b, o->expr, &o->expr, err);
         if (rc == 0)
-            rc = sort_by_bind(b, item, o->expr, &o->desc, &o->nulls_first, err);
+            rc = sort_by_bind_order(b, item, o, err);
         if (rc)
             return rc;
     }
@@ -368,7 +368,7 @@ static int bind_window_order(struct binder *b, struct scope *s, const struct ast
         if (rc == 0)
             rc = coerce_unknown_text(b, o.expr, &o.expr, err);
         if (rc == 0)
-            rc = sort_by_bind(b, item, o.expr, &o.desc, &o.nulls_first, err);
+            rc = sort_by_bind_order(b, item, &o, err);
         if (rc)
             return rc;
         bool known = false;

@@ -58,6 +58,18 @@ static void add_test(struct binder *b, struct tests *t, struct expr *test)
     t->items[t->n++] = test;
 }
 
+/* As in PostgreSQL, VALUE has the collation of the base type. In a database without a locale it has
+ * the domain's own, under which released versions have checked the stored values. */
+static uint32_t collation_of_value(const struct binder *b, const struct cat_object *domain)
+{
+    const struct cat_column *base = &domain->type->base;
+    if (!b->has_locale)
+        return base->collation;
+    const struct cat_object *parent =
+        base->domain_oid ? catalog_domain(b->view, base->domain_oid) : NULL;
+    return parent ? parent->type->base.collation : 0;
+}
+
 static int add_check(struct binder *b, struct tests *t, const struct cat_constraint *c,
                      struct err *err)
 {
@@ -70,7 +82,7 @@ static int add_check(struct binder *b, struct tests *t, const struct cat_constra
     if (rc)
         return rc;
     const char *casts = bind_enter_stored(b, NULL);
-    rc = bind_domain_check(b, tree, collate_declared(b, t->value, t->shown->type->base.collation),
+    rc = bind_domain_check(b, tree, collate_declared(b, t->value, collation_of_value(b, t->shown)),
                            &passes, err);
     bind_leave_stored(b, casts);
     if (!rc)

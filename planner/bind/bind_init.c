@@ -3,6 +3,7 @@
 #include "planner/bind/bind_routine.h"
 #include "planner/bind/coerce_user.h"
 #include "planner/bind/stored_context.h"
+#include "planner/catalog/database.h"
 
 static int call_cast(struct binder *b, uint32_t func, struct expr **e, struct err *err)
 {
@@ -27,6 +28,8 @@ void bind_init(struct binder *b, const struct planner_options *options, struct a
                          .inline_call = bind_inline_call,
                          .call_cast = call_cast,
                          .check_domain = bind_domain_constraints};
+    struct locale_rules rules = database_locale_of(b->view).rules;
+    b->collates = b->has_locale = rules.order || rules.letters;
     if (options->variables)
         bind_enter_body(b);
     b->n_params = b->cap_params = options->n_param_types;

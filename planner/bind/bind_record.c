@@ -209,6 +209,12 @@ static uint32_t find_own_fields(struct binder *b, struct expr *e, struct target 
     return n;
 }
 
+struct expr *bind_record_origin(struct binder *b, struct expr *e)
+{
+    struct expr *origin = find_origin(b, e);
+    return origin ? origin : e;
+}
+
 uint32_t bind_record_fields(struct binder *b, struct expr *e, struct target **fields)
 {
     struct expr *origin = e->type == TYPE_RECORD ? find_origin(b, e) : NULL;

@@ -233,7 +233,7 @@ static int bind_order(struct binder *b, struct scope *s, struct query *q,
     q->sort = arena_array(b->arena, struct sort_item, ast_count(list) + 1);
     for (uint32_t i = 0; i < ast_count(list); i++) {
         const struct ast_sort_by *item = ast_to(sort_by, list->items[i]);
-        struct sort_item sort = {0};
+        struct sort_item sort = {.is_bytewise = sort_by_is_bytewise(item)};
         int rc = bind_sort_target(b, s, q, item->expr, "ORDER BY", &sort.target, err);
         if (rc == 0)
             rc = bind_check_sortable(b, q->targets[sort.target].expr, item->expr, err);

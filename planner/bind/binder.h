@@ -49,6 +49,7 @@ struct binder {
     uint8_t first_lock;                   /* 1 + ast_lock_strength of FOR UPDATE's first kin */
     bool collates;                        /* it has met a collation (collate.h) */
     bool calls_stable;                    /* PLAN_CALLS_STABLE */
+    bool has_locale;                      /* The database has rules for order or case. */
     struct rel *inserted;                 /* binding RETURNING of an INSERT: its target */
     const struct cat_object *bound_table; /* numbered columns belong to it */
     uint32_t bound_rel;
@@ -183,6 +184,8 @@ int scope_no_table(struct binder *b, struct scope *s, const char *schema, const 
                    const struct ast_node *at, struct err *err);
 /* bind_record.c */
 struct expr *bind_whole_row(struct binder *b, struct rel *rel);
+/* Returns the expression that makes the anonymous record `e`, or `e` if it is not known. */
+struct expr *bind_record_origin(struct binder *b, struct expr *e);
 /* The fields of a record with their names; 0 when they are not known before it is computed. */
 uint32_t bind_record_fields(struct binder *b, struct expr *e, struct target **fields);
 /* Older versions stored (t).a and (t).* as they were written: a field is called as the view's FROM

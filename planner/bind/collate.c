@@ -11,9 +11,14 @@
 
 #include "planner/bind/variable.h"
 #include "planner/catalog/catalog_type.h"
+#include "planner/catalog/database.h"
 #include "types/type/array.h"
+#include "types/type/collator_nested.h"
 
 enum { FUNC_PG_COLLATION_FOR = 3162, FUNC_TEXTLIKE = 850, FUNC_TEXTNLIKE = 851 };
+/* The text columns of system catalogs have the collation "C", and those of system views do not. */
+enum { OID_FIRST_SYSTEM_VIEW = 10000 };
+enum { FUNC_COLLATED_SMALLER = 12718, FUNC_COLLATED_LARGER = 12719 };
 
 static uint32_t own_collation(uint32_t type)
 {
@@ -28,17 +33,25 @@ static void set_state(struct expr *e, struct collate_state state)
     e->derivation = (uint8_t)(has_one ? state.derivation : COLLATE_NONE);
 }
 
+/* The collation "C" of the type name wins over a database's locale, also after a cast to text. */
+static void imply_own_collation(const struct binder *b, struct expr *e)
+{
+    if (b->has_locale && e->derivation == COLLATE_NONE && e->collation == COLLATION_C)
+        e->derivation = COLLATE_IMPLICIT;
+}
+
 /* Gives `e` the collation `oid` that a column, field or domain was declared with. */
 static void declare(struct binder *b, struct expr *e, uint32_t oid)
 {
     bool differs = oid && oid != own_collation(e->type);
     set_state(e, (struct collate_state){oid, differs ? COLLATE_IMPLICIT : COLLATE_NONE});
+    imply_own_collation(b, e);
     b->collates |= e->derivation > COLLATE_NONE;
 }
 
 struct expr *collate_declared(struct binder *b, struct expr *value, uint32_t collation)
 {
-    if (!collation_is_icu(collation))
+    if (!collation_is_icu(collation) && !(b->has_locale && collation))
         return value;
     value = expr_clone(b->arena, value);
     declare(b, value, collation);
@@ -97,6 +110,20 @@ int collate_check_key(struct binder *b, const struct expr *e, struct err *err)
     return bind_expr_error(b, e, err);
 }
 
+static struct expr *add_clause(struct binder *b, struct expr *e, uint32_t oid)
+{
+    struct expr *said = expr_new(b->arena, EXPR_RELABEL, e->type, e->typmod, 1);
+    said->args[0] = e;
+    said->rel = oid;
+    set_state(said, (struct collate_state){oid, COLLATE_EXPLICIT});
+    return said;
+}
+
+struct expr *collate_bytewise(struct binder *b, struct expr *e)
+{
+    return b->has_locale ? add_clause(b, e, COLLATION_C) : e;
+}
+
 int collate_explicitly(struct binder *b, const struct ast_collate_clause *clause, struct expr **e,
                        struct err *err)
 {
@@ -114,11 +141,7 @@ int collate_explicitly(struct binder *b, const struct ast_collate_clause *clause
     b->collates = true;
     if (collate_expr(b, *e, err))
         return err->code;
-    struct expr *said = expr_new(b->arena, EXPR_RELABEL, (*e)->type, (*e)->typmod, 1);
-    said->args[0] = *e;
-    said->rel = oid;
-    set_state(said, (struct collate_state){oid, COLLATE_EXPLICIT});
-    *e = said;
+    *e = add_clause(b, *e, oid);
     return 0;
 }
 
@@ -134,6 +157,8 @@ void collate_column(struct binder *b, const struct rel *rel, struct expr *column
     for (uint32_t i = 0; b->collates && rel->kind == REL_FUNCTION && i < rel->n_args; i++)
         (void)!collate_merge(b, &args, rel->args[i], &seen_before);
     uint32_t oid = rel->columns[column->index].collation;
+    if (b->has_locale && rel->object && rel->object->oid < OID_FIRST_SYSTEM_VIEW)
+        oid = COLLATION_C;
     if (from && from->derivation)
         oid = from->derivation > COLLATE_NONE ? from->collation : 0;
     declare(b, column, args.oid ? args.oid : oid);
@@ -168,12 +193,27 @@ static uint32_t declared_collation(struct binder *b, const struct expr *e)
 
 /* ---- converting strings to TYPE_COLLATED ---- */
 
+/* Returns the rules by which a collation that is not ICU's maps case in a database that has a
+ * locale. Returns NULL if the plain functions do that. */
+static const char *find_letter_rules(const struct binder *b, uint32_t collation)
+{
+    if (collation == COLLATION_DEFAULT)
+        return database_locale_of(b->view).rules.letters;
+    struct collation c;
+    struct locale_rules rules;
+    return collation_get(b->view, collation, &c) && locale_name_read_builtin(c.locale, &rules)
+               ? rules.letters
+               : NULL;
+}
+
 static struct expr *make_call(struct binder *b, uint32_t func, uint32_t type, struct expr *arg,
                               uint32_t collation, uint32_t n_args)
 {
-    char rules[COLLATOR_RULES_MAX];
+    char icu_rules[COLLATOR_RULES_MAX];
+    const char *rules = collation_is_icu(collation) ? NULL : find_letter_rules(b, collation);
     struct expr *e = expr_new(b->arena, EXPR_FUNC, type, -1, n_args);
-    collation_rules(b->view, collation, rules);
+    collation_rules(b->view, collation, icu_rules);
+    rules = rules ? rules : icu_rules;
     struct datum value = datum_bytes(rules, (uint32_t)strlen(rules));
     e->func = func;
     e->args[0] = arg;
@@ -195,8 +235,9 @@ struct expr *collate_bare(struct expr *text)
  * planner can find an index that is sorted by it. */
 static int wrap(struct binder *b, struct expr **e, uint32_t collation, struct err *err)
 {
-    struct expr *text = collate_bare(*e);
-    if (!collator_takes(text->type)) {
+    bool is_nested = collation == COLLATION_DATABASE && collator_nested_takes((*e)->type);
+    struct expr *text = is_nested ? *e : collate_bare(*e);
+    if (!is_nested && !collator_takes(text->type)) {
         err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                 "comparing values of type %s under collation \"%s\" is not supported",
                 type_name(text->type, b->arena), name_of(b, collation));
@@ -217,17 +258,70 @@ static bool matters(const struct binder *b, uint32_t collation, bool equality_on
 static bool stay_unwrapped(struct binder *b, struct expr *const *operands, uint32_t n,
                            uint32_t collation)
 {
-    for (uint32_t i = 0; i < n; i++)
+    for (uint32_t i = 0; collation != COLLATION_DATABASE && i < n; i++)
         if (!collator_takes(collate_bare(operands[i])->type))
             return collate_is_waived(b, operands, n, collation);
     return false;
+}
+
+/* Returns whether the locale can order the fields of an anonymous row (see collation_of_order). */
+static bool has_default_fields(struct binder *b, struct expr *e)
+{
+    const struct expr *row = bind_record_origin(b, e);
+    while (row->op == EXPR_RELABEL)
+        row = row->args[0];
+    if (row->type != TYPE_RECORD)
+        return collation_of_order(b->view, row->type, 0) == COLLATION_DATABASE;
+    bool has_text = row->op != EXPR_ROW;
+    for (uint32_t i = 0; row->op == EXPR_ROW && i < row->n_args; i++) {
+        const struct expr *field = row->args[i];
+        if (field->type != TYPE_NAME && field->collation && field->collation != COLLATION_DEFAULT)
+            return false;
+        has_text |= collator_takes(field->type) || collator_nested_takes(field->type);
+    }
+    return has_text;
+}
+
+/* Returns true if two rows are known to differ in their fields' types. Their plain comparison
+ * reports that, which a comparison of keys cannot. */
+static bool are_dissimilar(struct binder *b, struct expr *first, struct expr *second)
+{
+    struct target *x = NULL, *y = NULL;
+    if (!type_is_record(first->type) || !type_is_record(second->type))
+        return false;
+    uint32_t n = bind_record_fields(b, first, &x), other = bind_record_fields(b, second, &y);
+    for (uint32_t i = 0; i < n && i < other; i++)
+        if (x[i].expr->type != y[i].expr->type)
+            return true;
+    return n && other && n != other;
+}
+
+/* Returns the collation that orders operands whose merged collation is `collation`. */
+static uint32_t order_of(struct binder *b, struct expr *const *operands, uint32_t n,
+                         uint32_t collation)
+{
+    if (!b->has_locale || !n || (n == 2 && are_dissimilar(b, operands[0], operands[1])))
+        return collation;
+    for (uint32_t i = 0; i < n; i++) {
+        uint32_t type = operands[i]->type;
+        if (collation_of_order(b->view, type, collation ? collation : own_collation(type)) !=
+                COLLATION_DATABASE ||
+            (type == TYPE_RECORD && !has_default_fields(b, operands[i])))
+            return collation;
+    }
+    return COLLATION_DATABASE;
+}
+
+uint32_t collate_order_of(struct binder *b, struct expr *e)
+{
+    return order_of(b, &e, 1, e->collation);
 }
 
 int collate_key(struct binder *b, struct expr **e, bool equality_only, struct err *err)
 {
     if (collate_expr(b, *e, err) || collate_check_key(b, *e, err))
         return err->code;
-    uint32_t collation = (*e)->collation;
+    uint32_t collation = equality_only ? (*e)->collation : collate_order_of(b, *e);
     if (!matters(b, collation, equality_only) || stay_unwrapped(b, e, 1, collation))
         return 0;
     return wrap(b, e, collation, err);
@@ -237,7 +331,10 @@ struct expr *collate_text_of(struct binder *b, struct expr *value, const struct 
 {
     struct expr *e = expr_call(b->arena, FUNC_COLLATED_TEXT, TYPE_TEXT, &value, 1);
     e->derivation = COLLATE_NONE;
-    if (like->type != TYPE_TEXT || like->typmod != -1) {
+    if (b->has_locale && collator_nested_takes(like->type)) {
+        e->type = like->type;
+        e->typmod = like->typmod;
+    } else if (like->type != TYPE_TEXT || like->typmod != -1) {
         struct expr *text = e;
         e = expr_new(b->arena, EXPR_RELABEL, like->type, like->typmod, 1);
         e->args[0] = text;
@@ -245,6 +342,20 @@ struct expr *collate_text_of(struct binder *b, struct expr *value, const struct 
     e->position = like->position;
     set_state(e, (struct collate_state){like->collation, like->derivation});
     return e;
+}
+
+struct expr *collate_original(struct binder *b, struct expr *value, const struct expr *like)
+{
+    if (value->op == EXPR_FUNC && value->func == FUNC_COLLATED)
+        return value->args[0];
+    if (value->op != EXPR_CONST || value->value.null)
+        return collator_takes(like->type) || like->type == TYPE_CITEXT
+                   ? collate_text_of(b, value, like)
+                   : NULL;
+    struct datum original = value->value;
+    original.u.bytes = collated_text(&value->value.u.bytes);
+    bool is_text = like->type == TYPE_VARCHAR || like->type == TYPE_NAME;
+    return expr_const(b->arena, is_text ? TYPE_TEXT : like->type, -1, &original);
 }
 
 static int wrap_args(struct binder *b, struct expr *e, uint32_t collation, struct err *err)
@@ -265,6 +376,10 @@ static int pick_collated(struct binder *b, struct expr *e, uint32_t collation, s
     set_state(inner, (struct collate_state){0});
     if (e->agg ? wrap(b, inner->args, collation, err) : wrap_args(b, inner, collation, err))
         return err->code;
+    /* The keys of these types lack the original value, so an index must not supply them. */
+    for (uint32_t i = 0; collation == COLLATION_DATABASE && i < (e->agg ? 1 : e->n_args); i++)
+        if (e->type == TYPE_BPCHAR || !collator_takes(e->type))
+            inner->args[i]->index = 0;
     *e = *collate_text_of(b, inner, e);
     return 0;
 }
@@ -439,6 +554,7 @@ static int apply_to_rows(struct binder *b, struct expr *e, struct err *err)
         if (pair.derivation > COLLATE_NONE && !pair.oid)
             return report_undecided(b, e, err);
         struct expr *both[] = {e->args[i], e->args[half + i]};
+        pair.oid = order_of(b, both, 2, pair.derivation > COLLATE_NONE ? pair.oid : 0);
         if (collation_is_icu(pair.oid) && !stay_unwrapped(b, both, 2, pair.oid) &&
             (wrap(b, &e->args[i], pair.oid, err) || wrap(b, &e->args[half + i], pair.oid, err)))
             return err->code;
@@ -459,6 +575,103 @@ static bool needs_no_collation(const struct binder *b, const struct expr *e, enu
     return !needs;
 }
 
+/* ---- the locale of the database ---- */
+
+struct expr *collate_compare(struct binder *b, const char *name, struct expr *left,
+                             struct expr *right)
+{
+    struct err refused;
+    struct expr *e =
+        expr_oper(b->arena, oper_exact(name, TYPE_COLLATED, TYPE_COLLATED), left, right);
+    return type_compares_alike(left->type, right->type) &&
+                   !wrap_args(b, e, COLLATION_DATABASE, &refused)
+               ? e
+               : NULL;
+}
+
+/* Returns `value` converted through its text form. */
+static struct expr *convert(struct binder *b, struct expr *value, uint32_t type)
+{
+    struct expr *e = expr_new(b->arena, EXPR_CAST_IO, type, -1, 1);
+    e->args[0] = value;
+    e->derivation = COLLATE_NONE;
+    return e;
+}
+
+static int apply_letters(struct binder *b, struct expr *e, const struct func_info *f, enum use use,
+                         uint32_t collation, struct err *err)
+{
+    if (!own_collation(e->args[0]->type) || !find_letter_rules(b, collation))
+        return 0;
+    if (use == USE_CASE)
+        return apply_to_call(b, e, f, use, collation, err);
+    const struct oper_info *like =
+        oper_exact(strstr(f->name, "nlike") ? "!~~" : "~~", TYPE_TEXT, TYPE_TEXT);
+    bool has_array = e->op == EXPR_ANY_ARRAY;
+    struct expr *pattern = has_array ? convert(b, e->args[1], TYPE_TEXT) : e->args[1];
+    pattern = change_case(b, pattern, collation, COLLATOR_LOWER);
+    e->args[0] = change_case(b, e->args[0], collation, COLLATOR_LOWER);
+    e->args[1] = has_array ? convert(b, pattern, TYPE_TEXT_ARRAY) : pattern;
+    e->func = like->func;
+    e->oper = like->oid;
+    return 0;
+}
+
+/* Rewrites a direct call of a function that compares its two arguments, such as text_lt. */
+static int apply_to_support_call(struct binder *b, struct expr *e, const char *name,
+                                 struct err *err)
+{
+    static const char *const operators[][2] = {
+        {"<", "text_lt bpcharlt citext_lt array_lt jsonb_lt record_lt"},
+        {"<=", "text_le bpcharle citext_le array_le jsonb_le record_le"},
+        {">", "text_gt bpchargt citext_gt array_gt jsonb_gt record_gt"},
+        {">=", "text_ge bpcharge citext_ge array_ge jsonb_ge record_ge"}};
+    for (size_t i = 0; i < sizeof operators / sizeof *operators; i++) {
+        if (!is_among(name, operators[i][1]))
+            continue;
+        take_operator(e, operators[i][0]);
+        return wrap_args(b, e, COLLATION_DATABASE, err);
+    }
+    if (is_among(name, "bttextcmp bpcharcmp citext_cmp btarraycmp jsonb_cmp btrecordcmp")) {
+        e->func = FUNC_COLLATED_CMP;
+        return wrap_args(b, e, COLLATION_DATABASE, err);
+    }
+    if (strstr(name, "_smaller") || strstr(name, "_larger")) {
+        e->func = strstr(name, "_smaller") ? FUNC_COLLATED_SMALLER : FUNC_COLLATED_LARGER;
+        return pick_collated(b, e, COLLATION_DATABASE, err);
+    }
+    if (strcmp(name, "width_bucket") != 0)
+        return 0;
+    e->args[1] =
+        make_call(b, FUNC_COLLATED_ITEMS, TYPE_COLLATED_ARRAY, e->args[1], COLLATION_DATABASE, 2);
+    return wrap(b, e->args, COLLATION_DATABASE, err);
+}
+
+/* Rewrites a node whose arguments have no ICU collation of their own. `f` is the function that it
+ * calls, or NULL. `collation` is 0 if the arguments have the collations of their types. */
+static int apply_locale(struct binder *b, struct expr *e, const struct func_info *f,
+                        uint32_t collation, struct err *err)
+{
+    bool picks = e->op == EXPR_GREATEST || e->op == EXPR_LEAST;
+    if (!(f || picks) || !e->n_args || (e->oper && oper_strategy(e->oper) == STRATEGY_EQ) ||
+        !(collator_takes(e->args[0]->type) || collator_nested_takes(e->args[0]->type)))
+        return 0;
+    enum use use = f ? use_of(f, e) : USE_NONE;
+    if (use == USE_CASE || use == USE_FOLDS)
+        return apply_letters(b, e, f, use, collation ? collation : COLLATION_DEFAULT, err);
+    if (order_of(b, e->args, e->n_args, collation) != COLLATION_DATABASE)
+        return 0;
+    if (!f)
+        return pick_collated(b, e, COLLATION_DATABASE, err);
+    if (use == USE_COMPARES || use == USE_PICKS)
+        return apply_to_call(b, e, f, use, COLLATION_DATABASE, err);
+    return e->op == EXPR_FUNC && !e->oper && e->n_args == 2
+               ? apply_to_support_call(b, e, f->name, err)
+               : 0;
+}
+
+/* ---- rewriting one node ---- */
+
 /* Rewrites the node `e` if its result depends on a collation. `in` is the merged collation of its
  * arguments. */
 static int apply(struct binder *b, struct expr *e, struct collate_state in, struct err *err)
@@ -474,6 +687,10 @@ static int apply(struct binder *b, struct expr *e, struct collate_state in, stru
     if (e->agg && f && strcmp(f->name, "cairn_sorted_value") == 0 && matters(b, in.oid, true) &&
         !stay_unwrapped(b, e->args, 1, in.oid))
         return pick_collated(b, e, in.oid, err);
+    if (b->has_locale && in.derivation <= COLLATE_NONE)
+        return apply_locale(b, e, f, 0, err);
+    if (b->has_locale && in.oid && !collation_is_icu(in.oid))
+        return apply_locale(b, e, f, in.oid, err);
     if (in.derivation <= COLLATE_NONE || !(orders || equates || use))
         return 0;
     if (!in.oid)
@@ -541,8 +758,8 @@ static int derive(void *arg)
     const struct walk *w = arg;
     struct expr *e = w->e;
     struct collate_state in = {0};
-    bool hashes = e->op == EXPR_FUNC && func_info(e->func) && !e->oper &&
-                  use_of(func_info(e->func), e) == USE_HASHES;
+    bool hashes = e->op == EXPR_FUNC && func_info(e->func) &&
+                  strcmp(func_info(e->func)->name, "satisfies_hash_partition") == 0;
     if (e->op == EXPR_COLUMN || e->op == EXPR_BOUND)
         return derive_leaf(w);
     for (uint32_t i = 0; i < e->n_args; i++)
@@ -552,6 +769,7 @@ static int derive(void *arg)
     if (e->agg && derive_child(w, e->agg->filter, w->let))
         return w->err->code;
     set_state(e, in);
+    imply_own_collation(w->b, e);
     if (e->op == EXPR_SUBQUERY && own_collation(e->type))
         declare(w->b, e, ((const struct sub_link *)e->extra)->query->targets[0].expr->collation);
     if (declared_collation(w->b, e))

@@ -13,7 +13,7 @@
  *
  * The binder does none of this work until the statement uses COLLATE or a column with a collation
  * (binder.collates). From then on, it sets expr.collation and expr.derivation in place, once for
- * each node that it binds.
+ * each node that it binds. In a database that has a locale, it does so from the start.
  */
 #ifndef CAIRN_PLANNER_BIND_COLLATE_H
 #define CAIRN_PLANNER_BIND_COLLATE_H
@@ -28,7 +28,8 @@ enum {
     FUNC_COLLATED_TEXT = 12703,
     FUNC_COLLATED_CASE = 12704,
     FUNC_COLLATED_MIN = 12711,
-    FUNC_COLLATED_MAX = 12712
+    FUNC_COLLATED_MAX = 12712,
+    FUNC_COLLATED_CMP = 12717
 };
 
 /* How an expression got its collation (expr.derivation), in order of increasing precedence. */
@@ -54,7 +55,7 @@ int collate_expr(struct binder *b, struct expr *e, struct err *err) MUST_CHECK;
 /* Sets the collation of `column`, which is a reference to a column of `rel`. */
 void collate_column(struct binder *b, const struct rel *rel, struct expr *column);
 /* Returns a copy of `value` that has the declared collation of a domain. Returns `value` itself if
- * `collation` is not an ICU collation. */
+ * `collation` does not differ in effect from the default. */
 struct expr *collate_declared(struct binder *b, struct expr *value, uint32_t collation);
 /* Applies a COLLATE clause to *e. Fails if the collation does not exist or the type is not
  * collatable. */
@@ -68,6 +69,10 @@ int collate_merge(struct binder *b, struct collate_state *state, const struct ex
  * collation_mismatch (42P21) if its collations conflict, and with indeterminate_collation (42P22)
  * if it has none. */
 int collate_check_key(struct binder *b, const struct expr *e, struct err *err) MUST_CHECK;
+/* Returns the collation that orders `e`, which may be COLLATION_DATABASE. */
+uint32_t collate_order_of(struct binder *b, struct expr *e);
+/* Returns `e` with an explicit COLLATE "C" in a database that has a locale, and otherwise `e`. */
+struct expr *collate_bytewise(struct binder *b, struct expr *e);
 /* Converts *e to TYPE_COLLATED if its collation does not sort bytewise. With `equality_only`,
  * converts it only if the collation is nondeterministic. */
 int collate_key(struct binder *b, struct expr **e, bool equality_only, struct err *err) MUST_CHECK;
@@ -77,6 +82,13 @@ struct expr *collate_bare(struct expr *text);
 /* Converts the TYPE_COLLATED expression `value` back to a string with the type and collation of
  * `like`. */
 struct expr *collate_text_of(struct binder *b, struct expr *value, const struct expr *like);
+/* Does what collate_text_of does, but without a call if the original value is at hand. Returns NULL
+ * if `value` may be the key of an array or jsonb from an index, which lacks the original. */
+struct expr *collate_original(struct binder *b, struct expr *value, const struct expr *like);
+/* Returns the comparison `left name right` under the database's locale, or NULL if the operands'
+ * types do not compare alike. */
+struct expr *collate_compare(struct binder *b, const char *name, struct expr *left,
+                             struct expr *right);
 
 /* ---- unsupported operations (collate_waiver.c) ---- */
 /* Returns true if an operation that is not supported under `collation` uses the default collation
@@ -104,6 +116,14 @@ static inline const struct expr *collate_peel(const struct expr *e, uint32_t *co
     bool is_key = e->op == EXPR_FUNC && e->func == FUNC_COLLATED && e->n_args == 2;
     *collation = is_key ? e->index : 0;
     return is_key && e->index ? e->args[0] : e;
+}
+
+/* Returns x if `e` is collated(x) under the database's locale, and otherwise `e`. */
+static inline const struct expr *collate_peel_locale(const struct expr *e)
+{
+    uint32_t collation;
+    const struct expr *text = collate_peel(e, &collation);
+    return collation == COLLATION_DATABASE ? text : e;
 }
 
 #endif

@@ -247,19 +247,43 @@ static int order_windows(struct binder *b, struct query *q, struct err *err)
     return rc;
 }
 
+/* Returns true if an index can supply the locale's sort keys of the column `text`. DISTINCT may
+ * include these keys, since equal texts have equal keys, and a LIMIT can then stop the scan. */
+static bool has_sorted_index(struct binder *b, const struct expr *text)
+{
+    const struct rel *rel =
+        b->has_locale && text->op == EXPR_COLUMN ? bind_rel(b, text->rel) : NULL;
+    const struct cat_relation *table = rel && rel->kind == REL_TABLE ? rel->object->relation : NULL;
+    for (uint32_t i = 0; table && i < table->n_indexes; i++)
+        if (table->indexes[i].keys->collation == COLLATION_DATABASE &&
+            table->indexes[i].keys->attnum == rel->columns[text->index].attnum)
+            return text->collation == COLLATION_DEFAULT;
+    return false;
+}
+
 /* Returns true if sorting by `text` needs a wrapping query. That is the case if the sort key cannot
  * be added as a target (DISTINCT and set operations), or if adding it would evaluate a volatile
  * function, set-returning function or subquery twice. */
-static bool needs_outside(const struct query *q, const struct expr *text)
+static bool needs_outside(struct binder *b, const struct query *q, struct expr *text)
 {
-    return collation_is_icu(text->collation) && !q->n_distinct_on &&
-           (q->set || q->distinct ||
+    return collation_is_icu(collate_order_of(b, text)) && !q->n_distinct_on &&
+           (q->set || (q->distinct && !(q->limit && has_sorted_index(b, text))) ||
             (expr_traits(text) & (EXPR_HAS_VOLATILE | EXPR_HAS_SRF | EXPR_HAS_SUBQUERY)));
+}
+
+static bool is_bytewise(const struct binder *b, const struct query *q, uint32_t target)
+{
+    for (uint32_t i = 0; b->has_locale && i < q->n_sort; i++)
+        if (q->sort[i].target == target && q->sort[i].is_bytewise)
+            return true;
+    return false;
 }
 
 static int order_by_key(struct binder *b, struct query *q, uint32_t *target, struct err *err)
 {
     struct expr *key = q->targets[*target].expr;
+    if (is_bytewise(b, q, *target))
+        return 0;
     if (collate_key(b, &key, false, err))
         return err->code;
     if (key != q->targets[*target].expr)
@@ -273,7 +297,7 @@ static int order_rows(struct binder *b, struct query **query, struct err *err)
     bool outside = false;
     int rc = 0;
     for (uint32_t i = 0; i < q->n_sort; i++)
-        outside |= needs_outside(q, q->targets[q->sort[i].target].expr);
+        outside |= needs_outside(b, q, q->targets[q->sort[i].target].expr);
     if (outside)
         q = *query = order_outside(b, q);
     for (uint32_t i = 0; !rc && i < q->n_sort; i++)

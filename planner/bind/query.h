@@ -108,6 +108,7 @@ struct target {
 struct sort_item {
     uint32_t target; /* index into targets */
     bool desc, nulls_first;
+    bool is_bytewise; /* It was written with USING ~<~ or ~>~. */
 };
 
 struct window_spec {

@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "types/type/collator.h"
+#include "planner/bind/collate.h"
 
 static int check_pattern_key(struct binder *b, const char *name, const struct expr *key,
                              struct err *err)
@@ -44,5 +44,21 @@ int sort_by_bind(struct binder *b, const struct ast_sort_by *by, const struct ex
     if (by->dir == AST_SORT_USING && bind_operator(b, by->using_op, key, desc, err))
         return bind_error(b, &by->node, err);
     *nulls_first = by->nulls == AST_NULLS_DEFAULT ? *desc : by->nulls == AST_NULLS_FIRST;
+    return 0;
+}
+
+bool sort_by_is_bytewise(const struct ast_sort_by *by)
+{
+    return by->dir == AST_SORT_USING &&
+           *ast_string_at(by->using_op, ast_count(by->using_op) - 1) == '~';
+}
+
+int sort_by_bind_order(struct binder *b, const struct ast_sort_by *by, struct expr_order *order,
+                       struct err *err)
+{
+    if (sort_by_bind(b, by, order->expr, &order->desc, &order->nulls_first, err))
+        return err->code;
+    if (sort_by_is_bytewise(by))
+        order->expr = collate_bytewise(b, order->expr);
     return 0;
 }

@@ -13,5 +13,10 @@
 
 int sort_by_bind(struct binder *b, const struct ast_sort_by *by, const struct expr *key, bool *desc,
                  bool *nulls_first, struct err *err) MUST_CHECK;
+/* Returns true for USING ~<~ and ~>~, which ignore the database's locale. */
+bool sort_by_is_bytewise(const struct ast_sort_by *by);
+/* Applies sort_by_bind to the sort key of an aggregate or a window. May replace order->expr. */
+MUST_CHECK int sort_by_bind_order(struct binder *b, const struct ast_sort_by *by,
+                                  struct expr_order *order, struct err *err);
 
 #endif

@@ -5,10 +5,15 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "planner/catalog/database.h"
+#include "planner/catalog/index_kind.h"
 #include "planner/catalog/search_path.h"
 #include "types/func/func.h"
 #include "types/stored/stored_name.h"
+#include "types/type/array.h"
+#include "types/type/collator_nested.h"
 #include "types/type/scalar/text.h"
+#include "types/type/user_type.h"
 
 struct builtin {
     uint32_t oid;
@@ -189,15 +194,73 @@ bool collation_is_nondeterministic(const struct catalog_view *v, uint32_t oid)
 void collation_rules(const struct catalog_view *v, uint32_t oid, char out[COLLATOR_RULES_MAX])
 {
     struct collation c;
+    const char *order = oid == COLLATION_DATABASE ? database_locale_of(v).rules.order : NULL;
     out[0] = 0;
-    if (collation_get(v, oid, &c) && c.locale)
+    if (order)
+        snprintf(out, COLLATOR_RULES_MAX, "%s", order);
+    else if (collation_get(v, oid, &c) && c.locale)
         snprintf(out, COLLATOR_RULES_MAX, "%c%s", c.is_deterministic ? 'd' : 'n', c.locale);
+}
+
+static uint32_t element_or_self(uint32_t type)
+{
+    return array_element_type(type) ? array_element_type(type) : type;
+}
+
+static bool has_default_fields(const struct catalog_view *v, uint32_t type)
+{
+    const struct cat_object *row = catalog_view_object(v, user_type_object(type));
+    bool has_text = false;
+    for (uint32_t i = 0; row && row->relation && i < row->relation->n_columns; i++) {
+        const struct cat_column *c = &row->relation->columns[i];
+        if (c->dropped || element_or_self(c->type_oid) == TYPE_NAME)
+            continue;
+        if (c->collation && c->collation != COLLATION_DEFAULT)
+            return false;
+        has_text |= c->collation || collator_nested_takes(c->type_oid);
+    }
+    return has_text;
+}
+
+uint32_t collation_of_order(const struct catalog_view *v, uint32_t type, uint32_t oid)
+{
+    if ((oid && oid != COLLATION_DEFAULT) ||
+        !(collator_takes(type) || collator_nested_takes(type)) ||
+        !database_locale_of(v).rules.order)
+        return oid;
+    return type_is_named_row(element_or_self(type)) && !has_default_fields(v, type)
+               ? oid
+               : COLLATION_DATABASE;
+}
+
+static bool has_pattern_class(const struct cat_key_part *key)
+{
+    const struct opclass_info *class = key->opclass ? opclass_by_oid(key->opclass) : NULL;
+    return class && strstr(class->name, "_pattern_ops");
+}
+
+/* A key that stays bytewise serves only equality. Rows do, because their type can be altered. So do
+ * arrays and jsonb in a primary key, because a table may be distributed by their bytes. */
+void collation_resolve_key(const struct catalog_view *v, const struct cat_index *index,
+                           struct cat_key_part *key)
+{
+    uint32_t type = key->type_oid;
+    bool is_string = collator_takes(type) || type == TYPE_CITEXT;
+    if ((!index->method || index->method == INDEX_BTREE) && !has_pattern_class(key) &&
+        (is_string || (!index->primary && !type_is_record(element_or_self(type)))))
+        key->collation = collation_of_order(v, type, key->collation);
+}
+
+uint32_t collation_of_key(const struct cat_key_part *key)
+{
+    if (key->collation != COLLATION_DATABASE)
+        return key->collation;
+    return element_or_self(key->type_oid) == TYPE_JSONB ? 0 : COLLATION_DEFAULT;
 }
 
 bool collation_orders_key(const struct cat_key_part *key)
 {
-    if (!collation_is_icu(key->collation) || !collator_takes(key->type_oid))
-        return false;
-    const struct opclass_info *class = key->opclass ? opclass_by_oid(key->opclass) : NULL;
-    return !class || !strstr(class->name, "_pattern_ops");
+    return key->collation == COLLATION_DATABASE ||
+           (collation_is_icu(key->collation) && collator_takes(key->type_oid) &&
+            !has_pattern_class(key));
 }

@@ -1,8 +1,9 @@
 /* collation.h: looks up built-in and user-defined collations (CREATE COLLATION) by name and OID.
  *
- * "default", "C", "POSIX" and "ucs_basic" sort bytewise. Every locale of the ICU library is built
- * in as "<tag>-x-icu". A user-defined collation is an object of CLASS_COLLATION with the attributes
- * "locale", "deterministic" and "version". Its OID encodes its provider (types/type/collator.h).
+ * "default" follows the database's locale (database.h). "C", "POSIX" and "ucs_basic" sort
+ * bytewise. Every locale of the ICU library is built in as "<tag>-x-icu". A user-defined
+ * collation is an object of CLASS_COLLATION with the attributes "locale", "deterministic" and
+ * "version". Its OID encodes its provider (types/type/collator.h).
  */
 #ifndef CAIRN_PLANNER_CATALOG_COLLATION_H
 #define CAIRN_PLANNER_CATALOG_COLLATION_H
@@ -30,7 +31,8 @@ struct collation {
 
 static inline bool collation_is_stored(uint32_t oid)
 {
-    return oid >= CATALOG_OID_FIRST && (oid & COLLATION_BUILTIN_ICU) != COLLATION_BUILTIN_ICU;
+    return oid >= CATALOG_OID_FIRST && oid != COLLATION_DATABASE &&
+           (oid & COLLATION_BUILTIN_ICU) != COLLATION_BUILTIN_ICU;
 }
 
 /* Describes the collation `oid` in *out. Returns false if it does not exist. */
@@ -58,6 +60,16 @@ bool collation_is_nondeterministic(const struct catalog_view *v, uint32_t oid);
 /* Writes the string that selects the ICU collator for this collation (collator.h). If the collation
  * no longer exists, the string is empty, which no collator accepts. */
 void collation_rules(const struct catalog_view *v, uint32_t oid, char out[COLLATOR_RULES_MAX]);
+/* Returns COLLATION_DATABASE if the database's locale is not bytewise and orders the values that
+ * have this type and collation. Otherwise returns `oid`. The strings in jsonb always have the
+ * default collation. A row with a field that has a collation of its own is compared bytewise. */
+uint32_t collation_of_order(const struct catalog_view *v, uint32_t type, uint32_t oid);
+/* Gives a new or retyped key of `index` COLLATION_DATABASE if it is to hold the locale's sort
+ * keys. */
+void collation_resolve_key(const struct catalog_view *v, const struct cat_index *index,
+                           struct cat_key_part *key);
+/* Returns the collation of an index key as SQL sees it. */
+uint32_t collation_of_key(const struct cat_key_part *key);
 /* Returns true if an ordered index stores this key part as ICU sort keys. */
 bool collation_orders_key(const struct cat_key_part *key);
 

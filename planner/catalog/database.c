@@ -4,7 +4,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { OID_TEMPLATE1 = 1, ATTRIBUTE_COUNT = 3 };
+enum { OID_TEMPLATE1 = 1, ATTRIBUTE_COUNT = 3, LOCALE_PART_COUNT = 5 };
+
+static const char *const locale_parts[LOCALE_PART_COUNT] = {
+    "locale.collate", "locale.ctype", "locale.icu", "locale.order", "locale.letters"};
 
 static int32_t get_attribute(const struct cat_object *database, const char *name, int32_t absent)
 {
@@ -35,7 +38,7 @@ void database_attributes_set(struct cat_object *database, struct database_attrib
     database->settings = arena_array(database->arena, struct cat_setting, n_old + ATTRIBUTE_COUNT);
     database->n_settings = 0;
     for (uint32_t i = 0; i < n_old; i++)
-        if (!old[i].db_oid)
+        if (!old[i].db_oid || strstr(old[i].name, "locale.") == old[i].name)
             database->settings[database->n_settings++] = old[i];
     struct database_attributes defaults = database_attributes_get(database);
     if (attributes.is_template != defaults.is_template)
@@ -44,4 +47,46 @@ void database_attributes_set(struct cat_object *database, struct database_attrib
         add_attribute(database, "allow_connections", attributes.allows_connections);
     if (attributes.connection_limit != defaults.connection_limit)
         add_attribute(database, "connection_limit", attributes.connection_limit);
+}
+
+struct database_locale database_locale_get(const struct cat_object *database)
+{
+    const char *parts[LOCALE_PART_COUNT] = {0};
+    for (uint32_t i = 0; database && i < database->n_settings; i++)
+        for (int k = 0; database->settings[i].db_oid && k < LOCALE_PART_COUNT; k++)
+            if (strcmp(database->settings[i].name, locale_parts[k]) == 0)
+                parts[k] = database->settings[i].value;
+    return (struct database_locale){parts[0], parts[1], parts[2], {parts[3], parts[4]}};
+}
+
+struct database_locale database_locale_of(const struct catalog_view *view)
+{
+    return database_locale_get(view && view->catalog ? catalog_view_object(view, view->db_oid)
+                                                     : NULL);
+}
+
+void database_locale_set(struct cat_object *database, const struct database_locale *locale)
+{
+    const char *parts[] = {locale->collate, locale->ctype, locale->icu_locale, locale->rules.order,
+                           locale->rules.letters};
+    struct cat_setting *all =
+        arena_array(database->arena, struct cat_setting, database->n_settings + LOCALE_PART_COUNT);
+    for (uint32_t i = 0; i < database->n_settings; i++)
+        all[i] = database->settings[i];
+    for (int k = 0; k < LOCALE_PART_COUNT; k++)
+        if (parts[k])
+            all[database->n_settings++] = (struct cat_setting){
+                database->oid, locale_parts[k], arena_strdup(database->arena, parts[k])};
+    database->settings = all;
+}
+
+static bool are_same_rules(const char *a, const char *b)
+{
+    return a && b ? strcmp(a, b) == 0 : a == b;
+}
+
+bool database_locale_is_alike(const struct database_locale *a, const struct database_locale *b)
+{
+    return are_same_rules(a->rules.order, b->rules.order) &&
+           are_same_rules(a->rules.letters, b->rules.letters);
 }

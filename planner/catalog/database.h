@@ -7,6 +7,7 @@
 #define CAIRN_PLANNER_CATALOG_DATABASE_H
 
 #include "planner/catalog/catalog.h"
+#include "types/type/locale_name.h"
 
 struct database_attributes {
     bool is_template;
@@ -18,5 +19,23 @@ struct database_attributes database_attributes_get(const struct cat_object *data
 /* Sets the attributes of a database object that is being built. Only values that differ from the
  * defaults are stored. */
 void database_attributes_set(struct cat_object *database, struct database_attributes attributes);
+
+/* The locale of a database, which never changes. All pointers are NULL for the default locale. */
+struct database_locale {
+    const char *collate, *ctype, *icu_locale; /* The names that pg_database shows. */
+    /* The rules are stored too, so that a later version may map the names differently. */
+    struct locale_rules rules;
+};
+
+#define DATABASE_LOCALE_DEFAULT "C.UTF-8"
+
+/* Returns the locale of `database`, or the default locale if `database` is NULL. */
+struct database_locale database_locale_get(const struct cat_object *database);
+/* Returns the locale of the view's database. */
+struct database_locale database_locale_of(const struct catalog_view *view);
+/* Stores the locale in a new database object. */
+void database_locale_set(struct cat_object *database, const struct database_locale *locale);
+/* Returns true if two locales sort text and map case by the same rules. */
+bool database_locale_is_alike(const struct database_locale *a, const struct database_locale *b);
 
 #endif

@@ -156,11 +156,15 @@ static void choose_hash(const struct cat_relation *r, const struct phys_part *pa
         return;
     for (uint16_t i = 0; i < s->n_key; i++) {
         bool is_row_id = parts[i].attnum == CATALOG_ROWID;
-        if (parts[i].tie || parts[i].collation ||
+        bool has_text = parts[i].collation == COLLATION_DATABASE &&
+                        (collator_takes(parts[i].type) || parts[i].type == TYPE_CITEXT);
+        if (parts[i].tie || (parts[i].collation && !has_text) ||
             (!is_row_id && parts[i].attnum != r->distribution_column))
             continue;
         s->n_hash_parts = i + 1;
         s->hash_method = is_row_id ? KEY_HASH_ROW_ID : KEY_HASH_VALUE;
+        if (has_text)
+            s->hash_method = KEY_HASH_SORTED_TEXT;
         return;
     }
 }

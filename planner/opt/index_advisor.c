@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "planner/bind/collate.h"
 #include "planner/catalog/deparse/partition.h"
 #include "planner/opt/node/estimate.h"
 
@@ -30,6 +31,8 @@ static const struct cat_object *add_index(struct planner *p, const struct assume
             cat_column_named(r, cat_column_at(a->table->relation, a->attnums[k])->name);
         x->keys[k] = (struct cat_key_part){
             .attnum = c->attnum, .type_oid = c->type_oid, .typmod = c->typmod};
+        if (c->collation == COLLATION_DEFAULT)
+            collation_resolve_key(p->b->view, x, &x->keys[k]);
     }
     /* The hypothetical index is never read, so it can borrow the table's storage schema. Size
      * estimates then use the table's size, which is an upper bound. */
@@ -134,7 +137,8 @@ static void collect_scan(struct planner *p, const struct pnode *n, const struct 
             note_filter(p, rel, facts.stats.attnum, true, &f);
     }
     propose(p, rel, with_key(f.equal, f.range));
-    if (sort && column_facts_of(p, sort->sort->expr, &facts) && facts.rel == rel)
+    if (sort && column_facts_of(p, collate_peel_locale(sort->sort->expr), &facts) &&
+        facts.rel == rel)
         propose(p, rel, with_key(f.equal, facts.stats.attnum));
 }
 

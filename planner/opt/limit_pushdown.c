@@ -4,6 +4,7 @@
 #include <math.h>
 
 #include "base/config/optimization.h"
+#include "planner/bind/collate.h"
 #include "planner/opt/join_int.h"
 #include "planner/opt/key_hints.h"
 #include "planner/opt/node/param_probe.h"
@@ -499,7 +500,7 @@ static bool window_ends_with(const struct limited *l, uint32_t window, uint32_t 
     const struct expr_order *key = &l->order[at];
     struct window_sight sight = {.q = l->q, .window = window};
     for (uint32_t i = 0; i < w->n_partition; i++)
-        if (expr_equal(w->partition[i], key->expr))
+        if (expr_equal(w->partition[i], collate_peel_locale(key->expr)))
             return true;
     if (at || !w->n_order || !expr_equal(w->order->expr, key->expr) ||
         w->order->desc != key->desc || w->order->nulls_first != key->nulls_first)
@@ -516,7 +517,7 @@ static bool may_cut_by(const struct limited *l, uint32_t at)
     const struct query *q = l->q;
     bool may =
         !(expr_traits(l->order[at].expr) & (EXPR_HAS_AGG | EXPR_HAS_WINDOW | EXPR_HAS_SUBQUERY)) &&
-        (!q->has_agg || is_grouped_by(q, l->order[at].expr)) &&
+        (!q->has_agg || is_grouped_by(q, collate_peel_locale(l->order[at].expr))) &&
         is_distinct_on(q, q->sort[at].target);
     for (uint32_t w = 0; may && w < q->n_windows; w++)
         may = window_ends_with(l, w, at);

@@ -169,18 +169,23 @@ static bool has_sort_keys(const struct check *c, struct plan_list list, uint32_t
     return true;
 }
 
+static bool has_key_part(const struct check *c, plan_off at)
+{
+    if (!has_range(c, at, sizeof(struct plan_key_part)))
+        return false;
+    const struct plan_key_part *part = plan_at(c->plan, at, struct plan_key_part);
+    return !collation_is_icu(part->collation) ||
+           (has_range(c, at, sizeof *part + sizeof(struct collator_stamp)) &&
+            !((const struct collator_stamp *)(part + 1))->rules[COLLATOR_RULES_MAX - 1]);
+}
+
 static bool has_key_parts(const struct check *c, struct plan_list list)
 {
     if (!has_structs(c, list, sizeof(struct plan_key_part)))
         return false;
-    for (uint32_t i = 0; i < list.n; i++) {
-        plan_off at = plan_list_get(c->plan, list, i);
-        const struct plan_key_part *part = plan_at(c->plan, at, struct plan_key_part);
-        if (collation_is_icu(part->collation) &&
-            (!has_range(c, at, sizeof *part + sizeof(struct collator_stamp)) ||
-             ((const struct collator_stamp *)(part + 1))->rules[COLLATOR_RULES_MAX - 1]))
+    for (uint32_t i = 0; i < list.n; i++)
+        if (!has_key_part(c, plan_list_get(c->plan, list, i)))
             return false;
-    }
     return true;
 }
 
@@ -244,7 +249,7 @@ static bool check_exchange(const struct check *c, uint32_t number)
     if (x->fragment != number || x->exchange > PLAN_EXCHANGE_SHUFFLE ||
         has_table == (x->exchange == PLAN_EXCHANGE_BROADCAST) ||
         (x->exchange == PLAN_EXCHANGE_SHUFFLE && x->key_column >= x->op.n_cols) ||
-        (x->key_part && !has_range(c, x->key_part, sizeof(struct plan_key_part))) ||
+        (x->key_part && !has_key_part(c, x->key_part)) ||
         !has_sort_keys(c, x->merge, x->op.n_cols) || !has_structs(c, x->inputs, sizeof *x))
         return false;
     for (uint32_t i = 0; i < x->inputs.n; i++) {

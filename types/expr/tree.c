@@ -4,6 +4,7 @@
 #include "types/type/array.h"
 
 #include "base/runtime/compute.h"
+#include "types/type/collator.h"
 #include "types/type/extension.h"
 #include "types/type/user_type.h"
 
@@ -452,7 +453,10 @@ static uint32_t search_traits(const struct expr *e)
 /* text || any and any || text are declared stable for the sake of a few types' text. */
 static uint32_t call_traits(const struct expr *e)
 {
-    enum { FUNC_TEXTANYCAT = 2003, FUNC_ANYTEXTCAT = 2004 };
+    enum { FUNC_TEXTANYCAT = 2003, FUNC_ANYTEXTCAT = 2004, FUNC_COLLATED = 12700 };
+    /* The database's locale orders every value, so its comparisons are leakproof like others. */
+    if (e->func == FUNC_COLLATED && e->index == COLLATION_DATABASE)
+        return 0;
     uint32_t traits = expr_func_traits(e->func) | search_traits(e);
     if (e->func != FUNC_TEXTANYCAT && e->func != FUNC_ANYTEXTCAT)
         return traits;

@@ -8,9 +8,12 @@
 #include <unicode/ustring.h>
 #include <unicode/utf16.h>
 
+#include "base/config/optimization.h"
 #include "base/hash.h"
 #include "base/mem.h"
 #include "base/runtime/compute.h"
+#include "base/utf8.h"
+#include "types/type/collator_nested.h"
 
 enum {
     UNITS_FEW = 256,
@@ -22,12 +25,12 @@ static int report(UErrorCode status, const char *what, struct err *err)
     return err_set(err, ERR_INVALID_PARAMETER_VALUE, "could not %s: %s", what, u_errorName(status));
 }
 
-int collator_open(struct collator *c, const char *rules, struct err *err)
+static int open_private(struct collator *c, const char *rules, struct err *err)
 {
     UErrorCode status = U_ZERO_ERROR;
-    if ((rules[0] != 'd' && rules[0] != 'n') || strlen(rules) >= COLLATOR_RULES_MAX)
+    if (!rules[0] || !strchr("dnl", rules[0]) || strlen(rules) >= COLLATOR_RULES_MAX)
         return err_set(err, ERR_INVALID_PARAMETER_VALUE, "invalid locale name");
-    *c = (struct collator){ucol_open(rules + 1, &status), rules[0] == 'd'};
+    *c = (struct collator){ucol_open(rules + 1, &status), rules[0] != 'n', rules[0] == 'l'};
     if (U_SUCCESS(status))
         return 0;
     return err_set(err, ERR_INVALID_PARAMETER_VALUE,
@@ -36,7 +39,8 @@ int collator_open(struct collator *c, const char *rules, struct err *err)
 
 void collator_close(struct collator *c)
 {
-    ucol_close(c->icu);
+    if (!c->is_shared)
+        ucol_close(c->icu);
     c->icu = NULL;
 }
 
@@ -102,13 +106,67 @@ static uint32_t sample_hash(const struct collator *c, const char *rules)
     return hash;
 }
 
+static uint64_t key_version_of(const struct collator *c, const char *rules)
+{
+    return (uint64_t)sample_hash(c, rules) << 32 | version_of(c);
+}
+
+struct shared_collator {
+    struct collator collator;
+    uint64_t key_version;
+    char rules[COLLATOR_RULES_MAX];
+};
+
+static struct shared_collator *create_shared(const char *rules)
+{
+    struct collator c = {0};
+    struct err refused;
+    if (open_private(&c, rules, &refused))
+        return NULL;
+    struct shared_collator *shared = mem_alloc(sizeof *shared);
+    c.is_shared = true;
+    *shared = (struct shared_collator){c, key_version_of(&c, rules)};
+    memcpy(shared->rules, rules, strlen(rules) + 1);
+    return shared;
+}
+
+/* Returns the process's collator for a database's locale, or NULL for other rules and if all slots
+ * are taken. Opening a collator costs more than a sort key, and threads may share an open one. */
+static const struct shared_collator *find_shared(const char *rules)
+{
+    enum { SLOTS = 32 };
+    static struct shared_collator *_Atomic slots[SLOTS];
+    for (int i = 0; rules[0] == 'l' && OPTIMIZATION(shared_collators) && i < SLOTS; i++) {
+        struct shared_collator *shared = atomic_load(&slots[i]);
+        if (!shared) {
+            struct shared_collator *made = create_shared(rules);
+            if (!made || atomic_compare_exchange_strong(&slots[i], &shared, made))
+                return made;
+            ucol_close(made->collator.icu);
+            free(made);
+        }
+        if (shared && strcmp(shared->rules, rules) == 0)
+            return shared;
+    }
+    return NULL;
+}
+
+int collator_open(struct collator *c, const char *rules, struct err *err)
+{
+    const struct shared_collator *shared = find_shared(rules);
+    if (!shared)
+        return open_private(c, rules, err);
+    *c = shared->collator;
+    return 0;
+}
+
 uint64_t collator_key_version(const char *rules)
 {
     struct collator c = {0};
     struct err refused;
     if (collator_open(&c, rules, &refused))
         return 0;
-    uint64_t key_version = (uint64_t)sample_hash(&c, rules) << 32 | version_of(&c);
+    uint64_t key_version = key_version_of(&c, rules);
     collator_close(&c);
     return key_version;
 }
@@ -179,9 +237,15 @@ static uint32_t counted_length(uint32_t type, const struct bytes_view *text)
 int collator_put_key(const struct collator *c, uint32_t type, const struct bytes_view *text,
                      struct buf *out, struct err *err)
 {
+    if (!collator_takes(type))
+        return collator_nested_put_key(c, type, text, out, err);
     struct units u;
     uint32_t len = counted_length(type, text);
-    int rc = units_read(&u, view_data(text), len, err);
+    /* The rest of a very long text counts only in the tie break. */
+    size_t sorted = c->is_of_database && len > COLLATOR_TEXT_MAX
+                        ? utf8_cut(view_data(text), len, COLLATOR_TEXT_MAX)
+                        : len;
+    int rc = units_read(&u, view_data(text), (uint32_t)sorted, err);
     for (int32_t room = 2 * u.n + 32, need = 0; !rc; room = need) {
         buf_reserve(out, (size_t)room);
         need = ucol_getSortKey(c->icu, u.at, u.n, out->data + out->len, room);
@@ -202,7 +266,8 @@ int collator_put_value(const struct collator *c, uint32_t type, const struct byt
                        struct buf *out, struct err *err)
 {
     int rc = collator_put_key(c, type, text, out, err);
-    if (rc || (c->is_deterministic && counted_length(type, text) == text->len))
+    if (rc ||
+        (c->is_deterministic && collator_takes(type) && counted_length(type, text) == text->len))
         return rc;
     buf_put_u8(out, 0);
     buf_put(out, view_data(text), text->len);
@@ -212,11 +277,14 @@ int collator_put_value(const struct collator *c, uint32_t type, const struct byt
 int collator_put_stored_key(const char *rules, uint64_t key_version, uint32_t type,
                             const struct bytes_view *text, struct buf *out, struct err *err)
 {
+    const struct shared_collator *shared = find_shared(rules);
+    if (shared && is_accepted(key_version, shared->key_version))
+        return collator_put_key(&shared->collator, type, text, out, err);
     struct collator c = {0};
     int rc = collator_open(&c, rules, err);
     if (rc)
         return rc;
-    if (is_accepted(key_version, (uint64_t)sample_hash(&c, rules) << 32 | version_of(&c))) {
+    if (is_accepted(key_version, key_version_of(&c, rules))) {
         rc = collator_put_key(&c, type, text, out, err);
     } else {
         err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
@@ -259,7 +327,12 @@ static int collated_out(const struct type_env *env, uint32_t type, const struct 
                         struct buf *out, struct err *err)
 {
     struct bytes_view text = collated_text(&value->u.bytes);
-    buf_put(out, view_data(&text), text.len);
+    /* EXPLAIN prints constants, which may have been made of a value that is not a string. */
+    if (memchr(view_data(&text), 0, text.len) ||
+        utf8_valid_prefix(view_data(&text), text.len) < text.len)
+        buf_put_text(out, "...");
+    else
+        buf_put(out, view_data(&text), text.len);
     return 0;
 }
 
@@ -282,8 +355,8 @@ const struct type_module collated_form = {.in = collated_in,
 
 /* ---- case conversion ---- */
 
-int collator_put_case(const char *rules, enum collator_case to, const struct bytes_view *text,
-                      struct buf *out, struct err *err)
+static int put_icu_case(const char *rules, enum collator_case to, const struct bytes_view *text,
+                        struct buf *out, struct err *err)
 {
     struct units from, made;
     UErrorCode status = U_ZERO_ERROR;
@@ -304,4 +377,41 @@ int collator_put_case(const char *rules, enum collator_case to, const struct byt
     units_done(&from);
     units_done(&made);
     return rc ? rc : U_FAILURE(status) ? report(status, "change the case of a string", err) : 0;
+}
+
+static int put_ascii_case(enum collator_case to, const struct bytes_view *text, struct buf *out,
+                          struct err *err)
+{
+    const uint8_t *from = view_data(text);
+    uint8_t *made = buf_extend(out, text->len);
+    bool is_in_word = false;
+    for (uint32_t i = 0; i < text->len && !compute_byte(i); i++) {
+        uint8_t lower = from[i] | 32;
+        bool is_letter = lower >= 'a' && lower <= 'z';
+        bool raises = to == COLLATOR_UPPER || (to == COLLATOR_TITLE && !is_in_word);
+        made[i] = is_letter ? (uint8_t)(lower - 32 * raises) : from[i];
+        is_in_word = is_letter || form_is_digit(from[i]);
+    }
+    return compute_check(1, err);
+}
+
+int collator_put_case(const char *rules, enum collator_case to, const struct bytes_view *text,
+                      struct buf *out, struct err *err)
+{
+    if (strcmp(rules, COLLATOR_ASCII) == 0)
+        return put_ascii_case(to, text, out, err);
+    const uint8_t *at = view_data(text);
+    uint32_t left = text->len;
+    /* A very long text is cut at spaces, because the case of a letter can depend on its word. */
+    while (rules[0] == 'l' && left > COLLATOR_TEXT_MAX) {
+        const uint8_t *space = memrchr(at + 1, ' ', COLLATOR_TEXT_MAX);
+        size_t len = space ? (size_t)(space - at) : utf8_cut(at, left, COLLATOR_TEXT_MAX);
+        struct bytes_view piece = view_of(at, (uint32_t)len);
+        if (put_icu_case(rules, to, &piece, out, err))
+            return err->code;
+        at += piece.len;
+        left -= piece.len;
+    }
+    struct bytes_view rest = view_of(at, left);
+    return put_icu_case(rules, to, &rest, out, err);
 }

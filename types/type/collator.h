@@ -16,6 +16,9 @@
  *
  * A collation's "rules" string is all that a node needs to build such values, and it is included in
  * plans. It is 'd' (deterministic) or 'n' (nondeterministic) followed by the ICU locale name.
+ *
+ * The rules of a database's locale start with 'l'. They are deterministic, have no limit on the
+ * length of a text, and also order citext and the values that contain text (collator_nested.h).
  */
 #ifndef CAIRN_TYPES_TYPE_COLLATOR_H
 #define CAIRN_TYPES_TYPE_COLLATOR_H
@@ -29,6 +32,8 @@ enum { COLLATOR_TEXT_MAX = 4 << 20, COLLATOR_RULES_MAX = 256 };
 struct collator {
     struct UCollator *icu;
     bool is_deterministic;
+    bool is_of_database;
+    bool is_shared; /* The process keeps `icu` open, and its attributes must not be changed. */
 };
 
 /* Opens a collator for `rules`. Fails with invalid_parameter_value (22023) if ICU rejects them. */
@@ -70,6 +75,9 @@ struct collator_stamp {
     char rules[COLLATOR_RULES_MAX];
 };
 
+/* The rules for which collator_put_case converts only ASCII letters. */
+#define COLLATOR_ASCII "c"
+
 enum collator_case { COLLATOR_LOWER, COLLATOR_UPPER, COLLATOR_TITLE };
 int collator_put_case(const char *rules, enum collator_case to, const struct bytes_view *text,
                       struct buf *out, struct err *err) MUST_CHECK;
@@ -82,6 +90,10 @@ static inline bool collator_takes(uint32_t type)
 /* The COLLATION_ICU bit is set in the OID of every ICU collation. All other collations use byte
  * order. */
 enum { COLLATION_ICU = 1 << 27, COLLATION_BUILTIN_ICU = COLLATION_ICU | 1 << 30 };
+
+/* Stands for the collation "default" where it is known to be an ICU locale, which is in index keys
+ * and in calls that make sort keys. Columns and types never have it, and SQL never shows it. */
+enum { COLLATION_DATABASE = COLLATION_ICU | 100 };
 
 static inline bool collation_is_icu(uint32_t oid)
 {

@@ -33,8 +33,12 @@ int collator_order_open(struct collator_order *order, const struct bytes_view *r
     memcpy(order->rules, view_data(rules), rules->len);
     order->rules[rules->len] = 0;
     order->rules_length = rules->len;
+    /* The collator of a database's locale may be shared, so its attributes cannot be set. */
+    char private_rules[COLLATOR_RULES_MAX];
+    memcpy(private_rules, order->rules, rules->len + 1);
+    private_rules[0] = 'd';
     if (collator_open(&order->exact, order->rules, err) ||
-        collator_open(&order->primary, order->rules, err))
+        collator_open(&order->primary, private_rules, err))
         return err->code;
     order->needs_keys = needs_keys(&order->exact);
     UErrorCode status = U_ZERO_ERROR;
@@ -63,6 +67,14 @@ static int compare_keys(const struct collator *c, const struct bytes_view *a,
     }
     buf_done(&keys);
     return rc;
+}
+
+int collator_order_guess(const struct collator *c, const struct bytes_view *a,
+                         const struct bytes_view *b)
+{
+    UErrorCode status = U_ZERO_ERROR;
+    return ucol_strcollUTF8(c->icu, (const char *)view_data(a), (int32_t)a->len,
+                            (const char *)view_data(b), (int32_t)b->len, &status);
 }
 
 int collator_order_compare(const struct collator_order *order, const struct bytes_view *a,

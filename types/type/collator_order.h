@@ -24,5 +24,8 @@ void collator_order_close(struct collator_order *order);
 MUST_CHECK int collator_order_compare(const struct collator_order *order,
                                       const struct bytes_view *a, const struct bytes_view *b,
                                       int32_t *out, struct err *err);
+/* Compares two texts for an estimate. The result may differ from the order of their keys. */
+int collator_order_guess(const struct collator *c, const struct bytes_view *a,
+                         const struct bytes_view *b);
 
 #endif

@@ -306,6 +306,11 @@ int jsonb_compare(struct jsonb a, struct jsonb b)
  * hold no zero byte, which so ends them. */
 void jsonb_key_append(struct jsonb v, struct buf *out)
 {
+    jsonb_key_append_with(v, NULL, NULL, out);
+}
+
+void jsonb_key_append_with(struct jsonb v, jsonb_key_writer put, void *ctx, struct buf *out)
+{
     bool scalar = jsonb_is_scalar(v);
     if (scalar) {
         buf_put_u8(out, (uint8_t)rank_of(JSON_ARRAY));
@@ -325,7 +330,12 @@ void jsonb_key_append(struct jsonb v, struct buf *out)
             type_key_append(out, TYPE_NUMERIC, false, false, &d);
         } else if (e == JSON_STRING || e == JSON_KEY) {
             uint32_t skip = e == JSON_STRING;
-            buf_put(out, w.node.at + skip, w.node.len - skip);
+            if (put) {
+                d = datum_bytes(w.node.at + skip, w.node.len - skip);
+                put(ctx, &d.u.bytes, out);
+            } else {
+                buf_put(out, w.node.at + skip, w.node.len - skip);
+            }
             buf_put_u8(out, 0);
         } else if (e >= JSON_ARRAY) {
             buf_put_be32(out, jsonb_count(w.node));

@@ -81,6 +81,9 @@ int jsonb_put_text(struct jsonb v, struct buf *out, struct err *err) MUST_CHECK;
 
 int jsonb_compare(struct jsonb a, struct jsonb b);
 void jsonb_key_append(struct jsonb v, struct buf *out);
+/* Appends a key in which `put`, unless it is NULL, writes the strings and the keys of objects. */
+typedef void (*jsonb_key_writer)(void *ctx, const struct bytes_view *text, struct buf *out);
+void jsonb_key_append_with(struct jsonb v, jsonb_key_writer put, void *ctx, struct buf *out);
 int jsonb_contains(struct jsonb a, struct jsonb b, bool *out, struct err *err) MUST_CHECK;
 
 /* ---- making -------------------------------------------------------------------------------- */

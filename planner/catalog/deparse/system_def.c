@@ -136,9 +136,9 @@ static void put_key_options(const struct catalog_view *view, const struct cat_ob
     const struct cat_column *column = cat_column_at(table->relation, key->attnum);
     const struct type_info *type = type_info(key->type_oid);
     uint32_t own = column ? column->collation : type ? type->collation : 0;
-    if (key->collation && own && key->collation != own) {
+    if (key->collation && own && collation_of_key(key) != own) {
         buf_put_text(out, " COLLATE ");
-        (void)collation_put_name(view, key->collation, out);
+        (void)collation_put_name(view, collation_of_key(key), out);
     }
     if (key->opclass || key->options) {
         const char *schema = catalog_builtin_qualifier(view, index_class_oid(index, k));

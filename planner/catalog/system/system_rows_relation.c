@@ -8,6 +8,7 @@
 #include "planner/catalog/catalog_lookup.h"
 #include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/catalog_type.h"
+#include "planner/catalog/collation.h"
 #include "planner/catalog/deparse/bound_sql.h"
 #include "planner/catalog/deparse/inherit.h"
 #include "planner/catalog/deparse/rule.h"
@@ -259,7 +260,7 @@ static void add_index_attributes(struct system_rows *rows, const struct cat_obje
         c.name = names[i];
         c.type_oid = of ? of->type_oid : x->keys[i].type_oid;
         c.typmod = of ? of->typmod : x->keys[i].typmod;
-        c.collation = of ? of->collation : x->keys[i].collation;
+        c.collation = of ? of->collation : collation_of_key(&x->keys[i]);
         add_attribute(rows, &index, &c);
     }
 }
@@ -306,8 +307,8 @@ static void add_index_vectors(struct system_rows *rows, const struct cat_object 
         const struct cat_column *c =
             x->keys[i].attnum ? cat_column_at(obj->relation, x->keys[i].attnum) : NULL;
         keys[i] = x->keys[i].attnum;
-        collations[i] =
-            c && (!c->collation || !x->keys[i].collation) ? c->collation : x->keys[i].collation;
+        uint32_t collation = collation_of_key(&x->keys[i]);
+        collations[i] = c && (!c->collation || !collation) ? c->collation : collation;
         classes[i] = index_class_oid(x, i);
         options[i] = (x->keys[i].desc ? 1 : 0) | (x->keys[i].nulls_first ? 2 : 0);
     }

@@ -260,7 +260,8 @@ void make_pg_database(struct system_rows *rows)
         system_row_int(rows, "datdba", obj->owner);
         system_row_acl(rows, "datacl", ACL_OF_DATABASE, obj->oid, 0);
         system_row_int(rows, "encoding", 6);
-        system_row_char(rows, "datlocprovider", 'c');
+        struct database_locale locale = database_locale_get(obj);
+        system_row_char(rows, "datlocprovider", locale.icu_locale ? 'i' : 'c');
         struct database_attributes attributes = database_attributes_get(obj);
         system_row_bool(rows, "datistemplate", attributes.is_template);
         system_row_bool(rows, "datallowconn", attributes.allows_connections);
@@ -268,8 +269,10 @@ void make_pg_database(struct system_rows *rows)
         system_row_int(rows, "datfrozenxid", FIRST_XID);
         system_row_int(rows, "datminmxid", FIRST_MULTIXACT_ID);
         system_row_int(rows, "dattablespace", 1663);
-        system_row_text(rows, "datcollate", "C.UTF-8");
-        system_row_text(rows, "datctype", "C.UTF-8");
+        system_row_text(rows, "datcollate",
+                        locale.collate ? locale.collate : DATABASE_LOCALE_DEFAULT);
+        system_row_text(rows, "datctype", locale.ctype ? locale.ctype : DATABASE_LOCALE_DEFAULT);
+        system_row_text(rows, "daticulocale", locale.icu_locale);
     }
 }
 

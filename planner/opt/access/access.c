@@ -70,14 +70,16 @@ static bool bounds_part(const struct rel *rel, const struct access *a, uint32_t 
               !(b->value || b->values))));
 }
 
-/* Rows of several nodes are merged by the key's bytes, which must be the whole value. */
+/* Rows of several nodes are merged by the key's bytes, which must be the whole value. Under the
+ * database's locale, the binder sees to it that no value is read from a key that lacks it. */
 static bool orders_part(const struct rel *rel, const struct access *a, uint32_t k,
                         const struct expr *e)
 {
     uint32_t collation;
     e = collate_peel(e, &collation);
     return is_part(rel, a, k, e) && collation == a->parts[k].collation &&
-           (collation ? e->type != TYPE_BPCHAR && !collation_is_nondeterministic(a->view, collation)
+           (collation ? (e->type != TYPE_BPCHAR || collation == COLLATION_DATABASE) &&
+                            !collation_is_nondeterministic(a->view, collation)
                       : a->parts[k].attnum || !a->parts[k].opaque);
 }
 

@@ -3,6 +3,7 @@
  * indexes for the arms of an OR are united. A condition on ctid gives keys without an index. */
 #include <string.h>
 
+#include "planner/bind/collate.h"
 #include "planner/bind/leakproof.h"
 #include "planner/catalog/index_kind.h"
 #include "planner/opt/access/access_int.h"
@@ -78,6 +79,32 @@ static bool is_key(const struct psearch *s, const struct expr *e)
             index_item_class(s->index, s->key) && expr_equal(e->args[0], key));
 }
 
+static bool is_ascii_constant(const struct expr *e)
+{
+    bool is_ascii = e->op == EXPR_CONST && e->type == TYPE_TEXT && !e->value.null;
+    for (uint32_t i = 0; is_ascii && i < e->value.u.bytes.len; i++)
+        is_ascii = view_data(&e->value.u.bytes)[i] < 0x80;
+    return is_ascii;
+}
+
+/* Under a locale's case mapping, ILIKE has become lower(x) LIKE pattern. Returns x if each match
+ * has the pattern's trigrams, and otherwise the operand itself. Trigrams use the simple case
+ * mapping, from which ICU's differs beyond ASCII and in languages with a dotless i. */
+static const struct expr *peel_case(struct planner *p, const struct expr *term, int side)
+{
+    const struct expr *e = term->args[side];
+    if (side || !p->b->has_locale || e->op != EXPR_FUNC || e->func != FUNC_COLLATED_CASE ||
+        !is_ascii_constant(e->args[1]) || e->args[2]->op != EXPR_CONST ||
+        e->args[2]->value.u.i32 != COLLATOR_LOWER || strcmp(oper_info(term->oper)->name, "~~") != 0)
+        return e;
+    const struct bytes_view *text = &e->args[1]->value.u.bytes;
+    const char *rules = arena_strndup(p->arena, (const char *)view_data(text), text->len);
+    bool agrees =
+        strcmp(rules, COLLATOR_ASCII) == 0 ||
+        (is_ascii_constant(term->args[1]) && !strcasestr(rules, "tr") && !strcasestr(rules, "az"));
+    return agrees ? e->args[0] : e;
+}
+
 static struct psearch *search_key(struct finder *f, struct expr *term, const struct cat_index *x,
                                   uint32_t k)
 {
@@ -90,8 +117,8 @@ static struct psearch *search_key(struct finder *f, struct expr *term, const str
     for (int side = 0; side < (s.each ? 1 : 2); side++) {
         s.operand = term->args[1 - side];
         s.oper = name_operator(term, side);
-        if (!s.oper || !is_key(&s, term->args[side]) || !is_known_before(p, s.operand) ||
-            !fit_operand(p, &s))
+        if (!s.oper || !(is_key(&s, term->args[side]) || is_key(&s, peel_case(p, term, side))) ||
+            !is_known_before(p, s.operand) || !fit_operand(p, &s))
             continue;
         s.share = term_selectivity(p, term);
         if (index_item_class(x, k) && (s.share < 0.3 || !rel_known(p, f->s->rel)->stats ||

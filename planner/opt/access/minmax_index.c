@@ -6,6 +6,7 @@
  * given value.
  */
 #include "base/config/optimization.h"
+#include "planner/bind/collate.h"
 #include "planner/opt/node/opt.h"
 #include "types/expr/imply.h"
 #include "types/type/array.h"
@@ -155,12 +156,26 @@ struct rel *find_only_table(struct planner *p, const struct query *q, struct exp
     return rel && !rel->partitioned ? rel : NULL;
 }
 
+/* A top-N sort compares the texts of a column directly, whereas the aggregate needs all sort
+ * keys. */
+static struct pnode *keep_extreme_text(struct planner *p, const struct expr *call,
+                                       struct pnode *rows)
+{
+    const struct expr *text = is_extreme(call) ? collate_peel_locale(call->args[0]) : NULL;
+    bool is_column = text && text != call->args[0] && text->op == EXPR_COLUMN;
+    return is_column && OPTIMIZATION(collation_without_keys)
+               ? plan_first_of(p, rows, order_of(call))
+               : rows;
+}
+
 int plan_extremes(struct planner *p, const struct query *q, struct expr *const *calls, uint32_t n,
                   table_planner *plan_partitions, struct pnode **rows, struct err *err)
 {
     struct expr *values[CALLS_MAX], **where;
     uint32_t n_where;
     struct rel *rel = find_only_relation(p, q, &where, &n_where);
+    if (p->b->has_locale && n == 1 && !q->n_group && !q->n_sets)
+        *rows = keep_extreme_text(p, calls[0], *rows);
     if (!rel || q->n_group || q->n_sets || n == 0 || n > CALLS_MAX)
         return 0;
     for (uint32_t i = 0; i < n; i++) {

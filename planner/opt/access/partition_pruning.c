@@ -7,6 +7,7 @@
 #include "base/config/optimization.h"
 #include "base/runtime/compute.h"
 #include "base/sort.h"
+#include "planner/bind/collate.h"
 #include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/deparse/inherit.h"
 #include "planner/catalog/deparse/partition_index.h"
@@ -81,6 +82,17 @@ static struct expr *any_choice(const struct level *l, const struct choices *c)
 
 /* ---- conditions on the partition key ---- */
 
+static bool is_by_locale(const struct level *l, uint32_t part)
+{
+    return collate_order_of(l->p->b, l->key[part]) == COLLATION_DATABASE;
+}
+
+static bool has_locale_ranges(const struct level *l)
+{
+    return partition_kind(&l->table->relation->partition_key) == PARTITION_RANGE &&
+           is_by_locale(l, 0);
+}
+
 static struct expr *put_parameter(struct expr *e, void *planner, struct err *err)
 {
     const struct planner *p = planner;
@@ -116,14 +128,19 @@ static void add_test(struct level *l, const struct expr *side, enum opclass_stra
     for (uint32_t i = 0; i < n; i++)
         if (!is_for_all(values[i]))
             return;
+    const struct expr *subject = collate_peel_locale(side);
+    struct expr *original = NULL;
+    if (subject != side && (n != 1 || !(original = collate_original(l->p->b, *values, subject))))
+        return;
     for (uint32_t part = 0; op != STRATEGY_NONE && part < l->n_parts; part++) {
-        /* Bounds are compared bytewise here, so a key with an ICU collation is not used for
-         * pruning. */
-        if (expr_equal(expr_bare(side), expr_bare(l->key[part])) &&
+        /* Bounds are compared bytewise or by the database's locale, so a key with an ICU
+         * collation is not used for pruning. */
+        if (expr_equal(expr_bare(subject), expr_bare(l->key[part])) &&
+            (op == STRATEGY_EQ || (subject != side) == is_by_locale(l, part)) &&
             !collation_is_icu(l->key[part]->collation)) {
             struct expr **known = arena_array(l->p->arena, struct expr *, n + 1);
             for (uint32_t i = 0; i < n; i++)
-                known[i] = apply_parameters(l, part, values[i]);
+                known[i] = apply_parameters(l, part, original ? original : values[i]);
             l->tests[l->n_tests++] = (struct key_test){part, op, n, known};
             return;
         }
@@ -200,6 +217,10 @@ static struct expr *compare(const struct level *l, const char *stored, enum opcl
     if (type_in_stored(p->opt->env, type, -1, stored + 1, strlen(stored + 1), p->arena, &d,
                        &ignored))
         return NULL;
+    if (op != STRATEGY_EQ && is_by_locale(l, 0)) {
+        e = collate_compare(p->b, names[op], expr_const(p->arena, type, -1, &d), value);
+        return !e || expr_fold(p->arena, e, p->opt->env, false, &e, &ignored) ? NULL : e;
+    }
     if (value->op == EXPR_CONST && value->type == type)
         return always(l,
                       !value->value.null && satisfies(type_compare(type, &d, &value->value), op));
@@ -374,7 +395,9 @@ static bool search_bounds(struct level *l, const struct partition_index *index)
     /* The test whose values drive the search. An IN list is preferred. */
     const struct key_test *leading = NULL;
     for (const struct key_test *t = l->tests; t < l->tests + l->n_tests; t++) {
-        if (t->part || !has_key_values(l, t))
+        /* The index is sorted bytewise. */
+        if (t->part || !has_key_values(l, t) || has_locale_ranges(l) ||
+            (t->op != STRATEGY_EQ && is_by_locale(l, 0)))
             continue;
         if (t->n_values == 1)
             all = narrow_range(index, all, t->op, find_key_value(l, t->values[0]));
@@ -539,7 +562,8 @@ static int compare_routes(const void *first, const void *second, void *level)
 static bool read_limits(const struct level *l, struct route *route)
 {
     uint32_t n = partition_count(route->bound);
-    if (partition_kind(route->bound) == PARTITION_HASH || collation_is_icu(l->key[0]->collation))
+    if (partition_kind(route->bound) == PARTITION_HASH || collation_is_icu(l->key[0]->collation) ||
+        has_locale_ranges(l))
         return false;
     for (uint32_t i = 0; i < n; i += l->n_parts, compute_tick(5)) {
         const char *text = partition_item(route->bound, i);

@@ -6,6 +6,7 @@
 #include "planner/cost/live_cost.h"
 #include "planner/opt/emit/distribute_int.h"
 #include "planner/opt/node/learned_rows.h"
+#include "types/type/collator.h"
 
 /* Costs in microseconds. A transfer includes encoding, the network and decoding. */
 #define START_COST 300.0
@@ -101,23 +102,43 @@ static uint32_t find_key_type(uint32_t type)
     }
 }
 
+static const struct phys_part *find_hashed_part(struct planner *p, const struct pnode *n)
+{
+    struct phys_part *parts;
+    phys_key(n->rel->object->relation, n->index && !n->index->primary ? n->index : NULL, p->arena,
+             &parts);
+    return &parts[n->schema->n_hash_parts - 1];
+}
+
+/* A text has the same bucket whether or not a sort key precedes it. */
+static uint8_t hash_method_of(const struct kv_schema *schema)
+{
+    return schema->hash_method == KEY_HASH_SORTED_TEXT ? KEY_HASH_VALUE : schema->hash_method;
+}
+
+/* Returns the version of the sort keys in the first part of a scan's key, or 0 if it has none. */
+static uint64_t sort_version_of(const struct pnode *n)
+{
+    const struct cat_index *index = n->index ? n->index : phys_primary(n->rel->object->relation);
+    return index && index->keys->collation == COLLATION_DATABASE ? index->keys->sort_version : 0;
+}
+
 struct way way_of_table(struct planner *p, const struct pnode *n)
 {
     const struct kv_schema *schema = n->schema;
     struct way way = {.table = n, .fetch_cost = way_fetch_cost(p, n)};
-    bool hashes_one_column = schema->hash_method == KEY_HASH_VALUE ||
+    bool hashes_one_column = hash_method_of(schema) == KEY_HASH_VALUE ||
                              (schema->hash_method == KEY_HASH_PREFIX && schema->n_hash_parts == 1);
     if (schema->n_shards == 1 || !hashes_one_column)
         return way;
-    struct phys_part *parts;
-    phys_key(n->rel->object->relation, n->index && !n->index->primary ? n->index : NULL, p->arena,
-             &parts);
-    const struct phys_part *part = &parts[schema->n_hash_parts - 1];
-    if (part->opaque || part->collation || part->tie)
+    const struct phys_part *part = find_hashed_part(p, n);
+    bool is_sorted_text = part->collation == COLLATION_DATABASE && part->attnum &&
+                          (part->type == TYPE_TEXT || part->type == TYPE_VARCHAR);
+    if ((part->opaque && !is_sorted_text) || part->tie)
         return way;
     way.key_type = find_key_type(part->type);
     for (uint32_t i = 0; way.key_type && i < n->n_ids; i++)
-        if (n->ids[i] == part->column_id)
+        if (n->ids[i] == (is_sorted_text ? (uint32_t)part->attnum : part->column_id))
             way.keys |= column_bit(i);
     return way;
 }
@@ -148,13 +169,14 @@ bool way_is_aligned(const struct way *a, const struct way *b)
         return x->n_shards == y->n_shards;
     if (a->has_own_hash || b->has_own_hash)
         return a->has_own_hash == b->has_own_hash && a->key_type == b->key_type;
-    if (x->hash_method != y->hash_method ||
+    if (hash_method_of(x) != hash_method_of(y) ||
         (x->n_shards % y->n_shards && y->n_shards % x->n_shards))
         return false;
-    if (x->hash_method == KEY_HASH_VALUE)
+    if (hash_method_of(x) == KEY_HASH_VALUE)
         return a->key_type == b->key_type || (is_integer(a->key_type) && is_integer(b->key_type));
     return a->key_type == b->key_type && x->key[0].desc == y->key[0].desc &&
-           x->key[0].nulls_first == y->key[0].nulls_first;
+           x->key[0].nulls_first == y->key[0].nulls_first &&
+           sort_version_of(a->table) == sort_version_of(b->table);
 }
 
 static bool has_same_groups(const struct kv_schema *a, const struct kv_schema *b)

@@ -119,8 +119,12 @@ static struct expr *read_value(const struct reader *r, struct expr *e, struct bo
 {
     if (!is_value(r, e))
         return NULL;
-    if (b->collation) /* The collation key is rebuilt from the original text. */
+    if (b->collation == COLLATION_DATABASE)
+        e = collate_original(r->p->b, e, b->subject);
+    else if (b->collation) /* The collation key is rebuilt from the original text. */
         e = collate_text_of(r->p->b, e, b->subject);
+    if (!e)
+        return NULL;
     /* A lookup join has no filter to fall back on if a conversion fails, so it gets only
      * conversions that cannot fail. */
     bool converts = !r->left || type_is_equal_alike(e->type, b->subject->type);
@@ -308,8 +312,9 @@ static bool stays_within(const struct reader *r, struct expr *arm, const struct 
         struct bound b;
         if (terms[i]->op == EXPR_FUNC && read_bound(r, terms[i], &b) &&
             (b.op == STRATEGY_EQ || (b.op < STRATEGY_EQ) == (side->op < STRATEGY_EQ)) &&
-            b.collation == side->collation && expr_equal(b.subject, side->subject) &&
-            expr_equal(b.value, side->value))
+            (b.collation == side->collation ||
+             (!b.collation && b.op == STRATEGY_EQ && side->collation == COLLATION_DATABASE)) &&
+            expr_equal(b.subject, side->subject) && expr_equal(b.value, side->value))
             return true;
     }
     return false;

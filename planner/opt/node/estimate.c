@@ -9,12 +9,15 @@
 #include <math.h>
 #include <string.h>
 
+#include "planner/bind/collate.h"
 #include "planner/bind/leakproof.h"
+#include "planner/catalog/database.h"
 #include "planner/catalog/privilege/policy.h"
 #include "planner/opt/node/access_term.h"
 #include "planner/opt/node/param_probe.h"
 #include "types/expr/imply.h"
 #include "types/type/array.h"
+#include "types/type/collator_order.h"
 
 enum { ROWS_UNKNOWN = 1000, TRIED_VALUES_MAX = 32 };
 
@@ -241,8 +244,12 @@ bool read_comparison(struct planner *p, const struct expr *e, struct comparison 
         return false;
     for (int side = 0; side < 2; side++) {
         const struct expr *value = e->args[1 - side];
-        const struct rel_column *c = base_column(p, e->args[side], &out->rel);
+        const struct expr *subject = collate_peel_locale(e->args[side]);
+        const struct rel_column *c = base_column(p, subject, &out->rel);
         if (!c || out->rel->object->relation->system || (expr_traits(value) & EXPR_HAS_COLUMN))
+            continue;
+        out->is_by_locale = subject != e->args[side];
+        if (out->is_by_locale && !(value = collate_original(p->b, e->args[1 - side], subject)))
             continue;
         out->column = c;
         out->value = value;
@@ -267,6 +274,35 @@ static double param_frequency(struct planner *p, const struct comparison *c,
                : 1;
 }
 
+/* Returns 1 if only the locale puts `item` below `value`, -1 if only their bytes do, or 0. */
+static int crossing(const struct collator *c, const struct datum *item, const struct datum *value)
+{
+    return (collator_order_guess(c, &item->u.bytes, &value->u.bytes) < 0) -
+           (view_compare(&item->u.bytes, &value->u.bytes) < 0);
+}
+
+/* Statistics are sorted bytewise. Under a locale, the share is corrected by the common values and
+ * the bounds that lie on the other side of the value. */
+static double share_below(struct planner *p, const struct comparison *c,
+                          const struct stat_column *s, bool or_equal)
+{
+    double share = stat_less(s, c->known, or_equal);
+    struct collator collator;
+    struct err ignored;
+    if (!c->is_by_locale || !s || !c->known || c->known->null || !collator_takes(s->type) ||
+        collator_open(&collator, database_locale_of(p->b->view).rules.order, &ignored))
+        return share;
+    double rest = 1 - s->null_frac;
+    for (uint32_t i = 0; i < s->n_common; i++) {
+        share += crossing(&collator, &s->common[i], c->known) * (double)s->common_frac[i];
+        rest -= (double)s->common_frac[i];
+    }
+    for (uint32_t i = 0; i < s->n_bounds; i++)
+        share += crossing(&collator, &s->bounds[i], c->known) * rest / s->n_bounds;
+    collator_close(&collator);
+    return fmin(fmax(share, 0), 1 - s->null_frac);
+}
+
 static double comparison_share(struct planner *p, const struct comparison *c)
 {
     struct stat_column room;
@@ -282,11 +318,11 @@ static double comparison_share(struct planner *p, const struct comparison *c)
         return c->negated ? 1 - nulls - share : share;
     case STRATEGY_LT:
     case STRATEGY_LE:
-        return stat_less(s, c->known, c->op == STRATEGY_LE);
+        return share_below(p, c, s, c->op == STRATEGY_LE);
     default:
         if (!s || !c->known || c->known->null)
             return c->known && c->known->null ? 0 : STAT_DEFAULT_RANGE;
-        return 1 - nulls - stat_less(s, c->known, c->op == STRATEGY_GT);
+        return 1 - nulls - share_below(p, c, s, c->op == STRATEGY_GT);
     }
 }
 

@@ -34,6 +34,7 @@ struct comparison {
     const struct rel_column *column;
     enum opclass_strategy op;
     bool negated;             /* Whether the operator is <>. */
+    bool is_by_locale;        /* Whether the database's locale decides the order. */
     const struct expr *value; /* The expression that the column is compared with. */
     /* The value of that expression in the column's type, or NULL if it is unknown at planning time.
      */

@@ -65,7 +65,7 @@ static void read_test(struct planner *p, const struct expr *term, struct tests *
 {
     struct comparison k;
     float passes[STAT_CLASSES] = {0};
-    if (!read_comparison(p, term, &k) || !k.known || k.known->null)
+    if (!read_comparison(p, term, &k) || !k.known || k.known->null || k.is_by_locale)
         return;
     const struct stat_column *c = sampled_column(p, k.rel, k.column->attnum, k.column->type);
     if (!c || (k.op == STRATEGY_EQ && !stat_classes_equal(c, k.known, passes)))

@@ -112,12 +112,16 @@ static void find_values(struct session *s, const struct settings *boot,
     raw_value(&s->settings->s, which, v->now);
     raw_value(&s->settings_start->s, which, v->start);
     raw_value(boot, which, v->first);
-    if (strncmp(l->name, "transaction_", 12) == 0) {
+    bool is_locale = which == SETTING_ID_lc_collate || which == SETTING_ID_lc_ctype;
+    if (is_locale || strncmp(l->name, "transaction_", 12) == 0) {
         struct buf value = {0};
         setting_value(s, l->name, &value, NULL);
         snprintf(v->now, sizeof v->now, "%s", buf_text(&value));
         buf_done(&value);
-        v->source = strcmp(v->now, v->start) ? "session" : v->source;
+        if (is_locale)
+            v->whole_start = v->now;
+        else
+            v->source = strcmp(v->now, v->start) ? "session" : v->source;
     }
 }
 

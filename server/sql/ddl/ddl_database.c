@@ -5,6 +5,7 @@
 #include "server/sql/ddl/common/ddl_access.h"
 #include "server/sql/ddl/common/ddl_class.h"
 #include "server/sql/ddl/common/ddl_temp.h"
+#include "server/sql/ddl/ddl_database_locale.h"
 #include "server/sql/ddl/ddl_database_option.h"
 #include "server/sql/ddl/ddl_template.h"
 #include "server/sql/sequence/sequence.h"
@@ -38,16 +39,18 @@ int ddl_create_database(struct ddl *d, const struct ast_create_database_stmt *st
     struct cat_object *obj = cat_object_create(CLASS_DATABASE, oid, 0, stmt->name);
     obj->owner = d->s->role_oid;
     struct unused_options unused = {0};
-    if (ddl_database_apply_options(d, obj, stmt->options, &unused, err)) {
+    const struct cat_object *template = NULL;
+    if (ddl_database_apply_options(d, obj, stmt->options, &unused, err) ||
+        ddl_find_template(d, stmt->options, &template, err)) {
         cat_object_unref(obj);
         return err->code;
     }
-    const struct cat_object *template = NULL;
+    uint32_t template_oid = template ? template->oid : 0;
+    ddl_database_locale_apply(d, obj, template, stmt->options, &unused);
     rc = ddl_put(d, NULL, obj, err);
     if (!rc)
-        rc = ddl_find_template(d, stmt->options, &template, err);
-    if (!rc)
-        rc = template ? ddl_copy_database(d, template->oid, oid, err) : create_public(d, oid, err);
+        rc = template_oid ? ddl_copy_database(d, template_oid, oid, err)
+                          : create_public(d, oid, err);
     if (!rc)
         unused_options_warn(&unused, d->s);
     return rc;

@@ -9,25 +9,23 @@
 #include "storage/kv_cluster_version.h"
 #include "types/charset/charset.h"
 
-/* The options that control PostgreSQL's file layout and locales. In Cairn, they are the same for
- * every database. */
+/* The options that control PostgreSQL's file layout and locales. */
 static const struct fixed_option {
     const char *name;
-    /* The values that match what Cairn actually does, each surrounded by spaces. */
-    const char *in_force;
-    const char *valid; /* All valid values, or NULL for any. */
+    bool is_locale;    /* ddl_database_locale_apply handles it. The other options have no effect. */
+    const char *valid; /* All valid values, each surrounded by spaces, or NULL for any. */
 } fixed_options[] = {
-    {"builtin_locale", " C.UTF-8 ", NULL},
-    {"collation_version", "", NULL},
-    {"icu_locale", "", NULL},
-    {"icu_rules", "", NULL},
-    {"lc_collate", " C POSIX C.UTF-8 C.utf8 ", NULL},
-    {"lc_ctype", " C.UTF-8 C.utf8 ", NULL},
-    {"locale", " C.UTF-8 C.utf8 ", NULL},
-    {"locale_provider", " libc builtin ", " libc icu builtin "},
-    {"location", "", NULL},
-    {"oid", "", NULL},
-    {"strategy", "", " wal_log file_copy "},
+    {"builtin_locale", true, NULL},
+    {"collation_version", false, NULL},
+    {"icu_locale", true, NULL},
+    {"icu_rules", false, NULL},
+    {"lc_collate", true, NULL},
+    {"lc_ctype", true, NULL},
+    {"locale", true, NULL},
+    {"locale_provider", true, " libc icu builtin "},
+    {"location", false, NULL},
+    {"oid", false, NULL},
+    {"strategy", false, " wal_log file_copy "},
 };
 
 static bool is_named(const struct ast_def_elem *option, const char *name)
@@ -60,7 +58,7 @@ static int check_fixed(struct ddl *d, const struct ast_def_elem *option,
                                  "invalid create database strategy \"%s\"", value)
                        : err_set(err, ERR_INVALID_OBJECT_DEFINITION,
                                  "unrecognized locale provider: %s", value);
-        if (value && !is_among(d, value, fixed->in_force))
+        if (value && !fixed->is_locale)
             unused_options_add(unused, option->name, true);
         return 0;
     }

@@ -6,7 +6,7 @@
 #include "server/sql/session/option.h"
 
 /* Validates the options of CREATE DATABASE and sets the owner and attributes of the new `database`.
- * The caller handles TEMPLATE. Options that have no effect are added to `unused`. */
+ * The caller handles TEMPLATE and the locale. Options that have no effect are added to `unused`. */
 MUST_CHECK int ddl_database_apply_options(struct ddl *d, struct cat_object *database,
                                           const struct ast_list *options,
                                           struct unused_options *unused, struct err *err);

@@ -136,12 +136,19 @@ static bool computes_alike(const struct cat_column *a, const struct cat_column *
     return type_is_equal_alike(a->type_oid, b->type_oid) && a->collation == b->collation;
 }
 
-static bool keeps_layout(const struct cat_relation *r, const struct cat_column *from,
-                         const struct cat_column *to)
+static bool keeps_layout(const struct catalog_view *view, const struct cat_relation *r,
+                         const struct cat_column *from, const struct cat_column *to)
 {
     struct cat_key_part old_key = key_of(from), new_key = key_of(to);
-    bool places_rows = r->distribution_column == from->attnum ||
-                       (phys_primary(r) && index_uses(phys_primary(r), from->attnum));
+    const struct cat_index *primary = phys_primary(r);
+    for (uint32_t k = 0; primary && k < primary->n_keys; k++) {
+        if (primary->keys[k].attnum != from->attnum)
+            continue;
+        old_key.collation = primary->keys[k].collation;
+        collation_resolve_key(view, primary, &new_key);
+    }
+    bool places_rows =
+        r->distribution_column == from->attnum || (primary && index_uses(primary, from->attnum));
     return is_stored_alike(type_storage(from->type_oid, from->typmod),
                            type_storage(to->type_oid, to->typmod)) &&
            (!places_rows || is_same_key(&old_key, &new_key)) &&
@@ -153,7 +160,7 @@ int ddl_relabel_check(struct ddl *d, const struct cat_object *table, const struc
                       struct err *err)
 {
     struct cat_column outer = *to;
-    bool keeps = OPTIMIZATION(retype_in_place) && keeps_layout(table->relation, from, to);
+    bool keeps = OPTIMIZATION(retype_in_place) && keeps_layout(d->view, table->relation, from, to);
     for (; keeps && using && ast_is(type_cast, using); using = ast_to(type_cast, using)->arg) {
         struct cat_column inner = {0};
         uint32_t declared;

@@ -6,6 +6,7 @@
 #include <strings.h>
 
 #include "planner/catalog/cluster_setting.h"
+#include "planner/catalog/database.h"
 #include "server/sql/session/audit.h"
 #include "server/sql/session/session.h"
 #include "server/sql/session/session_random.h"
@@ -49,6 +50,10 @@ static const char *special_value(const struct session *s, const char *name)
         const char *schedule = cluster_setting(s->view.catalog, "backup_schedule");
         return schedule ? schedule : "";
     }
+    if (strcasecmp(name, "lc_collate") == 0)
+        return database_locale_of(&s->view).collate;
+    if (strcasecmp(name, "lc_ctype") == 0)
+        return database_locale_of(&s->view).ctype;
     if (strcasecmp(name, "audit") == 0)
         return audit_setting(s->view.catalog);
     return strcasecmp(name, "seed") == 0 ? "unavailable" : NULL;

@@ -54,6 +54,31 @@ static struct bytes_view make_key(const struct kv_schema *s, const char *a, int3
     return view;
 }
 
+static void test_sort_key_does_not_choose_shard(void **state)
+{
+    struct arena arena;
+    struct buf bytes = {0};
+    arena_init(&arena, NULL);
+    struct kv_schema *plain = make_schema(&arena, 64), *sorted = NULL;
+    plain->hash_method = KEY_HASH_SORTED_TEXT;
+    kv_schema_encode(plain, &bytes);
+    assert_int_equal(kv_schema_decode(bytes.data, bytes.len, &arena, &sorted, NULL), 0);
+    plain->hash_method = KEY_HASH_VALUE;
+    for (int i = 0; i < 26; i++) {
+        const char value[] = {'\xff', 'k', 0, (char)('a' + i), 0};
+        struct datum text = datum_bytes(value, 4);
+        struct bytes_view key = make_key(plain, value + 3, 1, &arena);
+        sorted->key[0].desc = i % 2;
+        struct key_part part = kv_schema_key_part(sorted, 0);
+        buf_reset(&bytes);
+        key_append(&bytes, &part, &text);
+        assert_int_equal(kv_schema_shard_of(sorted, bytes.data, (uint32_t)bytes.len),
+                         kv_schema_shard_of(plain, view_data(&key), key.len));
+    }
+    buf_done(&bytes);
+    arena_done(&arena);
+}
+
 static void test_bytes_of_schema(void **state)
 {
     struct arena arena;
@@ -264,6 +289,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_bytes_of_schema),
+        cmocka_unit_test(test_sort_key_does_not_choose_shard),
         cmocka_unit_test(test_rows),
         cmocka_unit_test(test_shards),
         cmocka_unit_test(test_buckets),

@@ -4,6 +4,7 @@
 
 #include "types/func/kern.h"
 #include "types/func/kern_row.h"
+#include "types/type/collator_nested.h"
 #include "types/type/collator_order.h"
 
 /* The state of one call site, which keeps its collator open between rows. */
@@ -32,7 +33,8 @@ static const struct collator *open_site(struct kern_row *r, uint32_t type, struc
     if (site && site->collator.icu && strlen(site->rules) == row_len(r, 1) &&
         memcmp(site->rules, row_data(r, 1), row_len(r, 1)) == 0)
         return &site->collator;
-    if (!collator_takes(type)) {
+    bool is_of_database = row_len(r, 1) && row_data(r, 1)[0] == 'l';
+    if (!collator_takes(type) && !(is_of_database && collator_nested_takes(type))) {
         err_set(err, ERR_DATATYPE_MISMATCH, "collations are not supported by type %s",
                 type_name(type, r->arena));
         return NULL;

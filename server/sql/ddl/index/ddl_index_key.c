@@ -5,6 +5,7 @@
 #include "parser/parser.h"
 #include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/catalog_type.h"
+#include "planner/catalog/collation.h"
 #include "planner/catalog/deparse/bound_sql.h"
 #include "server/sql/ddl/index/ddl_index.h"
 #include "types/func/func.h"
@@ -216,6 +217,8 @@ int ddl_index_add_key(struct ddl *d, struct cat_object *table, struct cat_index 
         rc = ddl_index_check_key(d, x, key, err);
     if (!rc)
         rc = ddl_index_set_class_options(d, table, x, e->opclass_options, err);
+    if (!rc)
+        collation_resolve_key(d->view, x, key);
     return rc ? rc : take_order(x, key, e, err);
 }
 
@@ -238,15 +241,17 @@ static int retype_index(struct ddl *d, struct cat_object *table, struct cat_inde
     int rc = 0;
     for (uint32_t k = 0; k < x->n_keys && !rc; k++) {
         struct cat_key_part *key = &x->keys[k];
-        uint32_t collation = key->collation;
+        uint32_t collation = collation_of_key(key);
         bool has_own_collation = key->attnum == attnum && collation != was->collation;
+        bool is_changed = key->attnum == attnum || bound_uses(key->expr, attnum);
         if (key->attnum == attnum)
             take_column(key, cat_column_at(table->relation, attnum));
-        else if (bound_uses(key->expr, attnum) &&
-                 !(rc = read_again(d, table, key->expr, &node, err)))
+        else if (is_changed && !(rc = read_again(d, table, key->expr, &node, err)))
             rc = take_expression(d, table, key, node, err);
         if (has_own_collation && key->collation)
             key->collation = collation;
+        if (is_changed)
+            collation_resolve_key(d->view, x, key);
         if (!rc)
             rc = ddl_index_check_key(d, x, key, err);
     }

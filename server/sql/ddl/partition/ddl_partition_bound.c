@@ -200,7 +200,7 @@ static int make_key(const struct bounding *b, const struct expr *part, struct da
 {
     char rules[COLLATOR_RULES_MAX];
     struct buf key = {0};
-    collation_rules(b->d->view, part->collation, rules);
+    collation_rules(b->d->view, collation_of_order(b->d->view, part->type, part->collation), rules);
     int rc = collator_put_stored_key(rules, collator_version(rules), part->type, &value->u.bytes,
                                      &key, err);
     return form_finish(rc, &key, b->d->arena, value, err);
@@ -219,7 +219,8 @@ static int compare_values(const struct bounding *b, uint32_t part, const char *x
     if (type_in(&b->env, type, -1, x + 1, strlen(x + 1), b->d->arena, &first, &unread) ||
         type_in(&b->env, type, -1, y + 1, strlen(y + 1), b->d->arena, &second, &unread))
         return strcmp(x, y);
-    if (!collation_is_icu(b->key[part]->collation) || !collator_takes(type))
+    uint32_t collation = collation_of_order(b->d->view, type, b->key[part]->collation);
+    if (collation != COLLATION_DATABASE && (!collation_is_icu(collation) || !collator_takes(type)))
         return type_compare(type, &first, &second);
     if (make_key(b, b->key[part], &first, &unread) || make_key(b, b->key[part], &second, &unread))
         return strcmp(x, y);

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "parser/ast_print.h"
+#include "planner/catalog/collation.h"
 #include "planner/catalog/deparse/partition.h"
 #include "planner/catalog/deparse/system_def.h"
 #include "planner/catalog/physical.h"
@@ -93,6 +94,7 @@ static int fill_keys(struct ddl *d, struct cat_object *table, struct cat_index *
                                            .type_oid = c->type_oid,
                                            .typmod = c->typmod,
                                            .collation = c->collation};
+        collation_resolve_key(d->view, x, &x->keys[i]);
         int rc = ddl_index_check_key(d, x, &x->keys[i], err);
         if (rc)
             return rc;
@@ -155,7 +157,7 @@ static int check_adoptable(const struct cat_relation *r, const struct cat_index 
     }
     for (uint32_t i = 0; i < x->n_keys; i++) {
         if (x->keys[i].desc || x->keys[i].nulls_first || x->keys[i].opclass ||
-            x->keys[i].collation != cat_column_at(r, x->keys[i].attnum)->collation)
+            collation_of_key(&x->keys[i]) != cat_column_at(r, x->keys[i].attnum)->collation)
             return err_set(err, ERR_WRONG_OBJECT_TYPE,
                            "index \"%s\" column number %u does not have default sorting behavior",
                            x->name, i + 1);

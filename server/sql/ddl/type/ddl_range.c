@@ -5,6 +5,7 @@
 #include "base/utf8.h"
 #include "planner/bind/variable.h"
 #include "planner/catalog/codec/catalog_renumber.h"
+#include "planner/catalog/collation.h"
 #include "server/sql/ddl/type/ddl_collation.h"
 #include "server/sql/ddl/type/ddl_type.h"
 #include "server/sql/session/session_role.h"
@@ -64,6 +65,10 @@ static int check_order(struct ddl *d, const struct ast_def_elem *const *said,
     if (said[COLLATION] &&
         ddl_collation(d, name_in(d, said[COLLATION])->names, base->type_oid, &base->collation, err))
         return err->code;
+    if (collation_of_order(d->view, base->type_oid, base->collation) == COLLATION_DATABASE)
+        session_notice(d->s, "WARNING", ERR_WARNING,
+                       "the database's locale has no effect on a range type, which compares its "
+                       "bounds bytewise");
     return collation_is_icu(base->collation)
                ? session_unsupported(err, "a range type with an ICU collation")
                : 0;

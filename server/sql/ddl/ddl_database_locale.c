@@ -1,0 +1,116 @@
+/* ddl_database_locale.c: reads the locale options of CREATE DATABASE. */
+#include "server/sql/ddl/ddl_database_locale.h"
+
+#include <string.h>
+#include <strings.h>
+
+#include "base/cluster_version.h"
+#include "planner/catalog/database.h"
+#include "storage/tablet/store.h"
+
+enum { LOCALE, COLLATE, CTYPE, PROVIDER, ICU_LOCALE, BUILTIN_LOCALE, OPTION_COUNT };
+
+static const char *const option_names[OPTION_COUNT] = {
+    "locale", "lc_collate", "lc_ctype", "locale_provider", "icu_locale", "builtin_locale"};
+
+struct request {
+    struct arena *arena;
+    const char *values[OPTION_COUNT]; /* NULL for an option that is absent or DEFAULT. */
+    struct database_locale locale;    /* At first, this is the template's locale. */
+    const char *obstacle;             /* The reason why the options cannot take effect. */
+};
+
+static const char *choose_name(const struct request *r, int option, const char *inherited)
+{
+    if (r->values[option])
+        return r->values[option];
+    return r->values[LOCALE] ? r->values[LOCALE] : inherited;
+}
+
+static void note_unknown(struct request *r, const char *name)
+{
+    r->obstacle = name ? arena_printf(r->arena, "locale \"%s\" is not known", name)
+                       : "the locale provider needs a locale";
+}
+
+static const char *read_libc(struct request *r, int option, const char *inherited,
+                             struct locale_rules *rules)
+{
+    const char *name = choose_name(r, option, inherited);
+    if (name && !locale_name_read_libc(name, r->arena, rules))
+        note_unknown(r, name);
+    if (name && strcmp(name, "POSIX") == 0)
+        return "C";
+    return name && strcmp(name, DATABASE_LOCALE_DEFAULT) != 0 ? name : NULL;
+}
+
+static void read_locale(struct request *r, const char *provider)
+{
+    struct database_locale *locale = &r->locale;
+    struct locale_rules collate = {0}, ctype = {0};
+    if (strcasecmp(provider, "icu") == 0) {
+        const char *name = choose_name(r, ICU_LOCALE, locale->icu_locale);
+        if (!name || !locale_name_read_icu(name, r->arena, &locale->rules))
+            note_unknown(r, name);
+        locale->icu_locale = name && !*name ? "und" : name;
+        locale->collate = choose_name(r, COLLATE, locale->collate);
+        locale->ctype = choose_name(r, CTYPE, locale->ctype);
+        return;
+    }
+    /* The tools of PostgreSQL 15 do not know this provider, so its locales become those of libc. */
+    if (strcasecmp(provider, "builtin") == 0) {
+        const char *name = choose_name(r, BUILTIN_LOCALE, DATABASE_LOCALE_DEFAULT);
+        if (!locale_name_read_builtin(name, &ctype)) {
+            note_unknown(r, name);
+            return;
+        }
+        r->values[COLLATE] = r->values[CTYPE] = name;
+    }
+    locale->icu_locale = NULL;
+    locale->collate = read_libc(r, COLLATE, locale->collate, &collate);
+    locale->ctype = read_libc(r, CTYPE, locale->ctype, &ctype);
+    locale->rules = (struct locale_rules){collate.order, ctype.letters};
+}
+
+static bool has_tables(const struct ddl *d, const struct cat_object *database)
+{
+    const struct cat_object *obj;
+    for (uint64_t at = 0; (obj = catalog_next_of(d->view->catalog, CLASS_RELATION, &at));)
+        if (obj->db_oid == database->oid && obj->relation->schema)
+            return true;
+    return false;
+}
+
+void ddl_database_locale_apply(struct ddl *d, struct cat_object *database,
+                               const struct cat_object *template, const struct ast_list *options,
+                               struct unused_options *unused)
+{
+    struct database_locale inherited = database_locale_get(template);
+    struct request r = {.arena = d->arena, .locale = inherited};
+    uint32_t given = 0, ignored = 0;
+    for (uint32_t i = 0; i < ast_count(options); i++) {
+        const struct ast_def_elem *option = ast_to(def_elem, options->items[i]);
+        for (int k = 0; k < OPTION_COUNT; k++)
+            if (strcmp(option->name, option_names[k]) == 0 &&
+                (r.values[k] = option_value(option, d->arena)))
+                given |= 1u << k;
+    }
+    const char *provider = inherited.icu_locale ? "icu" : "libc";
+    provider = r.values[PROVIDER] ? r.values[PROVIDER] : provider;
+    ignored |= strcasecmp(provider, "icu") != 0 ? 1u << ICU_LOCALE : 0;
+    ignored |= strcasecmp(provider, "builtin") != 0 ? 1u << BUILTIN_LOCALE : 0;
+    if (given)
+        read_locale(&r, provider);
+    bool differs = !r.obstacle && !database_locale_is_alike(&r.locale, &inherited);
+    bool may_store = store_level(d->s->node->store) >= DATABASE_LOCALE_LEVEL;
+    if (differs && template && has_tables(d, template))
+        r.obstacle = "a template that has tables determines the locale; use TEMPLATE template0";
+    else if (differs && !may_store)
+        r.obstacle = "a database can have a locale only after the upgrade has been finalized";
+    database_locale_set(database, r.obstacle || !may_store ? &inherited : &r.locale);
+    if (r.obstacle)
+        session_notice(d->s, "NOTICE", ERR_OK, "%s", r.obstacle);
+    for (int k = 0; k < OPTION_COUNT; k++)
+        if ((r.obstacle ? given : given & ignored) >> k & 1)
+            unused_options_add(unused, option_names[k], true);
+}

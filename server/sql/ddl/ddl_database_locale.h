@@ -1,0 +1,15 @@
+/* ddl_database_locale.h: chooses the locale of a new database. */
+#ifndef CAIRN_SERVER_SQL_DDL_DDL_DATABASE_LOCALE_H
+#define CAIRN_SERVER_SQL_DDL_DDL_DATABASE_LOCALE_H
+
+#include "server/sql/ddl/common/ddl_int.h"
+#include "server/sql/session/option.h"
+
+/* Gives `database` the locale of `template`, which may be NULL, as changed by the options of CREATE
+ * DATABASE. Options that cannot take effect are added to `unused`, and a notice gives the reason.
+ * They are not refused, because released versions accept every locale with that warning. */
+void ddl_database_locale_apply(struct ddl *d, struct cat_object *database,
+                               const struct cat_object *template, const struct ast_list *options,
+                               struct unused_options *unused);
+
+#endif

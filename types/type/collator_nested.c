@@ -1,0 +1,122 @@
+/* collator_nested.c: builds the collation keys of values that contain strings. */
+#include "types/type/collator_nested.h"
+
+#include "base/runtime/compute.h"
+#include "types/type/array.h"
+#include "types/type/jsonb.h"
+#include "types/type/record.h"
+#include "types/type/scalar/text.h"
+#include "types/type/user_type.h"
+
+enum { MARK_END, MARK_VALUE = 2, MARK_NULL };
+
+struct writer {
+    const struct collator *collator;
+    struct buf key;
+    struct err *err;
+    int rc;
+};
+
+bool collator_nested_takes(uint32_t type)
+{
+    uint32_t element = array_element_type(type);
+    type = element ? element : type;
+    return collator_takes(element) || type == TYPE_CITEXT || type == TYPE_JSONB ||
+           type_is_record(type);
+}
+
+static void put_value(struct writer *w, uint32_t type, const struct bytes_view *value);
+
+static void put_member(struct writer *w, uint32_t type, const struct datum *value, bool is_collated)
+{
+    buf_put_u8(&w->key, value->null ? MARK_NULL : MARK_VALUE);
+    if (value->null)
+        return;
+    if (is_collated && (collator_takes(type) || collator_nested_takes(type)))
+        put_value(w, type, &value->u.bytes);
+    else
+        type_key_append(&w->key, type, false, false, value);
+}
+
+static void put_array(struct writer *w, const struct bytes_view *value)
+{
+    struct array array;
+    if (!array_open(value, &array)) {
+        w->rc = err_set(w->err, ERR_DATA_CORRUPTED, "malformed array");
+        return;
+    }
+    for (struct datum item; !w->rc && array_next(&array, &item);)
+        put_member(w, array.elem, &item, true);
+    buf_put_u8(&w->key, MARK_END);
+    buf_put_u8(&w->key, (uint8_t)array.n_dims);
+    for (uint32_t i = 0; i < array.n_dims; i++) {
+        buf_put_be32(&w->key, (uint32_t)array.dims[i]);
+        buf_put_be32(&w->key, (uint32_t)array.lower[i] ^ 0x80000000u);
+    }
+}
+
+static void put_record(struct writer *w, const struct bytes_view *value)
+{
+    struct record record;
+    if (!record_open(value, &record)) {
+        w->rc = err_set(w->err, ERR_DATA_CORRUPTED, "malformed record");
+        return;
+    }
+    for (struct record_field field; !w->rc && record_next(&record, &field);)
+        put_member(w, field.type, &field.value,
+                   field.type != TYPE_NAME && field.type != TYPE_NAME_ARRAY);
+    buf_put_u8(&w->key, MARK_END);
+}
+
+static void put_json_string(void *writer, const struct bytes_view *text, struct buf *out)
+{
+    struct writer *w = writer;
+    if (!w->rc)
+        w->rc = collator_put_key(w->collator, TYPE_TEXT, text, out, w->err);
+}
+
+/* RECORD_DEPTH_MAX bounds the recursion. */
+static void put_value(struct writer *w, uint32_t type, const struct bytes_view *value)
+{
+    if (type == TYPE_JSONB) {
+        jsonb_key_append_with(jsonb_of(value), put_json_string, w, &w->key);
+    } else if (type_is_record(type)) {
+        put_record(w, value);
+    } else if (array_element_type(type)) {
+        put_array(w, value);
+    } else {
+        w->rc = collator_put_key(w->collator, type, value, &w->key, w->err);
+        buf_put_u8(&w->key, 0);
+    }
+}
+
+static int put_citext(const struct collator *c, const struct bytes_view *value, struct buf *out,
+                      struct err *err)
+{
+    struct buf lower = compute_buf();
+    text_lower(view_data(value), value->len, &lower);
+    struct bytes_view text = lower.len ? view_of(lower.data, (uint32_t)lower.len) : view_of("", 0);
+    int rc = collator_put_key(c, TYPE_TEXT, &text, out, err);
+    buf_done(&lower);
+    return type_module_outcome(rc, err);
+}
+
+int collator_nested_put_key(const struct collator *c, uint32_t type, const struct bytes_view *value,
+                            struct buf *out, struct err *err)
+{
+    if (bug_if(!collator_nested_takes(type), err))
+        return err->code;
+    if (type == TYPE_CITEXT)
+        return put_citext(c, value, out, err);
+    struct writer w = {.collator = c, .key = compute_buf(), .err = err};
+    put_value(&w, type, value);
+    for (size_t i = 0; !w.rc && i < w.key.len && !compute_byte(i); i++) {
+        uint8_t byte = w.key.data[i];
+        if (byte <= 1)
+            buf_put_u8(out, 1);
+        buf_put_u8(out, (uint8_t)(byte + (byte <= 1)));
+    }
+    buf_put_u8(out, 0);
+    buf_done(&w.key);
+    return type_module_outcome(w.rc, err);
+}

@@ -1,0 +1,70 @@
+/* locale_name.c: parses locale names. */
+#include "types/type/locale_name.h"
+
+#include <string.h>
+#include <strings.h>
+#include <unicode/uloc.h>
+
+bool locale_name_read_builtin(const char *name, struct locale_rules *out)
+{
+    static const struct {
+        const char *name, *letters;
+    } builtins[] = {{"C", COLLATOR_ASCII},
+                    {"POSIX", COLLATOR_ASCII},
+                    {"C.UTF-8", NULL},
+                    {"C.utf8", NULL},
+                    {"PG_UNICODE_FAST", "lund"}};
+    for (size_t i = 0; i < sizeof builtins / sizeof *builtins; i++) {
+        if (strcasecmp(name, builtins[i].name) != 0)
+            continue;
+        *out = (struct locale_rules){.letters = builtins[i].letters};
+        return true;
+    }
+    return false;
+}
+
+static bool is_language(const char *code)
+{
+    for (const char *const *known = uloc_getISOLanguages(); *known; known++)
+        if (strcmp(*known, code) == 0)
+            return true;
+    return false;
+}
+
+/* Returns the script subtag for a name's modifier, or NULL if the modifier is unknown. */
+static const char *find_script(const char *modifier)
+{
+    if (!modifier || strcmp(modifier, "@euro") == 0 || strcmp(modifier, "@valencia") == 0)
+        return "";
+    if (strcmp(modifier, "@latin") == 0)
+        return "_Latn";
+    return strcmp(modifier, "@cyrillic") == 0 ? "_Cyrl" : NULL;
+}
+
+bool locale_name_read_libc(const char *name, struct arena *arena, struct locale_rules *out)
+{
+    enum { NAME_LENGTH_MAX = 63 };
+    if (locale_name_read_builtin(name, out))
+        return true;
+    const char *language = arena_strndup(arena, name, strcspn(name, "_-.@"));
+    const char *territory = name + strlen(language), *script = find_script(strchr(name, '@'));
+    size_t len = strcspn(territory, ".@");
+    if (!is_language(language) || !script || strlen(name) > NAME_LENGTH_MAX ||
+        (len && (len != 3 || strspn(territory + 1, "ABCDEFGHIJKLMNOPQRSTUVWXYZ") != 2)))
+        return false;
+    const char *rules = arena_printf(arena, "l%s%s%s%.2s", language, script, len ? "_" : "",
+                                     len ? territory + 1 : "");
+    /* The C library maps case alike in all languages but those with a dotless i. */
+    bool has_dotless_i = strcmp(language, "tr") == 0 || strcmp(language, "az") == 0;
+    *out = (struct locale_rules){rules, has_dotless_i ? rules : NULL};
+    return true;
+}
+
+bool locale_name_read_icu(const char *name, struct arena *arena, struct locale_rules *out)
+{
+    const char *rules = arena_printf(arena, "l%s", *name ? name : "und");
+    if (!collator_version(rules))
+        return false;
+    *out = (struct locale_rules){rules, rules};
+    return true;
+}
