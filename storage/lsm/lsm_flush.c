@@ -351,6 +351,7 @@ static void flush_in_background(struct task *task, void *arg)
             break;
         code = lsm_flush_frozen(task, lsm, &err);
     }
+    lsm->has_flush_retry = false;
     lsm_background_done(lsm);
 }
 
@@ -361,6 +362,17 @@ void lsm_schedule_flush(struct lsm *lsm)
     lsm_ref(lsm);
     lsm->background++;
     task_spawn(lsm->core, TASK_BACKGROUND, "lsm flush", flush_in_background, lsm);
+}
+
+/* The node counts as full until the frozen memtables are written, and the caller may not retry. */
+static int end_flush(struct lsm *lsm, int code)
+{
+    if (code == ERR_DISK_FULL && !lsm->has_flush_retry && !lsm->closing) {
+        lsm->has_flush_retry = true;
+        lsm_schedule_flush(lsm);
+    }
+    lsm_background_done(lsm);
+    return code;
 }
 
 int lsm_flush(struct task *task, struct lsm *lsm, struct err *err)
@@ -374,12 +386,9 @@ int lsm_flush(struct task *task, struct lsm *lsm, struct err *err)
         }
         /* Too many frozen ones: let them go first. */
         int code = lsm_flush_frozen(task, lsm, err);
-        if (code) {
-            lsm_background_done(lsm);
-            return code;
-        }
+        if (code)
+            return end_flush(lsm, code);
     }
     int code = lsm->n_frozen || lsm->flushing ? lsm_flush_frozen(task, lsm, err) : 0;
-    lsm_background_done(lsm);
-    return code;
+    return end_flush(lsm, code);
 }

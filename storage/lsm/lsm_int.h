@@ -135,6 +135,7 @@ struct lsm {
     mono_ns idle_since;
     uint64_t sampled_index; /* The value of idle_index when shrinkage was last sampled. */
     hlc_time received_ts;   /* Files from another replica may lack tombstones up to this time. */
+    bool has_flush_retry;   /* A fiber repeats the flush that lsm_flush found no room for. */
 };
 
 struct lsm_node {

@@ -55,29 +55,35 @@ check 'it has caught up' "$written" "$(sql "$(node_url 1)" -c 'SELECT count(*) F
 stop_cluster
 
 # Repeat the test with a single-node cluster on the same disk.
-rm -rf "${small:?}"/*
-"$BUILD/cairnd" start --store "$small/alone" --sql "127.0.0.1:$PORT" --rpc "127.0.0.1:$((PORT + 100))" \
-    --http "127.0.0.1:$((PORT + 200))" --insecure >"$DIR/alone.log" 2>&1 &
-STARTED=$!
-i=0
-until sql "$(node_url 1)" -c 'CREATE TABLE big (t bytea)' 2>/dev/null || [ "$i" -gt 100 ]; do
-    i=$((i + 1))
-    sleep 0.1
-done
-sql "$(node_url 1)" -c 'CREATE TABLE keep (id int PRIMARY KEY)' -c 'INSERT INTO keep SELECT generate_series(1, 100)'
+start_alone() {
+    rm -rf "${small:?}"/*
+    "$BUILD/cairnd" start --store "$small/alone" --sql "127.0.0.1:$PORT" --rpc "127.0.0.1:$((PORT + 100))" \
+        --http "127.0.0.1:$((PORT + 200))" --insecure >"$DIR/alone.log" 2>&1 &
+    STARTED=$!
+    i=0
+    until sql "$(node_url 1)" -c 'CREATE TABLE big (t bytea)' 2>/dev/null || [ "$i" -gt 100 ]; do
+        i=$((i + 1))
+        sleep 0.1
+    done
+    sql "$(node_url 1)" -c 'CREATE TABLE keep (id int PRIMARY KEY)' -c 'INSERT INTO keep SELECT generate_series(1, 100)'
+}
+start_alone
 job_start 1 "SELECT cairn_check('keep')" 1
 job_sql "SELECT cairn_job_pause($JOB)" >/dev/null
-dd if=/dev/zero of="$small/filler" bs=1M count=130 2>/dev/null
-written=0
-# WAL truncation and compaction free space, so a small write may succeed after a large one failed.
-for _ in 1 2 3 4 5 6 7 8; do
-    large=$(write 1 60)
-    written=$(cat "$DIR/written")
-    tiny=$(sql "$(node_url 1)" -v VERBOSITY=verbose -c 'UPDATE keep SET id = id WHERE id = 1' 2>&1 |
-        sed -n 's/^ERROR:  \([0-9A-Z]*\):.*/\1/p')
-    [ -n "$tiny" ] && break
-    fill
-done
+write_until_full() {
+    dd if=/dev/zero of="$small/filler" bs=1M count=130 2>/dev/null
+    written=0
+    # WAL truncation and compaction free space, so a small write may succeed after a large one failed.
+    for _ in 1 2 3 4 5 6 7 8; do
+        large=$(write 1 60)
+        written=$(cat "$DIR/written")
+        tiny=$(sql "$(node_url 1)" -v VERBOSITY=verbose -c 'UPDATE keep SET id = id WHERE id = 1' 2>&1 |
+            sed -n 's/^ERROR:  \([0-9A-Z]*\):.*/\1/p')
+        [ -n "$tiny" ] && break
+        fill
+    done
+}
+write_until_full
 check 'the only disk is full' 53100 "$large"
 check 'a small write' 53100 "$tiny"
 check 'its status says why' 1 "$("$BUILD/cairnctl" status --url "127.0.0.1:$((PORT + 200))" |
@@ -95,11 +101,6 @@ done
 [ "$i" -le 100 ] || cat "$DIR/why"
 check 'writes go on once there is room' "5151|$written" \
     "$(sql "$(node_url 1)" -c 'SELECT (SELECT sum(id) FROM keep), (SELECT count(*) FROM big)')"
-# An archive that fetches nothing must not keep the dropped table.
-"$BUILD/cairnctl" backup archive "$DIR/backup" --every 1000 --pace 100 --url "$(node_http 1)" >"$DIR/archive" 2>&1 &
-archive=$!
-STARTED="$STARTED $archive"
-eventually grep archiving "$DIR/archive"
 check 'full again' 53100 "$(write 1 60)"
 check 'a table can go' '' "$(sql "$(node_url 1)" -c 'DROP TABLE big' 2>&1)"
 i=0
@@ -108,8 +109,23 @@ until sql "$(node_url 1)" -c 'INSERT INTO keep VALUES (102)' 2>"$DIR/why" || [ "
     sleep 0.1
 done
 check 'and leaves room' 5253 "$(sql "$(node_url 1)" -c 'SELECT sum(id) FROM keep')"
+
+# A table goes while an archive holds it, and while committed rows still wait for their flush.
+stop_cluster
+start_alone
+"$BUILD/cairnctl" backup archive "$DIR/backup" --every 1000 --pace 100 --url "$(node_http 1)" >"$DIR/archive" 2>&1 &
+archive=$!
+STARTED="$STARTED $archive"
+eventually grep archiving "$DIR/archive"
+write_until_full
+job_sql 'DROP TABLE big'
+is_relieved() { [ "$(du -sm "$small/alone/sst" | cut -f1)" -lt 20 ] || job_sql 'DELETE FROM keep WHERE id = 1'; }
+eventually is_relieved
+sleep 1 # The committed transaction then no longer asks for its flush.
+rm "$small/filler"
+eventually job_sql 'INSERT INTO keep VALUES (101)'
 kill "$archive"
 wait "$archive"
-check 'the archive reports its gap' '0 1' "$? $(grep -c 'cannot be restored' "$DIR/archive")"
+check 'the archive goes on' 0 $?
 echo "$passed passed, $failed failed"
 [ "$failed" -eq 0 ]

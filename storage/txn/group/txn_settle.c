@@ -14,6 +14,7 @@
 #include "base/config/optimization.h"
 #include "base/mem.h"
 #include "storage/kv_schema.h"
+#include "storage/tablet/group_retired.h"
 #include "storage/tablet/store_stall.h"
 #include "storage/txn/entry/txn_fault.h"
 #include "storage/txn/entry/txn_ingest.h"
@@ -282,11 +283,12 @@ static int flush_for_adoption(struct task *task, struct settling *s, uint16_t n,
 {
     struct txn_ingest annex = txn_ingest_get(&s->held, n);
     struct lsm *lsm = find_spilled(s, n);
-    if (!lsm || !group_tablet(s->g->group, annex.storage, annex.shard))
+    if (!lsm || !group_tablet_or_retired(s->g->group, annex.storage, annex.shard))
         return 0;
     int code = lsm_flush(task, lsm, err);
-    lsm = code || !find_spilled(s, n) ? NULL
-                                      : group_tablet(s->g->group, annex.storage, annex.shard);
+    lsm = code || !find_spilled(s, n)
+              ? NULL
+              : group_tablet_or_retired(s->g->group, annex.storage, annex.shard);
     return lsm ? lsm_flush(task, lsm, err) : code;
 }
 
