@@ -767,6 +767,7 @@ static void stop_all(struct task *task, struct node *node)
         store_port_destroy(node->port);
     }
     security_close(node);
+    journal_detach(&node->sql);
     on_each_core(task, node, close_core, NULL);
     free_parts(node);
 }

@@ -80,12 +80,17 @@ void journal_create(struct sql_node *node)
     atomic_store(&node->log->observer, &j->observer);
 }
 
+void journal_detach(struct sql_node *node)
+{
+    if (node->journal)
+        atomic_store(&node->log->observer, NULL);
+}
+
 void journal_destroy(struct sql_node *node)
 {
     struct journal *j = node->journal;
     if (!j)
         return;
-    atomic_store(&node->log->observer, NULL);
     for (int i = 0; i < JOURNAL_STREAM_COUNT; i++) {
         buf_done(&j->streams[i].arrived);
         journal_log_done(&j->streams[i].log);

@@ -24,6 +24,9 @@ enum journal_stream {
 
 /* Sets node->journal, which accepts entries from then on. */
 void journal_create(struct sql_node *node);
+/* Stops recording log events. A core can log outside any fiber, so each must have run a call after
+ * this and before journal_destroy. */
+void journal_detach(struct sql_node *node);
 void journal_destroy(struct sql_node *node);
 /* Returns the time between two samples of the sessions. */
 uint64_t journal_sample_us(const struct sql_node *node);
