@@ -672,6 +672,26 @@ static int apply_locale(struct binder *b, struct expr *e, const struct func_info
 
 /* ---- rewriting one node ---- */
 
+/* Makes array_sort order TYPE_COLLATED values, and converts its result back. */
+static int sort_collated(struct binder *b, struct expr *e, struct collate_state in, struct err *err)
+{
+    enum { FUNC_COLLATED_ORIGINALS = 12780 };
+    if (in.derivation > COLLATE_NONE && !in.oid)
+        return report_undecided(b, e, err);
+    uint32_t collation = order_of(b, e->args, 1, in.derivation > COLLATE_NONE ? in.oid : 0);
+    if (!collation_is_icu(collation))
+        return 0;
+    struct expr *sorted = expr_clone(b->arena, e);
+    sorted->type = TYPE_COLLATED_ARRAY;
+    sorted->args[0] =
+        make_call(b, FUNC_COLLATED_ITEMS, TYPE_COLLATED_ARRAY, e->args[0], collation, 2);
+    set_state(sorted, (struct collate_state){0});
+    e->func = FUNC_COLLATED_ORIGINALS;
+    e->n_args = 1;
+    e->args = arena_memdup(b->arena, &sorted, sizeof(struct expr *));
+    return 0;
+}
+
 /* Rewrites the node `e` if its result depends on a collation. `in` is the merged collation of its
  * arguments. */
 static int apply(struct binder *b, struct expr *e, struct collate_state in, struct err *err)
@@ -683,6 +703,8 @@ static int apply(struct binder *b, struct expr *e, struct collate_state in, stru
     enum use use = f && in.derivation > COLLATE_NONE ? use_of(f, e) : USE_NONE;
     if (e->agg && apply_to_aggregate(b, e, err))
         return err->code;
+    if (f && strcmp(f->name, "array_sort") == 0)
+        return sort_collated(b, e, in, err);
     /* mode must count the strings that are equal under the collation together. */
     if (e->agg && f && strcmp(f->name, "cairn_sorted_value") == 0 && matters(b, in.oid, true) &&
         !stay_unwrapped(b, e->args, 1, in.oid))

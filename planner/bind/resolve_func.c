@@ -15,6 +15,7 @@
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/routine.h"
 #include "planner/catalog/search_path.h"
+#include "types/func/builtin_version.h"
 #include "types/stored/stored_name.h"
 #include "types/type/array.h"
 #include "types/type/module/range.h"
@@ -368,15 +369,20 @@ static int check_names(struct binder *b, const struct call_args *call, const str
     return 0;
 }
 
+/* These functions trust their arguments, so SQL cannot name them. */
+enum { FUNC_BINDER_ONLY_FIRST = 12780, FUNC_BINDER_ONLY_LAST = 12799 };
+
 /* Returns how many of that name there are. */
 static uint32_t add_built_in(struct binder *b, struct choice *choice, const char *name,
-                             const char *schema, const struct call_args *call)
+                             const char *schema, const struct call_args *call, bool with_newer)
 {
     uint32_t first, found = 0;
     for (uint32_t i = 0, n = func_find(name, strlen(name), &first); i < n; i++) {
         const struct func_info *f = func_by_name(first + i);
         /* Its 42501 would put a text of the caller's choice into the audit log. */
         bool is_hidden = strcmp(f->name, "cairn_policy_check") == 0;
+        is_hidden |= f->oid >= FUNC_BINDER_ONLY_FIRST && f->oid <= FUNC_BINDER_ONLY_LAST;
+        is_hidden |= !with_newer && builtin_is_after_15(f->oid);
         if (is_hidden || !catalog_builtin_is_in(b->view, f->oid, schema))
             continue;
         add_func(b, choice, f, call);
@@ -425,9 +431,9 @@ static void use_extension(struct binder *b, const struct func_info *f, const str
 }
 
 /* One of the candidates, or a cast (chosen->func NULL and *result set). */
-static int choose(struct binder *b, const char *text, const char *schema, const char *full,
-                  const struct call_args *call, const struct ast_node *at, struct candidate *chosen,
-                  uint32_t *result, struct err *err)
+static int choose_among(struct binder *b, const char *text, const char *schema, const char *full,
+                        const struct call_args *call, const struct ast_node *at, bool with_newer,
+                        struct candidate *chosen, uint32_t *result, struct err *err)
 {
     uint32_t types[ARGS_MAX];
     for (uint32_t i = 0; i < call->n; i++)
@@ -435,7 +441,7 @@ static int choose(struct binder *b, const char *text, const char *schema, const 
     struct choice choice_here, *choice = &choice_here;
     choice->n = 0;
     bool foreign = schema && strcmp(schema, "pg_catalog") != 0;
-    uint32_t count = add_built_in(b, choice, text, schema, call);
+    uint32_t count = add_built_in(b, choice, text, schema, call, with_newer);
     for (const struct stored_func *f = bind_find_routines(b, schema, text); f; f = f->next, count++)
         add_func(b, choice, &f->info, call);
     if (count == 0)
@@ -469,6 +475,18 @@ static int choose(struct binder *b, const char *text, const char *schema, const 
         return report_no_func(b, full, call, choice->n, at, err);
     *chosen = choice->items[0];
     return 0;
+}
+
+/* The functions of PostgreSQL 16 and later are candidates only if no other function fits. */
+static int choose(struct binder *b, const char *text, const char *schema, const char *full,
+                  const struct call_args *call, const struct ast_node *at, struct candidate *chosen,
+                  uint32_t *result, struct err *err)
+{
+    int rc = choose_among(b, text, schema, full, call, at, false, chosen, result, err);
+    if (rc != ERR_UNDEFINED_FUNCTION || !builtin_name_is_after_15(text))
+        return rc;
+    err_clear(err);
+    return choose_among(b, text, schema, full, call, at, true, chosen, result, err);
 }
 
 /* Stored text names users' routines by their OIDs, so a bare name in it meant a built-in one. It

@@ -59,7 +59,7 @@ KERNEL(drandom)
         return no_host(call, err);
     for (uint32_t i = 0; i < call->n; i++)
         out_f64(call, call_row(call, i),
-                (double)(call->host->random_u64(call->host, true) >> 11) * 0x1p-53);
+                (double)(call->host->random_u64(call->host, true) >> 12) * 0x1p-52);
     return 0;
 }
 

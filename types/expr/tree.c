@@ -385,8 +385,8 @@ uint64_t expr_hash(const struct expr *e)
 /* Volatile, but no call can tell whether another ran before it. */
 static bool is_independent(uint32_t func)
 {
-    enum { FUNC_RANDOM = 1598, FUNC_GEN_RANDOM_UUID = 3432 };
-    return func == FUNC_RANDOM || func == FUNC_GEN_RANDOM_UUID;
+    enum { FUNC_RANDOM = 1598, FUNC_GEN_RANDOM_UUID = 3432, FUNC_UUIDV4 = 6428 };
+    return func == FUNC_RANDOM || func == FUNC_GEN_RANDOM_UUID || func == FUNC_UUIDV4;
 }
 
 uint32_t expr_func_traits(uint32_t func)

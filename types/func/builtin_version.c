@@ -54,3 +54,18 @@ uint32_t builtin_version_of_name(const char *name)
     }
     return oldest;
 }
+
+/* PostgreSQL assigned these two ranges of OIDs in versions 16 to 18. */
+bool builtin_is_after_15(uint32_t func)
+{
+    return (func >= 6208 && func <= 6223) || (func >= 6273 && func <= 6430);
+}
+
+bool builtin_name_is_after_15(const char *name)
+{
+    uint32_t first, count = func_find(name, strlen(name), &first);
+    for (uint32_t i = 0; i < count; i++)
+        if (builtin_is_after_15(func_by_name(first + i)->oid))
+            return true;
+    return false;
+}

@@ -6,6 +6,7 @@
 #ifndef CAIRN_TYPES_FUNC_BUILTIN_VERSION_H
 #define CAIRN_TYPES_FUNC_BUILTIN_VERSION_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 enum builtin_kind {
@@ -21,5 +22,11 @@ enum builtin_kind {
 uint32_t builtin_version(enum builtin_kind kind, uint32_t oid);
 /* Returns the version of the oldest function with this name, or 0 if there is none. */
 uint32_t builtin_version_of_name(const char *name);
+
+/* Returns true for a function that PostgreSQL added after version 15. Such a function ranks below
+ * every user-defined one of its name, so that it changes the meaning of no existing statement. */
+bool builtin_is_after_15(uint32_t func);
+/* Returns true if a call of `name` can mean such a function. */
+bool builtin_name_is_after_15(const char *name);
 
 #endif

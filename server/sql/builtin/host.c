@@ -346,6 +346,8 @@ static int host_call(struct expr_host *host, enum host_func func, const struct d
     bool handled;
     if (host_check_forwarding(&a, func, err) || host_admit(NULL, &a, func, err))
         return err->code;
+    if (func == HOST_UUIDV7 || func == HOST_UUIDV7_SHIFTED)
+        return host_answer_uuidv7(&a, err);
     struct catalog_view shown = *h->view;
     session_host_show(h, h->session, &shown);
     a.view = &shown;

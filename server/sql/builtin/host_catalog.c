@@ -18,6 +18,7 @@
 #include "server/sql/builtin/host_partition.h"
 #include "server/sql/builtin/host_server.h"
 #include "types/search/tokenizer.h"
+#include "types/type/array.h"
 
 static bool is_pretty(const struct host_answer *a, uint32_t arg)
 {
@@ -375,6 +376,16 @@ static int answer_reg(struct host_answer *a, uint32_t reg, struct err *err)
     }
 }
 
+static int answer_base_type(struct host_answer *a)
+{
+    uint32_t type = arg_oid(a, 0);
+    if (type >= USER_TYPE_FIRST ? !catalog_type_object(a->view, type) : !type_info(type))
+        answer_null(a);
+    else
+        answer_int(a, array_element_type(type) ? type : catalog_type_base(a->view, type, NULL));
+    return 0;
+}
+
 static int definition_call(struct host_answer *a, enum host_func func, bool *handled,
                            struct err *err)
 {
@@ -473,6 +484,10 @@ int host_catalog_call(struct host_answer *a, enum host_func func, bool *handled,
         return answer_reg(a, TYPE_REGCLASS, err);
     case HOST_TO_REGTYPE:
         return answer_reg(a, TYPE_REGTYPE, err);
+    case HOST_TO_REGTYPEMOD:
+        return host_answer_typmod(a, err);
+    case HOST_PG_BASETYPE:
+        return answer_base_type(a);
     case HOST_TO_REGNAMESPACE:
         return answer_reg(a, TYPE_REGNAMESPACE, err);
     case HOST_TO_REGPROC:

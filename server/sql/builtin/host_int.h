@@ -53,6 +53,10 @@ int host_relation_of(struct host_answer *a, const char *text, const struct cat_o
 int host_name_schema(struct session_host *h, const struct host_name *name, uint32_t *schema,
                      struct err *err) MUST_CHECK;
 const char *host_name_text(const struct host_name *name, struct arena *arena);
+/* Implements to_regtypemod. */
+int host_answer_typmod(struct host_answer *a, struct err *err) MUST_CHECK;
+/* Implements uuidv7, with or without an interval. */
+int host_answer_uuidv7(struct host_answer *a, struct err *err) MUST_CHECK;
 int host_type_of(struct session_host *h, const char *text, struct arena *arena, uint32_t *oid,
                  struct err *err) MUST_CHECK;
 /* regprocedure, regoper, regoperator. */

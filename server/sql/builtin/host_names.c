@@ -9,6 +9,7 @@
 #include "planner/catalog/routine.h"
 #include "planner/catalog/text_search.h"
 #include "server/sql/builtin/host_int.h"
+#include "types/func/builtin_version.h"
 #include "types/type/scalar/text.h"
 
 /* ---- names to OIDs ---- */
@@ -54,7 +55,7 @@ static int find_function(struct session_host *h, const struct host_name *name, c
                          uint32_t *oid, struct err *err)
 {
     const char *last = name->parts[name->n - 1];
-    uint32_t first, schema, found = 0, built_in = 0;
+    uint32_t first, schema, found = 0, built_in = 0, found_newer = 0, newer = 0;
     int rc = host_name_schema(h, name, &schema, err);
     if (rc)
         return rc;
@@ -62,10 +63,17 @@ static int find_function(struct session_host *h, const struct host_name *name, c
     for (uint32_t i = 0, n = func_find(last, strlen(last), &first); i < n; i++) {
         if (!catalog_builtin_is_at(h->view, func_by_name(first + i)->oid, schema))
             continue;
+        if (builtin_is_after_15(func_by_name(first + i)->oid)) {
+            newer = func_by_name(first + i)->oid;
+            found_newer++;
+            continue;
+        }
         built_in = func_by_name(first + i)->oid;
         found++;
     }
     found += routine_find(h->view, schema, last, NULL, &stored);
+    built_in = found ? built_in : newer;
+    found = found ? found : found_newer;
     if (found == 0)
         return err_set(err, ERR_UNDEFINED_FUNCTION, "function \"%s\" does not exist", text);
     if (found > 1)

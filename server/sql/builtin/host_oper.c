@@ -7,6 +7,7 @@
 #include "planner/catalog/deparse/system_def.h"
 #include "planner/catalog/routine.h"
 #include "server/sql/builtin/host_int.h"
+#include "types/func/builtin_version.h"
 
 enum { SIGNATURE_ARGS_MAX = 100 };
 
@@ -94,18 +95,21 @@ static int find_procedure(struct session_host *h, const char *text, struct arena
     if (rc)
         return rc;
     const char *name = sig.name.parts[sig.name.n - 1];
+    const struct cat_object *stored;
+    bool has_stored =
+        routine_find(h->view, schema, name, routine_signature(sig.args, sig.n, arena), &stored);
     uint32_t n = func_find(name, strlen(name), &first);
     for (uint32_t i = 0; i < n; i++) {
         const struct func_info *f = func_by_name(first + i);
         if (f->n_args != sig.n || (sig.n && memcmp(f->args, sig.args, sig.n * sizeof *f->args)))
             continue;
-        if (!catalog_builtin_is_at(h->view, f->oid, schema))
+        if (!catalog_builtin_is_at(h->view, f->oid, schema) ||
+            (has_stored && builtin_is_after_15(f->oid)))
             continue;
         *oid = f->oid;
         return 0;
     }
-    const struct cat_object *stored;
-    if (!routine_find(h->view, schema, name, routine_signature(sig.args, sig.n, arena), &stored))
+    if (!has_stored)
         return err_set(err, ERR_UNDEFINED_FUNCTION, "function \"%s\" does not exist", text);
     *oid = stored->oid;
     return 0;
@@ -215,9 +219,12 @@ static bool put_function(const struct catalog_view *view, uint32_t oid, bool sig
     /* A name alone that reading would find ambiguous is qualified. */
     uint32_t alike = 0, n = signature ? 0 : func_find(f->name, strlen(f->name), &first);
     for (uint32_t i = 0; i < n; i++)
-        alike += catalog_builtin_is_at(view, func_by_name(first + i)->oid, 0);
+        alike += catalog_builtin_is_at(view, func_by_name(first + i)->oid, 0) &&
+                 (builtin_is_after_15(oid) || !builtin_is_after_15(func_by_name(first + i)->oid));
+    const struct cat_object *rival;
+    bool is_hidden = builtin_is_after_15(oid) && routine_find(view, 0, f->name, NULL, &rival);
     const char *schema = catalog_view_namespace_name(view, catalog_builtin_schema(view, oid));
-    if (schema && (alike > 1 || !catalog_builtin_is_at(view, oid, 0))) {
+    if (schema && (alike > 1 || is_hidden || !catalog_builtin_is_at(view, oid, 0))) {
         system_def_name(out, schema);
         buf_put_text(out, ".");
     }

@@ -101,12 +101,11 @@ int host_name_schema(struct session_host *h, const struct host_name *name, uint3
                    : err_set(err, ERR_INVALID_SCHEMA_NAME, "schema \"%s\" does not exist", given);
 }
 
-int host_type_of(struct session_host *h, const char *text, struct arena *arena, uint32_t *oid,
-                 struct err *err)
+static int read_type(struct session_host *h, const char *text, struct arena *arena, uint32_t *oid,
+                     int32_t *typmod, struct err *err)
 {
     struct ast_type_name *type;
     struct planner_options po;
-    int32_t typmod;
     int rc = parse_type_name(text, strlen(text), arena, &type, err);
     if (rc)
         return rc;
@@ -115,5 +114,26 @@ int host_type_of(struct session_host *h, const char *text, struct arena *arena, 
     if (schema && check_usage(h, catalog_view_namespace(h->view, schema), err))
         return err->code;
     session_planner_options(h->session, &h->host.env, NULL, 0, &po);
-    return bind_declared_type(&po, type, arena, oid, &typmod, err);
+    return bind_declared_type(&po, type, arena, oid, typmod, err);
+}
+
+int host_type_of(struct session_host *h, const char *text, struct arena *arena, uint32_t *oid,
+                 struct err *err)
+{
+    int32_t typmod;
+    return read_type(h, text, arena, oid, &typmod, err);
+}
+
+int host_answer_typmod(struct host_answer *a, struct err *err)
+{
+    uint32_t oid;
+    int32_t typmod = -1;
+    int rc = read_type(a->host, arg_text(a, 0), a->arena, &oid, &typmod, err);
+    if (rc != ERR_UNDEFINED_OBJECT && rc != ERR_INVALID_SCHEMA_NAME) {
+        answer_int(a, typmod);
+        return rc;
+    }
+    err_clear(err);
+    answer_null(a);
+    return 0;
 }

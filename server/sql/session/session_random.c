@@ -28,5 +28,5 @@ uint64_t session_random_next(struct session *s, bool obeys_seed)
     uint64_t first = state[0], mixed = state[1] ^ first;
     state[0] = rotate_left(first, 24) ^ mixed ^ (mixed << 16);
     state[1] = rotate_left(mixed, 37);
-    return (rotate_left(first * 5, 7) * 9) & (UINT64_MAX << (64 - FRACTION_BITS));
+    return rotate_left(first * 5, 7) * 9;
 }

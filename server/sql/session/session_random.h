@@ -7,8 +7,8 @@
 
 /* Implements setseed and SET seed. `seed` must be between -1 and 1. */
 void session_random_seed(struct session *s, double seed);
-/* Returns random bits. If `obeys_seed` is set, they follow the seed, and only the upper 52 may be
- * used. Otherwise they neither depend on the seed nor advance its sequence. */
+/* Returns random bits. If `obeys_seed` is set, they follow the seed.
+ * Otherwise they neither depend on the seed nor advance its sequence. */
 uint64_t session_random_next(struct session *s, bool obeys_seed);
 
 #endif

@@ -257,6 +257,9 @@ static void test_against_postgres(void **state)
         printf("PostgreSQL 15 could not be asked: the tables are not compared\n");
         skip();
     }
+#define LINE(text) add_line(&theirs, text);
+#include "tests/unit/types/catalog_18.def"
+#undef LINE
     dump_ours(&ours);
     qsort(theirs.lines, theirs.n, sizeof *theirs.lines, compare_lines);
     size_t missing = 0;

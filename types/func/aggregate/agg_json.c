@@ -1,7 +1,23 @@
 /* json_agg, json_object_agg and their jsonb kin: the text of all values one behind the other, each
  * behind what separates it from the one before, as string_agg keeps its own. */
 #include "types/func/aggregate/agg_int.h"
+#include "types/func/builtin_version.h"
+#include "types/func/json/json_unique.h"
 #include "types/func/json/kern_json.h"
+
+/* A member that a strict aggregate omits still counts as a duplicate key. It stays in the state
+ * between two of these bytes, which no JSON text contains. */
+enum { OMITTED_MARK = 1 };
+
+static bool is_strict(const struct agg_call *call)
+{
+    return strstr(call->agg->trans_func, "_strict") != NULL;
+}
+
+static bool is_unique(const struct agg_call *call)
+{
+    return strstr(call->agg->trans_func, "_unique") != NULL;
+}
 
 void agg_init_json(const struct agg_call *call, void *state)
 {
@@ -20,6 +36,8 @@ static int put_item(const struct agg_call *call, const struct datum *values, str
 {
     if (call->n_args == 1)
         return json_put_value(call->env, call->arg_types[0], &values[0], false, text, err);
+    if (values[0].null && builtin_is_after_15(call->agg->oid) && call->result_type == TYPE_JSON)
+        return err_set(err, ERR_NULL_VALUE_NOT_ALLOWED, "null value not allowed for object key");
     if (values[0].null)
         return err_set(err, ERR_INVALID_PARAMETER_VALUE, "field name must not be null");
     int rc = json_put_value(call->env, call->arg_types[0], &values[0], true, text, err);
@@ -31,6 +49,7 @@ int agg_step_json(const struct agg_call *call, const struct vec *args, const uin
                   uint32_t n, uint8_t *const *states, uint32_t at, void *one, struct err *err)
 {
     struct buf text = compute_buf();
+    bool omits_nulls = is_strict(call), keeps_keys = is_unique(call);
     int rc = 0;
     for (uint32_t i = 0; rc == 0 && i < n; i++) {
         uint32_t row = sel ? sel[i] : i;
@@ -39,11 +58,16 @@ int agg_step_json(const struct agg_call *call, const struct vec *args, const uin
         if (call->n_args > 1)
             values[1] = vec_datum(&args[1], row);
         buf_reset(&text);
+        bool is_omitted = omits_nulls && values[call->n_args > 1].null;
+        if (is_omitted)
+            buf_put_u8(&text, OMITTED_MARK);
         buf_put_text(&text, separator(call, &values[0]));
-        if (st->text.n++ == 0)
+        if (st->text.n++ == 0 && !omits_nulls)
             st->text.first = (uint32_t)text.len;
         rc = put_item(call, values, &text, err);
-        if (rc == 0)
+        if (is_omitted)
+            buf_put_u8(&text, OMITTED_MARK);
+        if (rc == 0 && (!is_omitted || keeps_keys))
             rc = agg_collect_append(call, &st->text, text.data, text.len, err);
     }
     buf_done(&text);
@@ -61,6 +85,34 @@ int agg_merge_json(const struct agg_call *call, void *state, const uint8_t *data
     return agg_merge_collect(call, state, data, len, err);
 }
 
+/* Appends the items of a state without the separator of the first one. */
+static void put_items(const struct agg_call *call, const struct agg_state_collect *st,
+                      bool with_omitted, struct buf *text)
+{
+    size_t skipped = is_strict(call) ? strlen(separator(call, &(struct datum){0})) : st->first;
+    bool has_marks = is_strict(call) && is_unique(call), is_omitted = false;
+    for (size_t at = 0; at < st->len; is_omitted = !is_omitted) {
+        const uint8_t *mark = has_marks ? memchr(st->data + at, OMITTED_MARK, st->len - at) : NULL;
+        size_t len = mark ? (size_t)(mark - st->data) - at : st->len - at;
+        if (len > skipped && (with_omitted || !is_omitted)) {
+            buf_put(text, st->data + at + skipped, len - skipped);
+            skipped = 0;
+        }
+        at += len + 1;
+        compute_tick(1);
+    }
+}
+
+static int check_unique(const struct agg_call *call, const struct agg_state_collect *st,
+                        struct buf *text, struct err *err)
+{
+    buf_reset(text);
+    buf_put_u8(text, '{');
+    put_items(call, st, true, text);
+    buf_put_u8(text, '}');
+    return json_unique_check(text->data, text->len, false, call->arena, err);
+}
+
 static int final_text(const struct agg_call *call, uint8_t *const *states, uint32_t at, uint32_t n,
                       const char *open, const char *close, struct vec *out, struct arena *arena,
                       struct err *err)
@@ -74,9 +126,11 @@ static int final_text(const struct agg_call *call, uint8_t *const *states, uint3
             vec_set_null(out, i, arena);
             continue;
         }
+        if (is_unique(call) && (rc = check_unique(call, st, &text, err)))
+            break;
         buf_reset(&text);
         buf_put_text(&text, open);
-        buf_put(&text, st->data + st->first, st->len - st->first);
+        put_items(call, st, false, &text);
         buf_put_text(&text, close);
         struct datum d = datum_bytes(text.data, (uint32_t)text.len);
         if (call->result_type == TYPE_JSONB)

@@ -31,6 +31,13 @@ static void keep_value(const struct agg_call *call, struct agg_state_greatest *s
     st->value.u.bytes = view_of(st->room, len);
 }
 
+/* any_value shares the state of max, but keeps its first value. */
+static bool keeps_first(const struct agg_call *call)
+{
+    enum { FUNC_ANY_VALUE = 6291 };
+    return call->agg->oid == FUNC_ANY_VALUE;
+}
+
 static bool is_unsigned(const struct agg_call *call)
 {
     return type_is_unsigned(call->arg_types[0]);
@@ -53,7 +60,7 @@ static bool better(const struct agg_call *call, const struct agg_state_greatest 
 void agg_pick_value(const struct agg_call *call, struct agg_state_greatest *state,
                     const struct datum *value, bool is_max)
 {
-    if (!state->has || better(call, state, value, is_max))
+    if (!state->has || (!keeps_first(call) && better(call, state, value, is_max)))
         keep_value(call, state, value);
 }
 
@@ -61,7 +68,7 @@ static int step_pick(const struct agg_call *call, const struct vec *v, const uin
                      uint32_t n, uint8_t *const *states, uint32_t at, void *one, bool greatest)
 {
     struct agg_extreme_input input = {call, v, sel, n, states, at, one, greatest};
-    if (!n || agg_step_typed_extreme(&input))
+    if (!n || (!keeps_first(call) && agg_step_typed_extreme(&input)))
         return 0;
     if (one && v->form == VEC_CONST)
         n = 1;

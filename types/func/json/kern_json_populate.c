@@ -1,6 +1,7 @@
 /* json_populate_record and jsonb_populate_record, which convert a JSON object to a row of a
  * composite type. */
 #include "base/runtime/stack.h"
+#include "types/func/input_error.h"
 #include "types/func/json/json_rows.h"
 #include "types/func/kern_row.h"
 #include "types/type/record.h"
@@ -228,6 +229,17 @@ static int populate(struct kern_row *r, const struct datum *json, struct err *er
 ROW_KERNEL(json_populate_record)
 {
     return populate(r, &r->arg[1], err);
+}
+
+ROW_KERNEL(jsonb_populate_record_valid)
+{
+    struct datum answer = r->out;
+    int rc = populate(r, &r->arg[1], err);
+    if (rc && (rc == ERR_DATATYPE_MISMATCH || !input_error_is_soft(rc)))
+        return rc;
+    err_clear(err);
+    answer.u.b = !rc;
+    return give(r, answer);
 }
 
 /* Returns the rows of json_populate_recordset as an array, to be expanded by unnest. */

@@ -81,6 +81,8 @@ ROW_KERNEL(collated_items)
         return err->code;
     array_open(&r->arg[0].u.bytes, &items);
     array_begin(&made, TYPE_COLLATED);
+    if (items.n)
+        array_shape(&made, items.n_dims, items.dims, items.lower);
     for (struct datum d = {0}; !rc && items.n && array_next(&items, &d); buf_reset(r->text)) {
         rc = d.null ? 0 : collator_put_value(c, type, &d.u.bytes, r->text, err);
         struct datum item = d.null ? d : datum_bytes(r->text->data, (uint32_t)r->text->len);
