@@ -590,6 +590,7 @@ static bool print_sql_form(struct printer *p, const struct ast_func_call *c)
                  {"normalize", 1, {"NORMALIZE(", ")"}},
                  {"pg_collation_for", 1, {"COLLATION FOR (", ")"}},
                  {"is_normalized", 1, {"", " IS NORMALIZED"}},
+                 {"timezone", 1, {"", " AT LOCAL"}},
                  {"overlaps", 4, {"(", ", ", ") OVERLAPS (", ", ", ")"}}};
     const char *name = ast_string_at(c->name, c->name->count - 1);
     for (size_t f = 0; f < sizeof forms / sizeof forms[0]; f++) {
@@ -597,7 +598,7 @@ static bool print_sql_form(struct printer *p, const struct ast_func_call *c)
             continue;
         print_text(p, forms[f].pieces[0]);
         for (uint32_t i = 0; i < c->args->count; i++) {
-            if (strcmp(name, "is_normalized") == 0)
+            if (!forms[f].pieces[0][0])
                 print_operand(p, c->args->items[i]);
             else
                 print_child(p, c->args->items[i]);

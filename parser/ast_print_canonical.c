@@ -178,6 +178,7 @@ static bool print_keyword_call(struct printer *p, const struct ast_func_call *ca
         const char *name, *order; /* `order` has the position of each argument that is printed. */
         const char *pieces[5];
     } forms[] = {{"timezone", "10", {"(", " AT TIME ZONE ", ")"}},
+                 {"timezone", "0", {"(", " AT LOCAL)"}},
                  {"position", "10", {"POSITION((", ") IN (", "))"}},
                  {"btrim", "10", {"TRIM(BOTH ", " FROM ", ")"}},
                  {"ltrim", "10", {"TRIM(LEADING ", " FROM ", ")"}},

@@ -30,6 +30,12 @@ struct parse_state {
     uint32_t statement_count;
     uint32_t statement_capacity;
     const struct ast_list *long_names;
+    /* The suffixes of generated aliases. They start above all that the text has, and start again
+     * with each statement. */
+    struct {
+        bool is_known;
+        uint32_t first, next, statement_start;
+    } unnamed;
 };
 
 /* What non-terminals carry that are neither tokens nor nodes. */

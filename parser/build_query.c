@@ -1,5 +1,7 @@
 #include <string.h>
+#include <strings.h>
 
+#include "base/runtime/compute.h"
 #include "parser/build_int.h"
 
 static struct ast_select_stmt *new_select(struct parse_state *ps, uint32_t start)
@@ -124,23 +126,48 @@ struct ast_node *build_grouping_set(struct parse_state *ps, uint32_t start,
 
 /* ---- FROM ---- */
 
+static const char unnamed[] = "unnamed_subquery";
+
+/* Returns the first suffix above those that follow `unnamed` in the text. No suffix counts as 0. */
+static uint32_t find_free_suffix(const struct parse_state *ps)
+{
+    enum { LEN = sizeof unnamed - 1, SUFFIX_MAX = 100000000 };
+    uint32_t first = 0;
+    for (uint32_t at = 0; ps->len - at >= LEN && !compute_byte(at); at++) {
+        if ((ps->text[at] | 0x20) != 'u' || strncasecmp(ps->text + at, unnamed, LEN) != 0)
+            continue;
+        uint32_t suffix = 0, i = at + LEN + 1;
+        for (; i < ps->len && ps->text[i] >= '0' && ps->text[i] <= '9' && suffix < SUFFIX_MAX; i++)
+            suffix = suffix * 10 + (uint32_t)(ps->text[i] - '0');
+        first = suffix < first ? first : suffix + 1;
+    }
+    return first;
+}
+
+/* A subquery without an alias gets one that the statement does not use. Stored text therefore
+ * always has an alias, and older nodes can read it. */
+static struct ast_alias *make_alias(struct parse_state *ps, uint32_t start)
+{
+    if (!ps->unnamed.is_known)
+        ps->unnamed.first = find_free_suffix(ps);
+    if (!ps->unnamed.is_known || ps->unnamed.statement_start != ps->statement_start)
+        ps->unnamed.next = ps->unnamed.first;
+    ps->unnamed.is_known = true;
+    ps->unnamed.statement_start = ps->statement_start;
+    struct ast_alias *alias = ast_to(alias, build_node(ps, AST_alias, start));
+    uint32_t suffix = ps->unnamed.next++;
+    alias->name = suffix ? arena_printf(ps->arena, "%s_%u", unnamed, suffix) : unnamed;
+    return alias;
+}
+
 struct ast_node *build_subselect(struct parse_state *ps, struct ast_select_stmt *query,
                                  struct ast_alias *alias, bool lateral, uint32_t start)
 {
     struct ast_range_subselect *n =
         ast_to(range_subselect, build_node(ps, AST_range_subselect, start));
     n->query = &query->node;
-    n->alias = alias;
+    n->alias = alias ? alias : make_alias(ps, start);
     n->lateral = lateral;
-    if (!alias && !ps->failed) {
-        const char *what = query->values ? "VALUES" : "subquery";
-        uint32_t at = query->node.start;
-        while (at > 0 && ps->text[at] != '(')
-            at--;
-        build_error(ps, ERR_SYNTAX_ERROR, at, "%s in FROM must have an alias", what);
-        (void)err_hint(ps->err, "For example, FROM (%s ...) [AS] foo.",
-                       query->values ? "VALUES" : "SELECT");
-    }
     return &n->node;
 }
 

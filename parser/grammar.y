@@ -694,6 +694,7 @@ a_expr(A) ::= a_expr(B) COLLATE(T) any_name(C). [COLLATE] {
     struct ast_collate_clause *n = NEW(collate_clause, B); n->arg = B; n->name = C; n->node.at = T.start; A = &n->node; }
 a_expr(A) ::= a_expr(B) AT(T) TIME ZONE a_expr(C). [AT] {
     A = build_sql_call(ps, B->start, T.start, "timezone", LIST2(C, B)); }
+a_expr(A) ::= a_expr(B) AT(T) LOCAL. [AT] { A = build_sql_call(ps, B->start, T.start, "timezone", LIST1(B)); }
 a_expr(A) ::= PLUS(O) a_expr(B). [UMINUS] { A = build_prefix_op(ps, O, B); }
 a_expr(A) ::= MINUS(O) a_expr(B). [UMINUS] { A = build_negate(ps, O, B); }
 a_expr(A) ::= a_expr(B) PLUS(O) a_expr(C). [PLUS] { A = build_op(ps, B, O, C); }

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/runtime/compute.h"
 #include "base/utf8.h"
 #include "parser/ast.h"
 #include "parser/keyword_int.h"
@@ -562,25 +563,78 @@ int scan_unicode(struct scan *scan, const char *raw, char escape, uint32_t at, c
 
 /* ---- numbers, names, operators ---- */
 
+/* Returns 16 for a character that is no hexadecimal digit. */
+static uint32_t digit_at(struct scan *scan, uint32_t i)
+{
+    uint32_t c = peek_at(scan, i);
+    return c - '0' < 10 ? c - '0' : (c | 0x20) - 'a' < 6 ? (c | 0x20) - 'a' + 10 : 16;
+}
+
+/* Skips digits, each of which may follow one underscore. */
+static uint32_t skip_digits(struct scan *scan, uint32_t i, uint32_t radix)
+{
+    while (digit_at(scan, i + (peek_at(scan, i) == '_')) < radix)
+        i++;
+    return i;
+}
+
+/* Returns the token's code for its text, which consists of decimal digits. */
+static int finish_integer(struct parse_token *token)
+{
+    int64_t value = 0;
+    for (const char *digit = token->text; *digit; digit++)
+        if ((value = value * 10 + (*digit - '0')) > INT32_MAX)
+            return TK_FCONST;
+    token->value = (int32_t)value;
+    return TK_ICONST;
+}
+
+/* Reads an integer such as 0x1F. The token gets its decimal text. */
+static int read_nondecimal(struct scan *scan, struct parse_token *token, uint32_t radix)
+{
+    enum { DIGITS_MAX = 1024 }; /* The conversion takes quadratic time. */
+    uint32_t first = token->start + 2, end = skip_digits(scan, first, radix);
+    if (end == first || is_name_char(peek_at(scan, end)))
+        return fail_junk(scan, token->start, token->start + 1,
+                         "trailing junk after numeric literal");
+    if (end - first > DIGITS_MAX)
+        return fail_at(scan, ERR_PROGRAM_LIMIT_EXCEEDED, token->start,
+                       "a non-decimal integer has more than 1024 digits");
+    uint32_t len = 2 * (end - first), top = len - 1;
+    char *decimal = memset(arena_zalloc(scan->arena, len + 1), '0', len);
+    for (uint32_t i = first; i < end; i++) {
+        uint32_t carry = digit_at(scan, i), k = len;
+        while (scan->text[i] != '_' && (k > top || carry)) {
+            carry += (uint32_t)(decimal[--k] - '0') * radix;
+            decimal[k] = (char)('0' + carry % 10);
+            carry /= 10;
+        }
+        top = k < top ? k : top;
+        compute_tick(len / 64);
+    }
+    token->end = scan->at = end;
+    token->text = decimal + top;
+    return finish_integer(token);
+}
+
 static int read_number(struct scan *scan, struct parse_token *token)
 {
-    uint32_t i = token->start;
+    int prefix = peek_at(scan, token->start) == '0' ? peek_at(scan, token->start + 1) | 0x20 : 0;
+    if (prefix == 'x' || prefix == 'o' || prefix == 'b')
+        return read_nondecimal(scan, token, prefix == 'x' ? 16 : prefix == 'o' ? 8 : 2);
+    uint32_t i = skip_digits(scan, token->start, 10);
     bool integer = true;
-    while (is_digit_at(scan, i))
-        i++;
     /* 1..10 is 1, .., 10 */
     if (peek_at(scan, i) == '.' && !(peek_at(scan, i + 1) == '.' && i > token->start)) {
         integer = false;
-        for (i++; is_digit_at(scan, i); i++)
-            ;
+        i = is_digit_at(scan, i + 1) ? skip_digits(scan, i + 1, 10) : i + 1;
     }
     if ((peek_at(scan, i) | 0x20) == 'e') {
         unsigned char sign = peek_at(scan, i + 1);
         bool has_sign = sign == '+' || sign == '-';
         if (is_digit_at(scan, i + 1 + has_sign)) {
             integer = false;
-            for (i += 1 + has_sign; is_digit_at(scan, i); i++)
-                ;
+            i = skip_digits(scan, i + 1 + has_sign, 10);
         } else if (has_sign) {
             return scan_error_near(scan, token->start, i + 2,
                                    "trailing junk after numeric literal");
@@ -589,15 +643,13 @@ static int read_number(struct scan *scan, struct parse_token *token)
     if (class_of(peek_at(scan, i)) == CHAR_NAME_START)
         return fail_junk(scan, token->start, i, "trailing junk after numeric literal");
     token->end = scan->at = i;
-    token->text = arena_strndup(scan->arena, scan->text + token->start, i - token->start);
-    if (!integer)
-        return TK_FCONST;
-    int64_t value = 0;
+    char *text = arena_alloc(scan->arena, i - token->start + 1);
+    token->text = text;
     for (uint32_t k = token->start; k < i; k++)
-        if ((value = value * 10 + (scan->text[k] - '0')) > INT32_MAX)
-            return TK_FCONST;
-    token->value = (int32_t)value;
-    return TK_ICONST;
+        if (scan->text[k] != '_')
+            *text++ = scan->text[k];
+    *text = 0;
+    return integer ? finish_integer(token) : TK_FCONST;
 }
 
 static int read_name(struct scan *scan, struct parse_token *token)

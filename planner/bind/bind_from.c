@@ -201,16 +201,6 @@ static int bind_range_var(struct binder *b, struct scope *s, const struct ast_ra
 static int bind_subselect(struct binder *b, struct scope *s, const struct ast_range_subselect *sub,
                           struct join_node **out, struct err *err)
 {
-    if (!sub->alias) {
-        bool values =
-            ast_is(select_stmt, sub->query) && ast_count(ast_to(select_stmt, sub->query)->values);
-        err_set(err, ERR_SYNTAX_ERROR,
-                values ? "VALUES in FROM must have an alias"
-                       : "subquery in FROM must have an alias");
-        err_hint(err, values ? "For example, FROM (VALUES ...) [AS] foo."
-                             : "For example, FROM (SELECT ...) [AS] foo.");
-        return bind_error(b, &sub->node, err);
-    }
     struct query *q;
     int rc = bind_query(b, s, sub->query, !sub->lateral, &q, err);
     if (rc)
