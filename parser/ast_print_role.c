@@ -138,15 +138,31 @@ static void print_grant_stmt(struct printer *p, const void *node)
     print_behavior(p, s->behavior);
 }
 
+static void print_membership_options(struct printer *p, const struct ast_grant_role_stmt *s)
+{
+    for (uint32_t i = 0; i < ast_count(s->options); i++) {
+        const struct ast_def_elem *option = ast_to(def_elem, s->options->items[i]);
+        bool is_on = ast_to(a_const, option->arg)->ival;
+        print_text(p, !s->is_grant ? "" : i ? ", " : " WITH ");
+        if (strcmp(option->name, "admin") == 0)
+            print_text(p, "ADMIN");
+        else
+            print_name(p, option->name);
+        print_text(p, !s->is_grant ? " OPTION FOR " : is_on ? " OPTION" : " FALSE");
+    }
+}
+
 static void print_grant_role_stmt(struct printer *p, const void *node)
 {
     const struct ast_grant_role_stmt *s = node;
     print_text(p, s->is_grant ? "GRANT " : "REVOKE ");
-    print_text(p, s->admin_option && !s->is_grant ? "ADMIN OPTION FOR " : "");
+    if (!s->is_grant)
+        print_membership_options(p, s);
     print_list(p, s->granted, ", ");
     print_text(p, s->is_grant ? " TO " : " FROM ");
     print_list(p, s->grantees, ", ");
-    print_text(p, s->admin_option && s->is_grant ? " WITH ADMIN OPTION" : "");
+    if (s->is_grant)
+        print_membership_options(p, s);
     print_clause(p, " GRANTED BY ", s->grantor);
     print_behavior(p, s->behavior);
 }

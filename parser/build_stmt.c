@@ -705,13 +705,14 @@ struct ast_node *build_grant(struct parse_state *ps, uint32_t start, bool is_gra
 
 struct ast_node *build_grant_role(struct parse_state *ps, uint32_t start, bool is_grant,
                                   struct ast_list *granted, struct ast_list *grantees,
-                                  int admin_option, struct ast_role_spec *grantor, int behavior)
+                                  struct ast_list *options, struct ast_role_spec *grantor,
+                                  int behavior)
 {
     struct ast_grant_role_stmt *n = NEW_AT(grant_role_stmt, start);
     n->is_grant = is_grant;
     n->granted = granted;
     n->grantees = grantees;
-    n->admin_option = admin_option;
+    n->options = options;
     n->grantor = grantor;
     n->behavior = (enum ast_drop_behavior)behavior;
     return &n->node;

@@ -136,6 +136,7 @@ struct ast_node *build_grant(struct parse_state *ps, uint32_t start, bool is_gra
                              struct ast_role_spec *grantor, int behavior);
 struct ast_node *build_grant_role(struct parse_state *ps, uint32_t start, bool is_grant,
                                   struct ast_list *granted, struct ast_list *grantees,
-                                  int admin_option, struct ast_role_spec *grantor, int behavior);
+                                  struct ast_list *options, struct ast_role_spec *grantor,
+                                  int behavior);
 
 #endif

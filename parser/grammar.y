@@ -3317,15 +3317,26 @@ opt_grant_grant_option(A) ::= . { A = TOKEN_NONE; }
 opt_granted_by(A) ::= GRANTED BY role_spec(B). { A = B; }
 opt_granted_by(A) ::= . { A = NULL; }
 %type grant_role_stmt {struct ast_node *}
-grant_role_stmt(A) ::= GRANT(S) privilege_list(P) TO role_list(R) opt_grant_admin_option(O) opt_granted_by(Y). {
-    A = build_grant_role(ps, S.start, true, P, R, O.value, Y, 0); }
+grant_role_stmt(A) ::= GRANT(S) privilege_list(P) TO role_list(R) opt_granted_by(Y). {
+    A = build_grant_role(ps, S.start, true, P, R, NULL, Y, 0); }
+grant_role_stmt(A) ::= GRANT(S) privilege_list(P) TO role_list(R) WITH grant_role_opt_list(O) opt_granted_by(Y). {
+    A = build_grant_role(ps, S.start, true, P, R, O, Y, 0); }
 %type revoke_role_stmt {struct ast_node *}
 revoke_role_stmt(A) ::= REVOKE(S) privilege_list(P) FROM role_list(R) opt_granted_by(Y) opt_drop_behavior(B). {
-    A = build_grant_role(ps, S.start, false, P, R, 0, Y, B.value); }
-revoke_role_stmt(A) ::= REVOKE(S) ADMIN OPTION FOR privilege_list(P) FROM role_list(R) opt_granted_by(Y)
-                      opt_drop_behavior(B). { A = build_grant_role(ps, S.start, false, P, R, 1, Y, B.value); }
-opt_grant_admin_option(A) ::= WITH(B) ADMIN OPTION. { A = B; A.value = 1; }
-opt_grant_admin_option(A) ::= . { A = TOKEN_NONE; }
+    A = build_grant_role(ps, S.start, false, P, R, NULL, Y, B.value); }
+revoke_role_stmt(A) ::= REVOKE(S) col_id(N) OPTION FOR privilege_list(P) FROM role_list(R) opt_granted_by(Y)
+                      opt_drop_behavior(B). {
+    struct ast_node *option = build_def(ps, N.start, N.text, build_int_const(ps, N.start, 0));
+    A = build_grant_role(ps, S.start, false, P, R, LIST1(option), Y, B.value); }
+%type grant_role_opt_list {struct ast_list *}
+grant_role_opt_list(A) ::= grant_role_opt(B). { A = LIST1(B); }
+grant_role_opt_list(A) ::= grant_role_opt_list(B) COMMA grant_role_opt(C). { A = ADD(B, C); }
+%type grant_role_opt {struct ast_node *}
+grant_role_opt(A) ::= col_id(N) grant_role_opt_value(V). {
+    A = build_def(ps, N.start, N.text, build_int_const(ps, V.start, V.value)); }
+grant_role_opt_value(A) ::= OPTION(B). { A = B; A.value = 1; }
+grant_role_opt_value(A) ::= TRUE(B). { A = B; A.value = 1; }
+grant_role_opt_value(A) ::= FALSE(B). { A = B; A.value = 0; }
 %type alter_default_privileges_stmt {struct ast_node *}
 alter_default_privileges_stmt(A) ::= ALTER(S) DEFAULT PRIVILEGES def_acl_option_list(O) def_acl_action(D). {
     struct ast_alter_default_privileges_stmt *n = NEW(alter_default_privileges_stmt, S); n->options = O;

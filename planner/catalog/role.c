@@ -54,6 +54,14 @@ static void add_once(struct role_set *set, uint32_t role)
         buf_put_le32(&set->oids, role);
 }
 
+static bool is_followed(const struct cat_role *member, const struct cat_membership *m,
+                        enum role_reach reach)
+{
+    if (reach == ROLE_INHERITED)
+        return m->always_inherits || (!m->never_inherits && !member->no_inherit);
+    return reach == ROLE_ANY_CHAIN || !m->forbids_set;
+}
+
 void role_set_init(struct role_set *set, const struct catalog_view *v, uint32_t role,
                    enum role_reach reach)
 {
@@ -63,8 +71,8 @@ void role_set_init(struct role_set *set, const struct catalog_view *v, uint32_t 
     for (uint32_t i = 0; i < role_set_count(set); i++) {
         uint32_t member = role_set_at(set, i);
         const struct cat_role *attributes = role_attributes(v, member);
-        if (reach == ROLE_ANY_CHAIN || !attributes->no_inherit)
-            for (uint32_t k = 0; k < attributes->n_memberships; k++)
+        for (uint32_t k = 0; k < attributes->n_memberships; k++)
+            if (is_followed(attributes, &attributes->memberships[k], reach))
                 add_once(set, attributes->memberships[k].role);
         if (database && database->owner == member)
             add_once(set, ROLE_DATABASE_OWNER);
@@ -91,6 +99,11 @@ bool role_reaches(const struct catalog_view *v, uint32_t member, uint32_t role,
 bool role_is_member(const struct catalog_view *v, uint32_t member, uint32_t role)
 {
     return role_is_superuser(v, member) || role_reaches(v, member, role, ROLE_ANY_CHAIN);
+}
+
+bool role_may_become(const struct catalog_view *v, uint32_t member, uint32_t role)
+{
+    return role_is_superuser(v, member) || role_reaches(v, member, role, ROLE_SETTABLE);
 }
 
 bool role_acts_as(const struct catalog_view *v, uint32_t member, uint32_t role)

@@ -4,12 +4,12 @@
  * others) therefore never change and can be compiled in. The owner of a database is implicitly a
  * member of pg_database_owner in that database. This membership is not stored.
  *
- * As in PostgreSQL 15, two relations are derived from the lists:
+ * Three relations are derived from the lists:
  *
- * - A role *is a member of* another if any chain of memberships leads to it. It may then SET ROLE
- *   to that role.
- * - A role *acts as* another if a chain of roles with INHERIT leads to it. It then has that role's
- *   privileges and counts as the owner of its objects.
+ * - A role *is a member of* another if any chain of memberships leads to it.
+ * - A role *may become* another if such a chain has no membership WITH SET FALSE.
+ * - A role *acts as* another if a chain of inherited memberships leads to it. It then has that
+ *   role's privileges and counts as the owner of its objects.
  *
  * A superuser is a member of every role and acts as every role. An OID that is not a role has only
  * the privileges of PUBLIC.
@@ -41,7 +41,7 @@ static inline bool role_is_superuser(const struct catalog_view *v, uint32_t role
 struct role_set {
     struct buf oids;
 };
-enum role_reach { ROLE_INHERITED, ROLE_ANY_CHAIN };
+enum role_reach { ROLE_INHERITED, ROLE_ANY_CHAIN, ROLE_SETTABLE };
 void role_set_init(struct role_set *set, const struct catalog_view *v, uint32_t role,
                    enum role_reach reach);
 void role_set_done(struct role_set *set);
@@ -55,6 +55,8 @@ bool role_reaches(const struct catalog_view *v, uint32_t member, uint32_t role,
                   enum role_reach reach);
 /* Returns true if `member` is a superuser or a direct or indirect member of `role`. */
 bool role_is_member(const struct catalog_view *v, uint32_t member, uint32_t role);
+/* Returns true if `member` may SET ROLE to `role`, and make it the owner of objects. */
+bool role_may_become(const struct catalog_view *v, uint32_t member, uint32_t role);
 /* Returns true if `member` is a superuser or has the privileges of `role` through INHERIT. */
 bool role_acts_as(const struct catalog_view *v, uint32_t member, uint32_t role);
 /* Returns true if `member` may grant `role` to other roles. */

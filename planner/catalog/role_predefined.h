@@ -27,6 +27,9 @@ enum {
 struct cat_membership {
     uint32_t role, grantor;
     bool admin; /* True if granted WITH ADMIN OPTION. */
+    /* WITH INHERIT TRUE and FALSE. If neither is set, the member's INHERIT attribute decides. */
+    bool always_inherits, never_inherits;
+    bool forbids_set; /* WITH SET FALSE. */
 };
 
 /* These functions return a predefined role by OID, by name and by position, or NULL if there is no

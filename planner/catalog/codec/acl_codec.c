@@ -69,6 +69,9 @@ static Cairn__CatRole *role_out(const struct cat_role *role, struct arena *arena
         m->role = role->memberships[i].role;
         m->grantor = role->memberships[i].grantor;
         m->admin = role->memberships[i].admin;
+        m->always_inherits = role->memberships[i].always_inherits;
+        m->never_inherits = role->memberships[i].never_inherits;
+        m->forbids_set = role->memberships[i].forbids_set;
     }
     return out;
 }
@@ -92,7 +95,8 @@ static struct cat_role *role_in(const Cairn__CatRole *stored, struct arena *aren
     role->memberships = arena_array(arena, struct cat_membership, role->n_memberships + 1);
     for (uint32_t i = 0; i < role->n_memberships; i++) {
         const Cairn__CatMembership *m = stored->memberships[i];
-        role->memberships[i] = (struct cat_membership){m->role, m->grantor, m->admin};
+        role->memberships[i] = (struct cat_membership){
+            m->role, m->grantor, m->admin, m->always_inherits, m->never_inherits, m->forbids_set};
     }
     return role;
 }

@@ -22,7 +22,7 @@ static size_t cut_suffix(const char *text, size_t len, const char *suffix)
 }
 
 /* Of pg_has_role; USAGE is as elsewhere. */
-enum { ASKS_MEMBER = ACL_CREATE, ASKS_ROLE = ASKS_MEMBER | ACL_USAGE };
+enum { ASKS_MEMBER = ACL_CREATE, ASKS_SET = ACL_SELECT, ASKS_ROLE = ASKS_MEMBER | ACL_USAGE };
 
 /* "select, insert with grant option". */
 static int read_privileges(const char *text, uint32_t known, bool of_role, uint32_t *asked,
@@ -43,6 +43,8 @@ static int read_privileges(const char *text, uint32_t known, bool of_role, uint3
         if (of_role)
             one =
                 bare == 6 && strncasecmp(word, "member", bare) == 0 ? ASKS_MEMBER : one & ACL_USAGE;
+        if (of_role && bare == 3 && strncasecmp(word, "set", bare) == 0)
+            one = ASKS_SET;
         bool is_leftover =
             (known & ACL_TRIGGER) && bare == 4 && strncasecmp(word, "rule", bare) == 0;
         if (!one && !is_leftover)
@@ -171,6 +173,7 @@ static int answer_member(struct host_answer *a, const struct func_info *f, struc
         return err->code;
     answer_bool(a, ((asked >> ACL_OPTION) && role_is_admin(a->view, member, role)) ||
                        ((asked & ASKS_MEMBER) && role_is_member(a->view, member, role)) ||
+                       ((asked & ASKS_SET) && role_may_become(a->view, member, role)) ||
                        ((asked & ACL_USAGE) && role_acts_as(a->view, member, role)));
     return 0;
 }

@@ -87,7 +87,7 @@ static int set_owner(struct ddl *d, struct cat_object *database, const char *nam
         return 0;
     if (ddl_role(d, &spec, &database->owner, err))
         return err->code;
-    return session_require(d->s, role_is_member(d->view, d->s->role_oid, database->owner), err,
+    return session_require(d->s, role_may_become(d->view, d->s->role_oid, database->owner), err,
                            "must be member of role \"%s\"", name);
 }
 

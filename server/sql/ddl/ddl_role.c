@@ -3,13 +3,16 @@
 
 #include "server/sql/ddl/common/ddl_access.h"
 #include "server/sql/login/login.h"
+#include "storage/kv_cluster_version.h"
 
 /* ---- membership ---- */
 
+enum membership_option { OPTION_KEPT, OPTION_OFF, OPTION_ON };
+
 struct membership_change {
     uint32_t role, grantor;
-    /* `grants` is false for REVOKE. With `admin` set, a REVOKE removes only the admin option. */
-    bool grants, admin;
+    bool grants; /* False for REVOKE, which keeps the membership if it names an option. */
+    enum membership_option admin, inherit, set;
 };
 
 static int check_grantable(struct ddl *d, const struct membership_change *c, struct err *err)
@@ -37,12 +40,27 @@ static struct cat_membership *find_membership(const struct cat_role *member, uin
     return NULL;
 }
 
+/* Returns true if an option of `m` has changed. */
+static bool change_options(struct cat_membership *m, const struct membership_change *c)
+{
+    struct cat_membership before = *m;
+    if (c->admin)
+        m->admin = c->admin == OPTION_ON;
+    if (c->inherit) {
+        m->always_inherits = c->inherit == OPTION_ON;
+        m->never_inherits = c->inherit == OPTION_OFF;
+    }
+    if (c->set)
+        m->forbids_set = c->set == OPTION_OFF;
+    return memcmp(m, &before, sizeof before) != 0;
+}
+
 static void change_list(struct cat_object *member, const struct membership_change *c)
 {
     struct cat_role *r = member->role;
     struct cat_membership *known = find_membership(r, c->role);
-    if (known && (c->grants || c->admin)) {
-        known->admin = c->grants;
+    if (known && (c->grants || c->admin || c->inherit || c->set)) {
+        change_options(known, c);
         known->grantor = c->grants ? c->grantor : known->grantor;
     } else if (known) {
         *known = r->memberships[--r->n_memberships];
@@ -51,7 +69,8 @@ static void change_list(struct cat_object *member, const struct membership_chang
             arena_array(member->arena, struct cat_membership, r->n_memberships + 1);
         for (uint32_t i = 0; i < r->n_memberships; i++)
             all[i] = r->memberships[i];
-        all[r->n_memberships++] = (struct cat_membership){c->role, c->grantor, c->admin};
+        all[r->n_memberships] = (struct cat_membership){c->role, c->grantor};
+        change_options(&all[r->n_memberships++], c);
         r->memberships = all;
     }
 }
@@ -87,7 +106,8 @@ static int change_member(struct ddl *d, const struct membership_change *c, uint3
         return session_unsupported(err, "changing the roles that a predefined role is a member of");
     const struct cat_membership *known = find_membership(member->role, c->role);
     const char *name = role_name(d->view, c->role);
-    if (c->grants && known && (known->admin || !c->admin)) {
+    struct cat_membership trial = known ? *known : (struct cat_membership){0};
+    if (c->grants && known && !change_options(&trial, c)) {
         session_notice(d->s, "NOTICE", ERR_OK, "role \"%s\" is already a member of role \"%s\"",
                        member->name, name);
         return 0;
@@ -116,9 +136,30 @@ static int change_members(struct ddl *d, const struct membership_change *c,
     return 0;
 }
 
+static int read_membership_options(struct ddl *d, const struct ast_list *options,
+                                   struct membership_change *c, struct err *err)
+{
+    for (uint32_t i = 0; i < ast_count(options); i++) {
+        const struct ast_def_elem *e = ast_to(def_elem, options->items[i]);
+        enum membership_option *option = strcmp(e->name, "admin") == 0     ? &c->admin
+                                         : strcmp(e->name, "inherit") == 0 ? &c->inherit
+                                         : strcmp(e->name, "set") == 0     ? &c->set
+                                                                           : NULL;
+        if (!option)
+            return err_set(err, ERR_SYNTAX_ERROR, "unrecognized role option \"%s\"", e->name);
+        *option = ast_to(a_const, e->arg)->ival ? OPTION_ON : OPTION_OFF;
+    }
+    if (!c->inherit && c->set != OPTION_OFF)
+        return 0;
+    return kv_level_known(d->task, d->s->node->kv, KV_LEVEL_LIVE_DATA,
+                          "set the INHERIT or SET option of a membership", err);
+}
+
 int ddl_grant_role(struct ddl *d, const struct ast_grant_role_stmt *stmt, struct err *err)
 {
-    struct membership_change c = {0, d->s->role_oid, stmt->is_grant, stmt->admin_option};
+    struct membership_change c = {0, d->s->role_oid, stmt->is_grant};
+    if (read_membership_options(d, stmt->options, &c, err))
+        return err->code;
     if (stmt->is_grant && stmt->grantor && ddl_role(d, stmt->grantor, &c.grantor, err))
         return err->code;
     for (uint32_t i = 0; i < ast_count(stmt->granted); i++) {
@@ -144,7 +185,8 @@ static int apply_memberships(struct ddl *d, uint32_t oid, const struct ast_list 
         const struct ast_list *roles =
             ast_is(node_list, e->arg) ? ast_to(node_list, e->arg)->items : NULL;
         struct membership_change c = {oid, d->s->role_oid, e->action != AST_DEF_DROP,
-                                      strcmp(e->name, "adminmembers") == 0};
+                                      strcmp(e->name, "adminmembers") == 0 ? OPTION_ON
+                                                                           : OPTION_KEPT};
         if (strcmp(e->name, "addroleto") != 0) {
             rc = change_members(d, &c, roles, err);
             continue;

@@ -31,7 +31,7 @@ static int read_role(struct ddl *d, const struct ast_variable_set_stmt *set, con
     const struct cat_object *role = catalog_view_named(d->view, CLASS_ROLE, 0, *value);
     if (!role)
         session_notice(d->s, "NOTICE", ERR_UNDEFINED_OBJECT, "role \"%s\" does not exist", *value);
-    else if (!role_is_member(d->view, d->s->session_role_oid, role->oid))
+    else if (!role_may_become(d->view, d->s->session_role_oid, role->oid))
         session_notice(d->s, "NOTICE", ERR_INSUFFICIENT_PRIVILEGE,
                        "permission will be denied to set role \"%s\"", *value);
     return 0;

@@ -65,7 +65,7 @@ int session_role_set(struct session *s, const char *name, bool of_session, bool 
     uint32_t oid = role ? role->oid : 0;
     bool may = !role || (of_session ? oid == s->who.login_role_oid ||
                                           role_is_superuser(v, s->who.login_role_oid)
-                                    : role_is_member(v, s->session_role_oid, oid));
+                                    : role_may_become(v, s->session_role_oid, oid));
     if (session_require(s, may, err, "permission denied to set %s \"%s\"",
                         of_session ? "session authorization" : "role", role ? role->name : ""))
         return err->code;

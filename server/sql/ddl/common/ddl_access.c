@@ -160,7 +160,7 @@ int ddl_act_as_owner(struct ddl *d, const struct cat_object *table, struct err *
 int ddl_need_member(struct ddl *d, uint32_t role, struct err *err)
 {
     const char *name = role_name(d->view, role);
-    return session_require(d->s, role_is_member(d->view, d->s->role_oid, role), err,
+    return session_require(d->s, role_may_become(d->view, d->s->role_oid, role), err,
                            "must be member of role \"%s\"", name ? name : "");
 }
 

@@ -609,8 +609,10 @@ int ddl_alter_default_privileges(struct ddl *d,
     for (uint32_t i = 0; !i || i < ast_count(roles); i++) {
         uint32_t role = d->s->role_oid, schema = 0;
         if ((roles && ddl_role(d, ast_to(role_spec, roles->items[i]), &role, err)) ||
-            session_require(d->s, role_is_member(d->view, d->s->role_oid, role), err,
-                            "must be member of role \"%s\"", role_name(d->view, role)))
+            session_require(d->s,
+                            role_may_become(d->view, d->s->role_oid, role) ||
+                                role_acts_as(d->view, d->s->role_oid, role),
+                            err, "must be member of role \"%s\"", role_name(d->view, role)))
             return err->code;
         for (uint32_t k = 0; !k || k < ast_count(schemas); k++)
             if ((schemas && find_schema(d, ast_string_at(schemas, k), &schema, err)) ||
