@@ -5,6 +5,7 @@
 
 #include "base/buf.h"
 #include "parser/parser.h"
+#include "parser/sql_json.h"
 
 struct part {
     const char *text;
@@ -658,7 +659,7 @@ static void print_call_args(struct printer *p, const struct ast_func_call *c)
             print_text(p, ", ");
         if (c->variadic && i + 1 == c->args->count)
             print_text(p, "VARIADIC ");
-        print_child(p, c->args->items[i]);
+        (c->clauses ? print_json_operand : print_child)(p, c->args->items[i]);
     }
     if (c->order_by && !c->within_group) {
         print_text(p, " ORDER BY ");
@@ -675,10 +676,13 @@ static void print_func_call(struct printer *p, const void *node)
     const char *name = ast_string_at(c->name, 0);
     if (c->name->count == 1 && (strcmp(name, "rollup") == 0 || strcmp(name, "cube") == 0))
         print_text(p, quote_with(p->arena, name, '"', "", false)); /* bare, GROUP BY takes it */
+    else if (c->form == AST_FORM_JSON && (c->clauses || c->name->count == 1))
+        print_text(p, sql_json_title(sql_json_called(c)));
     else
         print_dotted(p, c->name);
     print_text(p, "(");
     print_call_args(p, c);
+    print_list(p, c->clauses, "");
     print_text(p, ")");
     if (c->within_group) {
         print_text(p, " WITHIN GROUP (ORDER BY ");

@@ -54,6 +54,7 @@ static bool is_obvious(const struct ast_node *node, const struct ast_node *paren
     case AST_a_expr:
         return is_obvious_operation(ast_to(a_expr, node), parent);
     case AST_sub_link:
+    case AST_json_test:
     case AST_null_test:
     case AST_boolean_test:
         return ast_is(bool_expr, parent);

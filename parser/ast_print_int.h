@@ -50,6 +50,11 @@ void print_keys(struct printer *p, const struct ast_list *keys);
 bool print_xml_form(struct printer *p, const struct ast_func_call *c); /* false: it is none */
 void print_xml_table(struct printer *p, const void *node);
 void print_xml_column(struct printer *p, const void *node);
+void print_json_clause(struct printer *p, const void *node);
+void print_json_argument(struct printer *p, const void *node);
+void print_json_column(struct printer *p, const void *node);
+void print_json_test(struct printer *p, const void *node);
+void print_json_operand(struct printer *p, const void *node);
 
 print_fn *print_query_fn(enum ast_tag tag);
 print_fn *print_table_fn(enum ast_tag tag);

@@ -95,6 +95,9 @@ static int refine_code(struct filter *filter, int code)
     case TK_WITH:
         next = peek_code(filter, 0);
         return next == TK_TIME || next == TK_ORDINALITY ? TK_WITH_LA : code;
+    case TK_WITHOUT:
+        return peek_code(filter, 0) == TK_TIME && peek_code(filter, 1) == TK_ZONE ? TK_WITHOUT_LA
+                                                                                  : code;
     case TK_IF:
         next = peek_code(filter, 0);
         return next == TK_EXISTS || (next == TK_NOT && peek_code(filter, 1) == TK_EXISTS) ? TK_IF_LA

@@ -2,8 +2,8 @@
  *
  * A word that means two things is told apart by the token after it and given a token of its own:
  * NOT before BETWEEN, IN, LIKE, ILIKE, SIMILAR (NOT_LA); NULLS before FIRST, LAST (NULLS_LA); WITH
- * before TIME, ORDINALITY (WITH_LA); IF before EXISTS or NOT EXISTS (IF_LA: the one place that
- * looks two tokens ahead, where PostgreSQL doubles every production instead). U& literals are
+ * before TIME, ORDINALITY (WITH_LA); WITHOUT before TIME ZONE (WITHOUT_LA); IF before EXISTS or NOT
+ * EXISTS (IF_LA, where PostgreSQL doubles every production instead). U& literals are
  * joined with their UESCAPE. A statement that Cairn does not have becomes one UNSUPPORTED token up
  * to its semicolon.
  *

@@ -27,6 +27,7 @@
 #include "base/runtime/compute.h"
 #include "base/mem.h"
 #include "parser/build_int.h"
+#include "parser/build_json_int.h"
 #include "parser/build_xml_int.h"
 #define YYNOERRORRECOVERY 1
 #define parse_grammar_ENGINEALWAYSONSTACK 1
@@ -52,8 +53,8 @@
 %nonassoc LT GT EQ LESS_EQUALS GREATER_EQUALS NOT_EQUALS.
 %nonassoc BETWEEN IN LIKE ILIKE SIMILAR NOT_LA.
 %nonassoc ESCAPE.
-%nonassoc UNBOUNDED.
-%nonassoc IDENT PARTITION RANGE ROWS GROUPS PRECEDING FOLLOWING CUBE ROLLUP.
+%nonassoc UNBOUNDED NESTED.
+%nonassoc IDENT PARTITION RANGE ROWS GROUPS PRECEDING FOLLOWING CUBE ROLLUP KEYS OBJECT SCALAR VALUE WITH WITHOUT PATH.
 %left OP OPERATOR.
 %left PLUS MINUS.
 %left STAR SLASH PERCENT.
@@ -213,7 +214,8 @@ select_no_parens(A) ::= with_clause(W) select_clause(B) opt_sort_clause(C) selec
     A = build_select_options(ps, B, C, E, &D, W); }
 %type select_clause {struct ast_select_stmt *}
 select_clause(A) ::= simple_select(B). { A = B; }
-select_clause(A) ::= select_with_parens(B). { A = B; }
+/* The precedence makes f((SELECT ...) ORDER BY x) the call of an aggregate, and not JSON_ARRAY of a query. */
+select_clause(A) ::= select_with_parens(B). [SET] { A = B; }
 
 %type simple_select {struct ast_select_stmt *}
 simple_select(A) ::= SELECT(S) opt_all_clause opt_target_list(T) into_clause(I) from_clause(F) where_clause(W)
@@ -549,6 +551,7 @@ xmltable_column_el(A) ::= xmltable_column(C). { A = C; }
 %type xmltable_column {struct ast_xml_column *}
 xmltable_column(A) ::= col_id(N) type_name(T). { A = NEW(xml_column, N); A->name = N.text; A->type = T; }
 xmltable_column(A) ::= xmltable_column(C) IDENT(W) b_expr(V). { A = C; build_xml_option(ps, A, W.text, V); }
+xmltable_column(A) ::= xmltable_column(C) PATH(W) b_expr(V). { A = C; build_xml_option(ps, A, W.text, V); }
 xmltable_column(A) ::= xmltable_column(C) DEFAULT b_expr(V). { A = C; build_xml_option(ps, A, NULL, V); }
 xmltable_column(A) ::= xmltable_column(C) NOT NULL. { A = C; A->not_null = true; }
 xmltable_column(A) ::= xmltable_column(C) NULL. { A = C; }
@@ -661,7 +664,7 @@ const_datetime(A) ::= TIME(B) opt_timezone(Z). { A = build_system_type(ps, B.sta
 %type const_interval {struct ast_type_name *}
 const_interval(A) ::= INTERVAL(B). { A = build_system_type(ps, B.start, "interval", NULL); }
 opt_timezone(A) ::= WITH_LA(B) TIME ZONE. { A = B; A.value = 1; }
-opt_timezone(A) ::= WITHOUT TIME ZONE. { A = TOKEN_NONE; }
+opt_timezone(A) ::= WITHOUT_LA TIME ZONE. { A = TOKEN_NONE; }
 opt_timezone(A) ::= . { A = TOKEN_NONE; }
 /* Masks are PostgreSQL's: 1 << field, with MONTH 1, YEAR 2, DAY 3, HOUR 10, MINUTE 11, SECOND 12. */
 %type opt_interval {struct ast_list *}
@@ -1170,6 +1173,125 @@ sconst(A) ::= SCONST(B). { A = B; }
 signed_iconst(A) ::= iconst(B). { A = B; }
 signed_iconst(A) ::= PLUS iconst(B). { A = B; }
 signed_iconst(A) ::= MINUS iconst(B). { A = B; A.value = -B.value; }
+
+/* ==== SQL/JSON ==== */
+
+/* Unlike in PostgreSQL, the names of these functions are no keywords, because users' functions may have them. Any call
+ * can have the clauses here, and build_json_call rejects those that its name does not allow. */
+func_application(A) ::= func_name(N) LPAREN func_arg_list(L) opt_sort_clause(S) json_clauses(C) RPAREN. {
+    A = build_json_call(ps, N, L, S, C); }
+func_application(A) ::= func_name(N) LPAREN json_arguments(L) opt_sort_clause(S) json_clauses(C) RPAREN. {
+    A = build_json_call(ps, N, L, S, C); }
+func_application(A) ::= func_name(N) LPAREN json_arguments(L) opt_sort_clause(S) RPAREN. { A = build_json_call(ps, N, L, S, NULL); }
+func_application(A) ::= func_name(N) LPAREN json_returning(C) RPAREN. { A = build_json_call(ps, N, NULL, NULL, C); }
+func_application(A) ::= func_name(N) LPAREN select_no_parens(Q) RPAREN. { A = build_json_call(ps, N, LIST1(Q), NULL, NULL); }
+func_application(A) ::= func_name(N) LPAREN select_no_parens(Q) json_returning(C) RPAREN. {
+    A = build_json_call(ps, N, LIST1(Q), NULL, C); }
+
+/* A list with at least one argument that an ordinary call cannot have. */
+%type json_arguments {struct ast_list *}
+json_arguments(A) ::= json_argument(B). { A = LIST1(B); }
+json_arguments(A) ::= func_arg_list(L) COMMA json_argument(B). { A = ADD(L, B); }
+json_arguments(A) ::= json_arguments(L) COMMA json_argument(B). { A = ADD(L, B); }
+json_arguments(A) ::= json_arguments(L) COMMA a_expr(B). { A = ADD(L, B); }
+%type json_argument {struct ast_json_argument *}
+json_argument(A) ::= a_expr(V) json_format(F). { A = NEW(json_argument, V); A->value = V; A->format = F; A->node.at = F->node.start; }
+json_argument(A) ::= a_expr(K) COLON(T) json_value_expr(V). { A = V; A->key = K; A->node.start = K->start; A->node.at = T.start; }
+json_argument(A) ::= a_expr(K) VALUE(T) json_value_expr(V). { A = V; A->key = K; A->node.start = K->start; A->node.at = T.start; }
+%type json_value_expr {struct ast_json_argument *}
+json_value_expr(A) ::= a_expr(V). { A = NEW(json_argument, V); A->value = V; }
+json_value_expr(A) ::= a_expr(V) json_format(F). { A = NEW(json_argument, V); A->value = V; A->format = F; }
+%type json_variables {struct ast_list *}
+json_variables(A) ::= json_value_expr(V) AS col_label(N). { V->name = N.text; A = LIST1(V); }
+json_variables(A) ::= json_variables(L) COMMA json_value_expr(V) AS col_label(N). { V->name = N.text; A = ADD(L, V); }
+
+%type json_clauses {struct ast_list *}
+json_clauses(A) ::= json_clause(C). { A = LIST1(C); }
+json_clauses(A) ::= json_returning(C). { A = C; }
+json_clauses(A) ::= json_clauses(L) json_clause(C). { A = ADD(L, C); }
+json_clauses(A) ::= json_clauses(L) json_returning(C). { A = ADD(L, C->items[0]); if (C->count > 1) A = ADD(A, C->items[1]); }
+%type json_returning {struct ast_list *}
+json_returning(A) ::= json_returning_type(T). { A = LIST1(T); }
+json_returning(A) ::= json_returning_type(T) json_format(F). { A = LIST2(T, F); }
+%type json_returning_type {struct ast_json_clause *}
+json_returning_type(A) ::= RETURNING(B) type_name(T). { A = build_json_clause(ps, B, AST_JSON_RETURNING, 0); A->type = T; }
+%type json_format {struct ast_json_clause *}
+json_format(A) ::= FORMAT(B) JSON. { A = build_json_clause(ps, B, AST_JSON_FORMAT, 0); }
+json_format(A) ::= FORMAT(B) JSON ENCODING name(E). { A = build_json_encoding(ps, B, E); }
+%type json_clause {struct ast_json_clause *}
+json_clause(A) ::= json_path_name(B). { A = B; }
+json_clause(A) ::= PASSING(B) json_variables(L). { A = build_json_clause(ps, B, AST_JSON_PASSING, 0); A->items = L; }
+json_clause(A) ::= json_behavior(B) ON NULL. { A = B; A->kind = AST_JSON_ON_NULL; }
+json_clause(A) ::= ABSENT(B) ON NULL. { A = build_json_clause(ps, B, AST_JSON_ON_NULL, AST_JSON_ABSENT); }
+json_clause(A) ::= json_uniqueness(B). { A = build_json_clause(ps, B, AST_JSON_UNIQUE, B.value); }
+json_clause(A) ::= json_table_columns(B). { A = B; }
+json_clause(A) ::= json_result_clause(B). { A = B; }
+%type json_path_name {struct ast_json_clause *}
+json_path_name(A) ::= AS(B) name(N). { A = build_json_clause(ps, B, AST_JSON_AS, 0); A->text = N.text; }
+%type json_result_clause {struct ast_json_clause *}
+json_result_clause(A) ::= json_wrapper(B) WRAPPER. { A = build_json_clause(ps, B, AST_JSON_WRAPPER, B.value); }
+json_result_clause(A) ::= json_wrapper(B) ARRAY WRAPPER. { A = build_json_clause(ps, B, AST_JSON_WRAPPER, B.value); }
+json_result_clause(A) ::= json_quotes(B). { A = build_json_clause(ps, B, AST_JSON_QUOTES, B.value); }
+json_result_clause(A) ::= json_quotes(B) ON SCALAR STRING. { A = build_json_clause(ps, B, AST_JSON_QUOTES, B.value); }
+json_result_clause(A) ::= json_behavior(B) ON EMPTY. { A = B; A->kind = AST_JSON_ON_EMPTY; }
+json_result_clause(A) ::= json_behavior(B) ON ERROR. { A = B; }
+%type json_behavior {struct ast_json_clause *}
+json_behavior(A) ::= DEFAULT(B) a_expr(V). { A = build_json_clause(ps, B, AST_JSON_ON_ERROR, AST_JSON_DEFAULT); A->value = V; }
+json_behavior(A) ::= json_behavior_type(B). { A = build_json_clause(ps, B, AST_JSON_ON_ERROR, B.value); }
+json_behavior_type(A) ::= ERROR(B). { A = B; A.value = AST_JSON_ERROR; }
+json_behavior_type(A) ::= NULL(B). { A = B; A.value = AST_JSON_NULL; }
+json_behavior_type(A) ::= TRUE(B). { A = B; A.value = AST_JSON_TRUE; }
+json_behavior_type(A) ::= FALSE(B). { A = B; A.value = AST_JSON_FALSE; }
+json_behavior_type(A) ::= UNKNOWN(B). { A = B; A.value = AST_JSON_UNKNOWN; }
+json_behavior_type(A) ::= EMPTY(B). { A = B; A.value = AST_JSON_EMPTY_ARRAY; }
+json_behavior_type(A) ::= EMPTY(B) ARRAY. { A = B; A.value = AST_JSON_EMPTY_ARRAY; }
+json_behavior_type(A) ::= EMPTY(B) OBJECT. { A = B; A.value = AST_JSON_EMPTY_OBJECT; }
+json_wrapper(A) ::= WITHOUT(B). { A = B; A.value = AST_JSON_WITHOUT; }
+json_wrapper(A) ::= WITH(B). { A = B; A.value = AST_JSON_WITH; }
+json_wrapper(A) ::= WITH(B) UNCONDITIONAL. { A = B; A.value = AST_JSON_WITH; }
+json_wrapper(A) ::= WITH(B) CONDITIONAL. { A = B; A.value = AST_JSON_CONDITIONAL; }
+json_quotes(A) ::= KEEP(B) QUOTES. { A = B; A.value = AST_JSON_KEEP; }
+json_quotes(A) ::= OMIT(B) QUOTES. { A = B; A.value = AST_JSON_OMIT; }
+json_uniqueness(A) ::= WITH(B) UNIQUE KEYS. { A = B; A.value = AST_JSON_WITH; }
+json_uniqueness(A) ::= WITH(B) UNIQUE. [UNBOUNDED] { A = B; A.value = AST_JSON_WITH; }
+json_uniqueness(A) ::= WITHOUT(B) UNIQUE KEYS. { A = B; A.value = AST_JSON_WITHOUT; }
+json_uniqueness(A) ::= WITHOUT(B) UNIQUE. [UNBOUNDED] { A = B; A.value = AST_JSON_WITHOUT; }
+
+%type json_table_columns {struct ast_json_clause *}
+json_table_columns(A) ::= COLUMNS(B) LPAREN json_table_column_list(L) RPAREN. {
+    A = build_json_clause(ps, B, AST_JSON_COLUMNS, 0); A->items = L; }
+%type json_table_column_list {struct ast_list *}
+json_table_column_list(A) ::= json_table_column(C). { A = LIST1(C); }
+json_table_column_list(A) ::= json_table_column_list(L) COMMA json_table_column(C). { A = ADD(L, C); }
+%type json_table_column {struct ast_json_column *}
+json_table_column(A) ::= col_id(N) FOR ORDINALITY. { A = build_json_column(ps, N, NULL, NULL); }
+json_table_column(A) ::= col_id(N) type_name(T) json_column_clauses(C). { A = build_json_column(ps, N, T, C); }
+json_table_column(A) ::= json_nested(P) json_table_columns(C). { A = NEW(json_column, P); A->nested_path = P.text; A->clauses = LIST1(C); }
+json_table_column(A) ::= json_nested(P) json_path_name(N) json_table_columns(C). {
+    A = NEW(json_column, P); A->nested_path = P.text; A->clauses = LIST2(N, C); }
+json_nested(A) ::= NESTED(B) sconst(P). { A = B; A.text = P.text; }
+json_nested(A) ::= NESTED(B) PATH sconst(P). { A = B; A.text = P.text; }
+%type json_column_clauses {struct ast_list *}
+json_column_clauses(A) ::= . { A = NULL; }
+json_column_clauses(A) ::= json_column_clauses(L) json_column_clause(C). { A = ADD(L, C); }
+%type json_column_clause {struct ast_json_clause *}
+json_column_clause(A) ::= EXISTS(B). { A = build_json_clause(ps, B, AST_JSON_EXISTS, 0); }
+json_column_clause(A) ::= json_format(B). { A = B; }
+json_column_clause(A) ::= PATH(B) sconst(P). { A = build_json_clause(ps, B, AST_JSON_PATH, 0); A->text = P.text; }
+json_column_clause(A) ::= json_result_clause(B). { A = B; }
+
+a_expr(A) ::= a_expr(B) IS json_predicate(T). [IS] { T->arg = B; A = &T->node; A->start = A->at = B->start; }
+a_expr(A) ::= a_expr(B) IS(O) NOT json_predicate(T). [IS] {
+    T->arg = B; T->node.start = T->node.at = B->start; A = build_not(ps, O, &T->node); A->start = B->start; }
+%type json_predicate {struct ast_json_test *}
+json_predicate(A) ::= json_predicate_type(T). [UNBOUNDED] { A = NEW(json_test, T); A->kind = T.value; }
+json_predicate(A) ::= json_predicate_type(T) json_uniqueness(U). {
+    A = NEW(json_test, T); A->kind = T.value; A->has_unique_keys = U.value == AST_JSON_WITH; }
+json_predicate_type(A) ::= JSON(B). [UNBOUNDED] { A = B; A.value = AST_JSON_UNSPECIFIED; }
+json_predicate_type(A) ::= JSON(B) VALUE. { A = B; A.value = AST_JSON_UNSPECIFIED; }
+json_predicate_type(A) ::= JSON(B) SCALAR. { A = B; A.value = AST_JSON_SCALAR; }
+json_predicate_type(A) ::= JSON(B) ARRAY. { A = B; A.value = AST_JSON_ARRAY; }
+json_predicate_type(A) ::= JSON(B) OBJECT. { A = B; A.value = AST_JSON_OBJECT; }
 
 /* ==== names ==== */
 

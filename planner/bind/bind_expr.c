@@ -6,6 +6,7 @@
 #include "base/runtime/compute.h"
 #include "planner/bind/bind_extension.h"
 #include "planner/bind/bind_routine.h"
+#include "planner/bind/bind_sql_json.h"
 #include "planner/bind/bind_trace.h"
 #include "planner/bind/bind_type.h"
 #include "planner/bind/bind_value.h"
@@ -870,6 +871,8 @@ static int bind_column(struct binder *b, struct scope *s, const struct ast_colum
 static int bind_call_or_casts(struct binder *b, struct scope *s, const struct ast_node *node,
                               struct expr **out, struct err *err)
 {
+    if (sql_json_called(ast_to(func_call, node)))
+        return bind_sql_json_call(b, s, ast_to(func_call, node), out, err);
     const char *outer = b->casts;
     const struct ast_node *enclosed = stored_tree_enclosed(node, &b->casts);
     int rc = enclosed == node ? bind_call(b, s, ast_to(func_call, node), out, err)
@@ -898,6 +901,10 @@ static int bind_node(struct binder *b, struct scope *s, const struct ast_node *n
         return bind_boolean_test(b, s, ast_to(boolean_test, node), out, err);
     case AST_func_call:
         return bind_call_or_casts(b, s, node, out, err);
+    case AST_json_argument:
+        return bind_sql_json_value(b, s, node, out, err);
+    case AST_json_test:
+        return bind_sql_json_test(b, s, ast_to(json_test, node), out, err);
     case AST_type_cast:
         return bind_cast(b, s, ast_to(type_cast, node), out, err);
     case AST_collate_clause:

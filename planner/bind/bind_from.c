@@ -6,6 +6,7 @@
 #include "planner/bind/bind_access.h"
 #include "planner/bind/bind_routine.h"
 #include "planner/bind/bind_sample.h"
+#include "planner/bind/bind_sql_json.h"
 #include "planner/bind/bind_table.h"
 #include "planner/bind/bind_xml.h"
 #include "planner/bind/binder.h"
@@ -298,6 +299,18 @@ static int refuse_definitions(struct err *err)
                    "a column definition list for several functions is not supported");
 }
 
+static int bind_json_table_rel(struct binder *b, struct scope *s,
+                               const struct ast_range_function *f, const struct ast_func_call *call,
+                               struct rel **out, struct err *err)
+{
+    struct query *q;
+    if (bind_json_table(b, s, call, &q, err))
+        return err->code;
+    *out = show_function(b, q, NULL, f->alias ? f->alias->name : "json_table");
+    (*out)->scalar = false;
+    return bind_table_alias(b, *out, f->alias, err);
+}
+
 static int bind_function_rel(struct binder *b, struct scope *s, const struct ast_range_function *f,
                              struct rel **out, struct err *err)
 {
@@ -307,6 +320,10 @@ static int bind_function_rel(struct binder *b, struct scope *s, const struct ast
         return bind_table_alias(b, *out, f->alias, err);
     const struct ast_range_function_item *item =
         ast_to(range_function_item, f->functions->items[0]);
+    const struct ast_func_call *call = ast_to(func_call, item->func);
+    if (ast_is(func_call, call) && sql_json_clause(call->clauses, AST_JSON_COLUMNS) &&
+        !f->ordinality && !f->is_rows_from && !f->column_defs)
+        return bind_json_table_rel(b, s, f, call, out, err);
     const char *name = function_name(f);
     struct query *q = arena_new(b->arena, struct query);
     struct scope inner = {.parent = s, .query = q, .clause = CLAUSE_FROM_FUNCTION};

@@ -27,6 +27,8 @@ void bind_init(struct binder *b, const struct planner_options *options, struct a
                          .bound_rel = UINT32_MAX,
                          .inline_call = bind_inline_call,
                          .call_cast = call_cast,
+                         .bind_expr = bind_expr,
+                         .bind_call = bind_call,
                          .check_domain = bind_domain_constraints};
     struct locale_rules rules = database_locale_of(b->view).rules;
     b->collates = b->has_locale = rules.order || rules.letters;

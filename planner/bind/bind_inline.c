@@ -61,7 +61,7 @@ static int number_params(struct ast_node *node, void *arg)
         node->tag = AST_param_ref;
         ast_to(param_ref, node)->number = at + 1;
     }
-    w->is_simple &= !ast_is(column_ref, node) && !ast_is(sub_link, node) &&
+    w->is_simple &= !ast_is(column_ref, node) && !ast_is(select_stmt, node) &&
                     !(ast_is(param_ref, node) &&
                       ast_to(param_ref, node)->number > w->function->function->n_params);
     return 0;
@@ -125,6 +125,8 @@ static struct expr *bind_body(struct binder *b, const struct ast_node *value,
                              .arena = b->arena,
                              .check_domain = b->check_domain,
                              .call_cast = b->call_cast,
+                             .bind_expr = b->bind_expr,
+                             .bind_call = b->bind_call,
                              .bound_rel = UINT32_MAX,
                              .n_params = call->n_args - 1,
                              .cap_params = call->n_args - 1,

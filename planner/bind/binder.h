@@ -62,6 +62,11 @@ struct binder {
     uint32_t n_names, cap_names;
     struct ast_list *replaced;      /* Pairs of a node and the node that is stored for it. */
     const char *casts, *used_casts; /* See stored_context.h. */
+    /* bind_expr and bind_call, for the files that they call in turn. */
+    int (*bind_expr)(struct binder *b, struct scope *s, const struct ast_node *node,
+                     struct expr **out, struct err *err);
+    int (*bind_call)(struct binder *b, struct scope *s, const struct ast_func_call *call,
+                     struct expr **out, struct err *err);
 };
 
 /* Is this the text that will be stored, not that of a view it reads? What a later reader would take

@@ -177,6 +177,8 @@ static int check_place(struct ast_node *node, void *arg)
         return ++p->n > 1 ? refuse(p, node, "more than once") : 0;
     if (ast_is(sub_link, node))
         return refuse_within(p, ast_to(sub_link, node)->query, "within a subquery");
+    if (ast_is(func_call, node) && ast_to(func_call, node)->form == AST_FORM_JSON)
+        return refuse_within(p, node, "within a subquery");
     if (ast_is(select_stmt, node))
         return check_set(p, ast_to(select_stmt, node));
     if (!ast_is(join_expr, node))

@@ -221,7 +221,7 @@ static enum detail detail_in_call(const struct canonical *c, const struct ast_fu
     const struct func_info *func = find_function(c, call);
     uint32_t at = position_in(call->args, place);
     /* These calls are bound as other expressions, whose conversions are not the call's. */
-    if (call->within_group || strncmp(name_of(call), "_pg_", 4) == 0)
+    if (call->within_group || call->form == AST_FORM_JSON || strncmp(name_of(call), "_pg_", 4) == 0)
         return SHOWS_NOTHING;
     if (func && func->n_args && func->args[at < func->n_args ? at : func->n_args - 1u] == TYPE_ANY)
         return SHOWS_NOTHING;
@@ -250,6 +250,7 @@ static enum detail find_detail(const struct canonical *c, const struct tree_plac
     case AST_func_call:
         return detail_in_call(c, ast_to(func_call, parent), place);
     case AST_type_cast:
+    case AST_json_argument:
     case AST_xml_table:
     case AST_xml_column:
     case AST_range_table_sample:

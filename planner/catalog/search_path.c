@@ -1,6 +1,7 @@
 /* search_path.c: compares the positions of schemas on the search path. */
 #include "planner/catalog/search_path.h"
 
+#include "parser/sql_json.h"
 #include "types/func/builtin_version.h"
 
 /* Returns the number of schemas that precede `schema` on the search path. Returns 0 if it is not
@@ -44,8 +45,8 @@ static bool has_routine(const struct catalog_view *v, uint32_t n_schemas, const 
 
 bool search_path_hides_routine(const struct catalog_view *v, const char *name)
 {
-    bool gives_way = v && builtin_name_is_after_15(name);
-    return has_routine(v, gives_way ? v->n_search_path : search_path_ahead(v), name);
+    bool ranks_last = v && (builtin_name_is_after_15(name) || sql_json_named(name));
+    return has_routine(v, ranks_last ? v->n_search_path : search_path_ahead(v), name);
 }
 
 bool search_path_has_routine(const struct catalog_view *v, const char *name)

@@ -352,7 +352,7 @@ struct retyping {
 
 static int find_subquery(struct ast_node *node, void *found)
 {
-    *(bool *)found |= ast_is(sub_link, node);
+    *(bool *)found |= ast_is(select_stmt, node);
     return 0;
 }
 

@@ -14,6 +14,20 @@ bool path_error_is_soft(int rc)
     return strncmp(err_sqlstate(rc), "22", 2) == 0 && rc != ERR_INVALID_REGULAR_EXPRESSION;
 }
 
+static int add_variable(struct path_search *s, const struct path_node *node, struct jsonb value,
+                        struct path_items *out)
+{
+    struct path_item item = {value};
+    uint32_t at;
+    if (s->variable_types.len && jsonb_kind(value) == JSON_STRING &&
+        jsonb_find(s->variable_types, node->text, node->len, &at)) {
+        struct datum name = jsonb_scalar(jsonb_item(s->variable_types, at));
+        item.time_type =
+            type_by_name((const char *)view_data(&name.u.bytes), name.u.bytes.len)->oid;
+    }
+    return path_items_add(s, out, item);
+}
+
 static int add_value(struct path_search *s, struct path_items *out, struct jsonb value)
 {
     return path_items_add(s, out, (struct path_item){value});
@@ -299,7 +313,7 @@ static int begin_path(struct path_search *s, const struct path_node *node, struc
         if (!s->variables.len)
             return add_value(s, out, (struct jsonb){&truths[PATH_UNKNOWN], 1});
         if (jsonb_find(s->variables, node->text, node->len, &at))
-            return add_value(s, out, jsonb_item(s->variables, at));
+            return add_variable(s, node, jsonb_item(s->variables, at), out);
         return err_set(s->err, ERR_UNDEFINED_OBJECT, "could not find jsonpath variable \"%s\"",
                        node->text);
     default:

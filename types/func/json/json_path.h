@@ -35,6 +35,9 @@ struct path_search {
     struct jsonb root;
     /* A jsonb object with the path variables, or a value of length 0 if there are none. */
     struct jsonb variables;
+    /* A jsonb object with the type name of each variable that is a date or time. It may be
+     * absent. */
+    struct jsonb variable_types;
     /* True if values without a time zone may be compared with values that have one. */
     bool uses_zone;
     const struct type_env *env;
@@ -47,6 +50,10 @@ struct path_search {
     bool lenient;
 };
 
+struct kern_row;
+/* Prepares `s` for the document and the path in the first two arguments of `r`. The call site keeps
+ * the parsed path. Defined in kern_jsonpath.c. */
+int path_search_init(struct path_search *s, struct kern_row *r, struct err *err) MUST_CHECK;
 /* Evaluates the path and stores the resulting items in `out`. On failure, `out` holds the items
  * found before the error. */
 int path_search_run(struct path_search *s, struct path_items *out) MUST_CHECK;

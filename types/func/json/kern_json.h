@@ -28,6 +28,11 @@ int json_add_value(const struct type_env *env, uint32_t type, const struct datum
 /* The same of an array or record, `lines`: each item or field on a line of its own. */
 int json_put_lines(const struct type_env *env, uint32_t type, const struct datum *d, bool lines,
                    struct buf *out, struct err *err) MUST_CHECK;
+struct user_field;
+/* Converts `json` to an array or a composite value, as jsonb_populate_record does for a field. */
+int json_populate_value(const struct type_env *env, const struct user_field *field,
+                        struct jsonb json, struct arena *arena, struct datum *out,
+                        struct err *err) MUST_CHECK;
 /* Arrays and records stand on lines of their own in json_agg. */
 bool json_is_structured(uint32_t type);
 

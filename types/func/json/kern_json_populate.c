@@ -3,6 +3,7 @@
 #include "base/runtime/stack.h"
 #include "types/func/input_error.h"
 #include "types/func/json/json_rows.h"
+#include "types/func/json/kern_json.h"
 #include "types/func/kern_row.h"
 #include "types/type/record.h"
 #include "types/type/scalar/scalar_io.h"
@@ -67,7 +68,7 @@ static int read_value(const struct source *s, const struct user_field *f, const 
 static int refuse_array(const struct user_field *f, struct err *err)
 {
     err_set(err, ERR_INVALID_TEXT_REPRESENTATION, "expected JSON array");
-    return err_hint(err, "See the value of key \"%s\".", f->name);
+    return f->name ? err_hint(err, "See the value of key \"%s\".", f->name) : err->code;
 }
 
 /* Converts a JSON array to an SQL array. If the first element is itself an array, the result has an
@@ -200,6 +201,20 @@ static int read_value(const struct source *s, const struct user_field *f, const 
     if (kind != JSON_STRING && array_element_type(f->type))
         return kind == JSON_ARRAY ? read_array(s, f, json, value, err) : refuse_array(f, err);
     return read_text(s, f, json, value, err);
+}
+
+int json_populate_value(const struct type_env *env, const struct user_field *field,
+                        struct jsonb json, struct arena *arena, struct datum *out, struct err *err)
+{
+    struct source s = {.env = env, .arena = arena, .binary = true};
+    struct datum value = datum_bytes(json.at, json.len);
+    if (jsonb_is_scalar(json))
+        return array_element_type(field->type) ? refuse_array(field, err)
+                                               : refuse_row(jsonb_kind(json), err);
+    if (type_is_user(field->type) && user_type_names(env, &s.names, err))
+        return err->code;
+    *out = datum_null(PHYS_BYTES);
+    return read_value(&s, field, &value, out, err);
 }
 
 /* Sets the result to the row in the first argument, with its fields replaced by the matching

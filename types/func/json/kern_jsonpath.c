@@ -44,6 +44,22 @@ static int get_cached_path(struct kern_row *r, struct cached_path **out, struct 
     return 0;
 }
 
+int path_search_init(struct path_search *s, struct kern_row *r, struct err *err)
+{
+    struct cached_path *k;
+    int rc = get_cached_path(r, &k, err);
+    if (rc)
+        return rc;
+    *s = (struct path_search){.path = &k->path,
+                              .regexes = k->regexes,
+                              .root = jsonb_of(&r->arg[0].u.bytes),
+                              .uses_zone = r->call->info->volatility == 's',
+                              .env = r->call->env,
+                              .arena = r->arena,
+                              .err = err};
+    return 0;
+}
+
 struct outcome {
     struct path_items items;
     bool silent;
@@ -54,17 +70,10 @@ struct outcome {
  * error after the first result item is ignored. */
 static int search(struct kern_row *r, bool first_suffices, struct outcome *out, struct err *err)
 {
-    struct cached_path *k;
-    int rc = get_cached_path(r, &k, err);
+    struct path_search s;
+    int rc = path_search_init(&s, r, err);
     if (rc)
         return rc;
-    struct path_search s = {.path = &k->path,
-                            .regexes = k->regexes,
-                            .root = jsonb_of(&r->arg[0].u.bytes),
-                            .uses_zone = r->call->info->volatility == 's',
-                            .env = r->call->env,
-                            .arena = r->arena,
-                            .err = err};
     if (r->n_args > 2)
         s.variables = jsonb_of(&r->arg[2].u.bytes);
     if (r->n_args > 2 && jsonb_kind(s.variables) != JSON_OBJECT) {
@@ -76,7 +85,7 @@ static int search(struct kern_row *r, bool first_suffices, struct outcome *out, 
     rc = path_search_run(&s, &out->items);
     if (!rc || !path_error_is_soft(rc))
         return rc;
-    out->failed = !(first_suffices && !k->path.strict && out->items.n);
+    out->failed = !(first_suffices && !s.path->strict && out->items.n);
     if (out->failed && !out->silent)
         return rc;
     err_clear(err);
