@@ -565,6 +565,7 @@ static void print_merge_when(struct printer *p, const void *node)
 {
     const struct ast_merge_when *w = node;
     print_text(p, w->matched ? " WHEN MATCHED" : " WHEN NOT MATCHED");
+    print_text(p, w->by_source ? " BY SOURCE" : "");
     print_clause(p, " AND ", w->condition);
     static const char *const words[] = {" THEN DO NOTHING", " THEN UPDATE SET ", " THEN DELETE",
                                         " THEN INSERT"};
@@ -588,6 +589,7 @@ static void print_merge_stmt(struct printer *p, const void *node)
     print_clause(p, " USING ", s->source);
     print_clause(p, " ON ", s->on);
     print_list(p, s->whens, "");
+    print_returning(p, s->returning);
 }
 
 print_fn *print_query_fn(enum ast_tag tag)

@@ -1429,9 +1429,9 @@ set_target_list(A) ::= set_target_list(B) COMMA set_target(C). { A = ADD(B, C); 
 
 %type merge_stmt {struct ast_node *}
 merge_stmt(A) ::= opt_with_clause(W) MERGE(S) INTO relation_expr_opt_alias(R) USING table_ref(U) ON a_expr(O)
-                 merge_when_list(L). {
+                 merge_when_list(L) returning_clause(T). {
     struct ast_merge_stmt *n = NEW(merge_stmt, S); n->with = W; n->relation = R; n->source = U; n->on = O; n->whens = L;
-    A = build_finish(ps, &n->node, W ? W->node.start : S.start); }
+    n->returning = T; A = build_finish(ps, &n->node, W ? W->node.start : S.start); }
 %type merge_when_list {struct ast_list *}
 merge_when_list(A) ::= merge_when_clause(B). { A = LIST1(B); }
 merge_when_list(A) ::= merge_when_list(B) merge_when_clause(C). { A = ADD(B, C); }
@@ -1440,12 +1440,20 @@ merge_when_clause(A) ::= WHEN(S) MATCHED opt_merge_when_condition(C) THEN merge_
     A = build_merge_when(ps, S.start, true, C, B); }
 merge_when_clause(A) ::= WHEN(S) MATCHED opt_merge_when_condition(C) THEN merge_delete(B). {
     A = build_merge_when(ps, S.start, true, C, B); }
-merge_when_clause(A) ::= WHEN(S) NOT MATCHED opt_merge_when_condition(C) THEN merge_insert(B). {
+merge_when_clause(A) ::= WHEN(S) NOT MATCHED opt_by_target opt_merge_when_condition(C) THEN merge_insert(B). {
     A = build_merge_when(ps, S.start, false, C, B); }
 merge_when_clause(A) ::= WHEN(S) MATCHED opt_merge_when_condition(C) THEN DO(D) NOTHING. {
     A = build_merge_when(ps, S.start, true, C, NEW(merge_when, D)); }
-merge_when_clause(A) ::= WHEN(S) NOT MATCHED opt_merge_when_condition(C) THEN DO(D) NOTHING. {
+merge_when_clause(A) ::= WHEN(S) NOT MATCHED opt_by_target opt_merge_when_condition(C) THEN DO(D) NOTHING. {
     A = build_merge_when(ps, S.start, false, C, NEW(merge_when, D)); }
+merge_when_clause(A) ::= WHEN(S) NOT MATCHED BY SOURCE opt_merge_when_condition(C) THEN merge_target_action(B). {
+    B->by_source = true; A = build_merge_when(ps, S.start, false, C, B); }
+opt_by_target ::= BY TARGET.
+opt_by_target ::= .
+%type merge_target_action {struct ast_merge_when *}
+merge_target_action(A) ::= merge_update(B). { A = B; }
+merge_target_action(A) ::= merge_delete(B). { A = B; }
+merge_target_action(A) ::= DO(D) NOTHING. { A = NEW(merge_when, D); }
 %type opt_merge_when_condition {struct ast_node *}
 opt_merge_when_condition(A) ::= AND a_expr(B). { A = B; }
 opt_merge_when_condition(A) ::= . { A = NULL; }

@@ -18,6 +18,7 @@ struct lock_op {
     struct program choice; /* For MERGE, the program that chooses a row's action. */
     /* For MERGE, the keys of the target rows that already have an action. */
     struct row_table merged;
+    struct batch *pending; /* For MERGE, a batch that the next call returns, or NULL. */
 };
 
 static void select_rows(struct batch *rows, const bool *picked)
@@ -46,13 +47,20 @@ static int lock_partition(struct lock_op *l, uint32_t r, struct batch *rows, boo
     return rc;
 }
 
-static int lock_all(struct lock_op *l, struct batch *rows, bool *live, bool *changed,
-                    struct err *err)
+static int lock_rels(struct lock_op *l, struct batch *rows, bool *live, bool *changed,
+                     struct err *err)
 {
     int rc = 0;
     for (uint32_t r = 0; rc == 0 && r < l->n_rels; r++)
         rc = l->plans[r]->partition ? lock_partition(l, r, rows, live, changed, err)
                                     : relock_rows(&l->rels[r], rows, live, changed, err);
+    return rc;
+}
+
+static int lock_all(struct lock_op *l, struct batch *rows, bool *live, bool *changed,
+                    struct err *err)
+{
+    int rc = lock_rels(l, rows, live, changed, err);
     return rc ? rc : relock_recheck(l->op.x, &l->recheck, rows, live, changed, err);
 }
 
@@ -134,6 +142,38 @@ static int reject_repeated_rows(struct lock_op *l, const struct batch *rows, con
     return 0;
 }
 
+static void append_column(struct batch *rows, const struct vec *column)
+{
+    struct vec *cols = arena_array(rows->arena, struct vec, rows->n_cols + 1);
+    memcpy(cols, rows->cols, rows->n_cols * sizeof *cols);
+    cols[rows->n_cols++] = *column;
+    rows->cols = cols;
+}
+
+/* A target row that no longer matches after a concurrent update has lost its source row. Puts such
+ * rows into l->pending, with their actions for NOT MATCHED BY SOURCE. */
+static int split_pairs(struct lock_op *l, const struct batch *rows, const bool *exists,
+                       const bool *matches, struct err *err)
+{
+    uint32_t source_start = ((const struct plan_lock_rows *)l->op.plan)->source_start;
+    if (!source_start || memcmp(exists, matches, rows->n_rows) == 0)
+        return 0;
+    struct batch *alone = l->pending = batch_slice(l->op.x, rows, 0, rows->n_rows);
+    bool *live = arena_array(alone->arena, bool, alone->n_rows + 1);
+    struct vec chosen;
+    vec_alloc(&chosen, PHYS_INT32, alone->n_rows, alone->arena);
+    for (uint32_t i = 0; i < alone->n_rows; i++) {
+        live[i] = exists[i] && !matches[i];
+        for (uint32_t c = source_start; live[i] && c < alone->n_cols; c++)
+            put_null(&alone->cols[c], i, alone->arena);
+    }
+    if (choose(l, alone, live, chosen.data, live, err))
+        return err->code;
+    append_column(alone, &chosen);
+    select_rows(alone, live);
+    return reject_repeated_rows(l, alone, live, err);
+}
+
 /* Chooses and appends the MERGE action for each row. Only rows with an action are locked. If a
  * target row changed before it was locked, its action is chosen again from its newest version, or
  * as NOT MATCHED if it was deleted or no longer matches. */
@@ -141,12 +181,17 @@ static int merge_rows(struct lock_op *l, struct batch *rows, bool *live, bool *c
                       struct err *err)
 {
     uint32_t n = rows->n_rows;
-    struct vec *cols = arena_array(rows->arena, struct vec, rows->n_cols + 1);
-    vec_alloc(&cols[rows->n_cols], PHYS_INT32, n, rows->arena);
-    int32_t *chosen = cols[rows->n_cols].data;
+    struct vec column;
+    vec_alloc(&column, PHYS_INT32, n, rows->arena);
+    int32_t *chosen = column.data;
     int rc = choose(l, rows, live, chosen, live, err);
     if (rc == 0)
-        rc = lock_all(l, rows, live, changed, err);
+        rc = lock_rels(l, rows, live, changed, err);
+    const bool *exists = arena_memdup(rows->arena, live, n);
+    if (rc == 0)
+        rc = relock_recheck(l->op.x, &l->recheck, rows, live, changed, err);
+    if (rc == 0)
+        rc = split_pairs(l, rows, exists, live, err);
     for (uint32_t i = 0; rc == 0 && i < n; i++) {
         if (!chosen[i] || live[i])
             continue;
@@ -155,9 +200,7 @@ static int merge_rows(struct lock_op *l, struct batch *rows, bool *live, bool *c
     }
     if (rc == 0)
         rc = choose(l, rows, changed, chosen, live, err);
-    memcpy(cols, rows->cols, rows->n_cols * sizeof *cols);
-    rows->cols = cols;
-    rows->n_cols++;
+    append_column(rows, &column);
     return rc ? rc : reject_repeated_rows(l, rows, live, err);
 }
 
@@ -167,6 +210,11 @@ static int next_locked(struct op *op, uint32_t rows_max, struct batch **out, str
 {
     struct lock_op *l = (struct lock_op *)op;
     struct batch *in;
+    if (l->pending) {
+        *out = l->pending;
+        l->pending = NULL;
+        return 0;
+    }
     kv_forgo_announcements(op->x->env.txn); /* The rows may never be written. */
     int rc = op_next(op->child[0], rows_max, &in, err);
     if (rc || !in)
@@ -185,12 +233,15 @@ static int next_locked(struct op *op, uint32_t rows_max, struct batch **out, str
     }
     op->x->wrote = true;
     select_rows(rows, live);
-    *out = rows;
+    /* The target row of a split pair goes first, because its source row may insert the same key. */
+    *out = l->pending ? l->pending : rows;
+    l->pending = l->pending ? rows : NULL;
     return 0;
 }
 
 static void close_locked(struct op *op)
 {
+    batch_destroy(((struct lock_op *)op)->pending);
     row_table_done(&((struct lock_op *)op)->merged);
 }
 

@@ -734,10 +734,7 @@ static int bind_command(struct binder *b, struct scope *parent, const struct ast
     case AST_delete_stmt:
         return bind_delete(b, parent, ast_to(delete_stmt, stmt), out, err);
     case AST_merge_stmt:
-        if (!parent)
-            return bind_merge(b, ast_to(merge_stmt, stmt), out, err);
-        err_set(err, ERR_FEATURE_NOT_SUPPORTED, "MERGE not supported in WITH query");
-        return bind_error(b, stmt, err);
+        return bind_merge(b, parent, ast_to(merge_stmt, stmt), out, err);
     default:
         return err_set(err, ERR_INTERNAL_ERROR, "%s cannot be planned",
                        ast_info((enum ast_tag)stmt->tag)->name);

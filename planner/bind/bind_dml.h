@@ -23,8 +23,8 @@ int bind_statement(struct binder *b, struct scope *parent, const struct ast_node
  * cursors do not allow such queries. */
 bool bind_writes_in_with(const struct ast_node *query);
 
-int bind_merge(struct binder *b, const struct ast_merge_stmt *stmt, struct query **out,
-               struct err *err) MUST_CHECK;
+int bind_merge(struct binder *b, struct scope *parent, const struct ast_merge_stmt *stmt,
+               struct query **out, struct err *err) MUST_CHECK;
 
 /* Binds the target relation of a data-modifying statement. `verb` names the command in error
  * messages, for example "insert into". This function and the next two are exported for MERGE. */

@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "base/runtime/compute.h"
 #include "planner/bind/bind_extension.h"
+#include "planner/bind/bind_merge_action.h"
 #include "planner/bind/bind_routine.h"
 #include "planner/bind/bind_sql_json.h"
 #include "planner/bind/bind_trace.h"
@@ -873,6 +874,9 @@ static int bind_call_or_casts(struct binder *b, struct scope *s, const struct as
 {
     if (sql_json_called(ast_to(func_call, node)))
         return bind_sql_json_call(b, s, ast_to(func_call, node), out, err);
+    const struct ast_list *name = ast_to(func_call, node)->name;
+    if (name->count == 1 && strcmp(ast_string_at(name, 0), "merge_action") == 0)
+        return bind_merge_action(b, s, ast_to(func_call, node), out, err);
     const char *outer = b->casts;
     const struct ast_node *enclosed = stored_tree_enclosed(node, &b->casts);
     int rc = enclosed == node ? bind_call(b, s, ast_to(func_call, node), out, err)

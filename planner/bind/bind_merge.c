@@ -8,15 +8,21 @@
  *     WHEN MATCHED THEN UPDATE SET b = y                        WHEN matched THEN 2 ELSE 0 END
  *                                                  a       CASE WHEN chosen = 1 THEN x ELSE a END
  */
+#include "base/cluster_version.h"
+#include "parser/parser.h"
 #include "planner/bind/bind_dml.h"
+#include "planner/bind/bind_version.h"
 #include "planner/bind/binder.h"
 
 struct merge_state {
     struct binder *b;
     struct query *q;
     struct rel *target;
-    /* WHEN MATCHED clauses are bound in `both`, and WHEN NOT MATCHED clauses in `source`. */
-    struct scope both, source;
+    /* WHEN MATCHED clauses are bound in `both`, WHEN NOT MATCHED clauses in `source`, and those BY
+     * SOURCE in `target_only`. */
+    struct scope both, source, target_only;
+    /* With BY SOURCE, a relation whose column is null in the pairs without a source row. */
+    struct rel *marker;
     uint32_t n;
     const struct ast_merge_when **whens;
     /* For each WHEN clause, an expression that is true if that clause was chosen. */
@@ -32,13 +38,13 @@ static struct expr *make_number(struct binder *b, uint32_t number)
 
 static int check_reachable(const struct merge_state *m, struct err *err)
 {
-    bool ended[2] = {false, false};
+    bool ended[2][2] = {{false}};
     for (uint32_t i = 0; i < m->n; i++) {
         const struct ast_merge_when *when = m->whens[i];
-        if (ended[when->matched])
+        if (ended[when->matched][when->by_source])
             return err_set(err, ERR_SYNTAX_ERROR,
                            "unreachable WHEN clause specified after unconditional WHEN clause");
-        ended[when->matched] = !when->condition;
+        ended[when->matched][when->by_source] = !when->condition;
     }
     return 0;
 }
@@ -56,6 +62,46 @@ static int find_target(struct merge_state *m, const struct ast_range_var *rv, st
                       obj->relation->kind == 'v'   ? "views"
                       : obj->relation->kind == 'S' ? "sequences"
                                                    : "materialized views");
+}
+
+/* Tests whether a pair has a row of `rel`. The last column of the target is its row key. */
+static struct expr *test_side(struct binder *b, struct rel *rel, bool is_present)
+{
+    struct expr *test = expr_new(b->arena, EXPR_IS_NULL, TYPE_BOOL, -1, 1);
+    test->sub = is_present;
+    test->args[0] = rel_column_expr(b, rel, rel->n_columns - 1);
+    return test;
+}
+
+/* Extends the join to the target rows that match no source row. */
+static int keep_unmatched_targets(struct merge_state *m, struct err *err)
+{
+    static const char sql[] = "SELECT FROM (SELECT true LIMIT 1) source(is_present)";
+    struct binder *b = m->b;
+    struct join_node *join = m->q->from, *marked = arena_new(b->arena, struct join_node);
+    struct scope hidden = {.query = m->q};
+    struct parse_result parsed;
+    *marked = (struct join_node){.type = PLAN_JOIN_INNER, .left = join->left};
+    if (parse_sql(sql, sizeof sql - 1, b->arena, NULL, &parsed, err) ||
+        bind_from(b, &hidden, ast_to(select_stmt, parsed.statements[0].node)->from, &marked->right,
+                  err))
+        return err->code;
+    for (uint32_t i = 0; i < m->source.n_rels; i++)
+        m->source.rels[i].rel->nullable = true;
+    m->marker = bind_rel(b, marked->right->rel);
+    join->type = join->type == PLAN_JOIN_LEFT ? PLAN_JOIN_FULL : PLAN_JOIN_LEFT;
+    join->left = join->right;
+    join->right = marked;
+    struct expr *terms[] = {test_side(b, m->marker, false), m->q->recheck};
+    m->q->recheck = expr_or(b->arena, terms, 2);
+    m->target_only = (struct scope){
+        .parent = m->both.parent, .level = &m->both, .query = m->q, .ctes = m->both.ctes};
+    return scope_add_rel(b, &m->target_only, m->target, true, err);
+}
+
+static struct scope *scope_of(struct merge_state *m, const struct ast_merge_when *when)
+{
+    return when->matched ? &m->both : when->by_source ? &m->target_only : &m->source;
 }
 
 static int bind_pairs(struct merge_state *m, const struct ast_merge_stmt *stmt, struct err *err)
@@ -85,16 +131,15 @@ static int bind_condition(struct merge_state *m, const struct ast_merge_when *wh
                           struct expr **out, struct err *err)
 {
     struct binder *b = m->b;
-    struct expr *terms[2] = {expr_new(b->arena, EXPR_IS_NULL, TYPE_BOOL, -1, 1)};
-    terms[0]->sub = when->matched;
-    /* The last column is the target's row key, which is null if no row matched. */
-    terms[0]->args[0] = rel_column_expr(b, m->target, m->target->n_columns - 1);
-    int rc = when->condition ? bind_bool(b, when->matched ? &m->both : &m->source, when->condition,
-                                         CLAUSE_WHERE, "WHEN", &terms[1], err)
-                             : 0;
-    if (rc == 0)
-        *out = expr_and(b->arena, terms, when->condition ? 2 : 1);
-    return rc;
+    struct expr *terms[3] = {test_side(b, m->target, when->matched || when->by_source)};
+    uint32_t count = 1;
+    if (m->marker)
+        terms[count++] = test_side(b, m->marker, !when->by_source);
+    if (when->condition && bind_bool(b, scope_of(m, when), when->condition, CLAUSE_WHERE, "WHEN",
+                                     &terms[count++], err))
+        return err->code;
+    *out = expr_and(b->arena, terms, count);
+    return 0;
 }
 
 static int bind_inserted(struct merge_state *m, const struct ast_merge_when *when,
@@ -140,9 +185,11 @@ static int bind_whens(struct merge_state *m, struct err *err)
             rc = resolve_oper_name(b, "=", merge->chosen, make_number(b, i + 1), &when->node,
                                    &m->is_chosen[i], err);
         if (rc == 0 && when->action == AST_MERGE_UPDATE)
-            rc = bind_set_list(b, &m->both, when->targets, m->target, &m->rows[i], err);
-        if (rc == 0 && when->action == AST_MERGE_INSERT)
+            rc = bind_set_list(b, scope_of(m, when), when->targets, m->target, &m->rows[i], err);
+        if (rc == 0 && when->action == AST_MERGE_INSERT) {
+            merge->insert_number = make_number(b, i + 1);
             rc = bind_inserted(m, when, &m->rows[i], err);
+        }
     }
     return rc;
 }
@@ -212,11 +259,12 @@ static struct expr *make_chosen(struct binder *b)
     return rel_column_expr(b, rel, 0);
 }
 
-int bind_merge(struct binder *b, const struct ast_merge_stmt *stmt, struct query **out,
-               struct err *err)
+int bind_merge(struct binder *b, struct scope *parent, const struct ast_merge_stmt *stmt,
+               struct query **out, struct err *err)
 {
     struct query *q = arena_new(b->arena, struct query);
-    struct merge_state m = {.b = b, .q = q, .both = {.query = q}, .n = ast_count(stmt->whens)};
+    struct merge_state m = {
+        .b = b, .q = q, .both = {.parent = parent, .query = q}, .n = ast_count(stmt->whens)};
     m.whens = arena_array(b->arena, const struct ast_merge_when *, m.n);
     m.is_chosen = arena_array(b->arena, struct expr *, m.n);
     m.rows = arena_array(b->arena, struct expr **, m.n);
@@ -229,6 +277,10 @@ int bind_merge(struct binder *b, const struct ast_merge_stmt *stmt, struct query
     q->shares = true;
     q->merge = arena_new(b->arena, struct merge);
     q->merge->chosen = make_chosen(b);
+    for (uint32_t i = 0; i < m.n; i++)
+        q->merge->has_by_source |= m.whens[i]->by_source;
+    if (parent && bind_stores(b) && b->opt->newest)
+        bind_version_raise(b->opt->newest, KV_LEVEL_LIVE_DATA, "MERGE in", "WITH");
     int rc = stmt->with ? bind_with(b, &m.both, stmt->with, err) : 0;
     if (rc == 0)
         rc = check_reachable(&m, err);
@@ -236,6 +288,8 @@ int bind_merge(struct binder *b, const struct ast_merge_stmt *stmt, struct query
         rc = find_target(&m, stmt->relation, err);
     if (rc == 0)
         rc = bind_pairs(&m, stmt, err);
+    if (rc == 0 && q->merge->has_by_source)
+        rc = keep_unmatched_targets(&m, err);
     if (rc == 0)
         rc = bind_whens(&m, err);
     if (rc)
@@ -243,5 +297,8 @@ int bind_merge(struct binder *b, const struct ast_merge_stmt *stmt, struct query
     q->target_rel = m.target->number;
     make_writers(&m);
     *out = q;
-    return 0;
+    m.both.clause = CLAUSE_RETURNING;
+    return stmt->returning
+               ? bind_targets(b, &m.both, stmt->returning, &q->returning, &q->n_returning, err)
+               : 0;
 }

@@ -373,6 +373,9 @@ static void guard_merge(struct policy_state *g, const struct ast_merge_stmt *stm
     for (uint32_t i = 0; i < ast_count(stmt->whens); i++) {
         enum ast_merge_action action = ast_to(merge_when, stmt->whens->items[i])->action;
         struct expr **number = &merge->choice->args[2 * i + 1];
+        /* A hidden row fails the join's condition, so it arrives like a row without a source. */
+        if (reads && ast_to(merge_when, stmt->whens->items[i])->by_source)
+            number[-1] = only_if(g->b, bind_guard(g, "r"), number[-1]);
         if (action == AST_MERGE_UPDATE || action == AST_MERGE_DELETE)
             *number = only_if(
                 g->b, bind_checks(g, action == AST_MERGE_UPDATE ? "w" : "d", "target"), *number);
@@ -384,7 +387,7 @@ static void guard_merge(struct policy_state *g, const struct ast_merge_stmt *stm
                   g->rel->object->relation->partition_key.n ? PLAN_CHECK_POLICY
                                                             : PLAN_CHECK_POLICY_UPDATE);
     if (merge->inserts)
-        add_check(g, "a", PLAN_CHECK_POLICY_INSERT);
+        add_check(g, reads && q->n_returning ? "ar" : "a", PLAN_CHECK_POLICY_INSERT);
 }
 
 int bind_policies_of_write(struct binder *b, const struct ast_node *stmt, struct query *q,

@@ -166,6 +166,8 @@ struct merge {
     struct expr *choice;                      /* number of the WHEN a row takes; 0: no action */
     struct expr *chosen;                      /* the column that holds it */
     struct expr *deletes, *updates, *inserts; /* conditions on `chosen`; NULL: no such action */
+    struct expr *insert_number;               /* The number of one of the WHENs that insert. */
+    bool has_by_source;                       /* Target rows without a source row take part. */
 };
 
 /* One of the statements that rules have made of one (planner/rule_plan.h). */

@@ -127,6 +127,8 @@ struct ast_list **stored_tree_outputs(struct ast_node *node)
         return &ast_to(insert_stmt, node)->returning;
     case AST_update_stmt:
         return &ast_to(update_stmt, node)->returning;
+    case AST_merge_stmt:
+        return &ast_to(merge_stmt, node)->returning;
     case AST_delete_stmt:
         return &ast_to(delete_stmt, node)->returning;
     default:

@@ -197,7 +197,8 @@ static struct pnode *make_choices(struct planner *p, struct query *q, struct pno
 
 /* The writer of one kind of action. */
 static int plan_action(struct planner *p, const struct query *q, uint8_t command,
-                       struct pnode *rows, struct pnode **out, struct err *err)
+                       const struct carried *returned, struct pnode *rows, struct pnode **out,
+                       struct err *err)
 {
     struct query *part = arena_new(p->arena, struct query);
     *part = (struct query){.command = command,
@@ -205,7 +206,15 @@ static int plan_action(struct planner *p, const struct query *q, uint8_t command
                            .n_targets = q->n_targets,
                            .targets = q->targets,
                            .set_exprs = command == PLAN_UPDATE ? q->set_exprs : NULL,
+                           .in_with = q->in_with,
                            .shares = true};
+    part->n_returning = returned->n;
+    part->returning = arena_array(p->arena, struct target, returned->n + 1);
+    for (uint32_t i = 0; i < returned->n; i++) {
+        /* An INSERT passes on only its row, but merge_action() needs no more than this number. */
+        bool is_known = command == PLAN_INSERT && expr_equal(returned->items[i], q->merge->chosen);
+        part->returning[i].expr = is_known ? q->merge->insert_number : returned->items[i];
+    }
     return plan_writer(p, part, rows, out, err);
 }
 
@@ -224,6 +233,36 @@ static enum plan_route_order choose_merge_order(struct planner *p, const struct 
     return is_seen ? PLAN_ROUTE_RUNS : PLAN_ROUTE_PHASES;
 }
 
+/* Lists the columns that RETURNING reads. The writers output `returned`. An INSERT cannot output
+ * the columns of the source, so these go to `beside` if there is one. */
+static void list_returned(struct planner *p, const struct query *q, struct carried *returned,
+                          struct carried *beside)
+{
+    struct carried all = {.p = p, .target = UINT32_MAX};
+    *returned = *beside = all;
+    if (q->n_returning) /* A writer without columns would output no rows. */
+        expr_walk(rel_column_expr(p->b, p->b->rels[q->target_rel], 0), add_carried, &all);
+    for (uint32_t i = 0; i < q->n_returning; i++)
+        expr_walk(q->returning[i].expr, add_carried, &all);
+    for (uint32_t i = 0; i < all.n; i++) {
+        uint32_t rel = all.items[i]->rel;
+        bool is_of_source = rel != q->target_rel && rel != q->merge->chosen->rel;
+        expr_walk(all.items[i], add_carried, is_of_source && q->merge->inserts ? beside : returned);
+    }
+}
+
+/* Repeats the columns `beside` at the end of the rows, where a Route expects what it carries. */
+static struct pnode *append_columns(struct planner *p, struct pnode *rows,
+                                    const struct carried *beside)
+{
+    if (!beside->n)
+        return rows;
+    struct expr **outs = arena_array(p->arena, struct expr *, rows->n_outs + beside->n);
+    memcpy(outs, rows->outs, rows->n_outs * sizeof *outs);
+    memcpy(outs + rows->n_outs, beside->items, beside->n * sizeof *outs);
+    return node_project(p, rows, outs, rows->n_outs + beside->n);
+}
+
 static int plan_merge(struct planner *p, struct query *q, struct pnode *pairs, struct pnode **out,
                       struct err *err)
 {
@@ -237,13 +276,25 @@ static int plan_merge(struct planner *p, struct query *q, struct pnode *pairs, s
         count += picks[i] != NULL;
     }
     *out = make_choices(p, q, pairs);
-    if (count < 2)
-        return count ? plan_action(p, q, commands[0], *out, out, err) : 0;
-    *out = dispatch_create(p, q, *out, picks, count, choose_merge_order(p, q));
-    for (uint32_t i = 0; i < count; i++)
-        if (plan_action(p, q, commands[i], dispatch_input(p, *out), &(*out)->route->ways[i].writer,
-                        err))
-            return err->code;
+    struct carried returned, beside;
+    list_returned(p, q, &returned, &beside);
+    if (count == 1 && !q->n_returning)
+        return plan_action(p, q, commands[0], &returned, *out, out, err);
+    if (count) {
+        struct pnode *n = dispatch_create(p, q, append_columns(p, *out, &beside), picks, count,
+                                          beside.n ? PLAN_ROUTE_ROWS : choose_merge_order(p, q));
+        for (uint32_t i = 0; i < count; i++)
+            if (plan_action(p, q, commands[i], &returned, dispatch_input(p, n),
+                            &n->route->ways[i].writer, err))
+                return err->code;
+        for (uint32_t i = 0; i < beside.n; i++)
+            expr_walk(beside.items[i], add_carried, &returned);
+        n->route->n_carried = (uint16_t)beside.n;
+        n->outs = returned.items;
+        n->n_outs = returned.n;
+        *out = n;
+    }
+    *out = finish(p, q, *out);
     return 0;
 }
 

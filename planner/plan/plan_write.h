@@ -222,6 +222,8 @@ struct plan_lock_rows {
     plan_off choice;
     /* If not 0, the child is a SORT whose input is ordered by this many of its keys. */
     uint32_t presorted_keys;
+    /* MERGE with BY SOURCE: the columns from this one on come from the source. Otherwise 0. */
+    uint32_t source_start;
 };
 
 #endif

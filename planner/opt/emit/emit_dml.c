@@ -718,6 +718,7 @@ static int emit_lock_rows(struct planner *p, struct pnode *n, const plan_off *ki
         target.lock = KV_LOCK_NO_KEY_UPDATE; /* who needs more asks for it */
         if (merge)
             l.rc = emit_program(p, n->child[0], NULL, &merge->choice, 1, false, &x.choice, err);
+        x.source_start = merge && merge->has_by_source ? target.n_columns : 0;
         emit_lock_rel(&l, &target);
         split_terms(p->arena, n->locks->recheck, &terms, &n_terms, &cap);
     } else {
