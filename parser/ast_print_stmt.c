@@ -868,7 +868,9 @@ static void print_create_extension_stmt(struct printer *p, const void *node)
         print_text(p, strcmp(o->name, "schema") == 0    ? " SCHEMA "
                       : strcmp(o->name, "version") == 0 ? " VERSION "
                                                         : " CASCADE");
-        if (o->arg)
+        if (strcmp(o->name, "version") == 0)
+            print_literal(p, ast_to(string, o->arg)->text);
+        else if (o->arg)
             print_name(p, ast_to(string, o->arg)->text);
     }
 }
