@@ -37,14 +37,17 @@ static void set_state(struct expr *e, struct collate_state state)
 static void imply_own_collation(const struct binder *b, struct expr *e)
 {
     if (b->has_locale && e->derivation == COLLATE_NONE && e->collation == COLLATION_C)
-        e->derivation = COLLATE_IMPLICIT;
+        e->derivation = COLLATE_WEAK;
 }
 
-/* Gives `e` the collation `oid` that a column, field or domain was declared with. */
+/* Gives `e` the collation `oid` that a column, field or domain was declared with. "C" may stem
+ * from a name, so it is weak unless the caller knows better. */
 static void declare(struct binder *b, struct expr *e, uint32_t oid)
 {
     bool differs = oid && oid != own_collation(e->type);
-    set_state(e, (struct collate_state){oid, differs ? COLLATE_IMPLICIT : COLLATE_NONE});
+    enum collate_derivation how =
+        b->has_locale && oid == COLLATION_C ? COLLATE_WEAK : COLLATE_IMPLICIT;
+    set_state(e, (struct collate_state){oid, differs ? how : COLLATE_NONE});
     imply_own_collation(b, e);
     b->collates |= e->derivation > COLLATE_NONE;
 }
@@ -162,6 +165,11 @@ void collate_column(struct binder *b, const struct rel *rel, struct expr *column
     if (from && from->derivation)
         oid = from->derivation > COLLATE_NONE ? from->collation : 0;
     declare(b, column, args.oid ? args.oid : oid);
+    bool is_declared = from ? from->derivation > COLLATE_WEAK
+                            : rel->object && rel->object->oid >= CATALOG_OID_FIRST;
+    if (is_declared && column->derivation == COLLATE_WEAK &&
+        own_collation(column->type) != COLLATION_C)
+        column->derivation = COLLATE_IMPLICIT;
     if (from && (from->derivation == COLLATE_CONFLICT || from->derivation == COLLATE_UNDECIDED))
         set_state(column, (struct collate_state){0, COLLATE_UNDECIDED});
 }

@@ -37,6 +37,9 @@ enum collate_derivation {
     COLLATE_UNSEEN,
     /* The type is not collatable, or the expression has the type's default collation. */
     COLLATE_NONE,
+    /* The collation "C" that a name brings into a database with a locale. It yields to any other
+     * collation, because released versions report no such conflict. */
+    COLLATE_WEAK,
     COLLATE_IMPLICIT,
     COLLATE_UNDECIDED, /* A column of a subquery whose expression had conflicting collations. */
     COLLATE_CONFLICT,  /* Two different implicit collations were combined. */

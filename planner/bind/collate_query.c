@@ -263,9 +263,14 @@ static bool has_sorted_index(struct binder *b, const struct expr *text)
 
 /* Returns true if sorting by `text` needs a wrapping query. That is the case if the sort key cannot
  * be added as a target (DISTINCT and set operations), or if adding it would evaluate a volatile
- * function, set-returning function or subquery twice. */
+ * function, set-returning function or subquery twice. A query must keep its form if it locks rows
+ * or may be an updatable view. The planner then computes the text before the key. */
 static bool needs_outside(struct binder *b, const struct query *q, struct expr *text)
 {
+    bool may_be_updated = b->view_depth && !q->set && !q->distinct && !q->has_srf && !q->has_agg &&
+                          !q->has_window && !q->limit;
+    if (q->locks || may_be_updated)
+        return false;
     return collation_is_icu(collate_order_of(b, text)) && !q->n_distinct_on &&
            (q->set || (q->distinct && !(q->limit && has_sorted_index(b, text))) ||
             (expr_traits(text) & (EXPR_HAS_VOLATILE | EXPR_HAS_SRF | EXPR_HAS_SUBQUERY)));
@@ -338,7 +343,7 @@ int collate_recursion(struct binder *b, const struct cte *cte, const struct quer
 {
     for (uint32_t c = 0; b->collates && c < cte->n_columns; c++) {
         const struct expr *first = q->arms[0]->targets[c].expr, *next = q->arms[1]->targets[c].expr;
-        if (next->derivation > COLLATE_NONE && next->collation != first->collation &&
+        if (next->derivation > COLLATE_WEAK && next->collation != first->collation &&
             (!b->view_depth || collation_is_icu(next->collation))) {
             err_set(
                 err, ERR_COLLATION_MISMATCH,

@@ -2,6 +2,7 @@
  * DISTINCT, ORDER BY, LIMIT, sets, CTEs. */
 #include <string.h>
 
+#include "planner/bind/collate.h"
 #include "planner/catalog/index_kind.h"
 #include "planner/opt/eager_aggregation.h"
 #include "planner/opt/limit_pushdown.h"
@@ -817,6 +818,21 @@ static struct pnode *plan_limit(struct planner *p, const struct query *q, struct
     return l;
 }
 
+/* Computes the texts of collation keys that must be evaluated only once, so that a key and the
+ * target that shows its text agree. */
+static struct pnode *add_sorted_texts(struct planner *p, const struct query *q, struct pnode *node)
+{
+    for (uint32_t i = 0; p->b->collates && i < q->n_sort + q->n_distinct_on; i++) {
+        struct expr *key =
+            q->targets[i < q->n_sort ? q->sort[i].target : q->distinct_on[i - q->n_sort]].expr;
+        if (key->op == EXPR_FUNC && key->func == FUNC_COLLATED && node_find(node, key) < 0 &&
+            !(expr_traits(key) & EXPR_HAS_SRF) &&
+            (expr_traits(key) & (EXPR_HAS_VOLATILE | EXPR_HAS_SUBQUERY)))
+            node = node_with(p, node, key->args, 1);
+    }
+    return node;
+}
+
 /* Targets that may fail or are volatile are computed after sorting and only for rows that are
  * taken, unless sorting needs them. */
 static int plan_output(struct planner *p, struct query *q, struct pnode *node, bool keep_junk,
@@ -837,6 +853,7 @@ static int plan_output(struct planner *p, struct query *q, struct pnode *node, b
         node->order = keys;
         node->n_order = q->n_sort;
     }
+    node = add_sorted_texts(p, q, node);
     if (q->distinct) {
         if (early || !q->has_srf)
             node = node_project(p, node, all, q->n_targets);

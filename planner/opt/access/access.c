@@ -248,10 +248,14 @@ static double rows_in_spans(struct planner *p, const struct search *s, const str
 
 /* ---- the scan node ---- */
 
+/* The row's key, which has no ID, stays the last output. */
 static void add_scan_column(struct pnode *n, uint32_t id, struct expr *e)
 {
+    if (n->with_key)
+        n->outs[n->n_outs] = n->outs[n->n_ids];
+    n->outs[n->n_ids] = e;
     n->ids[n->n_ids++] = id;
-    n->outs[n->n_outs++] = e;
+    n->n_outs++;
 }
 
 static struct expr *rel_expr(struct planner *p, const struct rel *rel, uint32_t i)
