@@ -310,9 +310,11 @@ static int retype_default(struct ddl *d, struct cat_object *table, struct cat_co
         return err_set(err, ERR_DATATYPE_MISMATCH,
                        "default for column \"%s\" cannot be cast automatically to type %s", c->name,
                        type_name(c->type_oid, d->arena));
-    if (!rc)
-        c->default_expr = arena_strdup(table->arena, bound);
-    return rc;
+    if (rc)
+        return rc;
+    c->has_default = !ddl_is_null(e);
+    c->default_expr = c->has_default ? arena_strdup(table->arena, bound) : NULL;
+    return 0;
 }
 
 static bool points_at(const struct cat_object *child, uint32_t oid, int32_t attnum)

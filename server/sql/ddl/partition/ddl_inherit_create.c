@@ -86,7 +86,7 @@ static int merge_inherited(struct merging *m, struct ast_column_def *def,
                            const struct ast_column_def *more, struct err *err)
 {
     struct arena *arena = m->d->arena;
-    const struct ast_constraint *had = find_clause(def, AST_CONSTR_DEFAULT);
+    struct ast_constraint *had = find_clause(def, AST_CONSTR_DEFAULT);
     struct ast_constraint *other = find_clause(more, AST_CONSTR_DEFAULT);
     session_notice(m->d->s, "NOTICE", ERR_OK,
                    "merging multiple inherited definitions of column \"%s\"", def->name);
@@ -95,7 +95,12 @@ static int merge_inherited(struct merging *m, struct ast_column_def *def,
     if (!find_clause(def, AST_CONSTR_GENERATED) != !find_clause(more, AST_CONSTR_GENERATED))
         return err_set(err, ERR_DATATYPE_MISMATCH,
                        "inherited column \"%s\" has a generation conflict", def->name);
-    if (had && other && strcmp(ast_print(arena, had->expr), ast_print(arena, other->expr)) != 0)
+    /* As in released versions, DEFAULT NULL yields to the default of another parent. */
+    const char *first = had ? ast_print(arena, had->expr) : "NULL";
+    const char *second = other ? ast_print(arena, other->expr) : "NULL";
+    if (had && other && strcmp(first, "NULL") == 0)
+        had->expr = other->expr;
+    else if (had && strcmp(second, "NULL") != 0 && strcmp(first, second) != 0)
         m->conflicting = ast_list_add(arena, m->conflicting, ast_new_string(arena, def->name));
     take_clause(m->d, def, other);
     take_clause(m->d, def, find_clause(more, AST_CONSTR_NOT_NULL));

@@ -363,6 +363,11 @@ static int add_generated(struct ddl *d, struct cat_object *table, const struct a
         return err_set(err, ERR_SYNTAX_ERROR,
                        "multiple generation clauses specified for column \"%s\" of table \"%s\"",
                        column->name, table->name);
+    /* Released versions accept DEFAULT NULL on a generated column. */
+    if (column->default_expr && strcmp(column->default_expr, "NULL") == 0) {
+        column->default_expr = NULL;
+        column->has_default = false;
+    }
     if (column->has_default || column->identity)
         return err_set(
             err, ERR_SYNTAX_ERROR,

@@ -108,7 +108,8 @@ static int add_default(struct ddl *d, struct cat_object *table, struct cat_colum
 {
     struct expr *tree;
     const char *bound;
-    if (c->has_default) {
+    /* Released versions accept another default after DEFAULT NULL. */
+    if (c->default_expr && strcmp(c->default_expr, "NULL") != 0) {
         err_set(err, ERR_SYNTAX_ERROR,
                 "multiple default values specified for column \"%s\" of table \"%s\"", c->name,
                 table->name);
