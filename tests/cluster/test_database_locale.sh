@@ -69,12 +69,29 @@ is_whole copied
 created inherited 'TEMPLATE icu' "$swedish"
 pg_dump --create "$(url_of copied)" >"$DIR/dump" && q 'DROP DATABASE copied' && sql "$(node_url 1)" -f "$DIR/dump" >/dev/null
 is_whole copied
+DB=plain q "CREATE DOMAIN early AS text CHECK (VALUE < 'a');
+    CREATE TABLE fits (k text PRIMARY KEY CHECK (k <> ''), d early, g text GENERATED ALWAYS AS (upper(k)) STORED) PARTITION BY LIST (k);
+    CREATE TABLE fits_all PARTITION OF fits FOR VALUES IN ('a', 'B'); INSERT INTO fits VALUES ('a', '1'), ('B', NULL);
+    CREATE TABLE checked (k text CHECK (k < 'a')); CREATE TABLE typed (k early);
+    CREATE TABLE computed (k text, g bool GENERATED ALWAYS AS (k < 'a') STORED);
+    CREATE TABLE listed (k text) PARTITION BY LIST ((k < 'a')); CREATE TABLE listed_low PARTITION OF listed FOR VALUES IN (true);
+    CREATE TABLE ranged (k text) PARTITION BY RANGE (k)"
+for table in checked typed computed listed; do DB=plain q "INSERT INTO $table VALUES ('B')"; done
 ends 0 'whole as of' backup create "$DIR/backup" --pace 100
 ends 0 'restored' restore "$DIR/backup" --database en --as back
 is_whole back
 ends 0 ': 2600 rows' restore "$DIR/backup" --database en --table hashed --as again
 q 'DROP DATABASE copied' && q 'CREATE DATABASE copied'
 check 'a table of another locale' 1 "$(status restore "$DIR/backup" --database copied --table hashed --as again 2>&1 | grep -c 'another locale')"
+q 'DROP DATABASE plain' && q "CREATE DATABASE plain LOCALE 'en_US.UTF-8'"
+DB=plain q "CREATE DOMAIN early AS text CHECK (VALUE < 'a')"
+ends 0 ': 2 rows' restore "$DIR/backup" --database plain --complete --table fits
+check 'a bytewise key under the locale' a "$(DB=plain q "SELECT k FROM fits WHERE k < 'B'")"
+for table in checked typed computed listed ranged; do
+    check "$table is invalid under the locale" '1 t' "$(status restore "$DIR/backup" --database plain --complete --table $table 2>&1 |
+        grep -c 'another locale\|"early_check"') $(DB=plain q "SELECT to_regclass('$table') IS NULL")"
+done
+ends 0 'restored' restore "$DIR/backup" --database plain --table checked
 ends 0 'findings: 0, skipped: 0' check
 
 # A restore computes the sort keys anew, and another ICU library is noticed.

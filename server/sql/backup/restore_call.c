@@ -12,6 +12,7 @@
 #include "server/sql/backup/backup_view.h"
 #include "server/sql/ddl/restore/restore_foreign.h"
 #include "server/sql/ddl/restore/restore_load.h"
+#include "server/sql/ddl/restore/restore_locale.h"
 #include "server/sql/job/job_external.h"
 #include "server/sql/routine/routine.h"
 #include "server/sql/session/audit.h"
@@ -420,6 +421,8 @@ static int serve_commit(struct restore_call *c, struct buf_reader *in, struct er
     struct buf unchecked = {0};
     struct err ignored; /* The cluster finishes the cleanup of a job that has its outcome. */
     int rc = restore_check_whole(c->restore, err);
+    if (!rc)
+        rc = restore_locale_check_rows(&c->restore->plan, err);
     if (!rc)
         rc = restore_foreign_create(&c->restore->plan, &unchecked, err);
     if (!rc && c->job)

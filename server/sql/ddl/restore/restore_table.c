@@ -3,7 +3,6 @@
 
 #include "base/utf8.h"
 #include "planner/catalog/codec/catalog_renumber.h"
-#include "planner/catalog/database.h"
 #include "planner/catalog/deparse/partition.h"
 #include "planner/catalog/dependency.h"
 #include "planner/catalog/distribution.h"
@@ -13,6 +12,7 @@
 #include "planner/catalog/rule_policy.h"
 #include "server/sql/ddl/index/ddl_index.h"
 #include "server/sql/ddl/restore/restore_foreign.h"
+#include "server/sql/ddl/restore/restore_locale.h"
 #include "server/sql/ddl/restore/restore_uses.h"
 #include "server/sql/ddl/rows/likely_schemas.h"
 
@@ -400,31 +400,6 @@ static int check_name(struct selection *s, struct err *err)
     return err_hint(err, "Specify another name for the restored table with --as.");
 }
 
-/* Returns whether the table has conditions or computed values that a restore takes on trust. */
-static bool has_trusted_expressions(const struct cat_relation *r)
-{
-    bool has_any = r->partition_key.n > 0;
-    for (uint32_t i = 0; i < r->n_constraints; i++)
-        has_any |= r->constraints[i].check_expr != NULL;
-    for (uint32_t i = 0; i < r->n_columns; i++)
-        has_any |= r->columns[i].generated_expr || r->columns[i].domain_oid;
-    return has_any;
-}
-
-/* Bytewise keys are valid under every locale, but the sort keys of a locale are not. */
-static int check_locale(const struct selection *s, const struct cat_object *table, struct err *err)
-{
-    struct database_locale saved = database_locale_get(restore_plan_saved(s->p, s->root->db_oid));
-    struct database_locale own = database_locale_of(s->d->view);
-    if (database_locale_is_alike(&saved, &own) ||
-        (!saved.rules.order && !has_trusted_expressions(table->relation)))
-        return 0;
-    err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
-            "cannot restore table \"%s\" into a database with another locale", table->name);
-    return err_hint(
-        err, "Restore its database with --database and --as, and copy the table with pg_dump.");
-}
-
 int restore_table_plan(struct restore_plan *p, struct err *err)
 {
     const struct restore_request *request = p->request;
@@ -437,7 +412,8 @@ int restore_table_plan(struct restore_plan *p, struct err *err)
     restore_plan_add(p, s.root);
     add_transitively(&s, is_member);
     for (size_t at = 0; (obj = restore_plan_next(&p->objects, &at)); task_tick(s.d->task, 400))
-        if (obj->relation->schema && (check_locale(&s, obj, err) || check_required(&s, obj, err)))
+        if (obj->relation->schema &&
+            (restore_locale_check_keys(p, obj, err) || check_required(&s, obj, err)))
             return err->code;
     if (check_name(&s, err))
         return err->code;
