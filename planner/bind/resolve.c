@@ -240,19 +240,32 @@ static const struct oper_info *exact_oper(const char *name, uint32_t left, uint3
     return oper_exact(name, left, right);
 }
 
-static const struct oper_info *choose_oper(struct binder *b, const char *name, uint32_t left,
-                                           uint32_t right, bool *ambiguous)
+/* The extension intarray repeats the array operators @>, <@ and &&. Only a qualified name selects
+ * its versions, so that creating the extension does not change what stored expressions mean. */
+static bool needs_schema(const struct oper_info *o)
+{
+    return o->left == TYPE_INT4_ARRAY && o->right == TYPE_INT4_ARRAY && o->result == TYPE_BOOL;
+}
+
+static bool is_candidate(const struct binder *b, const struct oper_info *o, const char *schema)
+{
+    return needs_schema(o) ? schema && catalog_builtin_is_in(b->view, o->oid, schema)
+                           : catalog_builtin_schema(b->view, o->oid) != 0;
+}
+
+static const struct oper_info *choose_oper(struct binder *b, const char *schema, const char *name,
+                                           uint32_t left, uint32_t right, bool *ambiguous)
 {
     *ambiguous = false;
     const struct oper_info *exact = exact_oper(name, left, right);
-    if (exact && catalog_builtin_schema(b->view, exact->oid))
+    if (exact && is_candidate(b, exact, schema))
         return exact;
     struct choice choice_here, *choice = &choice_here;
     choice->n = 0;
     uint32_t first, count = oper_find(name, strlen(name), &first);
     for (uint32_t i = 0; i < count && choice->n < CANDIDATES_MAX; i++) {
         const struct oper_info *o = oper_by_name(first + i);
-        if ((o->left == 0) != (left == 0) || !catalog_builtin_schema(b->view, o->oid))
+        if ((o->left == 0) != (left == 0) || !is_candidate(b, o, schema))
             continue;
         uint32_t *types = arena_array(b->arena, uint32_t, 2);
         types[0] = left ? o->left : o->right;
@@ -332,14 +345,15 @@ static int refuse_equality(struct binder *b, uint32_t type, const struct ast_nod
     return bind_error(b, at, err);
 }
 
-int resolve_oper_name(struct binder *b, const char *name, struct expr *left, struct expr *right,
-                      const struct ast_node *at, struct expr **out, struct err *err)
+static int apply_oper(struct binder *b, const char *schema, const char *name, struct expr *left,
+                      struct expr *right, const struct ast_node *at, struct expr **out,
+                      struct err *err)
 {
     if (strcmp(name, "!=") == 0)
         name = "<>";
     bool ambiguous;
     const struct oper_info *o =
-        choose_oper(b, name, left ? left->type : 0, right->type, &ambiguous);
+        choose_oper(b, schema, name, left ? left->type : 0, right->type, &ambiguous);
     if (!o)
         return report_no_oper(b, name, left, right, ambiguous, at, err);
     bind_use_extension(b, o->oid);
@@ -371,6 +385,12 @@ int resolve_oper_name(struct binder *b, const char *name, struct expr *left, str
     return 0;
 }
 
+int resolve_oper_name(struct binder *b, const char *name, struct expr *left, struct expr *right,
+                      const struct ast_node *at, struct expr **out, struct err *err)
+{
+    return apply_oper(b, NULL, name, left, right, at, out, err);
+}
+
 static bool has_operator(struct binder *b, const char *schema, const char *name)
 {
     uint32_t first, count = oper_find(name, strlen(name), &first);
@@ -390,7 +410,7 @@ int resolve_compiled_oper(struct binder *b, const struct ast_list *name, struct 
                 last_name(name));
         return bind_error(b, at, err);
     }
-    return resolve_oper_name(b, last_name(name), left, right, at, out, err);
+    return apply_oper(b, schema, last_name(name), left, right, at, out, err);
 }
 
 uint32_t resolve_right_type(struct binder *b, const struct ast_list *name, uint32_t left)
@@ -398,7 +418,8 @@ uint32_t resolve_right_type(struct binder *b, const struct ast_list *name, uint3
     bool ambiguous;
     if (left == TYPE_UNKNOWN)
         return TYPE_TEXT;
-    const struct oper_info *o = choose_oper(b, last_name(name), left, TYPE_UNKNOWN, &ambiguous);
+    const struct oper_info *o =
+        choose_oper(b, NULL, last_name(name), left, TYPE_UNKNOWN, &ambiguous);
     bool is_other = o && o->right != o->left && !(type_info(o->right)->flags & TYPE_PSEUDO);
     return is_other ? o->right : left;
 }

@@ -595,7 +595,7 @@ static bool has_exact(const struct binder *b, const struct stored_func *all,
     left = left == TYPE_UNKNOWN ? right : left;
     right = right == TYPE_UNKNOWN ? left : right;
     const struct oper_info *compiled = oper_exact(all->info.name, args->n == 2 ? left : 0, right);
-    if (compiled)
+    if (compiled && catalog_builtin_schema(b->view, compiled->oid))
         return hides_compiled(b, all, compiled);
     for (; all; all = all->next)
         if (takes(b, all, args->n, left, right))

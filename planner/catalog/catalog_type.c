@@ -96,7 +96,8 @@ const char *catalog_type_name(const struct cat_object *obj, uint32_t type, char 
 bool catalog_type_is_visible(const struct catalog_view *v, uint32_t type)
 {
     const struct cat_object *obj = catalog_type_object(v, type);
-    return obj && (type_by_name(obj->name, strlen(obj->name))
+    const struct type_info *built_in = obj ? type_by_name(obj->name, strlen(obj->name)) : NULL;
+    return obj && (built_in && !extension_has(built_in->oid)
                        ? catalog_type_ahead(v, obj->name)
                        : catalog_type_named(v, NULL, obj->name)) == cat_object_type(obj);
 }

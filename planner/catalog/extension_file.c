@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "planner/catalog/collation.h"
+#include "planner/catalog/extension_bundled.h"
 
 bool extension_file_split(const char *suffix, struct arena *arena, struct extension_file_name *out)
 {
@@ -28,6 +29,8 @@ bool extension_file_split(const char *suffix, struct arena *arena, struct extens
 const struct cat_object *extension_file_next(const struct catalog_view *v, const char *name,
                                              uint64_t *at)
 {
+    if (extension_is_bundled(name))
+        return extension_bundled_next(name, at);
     struct catalog_view shared = *v;
     shared.db_oid = 0;
     return catalog_view_next_named(&shared, CLASS_EXTENSION_FILE, 0, name, at);
@@ -45,7 +48,7 @@ const struct cat_object *extension_file_find(const struct catalog_view *v, const
 
 const char *extension_file_text(const struct cat_object *file)
 {
-    const char *text = cat_attribute(file, "text");
+    const char *text = file->oid ? cat_attribute(file, "text") : extension_bundled_text(file);
     return text ? text : "";
 }
 

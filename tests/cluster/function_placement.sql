@@ -33,7 +33,8 @@ INSERT INTO literal (type, value) VALUES
     ('regcollation', '"C"'), ('regconfig', 'own_language'), ('regconfig', 'english'), ('regdictionary', 'own_words'),
     ('int4range', '[1,3)'), ('int8range', '[1,3)'), ('numrange', '[1,3)'), ('daterange', '[2024-02-03,)'),
     ('tsrange', '[2024-02-03,)'), ('tstzrange', '[2024-02-03,)'), ('tstzmultirange', '{[2024-02-03,)}'),
-    ('hstore', 'm=>sad, r=>pg_class'), ('citext', 'É'), ('ltree', 'a.b'), ('lquery', 'a.*');
+    ('hstore', 'm=>sad, r=>pg_class'), ('citext', 'É'), ('ltree', 'a.b'), ('lquery', 'a.*'),
+    ('cube', '(0.123456789,1),(2,3)'), ('earth', '(6378168,0,0)'), ('query_int', '1&!2');
 
 -- These types stand in for polymorphic arguments, in this order.
 CREATE TABLE element AS SELECT * FROM unnest('{interval, timestamptz, mood, mixed, styled, regclass, float8, bytea, point, aclitem}'::regtype[])

@@ -116,6 +116,10 @@ ends 5 'which configures the extension shop' import "${SOURCE%/*}/origin" --data
 q 'CREATE DATABASE twin TEMPLATE origin'
 compare 'a template' "$(url 3 twin)" list
 
+check 'the bundled extensions' '' "$(q 'CREATE SCHEMA geo; CREATE EXTENSION cube SCHEMA geo;
+    CREATE EXTENSION earthdistance SCHEMA geo; CREATE EXTENSION intarray SCHEMA geo;
+    CREATE TABLE place AS SELECT 10 AS a, geo.ll_to_earth(10, 0) AS e, ARRAY[1] AS tags;
+    CREATE INDEX ON place USING gist (geo.ll_to_earth(a, 0), tags)')"
 ends 0 'as of' backup create "$DIR/backup"
 stop_cluster
 rm -r "$DIR/nodes"
@@ -127,6 +131,8 @@ check 'a restored table is no member' '' "$(q 'DROP TABLE counter2')"
 ends 0 'restored' restore "$DIR/backup" --database origin --as again
 compare 'one database of a backup' "$(url 3 again)" list
 compare 'DROP' "$(url 2 again)" drop
+check 'the restored bundled extensions' 10 \
+    "$(q "SELECT a FROM place WHERE geo.earth_box(e, 1) @> geo.ll_to_earth(a, 0) AND tags @@ '1|2'")"
 check 'the restored files' 233 "$(q 'CREATE EXTENSION latin; TABLE latin')"
 check 'the catalog is consistent' 0 "$(ctl check | cut -d ' ' -f 1)"
 end_rounds

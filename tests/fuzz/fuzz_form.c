@@ -46,6 +46,8 @@ static const struct sample {
      {"[\"2020-01-02 03:04:05\"]", "{\"x\": \"2021-01-01\"}", "t"}},
     {TYPE_HSTORE, "a=>1, \"b c\"=>NULL", "hstore_to_jsonb_loose"},
     {TYPE_LTREE, "a.b_c.d", "subpath", {"-2"}},
+    {TYPE_CUBE, "[(1,-2e3),(nan,4)]", "cube_enlarge", {"1", "3"}},
+    {TYPE_QUERY_INT, "1&!(2|-3)", "boolop", {"{1,2}"}},
     {TYPE_LQUERY, "*{1,2}.!a|b@*%{1}.*", "ltq_regex", {"x.b_c.d"}},
     {TYPE_BYTEA,
      "\\xc30c040701026ae936c9d3112b88d23d01ed5f5fd9beeb912b76f4996fbd22e5252808"

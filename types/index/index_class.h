@@ -51,7 +51,8 @@ extern const struct item_support item_support_scalar, item_support_array, item_s
     item_support_jsonb_path;
 extern const struct item_support item_support_range, item_support_inet, item_support_tsvector,
     item_support_trigram;
-extern const struct item_support item_support_ltree, item_support_shape;
+extern const struct item_support item_support_ltree, item_support_shape, item_support_cube,
+    item_support_ints;
 
 /* Maps the first and last value of a range to integers. The intervals [*low, *high] of overlapping
  * ranges always intersect, and those of merely adjacent ranges rarely do. Returns false if the

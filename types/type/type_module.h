@@ -100,6 +100,7 @@ static inline int form_hex_digit(int c)
 
 /* The entries of the dispatch table. Each is defined by its file in types/type/module. */
 extern const struct type_module citext_form;
+extern const struct type_module cube_form;
 extern const struct type_module hstore_form;
 extern const struct type_module inet_form;
 extern const struct type_module jsonpath_form;
@@ -109,6 +110,7 @@ extern const struct type_module ltree_form;
 extern const struct type_module macaddr_form;
 extern const struct type_module money_form;
 extern const struct type_module multirange_form;
+extern const struct type_module query_int_form;
 extern const struct type_module range_form;
 extern const struct type_module shape_form;
 extern const struct type_module snapshot_form;

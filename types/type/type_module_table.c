@@ -52,6 +52,10 @@ const struct type_module *type_module(uint32_t type)
         return &ltree_form;
     case TYPE_LQUERY:
         return &lquery_form;
+    case TYPE_CUBE:
+        return &cube_form;
+    case TYPE_QUERY_INT:
+        return &query_int_form;
 #define RANGE(range, multirange, subtype)                                                          \
     case range:                                                                                    \
         return &range_form;                                                                        \

@@ -4,6 +4,7 @@
 
 #include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/collation.h"
+#include "planner/catalog/extension_bundled.h"
 #include "planner/catalog/extension_file.h"
 #include "planner/catalog/extension_member.h"
 #include "planner/catalog/system/system_rows_int.h"
@@ -119,26 +120,33 @@ static void add_versions(struct system_rows *rows, const char *name, const char 
     }
 }
 
+static void add_available_file(struct system_rows *rows, const struct cat_object *file,
+                               bool as_versions)
+{
+    struct extension_control control;
+    if (!file->signature || strcmp(file->signature, ".control") != 0)
+        return;
+    const struct cat_object *created = catalog_extension_named(rows->view, file->name);
+    const char *current = created ? extension_script_version(created) : NULL;
+    if (as_versions) {
+        add_versions(rows, file->name, current);
+    } else if (read_control(rows, file->name, NULL, &control)) {
+        system_row_begin(rows);
+        system_row_text(rows, "name", file->name);
+        system_row_text(rows, "default_version", control.default_version);
+        if (cat_column_named(rows->relation, "installed_version"))
+            system_row_text(rows, "installed_version", current);
+        system_row_text(rows, "comment", control.comment);
+    }
+}
+
 static void add_available_files(struct system_rows *rows, bool as_versions)
 {
     const struct cat_object *file;
-    for (uint64_t at = 0; (file = catalog_view_next(rows->view, CLASS_EXTENSION_FILE, &at));) {
-        struct extension_control control;
-        if (!file->signature || strcmp(file->signature, ".control") != 0)
-            continue;
-        const struct cat_object *created = catalog_extension_named(rows->view, file->name);
-        const char *current = created ? extension_script_version(created) : NULL;
-        if (as_versions) {
-            add_versions(rows, file->name, current);
-        } else if (read_control(rows, file->name, NULL, &control)) {
-            system_row_begin(rows);
-            system_row_text(rows, "name", file->name);
-            system_row_text(rows, "default_version", control.default_version);
-            if (cat_column_named(rows->relation, "installed_version"))
-                system_row_text(rows, "installed_version", current);
-            system_row_text(rows, "comment", control.comment);
-        }
-    }
+    for (uint64_t at = 0; (file = catalog_view_next(rows->view, CLASS_EXTENSION_FILE, &at));)
+        add_available_file(rows, file, as_versions);
+    for (uint64_t at = 0; (file = extension_bundled_next(NULL, &at));)
+        add_available_file(rows, file, as_versions);
 }
 
 /* Generates pg_available_extensions or pg_available_extension_versions. The functions of the same

@@ -177,7 +177,8 @@ static int find_operator_of(struct session_host *h, const char *text, struct are
         return rc;
     const char *name = sig.name.parts[sig.name.n - 1];
     const struct oper_info *o = oper_exact(name, sig.args[0], sig.args[1]);
-    if (o && (!schema || catalog_builtin_is_at(h->view, o->oid, schema))) {
+    if (o && (schema ? catalog_builtin_is_at(h->view, o->oid, schema)
+                     : catalog_builtin_schema(h->view, o->oid) != 0)) {
         *oid = o->oid;
         return 0;
     }

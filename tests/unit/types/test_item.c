@@ -31,6 +31,7 @@ static const struct pinned {
     {&item_support_inet, TYPE_INET, "10.1.2.3/21", 1, 0xd16abc9dfaae53d1},
     {&item_support_tsvector, TYPE_TSVECTOR, "cat:1A fat:2,3", 2, 0x2056d74d08e03b4e},
     {&item_support_trigram, TYPE_TEXT, "Größe 12", 9, 0x779b0f5339ec437b},
+    {&item_support_cube, TYPE_CUBE, "(1,-2),(1.5,-2)", 3, 0xcc46ad32ec51ab2f},
     {&item_support_ltree, TYPE_LTREE, "top.science", 1, 0x884dac721f339119},
     {&item_support_shape, TYPE_CIRCLE, "<(-10.5,20.5),0.25>", 1, 0x15fb8c90737dbfc2},
 };

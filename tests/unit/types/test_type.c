@@ -87,6 +87,7 @@ static const struct sample samples[] = {
     {TYPE_MONEY, -1, {"-1", "0|$0.001", "1,000"}},
     {TYPE_TSVECTOR, -1, {"", "a|a a", "b", "ab", "a:2", "a:1"}},
     {TYPE_CITEXT, -1, {"", "a|A", "ab|aB", "b", "é|É"}},
+    {TYPE_CUBE, -1, {"(-1)", "(0, -5)", "()", "(0)", "(0),(1)", "(0, 2)"}},
     {TYPE_LTREE, -1, {"", "a", "a.b", "a.b.c", "a0", "a_b"}},
     {TYPE_PG_LSN, -1, {"0/0", "0/1", "1/0"}},
 };

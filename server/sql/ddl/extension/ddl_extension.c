@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "planner/catalog/catalog_temp.h"
+#include "planner/catalog/extension_bundled.h"
 #include "server/sql/ddl/extension/extension_int.h"
 #include "storage/kv_cluster_version.h"
 #include "types/func/builtin_version.h"
@@ -227,6 +228,10 @@ static int plan_creation(struct ddl *d, const struct request *r, struct extensio
         return kv_level_known(d->task, d->s->node->kv,
                               builtin_version(BUILTIN_EXTENSION, x->number),
                               "create this extension", err);
+    if (extension_is_bundled(r->name) &&
+        kv_level_known(d->task, d->s->node->kv, object_class_find(CLASS_EXTENSION_MEMBER)->version,
+                       "create this extension", err))
+        return err->code;
     if (find_path(d, r, NULL, path, err) || !path->n)
         return err->code;
     script->to = path->items[0];

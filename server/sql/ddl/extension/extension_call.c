@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "base/runtime/compute.h"
+#include "planner/catalog/extension_bundled.h"
 #include "server/sql/ddl/extension/extension_int.h"
 #include "server/sql/session/audit.h"
 #include "storage/kv_cluster_version.h"
@@ -19,7 +20,7 @@ static int check_may_install(struct ddl *d, const char *name, struct err *err)
                        "must be superuser to install or uninstall an extension");
     if (ddl_running_extension(d->s))
         return session_unsupported(err, "changing the files of extensions in an extension script");
-    if (extension_is_built_in(name))
+    if (extension_is_built_in(name) || extension_is_bundled(name))
         return err_set(err, ERR_RESERVED_NAME, "extension \"%s\" is built in", name);
     if (extension_control_check_name(name, err))
         return err->code;

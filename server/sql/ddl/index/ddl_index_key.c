@@ -47,9 +47,9 @@ int ddl_index_check_key(struct ddl *d, const struct cat_index *x, const struct c
                        "operator class \"%s\" does not accept data type %s",
                        items ? items->name : class->name, type_name(type, d->arena));
     uint32_t extension = index_extension(x, (uint32_t)(key - x->keys));
-    if (items || item_class_default(method, type) ||
-        (find_scalar_class(method, type) && catalog_type_is_ordered(d->view, type) &&
-         (!extension || catalog_extension(d->view, extension))))
+    bool has_default = item_class_default(method, type) ||
+                       (find_scalar_class(method, type) && catalog_type_is_ordered(d->view, type));
+    if (items || (has_default && (!extension || catalog_extension(d->view, extension))))
         return 0;
     err_set(err, ERR_UNDEFINED_OBJECT,
             "data type %s has no default operator class for access method \"%s\"",

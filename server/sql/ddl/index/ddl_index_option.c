@@ -29,6 +29,7 @@ static const struct option known[] = {
 };
 
 static const struct option signature_length = {INDEX_GIST, "siglen", 1, 2024};
+static const struct option range_count = {INDEX_GIST, "numranges", 1, 252};
 
 static int read_value(struct ddl *d, const struct option *o, const struct ast_def_elem *e,
                       const char **out, struct err *err)
@@ -104,10 +105,12 @@ int ddl_index_set_class_options(struct ddl *d, struct cat_object *table, struct 
         if (x->method != signature_length.method || !index_item_class(x, k))
             return err_set(err, ERR_INVALID_PARAMETER_VALUE, "operator class %s has no options",
                            index_class_name(x, k));
-        if (strcmp(e->name, signature_length.name) != 0)
+        const struct option *o =
+            strcmp(index_class_name(x, k), "gist__int_ops") == 0 ? &range_count : &signature_length;
+        if (strcmp(e->name, o->name) != 0)
             return err_set(err, ERR_INVALID_PARAMETER_VALUE, "unrecognized parameter \"%s\"",
                            e->name);
-        int rc = read_value(d, &signature_length, e, &value, err);
+        int rc = read_value(d, o, e, &value, err);
         if (rc)
             return rc;
         x->keys[k].options = arena_printf(table->arena, "%s=%s", e->name, value);

@@ -6,6 +6,7 @@
  */
 #include <string.h>
 
+#include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/routine.h"
 #include "server/sql/ddl/common/ddl_access.h"
@@ -411,7 +412,8 @@ static uint32_t find_built_in_function(const struct grant *g, const struct ast_n
     uint32_t n = may_be_built_in ? func_find(last, strlen(last), &first) : 0;
     for (uint32_t i = 0; i < n; i++) {
         const struct func_info *f = func_by_name(first + i);
-        if (builtin_is_after_15(f->oid) != is_after_15)
+        if (builtin_is_after_15(f->oid) != is_after_15 ||
+            !catalog_builtin_is_in(g->d->view, f->oid, NULL))
             continue;
         if (!named->args_unspecified && takes_types(g->d, f, named->args))
             return f->oid;

@@ -1,0 +1,18 @@
+/* extension_bundled.h: the files of extensions that are written in SQL and come with the server.
+ *
+ * They look like installed files (extension_file.h), but are not in the catalog and have OID 0. A
+ * released script never changes. A correction is a new version with an update script.
+ */
+#ifndef CAIRN_PLANNER_CATALOG_EXTENSION_BUNDLED_H
+#define CAIRN_PLANNER_CATALOG_EXTENSION_BUNDLED_H
+
+#include "planner/catalog/catalog.h"
+
+/* Iterates over the files of the extension `name`, or over all files if it is NULL. Set *at to 0
+ * before the first call. */
+const struct cat_object *extension_bundled_next(const char *name, uint64_t *at);
+bool extension_is_bundled(const char *name);
+/* Returns the contents of `file`, or NULL if it is not bundled. */
+const char *extension_bundled_text(const struct cat_object *file);
+
+#endif

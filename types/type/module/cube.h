@@ -1,0 +1,40 @@
+/* cube.h: the type cube, a point or a box with up to 100 dimensions.
+ *
+ *     0          1          2
+ *     +----------+----------+--------------+--------------------------------+
+ *     | is point | count    | first corner | second corner, unless a point  |
+ *     +----------+----------+--------------+--------------------------------+
+ *
+ * A corner has `count` little-endian doubles. The corners are stored as they were given, so either
+ * may hold the lower bound of a dimension. The format belongs to cluster version 13.
+ */
+#ifndef CAIRN_TYPES_TYPE_MODULE_CUBE_H
+#define CAIRN_TYPES_TYPE_MODULE_CUBE_H
+
+#include "types/type/type_module.h"
+
+enum { CUBE_DIMENSIONS_MAX = 100 };
+
+/* The coordinates from `count` on are 0. */
+struct cube {
+    uint32_t count;
+    bool is_point;
+    double first[CUBE_DIMENSIONS_MAX], second[CUBE_DIMENSIONS_MAX];
+};
+
+struct cube cube_load(const struct bytes_view *v);
+/* Stores a point if `is_point` is set or the corners are equal. */
+struct datum cube_store(const struct cube *c, struct arena *arena);
+
+static inline double cube_low(const struct cube *c, uint32_t i)
+{
+    return c->first[i] < c->second[i] ? c->first[i] : c->second[i];
+}
+static inline double cube_high(const struct cube *c, uint32_t i)
+{
+    return c->first[i] > c->second[i] ? c->first[i] : c->second[i];
+}
+/* Maps a coordinate to an integer with the same order. NaN is the greatest. */
+uint64_t cube_ordered_bits(double coordinate);
+
+#endif
