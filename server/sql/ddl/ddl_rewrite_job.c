@@ -389,7 +389,9 @@ static int run(struct task *task, struct job *job, struct err *err)
     for (int64_t restart_count = 1;; restart_count++) {
         struct attempt attempt = {0};
         int rc = job_transact(task, job, run_step, &attempt, err);
-        if (!rc || !rewrite_is_changed_error(err))
+        /* A long pause outlasts the hold on the row versions that the copy has missed. */
+        bool has_expired = rc == ERR_SNAPSHOT_TOO_OLD && restart_count == 1;
+        if (!rc || !(has_expired || rewrite_is_changed_error(err)))
             return rc;
         struct err cause = *err;
         err_clear(err);

@@ -127,6 +127,7 @@ struct run {
     uint16_t tablets_due;
     struct buf_reader text;
     bool is_complete;
+    bool discards_copy; /* The recorded copy needs row versions that are gone. */
 };
 
 /* The table is found by its OID, because it may have been renamed while the job did not run. */
@@ -162,6 +163,8 @@ static int reshard_next(struct ddl *d, struct reshard_copy *copy, struct buf *po
         position->len ? ddl_unaligned_member(d, job->object_oid, load_le32(position->data)) : NULL;
     uint32_t last = member ? member->oid : 0;
     bool has_work = member || !position->len;
+    if (run->discards_copy)
+        copy->driver.round.ts = 0;
     if (has_work && (member ? ddl_align_member(d, member, copy, err) : alter_table(d, copy, err)))
         return err->code;
     run->is_complete = !has_work || !ddl_unaligned_member(d, job->object_oid, last);
@@ -195,6 +198,7 @@ static int take_step(struct task *task, struct job *job, void *arg, struct err *
         ddl_begin(&d, err) || job_load(task, job, SLOT_MEMBER, &position, NULL, err) ||
         reshard_copy_load(task, &copy, &arena, err) || reshard_next(&d, &copy, &position, run, err);
     int rc = has_failed ? online_copy_fail(&copy.driver, err) : 0;
+    run->discards_copy &= !copy.driver.round.ts;
     reshard_copy_done(&copy);
     buf_done(&position);
     ddl_done(&d);
@@ -208,10 +212,17 @@ static int run_job(struct task *task, struct job *job, struct err *err)
     job_set_total(job, buf_take_le64(&run.text));
     if (bug_if(run.text.bad, err))
         return err->code;
-    while (!run.is_complete)
-        if (job_transact(task, job, take_step, &run, err))
-            return err->code;
-    return 0;
+    int rc = job_transact(task, job, take_step, &run, err);
+    if (rc == ERR_SNAPSHOT_TOO_OLD) { /* A long pause has outlasted the hold. */
+        session_notice(job->s, "NOTICE", ERR_OK, "%s, so the statement starts again", err->message);
+        err_clear(err);
+        job_retreat(job, UINT64_MAX);
+        run.discards_copy = true;
+        rc = 0;
+    }
+    while (!rc && !run.is_complete)
+        rc = job_transact(task, job, take_step, &run, err);
+    return rc;
 }
 
 const struct job_ops reshard_job_ops = {.run = run_job, .cleanup = reshard_copy_clean_up};
