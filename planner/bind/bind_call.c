@@ -23,6 +23,7 @@ static const char *clause_name(enum clause c)
         [CLAUSE_DEFAULT] = "DEFAULT expressions",
         [CLAUSE_CHECK] = "check constraints",
         [CLAUSE_INDEX] = "index expressions",
+        [CLAUSE_STATISTICS] = "statistics expressions",
         [CLAUSE_PREDICATE] = "index predicates",
         [CLAUSE_FROM_FUNCTION] = "functions in FROM",
         [CLAUSE_FILTER] = "FILTER",

@@ -397,10 +397,12 @@ int bind_sub_link(struct binder *b, struct scope *s, const struct ast_sub_link *
                   struct expr **out, struct err *err)
 {
     if (s->clause == CLAUSE_CHECK || s->clause == CLAUSE_DEFAULT || s->clause == CLAUSE_INDEX ||
-        s->clause == CLAUSE_PREDICATE || s->clause == CLAUSE_GENERATED) {
+        s->clause == CLAUSE_PREDICATE || s->clause == CLAUSE_GENERATED ||
+        s->clause == CLAUSE_STATISTICS) {
         static const char *const names[] = {[CLAUSE_CHECK] = "check constraint",
                                             [CLAUSE_DEFAULT] = "DEFAULT expression",
                                             [CLAUSE_INDEX] = "index expression",
+                                            [CLAUSE_STATISTICS] = "statistics expression",
                                             [CLAUSE_PREDICATE] = "index predicate",
                                             [CLAUSE_GENERATED] = "column generation expression"};
         err_set(err, ERR_FEATURE_NOT_SUPPORTED, "cannot use subquery in %s", names[s->clause]);

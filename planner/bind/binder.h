@@ -118,6 +118,7 @@ enum clause {
     CLAUSE_CALL,
     CLAUSE_WHEN,
     CLAUSE_TRANSFORM,
+    CLAUSE_STATISTICS,
 };
 
 struct scope {

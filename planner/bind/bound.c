@@ -355,6 +355,9 @@ static int check_whole_row(const struct binder *b, enum clause clause, struct er
                 "cannot use whole-row variable in column generation expression");
         return err_detail(err, "This would cause the generated column to depend on its own value.");
     }
+    if (clause == CLAUSE_STATISTICS)
+        return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                       "statistics creation on whole rows is not supported");
     if (clause != CLAUSE_CHECK)
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                        "a whole-row reference in an index or a partition key is not supported");
@@ -377,6 +380,8 @@ int bind_table_expr(const struct planner_options *options, const struct ast_node
                : strcmp(what, "GENERATED") == 0 ? CLAUSE_GENERATED
                : strcmp(what, "WHERE") == 0     ? CLAUSE_PREDICATE
                                                 : CLAUSE_INDEX;
+    if (strcmp(what, "STATISTICS") == 0)
+        s.clause = CLAUSE_STATISTICS;
     struct rel *rel = bind_object_rel(&b, table);
     struct expr *e;
     int rc = scope_add_rel(&b, &s, rel, true, err);
@@ -392,7 +397,7 @@ int bind_table_expr(const struct planner_options *options, const struct ast_node
         rc = coerce_to(&b, e, type, -1, COERCE_ASSIGNMENT, &assigned, err);
     if (rc)
         return rc;
-    bool must_be_immutable = s.clause != CLAUSE_CHECK;
+    bool must_be_immutable = s.clause != CLAUSE_CHECK && s.clause != CLAUSE_STATISTICS;
     if (must_be_immutable && !bind_inline_is_immutable(&b, e)) {
         err_set(err, ERR_INVALID_OBJECT_DEFINITION, "%s",
                 s.clause == CLAUSE_GENERATED ? "generation expression is not immutable"

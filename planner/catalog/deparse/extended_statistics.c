@@ -7,9 +7,14 @@
 
 #include "planner/catalog/collation.h"
 #include "planner/catalog/deparse/system_def.h"
+#include "planner/catalog/index_kind.h"
 
 const struct column_group_kind column_group_kinds[COLUMN_GROUP_KINDS] = {
     {'d', "ndistinct"}, {'f', "dependencies"}, {'m', "mcv"}};
+
+static const char *const expression_names[COLUMN_GROUP_MAX] = {
+    "expression0", "expression1", "expression2", "expression3",
+    "expression4", "expression5", "expression6", "expression7"};
 
 struct column_group column_group_of(const struct cat_object *obj)
 {
@@ -18,7 +23,21 @@ struct column_group column_group_of(const struct cat_object *obj)
     for (char *end; keys && *keys && group.n < COLUMN_GROUP_MAX; keys = end)
         group.attnums[group.n++] = strtol(keys, &end, 10);
     (void)snprintf(group.kinds, sizeof group.kinds, "%s", kinds ? kinds : "");
+    for (uint32_t i = 0; group.n + i < COLUMN_GROUP_MAX; i++)
+        if (cat_attribute(obj, expression_names[i]))
+            group.expressions[group.expression_count++] = cat_attribute(obj, expression_names[i]);
     return group;
+}
+
+bool column_group_uses(const struct column_group *group, int32_t attnum)
+{
+    for (uint32_t i = 0; i < group->n; i++)
+        if (group->attnums[i] == attnum)
+            return true;
+    for (uint32_t i = 0; i < group->expression_count; i++)
+        if (bound_uses(group->expressions[i], attnum))
+            return true;
+    return false;
 }
 
 bool column_group_add(struct column_group *group, int32_t attnum)
@@ -37,6 +56,8 @@ void column_group_put(struct cat_object *obj, const struct column_group *group)
         buf_printf(&keys, "%s%d", i ? " " : "", (int)group->attnums[i]);
     cat_set_attribute(obj, "keys", buf_text(&keys));
     cat_set_attribute(obj, "kinds", group->kinds);
+    for (uint32_t i = 0; i < group->expression_count; i++)
+        cat_set_attribute(obj, expression_names[i], group->expressions[i]);
     buf_done(&keys);
 }
 
@@ -57,14 +78,12 @@ static void print_head(const struct catalog_view *v, const struct cat_object *ob
     buf_put_text(out, *before == ',' ? ") ON " : " ON ");
 }
 
-bool column_group_print(const struct catalog_view *v, uint32_t oid, bool whole, struct buf *out)
+int column_group_print(const struct catalog_view *v, const struct cat_object *obj, bool whole,
+                       struct buf *out, struct err *err)
 {
-    const struct cat_object *obj = catalog_view_object(v, oid);
-    const struct cat_object *table = obj && obj->class_oid == CLASS_COLUMN_GROUP
-                                         ? catalog_view_object(v, obj->parent_oid)
-                                         : NULL;
-    if (!table)
-        return false;
+    const struct cat_object *table = catalog_view_object(v, obj->parent_oid);
+    if (bug_if(!table, err))
+        return err->code;
     struct column_group group = column_group_of(obj);
     if (whole)
         print_head(v, obj, group.kinds, out);
@@ -73,9 +92,14 @@ bool column_group_print(const struct catalog_view *v, uint32_t oid, bool whole, 
         buf_put_text(out, i ? ", " : "");
         system_def_name(out, c ? c->name : "?");
     }
+    for (uint32_t i = 0; i < group.expression_count; i++) {
+        buf_put_text(out, i || group.n ? ", " : "");
+        if (system_def_list_item(v, table, group.expressions[i], out, err))
+            return err->code;
+    }
     if (whole) {
         buf_put_text(out, " FROM ");
         system_def_relation(v, table, false, out);
     }
-    return true;
+    return 0;
 }

@@ -109,6 +109,12 @@ static int put_key_expr(const struct catalog_view *view, const struct cat_object
     return rc;
 }
 
+int system_def_list_item(const struct catalog_view *view, const struct cat_object *table,
+                         const char *bound, struct buf *out, struct err *err)
+{
+    return put_key_expr(view, table, &(struct cat_key_part){.expr = bound}, true, out, err);
+}
+
 int system_def_key(const struct catalog_view *view, const struct cat_object *table,
                    const struct cat_key_part *key, struct buf *out, struct err *err)
 {

@@ -35,6 +35,9 @@ int system_def_constraint(const struct catalog_view *view, const struct cat_obje
 /* " SELECT ...;" */
 int system_def_view(const struct catalog_view *view, const struct cat_object *obj, bool pretty,
                     struct buf *out, struct err *err) MUST_CHECK;
+/* Prints an expression in the pretty form, in parentheses unless it is a function call. */
+int system_def_list_item(const struct catalog_view *view, const struct cat_object *table,
+                         const char *bound, struct buf *out, struct err *err) MUST_CHECK;
 /* A key of an index as errors name it: the column, or the expression. */
 int system_def_key(const struct catalog_view *view, const struct cat_object *table,
                    const struct cat_key_part *key, struct buf *out, struct err *err) MUST_CHECK;

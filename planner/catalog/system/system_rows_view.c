@@ -306,7 +306,9 @@ void make_pg_statistic_ext(struct system_rows *rows)
         struct column_group group = column_group_of(obj);
         struct array_builder kinds;
         array_begin(&kinds, TYPE_CHAR);
-        for (const char *letter = group.kinds; *letter; letter++) {
+        const char *letters =
+            arena_printf(rows->arena, "%s%s", group.kinds, group.expression_count ? "e" : "");
+        for (const char *letter = letters; *letter; letter++) {
             struct datum kind = datum_bytes(letter, 1);
             array_add(&kinds, &kind);
         }
@@ -320,5 +322,9 @@ void make_pg_statistic_ext(struct system_rows *rows)
         system_row_int(rows, "stxstattarget", -1);
         system_row_ints(rows, "stxkeys", TYPE_INT2VECTOR, group.attnums, group.n);
         system_row_datum(rows, "stxkind", &all);
+        const char *list = group.expressions[0]; /* pg_get_expr splits it like indexprs. */
+        for (uint32_t i = 1; i < group.expression_count; i++)
+            list = arena_printf(rows->arena, "%s\x1f%s", list, group.expressions[i]);
+        system_row_text(rows, "stxexprs", list);
     }
 }

@@ -282,18 +282,43 @@ static void answer_builtin_visible(struct host_answer *a, enum host_func func)
         answer_null(a);
 }
 
-static void answer_column_group(struct host_answer *a, enum host_func func)
+static int answer_group_expressions(struct host_answer *a, const struct cat_object *obj,
+                                    struct err *err)
+{
+    struct column_group group = column_group_of(obj);
+    struct array_builder all;
+    int rc = 0;
+    array_begin(&all, TYPE_TEXT);
+    for (uint32_t i = 0; i < group.expression_count && !rc; i++) {
+        struct buf text = {0};
+        rc = system_def_expr(a->view, group.expressions[i], obj->parent_oid, &text, err);
+        struct datum item = datum_bytes(buf_text(&text), (uint32_t)text.len);
+        array_add(&all, &item);
+        buf_done(&text);
+    }
+    *a->out = array_end(&all, a->arena);
+    if (!group.expression_count)
+        answer_null(a);
+    return rc;
+}
+
+static int answer_column_group(struct host_answer *a, enum host_func func, struct err *err)
 {
     const struct cat_object *obj = catalog_view_object(a->view, arg_oid(a, 0));
     struct buf text = {0};
-    if (!obj || obj->class_oid != CLASS_COLUMN_GROUP)
+    int rc = 0;
+    if (!obj || obj->class_oid != CLASS_COLUMN_GROUP ||
+        !catalog_view_object(a->view, obj->parent_oid)) {
         answer_null(a);
-    else if (func == HOST_PG_STATISTICS_OBJ_IS_VISIBLE)
+    } else if (func == HOST_PG_STATISTICS_OBJ_IS_VISIBLE) {
         answer_bool(a, catalog_view_on_path(a->view, CLASS_COLUMN_GROUP, NULL, obj->name) == obj);
-    else if (column_group_print(a->view, obj->oid, func == HOST_PG_GET_STATISTICSOBJDEF, &text))
+    } else if (func == HOST_PG_GET_STATISTICSOBJDEF_EXPRESSIONS) {
+        rc = answer_group_expressions(a, obj, err);
+    } else {
+        rc = column_group_print(a->view, obj, func == HOST_PG_GET_STATISTICSOBJDEF, &text, err);
         answer_buf(a, &text);
-    else
-        answer_null(a);
+    }
+    return rc;
 }
 
 /* Relation, index, constraint or schema; a class that is named must be its own. */
@@ -421,8 +446,8 @@ static int definition_call(struct host_answer *a, enum host_func func, bool *han
     case HOST_PG_GET_STATISTICSOBJDEF:
     case HOST_PG_GET_STATISTICSOBJDEF_COLUMNS:
     case HOST_PG_STATISTICS_OBJ_IS_VISIBLE:
-        answer_column_group(a, func);
-        return 0;
+    case HOST_PG_GET_STATISTICSOBJDEF_EXPRESSIONS:
+        return answer_column_group(a, func, err);
     case HOST_PG_GET_RULEDEF:
     case HOST_PG_GET_RULEDEF_EXT:
         return answer_rule(a, err);

@@ -18,6 +18,7 @@
 #include "server/sql/ddl/ddl_relabel.h"
 #include "server/sql/ddl/index/ddl_index.h"
 #include "server/sql/ddl/routine/ddl_routine.h"
+#include "server/sql/ddl/table/ddl_column_group.h"
 #include "server/sql/ddl/table/ddl_policy.h"
 #include "server/sql/ddl/table/ddl_rule.h"
 #include "server/sql/ddl/type/ddl_type.h"
@@ -485,11 +486,16 @@ int ddl_alter_types(struct ddl *d, const struct cat_object *old,
         if (!rc)
             rc = retype_checks(d, t.copy, t.values[i].attnum, err);
     }
+    struct ddl_group_change *groups = NULL;
+    if (!rc && t.n)
+        rc = ddl_retype_groups(d, t.copy, &groups, err);
     if (rc || !t.n) {
         cat_object_unref(t.copy);
         return rc;
     }
     uint32_t oid = old->oid;
     rc = t.rewrites ? ddl_rewrite(d, old, t.copy, t.values, t.n, err) : relabel(d, old, &t, err);
+    if (!rc)
+        rc = ddl_put_group_changes(d, groups, err);
     return rc ? rc : ddl_check_rules(d, oid, NULL, false, err);
 }

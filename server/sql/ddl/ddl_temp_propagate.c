@@ -169,10 +169,7 @@ static bool reads_column(const struct cat_object *obj, int32_t attnum)
     if (obj->class_oid != CLASS_COLUMN_GROUP)
         return false;
     struct column_group group = column_group_of(obj);
-    for (uint32_t i = 0; i < group.n; i++)
-        if (group.attnums[i] == attnum)
-            return true;
-    return false;
+    return column_group_uses(&group, attnum);
 }
 
 /* Returns whether `obj`, which belongs to a relation, reads a column that was dropped or changed

@@ -3,21 +3,73 @@
 
 #include <string.h>
 
-#include "planner/catalog/deparse/extended_statistics.h"
+#include "parser/parser.h"
+#include "planner/canonical/canonical.h"
+#include "planner/catalog/catalog_type.h"
+#include "planner/catalog/deparse/bound_sql.h"
+#include "storage/kv_cluster_version.h"
+#include "types/stored/stored_name.h"
 
 const struct ddl_class ddl_class_column_group = {0};
 
-static int add_column(const struct cat_object *table, const struct ast_node *node,
-                      struct column_group *group, struct err *err)
+/* Binding has replaced the name of each ordinary column with a marker. */
+static int find_system_column(struct ast_node *node, void *arg)
 {
     const struct ast_list *fields =
         ast_is(column_ref, node) ? ast_to(column_ref, node)->fields : NULL;
-    if (ast_count(fields) != 1 || !ast_is(string, fields->items[0]))
-        return session_unsupported(err, "CREATE STATISTICS on an expression");
-    const struct cat_column *c = cat_column_named(table->relation, ast_string_at(fields, 0));
+    if (!fields)
+        return 0;
+    return ast_is(string, fields->items[0]) && stored_name_is_marker(ast_string_at(fields, 0)) ? 0
+                                                                                               : -1;
+}
+
+static int bind_expression(struct ddl *d, const struct cat_object *table, struct ast_node *node,
+                           bool is_alone, const char **bound, struct err *err)
+{
+    struct expr *tree;
+    if (bind_table_expr(&d->po, node, table, 0, "STATISTICS", d->arena, bound, &tree, err))
+        return err->code;
+    if (ast_walk(node, d->arena, find_system_column, NULL))
+        return session_unsupported(err, "statistics creation on system columns");
+    if (is_alone || catalog_type_is_ordered(d->view, tree->type))
+        return 0;
+    return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                   "expression cannot be used in multivariate statistics because its type %s has "
+                   "no default btree operator class",
+                   type_name(tree->type, d->arena));
+}
+
+static int add_expression(struct ddl *d, const struct cat_object *table, struct ast_node *node,
+                          bool is_alone, struct column_group *group, struct err *err)
+{
+    const char **bound = &group->expressions[group->expression_count];
+    if (bind_expression(d, table, node, is_alone, bound, err))
+        return err->code;
+    for (uint32_t i = 0; i < group->expression_count; i++)
+        if (strcmp(group->expressions[i], *bound) == 0)
+            return err_set(err, ERR_DUPLICATE_COLUMN,
+                           "duplicate expression in statistics definition");
+    group->expression_count++;
+    return 0;
+}
+
+/* Returns NULL unless `node` is a name, alone or after that of the table. */
+static const char *find_column_name(const struct cat_object *table, const struct ast_node *node)
+{
+    const struct ast_list *fields =
+        ast_is(column_ref, node) ? ast_to(column_ref, node)->fields : NULL;
+    if (!fields || fields->count > 2 || !ast_is(string, fields->items[fields->count - 1]) ||
+        (fields->count == 2 && strcmp(ast_string_at(fields, 0), table->name) != 0))
+        return NULL;
+    return ast_string_at(fields, fields->count - 1);
+}
+
+static int add_column(const struct cat_object *table, const char *name, struct column_group *group,
+                      struct err *err)
+{
+    const struct cat_column *c = cat_column_named(table->relation, name);
     if (!c)
-        return err_set(err, ERR_UNDEFINED_COLUMN, "column \"%s\" does not exist",
-                       ast_string_at(fields, 0));
+        return err_set(err, ERR_UNDEFINED_COLUMN, "column \"%s\" does not exist", name);
     if (!type_info(c->type_oid) || !(type_info(c->type_oid)->flags & TYPE_ORDERED))
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                        "column \"%s\" cannot be used in statistics because its type has no default "
@@ -47,18 +99,31 @@ static int read_kinds(const struct ast_list *names, struct column_group *group, 
     return 0;
 }
 
-static int read_group(const struct ast_create_stats_stmt *stmt, const struct cat_object *table,
-                      struct column_group *group, struct err *err)
+static int read_group(struct ddl *d, const struct ast_create_stats_stmt *stmt,
+                      const struct cat_object *table, struct column_group *group, struct err *err)
 {
     if (ast_count(stmt->columns) > COLUMN_GROUP_MAX)
         return err_set(err, ERR_TOO_MANY_COLUMNS, "cannot have more than %d columns in statistics",
                        COLUMN_GROUP_MAX);
-    for (uint32_t i = 0; i < ast_count(stmt->columns); i++)
-        if (add_column(table, stmt->columns->items[i], group, err))
+    bool is_alone = ast_count(stmt->columns) == 1;
+    for (uint32_t i = 0; i < ast_count(stmt->columns); i++) {
+        struct ast_node *node = stmt->columns->items[i];
+        const char *name = find_column_name(table, node);
+        if (name ? add_column(table, name, group, err)
+                 : add_expression(d, table, node, is_alone, group, err))
             return err->code;
-    return group->n < 2 ? err_set(err, ERR_INVALID_OBJECT_DEFINITION,
-                                  "extended statistics require at least 2 columns")
-                        : read_kinds(stmt->kinds, group, err);
+    }
+    if (is_alone && group->n)
+        return err_set(err, ERR_INVALID_OBJECT_DEFINITION,
+                       "extended statistics require at least 2 columns");
+    if (is_alone && ast_count(stmt->kinds))
+        return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                       "when building statistics on a single expression, statistics kinds may not "
+                       "be specified");
+    if (group->expression_count && kv_level_known(d->task, d->s->node->kv, KV_LEVEL_LIVE_DATA,
+                                                  "create statistics on an expression", err))
+        return err->code;
+    return is_alone ? 0 : read_kinds(stmt->kinds, group, err);
 }
 
 int ddl_create_column_group(struct ddl *d, const struct ast_create_stats_stmt *stmt,
@@ -78,7 +143,7 @@ int ddl_create_column_group(struct ddl *d, const struct ast_create_stats_stmt *s
         return 0;
     }
     if (ddl_check_name_free(d, CLASS_COLUMN_GROUP, namespace_oid, name, err) ||
-        read_group(stmt, table, &group, err) || ddl_oid(d, &oid, err))
+        read_group(d, stmt, table, &group, err) || ddl_oid(d, &oid, err))
         return err->code;
     struct cat_object *obj = cat_object_create(CLASS_COLUMN_GROUP, oid, d->view->db_oid, name);
     obj->namespace_oid = namespace_oid;
@@ -92,12 +157,74 @@ int ddl_drop_groups_of_column(struct ddl *d, uint32_t table_oid, int32_t attnum,
 {
     const struct cat_object *obj;
     for (uint64_t at = 0; (obj = catalog_view_next_dependant(d->view, table_oid, &at));) {
-        if (obj->class_oid != CLASS_COLUMN_GROUP)
+        if (obj->class_oid != CLASS_COLUMN_GROUP || obj->parent_oid != table_oid)
             continue;
         struct column_group group = column_group_of(obj);
-        for (uint32_t i = 0; i < group.n; i++)
-            if (group.attnums[i] == attnum && ddl_put(d, obj, NULL, err))
-                return err->code;
+        if (column_group_uses(&group, attnum) && ddl_put(d, obj, NULL, err))
+            return err->code;
+    }
+    return 0;
+}
+
+int ddl_rebind_group(struct ddl *d, uint32_t from_oid, const struct cat_object *table,
+                     struct column_group *group, struct err *err)
+{
+    struct catalog_view view = *d->view;
+    struct type_env env = {.names = d->po.env->names, .names_ctx = d->po.env->names_ctx};
+    view.env = &env;
+    view.analyzer = &canonical_analyzer; /* The canonical form keeps the implicit casts. */
+    bool is_alone = group->n + group->expression_count == 1;
+    for (uint32_t i = 0; i < group->expression_count; i++) {
+        struct ast_node *node;
+        struct shown_tree tree;
+        if (bound_to_tree(&view, group->expressions[i], from_oid, false, d->arena, &tree, err))
+            return err->code;
+        const char *sql = bound_print(d->arena, tree, false);
+        if (parse_expression(sql, strlen(sql), d->arena, &node, err) ||
+            bind_expression(d, table, node, is_alone, &group->expressions[i], err)) {
+            err->position = 0; /* The client has not seen the text. */
+            return err->code;
+        }
+    }
+    return 0;
+}
+
+struct ddl_group_change {
+    struct ddl_group_change *next;
+    uint32_t oid;
+    struct column_group group;
+};
+
+int ddl_retype_groups(struct ddl *d, const struct cat_object *table,
+                      struct ddl_group_change **changes, struct err *err)
+{
+    const struct cat_object *obj;
+    for (uint64_t at = 0; (obj = catalog_view_next_dependant(d->view, table->oid, &at));) {
+        if (obj->class_oid != CLASS_COLUMN_GROUP || obj->parent_oid != table->oid)
+            continue;
+        struct column_group old = column_group_of(obj);
+        struct ddl_group_change change = {*changes, obj->oid, old};
+        bool is_changed = false;
+        if (ddl_rebind_group(d, table->oid, table, &change.group, err))
+            return err->code;
+        for (uint32_t i = 0; i < old.expression_count; i++)
+            is_changed |= strcmp(old.expressions[i], change.group.expressions[i]) != 0;
+        if (is_changed)
+            *changes = arena_memdup(d->arena, &change, sizeof change);
+    }
+    return 0;
+}
+
+int ddl_put_group_changes(struct ddl *d, const struct ddl_group_change *changes, struct err *err)
+{
+    for (; changes; changes = changes->next) {
+        const struct cat_object *old = catalog_view_object(d->view, changes->oid);
+        if (!old)
+            continue;
+        struct cat_object *obj = cat_object_copy(old);
+        column_group_put(obj, &changes->group);
+        if (ddl_put(d, old, obj, err))
+            return err->code;
     }
     return 0;
 }

@@ -11,6 +11,7 @@
 #include "planner/catalog/deparse/system_def.h"
 #include "server/sql/ddl/common/ddl_access.h"
 #include "server/sql/ddl/index/ddl_index.h"
+#include "server/sql/ddl/table/ddl_column_group.h"
 #include "types/type/extension.h"
 #include "types/type/type.h"
 
@@ -245,18 +246,19 @@ static int copy_groups(struct ddl *d, const struct cat_object *from, const struc
 {
     const struct cat_object *obj;
     for (uint64_t at = 0; (obj = catalog_view_next_dependant(d->view, from->oid, &at));) {
-        if (obj->class_oid != CLASS_COLUMN_GROUP)
+        if (obj->class_oid != CLASS_COLUMN_GROUP || obj->parent_oid != from->oid)
             continue;
         struct column_group old = column_group_of(obj), group = old;
-        int32_t attnums[COLUMN_GROUP_MAX];
+        int32_t attnums[COLUMN_GROUP_MAX] = {0};
         uint32_t oid;
         for (group.n = 0; group.n < old.n;) {
             attnums[group.n] = same_column(from, (int32_t)old.attnums[group.n], table);
             (void)column_group_add(&group, attnums[group.n]);
         }
-        if (ddl_oid(d, &oid, err))
+        if (ddl_rebind_group(d, from->oid, table, &group, err) || ddl_oid(d, &oid, err))
             return err->code;
-        const char *name = name_group(d, table, ddl_join_names(d, table, attnums, old.n));
+        const char *name =
+            name_group(d, table, ddl_join_names(d, table, attnums, old.n + old.expression_count));
         struct cat_object *copy = cat_object_create(CLASS_COLUMN_GROUP, oid, table->db_oid, name);
         copy->namespace_oid = table->namespace_oid;
         copy->parent_oid = table->oid;
