@@ -13,6 +13,7 @@
 #include "types/expr/expr.h"
 #include "types/func/aggregate/agg.h"
 #include "types/type/array.h"
+#include "types/type/extension.h"
 
 enum { FIELDS_MAX = 64, ROWS = 7 };
 
@@ -366,11 +367,14 @@ static struct expr *build_call(struct tester *t, char **fields, int n, char **re
     if (fields[0][0] == 'o') {
         const struct oper_info *o =
             oper_exact(fields[1], n_args == 2 ? args[0]->type : 0, args[n_args - 1]->type);
+        if (o && extension_has(o->oid)) /* The answers were recorded without extensions. */
+            o = NULL;
         if (!o && n_args == 2) { /* polymorphic operators */
             uint32_t first, count = oper_find(fields[1], strlen(fields[1]), &first);
             for (uint32_t k = 0; k < count && !o; k++) {
                 const struct oper_info *c = oper_by_name(first + k);
-                if (c->left && takes(c->left, args[0]->type) && takes(c->right, args[1]->type))
+                if (!extension_has(c->oid) && c->left && takes(c->left, args[0]->type) &&
+                    takes(c->right, args[1]->type))
                     o = c;
             }
         }
