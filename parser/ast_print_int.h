@@ -55,6 +55,7 @@ void print_json_argument(struct printer *p, const void *node);
 void print_json_column(struct printer *p, const void *node);
 void print_json_test(struct printer *p, const void *node);
 void print_json_operand(struct printer *p, const void *node);
+void print_event_trigger(struct printer *p, const struct ast_define_stmt *stmt);
 
 print_fn *print_query_fn(enum ast_tag tag);
 print_fn *print_table_fn(enum ast_tag tag);

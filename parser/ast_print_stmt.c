@@ -681,6 +681,10 @@ static void print_define_stmt(struct printer *p, const void *node)
     print_text(p, ast_object_kind_name(s->kind));
     print_text(p, s->if_not_exists ? " IF NOT EXISTS " : " ");
     print_dotted(p, s->name);
+    if (s->kind == AST_OBJ_EVENT_TRIGGER) {
+        print_event_trigger(p, s);
+        return;
+    }
     print_text(p, s->options ? " " : " REFRESH VERSION");
     if (s->options)
         print_reloptions(p, s->options);

@@ -2514,6 +2514,31 @@ alter_object_schema_stmt(A) ::= ALTER(S) STATISTICS any_name(T) SET SCHEMA name(
     A = build_set_schema(ps, S.start, AST_OBJ_STATISTICS, NULL, build_name_node(ps, T), N.text, 0); }
 alter_owner_stmt(A) ::= ALTER(S) STATISTICS any_name(N) OWNER TO role_spec(R). {
     A = build_owner(ps, S.start, AST_OBJ_STATISTICS, build_name_node(ps, N), R); }
+/* The options of CREATE EVENT TRIGGER are the filters, the event and the function, in this order. */
+stmt(A) ::= CREATE(S) EVENT TRIGGER name(N) ON col_label(E) opt_event_filters(W) EXECUTE(X) function_or_procedure func_name(F) LPAREN RPAREN. {
+    struct ast_define_stmt *n = NEW(define_stmt, S); n->kind = AST_OBJ_EVENT_TRIGGER; n->name = LIST1(STRING(N));
+    n->options = ADD(W, build_def(ps, E.start, "event", STRING(E)));
+    n->options = ADD(n->options, build_def(ps, X.start, "function", build_name_node(ps, F))); A = &n->node; }
+%type opt_event_filters {struct ast_list *}
+opt_event_filters(A) ::= . { A = NULL; }
+opt_event_filters(A) ::= WHEN event_filters(B). { A = B; }
+%type event_filters {struct ast_list *}
+event_filters(A) ::= event_filter(B). { A = LIST1(B); }
+event_filters(A) ::= event_filters(B) AND event_filter(C). { A = ADD(B, C); }
+%type event_filter {struct ast_node *}
+event_filter(A) ::= col_id(N) IN LPAREN enum_val_list(L) RPAREN. { A = build_def(ps, N.start, N.text, build_name_node(ps, L)); }
+stmt(A) ::= ALTER(S) EVENT TRIGGER name(N) event_enabled(E). {
+    struct ast_define_stmt *n = NEW(define_stmt, S); n->kind = AST_OBJ_EVENT_TRIGGER; n->is_alter = true;
+    n->name = LIST1(STRING(N)); n->options = LIST1(build_def(ps, E.start, "enabled", STRING(E))); A = &n->node; }
+event_enabled(A) ::= ENABLE(B). { A = B; A.text = "O"; }
+event_enabled(A) ::= ENABLE(B) REPLICA. { A = B; A.text = "R"; }
+/* Lemon also replaces a label inside a string. */
+event_enabled(X) ::= ENABLE(B) ALWAYS. { X = B; X.text = "A"; }
+event_enabled(A) ::= DISABLE(B). { A = B; A.text = "D"; }
+rename_stmt(A) ::= ALTER(S) EVENT TRIGGER name(T) RENAME TO name(N). {
+    A = build_rename(ps, S.start, AST_OBJ_EVENT_TRIGGER, 0, NULL, STRING(T), NULL, N.text, 0); }
+alter_owner_stmt(A) ::= ALTER(S) EVENT TRIGGER name(N) OWNER TO role_spec(R). {
+    A = build_owner(ps, S.start, AST_OBJ_EVENT_TRIGGER, STRING(N), R); }
 search_kind(A) ::= TEXT(B) SEARCH CONFIGURATION. { A = B; A.value = AST_OBJ_TS_CONFIGURATION; }
 search_kind(A) ::= TEXT(B) SEARCH DICTIONARY. { A = B; A.value = AST_OBJ_TS_DICTIONARY; }
 stmt(A) ::= CREATE(S) search_kind(K) any_name(N) definition(D). {

@@ -217,6 +217,7 @@ struct pl_head {
     uint32_t n_params;
     const char *const *param_names; /* The entry of an unnamed parameter is NULL. */
     bool returns_set, returns_void, has_outputs, is_procedure, is_trigger;
+    bool is_event_trigger; /* TG_EVENT and TG_TAG are the variables from first_trigger_var on. */
 };
 
 struct pl_routine {

@@ -430,6 +430,11 @@ void pl_begin(struct pl_reader *r, const char *text, size_t len, const struct pl
     out->result_var = pl_add_var(r, "$0", PL_TYPE_GIVEN);
     if (head->is_trigger)
         add_trigger_vars(r);
+    if (head->is_event_trigger) {
+        out->first_trigger_var = out->n_vars;
+        (void)pl_add_typed(r, "tg_event", "text");
+        (void)pl_add_typed(r, "tg_tag", "text");
+    }
 }
 
 int pl_end(struct pl_reader *r)

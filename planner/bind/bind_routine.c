@@ -146,7 +146,7 @@ int bind_routine_call(struct binder *b, const struct stored_func *func,
     bind_access_call(b, func->info.oid);
     if (ast_count(written->name) > 1)
         bind_access_schema(b, func->object->namespace_oid);
-    if (call.result == TYPE_TRIGGER) {
+    if (call.result == TYPE_TRIGGER || call.result == TYPE_EVENT_TRIGGER) {
         err_set(err, ERR_FEATURE_NOT_SUPPORTED, "trigger functions can only be called as triggers");
         return bind_error(b, &written->node, err);
     }

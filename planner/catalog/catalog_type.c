@@ -79,6 +79,9 @@ uint32_t catalog_type_named(const struct catalog_view *v, const char *schema, co
 
 uint32_t catalog_type_ahead(const struct catalog_view *v, const char *name)
 {
+    /* Released versions lack these built-in types, so a user's type of that name keeps winning. */
+    if (strcmp(name, "event_trigger") == 0 || strcmp(name, "pg_ddl_command") == 0)
+        return catalog_type_named(v, NULL, name);
     uint32_t type = 0;
     for (uint32_t i = 0, n = search_path_ahead(v); i < n && !type; i++)
         type = find_in(v, v->search_path[i], name);

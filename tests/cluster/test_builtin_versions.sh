@@ -47,6 +47,7 @@ needs 'create this extension' 'EXTENSION cube'
 needs 'create this extension' 'EXTENSION pgstattuple'
 needs 'create statistics on an expression' 'TABLE x (a int); CREATE STATISTICS x ON (a + 1) FROM x'
 needs 'install an extension' "SCHEMA x; SELECT cairn_install_extension('x', '{}', '{}')"
+needs 'type event_trigger' "FUNCTION x() RETURNS event_trigger LANGUAGE plpgsql AS 'BEGIN END'"
 needs '' "VIEW x AS SELECT age('2020-01-01'::timestamp), point(1, 2) <-> point(2, 3), polygon(box '0,0,1,1')"
 needs 'function age' "VIEW x AS SELECT age('1'::xid)"
 needs 'operator ?#' "TABLE x (a path CHECK (a ?# a))"

@@ -630,6 +630,9 @@ int type_out(const struct type_env *env, uint32_t oid, const struct datum *value
 {
     const struct bytes_view *v = &value->u.bytes;
     switch (oid) {
+    case TYPE_PG_DDL_COMMAND:
+        return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "cannot display a value of type %s",
+                       "pg_ddl_command");
     case TYPE_BOOL:
         buf_put_u8(out, value->u.b ? 't' : 'f');
         return 0;

@@ -7,7 +7,9 @@
 #include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/dependency.h"
+#include "planner/catalog/privilege/acl.h"
 #include "planner/catalog/relkind.h"
+#include "planner/catalog/role.h"
 #include "planner/catalog/routine.h"
 #include "planner/catalog/system_table.h"
 #include "types/index/index_class.h"
@@ -134,7 +136,8 @@ static void find_constraint(struct named *n)
 
 static void find_default(struct named *n)
 {
-    for (uint64_t at = 0; (n->parent = catalog_view_next(n->view, CLASS_RELATION, &at));) {
+    for (uint64_t at = n->parent ? n->parent->oid : 0;
+         (n->parent = catalog_view_next(n->view, CLASS_RELATION, &at));) {
         for (uint32_t i = 0; i < n->parent->relation->n_columns; i++) {
             const struct cat_column *c = &n->parent->relation->columns[i];
             if ((c->default_expr || c->generated_expr) &&
@@ -260,7 +263,7 @@ static const char *print_type(const struct named *n, uint32_t type, bool is_iden
     struct named element = {.view = n->view, .arena = n->arena, .address.oid = type};
     struct buf name = {0};
     if (is_identity) {
-        view.n_search_path = 0;
+        view.n_search_path = view.temp_oid = 0;
         element.address.oid = array_element_type(type) ? array_element_type(type) : type;
         find_type(&element);
     }
@@ -358,5 +361,89 @@ int object_identify(const struct catalog_view *view, struct object_address addre
     out->name = is_name_unique ? quote(&n, n.name) : NULL;
     out->identity = print_identity(&n);
     out->description = print_description(&n);
+    return 0;
+}
+
+/* ---- names for event triggers ---- */
+
+/* Copies `text`, and replaces the name of the session's temporary schema in it. */
+static const char *copy_name(const struct named *n, const char *text)
+{
+    const char *temp = catalog_view_namespace_name(n->view, n->view->temp_oid), *at;
+    while (text && temp && (at = strstr(text, temp)))
+        text = arena_printf(n->arena, "%.*spg_temp%s", (int)(at - text), text, at + strlen(temp));
+    return text ? arena_strdup(n->arena, text) : NULL;
+}
+
+static void add_name(const struct named *n, struct cat_texts *list, const char *name)
+{
+    if (name)
+        list->items[list->n++] = copy_name(n, name);
+}
+
+static void list_address(const struct named *n, struct object_names *out)
+{
+    enum { NAMES_MAX = 4 };
+    out->names.items = arena_array(n->arena, const char *, NAMES_MAX);
+    out->args.items = arena_array(n->arena, const char *, n->n_types + 1);
+    if (n->address.class_oid == CLASS_TYPE) {
+        add_name(n, &out->names, out->identity);
+    } else if (n->parent && n->parent->type) {
+        add_name(n, &out->names, print_type(n, cat_object_type(n->parent), true));
+        add_name(n, &out->args, n->name);
+    } else if (n->address.class_oid != CLASS_CAST) {
+        add_name(
+            n, &out->names,
+            catalog_view_namespace_name(n->view, n->parent ? n->parent->namespace_oid : n->schema));
+        add_name(n, &out->names, n->parent ? n->parent->name : NULL);
+        add_name(n, &out->names, n->name);
+        add_name(n, &out->names, n->column && !n->parent ? n->column->name : NULL);
+    }
+    for (uint32_t i = 0; i < n->n_types; i++)
+        if (n->types[i])
+            add_name(n, out->names.n ? &out->args : &out->names, print_type(n, n->types[i], true));
+}
+
+static void name_default_acl(const struct named *n, struct object_names *out)
+{
+    const struct cat_object *obj = catalog_view_object(n->view, n->address.oid);
+    const char *role = role_name(n->view, obj->owner);
+    const char *schema = catalog_view_namespace_name(n->view, obj->namespace_oid);
+    int kind = obj->name[0] == ACL_OF_SEQUENCE ? 'S' : (unsigned char)obj->name[0];
+    const char *noun = kind == 'r'   ? "tables"
+                       : kind == 'S' ? "sequences"
+                       : kind == 'f' ? "functions"
+                       : kind == 'T' ? "types"
+                                     : "schemas";
+    out->name = NULL;
+    out->identity = arena_printf(n->arena, "for role %s%s%s on %s", quote(n, role ? role : ""),
+                                 schema ? " in schema " : "", schema ? quote(n, schema) : "", noun);
+    out->names.n = 0;
+    add_name(n, &out->names, role);
+    add_name(n, &out->names, schema);
+    add_name(n, &out->args, arena_printf(n->arena, "%c", kind));
+}
+
+int object_list_names(const struct catalog_view *view, struct object_address address,
+                      const struct cat_object *holder, struct arena *arena,
+                      struct object_names *out, struct err *err)
+{
+    const struct object_class *class = object_class_find(address.class_oid);
+    struct named n = {.view = view, .arena = arena, .address = address, .parent = holder};
+    if (bug_if(!class, err) || find_object(&n, class, err))
+        return err->code;
+    *out = (struct object_names){.type = address.column ? arena_printf(arena, "%s column", n.noun)
+                                                        : n.noun};
+    if (!n.name)
+        return 0;
+    uint32_t schema = n.parent && class->oid != CLASS_RULE ? n.parent->namespace_oid : n.schema;
+    bool is_name_unique = !n.parent && !n.column && !n.n_types && class->oid != CLASS_PROC;
+    out->is_temporary = schema && schema == view->temp_oid;
+    out->schema = copy_name(&n, catalog_view_namespace_name(view, schema));
+    out->name = is_name_unique ? copy_name(&n, n.name) : NULL;
+    out->identity = copy_name(&n, print_identity(&n));
+    list_address(&n, out);
+    if (class->oid == CLASS_DEFAULT_ACL)
+        name_default_acl(&n, out);
     return 0;
 }

@@ -21,4 +21,18 @@ const char *object_describe(const struct catalog_view *view, const struct cat_ob
 int object_identify(const struct catalog_view *view, struct object_address address,
                     struct arena *arena, struct object_identity *out, struct err *err) MUST_CHECK;
 
+/* How event triggers see an object. Names are unquoted, and the temporary schema is "pg_temp". */
+struct object_names {
+    const char *type, *schema, *name;
+    const char *identity; /* NULL if the object does not exist. */
+    bool is_temporary;
+    struct cat_texts names, args; /* The arguments of PostgreSQL's pg_get_object_address. */
+};
+
+/* Names an object for event triggers. The result does not point into the catalog. `holder` is the
+ * table of a default, which saves a search, or NULL. */
+int object_list_names(const struct catalog_view *view, struct object_address address,
+                      const struct cat_object *holder, struct arena *arena,
+                      struct object_names *out, struct err *err) MUST_CHECK;
+
 #endif

@@ -4,6 +4,7 @@
 
 #include "base/buf.h"
 #include "base/mem.h"
+#include "planner/catalog/collation.h"
 #include "planner/catalog/deparse/bound_sql.h"
 #include "planner/catalog/deparse/rule.h"
 #include "planner/catalog/system/system_rows_int.h"
@@ -97,5 +98,27 @@ void make_pg_rules(struct system_rows *rows)
             system_row_text(rows, "definition", buf_text(&text));
         }
         buf_done(&text);
+    }
+}
+
+void make_pg_event_trigger(struct system_rows *rows)
+{
+    const struct cat_object *obj;
+    for (uint64_t at = 0; (obj = system_rows_next(rows, CLASS_EVENT_TRIGGER, &at));) {
+        const char *tags = cat_attribute(obj, "tags");
+        system_row_begin(rows);
+        system_row_int(rows, "oid", obj->oid);
+        system_row_text(rows, "evtname", obj->name);
+        system_row_text(rows, "evtevent", cat_attribute(obj, "event"));
+        system_row_int(rows, "evtowner", obj->owner);
+        system_row_int(rows, "evtfoid", obj->uses[0]);
+        system_row_text(rows, "evtenabled", cat_attribute(obj, "enabled"));
+        if (!tags)
+            continue;
+        const char **list = arena_array(rows->arena, const char *, strlen(tags) + 1);
+        uint32_t count = 0;
+        for (const char *end; (end = strchr(tags, ',')); tags = end + 1)
+            list[count++] = arena_strndup(rows->arena, tags, (size_t)(end - tags));
+        system_row_texts(rows, "evttags", list, count);
     }
 }

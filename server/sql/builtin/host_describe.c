@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "planner/catalog/deparse/system_def.h"
+#include "server/sql/builtin/host_event.h"
 #include "server/sql/builtin/host_identify.h"
 #include "server/sql/builtin/host_int.h"
 
@@ -83,6 +84,10 @@ int host_describe_call(struct host_answer *a, enum host_func func, bool *handled
         return answer_function(a, err);
     case HOST_PG_IDENTIFY_OBJECT:
         return host_identify_object(a, err);
+    case HOST_PG_EVENT_TRIGGER_DDL_COMMANDS:
+        return host_event_list_commands(a, err);
+    case HOST_PG_EVENT_TRIGGER_DROPPED_OBJECTS:
+        return host_event_list_dropped(a, err);
     case HOST_PG_DESCRIBE_OBJECT:
         return host_describe_object(a, err);
     default:

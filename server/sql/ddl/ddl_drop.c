@@ -15,6 +15,7 @@
 #include "server/sql/ddl/routine/ddl_routine.h"
 #include "server/sql/lock/object_users.h"
 #include "server/sql/sequence/sequence.h"
+#include "server/sql/session/ddl_event.h"
 #include "storage/kv_temp.h"
 #include "types/stored/stored_text.h"
 
@@ -456,6 +457,7 @@ static int finish_plan(struct ddl *d, struct drop_plan *p, struct err *err)
 {
     uint32_t n_locks;
     p->n_named = p->asked.n;
+    ddl_event_note_named(ddl_event_of(d->s, d->result), p->asked.oids, p->n_named);
     for (uint32_t i = 0; i < p->n_named && !p->table_oid; i++) {
         int rc = check_identity(d, p->asked.oids[i], err);
         if (rc)

@@ -15,6 +15,7 @@
 #include "server/sql/ddl/rows/ddl_distribution.h"
 #include "server/sql/ddl/rows/ddl_reshard.h"
 #include "server/sql/sequence/sequence.h"
+#include "server/sql/session/ddl_event.h"
 #include "storage/kv_temp.h"
 
 /* ---- which statements qualify ---- */
@@ -81,6 +82,8 @@ static const char *find_refusal(struct ddl *d, const struct ast_alter_table_stmt
     const struct cat_object **related;
     if (!d->result->is_alone)
         return "the statement is part of a larger transaction";
+    if (ddl_event_is_awaited(d->s))
+        return "an event trigger must be able to roll the statement back";
     if (!job_is_available(d->s->node))
         return "the upgrade of the cluster has not been finalized";
     for (uint32_t i = 0; i < ast_count(stmt->cmds); i++) {

@@ -7,6 +7,7 @@
 #include "server/sql/ddl/common/ddl_int.h"
 #include "server/sql/ddl/common/ddl_temp.h"
 #include "server/sql/ddl/ddl_rewrite.h"
+#include "server/sql/ddl/event/event_collect.h"
 #include "server/sql/ddl/partition/ddl_partition.h"
 #include "server/sql/ddl/privilege/ddl_large_object.h"
 #include "server/sql/ddl/table/ddl_matview.h"
@@ -31,10 +32,17 @@ int ddl_run_command(struct ddl *d, const struct ast_node *stmt, struct err *err)
     return ddl_partition_run(d, dispatch, stmt, err);
 }
 
+static int run_schema_element(struct ddl *d, const struct ast_node *stmt, struct err *err)
+{
+    event_collect_begin_element(d);
+    int rc = ddl_run_command(d, stmt, err);
+    return rc ? rc : event_collect_commands(d, stmt, err);
+}
+
 int ddl_create_schema_with_elements(struct ddl *d, const struct ast_create_schema_stmt *stmt,
                                     struct err *err)
 {
-    return ddl_create_schema(d, stmt, ddl_run_command, err);
+    return ddl_create_schema(d, stmt, run_schema_element, err);
 }
 
 int ddl_create_from_query(struct ddl *d, const struct ast_create_table_as *stmt, struct err *err)
@@ -84,6 +92,10 @@ int ddl_run(struct task *task, struct session *s, const struct ast_node *stmt, c
         rc = ddl_large_follow(&d, stmt, err);
     if (!rc)
         rc = ddl_reshape(&d, err);
+    if (!rc)
+        rc = event_collect_commands(&d, stmt, err);
+    if (!rc)
+        rc = event_collect_drops(&d, stmt, err);
     if (rc)
         catalog_type_name_error(d.view, err);
     /* Free the rows of dropped temporary tables now, because a loop may create and drop such tables

@@ -15,6 +15,7 @@
 #include "server/sql/ddl/common/ddl.h"
 #include "server/sql/ddl/common/ddl_access.h"
 #include "server/sql/ddl/common/ddl_temp.h"
+#include "server/sql/dispatch/event_fire.h"
 #include "server/sql/dispatch/forward.h"
 #include "server/sql/dispatch/statement.h"
 #include "server/sql/job/job_node.h"
@@ -411,8 +412,7 @@ static int run_ddl_once(struct task *task, struct utility_run *u, struct command
         result->job_id = 0;
         int rc = session_view_refresh(task, s, err);
         if (!rc)
-            rc = result->build.step ? ddl_go_on(task, s, result, err)
-                                    : ddl_run(task, s, u->node, u->text, result, err);
+            rc = event_fire_run_step(task, u, result, err);
         if (!rc) {
             memcpy(u->tag, result->tag, sizeof u->tag);
             return 0;
@@ -451,6 +451,7 @@ static int run_ddl_steps(struct task *task, struct utility_run *u, bool *begun, 
         txn_enter(s, false);
         s->txn.isolation = KV_READ_COMMITTED;
         *begun |= !rc;
+        event_fire_note_commit(s, &result, !rc);
         if (!rc)
             rc = run_ddl_once(task, u, &result, err);
         if (!rc && result.job_id) {
@@ -468,6 +469,7 @@ static int run_ddl_steps(struct task *task, struct utility_run *u, bool *begun, 
     }
     if (has_job || (rc && *begun))
         ddl_access_end_later(s, u->node, u->text, &result, rc ? err : NULL);
+    ddl_event_pop(s, &result);
     buf_done(&result.audited);
     buf_done(&result.build.after);
     buf_done(&result.build.end);

@@ -97,7 +97,8 @@ static void describe_head(struct routine *r, struct pl_head *head)
         (struct pl_head){.name = stored_tree_body_casts(f) ? stored_name_routine : r->object->name,
                          .param_names = names,
                          .returns_set = f->returns_set,
-                         .returns_void = f->result == TYPE_VOID,
+                         .returns_void = f->result == TYPE_VOID || f->result == TYPE_EVENT_TRIGGER,
+                         .is_event_trigger = f->result == TYPE_EVENT_TRIGGER,
                          .is_procedure = f->kind == 'p',
                          .is_trigger = r->is_trigger};
     for (uint32_t i = 0; i < f->n_params; i++) {

@@ -48,6 +48,9 @@ int routine_check(struct task *task, struct session *s, const struct cat_object 
  * has pending deferred triggers. `what` names the command for the message, such as "DROP TABLE". */
 int routine_check_unused(struct session *s, const struct cat_object *table, const char *what,
                          struct err *err) MUST_CHECK;
+/* Calls the function of an event trigger with the given values of TG_EVENT and TG_TAG. */
+int routine_call_event_trigger(struct task *task, struct session *s, uint32_t function_oid,
+                               const char *event, const char *tag, struct err *err) MUST_CHECK;
 
 void routine_session_init(struct session *s);
 /* Frees the session's cached routines. No routine may be running. */

@@ -311,6 +311,32 @@ static int fire(void *session, struct task *task, struct trigger_call *call, str
     return rc;
 }
 
+int routine_call_event_trigger(struct task *task, struct session *s, uint32_t function_oid,
+                               const char *event, const char *tag, struct err *err)
+{
+    struct arena arena;
+    struct routine *r;
+    struct frame *f;
+    struct routine_call call = {function_oid, "", .result = TYPE_VOID};
+    arena_init(&arena, NULL);
+    struct datum key = routine_call_encode(&call, &arena);
+    int rc = routine_get(task, s, &key.u.bytes, &r, err);
+    arena_done(&arena);
+    if (rc)
+        return rc;
+    rc = frame_open(task, s, r, &f, err);
+    if (!rc) {
+        struct slot *slots = f->slots + r->pl.first_trigger_var;
+        struct datum values[] = {text_of(event), text_of(tag)};
+        if (slot_put(f, &slots[0], &values[0], err) || slot_put(f, &slots[1], &values[1], err) ||
+            frame_run(f, err))
+            rc = err->code;
+        frame_close(f);
+    }
+    routine_unref(r);
+    return rc;
+}
+
 void routine_session_init(struct session *s)
 {
     s->triggers = (struct trigger_host){.ctx = s,

@@ -294,6 +294,7 @@ struct session {
     bool has_password, has_syntax_error; /* These describe the current statement, for the log. */
     struct long_path *long_path; /* session_view.c: room for a path that exceeds search_path */
     int64_t last_uuid_ticks;     /* The time of the session's last uuidv7(), in 1/4096 ms. */
+    struct ddl_event *ddl_event; /* ddl_event.h; NULL unless event triggers watch a statement. */
 };
 
 /* ---- activity ---- */

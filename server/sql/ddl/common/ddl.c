@@ -19,6 +19,7 @@
 #include "server/sql/ddl/common/ddl_membership.h"
 #include "server/sql/ddl/common/ddl_temp.h"
 #include "server/sql/sequence/sequence.h"
+#include "server/sql/session/ddl_event.h"
 #include "storage/kv_cluster_version.h"
 #include "storage/kv_retry.h"
 #include "types/type/type.h"
@@ -452,6 +453,7 @@ int ddl_put(struct ddl *d, const struct cat_object *old, struct cat_object *take
     }
     uint32_t oid = take_new ? take_new->oid : old->oid;
     ddl_note_changed(d, oid);
+    ddl_event_note_change(ddl_event_of(d->s, d->result), oid, old);
     if (!d->s->txn.overlay) {
         d->s->txn.overlay = catalog_overlay_create();
         d->s->view.overlay = d->s->txn.overlay;

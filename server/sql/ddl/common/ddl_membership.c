@@ -23,6 +23,7 @@ bool ddl_membership_is_possible(const struct ddl *d, const struct cat_object *ob
         return obj->namespace_oid != OID_PG_CATALOG;
     case CLASS_CAST:
     case CLASS_COLLATION:
+    case CLASS_EVENT_TRIGGER:
     case CLASS_NAMESPACE:
     case CLASS_PROC:
     case CLASS_TS_CONFIG:

@@ -11,6 +11,7 @@
 #include "server/sql/ddl/common/ddl_access.h"
 #include "server/sql/ddl/index/index_job.h"
 #include "server/sql/ddl/rows/index_hash.h"
+#include "server/sql/session/ddl_event.h"
 #include "storage/kv_cluster_version.h"
 
 enum { INDEX_COLUMNS_MAX = 32 };
@@ -211,7 +212,8 @@ int ddl_create_index(struct ddl *d, const struct ast_index_stmt *stmt, struct er
         return rc;
     }
     uint32_t oid = table->oid, index = x->oid;
-    bool has_job = stmt->concurrent && index_job_is_possible(d, table);
+    bool has_job =
+        stmt->concurrent && index_job_is_possible(d, table) && !ddl_event_is_awaited(d->s);
     rc = ddl_put(d, old, table, err);
     if (!rc && has_job)
         return index_job_create(d, oid, index, err);

@@ -39,6 +39,12 @@ int ddl_change_owner_unchecked(struct ddl *d, const struct cat_object *obj, uint
         sequence ? catalog_view_object(d->view, sequence->owner_table) : NULL;
     if (owner == obj->owner)
         return 0;
+    const struct cat_object *role = catalog_view_object(d->view, owner);
+    if (obj->class_oid == CLASS_EVENT_TRIGGER && !(role && role->role->superuser)) {
+        err_set(err, ERR_INSUFFICIENT_PRIVILEGE,
+                "permission denied to change owner of event trigger \"%s\"", obj->name);
+        return err_hint(err, "The owner of an event trigger must be a superuser.");
+    }
     if (part && part->owner != owner) {
         err_set(err, ERR_FEATURE_NOT_SUPPORTED, "cannot change owner of sequence \"%s\"",
                 obj->name);

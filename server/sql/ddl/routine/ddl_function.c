@@ -66,7 +66,8 @@ static int check_usable(struct ddl *d, const struct cat_function *f, uint32_t ty
     bool sql = f->language == LANGUAGE_SQL;
     if (!info || !(info->flags & TYPE_PSEUDO) || routine_type_is_polymorphic(type) ||
         (type == TYPE_RECORD && (result || !sql)) || (result && type == TYPE_VOID) ||
-        (result && type == TYPE_TRIGGER && !sql) || (!result && type == TYPE_ANY && f->kind == 'a'))
+        (result && (type == TYPE_TRIGGER || type == TYPE_EVENT_TRIGGER) && !sql) ||
+        (!result && type == TYPE_ANY && f->kind == 'a'))
         return 0;
     if (sql)
         return err_set(err, ERR_INVALID_FUNCTION_DEFINITION, "SQL functions cannot %s type %s",
@@ -231,6 +232,8 @@ static int read_result(struct ddl *d, const struct ast_type_name *returns,
         return err_hint(err, "The arguments of the trigger can be accessed through TG_NARGS and "
                              "TG_ARGV instead.");
     }
+    if (f->result == TYPE_EVENT_TRIGGER && f->n_params && f->language != LANGUAGE_SQL)
+        return refuse(err, "event trigger functions cannot have declared arguments");
     f->returns_set = returns && returns->setof;
     f->rows = f->returns_set ? ROUTINE_ROWS : 0;
     cat_uses_add(routine, f->result);

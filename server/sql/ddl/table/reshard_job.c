@@ -16,6 +16,7 @@
 #include "server/sql/ddl/rows/ddl_distribution.h"
 #include "server/sql/ddl/rows/ddl_reshard.h"
 #include "server/sql/ddl/rows/reshard_copy.h"
+#include "server/sql/session/ddl_event.h"
 #include "storage/kv_temp.h"
 
 enum { SLOT_MEMBER = RESHARD_SLOT_PLAN - 1 };
@@ -43,7 +44,8 @@ bool reshard_job_handles(const struct ddl *d, const struct cat_object *table,
     const struct session *s = d->s;
     return ast_count(stmt->cmds) == 1 && ddl_sets_placement(stmt) && ddl_may_reshard(table) &&
            !kv_is_temp(table->relation->storage) && s->txn.block == TXN_NONE && !s->txn.pipelined &&
-           !s->routine_depth && job_is_available(s->node) && OPTIMIZATION(reshard_as_job);
+           !s->routine_depth && job_is_available(s->node) && !ddl_event_is_awaited(s) &&
+           OPTIMIZATION(reshard_as_job);
 }
 
 static uint64_t count_entries(struct kv *kv, const struct cat_relation *r)
