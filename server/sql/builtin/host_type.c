@@ -55,10 +55,19 @@ static int run_check(struct session_host *h, const struct buf *program, const st
     return rc;
 }
 
-static int check_domain(void *ctx, uint32_t domain, uint32_t type, const struct datum *values,
-                        uint32_t n, struct err *err)
+struct domain_check {
+    struct session_host *host;
+    uint32_t domain, type;
+    const struct datum *values;
+    uint32_t count;
+    struct err *err;
+};
+
+static int bind_and_check(void *arg)
 {
-    struct session_host *h = ctx;
+    const struct domain_check *check = arg;
+    struct session_host *h = check->host;
+    struct err *err = check->err;
     struct planner_options options;
     struct arena arena;
     struct buf program = {0};
@@ -75,14 +84,22 @@ static int check_domain(void *ctx, uint32_t domain, uint32_t type, const struct 
     arena_init(&arena, &h->session->account);
     session_planner_options(h->session, &h->host.env, NULL, 0, &options);
     options.view = h->view;
-    int rc = bind_conversion(&options, type, domain, &arena, &e, err);
+    int rc = bind_conversion(&options, check->type, check->domain, &arena, &e, err);
     if (!rc)
         rc = expr_compile(&(struct expr_compile_options){0}, &e, 1, &program, &at, &len, err);
     if (!rc)
-        rc = run_check(h, &program, values, n, &arena, err);
+        rc = run_check(h, &program, check->values, check->count, &arena, err);
     buf_done(&program);
     arena_done(&arena);
     return rc;
+}
+
+/* A constraint can lead back here, for example through pg_input_is_valid. */
+static int check_domain(void *ctx, uint32_t domain, uint32_t type, const struct datum *values,
+                        uint32_t n, struct err *err)
+{
+    struct domain_check check = {ctx, domain, type, values, n, err};
+    return stack_call_roomy(2 * (size_t)STACK_RESERVE, bind_and_check, &check, err);
 }
 
 const struct user_type_names host_user_types = {.labels_of = labels_of,
