@@ -15,6 +15,21 @@ struct membership_change {
     enum membership_option admin, inherit, set;
 };
 
+/* Returns true if a role that the current one reaches in this way has the admin option. */
+static bool reaches_admin(struct ddl *d, uint32_t role, enum role_reach reach)
+{
+    struct role_set set;
+    bool is_admin = false;
+    role_set_init(&set, d->view, d->s->role_oid, reach);
+    for (uint32_t i = 0; i < role_set_count(&set); i++) {
+        const struct cat_role *holder = role_attributes(d->view, role_set_at(&set, i));
+        for (uint32_t k = 0; k < holder->n_memberships; k++)
+            is_admin |= holder->memberships[k].role == role && holder->memberships[k].admin;
+    }
+    role_set_done(&set);
+    return is_admin;
+}
+
 static int check_grantable(struct ddl *d, const struct membership_change *c, struct err *err)
 {
     struct session *s = d->s;
@@ -22,8 +37,10 @@ static int check_grantable(struct ddl *d, const struct membership_change *c, str
     if (role_is_superuser(d->view, c->role))
         return session_require(s, s->who.is_superuser, err,
                                "must be superuser to alter superusers");
-    if (session_require(s, ddl_may_create_roles(d) || role_is_admin(d->view, s->role_oid, c->role),
-                        err, "must have admin option on role \"%s\"", name))
+    bool may_grant = ddl_may_create_roles(d) || role_is_superuser(d->view, s->role_oid) ||
+                     reaches_admin(d, c->role, ROLE_INHERITED) ||
+                     reaches_admin(d, c->role, ROLE_SETTABLE);
+    if (session_require(s, may_grant, err, "must have admin option on role \"%s\"", name))
         return err->code;
     if (c->grants && c->role == ROLE_DATABASE_OWNER)
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "role \"%s\" cannot have explicit members",
