@@ -121,6 +121,8 @@ void make_pg_init_privs(struct system_rows *rows)
 
 void make_pg_auth_members(struct system_rows *rows)
 {
+    enum { PG_AUTH_MEMBERS = 1261 };
+    bool has_options = false;
     const struct cat_object *member;
     for (uint64_t at = 0; (member = role_next(rows->view, &at));) {
         for (uint32_t i = 0; i < member->role->n_memberships; i++) {
@@ -130,8 +132,12 @@ void make_pg_auth_members(struct system_rows *rows)
             system_row_int(rows, "member", member->oid);
             system_row_int(rows, "grantor", m->grantor);
             system_row_bool(rows, "admin_option", m->admin);
+            has_options |= m->always_inherits || m->never_inherits || m->forbids_set;
         }
     }
+    /* The session adds no rows, but it may warn that these options have no columns. */
+    if (has_options && !rows->rc && rows->source && rows->source->rows)
+        rows->rc = rows->source->rows(rows->source->ctx, PG_AUTH_MEMBERS, rows, rows->err);
 }
 
 static void add_group(struct system_rows *rows, const struct cat_object *group)

@@ -339,7 +339,9 @@ static int try_online(struct ddl *d, const struct ast_alter_table_stmt *stmt, co
                  ? create_job(d, table, &plan, err)
                  : ddl_again(d, table->name, err);
     rewrite_plan_done(&plan);
-    *notice = bytes >= REWRITE_BRIEF_BYTES ? refusal : NULL;
+    bool ignores_detach =
+        d->result->is_alone && d->s->settings->s.detach_jobs && ddl_event_is_awaited(d->s);
+    *notice = bytes >= REWRITE_BRIEF_BYTES || ignores_detach ? refusal : NULL;
     return rc;
 }
 

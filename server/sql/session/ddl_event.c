@@ -32,6 +32,17 @@ void ddl_event_pop(struct session *s, const struct command_result *statement)
     free(event);
 }
 
+bool ddl_event_prevents_job(struct session *s)
+{
+    if (!ddl_event_is_awaited(s))
+        return false;
+    bool is_detached = s->settings->s.detach_jobs;
+    session_notice(s, is_detached ? "WARNING" : "NOTICE", is_detached ? ERR_WARNING : ERR_OK,
+                   "%s, because an event trigger must be able to roll the statement back",
+                   is_detached ? "detach_jobs is ignored" : "no job is created");
+    return true;
+}
+
 void ddl_event_note_change(struct ddl_event *event, uint32_t oid, const struct cat_object *old)
 {
     if (!event || intmap_get(&event->changed, oid))

@@ -59,6 +59,9 @@ static inline bool ddl_event_is_awaited(const struct session *s)
     return s->ddl_event && (s->ddl_event->wants_commands || s->ddl_event->wants_drops);
 }
 
+/* Returns the same for a statement that would otherwise be a job, and tells the client if so. */
+bool ddl_event_prevents_job(struct session *s);
+
 /* These do nothing if `event` is NULL. `old` is NULL for a new object. Only the first list of named
  * objects counts, because later ones come from cascades. */
 void ddl_event_note_change(struct ddl_event *event, uint32_t oid, const struct cat_object *old);

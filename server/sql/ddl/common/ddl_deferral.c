@@ -3,6 +3,8 @@
 
 #include <string.h>
 
+#include "server/sql/session/ddl_event.h"
+
 bool ddl_oids_has(const struct ddl_oids *oids, uint32_t oid)
 {
     for (uint32_t i = 0; i < oids->count; i++)
@@ -54,10 +56,13 @@ bool ddl_defer_rewrite(struct ddl *d, const struct cat_object *table,
     struct ddl_deferral *deferral = d->deferral;
     if (!deferral)
         return false;
-    if (deferral->refusal && !deferral->has_rewrite)
+    if (deferral->refusal && !deferral->has_rewrite) {
+        if (d->result->is_alone && d->s->settings->s.detach_jobs)
+            (void)ddl_event_prevents_job(d->s);
         session_notice(d->s, "NOTICE", ERR_OK,
                        "table \"%s\" is locked while it is rewritten, because %s", table->name,
                        deferral->refusal);
+    }
     deferral->has_rewrite = true;
     for (uint32_t i = 0; i < count; i++) {
         struct deferred_value value = {deferral->values, table->oid, values[i].attnum,

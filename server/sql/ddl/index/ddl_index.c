@@ -213,7 +213,7 @@ int ddl_create_index(struct ddl *d, const struct ast_index_stmt *stmt, struct er
     }
     uint32_t oid = table->oid, index = x->oid;
     bool has_job =
-        stmt->concurrent && index_job_is_possible(d, table) && !ddl_event_is_awaited(d->s);
+        stmt->concurrent && index_job_is_possible(d, table) && !ddl_event_prevents_job(d->s);
     rc = ddl_put(d, old, table, err);
     if (!rc && has_job)
         return index_job_create(d, oid, index, err);
