@@ -83,7 +83,8 @@ int job_record_decode(struct buf_reader in, struct job_record *out, struct err *
         return err_set(err, ERR_DATA_CORRUPTED, "the record of a job is malformed");
     out->kind = kind;
     out->state = state;
-    out->error.code = *sqlstate ? sqlstate_code(sqlstate) : 0;
+    bool is_valid = strspn(sqlstate, "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZ") == 5;
+    out->error.code = is_valid ? sqlstate_code(sqlstate) : *sqlstate ? ERR_INTERNAL_ERROR : 0;
     return 0;
 }
 
