@@ -19,7 +19,7 @@
 #include "storage/tablet/node_fan_out.h"
 #include "storage/tablet/store.h"
 
-enum { METHOD_LEDGER = 217, KEEPER_COUNT = 2, RECORD_WORK_UNITS = 50 };
+enum { METHOD_LEDGER = 217, WANTS_NEW_AT = 2, KEEPER_COUNT = 2, RECORD_WORK_UNITS = 50 };
 /* Between reads, the statements of other nodes take at most this much. */
 enum { STATEMENT_BYTES_MAX = 32 << 20, MEMORY_SHARE = 32 };
 
@@ -147,8 +147,12 @@ static int serve(struct task *task, void *ctx, const struct rpc_in *in, struct r
     struct sql_node *node = ctx;
     struct service s = {node->ledger, buf_reader_of(in->msg, in->msg_len), out ? &out->msg : NULL,
                         false};
-    if (!atomic_load(&node->accepting))
+    if (!atomic_load(&node->accepting)) {
+        /* An empty reply keeps nodes that start together from waiting for each other. */
+        if (in->msg_len > WANTS_NEW_AT && !s.request.at[WANTS_NEW_AT])
+            return 0;
         return err_set(err, ERR_CANNOT_CONNECT_NOW, "the node is starting or stopping");
+    }
     if (out)
         core_call(task, node->runtime->cores[0], TASK_TXN, answer, &s);
     return s.is_valid ? 0
@@ -362,6 +366,24 @@ static void restore_counters(struct task *task, struct ledger *l, const struct r
     record_set_done(&newest);
 }
 
+/* A node that has just started may not be in contact with its peers yet. It asks again while so
+ * many are silent that all of its keepers could be among them. */
+static void fetch_kept_reports(struct task *task, struct ledger *l, uint32_t self)
+{
+    const uint64_t patience_ns = UINT64_C(3000000000), pause_ns = 50000000;
+    mono_ns deadline = env_mono_ns(task->env) + patience_ns;
+    struct exchange x;
+    struct err canceled;
+    do {
+        x = (struct exchange){.ledger = l, .wanted_kinds = REPORT_ALL_KINDS};
+        for (uint32_t id = 0; (id = node_set_next(store_nodes(l->node->store), id));)
+            if (id != self && gather_may_ask(l->node, id))
+                node_set_add(&x.unwanted, id);
+        ask_members(task, &x);
+    } while (node_set_count(x.missing) >= KEEPER_COUNT && env_mono_ns(task->env) < deadline &&
+             !task_sleep(task, pause_ns, &canceled));
+}
+
 void ledger_open(struct task *task, struct sql_node *node)
 {
     struct ledger *l = node->ledger;
@@ -375,12 +397,8 @@ void ledger_open(struct task *task, struct sql_node *node)
     record_set_init(&saved, NULL);
     decode_records(task, &l->table.reports[self][RECORD_STATEMENT].records, 0, &saved);
     recent_reports_open(task, &l->recent, node, &l->table);
-    struct exchange x = {.ledger = l, .wanted_kinds = REPORT_ALL_KINDS};
-    for (uint32_t id = 0; (id = node_set_next(store_nodes(node->store), id));)
-        if (id != self && gather_may_ask(node, id))
-            node_set_add(&x.unwanted, id);
     l->is_unsaved = false;
-    ask_members(task, &x);
+    fetch_kept_reports(task, l, self);
     l->self = self;
     restore_counters(task, l, &saved);
     record_set_done(&saved);
