@@ -53,6 +53,6 @@ start_node 3
 wait_healthy
 counts 'after that crash, with all nodes' 3 8
 
-on 1 'SELECT pg_stat_statements_reset(), pg_stat_reset()' >/dev/null
+check 'a reset reaches all nodes' '|' "$(sql "$(node_url 1)" -c 'SELECT pg_stat_statements_reset(), pg_stat_reset()' 2>&1)"
 check 'a reset covers the removed node' '|0' "$(on 2 "$totals" | cut -d '|' -f 1,2)"
 end_rounds

@@ -167,16 +167,30 @@ static struct buf encode_request(const struct reset *reset)
     return request;
 }
 
+/* Calls to a node that has just come back fail until the connection's backoff of up to a second
+ * has passed. */
+static bool send_reset(struct task *task, struct sql_node *node, uint32_t id,
+                       const struct buf *request)
+{
+    const uint64_t patience_ns = 1000000000, pause_ns = 100000000;
+    mono_ns deadline = env_mono_ns(task->env) + patience_ns;
+    struct rpc_reply reply;
+    struct err canceled;
+    while (!gather_ask(task, node, id, METHOD_RESET, request, &reply))
+        if (!gather_may_ask(node, id) || env_mono_ns(task->env) > deadline ||
+            task_sleep(task, pause_ns, &canceled))
+            return false;
+    rpc_reply_done(&reply);
+    return true;
+}
+
 static int ask_node(struct task *task, void *arg, uint32_t id, struct err *err)
 {
     struct reset *reset = arg;
     struct buf request = encode_request(reset);
-    struct rpc_reply reply;
     if (id == store_node_id(reset->node->store))
         reset_this_node(task, reset);
-    else if (gather_ask(task, reset->node, id, METHOD_RESET, &request, &reply))
-        rpc_reply_done(&reply);
-    else
+    else if (!send_reset(task, reset->node, id, &request))
         node_set_add(&reset->missing, id);
     buf_done(&request);
     return task_check(task, err);
