@@ -42,9 +42,8 @@ static void write_twins(struct client *cl)
 
 static bool read_twin(struct client *cl, const char *table, char *out)
 {
-    enum sql_result result =
-        sql_run(cl->task, &cl->c, "SELECT string_agg(id || '=' || n, ' ' ORDER BY id) FROM %s",
-                table);
+    enum sql_result result = sql_run(
+        cl->task, &cl->c, "SELECT string_agg(id || '=' || n, ' ' ORDER BY id) FROM %s", table);
     if (result == SQL_REFUSED && !cl->w->upgrades && strstr(cl->c.message, "change of the table"))
         cluster_work_fail(cl->w, "resharding failed a read-only transaction: %s", cl->c.message);
     if (!client_did(cl, result, "read of a twin"))
