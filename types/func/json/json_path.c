@@ -21,9 +21,8 @@ static int add_variable(struct path_search *s, const struct path_node *node, str
     uint32_t at;
     if (s->variable_types.len && jsonb_kind(value) == JSON_STRING &&
         jsonb_find(s->variable_types, node->text, node->len, &at)) {
-        struct datum name = jsonb_scalar(jsonb_item(s->variable_types, at));
-        item.time_type =
-            type_by_name((const char *)view_data(&name.u.bytes), name.u.bytes.len)->oid;
+        struct bytes_view name = jsonb_scalar(jsonb_item(s->variable_types, at)).u.bytes;
+        item.time_type = type_by_name((const char *)view_data(&name), name.len)->oid;
     }
     return path_items_add(s, out, item);
 }
