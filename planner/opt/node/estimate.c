@@ -281,8 +281,8 @@ static int crossing(const struct collator *c, const struct datum *item, const st
            (view_compare(&item->u.bytes, &value->u.bytes) < 0);
 }
 
-/* Statistics are sorted bytewise. Under a locale, the share is corrected by the common values and
- * the bounds that lie on the other side of the value. */
+/* Statistics are sorted bytewise. Under a locale, the estimate is corrected for each most common
+ * value and histogram bound that compares differently with the constant. */
 static double share_below(struct planner *p, const struct comparison *c,
                           const struct stat_column *s, bool or_equal)
 {
