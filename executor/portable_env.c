@@ -21,6 +21,7 @@ static const struct format {
     {offsetof(struct type_env, float_digits_less), -2, 16},
     {offsetof(struct type_env, client_charset), 0, CHARSET_COUNT - 1},
     {offsetof(struct type_env, abbrev_set), 0, ABBREV_SET_COUNT - 1},
+    {offsetof(struct type_env, pg_version), 0, PG_VERSION_COUNT - 1},
     {offsetof(struct type_env, missing_formats), 0, LOCALE_USE_ALL},
 };
 enum { FORMAT_COUNT = sizeof formats / sizeof *formats };

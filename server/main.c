@@ -817,7 +817,7 @@ int main(int argc, char **argv)
     }
     if (strcmp(argv[1], "version") == 0 || strcmp(argv[1], "--version") == 0) {
         printf("cairnd %s (PostgreSQL protocol 3.0, server_version %s), commit %s\n", CAIRN_VERSION,
-               CAIRN_VERSION_PG, version_commit());
+               PG_15_TEXT, version_commit());
         return 0;
     }
     for (int i = 2; i < argc; i++)

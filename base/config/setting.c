@@ -7,6 +7,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/config/pg_version.h"
 #include "base/version.h"
 
 static const struct setting_info infos[SETTING_COUNT] = {
@@ -75,6 +76,8 @@ int setting_find(const char *name)
     for (int i = 0; i < SETTING_COUNT; i++)
         if (strcasecmp(infos[i].name, name) == 0)
             return i;
+    if (strcasecmp(name, PG_VERSION_STORED_SETTING) == 0)
+        return SETTING_ID_postgresql_version;
     if (strcasecmp(name, "pg_stat_statements.track") == 0)
         return SETTING_ID_track_statements;
     return strcasecmp(name, "pg_stat_statements.max") == 0 ? SETTING_ID_track_statements_max : -1;

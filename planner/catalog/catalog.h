@@ -32,6 +32,7 @@
 #include <stdint.h>
 
 #include "base/arena.h"
+#include "base/config/pg_version.h"
 #include "base/err.h"
 #include "storage/kv.h"
 
@@ -326,6 +327,7 @@ struct catalog_view {
     /* Binds stored text for a reader (deparse/bound_sql.h). NULL in SQL for the server. */
     const struct bound_analyzer *analyzer;
     bool doubles_backslashes; /* The reader has standard_conforming_strings off. */
+    uint8_t pg_version;       /* An enum pg_version. */
 };
 
 const struct cat_object *catalog_view_object(const struct catalog_view *v, uint32_t oid);

@@ -87,6 +87,7 @@ static void refresh_formats(struct type_env *env, const struct type_env *session
     env->bytea_output = session->bytea_output;
     env->float_digits_less = session->float_digits_less;
     env->abbrev_set = session->abbrev_set;
+    env->pg_version = session->pg_version;
     env->missing_formats = session->missing_formats;
 }
 
@@ -243,20 +244,29 @@ static void add_field(struct buf *row, uint32_t type, const char *name, struct d
     record_add(row, type, name, (uint32_t)strlen(name), &value);
 }
 
-/* The two versions are those of PostgreSQL 15. The system identifier comes from the cluster ID. */
+/* The two versions are those of PostgreSQL. The system identifier comes from the cluster ID. */
 static void answer_control_system(struct host_answer *a, const struct sql_node *node)
 {
     struct buf row = {0};
     uint64_t identifier = load_le64(store_cluster_id(node->store)) >> 1;
+    bool is_18 = a->host->session->settings->env.pg_version >= PG_18;
     record_begin(&row, 4);
     add_field(&row, TYPE_INT4, "pg_control_version",
-              (struct datum){.kind = PHYS_INT32, .u.i32 = 1300});
+              (struct datum){.kind = PHYS_INT32, .u.i32 = is_18 ? 1800 : 1300});
     add_field(&row, TYPE_INT4, "catalog_version_no",
-              (struct datum){.kind = PHYS_INT32, .u.i32 = 202209061});
+              (struct datum){.kind = PHYS_INT32, .u.i32 = is_18 ? 202506291 : 202209061});
     add_field(&row, TYPE_INT8, "system_identifier", datum_i64((int64_t)identifier));
     add_field(&row, TYPE_TIMESTAMPTZ, "pg_control_last_modified",
               datum_i64((int64_t)(node->boot_us - SQL_EPOCH_US)));
     answer_buf(a, &row);
+}
+
+static void answer_version(struct host_answer *a)
+{
+    struct buf text = {0};
+    buf_printf(&text, "PostgreSQL %s on x86_64-pc-linux-gnu, compiled by gcc, 64-bit",
+               a->host->session->settings->s.server_version);
+    answer_buf(a, &text);
 }
 
 static int session_call(struct host_answer *a, enum host_func func, struct err *err)
@@ -281,8 +291,7 @@ static int session_call(struct host_answer *a, enum host_func func, struct err *
     case HOST_SESSION_USER:
         return answer_role(a, s->session_role_oid, err);
     case HOST_VERSION:
-        answer_text(a, "PostgreSQL " CAIRN_VERSION_PG
-                       " on x86_64-pc-linux-gnu, compiled by gcc, 64-bit");
+        answer_version(a);
         return 0;
     case HOST_PG_BACKEND_PID:
         answer_int(a, s->pid);

@@ -199,7 +199,9 @@ int host_server_rows(struct session *s, uint32_t table_oid, struct system_rows *
     if (table_oid == PG_CONFIG) {
         system_row_begin(rows);
         system_row_text(rows, "name", "VERSION");
-        system_row_text(rows, "setting", "PostgreSQL " CAIRN_VERSION_PG);
+        system_row_text(rows, "setting",
+                        s->settings->env.pg_version >= PG_18 ? "PostgreSQL " PG_18_TEXT
+                                                             : "PostgreSQL " PG_15_TEXT);
     } else if (table_oid == PG_BACKEND_MEMORY_CONTEXTS) {
         add_memory(rows, s);
     } else if (table_oid == PG_FILE_SETTINGS) {

@@ -57,7 +57,8 @@ static int read_value(struct ddl *d, const struct ast_variable_set_stmt *set, co
     *value = set->kind == AST_SET_VALUE     ? arena_strdup(d->arena, buf_text(&text))
              : set->kind == AST_SET_CURRENT ? arena_strdup(d->arena, buf_text(&now))
                                             : NULL;
-    *name = arena_strdup(d->arena, *name);
+    *name = setting_find(*name) == SETTING_ID_postgresql_version ? PG_VERSION_STORED_SETTING
+                                                                 : arena_strdup(d->arena, *name);
     buf_done(&text);
     buf_done(&now);
     if (!rc)

@@ -5,6 +5,8 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/config/pg_version.h"
+
 static const struct pg_group auto_explain = {
     "Customized Options", "logged plans have a fixed severity and level of detail"};
 static const struct pg_group autovacuum = {"Autovacuum",

@@ -62,8 +62,6 @@ struct prepared;
 struct system_rows;
 
 #define SQL_EPOCH_US UINT64_C(946684800000000) /* 2000-01-01 in us since 1970 */
-#define CAIRN_VERSION_PG                                                                           \
-    "15.6 (Cairn " CAIRN_VERSION ")" /* server_version: drivers parse the number */
 
 /* ---- what the sessions of a node share ---------------------------------------------------------
  */

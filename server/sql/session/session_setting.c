@@ -32,8 +32,16 @@ static uint64_t hash_for_plans(const struct session_settings *s)
     const int64_t numbers[] = {s->s.IntervalStyle, s->s.bytea_output, s->s.extra_float_digits,
                                s->s.standard_conforming_strings, s->s.unnest_subqueries,
                                s->s.cost_model, s->s.plan_seed, s->explain_min_ms >= 0,
-                               s->env.abbrev_set, s->env.missing_formats};
+                               s->env.abbrev_set, s->env.missing_formats, s->env.pg_version};
     return hash_bytes(numbers, sizeof numbers, h);
+}
+
+static void derive_version(struct session_settings *s)
+{
+    bool is_18 = s->s.postgresql_version >= PG_18;
+    s->env.pg_version = (uint8_t)s->s.postgresql_version;
+    s->s.server_version_num = is_18 ? PG_18_NUMBER : PG_15_NUMBER;
+    strncpy(s->s.server_version, is_18 ? PG_18_TEXT : PG_15_TEXT, sizeof s->s.server_version);
 }
 
 static void derive(struct session_settings *s, const struct tz *zone)
@@ -62,6 +70,7 @@ static void derive(struct session_settings *s, const struct tz *zone)
         session_settings_plain(s, "timezone_abbreviations", abbrevs, sizeof abbrevs);
     enum abbrev_set set = abbrev_set_named(abbrevs);
     s->env.abbrev_set = (uint8_t)(set < ABBREV_SET_COUNT ? set : ABBREV_SET_DEFAULT);
+    derive_version(s);
     s->plan_hash = hash_for_plans(s);
 }
 
@@ -766,6 +775,19 @@ static void report_role(struct session *s)
     s->client->ops->parameter(s->client, "session_authorization", s->session_role);
 }
 
+/* Reports a change of the version, and the search path, which version 15 does not report. */
+static void report_by_version(struct session *s)
+{
+    const struct session_settings *told = s->reported_settings, *now = s->settings;
+    bool has_changed = told && told->env.pg_version != now->env.pg_version;
+    const char *path = session_settings_search_path(now);
+    if (has_changed)
+        s->client->ops->parameter(s->client, "server_version", now->s.server_version);
+    if (now->env.pg_version >= PG_18 &&
+        (!told || has_changed || strcmp(session_settings_search_path(told), path) != 0))
+        s->client->ops->parameter(s->client, "search_path", path);
+}
+
 void session_setting_report(struct session *s)
 {
     int n = 0;
@@ -774,6 +796,7 @@ void session_setting_report(struct session *s)
     if (!s->reported_settings ||
         s->reported_settings->session_role_oid != s->settings->session_role_oid)
         report_role(s);
+    report_by_version(s);
     session_settings_unref(s->reported_settings);
     s->reported_settings = session_settings_ref(s->settings);
     for (int i = 0; i < SETTING_COUNT; i++) {

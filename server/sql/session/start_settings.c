@@ -28,6 +28,7 @@ static const struct {
     {"lc_monetary", "C", true},
     {"lock_timeout", "0", true},
     {"max_read_staleness", "0", true},
+    {"postgresql_version", "15", false},
     {"search_path", "pg_catalog", false},
     {"standard_conforming_strings", "on", true},
     {"statement_timeout", "0", true},

@@ -4,6 +4,7 @@
 
 #include "base/buf.h"
 #include "base/column.h"
+#include "base/config/pg_version.h"
 #include "base/err.h"
 
 enum type_oid {
@@ -54,6 +55,7 @@ struct type_env {
      */
     uint8_t client_charset;
     uint8_t abbrev_set;      /* An enum abbrev_set. */
+    uint8_t pg_version;      /* An enum pg_version. */
     uint8_t missing_formats; /* Bits of enum locale_use. */
     /* The start time of the transaction, used for inputs such as 'now' and 'today'. */
     int64_t now_us;
