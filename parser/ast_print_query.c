@@ -487,11 +487,19 @@ static void print_with(struct printer *p, const struct ast_with_clause *with)
     print_text(p, " ");
 }
 
-static void print_returning(struct printer *p, const struct ast_list *returning)
+static void print_returning(struct printer *p, const struct ast_list *names,
+                            const struct ast_list *returning)
 {
     if (!returning)
         return;
     print_text(p, " RETURNING ");
+    for (uint32_t i = 0; i < ast_count(names); i++) {
+        const struct ast_def_elem *name = ast_to(def_elem, names->items[i]);
+        print_text(p, i ? ", " : "WITH (");
+        print_text(p, name->name[0] == 'o' ? "OLD AS " : "NEW AS ");
+        print_name(p, ast_to(string, name->arg)->text);
+        print_text(p, i + 1 == names->count ? ") " : "");
+    }
     print_targets(p, returning);
 }
 
@@ -530,7 +538,7 @@ static void print_insert_stmt(struct printer *p, const void *node)
     print_text(p, s->query ? " " : " DEFAULT VALUES");
     print_child(p, s->query);
     print_child(p, s->on_conflict);
-    print_returning(p, s->returning);
+    print_returning(p, s->returning_names, s->returning);
 }
 
 static void print_update_stmt(struct printer *p, const void *node)
@@ -545,7 +553,7 @@ static void print_update_stmt(struct printer *p, const void *node)
         print_list(p, s->from, ", ");
     }
     print_clause(p, " WHERE ", s->where);
-    print_returning(p, s->returning);
+    print_returning(p, s->returning_names, s->returning);
 }
 
 static void print_delete_stmt(struct printer *p, const void *node)
@@ -558,7 +566,7 @@ static void print_delete_stmt(struct printer *p, const void *node)
         print_list(p, s->using_items, ", ");
     }
     print_clause(p, " WHERE ", s->where);
-    print_returning(p, s->returning);
+    print_returning(p, s->returning_names, s->returning);
 }
 
 static void print_merge_when(struct printer *p, const void *node)
@@ -589,7 +597,7 @@ static void print_merge_stmt(struct printer *p, const void *node)
     print_clause(p, " USING ", s->source);
     print_clause(p, " ON ", s->on);
     print_list(p, s->whens, "");
-    print_returning(p, s->returning);
+    print_returning(p, s->returning_names, s->returning);
 }
 
 print_fn *print_query_fn(enum ast_tag tag)

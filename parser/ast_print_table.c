@@ -228,7 +228,7 @@ static void print_constraint_body(struct printer *p, const struct ast_constraint
         break;
     case AST_CONSTR_GENERATED:
         print_clause(p, "GENERATED ALWAYS AS (", c->expr);
-        print_text(p, ") STORED");
+        print_text(p, c->is_virtual ? ") VIRTUAL" : ") STORED");
         break;
     case AST_CONSTR_CHECK:
         print_clause(p, "CHECK (", c->expr);
@@ -503,6 +503,7 @@ static bool print_column_cmd(struct printer *p, const struct ast_alter_table_cmd
                  {AST_AT_SET_NOT_NULL, "SET NOT NULL"},
                  {AST_AT_DROP_NOT_NULL, "DROP NOT NULL"},
                  {AST_AT_DROP_EXPRESSION, "DROP EXPRESSION"},
+                 {AST_AT_SET_EXPRESSION, "SET EXPRESSION AS ("},
                  {AST_AT_DROP_IDENTITY, "DROP IDENTITY"},
                  {AST_AT_SET_DEFAULT, "SET DEFAULT "},
                  {AST_AT_SET_STATISTICS, "SET STATISTICS "},
@@ -523,6 +524,8 @@ static bool print_column_cmd(struct printer *p, const struct ast_alter_table_cmd
         print_text(p, " ");
         print_text(p, plain[i].words);
         print_child(p, c->expr);
+        if (c->kind == AST_AT_SET_EXPRESSION)
+            print_text(p, ")");
         print_child(p, c->def);
         if (c->kind == AST_AT_SET_STATISTICS)
             print_format(p, "%lld", (long long)c->value);

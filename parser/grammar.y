@@ -1361,7 +1361,7 @@ preparable_stmt(A) ::= merge_stmt(B). { A = B; }
 
 %type insert_stmt {struct ast_node *}
 insert_stmt(A) ::= opt_with_clause(W) INSERT(S) INTO insert_target(T) insert_rest(R) opt_on_conflict(C) returning_clause(G). {
-    R->with = W; R->relation = T; R->on_conflict = C; R->returning = G;
+    R->with = W; R->relation = T; R->on_conflict = C; R->returning = G.targets; R->returning_names = G.names;
     A = build_finish(ps, &R->node, W ? W->node.start : S.start); }
 %type insert_target {struct ast_range_var *}
 insert_target(A) ::= qualified_name(B). { A = B; }
@@ -1394,15 +1394,23 @@ opt_conf_expr(A) ::= LPAREN(L) index_params(B) RPAREN where_clause(C). {
     A = NEW(on_conflict, L); A->index_elems = B; A->index_where = C; }
 opt_conf_expr(A) ::= ON(O) CONSTRAINT name(B). { A = NEW(on_conflict, O); A->constraint = B.text; }
 opt_conf_expr(A) ::= . { A = NULL; }
-%type returning_clause {struct ast_list *}
-returning_clause(A) ::= RETURNING target_list(B). { A = B; }
-returning_clause(A) ::= . { A = NULL; }
+%type returning_clause {struct { struct ast_list *names, *targets; }}
+returning_clause(A) ::= RETURNING target_list(B). { A.names = NULL; A.targets = B; }
+returning_clause(A) ::= RETURNING WITH LPAREN returning_names(N) RPAREN target_list(B). { A.names = N; A.targets = B; }
+returning_clause(A) ::= . { A.names = A.targets = NULL; }
+%type returning_names {struct ast_list *}
+returning_names(A) ::= returning_name(B). { A = LIST1(B); }
+returning_names(A) ::= returning_names(B) COMMA returning_name(C). { A = ADD(B, C); }
+%type returning_name {void *}
+returning_name(A) ::= OLD(S) AS col_id(N). { A = build_def(ps, S.start, "old", STRING(N)); }
+returning_name(A) ::= NEW(S) AS col_id(N). { A = build_def(ps, S.start, "new", STRING(N)); }
 
 %type delete_stmt {struct ast_node *}
 delete_stmt(A) ::= opt_with_clause(W) DELETE(S) FROM relation_expr_opt_alias(R) using_clause(U) where_or_current_clause(C)
                   returning_clause(G). {
     struct ast_delete_stmt *n = NEW(delete_stmt, S); n->with = W; n->relation = R; n->using_items = U; n->where = C;
-    n->returning = G; A = build_finish(ps, &n->node, W ? W->node.start : S.start); }
+    n->returning = G.targets; n->returning_names = G.names;
+    A = build_finish(ps, &n->node, W ? W->node.start : S.start); }
 %type using_clause {struct ast_list *}
 using_clause(A) ::= USING from_list(B). { A = B; }
 using_clause(A) ::= . { A = NULL; }
@@ -1411,7 +1419,8 @@ using_clause(A) ::= . { A = NULL; }
 update_stmt(A) ::= opt_with_clause(W) UPDATE(S) relation_expr_opt_alias(R) SET set_clause_list(L) from_clause(F)
                   where_or_current_clause(C) returning_clause(G). {
     struct ast_update_stmt *n = NEW(update_stmt, S); n->with = W; n->relation = R; n->targets = L; n->from = F;
-    n->where = C; n->returning = G; A = build_finish(ps, &n->node, W ? W->node.start : S.start); }
+    n->where = C; n->returning = G.targets; n->returning_names = G.names;
+    A = build_finish(ps, &n->node, W ? W->node.start : S.start); }
 %type set_clause_list {struct ast_list *}
 set_clause_list(A) ::= set_clause(B). { A = LIST1(B); }
 set_clause_list(A) ::= set_clause_list(B) COMMA set_clause(C). { A = ADD(B, C); }
@@ -1431,7 +1440,8 @@ set_target_list(A) ::= set_target_list(B) COMMA set_target(C). { A = ADD(B, C); 
 merge_stmt(A) ::= opt_with_clause(W) MERGE(S) INTO relation_expr_opt_alias(R) USING table_ref(U) ON a_expr(O)
                  merge_when_list(L) returning_clause(T). {
     struct ast_merge_stmt *n = NEW(merge_stmt, S); n->with = W; n->relation = R; n->source = U; n->on = O; n->whens = L;
-    n->returning = T; A = build_finish(ps, &n->node, W ? W->node.start : S.start); }
+    n->returning = T.targets; n->returning_names = T.names;
+    A = build_finish(ps, &n->node, W ? W->node.start : S.start); }
 %type merge_when_list {struct ast_list *}
 merge_when_list(A) ::= merge_when_clause(B). { A = LIST1(B); }
 merge_when_list(A) ::= merge_when_list(B) merge_when_clause(C). { A = ADD(B, C); }
@@ -1517,6 +1527,10 @@ copy_opt_item(A) ::= FORCE(T) NOT NULL columnList(B). {
     A = build_def(ps, T.start, "force_not_null", build_node_list(ps, T.start, B)); }
 copy_opt_item(A) ::= FORCE(T) NULL columnList(B). {
     A = build_def(ps, T.start, "force_null", build_node_list(ps, T.start, B)); }
+copy_opt_item(A) ::= FORCE(T) NOT NULL STAR(B). {
+    struct ast_star *n = NEW(star, B); A = build_def(ps, T.start, "force_not_null", &n->node); }
+copy_opt_item(A) ::= FORCE(T) NULL STAR(B). {
+    struct ast_star *n = NEW(star, B); A = build_def(ps, T.start, "force_null", &n->node); }
 copy_opt_item(A) ::= ENCODING(T) sconst(B). { A = build_def(ps, T.start, "encoding", STRING(B)); }
 %type opt_binary {struct ast_list *}
 opt_binary(A) ::= BINARY(T). {
@@ -1540,6 +1554,7 @@ copy_generic_opt_elem(A) ::= col_label(B) copy_generic_opt_arg(C). { A = build_d
 %type copy_generic_opt_arg {struct ast_node *}
 copy_generic_opt_arg(A) ::= opt_boolean_or_string(B). { A = STRING(B); }
 copy_generic_opt_arg(A) ::= numeric_only(B). { A = B; }
+copy_generic_opt_arg(A) ::= DEFAULT(B). { B.text = "default"; A = STRING(B); }
 copy_generic_opt_arg(A) ::= STAR(B). { struct ast_star *n = NEW(star, B); A = &n->node; }
 copy_generic_opt_arg(A) ::= LPAREN(L) copy_generic_opt_arg_list(B) RPAREN. { A = build_node_list(ps, L.start, B); }
 copy_generic_opt_arg(A) ::= . { A = NULL; }
@@ -2038,12 +2053,17 @@ col_constraint_elem(A) ::= CHECK(S) LPAREN a_expr(B) RPAREN opt_no_inherit(I). {
 col_constraint_elem(A) ::= DEFAULT(S) b_expr(B). { A = build_constraint(ps, S.start, AST_CONSTR_DEFAULT); A->expr = B; }
 col_constraint_elem(A) ::= GENERATED(S) generated_when(W) AS IDENTITY opt_parenthesized_seq_opt_list(O). {
     A = build_constraint(ps, S.start, AST_CONSTR_IDENTITY); A->generated_always = W.value; A->options = O; }
-col_constraint_elem(A) ::= GENERATED(S) generated_when(W) AS LPAREN a_expr(B) RPAREN STORED. {
+col_constraint_elem(A) ::= GENERATED(S) generated_when(W) AS LPAREN a_expr(B) RPAREN generated_kind(V). {
     A = build_constraint(ps, S.start, AST_CONSTR_GENERATED); A->generated_always = true; A->expr = B;
+    A->is_virtual = V;
     if (!W.value)
         build_error(ps, ERR_SYNTAX_ERROR, W.start, "for a generated column, GENERATED ALWAYS must be specified"); }
 col_constraint_elem(A) ::= REFERENCES(S) qualified_name(R) opt_column_list(C) key_match(M) key_actions(K). {
     A = build_foreign_key(ps, S.start, NULL, R, C, M.value, &K); }
+%type generated_kind {bool}
+generated_kind(A) ::= STORED. { A = false; }
+generated_kind(A) ::= VIRTUAL. { A = true; }
+generated_kind(A) ::= . { A = true; }
 generated_when(A) ::= ALWAYS(B). { A = B; A.value = 1; }
 generated_when(A) ::= BY(B) DEFAULT. { A = B; A.value = 0; }
 opt_unique_null_treatment(A) ::= NULLS DISTINCT. { A = TOKEN_NONE; }
@@ -2929,6 +2949,8 @@ alter_table_cmd(A) ::= ALTER(S) opt_column col_id(N) DROP NOT NULL. {
     A = build_at(ps, S.start, AST_AT_DROP_NOT_NULL, N.text, NULL); }
 alter_table_cmd(A) ::= ALTER(S) opt_column col_id(N) SET NOT NULL. {
     A = build_at(ps, S.start, AST_AT_SET_NOT_NULL, N.text, NULL); }
+alter_table_cmd(A) ::= ALTER(S) opt_column col_id(N) SET EXPRESSION AS LPAREN a_expr(E) RPAREN. {
+    A = build_at(ps, S.start, AST_AT_SET_EXPRESSION, N.text, NULL); A->expr = E; }
 alter_table_cmd(A) ::= ALTER(S) opt_column col_id(N) DROP EXPRESSION. {
     A = build_at(ps, S.start, AST_AT_DROP_EXPRESSION, N.text, NULL); }
 alter_table_cmd(A) ::= ALTER(S) opt_column col_id(N) DROP EXPRESSION IF_LA EXISTS. {

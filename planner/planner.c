@@ -180,13 +180,34 @@ int plan_statement(const struct ast_node *stmt, const struct planner_options *op
 
 /* ---- COPY FROM ---- */
 
+/* Adds the flags to the source, and makes each value of `row` yield to the default if its is set. */
+static int add_default_flags(struct binder *b, const struct cat_object *table, struct rel *source,
+                             struct expr **row, struct err *err)
+{
+    for (uint32_t i = 0; i < source->n_visible; i++) {
+        const struct cat_column *c = cat_column_named(table->relation, source->columns[i].name);
+        struct expr **value = &row[row_position(table->relation, c->attnum)];
+        struct expr *choice = expr_new(b->arena, EXPR_CASE, c->type_oid, c->typmod, 3);
+        source->columns[source->n_columns] =
+            (struct rel_column){.name = "", .type = TYPE_BOOL, .typmod = -1};
+        choice->args[0] = rel_column_expr(b, source, source->n_columns++);
+        choice->args[2] = *value;
+        choice->collation = (*value)->collation;
+        if (bind_default_of(b, table, c, &choice->args[1], err))
+            return err->code;
+        *value = choice;
+    }
+    source->n_visible = source->n_columns;
+    return 0;
+}
+
 /* INSERT INTO t (columns) SELECT <source columns>: the source is pushed from outside. */
 static int copy_row(struct binder *b, struct query *q, struct rel *target, struct rel *source,
-                    const struct ast_list *columns, struct err *err)
+                    const struct ast_list *columns, bool has_default_flags, struct err *err)
 {
     const struct cat_relation *r = target->object->relation;
     uint32_t width = row_width(r), n = 0;
-    source->columns = arena_array(b->arena, struct rel_column, width + 1);
+    source->columns = arena_array(b->arena, struct rel_column, 2 * width + 1);
     struct expr **row = arena_array(b->arena, struct expr *, width + 1);
     for (uint32_t i = 0; i < (columns ? ast_count(columns) : r->n_columns); i++) {
         const struct cat_column *c =
@@ -207,6 +228,8 @@ static int copy_row(struct binder *b, struct query *q, struct rel *target, struc
             expr_column(b->arena, source->number, n++, c->type_oid, c->typmod);
     }
     source->n_columns = source->n_visible = n;
+    if (has_default_flags && add_default_flags(b, target->object, source, row, err))
+        return err->code;
     q->targets = arena_array(b->arena, struct target, width + 1);
     q->n_targets = width;
     for (uint32_t i = 0, at = 0; i < r->n_columns; i++) {
@@ -268,8 +291,9 @@ static int copy_where(struct binder *b, struct query *q, struct rel *target,
 }
 
 int plan_copy_from(const struct cat_object *table, const struct ast_list *columns,
-                   const struct ast_node *where, const struct planner_options *options,
-                   struct arena *arena, struct plan *out, struct err *err)
+                   const struct ast_node *where, bool has_default_flags,
+                   const struct planner_options *options, struct arena *arena, struct plan *out,
+                   struct err *err)
 {
     struct binder b;
     bind_init(&b, options, arena);
@@ -280,7 +304,7 @@ int plan_copy_from(const struct cat_object *table, const struct ast_list *column
     q->target_rel = target->number;
     bind_access_named(&b, target);
     bind_access_target(target, "insert into");
-    int rc = copy_row(&b, q, target, source, columns, err);
+    int rc = copy_row(&b, q, target, source, columns, has_default_flags, err);
     if (!rc)
         rc = bind_access_finish_write(&b, NULL, q, err);
     if (!rc && where)

@@ -28,10 +28,12 @@ int plan_statement(const struct ast_node *stmt, const struct planner_options *op
 
 /* The plan that inserts rows given from outside (COPY FROM): a PLAN_INSERT whose child is a VALUES
  * of n_columns parameters-like source columns: full rows are made of `columns` (names; NULL = all)
- * with defaults for the others. The root's child is PLAN_OP_SOURCE. */
+ * with defaults for the others. The root's child is PLAN_OP_SOURCE.
+ * With `has_default_flags`, a Boolean for each column follows, which asks for its default. */
 int plan_copy_from(const struct cat_object *table, const struct ast_list *columns,
-                   const struct ast_node *where, const struct planner_options *options,
-                   struct arena *arena, struct plan *out, struct err *err) MUST_CHECK;
+                   const struct ast_node *where, bool has_default_flags,
+                   const struct planner_options *options, struct arena *arena, struct plan *out,
+                   struct err *err) MUST_CHECK;
 
 enum explain_format { EXPLAIN_TEXT, EXPLAIN_JSON, EXPLAIN_XML, EXPLAIN_YAML };
 struct explain_options {

@@ -28,7 +28,7 @@ enum rel_kind {
     REL_FUNCTION, /* func with args; one or more columns */
     REL_VALUES,   /* rows */
     REL_CTE,      /* cte */
-    REL_EXCLUDED, /* ON CONFLICT's excluded row */
+    REL_EXCLUDED, /* ON CONFLICT's excluded row, or a row of bind_returning.h */
 };
 
 struct rel_column {
@@ -225,6 +225,7 @@ struct query {
     struct on_conflict *conflict;
     uint32_t n_returning;
     struct target *returning;
+    struct returned_rows *returned; /* OLD and NEW of RETURNING (bind_returning.h), or NULL. */
     struct merge *merge;
     uint32_t n_given;          /* INSERT: values of a row, as it is written */
     struct view_level *levels; /* what OLD and NEW stand for (bind_rule.h) */

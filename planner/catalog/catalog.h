@@ -68,6 +68,7 @@ struct cat_column {
     uint32_t collation;
     bool not_null, dropped, has_default;
     bool inherited;             /* and not the table's own too (inherit.h) */
+    bool is_virtual;            /* generated_expr is computed on read, and a null is stored. */
     char identity;              /* 0, 'a', 'd' */
     const char *default_expr;   /* bound text; NULL = none */
     const char *generated_expr; /* bound text; NULL = none */

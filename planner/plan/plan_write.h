@@ -46,6 +46,7 @@ enum plan_check_kind {
     PLAN_CHECK_POLICY,
     PLAN_CHECK_POLICY_INSERT,
     PLAN_CHECK_POLICY_UPDATE,
+    PLAN_CHECK_NOT_NULL, /* Of a virtual column, whose name it has. */
 };
 struct plan_check {
     uint8_t kind;  /* enum plan_check_kind */
@@ -122,6 +123,7 @@ struct plan_target {
     bool hidden_rowid;
     plan_off distribution; /* struct plan_key_part that gives new row IDs their bucket, or 0 */
     struct plan_list generated; /* offsets of struct plan_generated */
+    struct plan_list virtuals;  /* The full-row positions of the virtual columns. */
     struct plan_list triggers;  /* offsets of struct plan_trigger, in the order of their names */
     /* The statement names a table above this one, whose transition tables get the rows too: where
      * the full row has that one's columns. */
@@ -152,6 +154,9 @@ struct plan_insert {
     plan_off where;       /* program over old ++ excluded */
     bool bulk; /* COPY or CTAS into a storage of this transaction's own: kv_bulk_write allowed if kv
                   says private */
+    /* The output ends with the live columns of the row that DO UPDATE replaced and the value true.
+     * All of these are null for an inserted row. */
+    bool returns_old;
 };
 
 /* UPDATE / DELETE. Child columns: the old full row, the table's key bytes (BYTES), then `n_carried`

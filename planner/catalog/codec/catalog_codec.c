@@ -60,6 +60,7 @@ static void column_out(struct arena *arena, const struct cat_column *c, pb_colum
     out->has_default = c->has_default;
     out->default_expr = text_out(c->default_expr);
     out->generated_expr = text_out(c->generated_expr);
+    out->is_virtual = c->is_virtual;
     out->identity = char_out(arena, c->identity);
     out->sequence_oid = c->sequence_oid;
     out->absent = (ProtobufCBinaryData){c->absent_len, (uint8_t *)c->absent};
@@ -83,6 +84,7 @@ static void column_in(struct arena *arena, const pb_column *c, struct cat_column
         .identity = c->identity[0],
         .default_expr = text_in(arena, c->default_expr),
         .generated_expr = text_in(arena, c->generated_expr),
+        .is_virtual = c->is_virtual && *c->generated_expr,
         .sequence_oid = c->sequence_oid,
         .ndims = c->ndims,
         .domain_oid = c->domain_oid,

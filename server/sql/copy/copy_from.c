@@ -519,7 +519,7 @@ static int plan_copy(struct copy_in *c, struct utility_run *u, const struct ast_
     struct planner_options options;
     session_planner_options(u->s, &c->host.host.env, u->text, u->len, &options);
     struct plan bytes;
-    rc = plan_copy_from(table, stmt->columns, stmt->where, &options, &arena, &bytes, err);
+    rc = plan_copy_from(table, stmt->columns, stmt->where, false, &options, &arena, &bytes, err);
     if (!rc)
         rc = plan_load(u->s, &bytes, plan, err);
     arena_done(&arena);
