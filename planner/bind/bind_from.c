@@ -16,6 +16,7 @@
 #include "planner/bind/variable.h"
 #include "planner/bind/write_view.h"
 #include "planner/catalog/deparse/join_alias.h"
+#include "planner/catalog/system_layout.h"
 #include "planner/catalog/system_table.h"
 #include "types/stored/stored_name.h"
 #include "types/type/array.h"
@@ -54,7 +55,10 @@ static int expand_view(struct binder *b, struct rel *rel, struct err *err)
         return err->code;
     const char *casts = bind_enter_stored(b, text);
     uint32_t as_role = bind_access_enter_view(b, obj);
+    bool was_in_system_view = b->is_in_system_view;
+    b->is_in_system_view = obj->relation->system;
     rc = bind_query(b, NULL, parsed.statements[0].node, true, &rel->query, err);
+    b->is_in_system_view = was_in_system_view;
     bind_access_leave_view(b, rel, as_role);
     bind_leave_stored(b, casts);
     rel->kind = REL_SUBQUERY;
@@ -234,6 +238,8 @@ static struct rel *bind_table_function(struct binder *b, const struct ast_range_
     const struct cat_object *obj = table_function_find(b->view, ast_to(func_call, item->func));
     if (!obj)
         return NULL;
+    if (!b->view_depth && !b->records_refs) /* A stored call cannot name a layout. */
+        obj = system_layout_in(b->view->pg_version, obj);
     struct rel *rel = bind_object_rel(b, obj);
     rel->alias = f->alias ? f->alias->name : ast_string_at(name, name->count - 1);
     if (obj->oid < SYSTEM_FUNCTION_OID_FIRST) /* It needs the privileges of its view. */

@@ -3,6 +3,7 @@
 #include "planner/bind/bind_access.h"
 #include "planner/bind/bind_policy.h"
 #include "planner/bind/write_view.h"
+#include "planner/catalog/system_layout.h"
 
 /* Returns true if the role has `privilege` on every column in `columns`. If the set is empty, as
  * for count(*), the privilege on any one column is enough. */
@@ -11,8 +12,10 @@ static bool columns_allow(const struct binder *b, const struct rel_access *acces
                           uint32_t privilege)
 {
     bool allow = acl_any_column_rights(b->view, access->role, table) & privilege;
-    for (uint32_t i = 0; allow && i < columns->n; i++)
-        allow = acl_column_rights(b->view, access->role, table, columns->attnums[i]) & privilege;
+    for (uint32_t i = 0; allow && i < columns->n; i++) {
+        int32_t attnum = system_layout_public_attnum(access->object, columns->attnums[i]);
+        allow = acl_column_rights(b->view, access->role, table, attnum) & privilege;
+    }
     return allow;
 }
 

@@ -7,6 +7,7 @@
 #include "planner/bind/bind_access.h"
 #include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/deparse/inherit.h"
+#include "planner/catalog/system_layout.h"
 #include "types/stored/stored_name.h"
 
 static int report_no_relation(struct binder *b, const struct ast_range_var *rv, struct err *err)
@@ -29,7 +30,12 @@ static const struct cat_object *find_relation(struct binder *b, const struct ast
     bool is_bare = b->view_depth && !rv->schema;
     const struct cat_object *built_in =
         is_bare ? catalog_view_relation(b->view, "pg_catalog", rv->name) : NULL;
-    return built_in ? built_in : catalog_view_relation(b->view, rv->schema, rv->name);
+    const struct cat_object *obj =
+        built_in ? built_in : catalog_view_relation(b->view, rv->schema, rv->name);
+    if (b->is_in_system_view && obj && obj->namespace_oid == OID_PG_CATALOG)
+        return system_layout_in(PG_18, obj);
+    /* Stored text has markers for layouts, so a name means the columns of version 15. */
+    return b->view_depth ? obj : system_layout_in(b->view->pg_version, obj);
 }
 
 void bind_table_columns(struct binder *b, struct rel *rel, const struct cat_object *obj, bool only)

@@ -39,6 +39,7 @@ struct binder {
     uint32_t n_depends, cap_depends;
     uint32_t view_depth;
     bool is_refresh;           /* of a materialized view: all of the statement is bound text */
+    bool is_in_system_view;    /* Built-in queries see the newest columns of pg_catalog. */
     uint32_t as_role;          /* whose privileges count: a view's owner; 0: the current user's */
     const struct err *refusal; /* the first privilege found missing (bind_access.h) */
     bool has_guards;           /* leakproof.h */

@@ -26,6 +26,7 @@
 #include "planner/catalog/deparse/bound_sql.h"
 #include "planner/catalog/deparse/rebind.h"
 #include "planner/catalog/stored_tree.h"
+#include "planner/catalog/system_layout.h"
 #include "planner/catalog/text_search.h"
 #include "types/stored/stored_name.h"
 #include "types/stored/stored_text.h"
@@ -523,7 +524,7 @@ int bind_make_bound_query(const struct binder *b, const struct ast_node *query, 
     for (uint32_t i = 0; i < b->n_refs; i++) {
         const struct cat_object *obj = b->refs[i].object;
         bind_version_use_relation(b, obj->oid);
-        if (!obj->relation->system)
+        if (!obj->relation->system || system_layout_object(obj->oid))
             pin_table(b->arena, b->refs[i].var, obj);
         else if (obj->namespace_oid != OID_PG_CATALOG)
             b->refs[i].var->schema = catalog_view_namespace_name(b->view, obj->namespace_oid);

@@ -12,6 +12,7 @@
 #include "planner/bind/stored_context.h"
 #include "planner/catalog/deparse/bound_sql.h"
 #include "planner/catalog/stored_tree.h"
+#include "planner/catalog/system_layout.h"
 #include "planner/catalog/system_table.h"
 #include "types/func/builtin_version.h"
 #include "types/stored/stored_name.h"
@@ -62,7 +63,8 @@ static struct scope_rel *find_table(struct scope *s, uint32_t oid, const char *n
 {
     for (uint32_t i = 0; i < s->n_rels; i++) {
         struct scope_rel *r = &s->rels[i];
-        if (r->visible && r->alias && r->rel->object && r->rel->object->oid == oid &&
+        if (r->visible && r->alias && r->rel->object &&
+            system_layout_public_oid(r->rel->object->oid) == system_layout_public_oid(oid) &&
             strcmp(r->alias, name) == 0)
             return r;
     }
@@ -220,7 +222,7 @@ static struct expr *tableoid_of(struct binder *b, struct scope *s, struct scope 
     for (uint32_t i = 0; rel->partitioned && i < rel->n_columns; i++)
         if (rel->columns[i].attnum == REL_TABLEOID)
             return scope_outer(b, s, owner, rel_column_expr(b, rel, i));
-    struct datum oid = {.kind = PHYS_INT64, .dec_scale = -1, .u.i64 = rel->object->oid};
+    struct datum oid = datum_i64(system_layout_public_oid(rel->object->oid));
     return expr_const(b->arena, TYPE_OID, -1, &oid);
 }
 
@@ -282,7 +284,7 @@ static int find_xmin(struct binder *b, struct scope *s, struct scope *owner, str
                            "column", "xmin");
     bind_access_read_system(b, rel);
     struct expr *row = bind_whole_row(b, rel);
-    if (rel->object->oid == CLASS_RELATION)
+    if (system_layout_public_oid(rel->object->oid) == CLASS_RELATION)
         omit_estimates(b, rel->object->relation, row);
     *out = scope_outer(b, s, owner, expr_call(b->arena, FUNC_ROW_VERSION, TYPE_XID, &row, 1));
     return 0;

@@ -8,6 +8,7 @@
 #include "planner/catalog/catalog_index.h"
 #include "planner/catalog/catalog_lookup.h"
 #include "planner/catalog/role_predefined.h"
+#include "planner/catalog/system_layout.h"
 #include "planner/catalog/system_table.h"
 #include "types/stored/stored_text.h"
 
@@ -363,6 +364,9 @@ const struct cat_object *catalog_view_on_path(const struct catalog_view *v, uint
                                               const char *schema, const char *name)
 {
     const struct cat_object *obj = find_on_path(v, class_oid, schema, name);
+    /* The views that version 15 lacks rank last, so that they never hide a user's table. */
+    if (!obj && class_oid == CLASS_RELATION && (!schema || strcmp(schema, "pg_catalog") == 0))
+        obj = system_layout_added(v->pg_version, name);
     return obj && strcmp(obj->name, name) == 0 ? obj : NULL;
 }
 

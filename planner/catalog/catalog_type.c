@@ -12,6 +12,7 @@
 #include "parser/ast_print.h"
 #include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/search_path.h"
+#include "planner/catalog/system_layout.h"
 #include "planner/catalog/system_table.h"
 #include "types/stored/stored_name.h"
 #include "types/type/array.h"
@@ -41,7 +42,9 @@ static uint32_t find_plain(const struct catalog_view *v, uint32_t schema, const 
         obj = catalog_view_named(v, CLASS_RELATION, schema, name);
     if (!obj)
         obj = system_table_named(schema, name);
-    return obj ? cat_object_type(obj) : 0;
+    if (!obj && schema == OID_PG_CATALOG)
+        obj = system_layout_added(v->pg_version, name);
+    return obj ? cat_object_type(system_layout_in(v->pg_version, obj)) : 0;
 }
 
 static uint32_t find_in(const struct catalog_view *v, uint32_t schema, const char *name)

@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "planner/catalog/system_layout.h"
+
 #define COLUMN(num, col_name, type, mod, is_not_null)                                              \
     {.attnum = (num),                                                                              \
      .name = (col_name),                                                                           \
@@ -121,6 +123,9 @@ uint32_t system_table_version(const struct cat_object *table)
 #undef VIEW
 #undef TABLE
     };
+    enum { LAYOUTS_VERSION = 13 };
+    if (system_layout_object(table->oid))
+        return LAYOUTS_VERSION;
     return versions[system_table_object(table->oid) - objects];
 }
 
@@ -144,7 +149,7 @@ const struct cat_object *system_table_object(uint32_t oid)
         else
             hi = mid;
     }
-    return lo < TABLE_COUNT && objects[lo].oid == oid ? &objects[lo] : NULL;
+    return lo < TABLE_COUNT && objects[lo].oid == oid ? &objects[lo] : system_layout_object(oid);
 }
 
 const struct cat_object *system_table_named(uint32_t namespace_oid, const char *name)

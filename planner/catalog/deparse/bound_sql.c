@@ -20,6 +20,7 @@
 #include "planner/catalog/routine.h"
 #include "planner/catalog/search_path.h"
 #include "planner/catalog/stored_tree.h"
+#include "planner/catalog/system_layout.h"
 #include "planner/catalog/text_search.h"
 #include "types/stored/stored_name.h"
 #include "types/stored/stored_text.h"
@@ -166,8 +167,8 @@ static void name_table(struct unmark_args *a, struct ast_range_var *var)
     const struct cat_object *obj = catalog_view_object(a->view, stored_name_oid(var->name));
     if (!obj)
         return;
-    bool visible =
-        catalog_view_relation(a->view, NULL, obj->name) == obj && !has_name(a->withs, obj->name);
+    bool visible = system_layout_is_same(catalog_view_relation(a->view, NULL, obj->name), obj) &&
+                   !has_name(a->withs, obj->name);
     var->name = obj->name;
     var->schema = visible ? NULL : catalog_view_namespace_name(a->view, obj->namespace_oid);
     if (var->alias && !var->alias->columns && strcmp(var->alias->name, obj->name) == 0)

@@ -9,6 +9,7 @@
 #include "planner/catalog/privilege/acl.h"
 #include "planner/catalog/relkind.h"
 #include "planner/catalog/routine.h"
+#include "planner/catalog/system_layout.h"
 #include "types/func/func.h"
 #include "types/type/array.h"
 
@@ -33,6 +34,8 @@ static bool is_closed_table(const char *name)
 {
     static const char *const closed[] = {"pg_authid",
                                          "pg_shadow",
+                                         "pg_aios",
+                                         "pg_shmem_allocations_numa",
                                          "pg_config",
                                          "pg_statistic_ext_data",
                                          "pg_hba_file_rules",
@@ -109,7 +112,8 @@ static void describe_relation(const struct catalog_view *v, const struct cat_obj
 {
     char relkind = cat_relkind(obj->relation);
     if (obj->relation->system || obj->namespace_oid == OID_PG_CATALOG) {
-        describe_built_in(v, ACL_OF_TABLE, obj->oid, NULL, obj->name, out);
+        describe_built_in(v, ACL_OF_TABLE, system_layout_public_oid(obj->oid), NULL, obj->name,
+                          out);
         out->for_public = is_closed_table(obj->name) ? 0 : ACL_SELECT;
     }
     out->relation = obj->relation;

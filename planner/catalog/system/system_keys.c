@@ -6,6 +6,7 @@
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/role_predefined.h"
 #include "planner/catalog/system/system_rows_int.h"
+#include "planner/catalog/system_layout.h"
 
 #define OWNER(column)                                                                              \
     {                                                                                              \
@@ -96,6 +97,7 @@ static const struct keyed_table {
 
 static const struct keyed_table *find_table(uint32_t table_oid)
 {
+    table_oid = system_layout_public_oid(table_oid);
     for (size_t i = 0; i < sizeof keyed_tables / sizeof *keyed_tables; i++)
         if (keyed_tables[i].oid == table_oid)
             return &keyed_tables[i];

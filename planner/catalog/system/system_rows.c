@@ -7,6 +7,7 @@
 #include "base/runtime/compute.h"
 #include "base/runtime/task.h"
 #include "planner/catalog/system/system_rows_access.h"
+#include "planner/catalog/system_layout.h"
 #include "types/type/array.h"
 #include "types/type/numeric/numeric.h"
 
@@ -68,7 +69,7 @@ static struct datum *find_slot(struct system_rows *rows, const char *column)
     struct known_column *known =
         rows->known ? &rows->known[(uintptr_t)column % KNOWN_COLUMNS] : NULL;
     if (known && known->name == column)
-        return use_column(rows, known->at);
+        return known->at < r->n_columns ? use_column(rows, known->at) : NULL;
     uint32_t at = rows->cursor;
     for (uint32_t k = 0; k < r->n_columns; k++, at++) {
         at = at < r->n_columns ? at : 0;
@@ -78,7 +79,9 @@ static struct datum *find_slot(struct system_rows *rows, const char *column)
             *known = (struct known_column){column, at};
         return use_column(rows, at);
     }
-    if (!rows->rc)
+    if (known)
+        *known = (struct known_column){column, r->n_columns};
+    if (!rows->rc && !system_layout_knows_column(rows->public_oid, column))
         rows->rc = err_set(rows->err, ERR_INTERNAL_ERROR, "no system column \"%s\"", column);
     return NULL;
 }
@@ -115,6 +118,14 @@ void system_row_int(struct system_rows *rows, const char *column, int64_t value)
     default:
         d->u.i64 = value;
     }
+}
+
+void system_row_default_target(struct system_rows *rows, const char *column)
+{
+    if (!system_row_wants(rows, column))
+        return;
+    if (rows->relation->columns[rows->cursor].not_null)
+        system_row_int(rows, column, -1);
 }
 
 void system_row_bool(struct system_rows *rows, const char *column, bool value)
@@ -293,8 +304,9 @@ static const struct {
     {13911, make_pg_available_extension_versions},
 };
 
-static int make_rows(struct system_rows *rows, uint32_t table_oid, struct err *err)
+static int make_rows(struct system_rows *rows, struct err *err)
 {
+    uint32_t table_oid = rows->public_oid;
     for (size_t i = 0; i < sizeof makers / sizeof *makers; i++) {
         if (makers[i].oid == table_oid) {
             rows->has_fixed_names = true;
@@ -333,7 +345,7 @@ static int look_up_rows(struct system_rows *rows, uint32_t table_oid,
                         const struct system_keys *keys, struct err *err)
 {
     if (!keys->objects && !keys->names)
-        return make_rows(rows, table_oid, err);
+        return make_rows(rows, err);
     const struct system_key_column *column =
         system_key_column(table_oid, (int32_t)rows->attnums[0]);
     if (bug_if(!column, err))
@@ -345,7 +357,7 @@ static int look_up_rows(struct system_rows *rows, uint32_t table_oid,
             rows->name = keys->names[i];
         else if (!(rows->object = keys->objects[i]) && !column->may_be_zero)
             continue;
-        if (compute_check(ROW_UNITS, err) || make_rows(rows, table_oid, err))
+        if (compute_check(ROW_UNITS, err) || make_rows(rows, err))
             return err->code;
         keep_matches(rows, first);
     }
@@ -393,6 +405,7 @@ int system_table_scan(const struct catalog_view *view, const struct system_sourc
     struct system_rows rows = {.view = view,
                                .source = source,
                                .relation = table->relation,
+                               .public_oid = system_layout_public_oid(table_oid),
                                .schema = keys.schema,
                                .prefix = keys.prefix,
                                .attnums = attnums,

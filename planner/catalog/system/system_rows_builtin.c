@@ -346,6 +346,7 @@ static void add_collation(struct system_rows *rows, const struct collation *c)
     system_row_text(rows, "collcollate", icu ? NULL : c->locale);
     system_row_text(rows, "collctype", icu ? NULL : c->locale);
     system_row_text(rows, "colliculocale", icu ? c->locale : NULL);
+    system_row_text(rows, "colllocale", icu ? c->locale : NULL);
     put_collation_version(rows, c);
 }
 

@@ -2,7 +2,8 @@
  *
  * One function a table, listed in system_rows.c by OID. It sees the catalog view and adds rows;
  * columns nobody asked for are dropped as they are set, so a maker never asks what is wanted. A
- * not-null column left unset reads as zero, false or empty.
+ * not-null column left unset reads as zero, false or empty. A maker sets the columns of all
+ * PostgreSQL versions.
  */
 #ifndef CAIRN_PLANNER_CATALOG_SYSTEM_SYSTEM_ROWS_INT_H
 #define CAIRN_PLANNER_CATALOG_SYSTEM_SYSTEM_ROWS_INT_H
@@ -31,6 +32,7 @@ struct system_rows {
     const struct catalog_view *view;
     const struct system_source *source;
     const struct cat_relation *relation;
+    uint32_t public_oid; /* The OID of the table, whichever layout is read. */
     uint32_t object;  /* only rows about what has this OID are wanted; 0 = all */
     uint32_t schema;  /* only rows about objects in this schema are wanted; 0 = all */
     const char *name; /* only rows about objects of this name are wanted; NULL = all */
@@ -110,6 +112,8 @@ void system_row_texts(struct system_rows *rows, const char *column, const char *
 void system_row_privileges(struct system_rows *rows, const char *column, const char *const *values,
                            uint32_t n);                              /* aclitem[] */
 bool system_row_wants(struct system_rows *rows, const char *column); /* for what is dear to make */
+/* Sets a default statistics target, which is -1 in version 15 and NULL in version 18. */
+void system_row_default_target(struct system_rows *rows, const char *column);
 void system_row_char(struct system_rows *rows, const char *column, char value);
 void system_row_bool(struct system_rows *rows, const char *column, bool value);
 

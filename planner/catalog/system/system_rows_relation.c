@@ -24,6 +24,7 @@
 #include "planner/catalog/system/object_address.h"
 #include "planner/catalog/system/system_rows_access.h"
 #include "planner/catalog/system/system_rows_int.h"
+#include "planner/catalog/system_layout.h"
 #include "types/func/func.h"
 #include "types/stored/stored_text.h"
 #include "types/type/type.h"
@@ -47,20 +48,31 @@ static const struct cat_object *find_relation(const struct catalog_view *view, u
     return obj && obj->class_oid == CLASS_RELATION ? obj : NULL;
 }
 
+/* Visits a system table with its public OID and the columns of the reader's version. */
+static void visit_system_table(struct system_rows *rows, uint32_t oid, relation_visitor *visit)
+{
+    const struct cat_object *table = system_table_object(system_layout_public_oid(oid));
+    if (rows->view->pg_version < PG_18 && system_layout_object(table->oid))
+        return;
+    struct cat_object shown = *system_layout_in(rows->view->pg_version, table);
+    shown.oid = table->oid;
+    visit(rows, &shown);
+}
+
 static void visit_relations(struct system_rows *rows, bool with_system, relation_visitor *visit)
 {
+    const struct cat_object *table;
     if (with_system && rows->object) {
-        const struct cat_object *only = system_table_object(rows->object);
-        only = only ? only : catalog_type_object(rows->view, rows->object);
-        if (only && only->relation && only->relation->system)
-            visit(rows, only);
+        table = system_table_object(rows->object);
+        table = table ? table : catalog_type_object(rows->view, rows->object);
+        if (table && table->relation && table->relation->system)
+            visit_system_table(rows, table->oid, visit);
     }
-    for (uint32_t i = 0; with_system && !rows->object && i < system_table_count(); i++) {
-        const struct cat_object *table = system_table_nth(i);
+    for (uint32_t i = 0; with_system && !rows->object &&
+                         (table = system_layout_next_table(rows->view->pg_version, &i));)
         if (system_rows_want_name(rows, table->name) &&
             (!rows->schema || rows->schema == table->namespace_oid))
-            visit(rows, table);
-    }
+            visit_system_table(rows, table->oid, visit);
     uint64_t at = 0;
     const struct cat_object *obj;
     while ((obj = system_rows_next(rows, CLASS_RELATION, &at)))
@@ -161,7 +173,7 @@ static void add_class(struct system_rows *rows, const struct cat_object *obj)
     system_row_int(rows, "oid", obj->oid);
     system_row_text(rows, "relname", obj->name);
     system_row_int(rows, "relnamespace", obj->namespace_oid);
-    system_row_int(rows, "reltype", cat_object_type(obj));
+    system_row_int(rows, "reltype", cat_object_type(system_layout_in(rows->view->pg_version, obj)));
     system_row_int(rows, "relowner", obj->owner);
     system_row_int(rows, "relam", kind == 'r' || kind == 'm' ? AM_HEAP : 0);
     system_row_int(rows, "relfilenode", kind == 'v' || kind == 'c' || kind == 'p' ? 0 : obj->oid);
@@ -225,7 +237,8 @@ static void add_attribute(struct system_rows *rows, const struct cat_object *obj
     system_row_int(rows, "attrelid", obj->oid);
     system_row_text(rows, "attname", c->name);
     system_row_int(rows, "atttypid", c->dropped ? 0 : cat_column_declared(c));
-    system_row_int(rows, "attstattarget", c->attnum < 0 ? 0 : -1);
+    if (c->attnum > 0)
+        system_row_default_target(rows, "attstattarget");
     system_row_int(rows, "attnum", c->attnum);
     system_row_int(rows, "attndims", c->ndims);
     system_row_int(rows, "attcacheoff", -1);
@@ -244,8 +257,10 @@ static void add_attribute(struct system_rows *rows, const struct cat_object *obj
     system_row_int(rows, "attinhcount",
                    c->dropped ? 0 : inherit_count_column(rows->view, obj, c->name));
     system_row_int(rows, "attcollation", c->collation);
-    if (c->attnum > 0 && !c->dropped)
-        system_row_acl(rows, "attacl", ACL_OF_TABLE, obj->oid, c->attnum);
+    int32_t granted =
+        system_layout_public_attnum(system_layout_in(rows->view->pg_version, obj), c->attnum);
+    if (granted > 0 && !c->dropped)
+        system_row_acl(rows, "attacl", ACL_OF_TABLE, obj->oid, granted);
 }
 
 static void add_index_attributes(struct system_rows *rows, const struct cat_object *obj,
@@ -414,6 +429,7 @@ static void add_constraint(struct system_rows *rows, const struct cat_object *ob
     system_row_char(rows, "contype", c->kind);
     system_row_bool(rows, "condeferrable", c->deferrable);
     system_row_bool(rows, "condeferred", c->initially_deferred);
+    system_row_bool(rows, "conenforced", true);
     system_row_bool(rows, "convalidated", c->kind == 'p' || c->kind == 'u' || c->validated);
     system_row_int(rows, obj->type ? "contypid" : "conrelid", obj->oid);
     system_row_int(rows, "conindid", c->index_oid);

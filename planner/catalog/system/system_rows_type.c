@@ -2,12 +2,15 @@
  * pg_enum. */
 #include <string.h>
 
+#include "base/hashmap.h"
+#include "base/runtime/compute.h"
 #include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/deparse/bound_sql.h"
 #include "planner/catalog/deparse/system_def.h"
 #include "planner/catalog/system/system_rows_access.h"
 #include "planner/catalog/system/system_rows_int.h"
+#include "planner/catalog/system_layout.h"
 
 enum { FUNC_DOMAIN_IN = 2597, FUNC_DOMAIN_RECV = 2598 };
 
@@ -76,7 +79,7 @@ static void add_stored(struct system_rows *rows, const struct cat_object *obj, u
     char name[64];
     t.oid = array.elem = type;
     t.name = obj->name;
-    t.relid = obj->relation ? obj->oid : 0;
+    t.relid = obj->relation ? system_layout_public_oid(obj->oid) : 0;
     t.array = array.oid = type | USER_TYPE_ARRAY;
     add_type(rows, &t, obj);
     if (base) {
@@ -94,15 +97,45 @@ static void add_stored(struct system_rows *rows, const struct cat_object *obj, u
     add_type(rows, &array, obj);
 }
 
+/* Finds the system tables whose row types are the types of columns. */
+static void find_used_row_types(const struct catalog_view *view, struct intmap *used)
+{
+    const struct cat_object *obj;
+    intmap_put(used, UINT32_MAX, used); /* This entry says that the search has been done. */
+    for (uint64_t at = 0; (obj = catalog_view_next(view, CLASS_RELATION, &at));) {
+        compute_tick(obj->relation->n_columns);
+        for (uint32_t i = 0; i < obj->relation->n_columns; i++) {
+            uint32_t type = obj->relation->columns[i].type_oid;
+            if (type & USER_TYPE_ROW && user_type_object(type) < CATALOG_OID_FIRST)
+                intmap_put(used, user_type_object(type), used);
+        }
+    }
+}
+
+/* The row type of another PostgreSQL version is listed only while a column has it. */
+static void add_system_types(struct system_rows *rows, const struct cat_object *table,
+                             struct intmap *used)
+{
+    const struct cat_object *own = system_layout_in(rows->view->pg_version, table);
+    const struct cat_object *other = own == table ? system_layout_in(PG_18, table) : table;
+    add_stored(rows, own, cat_object_type(own));
+    if (other == own)
+        return;
+    if (!used->entry_count)
+        find_used_row_types(rows->view, used);
+    if (intmap_get(used, other->oid))
+        add_stored(rows, other, cat_object_type(other));
+}
+
 static void add_stored_types(struct system_rows *rows, const struct system_rows *wanted)
 {
     const struct cat_object *obj;
-    for (uint32_t i = 0; i < system_table_count(); i++) {
-        obj = system_table_nth(i);
+    struct intmap used = {0};
+    for (uint32_t i = 0; (obj = system_layout_next_table(rows->view->pg_version, &i));)
         if (system_rows_want_name(wanted, obj->name) &&
             (!wanted->schema || wanted->schema == obj->namespace_oid))
-            add_stored(rows, obj, cat_object_type(obj));
-    }
+            add_system_types(rows, obj, &used);
+    intmap_done(&used);
     /* The stored tables of large objects are in pg_catalog, and double two system tables. */
     for (uint64_t at = 0; !rows->rc && (obj = system_rows_next(wanted, 0, &at));)
         if (cat_object_type(obj) && system_rows_want_name(wanted, obj->name) &&
@@ -133,6 +166,8 @@ void make_pg_type(struct system_rows *rows)
 {
     const struct cat_object *obj = catalog_type_object(rows->view, rows->object);
     obj = obj ? obj : catalog_view_object(rows->view, rows->object); /* The key may be typrelid. */
+    if (obj && obj->oid == rows->object)
+        obj = system_layout_in(rows->view->pg_version, obj);
     if (obj && cat_object_type(obj))
         add_stored(rows, obj, cat_object_type(obj));
     uint32_t n;

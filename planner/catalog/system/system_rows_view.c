@@ -273,6 +273,7 @@ void make_pg_database(struct system_rows *rows)
                         locale.collate ? locale.collate : DATABASE_LOCALE_DEFAULT);
         system_row_text(rows, "datctype", locale.ctype ? locale.ctype : DATABASE_LOCALE_DEFAULT);
         system_row_text(rows, "daticulocale", locale.icu_locale);
+        system_row_text(rows, "datlocale", locale.icu_locale);
     }
 }
 
@@ -319,7 +320,7 @@ void make_pg_statistic_ext(struct system_rows *rows)
         system_row_text(rows, "stxname", obj->name);
         system_row_int(rows, "stxnamespace", obj->namespace_oid);
         system_row_int(rows, "stxowner", obj->owner);
-        system_row_int(rows, "stxstattarget", -1);
+        system_row_default_target(rows, "stxstattarget");
         system_row_ints(rows, "stxkeys", TYPE_INT2VECTOR, group.attnums, group.n);
         system_row_datum(rows, "stxkind", &all);
         const char *list = group.expressions[0]; /* pg_get_expr splits it like indexprs. */

@@ -174,7 +174,7 @@ static void add_settings(struct system_rows *rows, struct session *s)
     struct values *v = arena_new(&arena, struct values);
     settings_init(boot);
     const struct setting_line *lines;
-    uint32_t n = setting_lines(&arena, &lines);
+    uint32_t n = setting_lines(&arena, s->settings->env.pg_version, &lines);
     for (uint32_t i = 0; i < n; i++) {
         find_values(s, boot, &lines[i], v);
         add_setting(rows, &lines[i], v);

@@ -101,7 +101,7 @@ static int show_all(struct task *task, struct utility_run *u, const struct resul
     struct arena arena;
     arena_init(&arena, &u->s->account);
     const struct setting_line *lines;
-    uint32_t n = setting_lines(&arena, &lines);
+    uint32_t n = setting_lines(&arena, u->s->settings->env.pg_version, &lines);
     const char **cells = arena_array(&arena, const char *, 3 * n);
     for (uint32_t i = 0; i < n; i++) {
         struct buf value = {0};

@@ -5,8 +5,6 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/config/pg_version.h"
-
 static const struct pg_group auto_explain = {
     "Customized Options", "logged plans have a fixed severity and level of detail"};
 static const struct pg_group autovacuum = {"Autovacuum",
@@ -112,14 +110,18 @@ static const struct pg_group settings = {"Write-Ahead Log / Settings",
 
 #define ROW(n, in, c, v, t)                                                                        \
     .info.name = #n, .info.type = t, IN_##in, .group = &c, .boot = v
-#define PG_BOOL(n, in, c, v) {ROW(n, in, c, v, SETTING_BOOL)},
-#define PG_TEXT(n, in, c, v) {ROW(n, in, c, v, SETTING_TEXT)},
-#define PG_ENUM(n, in, c, v, words) {ROW(n, in, c, v, SETTING_ENUM), .info.choices = words},
-#define PG_INT(n, in, c, v, lo, hi, u)                                                             \
-    {ROW(n, in, c, v, SETTING_INT), .info.int_min = lo, .info.int_max = hi, .info.unit = UNIT_##u},
-#define PG_REAL(n, in, c, v, lo, hi, u)                                                            \
+#define SINCE_18 .unlisted_in = 1 << PG_15
+#define UNTIL_15 .unlisted_in = 1 << PG_18
+#define PG_BOOL(n, in, c, v, ...) {ROW(n, in, c, v, SETTING_BOOL), __VA_ARGS__},
+#define PG_TEXT(n, in, c, v, ...) {ROW(n, in, c, v, SETTING_TEXT), __VA_ARGS__},
+#define PG_ENUM(n, in, c, v, words, ...)                                                           \
+    {ROW(n, in, c, v, SETTING_ENUM), .info.choices = words, __VA_ARGS__},
+#define PG_INT(n, in, c, v, lo, hi, u, ...)                                                        \
+    {ROW(n, in, c, v, SETTING_INT), .info.int_min = lo, .info.int_max = hi, .info.unit = UNIT_##u, \
+     __VA_ARGS__},
+#define PG_REAL(n, in, c, v, lo, hi, u, ...)                                                       \
     {ROW(n, in, c, v, SETTING_REAL), .info.real_min = lo, .info.real_max = hi,                     \
-     .info.unit = UNIT_##u},
+     .info.unit = UNIT_##u, __VA_ARGS__},
 static const struct pg_setting every[] = {
 #include "server/sql/session/pg_setting.def"
 };
@@ -161,7 +163,8 @@ static bool has_meaning(const struct pg_setting *p)
     static const char *const names[] = {
         "allow_system_table_mods", "array_nulls",       "default_table_access_method",
         "default_tablespace",      "default_with_oids", "ignore_checksum_failure",
-        "quote_all_identifiers",   "temp_tablespaces",  "transform_null_equals"};
+        "quote_all_identifiers",   "temp_tablespaces",  "transform_null_equals",
+        "allow_alter_system",      "scram_iterations",  "reserved_connections"};
     for (size_t i = 0; i < sizeof names / sizeof *names; i++)
         if (strcmp(p->info.name, names[i]) == 0)
             return true;
@@ -244,7 +247,8 @@ static int compare_lines(const void *a, const void *b)
                       ((const struct setting_line *)b)->name);
 }
 
-uint32_t setting_lines(struct arena *arena, const struct setting_line **out)
+uint32_t setting_lines(struct arena *arena, enum pg_version version,
+                       const struct setting_line **out)
 {
     struct setting_line *lines = arena_array(arena, struct setting_line, SETTINGS + SETTING_COUNT);
     uint32_t n = 0;
@@ -260,7 +264,11 @@ uint32_t setting_lines(struct arena *arena, const struct setting_line **out)
         if (setting_find(p->info.name) < 0)
             lines[n++] = (struct setting_line){p->info.name, describe(p, arena), NULL, p};
     }
-    qsort(lines, n, sizeof *lines, compare_lines);
+    uint32_t listed = 0;
+    for (uint32_t i = 0; i < n; i++)
+        if (!lines[i].pg || !(lines[i].pg->unlisted_in & 1 << version))
+            lines[listed++] = lines[i];
+    qsort(lines, listed, sizeof *lines, compare_lines);
     *out = lines;
-    return n;
+    return listed;
 }

@@ -9,6 +9,7 @@
 #define CAIRN_SERVER_SQL_PG_SETTING_H
 
 #include "base/arena.h"
+#include "base/config/pg_version.h"
 #include "base/config/setting.h"
 
 /* A category of pg_settings, and the reason why its settings have no effect here. */
@@ -21,6 +22,7 @@ struct pg_setting {
     const char *context;      /* "user", "sighup", ... */
     const struct pg_group *group;
     const char *boot;
+    uint8_t unlisted_in; /* A bit for each enum pg_version that lacks the setting. */
 };
 
 const struct pg_setting *pg_setting_find(const char *name); /* NULL = none */
@@ -39,7 +41,8 @@ struct setting_line {
     const struct setting_info *info; /* NULL: no effect */
     const struct pg_setting *pg;     /* NULL: Cairn's own */
 };
-uint32_t setting_lines(struct arena *arena, const struct setting_line **out);
+uint32_t setting_lines(struct arena *arena, enum pg_version version,
+                       const struct setting_line **out);
 /* Rewrites the value in octal if the setting is a file mode. */
 void pg_setting_show_mode(const struct pg_setting *p, char value[SETTING_TEXT_MAX]);
 /* Returns true if SET needs a superuser or a grant. The setting may be one of Cairn's own. */
