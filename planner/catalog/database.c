@@ -4,10 +4,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { OID_TEMPLATE1 = 1, ATTRIBUTE_COUNT = 3, LOCALE_PART_COUNT = 5 };
+enum { OID_TEMPLATE1 = 1, ATTRIBUTE_COUNT = 3, LOCALE_PART_COUNT = 6 };
 
 static const char *const locale_parts[LOCALE_PART_COUNT] = {
-    "locale.collate", "locale.ctype", "locale.icu", "locale.order", "locale.letters"};
+    "locale.collate", "locale.ctype", "locale.icu", "locale.order", "locale.letters",
+    "locale.builtin"};
 
 static int32_t get_attribute(const struct cat_object *database, const char *name, int32_t absent)
 {
@@ -56,7 +57,7 @@ struct database_locale database_locale_get(const struct cat_object *database)
         for (int k = 0; database->settings[i].db_oid && k < LOCALE_PART_COUNT; k++)
             if (strcmp(database->settings[i].name, locale_parts[k]) == 0)
                 parts[k] = database->settings[i].value;
-    return (struct database_locale){parts[0], parts[1], parts[2], {parts[3], parts[4]}};
+    return (struct database_locale){parts[0], parts[1], parts[2], {parts[3], parts[4]}, parts[5]};
 }
 
 struct database_locale database_locale_of(const struct catalog_view *view)
@@ -68,7 +69,7 @@ struct database_locale database_locale_of(const struct catalog_view *view)
 void database_locale_set(struct cat_object *database, const struct database_locale *locale)
 {
     const char *parts[] = {locale->collate, locale->ctype, locale->icu_locale, locale->rules.order,
-                           locale->rules.letters};
+                           locale->rules.letters, locale->builtin};
     struct cat_setting *all =
         arena_array(database->arena, struct cat_setting, database->n_settings + LOCALE_PART_COUNT);
     for (uint32_t i = 0; i < database->n_settings; i++)

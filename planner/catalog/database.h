@@ -25,6 +25,7 @@ struct database_locale {
     const char *collate, *ctype, *icu_locale; /* The names that pg_database shows. */
     /* The rules are stored too, so that a later version may map the names differently. */
     struct locale_rules rules;
+    const char *builtin; /* The locale of the built-in provider, if that was chosen. */
 };
 
 #define DATABASE_LOCALE_DEFAULT "C.UTF-8"

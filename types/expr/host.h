@@ -45,6 +45,7 @@ struct expr_host {
     func_kernel routine;
     uint32_t
         rows_ahead; /* during wait_call: calls of this batch still to come, this one included */
+    const uint32_t *arg_types; /* At the start of wait_call, the types of its arguments. */
     bool is_seeded; /* The session has called setseed, so the order of random() calls shows. */
     void *ctx;      /* the implementer's */
 };

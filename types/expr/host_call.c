@@ -36,6 +36,7 @@ static int call_host(struct func_call *call, const struct host_entry *entry,
         compute_close(task, computes);
         return rc;
     }
+    host->arg_types = call->arg_types;
     return host->wait_call(call->task, host, entry->func, args, call->n_args, call->arena, out,
                            err);
 }

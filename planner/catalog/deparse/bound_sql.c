@@ -14,6 +14,7 @@
 #include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/collation.h"
+#include "planner/catalog/deparse/bare_columns.h"
 #include "planner/catalog/deparse/join_alias.h"
 #include "planner/catalog/deparse/rebind.h"
 #include "planner/catalog/deparse/view_names.h"
@@ -724,8 +725,11 @@ int bound_to_tree(const struct catalog_view *view, const char *bound, uint32_t o
         ast_walk(tree.root, arena, double_backslashes, arena);
     if (args.table && args.table->function)
         ast_walk(tree.root, arena, name_parameter, &args);
-    if (is_query && args.table && args.table->relation)
+    if (is_query && args.table && args.table->relation) {
         tree.root = view_name_columns(arena, tree.root, args.table);
+        if (tree.is_canonical && view->pg_version >= PG_18)
+            bare_columns_apply(arena, tree.root);
+    }
     *out = tree;
     return 0;
 }

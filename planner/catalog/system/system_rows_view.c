@@ -261,7 +261,10 @@ void make_pg_database(struct system_rows *rows)
         system_row_acl(rows, "datacl", ACL_OF_DATABASE, obj->oid, 0);
         system_row_int(rows, "encoding", 6);
         struct database_locale locale = database_locale_get(obj);
-        system_row_char(rows, "datlocprovider", locale.icu_locale ? 'i' : 'c');
+        bool is_builtin = locale.builtin && rows->view->pg_version >= PG_18;
+        if (is_builtin) /* Its locale names are not valid for the C library. */
+            locale.collate = locale.ctype = "C";
+        system_row_char(rows, "datlocprovider", is_builtin ? 'b' : locale.icu_locale ? 'i' : 'c');
         struct database_attributes attributes = database_attributes_get(obj);
         system_row_bool(rows, "datistemplate", attributes.is_template);
         system_row_bool(rows, "datallowconn", attributes.allows_connections);
@@ -273,7 +276,7 @@ void make_pg_database(struct system_rows *rows)
                         locale.collate ? locale.collate : DATABASE_LOCALE_DEFAULT);
         system_row_text(rows, "datctype", locale.ctype ? locale.ctype : DATABASE_LOCALE_DEFAULT);
         system_row_text(rows, "daticulocale", locale.icu_locale);
-        system_row_text(rows, "datlocale", locale.icu_locale);
+        system_row_text(rows, "datlocale", is_builtin ? locale.builtin : locale.icu_locale);
     }
 }
 

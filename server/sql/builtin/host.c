@@ -19,6 +19,7 @@
 #include "server/sql/sequence/sequence.h"
 #include "server/sql/session/activity.h"
 #include "server/sql/session/session_random.h"
+#include "server/sql/session/session_role.h"
 #include "server/sql/session/session_snapshot.h"
 #include "server/sql/session/session_txid.h"
 #include "storage/tablet/store.h"
@@ -439,6 +440,39 @@ static int answer_txid_status(struct task *task, struct host_answer *a, struct e
     return 0;
 }
 
+/* Both fields are null for a sequence that the user may not read. */
+static int answer_sequence_data(struct task *task, struct host_answer *a, struct err *err)
+{
+    struct session *s = a->host->session;
+    const struct cat_object *obj = catalog_view_object(a->view, arg_oid(a, 0));
+    struct datum last = datum_null(PHYS_INT64), is_called = datum_null(PHYS_BOOL);
+    struct err denied;
+    if (obj && obj->relation && obj->relation->sequence &&
+        !temp_is_others(a->view, obj->namespace_oid) &&
+        !session_need(s, ACL_OF_SEQUENCE, obj->oid, ACL_SELECT, &denied)) {
+        if (sequence_peek(task, s, a->view, obj, &last.u.i64, &is_called.u.b, err))
+            return err->code;
+        last.null = is_called.null = false;
+    }
+    struct buf row = {0};
+    record_begin(&row, 2);
+    add_field(&row, TYPE_INT8, "last_value", last);
+    add_field(&row, TYPE_BOOL, "is_called", is_called);
+    answer_buf(a, &row);
+    return 0;
+}
+
+/* Answers the functions of pg_dump, and passes on all others. */
+static int dump_call(struct task *task, struct host_answer *a, enum host_func func, struct err *err)
+{
+    if (func == HOST_PG_GET_SEQUENCE_DATA)
+        return answer_sequence_data(task, a, err);
+    if (func >= HOST_PG_RESTORE_RELATION_STATS && func <= HOST_PG_CLEAR_ATTRIBUTE_STATS)
+        return a->host->session->above->statistics_call(task, &a->host->host, func, a->args,
+                                                        a->n_args, a->out, err);
+    return host_advisory_call(task, a, func, err);
+}
+
 static int wait_call(struct task *task, struct expr_host *host, enum host_func func,
                      const struct datum *args, uint32_t n_args, struct arena *arena,
                      struct datum *out, struct err *err)
@@ -503,7 +537,7 @@ static int wait_call(struct task *task, struct expr_host *host, enum host_func f
     case HOST_NODE_DRAIN ... HOST_STATUS:
         return host_nodes_call(task, &a, func, err);
     default:
-        return host_advisory_call(task, &a, func, err);
+        return dump_call(task, &a, func, err);
     }
 }
 

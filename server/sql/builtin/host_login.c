@@ -111,8 +111,11 @@ int host_add_rules(struct system_rows *rows, const struct session *s, struct err
     arena_init(&arena, NULL);
     int rc = hba_parse(s->node->login ? login_rules(s->view.catalog) : "host all all all trust",
                        &arena, &rules, err);
-    for (const struct rule *rule = rules; rule; rule = rule->next)
+    int64_t number = 0;
+    for (const struct rule *rule = rules; rule; rule = rule->next) {
         add_rule(rows, rule, &arena);
+        system_row_int(rows, "rule_number", ++number);
+    }
     arena_done(&arena);
     return rc;
 }

@@ -188,7 +188,9 @@ static void add_memory(struct system_rows *rows, const struct session *s)
 {
     system_row_begin(rows);
     system_row_text(rows, "name", "TopMemoryContext");
-    system_row_int(rows, "level", 0);
+    system_row_text(rows, "type", "Bump");
+    system_row_int(rows, "level", s->view.pg_version >= PG_18);
+    system_row_parsed(rows, "path", "{1}");
     system_row_int(rows, "total_bytes", (int64_t)s->account.used_bytes);
     system_row_int(rows, "used_bytes", (int64_t)s->account.used_bytes);
 }

@@ -4,6 +4,7 @@
 #include "server/sql/monitor/reset.h"
 #include "server/sql/monitor/view_rows.h"
 #include "server/sql/session/activity.h"
+#include "storage/kv_cluster_version.h"
 #include "types/type/array.h"
 
 /* The column of a view that each function returns, by the kind of its argument. */
@@ -33,6 +34,13 @@ static const struct getter {
     {HOST_PG_STAT_GET_AUTOVACUUM_COUNT, .of_table = "autovacuum_count"},
     {HOST_PG_STAT_GET_ANALYZE_COUNT, .of_table = "analyze_count"},
     {HOST_PG_STAT_GET_AUTOANALYZE_COUNT, .of_table = "autoanalyze_count"},
+    {HOST_PG_STAT_GET_LASTSCAN, .of_table = "last_seq_scan", .of_index = "last_idx_scan",
+     .is_time = true},
+    {HOST_PG_STAT_GET_TUPLES_NEWPAGE_UPDATED, .of_table = "n_tup_newpage_upd"},
+    {HOST_PG_STAT_GET_TOTAL_VACUUM_TIME, .of_table = "total_vacuum_time"},
+    {HOST_PG_STAT_GET_TOTAL_AUTOVACUUM_TIME, .of_table = "total_autovacuum_time"},
+    {HOST_PG_STAT_GET_TOTAL_ANALYZE_TIME, .of_table = "total_analyze_time"},
+    {HOST_PG_STAT_GET_TOTAL_AUTOANALYZE_TIME, .of_table = "total_autoanalyze_time"},
     {HOST_PG_STAT_GET_DB_NUMBACKENDS, .of_database = "numbackends"},
     {HOST_PG_STAT_GET_DB_XACT_COMMIT, .of_database = "xact_commit"},
     {HOST_PG_STAT_GET_DB_XACT_ROLLBACK, .of_database = "xact_rollback"},
@@ -111,6 +119,12 @@ static int read_shared_target(const char *target, enum reset_scope *scope, struc
         *scope = RESET_BGWRITER;
     else if (strcmp(target, "archiver") == 0)
         *scope = RESET_ARCHIVER;
+    else if (strcmp(target, "io") == 0)
+        *scope = RESET_IO;
+    else if (strcmp(target, "checkpointer") == 0)
+        *scope = RESET_CHECKPOINTER;
+    else if (strcmp(target, "slru") == 0)
+        return session_unsupported(err, "the reset target slru");
     else if (strcmp(target, "recovery_prefetch") == 0)
         return session_unsupported(err, "the reset target recovery_prefetch");
     else {
@@ -126,6 +140,9 @@ static int run_reset(struct task *task, struct host_answer *a, enum host_func fu
     struct record_key filter = {RECORD_RELATION, .db_oid = s->db_oid};
     enum reset_scope scope = RESET_DATABASE;
     if (func == HOST_PG_STAT_RESET_SHARED && read_shared_target(arg_text(a, 0), &scope, err))
+        return err->code;
+    if (scope >= RESET_IO && kv_level_known(task, s->node->kv, HISTORY_LEVEL,
+                                            "reset these statistics", err))
         return err->code;
     if (func == HOST_PG_STAT_RESET_SINGLE_TABLE_COUNTERS) {
         uint32_t position, oid = arg_oid(a, 0);

@@ -3,6 +3,19 @@
 #include "server/sql/job/job_sql.h"
 #include "server/sql/learn/view_plan_changes.h"
 #include "server/sql/monitor/view_rows.h"
+#include "server/sql/session/wait_name.h"
+
+static int add_wait_events(struct view *v, struct err *err)
+{
+    const struct wait_name *wait;
+    for (uint32_t i = 0; (wait = wait_name_nth(i)); i++) {
+        view_begin_row(v, 0);
+        view_set_text(v, "type", wait->type);
+        view_set_text(v, "name", wait->name);
+        view_set_text(v, "description", wait->description);
+    }
+    return 0;
+}
 
 static const struct {
     const char *name;
@@ -21,6 +34,9 @@ static const struct {
     {"pg_stat_wal", view_wal},
     {"cairn_node_stat_wal", view_wal, VIEW_BY_NODE},
     {"pg_stat_bgwriter", view_bgwriter},
+    {"pg_stat_checkpointer", view_checkpointer},
+    {"pg_stat_io", view_io},
+    {"pg_wait_events", add_wait_events},
     {"pg_stat_archiver", view_archiver},
     {"pg_stat_all_tables", view_tables, VIEW_USER | VIEW_SYSTEM},
     {"pg_stat_sys_tables", view_tables, VIEW_SYSTEM},

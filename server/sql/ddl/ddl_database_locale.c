@@ -48,6 +48,7 @@ static void read_locale(struct request *r, const char *provider)
 {
     struct database_locale *locale = &r->locale;
     struct locale_rules collate = {0}, ctype = {0};
+    locale->builtin = NULL;
     if (strcasecmp(provider, "icu") == 0) {
         const char *name = choose_name(r, ICU_LOCALE, locale->icu_locale);
         if (!name || !locale_name_read_icu(name, r->arena, &locale->rules))
@@ -64,7 +65,7 @@ static void read_locale(struct request *r, const char *provider)
             note_unknown(r, name);
             return;
         }
-        r->values[COLLATE] = r->values[CTYPE] = name;
+        r->values[COLLATE] = r->values[CTYPE] = locale->builtin = name;
     }
     locale->icu_locale = NULL;
     locale->collate = read_libc(r, COLLATE, locale->collate, &collate);

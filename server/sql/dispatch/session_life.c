@@ -12,6 +12,7 @@
 #include "server/sql/constraint/foreign.h"
 #include "server/sql/ddl/common/ddl_temp.h"
 #include "server/sql/ddl/extension/ddl_extension.h"
+#include "server/sql/ddl/table/statistics_restore.h"
 #include "server/sql/dispatch/forward.h"
 #include "server/sql/dispatch/internal_session.h"
 #include "server/sql/dispatch/lock_wait_log.h"
@@ -173,6 +174,7 @@ static const struct session_above above = {.foreign_event = foreign_event,
                                            .check_call = check_call,
                                            .run_command = run_for_routine,
                                            .extension_call = ddl_extension_call,
+                                           .statistics_call = statistics_restore_call,
                                            .follow_shared = ddl_temp_follow,
                                            .setting_text = utility_setting_text,
                                            .run_internal = internal_session_run_with_timeout,

@@ -86,16 +86,15 @@ static void add_session(struct record_set *set, const struct session *s)
 
 static void add_node(struct record_set *set, struct core *core)
 {
-    static const enum node_value times[] = {NODE_WAL_RESET_US, NODE_BGWRITER_RESET_US,
-                                            NODE_ARCHIVER_RESET_US, NODE_STATEMENTS_RESET_US};
     const struct sql_core *sql = sql_core_of(core);
     double *values = record_get(set, (struct record_key){RECORD_NODE})->values;
     counters_read_node(core, values);
+    const double *at_reset = sql->counters->at_reset;
     for (int i = 0; i < NODE_VALUE_COUNT; i++)
-        values[i] -= sql->counters->at_reset[i];
-    for (size_t i = 0; i < sizeof times / sizeof *times; i++)
-        values[times[i]] = sql->counters->at_reset[times[i]] > 0 ? sql->counters->at_reset[times[i]]
-                                                                 : (double)sql->node->boot_us;
+        if (NODE_RESET_TIMES >> i & 1)
+            values[i] = at_reset[i] > 0 ? at_reset[i] : (double)sql->node->boot_us;
+        else
+            values[i] -= at_reset[i];
 }
 
 static void add_current_state(struct task *task, uint32_t parts, struct record_set *set)

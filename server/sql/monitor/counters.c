@@ -140,6 +140,7 @@ void counters_add_searches(void *session, uint32_t table_oid, uint64_t storage, 
     }
     double *values = counters_get_relation(s, table_oid, index_oid)->values;
     values[RELATION_SCANS] += searches;
+    values[RELATION_SCANNED_US] = fmax(values[RELATION_SCANNED_US], (double)s->statement_us);
     values[RELATION_ROWS_READ] += rows;
 }
 
@@ -206,8 +207,7 @@ void counters_list_backends(const struct sql_core *core, struct record_set *out)
 static void restore_node(struct counters *counters, const double *values, bool is_first_core)
 {
     for (int i = 0; i < NODE_VALUE_COUNT; i++) {
-        if (i == NODE_WAL_RESET_US || i == NODE_BGWRITER_RESET_US || i == NODE_ARCHIVER_RESET_US ||
-            i == NODE_STATEMENTS_RESET_US)
+        if (NODE_RESET_TIMES >> i & 1)
             counters->at_reset[i] = values[i];
         else if (is_first_core)
             counters->at_reset[i] = -values[i];
@@ -259,4 +259,10 @@ void counters_read_node(struct core *core, double values[NODE_VALUE_COUNT])
     values[NODE_WAL_SYNC_MS] = (double)wal.sync_ns_sum / 1e6;
     values[NODE_BLOCKS_LOADED] = (double)tablets.cache_misses;
     values[NODE_EVICTIONS] = (double)sql->counters->evictions;
+    values[NODE_IO_READS] = (double)tablets.cache_misses;
+    values[NODE_IO_HITS] = (double)tablets.cache_hits;
+    values[NODE_IO_WRITES] = values[NODE_WAL_WRITES];
+    values[NODE_IO_WRITE_BYTES] = values[NODE_WAL_BYTES];
+    values[NODE_IO_SYNCS] = values[NODE_WAL_SYNCS];
+    values[NODE_IO_SYNC_MS] = values[NODE_WAL_SYNC_MS];
 }

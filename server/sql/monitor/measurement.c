@@ -122,6 +122,9 @@ static void count_access(struct session *s, const struct outline_node *node,
     uint32_t index_oid = node->access == OUTLINE_FETCH ? 0 : node->index_oid;
     struct stat_record *relation = counters_get_relation(s, node->table_oid, index_oid);
     add_to_relation(relation->values, node, a, work);
+    bool is_scan = node->access != OUTLINE_WRITE && node->access != OUTLINE_FETCH;
+    if (is_scan && relation->values[RELATION_SCANNED_US] < (double)s->statement_us)
+        relation->values[RELATION_SCANNED_US] = (double)s->statement_us;
     double *database = counters_get_database(s)->values;
     database[DATABASE_BLOCKS_HIT] += (double)work->blocks_hit;
     database[DATABASE_BLOCKS_READ] += (double)work->blocks_read;
@@ -130,6 +133,7 @@ static void count_access(struct session *s, const struct outline_node *node,
     database[DATABASE_INSERTED] += (double)a->inserted;
     database[DATABASE_UPDATED] += (double)a->updated;
     database[DATABASE_DELETED] += (double)a->deleted;
+    database[DATABASE_WORKERS] += a->lanes ? a->lanes - 1 : 0;
     if (s->txn.block == TXN_NONE)
         return;
     if (!s->monitor.transaction_counts) {

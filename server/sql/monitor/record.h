@@ -63,6 +63,9 @@ enum relation_value {
     RELATION_ANALYZED_US,
     RELATION_VACUUMS,
     RELATION_VACUUMED_US,
+    RELATION_SCANNED_US,
+    RELATION_ANALYZE_MS,
+    RELATION_VACUUM_MS,
     RELATION_VALUE_COUNT
 };
 
@@ -88,6 +91,7 @@ enum database_value {
     DATABASE_FATAL,
     DATABASE_KILLED,
     DATABASE_RESET_US,
+    DATABASE_WORKERS,
     DATABASE_VALUE_COUNT
 };
 
@@ -104,7 +108,22 @@ enum node_value {
     NODE_ARCHIVER_RESET_US,
     NODE_EVICTIONS,
     NODE_STATEMENTS_RESET_US,
+    NODE_IO_READS,
+    NODE_IO_HITS,
+    NODE_IO_WRITES,
+    NODE_IO_WRITE_BYTES,
+    NODE_IO_SYNCS,
+    NODE_IO_SYNC_MS,
+    NODE_IO_RESET_US,
+    NODE_CHECKPOINTER_RESET_US,
     NODE_VALUE_COUNT
+};
+
+/* A bit for each value of RECORD_NODE that is the time of a reset. */
+enum {
+    NODE_RESET_TIMES = 1 << NODE_WAL_RESET_US | 1 << NODE_BGWRITER_RESET_US |
+                       1 << NODE_ARCHIVER_RESET_US | 1 << NODE_STATEMENTS_RESET_US |
+                       1 << NODE_IO_RESET_US | 1 << NODE_CHECKPOINTER_RESET_US
 };
 
 /* The values of RECORD_SESSION, which are those of struct session_progress. */

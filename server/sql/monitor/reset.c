@@ -42,6 +42,8 @@ static bool covers_node_value(const struct reset *reset, uint32_t value, bool *i
         [RESET_WAL] = {NODE_WAL_RECORDS, NODE_WAL_RESET_US},
         [RESET_BGWRITER] = {NODE_BLOCKS_LOADED, NODE_BGWRITER_RESET_US},
         [RESET_ARCHIVER] = {NODE_ARCHIVER_RESET_US, NODE_ARCHIVER_RESET_US},
+        [RESET_IO] = {NODE_IO_READS, NODE_IO_RESET_US},
+        [RESET_CHECKPOINTER] = {NODE_CHECKPOINTER_RESET_US, NODE_CHECKPOINTER_RESET_US},
     };
     const struct record_key *filter = &reset->filter;
     uint32_t time = ranges[reset->scope].time;
@@ -95,6 +97,8 @@ static void reset_core(struct task *task, void *arg)
     case RESET_WAL:
     case RESET_BGWRITER:
     case RESET_ARCHIVER:
+    case RESET_IO:
+    case RESET_CHECKPOINTER:
         reset_node_values(task, reset);
         break;
     default:
@@ -130,6 +134,8 @@ static void reset_this_node(struct task *task, struct reset *reset)
         [RESET_WAL] = GATHER(RECORD_NODE),
         [RESET_BGWRITER] = GATHER(RECORD_NODE),
         [RESET_ARCHIVER] = GATHER(RECORD_NODE),
+        [RESET_IO] = GATHER(RECORD_NODE),
+        [RESET_CHECKPOINTER] = GATHER(RECORD_NODE),
     };
     for (uint32_t i = 0; i < reset->node->runtime->core_count; i++)
         core_call(task, reset->node->runtime->cores[i], TASK_TXN, reset_core, reset);
@@ -209,7 +215,7 @@ int reset_cluster(struct task *task, struct session *s, enum reset_scope scope,
 }
 
 void reset_after_maintenance(struct task *task, struct session *s, enum reset_scope scope,
-                             uint32_t table_oid)
+                             uint32_t table_oid, uint64_t elapsed_ns)
 {
     if (!s->settings->s.track_counts)
         return;
@@ -217,6 +223,7 @@ void reset_after_maintenance(struct task *task, struct session *s, enum reset_sc
     struct stat_record *table = counters_get_relation(s, table_oid, 0);
     bool is_vacuum = scope == RESET_SINCE_VACUUM;
     table->values[is_vacuum ? RELATION_VACUUMS : RELATION_ANALYZES]++;
+    table->values[is_vacuum ? RELATION_VACUUM_MS : RELATION_ANALYZE_MS] += (double)elapsed_ns / 1e6;
     table->values[is_vacuum ? RELATION_VACUUMED_US : RELATION_ANALYZED_US] =
         (double)env_wall_us(node->env);
     struct reset reset = {.node = node, .scope = scope, .filter = table->key};

@@ -15,6 +15,8 @@ enum reset_scope {
     RESET_WAL,
     RESET_BGWRITER,
     RESET_ARCHIVER,
+    RESET_IO,
+    RESET_CHECKPOINTER,
     RESET_SCOPE_COUNT
 };
 
@@ -26,6 +28,6 @@ int reset_cluster(struct task *task, struct session *s, enum reset_scope scope,
 /* Counts an ANALYZE or a VACUUM, given as RESET_SINCE_ANALYZE or RESET_SINCE_VACUUM, and resets the
  * table's changes since the last one. It does not wait for other nodes. */
 void reset_after_maintenance(struct task *task, struct session *s, enum reset_scope scope,
-                             uint32_t table_oid);
+                             uint32_t table_oid, uint64_t elapsed_ns);
 
 #endif

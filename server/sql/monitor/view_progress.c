@@ -45,6 +45,7 @@ static void add_job(struct view *v, const struct stat_record *job)
     view_set_text(v, "command", command_names[(int)values[JOB_COMMAND]]);
     view_set_text(v, "phase", phase_names[(int)values[JOB_PHASE]]);
     view_set_text(v, "type", "PIPE");
+    view_set_number(v, "delay_time", 0);
     view_set_numbers(v, columns, values);
     view_set_relation_name(v, (uint32_t)values[JOB_TABLE]);
     if (values[JOB_ROWS_TOTAL] > 0)

@@ -23,6 +23,11 @@ static const struct view_column table_columns[] = {
     {"autovacuum_count", VIEW_ZERO},
     {"analyze_count", RELATION_ANALYZES},
     {"autoanalyze_count", VIEW_ZERO},
+    {"n_tup_newpage_upd", RELATION_UPDATED},
+    {"total_vacuum_time", RELATION_VACUUM_MS},
+    {"total_autovacuum_time", VIEW_ZERO},
+    {"total_analyze_time", RELATION_ANALYZE_MS},
+    {"total_autoanalyze_time", VIEW_ZERO},
     {"heap_blks_read", RELATION_BLOCKS_READ},
     {"heap_blks_hit", RELATION_BLOCKS_HIT},
     {NULL, 0},
@@ -80,11 +85,16 @@ static void add_table(struct view *v, const struct sources *from, const struct c
     view_set_numbers(v, table_columns, counts);
     view_set_time(v, "last_vacuum", counts[RELATION_VACUUMED_US]);
     view_set_time(v, "last_analyze", counts[RELATION_ANALYZED_US]);
+    view_set_time(v, "last_seq_scan", counts[RELATION_SCANNED_US]);
+    double index_scan_us = 0;
     for (uint32_t i = 0; i < relation->n_indexes; i++) {
         counts = find_counts(from, table, relation->indexes[i].oid);
         for (int k = 0; k < RELATION_VALUE_COUNT; k++)
             of_indexes[k] += counts[k];
+        if (counts[RELATION_SCANNED_US] > index_scan_us)
+            index_scan_us = counts[RELATION_SCANNED_US];
     }
+    view_set_time(v, "last_idx_scan", index_scan_us);
     if (relation->n_indexes)
         view_set_numbers(v, index_columns, of_indexes);
     if (from->tablets)
@@ -103,6 +113,7 @@ static void add_indexes(struct view *v, const struct sources *from, const struct
         view_set_int(v, "indexrelid", index->oid);
         view_set_text(v, "indexrelname", index->name);
         view_set_numbers(v, index_columns, counts);
+        view_set_time(v, "last_idx_scan", counts[RELATION_SCANNED_US]);
     }
 }
 

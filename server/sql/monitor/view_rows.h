@@ -11,6 +11,8 @@ int view_indexes(struct view *v, struct err *err) MUST_CHECK;
 int view_databases(struct view *v, struct err *err) MUST_CHECK;
 int view_wal(struct view *v, struct err *err) MUST_CHECK;
 int view_bgwriter(struct view *v, struct err *err) MUST_CHECK;
+int view_checkpointer(struct view *v, struct err *err) MUST_CHECK;
+int view_io(struct view *v, struct err *err) MUST_CHECK;
 int view_archiver(struct view *v, struct err *err) MUST_CHECK;
 int view_progress(struct view *v, struct err *err) MUST_CHECK;
 /* Returns the rows of pg_stat_get_progress_info(type) as an array of records. */

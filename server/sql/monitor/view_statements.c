@@ -30,6 +30,10 @@ static const struct view_column columns[] = {
     {"local_blks_written", VIEW_ZERO},
     {"blk_read_time", VIEW_ZERO},
     {"blk_write_time", VIEW_ZERO},
+    {"shared_blk_read_time", VIEW_ZERO},
+    {"shared_blk_write_time", VIEW_ZERO},
+    {"local_blk_read_time", VIEW_ZERO},
+    {"local_blk_write_time", VIEW_ZERO},
     {"temp_blk_read_time", VIEW_ZERO},
     {"temp_blk_write_time", VIEW_ZERO},
     {"wal_fpi", VIEW_ZERO},
@@ -41,6 +45,8 @@ static const struct view_column columns[] = {
     {"jit_optimization_time", VIEW_ZERO},
     {"jit_emission_count", VIEW_ZERO},
     {"jit_emission_time", VIEW_ZERO},
+    {"jit_deform_count", VIEW_ZERO},
+    {"jit_deform_time", VIEW_ZERO},
     {"rows_read", STATEMENT_ROWS_READ},
     {"errors", STATEMENT_ERRORS},
     {NULL, 0},
@@ -72,6 +78,8 @@ static void add_row(struct view *v, const struct stat_record *sum, const struct 
     view_set_number(v, "temp_blks_written", ceil(sum->values[STATEMENT_TEMP_BYTES] / BLOCK_BYTES));
     set_latencies(v, sum);
     view_set_int(v, "plan_count", sum->tag);
+    view_set_time(v, "stats_since", sum->values[STATEMENT_FIRST_US]);
+    view_set_time(v, "minmax_stats_since", sum->values[STATEMENT_FIRST_US]);
     view_set_time(v, "first_call", sum->values[STATEMENT_FIRST_US]);
     view_set_time(v, "last_call", sum->values[STATEMENT_LAST_US]);
     if (key->role_oid != v->session->role_oid &&

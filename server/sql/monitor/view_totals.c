@@ -25,6 +25,9 @@ static const struct view_column database_columns[] = {
     {"sessions_abandoned", DATABASE_ABANDONED},
     {"sessions_fatal", DATABASE_FATAL},
     {"sessions_killed", DATABASE_KILLED},
+    {"parallel_workers_to_launch", DATABASE_WORKERS},
+    {"parallel_workers_launched", DATABASE_WORKERS},
+    {"confl_active_logicalslot", VIEW_ZERO},
     {"confl_tablespace", VIEW_ZERO},
     {"confl_lock", VIEW_ZERO},
     {"confl_snapshot", VIEW_ZERO},
@@ -45,6 +48,37 @@ static const struct view_column node_columns[] = {
     {"buffers_backend_fsync", VIEW_ZERO}, {"buffers_alloc", NODE_BLOCKS_LOADED},
     {"archived_count", VIEW_ZERO},        {"failed_count", VIEW_ZERO},
     {"dealloc", NODE_EVICTIONS},          {NULL, 0},
+};
+
+/* Cairn has no checkpointer, because each tablet writes its own files. */
+static const struct view_column checkpointer_columns[] = {
+    {"num_timed", VIEW_ZERO},
+    {"num_requested", VIEW_ZERO},
+    {"num_done", VIEW_ZERO},
+    {"restartpoints_timed", VIEW_ZERO},
+    {"restartpoints_req", VIEW_ZERO},
+    {"restartpoints_done", VIEW_ZERO},
+    {"write_time", VIEW_ZERO},
+    {"sync_time", VIEW_ZERO},
+    {"buffers_written", VIEW_ZERO},
+    {"slru_written", VIEW_ZERO},
+    {NULL, 0},
+};
+
+static const struct view_column block_io_columns[] = {
+    {"reads", NODE_IO_READS},
+    {"read_time", VIEW_ZERO},
+    {"hits", NODE_IO_HITS},
+    {NULL, 0},
+};
+
+static const struct view_column wal_io_columns[] = {
+    {"writes", NODE_IO_WRITES},
+    {"write_bytes", NODE_IO_WRITE_BYTES},
+    {"write_time", VIEW_ZERO},
+    {"fsyncs", NODE_IO_SYNCS},
+    {"fsync_time", NODE_IO_SYNC_MS},
+    {NULL, 0},
 };
 
 static void add_database(struct view *v, const struct record_set *counts,
@@ -84,6 +118,7 @@ static int add_nodes(struct view *v, enum node_value reset_time, struct err *err
     {
         view_begin_row(v, record->key.node);
         view_set_numbers(v, node_columns, record->values);
+        view_set_numbers(v, checkpointer_columns, record->values);
         view_set_time(v, "stats_reset", record->values[reset_time]);
     }
     return 0;
@@ -97,6 +132,33 @@ int view_wal(struct view *v, struct err *err)
 int view_bgwriter(struct view *v, struct err *err)
 {
     return add_nodes(v, NODE_BGWRITER_RESET_US, err);
+}
+
+int view_checkpointer(struct view *v, struct err *err)
+{
+    return add_nodes(v, NODE_CHECKPOINTER_RESET_US, err);
+}
+
+static void add_io(struct view *v, const char *backend, const char *object,
+                   const struct view_column *columns, const double *values)
+{
+    view_begin_row(v, 0);
+    view_set_text(v, "backend_type", backend);
+    view_set_text(v, "object", object);
+    view_set_text(v, "context", "normal");
+    view_set_numbers(v, columns, values);
+    view_set_time(v, "stats_reset", values[NODE_IO_RESET_US]);
+}
+
+int view_io(struct view *v, struct err *err)
+{
+    const struct record_set *nodes;
+    if (view_gather(v, GATHER(RECORD_NODE), &nodes, err))
+        return err->code;
+    const double *values = record_values(nodes, (struct record_key){RECORD_NODE});
+    add_io(v, "client backend", "relation", block_io_columns, values);
+    add_io(v, "walwriter", "wal", wal_io_columns, values);
+    return 0;
 }
 
 int view_archiver(struct view *v, struct err *err)

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "base/runtime/compute.h"
+#include "planner/catalog/system_layout.h"
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/plan/planning.h"
 
@@ -40,7 +41,7 @@ static void fill_shape(const struct plan *plan, struct cached_plan *p)
             (struct result_column){.name = arena_strdup(&p->arena, plan_str(plan, c->name)),
                                    .type_oid = c->type_oid,
                                    .typmod = c->typmod,
-                                   .table_oid = c->table_oid,
+                                   .table_oid = system_layout_public_oid(c->table_oid),
                                    .attnum = c->attnum,
                                    .domain = c->domain,
                                    .collation = c->collation};

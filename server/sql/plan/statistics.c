@@ -421,7 +421,8 @@ const struct stat_table *session_table_stats(void *session, const struct cat_obj
     uint64_t rows, bytes;
     kv_size_est(s->node->kv, r->schema, &rows, &bytes);
     uint64_t changes = statistics_changes(s->node, r->schema->home);
-    if (r->statistics && !statistics_outgrown(r->statistics->rows, rows) &&
+    if (r->statistics && r->statistics->n_columns &&
+        !statistics_outgrown(r->statistics->rows, rows) &&
         !statistics_stale(rows, 0, changes))
         return r->statistics;
     struct entry *e = intmap_get(&c->by_storage, r->storage);

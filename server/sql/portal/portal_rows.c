@@ -9,18 +9,18 @@ static void add_time(struct system_rows *rows, const char *column, uint64_t wall
         system_row_int(rows, column, (int64_t)(wall_us - SQL_EPOCH_US));
 }
 
-static void add_types(struct system_rows *rows, const struct prepared *p)
+static void add_types(struct system_rows *rows, const struct prepared *p, bool of_result)
 {
     struct arena arena;
     struct array_builder b;
     arena_init(&arena, NULL);
     array_begin(&b, TYPE_REGTYPE);
-    for (uint32_t i = 0; i < p->n_types; i++) {
-        struct datum type = datum_i64(p->types[i]);
+    for (uint32_t i = 0; i < (of_result ? p->shape.n : p->n_types); i++) {
+        struct datum type = datum_i64(of_result ? p->shape.columns[i].type_oid : p->types[i]);
         array_add(&b, &type);
     }
     struct datum types = array_end(&b, &arena);
-    system_row_datum(rows, "parameter_types", &types);
+    system_row_datum(rows, of_result ? "result_types" : "parameter_types", &types);
     arena_done(&arena);
 }
 
@@ -34,7 +34,9 @@ static void add_prepared(struct system_rows *rows, const struct session *s)
         system_row_text(rows, "name", p->name);
         system_row_text(rows, "statement", p->source ? p->source : p->whole);
         add_time(rows, "prepare_time", p->prepared_us);
-        add_types(rows, p);
+        add_types(rows, p, false);
+        if (p->shape.has_rows)
+            add_types(rows, p, true);
         system_row_int(rows, "from_sql", p->from_sql);
     }
 }

@@ -11,6 +11,7 @@
 #include "server/sql/session/session_forward.h"
 #include "server/sql/session/session_locks.h"
 #include "server/sql/session/session_txid.h"
+#include "server/sql/session/wait_name.h"
 #include "storage/tablet/store.h"
 
 enum { METHOD_LIST = 170, METHOD_END = 171, NODE_SPAN = 10000000, MESSAGE_VERSION = 1 };
@@ -112,21 +113,8 @@ static void describe_tls(const struct tls_connection_info *facts, struct session
 
 static void describe_wait_event(enum wait_event event, struct session_info *out)
 {
-    static const char *const names[][2] = {
-        [WAIT_EVENT_NONE] = {"", ""},
-        [WAIT_EVENT_CLIENT_READ] = {"Client", "ClientRead"},
-        [WAIT_EVENT_CLIENT_WRITE] = {"Client", "ClientWrite"},
-        [WAIT_EVENT_COMMIT] = {"IPC", "SyncRep"},
-        [WAIT_EVENT_DATA_FILE_READ] = {"IO", "DataFileRead"},
-        [WAIT_EVENT_REMOTE_NODE] = {"IPC", "RemoteNode"},
-        [WAIT_EVENT_SLEEP] = {"Timeout", "PgSleep"},
-        [WAIT_EVENT_WRITE_STALL] = {"IO", "WriteStall"},
-        [WAIT_EVENT_JOB_DELAY] = {"Timeout", "JobDelay"},
-        [WAIT_EVENT_JOB_FINISH] = {"IPC", "JobFinish"},
-        [WAIT_EVENT_NEXT_REQUEST] = {"Client", "ClientRead"},
-    };
-    snprintf(out->wait_type, sizeof out->wait_type, "%s", names[event][0]);
-    snprintf(out->wait_event, sizeof out->wait_event, "%s", names[event][1]);
+    snprintf(out->wait_type, sizeof out->wait_type, "%s", wait_name_of(event)->type);
+    snprintf(out->wait_event, sizeof out->wait_event, "%s", wait_name_of(event)->name);
 }
 
 bool activity_is_running(const struct session *s)

@@ -59,6 +59,10 @@ struct session_above {
                         struct buf *out, struct err *err);
     /* Runs a utility command inside another statement, and stores its rows in u->keeps. */
     int (*run_command)(struct task *task, struct utility_run *u, struct err *err);
+    /* Runs the functions that change statistics (see ddl/table/statistics_restore.h). */
+    int (*statistics_call)(struct task *task, struct expr_host *host, enum host_func func,
+                           const struct datum *args, uint32_t n_args, struct datum *out,
+                           struct err *err);
     /* Runs the functions that change extensions (see ddl/extension/ddl_extension.h). */
     int (*extension_call)(struct task *task, struct session *s, enum host_func func,
                           const struct datum *args, struct err *err);

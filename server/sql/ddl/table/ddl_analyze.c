@@ -99,15 +99,18 @@ static int lock_and_analyze(struct ddl *d, uint32_t oid, struct err *err)
         return 0;
     }
     table = rc ? NULL : catalog_view_object(d->view, oid);
+    mono_ns start_ns = env_mono_ns(d->task->env);
     if (table && table->relation->schema && maintain_replicas(d, table, err))
         return err->code;
+    mono_ns vacuumed_ns = d->result->build.vacuums ? env_mono_ns(d->task->env) : start_ns;
     if (table && d->result->build.analyzes) {
         if (analyze_table(d, table, err))
             return err->code;
-        reset_after_maintenance(d->task, d->s, RESET_SINCE_ANALYZE, oid);
+        reset_after_maintenance(d->task, d->s, RESET_SINCE_ANALYZE, oid,
+                                env_mono_ns(d->task->env) - vacuumed_ns);
     }
     if (table && d->result->build.vacuums)
-        reset_after_maintenance(d->task, d->s, RESET_SINCE_VACUUM, oid);
+        reset_after_maintenance(d->task, d->s, RESET_SINCE_VACUUM, oid, vacuumed_ns - start_ns);
     return rc;
 }
 
