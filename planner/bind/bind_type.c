@@ -7,6 +7,20 @@
 #include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/catalog_type.h"
 #include "types/type/array.h"
+#include "types/type/scalar/scalar_io.h"
+
+static int read_text_mod(const struct ast_node *item, int32_t *out, struct err *err)
+{
+    const struct ast_a_const *c = ast_is(a_const, item) ? ast_to(a_const, item) : NULL;
+    int64_t value;
+    if (!c || !c->text)
+        return err_set(err, ERR_SYNTAX_ERROR,
+                       "type modifiers must be simple constants or identifiers");
+    if (scalar_int_in(c->text, strlen(c->text), INT32_MIN, INT32_MAX, "integer", &value, err))
+        return err->code;
+    *out = (int32_t)value;
+    return 0;
+}
 
 static int read_mods(const struct ast_type_name *name, int32_t *mods, uint32_t *n, struct err *err)
 {
@@ -19,9 +33,8 @@ static int read_mods(const struct ast_type_name *name, int32_t *mods, uint32_t *
             mods[i] = (int32_t)ast_to(a_const, item)->ival;
         else if (ast_is(integer, item))
             mods[i] = (int32_t)ast_to(integer, item)->value;
-        else
-            return err_set(err, ERR_SYNTAX_ERROR,
-                           "type modifiers must be simple constants or identifiers");
+        else if (read_text_mod(item, &mods[i], err))
+            return err->code;
     }
     return 0;
 }

@@ -176,21 +176,8 @@ static void use_cast(struct binder *b, uint32_t from, uint32_t to, const struct 
 
 static bool has_length(uint32_t type)
 {
-    switch (array_element_type(type) ? array_element_type(type) : type) {
-    case TYPE_VARCHAR:
-    case TYPE_BPCHAR:
-    case TYPE_NUMERIC:
-    case TYPE_TIMESTAMP:
-    case TYPE_TIMESTAMPTZ:
-    case TYPE_TIME:
-    case TYPE_TIMETZ:
-    case TYPE_INTERVAL:
-    case TYPE_BIT:
-    case TYPE_VARBIT:
-        return true;
-    default:
-        return false;
-    }
+    const struct type_info *info = type_info(type);
+    return info && info->modin;
 }
 
 static struct expr *apply_length(struct binder *b, struct expr *e, uint32_t type, int32_t typmod,

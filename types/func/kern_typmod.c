@@ -24,43 +24,12 @@ static int encode_modifiers(struct kern_row *r, uint32_t type, struct err *err)
     return type_mod_in(type, modifiers, count, &typmod, err) ? (int)err->code : give_i32(r, typmod);
 }
 
-ROW_KERNEL(bittypmodin)
+ROW_KERNEL(typmod_in)
 {
-    return encode_modifiers(r, TYPE_BIT, err);
-}
-ROW_KERNEL(bpchartypmodin)
-{
-    return encode_modifiers(r, TYPE_BPCHAR, err);
-}
-ROW_KERNEL(intervaltypmodin)
-{
-    return encode_modifiers(r, TYPE_INTERVAL, err);
-}
-ROW_KERNEL(numerictypmodin)
-{
-    return encode_modifiers(r, TYPE_NUMERIC, err);
-}
-ROW_KERNEL(timetypmodin)
-{
-    return encode_modifiers(r, TYPE_TIME, err);
-}
-ROW_KERNEL(timestamptypmodin)
-{
-    return encode_modifiers(r, TYPE_TIMESTAMP, err);
-}
-ROW_KERNEL(timestamptztypmodin)
-{
-    return encode_modifiers(r, TYPE_TIMESTAMPTZ, err);
-}
-ROW_KERNEL(timetztypmodin)
-{
-    return encode_modifiers(r, TYPE_TIMETZ, err);
-}
-ROW_KERNEL(varbittypmodin)
-{
-    return encode_modifiers(r, TYPE_VARBIT, err);
-}
-ROW_KERNEL(varchartypmodin)
-{
-    return encode_modifiers(r, TYPE_VARCHAR, err);
+    uint32_t count;
+    const struct type_info *types = type_table(&count);
+    for (uint32_t i = 0; i < count; i++)
+        if (types[i].modin == r->call->info->oid)
+            return encode_modifiers(r, types[i].oid, err);
+    return err_set(err, ERR_INTERNAL_ERROR, "no type uses %s", r->call->info->name);
 }

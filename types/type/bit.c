@@ -33,8 +33,8 @@ struct datum bits_value(uint8_t *bytes, size_t n)
     return datum_bytes(bytes - 1, (uint32_t)((n + 7) / 8 + 1));
 }
 
-int bits_fit(uint32_t type, int32_t typmod, bool explicit_cast, const struct datum *value,
-             struct arena *arena, struct datum *out, struct err *err)
+static int fit_length(uint32_t type, int32_t typmod, bool explicit_cast, const struct datum *value,
+                      struct arena *arena, struct datum *out, struct err *err)
 {
     struct bits b = bits_of(&value->u.bytes);
     size_t n = (size_t)typmod;
@@ -75,7 +75,7 @@ static int bit_in(const struct type_module_input *in, struct datum *out, struct 
         bytes[i * width / 8] |= (uint8_t)(digit << (8 - width - i * width % 8));
     }
     struct datum value = bits_value(bytes, n);
-    return bits_fit(in->type, in->typmod, false, &value, in->arena, out, err);
+    return fit_length(in->type, in->typmod, false, &value, in->arena, out, err);
 }
 
 static int bit_out(const struct type_env *env, uint32_t type, const struct datum *value,
@@ -100,7 +100,7 @@ static int bit_recv(const struct type_module_input *in, struct buf_reader *r, st
         return err->code;
     compute_copy(bytes, p, (n + 7) / 8);
     struct datum value = bits_value(bytes, n);
-    return bits_fit(in->type, in->typmod, false, &value, in->arena, out, err);
+    return fit_length(in->type, in->typmod, false, &value, in->arena, out, err);
 }
 
 static int bit_send(const struct type_env *env, uint32_t type, const struct datum *value,
@@ -122,5 +122,18 @@ static void bit_key_append(const struct bytes_view *v, struct buf *out)
     buf_put_u8(out, (uint8_t)((b.n + 7) % 8));
 }
 
-const struct type_module bit_form = {
-    .in = bit_in, .out = bit_out, .recv = bit_recv, .send = bit_send, .key_append = bit_key_append};
+static int read_length(uint32_t type, const int32_t *numbers, uint32_t count, int32_t *typmod,
+                       struct err *err)
+{
+    return type_module_read_size("length", type_info(type)->name, BITS_TYPMOD_MAX, numbers, count,
+                                 typmod, err);
+}
+
+static const struct type_modifier modifier = {read_length, fit_length};
+
+const struct type_module bit_form = {.in = bit_in,
+                                     .out = bit_out,
+                                     .recv = bit_recv,
+                                     .send = bit_send,
+                                     .key_append = bit_key_append,
+                                     .modifier = &modifier};

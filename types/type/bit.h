@@ -33,11 +33,6 @@ void bits_move(uint8_t *bytes, size_t to, struct bits from, size_t first, size_t
  */
 struct datum bits_value(uint8_t *bytes, size_t n);
 
-/* Coerces a bit string to the length given by `typmod`. This implements type_coerce_length for bit
- * types. */
-int bits_fit(uint32_t type, int32_t typmod, bool explicit_cast, const struct datum *value,
-             struct arena *arena, struct datum *out, struct err *err) MUST_CHECK;
-
 extern const struct type_module bit_form;
 
 #endif

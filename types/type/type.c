@@ -132,14 +132,6 @@ static void format_numeric(int32_t typmod, struct buf *out)
         buf_printf(out, "(%d,%d)", numeric_typmod_precision(typmod), numeric_typmod_scale(typmod));
 }
 
-/* Without a length, bit would be read as bit(1). */
-static void format_bits(uint32_t oid, int32_t typmod, struct buf *out)
-{
-    buf_put_text(out, oid == TYPE_VARBIT ? "bit varying" : typmod == -1 ? "\"bit\"" : "bit");
-    if (typmod >= 0)
-        buf_printf(out, "(%d)", typmod);
-}
-
 /* False: the type has no spelling of its own. */
 static bool format_scalar(uint32_t oid, int32_t typmod, struct buf *out)
 {
@@ -170,7 +162,8 @@ static bool format_scalar(uint32_t oid, int32_t typmod, struct buf *out)
         return true;
     case TYPE_BIT:
     case TYPE_VARBIT:
-        format_bits(oid, typmod, out);
+        /* Without a length, bit would be read as bit(1). */
+        buf_put_text(out, oid == TYPE_VARBIT ? "bit varying" : typmod == -1 ? "\"bit\"" : "bit");
         return true;
     case TYPE_NUMERIC:
         format_numeric(typmod, out);
@@ -226,6 +219,8 @@ void type_format(uint32_t oid, int32_t typmod, struct buf *out)
     uint32_t base = is_array ? t->elem : oid;
     if (!format_scalar(base, typmod, out))
         buf_put_text(out, is_array ? type_info(base)->name : t->name);
+    if (typmod >= 0 && type_module(base) && type_module(base)->modifier)
+        buf_printf(out, "(%d)", typmod);
     if (is_array)
         buf_put_text(out, "[]");
 }

@@ -3,7 +3,6 @@
 
 #include "base/runtime/compute.h"
 #include "types/type/array.h"
-#include "types/type/bit.h"
 #include "types/type/datetime/datetime.h"
 #include "types/type/jsonb.h"
 #include "types/type/numeric/numeric.h"
@@ -132,6 +131,12 @@ static int fit_elements(uint32_t elem, int32_t typmod, bool explicit_cast,
     return rc;
 }
 
+static const struct type_modifier *find_modifier(uint32_t oid)
+{
+    const struct type_module *module = type_module(oid);
+    return module ? module->modifier : NULL;
+}
+
 int type_coerce_length(uint32_t oid, int32_t typmod, bool explicit_cast, const struct datum *value,
                        struct arena *arena, struct datum *out, struct err *err)
 {
@@ -146,9 +151,6 @@ int type_coerce_length(uint32_t oid, int32_t typmod, bool explicit_cast, const s
         return fit_varchar(view_data(v), v->len, typmod, explicit_cast, arena, out, err);
     case TYPE_BPCHAR:
         return fit_bpchar(view_data(v), v->len, typmod, explicit_cast, arena, out, err);
-    case TYPE_BIT:
-    case TYPE_VARBIT:
-        return bits_fit(oid, typmod, explicit_cast, value, arena, out, err);
     case TYPE_NUMERIC: {
         struct numeric n;
         numeric_open(value, arena, &n);
@@ -177,6 +179,8 @@ int type_coerce_length(uint32_t oid, int32_t typmod, bool explicit_cast, const s
         return rc;
     }
     default:
+        if (find_modifier(oid))
+            return find_modifier(oid)->apply(oid, typmod, explicit_cast, value, arena, out, err);
         if (array_element_type(oid))
             return fit_elements(array_element_type(oid), typmod, explicit_cast, v, arena, out, err);
         *out = *value;
@@ -184,20 +188,14 @@ int type_coerce_length(uint32_t oid, int32_t typmod, bool explicit_cast, const s
     }
 }
 
-/* added: what the typmod is more than the length. */
-static int length_mod(const char *name, int32_t most, int32_t added, const int32_t *mods,
-                      uint32_t n, int32_t *typmod, struct err *err)
+/* As in PostgreSQL, the modifier of a character type is its length plus 4. */
+static int length_mod(const char *name, const int32_t *mods, uint32_t n, int32_t *typmod,
+                      struct err *err)
 {
-    if (n != 1)
-        return err_set(err, ERR_INVALID_PARAMETER_VALUE, "invalid type modifier");
-    if (mods[0] < 1)
-        return err_set(err, ERR_INVALID_PARAMETER_VALUE, "length for type %s must be at least 1",
-                       name);
-    if (mods[0] > most)
-        return err_set(err, ERR_INVALID_PARAMETER_VALUE, "length for type %s cannot exceed %d",
-                       name, most);
-    *typmod = mods[0] + added;
-    return 0;
+    int rc = type_module_read_size("length", name, CHAR_LENGTH_MAX, mods, n, typmod, err);
+    if (rc == 0)
+        *typmod += 4;
+    return rc;
 }
 
 static int numeric_mod_in(const int32_t *mods, uint32_t n, int32_t *typmod, struct err *err)
@@ -247,16 +245,14 @@ static int interval_mod(const int32_t *mods, uint32_t n, int32_t *typmod, struct
 int type_mod_in(uint32_t oid, const int32_t *mods, uint32_t n_mods, int32_t *typmod,
                 struct err *err)
 {
-    uint32_t elem = array_element_type(oid);
-    switch (elem ? elem : oid) {
+    uint32_t base = array_element_type(oid) ? array_element_type(oid) : oid;
+    if (find_modifier(base))
+        return find_modifier(base)->read(base, mods, n_mods, typmod, err);
+    switch (base) {
     case TYPE_VARCHAR:
-        return length_mod("varchar", CHAR_LENGTH_MAX, 4, mods, n_mods, typmod, err);
+        return length_mod("varchar", mods, n_mods, typmod, err);
     case TYPE_BPCHAR:
-        return length_mod("char", CHAR_LENGTH_MAX, 4, mods, n_mods, typmod, err);
-    case TYPE_BIT:
-        return length_mod("bit", BITS_TYPMOD_MAX, 0, mods, n_mods, typmod, err);
-    case TYPE_VARBIT:
-        return length_mod("varbit", BITS_TYPMOD_MAX, 0, mods, n_mods, typmod, err);
+        return length_mod("char", mods, n_mods, typmod, err);
     case TYPE_NUMERIC:
         return numeric_mod_in(mods, n_mods, typmod, err);
     case TYPE_TIME:

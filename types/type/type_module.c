@@ -75,6 +75,21 @@ int form_finish(int rc, struct buf *take_bytes, struct arena *arena, struct datu
     return rc;
 }
 
+int type_module_read_size(const char *noun, const char *type_name, int32_t max,
+                          const int32_t *numbers, uint32_t count, int32_t *out, struct err *err)
+{
+    if (count != 1)
+        return err_set(err, ERR_INVALID_PARAMETER_VALUE, "invalid type modifier");
+    if (numbers[0] < 1)
+        return err_set(err, ERR_INVALID_PARAMETER_VALUE, "%s for type %s must be at least 1", noun,
+                       type_name);
+    if (numbers[0] > max)
+        return err_set(err, ERR_INVALID_PARAMETER_VALUE, "%s for type %s cannot exceed %d", noun,
+                       type_name, max);
+    *out = numbers[0];
+    return 0;
+}
+
 int form_out_text(const struct type_env *env, uint32_t type, const struct datum *value,
                   struct buf *out, struct err *err)
 {

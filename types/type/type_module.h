@@ -24,6 +24,16 @@ struct type_module_input {
     struct arena *arena; /* The arena in which the resulting value is allocated. */
 };
 
+/* The functions for a type's modifier, such as the 3 in bit(3). The modifier is shown as a number. */
+struct type_modifier {
+    /* Encodes the numbers that follow the type's name. */
+    int (*read)(uint32_t type, const int32_t *numbers, uint32_t count, int32_t *typmod,
+                struct err *err);
+    /* Makes a value fit the modifier in an assignment or an explicit cast, or fails. */
+    int (*apply)(uint32_t type, int32_t typmod, bool is_explicit, const struct datum *value,
+                 struct arena *arena, struct datum *out, struct err *err);
+};
+
 struct type_module {
     int (*in)(const struct type_module_input *in, struct datum *out, struct err *err);
     int (*out)(const struct type_env *env, uint32_t type, const struct datum *value,
@@ -36,6 +46,7 @@ struct type_module {
                 struct buf *out, struct err *err);
     int (*compare)(const struct bytes_view *a, const struct bytes_view *b);
     void (*key_append)(const struct bytes_view *v, struct buf *out);
+    const struct type_modifier *modifier; /* NULL if the type takes none. */
     uint8_t wire_version;
 };
 
@@ -66,6 +77,10 @@ void *form_zeros(struct arena *arena, size_t bytes, struct err *err);
  * returns the cancellation error, because the function's loops may have stopped early and neither
  * its result nor its error is reliable. */
 int type_module_outcome(int rc, struct err *err) MUST_CHECK;
+/* Reads a modifier that is one number from 1 to `max`. Messages call the number `noun`. */
+int type_module_read_size(const char *noun, const char *type_name, int32_t max,
+                          const int32_t *numbers, uint32_t count, int32_t *out,
+                          struct err *err) MUST_CHECK;
 /* The `out` function for types that are stored as their text. */
 int form_out_text(const struct type_env *env, uint32_t type, const struct datum *value,
                   struct buf *out, struct err *err) MUST_CHECK;
@@ -101,6 +116,7 @@ static inline int form_hex_digit(int c)
 /* The entries of the dispatch table. Each is defined by its file in types/type/module. */
 extern const struct type_module citext_form;
 extern const struct type_module cube_form;
+extern const struct type_module halfvec_module;
 extern const struct type_module hstore_form;
 extern const struct type_module inet_form;
 extern const struct type_module jsonpath_form;
@@ -114,9 +130,11 @@ extern const struct type_module query_int_form;
 extern const struct type_module range_form;
 extern const struct type_module shape_form;
 extern const struct type_module snapshot_form;
+extern const struct type_module sparsevec_module;
 extern const struct type_module tid_form;
 extern const struct type_module tsquery_form;
 extern const struct type_module tsvector_form;
+extern const struct type_module vector_module;
 extern const struct type_module xml_form;
 
 #endif

@@ -54,6 +54,12 @@ const struct type_module *type_module(uint32_t type)
         return &lquery_form;
     case TYPE_CUBE:
         return &cube_form;
+    case TYPE_VECTOR:
+        return &vector_module;
+    case TYPE_HALFVEC:
+        return &halfvec_module;
+    case TYPE_SPARSEVEC:
+        return &sparsevec_module;
     case TYPE_QUERY_INT:
         return &query_int_form;
 #define RANGE(range, multirange, subtype)                                                          \

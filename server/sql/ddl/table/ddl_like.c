@@ -61,7 +61,7 @@ static int put_column(struct ddl *d, const struct cat_object *from, const struct
     int rc = 0;
     system_def_name(out, c->name);
     buf_put_text(out, " ");
-    if (cat_column_declared(c) >= USER_TYPE_FIRST || extension_has(c->type_oid) ||
+    if (cat_column_declared(c) >= USER_TYPE_FIRST ||
         !catalog_type_format(d->view, c->type_oid, c->typmod, out))
         type_format(cat_column_declared(c), c->typmod, out);
     if (t && c->collation && c->collation != t->collation) {
