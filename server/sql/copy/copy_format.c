@@ -223,6 +223,12 @@ static int unescape(const char *p, size_t len, struct copy_field *field, struct 
     return coded ? text_check((const uint8_t *)out, (size_t)(at - out), err) : 0;
 }
 
+static bool is_default(const struct copy_options *o, const char *raw, size_t len)
+{
+    return o->default_text && len == strlen(o->default_text) &&
+           memcmp(raw, o->default_text, len) == 0;
+}
+
 static int split_text(const struct copy_options *o, const char *line, size_t len,
                       uint32_t fields_max, struct copy_field *fields, uint32_t *count,
                       struct arena *arena, struct err *err)
@@ -251,6 +257,8 @@ static int split_text(const struct copy_options *o, const char *line, size_t len
         if (n < fields_max) {
             if (raw == null_len && memcmp(start, o->null_text, raw) == 0)
                 fields[n] = (struct copy_field){0};
+            else if (is_default(o, start, raw))
+                fields[n] = (struct copy_field){.is_default = true};
             else if (escapes)
                 rc = unescape(start, raw, &fields[n], arena, err);
             else
@@ -315,6 +323,8 @@ static int split_csv(const struct copy_options *o, const char *line, size_t len,
                 !quoted && value_len == null_len && memcmp(value, o->null_text, null_len) == 0;
             fields[n] =
                 null ? (struct copy_field){0} : (struct copy_field){value, (uint32_t)value_len};
+            if (is_default(o, start, (size_t)(p - start)))
+                fields[n] = (struct copy_field){.is_default = true};
         }
         n++;
         if (p >= end)

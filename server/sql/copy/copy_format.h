@@ -20,19 +20,26 @@
 
 enum copy_header { COPY_HEADER_NONE, COPY_HEADER_SKIP, COPY_HEADER_MATCH };
 
+enum copy_verbosity { COPY_LOG_DEFAULT, COPY_LOG_SILENT, COPY_LOG_VERBOSE };
+
 struct copy_options {
     enum copy_format format;
     char delimiter, quote, escape;
     const char *null_text;
     enum copy_header header;
     int charset; /* of the file (types/charset) */
-    bool force_quote_all;
+    const char *default_text; /* The marker that asks for a column's default, or NULL. */
+    bool skips_errors;        /* ON_ERROR ignore */
+    uint64_t reject_limit;    /* The number of rows that may be skipped, or 0 for any. */
+    enum copy_verbosity verbosity;
+    bool force_quote_all, force_not_null_all, force_null_all;
     const struct ast_list *force_quote, *force_not_null, *force_null; /* column names */
 };
 
 struct copy_field {
     const char *data; /* NULL = null */
     uint32_t len;
+    bool is_default; /* The field is the DEFAULT marker. `data` is then NULL. */
 };
 
 /* Options of a COPY statement. 42601, 22023, 0A000. *at: the option an error points at, or NULL. */

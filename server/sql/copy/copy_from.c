@@ -14,6 +14,7 @@
 #include "base/utf8.h"
 #include "planner/bind/write_view.h"
 #include "planner/catalog/catalog_temp.h"
+#include "planner/catalog/catalog_type.h"
 #include "planner/catalog/relkind.h"
 #include "server/sql/copy/copy_int.h"
 #include "server/sql/copy/copy_reader.h"
@@ -48,6 +49,9 @@ struct copy_in {
     uint32_t savepoint;             /* before it was written; 0: it cannot be undone */
     int failures;                   /* to write it */
     bool again;                     /* it is asked for once more */
+    /* ON_ERROR ignore. The last skipped line keeps a batch that is read again from counting. */
+    bool skips_row;
+    uint64_t skipped_count, skipped_line;
 };
 
 /* ---- where it went wrong ---- */
@@ -120,12 +124,78 @@ static int put_datum(struct copy_in *c, struct batch *b, uint32_t row, uint32_t 
     return rc;
 }
 
+/* Handles the error of a field that its column's type does not accept. Under ON_ERROR ignore, it
+ * sets c->skips_row and returns 0. */
+static int reject_field(struct copy_in *c, const char *column, const struct copy_field *f,
+                        struct err *err)
+{
+    const char *state = err_sqlstate(err->code);
+    bool is_of_value = strncmp(state, "22", 2) == 0 || strncmp(state, "23", 2) == 0 ||
+                       (strncmp(state, "42", 2) == 0 && err->code != ERR_INSUFFICIENT_PRIVILEGE);
+    if (!c->o.skips_errors || !is_of_value)
+        return say_column(c, column, f, err);
+    err_clear(err);
+    c->skips_row = true;
+    if (c->reader.line <= c->skipped_line)
+        return 0;
+    c->skipped_line = c->reader.line;
+    c->skipped_count++;
+    if (c->o.verbosity == COPY_LOG_VERBOSE) {
+        char shown[SHOWN_BYTES + sizeof "\"...\""] = "null input";
+        size_t n = f->data ? utf8_cut(f->data, f->len, SHOWN_BYTES) : 0;
+        if (f->data)
+            snprintf(shown, sizeof shown, "\"%.*s%s\"", (int)n, f->data, n < f->len ? "..." : "");
+        session_notice(c->s, "NOTICE", ERR_OK,
+                       "skipping row due to data type incompatibility at line %llu for column "
+                       "\"%s\": %s",
+                       (unsigned long long)c->reader.line, column, shown);
+    }
+    if (!c->o.reject_limit || c->skipped_count <= c->o.reject_limit)
+        return 0;
+    err_set(err, ERR_INVALID_TEXT_REPRESENTATION,
+            "skipped more than REJECT_LIMIT (%llu) rows due to data type incompatibility",
+            (unsigned long long)c->o.reject_limit);
+    return say_column(c, column, f, err);
+}
+
+/* The plan checks domains too, but it cannot skip a row. */
+static int check_domain(struct copy_in *c, struct batch *b, uint32_t row, uint32_t i,
+                        struct err *err)
+{
+    const struct cat_column *col = c->columns.columns[i];
+    if (!col->domain_oid || c->fields[i].is_default)
+        return 0;
+    struct datum value = vec_datum(&b->cols[i], row);
+    const struct type_names *names = c->host.host.env.names;
+    int rc = names->user->check_domain(&c->host, col->domain_oid, col->type_oid, &value, 1, err);
+    return rc ? reject_field(c, col->name, &c->fields[i], err) : 0;
+}
+
+/* Sets the flags that tell the plan which of the first `count` fields ask for their defaults. */
+static int put_default_flags(struct copy_in *c, struct batch *b, uint32_t row, uint32_t count,
+                             struct err *err)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        const struct cat_column *col = c->columns.columns[i];
+        struct datum flag = {.kind = PHYS_BOOL, .dec_scale = -1, .u.b = c->fields[i].is_default};
+        vec_put(&b->cols[c->columns.n + i], row, &flag, b->arena);
+        if (!flag.u.b || col->default_expr || col->identity)
+            continue;
+        const struct cat_object *domain = catalog_domain(&c->s->view, col->domain_oid);
+        if (domain && domain->oid == col->domain_oid && domain->type->base.default_expr)
+            continue;
+        err_set(err, ERR_BAD_COPY_FILE_FORMAT, "unexpected default marker in COPY data");
+        return err_detail(err, "Column \"%s\" has no default value.", col->name);
+    }
+    return 0;
+}
+
 static int put_field(struct copy_in *c, struct batch *b, uint32_t row, uint32_t i, struct err *err)
 {
     const struct cat_column *col = c->columns.columns[i];
     struct copy_field f = c->fields[i];
     size_t null_len = c->force_not_null[i] || c->force_null[i] ? strlen(c->o.null_text) : 0;
-    if (!f.data && c->force_not_null[i])
+    if (!f.data && c->force_not_null[i] && !f.is_default)
         f = (struct copy_field){c->o.null_text, (uint32_t)null_len};
     else if (f.data && c->force_null[i] && f.len == null_len &&
              memcmp(f.data, c->o.null_text, null_len) == 0)
@@ -142,7 +212,7 @@ static int put_field(struct copy_in *c, struct batch *b, uint32_t row, uint32_t 
         type_in(&c->host.host.env, col->type_oid, col->typmod, f.data, f.len, b->arena, &d, err);
     if (!rc)
         rc = put_datum(c, b, row, i, &d, err);
-    return rc ? say_column(c, col->name, &f, err) : 0;
+    return rc ? reject_field(c, col->name, &f, err) : 0;
 }
 
 /* ---- lines ---- */
@@ -178,11 +248,16 @@ static int read_row(struct copy_in *c, struct batch *b, uint32_t row, const char
         n = 0;
     if (!rc && n > c->columns.n)
         rc = err_set(err, ERR_BAD_COPY_FILE_FORMAT, "extra data after last expected column");
+    if (!rc && c->o.default_text)
+        rc = put_default_flags(c, b, row, n, err);
     if (rc)
         return say_line(c, c->reader.line, line, len, err);
-    for (uint32_t i = 0; i < n && !rc; i++)
+    for (uint32_t i = 0; i < n && !rc && !c->skips_row; i++) {
         rc = put_field(c, b, row, i, err);
-    if (!rc && n < c->columns.n) {
+        if (c->o.skips_errors && !rc && !c->skips_row)
+            rc = check_domain(c, b, row, i, err);
+    }
+    if (!rc && !c->skips_row && n < c->columns.n) {
         err_set(err, ERR_BAD_COPY_FILE_FORMAT, "missing data for column \"%s\"",
                 c->columns.columns[n]->name);
         rc = say_line(c, c->reader.line, line, len, err);
@@ -381,7 +456,9 @@ static int next_binary_row(struct copy_in *c, struct batch *b, uint32_t row, boo
 
 static struct batch *new_batch(struct copy_in *c)
 {
-    struct batch *b = batch_create(c->columns.n, &c->portal->account);
+    struct batch *b = batch_create(c->columns.n * (c->o.default_text ? 2 : 1), &c->portal->account);
+    for (uint32_t i = c->columns.n; i < b->n_cols; i++)
+        vec_alloc(&b->cols[i], PHYS_BOOL, BATCH_ROWS, b->arena);
     for (uint32_t i = 0; i < c->columns.n; i++) {
         const struct cat_column *col = c->columns.columns[i];
         struct type_storage st = type_storage(col->type_oid, col->typmod);
@@ -403,6 +480,16 @@ static int start_data(struct copy_in *c, struct err *err)
     return rc;
 }
 
+/* Frees the place of a skipped row for the next one. */
+static int discard_row(struct copy_in *c, struct batch *b, struct err *err)
+{
+    for (uint32_t i = 0; i < c->columns.n; i++)
+        if (b->cols[i].valid)
+            b->cols[i].valid[c->n_rows / 64] |= UINT64_C(1) << c->n_rows % 64;
+    task_tick(c->task, c->columns.n + 1);
+    return task_check(c->task, err);
+}
+
 /* Until it is full or its values are large; the room of its columns, which a wide table has much
  * of, does not count. */
 static int fill_batch(struct copy_in *c, struct batch *b, uint32_t most, struct err *err)
@@ -410,10 +497,15 @@ static int fill_batch(struct copy_in *c, struct batch *b, uint32_t most, struct 
     bool got = true;
     size_t bytes_max = b->arena->total_bytes + (4u << 20);
     while (c->n_rows < most && b->arena->total_bytes < bytes_max && c->reader.at < 8u << 20) {
+        c->skips_row = false;
         int rc = c->o.format == COPY_BINARY ? next_binary_row(c, b, c->n_rows, &got, err)
                                             : next_text_row(c, b, c->n_rows, &got, err);
+        if (!rc && c->skips_row)
+            rc = discard_row(c, b, err);
         if (rc || !got)
             return rc;
+        if (c->skips_row)
+            continue;
         c->n_rows++;
         c->s->monitor.progress.rows_done++;
         c->s->monitor.progress.bytes_done = c->reader.bytes;
@@ -449,11 +541,15 @@ static int pull_rows(void *ctx, struct task *task, uint32_t rows_max, struct bat
     c->n_rows = 0;
     c->failed_row = UINT32_MAX;
     bool first = !c->started;
-    int rc = go_to_batch(c, err);
-    if (rc)
-        return rc;
-    struct batch *b = new_batch(c);
-    rc = fill_batch(c, b, rows_max < BATCH_ROWS ? rows_max : BATCH_ROWS, err);
+    struct batch *b = NULL;
+    int rc;
+    do { /* Skipped rows alone can fill a batch. */
+        batch_destroy(b);
+        if (go_to_batch(c, err))
+            return err->code;
+        b = new_batch(c);
+        rc = fill_batch(c, b, rows_max < BATCH_ROWS ? rows_max : BATCH_ROWS, err);
+    } while (!rc && !c->n_rows && c->skips_row);
     if (rc || !c->n_rows) {
         batch_destroy(b);
         return rc ? rc : copy_reader_drain(&c->reader, err);
@@ -461,7 +557,7 @@ static int pull_rows(void *ctx, struct task *task, uint32_t rows_max, struct bat
     if (first && !c->o.header && c->o.format != COPY_BINARY)
         look_for_mark(c);
     b->n_rows = c->n_rows;
-    for (uint32_t i = 0; i < c->columns.n; i++)
+    for (uint32_t i = 0; i < b->n_cols; i++)
         b->cols[i].n = c->n_rows;
     task_tick(task, c->n_rows * (c->columns.n + 1));
     *out = b;
@@ -480,6 +576,10 @@ static int choose_columns(struct copy_in *c, const struct ast_copy_stmt *stmt, s
     if (!rc)
         rc = copy_forced(c->table, &c->columns, c->o.force_null, "FORCE_NULL", arena,
                          &c->force_null, err);
+    for (uint32_t i = 0; !rc && i < c->columns.n; i++) {
+        c->force_not_null[i] |= c->o.force_not_null_all;
+        c->force_null[i] |= c->o.force_null_all;
+    }
     c->fields = arena_array(arena, struct copy_field, c->columns.n + 1);
     c->origins = arena_array(arena, struct copy_origin, BATCH_ROWS + 1);
     return rc;
@@ -519,7 +619,8 @@ static int plan_copy(struct copy_in *c, struct utility_run *u, const struct ast_
     struct planner_options options;
     session_planner_options(u->s, &c->host.host.env, u->text, u->len, &options);
     struct plan bytes;
-    rc = plan_copy_from(table, stmt->columns, stmt->where, false, &options, &arena, &bytes, err);
+    rc = plan_copy_from(table, stmt->columns, stmt->where, c->o.default_text != NULL, &options,
+                        &arena, &bytes, err);
     if (!rc)
         rc = plan_load(u->s, &bytes, plan, err);
     arena_done(&arena);
@@ -559,6 +660,10 @@ static int run_copy_in(struct task *task, struct utility_run *u, struct copy_in 
         c->again = c->started;
         rc = run_plan(task, u, c, stmt, err);
     }
+    if (!rc && c->skipped_count && c->o.verbosity != COPY_LOG_SILENT)
+        session_notice(u->s, "NOTICE", ERR_OK, "%llu %s skipped due to data type incompatibility",
+                       (unsigned long long)c->skipped_count,
+                       c->skipped_count == 1 ? "row was" : "rows were");
     snprintf(u->tag, sizeof u->tag, "COPY %llu", (unsigned long long)p->affected);
     return rc && c->begun ? say_row(c, err) : rc;
 }

@@ -1,4 +1,6 @@
 /* copy_options.c: WITH (...) of COPY: what may be said, and what goes together. */
+#include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
@@ -61,7 +63,7 @@ static int take_header(const struct ast_def_elem *e, bool is_from, struct copy_o
 static int take_names(struct reading *r, const struct ast_def_elem *e, const struct ast_list **out,
                       bool *all, struct err *err)
 {
-    if (all && ast_is(star, e->arg)) {
+    if (ast_is(star, e->arg)) {
         *all = true;
         return 0;
     }
@@ -112,6 +114,65 @@ static int take_text(const struct ast_def_elem *e, const char **out, struct err 
     return *out ? 0 : err->code;
 }
 
+/* Sets *out to the position of the option's value in `words`, which ends with NULL. */
+static int take_word(struct reading *r, const struct ast_def_elem *e, const char *option,
+                     const char *const *words, int *out, struct err *err)
+{
+    const char *word = option_text(e, err);
+    if (!word)
+        return err->code;
+    for (*out = 0; words[*out]; ++*out)
+        if (strcasecmp(word, words[*out]) == 0)
+            return 0;
+    r->at = &e->node;
+    return err_set(err, ERR_INVALID_PARAMETER_VALUE, "COPY %s \"%s\" not recognized", option, word);
+}
+
+static int take_on_error(struct reading *r, const struct ast_def_elem *e, bool is_from,
+                         struct err *err)
+{
+    static const char *const words[] = {"stop", "ignore", NULL};
+    int choice = 0;
+    if (!is_from) {
+        r->at = &e->node;
+        return err_set(err, ERR_INVALID_PARAMETER_VALUE,
+                       "COPY ON_ERROR cannot be used with COPY TO");
+    }
+    int rc = take_word(r, e, "ON_ERROR", words, &choice, err);
+    r->o.skips_errors = choice == 1;
+    return rc;
+}
+
+static int take_verbosity(struct reading *r, const struct ast_def_elem *e, struct err *err)
+{
+    static const char *const words[] = {"default", "silent", "verbose", NULL};
+    int choice = 0;
+    if (take_word(r, e, "LOG_VERBOSITY", words, &choice, err))
+        return err->code;
+    r->o.verbosity = (enum copy_verbosity)choice;
+    return 0;
+}
+
+static int take_reject_limit(const struct ast_def_elem *e, uint64_t *out, struct err *err)
+{
+    const char *text = option_text(e, err);
+    char *end;
+    if (!text)
+        return err_set(err, ERR_SYNTAX_ERROR, "%s requires a numeric value", e->name);
+    errno = 0;
+    long long limit = strtoll(text, &end, 10);
+    if (ast_is(a_const, e->arg) && ast_to(a_const, e->arg)->kind == AST_CONST_INT)
+        limit = ast_to(a_const, e->arg)->ival;
+    else if (errno || *end || end == text)
+        return err_set(err, ERR_INVALID_TEXT_REPRESENTATION,
+                       "invalid input syntax for type bigint: \"%s\"", text);
+    if (limit <= 0)
+        return err_set(err, ERR_INVALID_PARAMETER_VALUE,
+                       "REJECT_LIMIT (%lld) must be greater than zero", limit);
+    *out = (uint64_t)limit;
+    return 0;
+}
+
 static int take_option(struct reading *r, const struct ast_def_elem *e, bool is_from,
                        struct err *err)
 {
@@ -131,9 +192,17 @@ static int take_option(struct reading *r, const struct ast_def_elem *e, bool is_
     if (strcmp(e->name, "force_quote") == 0)
         return take_names(r, e, &o->force_quote, &o->force_quote_all, err);
     if (strcmp(e->name, "force_not_null") == 0)
-        return take_names(r, e, &o->force_not_null, NULL, err);
+        return take_names(r, e, &o->force_not_null, &o->force_not_null_all, err);
     if (strcmp(e->name, "force_null") == 0)
-        return take_names(r, e, &o->force_null, NULL, err);
+        return take_names(r, e, &o->force_null, &o->force_null_all, err);
+    if (strcmp(e->name, "default") == 0)
+        return take_text(e, &o->default_text, err);
+    if (strcmp(e->name, "on_error") == 0)
+        return take_on_error(r, e, is_from, err);
+    if (strcmp(e->name, "log_verbosity") == 0)
+        return take_verbosity(r, e, err);
+    if (strcmp(e->name, "reject_limit") == 0)
+        return take_reject_limit(e, &o->reject_limit, err);
     if (strcmp(e->name, "encoding") == 0)
         return take_encoding(r, e, err);
     if (strcmp(e->name, "freeze") == 0) {
@@ -214,8 +283,8 @@ static int check_forced(const struct copy_options *o, bool is_from, struct err *
         bool said, with_from;
         const char *name;
     } forced[] = {{o->force_quote || o->force_quote_all, false, "force quote"},
-                  {o->force_not_null != NULL, true, "force not null"},
-                  {o->force_null != NULL, true, "force null"}};
+                  {o->force_not_null || o->force_not_null_all, true, "force not null"},
+                  {o->force_null || o->force_null_all, true, "force null"}};
     for (int i = 0; i < 3; i++) {
         if (forced[i].said && o->format != COPY_CSV)
             return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "COPY %s available only in CSV mode",
@@ -257,6 +326,36 @@ static int check_together(struct reading *r, bool is_from, struct err *err)
     return 0;
 }
 
+static int check_default(const struct copy_options *o, bool is_from, struct err *err)
+{
+    const char *marker = o->default_text;
+    if (o->format == COPY_BINARY)
+        return err_set(err, ERR_SYNTAX_ERROR, "cannot specify DEFAULT in BINARY mode");
+    if (strpbrk(marker, "\r\n"))
+        return err_set(err, ERR_INVALID_PARAMETER_VALUE,
+                       "COPY default representation cannot use newline or carriage return");
+    if (!is_from)
+        return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "COPY DEFAULT cannot be used with COPY TO");
+    if (strchr(marker, o->delimiter) || (o->format == COPY_CSV && strchr(marker, o->quote)))
+        return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                       "%s character must not appear in the DEFAULT specification",
+                       strchr(marker, o->delimiter) ? "COPY delimiter" : "CSV quote");
+    if (o->null_text && strcmp(marker, o->null_text) == 0)
+        return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                       "NULL specification and DEFAULT specification cannot be the same");
+    return 0;
+}
+
+static int check_on_error(const struct copy_options *o, struct err *err)
+{
+    if (o->skips_errors && o->format == COPY_BINARY)
+        return err_set(err, ERR_SYNTAX_ERROR, "only ON_ERROR STOP is allowed in BINARY mode");
+    if (o->reject_limit && !o->skips_errors)
+        return err_set(err, ERR_INVALID_PARAMETER_VALUE,
+                       "COPY REJECT_LIMIT requires ON_ERROR to be set to IGNORE");
+    return 0;
+}
+
 int copy_options_read(const struct ast_list *options, bool is_from, int client_charset,
                       struct copy_options *out, const struct ast_node **at, struct err *err)
 {
@@ -270,6 +369,10 @@ int copy_options_read(const struct ast_list *options, bool is_from, int client_c
     }
     if (!rc)
         rc = check_together(&r, is_from, err);
+    if (!rc && r.o.default_text)
+        rc = check_default(&r.o, is_from, err);
+    if (!rc)
+        rc = check_on_error(&r.o, err);
     *at = r.at;
     *out = r.o;
     return rc;
