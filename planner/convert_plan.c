@@ -5,6 +5,7 @@
 
 #include "base/encoding/row.h"
 #include "parser/parser.h"
+#include "planner/bind/bind_virtual.h"
 #include "planner/bind/coerce_user.h"
 #include "planner/opt/node/opt.h"
 
@@ -46,7 +47,7 @@ static bool needs_check(const struct conversion *c, const struct cat_constraint 
         return false;
     for (uint32_t i = 0; i < check->n_columns; i++) {
         const struct cat_column *column = cat_column_at(c->target->relation, check->columns[i]);
-        if (!column || value_of(c, column))
+        if (!column || column->is_virtual || value_of(c, column))
             return true;
     }
     for (uint32_t i = 0; i < from->n_constraints; i++)
@@ -73,7 +74,7 @@ static const struct cat_object *reduce_target(const struct conversion *c, struct
     r->columns = arena_array(arena, struct cat_column, r->n_columns + 1);
     for (uint32_t i = 0; i < r->n_columns; i++) {
         r->columns[i] = full->columns[i];
-        if (!c->values[i])
+        if (!c->values[i] && !r->columns[i].is_virtual)
             r->columns[i].generated_expr = NULL;
     }
     r->constraints = arena_array(arena, struct cat_constraint, r->n_constraints + 1);
@@ -140,7 +141,8 @@ static int bind_row(struct binder *b, const struct conversion *c, struct rel *so
         else if (column->absent_len && row_find(column->absent, column->absent_len,
                                                 (uint32_t)column->attnum, &absent) == 1)
             *value = expr_const(b->arena, column->type_oid, column->typmod, &absent);
-        if (c->values[i] && bind_value(b, &scope, column, c->values[i], value, err))
+        if (c->values[i] && (bind_value(b, &scope, column, c->values[i], value, err) ||
+                             bind_virtual_expand(b, source, value, err)))
             return err->code;
     }
     return 0;

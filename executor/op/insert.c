@@ -287,21 +287,40 @@ static int fetch_existing(struct insert_op *ins, struct batch *rows, uint32_t ro
                           uint32_t conflict_at, struct batch **out, struct bytes_view *key,
                           struct err *err);
 
-/* A row for RETURNING; its xmax, when that is asked for, says whether the row was there before. */
-static int return_rows(struct insert_op *ins, const struct batch *rows, bool updated,
+/* Fills the columns of plan_insert.returns_old. */
+static void put_old_rows(const struct batch *rows, const struct batch *old, uint32_t width,
+                         struct vec *out)
+{
+    struct datum exists = {.kind = PHYS_BOOL, .dec_scale = -1, .null = !old, .u.b = true};
+    for (uint32_t c = 0; c < width; c++) {
+        struct datum null = datum_null((enum phys_kind)rows->cols[c].kind);
+        null.dec_scale = rows->cols[c].dec_scale;
+        if (old)
+            out[c] = old->cols[c];
+        else
+            vec_const(&out[c], &null, rows->n_rows, rows->arena);
+    }
+    vec_const(&out[width], &exists, rows->n_rows, rows->arena);
+}
+
+/* Queues rows for RETURNING. `old` has the rows that they replace, or is NULL. The column xmax, if
+ * it is asked for, says whether there were any. */
+static int return_rows(struct insert_op *ins, const struct batch *rows, const struct batch *old,
                        struct err *err)
 {
-    uint32_t n = ins->target.n_row;
+    uint32_t n = ins->target.n_row, width = n - ins->target.plan->hidden_rowid;
     if (!ins->returns)
         return 0;
     if (ins->op.plan->n_cols <= n)
         return batch_queue_push(ins->op.x, &ins->out, rows, "INSERT", err);
     struct batch with = *rows;
-    struct datum xmax = {.kind = PHYS_INT64, .dec_scale = -1, .u.i64 = updated};
-    with.cols = arena_array(rows->arena, struct vec, n + 1);
+    struct datum xmax = {.kind = PHYS_INT64, .dec_scale = -1, .u.i64 = old != NULL};
+    with.n_cols = ins->op.plan->n_cols;
+    with.cols = arena_array(rows->arena, struct vec, with.n_cols);
     memcpy(with.cols, rows->cols, n * sizeof *with.cols);
     vec_const(&with.cols[n], &xmax, rows->n_rows, rows->arena);
-    with.n_cols = n + 1;
+    if (ins->plan->returns_old)
+        put_old_rows(rows, old, width, &with.cols[with.n_cols - width - 1]);
     return batch_queue_push(ins->op.x, &ins->out, &with, "INSERT", err);
 }
 
@@ -348,7 +367,7 @@ static int replace_existing(struct insert_op *ins, struct batch *old, const stru
     if (rc == 0)
         rc = after_queue_add_rows(t, old, new_row, err);
     if (rc == 0)
-        rc = return_rows(ins, new_row, true, err);
+        rc = return_rows(ins, new_row, old, err);
     if (rc == 0 && ins->plan->role.counts)
         ins->op.x->affected++;
     ins->op.actual.updated += rc == 0;
@@ -501,7 +520,7 @@ static int take_batch(struct insert_op *ins, struct batch *in, bool *again, stru
         if (rc == 0)
             rc = after_queue_add_rows(t, NULL, &written, err);
         if (rc == 0)
-            rc = return_rows(ins, &written, false, err);
+            rc = return_rows(ins, &written, NULL, err);
     }
     for (uint32_t i = 0; rc == 0 && i < n; i++)
         if (!live[i] && ins->plan->on_conflict == PLAN_CONFLICT_UPDATE)
@@ -550,7 +569,7 @@ static int report_upserts(struct insert_op *ins, const struct upsert_result *wri
         old.sel = run.sel;
         old.n_sel = run.n_sel;
         if (after_queue_add_rows(&ins->target, updated ? &old : NULL, &run, err) ||
-            return_rows(ins, &run, updated, err))
+            return_rows(ins, &run, updated ? &old : NULL, err))
             return err->code;
     }
     return 0;

@@ -104,12 +104,18 @@ void target_put_value(struct target *t, uint32_t type, const struct datum *d, st
 
 void target_row_text(struct target *t, struct batch *rows, uint32_t row, struct buf *out)
 {
-    uint32_t n = t->n_row - (t->plan->hidden_rowid ? 1 : 0);
+    uint32_t n = t->n_row - (t->plan->hidden_rowid ? 1 : 0), n_virtuals = 0;
     buf_put_text(out, "(");
     for (uint32_t c = 0; c < n; c++) {
         struct datum d = vec_datum(&rows->cols[c], row);
         if (c)
             buf_put_text(out, ", ");
+        if (n_virtuals < t->plan->virtuals.n &&
+            plan_list_get(&t->x->plan->plan, t->plan->virtuals, n_virtuals) == c) {
+            n_virtuals++;
+            buf_put_text(out, "virtual");
+            continue;
+        }
         size_t at = out->len;
         target_put_value(t, t->cols[c]->type_oid, &d, out);
         size_t len = out->len - at;
@@ -134,7 +140,7 @@ void target_name(struct target *t, struct err *err)
     snprintf(err->table_name, sizeof err->table_name, "%s", plan_str(bytes, t->plan->table_name));
 }
 
-static int report_null(struct target *t, struct batch *rows, uint32_t row, uint32_t column,
+static int report_null(struct target *t, struct batch *rows, uint32_t row, const char *column,
                        struct err *err)
 {
     struct buf text;
@@ -143,11 +149,11 @@ static int report_null(struct target *t, struct batch *rows, uint32_t row, uint3
     target_row_text(t, rows, row, &text);
     err_set(err, ERR_NOT_NULL_VIOLATION,
             "null value in column \"%s\" of relation \"%s\" violates not-null constraint",
-            target_column(t, column), plan_str(&t->x->plan->plan, t->plan->table_name));
+            column, plan_str(&t->x->plan->plan, t->plan->table_name));
     err_detail(err, "Failing row contains %s.", buf_text(&text));
     buf_done(&text);
     target_name(t, err);
-    snprintf(err->column_name, sizeof err->column_name, "%s", target_column(t, column));
+    snprintf(err->column_name, sizeof err->column_name, "%s", column);
     return err->code;
 }
 
@@ -156,6 +162,8 @@ static int report_check(struct target *t, struct batch *rows, uint32_t row,
 {
     const char *table = plan_str(&t->x->plan->plan, t->plan->table_name),
                *name = plan_str(&t->x->plan->plan, check->name);
+    if (check->kind == PLAN_CHECK_NOT_NULL)
+        return report_null(t, rows, row, name, err);
     struct buf text;
     buf_init(&text);
     t->failed_row = row;
@@ -274,8 +282,11 @@ static int check_new(struct target *t, struct batch *rows, enum plan_check_kind 
             }
         }
     }
-    rc = run_checks(t, rows, bad_row, 1 << PLAN_CHECK_CONSTRAINT | 1 << PLAN_CHECK_PARTITION, err);
-    return rc || bad_row == n ? rc : report_null(t, rows, bad_row, bad_column, err);
+    enum { KINDS = 1 << PLAN_CHECK_NOT_NULL | 1 << PLAN_CHECK_CONSTRAINT };
+    rc = run_checks(t, rows, bad_row, KINDS | 1 << PLAN_CHECK_PARTITION, err);
+    if (rc || bad_row == n)
+        return rc;
+    return report_null(t, rows, bad_row, target_column(t, bad_column), err);
 }
 
 int target_propose(struct target *t, struct batch *rows, struct err *err)

@@ -9,6 +9,7 @@
 #include "planner/bind/bind_current.h"
 #include "planner/bind/bind_index.h"
 #include "planner/bind/bind_partition.h"
+#include "planner/bind/bind_returning.h"
 #include "planner/bind/binder.h"
 #include "planner/bind/bound_write.h"
 #include "planner/bind/coerce_user.h"
@@ -151,15 +152,6 @@ static const struct cat_column *column_at_position(const struct cat_relation *r,
         if (!r->columns[i].dropped && at-- == 0)
             return &r->columns[i];
     return NULL;
-}
-
-static int bind_returning(struct binder *b, struct scope *s, struct query *q,
-                          const struct ast_list *list, struct err *err)
-{
-    if (!list)
-        return 0;
-    s->clause = CLAUSE_RETURNING;
-    return bind_targets(b, s, list, &q->returning, &q->n_returning, err);
 }
 
 static int open_scope(struct binder *b, struct scope *s, const struct ast_with_clause *with,
@@ -515,7 +507,7 @@ static int bind_insert(struct binder *b, struct scope *parent, const struct ast_
     *out = q;
     b->inserted = target;
     if (rc == 0)
-        rc = bind_returning(b, &returning, q, stmt->returning, err);
+        rc = bind_returning(b, &returning, stmt->returning_names, stmt->returning, err);
     b->inserted = NULL;
     return rc ? rc : write_view_finish(b, q, err);
 }
@@ -692,7 +684,7 @@ static int bind_update(struct binder *b, struct scope *parent, const struct ast_
     if (rc == 0)
         rc = bind_where(b, &s, q, stmt->where, err);
     if (rc == 0)
-        rc = bind_returning(b, &s, q, stmt->returning, err);
+        rc = bind_returning(b, &s, stmt->returning_names, stmt->returning, err);
     *out = q;
     if (rc == 0)
         rc = bind_set_list(b, &s, stmt->targets, target, &q->set_exprs, err);
@@ -717,7 +709,7 @@ static int bind_delete(struct binder *b, struct scope *parent, const struct ast_
         rc = bind_where(b, &s, q, stmt->where, err);
     *out = q;
     if (rc == 0)
-        rc = bind_returning(b, &s, q, stmt->returning, err);
+        rc = bind_returning(b, &s, stmt->returning_names, stmt->returning, err);
     return rc ? rc : write_view_finish(b, q, err);
 }
 

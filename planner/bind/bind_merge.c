@@ -10,9 +10,12 @@
  */
 #include "base/cluster_version.h"
 #include "parser/parser.h"
+#include "planner/bind/bind_access.h"
 #include "planner/bind/bind_dml.h"
+#include "planner/bind/bind_returning.h"
 #include "planner/bind/bind_version.h"
 #include "planner/bind/binder.h"
+#include "planner/bind/write_view.h"
 
 struct merge_state {
     struct binder *b;
@@ -23,6 +26,8 @@ struct merge_state {
     struct scope both, source, target_only;
     /* With BY SOURCE, a relation whose column is null in the pairs without a source row. */
     struct rel *marker;
+    /* The same for the target. It is the target itself unless that is a view, which has no key. */
+    struct rel *target_marker;
     uint32_t n;
     const struct ast_merge_when **whens;
     /* For each WHEN clause, an expression that is true if that clause was chosen. */
@@ -49,12 +54,36 @@ static int check_reachable(const struct merge_state *m, struct err *err)
     return 0;
 }
 
+static int open_view(struct merge_state *m, const struct ast_range_var *rv, struct err *err)
+{
+    const struct rel *view = m->target;
+    const char *verbs[3];
+    uint32_t count = 0, seen = 1U << AST_MERGE_NOTHING;
+    for (uint32_t i = 0; i < m->n; i++) {
+        enum ast_merge_action action = m->whens[i]->action;
+        if (!(seen >> action & 1))
+            verbs[count++] = action == AST_MERGE_INSERT   ? "insert into"
+                             : action == AST_MERGE_UPDATE ? "update"
+                                                          : "delete from";
+        seen |= 1U << action;
+    }
+    if (bind_stores(m->b) && m->b->opt->newest)
+        bind_version_raise(m->b->opt->newest, KV_LEVEL_LIVE_DATA, "MERGE into", "a view");
+    bind_access_target(m->target, "merge into");
+    if (write_view_open_merge(m->b, rv, verbs, count, &m->target, err))
+        return err->code;
+    bind_access_through(m->b, view, m->target, "merge into");
+    return 0;
+}
+
 static int find_target(struct merge_state *m, const struct ast_range_var *rv, struct err *err)
 {
     int rc = bind_table_rel(m->b, rv, &m->target, err);
     if (rc)
         return rc;
     const struct cat_object *obj = m->target->object;
+    if (obj->relation->kind == 'v' && !obj->relation->system)
+        return open_view(m, rv, err);
     if (obj->relation->kind == 'r')
         return bind_dml_target(m->b, rv, "merge into", &m->target, err);
     err_set(err, ERR_FEATURE_NOT_SUPPORTED, "cannot execute MERGE on relation \"%s\"", obj->name);
@@ -73,22 +102,34 @@ static struct expr *test_side(struct binder *b, struct rel *rel, bool is_present
     return test;
 }
 
-/* Extends the join to the target rows that match no source row. */
-static int keep_unmatched_targets(struct merge_state *m, struct err *err)
+/* Joins *side with a relation *marker of one row, whose column is never null. */
+static int add_marker(struct merge_state *m, struct join_node **side, struct rel **marker,
+                      struct err *err)
 {
     static const char sql[] = "SELECT FROM (SELECT true LIMIT 1) source(is_present)";
     struct binder *b = m->b;
-    struct join_node *join = m->q->from, *marked = arena_new(b->arena, struct join_node);
+    struct join_node *marked = arena_new(b->arena, struct join_node);
     struct scope hidden = {.query = m->q};
     struct parse_result parsed;
-    *marked = (struct join_node){.type = PLAN_JOIN_INNER, .left = join->left};
+    *marked = (struct join_node){.type = PLAN_JOIN_INNER, .left = *side};
     if (parse_sql(sql, sizeof sql - 1, b->arena, NULL, &parsed, err) ||
         bind_from(b, &hidden, ast_to(select_stmt, parsed.statements[0].node)->from, &marked->right,
                   err))
         return err->code;
+    *side = marked;
+    *marker = bind_rel(b, marked->right->rel);
+    return 0;
+}
+
+/* Extends the join to the target rows that match no source row. */
+static int keep_unmatched_targets(struct merge_state *m, struct err *err)
+{
+    struct binder *b = m->b;
+    struct join_node *join = m->q->from, *marked = join->left;
+    if (add_marker(m, &marked, &m->marker, err))
+        return err->code;
     for (uint32_t i = 0; i < m->source.n_rels; i++)
         m->source.rels[i].rel->nullable = true;
-    m->marker = bind_rel(b, marked->right->rel);
     join->type = join->type == PLAN_JOIN_LEFT ? PLAN_JOIN_FULL : PLAN_JOIN_LEFT;
     join->left = join->right;
     join->right = marked;
@@ -96,7 +137,7 @@ static int keep_unmatched_targets(struct merge_state *m, struct err *err)
     m->q->recheck = expr_or(b->arena, terms, 2);
     m->target_only = (struct scope){
         .parent = m->both.parent, .level = &m->both, .query = m->q, .ctes = m->both.ctes};
-    return scope_add_rel(b, &m->target_only, m->target, true, err);
+    return scope_add_rel(b, &m->target_only, write_view_named(m->target), true, err);
 }
 
 static struct scope *scope_of(struct merge_state *m, const struct ast_merge_when *when)
@@ -113,9 +154,10 @@ static int bind_pairs(struct merge_state *m, const struct ast_merge_stmt *stmt, 
         return rc;
     m->source = m->both;
     m->source.level = &m->both;
-    if (scope_find_rel(&m->both, NULL, m->target->alias) ||
-        scope_add_rel(b, &m->both, m->target, true, err)) {
-        err_set(err, ERR_DUPLICATE_ALIAS, "name \"%s\" specified more than once", m->target->alias);
+    struct rel *named = write_view_named(m->target);
+    if (scope_find_rel(&m->both, NULL, named->alias) ||
+        scope_add_rel(b, &m->both, named, true, err)) {
+        err_set(err, ERR_DUPLICATE_ALIAS, "name \"%s\" specified more than once", named->alias);
         return err_detail(err, "The name is used both as MERGE target table and data source.");
     }
     join->right = bind_leaf(b, m->target);
@@ -123,15 +165,20 @@ static int bind_pairs(struct merge_state *m, const struct ast_merge_stmt *stmt, 
     for (uint32_t i = 0; i < m->n; i++)
         if (m->whens[i]->action == AST_MERGE_INSERT)
             join->type = PLAN_JOIN_LEFT;
-    rc = bind_bool(b, &m->both, stmt->on, CLAUSE_ON, "JOIN/ON", &join->on, err);
-    return rc ? rc : bind_bool(b, &m->both, stmt->on, CLAUSE_ON, "JOIN/ON", &m->q->recheck, err);
+    struct expr **conditions[] = {&join->on, &m->q->recheck};
+    for (int i = 0; i < 2; i++)
+        if (bind_bool(b, &m->both, stmt->on, CLAUSE_ON, "JOIN/ON", conditions[i], err) ||
+            write_view_restrict(b, m->target, conditions[i], err))
+            return err->code;
+    m->target_marker = m->target;
+    return m->target->takes_writes ? add_marker(m, &join->right, &m->target_marker, err) : 0;
 }
 
 static int bind_condition(struct merge_state *m, const struct ast_merge_when *when,
                           struct expr **out, struct err *err)
 {
     struct binder *b = m->b;
-    struct expr *terms[3] = {test_side(b, m->target, when->matched || when->by_source)};
+    struct expr *terms[3] = {test_side(b, m->target_marker, when->matched || when->by_source)};
     uint32_t count = 1;
     if (m->marker)
         terms[count++] = test_side(b, m->marker, !when->by_source);
@@ -139,7 +186,8 @@ static int bind_condition(struct merge_state *m, const struct ast_merge_when *wh
                                      &terms[count++], err))
         return err->code;
     *out = expr_and(b->arena, terms, count);
-    return 0;
+    /* A row outside the view fails the join's condition, like a row without a source. */
+    return when->by_source ? write_view_restrict(b, m->target, out, err) : 0;
 }
 
 static int bind_inserted(struct merge_state *m, const struct ast_merge_when *when,
@@ -297,8 +345,6 @@ int bind_merge(struct binder *b, struct scope *parent, const struct ast_merge_st
     q->target_rel = m.target->number;
     make_writers(&m);
     *out = q;
-    m.both.clause = CLAUSE_RETURNING;
-    return stmt->returning
-               ? bind_targets(b, &m.both, stmt->returning, &q->returning, &q->n_returning, err)
-               : 0;
+    rc = bind_returning(b, &m.both, stmt->returning_names, stmt->returning, err);
+    return rc ? rc : write_view_finish(b, q, err);
 }

@@ -70,7 +70,7 @@ static bool is_never_null(const struct rel *rel, int32_t attnum)
     if (rel->partitioned)
         return attnum == REL_TABLEOID;
     const struct cat_column *column = cat_column_at(rel->object->relation, attnum);
-    return attnum == CATALOG_ROWID || (column && column->not_null);
+    return attnum == CATALOG_ROWID || (column && column->not_null && !column->is_virtual);
 }
 
 /* The test that tells a row of `rel` from the nulls that an outer join puts in its place: a column

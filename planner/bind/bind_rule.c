@@ -7,6 +7,7 @@
 #include "parser/ast_print.h"
 #include "parser/parser.h"
 #include "planner/bind/bind_dml.h"
+#include "planner/bind/bind_returning.h"
 #include "planner/bind/stored_context.h"
 #include "planner/bind/write_view.h"
 #include "planner/catalog/stored_tree.h"
@@ -34,10 +35,7 @@ uint32_t rules_of_statement(struct binder *b, const struct query *q, const struc
 {
     if (q->command == PLAN_SELECT)
         return 0;
-    const struct cat_object *relation = b->rels[q->target_rel]->object;
-    if (q->command != PLAN_MERGE)
-        return rules_in_force(b, relation, q->command, out);
-    return cat_rules_of(b->view, relation->oid, b->arena, out);
+    return rules_in_force(b, b->rels[q->target_rel]->object, q->command, out);
 }
 
 /* ---- OLD and NEW ---- */
@@ -321,6 +319,8 @@ static struct expr *substitute(struct expr *e, void *arg, struct err *err)
         return e;
     if (!s->action)
         return s->values->targets[e->index].expr;
+    if (bind_rel(s->a->b, e->rel)->kind == REL_EXCLUDED) /* OLD or NEW of RETURNING. */
+        return e;
     if (e->rel == s->rel && e->index < s->action->n_returning)
         return s->action->returning[e->index].expr;
     if (e->rel != s->rel && s->action->command != PLAN_INSERT)
@@ -346,9 +346,14 @@ static int pass_returning(struct rule_state *a, struct query *action, struct err
         action->n_returning = 0;
         return 0;
     }
-    for (const struct view_level *l = a->rows->query->levels; l; l = l->next)
-        if (substitute_all(&(struct substitution){a, l->rel, l->query}, err))
-            return err->code;
+    if (bind_returning_for_rule(a->b, a->q, action, err))
+        return err->code;
+    const struct view_level *lists[] = {a->q->returned ? a->q->returned->first_levels : NULL,
+                                        a->rows->query->levels};
+    for (int i = 0; i < 2; i++)
+        for (const struct view_level *l = lists[i]; l; l = l->next)
+            if (substitute_all(&(struct substitution){a, l->rel, l->query}, err))
+                return err->code;
     if (substitute_all(&(struct substitution){a, a->target->number, NULL, action}, err))
         return err->code;
     action->returning = a->q->returning;

@@ -11,7 +11,7 @@ uint32_t rules_in_force(struct binder *b, const struct cat_object *relation, uin
             return 0;
     for (uint32_t i = 0; i < n_all; i++) {
         const struct cat_rule *r = (*out)[i]->rule;
-        if (r->command == command &&
+        if ((r->command == command || command == PLAN_MERGE) &&
             (r->enabled == 'A' || r->enabled == (b->opt->is_replica ? 'R' : 'O')))
             (*out)[n++] = (*out)[i];
     }

@@ -338,7 +338,8 @@ static int find_qualified(struct binder *b, struct scope *s, const char *schema,
         int i = find_in_rel(r->rel, stored_tree_column_name(b->view, column), &again);
         if (again)
             return report_ambiguous(b, column, at, err);
-        if (i < 0 && r->rel->kind == REL_TABLE && strcmp(column, "tableoid") == 0) {
+        bool is_of_table = r->rel->kind == REL_TABLE || r->rel->partitioned;
+        if (i < 0 && is_of_table && strcmp(column, "tableoid") == 0) {
             *out = tableoid_of(b, s, level, r->rel);
             return 0;
         }
@@ -350,7 +351,7 @@ static int find_qualified(struct binder *b, struct scope *s, const char *schema,
             return find_ctid(b, s, level, r->rel, at, out, err);
         if (i < 0 && r->rel->kind == REL_TABLE && strcmp(column, "xmin") == 0)
             return find_xmin(b, s, level, r->rel, at, out, err);
-        if (i < 0 && r->rel->kind == REL_TABLE && is_system_column(column))
+        if (i < 0 && is_of_table && is_system_column(column))
             return report_system_column(b, column, at, err);
         if (i < 0)
             return scope_no_column(b, s, table, column, at, err);
@@ -504,8 +505,7 @@ static int find_unqualified(struct binder *b, struct scope *s, const char *name,
             !bind_is_variable(b, ast_to(column_ref, at)))
             return find_system(b, s, level, name, at, out, err);
     }
-    if (b->inserted && s->n_rels == 1 && s->rels[0].rel == b->inserted &&
-        strcmp(name, "xmax") == 0) {
+    if (b->inserted && s->n_rels && s->rels[0].rel == b->inserted && strcmp(name, "xmax") == 0) {
         *out = xmax_of(b, b->inserted);
         return 0;
     }

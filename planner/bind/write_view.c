@@ -123,7 +123,7 @@ static bool takes_writes(struct binder *b, const struct cat_object *view, uint8_
 }
 
 /* Binds the view `name` and marks the first view in its chain that handles `command` itself. If
- * `command` is PLAN_SELECT, triggers and rules are ignored. */
+ * `command` is PLAN_SELECT, triggers and rules are ignored. PLAN_MERGE marks `name` itself. */
 static int bind_view(struct binder *b, const struct ast_range_var *name, uint8_t command,
                      enum taker how, struct rel **out, struct err *err)
 {
@@ -134,7 +134,7 @@ static int bind_view(struct binder *b, const struct ast_range_var *name, uint8_t
         return rc;
     *out = b->rels[leaf->rel];
     for (struct rel *v = *out; command != PLAN_SELECT && is_view(v); v = rel_below(b, v)) {
-        v->takes_writes = takes_writes(b, v->object, command, how);
+        v->takes_writes = command == PLAN_MERGE || takes_writes(b, v->object, command, how);
         if (v->takes_writes || !v->query->from || !v->query->from->is_leaf)
             break;
     }
@@ -169,7 +169,8 @@ int write_view_examine(const struct planner_options *options, const struct cat_o
     return 0;
 }
 
-static int check_updatable(struct binder *b, struct rel *top, const char *verb, struct err *err)
+static int check_updatable(struct binder *b, struct rel *top, const char *verb, bool is_merge,
+                           struct err *err)
 {
     bool inserts = verb[0] == 'i', deletes = verb[0] == 'd';
     const char *command = inserts ? "INSERT" : deletes ? "DELETE" : "UPDATE";
@@ -182,13 +183,15 @@ static int check_updatable(struct binder *b, struct rel *top, const char *verb, 
         err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "cannot %s view \"%s\"", verb,
                 v->object->name);
         err_detail(err, "%s", format_obstacle(b, obstacle));
+        const char *action = inserts ? "inserting into" : deletes ? "deleting from" : "updating";
+        if (is_merge)
+            return err_hint(err,
+                            "To enable %s the view using MERGE, provide an INSTEAD OF %s trigger.",
+                            action, command);
         return err_hint(err,
                         "To enable %s the view, provide an INSTEAD OF %s trigger or an "
                         "unconditional ON %s DO INSTEAD rule.",
-                        inserts   ? "inserting into"
-                        : deletes ? "deleting from"
-                                  : "updating",
-                        command, command);
+                        action, command, command);
     }
     return 0;
 }
@@ -248,7 +251,7 @@ static void map_view_to_row(struct binder *b, struct write_view *v, struct rel *
 static int bind_again(struct binder *b, struct write_view *v, struct rel *row, struct rel **out,
                       struct err *err)
 {
-    int rc = bind_view(b, v->name, command_of(v->verb), TAKER_ANY, out, err);
+    int rc = bind_view(b, v->name, v->command, TAKER_ANY, out, err);
     if (rc == 0)
         map_view_to_row(b, v, *out, row);
     return rc;
@@ -286,15 +289,16 @@ static void take_defaults(struct binder *b, struct rel *view, struct cat_relatio
  * A view that handles UPDATE or DELETE itself is bound as a query, because its old rows must be
  * read. */
 static int make_target(struct binder *b, const struct rel *below, const struct cat_object *table,
-                       uint8_t command, struct rel **target, struct err *err)
+                       const struct write_view *v, struct rel **target, struct err *err)
 {
+    uint8_t command = command_of(v->verb);
     struct ast_range_var *name = ast_new(b->arena, range_var);
     name->name = stored_name_of_object(b->arena, table->oid);
     if (!below->takes_writes || command == PLAN_INSERT) {
         *target = bind_object_rel(b, table);
         bind_table_columns(b, *target, table, !below->partitioned);
         bind_partition_target(b, *target, command == PLAN_INSERT);
-    } else if (bind_view(b, name, command, TAKER_ANY, target, err)) {
+    } else if (bind_view(b, name, v->command, TAKER_ANY, target, err)) {
         return err->code;
     }
     (*target)->object = table;
@@ -304,18 +308,12 @@ static int make_target(struct binder *b, const struct rel *below, const struct c
     return 0;
 }
 
-int write_view_open(struct binder *b, const struct ast_range_var *name, const char *verb,
-                    struct rel **target, struct err *err)
+/* Creates the target for the view v->named, which is updatable. */
+static int open_target(struct binder *b, struct write_view *v, struct rel **target, struct err *err)
 {
-    struct write_view *v = arena_new(b->arena, struct write_view);
-    *v = (struct write_view){.name = name, .verb = verb, .last = &v->levels};
-    int rc = bind_view(b, name, command_of(verb), TAKER_ANY, &v->named, err);
-    if (rc == 0)
-        rc = check_updatable(b, v->named, verb, err);
-    if (rc)
-        return rc;
+    v->last = &v->levels;
     if (v->named->takes_writes) {
-        rc = make_target(b, v->named, v->named->object, command_of(verb), target, err);
+        int rc = make_target(b, v->named, v->named->object, v, target, err);
         (*target)->alias = v->named->alias;
         return rc;
     }
@@ -324,11 +322,70 @@ int write_view_open(struct binder *b, const struct ast_range_var *name, const ch
     v->columns = arena_array(b->arena, const struct cat_column *, v->named->n_visible + 1);
     for (uint32_t i = 0; i < v->named->n_visible; i++)
         v->columns[i] = cat_column_at(table->relation, trace_column(b, v->named, i, true));
-    if (make_target(b, table_below(b, v->named), table, command_of(verb), target, err))
+    if (make_target(b, table_below(b, v->named), table, v, target, err))
         return err->code;
     (*target)->through = v;
     map_view_to_row(b, v, v->named, *target);
     return 0;
+}
+
+int write_view_open(struct binder *b, const struct ast_range_var *name, const char *verb,
+                    struct rel **target, struct err *err)
+{
+    struct write_view *v = arena_new(b->arena, struct write_view);
+    *v = (struct write_view){.name = name, .verb = verb, .command = command_of(verb)};
+    if (bind_view(b, name, v->command, TAKER_ANY, &v->named, err) ||
+        check_updatable(b, v->named, verb, false, err))
+        return err->code;
+    return open_target(b, v, target, err);
+}
+
+/* Fails if the first view of the chain that handles one of the actions cannot handle all. */
+static int check_merged_views(struct binder *b, struct rel *view, const char *const *verbs,
+                              uint32_t count, struct err *err)
+{
+    for (; is_view(view) || view->takes_writes; view = rel_below(b, view)) {
+        const struct cat_object **rules;
+        uint32_t handled = 0;
+        if (rules_in_force(b, view->object, PLAN_MERGE, &rules)) {
+            err_set(err, ERR_FEATURE_NOT_SUPPORTED, "cannot execute MERGE on relation \"%s\"",
+                    view->object->name);
+            return err_detail(err, "MERGE is not supported for relations with rules.");
+        }
+        for (uint32_t i = 0; i < count; i++)
+            handled += write_view_has_trigger(b->view, view->object, command_of(verbs[i]), b->arena);
+        if (handled == count || find_obstacle(b, view))
+            return 0;
+        if (!handled)
+            continue;
+        err_set(err, ERR_FEATURE_NOT_SUPPORTED, "cannot merge into view \"%s\"", view->object->name);
+        err_detail(err, "MERGE is not supported for views with INSTEAD OF triggers for some "
+                        "actions but not all.");
+        return err_hint(err, "To enable merging into the view, either provide a full set of "
+                             "INSTEAD OF triggers or drop the existing INSTEAD OF triggers.");
+    }
+    return 0;
+}
+
+int write_view_open_merge(struct binder *b, const struct ast_range_var *name,
+                          const char *const *verbs, uint32_t count, struct rel **target,
+                          struct err *err)
+{
+    struct write_view *v = arena_new(b->arena, struct write_view);
+    *v = (struct write_view){.name = name, .verb = "merge into"};
+    for (uint32_t i = 0; i < count; i++) {
+        v->command = command_of(verbs[i]);
+        if (bind_view(b, name, v->command, TAKER_ANY, &v->named, err) ||
+            check_merged_views(b, v->named, verbs, count, err) ||
+            check_updatable(b, v->named, verbs[i], true, err))
+            return err->code;
+    }
+    if (!count) { /* DO NOTHING only reads, which every view can do. */
+        v->command = PLAN_MERGE;
+        if (bind_view(b, name, v->command, TAKER_ANY, &v->named, err))
+            return err->code;
+    }
+    return open_target(b, v, target, err);
 }
 
 static int refuse_computed(const struct write_view *v, uint32_t at, struct err *err)
@@ -405,10 +462,17 @@ const struct ast_on_conflict *write_view_conflict(struct binder *b, const struct
     return copy;
 }
 
+int write_view_present(struct binder *b, const struct rel *target, struct rel **row,
+                       struct err *err)
+{
+    bool has_view = target->through && target->through->name;
+    return has_view ? bind_again(b, target->through, *row, row, err) : 0;
+}
+
 int write_view_excluded(struct binder *b, const struct rel *target, struct rel **excluded,
                         struct err *err)
 {
-    int rc = target->through ? bind_again(b, target->through, *excluded, excluded, err) : 0;
+    int rc = write_view_present(b, target, excluded, err);
     (*excluded)->alias = "excluded";
     if (target->through)
         (*excluded)->access = target->through->named->access;
@@ -453,15 +517,23 @@ static int restrict_by(struct binder *b, struct rel *target, struct rel *view, s
     return 0;
 }
 
+int write_view_restrict(struct binder *b, struct rel *target, struct expr **condition,
+                        struct err *err)
+{
+    struct rel *view;
+    if (!target->through)
+        return 0;
+    int rc = bind_again(b, target->through, target, &view, err);
+    return rc ? rc : restrict_by(b, target, view, condition, err);
+}
+
 static int restrict_rows(struct binder *b, struct query *q, struct rel *target, struct err *err)
 {
     struct write_view *v = target->through;
     struct expr *shown = add_conditions(b, v->named, NULL);
     if (q->recheck || (shown && expr_traits(shown) & EXPR_HAS_SUBQUERY)) {
-        struct rel *again;
         q->recheck = q->recheck ? q->recheck : q->where;
-        if (bind_again(b, v, target, &again, err) ||
-            restrict_by(b, target, again, &q->recheck, err))
+        if (write_view_restrict(b, target, &q->recheck, err))
             return err->code;
     }
     return restrict_by(b, target, v->named, &q->where, err);
@@ -505,6 +577,6 @@ int write_view_finish(struct binder *b, struct query *q, struct err *err)
     struct rel *target = b->rels[q->target_rel];
     if (!target->through)
         return 0;
-    int rc = q->command == PLAN_INSERT ? 0 : restrict_rows(b, q, target, err);
+    int rc = q->command == PLAN_INSERT || q->merge ? 0 : restrict_rows(b, q, target, err);
     return rc || q->command == PLAN_DELETE ? rc : add_checks(b, target, err);
 }

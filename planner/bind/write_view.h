@@ -1,5 +1,5 @@
-/* write_view.h: INSERT, UPDATE and DELETE on automatically updatable views, which select from one
- * table or from another such view.
+/* write_view.h: INSERT, UPDATE, DELETE and MERGE on automatically updatable views, which select
+ * from one table or from another such view.
  *
  * The statement's target is the base table, and the target's rel->through describes the views.
  * Names in the statement refer to the view's columns, which belong to a relation that appears in no
@@ -41,6 +41,7 @@ struct view_check {
 struct write_view {
     const struct ast_range_var *name;
     const char *verb;
+    uint8_t command; /* Its triggers and rules end the chain. For MERGE, that of any action. */
     struct rel *named;
     /* The base table's column for each view column, or NULL where the view computes the column. */
     const struct cat_column **columns;
@@ -53,6 +54,14 @@ struct write_view {
  * object_not_in_prerequisite_state (55000) if the view is not updatable. */
 int write_view_open(struct binder *b, const struct ast_range_var *name, const char *verb,
                     struct rel **target, struct err *err) MUST_CHECK;
+/* Acts as write_view_open for a MERGE whose actions have the `count` different `verbs`. A view must
+ * have INSTEAD OF triggers for all of these or for none, and no rules. */
+int write_view_open_merge(struct binder *b, const struct ast_range_var *name,
+                          const char *const *verbs, uint32_t count, struct rel **target,
+                          struct err *err) MUST_CHECK;
+/* Makes *condition false for the rows of the target that its views, if any, do not show. */
+int write_view_restrict(struct binder *b, struct rel *target, struct expr **condition,
+                        struct err *err) MUST_CHECK;
 /* Adds the WHERE conditions and check options of the views to a bound statement. Does nothing if
  * the statement names a table. */
 int write_view_finish(struct binder *b, struct query *q, struct err *err) MUST_CHECK;
@@ -78,6 +87,10 @@ const struct cat_column **write_view_row(struct binder *b, const struct write_vi
  * names. Returns `c` itself if the statement does not write through a view. */
 const struct ast_on_conflict *write_view_conflict(struct binder *b, const struct rel *target,
                                                   const struct ast_on_conflict *c);
+/* If the statement writes through a view, replaces *row, which has the target's columns, with a
+ * relation that shows the row as the view does. */
+int write_view_present(struct binder *b, const struct rel *target, struct rel **row,
+                       struct err *err) MUST_CHECK;
 /* Names the relation *excluded "excluded". If the statement writes through a view, first replaces
  * it with a relation that has the view's columns. */
 int write_view_excluded(struct binder *b, const struct rel *target, struct rel **excluded,

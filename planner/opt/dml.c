@@ -1,6 +1,7 @@
 /* dml.c: INSERT, UPDATE, DELETE, MERGE: the operator that writes, over the query that says what. */
 #include <string.h>
 
+#include "planner/bind/bind_returning.h"
 #include "planner/opt/key_hints.h"
 #include "planner/opt/partitioned.h"
 #include "types/expr/setting_reader.h"
@@ -55,6 +56,17 @@ static bool is_view(const struct rel *rel)
     return rel->object->relation->kind == 'v';
 }
 
+/* Appends the columns of plan_insert.returns_old. A partition may have them in its own order. */
+static void add_replaced_row(struct planner *p, struct rel *before, struct pnode *n)
+{
+    const struct cat_relation *named = before->object->relation;
+    for (uint32_t i = 0; i < n->rel->n_visible; i++) {
+        int32_t at = row_position(named, cat_column_named(named, n->rel->columns[i].name)->attnum);
+        n->outs[n->n_outs++] = rel_column_expr(p->b, before, (uint32_t)at);
+    }
+    n->outs[n->n_outs++] = rel_column_expr(p->b, before, before->n_columns - 1);
+}
+
 static struct pnode *make_insert(struct planner *p, struct query *q, struct pnode *source)
 {
     struct rel *rel = p->b->rels[q->target_rel];
@@ -69,11 +81,13 @@ static struct pnode *make_insert(struct planner *p, struct query *q, struct pnod
     project->defs = project->outs;
     node_price(p, project);
     struct pnode *n = node_new(p, is_view(rel) ? PLAN_OP_FIRE : PLAN_OP_INSERT, project, NULL);
-    struct expr **outs = arena_array(p->arena, struct expr *, rel->n_columns + 1);
+    struct expr **outs = arena_array(p->arena, struct expr *, 2 * rel->n_columns + 1);
     n->n_outs = row_exprs(p, rel, outs, false);
     n->outs = outs;
     n->query = q;
     n->rel = rel;
+    if (bind_returning_before(q))
+        add_replaced_row(p, bind_returning_before(q), n);
     n->n_order = 0;
     node_price(p, n);
     return finish(p, q, n);
@@ -105,6 +119,11 @@ void recheck_terms(struct planner *p, const struct query *q, struct expr ***term
         join_terms_of(p, q->from, terms, n, &cap);
 }
 
+static bool is_old_column(const struct query *q, const struct expr *e)
+{
+    return bind_returning_before(q) && e->rel == bind_returning_before(q)->number;
+}
+
 /* The target's row and key, then the columns of others that the statement needs beside them. */
 static struct pnode *carry(struct planner *p, const struct query *q, struct pnode *source,
                            struct carried *carried)
@@ -118,7 +137,8 @@ static struct pnode *carry(struct planner *p, const struct query *q, struct pnod
     struct expr **input = arena_array(p->arena, struct expr *, rel->n_columns + carried->n + 1);
     uint32_t n = row_exprs(p, rel, input, true);
     for (uint32_t i = 0; i < carried->n; i++)
-        if (!q->merge || !expr_equal(carried->items[i], q->merge->chosen))
+        if (!is_old_column(q, carried->items[i]) &&
+            (!q->merge || !expr_equal(carried->items[i], q->merge->chosen)))
             input[n++] = carried->items[i];
     return node_project(p, source, input, n);
 }
@@ -173,7 +193,82 @@ static int plan_writer(struct planner *p, struct query *q, struct pnode *source,
     return rc;
 }
 
+/* ---- RETURNING old ---- */
+
+/* Returns a projection of all columns of `rows`, with room for `count` more. */
+static struct pnode *widen(struct planner *p, struct pnode *rows, uint32_t count)
+{
+    struct pnode *n = node_new(p, PLAN_OP_PROJECT, rows, NULL);
+    n->n_outs = rows->n_outs;
+    n->outs = arena_array(p->arena, struct expr *, rows->n_outs + count);
+    n->defs = arena_array(p->arena, struct expr *, rows->n_outs + count);
+    for (uint32_t i = 0; i < rows->n_outs; i++)
+        n->outs[i] = n->defs[i] = rows->outs[i];
+    n->n_order = 0;
+    return n;
+}
+
+/* Copies the columns that RETURNING reads of the old row. The rows must be locked, so that they
+ * cannot change anymore. The writers carry the copies like the columns of any other relation. */
+static struct pnode *copy_old_row(struct planner *p, const struct query *q, struct pnode *rows)
+{
+    struct carried read = {.p = p, .target = q->target_rel};
+    if (!bind_returning_before(q))
+        return rows;
+    for (uint32_t i = 0; i < q->n_returning; i++)
+        expr_walk(q->returning[i].expr, add_carried, &read);
+    struct pnode *n = widen(p, rows, read.n);
+    for (uint32_t i = 0; i < read.n; i++) {
+        if (!is_old_column(q, read.items[i]))
+            continue;
+        n->defs[n->n_outs] = rel_column_expr(p->b, p->b->rels[q->target_rel], read.items[i]->index);
+        n->outs[n->n_outs++] = read.items[i];
+    }
+    node_price(p, n);
+    return n;
+}
+
+static int plan_update_with_old(struct planner *p, const struct query *q, struct pnode *source,
+                                struct pnode **out, struct err *err)
+{
+    struct carried carried = {.p = p, .target = q->target_rel};
+    struct query *update = arena_memdup(p->arena, q, sizeof *q);
+    struct expr **terms;
+    uint32_t n_terms;
+    update->where = update->recheck = NULL;
+    update->from = NULL;
+    update->returned = NULL;
+    if (!is_view(p->b->rels[q->target_rel])) {
+        recheck_terms(p, q, &terms, &n_terms);
+        for (uint32_t i = 0; i < n_terms; i++)
+            expr_walk(terms[i], add_carried, &carried);
+        source = node_new(p, PLAN_OP_LOCK_ROWS, carry(p, q, source, &carried), NULL);
+        source->locks = arena_memdup(p->arena, update, sizeof *update);
+        source->locks->recheck = n_terms ? expr_and(p->arena, terms, n_terms) : NULL;
+        node_price(p, source);
+    }
+    return plan_writer(p, update, copy_old_row(p, q, source), out, err);
+}
+
 /* ---- MERGE ---- */
+
+/* Adds the choice to the rows of a view, which cannot be locked, and keeps those with an action. */
+static struct pnode *choose_unlocked(struct planner *p, const struct merge *merge,
+                                     struct pnode *rows)
+{
+    struct pnode *n = widen(p, rows, 1);
+    n->defs[n->n_outs] = merge->choice;
+    n->outs[n->n_outs++] = merge->chosen;
+    node_price(p, n);
+    struct expr *picks[] = {merge->deletes, merge->updates, merge->inserts};
+    struct expr **any = arena_new(p->arena, struct expr *);
+    uint32_t count = 0;
+    for (size_t i = 0; i < sizeof picks / sizeof(struct expr *); i++)
+        if (picks[i])
+            picks[count++] = picks[i];
+    *any = expr_or(p->arena, picks, count);
+    return node_filter(p, n, any, 1);
+}
 
 /* The pairs of source and target that have an action, locked, with their choice. */
 static struct pnode *make_choices(struct planner *p, struct query *q, struct pnode *pairs)
@@ -184,6 +279,8 @@ static struct pnode *make_choices(struct planner *p, struct query *q, struct pno
     for (uint32_t i = 0; i < q->n_targets; i++)
         expr_walk(q->targets[i].expr, add_carried, &carried);
     struct pnode *rows = carry(p, q, pairs, &carried);
+    if (is_view(p->b->rels[q->target_rel]))
+        return choose_unlocked(p, q->merge, rows);
     struct pnode *n = node_new(p, PLAN_OP_LOCK_ROWS, rows, NULL);
     n->outs = arena_array(p->arena, struct expr *, rows->n_outs + 1);
     memcpy(n->outs, rows->outs, rows->n_outs * sizeof *n->outs);
@@ -214,6 +311,9 @@ static int plan_action(struct planner *p, const struct query *q, uint8_t command
         /* An INSERT passes on only its row, but merge_action() needs no more than this number. */
         bool is_known = command == PLAN_INSERT && expr_equal(returned->items[i], q->merge->chosen);
         part->returning[i].expr = is_known ? q->merge->insert_number : returned->items[i];
+        if (command == PLAN_INSERT && is_old_column(q, returned->items[i]))
+            part->returning[i].expr =
+                expr_const_null(p->arena, returned->items[i]->type, returned->items[i]->typmod);
     }
     return plan_writer(p, part, rows, out, err);
 }
@@ -246,7 +346,8 @@ static void list_returned(struct planner *p, const struct query *q, struct carri
         expr_walk(q->returning[i].expr, add_carried, &all);
     for (uint32_t i = 0; i < all.n; i++) {
         uint32_t rel = all.items[i]->rel;
-        bool is_of_source = rel != q->target_rel && rel != q->merge->chosen->rel;
+        bool is_of_source =
+            rel != q->target_rel && rel != q->merge->chosen->rel && !is_old_column(q, all.items[i]);
         expr_walk(all.items[i], add_carried, is_of_source && q->merge->inserts ? beside : returned);
     }
 }
@@ -275,7 +376,7 @@ static int plan_merge(struct planner *p, struct query *q, struct pnode *pairs, s
         picks[count] = picks[i];
         count += picks[i] != NULL;
     }
-    *out = make_choices(p, q, pairs);
+    *out = copy_old_row(p, q, make_choices(p, q, pairs));
     struct carried returned, beside;
     list_returned(p, q, &returned, &beside);
     if (count == 1 && !q->n_returning)
@@ -333,7 +434,9 @@ int plan_dml(struct planner *p, struct query *q, struct pnode **out, struct err 
     if (rc == 0)
         rc = plan_from(p, q->from, terms, n_terms, NULL, 0, &source, err);
     p->key_hints = NULL;
-    if (rc == 0)
+    if (rc == 0 && q->command == PLAN_UPDATE && bind_returning_before(q))
+        rc = plan_update_with_old(p, q, source, out, err);
+    else if (rc == 0)
         rc = q->merge ? plan_merge(p, q, source, out, err) : plan_writer(p, q, source, out, err);
     if (rc)
         return rc;

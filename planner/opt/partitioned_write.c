@@ -724,6 +724,7 @@ int plan_partitioned_write(struct planner *p, struct query *q, struct pnode *sou
                           .where = n_recheck ? expr_and(p->arena, recheck, n_recheck) : NULL,
                           .set_exprs = q->set_exprs,
                           .conflict = q->conflict,
+                          .returned = q->returned,
                           .in_with = q->in_with,
                           .shares = !is_fed_from_outside(p, q)};
     set_returned(p, own, &returned);

@@ -7,6 +7,8 @@
 #include <string.h>
 
 #include "base/config/optimization.h"
+#include "planner/bind/bind_returning.h"
+#include "planner/bind/bind_virtual.h"
 #include "planner/bind/write_view.h"
 #include "planner/opt/node/opt.h"
 #include "planner/rewrite/constant_propagation.h"
@@ -327,6 +329,47 @@ static int see_through(struct planner *p, struct query *q, const struct view_lev
         change_query(&c, q);
     }
     return c.rc;
+}
+
+static int expand_row(struct planner *p, struct query *q, struct rel *table, struct rel *row,
+                      struct err *err)
+{
+    struct view_level level = {.rel = row->number};
+    int rc = bind_virtual_values(p->b, table, row, &level.query, err);
+    return rc || !level.query ? rc : see_through(p, q, &level, err);
+}
+
+static int expand_from(struct planner *p, struct query *q, const struct join_node *j,
+                       struct err *err)
+{
+    if (!j)
+        return 0;
+    if (!j->is_leaf)
+        return expand_from(p, q, j->left, err) ? err->code : expand_from(p, q, j->right, err);
+    struct rel *rel = p->b->rels[j->rel];
+    if (!q->n_sets)
+        return expand_row(p, q, rel, rel, err);
+    bind_virtual_enclose(p->b, rel);
+    return bind_check_rels(p->b, err);
+}
+
+/* Replaces all columns that only stand for expressions. Virtual columns come last, because the
+ * others may stand for them. */
+static int expand_columns(struct planner *p, struct query *q, struct err *err)
+{
+    struct rel *target = q->command == PLAN_SELECT ? NULL : p->b->rels[q->target_rel];
+    if ((q->returned && see_through(p, q, q->returned->first_levels, err)) ||
+        see_through(p, q, q->levels, err) ||
+        (target && target->through && see_through(p, q, target->through->levels, err)) ||
+        (q->returned && see_through(p, q, q->returned->last_levels, err)))
+        return err->code;
+    struct rel *rows[] = {q->command == PLAN_INSERT ? target : NULL, bind_returning_before(q),
+                          q->conflict && q->conflict->set ? p->b->rels[q->conflict->excluded_rel]
+                                                          : NULL};
+    for (size_t i = 0; target && i < sizeof rows / sizeof(struct rel *); i++)
+        if (rows[i] && expand_row(p, q, target, rows[i], err))
+            return err->code;
+    return expand_from(p, q, q->from, err);
 }
 
 int settle_params(struct planner *p, struct query *q, struct err *err)
@@ -802,9 +845,7 @@ static int simplify_query(struct planner *p, struct query *q, struct err *err)
     q->rewritten = true;
     choose_ctes(p, q);
     share_subqueries(p, q);
-    int rc = see_through(p, q, q->levels, err);
-    if (rc == 0 && q->command != PLAN_SELECT && p->b->rels[q->target_rel]->through)
-        rc = see_through(p, q, p->b->rels[q->target_rel]->through->levels, err);
+    int rc = expand_columns(p, q, err);
     for (uint32_t i = 0; rc == 0 && i < q->n_ctes; i++)
         if (q->ctes[i]->materialize)
             rc = rewrite_query(p, q->ctes[i]->query, err);

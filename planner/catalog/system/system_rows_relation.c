@@ -251,7 +251,9 @@ static void add_attribute(struct system_rows *rows, const struct cat_object *obj
         system_row_char(rows, "attidentity", c->identity);
     else
         system_row_text(rows, "attidentity", zero);
-    system_row_text(rows, "attgenerated", c->generated_expr ? "s" : "");
+    /* The clients of version 15 would take the expression of a 'v' column for a default. */
+    bool is_virtual = c->is_virtual && rows->view->pg_version >= PG_18;
+    system_row_text(rows, "attgenerated", is_virtual ? "v" : c->generated_expr ? "s" : "");
     system_row_bool(rows, "attisdropped", c->dropped);
     system_row_bool(rows, "attislocal", !is_partition(obj) && !c->inherited);
     system_row_int(rows, "attinhcount",

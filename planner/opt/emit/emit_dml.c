@@ -4,6 +4,8 @@
 
 #include <stdlib.h>
 
+#include "planner/bind/bind_returning.h"
+#include "planner/bind/bind_virtual.h"
 #include "planner/bind/coerce_user.h"
 #include "planner/bind/write_view.h"
 #include "planner/catalog/deparse/inherit.h"
@@ -38,6 +40,8 @@ static int emit_stored(struct planner *p, const struct rel *rel, const struct pn
 {
     struct expr *e;
     int rc = bind_stored(p->b, rel->object, rel->number, bound, &e, err);
+    if (!rc)
+        rc = bind_virtual_expand(p->b, rel, &e, err);
     return rc ? rc : emit_program(p, row, NULL, &e, 1, filter, out, err);
 }
 
@@ -358,6 +362,23 @@ static int emit_condition(struct planner *p, const struct pnode *row, enum plan_
     return rc;
 }
 
+/* Appends a check to `items` for each virtual column that is NOT NULL. */
+static int emit_virtual_checks(struct planner *p, const struct rel *rel, const struct pnode *row,
+                               uint32_t *items, uint32_t *n, struct err *err)
+{
+    const struct cat_relation *r = rel->object->relation;
+    for (uint32_t i = 0; i < r->n_columns; i++) {
+        const struct cat_column *c = &r->columns[i];
+        if (!c->is_virtual || !c->not_null)
+            continue;
+        struct expr *test = bind_is_null(p->b, row->outs[row_position(r, c->attnum)], true);
+        if (bind_virtual_expand(p->b, rel, &test, err) ||
+            emit_condition(p, row, PLAN_CHECK_NOT_NULL, c->name, test, &items[(*n)++], err))
+            return err->code;
+    }
+    return 0;
+}
+
 static int emit_checks(struct planner *p, const struct rel *rel, const struct pnode *row,
                        struct plan_list *out, struct err *err)
 {
@@ -366,7 +387,9 @@ static int emit_checks(struct planner *p, const struct rel *rel, const struct pn
     uint32_t room = r->n_constraints + PARTITION_DEPTH_MAX, n = 0;
     for (const struct view_check *v = views; v; v = v->next)
         room++;
-    uint32_t *items = arena_array(p->arena, uint32_t, room);
+    uint32_t *items = arena_array(p->arena, uint32_t, room + r->n_columns);
+    if (emit_virtual_checks(p, rel, row, items, &n, err))
+        return err->code;
     for (uint32_t i = 0; i < r->n_constraints; i++) {
         if (r->constraints[i].kind != 'c')
             continue;
@@ -400,10 +423,12 @@ static int emit_generated(struct planner *p, const struct rel *rel, const struct
     for (uint32_t i = 0; i < width; i++) {
         const struct cat_column *c = live_column(r, i);
         struct plan_generated g = {.column = i};
-        struct expr *e;
-        if (!c->generated_expr)
+        /* A value that a trigger assigns to a virtual column is discarded. */
+        if (!c->generated_expr || (c->is_virtual && !dispatch_has_triggers(p, rel->object)))
             continue;
-        int rc = bind_stored_value(p->b, rel->object, rel->number, c->generated_expr, c, &e, err);
+        struct expr *e;
+        const char *value = c->is_virtual ? "NULL" : c->generated_expr;
+        int rc = bind_stored_value(p->b, rel->object, rel->number, value, c, &e, err);
         if (rc == 0)
             rc = emit_program(p, row, NULL, &e, 1, false, &g.program, err);
         if (rc)
@@ -446,17 +471,21 @@ static int emit_storages(struct planner *p, const struct rel *rel, const struct 
     uint32_t *names = arena_array(p->arena, uint32_t, total + 1),
              *cols = arena_array(p->arena, uint32_t, total + 1);
     uint32_t *not_null = arena_array(p->arena, uint32_t, total + 1);
+    uint32_t *virtuals = arena_array(p->arena, uint32_t, total + 1), n_virtuals = 0;
     for (uint32_t i = 0; i < total; i++) {
         const struct cat_column *c = live_column(r, i);
         struct plan_col col = emit_col(p, row->outs[i]);
         names[i] = plan_put_str(&p->pb, c ? c->name : "");
         cols[i] = plan_put(&p->pb, &col, sizeof col);
-        if (c && c->not_null)
+        if (c && c->is_virtual)
+            virtuals[n_virtuals++] = i;
+        else if (c && c->not_null)
             not_null[n_not_null++] = i;
     }
     t.column_names = plan_put_list(&p->pb, names, total);
     t.row_cols = plan_put_list(&p->pb, cols, total);
     t.not_null = plan_put_list(&p->pb, not_null, n_not_null);
+    t.virtuals = plan_put_list(&p->pb, virtuals, n_virtuals);
     *out = t;
     return r->schema && !rel->partitioned ? emit_indexes(p, rel, row, &out->indexes, err) : 0;
 }
@@ -547,6 +576,7 @@ static int emit_insert(struct planner *p, struct pnode *n, const plan_off *kids,
         const struct cat_relation *r = n->rel->object->relation;
         uint32_t *items = arena_array(p->arena, uint32_t, q->conflict->n_arbiters + 1);
         x.on_conflict = q->conflict->action;
+        x.returns_old = bind_returning_before(q) != NULL;
         for (uint32_t i = 0; i < q->conflict->n_arbiters; i++)
             items[i] = target_position(r, q->conflict->arbiters[i]);
         x.arbiters = plan_put_list(&p->pb, items, q->conflict->n_arbiters);

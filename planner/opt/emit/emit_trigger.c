@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "planner/bind/bind_routine.h"
+#include "planner/bind/bind_virtual.h"
 
 /* Returns whether the assignments `set` match the UPDATE OF column list of trigger `t`. A generated
  * column always counts as assigned, because it may depend on any other column. */
@@ -37,6 +38,8 @@ static int emit_when(struct planner *p, const struct cat_object *table, const ch
     struct rel *rows[2];
     struct expr *e;
     int rc = bind_stored_when(p->b, table, bound, rows, &e, err);
+    for (int i = 0; !rc && i < 2; i++)
+        rc = bind_virtual_expand(p->b, rows[i], &e, err);
     return rc ? rc
               : emit_program(p, row_node(p, rows[0]), row_node(p, rows[1]), &e, 1, false, out, err);
 }
