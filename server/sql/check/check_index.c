@@ -130,7 +130,7 @@ static int report_index(struct check *c, const struct cat_index *x,
     return 0;
 }
 
-static void report_nulls(struct check *c, const uint64_t *null_counts)
+static int report_nulls(struct check *c, const uint64_t *null_counts, struct err *err)
 {
     const struct cat_relation *r = c->table->relation;
     for (const struct cat_column *column = r->columns; column < r->columns + r->n_columns;
@@ -139,17 +139,20 @@ static void report_nulls(struct check *c, const uint64_t *null_counts)
         if (column->dropped || !column->not_null)
             continue;
         c->constraint_count++;
-        if (!count)
-            continue;
         const char *name = check_quote(c, column->name);
-        const char *what = arena_printf(c->d.arena, "null values in NOT NULL column %s: %llu", name,
-                                        (unsigned long long)count);
         /* Use num_nulls, because IS NULL is also true for a composite value whose fields are all
          * null. */
         const char *condition = arena_printf(c->d.arena, "pg_catalog.num_nulls(%s) = 1", name);
+        if (column->is_virtual && check_count_rows(c, condition, &count, err))
+            return err->code;
+        if (!count)
+            continue;
+        const char *what = arena_printf(c->d.arena, "null values in NOT NULL column %s: %llu", name,
+                                        (unsigned long long)count);
         check_add_finding(c, (struct finding){"not_null", column->name, what,
                                               check_as_owner(c, check_delete_rows(c, condition))});
     }
+    return 0;
 }
 
 /* ---- the scan ---- */
@@ -193,7 +196,7 @@ static int verify(struct check *c, const bool *wanted, bool is_first, struct err
             rc = report_index(c, &r->indexes[i], &found.indexes[i], err);
     if (!rc && is_first) {
         c->row_count += found.row_count;
-        report_nulls(c, found.null_counts);
+        rc = report_nulls(c, found.null_counts, err);
     }
     return rc;
 }

@@ -12,6 +12,8 @@
 #include "planner/catalog/relkind.h"
 #include "server/sql/ddl/common/ddl_access.h"
 #include "server/sql/ddl/common/ddl_deferral.h"
+#include "server/sql/ddl/common/ddl_virtual.h"
+#include "server/sql/ddl/ddl_expression.h"
 #include "server/sql/ddl/ddl_key_swap.h"
 #include "server/sql/ddl/ddl_relabel.h"
 #include "server/sql/ddl/index/ddl_index.h"
@@ -199,9 +201,9 @@ static int set_one_value(struct ddl *d, struct cat_object *table, struct cat_col
 static int put_new_column(struct ddl *d, const struct cat_object *old, struct cat_object *table,
                           struct cat_column *c, struct err *err)
 {
-    bool rows = true;
+    bool rows = !c->is_virtual;
     const char *sql = NULL;
-    int rc = ddl_defers_storage(d, old) ? 0 : has_rows(d, old, &rows, err);
+    int rc = !rows || ddl_defers_storage(d, old) ? 0 : has_rows(d, old, &rows, err);
     if (!rc && rows)
         rc = find_row_value(d, c, &sql, err);
     if (!rc && sql) {
@@ -245,7 +247,10 @@ static int add_column(struct ddl *d, const struct cat_object *old,
     }
     uint32_t oid = old->oid;
     bool is_all_null = !default_of(d, c) && !c->identity && !c->generated_expr;
+    int32_t virtual_attnum = c->is_virtual ? c->attnum : 0;
     rc = put_new_column(d, old, copy, c, err);
+    if (!rc && virtual_attnum)
+        rc = ddl_expression_validate(d, oid, virtual_attnum, err);
     for (uint32_t i = 0; i < ast_count(later) && !rc; i++)
         if (ast_to(constraint, later->items[i])->kind != AST_CONSTR_GENERATED)
             rc = add_constraint_now(d, oid, ast_to(constraint, later->items[i]), is_all_null, err);
@@ -326,35 +331,6 @@ static int set_default(struct ddl *d, const struct cat_object *old,
         }
         mine->has_default = !ddl_is_null(tree);
         mine->default_expr = mine->has_default ? arena_strdup(copy->arena, bound) : NULL;
-    }
-    return ddl_put(d, old, copy, err);
-}
-
-/* The values stay. */
-static int drop_expression(struct ddl *d, const struct cat_object *old,
-                           const struct ast_alter_table_cmd *cmd, struct err *err)
-{
-    const struct cat_column *c;
-    int rc = ddl_find_column(d, old, cmd->name, &c, err);
-    if (rc)
-        return rc;
-    if (!c->generated_expr && cmd->missing_ok) {
-        session_notice(
-            d->s, "NOTICE", ERR_OK,
-            "column \"%s\" of relation \"%s\" is not a stored generated column, skipping", c->name,
-            old->name);
-        return 0;
-    }
-    if (!c->generated_expr)
-        return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
-                       "column \"%s\" of relation \"%s\" is not a stored generated column", c->name,
-                       old->name);
-    struct cat_object *copy = cat_object_copy(old);
-    column_of(copy, c)->generated_expr = NULL;
-    rc = ddl_oblige_writers(d, old, copy, err); /* or they would write over values given since */
-    if (rc) {
-        cat_object_unref(copy);
-        return rc;
     }
     return ddl_put(d, old, copy, err);
 }
@@ -501,7 +477,7 @@ static int add_constraint_now(struct ddl *d, uint32_t oid, const struct ast_cons
     if (rc || merged)
         return rc;
     struct cat_object *copy = cat_object_copy(old);
-    rc = ddl_add_constraint(d, copy, c, err);
+    rc = ddl_add_constraint(d, copy, c, err) ? err->code : ddl_virtual_check(d, copy, err);
     const struct cat_constraint *con =
         rc ? NULL : &copy->relation->constraints[copy->relation->n_constraints - 1];
     for (uint32_t i = 0; !rc && con->kind == 'p' && con->deferrable && i < con->n_columns; i++)
@@ -770,6 +746,7 @@ static int drop_column(struct ddl *d, const struct cat_object *old,
     mine->dropped = true;
     mine->not_null = mine->has_default = false;
     mine->default_expr = mine->generated_expr = NULL;
+    mine->is_virtual = false;
     mine->name = arena_printf(copy->arena, "........pg.dropped.%d........", attnum);
     if (!rc)
         rc = ddl_alter_storage(d, old, copy, err);
@@ -873,7 +850,8 @@ static int change_table(struct ddl *d, const struct cat_object *old,
     case AST_AT_DROP_DEFAULT:
         return set_default(d, old, cmd, err);
     case AST_AT_DROP_EXPRESSION:
-        return drop_expression(d, old, cmd, err);
+    case AST_AT_SET_EXPRESSION:
+        return ddl_expression_alter(d, old, cmd, err);
     case AST_AT_ADD_IDENTITY:
     case AST_AT_DROP_IDENTITY:
         return set_identity(d, old, cmd, err);

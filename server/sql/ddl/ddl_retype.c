@@ -4,6 +4,8 @@
  * the new columns and a passing name; then the table takes over the twin's storages and the twin's
  * name is forgotten. All of it is this transaction's alone until it commits.
  */
+#include "server/sql/ddl/ddl_retype.h"
+
 #include <stdio.h>
 #include <string.h>
 
@@ -329,9 +331,8 @@ static bool points_at(const struct cat_object *child, uint32_t oid, int32_t attn
     return false;
 }
 
-/* The column's foreign keys are checked anew: nobody changes their other ends meanwhile. */
-static int lock_other_ends(struct ddl *d, const struct cat_object *table, int32_t attnum,
-                           struct err *err)
+int ddl_lock_other_ends(struct ddl *d, const struct cat_object *table, int32_t attnum,
+                        struct err *err)
 {
     const struct cat_relation *r = table->relation;
     int rc = 0;
@@ -382,6 +383,9 @@ static int retype_column(struct ddl *d, const struct cat_object *old,
     if (!rc && value_of(t->values, t->n, c->attnum))
         rc = err_set(err, ERR_FEATURE_NOT_SUPPORTED, "cannot alter type of column \"%s\" twice",
                      c->name);
+    if (!rc && cmd->expr && c->generated_expr && (c->is_virtual || d->view->pg_version >= PG_18))
+        rc = err_set(err, ERR_INVALID_COLUMN_DEFINITION,
+                     "cannot specify USING when altering type of generated column");
     if (!rc)
         rc = bind_declared_type(&d->po, def->type, d->arena, &declared, &typmod, err);
     catalog_type_declare(d->view, declared, typmod, &to);
@@ -408,7 +412,7 @@ static int retype_column(struct ddl *d, const struct cat_object *old,
                         old->relation->columns[i].name);
     }
     if (!rc)
-        rc = lock_other_ends(d, old, c->attnum, err);
+        rc = ddl_lock_other_ends(d, old, c->attnum, err);
     bool keeps_rows = false;
     to.collation = collation;
     if (!rc)

@@ -35,6 +35,7 @@ bool ddl_rewrite_handles(const struct ast_node *node)
         const struct ast_alter_table_cmd *cmd = ast_to(alter_table_cmd, stmt->cmds->items[i]);
         if (cmd->kind == AST_AT_ALTER_TYPE || cmd->kind == AST_AT_ADD_COLUMN ||
             cmd->kind == AST_AT_DROP_COLUMN || cmd->kind == AST_AT_DROP_CONSTRAINT ||
+            cmd->kind == AST_AT_SET_EXPRESSION ||
             (cmd->kind == AST_AT_ADD_CONSTRAINT && changes_layout(ast_to(constraint, cmd->def))))
             return true;
     }

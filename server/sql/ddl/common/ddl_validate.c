@@ -6,6 +6,7 @@
 #include "server/sql/ddl/common/ddl_class.h"
 #include "server/sql/ddl/common/ddl_collation_use.h"
 #include "server/sql/ddl/common/ddl_version_check.h"
+#include "server/sql/ddl/common/ddl_virtual.h"
 #include "storage/kv_cluster_version.h"
 
 /* Returns the first cluster version that can store objects of the same kind as `obj`. */
@@ -164,6 +165,8 @@ int ddl_admit(struct ddl *d, const struct cat_object *old, const struct cat_obje
         rc = ddl_version_check(d, new, err);
     if (!rc)
         rc = ddl_check_collations(d, new, err);
+    if (!rc)
+        rc = ddl_virtual_check(d, new, err);
     if (!rc)
         rc = check_row_type(d, old, new, err);
     if (!rc && old)

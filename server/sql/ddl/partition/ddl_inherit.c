@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "planner/catalog/catalog_temp.h"
+#include "server/sql/ddl/common/ddl_virtual.h"
 #include "storage/kv_cluster_version.h"
 #include "types/stored/stored_text.h"
 
@@ -39,7 +40,14 @@ int ddl_inherit_check_type(const struct cat_column *above, const struct cat_obje
         return err_set(err, ERR_COLLATION_MISMATCH,
                        "child table \"%s\" has different collation for column \"%s\"", table->name,
                        above->name);
-    return 0;
+    if (own->is_virtual && !above->generated_expr)
+        return err_set(err, ERR_DATATYPE_MISMATCH,
+                       "column \"%s\" in child table must not be a generated column", above->name);
+    if (above->is_virtual && !own->generated_expr)
+        return err_set(err, ERR_DATATYPE_MISMATCH,
+                       "column \"%s\" in child table must be a generated column", above->name);
+    return ddl_virtual_check_kinds(above->name, above->is_virtual, own->is_virtual,
+                                   ERR_DATATYPE_MISMATCH, err);
 }
 
 int ddl_inherit_check_column(const struct cat_column *above, const struct cat_object *table,
@@ -75,8 +83,8 @@ static int check_check(const struct cat_object *parent, const struct cat_constra
     return 0;
 }
 
-static int check_shape(const struct cat_object *parent, const struct cat_object *table, bool is_new,
-                       struct err *err)
+static int check_shape(const struct catalog_view *view, const struct cat_object *parent,
+                       const struct cat_object *table, bool is_new, struct err *err)
 {
     const struct cat_relation *r = parent->relation;
     for (uint32_t i = 0; i < r->n_columns; i++) {
@@ -85,12 +93,10 @@ static int check_shape(const struct cat_object *parent, const struct cat_object 
             continue;
         if (ddl_inherit_check_column(c, table, err))
             return err->code;
-        if (c->generated_expr &&
-            !partition_texts_are_alike(parent, c->generated_expr, table,
-                                       cat_column_named(table->relation, c->name)->generated_expr))
+        const struct cat_column *own = cat_column_named(table->relation, c->name);
+        if (view->pg_version >= PG_18 && own->generated_expr && !c->generated_expr)
             return err_set(err, ERR_DATATYPE_MISMATCH,
-                           "column \"%s\" in child table has a conflicting generation expression",
-                           c->name);
+                           "column \"%s\" in child table must not be a generated column", c->name);
     }
     for (uint32_t i = 0; i < r->n_constraints; i++)
         if (inherit_passes(&r->constraints[i]) &&
@@ -217,7 +223,7 @@ static int mark_orphans_local(struct ddl *d, const struct cat_object *table, str
 int ddl_inherit_link(struct ddl *d, uint32_t parent_oid, uint32_t oid, bool is_new, struct err *err)
 {
     const struct cat_object *parent = now(d, parent_oid), *table = now(d, oid);
-    if (check_place(d, parent, table, err) || check_shape(parent, table, is_new, err) ||
+    if (check_place(d, parent, table, err) || check_shape(d->view, parent, table, is_new, err) ||
         kv_level_known(d->task, d->s->node->kv, KV_LEVEL_GRANTS, "inherit from a table", err))
         return err->code;
     struct cat_object *copy = cat_object_copy(table);

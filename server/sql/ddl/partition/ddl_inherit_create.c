@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "parser/ast_print.h"
+#include "server/sql/ddl/common/ddl_virtual.h"
 #include "server/sql/ddl/partition/ddl_inherit.h"
 
 struct merging {
@@ -95,6 +96,10 @@ static int merge_inherited(struct merging *m, struct ast_column_def *def,
     if (!find_clause(def, AST_CONSTR_GENERATED) != !find_clause(more, AST_CONSTR_GENERATED))
         return err_set(err, ERR_DATATYPE_MISMATCH,
                        "inherited column \"%s\" has a generation conflict", def->name);
+    if (find_clause(def, AST_CONSTR_GENERATED)) {
+        had = find_clause(def, AST_CONSTR_GENERATED);
+        other = find_clause(more, AST_CONSTR_GENERATED);
+    }
     /* As in released versions, DEFAULT NULL yields to the default of another parent. */
     const char *first = had ? ast_print(arena, had->expr) : "NULL";
     const char *second = other ? ast_print(arena, other->expr) : "NULL";
@@ -145,18 +150,14 @@ static int merge_own(struct merging *m, struct ast_column_def *def,
 {
     struct ast_column_def above = *def;
     struct ast_constraint *generated = find_clause(&above, AST_CONSTR_GENERATED);
-    const char *said = find_clause(own, AST_CONSTR_GENERATED)  ? "a generation expression"
-                       : find_clause(own, AST_CONSTR_DEFAULT)  ? "default"
-                       : find_clause(own, AST_CONSTR_IDENTITY) ? "identity"
-                                                               : NULL;
+    bool said = find_clause(own, AST_CONSTR_GENERATED) || find_clause(own, AST_CONSTR_DEFAULT) ||
+                find_clause(own, AST_CONSTR_IDENTITY);
     session_notice(m->d->s, "NOTICE", ERR_OK, "merging column \"%s\" with inherited definition",
                    def->name);
     if (check_types(m->d, def, own, err))
         return err->code;
-    if (generated && said)
-        return err_set(err, ERR_INVALID_COLUMN_DEFINITION,
-                       "column \"%s\" inherits from generated column but specifies %s", def->name,
-                       said);
+    if ((generated || m->d->view->pg_version >= PG_18) && ddl_virtual_check_override(def, own, err))
+        return err->code;
     *def = *own;
     def->constraints = NULL;
     for (uint32_t i = 0; i < ast_count(own->constraints); i++)
@@ -189,12 +190,14 @@ static int add_own(struct merging *m, const struct ast_list *own, struct err *er
     }
     for (uint32_t i = 0; i < ast_count(m->conflicting); i++) {
         const struct ast_column_def *def = find_column(own, ast_string_at(m->conflicting, i));
-        if (def && find_clause(def, AST_CONSTR_DEFAULT))
+        const char *name = ast_string_at(m->conflicting, i);
+        bool is_generated = find_clause(find_column(m->columns, name), AST_CONSTR_GENERATED);
+        if (def && find_clause(def, is_generated ? AST_CONSTR_GENERATED : AST_CONSTR_DEFAULT))
             continue;
-        err_set(err, ERR_INVALID_COLUMN_DEFINITION,
-                "column \"%s\" inherits conflicting default values",
-                ast_string_at(m->conflicting, i));
-        return err_hint(err, "To resolve the conflict, specify a default explicitly.");
+        err_set(err, ERR_INVALID_COLUMN_DEFINITION, "column \"%s\" inherits conflicting %s", name,
+                is_generated ? "generation expressions" : "default values");
+        return err_hint(err, "To resolve the conflict, specify a %s explicitly.",
+                        is_generated ? "generation expression" : "default");
     }
     return 0;
 }

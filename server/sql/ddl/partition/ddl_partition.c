@@ -6,6 +6,7 @@
 
 #include "planner/catalog/catalog_temp.h"
 #include "server/sql/ddl/common/ddl_access.h"
+#include "server/sql/ddl/common/ddl_virtual.h"
 #include "server/sql/ddl/partition/ddl_inherit.h"
 #include "server/sql/ddl/partition/ddl_typed.h"
 #include "server/sql/ddl/rows/ddl_distribution.h"
@@ -27,25 +28,34 @@ static int add_options(struct ddl *d, struct ast_list *columns,
 {
     struct ast_column_def *def = NULL;
     struct ast_list *kept = NULL;
-    bool has_default = false;
+    bool has_default = false, has_expression = false, inherits_expression = false;
     for (uint32_t i = 0; i < ast_count(columns) && ast_is(column_def, columns->items[i]); i++)
         if (strcmp(ast_to(column_def, columns->items[i])->name, options->name) == 0)
             def = ast_to(column_def, columns->items[i]);
     if (!def)
         return err_set(err, ERR_UNDEFINED_COLUMN, "column \"%s\" does not exist", options->name);
+    for (uint32_t i = 0; i < ast_count(def->constraints); i++)
+        inherits_expression |=
+            ast_to(constraint, def->constraints->items[i])->kind == AST_CONSTR_GENERATED;
     for (uint32_t i = 0; i < ast_count(options->constraints); i++) {
         kept = ast_list_add(d->arena, kept, options->constraints->items[i]);
         enum ast_constraint_kind kind = ast_to(constraint, kept->items[i])->kind;
         has_default |= kind == AST_CONSTR_DEFAULT;
-        if (kind == AST_CONSTR_GENERATED || kind == AST_CONSTR_IDENTITY)
+        has_expression |= kind == AST_CONSTR_GENERATED;
+        if ((has_expression && !inherits_expression) || kind == AST_CONSTR_IDENTITY)
             return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                            "%s columns are not supported on partitions and typed tables",
                            kind == AST_CONSTR_IDENTITY ? "identity" : "generated");
     }
-    for (uint32_t i = 0; i < ast_count(def->constraints); i++)
-        if (!has_default ||
-            ast_to(constraint, def->constraints->items[i])->kind != AST_CONSTR_DEFAULT)
+    if ((has_expression || d->view->pg_version >= PG_18) &&
+        ddl_virtual_check_override(def, options, err))
+        return err->code;
+    for (uint32_t i = 0; i < ast_count(def->constraints); i++) {
+        enum ast_constraint_kind kind = ast_to(constraint, def->constraints->items[i])->kind;
+        if (!(has_default && kind == AST_CONSTR_DEFAULT) &&
+            !(has_expression && kind == AST_CONSTR_GENERATED))
             kept = ast_list_add(d->arena, kept, def->constraints->items[i]);
+    }
     def->constraints = kept;
     return 0;
 }

@@ -289,6 +289,7 @@ static bool is_about_column(const struct ast_alter_table_cmd *cmd)
     case AST_AT_SET_NOT_NULL:
     case AST_AT_DROP_NOT_NULL:
     case AST_AT_DROP_EXPRESSION:
+    case AST_AT_SET_EXPRESSION:
         return true;
     default:
         return false;

@@ -82,7 +82,7 @@ static int put_column_violations(struct ddl *d, uint32_t table_oid, const struct
         type_format(c->domain_oid, -1, out);
         buf_printf(out, " IS NULL AND %s IS NOT NULL)", name);
     }
-    if (!c->generated_expr)
+    if (!c->generated_expr || c->is_virtual)
         return 0;
     buf_printf(out, " OR %s::pg_catalog.text IS DISTINCT FROM (", name);
     int rc = system_def_expr(d->view, c->generated_expr, table_oid, out, err);

@@ -63,7 +63,8 @@ static int check_required(struct selection *s, const struct cat_object *table, s
     struct cat_object *copy = cat_object_copy(table);
     struct cat_relation *r = copy->relation;
     for (uint32_t i = 0; i < r->n_columns; i++) {
-        r->columns[i].default_expr = r->columns[i].generated_expr = NULL;
+        if (!r->columns[i].is_virtual)
+            r->columns[i].default_expr = r->columns[i].generated_expr = NULL;
         r->columns[i].domain_oid = 0;
     }
     r->n_constraints = r->n_depends = r->n_parents = r->of_type = 0;
@@ -83,7 +84,8 @@ static void trim_column(struct selection *s, const struct cat_object *table, str
     const char *noun = c->identity         ? "the identity of column"
                        : c->generated_expr ? "the generation expression of column"
                                            : "the default of column";
-    if ((text || c->identity) &&
+    /* A virtual column has no values without its expression. */
+    if ((text || c->identity) && !c->is_virtual &&
         leaves_out(s, table, noun, c->name, restore_uses_bind_text(p, text))) {
         c->default_expr = c->generated_expr = NULL;
         c->has_default = false;

@@ -19,6 +19,8 @@ static enum pass pass_of(const struct ast_alter_table_cmd *cmd)
         return PASS_TYPE;
     case AST_AT_ADD_COLUMN:
         return PASS_ADD;
+    case AST_AT_SET_EXPRESSION:
+        return PASS_EXPRESSION;
     case AST_AT_SET_NOT_NULL:
         return PASS_ATTRIBUTE;
     case AST_AT_ADD_CONSTRAINT: {

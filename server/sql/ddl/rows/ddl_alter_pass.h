@@ -10,6 +10,7 @@ enum pass {
     PASS_TYPE,
     PASS_DROP_READ, /* Drops of columns that the USING clause of a type change reads. */
     PASS_ADD,
+    PASS_EXPRESSION,
     PASS_ATTRIBUTE,
     PASS_KEY,
     PASS_CONSTRAINT,

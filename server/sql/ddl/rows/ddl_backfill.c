@@ -17,6 +17,7 @@
 #include "planner/catalog/index_kind.h"
 #include "planner/catalog/physical.h"
 #include "server/sql/ddl/common/ddl_deferral.h"
+#include "server/sql/ddl/common/ddl_virtual.h"
 #include "server/sql/ddl/rows/ddl_reshard.h"
 #include "server/sql/monitor/progress.h"
 #include "server/sql/session/row_id.h"
@@ -442,6 +443,8 @@ int ddl_add_entries(struct ddl *d, const struct cat_object *table, const struct 
 
 int ddl_rekey(struct ddl *d, const struct cat_object *old, struct cat_object *new, struct err *err)
 {
+    if (ddl_virtual_check(d, new, err))
+        return err->code;
     if (ddl_defer_rewrite(d, old, NULL, 0))
         return 0;
     int rc = ddl_create_storages(d, new, true, err);

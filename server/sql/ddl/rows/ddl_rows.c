@@ -6,6 +6,7 @@
 #include "server/sql/ddl/common/ddl_collation_use.h"
 #include "server/sql/ddl/common/ddl_deferral.h"
 #include "server/sql/ddl/common/ddl_int.h"
+#include "server/sql/ddl/common/ddl_virtual.h"
 #include "server/sql/ddl/rows/ddl_reshard.h"
 #include "server/sql/ddl/rows/index_hash.h"
 #include "server/sql/session/session_role.h"
@@ -185,6 +186,8 @@ int ddl_alter_storage(struct ddl *d, const struct cat_object *old, struct cat_ob
 int ddl_build_index(struct ddl *d, const struct cat_object *old, struct cat_object *new,
                     struct cat_index *index, struct err *err)
 {
+    if (ddl_virtual_check(d, new, err))
+        return err->code;
     if (ddl_defer_scan(d, old))
         return 0;
     /* REINDEX CONCURRENTLY blocks writers at this point, so it keeps the hash without a scan. */

@@ -7,6 +7,7 @@
 #include "planner/canonical/canonical.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/deparse/bound_sql.h"
+#include "planner/catalog/index_kind.h"
 #include "storage/kv_cluster_version.h"
 #include "types/stored/stored_name.h"
 
@@ -31,6 +32,10 @@ static int bind_expression(struct ddl *d, const struct cat_object *table, struct
         return err->code;
     if (ast_walk(node, d->arena, find_system_column, NULL))
         return session_unsupported(err, "statistics creation on system columns");
+    const struct cat_relation *r = table->relation;
+    for (uint32_t i = 0; i < r->n_columns; i++)
+        if (r->columns[i].is_virtual && bound_uses(*bound, r->columns[i].attnum))
+            return session_unsupported(err, "statistics creation on virtual generated columns");
     if (is_alone || catalog_type_is_ordered(d->view, tree->type))
         return 0;
     return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
@@ -70,6 +75,8 @@ static int add_column(const struct cat_object *table, const char *name, struct c
     const struct cat_column *c = cat_column_named(table->relation, name);
     if (!c)
         return err_set(err, ERR_UNDEFINED_COLUMN, "column \"%s\" does not exist", name);
+    if (c->is_virtual)
+        return session_unsupported(err, "statistics creation on virtual generated columns");
     if (!type_info(c->type_oid) || !(type_info(c->type_oid)->flags & TYPE_ORDERED))
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                        "column \"%s\" cannot be used in statistics because its type has no default "

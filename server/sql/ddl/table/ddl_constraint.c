@@ -378,6 +378,7 @@ static int add_generated(struct ddl *d, struct cat_object *table, const struct a
     if (rc)
         return rc;
     column->generated_expr = arena_strdup(table->arena, bound);
+    column->is_virtual = c->is_virtual;
     return check_generated(table->relation, err);
 }
 
@@ -713,7 +714,8 @@ int ddl_validate_not_null(struct ddl *d, const struct cat_object *table, const s
     if (ddl_defer_scan(d, table))
         return 0;
     const char *name = ast_print_name(d->arena, c->name);
-    if (ddl_proof_holds(d, table, arena_printf(d->arena, "%s IS NOT NULL", name)))
+    /* The constraints of a virtual column prove nothing about its new expression. */
+    if (!c->is_virtual && ddl_proof_holds(d, table, arena_printf(d->arena, "%s IS NOT NULL", name)))
         return 0;
     struct buf sql = {0};
     buf_put_text(&sql, "SELECT 1 FROM ONLY ");

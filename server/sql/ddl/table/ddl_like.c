@@ -76,7 +76,7 @@ static int put_column(struct ddl *d, const struct cat_object *from, const struct
     if (!rc && c->generated_expr && includes(like, "generated")) {
         buf_put_text(out, " GENERATED ALWAYS AS (");
         rc = system_def_expr(d->view, c->generated_expr, from->oid, out, err);
-        buf_put_text(out, ") STORED");
+        buf_put_text(out, c->is_virtual ? ") VIRTUAL" : ") STORED");
     }
     if (c->identity && includes(like, "identity"))
         put_identity(d, c, out);

@@ -1,0 +1,11 @@
+/* ddl_retype.h: what ALTER COLUMN ... TYPE shares with other changes of a column's values. */
+#ifndef CAIRN_SERVER_SQL_DDL_DDL_RETYPE_H
+#define CAIRN_SERVER_SQL_DDL_DDL_RETYPE_H
+
+#include "server/sql/ddl/common/ddl_int.h"
+
+/* Locks the tables at the other ends of the column's foreign keys, which will be checked again. */
+MUST_CHECK int ddl_lock_other_ends(struct ddl *d, const struct cat_object *table, int32_t attnum,
+                                   struct err *err);
+
+#endif
