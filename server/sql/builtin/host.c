@@ -14,6 +14,7 @@
 #include "server/sql/builtin/host_int.h"
 #include "server/sql/builtin/host_size.h"
 #include "server/sql/builtin/host_stat.h"
+#include "server/sql/builtin/newer_keywords.h"
 #include "server/sql/job/job_sql.h"
 #include "server/sql/notify/notify.h"
 #include "server/sql/sequence/sequence.h"
@@ -364,6 +365,8 @@ static int host_call(struct expr_host *host, enum host_func func, const struct d
     int rc = host_routine_call(&a, func, &handled, err);
     if (!rc && !handled)
         rc = host_catalog_call(&a, func, &handled, err);
+    if (!rc && handled)
+        newer_keywords_quote(&a, func);
     a.view = h->view;
     return rc || handled ? rc : session_call(&a, func, err);
 }
