@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "planner/bind/bind_access.h"
+#include "planner/bind/variable.h"
 #include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/deparse/inherit.h"
 #include "planner/catalog/system_layout.h"
@@ -34,8 +35,10 @@ static const struct cat_object *find_relation(struct binder *b, const struct ast
         built_in ? built_in : catalog_view_relation(b->view, rv->schema, rv->name);
     if (b->is_in_system_view && obj && obj->namespace_oid == OID_PG_CATALOG)
         return system_layout_in(PG_18, obj);
-    /* Stored text has markers for layouts, so a name means the columns of version 15. */
-    return b->view_depth ? obj : system_layout_in(b->view->pg_version, obj);
+    /* Stored text has markers for layouts, so a name means the columns of version 15. The same
+     * holds for a standard body that an earlier release kept as written. */
+    bool is_stored = b->view_depth || (b->opt->variables && b->opt->variables->is_of_standard_body);
+    return is_stored ? obj : system_layout_in(b->view->pg_version, obj);
 }
 
 void bind_table_columns(struct binder *b, struct rel *rel, const struct cat_object *obj, bool only)

@@ -170,6 +170,7 @@ static int find_variables(struct frame *f, const struct pl_sql *sql, struct site
     variables->items = arena_array(&pr->arena, struct planner_variable, most);
     uint8_t conflict = f->routine->pl.conflict ? f->routine->pl.conflict : f->extra.conflict;
     variables->is_of_older_routine = frame_is_older(f);
+    variables->is_of_standard_body = f->routine->object && f->routine->object->function->sql_body;
     if (body_casts(f))
         variables->stored_casts = arena_strdup(&pr->arena, body_casts(f));
     variables->prefer_variable = conflict == PL_CONFLICT_VARIABLE;
