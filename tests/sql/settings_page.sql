@@ -1,7 +1,7 @@
 -- Prints docs/reference/settings.md from pg_settings. tests/cluster/test_manual.sh compares the two.
 \echo '# Settings'
 \echo
-\echo 'Cairn knows all settings of PostgreSQL 15 and has a few of its own. You can set them with `SET`, `set_config`, the `options` of a'
+\echo 'Cairn knows all settings of PostgreSQL 15 and 18, and has a few of its own. You can set them with `SET`, `set_config`, the `options` of a'
 \echo 'connection, or the file given with `cairnd --settings`. This page is generated from `pg_settings`.'
 \echo
 \echo '[ALTER SYSTEM](../operate/cluster-settings.md) changes a setting on all nodes. These settings exist only there: [`privileges`](../security/privileges.md#reporting-and-enforcing),'
