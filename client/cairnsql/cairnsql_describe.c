@@ -177,14 +177,16 @@ static bool list_databases(struct cairnsql *shell, const char *pattern)
 {
     struct buf sql;
     buf_init(&sql);
-    buf_put_text(
+    buf_printf(
         &sql,
         "SELECT d.datname AS \"Name\", pg_catalog.pg_get_userbyid(d.datdba) AS \"Owner\", "
         "pg_catalog.pg_encoding_to_char(d.encoding) AS \"Encoding\", d.datcollate AS \"Collate\", "
-        "d.datctype AS \"Ctype\", d.daticulocale AS \"ICU Locale\", CASE d.datlocprovider WHEN 'c' "
-        "THEN 'libc' WHEN 'i' THEN 'icu' END AS \"Locale Provider\", "
+        "d.datctype AS \"Ctype\", %s, CASE d.datlocprovider WHEN 'c' "
+        "THEN 'libc' WHEN 'i' THEN 'icu' WHEN 'b' THEN 'builtin' END AS \"Locale Provider\", "
         "pg_catalog.array_to_string(d.datacl, E'\\n') AS \"Access privileges\" "
-        "FROM pg_catalog.pg_database d WHERE true");
+        "FROM pg_catalog.pg_database d WHERE true",
+        PQserverVersion(shell->conn) >= 170000 ? "d.datlocale AS \"Locale\""
+                                               : "d.daticulocale AS \"ICU Locale\"");
     cairnsql_put_pattern(&sql, pattern, NULL, "d.datname", NULL);
     buf_put_text(&sql, " ORDER BY 1");
     return cairnsql_show_list(shell, &sql, "List of databases");

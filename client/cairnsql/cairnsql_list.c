@@ -72,7 +72,7 @@ static const struct list lists[] = {
      "  AND c.oid <> base.typcollation) AS \"Collation\","
      " CASE WHEN t.typnotnull THEN 'not null' END AS \"Nullable\", t.typdefault AS \"Default\","
      " (SELECT pg_catalog.string_agg(pg_catalog.pg_get_constraintdef(c.oid, true), ' ')"
-     "  FROM pg_catalog.pg_constraint c WHERE contypid = t.oid) AS \"Check\"",
+     "  FROM pg_catalog.pg_constraint c WHERE contypid = t.oid AND contype = 'c') AS \"Check\"",
      ", " PRIVILEGES("t.typacl") ", " TYPE_DESCRIPTION,
      .source = TYPES ", pg_catalog.pg_type base WHERE base.oid = t.typbasetype",
      .name = "t.typname", .visible = "pg_catalog.pg_type_is_visible(t.oid)", .usual = USER_SCHEMA},

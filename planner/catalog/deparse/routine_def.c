@@ -144,6 +144,20 @@ void routine_def_result(const struct catalog_view *view, const struct cat_functi
         put_type(view, function->result, out);
 }
 
+/* Indents each line of a statement by one space, except within strings and quoted names. */
+static void put_indented(const char *statement, struct buf *out)
+{
+    char quote = 0;
+    buf_put_u8(out, ' ');
+    for (const char *at = statement; *at; at++) {
+        if (quote ? *at == quote : *at == '\'' || *at == '"')
+            quote = (char)(quote ? 0 : *at);
+        buf_put(out, at, 1);
+        buf_put(out, " ", *at == '\n' && !quote);
+    }
+    buf_put_text(out, ";\n");
+}
+
 static int put_stored_body(const struct catalog_view *view, const struct cat_object *routine,
                            struct arena *arena, struct buf *out, struct err *err)
 {
@@ -164,7 +178,11 @@ static int put_stored_body(const struct catalog_view *view, const struct cat_obj
         if (is_return)
             tree.root = ast_to(res_target, ast_to(select_stmt, tree.root)->targets->items[0])->val;
         text = bound_print(arena, tree, false);
-        buf_printf(out, is_return ? "%s" : " %s;\n", text + strspn(text, " \n"));
+        text += strspn(text, " \n");
+        if (is_return)
+            buf_put_text(out, text);
+        else
+            put_indented(text, out);
     }
     buf_put_text(out, is_return ? "" : "END");
     return 0;

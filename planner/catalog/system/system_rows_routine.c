@@ -56,6 +56,8 @@ static void add_params(struct system_rows *rows, const struct cat_function *f)
     system_row_text(rows, "proargdefaults", defaults);
 }
 
+enum { AGGREGATE_LANGUAGE = 12 }; /* The language "internal". */
+
 void add_stored_procs(struct system_rows *rows)
 {
     const struct cat_object *obj;
@@ -69,7 +71,7 @@ void add_stored_procs(struct system_rows *rows)
         system_row_int(rows, "pronamespace", obj->namespace_oid);
         system_row_int(rows, "proowner", obj->owner);
         system_row_acl(rows, "proacl", ACL_OF_FUNCTION, obj->oid, 0);
-        system_row_int(rows, "prolang", f->language);
+        system_row_int(rows, "prolang", f->kind == 'a' ? AGGREGATE_LANGUAGE : f->language);
         system_row_float(rows, "procost", f->cost);
         system_row_float(rows, "prorows", f->rows);
         system_row_char(rows, "prokind", f->kind);
@@ -81,7 +83,10 @@ void add_stored_procs(struct system_rows *rows)
         system_row_char(rows, "proparallel", f->parallel);
         system_row_int(rows, "prorettype", f->result);
         add_params(rows, f);
-        system_row_text(rows, "prosrc", f->sql_body ? "" : f->source);
+        system_row_text(rows, "prosrc",
+                        f->kind == 'a' ? "aggregate_dummy"
+                        : f->sql_body  ? ""
+                                       : f->source);
         system_row_text(rows, "prosqlbody", f->sql_body ? f->source : NULL);
         if (f->n_settings)
             system_row_texts(rows, "proconfig", f->settings, f->n_settings);

@@ -61,6 +61,8 @@ int ddl_change_owner_unchecked(struct ddl *d, const struct cat_object *obj, uint
             part->relation
                 ? part->relation->sequence && part->relation->sequence->owner_table == oid
                 : part->parent_oid == oid && part->owner && part->class_oid != CLASS_DEFAULT_ACL;
+        /* In PostgreSQL, statistics keep their owner. Released versions transferred them. */
+        is_linked &= part->class_oid != CLASS_COLUMN_GROUP || d->view->pg_version < PG_18;
         if (is_linked && part->owner != owner)
             rc = put_owner(d, part, owner, err);
     }

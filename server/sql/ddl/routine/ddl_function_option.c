@@ -52,6 +52,8 @@ static int read_setting(struct ddl *d, const struct ast_variable_set_stmt *set,
                                    session_zones(s), &tried, err);
     if (!rc) {
         (void)session_settings_show(s->settings, name, &ignored, &name);
+        if (setting_find(name) == SETTING_ID_postgresql_version)
+            name = PG_VERSION_STORED_SETTING;
         put_setting(routine, name, sets ? buf_text(&value) : NULL);
     }
     session_settings_unref(tried);
