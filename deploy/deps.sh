@@ -113,17 +113,25 @@ END
 # ---- with micromamba ----
 
 # The tests that need these programs report their absence, so it is not an error here.
-install_with_micromamba() {
-    prefix=${HERE%/*}/build/conda missing=
-    for entry in $conda_entries; do
-        (PATH=$PATH:$prefix/bin && command -v "${entry#*,}" >/dev/null) || missing="$missing ${entry%,*}"
-    done
-    [ -n "$missing" ] || return 0
-    if [ -d "$prefix/conda-meta" ]; then verb=install; else verb=create; fi
-    # shellcheck disable=SC2086
+install_into() { # PREFIX SPECIFICATION...
+    into=$1 && shift
+    if [ -d "$into/conda-meta" ]; then verb=install; else verb=create; fi
     command -v micromamba >/dev/null &&
-        micromamba $verb -q -y -p "$prefix" --override-channels -c conda-forge $missing ||
-        echo "deps: some tests need these conda-forge packages, and micromamba is missing or failed:$missing" >&2
+        micromamba $verb -q -y -p "$into" --override-channels -c conda-forge "$@" ||
+        echo "deps: some tests need these conda-forge packages, and micromamba is missing or failed: $*" >&2
+}
+
+install_with_micromamba() {
+    build=${HERE%/*}/build missing=
+    for entry in $conda_entries; do
+        program=${entry#*,}
+        case $program in
+        */*) [ -x "$build/$program" ] || install_into "$build/${program%%/*}" "${entry%,*}" ;;
+        *) (PATH=$PATH:$build/conda/bin && command -v "$program" >/dev/null) || missing="$missing ${entry%,*}" ;;
+        esac
+    done
+    # shellcheck disable=SC2086
+    [ -z "$missing" ] || install_into "$build/conda" $missing
 }
 
 if command -v apt-get >/dev/null && command -v dpkg-query >/dev/null; then

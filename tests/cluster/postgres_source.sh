@@ -2,6 +2,7 @@
 # postgres_source.sh adds a PostgreSQL server to a running cluster of common.sh, for imports.
 #
 #   start_postgres [SETTING...]   starts the server in PGBIN (default: the newest), and sets SOURCE
+#                                 to the URL of the role SUPERUSER (default: postgres)
 #   start_import OPTION...        starts an import in the background, which prints to $DIR/said
 #   await_step STEP               waits until that import prints a line of the step, or ends
 #   kill_import                   sends it SIGKILL
@@ -26,11 +27,11 @@ start_postgres() {
     # The user postgres may have no access to TMPDIR.
     POSTGRES_DIR=$(as_postgres mktemp -d 2>/dev/null || as_postgres mktemp -d -p /tmp) || exit 1
     trap 'stop_postgres; finish' EXIT
-    as_postgres "$PGBIN/initdb" -N -U postgres -A trust -E UTF8 --locale=C "$POSTGRES_DIR" >/dev/null || exit 1
+    as_postgres "$PGBIN/initdb" -N -U "${SUPERUSER:-postgres}" -A trust -E UTF8 --locale=C "$POSTGRES_DIR" >/dev/null || exit 1
     printf '%s\n' "port = $(free_port 1)" "listen_addresses = '127.0.0.1'" "unix_socket_directories = ''" \
         'wal_level = logical' "$@" >>"$POSTGRES_DIR/postgresql.conf"
     as_postgres "$PGBIN/pg_ctl" -s -D "$POSTGRES_DIR" -l "$POSTGRES_DIR/log" start || exit 1
-    SOURCE=postgresql://postgres@127.0.0.1:$(free_port 1)/postgres
+    SOURCE=postgresql://${SUPERUSER:-postgres}@127.0.0.1:$(free_port 1)/postgres
 }
 
 start_import() {
