@@ -10,7 +10,7 @@
 /* The column of a view that each function returns, by the kind of its argument. */
 static const struct getter {
     enum host_func func;
-    bool is_time;
+    bool is_time, is_of_transaction;
     const char *of_table, *of_index, *of_database;
 } getters[] = {
     {HOST_PG_STAT_GET_NUMSCANS, .of_table = "seq_scan", .of_index = "idx_scan"},
@@ -41,6 +41,18 @@ static const struct getter {
     {HOST_PG_STAT_GET_TOTAL_AUTOVACUUM_TIME, .of_table = "total_autovacuum_time"},
     {HOST_PG_STAT_GET_TOTAL_ANALYZE_TIME, .of_table = "total_analyze_time"},
     {HOST_PG_STAT_GET_TOTAL_AUTOANALYZE_TIME, .of_table = "total_autoanalyze_time"},
+    {HOST_PG_STAT_GET_XACT_NUMSCANS, .is_of_transaction = true,
+     .of_table = "seq_scan", .of_index = "idx_scan"},
+    {HOST_PG_STAT_GET_XACT_TUPLES_INSERTED, .is_of_transaction = true,
+     .of_table = "n_tup_ins"},
+    {HOST_PG_STAT_GET_XACT_TUPLES_UPDATED, .is_of_transaction = true,
+     .of_table = "n_tup_upd"},
+    {HOST_PG_STAT_GET_XACT_TUPLES_DELETED, .is_of_transaction = true,
+     .of_table = "n_tup_del"},
+    {HOST_PG_STAT_GET_XACT_TUPLES_HOT_UPDATED, .is_of_transaction = true,
+     .of_table = "n_tup_hot_upd"},
+    {HOST_PG_STAT_GET_XACT_TUPLES_NEWPAGE_UPDATED, .is_of_transaction = true,
+     .of_table = "n_tup_newpage_upd"},
     {HOST_PG_STAT_GET_DB_NUMBACKENDS, .of_database = "numbackends"},
     {HOST_PG_STAT_GET_DB_XACT_COMMIT, .of_database = "xact_commit"},
     {HOST_PG_STAT_GET_DB_XACT_ROLLBACK, .of_database = "xact_rollback"},
@@ -73,6 +85,7 @@ static int answer_column(struct task *task, struct host_answer *a, const struct 
 {
     struct view v = {task, a->host->session, .only_column = getter->of_table,
                      .only_oid = arg_oid(a, 0)};
+    v.flags = getter->is_of_transaction ? VIEW_TRANSACTION : 0;
     view_fn *add_row = view_tables;
     uint32_t position;
     if (getter->of_database) {
@@ -134,16 +147,30 @@ static int read_shared_target(const char *target, enum reset_scope *scope, struc
     return 0;
 }
 
+/* Resets the statistics that the argument names, or all shared ones if there is no argument. */
+static int reset_shared(struct task *task, struct host_answer *a, struct err *err)
+{
+    struct session *s = a->host->session;
+    enum reset_scope scope = RESET_WAL;
+    if (a->n_args && read_shared_target(arg_text(a, 0), &scope, err))
+        return err->code;
+    enum reset_scope last = a->n_args ? scope : RESET_CHECKPOINTER;
+    if (last >= RESET_IO &&
+        kv_level_known(task, s->node->kv, HISTORY_LEVEL, "reset these statistics", err))
+        return err->code;
+    for (; scope <= last; scope++)
+        if (reset_cluster(task, s, scope, (struct record_key){RECORD_RELATION}, err))
+            return err->code;
+    return 0;
+}
+
 static int run_reset(struct task *task, struct host_answer *a, enum host_func func, struct err *err)
 {
     struct session *s = a->host->session;
     struct record_key filter = {RECORD_RELATION, .db_oid = s->db_oid};
     enum reset_scope scope = RESET_DATABASE;
-    if (func == HOST_PG_STAT_RESET_SHARED && read_shared_target(arg_text(a, 0), &scope, err))
-        return err->code;
-    if (scope >= RESET_IO && kv_level_known(task, s->node->kv, HISTORY_LEVEL,
-                                            "reset these statistics", err))
-        return err->code;
+    if (func == HOST_PG_STAT_RESET_SHARED || func == HOST_PG_STAT_RESET_ALL_SHARED)
+        return reset_shared(task, a, err);
     if (func == HOST_PG_STAT_RESET_SINGLE_TABLE_COUNTERS) {
         uint32_t position, oid = arg_oid(a, 0);
         const struct cat_object *indexed = catalog_view_index_by_oid(a->view, oid, &position);
