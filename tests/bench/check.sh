@@ -7,8 +7,9 @@ trap 'rm -rf "$OUT"' EXIT
 # A Node.js that is not the distribution's does not search these folders.
 export NODE_PATH=/usr/share/nodejs:/usr/lib/nodejs
 
-pyflakes3 plans vectors.py
+pyflakes3 plans vectors.py regress
 mypy --config-file plans/mypy.ini --cache-dir=/dev/null plans/*.py vectors.py
+mypy --config-file plans/mypy.ini --cache-dir=/dev/null regress/*.py
 
 tsc --allowJs --checkJs --strict --skipLibCheck --typeRoots "$OUT" --target es2018 --module es2022 \
     --lib es2022,webworker --outDir "$OUT" node.d.ts analytics.mjs
