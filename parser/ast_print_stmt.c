@@ -412,11 +412,8 @@ static void print_reindex_stmt(struct printer *p, const void *node)
 static void print_cluster_stmt(struct printer *p, const void *node)
 {
     const struct ast_cluster_stmt *s = node;
-    /* without a table only the bare word may stand */
-    bool verbose = s->options && !s->relation;
-    print_text(p, verbose ? "CLUSTER VERBOSE" : "CLUSTER");
-    if (!verbose)
-        print_paren_options(p, s->options);
+    print_text(p, "CLUSTER");
+    print_paren_options(p, s->options);
     print_clause(p, " ", s->relation);
     if (s->index_name) {
         print_text(p, " USING ");
@@ -711,7 +708,8 @@ static void print_create_stats_stmt(struct printer *p, const void *node)
 {
     const struct ast_create_stats_stmt *s = node;
     print_text(p, s->if_not_exists ? "CREATE STATISTICS IF NOT EXISTS " : "CREATE STATISTICS ");
-    print_dotted(p, s->name);
+    if (s->name)
+        print_dotted(p, s->name);
     for (uint32_t i = 0; i < ast_count(s->kinds); i++) {
         print_text(p, i ? ", " : " (");
         print_name(p, ast_string_at(s->kinds, i));
@@ -844,6 +842,11 @@ static void print_alter_function_stmt(struct printer *p, const void *node)
     print_text(p, "ALTER ");
     print_text(p, ast_object_kind_name(s->kind));
     print_clause(p, " ", s->func);
+    if (s->kind == AST_OBJ_OPERATOR) {
+        print_text(p, " SET ");
+        print_reloptions(p, s->actions);
+        return;
+    }
     for (uint32_t i = 0; i < s->actions->count; i++)
         print_func_option(p, option_at(s->actions, i));
 }

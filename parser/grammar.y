@@ -1935,7 +1935,7 @@ analyze_stmt(A) ::= analyze_keyword(S) opt_verbose(V) opt_vacuum_relation_list(R
 analyze_stmt(A) ::= analyze_keyword(S) LPAREN utility_option_list(O) RPAREN opt_vacuum_relation_list(R). {
     A = build_vacuum(ps, S.start, false, O, R); }
 %type vacuum_relation {struct ast_node *}
-vacuum_relation(A) ::= qualified_name(B) opt_name_list(C). {
+vacuum_relation(A) ::= relation_expr(B) opt_name_list(C). {
     struct ast_vacuum_relation *n = NEW(vacuum_relation, B); n->relation = B; n->columns = C; A = &n->node; }
 %type vacuum_relation_list {struct ast_list *}
 vacuum_relation_list(A) ::= vacuum_relation(B). { A = LIST1(B); }
@@ -1953,6 +1953,12 @@ reindex_stmt(A) ::= REINDEX(S) LPAREN utility_option_list(O) RPAREN reindex_targ
                    qualified_name(R). { A = build_reindex(ps, S.start, K.value, O, C, R, NULL); }
 reindex_stmt(A) ::= REINDEX(S) LPAREN utility_option_list(O) RPAREN reindex_target_multitable(K) opt_concurrently(C)
                    name(N). { A = build_reindex(ps, S.start, K.value, O, C, NULL, N.text); }
+reindex_stmt(A) ::= REINDEX(S) reindex_target_multitable(K) opt_concurrently(C). {
+    A = build_reindex(ps, S.start, K.value, NULL, C, NULL, NULL);
+    if (K.value == AST_REINDEX_SCHEMA) build_error(ps, ERR_SYNTAX_ERROR, K.start, "REINDEX SCHEMA requires a name"); }
+reindex_stmt(A) ::= REINDEX(S) LPAREN utility_option_list(O) RPAREN reindex_target_multitable(K) opt_concurrently(C). {
+    A = build_reindex(ps, S.start, K.value, O, C, NULL, NULL);
+    if (K.value == AST_REINDEX_SCHEMA) build_error(ps, ERR_SYNTAX_ERROR, K.start, "REINDEX SCHEMA requires a name"); }
 reindex_target_type(A) ::= INDEX(B). { A = B; A.value = AST_REINDEX_INDEX; }
 reindex_target_type(A) ::= TABLE(B). { A = B; A.value = AST_REINDEX_TABLE; }
 reindex_target_multitable(A) ::= SCHEMA(B). { A = B; A.value = AST_REINDEX_SCHEMA; }
@@ -1964,6 +1970,7 @@ cluster_stmt(A) ::= CLUSTER(S) opt_verbose(V) qualified_name(R) cluster_index_sp
     A = build_cluster(ps, S.start, build_flags(ps, "verbose", V, NULL, TOKEN_NONE), R, I.text); }
 cluster_stmt(A) ::= CLUSTER(S) LPAREN utility_option_list(O) RPAREN qualified_name(R) cluster_index_specification(I). {
     A = build_cluster(ps, S.start, O, R, I.text); }
+cluster_stmt(A) ::= CLUSTER(S) LPAREN utility_option_list(O) RPAREN. { A = build_cluster(ps, S.start, O, NULL, NULL); }
 cluster_stmt(A) ::= CLUSTER(S) opt_verbose(V). {
     A = build_cluster(ps, S.start, build_flags(ps, "verbose", V, NULL, TOKEN_NONE), NULL, NULL); }
 cluster_stmt(A) ::= CLUSTER(S) opt_verbose(V) name(I) ON qualified_name(R). {
@@ -2459,6 +2466,7 @@ opt_schema_elt_list(A) ::= . { A = NULL; }
 schema_stmt(A) ::= create_stmt(B). { A = B; }
 schema_stmt(A) ::= index_stmt(B). { A = B; }
 schema_stmt(A) ::= create_seq_stmt(B). { A = B; }
+schema_stmt(A) ::= create_trigger_stmt(B). { A = &B->node; }
 schema_stmt(A) ::= grant_stmt(B). { A = B; }
 schema_stmt(A) ::= view_stmt(B). { A = B; }
 
@@ -2516,6 +2524,8 @@ alter_object_schema_stmt(A) ::= ALTER(S) COLLATION any_name(T) SET SCHEMA name(N
     A = build_set_schema(ps, S.start, AST_OBJ_COLLATION, NULL, build_name_node(ps, T), N.text, 0); }
 alter_owner_stmt(A) ::= ALTER(S) COLLATION any_name(N) OWNER TO role_spec(R). {
     A = build_owner(ps, S.start, AST_OBJ_COLLATION, build_name_node(ps, N), R); }
+stmt(A) ::= CREATE(S) STATISTICS opt_name_list(K) ON stats_params(C) FROM qualified_name(R). {
+    struct ast_create_stats_stmt *n = NEW(create_stats_stmt, S); n->kinds = K; n->columns = C; n->relation = R; A = &n->node; }
 stmt(A) ::= CREATE(S) STATISTICS opt_if_not_exists(X) any_name(N) opt_name_list(K) ON stats_params(C) FROM qualified_name(R). {
     struct ast_create_stats_stmt *n = NEW(create_stats_stmt, S);
     n->if_not_exists = X.value; n->name = N; n->kinds = K; n->columns = C; n->relation = R; A = &n->node; }
@@ -2858,8 +2868,9 @@ drop_stmt(A) ::= DROP(S) OPERATOR opt_if_exists(X) operator_with_argtypes_list(L
     A = build_drop(ps, S.start, AST_OBJ_OPERATOR, L, B.value, X.value, 0); }
 alter_owner_stmt(A) ::= ALTER(S) OPERATOR operator_with_argtypes(F) OWNER TO role_spec(R). {
     A = build_owner(ps, S.start, AST_OBJ_OPERATOR, &F->node, R); }
-alter_owner_stmt(A) ::= ALTER(S) OPERATOR operator_with_argtypes SET definition. {
-    A = build_unsupported_stmt(ps, S.start, "ALTER OPERATOR ... SET"); }
+alter_owner_stmt(A) ::= ALTER(S) OPERATOR operator_with_argtypes(F) SET definition(D). {
+    struct ast_alter_function_stmt *n = NEW(alter_function_stmt, S);
+    n->kind = AST_OBJ_OPERATOR; n->func = F; n->actions = D; A = &n->node; }
 alter_owner_stmt(A) ::= ALTER(S) OPERATOR operator_with_argtypes(F) SET SCHEMA name(N). {
     A = build_set_schema(ps, S.start, AST_OBJ_OPERATOR, NULL, &F->node, N.text, 0); }
 alter_owner_stmt(A) ::= ALTER(S) AGGREGATE aggregate_with_argtypes(F) OWNER TO role_spec(R). {
@@ -3541,4 +3552,6 @@ defacl_privilege_target(A) ::= FUNCTIONS(B). { A = B; A.value = AST_OBJ_FUNCTION
 defacl_privilege_target(A) ::= ROUTINES(B). { A = B; A.value = AST_OBJ_FUNCTION; }
 defacl_privilege_target(A) ::= SEQUENCES(B). { A = B; A.value = AST_OBJ_SEQUENCE; }
 defacl_privilege_target(A) ::= TYPES(B). { A = B; A.value = AST_OBJ_TYPE; }
+defacl_privilege_target(A) ::= LARGE(B) IDENT(W). { A = B; A.value = AST_OBJ_LARGE_OBJECT;
+    if (strcmp(W.text, "objects") != 0) build_error(ps, ERR_SYNTAX_ERROR, W.start, "syntax error at or near \"%s\"", W.text); }
 defacl_privilege_target(A) ::= SCHEMAS(B). { A = B; A.value = AST_OBJ_SCHEMA; }

@@ -165,10 +165,20 @@ static void put_pipelines(const struct plan *plan, const struct plan_actual *act
     arena_done(&arena);
 }
 
-static void put_summary(const struct explain_summary *s, struct buf *out)
+static void put_summary(const struct explain_summary *s, bool timing, struct buf *out)
 {
+    unsigned long long planning_kb = (s->planning_bytes + 1023) / 1024;
+    if (planning_kb)
+        buf_printf(out, "Planning:\n  Memory: allocated=%llukB\n", planning_kb);
     if (s->planning)
         buf_printf(out, "Planning Time: %.3f ms\n", s->planning_ms);
+    if (s->serialize) {
+        buf_put_text(out, "Serialization: ");
+        if (timing)
+            buf_printf(out, "time=%.3f ms  ", s->serialize_ms);
+        buf_printf(out, "output=%llukB  format=%s\n",
+                   (unsigned long long)(s->output_bytes + 1023) / 1024, s->serialize);
+    }
     if (!s->execution)
         return;
     buf_printf(out, "Peak Memory: %llu kB\n", (unsigned long long)s->peak_kb);
@@ -202,5 +212,5 @@ void plan_explain(const struct plan *plan, const struct plan_actual *actual,
     }
     if (actual && options->costs && options->timing)
         put_pipelines(plan, actual, out);
-    put_summary(summary, out);
+    put_summary(summary, options->timing, out);
 }

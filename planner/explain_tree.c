@@ -331,8 +331,22 @@ void plan_explain_tree(const struct plan *plan, const struct plan_actual *actual
             ->root;
     struct visit first = {&t, &query, root, NULL, NULL};
     put_op(&first);
+    if (summary->planning_bytes) {
+        struct group planning = open_group(&t, &query, "Planning", false);
+        put_number(&t, &planning, "Memory Allocated", 0,
+                   (double)((summary->planning_bytes + 1023) >> 10));
+        close_group(&t, &planning, "Planning");
+    }
     if (summary->planning)
         put_number(&t, &query, "Planning Time", 3, summary->planning_ms);
+    if (summary->serialize) {
+        struct group output = open_group(&t, &query, "Serialization", false);
+        if (options->timing)
+            put_number(&t, &output, "Time", 3, summary->serialize_ms);
+        put_number(&t, &output, "Output Volume", 0, (double)((summary->output_bytes + 1023) >> 10));
+        put_text(&t, &output, "Format", summary->serialize, strlen(summary->serialize));
+        close_group(&t, &output, "Serialization");
+    }
     if (summary->execution) {
         put_number(&t, &query, "Peak Memory", 0, (double)summary->peak_kb);
         if (summary->round_trips)

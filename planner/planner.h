@@ -44,7 +44,11 @@ struct explain_summary {
     bool planning, execution; /* which of them are told */
     double planning_ms, execution_ms;
     uint64_t peak_kb;
-    uint32_t round_trips; /* To other nodes. Shown only if there were any. */
+    uint32_t round_trips;    /* To other nodes. Shown only if there were any. */
+    uint64_t planning_bytes; /* The memory of the planner, or 0 if it is not shown. */
+    const char *serialize;   /* The format that the rows were converted to, or NULL. */
+    uint64_t output_bytes;
+    double serialize_ms;
 };
 /* EXPLAIN's text: lines, or one document. actual: per operator id, NULL = estimates only. Lines
  * with costs and timing of a plan that ran also tell what each pipeline was predicted to take and

@@ -5,10 +5,24 @@
 
 static const struct cat_role plain = {0};
 
+static bool has_members(const struct catalog_view *v, uint32_t role)
+{
+    const struct cat_object *member;
+    for (uint64_t at = 0; (member = catalog_view_next(v, CLASS_ROLE, &at));)
+        for (uint32_t i = 0; i < member->role->n_memberships; i++)
+            if (member->role->memberships[i].role == role)
+                return true;
+    return false;
+}
+
 const struct cat_object *role_next(const struct catalog_view *v, uint64_t *at)
 {
-    if (*at < ROLE_PREDEFINED_COUNT)
-        return role_predefined_nth((*at)++);
+    while (*at < ROLE_PREDEFINED_COUNT) {
+        const struct cat_object *role = role_predefined_nth((*at)++);
+        if (v->pg_version >= PG_18 || !role_predefined_is_after_15(role->oid) ||
+            has_members(v, role->oid))
+            return role;
+    }
     uint64_t stored = *at - ROLE_PREDEFINED_COUNT;
     const struct cat_object *role = catalog_view_next(v, CLASS_ROLE, &stored);
     *at = stored + ROLE_PREDEFINED_COUNT;
@@ -117,11 +131,22 @@ bool role_is_admin(const struct catalog_view *v, uint32_t member, uint32_t role)
     struct role_set set;
     bool is_admin = role_is_superuser(v, member);
     role_set_init(&set, v, member, ROLE_ANY_CHAIN);
-    for (uint32_t i = 0; i < role_set_count(&set) && member != role; i++) {
-        const struct cat_role *attributes = role_attributes(v, role_set_at(&set, i));
-        for (uint32_t k = 0; k < attributes->n_memberships; k++)
-            is_admin |= attributes->memberships[k].role == role && attributes->memberships[k].admin;
-    }
+    for (uint32_t i = 0; i < role_set_count(&set) && member != role; i++)
+        is_admin |= role_holds_admin(v, role_set_at(&set, i), role);
     role_set_done(&set);
     return is_admin;
+}
+
+bool role_holds_admin(const struct catalog_view *v, uint32_t member, uint32_t role)
+{
+    const struct cat_role *attributes = role_attributes(v, member);
+    for (uint32_t i = 0; i < attributes->n_memberships; i++)
+        if (attributes->memberships[i].role == role && attributes->memberships[i].admin)
+            return true;
+    return false;
+}
+
+uint32_t role_find_grantor(const struct catalog_view *v, const struct cat_membership *m)
+{
+    return role_holds_admin(v, m->grantor, m->role) ? m->grantor : OID_ROLE_CAIRN;
 }

@@ -35,6 +35,10 @@ static const struct cat_object predefined[] = {
     PREDEFINED(ROLE_EXECUTE_SERVER_PROGRAM, "pg_execute_server_program", plain),
     PREDEFINED(ROLE_SIGNAL_BACKEND, "pg_signal_backend", plain),
     PREDEFINED(ROLE_CHECKPOINT, "pg_checkpoint", plain),
+    PREDEFINED(ROLE_MAINTAIN, "pg_maintain", plain),
+    PREDEFINED(ROLE_USE_RESERVED_CONNECTIONS, "pg_use_reserved_connections", plain),
+    PREDEFINED(ROLE_CREATE_SUBSCRIPTION, "pg_create_subscription", plain),
+    PREDEFINED(ROLE_SIGNAL_AUTOVACUUM_WORKER, "pg_signal_autovacuum_worker", plain),
 };
 static_assert(sizeof predefined / sizeof *predefined == ROLE_PREDEFINED_COUNT, "all are counted");
 
@@ -57,4 +61,10 @@ const struct cat_object *role_predefined_named(const char *name)
 const struct cat_object *role_predefined_nth(uint64_t i)
 {
     return i < ROLE_PREDEFINED_COUNT ? &predefined[i] : NULL;
+}
+
+bool role_predefined_is_after_15(uint32_t oid)
+{
+    return oid == ROLE_USE_RESERVED_CONNECTIONS ||
+           (oid > ROLE_WRITE_ALL_DATA && role_predefined(oid));
 }

@@ -16,12 +16,16 @@ enum {
     ROLE_STAT_SCAN_TABLES = 3377,
     ROLE_SIGNAL_BACKEND = 4200,
     ROLE_CHECKPOINT = 4544,
+    ROLE_USE_RESERVED_CONNECTIONS = 4550,
     ROLE_READ_SERVER_FILES = 4569,
     ROLE_WRITE_SERVER_FILES = 4570,
     ROLE_EXECUTE_SERVER_PROGRAM = 4571,
     ROLE_DATABASE_OWNER = 6171,
     ROLE_READ_ALL_DATA = 6181,
     ROLE_WRITE_ALL_DATA = 6182,
+    ROLE_CREATE_SUBSCRIPTION = 6304,
+    ROLE_MAINTAIN = 6337,
+    ROLE_SIGNAL_AUTOVACUUM_WORKER = 6392,
 };
 
 struct cat_membership {
@@ -37,7 +41,9 @@ struct cat_membership {
 const struct cat_object *role_predefined(uint32_t oid);
 const struct cat_object *role_predefined_named(const char *name);
 const struct cat_object *role_predefined_nth(uint64_t i);
+/* Returns true for a predefined role that PostgreSQL 15 does not have. */
+bool role_predefined_is_after_15(uint32_t oid);
 
-enum { ROLE_PREDEFINED_COUNT = 12 };
+enum { ROLE_PREDEFINED_COUNT = 16 };
 
 #endif

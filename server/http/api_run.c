@@ -175,7 +175,8 @@ static int open_session(struct task *task, struct run *run, struct err *err)
     if (session_create(task, node, &start, &run->result.session, err))
         return err->code;
     run->result.session->login = node->login ? &run->client->facts : NULL;
-    if (connection_limit_check(task, run->result.session, err))
+    if (connection_limit_check(task, run->result.session, err) ||
+        session_fire_login(task, run->result.session, err))
         return err->code;
     monitor_history_note_login(run->result.session);
     return 0;

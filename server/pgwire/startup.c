@@ -220,6 +220,8 @@ static int create_session(struct task *task, struct pg_conn *c, struct startup *
         connection_limit_check(task, c->session, err))
         return err->code;
     c->session->login = c->facts;
+    if (session_fire_login(task, c->session, err))
+        return err->code;
     monitor_history_note_login(c->session);
     warn_of_unused(c->session, st);
     size_t at = message_begin(c, 'K');

@@ -15,7 +15,19 @@ static const char *text_in(struct arena *arena, const char *text)
     return text[0] ? arena_strdup(arena, text) : NULL;
 }
 
-static Cairn__CatAcl *acl_out(const struct acl *acl, struct arena *arena)
+/* Converts the privileges of an item to or from their stored form. An owner with all other
+ * privileges on a table has MAINTAIN unless its bit is set. The default ACL is therefore stored as it
+ * was before that privilege existed. */
+static uint32_t convert_privileges(const struct cat_object *obj, const struct acl_item *item)
+{
+    bool is_owner = item->grantee == item->grantor &&
+                    (obj->class_oid != CLASS_RELATION || item->grantee == obj->owner);
+    bool has_others = (item->privileges | ACL_MAINTAIN) == acl_all(ACL_OF_TABLE);
+    return item->privileges ^ (is_owner && has_others ? ACL_MAINTAIN : 0);
+}
+
+static Cairn__CatAcl *acl_out(const struct cat_object *obj, const struct acl *acl,
+                              struct arena *arena)
 {
     Cairn__CatAcl *out = arena_new(arena, Cairn__CatAcl);
     cairn__cat_acl__init(out);
@@ -27,13 +39,14 @@ static Cairn__CatAcl *acl_out(const struct acl *acl, struct arena *arena)
         cairn__cat_acl_item__init(item);
         item->grantee = acl->items[i].grantee;
         item->grantor = acl->items[i].grantor;
-        item->privileges = acl->items[i].privileges;
+        item->privileges = convert_privileges(obj, &acl->items[i]);
         item->grantable = acl->items[i].grantable;
     }
     return out;
 }
 
-static struct acl acl_in(const Cairn__CatAcl *stored, struct arena *arena)
+static struct acl acl_in(const struct cat_object *obj, const Cairn__CatAcl *stored,
+                         struct arena *arena)
 {
     struct acl acl = {stored->attnum, (uint32_t)stored->n_items,
                       arena_array(arena, struct acl_item, stored->n_items + 1)};
@@ -41,6 +54,7 @@ static struct acl acl_in(const Cairn__CatAcl *stored, struct arena *arena)
         const Cairn__CatAclItem *item = stored->items[i];
         acl.items[i] = (struct acl_item){item->grantee, item->grantor, item->privileges & ACL_ANY,
                                          item->grantable & ACL_ANY};
+        acl.items[i].privileges = convert_privileges(obj, &acl.items[i]);
     }
     return acl;
 }
@@ -136,7 +150,7 @@ void acl_codec_out(const struct cat_object *obj, struct arena *arena, Cairn__Cat
     out->n_acls = obj->n_acls;
     out->acls = arena_array(arena, Cairn__CatAcl *, obj->n_acls + 1);
     for (uint32_t i = 0; i < obj->n_acls; i++)
-        out->acls[i] = acl_out(&obj->acls[i], arena);
+        out->acls[i] = acl_out(obj, &obj->acls[i], arena);
     if (obj->policy)
         out->policy = policy_out(obj->policy, arena);
     if (obj->role) {
@@ -150,7 +164,7 @@ int acl_codec_in(const Cairn__CatObject *stored, struct cat_object *obj, struct 
     obj->n_acls = (uint32_t)stored->n_acls;
     obj->acls = obj->n_acls ? arena_array(obj->arena, struct acl, obj->n_acls) : NULL;
     for (uint32_t i = 0; i < obj->n_acls; i++)
-        obj->acls[i] = acl_in(stored->acls[i], obj->arena);
+        obj->acls[i] = acl_in(obj, stored->acls[i], obj->arena);
     if (obj->class_oid == CLASS_NAMESPACE)
         acl_init_public(obj);
     if (stored->policy)

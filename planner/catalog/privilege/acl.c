@@ -15,7 +15,7 @@ uint32_t acl_all(enum acl_kind kind)
         return ACL_INSERT | ACL_SELECT | ACL_UPDATE | ACL_REFERENCES;
     case ACL_OF_TABLE:
         return ACL_INSERT | ACL_SELECT | ACL_UPDATE | ACL_DELETE | ACL_TRUNCATE | ACL_REFERENCES |
-               ACL_TRIGGER;
+               ACL_TRIGGER | ACL_MAINTAIN;
     case ACL_OF_SEQUENCE:
         return ACL_USAGE | ACL_SELECT | ACL_UPDATE;
     case ACL_OF_DATABASE:
@@ -249,7 +249,7 @@ static uint32_t implied_rights(const struct catalog_view *v, const struct role_s
         return role_set_has(roles, ROLE_MONITOR) ? ACL_EXECUTE : 0;
     if (!subject->relation || subject->kind == ACL_OF_TYPE)
         return 0;
-    return (reads ? ACL_SELECT : 0) |
+    return (reads ? ACL_SELECT : 0) | (role_set_has(roles, ROLE_MAINTAIN) ? ACL_MAINTAIN : 0) |
            (writes && !subject->is_built_in ? ACL_INSERT | ACL_UPDATE | ACL_DELETE : 0);
 }
 

@@ -20,7 +20,7 @@
 
 #include "planner/catalog/role.h"
 
-/* The privilege bits, in the order of their aclitem letters "arwdDxtXUCTcsA". These values are
+/* The privilege bits, in the order of their aclitem letters "arwdDxtXUCTcsAm". These values are
  * stored and must not change. */
 enum acl_privilege {
     ACL_INSERT = 1 << 0,
@@ -37,10 +37,11 @@ enum acl_privilege {
     ACL_CONNECT = 1 << 11,
     ACL_SET = 1 << 12,
     ACL_ALTER_SYSTEM = 1 << 13,
+    ACL_MAINTAIN = 1 << 14,
 };
 /* In the masks that the checks take and return, a privilege shifted left by ACL_OPTION is its grant
  * option. */
-enum { ACL_COUNT = 14, ACL_ANY = (1 << ACL_COUNT) - 1, ACL_OPTION = 16 };
+enum { ACL_COUNT = 15, ACL_ANY = (1 << ACL_COUNT) - 1, ACL_OPTION = 16 };
 
 /* The kinds of objects, identified by the letters that acldefault() uses. */
 enum acl_kind {
@@ -169,6 +170,11 @@ bool acl_is_enforced(const struct catalog_view *v);
 const char *acl_privilege_name(uint32_t privilege);
 /* Returns the privilege with this name, ignoring case, or 0 if there is none. */
 uint32_t acl_privilege_named(const char *name, size_t len);
+/* Returns the privileges that the reported PostgreSQL version has. */
+static inline uint32_t acl_shown(const struct catalog_view *v)
+{
+    return v->pg_version >= PG_18 ? ACL_ANY : ACL_ANY & ~ACL_MAINTAIN;
+}
 /* Appends the text form of an aclitem, such as "alice=r*w/bob". */
 void acl_item_print(const struct catalog_view *v, const struct acl_item *item, struct buf *out);
 int acl_item_parse(const struct catalog_view *v, const char *text, struct acl_item *out,

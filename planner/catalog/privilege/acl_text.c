@@ -9,10 +9,10 @@
 #include "planner/catalog/privilege/acl.h"
 #include "types/type/scalar/text.h"
 
-static const char letters[] = "arwdDxtXUCTcsA";
+static const char letters[] = "arwdDxtXUCTcsAm";
 static const char *const names[ACL_COUNT] = {
-    "INSERT",  "SELECT", "UPDATE", "DELETE",    "TRUNCATE", "REFERENCES", "TRIGGER",
-    "EXECUTE", "USAGE",  "CREATE", "TEMPORARY", "CONNECT",  "SET",        "ALTER SYSTEM"};
+    "INSERT", "SELECT", "UPDATE",    "DELETE",  "TRUNCATE", "REFERENCES",   "TRIGGER", "EXECUTE",
+    "USAGE",  "CREATE", "TEMPORARY", "CONNECT", "SET",      "ALTER SYSTEM", "MAINTAIN"};
 
 const char *acl_privilege_name(uint32_t privilege)
 {
@@ -56,7 +56,7 @@ void acl_item_print(const struct catalog_view *v, const struct acl_item *item, s
         print_role(v, item->grantee, out);
     buf_put_text(out, "=");
     for (uint32_t i = 0; i < ACL_COUNT; i++)
-        if (item->privileges >> i & 1)
+        if ((item->privileges & acl_shown(v)) >> i & 1)
             buf_printf(out, "%c%s", letters[i], item->grantable >> i & 1 ? "*" : "");
     buf_put_text(out, "/");
     print_role(v, item->grantor, out);
@@ -101,7 +101,8 @@ int acl_item_parse(const struct catalog_view *v, const char *text, struct acl_it
         const char *letter = strchr(letters, *text);
         if (!letter && *text != '*')
             return err_set(err, ERR_INVALID_TEXT_REPRESENTATION,
-                           "invalid mode character: must be one of \"%s\"", letters);
+                           "invalid mode character: must be one of \"%.*s\"",
+                           __builtin_popcount(acl_shown(v)), letters);
         item.grantable |= letter ? 0 : last;
         last = letter ? 1U << (letter - letters) : last;
         item.privileges |= last;
@@ -156,7 +157,7 @@ int acl_refuse(const struct catalog_view *v, uint32_t role, const struct acl_sub
     struct buf grant = {0};
     err_set(err, ERR_INSUFFICIENT_PRIVILEGE, "permission denied for %s %s", subject->noun,
             subject->name);
-    for (uint32_t left = privileges & ACL_ANY; left; left &= left - 1)
+    for (uint32_t left = privileges & acl_shown(v); left; left &= left - 1)
         buf_printf(&grant, "%s%s", grant.len ? ", " : "GRANT ", acl_privilege_name(left));
     if (grant.len && role_name(v, role)) {
         buf_put_text(&grant, " ON ");

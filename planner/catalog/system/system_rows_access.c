@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/hash.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/privilege/policy.h"
 #include "planner/catalog/system/object_address.h"
@@ -17,13 +18,16 @@ static void put_acl(struct system_rows *rows, const char *column, const struct a
         return;
     const char **items = arena_array(rows->arena, const char *, acl->n + 1);
     struct buf text = {0};
+    uint32_t count = 0;
     for (uint32_t i = 0; i < acl->n; i++) {
+        if (!(acl->items[i].privileges & acl_shown(rows->view)))
+            continue;
         buf_reset(&text);
         acl_item_print(rows->view, &acl->items[i], &text);
-        items[i] = arena_strdup(rows->arena, buf_text(&text));
+        items[count++] = arena_strdup(rows->arena, buf_text(&text));
     }
     buf_done(&text);
-    system_row_privileges(rows, column, items, acl->n);
+    system_row_privileges(rows, column, items, count);
 }
 
 /* Adds the row of pg_init_privs for an extension's member. It leaves out dropped roles, from which
@@ -119,10 +123,17 @@ void make_pg_init_privs(struct system_rows *rows)
 
 /* ---- roles ---- */
 
+/* A grant has no stored OID, so it shows a hash of its key. */
+static uint32_t hash_grant(uint32_t member, const struct cat_membership *m)
+{
+    const uint32_t key[] = {member, m->role, m->grantor};
+    return (uint32_t)hash_bytes(key, sizeof key, 0) | 1U << 31;
+}
+
 void make_pg_auth_members(struct system_rows *rows)
 {
     enum { PG_AUTH_MEMBERS = 1261 };
-    bool has_options = false;
+    bool has_options = false, is_18 = rows->view->pg_version >= PG_18;
     const struct cat_object *member;
     for (uint64_t at = 0; (member = role_next(rows->view, &at));) {
         for (uint32_t i = 0; i < member->role->n_memberships; i++) {
@@ -130,13 +141,18 @@ void make_pg_auth_members(struct system_rows *rows)
             system_row_begin(rows);
             system_row_int(rows, "roleid", m->role);
             system_row_int(rows, "member", member->oid);
-            system_row_int(rows, "grantor", m->grantor);
+            system_row_int(rows, "grantor", is_18 ? role_find_grantor(rows->view, m) : m->grantor);
+            system_row_int(rows, "oid", hash_grant(member->oid, m));
+            system_row_bool(rows, "inherit_option",
+                            m->always_inherits ||
+                                (!m->never_inherits && !member->role->no_inherit));
+            system_row_bool(rows, "set_option", !m->forbids_set);
             system_row_bool(rows, "admin_option", m->admin);
             has_options |= m->always_inherits || m->never_inherits || m->forbids_set;
         }
     }
     /* The session adds no rows, but it may warn that these options have no columns. */
-    if (has_options && !rows->rc && rows->source && rows->source->rows)
+    if (has_options && !is_18 && !rows->rc && rows->source && rows->source->rows)
         rows->rc = rows->source->rows(rows->source->ctx, PG_AUTH_MEMBERS, rows, rows->err);
 }
 

@@ -2,6 +2,7 @@
  * objects (databases, schemas, roles). */
 #include <string.h>
 
+#include "planner/catalog/collation.h"
 #include "planner/catalog/database.h"
 #include "planner/catalog/deparse/extended_statistics.h"
 #include "planner/catalog/deparse/rule.h"
@@ -249,6 +250,17 @@ void make_pg_shadow(struct system_rows *rows)
 
 /* ---- databases and schemas ---- */
 
+static bool has_login_trigger(const struct system_rows *rows, uint32_t db_oid)
+{
+    struct catalog_view view = *rows->view;
+    const struct cat_object *obj;
+    view.db_oid = db_oid;
+    for (uint64_t at = 0; (obj = catalog_view_next(&view, CLASS_EVENT_TRIGGER, &at));)
+        if (strcmp(cat_attribute(obj, "event"), "login") == 0)
+            return true;
+    return false;
+}
+
 void make_pg_database(struct system_rows *rows)
 {
     uint64_t at = 0;
@@ -267,6 +279,8 @@ void make_pg_database(struct system_rows *rows)
         system_row_char(rows, "datlocprovider", is_builtin ? 'b' : locale.icu_locale ? 'i' : 'c');
         struct database_attributes attributes = database_attributes_get(obj);
         system_row_bool(rows, "datistemplate", attributes.is_template);
+        if (system_row_wants(rows, "dathasloginevt"))
+            system_row_bool(rows, "dathasloginevt", has_login_trigger(rows, obj->oid));
         system_row_bool(rows, "datallowconn", attributes.allows_connections);
         system_row_int(rows, "datconnlimit", attributes.connection_limit);
         system_row_int(rows, "datfrozenxid", FIRST_XID);

@@ -527,6 +527,8 @@ static int wait_call(struct task *task, struct expr_host *host, enum host_func f
         return answer_txid_status(task, &a, err);
     case HOST_PG_EXPORT_SNAPSHOT:
         return export_snapshot(task, &a, err);
+    case HOST_HAS_LARGEOBJECT_PRIVILEGE_NAME ... HOST_HAS_LARGEOBJECT_PRIVILEGE_ID:
+        return host_privilege_call(&a, func, &(bool){true}, err);
     case HOST_LO_CREAT ... HOST_LO_PUT:
         return s->above->large_call(task, s, func, args, arena, out, err);
     case HOST_JOB_RESULT ... HOST_JOB_END:

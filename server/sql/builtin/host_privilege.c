@@ -8,6 +8,7 @@
 
 #include "planner/catalog/privilege/acl.h"
 #include "planner/catalog/privilege/policy.h"
+#include "planner/catalog/system/object_address.h"
 #include "server/sql/builtin/host_int.h"
 #include "server/sql/session/session_role.h"
 #include "types/type/array.h"
@@ -112,6 +113,15 @@ static int read_subject(struct host_answer *a, const struct func_info *f, uint32
         acl_subject_parameter(a->view, arg_text(a, at), subject);
         return 0;
     }
+    if (kind == ACL_OF_LARGE_OBJECT) {
+        struct session *s = a->host->session;
+        struct datum owner = datum_i64(0);
+        int rc = s->above->large_call(s->task, s, HOST_HAS_LARGEOBJECT_PRIVILEGE, &a->args[at],
+                                      a->arena, &owner, err);
+        acl_subject_large(&s->view, oid, (uint32_t)owner.u.i64, subject);
+        *is_there = !rc;
+        return rc == ERR_UNDEFINED_OBJECT ? 0 : rc;
+    }
     if (f->args[at] != TYPE_OID && find_named(a, kind, arg_text(a, at), &oid, err))
         return err->code;
     bool is_relation = kind == ACL_OF_TABLE || kind == ACL_OF_COLUMN || kind == ACL_OF_SEQUENCE;
@@ -211,24 +221,58 @@ static int read_item(struct host_answer *a, const struct datum *value, struct ac
     return acl_item_parse(a->view, text, item, err);
 }
 
+static void answer_acl(struct host_answer *a, const struct acl *acl)
+{
+    struct array_builder list;
+    array_begin(&list, TYPE_ACLITEM);
+    for (uint32_t i = 0; i < acl->n; i++) {
+        struct datum item = make_item(a, &acl->items[i]);
+        if (acl->items[i].privileges & acl_shown(a->view))
+            array_add(&list, &item);
+    }
+    *a->out = array_end(&list, a->arena);
+}
+
+/* Implements pg_get_acl. */
+static void answer_stored(struct host_answer *a)
+{
+    enum { PG_TABLESPACE = 1213, PG_LANGUAGE = 2612, PG_LARGEOBJECT_METADATA = 2995 };
+    static const struct {
+        uint32_t class_oid;
+        enum acl_kind kind;
+    } kinds[] = {{CLASS_RELATION, ACL_OF_TABLE},    {CLASS_PROC, ACL_OF_FUNCTION},
+                 {CLASS_TYPE, ACL_OF_TYPE},         {CLASS_NAMESPACE, ACL_OF_SCHEMA},
+                 {CLASS_DATABASE, ACL_OF_DATABASE}, {PG_LANGUAGE, ACL_OF_LANGUAGE},
+                 {PG_TABLESPACE, ACL_OF_TABLESPACE}};
+    uint32_t class_oid = arg_oid(a, 0), oid = arg_oid(a, 1);
+    struct acl_subject subject;
+    const struct acl *acl = NULL;
+    for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++)
+        if (kinds[i].class_oid == class_oid &&
+            acl_subject_find(a->view, kinds[i].kind, oid, &subject))
+            acl = acl_stored(subject.lists, class_oid == CLASS_RELATION ? a->args[2].u.i32 : 0);
+    if (class_oid == CLASS_LARGE_OBJECT || class_oid == PG_LARGEOBJECT_METADATA) {
+        acl_subject_large(a->view, oid, 0, &subject);
+        acl = acl_stored(subject.lists, 0);
+    }
+    if (acl)
+        answer_acl(a, acl);
+    else
+        answer_null(a);
+}
+
 static int answer_default(struct host_answer *a, struct err *err)
 {
     char letter = arg_text(a, 0)[0];
     uint32_t owner = arg_oid(a, 1);
     struct acl acl = {0};
-    struct array_builder list;
     if (letter && strchr("crsdflLnptT", letter))
         acl = acl_default((enum acl_kind)letter, owner, a->arena);
     else if (letter && strchr("FS", letter)) /* foreign wrappers and servers */
         acl_add(&acl, &(struct acl_item){owner, owner, ACL_USAGE, 0}, a->arena);
     else
         return err_set(err, ERR_INTERNAL_ERROR, "unrecognized objtype abbreviation: %c", letter);
-    array_begin(&list, TYPE_ACLITEM);
-    for (uint32_t i = 0; i < acl.n; i++) {
-        struct datum item = make_item(a, &acl.items[i]);
-        array_add(&list, &item);
-    }
-    *a->out = array_end(&list, a->arena);
+    answer_acl(a, &acl);
     return 0;
 }
 
@@ -289,8 +333,9 @@ static int answer_contains(struct host_answer *a, struct err *err)
 static int answer_make(struct host_answer *a, struct err *err)
 {
     struct acl_item item = {arg_oid(a, 0), arg_oid(a, 1), 0, 0};
-    item.privileges = acl_privilege_named(arg_text(a, 2), strlen(arg_text(a, 2)));
-    if (!item.privileges)
+    if (read_privileges(arg_text(a, 2), acl_shown(a->view), false, &item.privileges, err))
+        return err->code;
+    if (!item.privileges || item.privileges > ACL_ANY)
         return err_set(err, ERR_INVALID_PARAMETER_VALUE, "unrecognized privilege type: \"%s\"",
                        arg_text(a, 2));
     item.grantable = a->args[3].u.b ? item.privileges : 0;
@@ -317,6 +362,7 @@ int host_privilege_call(struct host_answer *a, enum host_func func, bool *handle
                  {"has_function_privilege", ACL_OF_FUNCTION},
                  {"has_type_privilege", ACL_OF_TYPE},
                  {"has_language_privilege", ACL_OF_LANGUAGE},
+                 {"has_largeobject_privilege", ACL_OF_LARGE_OBJECT},
                  {"has_parameter_privilege", ACL_OF_PARAMETER},
                  {"has_tablespace_privilege", ACL_OF_TABLESPACE}};
     const struct func_info *f = func_info(oids[func]);
@@ -329,6 +375,9 @@ int host_privilege_call(struct host_answer *a, enum host_func func, bool *handle
     case HOST_ROW_SECURITY_ACTIVE:
     case HOST_ROW_SECURITY_ACTIVE_NAME:
         return answer_row_security(a, f, err);
+    case HOST_PG_GET_ACL:
+        answer_stored(a);
+        return 0;
     case HOST_ACLDEFAULT:
         return answer_default(a, err);
     case HOST_ACLEXPLODE:

@@ -19,9 +19,10 @@
 
 struct explain {
     struct explain_options show;
-    bool analyze, summary, cost_model, advise, sets, pin, unpin;
-    uint64_t plan_id; /* The argument of PIN, or 0. */
-    const char *rows; /* NULL: none are given */
+    bool analyze, summary, cost_model, advise, sets, pin, unpin, generic_plan, memory;
+    const char *serialize; /* "text", "binary" or NULL. */
+    uint64_t plan_id;      /* The argument of PIN, or 0. */
+    const char *rows;      /* NULL: none are given */
 };
 
 static const char *option_word(const struct ast_def_elem *e)
@@ -77,6 +78,17 @@ static int read_pin(const struct ast_def_elem *e, struct explain *x, struct err 
                : 0;
 }
 
+static int read_serialize(const struct ast_def_elem *e, struct explain *x, struct err *err)
+{
+    const char *word = e->arg ? option_word(e) : "text";
+    bool is_off = strcmp(word, "none") == 0 || strcmp(word, "off") == 0;
+    x->serialize = is_off ? NULL : word;
+    if (is_off || strcmp(word, "text") == 0 || strcmp(word, "binary") == 0)
+        return 0;
+    return err_set(err, ERR_INVALID_PARAMETER_VALUE,
+                   "unrecognized value for EXPLAIN option \"%s\": \"%s\"", e->name, word);
+}
+
 static uint32_t explain_type(const struct ast_explain_stmt *stmt)
 {
     uint32_t type = TYPE_TEXT;
@@ -120,8 +132,11 @@ static int read_explain_options(const struct ast_explain_stmt *stmt, struct expl
         while (which < OPTIONS && strcmp(e->name, names[which]))
             which++;
         int rc =
-            which < OPTIONS               ? read_switch(e, &on[which], err)
-            : strcmp(e->name, "pin") == 0 ? read_pin(e, x, err)
+            which < OPTIONS                        ? read_switch(e, &on[which], err)
+            : strcmp(e->name, "pin") == 0          ? read_pin(e, x, err)
+            : strcmp(e->name, "serialize") == 0    ? read_serialize(e, x, err)
+            : strcmp(e->name, "memory") == 0       ? read_switch(e, &x->memory, err)
+            : strcmp(e->name, "generic_plan") == 0 ? read_switch(e, &x->generic_plan, err)
             : strcmp(e->name, "format") == 0
                 ? read_format(e, &x->show.format, err)
                 : err_set(err, ERR_SYNTAX_ERROR, "unrecognized EXPLAIN option \"%s\"", e->name);
@@ -130,9 +145,14 @@ static int read_explain_options(const struct ast_explain_stmt *stmt, struct expl
         if (which < OPTIONS)
             given[which] = true;
     }
-    if (!on[ANALYZE] && (on[WAL] || on[TIMING]))
+    if (!on[ANALYZE] && (on[WAL] || on[TIMING] || x->serialize))
         return err_set(err, ERR_INVALID_PARAMETER_VALUE, "EXPLAIN option %s requires ANALYZE",
-                       on[WAL] ? "WAL" : "TIMING");
+                       on[WAL]      ? "WAL"
+                       : on[TIMING] ? "TIMING"
+                                    : "SERIALIZE");
+    if (on[ANALYZE] && x->generic_plan)
+        return err_set(err, ERR_INVALID_PARAMETER_VALUE,
+                       "EXPLAIN options ANALYZE and GENERIC_PLAN cannot be used together");
     if ((x->cost_model || on[ADVISE]) && x->show.format != EXPLAIN_TEXT)
         return session_unsupported(err, "COST MODEL or ADVISE in a format other than text");
     if (on[ADVISE] && on[ANALYZE])
@@ -160,8 +180,36 @@ bool explain_executes(const struct ast_explain_stmt *stmt)
     return !read_explain_options(stmt, &options, &ignored) && options.analyze;
 }
 
-static int discard_rows(struct portal *p, struct err *err)
+/* Converts the rows as for a client, and adds the time and the size to the summary. */
+static int serialize_rows(struct portal *p, struct batch *batch, struct explain_summary *summary,
+                          struct err *err)
 {
+    struct session *s = p->host.session;
+    const struct result_shape *shape = &p->plan->shape;
+    uint64_t start = env_mono_ns(s->node->env);
+    bool is_binary = strcmp(summary->serialize, "binary") == 0;
+    struct buf bytes = {0};
+    int rc = 0;
+    for (uint32_t c = 0; !rc && c < shape->n; c++) {
+        vec_flatten(&batch->cols[c], batch->sel, batch->n_sel, batch->arena);
+        for (uint32_t i = 0; !rc && i < batch_count(batch); i++) {
+            struct datum value = vec_datum(&batch->cols[c], batch_row(batch, i));
+            buf_reset(&bytes);
+            if (!value.null)
+                rc = (is_binary ? type_send : type_out)(
+                    &p->host.host.env, shape->columns[c].type_oid, &value, &bytes, err);
+            summary->output_bytes += bytes.len + sizeof(int32_t) + (c ? 0 : sizeof(int16_t));
+            task_tick(s->task, 1 + (uint32_t)(bytes.len / 64));
+        }
+    }
+    buf_done(&bytes);
+    summary->serialize_ms += (double)(env_mono_ns(s->node->env) - start) / 1e6;
+    return rc;
+}
+
+static int discard_rows(struct portal *p, struct explain_summary *summary, struct err *err)
+{
+    summary->output_bytes = 0;
     for (;;) {
         struct batch *batch;
         struct session *s = p->host.session;
@@ -171,7 +219,10 @@ static int discard_rows(struct portal *p, struct err *err)
         s->running = p->caller;
         if (rc || !batch)
             return rc;
+        rc = summary->serialize ? serialize_rows(p, batch, summary, err) : 0;
         batch_destroy(batch);
+        if (rc)
+            return rc;
     }
 }
 
@@ -205,7 +256,8 @@ static int reopen(struct task *task, struct session *s, struct portal *p,
 
 /* Runs the portal to its end and leaves its execution open. The snapshot is acquired as it would be
  * without EXPLAIN, so that the number of round trips is the same. */
-static int run_discarding(struct task *task, struct session *s, struct portal *p, struct err *err)
+static int run_discarding(struct task *task, struct session *s, struct portal *p,
+                          struct explain_summary *summary, struct err *err)
 {
     struct retry_point point;
     retry_point_init(&point, s);
@@ -213,7 +265,7 @@ static int run_discarding(struct task *task, struct session *s, struct portal *p
     p->snapshot.must_be_current = p->plan && p->plan->flags & PLAN_CALLS_STABLE;
     int rc = portal_open(task, s, p, true, err);
     if (!rc)
-        rc = discard_rows(p, err);
+        rc = discard_rows(p, summary, err);
     enum kv_retry retry = KV_RETRY_NONE;
     if (rc == ERR_SERIALIZATION_FAILURE && s->txn.kv)
         retry = kv_txn_retry(s->txn.kv);
@@ -223,7 +275,7 @@ static int run_discarding(struct task *task, struct session *s, struct portal *p
         s->portal_count == point.portal_count && retry_point_is_reachable(&point, s, p)) {
         rc = reopen(task, s, p, &point, retry, err);
         if (!rc)
-            rc = discard_rows(p, err);
+            rc = discard_rows(p, summary, err);
     }
     retry_point_done(&point);
     return rc;
@@ -236,7 +288,7 @@ static int run_for_actuals(struct task *task, struct session *s, struct portal *
     uint64_t start = env_mono_ns(s->node->env);
     uint32_t earlier_round_trips = task->round_trips;
     p->timing = x->show.timing;
-    int rc = run_discarding(task, s, p, err);
+    int rc = run_discarding(task, s, p, summary, err);
     if (rc) {
         portal_cut_detail(s, p->plan, err);
         return rc;
@@ -337,7 +389,7 @@ static int explain_plan(struct task *task, struct utility_run *u, const struct e
     struct planner_options options;
     session_planner_options(s, &host.host.env, x->text, x->len, &options);
     options.explain = true;
-    options.params_extend |= o->pin;
+    options.params_extend |= o->pin || o->generic_plan;
     if (x->prepared) {
         options.n_param_types = x->prepared->n_types;
         options.param_types = x->prepared->types;
@@ -355,10 +407,14 @@ static int explain_plan(struct task *task, struct utility_run *u, const struct e
     guard.text = own_text(u, x, &guard.len);
     int rc = give_rows(o, &arena, &judge.judge, err);
     if (!rc)
-        rc = o->pin ? explain_pin(task, &guard, o->plan_id, &bytes, err)
-                    : plan_as_executed(task, u, x, &guard, p, &bytes, err);
-    struct explain_summary summary = {
-        .planning = o->summary, .planning_ms = (double)(env_mono_ns(s->node->env) - start) / 1e6};
+        rc = o->pin            ? explain_pin(task, &guard, o->plan_id, &bytes, err)
+             : o->generic_plan ? plan_guard_plan(task, &guard, &bytes, err)
+                               : plan_as_executed(task, u, x, &guard, p, &bytes, err);
+    struct explain_summary summary = {.planning = o->summary,
+                                      .planning_ms =
+                                          (double)(env_mono_ns(s->node->env) - start) / 1e6,
+                                      .planning_bytes = o->memory ? arena.total_bytes : 0,
+                                      .serialize = o->serialize};
     if (!rc && !o->analyze && bytes.refusal) {
         *err = *bytes.refusal;
         rc = session_refuse(s, err);

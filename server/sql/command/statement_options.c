@@ -7,6 +7,7 @@
 #include <strings.h>
 
 #include "parser/statement_kind.h"
+#include "server/sql/session/pg_setting.h"
 
 struct option_check {
     struct arena arena;
@@ -49,9 +50,9 @@ struct maintenance {
 /* The options of each maintenance command, including those that later PostgreSQL versions have
  * added. */
 static const struct maintenance vacuum = {
-    "VACUUM", " analyze full skip_locked ",
-    " verbose freeze disable_page_skipping skip_database_stats only_database_stats ",
-    " index_cleanup process_main process_toast truncate parallel buffer_usage_limit "};
+    "VACUUM", " analyze full skip_locked process_main only_database_stats ",
+    " verbose freeze disable_page_skipping skip_database_stats ",
+    " index_cleanup process_toast truncate parallel buffer_usage_limit "};
 static const struct maintenance analyze = {"ANALYZE", " skip_locked ", " verbose ",
                                            " buffer_usage_limit "};
 static const struct maintenance reindex = {"REINDEX", " concurrently tablespace ", " verbose ", ""};
@@ -96,6 +97,41 @@ static int check_maintenance(struct option_check *c, const struct maintenance *c
     }
     add_if_on(c, options, command->when_on);
     return 0;
+}
+
+static int check_buffer_limit(struct option_check *c, const struct ast_def_elem *option)
+{
+    enum { KB_MIN = 128 };
+    char plain[SETTING_TEXT_MAX], *unit;
+    int rc = pg_setting_check(pg_setting_find("vacuum_buffer_usage_limit"),
+                              option_value(option, &c->arena), plain, c->err);
+    if (!rc && (strtol(plain, &unit, 10) >= KB_MIN || strcmp(unit, "kB") != 0))
+        return 0;
+    return err_set(c->err, ERR_INVALID_PARAMETER_VALUE,
+                   "BUFFER_USAGE_LIMIT option must be 0 or between 128 kB and 16777216 kB");
+}
+
+/* These checks apply only under version 18, because earlier releases accepted such statements. */
+static int check_vacuum_conflicts(struct option_check *c, const struct ast_vacuum_stmt *stmt)
+{
+    bool is_full = option_is_on(stmt->options, "full");
+    const char *conflict = NULL;
+    for (uint32_t i = 0; i < ast_count(stmt->options); i++) {
+        const struct ast_def_elem *option = ast_to(def_elem, stmt->options->items[i]);
+        bool is_limit = strcmp(option->name, "buffer_usage_limit") == 0;
+        if (is_limit && check_buffer_limit(c, option))
+            return c->err->code;
+        if (is_full && is_limit && !option_is_on(stmt->options, "analyze"))
+            conflict = "BUFFER_USAGE_LIMIT cannot be specified for VACUUM FULL";
+        if (is_full && strcmp(option->name, "parallel") == 0 &&
+            strcmp(option_value(option, &c->arena), "0") != 0)
+            conflict = "VACUUM FULL cannot be performed in parallel";
+    }
+    if (is_full && option_is_off(stmt->options, "process_toast"))
+        conflict = "PROCESS_TOAST required with VACUUM FULL";
+    if (stmt->relations && option_is_on(stmt->options, "only_database_stats"))
+        conflict = "ONLY_DATABASE_STATS cannot be specified with a list of tables";
+    return conflict ? err_set(c->err, ERR_FEATURE_NOT_SUPPORTED, "%s", conflict) : 0;
 }
 
 /* ---- tables, indexes and sequences ---- */
@@ -321,6 +357,20 @@ static void add_routine_options(struct option_check *c, const struct ast_create_
         add_function_options(c, stmt->options);
 }
 
+static int check_operator_change(struct option_check *c, const struct ast_list *attributes)
+{
+    for (uint32_t i = 0; i < ast_count(attributes); i++) {
+        const char *name = ast_to(def_elem, attributes->items[i])->name;
+        if (!is_among(c, name, " restrict join commutator negator hashes merges "))
+            return err_set(c->err, ERR_SYNTAX_ERROR, "operator attribute \"%s\" %s", name,
+                           is_among(c, name, " leftarg rightarg function procedure ")
+                               ? "cannot be changed"
+                               : "not recognized");
+        add_keyword(c, name);
+    }
+    return 0;
+}
+
 static void add_role_options(struct option_check *c, const struct ast_list *options)
 {
     if (option_is_on(options, "isreplication"))
@@ -339,6 +389,9 @@ static int check_node(struct ast_node *node, void *context)
         rc = option_check_unique(ast_to(create_extension_stmt, node)->options, c->err);
     else if (ast_is(create_function_stmt, node))
         add_routine_options(c, ast_to(create_function_stmt, node));
+    else if (ast_is(alter_function_stmt, node) &&
+             ast_to(alter_function_stmt, node)->kind == AST_OBJ_OPERATOR)
+        rc = check_operator_change(c, ast_to(alter_function_stmt, node)->actions);
     else if (ast_is(alter_function_stmt, node))
         add_function_options(c, ast_to(alter_function_stmt, node)->actions);
     else if (ast_is(create_role_stmt, node))
@@ -397,6 +450,8 @@ int statement_options_check(struct session *s, const struct ast_node *statement,
     struct option_check c = {.unused = unused, .err = err};
     arena_init(&c.arena, &s->account);
     int rc = check_statement(&c, statement);
+    if (!rc && ast_is(vacuum_stmt, statement) && s->view.pg_version >= PG_18)
+        rc = check_vacuum_conflicts(&c, ast_to(vacuum_stmt, statement));
     arena_done(&c.arena);
     return rc;
 }

@@ -9,6 +9,7 @@
 #include "planner/catalog/privilege/policy.h"
 #include "server/sql/ddl/common/ddl_access.h"
 #include "server/sql/ddl/common/ddl_class.h"
+#include "server/sql/ddl/privilege/role_grant.h"
 
 enum { REASONS_MAX = 100 };
 
@@ -152,6 +153,8 @@ int ddl_drop_owned_by(struct ddl *d, const struct ast_drop_owned_stmt *stmt, str
     int rc = find_roles(d, stmt->roles, "drop", &roles, err);
     for (uint32_t i = 0; !rc && i < ast_count(stmt->roles); i++) {
         rc = d->s->above->large_reassign_owned(d->task, d->s, roles[i], 0, err);
+        if (!rc)
+            rc = role_grant_drop_owned(d, roles[i], err);
         for (uint64_t at = 0; !rc && (obj = catalog_view_next(d->view, 0, &at));) {
             const struct cat_sequence *sequence = obj->relation ? obj->relation->sequence : NULL;
             task_tick(d->task, 1);

@@ -1,220 +1,9 @@
-/* ddl_role.c: CREATE ROLE, ALTER ROLE and DROP ROLE, and GRANT and REVOKE of role membership. */
+/* ddl_role.c: CREATE ROLE, ALTER ROLE and DROP ROLE. */
 #include <string.h>
 
 #include "server/sql/ddl/common/ddl_access.h"
+#include "server/sql/ddl/privilege/role_grant.h"
 #include "server/sql/login/login.h"
-#include "storage/kv_cluster_version.h"
-
-/* ---- membership ---- */
-
-enum membership_option { OPTION_KEPT, OPTION_OFF, OPTION_ON };
-
-struct membership_change {
-    uint32_t role, grantor;
-    bool grants; /* False for REVOKE, which keeps the membership if it names an option. */
-    enum membership_option admin, inherit, set;
-};
-
-/* Returns true if a role that the current one reaches in this way has the admin option. */
-static bool reaches_admin(struct ddl *d, uint32_t role, enum role_reach reach)
-{
-    struct role_set set;
-    bool is_admin = false;
-    role_set_init(&set, d->view, d->s->role_oid, reach);
-    for (uint32_t i = 0; i < role_set_count(&set); i++) {
-        const struct cat_role *holder = role_attributes(d->view, role_set_at(&set, i));
-        for (uint32_t k = 0; k < holder->n_memberships; k++)
-            is_admin |= holder->memberships[k].role == role && holder->memberships[k].admin;
-    }
-    role_set_done(&set);
-    return is_admin;
-}
-
-static int check_grantable(struct ddl *d, const struct membership_change *c, struct err *err)
-{
-    struct session *s = d->s;
-    const char *name = role_name(d->view, c->role);
-    if (role_is_superuser(d->view, c->role))
-        return session_require(s, s->who.is_superuser, err,
-                               "must be superuser to alter superusers");
-    bool may_grant = ddl_may_create_roles(d) || role_is_superuser(d->view, s->role_oid) ||
-                     reaches_admin(d, c->role, ROLE_INHERITED) ||
-                     reaches_admin(d, c->role, ROLE_SETTABLE);
-    if (session_require(s, may_grant, err, "must have admin option on role \"%s\"", name))
-        return err->code;
-    if (c->grants && c->role == ROLE_DATABASE_OWNER)
-        return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "role \"%s\" cannot have explicit members",
-                       name);
-    return session_require(s, s->who.is_superuser || !c->grants || c->grantor == s->role_oid, err,
-                           "must be superuser to set grantor");
-}
-
-static struct cat_membership *find_membership(const struct cat_role *member, uint32_t role)
-{
-    for (uint32_t i = 0; i < member->n_memberships; i++)
-        if (member->memberships[i].role == role)
-            return &member->memberships[i];
-    return NULL;
-}
-
-/* Returns true if an option of `m` has changed. */
-static bool change_options(struct cat_membership *m, const struct membership_change *c)
-{
-    struct cat_membership before = *m;
-    if (c->admin)
-        m->admin = c->admin == OPTION_ON;
-    if (c->inherit) {
-        m->always_inherits = c->inherit == OPTION_ON;
-        m->never_inherits = c->inherit == OPTION_OFF;
-    }
-    if (c->set)
-        m->forbids_set = c->set == OPTION_OFF;
-    return memcmp(m, &before, sizeof before) != 0;
-}
-
-static void change_list(struct cat_object *member, const struct membership_change *c)
-{
-    struct cat_role *r = member->role;
-    struct cat_membership *known = find_membership(r, c->role);
-    if (known && (c->grants || c->admin || c->inherit || c->set)) {
-        change_options(known, c);
-        known->grantor = c->grants ? c->grantor : known->grantor;
-    } else if (known) {
-        *known = r->memberships[--r->n_memberships];
-    } else {
-        struct cat_membership *all =
-            arena_array(member->arena, struct cat_membership, r->n_memberships + 1);
-        for (uint32_t i = 0; i < r->n_memberships; i++)
-            all[i] = r->memberships[i];
-        all[r->n_memberships] = (struct cat_membership){c->role, c->grantor};
-        change_options(&all[r->n_memberships++], c);
-        r->memberships = all;
-    }
-}
-
-/* Fails if granting `role` to `member` would create a membership cycle. It first locks the catalog
- * rows of `role` and of all roles that it is a member of. Two concurrent grants that would form a
- * cycle together therefore conflict on a row. */
-static int check_no_cycle(struct ddl *d, uint32_t role, uint32_t member, struct err *err)
-{
-    struct role_set above;
-    int rc = 0;
-    for (uint64_t stamp = 0; !rc && stamp != d->s->view_stamp;) {
-        stamp = d->s->view_stamp;
-        role_set_init(&above, d->view, role, ROLE_ANY_CHAIN);
-        for (uint32_t i = 0; !rc && i < role_set_count(&above); i++)
-            rc = ddl_own(d, role_set_at(&above, i), err);
-        role_set_done(&above);
-    }
-    if (!rc && role_reaches(d->view, role, member, ROLE_ANY_CHAIN))
-        rc = err_set(err, ERR_INVALID_GRANT_OPERATION, "role \"%s\" is a member of role \"%s\"",
-                     role_name(d->view, role), role_name(d->view, member));
-    return rc;
-}
-
-static int change_member(struct ddl *d, const struct membership_change *c, uint32_t oid,
-                         struct err *err)
-{
-    const struct cat_object *member;
-    if (ddl_use_role(d, c->role, err) || ddl_use_role(d, oid, err) ||
-        (c->grants && check_no_cycle(d, c->role, oid, err)) || ddl_take(d, oid, &member, err))
-        return err->code;
-    if (!member || role_predefined(oid))
-        return session_unsupported(err, "changing the roles that a predefined role is a member of");
-    const struct cat_membership *known = find_membership(member->role, c->role);
-    const char *name = role_name(d->view, c->role);
-    struct cat_membership trial = known ? *known : (struct cat_membership){0};
-    if (c->grants && known && !change_options(&trial, c)) {
-        session_notice(d->s, "NOTICE", ERR_OK, "role \"%s\" is already a member of role \"%s\"",
-                       member->name, name);
-        return 0;
-    }
-    if (!c->grants && !known) {
-        session_notice(d->s, "WARNING", ERR_WARNING, "role \"%s\" is not a member of role \"%s\"",
-                       member->name, name);
-        return 0;
-    }
-    if (ddl_need_level(d, "grant a role", err))
-        return err->code;
-    struct cat_object *copy = cat_object_copy(member);
-    change_list(copy, c);
-    return ddl_put(d, member, copy, err);
-}
-
-/* Grants or revokes the role membership `c` for each of `members`. The current user's permission is
- * checked only once, because changing the first member may take that permission away. */
-static int change_members(struct ddl *d, const struct membership_change *c,
-                          const struct ast_list *members, struct err *err)
-{
-    for (uint32_t i = 0, oid = 0; i < ast_count(members); i++)
-        if (ddl_role(d, ast_to(role_spec, members->items[i]), &oid, err) ||
-            (i == 0 && check_grantable(d, c, err)) || change_member(d, c, oid, err))
-            return err->code;
-    return 0;
-}
-
-static int read_membership_options(struct ddl *d, const struct ast_list *options,
-                                   struct membership_change *c, struct err *err)
-{
-    for (uint32_t i = 0; i < ast_count(options); i++) {
-        const struct ast_def_elem *e = ast_to(def_elem, options->items[i]);
-        enum membership_option *option = strcmp(e->name, "admin") == 0     ? &c->admin
-                                         : strcmp(e->name, "inherit") == 0 ? &c->inherit
-                                         : strcmp(e->name, "set") == 0     ? &c->set
-                                                                           : NULL;
-        if (!option)
-            return err_set(err, ERR_SYNTAX_ERROR, "unrecognized role option \"%s\"", e->name);
-        *option = ast_to(a_const, e->arg)->ival ? OPTION_ON : OPTION_OFF;
-    }
-    if (!c->inherit && c->set != OPTION_OFF)
-        return 0;
-    return kv_level_known(d->task, d->s->node->kv, KV_LEVEL_LIVE_DATA,
-                          "set the INHERIT or SET option of a membership", err);
-}
-
-int ddl_grant_role(struct ddl *d, const struct ast_grant_role_stmt *stmt, struct err *err)
-{
-    struct membership_change c = {0, d->s->role_oid, stmt->is_grant};
-    if (read_membership_options(d, stmt->options, &c, err))
-        return err->code;
-    if (stmt->is_grant && stmt->grantor && ddl_role(d, stmt->grantor, &c.grantor, err))
-        return err->code;
-    for (uint32_t i = 0; i < ast_count(stmt->granted); i++) {
-        const struct ast_access_priv *named = ast_to(access_priv, stmt->granted->items[i]);
-        if (!named->name || named->columns)
-            return err_set(err, ERR_INVALID_GRANT_OPERATION,
-                           "column names cannot be included in GRANT/REVOKE ROLE");
-        struct ast_role_spec spec = {.kind = AST_ROLE_NAME, .name = named->name};
-        if (ddl_role(d, &spec, &c.role, err) || change_members(d, &c, stmt->grantees, err))
-            return err->code;
-    }
-    return 0;
-}
-
-/* Applies the IN ROLE, ROLE and ADMIN options of CREATE ROLE, and the ADD USER and DROP USER
- * clauses of ALTER GROUP. */
-static int apply_memberships(struct ddl *d, uint32_t oid, const struct ast_list *options,
-                             struct err *err)
-{
-    int rc = 0;
-    for (uint32_t i = 0; !rc && i < ast_count(options); i++) {
-        const struct ast_def_elem *e = ast_to(def_elem, options->items[i]);
-        const struct ast_list *roles =
-            ast_is(node_list, e->arg) ? ast_to(node_list, e->arg)->items : NULL;
-        struct membership_change c = {oid, d->s->role_oid, e->action != AST_DEF_DROP,
-                                      strcmp(e->name, "adminmembers") == 0 ? OPTION_ON
-                                                                           : OPTION_KEPT};
-        if (strcmp(e->name, "addroleto") != 0) {
-            rc = change_members(d, &c, roles, err);
-            continue;
-        }
-        for (uint32_t k = 0; !rc && k < ast_count(roles); k++)
-            if (ddl_role(d, ast_to(role_spec, roles->items[k]), &c.role, err) ||
-                check_grantable(d, &c, err) || change_member(d, &c, oid, err))
-                rc = err->code;
-    }
-    return rc;
-}
 
 /* ---- attributes ---- */
 
@@ -302,13 +91,32 @@ static int set_attributes(struct ddl *d, struct cat_object *obj, const struct as
     return is_recent ? ddl_need_level(d, "store this role attribute", err) : 0;
 }
 
+/* A role that is not a superuser can give or take only the attributes that it has itself. */
+static int check_passed_on(struct ddl *d, const struct cat_role *named, const char *verb,
+                           struct err *err)
+{
+    const struct cat_role *own = role_attributes(d->view, d->s->role_oid);
+    const char *lacked = named->superuser                          ? "SUPERUSER"
+                         : named->create_db && !own->create_db     ? "CREATEDB"
+                         : named->replication && !own->replication ? "REPLICATION"
+                         : named->bypass_rls && !own->bypass_rls   ? "BYPASSRLS"
+                                                                   : NULL;
+    if (!lacked ||
+        !session_require(d->s, own->superuser, err, "permission denied to %s role", verb))
+        return 0;
+    return err_detail(err, "Only roles with the %s attribute may %s roles with the %s attribute.",
+                      lacked, verb, lacked);
+}
+
 static int check_creation(struct ddl *d, const struct cat_role *role, struct err *err)
 {
     const char *whose = role->superuser     ? "superusers"
                         : role->replication ? "replication users"
                         : role->bypass_rls  ? "bypassrls users"
                                             : NULL;
-    if (whose)
+    if (ddl_tracks_grantors(d) && check_passed_on(d, role, "create", err))
+        return err->code;
+    if (whose && !ddl_tracks_grantors(d))
         return session_require(d->s, d->s->who.is_superuser, err, "must be superuser to create %s",
                                whose);
     return session_require(d->s, ddl_may_create_roles(d), err, "permission denied to create role");
@@ -332,7 +140,9 @@ int ddl_create_role(struct ddl *d, const struct ast_create_role_stmt *stmt, stru
     }
     uint32_t oid = obj->oid;
     rc = ddl_put(d, NULL, obj, err);
-    return rc ? rc : apply_memberships(d, oid, stmt->options, err);
+    if (!rc)
+        rc = role_grant_to_creator(d, oid, err);
+    return rc ? rc : role_grant_apply_options(d, oid, stmt->options, err);
 }
 
 static int check_alteration(struct ddl *d, const struct cat_object *old,
@@ -345,7 +155,14 @@ static int check_alteration(struct ddl *d, const struct cat_object *old,
                            ? "alter replication roles or change replication attribute"
                        : has_option(options, n, "bypassrls") ? "change bypassrls attribute"
                                                              : NULL;
-    if (what)
+    struct cat_role named = {.superuser =
+                                 old->role->superuser || has_option(options, n, "superuser"),
+                             .create_db = has_option(options, n, "createdb"),
+                             .replication = has_option(options, n, "isreplication"),
+                             .bypass_rls = has_option(options, n, "bypassrls")};
+    if (ddl_tracks_grantors(d) && check_passed_on(d, &named, "alter", err))
+        return err->code;
+    if (what && !ddl_tracks_grantors(d))
         return session_require(d->s, d->s->who.is_superuser, err, "must be superuser to %s", what);
     if (n == 1 && has_option(options, n, "rolemembers"))
         return 0;
@@ -377,7 +194,7 @@ int ddl_alter_role(struct ddl *d, const struct ast_alter_role_stmt *stmt, struct
         return rc;
     }
     rc = ddl_put(d, old, copy, err);
-    return rc ? rc : apply_memberships(d, oid, stmt->options, err);
+    return rc ? rc : role_grant_apply_options(d, oid, stmt->options, err);
 }
 
 /* ---- DROP ROLE ---- */
@@ -392,6 +209,10 @@ static int check_drop(struct ddl *d, const struct cat_object *role, struct err *
     if (session_require(d->s, s->who.is_superuser || !role->role->superuser, err,
                         "must be superuser to drop superusers"))
         return err->code;
+    if (session_require(d->s,
+                        !ddl_tracks_grantors(d) || role_is_admin(d->view, s->role_oid, role->oid),
+                        err, "permission denied to drop role"))
+        return err->code;
     if (role->oid < CATALOG_OID_FIRST)
         return err_set(err, ERR_DEPENDENT_OBJECTS_STILL_EXIST,
                        "cannot drop role %s because it is required by the database system",
@@ -401,18 +222,9 @@ static int check_drop(struct ddl *d, const struct cat_object *role, struct err *
 
 static int drop_role(struct ddl *d, const struct cat_object *role, struct err *err)
 {
-    const struct cat_object *member;
     if (check_drop(d, role, err) || ddl_lock_object(d, role->oid, KV_ACCESS_EXCLUSIVE, err) ||
-        ddl_check_role_unused(d, role, err))
+        ddl_check_role_unused(d, role, err) || role_grant_drop_role(d, role->oid, err))
         return err->code;
-    for (uint64_t at = 0; (member = catalog_view_next(d->view, CLASS_ROLE, &at));) {
-        if (!find_membership(member->role, role->oid))
-            continue;
-        struct cat_object *copy = cat_object_copy(member);
-        change_list(copy, &(struct membership_change){.role = role->oid});
-        if (ddl_put(d, member, copy, err))
-            return err->code;
-    }
     return ddl_put(d, role, NULL, err);
 }
 

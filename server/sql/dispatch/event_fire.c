@@ -1,9 +1,23 @@
 #include "server/sql/dispatch/event_fire.h"
 
+#include <string.h>
+
 #include "parser/statement_kind.h"
 #include "server/sql/ddl/common/ddl.h"
 #include "server/sql/ddl/event/event_trigger.h"
+#include "server/sql/dispatch/statement.h"
 #include "server/sql/routine/routine.h"
+
+static bool may_fire(struct session *s)
+{
+    struct buf value = {0};
+    if (s->is_background || !catalog_view_next(&s->view, CLASS_EVENT_TRIGGER, &(uint64_t){0}))
+        return false;
+    (void)setting_value(s, "event_triggers", &value, NULL);
+    bool is_off = strcmp(buf_text(&value), "off") == 0;
+    buf_done(&value);
+    return !is_off;
+}
 
 static int fire(struct task *task, struct session *s, const char *event, const char *tag,
                 struct err *err)
@@ -30,10 +44,8 @@ static int fire_start(struct task *task, const struct utility_run *u,
     struct session *s = u->s;
     char tag[COMMAND_TAG_BYTES];
     uint32_t *functions;
-    uint64_t at = 0;
     ddl_event_pop(s, result); /* An earlier attempt may have left a record. */
-    if (!catalog_view_next(&s->view, CLASS_EVENT_TRIGGER, &at) || s->is_background ||
-        s->keeps_seen || !event_trigger_covers(u->node))
+    if (!may_fire(s) || s->keeps_seen || !event_trigger_covers(u->node))
         return 0;
     struct ddl_event *event = ddl_event_push(s, result);
     if (fire(task, s, "ddl_command_start", statement_tag(u->node, tag), err))
@@ -97,4 +109,36 @@ void event_fire_note_commit(struct session *s, const struct command_result *resu
         return;
     event->is_over |= event->has_fired && has_committed;
     event->has_fired = false;
+}
+
+static int run_login_triggers(struct task *task, struct session *s, const uint32_t *functions,
+                              uint32_t count, struct err *err)
+{
+    int rc = 0;
+    session_message_begin(task, s, NULL, 0);
+    txn_enter(s, false);
+    for (uint32_t i = 0; !rc && i < count; i++) {
+        rc = session_view_refresh(task, s, err);
+        if (!rc)
+            rc = routine_call_event_trigger(task, s, functions[i], "login", "LOGIN", err);
+    }
+    if (!rc)
+        rc = session_sync(task, s, err);
+    if (rc)
+        session_fail(task, s);
+    session_message_end(s, true);
+    return rc;
+}
+
+int session_fire_login(struct task *task, struct session *s, struct err *err)
+{
+    struct arena arena;
+    uint32_t *functions;
+    if (!may_fire(s))
+        return 0;
+    arena_init(&arena, &s->account);
+    uint32_t count = event_trigger_list(s, "login", "LOGIN", &arena, &functions);
+    int rc = count ? run_login_triggers(task, s, functions, count, err) : 0;
+    arena_done(&arena);
+    return rc;
 }

@@ -46,6 +46,9 @@ struct session_start {
  * invalid_parameter_value (22023) for a bad setting. */
 int session_create(struct task *task, struct sql_node *node, const struct session_start *start,
                    struct session **out, struct err *err) MUST_CHECK;
+/* Runs the login event triggers of a client's new session in one transaction. The caller ends the
+ * session if they fail. */
+int session_fire_login(struct task *task, struct session *s, struct err *err) MUST_CHECK;
 void session_destroy(struct task *task, struct session *s);
 
 /* ---- driven by pgwire ---- */

@@ -96,6 +96,30 @@ static int change_object(const struct large_object *o, uint32_t needs, struct er
     return use_object_of(o, true, needs, &(uint32_t){0}, err);
 }
 
+static struct ast_list *list_object(struct call *c)
+{
+    struct ast_a_const *number = ast_new(c->arena, a_const);
+    number->kind = AST_CONST_INT;
+    number->ival = c->object.oid;
+    return ast_list_add(c->arena, NULL, number);
+}
+
+/* Gives a new object its owner's default privileges, if there are any. */
+static int grant_defaults(struct call *c)
+{
+    char name[ACL_NAME_BYTES];
+    struct command_result result = {0};
+    acl_default_name(c->object.s->role_oid, ACL_OF_LARGE_OBJECT, name);
+    if (!catalog_view_named(&c->object.s->view, CLASS_DEFAULT_ACL, 0, name))
+        return 0;
+    struct ast_grant_stmt *grant = ast_new(c->arena, grant_stmt);
+    grant->is_grant = true;
+    grant->target = AST_GRANT_DEFAULTS;
+    grant->kind = AST_OBJ_LARGE_OBJECT;
+    grant->objects = list_object(c);
+    return ddl_run(c->object.task, c->object.s, &grant->node, NULL, &result, c->err);
+}
+
 /* Drops the catalog entry that holds the object's privileges and comment, if there is one
  * (ddl/privilege/ddl_large_object.h). */
 static int drop_holder(struct call *c)
@@ -106,11 +130,8 @@ static int drop_holder(struct call *c)
     if (!subject.lists)
         return 0;
     struct ast_drop_stmt *drop = ast_new(c->arena, drop_stmt);
-    struct ast_a_const *number = ast_new(c->arena, a_const);
-    number->kind = AST_CONST_INT;
-    number->ival = c->object.oid;
     drop->kind = AST_OBJ_LARGE_OBJECT;
-    drop->objects = ast_list_add(c->arena, NULL, number);
+    drop->objects = list_object(c);
     return ddl_run(c->object.task, c->object.s, &drop->node, NULL, &result, c->err);
 }
 
@@ -266,7 +287,8 @@ static int create_object(struct call *c)
     if (check_may_write(c->object.s, c->err) || large_store_create(&c->object, c->err) ||
         /* Remove privileges left by an earlier object with this OID that was deleted while a GRANT
          * on it was being published. */
-        drop_holder(c) || (c->func == HOST_LO_FROM_BYTEA && write_bytes(c, 0, &c->args[1].u.bytes)))
+        drop_holder(c) || grant_defaults(c) ||
+        (c->func == HOST_LO_FROM_BYTEA && write_bytes(c, 0, &c->args[1].u.bytes)))
         return c->err->code;
     return answer(c, c->object.oid);
 }
@@ -301,6 +323,7 @@ static int get_bytes(struct call *c)
 static int run_call(void *arg)
 {
     struct call *c = arg;
+    uint32_t owner;
     c->object.oid = c->args[0].kind == PHYS_INT64 ? (uint32_t)c->args[0].u.i64 : 0;
     switch (c->func) {
     case HOST_LO_CREAT:
@@ -313,6 +336,9 @@ static int run_call(void *arg)
         return unlink_object(c);
     case HOST_PG_IDENTIFY_OBJECT:
         return large_store_find(&c->object, false, &(uint32_t){0}, c->err);
+    case HOST_HAS_LARGEOBJECT_PRIVILEGE: /* The caller needs the owner. */
+        return large_store_find(&c->object, false, &owner, c->err) ? c->err->code
+                                                                   : answer(c, owner);
     case HOST_LO_GET:
     case HOST_LO_GET_PART:
         return get_bytes(c);

@@ -124,3 +124,11 @@ void unused_options_warn(const struct unused_options *unused, struct session *s)
             unused->count == 1 ? "has" : "have");
     session_notice_err(s, "WARNING", &warning);
 }
+
+bool option_is_off(const struct ast_list *options, const char *name)
+{
+    for (uint32_t i = 0; i < ast_count(options); i++)
+        if (strcmp(ast_to(def_elem, options->items[i])->name, name) == 0)
+            return !option_is_on(options, name);
+    return false;
+}

@@ -32,5 +32,7 @@ struct unused_options {
 void unused_options_add(struct unused_options *unused, const char *name, bool is_keyword);
 /* Sends one warning that names all options in the list. Does nothing if the list is empty. */
 void unused_options_warn(const struct unused_options *unused, struct session *s);
+/* Returns true if the option is given and is not on. */
+bool option_is_off(const struct ast_list *options, const char *name);
 
 #endif

@@ -30,8 +30,8 @@ static const struct pg_group developer_options = {"Developer Options",
                                                   "they control PostgreSQL's internals"};
 static const struct pg_group error_handling = {
     "Error Handling", "a service manager, not Cairn, restarts a failed node"};
-static const struct pg_group file_locations = {
-    "File Locations", "the flag --store sets the data directory"};
+static const struct pg_group file_locations = {"File Locations",
+                                               "the flag --store sets the data directory"};
 static const struct pg_group lock_management = {"Lock Management",
                                                 "the lock table has no fixed size"};
 static const struct pg_group preset_options = {"Preset Options",
@@ -40,8 +40,8 @@ static const struct pg_group genetic_query_optimizer = {"Query Tuning / Genetic 
                                                         "the planner has one way to order joins"};
 static const struct pg_group other_planner_options = {
     "Query Tuning / Other Planner Options", "the planner compares plans by their cost alone"};
-static const struct pg_group planner_cost_constants = {
-    "Query Tuning / Planner Cost Constants", "Cairn has its own cost model"};
+static const struct pg_group planner_cost_constants = {"Query Tuning / Planner Cost Constants",
+                                                       "Cairn has its own cost model"};
 static const struct pg_group planner_method_configuration = {
     "Query Tuning / Planner Method Configuration",
     "the planner compares plans by their cost alone"};
@@ -108,8 +108,7 @@ static const struct pg_group settings = {"Write-Ahead Log / Settings",
 #define IN_postmaster .context = "postmaster", .info.when = WHEN_RESTART
 #define IN_internal .context = "internal", .info.when = WHEN_FIXED
 
-#define ROW(n, in, c, v, t)                                                                        \
-    .info.name = #n, .info.type = t, IN_##in, .group = &c, .boot = v
+#define ROW(n, in, c, v, t) .info.name = #n, .info.type = t, IN_##in, .group = &c, .boot = v
 #define SINCE_18 .unlisted_in = 1 << PG_15
 #define UNTIL_15 .unlisted_in = 1 << PG_18
 #define PG_BOOL(n, in, c, v, ...) {ROW(n, in, c, v, SETTING_BOOL), __VA_ARGS__},
@@ -171,10 +170,31 @@ static bool has_meaning(const struct pg_setting *p)
     return false;
 }
 
+int pg_setting_read_self_grant(const char *value, struct self_grant *out, struct err *err)
+{
+    static const char separators[] = ", \t\"";
+    struct self_grant self = {0};
+    for (const char *at = value; *(at += strspn(at, separators));) {
+        size_t len = strcspn(at, separators);
+        if (len == strlen("set") && strncasecmp(at, "set", len) == 0)
+            self.sets = true;
+        else if (len == strlen("inherit") && strncasecmp(at, "inherit", len) == 0)
+            self.inherits = true;
+        else
+            return err_set(err, ERR_INVALID_PARAMETER_VALUE,
+                           "invalid value for parameter \"createrole_self_grant\": \"%s\"", value);
+        at += len;
+    }
+    *out = self;
+    return 0;
+}
+
 int pg_setting_check(const struct pg_setting *p, const char *value, char out[SETTING_TEXT_MAX],
                      struct err *err)
 {
     int rc = setting_check(&p->info, value, out, err);
+    if (!rc && strcmp(p->info.name, "createrole_self_grant") == 0)
+        return pg_setting_read_self_grant(out, &(struct self_grant){0}, err);
     if (!rc && has_meaning(p) && strcmp(out, p->boot) != 0)
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "%s = %s is not supported", p->info.name,
                        out);
@@ -218,6 +238,10 @@ const char *pg_setting_effect(const struct pg_setting *p)
         return "The fraction of the slow statements whose plans are logged.";
     if (strcmp(p->info.name, "check_function_bodies") == 0)
         return "Whether CREATE FUNCTION and CREATE PROCEDURE check the body.";
+    if (strcmp(p->info.name, "createrole_self_grant") == 0)
+        return "The options, set and inherit, with which the creator of a role becomes its member.";
+    if (strcmp(p->info.name, "event_triggers") == 0)
+        return "Whether event triggers fire.";
     if (strcmp(p->info.name, "default_text_search_config") == 0)
         return "The text search configuration that functions use when none is given.";
     if (strcmp(p->info.name, "log_min_messages") == 0)

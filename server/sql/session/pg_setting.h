@@ -35,6 +35,13 @@ const char *pg_setting_why_no_effect(const char *name);
 int pg_setting_check(const struct pg_setting *p, const char *value, char out[SETTING_TEXT_MAX],
                      struct err *err) MUST_CHECK;
 
+struct self_grant {
+    bool inherits, sets;
+};
+/* Parses a value of createrole_self_grant. Fails with invalid_parameter_value (22023). */
+int pg_setting_read_self_grant(const char *value, struct self_grant *out,
+                               struct err *err) MUST_CHECK;
+
 /* All settings but the user's own, with and without effect, sorted by name. */
 struct setting_line {
     const char *name, *doc;

@@ -520,7 +520,8 @@ int ddl_find_index(struct ddl *d, const struct ast_range_var *rv, enum kv_table_
     while ((*table = catalog_view_index(d->view, rv->schema, rv->name, at)) &&
            (*table)->oid != locked) {
         locked = (*table)->oid;
-        if (ddl_need(d, *table, DDL_NEEDS_OWNER, err) || ddl_lock_object(d, locked, mode, err))
+        uint32_t needs = d->needs == ACL_MAINTAIN ? ACL_MAINTAIN : DDL_NEEDS_OWNER;
+        if (ddl_need(d, *table, needs, err) || ddl_lock_object(d, locked, mode, err))
             return err->code;
     }
     return 0;

@@ -22,13 +22,26 @@ bool ddl_may_create_roles(const struct ddl *d)
     return d->s->who.is_superuser || role_attributes(d->view, d->s->role_oid)->create_role;
 }
 
+bool ddl_tracks_grantors(const struct ddl *d)
+{
+    return d->view->pg_version >= PG_18 || d->s->node->defaults->env.pg_version >= PG_18;
+}
+
+bool ddl_may_maintain(const struct ddl *d, const struct cat_object *table)
+{
+    return (d->view->pg_version < PG_18 && role_acts_as(d->view, d->s->role_oid, table->owner)) ||
+           acl_allows(d->view, d->s->role_oid, ACL_OF_TABLE, table->oid, ACL_MAINTAIN);
+}
+
 int ddl_need_role(struct ddl *d, const struct cat_object *role, bool own_too, struct err *err)
 {
     if (role->role->superuser)
         return session_require(d->s, d->s->who.is_superuser, err,
                                "must be superuser to alter superusers");
-    return session_require(d->s,
-                           ddl_may_create_roles(d) || (own_too && role->oid == d->s->role_oid), err,
+    bool may_manage =
+        ddl_may_create_roles(d) &&
+        (!ddl_tracks_grantors(d) || role_is_admin(d->view, d->s->role_oid, role->oid));
+    return session_require(d->s, may_manage || (own_too && role->oid == d->s->role_oid), err,
                            "permission denied");
 }
 
@@ -90,6 +103,8 @@ int ddl_need(struct ddl *d, const struct cat_object *obj, uint32_t needs, struct
 {
     if (d->s->who.is_superuser || needs == DDL_NEEDS_NOTHING)
         return 0;
+    if (needs == ACL_MAINTAIN && d->view->pg_version < PG_18)
+        return ddl_may_maintain(d, obj) ? 0 : need_owner(d, obj, err);
     if (needs != DDL_NEEDS_OWNER)
         return session_need(d->s, ACL_OF_TABLE, obj->oid, needs, err);
     /* The owner of a schema may drop any object in it. */
@@ -111,15 +126,20 @@ int ddl_need_columns(struct ddl *d, const struct cat_object *table, const int32_
     return allowed ? 0 : ddl_need(d, table, privilege, err);
 }
 
-static uint32_t find_needs(const struct ast_node *stmt)
+static uint32_t find_needs(const struct ddl *d, const struct ast_node *stmt)
 {
-    enum { CHANGES = ACL_UPDATE | ACL_DELETE | ACL_TRUNCATE };
+    enum { ANY_MODE = ACL_UPDATE | ACL_DELETE | ACL_TRUNCATE | ACL_MAINTAIN };
+    if (ast_is(reindex_stmt, stmt))
+        return ACL_MAINTAIN;
     if (!ast_is(lock_stmt, stmt))
         return ast_is(truncate_stmt, stmt) ? ACL_TRUNCATE : DDL_NEEDS_NOTHING;
     int mode = (int)ast_to(lock_stmt, stmt)->mode;
-    return mode == KV_ACCESS_SHARE    ? ACL_SELECT
-           : mode == KV_ROW_EXCLUSIVE ? ACL_INSERT | CHANGES
-                                      : CHANGES;
+    if (d->view->pg_version >= PG_18)
+        return ANY_MODE | (mode <= KV_ROW_EXCLUSIVE ? ACL_INSERT : 0) |
+               (mode == KV_ACCESS_SHARE ? ACL_SELECT : 0);
+    return mode == KV_ACCESS_SHARE    ? ACL_SELECT | ACL_MAINTAIN
+           : mode == KV_ROW_EXCLUSIVE ? ACL_INSERT | ANY_MODE
+                                      : ANY_MODE;
 }
 
 uint32_t ddl_needs_of(const struct ddl *d, const struct ast_range_var *rv)
@@ -224,7 +244,7 @@ static int check_rename(struct ddl *d, const struct ast_rename_stmt *stmt, struc
 
 int ddl_access_begin(struct ddl *d, const struct ast_node *stmt, struct err *err)
 {
-    d->needs = find_needs(stmt);
+    d->needs = find_needs(d, stmt);
     if (d->s->who.is_superuser)
         return 0;
     d->drops = ast_is(drop_stmt, stmt);

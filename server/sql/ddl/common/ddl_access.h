@@ -9,7 +9,8 @@
  *     ddl_access.c               these checks, and the default privileges of new objects
  *     ../privilege/ddl_owner.c   OWNER TO
  *     ../privilege/ddl_grant.c   GRANT, REVOKE, ALTER DEFAULT PRIVILEGES
- *     ../ddl_role.c              CREATE, ALTER and DROP ROLE, and role membership
+ *     ../ddl_role.c              CREATE, ALTER and DROP ROLE
+ *     ../privilege/role_grant.c  role membership
  *     ../ddl_owned.c             DROP OWNED, REASSIGN OWNED, and dependencies of a role
  *     ../table/ddl_policy.c      policies, and ENABLE ROW LEVEL SECURITY
  *     ../ddl_system.c            ALTER SYSTEM
@@ -46,6 +47,11 @@ int ddl_need_member(struct ddl *d, uint32_t role, struct err *err) MUST_CHECK;
  * message. */
 int ddl_need_create_db(struct ddl *d, const char *what, struct err *err) MUST_CHECK;
 bool ddl_may_create_roles(const struct ddl *d);
+/* Returns true if roles are managed as in PostgreSQL 16 and later. That is so if the session or the
+ * cluster's default reports version 18. A session cannot opt out of the default. */
+bool ddl_tracks_grantors(const struct ddl *d);
+/* Returns true if the current user may vacuum, reindex, cluster or refresh `table`. */
+bool ddl_may_maintain(const struct ddl *d, const struct cat_object *table);
 /* Checks the permissions that can be determined from the statement alone, before it runs. */
 int ddl_access_begin(struct ddl *d, const struct ast_node *stmt, struct err *err) MUST_CHECK;
 /* Checks the permissions needed to store `new`, and gives a newly created object its default

@@ -12,5 +12,7 @@ void event_collect_begin_element(struct ddl *d);
 int event_collect_commands(struct ddl *d, const struct ast_node *stmt, struct err *err) MUST_CHECK;
 /* Records the objects, and the parts of objects, that the statement has dropped. */
 int event_collect_drops(struct ddl *d, const struct ast_node *stmt, struct err *err) MUST_CHECK;
+/* Adds the rows for REINDEX of one index, or of all indexes of the table if `index_oid` is 0. */
+void event_collect_reindex(struct ddl *d, uint32_t table_oid, uint32_t index_oid);
 
 #endif

@@ -337,6 +337,7 @@ static int add_statement(struct collector *c, const struct ast_node *stmt, struc
     const struct catalog_view *view = c->d->view;
     switch (ast_tag_of(stmt)) {
     case AST_drop_stmt:
+    case AST_reindex_stmt:
         return 0;
     case AST_drop_owned_stmt:
         add_revokes(c);
@@ -409,6 +410,17 @@ void event_collect_begin_element(struct ddl *d)
     if (!c.start)
         add_address(&c, CLASS_NAMESPACE, d->new_schema, 0);
     c.event->element_start = c.end;
+}
+
+void event_collect_reindex(struct ddl *d, uint32_t table_oid, uint32_t index_oid)
+{
+    const struct cat_object *table = catalog_view_object(d->view, table_oid);
+    struct collector c;
+    if (!table || !begin(&c, d))
+        return;
+    for (uint32_t i = 0; i < table->relation->n_indexes; i++)
+        if (!index_oid || table->relation->indexes[i].oid == index_oid)
+            add_relation(&c, "REINDEX", table->relation->indexes[i].oid);
 }
 
 int event_collect_commands(struct ddl *d, const struct ast_node *stmt, struct err *err)

@@ -20,7 +20,7 @@ static const char covered_nouns[] =
     "TEXT SEARCH PARSER,TEXT SEARCH TEMPLATE,TRANSFORM,TRIGGER,TYPE,USER MAPPING,VIEW,";
 static const char covered_tags[] =
     "ALTER DEFAULT PRIVILEGES,ALTER LARGE OBJECT,COMMENT,CREATE TABLE AS,DROP OWNED,GRANT,"
-    "IMPORT FOREIGN SCHEMA,REFRESH MATERIALIZED VIEW,REVOKE,SECURITY LABEL,SELECT INTO,";
+    "IMPORT FOREIGN SCHEMA,REFRESH MATERIALIZED VIEW,REINDEX,REVOKE,SECURITY LABEL,SELECT INTO,";
 static const char exempt_nouns[] = "DATABASE,EVENT TRIGGER,PARAMETER,ROLE,TABLESPACE,";
 static const char other_tags[] = "ANALYZE,COMMIT,MOVE,RELEASE,RESET,REVOKE ROLE,ROLLBACK,SAVEPOINT,"
 #define QUERY(node, tag, ...) tag ","
@@ -94,12 +94,15 @@ uint32_t event_trigger_list(struct session *s, const char *event, const char *ta
 {
     const char *enabled = session_triggers(s)->is_replica ? "A,R," : "A,O,";
     const struct cat_object *obj;
+    /* In PostgreSQL 15, a trigger for all commands does not see REINDEX. */
+    bool needs_tag = s->view.pg_version < PG_18 && strcmp(tag, "REINDEX") == 0;
     struct buf found = {0};
     for (uint64_t at = 0; (obj = catalog_view_next(&s->view, CLASS_EVENT_TRIGGER, &at));) {
         const char *tags = cat_attribute(obj, "tags");
         struct match match = {obj->name, obj->uses[0]};
         if (strcmp(cat_attribute(obj, "event"), event) == 0 &&
-            is_listed(enabled, cat_attribute(obj, "enabled")) && (!tags || is_listed(tags, tag)))
+            is_listed(enabled, cat_attribute(obj, "enabled")) &&
+            (tags ? is_listed(tags, tag) : !needs_tag))
             buf_put(&found, &match, sizeof match);
     }
     struct match *matches = (struct match *)found.data;
@@ -171,9 +174,12 @@ static int create(struct ddl *d, const struct ast_define_stmt *stmt, struct err 
                 name);
         return err_hint(err, "Must be superuser to create an event trigger.");
     }
-    if (is_listed("login,table_rewrite,", event))
-        return session_unsupported(err, arena_printf(d->arena, "an event trigger on %s", event));
-    if (!is_listed("ddl_command_start,ddl_command_end,sql_drop,", event))
+    if (strcmp(event, "table_rewrite") == 0)
+        return session_unsupported(err, "an event trigger on table_rewrite");
+    if (strcmp(event, "login") == 0 && filter_count)
+        return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                       "tag filtering is not supported for login event triggers");
+    if (!is_listed("ddl_command_start,ddl_command_end,sql_drop,login,", event))
         return err_set(err, ERR_SYNTAX_ERROR, "unrecognized event name \"%s\"", event);
     if (read_filters(d, options, filter_count, &tags, err) ||
         ddl_check_name_free(d, CLASS_EVENT_TRIGGER, 0, name, err) ||

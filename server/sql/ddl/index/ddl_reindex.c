@@ -24,6 +24,7 @@
 #include "server/sql/ddl/common/ddl_access.h"
 #include "server/sql/ddl/common/ddl_collation_use.h"
 #include "server/sql/ddl/common/ddl_int.h"
+#include "server/sql/ddl/event/event_collect.h"
 #include "server/sql/ddl/index/index_job.h"
 #include "server/sql/ddl/rows/ddl_verify.h"
 #include "server/sql/ddl/rows/index_hash.h"
@@ -340,11 +341,11 @@ static int begin_many(struct ddl *d, const struct ast_reindex_stmt *stmt, bool c
     uint32_t schema = 0;
     if (!rc && stmt->kind == AST_REINDEX_SCHEMA)
         rc = ddl_namespace(d, stmt->name, &schema, err);
-    else if (!rc && strcmp(stmt->name, d->s->database) != 0)
+    else if (!rc && stmt->name && strcmp(stmt->name, d->s->database) != 0)
         rc =
             err_set(err, ERR_FEATURE_NOT_SUPPORTED, "can only reindex the currently open database");
     const struct cat_object *all = catalog_view_object(d->view, schema ? schema : d->s->db_oid);
-    if (!rc && all)
+    if (!rc && all && !role_acts_as(d->view, d->s->role_oid, ROLE_MAINTAIN))
         rc = ddl_need(d, all, DDL_NEEDS_OWNER, err);
     if (!rc && !system) /* catalogs have no indexes */
         *b = (struct index_build){
@@ -408,9 +409,11 @@ int ddl_reindex_next(struct ddl *d, struct err *err)
     int rc = ddl_lock_object(d, oid, first_lock(b->concurrently), err);
     if (!rc)
         rc = reindex_locked(d, oid, only, b->concurrently, err);
-    if (!rc) /* else its turn comes again */
-        b->table = oid;
-    return rc;
+    if (rc) /* its turn comes again */
+        return rc;
+    b->table = oid;
+    event_collect_reindex(d, oid, only);
+    return 0;
 }
 
 /* ---- the statement ---- */
@@ -430,7 +433,8 @@ int ddl_reindex(struct ddl *d, const struct ast_reindex_stmt *stmt, struct err *
             rc = ddl_refuse_index(d, stmt->relation, err);
         index = rc ? 0 : table->relation->indexes[at].oid;
     } else if (!rc) {
-        rc = ddl_find(d, stmt->relation, "rm", first_lock(concurrently), false, &table, err);
+        rc = ddl_find_for(d, stmt->relation, "rm", first_lock(concurrently), false, ACL_MAINTAIN,
+                          &table, err);
     }
     if (!rc && is_partitioned(table))
         return begin_partitions(d, table, index, concurrently, err);
@@ -441,5 +445,7 @@ int ddl_reindex(struct ddl *d, const struct ast_reindex_stmt *stmt, struct err *
     if (!rc)
         rc = index_job_create_rebuild(d, oid, &d->result->build.end, err);
     buf_done(&d->result->build.end);
+    if (!rc)
+        event_collect_reindex(d, oid, index);
     return rc;
 }

@@ -11,6 +11,7 @@
 #include "planner/catalog/routine.h"
 #include "server/sql/ddl/common/ddl_access.h"
 #include "server/sql/ddl/common/ddl_class.h"
+#include "storage/kv_cluster_version.h"
 #include "types/func/builtin_version.h"
 
 struct grant {
@@ -75,7 +76,7 @@ static int read_privileges(struct grant *g, struct err *err)
     const struct ast_grant_stmt *stmt = g->stmt;
     bool takes_sequences = g->kind == ACL_OF_TABLE && stmt->target != AST_GRANT_DEFAULTS;
     uint32_t all = acl_all(g->kind) | (takes_sequences ? ACL_USAGE : 0), privilege;
-    g->privileges = stmt->privileges ? 0 : all;
+    g->privileges = stmt->privileges ? 0 : stmt->is_grant ? all & acl_shown(g->d->view) : all;
     for (uint32_t i = 0; i < ast_count(stmt->privileges); i++) {
         const struct ast_access_priv *named = ast_to(access_priv, stmt->privileges->items[i]);
         if (named->columns && !takes_sequences)
@@ -95,6 +96,9 @@ static int read_privileges(struct grant *g, struct err *err)
         }
         g->privileges |= named->columns ? 0 : privilege;
     }
+    if ((g->privileges & ACL_MAINTAIN) && (stmt->is_grant || stmt->privileges))
+        return kv_level_known(g->d->task, g->d->s->node->kv, KV_LEVEL_LIVE_DATA,
+                              "grant or revoke MAINTAIN", err);
     return 0;
 }
 
@@ -143,6 +147,24 @@ static bool grants_back(struct ddl *d, const struct acl *acl, const struct acl_i
     return item->grantable & ~left;
 }
 
+/* Version 15 does not show MAINTAIN, so there the owner has it together with all other privileges. */
+static void follow_owner_privileges(struct acl *acl, uint32_t owner)
+{
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < acl->n; i++) {
+        struct acl_item item = acl->items[i];
+        if (item.grantee == owner && item.grantor == owner) {
+            item.privileges |= ACL_MAINTAIN;
+            if (item.privileges != acl_all(ACL_OF_TABLE))
+                item.privileges &= ~ACL_MAINTAIN;
+            item.grantable &= item.privileges;
+        }
+        if (item.privileges)
+            acl->items[kept++] = item;
+    }
+    acl->n = kept;
+}
+
 static int change_list(const struct grant *g, struct acl *acl, uint32_t privileges,
                        uint32_t grantor, uint32_t owner, struct err *err)
 {
@@ -164,6 +186,9 @@ static int change_list(const struct grant *g, struct acl *acl, uint32_t privileg
                            "grant options cannot be granted back to your own grantor");
         acl_add(acl, &item, g->d->arena);
     }
+    for (uint32_t i = 0; g->d->view->pg_version < PG_18 && i < g->n_grantees; i++)
+        if (g->grantees[i] == owner && !(privileges & ACL_MAINTAIN))
+            follow_owner_privileges(acl, owner);
     return 0;
 }
 
@@ -574,9 +599,14 @@ static int change_defaults(const struct grant *g, uint32_t role, uint32_t schema
 {
     struct ddl *d = g->d;
     char name[ACL_NAME_BYTES];
-    if (schema && g->kind == ACL_OF_SCHEMA)
+    if (schema && (g->kind == ACL_OF_SCHEMA || g->kind == ACL_OF_LARGE_OBJECT))
         return err_set(err, ERR_INVALID_GRANT_OPERATION,
-                       "cannot use IN SCHEMA clause when using GRANT/REVOKE ON SCHEMAS");
+                       "cannot use IN SCHEMA clause when using GRANT/REVOKE ON %sS",
+                       ast_object_kind_name(g->stmt->kind));
+    if (g->kind == ACL_OF_LARGE_OBJECT &&
+        kv_level_known(d->task, d->s->node->kv, KV_LEVEL_LIVE_DATA,
+                       "store default privileges on large objects", err))
+        return err->code;
     if (ddl_need_level(d, "store default privileges", err) ||
         (schema && ddl_lock_object(d, schema, KV_ACCESS_SHARE, err)))
         return err->code;

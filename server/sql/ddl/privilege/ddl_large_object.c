@@ -115,6 +115,23 @@ static int put_comment(struct ddl *d, const struct acl_subject *object, const ch
     return ddl_put(d, object->lists, copy, err);
 }
 
+static int give_defaults(struct ddl *d, const struct acl_subject *object, struct err *err)
+{
+    char name[ACL_NAME_BYTES];
+    uint32_t oid;
+    acl_default_name(object->owner, ACL_OF_LARGE_OBJECT, name);
+    const struct acl *acl = acl_stored(catalog_view_named(d->view, CLASS_DEFAULT_ACL, 0, name), 0);
+    for (uint32_t i = 0; acl && i < acl->n; i++)
+        if (ddl_use_role(d, acl->items[i].grantee, err))
+            return err->code;
+    if (ddl_oid(d, &oid, err))
+        return err->code;
+    acl_holder_name(object, name);
+    struct cat_object *holder = cat_object_create(CLASS_ACL_HOLDER, oid, d->s->db_oid, name);
+    acl_store(holder, 0, acl);
+    return ddl_put(d, NULL, holder, err);
+}
+
 /* ---- statements ---- */
 
 static int read_oid(const struct ast_node *number, uint32_t *oid, struct err *err)
@@ -137,6 +154,8 @@ static int change_object(struct ddl *d, const struct ast_node *stmt, const struc
         return object.lists ? ddl_put(d, object.lists, NULL, err) : 0;
     if (!object.owner)
         return err_set(err, ERR_UNDEFINED_OBJECT, "large object %u does not exist", oid);
+    if (ast_is(grant_stmt, stmt) && ast_to(grant_stmt, stmt)->target == AST_GRANT_DEFAULTS)
+        return give_defaults(d, &object, err) ? err->code : follow_object(d, oid, err);
     int rc = ast_is(grant_stmt, stmt)
                  ? ddl_grant_on(d, ast_to(grant_stmt, stmt), &object, err)
                  : put_comment(d, &object, ast_to(comment_stmt, stmt)->text, err);

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "planner/catalog/catalog_temp.h"
+#include "planner/catalog/deparse/partition.h"
 #include "server/sql/ddl/common/ddl_access.h"
 #include "server/sql/ddl/common/ddl_int.h"
 #include "server/sql/monitor/progress.h"
@@ -81,8 +82,7 @@ static int lock_and_analyze(struct ddl *d, uint32_t oid, struct err *err)
     if (!table)
         return 0;
     const struct cat_object *database = catalog_view_object(d->view, d->s->db_oid);
-    if (!session_acts_as(d->s, table->owner) &&
-        !(database && session_acts_as(d->s, database->owner))) {
+    if (!ddl_may_maintain(d, table) && !(database && session_acts_as(d->s, database->owner))) {
         session_notice(d->s, "WARNING", ERR_WARNING,
                        "skipping \"%s\" --- only table or database owner can %s it", table->name,
                        name_work(d));
@@ -174,6 +174,9 @@ static int list_tables(struct ddl *d, const struct ast_list *named, struct buf *
                                                    DDL_NEEDS_NOTHING, &table, err);
         if (rc || check_columns(d, table, ast_to(vacuum_relation, named->items[i])->columns, err))
             return err->code;
+        if (rv->only && rv->node.end && d->result->build.vacuums && is_partitioned(table))
+            session_notice(d->s, "WARNING", ERR_WARNING,
+                           "VACUUM ONLY of partitioned table \"%s\" has no effect", rv->name);
         buf_put_le32(oids, table->oid);
         object_unlock_to(d->task, d->s, n_locks);
     }
@@ -185,12 +188,12 @@ int ddl_analyze(struct ddl *d, const struct ast_vacuum_stmt *stmt, struct err *e
     struct index_build *b = &d->result->build;
     struct err in_block;
     d->nowait = b->skip_locked = option_is_on(stmt->options, "skip_locked");
-    b->vacuums = stmt->is_vacuum;
+    b->vacuums = stmt->is_vacuum && !option_is_off(stmt->options, "process_main");
     b->is_full = option_is_on(stmt->options, "full");
     b->analyzes = !stmt->is_vacuum || option_is_on(stmt->options, "analyze");
     buf_reset(&b->after);
     int rc = stmt->is_vacuum ? session_forbid_block(d->s, "VACUUM", err) : 0;
-    if (!rc)
+    if (!rc && !option_is_on(stmt->options, "only_database_stats"))
         rc = list_tables(d, stmt->relations, &b->after, err);
     /* Outside a block each has its own transaction: none is held while the next is waited for. */
     if (!rc && b->after.len > sizeof(uint32_t) &&

@@ -7,6 +7,7 @@
 
 #include "parser/parser.h"
 #include "planner/catalog/catalog_temp.h"
+#include "server/sql/ddl/common/ddl_access.h"
 #include "server/sql/session/run_as_owner.h"
 #include "types/stored/stored_name.h"
 
@@ -175,8 +176,9 @@ static int compute(struct ddl *d, const struct cat_object *obj, bool concurrentl
 int ddl_refresh_matview(struct ddl *d, const struct ast_refresh_stmt *stmt, struct err *err)
 {
     const struct cat_object *obj;
-    int rc = ddl_find(d, stmt->relation, "m", stmt->concurrent ? KV_EXCLUSIVE : KV_ACCESS_EXCLUSIVE,
-                      false, &obj, err);
+    int rc =
+        ddl_find_for(d, stmt->relation, "m", stmt->concurrent ? KV_EXCLUSIVE : KV_ACCESS_EXCLUSIVE,
+                     false, ACL_MAINTAIN, &obj, err);
     if (rc == ERR_WRONG_OBJECT_TYPE)
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "\"%s\" is not a materialized view",
                        stmt->relation->name);

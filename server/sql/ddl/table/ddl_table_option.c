@@ -7,6 +7,7 @@
 
 #include "planner/catalog/deparse/partition.h"
 #include "planner/catalog/index_kind.h"
+#include "server/sql/ddl/common/ddl_access.h"
 #include "server/sql/ddl/rows/ddl_distribution.h"
 #include "storage/kv_cluster_version.h"
 #include "storage/tablet/store.h"
@@ -176,7 +177,8 @@ int ddl_table_cluster(struct ddl *d, const struct ast_cluster_stmt *stmt, struct
             rc = check_order(find_clustered(table), err);
         return rc;
     }
-    if (ddl_find(d, stmt->relation, "rm", KV_SHARE_UPDATE_EXCLUSIVE, false, &table, err))
+    if (ddl_find_for(d, stmt->relation, "rm", KV_SHARE_UPDATE_EXCLUSIVE, false, ACL_MAINTAIN,
+                     &table, err))
         return err->code;
     x = find_clustered(table);
     if (stmt->index_name && find_index(d, table, stmt->index_name, &x, err))
