@@ -3,6 +3,7 @@
 #include "base/runtime/compute.h"
 #include "types/type/numeric/numeric.h"
 #include "types/type/numeric/numeric_int.h"
+#include "types/type/scalar/digits.h"
 #include "types/type/scalar/scalar_io.h"
 
 /* ---- text ---------------------------------------------------------------------------------- */
@@ -33,7 +34,8 @@ bool numeric_scan(const char *text, size_t len, struct arena *arena, size_t *use
             fraction += point;
         } else if (text[at] == '.' && !point) {
             point = true;
-        } else {
+        } else if (text[at] != '_' || !any || !is_digit(text[at - 1]) || at + 1 == len ||
+                   !is_digit(text[at + 1])) {
             break;
         }
     }
@@ -47,10 +49,12 @@ bool numeric_scan(const char *text, size_t len, struct arena *arena, size_t *use
             neg = text[p++] == '-';
         if (p == len || !is_digit(text[p]))
             return false;
-        for (; p < len && is_digit(text[p]) && !compute_byte(p); p++)
-            exponent = exponent > INT32_MAX ? exponent : exponent * 10 + (text[p] - '0');
+        const char *next = text + p;
+        for (int digit;
+             !compute_byte(p++) && (digit = digits_take(&next, text + len, 10, true)) >= 0;)
+            exponent = exponent > INT32_MAX ? exponent : exponent * 10 + digit;
         exponent = neg ? -exponent : exponent;
-        at = p;
+        at = (size_t)(next - text);
     }
     *used = at;
     int64_t scale = fraction - exponent;
@@ -65,6 +69,35 @@ bool numeric_scan(const char *text, size_t len, struct arena *arena, size_t *use
     mag_into(m, out);
     *overflow = out->n && numeric_weight10(out) >= NUMERIC_WEIGHT_MAX;
     return true;
+}
+
+/* Scans an integer that starts with 0x, 0o or 0b. Its digits are groups of bits of the limbs. */
+static bool scan_prefixed(const char *text, size_t len, struct arena *arena, size_t *used,
+                          struct numeric *out, bool *overflow)
+{
+    int base = digits_base(text, text + len), width = __builtin_ctz((unsigned)base), digit;
+    const char *end = text + 2, *first = end;
+    size_t bits = 0;
+    for (size_t i = 0; !compute_byte(i) && (digit = digits_take(&end, text + len, base, true)) >= 0;
+         i++) {
+        bits += bits || digit ? (size_t)width : 0;
+        first = bits ? first : end;
+    }
+    *used = (size_t)(end - text);
+    *overflow = bits > (size_t)NUMERIC_WEIGHT_MAX * 4;
+    if (*overflow)
+        return true;
+    *out = (struct numeric){.kind = NUMERIC_FINITE, .n = (uint32_t)(bits / 64 + 2)};
+    out->limbs = arena_array(arena, uint64_t, out->n);
+    while ((digit = digits_take(&first, end, base, true)) >= 0) {
+        bits -= (size_t)width;
+        out->limbs[bits / 64] |= (uint64_t)digit << bits % 64;
+        out->limbs[bits / 64 + 1] |= (uint64_t)((uint128)digit << bits % 64 >> 64);
+    }
+    while (out->n && !out->limbs[out->n - 1])
+        out->n--;
+    *overflow = out->n && numeric_weight10(out) >= NUMERIC_WEIGHT_MAX;
+    return *used > 2;
 }
 
 static bool scan_special(const char *p, size_t len, bool sign, size_t *used, struct numeric *out)
@@ -95,7 +128,9 @@ int numeric_in(const char *text, size_t len, int32_t typmod, struct arena *arena
     at += sign;
     struct numeric n;
     bool overflow = false;
-    bool good = at < len && (is_digit(text[at]) || text[at] == '.')
+    bool good = digits_base(text + at, text + len) != 10
+                    ? scan_prefixed(text + at, len - at, arena, &used, &n, &overflow)
+                : at < len && (is_digit(text[at]) || text[at] == '.')
                     ? numeric_scan(text + at, len - at, arena, &used, &n, &overflow)
                     : scan_special(text + at, len - at, sign, &used, &n);
     at += used;

@@ -9,6 +9,7 @@
 #include "base/column.h"
 #include "base/config/optimization.h"
 #include "base/mem.h"
+#include "types/type/scalar/digits.h"
 
 static const char digit_pairs[] =
     "0001020304050607080910111213141516171819202122232425262728293031323334353637383940"
@@ -300,12 +301,15 @@ int scalar_int_in(const char *text, size_t len, int64_t min, int64_t max, const 
     bool neg = false;
     if (p < end && (*p == '-' || *p == '+'))
         neg = *p++ == '-';
-    if (p == end || *p < '0' || *p > '9')
+    int base = digits_base(p, end);
+    p += base == 10 ? 0 : 2;
+    int digit = digits_take(&p, end, base, base != 10);
+    if (digit < 0)
         return syntax_error(type, text, len, err);
     int128 v = 0;
     bool over = false;
-    for (; p < end && *p >= '0' && *p <= '9'; p++) {
-        v = v * 10 + (*p - '0');
+    for (; digit >= 0; digit = digits_take(&p, end, base, true)) {
+        v = v * base + digit;
         if (v > (int128)INT64_MAX + 1) {
             over = true;
             v = (int128)INT64_MAX + 1;
@@ -324,6 +328,8 @@ int scalar_int_in(const char *text, size_t len, int64_t min, int64_t max, const 
 int scalar_oid_in(const char *text, size_t len, const char *type, uint32_t *out, struct err *err)
 {
     int64_t v;
+    if (len && memchr(text, '_', len))
+        return syntax_error(type, text, len, err);
     int rc = scalar_int_in(text, len, INT32_MIN, UINT32_MAX, type, &v, err);
     if (rc == 0)
         *out = (uint32_t)v;
