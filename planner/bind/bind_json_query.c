@@ -208,13 +208,14 @@ static struct expr *choose_value(struct binder *b, const struct bound_query *bou
 /* Dates and times depend on the session, whether the path or the result type reads them. */
 static bool is_immutable(const struct json_query *q, const struct expr *path)
 {
-    static const char method[] = ".datetime(";
     uint32_t type = array_element_type(q->type) ? array_element_type(q->type) : q->type;
     const struct func_info *input = func_info(type_info(type)->in);
     if (q->domain || !input || input->volatility != 'i' || path->op != EXPR_CONST)
         return false;
     const struct bytes_view *text = &path->value.u.bytes;
-    return path->value.null || !memmem(view_data(text), text->len, method, sizeof method - 1);
+    /* Keys are printed in quotes, so these prefixes find the methods. */
+    return path->value.null || (!memmem(view_data(text), text->len, ".date", strlen(".date")) &&
+                                !memmem(view_data(text), text->len, ".time", strlen(".time")));
 }
 
 int bind_json_query(struct binder *b, struct scope *s, const struct ast_func_call *call,

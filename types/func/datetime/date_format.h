@@ -91,4 +91,17 @@ void date_format_parse(struct parsed_format *format, const struct bytes_view *te
 int date_format_check_locale(const struct type_env *env, const struct bytes_view *text,
                              struct err *err) MUST_CHECK;
 
+/* A date, a time or both, as a text gives them. */
+struct date_reading {
+    bool has_date, has_time, has_zone; /* These depend only on the template. */
+    int32_t days;
+    int64_t time_us;
+    int32_t seconds_east;
+};
+
+/* Reads `text` by the rules of the SQL standard, under which it must match the whole template. */
+int date_format_read_exact(const struct type_env *env, const struct bytes_view *text,
+                           const struct bytes_view *template, struct arena *arena,
+                           struct date_reading *out, struct err *err) MUST_CHECK;
+
 #endif

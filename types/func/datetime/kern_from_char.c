@@ -8,6 +8,7 @@
 #include "base/utf8.h"
 #include "types/func/datetime/date_format.h"
 #include "types/func/kern.h"
+#include "types/type/datetime/abbrev_set.h"
 #include "types/type/datetime/datetime.h"
 #include "types/type/scalar/text.h"
 
@@ -18,6 +19,7 @@ struct fields {
     int32_t year, month, day, day_of_year, weekday, week, month_week, julian, century;
     int32_t hour, minute, second, ms, us, day_seconds;
     int32_t zone_hour, zone_minute, zone_sign;
+    const struct tz *zone; /* The zone of an abbreviation. */
     int32_t year_digits;
     int32_t precision; /* FFn */
     int32_t pm, bc;
@@ -28,6 +30,9 @@ struct fields {
 struct scan {
     const char *p, *end;
     bool fixed; /* FX */
+    bool is_exact;
+    const struct type_env *env;
+    struct arena *arena;
     /* Characters passed over in the text beyond those of the template. */
     int32_t skipped;
     struct fields f;
@@ -309,11 +314,6 @@ static int take_word(struct scan *s, const struct piece *p, bool *done)
     case T_DY:
         rc = take_name(s, p, date_days, 7, p->token == T_DY ? 3 : 0, &at);
         return rc ? rc : set_field(s, p, &s->f.weekday, at + 1);
-    case T_TZ:
-    case T_OF:
-        return err_set(s->err, ERR_FEATURE_NOT_SUPPORTED,
-                       "formatting field \"%.*s\" is only supported in to_char", err_shown(p->len),
-                       (const char *)p->text);
     default:
         *done = false;
         return 0;
@@ -329,6 +329,40 @@ static int take_zone_hour(struct scan *s, const struct piece *p, bool open)
     else
         s->f.zone_sign = s->skipped > 0 && s->p[-1] == '-' ? -1 : 1;
     return take_int(s, p, open, 2, &s->f.zone_hour, &used);
+}
+
+static int take_offset(struct scan *s, const struct piece *p, bool open)
+{
+    int32_t used;
+    int rc = take_zone_hour(s, p, open);
+    if (rc || s->p == s->end || *s->p != ':')
+        return rc;
+    s->p++;
+    return take_int(s, p, open, 2, &s->f.zone_minute, &used);
+}
+
+/* Reads the longest abbreviation of a time zone that the text starts with, or else an offset. */
+static int take_zone(struct scan *s, const struct piece *p, bool open)
+{
+    size_t len = 0;
+    while (len < TZ_ABBREV_MAX && s->p + len < s->end && (unsigned)((s->p[len] | 32) - 'a') < 26)
+        len++;
+    if (!len)
+        return take_offset(s, p, open);
+    for (; len; len--) {
+        int32_t seconds;
+        bool is_dst;
+        s->f.zone = tz_abbrev_history(s->p, len, s->arena);
+        if (!s->f.zone && abbrev_set_find(s->env->abbrev_set, s->p, len, &seconds, &is_dst))
+            s->f.zone = tz_fixed(seconds, s->arena);
+        if (s->f.zone) {
+            s->p += len;
+            s->f.zone_sign = 0;
+            return 0;
+        }
+    }
+    return bad_value(s, p, err_shown((size_t)(s->end - s->p)),
+                     "Time zone abbreviation is not recognized.");
 }
 
 static int take_time(struct scan *s, const struct piece *p, bool open, bool *done)
@@ -355,6 +389,10 @@ static int take_time(struct scan *s, const struct piece *p, bool open, bool *don
         return take_fraction(s, p, open, p->digits, &f->us);
     case T_US:
         return take_fraction(s, p, open, 6, &f->us);
+    case T_TZ:
+        return take_zone(s, p, open);
+    case T_OF:
+        return take_offset(s, p, open);
     case T_TZH:
         return take_zone_hour(s, p, open);
     case T_TZM:
@@ -439,14 +477,25 @@ static void pass_literal(struct scan *s, char c, bool quoted)
     }
 }
 
-static void pass_literals(struct scan *s, const struct piece *p)
+static int text_too_short(struct scan *s)
+{
+    return err_set(s->err, ERR_INVALID_DATETIME_FORMAT,
+                   "input string is too short for datetime format");
+}
+
+static int pass_literals(struct scan *s, const struct piece *p)
 {
     const uint8_t *at = p->text, *end = at + p->len;
     while (at < end && s->p < s->end) {
         at += p->quoted && *at == '\\' && at + 1 < end;
+        int len = (int)text_char_len(at, end);
+        if (s->is_exact && (s->end - s->p < len || memcmp(s->p, at, (size_t)len) != 0))
+            return err_set(s->err, ERR_INVALID_DATETIME_FORMAT, "unmatched format %s \"%.*s\"",
+                           p->quoted ? "character" : "separator", len, at);
         pass_literal(s, (char)*at, p->quoted);
-        at += text_char_len(at, end);
+        at += len;
     }
+    return s->is_exact && at < end ? text_too_short(s) : 0;
 }
 
 static int read_text(struct scan *s, const struct parsed_format *format)
@@ -463,7 +512,8 @@ static int read_text(struct scan *s, const struct parsed_format *format)
         if (s->p == s->end)
             break;
         if (p.token == T_NONE) {
-            pass_literals(s, &p);
+            if (pass_literals(s, &p))
+                return s->err->code;
             continue;
         }
         int rc = take_piece(s, &p, p.fill || ends_by_itself(&p, has_next ? &next : NULL));
@@ -474,7 +524,7 @@ static int read_text(struct scan *s, const struct parsed_format *format)
             skip_spaces(s);
         }
     }
-    return 0;
+    return s->is_exact && has_next ? text_too_short(s) : 0;
 }
 
 /* ---- fields to a date ---- */
@@ -497,15 +547,14 @@ static int resolve_clock(struct scan *s, struct datetime *t)
 }
 
 /* Astronomical: 0 is 1 BC, and also "not given". */
-static int32_t resolve_year(const struct fields *f)
+static int64_t resolve_year(const struct fields *f)
 {
     int64_t century = f->bc ? -(int64_t)f->century : f->century, year = f->year;
     if (year && century && f->year_digits <= 2) { /* the century's year that ends so */
         year %= 100;
         if (year)
-            return (int32_t)(century >= 0 ? year + (century - 1) * 100
-                                          : (century + 1) * 100 - year + 1);
-        return (int32_t)(century * 100 + (century < 0));
+            return century >= 0 ? year + (century - 1) * 100 : (century + 1) * 100 - year + 1;
+        return century * 100 + (century < 0);
     }
     if (year) {
         year = f->bc ? -year : year;
@@ -513,7 +562,7 @@ static int32_t resolve_year(const struct fields *f)
     }
     if (!century)
         return 0;
-    return (int32_t)(century >= 0 ? (century - 1) * 100 + 1 : century * 100 + 1);
+    return century >= 0 ? (century - 1) * 100 + 1 : century * 100 + 1;
 }
 
 static int32_t iso_monday(int32_t year, int32_t week)
@@ -553,12 +602,13 @@ static int resolve(struct scan *s, const struct bytes_view *text, struct datetim
 {
     const struct fields *f = &s->f;
     bool whole = false; /* the date is settled by one field */
-    *t = (struct datetime){.year = resolve_year(f), .month = 1, .day = 1};
+    int64_t year = resolve_year(f);
+    *t = (struct datetime){.year = (int32_t)year, .month = 1, .day = 1};
     int rc = resolve_clock(s, t);
     if (rc)
         return rc;
     int32_t doy = f->day_of_year;
-    bool near = t->year > -10000 && t->year < 6000000 && f->week < 10000 && f->week > -10000 &&
+    bool near = year > -10000 && year < 6000000 && f->week < 10000 && f->week > -10000 &&
                 f->month_week < 10000 && f->month_week > -10000 &&
                 f->julian <= JULIAN_2000 + DATE_END_DAYS && f->julian >= 0;
     if (f->julian && near)
@@ -595,13 +645,70 @@ static int read_row(struct func_call *call, uint32_t row, struct parsed_format *
 {
     const struct bytes_view *text = arg_bytes(call, 0, row);
     const char *p = (const char *)view_data(text);
-    *s = (struct scan){.p = p, .end = p + text->len, .err = err};
+    *s = (struct scan){
+        .p = p, .end = p + text->len, .env = call->env, .arena = call->arena, .err = err};
     date_format_parse(format, arg_bytes(call, 1, row));
     if (date_format_check_locale(call->env, format->text, err))
         return err->code;
     compute_tick(1 + format->count / 4);
     int rc = read_text(s, format);
     return rc ? rc : resolve(s, text, t);
+}
+
+/* Notes which parts the template has, and checks that it is one of the SQL standard. */
+static int classify_template(const struct bytes_view *template, struct date_reading *out,
+                             struct err *err)
+{
+    const uint64_t zones = 1ULL << T_TZ | 1ULL << T_TZH | 1ULL << T_TZM | 1ULL << T_OF;
+    const uint64_t times = 1ULL << T_AM | 1ULL << T_AM_DOTS | 1ULL << T_HH12 | 1ULL << T_HH24 |
+                           1ULL << T_MI | 1ULL << T_SS | 1ULL << T_SSSS | 1ULL << T_MS |
+                           1ULL << T_US | 1ULL << T_FF;
+    const uint8_t *at = view_data(template), *end = at + template->len;
+    uint64_t seen = 0;
+    for (struct piece p; !compute_over(1) && date_format_next(&at, end, &p);) {
+        seen |= 1ULL << p.token;
+        for (uint32_t i = 0; p.token == T_NONE && !p.quoted && i < p.len; i++)
+            if (!strchr("-./,':; ", p.text[i]))
+                return err_set(err, ERR_INVALID_DATETIME_FORMAT,
+                               "invalid datetime format separator: \"%.*s\"",
+                               (int)text_char_len(p.text + i, end), p.text + i);
+    }
+    out->has_zone = seen & zones;
+    out->has_time = seen & times;
+    out->has_date = seen & ~(zones | times | 1ULL << T_NONE | 1ULL << T_FX);
+    if (!out->has_time && (out->has_zone || !out->has_date))
+        return err_set(err, ERR_INVALID_DATETIME_FORMAT, "datetime format is %s not timed",
+                       out->has_date ? "zoned but" : "not dated and");
+    return compute_check(0, err);
+}
+
+int date_format_read_exact(const struct type_env *env, const struct bytes_view *text,
+                           const struct bytes_view *template, struct arena *arena,
+                           struct date_reading *out, struct err *err)
+{
+    const char *p = (const char *)view_data(text);
+    struct scan s = {p, p + text->len, .fixed = true, .is_exact = true, env, arena, .err = err};
+    struct parsed_format format = {0};
+    struct datetime t;
+    int64_t local_us = 0;
+    date_format_parse(&format, template);
+    if (classify_template(template, out, err) || read_text(&s, &format))
+        return err->code;
+    skip_spaces(&s);
+    if (s.p < s.end)
+        return err_set(err, ERR_INVALID_DATETIME_FORMAT,
+                       "trailing characters remain in input string after datetime format");
+    if (resolve(&s, text, &t))
+        return err->code;
+    out->days = date_from_ymd(t.year, t.month, t.day);
+    if (out->has_time ? !datetime_join(&t, &local_us) : !date_in_range(out->days))
+        return err_set(err, ERR_DATETIME_FIELD_OVERFLOW, "%s out of range",
+                       out->has_time ? "timestamp" : "date");
+    out->time_us = t.hour * US_PER_HOUR + t.minute * US_PER_MIN + t.second * US_PER_SEC + t.us;
+    out->seconds_east = s.f.zone && !s.f.zone_sign
+                            ? tz_at_local(s.f.zone, local_us).seconds
+                            : s.f.zone_sign * (s.f.zone_hour * 60 + s.f.zone_minute) * 60;
+    return 0;
 }
 
 KERNEL(to_date)
@@ -639,7 +746,7 @@ KERNEL(to_timestamp)
         if (fits && s.f.zone_sign)
             us -= s.f.zone_sign * (s.f.zone_hour * 60 + s.f.zone_minute) * US_PER_MIN;
         else if (fits)
-            fits = datetime_local_to_instant(call->env->zone, us, &us) == 0;
+            fits = datetime_local_to_instant(s.f.zone ? s.f.zone : call->env->zone, us, &us) == 0;
         if (!fits || !datetime_in_range(us))
             return fail_row(call, i,
                             err_set(err, ERR_DATETIME_FIELD_OVERFLOW, "timestamp out of range"));

@@ -81,9 +81,19 @@ int path_test(struct path_search *s, const struct path_node *node, struct path_i
 
 /* ---- json_path_time.c ------------------------------------------------------------------------ */
 
-/* Parses `text` for the .datetime() method according to `template`, or as one of the ISO formats if
- * `template` is NULL. */
-int path_read_time(struct path_search *s, const char *template, const char *text,
-                   struct path_item *out) MUST_CHECK;
+/* Applies .datetime(), .date(), .time() or a related method to *item. */
+int path_convert_time(struct path_search *s, const struct path_node *node,
+                      struct path_item *item) MUST_CHECK;
+/* Fails with feature_not_supported (0A000) unless the search may use the session's time zone to
+ * convert between these types. */
+int path_check_zone_use(struct path_search *s, uint32_t from, uint32_t to) MUST_CHECK;
+
+/* ---- json_path_convert.c --------------------------------------------------------------------- */
+
+/* Applies .bigint(), .integer(), .number(), .decimal(), .boolean() or .string() to *item. */
+int path_convert(struct path_search *s, const struct path_node *node,
+                 struct path_item *item) MUST_CHECK;
+/* Reads a method's argument. Returns false if it is out of range for an integer. */
+bool path_read_argument(struct path_search *s, const struct path_node *argument, int32_t *out);
 
 #endif

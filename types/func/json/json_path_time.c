@@ -1,132 +1,150 @@
-/* json_path_time.c: parsing for the jsonpath .datetime() method, using ISO formats or a template.
- */
-#include <strings.h>
+/* json_path_time.c: the jsonpath methods that convert a string to a date or a time. */
+#include <stdlib.h>
 
-#include "base/runtime/compute.h"
+#include "types/func/datetime/date_format.h"
 #include "types/func/json/json_path.h"
+#include "types/type/datetime/datetime.h"
 
-enum part { YEAR, MONTH, DAY, HOUR, MINUTE, SECOND, MICROS, ZONE_HOUR, ZONE_MINUTE, PART_COUNT };
+enum { DATETIME_BYTES_MAX = 4096 };
 
-struct datetime_parts {
-    int parts[PART_COUNT];
-    uint32_t seen; /* A bit mask of the parts that were parsed, indexed by enum part. */
-    bool west;     /* True if the time zone offset is negative (west of Greenwich). */
-};
-
-/* The template fields, with longer names first. For fractional seconds, `unit` is the value of the
- * first digit in microseconds. */
-static const struct field {
-    const char *name;
-    enum part part;
-    int digits, unit;
-} fields[] = {{"yyyy", YEAR, 4},          {"mm", MONTH, 2},          {"dd", DAY, 2},
-              {"hh24", HOUR, 2},          {"mi", MINUTE, 2},         {"ss", SECOND, 2},
-              {"ms", MICROS, 3, 100000},  {"us", MICROS, 6, 100000}, {"ff3", MICROS, 3, 100000},
-              {"ff6", MICROS, 6, 100000}, {"tzh", ZONE_HOUR, 2},     {"tzm", ZONE_MINUTE, 2}};
-
-static const struct field *find_field(const char *template)
+static uint32_t type_of(const struct date_reading *t)
 {
-    for (const struct field *f = fields; f < fields + sizeof fields / sizeof *fields; f++)
-        if (strncasecmp(template, f->name, strlen(f->name)) == 0)
-            return f;
-    return NULL;
+    if (!t->has_date)
+        return t->has_zone ? TYPE_TIMETZ : TYPE_TIME;
+    return !t->has_time ? TYPE_DATE : t->has_zone ? TYPE_TIMESTAMPTZ : TYPE_TIMESTAMP;
 }
 
-static bool read_field(const struct field *f, const char **p, struct datetime_parts *m)
+/* Returns an item with the ISO format that JSON uses. */
+static struct path_item make_item(const struct date_reading *t, struct arena *arena)
 {
-    *p += strspn(*p, " ");
-    if (f->part == ZONE_HOUR && (**p == '+' || **p == '-'))
-        m->west = *(*p)++ == '-';
-    int value = 0, n = 0;
-    for (int unit = f->unit; n < f->digits && form_is_digit(**p); n++, ++*p, unit /= 10)
-        value = f->unit ? value + unit * (**p - '0') : value * 10 + (**p - '0');
-    m->parts[f->part] = value;
-    m->seen |= 1U << f->part;
-    return n > 0;
-}
-
-/* Parses the text at `p` into *m according to `template`. Sets *fits to false if the text does not
- * match. Fails if the template has an unsupported field. */
-static int read_by(const char *template, const char *p, struct datetime_parts *m, bool *fits,
-                   struct err *err)
-{
-    *m = (struct datetime_parts){.parts = {[YEAR] = 1, [MONTH] = 1, [DAY] = 1}};
-    *fits = true;
-    for (bool quoted = false; *fits && *template && !compute_over(1);) {
-        const struct field *f = quoted ? NULL : find_field(template);
-        if (f)
-            *fits = read_field(f, &p, m);
-        else if (*template == '"')
-            quoted = !quoted;
-        else if (!quoted && !strchr("-./,':; ", *template))
-            return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
-                           "\"%s\" in a template of .datetime() is not supported", template);
-        else if ((*fits = *p == *template))
-            p++;
-        template += f ? strlen(f->name) : 1;
+    struct buf iso = {0};
+    int32_t year = 1, month, day, offset = abs(t->seconds_east);
+    if (t->has_date) {
+        date_to_ymd(t->days, &year, &month, &day);
+        buf_printf(&iso, "%04d-%02d-%02d%s", year > 0 ? year : 1 - year, month, day,
+                   t->has_time ? "T" : "");
     }
-    *fits = *fits && !p[strspn(p, " ")];
+    if (t->has_time)
+        time_out(t->time_us, &iso);
+    if (t->has_zone)
+        buf_printf(&iso, "%c%02d:%02d", t->seconds_east < 0 ? '-' : '+', offset / 3600,
+                   offset / 60 % 60);
+    if (t->has_zone && offset % 60)
+        buf_printf(&iso, ":%02d", offset % 60);
+    buf_put_text(&iso, year > 0 ? "" : " BC");
+    struct jsonb_value string = jsonb_value_string(iso.data, iso.len, arena);
+    buf_done(&iso);
+    return (struct path_item){{string.at, string.len}, type_of(t)};
+}
+
+/* Returns the template of the only ISO format that `text` can have. */
+static const char *choose_template(const char *text, struct arena *arena)
+{
+    const char *colon = strchr(text, ':');
+    if (!colon)
+        return "yyyy-mm-dd";
+    size_t before = (size_t)(colon - text);
+    const char *date = !memchr(text, '-', before)  ? ""
+                       : memchr(text, 'T', before) ? "yyyy-mm-dd\"T\""
+                                                   : "yyyy-mm-dd ";
+    const char *zone = colon + strspn(colon, "0123456789:. ");
+    return arena_printf(arena, "%sHH24:MI:SS%s%s", date, strchr(colon, '.') ? ".US" : "",
+                        !*zone            ? ""
+                        : zone[-1] == ' ' ? " OF"
+                                          : "TZ");
+}
+
+int path_check_zone_use(struct path_search *s, uint32_t from, uint32_t to)
+{
+    if (s->uses_zone)
+        return 0;
+    err_set(s->err, ERR_FEATURE_NOT_SUPPORTED,
+            "cannot convert value from %s to %s without time zone usage", type_info(from)->name,
+            type_info(to)->name);
+    return err_hint(s->err, "Use *_tz() function for time zone support.");
+}
+
+static void set_local_time(struct date_reading *t, int64_t local_us)
+{
+    t->days = (int32_t)(local_us / US_PER_DAY - (local_us % US_PER_DAY < 0));
+    t->time_us = local_us - t->days * US_PER_DAY;
+}
+
+/* Gives `to`, whose parts are chosen, the value of `from`, as the cast between their types does. */
+static int cast_time(struct path_search *s, const struct date_reading *from,
+                     struct date_reading *to)
+{
+    const struct tz *zone = s->env->zone;
+    if (from->has_zone != to->has_zone && path_check_zone_use(s, type_of(from), type_of(to)))
+        return s->err->code;
+    if (from->days >= DATE_TIMESTAMP_END_DAYS)
+        return err_set(s->err, ERR_DATETIME_FIELD_OVERFLOW, "date out of range for timestamp");
+    int64_t local_us = from->days * US_PER_DAY + from->time_us;
+    if (type_of(from) == TYPE_TIMESTAMPTZ) {
+        int64_t instant_us = local_us - from->seconds_east * US_PER_SEC;
+        to->seconds_east = tz_at(zone, instant_us).seconds;
+        set_local_time(to, instant_us + to->seconds_east * US_PER_SEC);
+    } else if (to->has_zone) {
+        to->seconds_east =
+            (to->has_date ? tz_at_local(zone, local_us) : tz_at(zone, s->env->now_us)).seconds;
+    }
     return 0;
 }
 
-/* Writes the value in the ISO format used in JSON and returns its SQL type. Returns 0 if it has a
- * time zone without a time, or no fields at all. */
-static uint32_t put_iso(const struct datetime_parts *m, struct buf *out)
+static int round_time(struct path_search *s, const struct path_node *node, struct date_reading *t)
 {
-    const int *n = m->parts;
-    bool dated = m->seen % (1U << HOUR), zoned = m->seen >> ZONE_HOUR;
-    bool timed = m->seen % (1U << ZONE_HOUR) >> HOUR;
-    if (dated)
-        buf_printf(out, "%04d-%02d-%02d%s", n[YEAR], n[MONTH], n[DAY], timed ? "T" : "");
-    if (!timed)
-        return dated && !zoned ? TYPE_DATE : 0;
-    buf_printf(out, "%02d:%02d:%02d.%06d", n[HOUR], n[MINUTE], n[SECOND], n[MICROS]);
-    while (out->data[out->len - 1] == '0')
-        out->len--;
-    out->len -= !n[MICROS];
-    if (zoned)
-        buf_printf(out, "%c%02d:%02d", m->west && (n[ZONE_HOUR] || n[ZONE_MINUTE]) ? '-' : '+',
-                   n[ZONE_HOUR], n[ZONE_MINUTE]);
-    return dated ? zoned ? TYPE_TIMESTAMPTZ : TYPE_TIMESTAMP : zoned ? TYPE_TIMETZ : TYPE_TIME;
+    int32_t precision;
+    if (!path_read_argument(s, node->left, &precision))
+        return err_set(
+            s->err, ERR_INVALID_ARGUMENT_FOR_SQL_JSON_DATETIME_FUNCTION,
+            "time precision of jsonpath item method .%s() is out of range for type integer",
+            path_kinds[node->kind].text);
+    if (t->has_date)
+        set_local_time(t, datetime_round(t->days * US_PER_DAY + t->time_us, precision));
+    else
+        t->time_us = datetime_round(t->time_us, precision);
+    return 0;
 }
 
-/* Parses an ISO date, time or timestamp, with optional fractional seconds and time zone. */
-static int read_iso(struct path_search *s, const char *text, struct datetime_parts *m, bool *fits)
+static int refuse_format(struct path_search *s, enum path_kind kind, const struct bytes_view *text)
 {
-    const char *colon = strchr(text, ':'), *zone = colon ? strpbrk(colon, "+-") : NULL;
-    const char *date = colon && colon - text <= 2 ? "" : "yyyy-mm-dd";
-    const char *template = !colon ? date
-                                  : arena_printf(s->arena, "%s%shh24:mi:ss%s%s", date,
-                                                 !*date              ? ""
-                                                 : strchr(text, 'T') ? "\"T\""
-                                                                     : " ",
-                                                 strchr(text, '.') ? ".us" : "",
-                                                 !zone               ? ""
-                                                 : strchr(zone, ':') ? "tzh:tzm"
-                                                                     : "tzh");
-    return read_by(template, text, m, fits, s->err);
-}
-
-int path_read_time(struct path_search *s, const char *template, const char *text,
-                   struct path_item *out)
-{
-    struct datetime_parts m;
-    struct datum checked;
-    struct buf iso = {0};
-    bool fits;
-    int rc = template ? read_by(template, text, &m, &fits, s->err) : read_iso(s, text, &m, &fits);
-    if (rc)
-        return rc;
-    uint32_t type = fits ? put_iso(&m, &iso) : 0;
-    if (type && !type_in(s->env, type, -1, buf_text(&iso), iso.len, s->arena, &checked, s->err)) {
-        struct jsonb_value string = jsonb_value_string(iso.data, iso.len, s->arena);
-        *out = (struct path_item){{string.at, string.len}, type};
-    } else {
-        rc = err_set(s->err,
-                     template ? ERR_INVALID_DATETIME_FORMAT
-                              : ERR_INVALID_ARGUMENT_FOR_SQL_JSON_DATETIME_FUNCTION,
-                     "datetime format is not recognized: \"%s\"", text);
-    }
-    buf_done(&iso);
+    int rc = err_set(s->err, ERR_INVALID_ARGUMENT_FOR_SQL_JSON_DATETIME_FUNCTION,
+                     "%s format is not recognized: \"%.*s\"", path_kinds[kind].text,
+                     err_shown(text->len), view_data(text));
+    if (kind == PATH_DATETIME)
+        err_hint(s->err, "Use a datetime template argument to specify the input data format.");
     return rc;
+}
+
+int path_convert_time(struct path_search *s, const struct path_node *node, struct path_item *item)
+{
+    enum path_kind kind = node->kind;
+    if (jsonb_kind(item->value) != JSON_STRING || item->time_type)
+        return err_set(s->err, ERR_INVALID_ARGUMENT_FOR_SQL_JSON_DATETIME_FUNCTION,
+                       "jsonpath item method .%s() can only be applied to a string",
+                       path_kinds[kind].text);
+    struct bytes_view text = jsonb_scalar(item->value).u.bytes;
+    if (text.len > DATETIME_BYTES_MAX)
+        return refuse_format(s, kind, &text);
+    const char *copy = arena_strndup(s->arena, (const char *)view_data(&text), text.len);
+    const char *chosen = node->text ? node->text : choose_template(copy, s->arena);
+    struct bytes_view template = view_of(chosen, (uint32_t)strlen(chosen));
+    struct date_reading from;
+    int rc = date_format_read_exact(s->env, &text, &template, s->arena, &from, s->err);
+    if (rc)
+        return node->text || !path_error_is_soft(rc) ? rc : refuse_format(s, kind, &text);
+    struct date_reading to = from;
+    if (kind != PATH_DATETIME) {
+        to.has_date = kind != PATH_TO_TIME && kind != PATH_TO_TIME_TZ;
+        to.has_time = kind != PATH_TO_DATE;
+        to.has_zone = kind == PATH_TO_TIME_TZ || kind == PATH_TO_TIMESTAMP_TZ;
+    }
+    if (!(to.has_date ? from.has_date : from.has_time) ||
+        (kind == PATH_TO_TIME_TZ && type_of(&from) == TYPE_TIMESTAMP))
+        return refuse_format(s, kind, &text);
+    if ((type_of(&from) != type_of(&to) && cast_time(s, &from, &to)) ||
+        (node->left && round_time(s, node, &to)))
+        return s->err->code;
+    *item = make_item(&to, s->arena);
+    return 0;
 }

@@ -4,6 +4,7 @@
 
 #include "base/runtime/compute.h"
 #include "types/func/json/json_path.h"
+#include "types/type/datetime/datetime.h"
 #include "types/type/numeric/numeric.h"
 #include "types/type/scalar/scalar_io.h"
 
@@ -100,23 +101,6 @@ int path_compute(struct path_search *s, enum path_kind kind, const struct path_i
 
 /* ---- dates and times ------------------------------------------------------------------------- */
 
-enum { DATETIME_BYTES_MAX = 4096 };
-
-static int call_datetime(struct path_search *s, const struct path_node *node, struct path_item item,
-                         struct path_items *out)
-{
-    if (!is_string(item))
-        return err_set(s->err, ERR_INVALID_ARGUMENT_FOR_SQL_JSON_DATETIME_FUNCTION,
-                       "jsonpath item method .datetime() can only be applied to a string");
-    struct jsonb text = characters(item);
-    if (text.len > DATETIME_BYTES_MAX)
-        return err_set(s->err, ERR_INVALID_ARGUMENT_FOR_SQL_JSON_DATETIME_FUNCTION,
-                       "datetime format is not recognized: \"%.*s\"", err_shown(text.len), text.at);
-    int rc = path_read_time(s, node->text, arena_strndup(s->arena, (const char *)text.at, text.len),
-                            &item);
-    return rc ? rc : path_items_add(s, out, item);
-}
-
 static bool has_zone(uint32_t type)
 {
     return type == TYPE_TIMETZ || type == TYPE_TIMESTAMPTZ;
@@ -134,20 +118,22 @@ static int compare_times(struct path_search *s, struct path_item a, struct path_
     uint32_t type = is_clock(a.time_type) ? zoned ? TYPE_TIMETZ : TYPE_TIME
                     : zoned               ? TYPE_TIMESTAMPTZ
                                           : TYPE_TIMESTAMP;
-    if (has_zone(a.time_type) != has_zone(b.time_type) && !s->uses_zone) {
-        err_set(s->err, ERR_FEATURE_NOT_SUPPORTED,
-                "cannot convert value from %s to %s without time zone usage",
-                type_info(has_zone(a.time_type) ? b.time_type : a.time_type)->name,
-                type_info(type)->name);
-        return err_hint(s->err, "Use *_tz() function for time zone support.");
-    }
+    if (has_zone(a.time_type) != has_zone(b.time_type) &&
+        path_check_zone_use(s, has_zone(a.time_type) ? b.time_type : a.time_type, type))
+        return s->err->code;
+    if (a.time_type == b.time_type)
+        type = a.time_type;
     const struct jsonb texts[] = {characters(a), characters(b)};
     struct datum values[2];
     for (int i = 0; i < 2; i++) {
         int rc = type_in(s->env, type, -1, (const char *)texts[i].at, texts[i].len, s->arena,
                          &values[i], s->err);
-        if (rc)
+        if (rc && (i ? b : a).time_type != TYPE_DATE)
             return rc;
+        if (rc) { /* The date is later than every timestamp. */
+            err_clear(s->err);
+            values[i] = datum_i64(DATETIME_INFINITY);
+        }
     }
     *out = type_compare(type, &values[0], &values[1]);
     return 0;
@@ -231,7 +217,10 @@ int path_call_method(struct path_search *s, const struct path_node *node, struct
     case PATH_DOUBLE:
         return call_double(s, item, out);
     case PATH_DATETIME:
-        return call_datetime(s, node, item, out);
+    case PATH_TO_DATE ... PATH_TO_TIMESTAMP_TZ:
+        return path_convert_time(s, node, &item) ? s->err->code : path_items_add(s, out, item);
+    case PATH_TO_BIGINT ... PATH_TO_STRING:
+        return path_convert(s, node, &item) ? s->err->code : path_items_add(s, out, item);
     case PATH_KEYVALUE:
         return call_keyvalue(s, item.value, out);
     default:

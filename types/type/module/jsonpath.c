@@ -66,6 +66,10 @@ static void put_details(struct printer *p, const struct path_node *node)
         buf_put_u8(out, '}');
     } else if (path_kinds[node->kind].class == PATH_IS_SIGN) {
         put_operand(p, node, node->left);
+    } else if (path_kinds[node->kind].class == PATH_IS_METHOD && node->left) {
+        put_path(p, node->left, false);
+        buf_put_text(out, node->right ? "," : "");
+        put_path(p, node->right, false);
     } else if (node->left) {
         buf_put_u8(out, '(');
         put_path(p, node->left, false);

@@ -52,7 +52,7 @@ static inline bool path_is_predicate(enum path_kind kind)
 struct path_node {
     enum path_kind kind;
     /* The operands. A unary node uses only `left`. For a RANGE, they are the lower and upper
-     * subscript. */
+     * subscript. For a method, they are its numeric arguments. */
     struct path_node *left, *right;
     /* The next step. For a RANGE, the next range of the same SUBSCRIPTS node. */
     struct path_node *next;

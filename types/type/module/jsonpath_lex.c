@@ -2,6 +2,7 @@
 #include "types/type/module/jsonpath_lex.h"
 
 #include "base/runtime/compute.h"
+#include "types/type/scalar/digits.h"
 #include "types/type/scalar/text.h"
 #include "types/type/type_module.h"
 
@@ -95,23 +96,29 @@ static int read_characters(struct path_lexer *l, bool quoted, struct err *err)
     return 0;
 }
 
-static bool take_digits(struct path_lexer *l)
+static bool take_digits(struct path_lexer *l, int base)
 {
-    const char *start = l->at;
-    for (size_t i = 0; l->at < l->end && form_is_digit(*l->at) && !compute_byte(i); i++)
-        l->at++;
-    return l->at > start;
+    size_t count = 0;
+    while (!compute_byte(count) && digits_take(&l->at, l->end, base, count > 0) >= 0)
+        count++;
+    return count > 0;
 }
 
 static int read_number(struct path_lexer *l, struct err *err)
 {
-    if (!take(l, "0"))
-        take_digits(l);
-    if (take(l, "."))
-        take_digits(l);
-    if (take(l, "e") || take(l, "E")) {
+    int base = digits_base(l->at, l->end);
+    if (base != 10) {
+        l->at += 2;
+        if (!take_digits(l, base))
+            return path_lex_error(l, "trailing junk after numeric literal", err);
+    } else if (!take(l, "0")) {
+        take_digits(l, base);
+    }
+    if (base == 10 && take(l, "."))
+        take_digits(l, base);
+    if (base == 10 && (take(l, "e") || take(l, "E"))) {
         bool has_sign = take(l, "+") || take(l, "-");
-        if (!take_digits(l))
+        if (!take_digits(l, base))
             return path_lex_error(
                 l, has_sign ? "invalid numeric literal" : "trailing junk after numeric literal",
                 err);

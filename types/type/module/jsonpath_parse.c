@@ -9,6 +9,7 @@
 #include "types/type/module/jsonpath_lex.h"
 #include "types/type/numeric/numeric.h"
 #include "types/type/scalar/scalar_io.h"
+#include "types/type/scalar/text.h"
 
 /* The parser state. After an error, the current token stays PATH_END and no more input is consumed,
  * so the parsing functions need not check for errors. */
@@ -23,6 +24,7 @@ struct parser {
 };
 
 static struct path_node *parse_operators(struct parser *p, enum path_class least);
+static struct path_node *parse_literal(struct parser *p);
 
 static void check(struct parser *p, int rc)
 {
@@ -111,6 +113,29 @@ static uint32_t parse_level(struct parser *p)
     return (uint32_t)level;
 }
 
+static void negate_literal(struct parser *p, struct path_node *node)
+{
+    struct datum d = jsonb_scalar(node->value);
+    struct numeric n;
+    numeric_open(&d, p->arena, &n);
+    n.neg ^= !numeric_is_zero(&n);
+    d = numeric_close_num(&n, p->arena);
+    struct jsonb_value value = jsonb_value_number(&d, p->arena);
+    node->value = (struct jsonb){value.at, value.len};
+}
+
+/* Parses a precision or a scale, which is an integer. */
+static struct path_node *parse_argument(struct parser *p, bool may_have_sign)
+{
+    bool is_negative = may_have_sign && !take(p, "+") && take(p, "-");
+    const char *text = buf_text(&p->lex.value);
+    require(p, p->lex.token == PATH_NUMBER && (strpbrk(text, "xX") || !strpbrk(text, ".eE")));
+    struct path_node *node = parse_literal(p);
+    if (is_negative && !p->rc)
+        negate_literal(p, node);
+    return node;
+}
+
 static struct path_node *parse_after_dot(struct parser *p)
 {
     if (take(p, "*"))
@@ -135,6 +160,10 @@ static struct path_node *parse_after_dot(struct parser *p)
     *node = (struct path_node){.kind = method};
     if (method == PATH_DATETIME && p->lex.token == PATH_STRING)
         take_text(p, node);
+    if ((method == PATH_TO_DECIMAL || method >= PATH_TO_TIME) && !is_at(p, ")"))
+        node->left = parse_argument(p, method == PATH_TO_DECIMAL);
+    if (method == PATH_TO_DECIMAL && take(p, ","))
+        node->right = parse_argument(p, true);
     require(p, take(p, ")"));
     return node;
 }
@@ -229,13 +258,8 @@ static struct path_node *parse_signed(struct parser *p, enum path_kind sign)
     struct path_node *node = as_predicate(p, parse_operators(p, PATH_IS_SIGN), false);
     if (p->rc || node->kind != PATH_LITERAL || node->next || jsonb_kind(node->value) != JSON_NUMBER)
         return make(p, sign, node);
-    struct datum d = jsonb_scalar(node->value);
-    struct numeric n;
-    numeric_open(&d, p->arena, &n);
-    n.neg ^= sign == PATH_MINUS && !numeric_is_zero(&n);
-    d = numeric_close_num(&n, p->arena);
-    struct jsonb_value value = jsonb_value_number(&d, p->arena);
-    node->value = (struct jsonb){value.at, value.len};
+    if (sign == PATH_MINUS)
+        negate_literal(p, node);
     return node;
 }
 
@@ -272,10 +296,13 @@ static struct path_node *parse_like_regex(struct parser *p, struct path_node *le
     const char *const known = PATH_REGEX_FLAGS, *given = buf_text(&p->lex.value);
     for (const char *c = given; *c && !p->rc && !compute_byte((size_t)(c - given)); c++) {
         const char *letter = strchr(known, *c);
-        if (letter)
+        if (letter) {
             node->flags |= 1U << (letter - known);
-        else
-            refuse(p, ERR_SYNTAX_ERROR, "invalid input syntax for type jsonpath");
+            continue;
+        }
+        refuse(p, ERR_SYNTAX_ERROR, "invalid input syntax for type jsonpath");
+        err_detail(p->err, "Unrecognized flag character \"%.*s\" in LIKE_REGEX predicate.",
+                   (int)text_char_len((const uint8_t *)c, (const uint8_t *)c + strlen(c)), c);
     }
     if (strchr(given, 'x') && !strchr(given, 'q'))
         refuse(p, ERR_FEATURE_NOT_SUPPORTED,
