@@ -13,6 +13,7 @@
 #include "types/func/json/json_rows.h"
 #include "types/func/string/regex_matches.h"
 #include "types/type/array.h"
+#include "types/type/datetime/datetime.h"
 #include "types/type/numeric/numeric.h"
 #include "types/type/record.h"
 #include "types/type/type.h"
@@ -30,6 +31,7 @@ enum {
     SRF_NUMERIC = 3260,
     SRF_TIMESTAMP = 938,
     SRF_TIMESTAMPTZ = 939,
+    SRF_TIMESTAMPTZ_IN_ZONE = 6274,
     SRF_UNNEST = 2331,
     SRF_SUBSCRIPTS = 1192,
     SRF_OPTIONS = 2289,
@@ -43,7 +45,7 @@ struct generator {
     bool done_after; /* the next addition would overflow */
     struct numeric n, n_stop, n_step;
     uint32_t limbs_max; /* The room in n.limbs. */
-    struct datum interval;
+    struct datum interval, zone;
     struct array array;
     uint32_t left;
     struct json_rows json;
@@ -102,16 +104,15 @@ static void keep_numeric(struct generator *g, const struct numeric *value)
 
 static int start_times(struct generator *g, const struct datum *args, struct err *err)
 {
-    int64_t us;
-    int32_t days, months;
-    const uint8_t *p = view_data(&args[2].u.bytes);
-    memcpy(&us, p, 8);
-    memcpy(&days, p + 8, 4);
-    memcpy(&months, p + 12, 4);
+    struct interval step = interval_load(&args[2].u.bytes);
+    if (interval_infinite_sign(&step))
+        return err_set(err, ERR_INVALID_PARAMETER_VALUE, "step size cannot be infinite");
+    if (g->func == SRF_TIMESTAMPTZ_IN_ZONE)
+        g->zone = compute_copy_datum(&args[3], &g->arena);
     g->i = args[0].u.i64;
     g->stop = args[1].u.i64;
     /* The step's direction as PostgreSQL takes it: the interval compared with zero. */
-    int64_t sign = (int64_t)months * 30 * 86400000000 + (int64_t)days * 86400000000 + us;
+    int128 sign = interval_span(&step);
     if (sign == 0)
         return err_set(err, ERR_INVALID_PARAMETER_VALUE, "step size cannot equal zero");
     g->step = sign > 0 ? 1 : -1;
@@ -216,6 +217,7 @@ static int start_generator(struct exec *x, struct generator *g, uint32_t func,
     case SRF_NUMERIC_STEP:
         return start_numeric(g, args, n, err);
     case SRF_TIMESTAMP:
+    case SRF_TIMESTAMPTZ_IN_ZONE:
     case SRF_TIMESTAMPTZ:
         return start_times(g, args, err);
     default:
@@ -241,7 +243,8 @@ static int next_time(struct exec *x, struct generator *g, struct err *err)
 {
     /* timestamp + interval by the engine's own function, so that months and zones are one
      * implementation. */
-    bool tz = g->func == SRF_TIMESTAMPTZ;
+    enum { FUNC_DATE_ADD_IN_ZONE = 6222 };
+    bool tz = g->func != SRF_TIMESTAMP;
     uint32_t type = tz ? TYPE_TIMESTAMPTZ : TYPE_TIMESTAMP;
     const struct oper_info *plus = oper_exact("+", type, TYPE_INTERVAL);
     if (bug_if(!plus, err))
@@ -251,8 +254,12 @@ static int next_time(struct exec *x, struct generator *g, struct err *err)
     arena_init(&scratch, NULL);
     struct expr *a = expr_const(&scratch, type, -1, &now),
                 *b = expr_const(&scratch, TYPE_INTERVAL, -1, &g->interval);
-    int rc = expr_eval_tree(x->env.task, &x->expr_env, expr_oper(&scratch, plus, a, b), &scratch,
-                            &sum, err);
+    struct expr *next = expr_oper(&scratch, plus, a, b);
+    if (g->func == SRF_TIMESTAMPTZ_IN_ZONE) {
+        struct expr *args[] = {a, b, expr_const(&scratch, TYPE_TEXT, -1, &g->zone)};
+        next = expr_call(&scratch, FUNC_DATE_ADD_IN_ZONE, type, args, 3);
+    }
+    int rc = expr_eval_tree(x->env.task, &x->expr_env, next, &scratch, &sum, err);
     if (rc == 0)
         g->i = sum.u.i64;
     arena_done(&scratch);
@@ -294,6 +301,7 @@ static int next_value(struct exec *x, struct generator *g, struct arena *arena, 
         break;
     }
     case SRF_TIMESTAMP:
+    case SRF_TIMESTAMPTZ_IN_ZONE:
     case SRF_TIMESTAMPTZ: {
         if (past_end(g))
             return 0;

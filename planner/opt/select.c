@@ -366,11 +366,14 @@ static int guard_infinity(struct planner *p, const struct window_spec *w, struct
 /* Times of day are apart by hours: months and days of the offset do not count. */
 static int drop_days(struct planner *p, struct expr *by, struct expr **out, struct err *err)
 {
-    enum { FUNC_INTERVAL_TRUNC = 1218 };
+    enum { FUNC_INTERVAL_TRUNC = 1218, FUNC_INTERVAL_FINITE = 1390 };
     struct datum day = datum_bytes("day", 3);
     struct expr *args[2] = {expr_const(p->arena, TYPE_TEXT, -1, &day), by};
     struct expr *days = expr_call(p->arena, FUNC_INTERVAL_TRUNC, TYPE_INTERVAL, args, 2);
-    return call_oper(p, "-", by, days, out, err);
+    struct expr *choice = *out = expr_new(p->arena, EXPR_CASE, TYPE_INTERVAL, -1, 3);
+    choice->args[0] = expr_call(p->arena, FUNC_INTERVAL_FINITE, TYPE_BOOL, &by, 1);
+    choice->args[2] = by;
+    return call_oper(p, "-", by, days, &choice->args[1], err);
 }
 
 static struct expr *extract_field(struct planner *p, const char *field, struct expr *from)
@@ -417,7 +420,8 @@ static int make_bound(struct planner *p, const struct window_spec *w, bool end,
         rc = coerce_to(p->b, by, TYPE_NUMERIC, -1, COERCE_IMPLICIT, &by, err);
     if (rc == 0)
         rc = call_oper(p, less ? "-" : "+", w->range_key, by, out, err);
-    return rc || !has_nan ? rc : guard_infinity(p, w, by, less, end, out, err);
+    bool has_infinity = has_nan || by->type == TYPE_INTERVAL;
+    return rc || !has_infinity ? rc : guard_infinity(p, w, by, less, end, out, err);
 }
 
 static int make_range(struct planner *p, struct window_spec *w, struct err *err)

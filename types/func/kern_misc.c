@@ -206,6 +206,8 @@ static int period_end(struct func_call *call, uint32_t arg, uint32_t row, enum p
         out->null = true;
         return 0;
     }
+    if (kind == CLOCK && interval_infinite_sign(&iv))
+        return err_set(err, ERR_DATETIME_FIELD_OVERFLOW, "cannot add infinite interval to time");
     if (kind == CLOCK) {
         int64_t us = (start.v + iv.us % US_PER_DAY) % US_PER_DAY;
         out->v = us < 0 ? us + US_PER_DAY : us;

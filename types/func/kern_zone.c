@@ -102,8 +102,8 @@ static int interval_zone(struct func_call *call, uint32_t row, struct zone_ref *
         return 0;
     struct buf text = compute_buf();
     interval_out(call->env, &iv, &text);
-    err_set(err, ERR_INVALID_PARAMETER_VALUE,
-            "interval time zone \"%s\" must not include months or days", buf_text(&text));
+    err_set(err, ERR_INVALID_PARAMETER_VALUE, "interval time zone \"%s\" must %s", buf_text(&text),
+            interval_infinite_sign(&iv) ? "be finite" : "not include months or days");
     buf_done(&text);
     return err->code;
 }

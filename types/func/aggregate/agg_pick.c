@@ -351,9 +351,7 @@ void agg_init_interval(const struct agg_call *call, void *state)
 static int add_interval(struct agg_state_interval *st, const struct interval *iv, int64_t n,
                         struct err *err)
 {
-    if (__builtin_add_overflow(st->sum.us, iv->us, &st->sum.us) ||
-        __builtin_add_overflow(st->sum.days, iv->days, &st->sum.days) ||
-        __builtin_add_overflow(st->sum.months, iv->months, &st->sum.months))
+    if (!interval_add(&st->sum, iv, false))
         return err_set(err, ERR_DATETIME_FIELD_OVERFLOW, "interval out of range");
     st->n += n;
     return 0;

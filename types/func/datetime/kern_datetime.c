@@ -93,9 +93,9 @@ static int to_timestamp_value(int32_t days, int64_t *us, struct err *err)
 
 static bool negate_interval(struct interval *iv)
 {
-    return !__builtin_sub_overflow(0, iv->us, &iv->us) &&
-           !__builtin_sub_overflow(0, iv->days, &iv->days) &&
-           !__builtin_sub_overflow(0, iv->months, &iv->months);
+    struct interval term = *iv;
+    *iv = (struct interval){0};
+    return interval_add(iv, &term, true);
 }
 
 enum point { POINT_DATE, POINT_LOCAL, POINT_INSTANT };
@@ -160,11 +160,19 @@ KERNEL(sql_2546)
     return shift_point(call, POINT_DATE, 1, false, err);
 }
 
-static int shift_time(struct func_call *call, uint32_t time_arg, int sign)
+static int infinite_time_shift(int sign, struct err *err)
+{
+    return err_set(err, ERR_DATETIME_FIELD_OVERFLOW, "cannot %s infinite interval %s time",
+                   sign > 0 ? "add" : "subtract", sign > 0 ? "to" : "from");
+}
+
+static int shift_time(struct func_call *call, uint32_t time_arg, int sign, struct err *err)
 {
     for (uint32_t i = 0; i < call->n; i++) {
         uint32_t row = call_row(call, i);
         struct interval iv = arg_interval(call, 1 - time_arg, row);
+        if (interval_infinite_sign(&iv))
+            return fail_row(call, i, infinite_time_shift(sign, err));
         out_i64(call, row, time_modulo(arg_i64(call, time_arg, row) + sign * (iv.us % US_PER_DAY)));
     }
     return 0;
@@ -172,22 +180,24 @@ static int shift_time(struct func_call *call, uint32_t time_arg, int sign)
 
 KERNEL(time_pl_interval)
 {
-    return shift_time(call, 0, 1);
+    return shift_time(call, 0, 1, err);
 }
 KERNEL(time_mi_interval)
 {
-    return shift_time(call, 0, -1);
+    return shift_time(call, 0, -1, err);
 }
 KERNEL(sql_1848)
 {
-    return shift_time(call, 1, 1);
+    return shift_time(call, 1, 1, err);
 }
 
-static int shift_timetz(struct func_call *call, uint32_t time_arg, int sign)
+static int shift_timetz(struct func_call *call, uint32_t time_arg, int sign, struct err *err)
 {
     for (uint32_t i = 0; i < call->n; i++) {
         uint32_t row = call_row(call, i);
         struct interval iv = arg_interval(call, 1 - time_arg, row);
+        if (interval_infinite_sign(&iv))
+            return fail_row(call, i, infinite_time_shift(sign, err));
         struct timetz t = timetz_load(arg_bytes(call, time_arg, row));
         t.us = time_modulo(t.us + sign * (iv.us % US_PER_DAY));
         out_timetz(call, row, &t);
@@ -197,15 +207,15 @@ static int shift_timetz(struct func_call *call, uint32_t time_arg, int sign)
 
 KERNEL(timetz_pl_interval)
 {
-    return shift_timetz(call, 0, 1);
+    return shift_timetz(call, 0, 1, err);
 }
 KERNEL(timetz_mi_interval)
 {
-    return shift_timetz(call, 0, -1);
+    return shift_timetz(call, 0, -1, err);
 }
 KERNEL(sql_2547)
 {
-    return shift_timetz(call, 1, 1);
+    return shift_timetz(call, 1, 1, err);
 }
 
 /* ---- differences ----------------------------------------------------------------------------- */
@@ -217,16 +227,25 @@ static void split_days(struct interval *iv)
     iv->us -= days * US_PER_DAY;
 }
 
+/* Sets a row to a - b, of which at least one is infinite. Returns false if that is undefined. */
+static bool out_infinite_difference(struct func_call *call, uint32_t row, int64_t a, int64_t b)
+{
+    struct interval difference = interval_infinity(a > b ? 1 : -1);
+    out_interval(call, row, &difference);
+    return a != b;
+}
+
 KERNEL(timestamp_mi)
 {
     for (uint32_t i = 0; i < call->n; i++) {
         uint32_t row = call_row(call, i);
         int64_t a = arg_i64(call, 0, row), b = arg_i64(call, 1, row);
         struct interval iv = {0};
-        if (!datetime_finite(a) || !datetime_finite(b))
-            return fail_row(
-                call, i,
-                err_set(err, ERR_DATETIME_FIELD_OVERFLOW, "cannot subtract infinite timestamps"));
+        if (!datetime_finite(a) || !datetime_finite(b)) {
+            if (!out_infinite_difference(call, row, a, b))
+                return fail_row(call, i, interval_range(err));
+            continue;
+        }
         if (__builtin_sub_overflow(a, b, &iv.us))
             return fail_row(call, i, interval_range(err));
         split_days(&iv);
@@ -287,8 +306,11 @@ static int age_rows(struct func_call *call, bool instants, bool from_today, stru
         uint32_t row = call_row(call, i);
         int64_t a = from_today ? today : arg_i64(call, 0, row),
                 b = arg_i64(call, from_today ? 0 : 1, row);
-        if (!datetime_finite(a) || !datetime_finite(b))
-            return fail_row(call, i, timestamp_range(err));
+        if (!datetime_finite(a) || !datetime_finite(b)) {
+            if (!out_infinite_difference(call, row, a, b))
+                return fail_row(call, i, interval_range(err));
+            continue;
+        }
         if (!from_today)
             datetime_instant_to_local(zone, a, &a);
         datetime_instant_to_local(zone, b, &b);
@@ -393,13 +415,7 @@ static int add_intervals(struct func_call *call, bool minus, struct err *err)
     for (uint32_t i = 0; i < call->n; i++) {
         uint32_t row = call_row(call, i);
         struct interval a = arg_interval(call, 0, row), b = arg_interval(call, 1, row);
-        bool over = minus ? __builtin_sub_overflow(a.us, b.us, &a.us) ||
-                                __builtin_sub_overflow(a.days, b.days, &a.days) ||
-                                __builtin_sub_overflow(a.months, b.months, &a.months)
-                          : __builtin_add_overflow(a.us, b.us, &a.us) ||
-                                __builtin_add_overflow(a.days, b.days, &a.days) ||
-                                __builtin_add_overflow(a.months, b.months, &a.months);
-        if (over)
+        if (!interval_add(&a, &b, minus))
             return fail_row(call, i, interval_range(err));
         out_interval(call, row, &a);
     }
@@ -482,13 +498,15 @@ static int justify(struct func_call *call, bool hours, bool days, struct err *er
     for (uint32_t i = 0; i < call->n; i++) {
         uint32_t row = call_row(call, i);
         struct interval iv = arg_interval(call, 0, row);
-        int32_t whole = hours ? (int32_t)(iv.us / US_PER_DAY) : 0;
-        bool over = __builtin_add_overflow(iv.days, whole, &iv.days);
+        if (interval_infinite_sign(&iv)) {
+            out_interval(call, row, &iv);
+            continue;
+        }
+        int64_t whole = hours ? iv.us / US_PER_DAY : 0;
+        int64_t all_days = iv.days + whole, months = days ? all_days / 30 : 0;
         iv.us -= whole * US_PER_DAY;
-        int32_t months = days ? iv.days / 30 : 0;
-        over |= __builtin_add_overflow(iv.months, months, &iv.months);
-        iv.days -= months * 30;
-        if (over)
+        if (__builtin_add_overflow(iv.months, months, &iv.months) ||
+            __builtin_sub_overflow(all_days, months * 30, &iv.days))
             return fail_row(call, i, interval_range(err));
         if (hours && days) {
             match_signs_months(&iv);
@@ -661,6 +679,10 @@ KERNEL(interval_time)
     for (uint32_t i = 0; i < call->n; i++) {
         uint32_t row = call_row(call, i);
         struct interval iv = arg_interval(call, 0, row);
+        if (interval_infinite_sign(&iv))
+            return fail_row(call, i,
+                            err_set(err, ERR_DATETIME_FIELD_OVERFLOW,
+                                    "cannot convert infinite interval to time"));
         out_i64(call, row, time_modulo(iv.us));
     }
     return 0;
@@ -726,8 +748,10 @@ KERNEL(timestamp_finite)
 
 KERNEL(interval_finite)
 {
-    for (uint32_t i = 0; i < call->n; i++)
-        out_bool(call, call_row(call, i), true);
+    for (uint32_t i = 0; i < call->n; i++) {
+        struct interval iv = arg_interval(call, 0, call_row(call, i));
+        out_bool(call, call_row(call, i), !interval_infinite_sign(&iv));
+    }
     return 0;
 }
 
@@ -855,6 +879,8 @@ KERNEL(make_interval)
             return fail_row(call, i, interval_range(err));
         iv = (struct interval){
             .us = (int64_t)total, .days = (int32_t)days, .months = (int32_t)months};
+        if (interval_infinite_sign(&iv))
+            return fail_row(call, i, interval_range(err));
         out_interval(call, row, &iv);
     }
     return 0;

@@ -334,6 +334,9 @@ static bool timetz_field(enum field f, const struct timetz *t, struct value *out
 
 static bool interval_field(enum field f, const struct interval *iv, struct value *out)
 {
+    if (interval_infinite_sign(iv))
+        return infinite_field(f == F_HOUR || f == F_DAY ? F_YEAR : f, iv->us < 0, out) &&
+               (f <= F_MILLENNIUM || f == F_EPOCH);
     int64_t us = iv->us;
     int32_t years = iv->months / 12;
     struct datetime t = {.minute = (int32_t)(us / US_PER_MIN % 60),
@@ -348,6 +351,9 @@ static bool interval_field(enum field f, const struct interval *iv, struct value
     switch (f) {
     case F_DAY:
         out->v = iv->days;
+        return true;
+    case F_WEEK:
+        out->v = iv->days / 7;
         return true;
     case F_MONTH:
         out->v = iv->months % 12;
@@ -692,6 +698,8 @@ static bool trunc_interval(enum field f, struct interval *iv)
                                    [F_HOUR] = US_PER_HOUR,
                                    [F_MILLISECONDS] = 1000,
                                    [F_MICROSECONDS] = 1};
+    if (interval_infinite_sign(iv))
+        return f <= F_MILLENNIUM && f != F_WEEK;
     if (f >= F_MICROSECONDS && f <= F_HOUR) {
         iv->us = iv->us / unit[f] * unit[f];
         return true;
@@ -745,6 +753,10 @@ static int bin_rows(struct func_call *call, struct err *err)
         if (!datetime_finite(origin))
             return fail_row(call, i,
                             err_set(err, ERR_DATETIME_FIELD_OVERFLOW, "origin out of range"));
+        if (interval_infinite_sign(&stride))
+            return fail_row(call, i,
+                            err_set(err, ERR_DATETIME_FIELD_OVERFLOW,
+                                    "timestamps cannot be binned into infinite intervals"));
         if (stride.months)
             return fail_row(call, i,
                             err_set(err, ERR_FEATURE_NOT_SUPPORTED,

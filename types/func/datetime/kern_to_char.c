@@ -481,7 +481,7 @@ static bool read_moment(const struct func_call *call, uint32_t row, uint32_t typ
         m->t.minute = (int32_t)(iv.us / US_PER_MIN % 60);
         m->t.second = (int32_t)(iv.us / US_PER_SEC % 60);
         m->t.us = (int32_t)(iv.us % US_PER_SEC);
-        return true;
+        return !interval_infinite_sign(&iv);
     }
     int64_t us = arg_i64(call, 0, row);
     if (!datetime_finite(us))

@@ -144,6 +144,25 @@ int interval_compare(const struct bytes_view *a, const struct bytes_view *b)
     return (p > q) - (p < q);
 }
 
+static int interval_out_of_range(struct err *err)
+{
+    return err_set(err, ERR_DATETIME_FIELD_OVERFLOW, "interval out of range");
+}
+
+bool interval_add(struct interval *sum, const struct interval *term, bool subtracts)
+{
+    int64_t sign = subtracts ? -1 : 1;
+    int left = interval_infinite_sign(sum), right = (int)sign * interval_infinite_sign(term);
+    if (left || right) {
+        *sum = interval_infinity(left + right);
+        return left + right != 0;
+    }
+    return !__builtin_add_overflow(sum->us, (int128)sign * term->us, &sum->us) &&
+           !__builtin_add_overflow(sum->days, sign * term->days, &sum->days) &&
+           !__builtin_add_overflow(sum->months, sign * term->months, &sum->months) &&
+           !interval_infinite_sign(sum);
+}
+
 struct datum timetz_datum(const struct timetz *t)
 {
     uint8_t p[12];
@@ -194,7 +213,7 @@ static void cut_fields(struct interval *iv, int32_t range)
 
 int interval_apply_typmod(struct interval *iv, int32_t typmod, struct err *err)
 {
-    if (typmod < 0)
+    if (typmod < 0 || interval_infinite_sign(iv))
         return 0;
     int32_t range = (typmod >> 16) & 0x7fff, precision = typmod & 0xffff;
     cut_fields(iv, range);
@@ -202,7 +221,12 @@ int interval_apply_typmod(struct interval *iv, int32_t typmod, struct err *err)
         if (precision > 6)
             return err_set(err, ERR_INVALID_PARAMETER_VALUE,
                            "interval(%d) precision must be between %d and %d", precision, 0, 6);
-        iv->us = datetime_round(iv->us, precision);
+        int64_t unit = 1;
+        for (int32_t digits = precision; digits < 6; digits++)
+            unit *= 10;
+        if (__builtin_add_overflow(iv->us, iv->us < 0 ? -unit / 2 : unit / 2, &iv->us))
+            return interval_out_of_range(err);
+        iv->us -= iv->us % unit;
     }
     return 0;
 }
@@ -215,6 +239,11 @@ static int timestamp_out_of_range(struct err *err)
 int datetime_add_interval(const struct tz *zone, int64_t us, const struct interval *iv,
                           int64_t *out, struct err *err)
 {
+    if (interval_infinite_sign(iv)) {
+        if (!datetime_finite(us) && (us > 0) != (iv->us > 0))
+            return timestamp_out_of_range(err);
+        us = iv->us > 0 ? DATETIME_INFINITY : DATETIME_MINUS_INFINITY;
+    }
     if (!datetime_finite(us)) {
         *out = us;
         return 0;
@@ -257,11 +286,6 @@ static double settle(double v)
     return rint(v * 1e6) / 1e6;
 }
 
-static int interval_out_of_range(struct err *err)
-{
-    return err_set(err, ERR_DATETIME_FIELD_OVERFLOW, "interval out of range");
-}
-
 /* The parts of a scaled interval: whole months, the fraction left in days, and so on, as PostgreSQL
  * spreads them. */
 static int spread(const struct interval *iv, double months, double days, double us,
@@ -286,12 +310,19 @@ static int spread(const struct interval *iv, double months, double days, double 
     if (isnan(total) || !(total >= -9223372036854775808.0 && total < 9223372036854775808.0))
         return interval_out_of_range(err);
     out->us = (int64_t)total;
-    return 0;
+    return interval_infinite_sign(out) ? interval_out_of_range(err) : 0;
 }
 
 int interval_multiply(const struct interval *iv, double factor, struct interval *out,
                       struct err *err)
 {
+    if (interval_infinite_sign(iv) || isinf(factor)) {
+        int128 span = interval_span(iv);
+        if (isnan(factor) || factor == 0 || span == 0)
+            return interval_out_of_range(err);
+        *out = interval_infinity((span > 0) == (factor > 0) ? 1 : -1);
+        return 0;
+    }
     double months = iv->months * factor, days = iv->days * factor;
     return spread(iv, months, days, (double)iv->us * factor, months, days, out, err);
 }
@@ -301,6 +332,8 @@ int interval_divide(const struct interval *iv, double divisor, struct interval *
 {
     if (divisor == 0)
         return err_set(err, ERR_DIVISION_BY_ZERO, "division by zero");
+    if (interval_infinite_sign(iv))
+        return interval_multiply(iv, 1 / divisor, out, err);
     double months = iv->months / divisor, days = iv->days / divisor;
     return spread(iv, months, days, (double)iv->us / divisor, months, days, out, err);
 }

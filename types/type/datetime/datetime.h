@@ -11,6 +11,8 @@
  * with PostgreSQL's wording, never a wrapped value.
  * 2. An interval keeps months, days and microseconds apart; comparing takes 30 days a month and 24
  * hours a day.
+ * 3. An interval is infinite if all three fields have their extreme value, so comparisons, hashes
+ * and keys need no special case. Arithmetic on finite values never returns such an interval.
  */
 #ifndef CAIRN_TYPES_TYPE_DATETIME_DATETIME_H
 #define CAIRN_TYPES_TYPE_DATETIME_DATETIME_H
@@ -107,6 +109,20 @@ static inline struct interval interval_load(const struct bytes_view *v)
     return (struct interval){(int64_t)load_le64(p), (int32_t)load_le32(p + 8),
                              (int32_t)load_le32(p + 12)};
 }
+/* Returns infinity for a positive `sign`, and -infinity otherwise. */
+static inline struct interval interval_infinity(int sign)
+{
+    return sign > 0 ? (struct interval){INT64_MAX, INT32_MAX, INT32_MAX}
+                    : (struct interval){INT64_MIN, INT32_MIN, INT32_MIN};
+}
+/* Returns 1 for infinity, -1 for -infinity and 0 for a finite interval. */
+static inline int interval_infinite_sign(const struct interval *iv)
+{
+    return (iv->months == INT32_MAX && iv->days == INT32_MAX && iv->us == INT64_MAX) -
+           (iv->months == INT32_MIN && iv->days == INT32_MIN && iv->us == INT64_MIN);
+}
+/* Adds `term` to `sum`, or subtracts it. Returns false if the result overflows or is undefined. */
+bool interval_add(struct interval *sum, const struct interval *term, bool subtracts);
 struct datum interval_datum(const struct interval *iv, struct arena *arena);
 /* The length used in comparisons, in microseconds. */
 static inline int128 interval_span(const struct interval *iv)

@@ -9,6 +9,7 @@ static const struct {
     uint8_t kind;
     int8_t value;
 } words[] = {
+    {"+infinity", WORD_POINT, POINT_INFINITY},
     {"-infinity", WORD_POINT, POINT_MINUS_INFINITY},
     {"ad", WORD_ERA, 0},
     {"allballs", WORD_POINT, POINT_MIDNIGHT},

@@ -329,6 +329,10 @@ static void standard_out(const struct parts *p, struct buf *out)
 
 void interval_out(const struct type_env *env, const struct interval *iv, struct buf *out)
 {
+    if (interval_infinite_sign(iv)) {
+        buf_put_text(out, iv->us > 0 ? "infinity" : "-infinity");
+        return;
+    }
     struct parts p = split_interval(iv);
     switch ((enum type_interval_style)env->interval_style) {
     case TYPE_INTERVAL_POSTGRES:

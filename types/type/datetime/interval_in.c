@@ -384,6 +384,12 @@ static enum outcome read_words(const struct type_env *env, const char *text, siz
     struct reading r;
     if (!datetime_cut(text, len, INTERVAL_TEXT_MAX, &r.f))
         return BAD_SYNTAX;
+    int point;
+    if (r.f.n == 1 && datetime_word(r.f.text[0], &point) == WORD_POINT && point >= POINT_INFINITY) {
+        struct interval infinite = interval_infinity(point == POINT_INFINITY ? 1 : -1);
+        *out = (struct sum){.months = infinite.months, .days = infinite.days, .us = infinite.us};
+        return OK;
+    }
     r.s = (struct sum){0};
     r.range = range;
     r.unit = UNIT_NONE;
