@@ -15,6 +15,7 @@
 
 EMBED(earthdistance);
 EMBED(pgstattuple);
+EMBED(tablefunc);
 
 static const struct {
     struct cat_object object;
@@ -27,6 +28,10 @@ static const struct {
     {{.name = "pgstattuple", .signature = ".control"},
      "comment = 'show tuple-level statistics'\ndefault_version = '1.5'\nrelocatable = true\n"},
     {{.name = "pgstattuple", .signature = "--1.5.sql"}, extension_bundled_pgstattuple},
+    {{.name = "tablefunc", .signature = ".control"},
+     "comment = 'functions that manipulate whole tables, including crosstab'\n"
+     "default_version = '1.0'\nrelocatable = true\ntrusted = true\n"},
+    {{.name = "tablefunc", .signature = "--1.0.sql"}, extension_bundled_tablefunc},
 };
 enum { FILE_COUNT = sizeof files / sizeof *files };
 

@@ -7,6 +7,7 @@
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/deparse/bound_sql.h"
 #include "planner/catalog/deparse/system_def.h"
+#include "planner/catalog/routine_native.h"
 #include "planner/catalog/stored_tree.h"
 #include "types/stored/stored_text.h"
 
@@ -280,7 +281,10 @@ int routine_def(const struct catalog_view *view, const struct cat_object *routin
         routine_def_result(view, f, out);
         buf_put_text(out, "\n");
     }
-    buf_printf(out, " LANGUAGE %s\n", f->language == LANGUAGE_SQL ? "sql" : "plpgsql");
+    buf_printf(out, " LANGUAGE %s\n",
+               f->language == LANGUAGE_SQL      ? "sql"
+               : f->language == LANGUAGE_NATIVE ? "c"
+                                                : "plpgsql");
     put_options(f, out);
     if (f->sql_body) {
         int rc = routine_def_sql_body(view, routine, out, err);
@@ -292,7 +296,8 @@ int routine_def(const struct catalog_view *view, const struct cat_object *routin
     while (strstr(f->source, buf_text(&quote)))
         buf_put_text(&quote, "x");
     buf_put_text(&quote, "$");
-    buf_printf(out, "AS %s%s%s\n", buf_text(&quote), f->source, buf_text(&quote));
+    buf_put_text(out, f->language == LANGUAGE_NATIVE ? "AS '" ROUTINE_NATIVE_LIBRARY "', " : "AS ");
+    buf_printf(out, "%s%s%s\n", buf_text(&quote), f->source, buf_text(&quote));
     buf_done(&quote);
     return 0;
 }

@@ -7,6 +7,7 @@
 #include "planner/catalog/deparse/bound_sql.h"
 #include "planner/catalog/deparse/partition.h"
 #include "planner/catalog/deparse/routine_def.h"
+#include "planner/catalog/routine_native.h"
 #include "planner/catalog/system/system_rows_access.h"
 #include "planner/catalog/system/system_rows_int.h"
 #include "types/type/array.h"
@@ -87,6 +88,8 @@ void add_stored_procs(struct system_rows *rows)
                         f->kind == 'a' ? "aggregate_dummy"
                         : f->sql_body  ? ""
                                        : f->source);
+        if (f->language == LANGUAGE_NATIVE)
+            system_row_text(rows, "probin", ROUTINE_NATIVE_LIBRARY);
         system_row_text(rows, "prosqlbody", f->sql_body ? f->source : NULL);
         if (f->n_settings)
             system_row_texts(rows, "proconfig", f->settings, f->n_settings);

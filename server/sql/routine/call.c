@@ -492,7 +492,7 @@ int routine_check(struct task *task, struct session *s, const struct cat_object 
         locate(statement, strlen(statement), function->function->source, err);
     } else {
         rc = extra_check_shadows(s, r, err);
-        if (!rc && !routine_is_polymorphic(function->function))
+        if (!rc && !r->is_native && !routine_is_polymorphic(function->function))
             rc = check_frame(task, s, r, err);
         routine_unref(r);
     }

@@ -73,7 +73,7 @@ struct routine {
     struct routine_call call;
     struct pl_routine pl;
     const char *label; /* The name shown in CONTEXT lines, such as "f(integer)". */
-    bool in_sql, read_only, is_trigger;
+    bool in_sql, is_native, read_only, is_trigger;
     /* The number of output parameters, which are variables that form the result. */
     uint32_t n_outputs;
     uint32_t *outputs;

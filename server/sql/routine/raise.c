@@ -25,6 +25,8 @@ void context_add(struct err *err, const char *fmt, ...)
 void context_add_frame(const struct frame *f, struct err *err)
 {
     const struct routine *r = f->routine;
+    if (r->is_native)
+        return;
     if (r->in_sql && f->stmt)
         context_add(err, "SQL function \"%s\" statement %u", r->object->name, f->stmt->line);
     else if (r->in_sql)

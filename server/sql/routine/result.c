@@ -158,6 +158,11 @@ static int put_row(struct frame *f, const struct row *row, bool whole, struct er
     return slot_assign(f, result, &(struct value){row->values[0], c->type, c->typmod}, err);
 }
 
+int result_add_row(struct frame *f, const struct row *row, struct err *err)
+{
+    return put_row(f, row, false, err) ? err->code : add_to_set(f, false, err);
+}
+
 static const char query_mismatch[] = "structure of query does not match function result type";
 
 static int return_row(struct frame *f, struct sink *sink, const struct row *row, struct err *err)

@@ -12,6 +12,7 @@
 #include "planner/catalog/deparse/routine_def.h"
 #include "planner/catalog/stored_tree.h"
 #include "server/sql/routine/embedded_sql.h"
+#include "server/sql/routine/native.h"
 #include "server/sql/session/reserved_name.h"
 #include "server/sql/session/session_role.h"
 #include "types/stored/stored_name.h"
@@ -90,6 +91,8 @@ static void describe_head(struct routine *r, struct pl_head *head)
     const struct cat_function *f = r->object->function;
     const char **names = arena_array(&r->arena, const char *, f->n_params + 1);
     r->in_sql = f->language == LANGUAGE_SQL;
+    r->is_native = f->language == LANGUAGE_NATIVE;
+    r->in_sql |= r->is_native; /* It has the variables of an SQL function without statements. */
     r->read_only = f->volatility != 'v';
     r->is_trigger = f->result == TYPE_TRIGGER;
     r->outputs = arena_array(&r->arena, uint32_t, f->n_params + 1);
@@ -122,6 +125,7 @@ static int read_body(struct session *s, struct routine *r, const char *source, s
                    err))
             return err->code;
         describe_head(r, &head);
+        source = r->is_native ? "" : source;
         r->label = routine_identity(&s->view, r->object, &r->arena);
     } else if (reserved_name_check_body(s, source, err)) {
         return err->code;
@@ -399,7 +403,7 @@ struct run {
 static int run_here(void *arg)
 {
     struct run *run = arg;
-    return run_body(run->frame, run->err);
+    return (run->frame->routine->is_native ? native_run : run_body)(run->frame, run->err);
 }
 
 int frame_run(struct frame *f, struct err *err)

@@ -210,6 +210,8 @@ struct sink {
 
 int run_query(struct frame *f, const struct pl_query *query, struct sink *sink,
               struct err *err) MUST_CHECK;
+/* Runs SQL text as EXECUTE does. */
+int run_text(struct frame *f, const char *text, struct sink *sink, struct err *err) MUST_CHECK;
 int evaluate(struct frame *f, const struct pl_sql *sql, struct value *out,
              struct err *err) MUST_CHECK;
 /* Returns an unused name for a portal, in frame.scratch. */
@@ -247,6 +249,8 @@ int run_close(struct frame *f, const struct pl_stmt *stmt, struct err *err) MUST
 int run_return(struct frame *f, const struct pl_stmt *stmt, struct err *err) MUST_CHECK;
 int run_return_query(struct frame *f, const struct pl_stmt *stmt, struct err *err) MUST_CHECK;
 int run_result(struct frame *f, const struct pl_stmt *stmt, struct err *err) MUST_CHECK;
+/* Adds a row to the result of a routine that returns a set of rows. */
+int result_add_row(struct frame *f, const struct row *row, struct err *err) MUST_CHECK;
 /* Fails with invalid_function_definition (42P13) unless rows with these columns can be the result
  * of the SQL function. `row` is NULL if the final statement returns no rows. */
 int result_check_columns(struct frame *f, const struct row *row, struct err *err) MUST_CHECK;

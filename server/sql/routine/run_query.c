@@ -423,6 +423,18 @@ struct dynamic {
     struct datum *values;
 };
 
+static int parse_dynamic(struct frame *f, struct dynamic *d, struct err *err)
+{
+    int rc = statement_parse(f->task, f->s, &d->arena, d->text, strlen(d->text), &d->parsed, err);
+    if (!rc)
+        rc = reserved_name_check(f->task, f->s, d->text, strlen(d->text), err);
+    if (rc) {
+        err->position = 0;
+        context_add(err, "SQL statement \"%s\"", d->text);
+    }
+    return rc;
+}
+
 static int read_dynamic(struct frame *f, const struct pl_query *query, struct dynamic *d,
                         struct err *err)
 {
@@ -445,14 +457,7 @@ static int read_dynamic(struct frame *f, const struct pl_query *query, struct dy
         d->types[d->n] = value.type;
         d->values[d->n++] = compute_copy_datum(&value.datum, &d->arena);
     }
-    int rc = statement_parse(f->task, f->s, &d->arena, d->text, strlen(d->text), &d->parsed, err);
-    if (!rc)
-        rc = reserved_name_check(f->task, f->s, d->text, strlen(d->text), err);
-    if (rc) {
-        err->position = 0;
-        context_add(err, "SQL statement \"%s\"", d->text);
-    }
-    return rc;
+    return parse_dynamic(f, d, err);
 }
 
 /* Prepares statement `i` of an EXECUTE text. The result has its own copy of the text and the parse
@@ -483,6 +488,20 @@ static int prepare_dynamic(struct frame *f, const struct dynamic *d, uint32_t i,
     return prepared_need_ast(f->task, f->s, pr, err);
 }
 
+static int run_parsed(struct frame *f, const struct dynamic *d, struct sink *sink, struct err *err)
+{
+    int rc = 0;
+    for (uint32_t i = 0; !rc && i < d->parsed.count; i++) {
+        struct prepared *pr;
+        struct sink none = {0};
+        rc = prepare_dynamic(f, d, i, &pr, err);
+        if (!rc)
+            rc = run_statement(f, pr, d->values, true, i + 1 < d->parsed.count ? &none : sink, err);
+        prepared_unref(pr);
+    }
+    return rc;
+}
+
 /* Runs an EXECUTE statement. If the text has several statements, only the rows of the last one go
  * to `sink`. */
 static int run_dynamic(struct frame *f, const struct pl_query *query, struct sink *sink,
@@ -490,14 +509,8 @@ static int run_dynamic(struct frame *f, const struct pl_query *query, struct sin
 {
     struct dynamic d;
     int rc = read_dynamic(f, query, &d, err);
-    for (uint32_t i = 0; !rc && i < d.parsed.count; i++) {
-        struct prepared *pr;
-        struct sink none = {0};
-        rc = prepare_dynamic(f, &d, i, &pr, err);
-        if (!rc)
-            rc = run_statement(f, pr, d.values, true, i + 1 < d.parsed.count ? &none : sink, err);
-        prepared_unref(pr);
-    }
+    if (!rc)
+        rc = run_parsed(f, &d, sink, err);
     for (uint32_t i = 0; !rc && sink->prints_parameters && sink->rows != 1 && i < d.n; i++)
         sink->parameters = extra_add_parameter(
             f, sink->parameters, arena_printf(&d.arena, "$%u", i + 1), d.types[i], &d.values[i]);
@@ -506,6 +519,17 @@ static int run_dynamic(struct frame *f, const struct pl_query *query, struct sin
 }
 
 /* ---- entry points ---- */
+
+int run_text(struct frame *f, const char *text, struct sink *sink, struct err *err)
+{
+    struct dynamic d = {.text = text, .types = (uint32_t[2]){0}, .values = (struct datum[2]){{0}}};
+    arena_init(&d.arena, &f->s->account);
+    int rc = parse_dynamic(f, &d, err);
+    if (!rc)
+        rc = run_parsed(f, &d, sink, err);
+    arena_done(&d.arena);
+    return rc;
+}
 
 int run_query(struct frame *f, const struct pl_query *query, struct sink *sink, struct err *err)
 {

@@ -5,6 +5,8 @@
 #include "parser/ast_print.h"
 #include "planner/bind/bound_body.h"
 #include "planner/catalog/catalog_type.h"
+#include "planner/catalog/role.h"
+#include "planner/catalog/routine_native.h"
 #include "server/sql/ddl/common/ddl_access.h"
 #include "server/sql/ddl/common/ddl_membership.h"
 #include "server/sql/ddl/routine/ddl_routine.h"
@@ -258,6 +260,16 @@ static int read_language(struct ddl *d, const struct ast_create_function_stmt *s
     if (!said && !stmt->sql_body)
         return refuse(err, "no language specified");
     const char *name = said ? ddl_text_of(said) : "sql";
+    const struct ast_node *as = find_option(stmt->options, "as");
+    const char *library = as ? ast_string_at(ast_to(node_list, as)->items, 0) : "";
+    if (strcmp(name, "c") == 0 &&
+        (strcmp(library, ROUTINE_NATIVE_LIBRARY) == 0 || strcmp(library, "tablefunc") == 0)) {
+        f->language = LANGUAGE_NATIVE;
+        if (!role_is_superuser(d->view, d->s->role_oid))
+            return err_set(err, ERR_INSUFFICIENT_PRIVILEGE, "permission denied for language c");
+        return kv_level_known(d->task, d->s->node->kv, KV_LEVEL_LIVE_DATA,
+                              "create a function in language c", err);
+    }
     if (strcmp(name, "c") == 0 || strcmp(name, "internal") == 0)
         return session_unsupported(err, arena_printf(d->arena, "a function in language %s", name));
     if (strcmp(name, "sql") != 0 && strcmp(name, "plpgsql") != 0)
@@ -289,6 +301,18 @@ static int print_sql_body(struct ddl *d, const struct ast_node *body, struct buf
     return 0;
 }
 
+static int read_symbol(const struct ast_list *items, struct cat_object *routine, struct err *err)
+{
+    struct cat_function *f = routine->function;
+    f->source = arena_strdup(routine->arena,
+                             ast_count(items) > 1 ? ast_string_at(items, 1) : routine->name);
+    if (routine_native_of(f))
+        return 0;
+    err_set(err, ERR_UNDEFINED_FUNCTION, "could not find function \"%s\" in file \"%s\"", f->source,
+            ROUTINE_NATIVE_LIBRARY);
+    return err_hint(err, "The function must return a set and have the original's parameters.");
+}
+
 static int read_body(struct ddl *d, const struct ast_create_function_stmt *stmt,
                      struct cat_object *routine, struct err *err)
 {
@@ -296,6 +320,8 @@ static int read_body(struct ddl *d, const struct ast_create_function_stmt *stmt,
     const struct ast_node *as = find_option(stmt->options, "as");
     if (!as == !stmt->sql_body)
         return refuse(err, as ? "duplicate function body specified" : "no function body specified");
+    if (as && f->language == LANGUAGE_NATIVE)
+        return read_symbol(ast_to(node_list, as)->items, routine, err);
     if (as && ast_count(ast_to(node_list, as)->items) != 1)
         return err_set(err, ERR_INVALID_FUNCTION_DEFINITION,
                        "only one AS item needed for language \"%s\"",

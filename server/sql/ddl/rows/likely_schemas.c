@@ -14,6 +14,7 @@
 #include "planner/catalog/privilege/acl.h"
 #include "planner/catalog/role.h"
 #include "planner/catalog/routine.h"
+#include "planner/catalog/routine_native.h"
 #include "types/func/func.h"
 
 struct search {
@@ -198,6 +199,7 @@ bool likely_schemas_may_read_database(struct ddl *d, const struct cat_object *ta
     for (size_t i = 0; i < s.objects.entry_count; i++) {
         const struct cat_object *obj = s.objects.entries[i].value;
         may_read |= obj->relation && obj->relation->kind != 'c';
+        may_read |= obj->function && obj->function->language == LANGUAGE_NATIVE;
     }
     end_search(&s);
     return may_read;
