@@ -1,0 +1,127 @@
+/* txid_explorer.c: the model checker for pg_current_snapshot (transactions.md, R19 to R21).
+ *
+ * One transaction runs at its gateway, and another node finishes it if it is prepared. A reader
+ * with a fixed timestamp collects the running IDs. Clocks are either below or above
+ * that timestamp. The model assumes that the grace period suffices for the leader to release locks.
+ */
+#include "tests/model/explorer.h"
+
+enum rule { FENCE, ENDED, PREPARED_LIST, FINISHER, LEASE, LOCKS_FIRST, GRACE, RULES };
+static const struct rule_words rules[RULES] = {
+    {"fence", "R19", "a node that has answered assigns no lower ID"},
+    {"ended", "R19", "a transaction that ended above the timestamp counts as running"},
+    {"prepared_list", "R21", "prepared transactions count as running"},
+    {"finisher", "R21", "the node that finishes a prepared transaction lists it"},
+    {"lease", "R20", "a transaction fails if its node was revoked"},
+    {"locks_first", "R20", "a transaction takes its locks before that check"},
+    {"grace", "R20", "a node is skipped only if its locks were released below the timestamp"},
+};
+
+enum violation { NONE, MISSED, STUCK };
+static const char *const violations[] = {"none", "a finished transaction commits later", "stuck"};
+
+enum phase { IDLE, OPEN, CHECKED, PREPARING, PREPARED, FINISHING, COMMITTED, DONE };
+enum step { LIST, ASK_GATEWAY, ASK_FINISHER, ANSWERED };
+enum { GATEWAY, OTHER };
+
+struct state {
+    uint8_t violation, phase, step;
+    bool is_late; /* The leader's clock has passed the timestamp. */
+    bool is_fenced, is_revoked, has_lost_locks;
+    bool is_listed[2]; /* Each node would report the ID. */
+    bool is_prepared, is_at_other, wrote_late, counts_as_running;
+};
+
+static void start(const void *model, void *state)
+{
+    *(struct state *)state = (struct state){0};
+}
+
+static void offer(struct taker *taker, struct state *next, const char *what)
+{
+    if (next->step == ANSWERED && next->phase >= COMMITTED && next->wrote_late &&
+        !next->counts_as_running)
+        next->violation = MISSED;
+    taker_step(taker, next, "%s", what);
+}
+
+static void move_writer(const bool *on, const struct state *s, struct taker *taker)
+{
+    struct state next = *s;
+    next.phase++;
+    if (s->phase == IDLE) {
+        next.is_listed[GATEWAY] = true;
+        next.counts_as_running |= s->is_fenced;
+        offer(taker, &next, "the gateway assigns the ID");
+    } else if (s->phase == OPEN && !(on[LEASE] && s->is_revoked)) {
+        next.has_lost_locks = false;
+        offer(taker, &next, "the gateway takes the locks and checks its lease");
+    } else if (s->phase == FINISHING ||
+               (s->phase == CHECKED && !(on[LOCKS_FIRST] && s->has_lost_locks))) {
+        next.wrote_late = s->is_late;
+        next.is_prepared = true;
+        if (s->phase == CHECKED)
+            offer(taker, &next, "the transaction is prepared");
+        next.is_prepared = false;
+        next.phase = COMMITTED;
+        offer(taker, &next, "the transaction commits");
+    } else if (s->phase == PREPARING || s->phase == COMMITTED) {
+        next.is_listed[s->is_at_other] &= on[ENDED] && s->wrote_late;
+        offer(taker, &next, "the node records the end");
+    } else if (s->phase == PREPARED) {
+        next.is_at_other = true;
+        next.is_listed[OTHER] = on[FINISHER];
+        offer(taker, &next, "COMMIT PREPARED begins");
+    }
+}
+
+static void move_reader(const bool *on, const struct state *s, struct taker *taker)
+{
+    struct state next = *s;
+    next.step++;
+    if (s->step == LIST) {
+        next.is_late = true;
+        next.counts_as_running |= on[PREPARED_LIST] && s->is_prepared;
+        offer(taker, &next, "the reader lists the prepared transactions");
+        return;
+    }
+    if (s->step == ASK_GATEWAY && s->is_revoked)
+        offer(taker, &next, "the reader skips the gateway");
+    next.is_fenced |= on[FENCE] && s->step == ASK_GATEWAY && !s->is_revoked;
+    next.counts_as_running |= s->is_listed[s->step == ASK_FINISHER];
+    offer(taker, &next, "the reader asks a node");
+}
+
+static void make_moves(const void *model, const void *from, struct taker *taker)
+{
+    const bool *on = model;
+    const struct state *s = from;
+    struct state next = *s;
+    move_writer(on, s, taker);
+    if (s->step < ANSWERED)
+        move_reader(on, s, taker);
+    next.is_late = true;
+    if (!s->is_late)
+        offer(taker, &next, "the leader's clock passes the timestamp");
+    next = *s;
+    next.is_revoked = next.has_lost_locks = true;
+    if (!s->is_revoked && !(on[GRACE] && s->is_late))
+        offer(taker, &next, "the gateway is cut off, and loses its lease and its locks");
+}
+
+static bool is_at_rest(const void *model, const void *state)
+{
+    return ((const struct state *)state)->step == ANSWERED;
+}
+
+static struct world world_at(int i)
+{
+    return (struct world){"one", "one transaction and one reader", true, true, 169};
+}
+
+static const struct planted planted[] = {
+    {"one", {"fence"}, MISSED},    {"one", {"ended"}, MISSED}, {"one", {"prepared_list"}, MISSED},
+    {"one", {"finisher"}, MISSED}, {"one", {"lease"}, MISSED}, {"one", {"locks_first"}, MISSED},
+    {"one", {"grace"}, MISSED}};
+
+const struct protocol protocol = PROTOCOL("txid_explorer", 1, start, NULL);
