@@ -73,7 +73,7 @@ bool print_xml_form(struct printer *p, const struct ast_func_call *c)
         print_text(p, name[3] == 'p' ? "XMLPARSE(" : "XMLSERIALIZE(");
         print_clause(p, ast_to(a_const, args->items[1])->ival ? "DOCUMENT " : "CONTENT ",
                      args->items[0]);
-        print_text(p, name[3] == 'p' ? "" : " AS text");
+        print_text(p, name[3] == 'p' ? "" : args->count > 2 ? " AS text INDENT" : " AS text");
     }
     print_text(p, ")");
     return true;

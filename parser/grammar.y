@@ -928,9 +928,14 @@ func_expr_common_subexpr(A) ::= XMLPI(T) LPAREN NAME col_label(N) COMMA a_expr(V
     A = build_sql_call(ps, T.start, T.start, "xmlpi", LIST2(build_xml_text(ps, N.start, N.text), V)); }
 func_expr_common_subexpr(A) ::= XMLROOT(T) LPAREN a_expr(X) COMMA xml_root_version(V) opt_xml_root_standalone(S) RPAREN. {
     A = build_sql_call(ps, T.start, T.start, "xmlroot", LIST3(X, V, build_xml_text(ps, T.start, S))); }
-func_expr_common_subexpr(A) ::= XMLSERIALIZE(T) LPAREN document_or_content(K) a_expr(V) AS simple_typename(Y) RPAREN. {
-    A = build_sql_call(ps, T.start, T.start, "xmlserialize", LIST2(V, build_bool_const(ps, K, K.value)));
+func_expr_common_subexpr(A) ::= XMLSERIALIZE(T) LPAREN document_or_content(K) a_expr(V) AS simple_typename(Y) xml_indent(I) RPAREN. {
+    struct ast_node *is_document = build_bool_const(ps, K, K.value);
+    A = build_sql_call(ps, T.start, T.start, "xmlserialize", I ? LIST3(V, is_document, I) : LIST2(V, is_document));
     if (strcmp(build_last_name(Y->names), "text") != 0) A = build_cast(ps, T.start, T.start, A, Y); }
+%type xml_indent {struct ast_node *}
+xml_indent(A) ::= INDENT(I). { A = build_bool_const(ps, I, true); }
+xml_indent(A) ::= NO INDENT. { A = NULL; }
+xml_indent(A) ::= . { A = NULL; }
 %type xml_root_version {struct ast_node *}
 xml_root_version(A) ::= VERSION a_expr(V). { A = V; }
 xml_root_version(A) ::= VERSION NO(N) VALUE. { A = build_null_const(ps, N); }

@@ -430,9 +430,10 @@ static const struct op_vtable function_vtable = {next_function, rewind_function,
 
 static int check_known(uint32_t func, struct err *err)
 {
-    static const uint32_t known[] = {SRF_INT4,    SRF_INT4_STEP,    SRF_INT8,      SRF_INT8_STEP,
-                                     SRF_NUMERIC, SRF_NUMERIC_STEP, SRF_TIMESTAMP, SRF_TIMESTAMPTZ,
-                                     SRF_UNNEST,  SRF_SUBSCRIPTS,   SRF_OPTIONS};
+    static const uint32_t known[] = {SRF_INT4,       SRF_INT4_STEP,   SRF_INT8,
+                                     SRF_INT8_STEP,  SRF_NUMERIC,     SRF_NUMERIC_STEP,
+                                     SRF_TIMESTAMP,  SRF_TIMESTAMPTZ, SRF_UNNEST,
+                                     SRF_SUBSCRIPTS, SRF_OPTIONS,     SRF_TIMESTAMPTZ_IN_ZONE};
     for (size_t i = 0; i < sizeof known / sizeof *known; i++)
         if (known[i] == func || json_rows_is(func) || regex_rows_is(func) || func_rows_is(func))
             return 0;

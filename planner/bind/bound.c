@@ -22,6 +22,7 @@
 #include "planner/bind/coerce_user.h"
 #include "planner/bind/collate.h"
 #include "planner/bind/stored_context.h"
+#include "planner/bind/system_user.h"
 #include "planner/catalog/collation.h"
 #include "planner/catalog/deparse/bound_sql.h"
 #include "planner/catalog/deparse/rebind.h"
@@ -304,7 +305,7 @@ int bind_default(const struct planner_options *options, const struct ast_node *e
     struct expr *e;
     bind_init(&b, options, arena);
     b.records_refs = true;
-    if (ast_is(column_ref, expr)) {
+    if (ast_is(column_ref, expr) && !bind_is_system_user(ast_to(column_ref, expr))) {
         err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                 "cannot use column reference in DEFAULT expression");
         return bind_error(&b, expr, err);

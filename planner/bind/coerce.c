@@ -9,6 +9,7 @@
 #include "planner/bind/stored_context.h"
 #include "planner/catalog/catalog_cast.h"
 #include "planner/catalog/routine.h"
+#include "types/func/builtin_version.h"
 #include "types/stored/stored_text.h"
 #include "types/type/array.h"
 #include "types/type/module/range.h"
@@ -156,7 +157,7 @@ bool coerce_find_user_cast(const struct binder *b, uint32_t from, uint32_t to,
                            enum coercion context, struct cast_info *out)
 {
     struct cast_info cast;
-    if (from == to || cast_find(from, to) || !find_visible_cast(b, from, to, &cast))
+    if (from == to || builtin_cast_is_fixed(from, to) || !find_visible_cast(b, from, to, &cast))
         return false;
     if (out)
         *out = cast;

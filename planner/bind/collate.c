@@ -9,11 +9,14 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/cluster_version.h"
+#include "planner/bind/bind_version.h"
 #include "planner/bind/variable.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/database.h"
 #include "types/type/array.h"
 #include "types/type/collator_nested.h"
+#include "types/type/extension.h"
 
 enum { FUNC_PG_COLLATION_FOR = 3162, FUNC_TEXTLIKE = 850, FUNC_TEXTNLIKE = 851 };
 /* The text columns of system catalogs have the collation "C", and those of system views do not. */
@@ -54,7 +57,8 @@ static void declare(struct binder *b, struct expr *e, uint32_t oid)
 
 struct expr *collate_declared(struct binder *b, struct expr *value, uint32_t collation)
 {
-    if (!collation_is_icu(collation) && !(b->has_locale && collation))
+    if (!collation_is_icu(collation) && !(b->has_locale && collation) &&
+        !collation_builtin_letters(b->view, collation))
         return value;
     value = expr_clone(b->arena, value);
     declare(b, value, collation);
@@ -113,6 +117,13 @@ int collate_check_key(struct binder *b, const struct expr *e, struct err *err)
     return bind_expr_error(b, e, err);
 }
 
+static void require_version_13(struct binder *b, uint32_t collation)
+{
+    if (bind_stores(b) && b->opt->newest)
+        bind_version_raise(b->opt->newest, KV_LEVEL_LIVE_DATA, "this use of collation",
+                           name_of(b, collation));
+}
+
 static struct expr *add_clause(struct binder *b, struct expr *e, uint32_t oid)
 {
     struct expr *said = expr_new(b->arena, EXPR_RELABEL, e->type, e->typmod, 1);
@@ -141,6 +152,8 @@ int collate_explicitly(struct binder *b, const struct ast_collate_clause *clause
         return bind_error(b, &clause->node, err);
     if (collation_is_stored(oid))
         bind_use(b, oid, 0);
+    if (collation_is_after_15(oid))
+        require_version_13(b, oid);
     b->collates = true;
     if (collate_expr(b, *e, err))
         return err->code;
@@ -207,6 +220,8 @@ static const char *find_letter_rules(const struct binder *b, uint32_t collation)
 {
     if (collation == COLLATION_DEFAULT)
         return database_locale_of(b->view).rules.letters;
+    if (collation_builtin_letters(b->view, collation))
+        return collation_builtin_letters(b->view, collation);
     struct collation c;
     struct locale_rules rules;
     return collation_get(b->view, collation, &c) && locale_name_read_builtin(c.locale, &rules)
@@ -417,7 +432,7 @@ static enum use use_of(const struct func_info *f, const struct expr *e)
                           "notlike strpos position replace split_part string_to_array "
                           "string_to_table starts_with"))
         return USE_SEARCHES;
-    if (is_among(f->name, "lower upper initcap") && e->type == TYPE_TEXT)
+    if (is_among(f->name, "lower upper initcap casefold") && e->type == TYPE_TEXT)
         return USE_CASE;
     if (f->kind == 'a' && is_among(f->name, "min max"))
         return USE_PICKS;
@@ -463,6 +478,33 @@ static int reject_nondeterministic(struct binder *b, const struct expr *e, const
     return bind_expr_error(b, e, err);
 }
 
+/* Replaces a search by its counterpart for a nondeterministic collation, if it has one. */
+static int search_collated(struct binder *b, struct expr *e, const char *name, uint32_t collation,
+                           struct err *err)
+{
+    enum { FUNC_COLLATED_LIKE = 12733 }; /* The other counterparts follow in this order. */
+    static const char *const searches[] = {"textlike bpcharlike namelike like",
+                                           "textnlike bpcharnlike namenlike notlike",
+                                           "strpos position",
+                                           "replace",
+                                           "split_part",
+                                           "string_to_array"};
+    for (uint32_t i = 0; e->op == EXPR_FUNC && i < sizeof searches / sizeof *searches; i++) {
+        if (!is_among(name, searches[i]) || extension_has(e->func))
+            continue;
+        const struct func_info *f = func_info(FUNC_COLLATED_LIKE + i);
+        struct expr *call = make_call(b, f->oid, f->result, e->args[0], collation, f->n_args);
+        for (uint32_t k = 2; k < f->n_args; k++)
+            call->args[k] =
+                k <= e->n_args ? e->args[k - 1] : expr_const_null(b->arena, TYPE_TEXT, -1);
+        set_state(call, (struct collate_state){e->collation, e->derivation});
+        *e = *call;
+        require_version_13(b, collation);
+        return 0;
+    }
+    return reject_nondeterministic(b, e, "patterns and substring searches", err);
+}
+
 static int apply_to_call(struct binder *b, struct expr *e, const struct func_info *f, enum use use,
                          uint32_t collation, struct err *err)
 {
@@ -479,7 +521,7 @@ static int apply_to_call(struct binder *b, struct expr *e, const struct func_inf
     if (loose && (use == USE_SEARCHES || use == USE_FOLDS))
         return collate_is_waived(b, e->args, e->n_args, collation)
                    ? 0
-                   : reject_nondeterministic(b, e, "patterns and substring searches", err);
+                   : search_collated(b, e, f->name, collation, err);
     if (use == USE_FOLDS && e->op == EXPR_FUNC) {
         for (uint32_t i = 0; i < e->n_args; i++)
             e->args[i] = change_case(b, e->args[i], collation, COLLATOR_LOWER);
@@ -489,6 +531,7 @@ static int apply_to_call(struct binder *b, struct expr *e, const struct func_inf
         *e = *change_case(b, e->args[0], collation,
                           f->name[0] == 'l'   ? COLLATOR_LOWER
                           : f->name[0] == 'u' ? COLLATOR_UPPER
+                          : f->name[0] == 'c' ? COLLATOR_FOLD
                                               : COLLATOR_TITLE);
         set_state(e, (struct collate_state){was.collation, was.derivation});
     }
@@ -725,6 +768,10 @@ static int apply(struct binder *b, struct expr *e, struct collate_state in, stru
         return 0;
     if (!in.oid)
         return needs_no_collation(b, e, use) ? 0 : report_undecided(b, e, err);
+    if ((use == USE_CASE || use == USE_FOLDS) &&
+        (collation_builtin_letters(b->view, in.oid) ||
+         (!collation_is_icu(in.oid) && strcmp(f->name, "casefold") == 0)))
+        return apply_letters(b, e, f, use, in.oid, err);
     if (!matters(b, in.oid, equates))
         return 0;
     if (use)

@@ -522,6 +522,9 @@ int resolve_func(struct binder *b, const struct ast_list *name, struct call_args
     if (rc || !*func)
         return rc;
     bind_access_call(b, (*func)->oid);
+    enum { FUNC_TXID_CURRENT_SNAPSHOT = 2944, FUNC_PG_CURRENT_SNAPSHOT = 5061 };
+    if ((*func)->oid == FUNC_TXID_CURRENT_SNAPSHOT || (*func)->oid == FUNC_PG_CURRENT_SNAPSHOT)
+        b->shows_snapshot = b->calls_stable = true; /* The snapshot must hold for all tables. */
     if (!bind_stored_func(*func))
         bind_version_use_func(b, *func);
     if (!bind_stored_func(*func) && extension_has((*func)->oid))

@@ -31,6 +31,17 @@ static const struct builtin builtins[] = {
 enum { N_BUILTINS = sizeof builtins / sizeof *builtins };
 static const char icu_suffix[] = "-x-icu";
 
+#define AFTER_15(oid, name, locale, is_builtin)                                                    \
+    {                                                                                              \
+        oid, OID_PG_CATALOG, OID_ROLE_CAIRN, name, locale, NULL, true, is_builtin                  \
+    }
+static const struct collation after_15[] = {
+    AFTER_15(COLLATION_PG_C_UTF8, "pg_c_utf8", "C.UTF-8", true),
+    AFTER_15(COLLATION_PG_UNICODE_FAST, "pg_unicode_fast", "PG_UNICODE_FAST", true),
+    AFTER_15(COLLATION_UNICODE, "unicode", "und", false),
+};
+enum { N_AFTER_15 = sizeof after_15 / sizeof *after_15 };
+
 /* ---- attributes ---- */
 
 const char *cat_attribute(const struct cat_object *obj, const char *name)
@@ -79,6 +90,7 @@ static void describe_stored(const struct cat_object *obj, struct collation *out)
                               .locale = locale ? locale : "",
                               .version = cat_attribute(obj, "version"),
                               .is_deterministic = !exact || strcmp(exact, "false") != 0,
+                              .has_builtin_provider = cat_attribute(obj, "builtin") != NULL,
                               .object = obj};
     snprintf(out->name, sizeof out->name, "%s", obj->name);
 }
@@ -89,8 +101,26 @@ static int compare_oid(const void *oid, const void *line)
     return (a > b) - (a < b);
 }
 
+static const struct collation *find_after_15(uint32_t oid)
+{
+    for (const struct collation *c = after_15; c < after_15 + N_AFTER_15; c++)
+        if (c->oid == oid)
+            return c;
+    return NULL;
+}
+
+bool collation_is_after_15(uint32_t oid)
+{
+    return find_after_15(oid) != NULL;
+}
+
 bool collation_get(const struct catalog_view *v, uint32_t oid, struct collation *out)
 {
+    const struct collation *newer = find_after_15(oid);
+    if (newer) {
+        *out = *newer;
+        return true;
+    }
     if (!collation_is_stored(oid)) {
         const struct builtin *b = bsearch(&oid, builtins, N_BUILTINS, sizeof *b, compare_oid);
         if (b)
@@ -110,9 +140,13 @@ bool collation_next(const struct catalog_view *v, uint64_t *at, struct collation
         describe_builtin(&builtins[(*at)++], out);
         return true;
     }
-    uint64_t stored = *at - N_BUILTINS;
+    if (*at < N_BUILTINS + N_AFTER_15) {
+        *out = after_15[(*at)++ - N_BUILTINS];
+        return true;
+    }
+    uint64_t stored = *at - N_BUILTINS - N_AFTER_15;
     const struct cat_object *obj = catalog_view_next(v, CLASS_COLLATION, &stored);
-    *at = stored + N_BUILTINS;
+    *at = stored + N_BUILTINS + N_AFTER_15;
     if (obj)
         describe_stored(obj, out);
     return obj != NULL;
@@ -139,9 +173,12 @@ uint32_t collation_named(const struct catalog_view *v, const char *schema, const
     struct collation marked;
     if (stored_name_is_marker(name))
         return collation_get(v, stored_name_oid(name), &marked) ? marked.oid : 0;
-    uint32_t oid = !schema || strcmp(schema, "pg_catalog") == 0 ? builtin_named(name) : 0;
+    bool may_be_builtin = !schema || strcmp(schema, "pg_catalog") == 0;
+    uint32_t oid = may_be_builtin ? builtin_named(name) : 0;
     const struct cat_object *obj =
         oid ? NULL : catalog_view_on_path(v, CLASS_COLLATION, schema, name);
+    for (size_t i = 0; may_be_builtin && !oid && i < N_AFTER_15; i++)
+        oid = strcmp(after_15[i].name, name) == 0 ? after_15[i].oid : 0;
     return obj ? obj->oid : oid;
 }
 
@@ -161,7 +198,7 @@ int collation_find(const struct catalog_view *v, const char *schema, const char 
 
 const char *collation_qualifier(const struct catalog_view *v, const struct collation *c)
 {
-    if (!c->object)
+    if (!c->object && !collation_is_after_15(c->oid))
         return search_path_hides(v, CLASS_COLLATION, c->name) ? "pg_catalog" : NULL;
     return collation_named(v, NULL, c->name) == c->oid
                ? NULL
@@ -183,6 +220,16 @@ bool collation_put_name(const struct catalog_view *v, uint32_t oid, struct buf *
 }
 
 /* ---- properties ---- */
+
+const char *collation_builtin_letters(const struct catalog_view *v, uint32_t oid)
+{
+    struct collation c;
+    if (!oid || !collation_get(v, oid, &c) || !c.has_builtin_provider)
+        return NULL;
+    return strcmp(c.locale, "C") == 0         ? COLLATOR_ASCII
+           : strcmp(c.locale, "C.UTF-8") == 0 ? COLLATOR_SIMPLE
+                                              : COLLATOR_FULL;
+}
 
 bool collation_is_nondeterministic(const struct catalog_view *v, uint32_t oid)
 {

@@ -15,7 +15,10 @@ enum {
     COLLATION_DEFAULT = 100,
     COLLATION_C = 950,
     COLLATION_POSIX = 951,
-    COLLATION_UCS_BASIC = 12340
+    COLLATION_UCS_BASIC = 12340,
+    COLLATION_PG_C_UTF8 = 811,
+    COLLATION_PG_UNICODE_FAST = 6411,
+    COLLATION_UNICODE = COLLATION_BUILTIN_ICU | 963
 };
 
 struct collation {
@@ -26,6 +29,7 @@ struct collation {
      * NULL. */
     const char *version;
     bool is_deterministic;
+    bool has_builtin_provider;
     const struct cat_object *object; /* The catalog object, or NULL for a built-in collation. */
 };
 
@@ -35,6 +39,11 @@ static inline bool collation_is_stored(uint32_t oid)
            (oid & COLLATION_BUILTIN_ICU) != COLLATION_BUILTIN_ICU;
 }
 
+/* Returns true for a collation that PostgreSQL added after version 15. It needs cluster version 13,
+ * and ranks below a user-defined collation of its name. */
+bool collation_is_after_15(uint32_t oid);
+/* Returns the rules by which a collation of the built-in provider maps case, or NULL for others. */
+const char *collation_builtin_letters(const struct catalog_view *v, uint32_t oid);
 /* Describes the collation `oid` in *out. Returns false if it does not exist. */
 bool collation_get(const struct catalog_view *v, uint32_t oid, struct collation *out);
 /* Iterates over all collations of this database, and returns false at the end. Set *at to 0 before

@@ -55,10 +55,21 @@ uint32_t builtin_version_of_name(const char *name)
     return oldest;
 }
 
-/* PostgreSQL assigned these two ranges of OIDs in versions 16 to 18. */
+/* PostgreSQL assigned these two ranges of OIDs in versions 16 to 18, and a few unused ones. */
 bool builtin_is_after_15(uint32_t func)
 {
-    return (func >= 6208 && func <= 6223) || (func >= 6273 && func <= 6430);
+    enum {
+        XMLTEXT = 3813,
+        UNICODE_VERSION = 4549,
+        ICU_UNICODE_VERSION = 6099,
+        UNICODE_ASSIGNED = 6105,
+        JSON_STRIP_IN_ARRAYS = 12762,
+        JSONB_STRIP_IN_ARRAYS = 12763
+    };
+    return func == XMLTEXT || func == UNICODE_VERSION || func == ICU_UNICODE_VERSION ||
+           func == UNICODE_ASSIGNED || func == JSON_STRIP_IN_ARRAYS ||
+           func == JSONB_STRIP_IN_ARRAYS || (func >= 6208 && func <= 6223) ||
+           (func >= 6273 && func <= 6430);
 }
 
 bool builtin_name_is_after_15(const char *name)
@@ -68,4 +79,10 @@ bool builtin_name_is_after_15(const char *name)
         if (builtin_is_after_15(func_by_name(first + i)->oid))
             return true;
     return false;
+}
+
+bool builtin_cast_is_fixed(uint32_t from, uint32_t to)
+{
+    const struct cast_info *cast = cast_find(from, to);
+    return cast && !builtin_is_after_15(cast->func);
 }

@@ -28,5 +28,8 @@ uint32_t builtin_version_of_name(const char *name);
 bool builtin_is_after_15(uint32_t func);
 /* Returns true if a call of `name` can mean such a function. */
 bool builtin_name_is_after_15(const char *name);
+/* Returns true if there is a built-in cast that users cannot replace. They can replace the casts
+ * that PostgreSQL added after version 15. */
+bool builtin_cast_is_fixed(uint32_t from, uint32_t to);
 
 #endif

@@ -57,10 +57,26 @@ ROW_KERNEL(xml_is_well_formed)
 
 ROW_KERNEL(xmlserialize)
 {
-    int rc = r->n_args == 2 && r->arg[1].u.b ? check_arg(r, XML_DOCUMENT, err) : 0;
+    enum xml_kind kind = r->n_args > 1 && r->arg[1].u.b ? XML_DOCUMENT : XML_CONTENT;
+    bool indents = r->n_args > 2 && r->arg[2].u.b;
+    int rc = indents ? xml_put_indented(chars_of(&r->arg[0]), row_len(r, 0), kind, r->arena,
+                                        r->text, err)
+             : kind == XML_DOCUMENT ? check_arg(r, kind, err)
+                                    : 0;
     if (rc == ERR_INVALID_XML_DOCUMENT)
         return err_set(err, ERR_NOT_AN_XML_DOCUMENT, "not an XML document");
-    return rc ? rc : give(r, r->arg[0]);
+    return rc ? rc : indents ? give_text(r) : give(r, r->arg[0]);
+}
+
+ROW_KERNEL(xmltext)
+{
+    const char *text = chars_of(&r->arg[0]);
+    for (uint32_t i = 0; i < row_len(r, 0); i++) {
+        if (i % 1024 == 0 && type_check_room(r->arena, r->text->len, err))
+            return err->code;
+        xml_put_escaped(text + i, 1, text[i] == '"' || text[i] == '\r', r->text);
+    }
+    return give_text(r);
 }
 
 /* Enforces NOT NULL on an XMLTABLE column. The arguments are the value and the column name. */

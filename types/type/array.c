@@ -273,6 +273,7 @@ struct reader {
     int32_t typmod;
     char delim;
     int32_t counts[ARRAY_DIMS_MAX]; /* what the bounds in front promise */
+    bool has_length[ARRAY_DIMS_MAX];
     struct buf item;
     struct err *err;
 };
@@ -355,11 +356,9 @@ static int read_level(struct reader *r, uint32_t depth)
     r->p++; /* { */
     skip_spaces(r);
     bool leaf = false, branch = false;
-    if (r->p < r->end && *r->p == '}' && depth == 0) {
-        r->p++;
-        return 0;
-    }
-    for (;;) {
+    bool is_empty = r->p < r->end && *r->p == '}';
+    r->p += is_empty;
+    while (!is_empty) {
         skip_spaces(r);
         if (r->p == r->end)
             return malformed(r, "Unexpected end of input.");
@@ -384,15 +383,12 @@ static int read_level(struct reader *r, uint32_t depth)
         }
         return malformed(r, "Unexpected end of input.");
     }
-    uint32_t dims = depth + 1;
-    if (dims > r->b.n_dims)
-        r->b.n_dims = dims;
-    if (leaf && dims < r->b.n_dims)
+    if (!r->b.n_dims)
+        r->b.n_dims = depth + 1;
+    if ((!branch && depth + 1 != r->b.n_dims) || (r->has_length[depth] && r->b.dims[depth] != n))
         return malformed(r,
                          "Multidimensional arrays must have sub-arrays with matching dimensions.");
-    if (r->b.dims[depth] && r->b.dims[depth] != n)
-        return malformed(r,
-                         "Multidimensional arrays must have sub-arrays with matching dimensions.");
+    r->has_length[depth] = true;
     r->b.dims[depth] = n;
     return 0;
 }
@@ -415,6 +411,12 @@ static int read_bounds(struct reader *r, uint32_t *n_bounds)
         }
         if (next >= r->end || *next != ']')
             return malformed(r, "Missing \"]\" after array dimensions.");
+        if (next[-1] == ':' || next[-1] == '[' || r->p[1] == ':')
+            return malformed(r, "Missing array dimension value.");
+        if (lower != (int32_t)lower || upper != (int32_t)upper || upper == INT32_MAX ||
+            upper - lower >= INT32_MAX)
+            return err_set(r->err, ERR_PROGRAM_LIMIT_EXCEEDED,
+                           "array bound is out of integer range");
         if (upper < lower)
             return err_set(r->err, ERR_ARRAY_SUBSCRIPT_ERROR,
                            "upper bound cannot be less than lower bound");
@@ -475,6 +477,7 @@ int array_in(const struct type_env *env, uint32_t array_type, int32_t typmod, co
         array_abandon(&r.b);
         return rc;
     }
+    r.b.n_dims = r.b.n ? r.b.n_dims : 0;
     *out = array_end(&r.b, arena);
     return 0;
 }

@@ -4,6 +4,7 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unicode/uchar.h>
 #include <unicode/ucol.h>
 #include <unicode/ustring.h>
 #include <unicode/utf16.h>
@@ -14,6 +15,7 @@
 #include "base/runtime/compute.h"
 #include "base/utf8.h"
 #include "types/type/collator_nested.h"
+#include "types/type/scalar/text.h"
 
 enum {
     UNITS_FEW = 256,
@@ -361,10 +363,16 @@ static int put_icu_case(const char *rules, enum collator_case to, const struct b
     struct units from, made;
     UErrorCode status = U_ZERO_ERROR;
     const char *locale = rules + (rules[0] != 0);
+    bool has_dotless_i = strcspn(locale, "-_@") == 2 &&
+                         (strncmp(locale, "tr", 2) == 0 || strncmp(locale, "az", 2) == 0);
     int rc = units_read(&from, view_data(text), text->len, err);
     units_init(&made, (size_t)from.n * GROWTH_MAX + 1);
     if (!rc && to == COLLATOR_TITLE)
         made.n = u_strToTitle(made.at, made.capacity, from.at, from.n, NULL, locale, &status);
+    else if (!rc && to == COLLATOR_FOLD)
+        made.n = u_strFoldCase(made.at, made.capacity, from.at, from.n,
+                               has_dotless_i ? U_FOLD_CASE_EXCLUDE_SPECIAL_I : U_FOLD_CASE_DEFAULT,
+                               &status);
     else if (!rc)
         made.n = (to == COLLATOR_LOWER ? u_strToLower : u_strToUpper)(
             made.at, made.capacity, from.at, from.n, locale, &status);
@@ -395,11 +403,54 @@ static int put_ascii_case(enum collator_case to, const struct bytes_view *text, 
     return compute_check(1, err);
 }
 
+static int put_simple_case(enum collator_case to, const struct bytes_view *text, struct buf *out,
+                           struct err *err)
+{
+    const uint8_t *at = view_data(text), *end = at + text->len;
+    bool is_in_word = false;
+    for (uint32_t len, count = 0; at < end && !compute_byte(count++); at += len) {
+        UChar32 code = (UChar32)text_decode(at, end, &len);
+        bool raises = to == COLLATOR_UPPER || (to == COLLATOR_TITLE && !is_in_word);
+        uint8_t bytes[4];
+        is_in_word = u_isUAlphabetic(code) || form_is_digit(*at);
+        code = raises                ? u_toupper(code)
+               : to == COLLATOR_FOLD ? u_foldCase(code, U_FOLD_CASE_DEFAULT)
+                                     : u_tolower(code);
+        buf_put(out, bytes, text_encode((uint32_t)code, bytes));
+    }
+    return compute_check(1, err);
+}
+
+/* The built-in provider takes every run of letters and digits for a word, unlike ICU. */
+static int put_full_title(const struct bytes_view *text, struct buf *out, struct err *err)
+{
+    const uint8_t *start = view_data(text), *end = start + text->len;
+    uint32_t len, count = 0;
+    for (const uint8_t *at = start; at < end && !compute_byte(count++);) {
+        UChar32 code = (UChar32)text_decode(at, end, &len);
+        at += len;
+        if (at < end && (u_isUAlphabetic(code) || u_isdigit(code)))
+            continue;
+        struct bytes_view word = view_of(start, (uint32_t)(at - start));
+        if (put_icu_case("lund", COLLATOR_TITLE, &word, out, err))
+            return err->code;
+        start = at;
+    }
+    return compute_check(1, err);
+}
+
 int collator_put_case(const char *rules, enum collator_case to, const struct bytes_view *text,
                       struct buf *out, struct err *err)
 {
     if (strcmp(rules, COLLATOR_ASCII) == 0)
         return put_ascii_case(to, text, out, err);
+    if (strcmp(rules, COLLATOR_SIMPLE) == 0)
+        return put_simple_case(to, text, out, err);
+    if (strcmp(rules, COLLATOR_FULL) == 0) {
+        if (to == COLLATOR_TITLE)
+            return put_full_title(text, out, err);
+        rules = "lund";
+    }
     const uint8_t *at = view_data(text);
     uint32_t left = text->len;
     /* A very long text is cut at spaces, because the case of a letter can depend on its word. */

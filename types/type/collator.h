@@ -77,8 +77,11 @@ struct collator_stamp {
 
 /* The rules for which collator_put_case converts only ASCII letters. */
 #define COLLATOR_ASCII "c"
+/* The rules for the simple and the full case mapping of the built-in provider. */
+#define COLLATOR_SIMPLE "s"
+#define COLLATOR_FULL "f"
 
-enum collator_case { COLLATOR_LOWER, COLLATOR_UPPER, COLLATOR_TITLE };
+enum collator_case { COLLATOR_LOWER, COLLATOR_UPPER, COLLATOR_TITLE, COLLATOR_FOLD };
 int collator_put_case(const char *rules, enum collator_case to, const struct bytes_view *text,
                       struct buf *out, struct err *err) MUST_CHECK;
 

@@ -1,6 +1,8 @@
 #include <ctype.h>
+#include <errno.h>
 #include <stdlib.h>
 
+#include "base/config/pg_version.h"
 #include "base/runtime/compute.h"
 #include "types/type/array.h"
 #include "types/type/datetime/datetime.h"
@@ -284,7 +286,7 @@ static int reg_in(const struct type_env *env, uint32_t oid, const char *text, si
     for (size_t i = 0; i < len; i++)
         digits &= text[i] >= '0' && text[i] <= '9';
     int rc = 0;
-    if (len == 1 && text[0] == '-')
+    if (len == 1 && text[0] == '-' && oid != TYPE_REGOPER && oid != TYPE_REGOPERATOR)
         value = 0;
     else if (digits)
         rc = scalar_oid_in(text, len, "oid", &value, err);
@@ -326,17 +328,31 @@ static int lsn_in(const char *text, size_t len, struct datum *out, struct err *e
     return 0;
 }
 
-/* xid and cid are read as strtoul does: what leads, modulo 2^32, never an error. */
-static uint64_t loose_number(const char *text, size_t len)
+/* Reads xid, xid8 and cid as strtoul does. Only version 18 refuses junk and overflow. */
+static int xid_in(const struct type_env *env, uint32_t oid, const char *text, size_t len,
+                  struct datum *out, struct err *err)
 {
-    char copy[32] = "";
+    char copy[32] = "", *end;
     /* Padding must not push digits out of the copy. One zero stays, which means octal. */
     while (len > 3 && (isspace((unsigned char)*text) || memcmp(text, "000", 3) == 0)) {
         text++;
         len--;
     }
     memcpy(copy, text, len < sizeof copy - 1 ? len : sizeof copy - 1);
-    return strtoull(copy, NULL, 0);
+    errno = 0;
+    int64_t value = (int64_t)strtoull(copy, &end, 0);
+    *out = datum_i64(oid == TYPE_XID8 ? value : (uint32_t)value);
+    if (env->pg_version < PG_18)
+        return 0;
+    if (errno == ERANGE || (value != out->u.i64 && value != (int32_t)value))
+        return err_set(err, ERR_NUMERIC_VALUE_OUT_OF_RANGE,
+                       "value \"%.*s\" is out of range for type %s", err_shown(len), text,
+                       type_info(oid)->name);
+    if (end == copy || form_skip_spaces(text + (end - copy), text + len) != text + len)
+        return err_set(err, ERR_INVALID_TEXT_REPRESENTATION,
+                       "invalid input syntax for type %s: \"%.*s\"", type_info(oid)->name,
+                       err_shown(len), text);
+    return 0;
 }
 
 static int no_input(uint32_t oid, struct err *err)
@@ -522,11 +538,8 @@ int type_in(const struct type_env *env, uint32_t oid, int32_t typmod, const char
     }
     case TYPE_XID:
     case TYPE_CID:
-        *out = datum_i64((uint32_t)loose_number(text, len));
-        return 0;
     case TYPE_XID8:
-        *out = datum_i64((int64_t)loose_number(text, len));
-        return 0;
+        return xid_in(env, oid, text, len, out, err);
     case TYPE_OID:
         rc = scalar_oid_in(text, len, type_info(oid)->name, &value, err);
         *out = datum_i64(value);

@@ -336,17 +336,19 @@ static void add_collation(struct system_rows *rows, const struct collation *c)
 {
     bool icu = collation_is_icu(c->oid);
     system_row_begin(rows);
+    bool is_builtin = c->has_builtin_provider && rows->view->pg_version >= PG_18;
     system_row_int(rows, "oid", c->oid);
     system_row_text(rows, "collname", arena_strdup(rows->arena, c->name));
     system_row_int(rows, "collnamespace", c->namespace_oid);
     system_row_int(rows, "collowner", c->owner);
-    system_row_char(rows, "collprovider", icu ? 'i' : c->locale ? 'c' : 'd');
+    system_row_char(rows, "collprovider", icu ? 'i' : is_builtin ? 'b' : c->locale ? 'c' : 'd');
     system_row_bool(rows, "collisdeterministic", c->is_deterministic);
-    system_row_int(rows, "collencoding", icu || c->oid < COLLATION_UCS_BASIC ? -1 : 6);
-    system_row_text(rows, "collcollate", icu ? NULL : c->locale);
-    system_row_text(rows, "collctype", icu ? NULL : c->locale);
+    system_row_int(rows, "collencoding",
+                   icu || (c->oid < COLLATION_UCS_BASIC && !c->has_builtin_provider) ? -1 : 6);
+    system_row_text(rows, "collcollate", icu || is_builtin ? NULL : c->locale);
+    system_row_text(rows, "collctype", icu || is_builtin ? NULL : c->locale);
     system_row_text(rows, "colliculocale", icu ? c->locale : NULL);
-    system_row_text(rows, "colllocale", icu ? c->locale : NULL);
+    system_row_text(rows, "colllocale", icu || is_builtin ? c->locale : NULL);
     put_collation_version(rows, c);
 }
 

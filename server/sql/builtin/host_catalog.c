@@ -379,12 +379,13 @@ static void answer_format_type(struct host_answer *a)
     answer_buf(a, &out);
 }
 
-/* to_reg*: null where the name names nothing; what is no name at all fails. */
+/* to_reg*: null where the name names nothing; what is no name at all fails under version 15. */
 static int answer_reg(struct host_answer *a, uint32_t reg, struct err *err)
 {
     uint32_t oid;
     const char *text = arg_text(a, 0);
-    switch (session_type_names.oid_of(a->host, reg, text, strlen(text), &oid, err)) {
+    int rc = session_type_names.oid_of(a->host, reg, text, strlen(text), &oid, err);
+    switch (rc == ERR_INVALID_NAME && a->view->pg_version >= PG_18 ? ERR_UNDEFINED_OBJECT : rc) {
     case 0:
         answer_int(a, oid);
         return 0;

@@ -143,6 +143,26 @@ static int find_in(struct session_host *h, uint32_t reg, const char *text, struc
     }
 }
 
+/* Version 18 reports the object as missing, and not its schema. */
+static int blame_object(uint32_t reg, const char *text, struct arena *arena, struct err *err)
+{
+    struct host_name name;
+    if (reg == TYPE_REGOPER || reg == TYPE_REGOPERATOR)
+        return err_set(err, ERR_UNDEFINED_FUNCTION, "operator does not exist: %s", text);
+    if (reg == TYPE_REGPROC || reg == TYPE_REGPROCEDURE)
+        return err_set(err, ERR_UNDEFINED_FUNCTION, "function \"%s\" does not exist", text);
+    if (reg == TYPE_REGTYPE || host_name_split(text, arena, &name, err) || name.n < 2)
+        return err->code;
+    text = arena_printf(arena, "%s.%s", name.parts[name.n - 2], name.parts[name.n - 1]);
+    if (reg == TYPE_REGCLASS)
+        return err_set(err, ERR_UNDEFINED_TABLE, "relation \"%s\" does not exist", text);
+    if (reg == TYPE_REGCOLLATION)
+        return err_set(err, ERR_UNDEFINED_OBJECT,
+                       "collation \"%s\" for encoding \"UTF8\" does not exist", text);
+    return err_set(err, ERR_UNDEFINED_OBJECT, "text search %s \"%s\" does not exist",
+                   reg == TYPE_REGCONFIG ? "configuration" : "dictionary", text);
+}
+
 static int oid_of(void *ctx, uint32_t reg, const char *text, size_t len, uint32_t *oid,
                   struct err *err)
 {
@@ -151,6 +171,8 @@ static int oid_of(void *ctx, uint32_t reg, const char *text, size_t len, uint32_
     char *copy = arena_zalloc(&arena, len + 1);
     memcpy(copy, text, len);
     int rc = find_in(ctx, reg, copy, &arena, oid, err);
+    if (rc == ERR_INVALID_SCHEMA_NAME && ((struct session_host *)ctx)->view->pg_version >= PG_18)
+        rc = blame_object(reg, copy, &arena, err);
     arena_done(&arena);
     return rc;
 }

@@ -227,12 +227,13 @@ static void split_days(struct interval *iv)
     iv->us -= days * US_PER_DAY;
 }
 
-/* Sets a row to a - b, of which at least one is infinite. Returns false if that is undefined. */
+/* Sets a row to a - b, of which at least one is infinite. Returns false if that is undefined,
+ * or if an older node would take the result for a finite interval. */
 static bool out_infinite_difference(struct func_call *call, uint32_t row, int64_t a, int64_t b)
 {
     struct interval difference = interval_infinity(a > b ? 1 : -1);
     out_interval(call, row, &difference);
-    return a != b;
+    return a != b && !call->env->has_older_nodes;
 }
 
 KERNEL(timestamp_mi)
@@ -451,6 +452,8 @@ static int scale_interval(struct func_call *call, uint32_t interval_arg, bool di
         struct interval iv = arg_interval(call, interval_arg, row);
         double f = arg_f64(call, 1 - interval_arg, row);
         int rc = divide ? interval_divide(&iv, f, &iv, err) : interval_multiply(&iv, f, &iv, err);
+        if (!rc && interval_infinite_sign(&iv))
+            rc = type_env_check_upgraded(call->env, "an infinite interval", err);
         if (rc)
             return fail_row(call, i, rc);
         out_interval(call, row, &iv);

@@ -270,7 +270,7 @@ KERNEL(json_array_length)
 }
 
 /* Written anew without blanks, and without the members that are null. */
-static int strip_nulls(const struct bytes_view *v, struct buf *out, struct err *err)
+static int strip_nulls(const struct bytes_view *v, bool in_arrays, struct buf *out, struct err *err)
 {
     struct json_reader r;
     struct buf key = compute_buf();
@@ -286,7 +286,7 @@ static int strip_nulls(const struct bytes_view *v, struct buf *out, struct err *
             buf_put_u8(&key, ':');
             continue;
         }
-        if (key.len && e == JSON_NULL) {
+        if (e == JSON_NULL && (key.len || (in_arrays && json_depth(&r)))) {
             buf_reset(&key);
             continue;
         }
@@ -311,7 +311,8 @@ KERNEL(json_strip_nulls)
     for (uint32_t i = 0; i < call->n; i++) {
         uint32_t row = call_row(call, i);
         buf_reset(&text);
-        int rc = strip_nulls(arg_bytes(call, 0, row), &text, err);
+        bool in_arrays = call->n_args > 1 && arg_bool(call, 1, row);
+        int rc = strip_nulls(arg_bytes(call, 0, row), in_arrays, &text, err);
         if (rc) {
             buf_done(&text);
             return fail_row(call, i, rc);

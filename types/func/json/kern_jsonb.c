@@ -375,7 +375,9 @@ KERNEL(jsonb_bool)
         uint32_t row = call_row(call, i);
         struct jsonb v = arg_jsonb(call, 0, row);
         enum json_event kind = jsonb_kind(v);
-        if (kind != JSON_TRUE && kind != JSON_FALSE)
+        if (kind == JSON_NULL)
+            out_null(call, row);
+        else if (kind != JSON_TRUE && kind != JSON_FALSE)
             return cannot_cast(call, i, v, "boolean", err);
         out_bool(call, row, kind == JSON_TRUE);
     }
@@ -393,6 +395,12 @@ static int number_rows(struct func_call *call, func_kernel cast, const char *typ
     for (; good < call->n; good++) {
         uint32_t row = call_row(call, good);
         struct jsonb v = arg_jsonb(call, 0, row);
+        if (jsonb_kind(v) == JSON_NULL) { /* The cast gets a zero, whose result is hidden. */
+            struct datum zero = {.kind = PHYS_INT64, .dec_scale = 0};
+            struct jsonb_value number = jsonb_value_number(&zero, call->arena);
+            v = (struct jsonb){number.at, number.len};
+            out_null(call, row);
+        }
         if (jsonb_kind(v) != JSON_NUMBER)
             break;
         ((struct bytes_view *)numbers.data)[arg_at(&numbers, row)] =

@@ -464,6 +464,7 @@ static int strip_row(struct func_call *call, uint32_t row, struct arena *arena, 
     jsonb_walk_open(&w, arg_jsonb(call, 0, row));
     struct jsonb key = {0};
     enum json_event e, before = JSON_DONE;
+    bool in_arrays = call->n_args > 1 && arg_bool(call, 1, row);
     int rc = 0;
     for (; rc == 0 && (e = jsonb_walk_next(&w)) != JSON_DONE; before = e) {
         struct jsonb_value v = jsonb_value_of(w.node);
@@ -471,7 +472,7 @@ static int strip_row(struct func_call *call, uint32_t row, struct arena *arena, 
             key = w.node;
             continue;
         }
-        if (before == JSON_KEY && e == JSON_NULL)
+        if (e == JSON_NULL && (before == JSON_KEY || (in_arrays && before != JSON_DONE)))
             continue;
         if (before == JSON_KEY)
             jsonb_build_key(&b, key.at, key.len);

@@ -7,6 +7,7 @@
 #include "types/type/numeric/numeric.h"
 #include "types/type/scalar/locale_use.h"
 #include "types/type/scalar/text.h"
+#include "types/type/type_module.h"
 
 enum mark {
     M_TEXT,
@@ -789,6 +790,46 @@ static int read_number(struct func_call *call, uint32_t row, const struct format
     return rc;
 }
 
+/* Reads a Roman numeral, which is valid if its value is written in the same way. */
+static int read_roman(struct func_call *call, uint32_t row, const struct format *f,
+                      struct datum *out, struct err *err)
+{
+    enum { LETTERS_MAX = 15 };
+    static const char letters[] = "ivxlcdm";
+    static const int values[] = {1, 5, 10, 50, 100, 500, 1000};
+    const struct bytes_view *v = arg_bytes(call, 0, row);
+    struct reader r = {.f = f, .text = view_data(v), .len = (int32_t)v->len};
+    uint32_t numerals = 0, others = 0;
+    for (uint32_t i = 0; i < f->n; i++) {
+        numerals += f->nodes[i].mark == M_ROMAN;
+        others += f->nodes[i].mark == M_0 || f->nodes[i].mark == M_POINT ||
+                  f->nodes[i].mark == M_SIGN || f->nodes[i].mark == M_MINUS ||
+                  f->nodes[i].mark == M_EITHER;
+        if (!numerals && r.at < r.len && f->nodes[i].mark == M_TEXT)
+            read_node(&r, &f->nodes[i]);
+    }
+    if (numerals + others > 1 || f->multi >= 0 || f->bracket || f->blank || f->sign_plus)
+        return err_set(err, ERR_SYNTAX_ERROR, "\"RN\" is incompatible with other formats");
+    const char *end = (const char *)r.text + r.len, *letter;
+    const char *text = form_skip_spaces((const char *)r.text + r.at, end);
+    int sum = 0, last = 0;
+    size_t len = 0;
+    for (; len < LETTERS_MAX && text + len < end && (letter = strchr(letters, text[len] | 32));
+         len++) {
+        int value = values[letter - letters];
+        sum += value - (last < value ? 2 * last : 0);
+        last = value;
+    }
+    struct buf written = {0};
+    write_roman(f, sum, &written);
+    const char *expected = buf_text(&written);
+    expected += strspn(expected, " ");
+    bool is_valid = strlen(expected) == len && strncasecmp(expected, text, len) == 0;
+    buf_done(&written);
+    *out = (struct datum){.kind = PHYS_INT64, .dec_scale = 0, .u.i64 = sum};
+    return is_valid ? 0 : err_set(err, ERR_INVALID_TEXT_REPRESENTATION, "invalid Roman numeral");
+}
+
 static int shift_point(struct numeric *n, int32_t places, struct arena *arena, struct err *err)
 {
     struct numeric ten = numeric_of_i128(10, 0, arena), by = numeric_of_i128(-places, 0, arena);
@@ -805,15 +846,14 @@ KERNEL(numeric_to_number)
         int rc = 0;
         if (i == 0 || call->args[1].form != VEC_CONST)
             rc = parse_format(call->env, arg_bytes(call, 1, row), f, err);
-        if (rc == 0 && (f->roman || f->scientific))
-            rc = err_set(err, ERR_FEATURE_NOT_SUPPORTED, "\"%s\" not supported for input",
-                         f->roman ? "RN" : "EEEE");
+        if (rc == 0 && f->scientific)
+            rc = err_set(err, ERR_FEATURE_NOT_SUPPORTED, "\"EEEE\" not supported for input");
         if (arg_bytes(call, 1, row)->len == 0) {
             out_null(call, row);
             continue;
         }
         if (rc == 0)
-            rc = read_number(call, row, f, &d, err);
+            rc = (f->roman ? read_roman : read_number)(call, row, f, &d, err);
         if (rc)
             return fail_row(call, i, rc);
         struct numeric n;

@@ -68,3 +68,18 @@ ROW_KERNEL(bytea_reverse)
     }
     return give_bytes(r, to, len);
 }
+
+ROW_KERNEL(bytea_to_integer)
+{
+    uint32_t type = r->call->info->result;
+    uint64_t value = 0;
+    if (row_len(r, 0) > (uint32_t)type_info(type)->len)
+        return err_set(err, ERR_NUMERIC_VALUE_OUT_OF_RANGE, "%s out of range",
+                       type_name(type, r->arena));
+    for (uint32_t i = 0; i < row_len(r, 0); i++)
+        value = value << 8 | row_data(r, 0)[i];
+    if (type != TYPE_INT2)
+        return type == TYPE_INT4 ? give_i32(r, (int32_t)value) : give_i64(r, (int64_t)value);
+    r->out.u.i16 = (int16_t)value;
+    return 0;
+}

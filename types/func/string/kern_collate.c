@@ -1,5 +1,7 @@
 /* The internal functions that the binder inserts to implement collations (see type/collator.h). The
  * second argument of each function is the collation's rules. */
+#include "types/func/string/kern_collate.h"
+
 #include <string.h>
 
 #include "types/func/kern.h"
@@ -27,7 +29,7 @@ static const char *rules_of(const struct kern_row *r, struct err *err)
     return NULL;
 }
 
-static const struct collator *open_site(struct kern_row *r, uint32_t type, struct err *err)
+const struct collator *kern_collate_open(struct kern_row *r, uint32_t type, struct err *err)
 {
     struct site *site = (struct site *)*r->call->state;
     if (site && site->collator.icu && strlen(site->rules) == row_len(r, 1) &&
@@ -55,7 +57,7 @@ static const struct collator *open_site(struct kern_row *r, uint32_t type, struc
 ROW_KERNEL(collated)
 {
     uint32_t type = r->call->arg_types[0];
-    const struct collator *c = open_site(r, type, err);
+    const struct collator *c = kern_collate_open(r, type, err);
     if (!c || collator_put_value(c, type, &r->arg[0].u.bytes, r->text, err))
         return err->code;
     return give_text(r);
@@ -64,7 +66,7 @@ ROW_KERNEL(collated)
 ROW_KERNEL(collated_key)
 {
     uint32_t type = r->call->arg_types[0];
-    const struct collator *c = open_site(r, type, err);
+    const struct collator *c = kern_collate_open(r, type, err);
     if (!c || collator_put_key(c, type, &r->arg[0].u.bytes, r->text, err))
         return err->code;
     return give_text(r);
@@ -73,7 +75,7 @@ ROW_KERNEL(collated_key)
 ROW_KERNEL(collated_items)
 {
     uint32_t type = array_element_type(r->call->arg_types[0]);
-    const struct collator *c = open_site(r, type, err);
+    const struct collator *c = kern_collate_open(r, type, err);
     struct array items = {0};
     struct array_builder made;
     int rc = 0;

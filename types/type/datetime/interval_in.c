@@ -525,5 +525,7 @@ int interval_in(const struct type_env *env, const char *text, size_t len, int32_
     if (months > INT32_MAX || months < INT32_MIN)
         return err_set(err, ERR_DATETIME_FIELD_OVERFLOW, "interval out of range");
     *out = (struct interval){.us = s.us, .days = s.days, .months = (int32_t)months};
+    if (interval_infinite_sign(out))
+        return type_env_check_upgraded(env, "an infinite interval", err);
     return interval_apply_typmod(out, typmod, err);
 }

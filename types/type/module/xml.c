@@ -4,6 +4,7 @@
 #include <libxml/SAX2.h>
 #include <libxml/parser.h>
 #include <libxml/parserInternals.h>
+#include <libxml/xmlsave.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -85,6 +86,9 @@ void xml_head_put(const struct xml_head *head, struct buf *out)
 struct parsing {
     const char *text, *end;
     bool wraps; /* True if the text is content, which is parsed inside a dummy root element. */
+    struct buf *indented; /* If it is set, it receives the indented text. */
+    struct arena *arena;
+    bool has_declaration;
     xmlDoc *doc;
     bool is_sound, has_sound_names;
     struct buf problem;
@@ -137,8 +141,8 @@ static int run_parser(void *arg)
     if (!parser)
         return err_set(p->err, ERR_OUT_OF_MEMORY, "out of memory for an XML parser");
     parser->_private = p;
-    xmlCtxtUseOptions(parser,
-                      XML_PARSE_NOENT | XML_PARSE_DTDATTR | XML_PARSE_NONET | XML_PARSE_IGNORE_ENC);
+    xmlCtxtUseOptions(parser, XML_PARSE_NOENT | XML_PARSE_DTDATTR | XML_PARSE_NONET |
+                                  XML_PARSE_IGNORE_ENC | (p->indented ? XML_PARSE_NOBLANKS : 0));
     int rc = feed(parser, p);
     p->doc = parser->myDoc;
     p->is_sound =
@@ -164,12 +168,45 @@ static bool has_doctype(const char *p, const char *end)
     return false;
 }
 
+static int append_indented(void *arg, const char *text, int len)
+{
+    struct parsing *p = arg;
+    if (!compute_over(COMPUTE_BYTES(len)))
+        buf_put(p->indented, text, (size_t)len);
+    return len;
+}
+
+static int write_indented(void *arg)
+{
+    struct parsing *p = arg;
+    xmlSaveCtxt *writer =
+        xmlSaveToIO(append_indented, NULL, p, "UTF-8",
+                    XML_SAVE_FORMAT | (p->has_declaration ? 0 : XML_SAVE_NO_DECL));
+    if (!writer)
+        return err_set(p->err, ERR_OUT_OF_MEMORY, "out of memory for an XML writer");
+    if (!p->wraps)
+        xmlSaveDoc(writer, p->doc);
+    for (xmlNode *node = p->wraps ? xmlDocGetRootElement(p->doc)->children : NULL; node;
+         node = node->next) {
+        buf_put(p->indented, "\n", node->prev && node->type != XML_TEXT_NODE);
+        xmlSaveTree(writer, node);
+        xmlSaveFlush(writer);
+    }
+    xmlSaveClose(writer);
+    return type_check_room(p->arena, p->indented->len, p->err);
+}
+
 static int parse(const char *text, size_t len, enum xml_kind kind, struct arena *arena, void **out,
-                 struct err *err)
+                 struct buf *indented, struct err *err)
 {
     struct xml_head head;
     bool has_valid_declaration = xml_head_read(text, len, &head);
-    struct parsing p = {.text = text + head.len, .end = text + len, .err = err};
+    struct parsing p = {.text = text + head.len,
+                        .end = text + len,
+                        .indented = indented,
+                        .arena = arena,
+                        .has_declaration = head.len > 0,
+                        .err = err};
     p.wraps = kind == XML_CONTENT && !has_doctype(p.text, p.end);
     if (!mem_has_room(arena->account, (uint64_t)len * TREE_BYTES_PER_BYTE))
         return err_set(err, ERR_OUT_OF_MEMORY, "out of memory for XML of %zu bytes", len);
@@ -179,6 +216,10 @@ static int parse(const char *text, size_t len, enum xml_kind kind, struct arena 
                 "invalid XML %s", kind == XML_CONTENT ? "content" : "document");
         rc = err_detail(err, "%s",
                         has_valid_declaration ? buf_text(&p.problem) : "Malformed declaration.");
+    }
+    if (!rc && indented) {
+        p.doc->standalone = head.standalone ? head.standalone == XML_STANDALONE_YES : -1;
+        rc = stack_call_roomy(PARSER_STACK_BYTES, write_indented, &p, err);
     }
     buf_done(&p.problem);
     if (rc || !out)
@@ -191,15 +232,24 @@ static int parse(const char *text, size_t len, enum xml_kind kind, struct arena 
 int xml_check(const char *text, size_t len, enum xml_kind kind, struct arena *arena,
               struct err *err)
 {
-    return parse(text, len, kind, arena, NULL, err);
+    return parse(text, len, kind, arena, NULL, NULL, err);
 }
 
 int xml_read(const char *text, size_t len, struct arena *arena, void **out, struct err *err)
 {
-    return parse(text, len, XML_DOCUMENT, arena, out, err);
+    return parse(text, len, XML_DOCUMENT, arena, out, NULL, err);
 }
 
 /* ---- writing ---- */
+
+int xml_put_indented(const char *text, size_t len, enum xml_kind kind, struct arena *arena,
+                     struct buf *out, struct err *err)
+{
+    int rc = parse(text, len, kind, arena, NULL, out, err);
+    while (kind == XML_DOCUMENT && out->len && out->data[out->len - 1] == '\n')
+        out->len--;
+    return rc;
+}
 
 void xml_put_escaped(const char *text, size_t len, bool in_attribute, struct buf *out)
 {

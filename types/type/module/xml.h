@@ -34,6 +34,9 @@ int xml_check(const char *text, size_t len, enum xml_kind kind, struct arena *ar
  * document must also be namespace-well-formed. */
 int xml_read(const char *text, size_t len, struct arena *arena, void **out,
              struct err *err) MUST_CHECK;
+/* Appends the text with one element on each line, indented by its depth. Fails like xml_check. */
+int xml_put_indented(const char *text, size_t len, enum xml_kind kind, struct arena *arena,
+                     struct buf *out, struct err *err) MUST_CHECK;
 
 /* Appends text escaped as XML character data, or as a double-quoted attribute value if
  * `in_attribute` is set. */

@@ -57,6 +57,7 @@ struct type_env {
     uint8_t abbrev_set;      /* An enum abbrev_set. */
     uint8_t pg_version;      /* An enum pg_version. */
     uint8_t missing_formats; /* Bits of enum locale_use. */
+    bool has_older_nodes;    /* Some node may not know the values of cluster version 13. */
     /* The start time of the transaction, used for inputs such as 'now' and 'today'. */
     int64_t now_us;
     bool *read_now; /* If not NULL, *read_now is set when a parsed value depends on now_us. */
@@ -64,5 +65,15 @@ struct type_env {
     const struct type_names *names;
     void *names_ctx;
 };
+
+/* Fails with object_not_in_prerequisite_state (55000) if a node would misread the value `what`. */
+static inline int type_env_check_upgraded(const struct type_env *env, const char *what,
+                                          struct err *err)
+{
+    if (!env || !env->has_older_nodes)
+        return 0;
+    return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                   "cannot use %s until the upgrade to cluster version 13 is finalized", what);
+}
 
 #endif

@@ -593,6 +593,10 @@ int ddl_collation(struct ddl *d, const struct ast_list *collation, uint32_t type
     if (!t || !t->collation)
         return err_set(err, ERR_DATATYPE_MISMATCH, "collations are not supported by type %s",
                        type_name(type, d->arena));
-    return collation_find(d->view, n > 1 ? ast_string_at(collation, n - 2) : NULL,
-                          ast_string_at(collation, n - 1), oid, err);
+    if (collation_find(d->view, n > 1 ? ast_string_at(collation, n - 2) : NULL,
+                       ast_string_at(collation, n - 1), oid, err))
+        return err->code;
+    return collation_is_after_15(*oid) ? kv_level_known(d->task, d->s->node->kv, KV_LEVEL_LIVE_DATA,
+                                                        "use this collation", err)
+                                       : 0;
 }

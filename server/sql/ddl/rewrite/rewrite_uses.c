@@ -50,6 +50,7 @@ static void note_word(void *arg, const char *word, bool is_called)
                                              "lastval",
                                              "pg_advisory_*",
                                              "pg_backend_pid",
+                                             "pg_current_snapshot",
                                              "pg_current_xact_id*",
                                              "pg_try_advisory_*",
                                              "set_config",

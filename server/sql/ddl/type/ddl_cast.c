@@ -10,6 +10,7 @@
 #include "server/sql/ddl/type/ddl_type.h"
 #include "server/sql/session/session_role.h"
 #include "storage/kv_cluster_version.h"
+#include "types/func/builtin_version.h"
 
 static int read_types(struct ddl *d, const struct ast_type_cast *pair, struct cast_info *out,
                       struct err *err)
@@ -34,7 +35,7 @@ static int find_cast(struct ddl *d, enum ast_object_kind kind, const struct ast_
     struct cast_info c = {0};
     int rc = read_types(d, ast_to(type_cast, node), &c, err);
     *out = rc ? NULL : catalog_cast(d->view, c.from, c.to);
-    if (!rc && cast_find(c.from, c.to))
+    if (!rc && builtin_cast_is_fixed(c.from, c.to))
         return err_set(err, ERR_DEPENDENT_OBJECTS_STILL_EXIST,
                        "%s is required by the database system", describe_pair(d, &c));
     if (!rc && !*out)
@@ -93,7 +94,7 @@ static int check_types(struct ddl *d, const struct cast_info *c, struct err *err
     if (c->from == c->to)
         return err_set(err, ERR_INVALID_OBJECT_DEFINITION,
                        "source data type and target data type are the same");
-    if (cast_find(c->from, c->to) || catalog_cast(d->view, c->from, c->to))
+    if (builtin_cast_is_fixed(c->from, c->to) || catalog_cast(d->view, c->from, c->to))
         return err_set(err, ERR_DUPLICATE_OBJECT, "%s already exists", describe_pair(d, c));
     /* Binary-coercible casts are not supported, because the bytes of one type may not be a valid
      * value of another. */

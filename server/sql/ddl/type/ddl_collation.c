@@ -6,6 +6,7 @@
 
 #include "parser/ast_print.h"
 #include "server/sql/ddl/common/ddl_membership.h"
+#include "storage/kv_cluster_version.h"
 
 /* ---- attributes ---- */
 
@@ -84,6 +85,7 @@ enum { FROM, LOCALE, LC_COLLATE_SAID, LC_CTYPE_SAID, PROVIDER, DETERMINISTIC, VE
 struct definition {
     bool is_icu, is_deterministic;
     const char *locale, *version;
+    bool has_builtin_provider;
 };
 
 static int copy_definition(struct ddl *d, const struct ast_def_elem *from, struct definition *out,
@@ -98,7 +100,8 @@ static int copy_definition(struct ddl *d, const struct ast_def_elem *from, struc
     if (!c.locale)
         return err_set(err, ERR_INVALID_OBJECT_DEFINITION,
                        "collation \"default\" cannot be copied");
-    *out = (struct definition){collation_is_icu(oid), c.is_deterministic, c.locale, NULL};
+    *out = (struct definition){collation_is_icu(oid), c.is_deterministic, c.locale, NULL,
+                               c.has_builtin_provider};
     return 0;
 }
 
@@ -120,10 +123,18 @@ static int read_libc(struct ddl *d, const struct ast_def_elem *const *said, stru
             return err_hint(err, "Use provider = icu.");
         }
     }
-    return out->is_deterministic
-               ? 0
-               : err_set(err, ERR_FEATURE_NOT_SUPPORTED,
-                         "nondeterministic collations not supported with this provider");
+    return 0;
+}
+
+static int check_builtin_locale(struct definition *def, struct err *err)
+{
+    if (strcmp(def->locale, "C.UTF8") == 0)
+        def->locale = "C.UTF-8";
+    if (strcmp(def->locale, "C") == 0 || strcmp(def->locale, "C.UTF-8") == 0 ||
+        strcmp(def->locale, "PG_UNICODE_FAST") == 0)
+        return 0;
+    return err_set(err, ERR_WRONG_OBJECT_TYPE, "invalid locale name \"%s\" for builtin provider",
+                   def->locale);
 }
 
 static int read_definition(struct ddl *d, const struct ast_list *options, struct definition *out,
@@ -146,17 +157,18 @@ static int read_definition(struct ddl *d, const struct ast_list *options, struct
         ddl_read_boolean("deterministic", ddl_attribute_text(d, said[DETERMINISTIC], NULL),
                          &out->is_deterministic, err))
         return err->code;
-    if (!out->is_icu && strcasecmp(provider, "libc") != 0)
+    out->has_builtin_provider = strcasecmp(provider, "builtin") == 0;
+    if (!out->is_icu && !out->has_builtin_provider && strcasecmp(provider, "libc") != 0)
         return err_set(err, ERR_INVALID_OBJECT_DEFINITION, "unrecognized collation provider: %s",
                        provider);
     out->version = said[VERSION] ? ddl_attribute_text(d, said[VERSION], NULL) : NULL;
-    if (!out->is_icu)
+    if (!out->is_icu && !out->has_builtin_provider)
         return read_libc(d, said, out, err);
     if (!said[LOCALE])
         return err_set(err, ERR_INVALID_OBJECT_DEFINITION,
                        "parameter \"locale\" must be specified");
     out->locale = ddl_attribute_text(d, said[LOCALE], NULL);
-    return 0;
+    return out->is_icu ? 0 : check_builtin_locale(out, err);
 }
 
 static int library_version(struct ddl *d, const char *locale, const char **out, struct err *err)
@@ -179,6 +191,12 @@ static int create_collation(struct ddl *d, const struct ast_define_stmt *stmt, s
         read_definition(d, stmt->options, &def, err) ||
         (def.is_icu && library_version(d, def.locale, &version, err)))
         return err->code;
+    if (!def.is_icu && !def.is_deterministic)
+        return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                       "nondeterministic collations not supported with this provider");
+    if (def.has_builtin_provider && kv_level_known(d->task, d->s->node->kv, KV_LEVEL_LIVE_DATA,
+                                                   "use the built-in collation provider", err))
+        return err->code;
     if (stmt->if_not_exists && catalog_view_named(d->view, CLASS_COLLATION, namespace_oid, name)) {
         session_notice(d->s, "NOTICE", ERR_DUPLICATE_OBJECT,
                        "collation \"%s\" already exists, skipping", name);
@@ -192,6 +210,7 @@ static int create_collation(struct ddl *d, const struct ast_define_stmt *stmt, s
     obj->namespace_oid = namespace_oid;
     obj->owner = d->s->role_oid;
     cat_set_attribute(obj, "locale", def.locale);
+    cat_set_attribute(obj, "builtin", def.has_builtin_provider ? "true" : NULL);
     cat_set_attribute(obj, "deterministic", def.is_deterministic ? "true" : "false");
     cat_set_attribute(obj, "version", def.version ? def.version : version);
     return ddl_put(d, NULL, obj, err);

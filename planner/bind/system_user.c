@@ -1,0 +1,22 @@
+/* system_user.c: binds SYSTEM_USER. */
+#include "planner/bind/system_user.h"
+
+#include <string.h>
+
+bool bind_is_system_user(const struct ast_column_ref *ref)
+{
+    return ast_count(ref->fields) == 1 && ast_is(string, ref->fields->items[0]) &&
+           strcmp(ast_string_at(ref->fields, 0), "system_user") == 0;
+}
+
+int bind_system_user(struct binder *b, struct scope *s, const struct ast_column_ref *ref,
+                     struct expr **out, struct err *err)
+{
+    struct ast_func_call *call = ast_new(b->arena, func_call);
+    call->name = ast_name_list(b->arena, "pg_catalog", "system_user");
+    if (bind_stores(b))
+        b->replaced =
+            ast_list_add(b->arena, ast_list_add(b->arena, b->replaced, (void *)ref), call);
+    err_clear(err);
+    return bind_expr(b, s, &call->node, out, err);
+}

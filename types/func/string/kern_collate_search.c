@@ -1,0 +1,197 @@
+/* LIKE and substring searches under a nondeterministic collation. The arguments of each function
+ * are the text, the collation's rules, and the pattern or substring.
+ *
+ * Equal strings can differ in length, so a search compares substrings of every length, as it does
+ * in PostgreSQL. It can be canceled after each comparison. */
+#include <unicode/ucol.h>
+
+#include "types/func/kern_row.h"
+#include "types/func/string/kern_collate.h"
+#include "types/type/scalar/text.h"
+
+enum { ARG_TEXT, ARG_RULES, ARG_PATTERN, ARG_EXTRA };
+
+struct search {
+    struct kern_row *row;
+    const struct collator *collator;
+    const uint8_t *text;
+    uint32_t len;
+    /* The text before the last match, and the end of that match. */
+    uint32_t piece_start, piece_end, match_end;
+};
+
+static int begin_search(struct kern_row *r, struct search *s, struct err *err)
+{
+    *s = (struct search){r, kern_collate_open(r, TYPE_TEXT, err), row_data(r, ARG_TEXT),
+                         row_len(r, ARG_TEXT)};
+    if (!s->collator)
+        return err->code;
+    if (s->len > COLLATOR_TEXT_MAX)
+        return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED,
+                       "a string of %u bytes is too long for an ICU collation (the maximum is %d)",
+                       s->len, COLLATOR_TEXT_MAX);
+    return 0;
+}
+
+/* Returns the position of the next character, which is beyond the text if `at` is its end. */
+static uint32_t step(const struct search *s, uint32_t at)
+{
+    if (at >= s->len || compute_over(1))
+        return s->len + 1;
+    return at + (uint32_t)text_char_len(s->text + at, s->text + s->len);
+}
+
+static bool is_equal(const struct search *s, uint32_t from, uint32_t to, const uint8_t *other,
+                     size_t len)
+{
+    UErrorCode status = U_ZERO_ERROR;
+    compute_tick(COMPUTE_BYTES(len));
+    return ucol_strcollUTF8(s->collator->icu, (const char *)s->text + from, (int32_t)(to - from),
+                            (const char *)other, (int32_t)len, &status) == UCOL_EQUAL;
+}
+
+/* ---- LIKE ---- */
+
+/* Reads the pattern up to its next wildcard into `out`, without the escape characters. */
+static int read_literal(const uint8_t **at, const uint8_t *end, struct buf *out, struct err *err)
+{
+    buf_reset(out);
+    while (*at < end && **at != '%' && **at != '_' && !compute_byte(out->len)) {
+        if (**at == '\\' && ++*at == end)
+            return err_set(err, ERR_INVALID_ESCAPE_SEQUENCE,
+                           "LIKE pattern must not end with escape character");
+        buf_put_u8(out, *(*at)++);
+    }
+    return compute_check(1, err);
+}
+
+/* Tracks the positions of the text at which the pattern so far can end, so nothing backtracks. */
+ROW_KERNEL(collated_like)
+{
+    struct search s;
+    if (begin_search(r, &s, err))
+        return err->code;
+    const uint8_t *at = row_data(r, ARG_PATTERN), *end = at + row_len(r, ARG_PATTERN);
+    bool *reached = arena_array(r->arena, bool, s.len + 2),
+         *next = arena_array(r->arena, bool, s.len + 2);
+    for (reached[0] = true; at < end && !compute_over(1); memcpy(reached, next, s.len + 1)) {
+        int wildcard = *at == '%' || *at == '_' ? *at++ : 0;
+        if (!wildcard && read_literal(&at, end, r->text, err))
+            return err->code;
+        memset(next, 0, s.len + 1);
+        for (uint32_t from = 0; from <= s.len; from = step(&s, from)) {
+            if (!reached[from])
+                continue;
+            if (wildcard == '%') {
+                memset(next + from, true, s.len + 1 - from);
+                break;
+            }
+            if (wildcard)
+                next[step(&s, from)] = true;
+            for (uint32_t to = at == end ? s.len : from; !wildcard && to <= s.len;
+                 to = step(&s, to))
+                next[to] = next[to] || is_equal(&s, from, to, r->text->data, r->text->len);
+        }
+    }
+    return compute_check(0, err) ? err->code : give_bool(r, reached[s.len]);
+}
+
+ROW_KERNEL(collated_not_like)
+{
+    return kernel_row_collated_like(r, err) ? err->code : give_bool(r, !r->out.u.b);
+}
+
+/* ---- substrings ---- */
+
+/* Finds the longest of the leftmost matches after the previous one. If there is none, it returns
+ * false and the piece is the rest of the text. */
+static bool find_next(struct search *s)
+{
+    uint32_t len = row_len(s->row, ARG_PATTERN);
+    s->piece_start = s->match_end;
+    for (uint32_t from = s->piece_start; len && from < s->len; from = step(s, from)) {
+        for (uint32_t to = step(s, from); to <= s->len; to = step(s, to))
+            if (is_equal(s, from, to, row_data(s->row, ARG_PATTERN), len))
+                s->match_end = to;
+        s->piece_end = from;
+        if (s->match_end > from)
+            return true;
+    }
+    s->piece_end = s->len;
+    return false;
+}
+
+static struct datum piece_of(const struct search *s)
+{
+    return datum_bytes(s->text + s->piece_start, s->piece_end - s->piece_start);
+}
+
+ROW_KERNEL(collated_strpos)
+{
+    struct search s;
+    if (begin_search(r, &s, err))
+        return err->code;
+    int32_t position = row_len(r, ARG_PATTERN) == 0;
+    if (find_next(&s))
+        for (uint32_t at = 0; at <= s.piece_end; at = step(&s, at))
+            position++;
+    return compute_check(0, err) ? err->code : give_i32(r, position);
+}
+
+ROW_KERNEL(collated_replace)
+{
+    struct search s;
+    int rc = begin_search(r, &s, err);
+    for (bool has_more = true; !rc && has_more; rc = type_check_room(r->arena, r->text->len, err)) {
+        has_more = find_next(&s);
+        buf_put(r->text, s.text + s.piece_start, s.piece_end - s.piece_start);
+        buf_put(r->text, row_data(r, ARG_EXTRA), has_more ? row_len(r, ARG_EXTRA) : 0);
+    }
+    return rc ? rc : give_text(r);
+}
+
+ROW_KERNEL(collated_split_part)
+{
+    struct search s;
+    int32_t field = r->arg[ARG_EXTRA].u.i32;
+    if (!field)
+        return err_set(err, ERR_INVALID_PARAMETER_VALUE, "field position must not be zero");
+    if (begin_search(r, &s, err))
+        return err->code;
+    if (field < 0) {
+        struct search counting = s;
+        for (field += 2; find_next(&counting);)
+            field++;
+    }
+    while (field > 0 && find_next(&s) && field > 1)
+        field--;
+    return compute_check(0, err) ? err->code
+                                 : give(r, field == 1 ? piece_of(&s) : datum_bytes("", 0));
+}
+
+/* string_to_array. A null delimiter splits the text into its characters. */
+ROW_KERNEL(collated_split)
+{
+    struct search s;
+    struct array_builder pieces;
+    if (r->arg[ARG_TEXT].null || r->arg[ARG_RULES].null)
+        return give_null(r);
+    int rc = begin_search(r, &s, err);
+    array_begin(&pieces, TYPE_TEXT);
+    for (bool has_more = s.len > 0; !rc && has_more;
+         rc = type_check_room(r->arena, pieces.bytes.len, err)) {
+        if (r->arg[ARG_PATTERN].null) {
+            s.piece_start = s.piece_end;
+            s.piece_end += (uint32_t)text_char_len(s.text + s.piece_end, s.text + s.len);
+            has_more = s.piece_end < s.len;
+        } else {
+            has_more = find_next(&s);
+        }
+        struct datum piece = piece_of(&s);
+        piece.null =
+            !r->arg[ARG_EXTRA].null &&
+            is_equal(&s, s.piece_start, s.piece_end, row_data(r, ARG_EXTRA), row_len(r, ARG_EXTRA));
+        array_add(&pieces, &piece);
+    }
+    return give_array(r, &pieces, rc);
+}
