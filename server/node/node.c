@@ -22,6 +22,7 @@
 #include "server/sql/background/auto_reshard.h"
 #include "server/sql/background/temp_sweep.h"
 #include "server/sql/builtin/host.h"
+#include "server/sql/builtin/host_snapshot.h"
 #include "server/sql/catalog/catalog_store.h"
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/ddl/common/ddl.h"
@@ -321,6 +322,7 @@ static int open_rpc(struct task *task, struct node *node, struct err *err)
     forward_serve(&node->sql);
     first_start_serve(node);
     session_txids_open(&node->sql);
+    host_snapshot_open(&node->sql);
     encryption_serve(node->encryption);
     http_serve_nodes(&node->sql);
     notify_open(&node->sql);

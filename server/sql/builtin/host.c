@@ -13,6 +13,7 @@
 #include "server/sql/builtin/host_forward.h"
 #include "server/sql/builtin/host_int.h"
 #include "server/sql/builtin/host_size.h"
+#include "server/sql/builtin/host_snapshot.h"
 #include "server/sql/builtin/host_stat.h"
 #include "server/sql/builtin/newer_keywords.h"
 #include "server/sql/job/job_sql.h"
@@ -290,6 +291,8 @@ static int session_call(struct host_answer *a, enum host_func func, struct err *
     case HOST_CURRENT_USER:
     case HOST_GETPGUSERNAME:
         return answer_role(a, s->role_oid, err);
+    case HOST_SYSTEM_USER:
+        return host_system_user(a);
     case HOST_SESSION_USER:
         return answer_role(a, s->session_role_oid, err);
     case HOST_VERSION:
@@ -525,6 +528,8 @@ static int wait_call(struct task *task, struct expr_host *host, enum host_func f
     case HOST_TXID_STATUS:
     case HOST_PG_XACT_STATUS:
         return answer_txid_status(task, &a, err);
+    case HOST_TXID_CURRENT_SNAPSHOT ... HOST_PG_CURRENT_SNAPSHOT:
+        return host_snapshot_current(task, h, arena, out, err);
     case HOST_PG_EXPORT_SNAPSHOT:
         return export_snapshot(task, &a, err);
     case HOST_HAS_LARGEOBJECT_PRIVILEGE_NAME ... HOST_HAS_LARGEOBJECT_PRIVILEGE_ID:
@@ -565,6 +570,8 @@ void session_host_init(struct session_host *h, struct session *s, const struct c
     h->host.env = s->type_env;
     h->host.env.names = &session_type_names;
     h->host.env.names_ctx = h;
+    h->host.env.has_older_nodes =
+        s->node->store && store_level(s->node->store) < KV_LEVEL_LIVE_DATA;
     h->host.env.now_us = s->txn.start_us;
     h->host.stmt_now_us = statement_us;
     h->host.clock_now = clock_now;

@@ -86,5 +86,7 @@ void host_add_pipelines(struct system_rows *rows, const struct session *s);
 /* host_zones.c */
 void host_add_zone_abbrevs(struct system_rows *rows, const struct session *s);
 int host_add_zones(struct system_rows *rows, const struct session *s, struct err *err) MUST_CHECK;
+/* Answers "method:identity", or NULL if the client was not authenticated. */
+int host_system_user(struct host_answer *a);
 
 #endif

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "planner/catalog/role.h"
+#include "server/sql/builtin/host_int.h"
 #include "server/sql/login/login.h"
 #include "server/sql/session/activity.h"
 #include "types/type/array.h"
@@ -118,4 +119,13 @@ int host_add_rules(struct system_rows *rows, const struct session *s, struct err
     }
     arena_done(&arena);
     return rc;
+}
+
+int host_system_user(struct host_answer *a)
+{
+    const struct login_facts *login = a->host->session->login;
+    bool is_known = login && login->identity[0];
+    answer_text(a,
+                is_known ? arena_printf(a->arena, "%s:%s", login->method, login->identity) : NULL);
+    return 0;
 }

@@ -8,6 +8,7 @@
 #include "base/metric.h"
 #include "base/runtime/wait_event.h"
 #include "planner/catalog/catalog_temp.h"
+#include "server/sql/builtin/host_snapshot.h"
 #include "server/sql/constraint/deferred_events.h"
 #include "server/sql/ddl/common/ddl.h"
 #include "server/sql/ddl/common/ddl_temp.h"
@@ -76,6 +77,7 @@ static void end_transaction(struct task *task, struct session *s, bool committed
 int txn_commit(struct task *task, struct session *s, struct err *err)
 {
     struct session_txn *t = &s->txn;
+    hlc_time commit_ts = 0;
     int rc = deferred_events_fire(task, s, true, err);
     if (!rc)
         rc = portal_hold_all(task, s, err);
@@ -87,6 +89,8 @@ int txn_commit(struct task *task, struct session *s, struct err *err)
         rc = forward_before_commit(task, s, err);
     if (!rc && t->kv && kv_txn_wrote(t->kv))
         rc = object_locks_check(task, s, err);
+    if (!rc && t->txid)
+        rc = host_snapshot_check_commit(task, s, err);
     /* A write must not wait for a row lock while its transaction holds up other notifications. */
     if (!rc && t->notify && kv_has_postponed_writes(t->kv))
         rc = kv_flush_writes(task, t->kv, err);
@@ -98,7 +102,6 @@ int txn_commit(struct task *task, struct session *s, struct err *err)
     }
     portal_drop_since(task, s, 0, true);
     if (t->kv) {
-        hlc_time commit_ts = 0;
         struct kv_txn *kv = t->kv;
         uint8_t outer = wait_event_begin(task, WAIT_EVENT_COMMIT);
         kv_send_postponed_commit(task, kv);
@@ -116,9 +119,10 @@ int txn_commit(struct task *task, struct session *s, struct err *err)
                !rc                                      ? NOTIFY_COMMITTED
                : rc == ERR_STATEMENT_COMPLETION_UNKNOWN ? NOTIFY_UNKNOWN
                                                         : NOTIFY_ABORTED);
-    session_txid_end(s, !rc                                      ? TXID_COMMITTED
-                        : rc == ERR_STATEMENT_COMPLETION_UNKNOWN ? TXID_UNKNOWN
-                                                                 : TXID_ABORTED);
+    if (rc == ERR_STATEMENT_COMPLETION_UNKNOWN)
+        session_txid_end(s, TXID_UNKNOWN, session_txid_grace_end(s->node));
+    else
+        session_txid_end(s, rc ? TXID_ABORTED : TXID_COMMITTED, commit_ts);
     end_transaction(task, s, !rc);
     return rc;
 }
@@ -142,7 +146,7 @@ void txn_abort(struct task *task, struct session *s)
     sequence_abort(task, s);
     abort_storage(task, s);
     notify_end(task, s, NOTIFY_ABORTED);
-    session_txid_end(s, TXID_ABORTED);
+    session_txid_end(s, TXID_ABORTED, 0);
     end_transaction(task, s, false);
 }
 
@@ -193,7 +197,7 @@ void txn_fail(struct task *task, struct session *s)
         return;
     abort_storage(task, s);
     ddl_end(task, s); /* nobody waits for the ROLLBACK */
-    session_txid_end(s, TXID_ABORTED);
+    session_txid_end(s, TXID_ABORTED, 0);
 }
 
 void session_fail(struct task *task, struct session *s)
@@ -296,11 +300,13 @@ static int prepare_block(struct task *task, struct session *s,
         rc = sequence_settle(task, s, err);
     if (!rc && s->txn.kv && kv_txn_wrote(s->txn.kv))
         rc = object_locks_check(task, s, err);
+    if (!rc && s->txn.txid)
+        rc = host_snapshot_check_commit(task, s, err);
     if (!rc) {
         portal_drop_since(task, s, 0, true);
         rc = prepared_txn_prepare(task, s, stmt->name, err);
         if (!rc || rc == ERR_STATEMENT_COMPLETION_UNKNOWN)
-            session_txid_end(s, TXID_UNKNOWN);
+            session_txid_end(s, TXID_UNKNOWN, rc ? session_txid_grace_end(s->node) : 0);
     }
     if (rc)
         txn_abort(task, s);

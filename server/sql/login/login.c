@@ -137,6 +137,19 @@ static bool find_verifier(const struct sql_node *node, const struct catalog_view
 /* Applies the authentication method of the matching rule. Under peer-or-scram over TCP, even the
  * node's own system user must give the password if the role has one. A client that insists on SCRAM
  * must get it, and a wrong password in a connection string must not appear to work. */
+static void set_method(struct task *task, const struct sql_node *node, struct login *login,
+                       enum rule_method method)
+{
+    struct login_facts *f = login->facts;
+    f->method = rule_method_name(method);
+    snprintf(f->identity, sizeof f->identity, "%s",
+             method == RULE_SCRAM  ? login->role
+             : method == RULE_CERT ? f->tls.peer_dn
+                                   : "");
+    if (method == RULE_PEER && f->peer.has_user)
+        node->login->local->user_name(task, f->peer.user, f->identity, sizeof f->identity);
+}
+
 static int apply_rule(struct task *task, struct sql_node *node, const struct rule *rule,
                       bool has_password, struct login *login, struct err *err)
 {
@@ -147,7 +160,7 @@ static int apply_rule(struct task *task, struct sql_node *node, const struct rul
             f->is_local ? has_same_name(task, node, login) : f->peer.is_own_user && !has_password;
         method = is_known ? RULE_PEER : RULE_SCRAM;
     }
-    f->method = rule_method_name(method);
+    set_method(task, node, login, method);
     login->wants_password = method == RULE_SCRAM;
     if (rule->method == RULE_PEER && !f->peer.is_own_user && !has_same_name(task, node, login))
         return err_set(err, ERR_INVALID_AUTHORIZATION_SPECIFICATION,
@@ -161,7 +174,7 @@ static int authenticate(struct task *task, struct sql_node *node, const struct c
     struct rule rule = {0};
     login->wants_password = false;
     if (is_exempt_from_rules(login->facts)) {
-        login->facts->method = rule_method_name(RULE_PEER);
+        set_method(task, node, login, RULE_PEER);
         return 0;
     }
     if (cert_serials_have(login_revoked(view->catalog), login->facts->tls.serial))

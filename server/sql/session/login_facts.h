@@ -15,6 +15,7 @@ struct login_facts {
     bool has_tls;
     struct tls_connection_info tls;
     const char *method; /* The authentication method that was used or required. A static string. */
+    char identity[128]; /* The name that the method verifies, or empty if it verifies none. */
 };
 
 #endif

@@ -5,11 +5,12 @@
 
 #include "base/buf.h"
 #include "planner/catalog/role.h"
+#include "server/sql/session/session_txid.h"
 #include "storage/kv_cluster_version.h"
 #include "storage/kv_prepared.h"
 #include "storage/tablet/store.h"
 
-enum { NAME_BYTES_MAX = 199, NOTE_BYTES = 16 };
+enum { NAME_BYTES_MAX = 199, NOTE_TXID_AT = 16, NOTE_BYTES = 24 };
 
 int prepared_txn_check(struct task *task, struct session *s, const char *name, struct err *err)
 {
@@ -33,9 +34,11 @@ int prepared_txn_prepare(struct task *task, struct session *s, const char *name,
     store_le32(note, s->db_oid);
     store_le32(note + 4, s->role_oid);
     store_le64(note + 8, env_wall_us(s->node->env) - SQL_EPOCH_US);
+    store_le64(note + NOTE_TXID_AT, s->txn.txid);
+    bool has_txid = store_level(s->node->store) >= KV_LEVEL_LIVE_DATA;
     return kv_prepare_transaction(task, txn, catalog_storage_schema(CATALOG_NAME),
-                                  view_of(name, (uint32_t)strlen(name)), view_of(note, sizeof note),
-                                  err);
+                                  view_of(name, (uint32_t)strlen(name)),
+                                  view_of(note, has_txid ? NOTE_BYTES : NOTE_TXID_AT), err);
 }
 
 /* Lists the prepared transactions in storage. If the cluster version is below KV_LEVEL_GRANTS, it
@@ -60,6 +63,7 @@ static struct prepared_txn_info describe(const struct kv_prepared_xact *parked, 
     p.db_oid = buf_take_le32(&note);
     p.owner = buf_take_le32(&note);
     p.prepared_us = (int64_t)buf_take_le64(&note);
+    p.txid = parked->note.len >= NOTE_BYTES ? buf_take_le64(&note) : 0;
     return p;
 }
 
@@ -90,10 +94,28 @@ static int check_may_finish(const struct session *s, const struct prepared_txn_i
                     "Connect to the database where the transaction was prepared to finish it.");
 }
 
+/* This node reports the transaction to snapshots once it is no longer listed as prepared (R21). */
+static int finish(struct task *task, struct session *s, const struct kv_prepared_xact *prepared,
+                  uint64_t txid, bool commits, bool *found, struct err *err)
+{
+    struct sql_node *node = s->node;
+    struct kv_txn_options options = session_kv_options(s);
+    if (txid)
+        txid_table_resume(node->txids, txid);
+    int rc = kv_finish_prepared(task, node->kv, &options, prepared, commits, found, err);
+    if (txid)
+        txid_table_end(node->txids, txid,
+                       rc || !*found ? TXID_UNKNOWN
+                       : commits     ? TXID_COMMITTED
+                                     : TXID_ABORTED,
+                       rc == ERR_STATEMENT_COMPLETION_UNKNOWN ? session_txid_grace_end(node)
+                                                              : hlc_now(store_hlc(node->store)));
+    return rc;
+}
+
 int prepared_txn_finish(struct task *task, struct session *s, const char *name, bool commits,
                         struct err *err)
 {
-    struct kv_txn_options options = session_kv_options(s);
     struct kv_prepared_xact *all = NULL;
     struct arena arena;
     uint32_t n = 0;
@@ -103,7 +125,7 @@ int prepared_txn_finish(struct task *task, struct session *s, const char *name, 
     for (uint32_t i = 0; i < n && !rc && !found; i++) {
         struct prepared_txn_info p = describe(&all[i], &arena);
         if (strcmp(p.name, name) == 0 && !(rc = check_may_finish(s, &p, err)))
-            rc = kv_finish_prepared(task, s->node->kv, &options, &all[i], commits, &found, err);
+            rc = finish(task, s, &all[i], p.txid, commits, &found, err);
     }
     arena_done(&arena);
     if (rc || found)

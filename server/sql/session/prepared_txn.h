@@ -4,7 +4,8 @@
  * The storage layer keeps prepared transactions (storage/kv_prepared.h). A transaction reserves its
  * name by locking a key in CATALOG_NAME. The SQL layer attaches this note to each transaction:
  *
- *     u32 database OID, u32 owner OID, i64 time of PREPARE (microseconds since 2000)
+ *     u32 database OID, u32 owner OID, i64 time of PREPARE (microseconds since 2000),
+ *     and from cluster version 13 on, u64 transaction ID (session_txid.h) or 0
  */
 #ifndef CAIRN_SERVER_SQL_SESSION_PREPARED_TXN_H
 #define CAIRN_SERVER_SQL_SESSION_PREPARED_TXN_H
@@ -16,6 +17,7 @@ struct prepared_txn_info {
     uint32_t number; /* The value of the `transaction` column of pg_prepared_xacts. */
     uint32_t db_oid, owner;
     int64_t prepared_us;
+    uint64_t txid;
 };
 
 /* Fails if the SQL layer's state does not allow the session's transaction to be prepared under

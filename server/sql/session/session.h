@@ -99,7 +99,6 @@ struct sql_node {
     struct spill_space spill;          /* temporary files of statements */
     _Atomic uint64_t next_row_id;      /* hidden row ids, see session_row_id */
     struct row_id_buckets *row_ids;    /* the same for co-located tables (row_id.h) */
-    _Atomic uint64_t last_txid_tick;   /* session_txid.h */
     struct txid_table *txids;
     _Atomic uint32_t next_session;
     _Atomic uint32_t n_sessions;
@@ -182,6 +181,8 @@ struct session_txn {
     struct large_descriptors *large;            /* large_object/large_object.c's, in the arena */
     uint64_t large_moves;                       /* how often they were used */
     uint64_t txid;                              /* session_txid.h; 0: nobody has asked */
+    uint64_t txid_since_us;                     /* The store's clock when it was assigned. */
+    struct txid_snapshot *txid_snapshot;        /* The last one computed, on the heap, or NULL. */
     bool reads_latest;  /* statements see all that is committed, under any isolation */
     bool tables_only;   /* an index is younger than its snapshot: plans do without */
     struct arena arena; /* lives as long as the transaction */

@@ -2,6 +2,8 @@
  * them. */
 #include "server/sql/session/session_txid.h"
 
+#include <stdlib.h>
+
 #include "base/rpc/rpc.h"
 #include "storage/tablet/store.h"
 #include "storage/tablet/store_generation.h"
@@ -28,19 +30,34 @@ uint64_t session_txid_make(uint64_t tick, uint32_t node, bool is_wide)
     return first_txid(tick, is_wide) + node - 1;
 }
 
+static uint64_t tick_after(hlc_time time, bool is_wide)
+{
+    uint64_t us = hlc_micros(time), tick = (us > EPOCH_US ? (us - EPOCH_US) / TICK_US : 0) + 1;
+    return tick + (is_wide ? tick % 2 : 0);
+}
+
+uint64_t session_txid_after(const struct sql_node *node, hlc_time time)
+{
+    bool is_wide = store_has_high_numbers(node->store);
+    return first_txid(tick_after(time, is_wide), is_wide);
+}
+
+hlc_time session_txid_grace_end(const struct sql_node *node)
+{
+    return hlc_now(store_hlc(node->store)) + hlc_make(TXID_GRACE_US, 0);
+}
+
 int64_t session_txid(struct session *s)
 {
     struct sql_node *node = s->node;
     if (s->txn.txid)
         return (int64_t)s->txn.txid;
-    uint64_t now = tick_now(node), last = atomic_load(&node->last_txid_tick), tick;
+    s->txn.txid_since_us = store_clock_us(node->store);
     bool is_wide = store_has_high_numbers(node->store);
-    do {
-        tick = now > last ? now : last + 1;
-        tick += is_wide ? tick % 2 : 0;
-    } while (!atomic_compare_exchange_weak(&node->last_txid_tick, &last, tick));
-    s->txn.txid = session_txid_make(tick, kv_self(node->kv), is_wide);
-    txid_table_begin(node->txids, s->txn.txid);
+    uint64_t tick = tick_after(hlc_now(store_hlc(node->store)), is_wide);
+    s->txn.txid =
+        txid_table_assign(node->txids, session_txid_make(tick, kv_self(node->kv), is_wide),
+                          is_wide ? NODE_SET_MAX : NODE_MASK_MAX);
     return (int64_t)s->txn.txid;
 }
 
@@ -55,10 +72,13 @@ bool session_has_txid(const struct session *s)
     return s->txn.txid || (s->txn.kv && kv_txn_wrote(s->txn.kv));
 }
 
-void session_txid_end(struct session *s, enum txid_outcome fate)
+void session_txid_end(struct session *s, enum txid_outcome fate, hlc_time ended_at)
 {
+    free(s->txn.txid_snapshot);
+    s->txn.txid_snapshot = NULL;
     if (s->txn.txid)
-        txid_table_end(s->node->txids, s->txn.txid, fate);
+        txid_table_end(s->node->txids, s->txn.txid, fate,
+                       ended_at ? ended_at : hlc_now(store_hlc(s->node->store)));
     s->txn.txid = 0;
 }
 
@@ -129,7 +149,10 @@ void session_txids_open(struct sql_node *node)
 
 void session_txids_start(struct sql_node *node)
 {
-    txid_table_forget(node->txids, first_txid(tick_now(node), store_has_high_numbers(node->store)));
+    /* A commit from before the restart may still be on its way to another node. */
+    bool is_alone = node_set_count(store_nodes(node->store)) == 1;
+    txid_table_forget(node->txids, first_txid(tick_now(node), store_has_high_numbers(node->store)),
+                      is_alone ? 0 : session_txid_grace_end(node));
 }
 
 void session_txids_close(struct sql_node *node)

@@ -9,14 +9,42 @@
 
 enum { FATE_BITS = 2 };
 
+struct ended_txn {
+    uint64_t txid_and_fate; /* txid << FATE_BITS | outcome */
+    hlc_time ended_at;
+    /* The highest values among this entry and all earlier ones. */
+    uint64_t txid_max;
+    hlc_time ended_at_max;
+};
+
 struct txid_table {
     struct lock lock;
-    struct intmap open;
-    /* A ring buffer of (txid << FATE_BITS | outcome). NULL until the first transaction ends. */
-    uint64_t *ended;
+    struct intmap open;      /* Maps an ID to the number of sessions that have it open. */
+    struct ended_txn *ended; /* A ring buffer. NULL until the first transaction ends. */
     uint64_t n_ended;
-    uint64_t known_from;
+    uint64_t known_from, assignable_from;
+    hlc_time forgotten_until;
 };
+
+static struct ended_txn *ended_before(const struct txid_table *book, uint64_t back)
+{
+    return &book->ended[(book->n_ended - back) % TXID_TABLE_ENDED_MAX];
+}
+
+static void raise_to(uint64_t *value, uint64_t least)
+{
+    if (*value < least)
+        *value = least;
+}
+
+static void count_open(struct txid_table *book, uint64_t txid, intptr_t change)
+{
+    intptr_t count = (intptr_t)intmap_get(&book->open, txid) + change;
+    if (count > 0)
+        intmap_put(&book->open, txid, (void *)count);
+    else
+        intmap_remove(&book->open, txid);
+}
 
 struct txid_table *txid_table_create(uint64_t known_from)
 {
@@ -24,6 +52,7 @@ struct txid_table *txid_table_create(uint64_t known_from)
     lock_init(&book->lock);
     intmap_init(&book->open);
     book->known_from = known_from;
+    book->forgotten_until = HLC_MAX;
     return book;
 }
 
@@ -37,38 +66,80 @@ void txid_table_destroy(struct txid_table *book)
     free(book);
 }
 
-void txid_table_forget(struct txid_table *book, uint64_t known_from)
+void txid_table_forget(struct txid_table *book, uint64_t known_from, hlc_time ended_by)
 {
     lock_take(&book->lock);
-    if (book->known_from < known_from)
-        book->known_from = known_from;
+    raise_to(&book->known_from, known_from);
+    book->forgotten_until = ended_by;
     lock_give(&book->lock);
 }
 
-void txid_table_begin(struct txid_table *book, uint64_t txid)
+uint64_t txid_table_assign(struct txid_table *book, uint64_t first, uint64_t step)
+{
+    uint64_t txid = first;
+    lock_take(&book->lock);
+    if (txid < book->assignable_from)
+        txid += (book->assignable_from - txid + step - 1) / step * step;
+    book->assignable_from = txid + 1;
+    count_open(book, txid, 1);
+    lock_give(&book->lock);
+    return txid;
+}
+
+void txid_table_resume(struct txid_table *book, uint64_t txid)
 {
     lock_take(&book->lock);
-    intmap_put(&book->open, txid, book);
+    count_open(book, txid, 1);
     lock_give(&book->lock);
 }
 
-void txid_table_end(struct txid_table *book, uint64_t txid, enum txid_outcome fate)
+void txid_table_end(struct txid_table *book, uint64_t txid, enum txid_outcome fate,
+                    hlc_time ended_at)
 {
     lock_take(&book->lock);
-    intmap_remove(&book->open, txid);
+    count_open(book, txid, -1);
     if (!book->ended)
         book->ended = mem_zalloc(TXID_TABLE_ENDED_MAX, sizeof *book->ended);
-    uint64_t *place = &book->ended[book->n_ended++ % TXID_TABLE_ENDED_MAX];
-    if (*place >> FATE_BITS >= book->known_from)
-        book->known_from = (*place >> FATE_BITS) + 1;
-    *place = txid << FATE_BITS | fate;
+    struct ended_txn *place = ended_before(book, 0), *last = ended_before(book, 1);
+    raise_to(&book->known_from, (place->txid_and_fate >> FATE_BITS) + 1);
+    raise_to(&book->forgotten_until, place->ended_at);
+    *place = (struct ended_txn){txid << FATE_BITS | fate, ended_at, txid, ended_at};
+    raise_to(&place->txid_max, last->txid_max);
+    raise_to(&place->ended_at_max, last->ended_at_max);
+    book->n_ended++;
     lock_give(&book->lock);
+}
+
+bool txid_table_report(struct txid_table *book, hlc_time snapshot, uint64_t xmax, struct buf *out)
+{
+    uint64_t highest = 0;
+    lock_take(&book->lock);
+    raise_to(&book->assignable_from, xmax);
+    for (size_t i = 0; i < book->open.entry_count; i++)
+        if (book->open.entries[i].value && book->open.entries[i].key < xmax)
+            buf_put_le64(out, book->open.entries[i].key);
+    for (uint64_t back = 1; back <= book->n_ended && back <= TXID_TABLE_ENDED_MAX; back++) {
+        const struct ended_txn *entry = ended_before(book, back);
+        uint64_t txid = entry->txid_and_fate >> FATE_BITS;
+        if (entry->ended_at_max <= snapshot) {
+            raise_to(&highest, entry->txid_max);
+            break;
+        }
+        if (entry->ended_at <= snapshot)
+            raise_to(&highest, txid);
+        else if (txid < xmax)
+            buf_put_le64(out, txid);
+    }
+    bool is_known = snapshot >= book->forgotten_until;
+    lock_give(&book->lock);
+    buf_put_le64(out, highest);
+    return is_known;
 }
 
 static enum txid_outcome find_ended(const struct txid_table *book, uint64_t txid)
 {
     for (uint64_t back = 1; back <= book->n_ended && back <= TXID_TABLE_ENDED_MAX; back++) {
-        uint64_t entry = book->ended[(book->n_ended - back) % TXID_TABLE_ENDED_MAX];
+        uint64_t entry = ended_before(book, back)->txid_and_fate;
         if (entry >> FATE_BITS == txid)
             return (enum txid_outcome)(entry % (1 << FATE_BITS));
     }
