@@ -91,9 +91,11 @@ struct lock_txn *txn_find_or_add(struct txn_group *g, const struct txn_call *cal
         txn = lock_table_txn_add(&g->locks, &call->txn);
         txn->started = call->started;
         txn->session = call->session;
-        txn->isolation = call->isolation;
         txn->anchor_group = call->anchor_group;
     }
+    /* Some lock requests name READ COMMITTED whatever the level of their transaction is. */
+    if (call->isolation > txn->isolation)
+        txn->isolation = call->isolation;
     /* A transaction's requests are served one at a time (transactions.md, L6). */
     assert(!txn->running || txn->running == call->request);
     txn->running = call->request;
