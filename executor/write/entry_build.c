@@ -8,7 +8,9 @@
 #include "base/runtime/compute.h"
 #include "executor/write/exclusion.h"
 #include "executor/write/fill_target.h"
+#include "executor/write/index_ops.h"
 #include "executor/write/postings.h"
+#include "executor/write/write_vector.h"
 
 struct builder {
     struct target *target;
@@ -53,7 +55,8 @@ static int pass_postings(struct builder *b, struct err *err)
 }
 
 /* Takes a few rows at a time, because one row may have thousands of entries. */
-static int add_inverted(struct builder *b, struct batch *rows, struct err *err)
+int index_build_inverted(struct builder *b, struct batch *rows, struct arena *arena,
+                         struct err *err)
 {
     enum { ROWS_AT_ONCE = 256 };
     struct postings *entries = &b->postings[b->index];
@@ -69,7 +72,7 @@ static int add_inverted(struct builder *b, struct batch *rows, struct err *err)
     return rc;
 }
 
-static int add_ordered(struct builder *b, struct batch *rows, struct arena *arena, struct err *err)
+int index_build_ordered(struct builder *b, struct batch *rows, struct arena *arena, struct err *err)
 {
     const struct buf *duplicate = b->sink->duplicate;
     struct bytes_view *keys = arena_alloc(arena, rows->n_rows * sizeof *keys);
@@ -87,6 +90,23 @@ static int add_ordered(struct builder *b, struct batch *rows, struct arena *aren
         return exec_no_memory(b->target->x, "an index's entries", err);
     struct kv_write write = {.n_rows = rows->n_rows, .keys = keys, .columns = values};
     return b->sink->add(b->sink->ctx, b->index, &write, err);
+}
+
+static int pass_points(void *arg, const struct item_list *row_keys, const float *points,
+                       struct err *err)
+{
+    const struct builder *b = arg;
+    size_t width = write_vector_index(b->target, b->index).space.width;
+    for (uint32_t i = 0; i < row_keys->n; i++)
+        if (b->sink->add_point(b->sink->ctx, b->index, &row_keys->items[i], points + i * width,
+                               err))
+            return err->code;
+    return 0;
+}
+
+int index_build_vector(struct builder *b, struct batch *rows, struct arena *arena, struct err *err)
+{
+    return write_vector_points(b->target, b->index, rows, NULL, pass_points, b, err);
 }
 
 /* Returns the live rows of `in` as a dense batch, which may borrow from `in`. Columns that no entry
@@ -118,10 +138,10 @@ static int add_batch(struct builder *b, struct batch *in, struct err *err)
     for (b->index = 0; !rc && b->index < t->n_indexes; b->index++) {
         const struct target_index *x = &t->indexes[b->index];
         struct arena arena;
-        if (!b->sink->is_wanted[b->index] || (b->sink->duplicate && x->plan->items.n))
+        if (!b->sink->is_wanted[b->index] || (b->sink->duplicate && !x->ops->has_row_keys))
             continue;
         arena_init(&arena, t->x->env.account);
-        rc = x->plan->items.n ? add_inverted(b, rows, err) : add_ordered(b, rows, &arena, err);
+        rc = x->ops->build(b, rows, &arena, err);
         arena_done(&arena);
         if (!rc && b->index && x->exclusion && b->sink->store)
             rc = target_note_rows(t, b->index, rows, NULL, err);

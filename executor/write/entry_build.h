@@ -12,6 +12,9 @@ struct entry_sink {
     /* Takes entries. For an ordered index, they correspond to the rows of the source's last batch,
      * and a row without an entry has an empty key. */
     int (*add)(void *ctx, uint32_t index, const struct kv_write *entries, struct err *err);
+    /* Takes the place of `add` for a vector index, whose entries depend on its centroids. */
+    int (*add_point)(void *ctx, uint32_t index, const struct bytes_view *row_key,
+                     const float *point, struct err *err);
     /* Stores all entries, after which exclusion constraints are checked. It may be NULL. */
     int (*store)(void *ctx, struct err *err);
     /* If this is not NULL, nothing is added. Instead, the first row with this key in a wanted index

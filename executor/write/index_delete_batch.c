@@ -4,6 +4,7 @@
 #include "base/runtime/compute.h"
 #include "executor/rows/key_sort.h"
 #include "executor/spill.h"
+#include "executor/write/index_ops.h"
 
 enum { REMOVALS_BYTES_MAX = 64 << 20 };
 
@@ -15,12 +16,12 @@ void index_delete_batch_done(struct removals *r)
     r->n_batches = 0;
 }
 
-/* Returns true if deletions from this index can be buffered. That requires an index that is neither
- * inverted nor partial, so that a row has at most one entry and the entry at the row's key belongs
+/* Returns true if deletions from this index can be buffered. That requires an index that is ordered
+ * and valid, so that a row has at most one entry and the entry at the row's key belongs
  * to that row. */
 static bool can_buffer(const struct target_index *x)
 {
-    return !x->plan->items.n && !x->plan->partial;
+    return x->ops->has_row_keys && !x->plan->partial;
 }
 
 int index_delete_batch_add(struct removals *r, struct target *t, struct batch *old, struct err *err)

@@ -2,9 +2,12 @@
 #include "executor/write/verify.h"
 
 #include "base/runtime/compute.h"
+#include "executor/vector/vector_verify.h"
 #include "executor/write/exclusion.h"
 #include "executor/write/fill_target.h"
+#include "executor/write/index_ops.h"
 #include "executor/write/postings.h"
+#include "executor/write/write_vector.h"
 
 /* The number of rows whose inverted index keys are extracted at once. One row may have thousands.
  */
@@ -96,7 +99,7 @@ static int look_up(struct verifier *v, const struct expected *e, struct err *err
     return rc ? rc : compute_check(e->count, err);
 }
 
-static int verify_ordered(struct verifier *v, struct batch *rows, struct err *err)
+int index_verify_ordered(struct verifier *v, struct batch *rows, struct err *err)
 {
     struct bytes_view *keys = arena_array(&v->arena, struct bytes_view, rows->n_rows);
     struct expected e = {.keys = arena_array(&v->arena, struct kv_span, rows->n_rows),
@@ -126,7 +129,7 @@ static int look_up_postings(void *ctx, const struct item_list *keys, struct err 
     return look_up(v, &e, err);
 }
 
-static int verify_inverted(struct verifier *v, struct batch *rows, struct err *err)
+int index_verify_inverted(struct verifier *v, struct batch *rows, struct err *err)
 {
     bool picked[BATCH_ROWS];
     int rc = 0;
@@ -141,6 +144,29 @@ static int verify_inverted(struct verifier *v, struct batch *rows, struct err *e
         postings_clear(&entries);
     }
     return rc;
+}
+
+static int look_up_points(void *arg, const struct item_list *row_keys, const float *points,
+                          struct err *err)
+{
+    struct verifier *v = arg;
+    struct vector_index index = write_vector_index(v->target, v->index);
+    struct index_verification *result = &v->result->indexes[v->index];
+    return vector_verify(&index, &v->read, row_keys, points, &result->matched, &result->missing,
+                         err);
+}
+
+int index_verify_vector(struct verifier *v, struct batch *rows, struct err *err)
+{
+    return write_vector_points(v->target, v->index, rows, NULL, look_up_points, v, err);
+}
+
+int index_verify_vector_metadata(struct verifier *v, struct err *err)
+{
+    struct vector_index index = write_vector_index(v->target, v->index);
+    struct index_verification *result = &v->result->indexes[v->index];
+    return vector_verify_directory(&index, &v->read, &v->arena, &result->matched, &result->missing,
+                                   err);
 }
 
 /* Checks the rows against the index's exclusion constraint, if any, with the search that ADD
@@ -190,8 +216,7 @@ static int verify_rows(struct verifier *v, struct batch *rows, struct err *err)
     int rc = verify_own_keys(v, rows, &rows->cols[t->n_row], err);
     for (v->index = 1; !rc && v->index < t->n_indexes; v->index++) {
         arena_reset(&v->arena);
-        rc = t->indexes[v->index].plan->items.n ? verify_inverted(v, rows, err)
-                                                : verify_ordered(v, rows, err);
+        rc = t->indexes[v->index].ops->verify(v, rows, err);
         if (!rc)
             rc = verify_exclusion(v, rows, err);
     }
@@ -289,6 +314,11 @@ static int verify_table(struct target *target, void *result, struct err *err)
     arena_init(&v.arena, target->x->env.account);
     int rc = scan_table(&v, &scan_arena, err);
     arena_done(&scan_arena);
+    const struct tablet_cursor *cursor = v.result->cursor;
+    bool has_metadata = !cursor || (!cursor->shard && cursor->is_at_end); /* It counts once. */
+    for (v.index = 1; !rc && has_metadata && v.index < target->n_indexes; v.index++)
+        if (target->indexes[v.index].ops->verify_metadata)
+            rc = target->indexes[v.index].ops->verify_metadata(&v, err);
     for (uint32_t i = 1; !rc && !v.result->cursor && i < target->n_indexes; i++)
         rc = count_surplus(&v, i, err);
     arena_done(&v.arena);

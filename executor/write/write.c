@@ -6,7 +6,7 @@
 #include "base/encoding/key_bucket.h"
 #include "base/runtime/compute.h"
 #include "base/utf8.h"
-#include "executor/write/write_all.h"
+#include "executor/write/index_ops.h"
 #include "types/type/type.h"
 
 /* ---- opening ---- */
@@ -44,6 +44,7 @@ static int open_index(struct target *t, const struct plan_target_index *plan,
     if (bug_if(plan->schema >= x->plan->n_schemas, err))
         return err->code;
     out->plan = plan;
+    out->ops = index_ops_of(plan->form);
     out->schema = x->plan->schemas[plan->schema];
     out->parts = op_alloc(x, sizeof *out->parts * (plan->key.n + 1));
     out->exprs = op_alloc(x, sizeof *out->exprs * (plan->exprs.n + 1));
@@ -451,15 +452,19 @@ int target_write(struct target *t, uint32_t index, uint8_t op, struct batch *row
                  uint8_t *results, bool bulk, const struct bytes_view *moved_to,
                  struct arena *arena, struct err *err)
 {
-    struct exec *x = t->x;
     struct index_write write = {
         .index = index, .op = op, .rows = rows, .pick = pick, .moved_to = moved_to};
+    memset(results, KV_ROW_OK, rows->n_rows);
+    return t->indexes[index].ops->write(t, &write, bulk, results, arena, err);
+}
+
+int index_write_ordered(struct target *t, const struct index_write *write, bool bulk,
+                        uint8_t *results, struct arena *arena, struct err *err)
+{
+    struct exec *x = t->x;
     struct kv_write w;
     uint32_t *idx;
-    memset(results, KV_ROW_OK, rows->n_rows);
-    if (t->indexes[index].plan->items.n)
-        return target_write_items(t, index, op, rows, pick, bulk, err);
-    int rc = target_encode_write(t, &write, arena, &w, &idx, err);
+    int rc = target_encode_write(t, write, arena, &w, &idx, err);
     if (rc || !w.n_rows)
         return rc;
     uint8_t *some = arena_array(arena, uint8_t, w.n_rows + 1);

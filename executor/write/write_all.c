@@ -5,6 +5,7 @@
 
 #include "base/config/optimization.h"
 #include "executor/write/duplicate.h"
+#include "executor/write/index_ops.h"
 #include "executor/write/trigger.h"
 #include "storage/kv_write_many.h"
 #include "types/index/index_class.h"
@@ -109,7 +110,7 @@ static int encode_next_write(struct writing *w, struct kv_write *out, struct err
     return 0;
 }
 
-/* Encodes the writes up to the first that may have many entries in an inverted index. */
+/* Encodes the writes up to the first that reads its index, or may have many entries in an inverted index. */
 static int encode_writes(struct writing *w, struct err *err)
 {
     w->listed = arena_array(w->arena, struct kv_listed_write, w->count);
@@ -122,7 +123,8 @@ static int encode_writes(struct writing *w, struct err *err)
         struct kv_listed_write *listed = &w->listed[w->listed_count];
         if (is_empty(write))
             continue;
-        if (is_inverted(w, w->encoded_count) && !has_few_items(write->rows))
+        if (w->t->indexes[write->index].ops->reads_index ||
+            (is_inverted(w, w->encoded_count) && !has_few_items(write->rows)))
             break;
         if (encode_next_write(w, &listed->write, err)) {
             if (kv_txn_retry(w->t->x->env.txn) != KV_RETRY_NONE)

@@ -21,6 +21,7 @@ struct exclusion {
 
 struct target_index {
     const struct plan_target_index *plan;
+    const struct index_ops *ops; /* index_ops.h */
     const struct kv_schema *schema;
     const struct plan_key_part **parts;
     struct program *exprs; /* by key position; absent where a column */
@@ -97,15 +98,8 @@ int target_write_postings(struct target *t, uint32_t index, uint8_t op, bool bul
                           struct postings *entries, struct err *err);
 int target_write_entries(struct target *t, uint32_t index, uint8_t op, bool bulk,
                          const struct item_list *entries, struct err *err);
-int target_write_items(struct target *t, uint32_t index, uint8_t op, struct batch *rows,
-                       const bool *pick, bool bulk, struct err *err);
 int target_write_gathered(struct target *t, bool bulk, struct err *err);
 void target_drop_gathered(struct target *t);
-/* Adds the entries that only the old rows have, and those that only the new ones have. */
-int target_compare_items(struct target *t, uint32_t index, struct batch *old,
-                         struct batch *new_rows, const bool *old_pick, const bool *pick,
-                         struct item_list *gone, struct item_list *added,
-                         struct err *err) MUST_CHECK;
 
 /* Stored value vectors of an index's value columns for all rows. */
 int target_values(struct target *t, uint32_t index, struct batch *rows, struct vec **columns,

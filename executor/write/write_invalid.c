@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "executor/write/index_ops.h"
 #include "executor/write/postings.h"
 
 /* Returns true if the error is caused by the row's values. Errors of the listed SQLSTATE classes
@@ -17,16 +18,19 @@ static bool is_caused_by_row(const struct err *err)
     return err->code != ERR_STATEMENT_TOO_COMPLEX;
 }
 
-static int compute_entries(struct target *t, uint32_t index, struct batch *rows, const bool *pick,
-                           struct err *err)
+int index_try_inverted(struct target *t, uint32_t index, struct batch *rows, const bool *pick,
+                       struct err *err)
 {
-    if (t->indexes[index].plan->items.n) {
-        struct postings entries;
-        postings_init(&entries, t->x->env.account);
-        int rc = target_postings(t, index, rows, pick, &entries, err);
-        postings_clear(&entries);
-        return rc;
-    }
+    struct postings entries;
+    postings_init(&entries, t->x->env.account);
+    int rc = target_postings(t, index, rows, pick, &entries, err);
+    postings_clear(&entries);
+    return rc;
+}
+
+int index_try_ordered(struct target *t, uint32_t index, struct batch *rows, const bool *pick,
+                      struct err *err)
+{
     struct arena arena;
     arena_init(&arena, t->x->env.account);
     struct bytes_view *keys = arena_array(&arena, struct bytes_view, rows->n_rows + 1);
@@ -38,7 +42,8 @@ static int compute_entries(struct target *t, uint32_t index, struct batch *rows,
 int target_pick_indexable(struct target *t, uint32_t index, struct batch *old, const bool **pick,
                           struct arena *arena, struct err *err)
 {
-    if (!t->indexes[index].plan->partial)
+    index_try_fn *compute_entries = t->indexes[index].ops->try_rows;
+    if (!t->indexes[index].plan->partial || !compute_entries)
         return 0;
     int rc = compute_entries(t, index, old, *pick, err);
     if (!rc || !is_caused_by_row(err))

@@ -8,8 +8,8 @@
 
 #include "base/runtime/compute.h"
 #include "executor/item_key.h"
+#include "executor/write/index_ops.h"
 #include "executor/write/postings.h"
-#include "executor/write/write_all.h"
 #include "types/index/index_class.h"
 
 /* The destination for computed entries. Exactly one of `keys` and `postings` is set. */
@@ -165,10 +165,13 @@ static struct postings *gathered_of(struct target *t, uint32_t index)
 
 /* Collects as many entries as memory allows before writing them. The more entries are sorted
  * together, the less the storage layer has to search for their positions. */
-int target_write_items(struct target *t, uint32_t index, uint8_t op, struct batch *rows,
-                       const bool *pick, bool bulk, struct err *err)
+int index_write_inverted(struct target *t, const struct index_write *write, bool bulk,
+                         uint8_t *results, struct arena *arena, struct err *err)
 {
     enum { SORTED_BYTES = 32 << 20 };
+    struct batch *rows = write->rows;
+    uint32_t index = write->index;
+    uint8_t op = write->op;
     const struct mem_account *account = t->x->env.account;
     uint64_t room = account && account->limit_bytes ? account->limit_bytes / 8 : UINT64_MAX;
     room = (room < SORTED_BYTES ? room : SORTED_BYTES) / (t->n_indexes - 1);
@@ -177,7 +180,7 @@ int target_write_items(struct target *t, uint32_t index, uint8_t op, struct batc
     int rc = 0;
     postings_init(&own, t->x->env.account);
     for (uint32_t from = 0; !rc && from < rows->n_rows; from += ROWS_AT_ONCE) {
-        if (pick_some(rows, pick, from, some))
+        if (pick_some(rows, write->pick, from, some))
             rc = target_postings(t, index, rows, some, entries, err);
         /* Write the collected entries once they fill half of the available memory, because writing
          * them needs as much memory again. */
@@ -224,24 +227,25 @@ static void keep_differences(const struct item_list *was, const struct item_list
     }
 }
 
-int target_compare_items(struct target *t, uint32_t index, struct batch *old,
-                         struct batch *new_rows, const bool *old_pick, const bool *pick,
-                         struct item_list *gone, struct item_list *added, struct err *err)
+int index_compare_inverted(struct target *t, uint32_t index, struct index_change *change,
+                           struct arena *lasting, struct err *err)
 {
+    struct batch *old = change->old, *new_rows = change->new_rows;
+    change->gone.arena = change->added.arena = lasting;
     struct arena arena;
     bool some[BATCH_ROWS];
     int rc = 0;
     arena_init(&arena, t->x->env.account);
     for (uint32_t from = 0; !rc && from < old->n_rows; from += ROWS_AT_ONCE) {
         struct item_list was = {.arena = &arena}, is = {.arena = &arena};
-        if (pick_some(old, old_pick, from, some))
+        if (pick_some(old, change->old_pick, from, some))
             rc = make_entries(t, index, old, some, (struct entry_maker){.keys = &was}, err);
-        if (!rc && pick_some(new_rows, pick, from, some))
+        if (!rc && pick_some(new_rows, change->pick, from, some))
             rc = make_entries(t, index, new_rows, some, (struct entry_maker){.keys = &is}, err);
         item_list_sort(&was);
         item_list_sort(&is);
         if (!rc && !(rc = compute_check(0, err)))
-            keep_differences(&was, &is, gone, added);
+            keep_differences(&was, &is, &change->gone, &change->added);
         arena_reset(&arena);
     }
     arena_done(&arena);

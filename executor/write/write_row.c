@@ -1,7 +1,7 @@
 /* write_row.c: replacing, removing and fetching whole rows of a target through all its indexes. */
 #include <string.h>
 
-#include "executor/write/write_all.h"
+#include "executor/write/index_ops.h"
 #include "executor/write/write_invalid.h"
 #include "types/type/type.h"
 
@@ -198,12 +198,6 @@ int target_own_entries(struct target *t, uint32_t index, struct batch *rows, con
 
 /* ---- replacing and removing ---- */
 
-struct index_change {
-    bool *moves, *puts, *was, *is;
-    struct bytes_view *new_keys;
-    struct item_list gone, added; /* entries of an inverted index */
-};
-
 /* Rows whose entries are worth computing: something that they are made of has changed. */
 static const bool *pick_changed(struct target *t, uint32_t x, const struct batch *old,
                                 const struct batch *new_rows, struct arena *arena)
@@ -219,23 +213,17 @@ static const bool *pick_changed(struct target *t, uint32_t x, const struct batch
 }
 
 /* Which rows change their key in the index, and which only other columns it stores. */
-static int compare_rows(struct target *t, uint32_t x, struct batch *old, struct batch *new_rows,
-                        struct index_change *c, struct arena *arena, struct err *err)
+int index_compare_ordered(struct target *t, uint32_t x, struct index_change *c, struct arena *arena,
+                          struct err *err)
 {
+    struct batch *old = c->old, *new_rows = c->new_rows;
     const struct plan *bytes = &t->x->plan->plan;
     uint32_t n = old->n_rows;
     struct bytes_view *old_keys = arena_array(arena, struct bytes_view, n + 1);
-    const bool *pick = pick_changed(t, x, old, new_rows, arena);
     const struct plan_target_index *ix = t->indexes[x].plan;
-    c->gone.arena = c->added.arena = arena;
-    const bool *old_pick = pick;
-    if (target_pick_indexable(t, x, old, &old_pick, arena, err))
-        return err->code;
-    if (ix->items.n)
-        return target_compare_items(t, x, old, new_rows, old_pick, pick, &c->gone, &c->added, err);
-    int rc = target_keys(t, x, old, old_pick, old_keys, arena, err);
+    int rc = target_keys(t, x, old, c->old_pick, old_keys, arena, err);
     if (rc == 0)
-        rc = target_keys(t, x, new_rows, pick, c->new_keys, arena, err);
+        rc = target_keys(t, x, new_rows, c->pick, c->new_keys, arena, err);
     if (rc)
         return rc;
     for (uint32_t i = 0; i < n; i++) {
@@ -281,7 +269,12 @@ static int compare_all(struct target *t, struct batch *old, struct batch *new_ro
         c->was = arena_array(arena, bool, n + 1);
         c->is = arena_array(arena, bool, n + 1);
         c->new_keys = arena_array(arena, struct bytes_view, n + 1);
-        rc = compare_rows(t, x, old, new_rows, c, arena, err);
+        c->old = old;
+        c->new_rows = new_rows;
+        c->pick = c->old_pick = pick_changed(t, x, old, new_rows, arena);
+        rc = target_pick_indexable(t, x, old, &c->old_pick, arena, err);
+        if (rc == 0)
+            rc = t->indexes[x].ops->compare(t, x, c, arena, err);
     }
     return rc;
 }

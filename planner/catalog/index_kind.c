@@ -51,6 +51,28 @@ uint32_t index_extension(const struct cat_index *x, uint32_t k)
     return extension_has(class) ? extension_of(class)->number : 0;
 }
 
+uint8_t index_choose_form(const struct cat_index *x)
+{
+    for (uint32_t k = 0; k < x->n_keys; k++) {
+        const struct item_class *class = item_class_by_oid(index_item_class(x, k));
+        if (class)
+            return class->way ? INDEX_INVERTED : class->is_approximate ? INDEX_VECTOR : INDEX_EMPTY;
+    }
+    return x->method == INDEX_BRIN  ? INDEX_EMPTY
+           : x->method == INDEX_GIN ? INDEX_INVERTED
+                                    : INDEX_ORDERED;
+}
+
+int64_t index_option_int(const struct cat_index *x, const char *name)
+{
+    const struct index_option *option = index_method_option(index_method(x), name);
+    size_t len = strlen(name);
+    for (uint32_t i = 0; i < x->n_options; i++)
+        if (strncmp(x->options[i], name, len) == 0 && x->options[i][len] == '=')
+            return strtoll(x->options[i] + len + 1, NULL, 10);
+    return option ? option->default_value : 0;
+}
+
 bool index_has_expressions(const struct cat_index *x)
 {
     for (uint32_t k = 0; k < x->n_keys; k++)

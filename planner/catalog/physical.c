@@ -31,13 +31,34 @@ static struct phys_part make_part(const struct cat_key_part *k, const struct cat
     return p;
 }
 
+/* The key parts that a form of index has instead of the index's own keys. */
+static const struct layout {
+    uint32_t part_count, part_types[3];
+    bool has_table_key; /* The table's key follows these parts. */
+    bool has_payload;   /* There is one value column of bytes. */
+    uint16_t hashed_part; /* If not 0, only the part with this number, from 1, is hashed. */
+} layouts[] = {
+    [INDEX_ORDERED] = {.has_table_key = true},
+    [INDEX_INVERTED] = {1, {TYPE_BYTEA}, .has_table_key = true},
+    [INDEX_EMPTY] = {1, {TYPE_BYTEA}, .has_table_key = true},
+    [INDEX_VECTOR] = {3, {TYPE_INT2, TYPE_INT4, TYPE_BYTEA}, .has_payload = true, .hashed_part = 2},
+};
+
+/* A damaged descriptor can have any form. */
+static const struct layout *layout_of(const struct cat_index *x)
+{
+    return &layouts[x && !x->primary && x->form < sizeof layouts / sizeof *layouts ? x->form : 0];
+}
+
 static uint32_t own_parts(const struct cat_relation *r, const struct cat_index *x,
                           struct phys_part *parts)
 {
-    if (x->form != INDEX_ORDERED) {
-        parts[0] = make_part(&(struct cat_key_part){.type_oid = TYPE_BYTEA, .typmod = -1}, NULL, 0);
-        return 1;
-    }
+    const struct layout *layout = layout_of(x);
+    for (uint32_t i = 0; i < layout->part_count; i++)
+        parts[i] = make_part(
+            &(struct cat_key_part){.type_oid = layout->part_types[i], .typmod = -1}, NULL, i);
+    if (layout->part_count)
+        return layout->part_count;
     for (uint32_t i = 0; i < x->n_keys; i++)
         parts[i] = make_part(&x->keys[i],
                              x->keys[i].attnum ? cat_column_at(r, x->keys[i].attnum) : NULL, i);
@@ -77,13 +98,14 @@ uint32_t phys_key(const struct cat_relation *r, const struct cat_index *index, s
                   struct phys_part **out)
 {
     const struct cat_index *pk = phys_primary(r);
-    uint32_t most = (index ? index->n_keys : 0) + (pk ? pk->n_keys : 1);
+    uint32_t most =
+        layout_of(index)->part_count + (index ? index->n_keys : 0) + (pk ? pk->n_keys : 1);
     struct phys_part *parts = *out = arena_array(arena, struct phys_part, most);
     if (!index || index->primary)
         return table_parts(r, parts);
     uint32_t own = own_parts(r, index, parts), n = own;
     struct phys_part *rest = arena_array(arena, struct phys_part, pk ? pk->n_keys : 1);
-    uint32_t n_rest = table_parts(r, rest);
+    uint32_t n_rest = layout_of(index)->has_table_key ? table_parts(r, rest) : 0;
     for (uint32_t i = 0; i < n_rest; i++) {
         if (has_part(parts, own, &rest[i]))
             continue;
@@ -197,6 +219,8 @@ struct kv_schema *phys_schema(const struct cat_relation *r, const struct cat_ind
             add_attribute(&c, r, parts[i].attnum, false);
     for (uint32_t i = 0; ordered && i < index->n_include; i++)
         add_attribute(&c, r, index->include[i], false);
+    if (layout_of(index)->has_payload)
+        add_column(&c, CATALOG_EXPR + n_parts, PHYS_BYTES, -1);
     struct kv_schema *s = arena_new(arena, struct kv_schema);
     s->id = id;
     s->home = home;
@@ -211,6 +235,10 @@ struct kv_schema *phys_schema(const struct cat_relation *r, const struct cat_ind
                                          .nulls_first = parts[i].nulls_first};
     s->n_shards = n_shards ? n_shards : 1;
     choose_hash(r, parts, s);
+    if (s->n_shards > 1 && layout_of(index)->hashed_part) {
+        s->n_hash_parts = layout_of(index)->hashed_part;
+        s->hash_method = KEY_HASH_VALUE;
+    }
     return s;
 }
 

@@ -17,6 +17,7 @@ struct plan_target_index {
     bool unique;
     bool nulls_not_distinct;
     bool partial; /* rows from before it may be missing in it (CREATE INDEX CONCURRENTLY) */
+    uint8_t form; /* enum index_form */
     uint32_t oid;
     plan_off name; /* constraint or index name, for the error and for ON CONFLICT ON CONSTRAINT */
     struct plan_list key; /* plan_key_part; .column = position in the full row (or, >= 0x8000:
@@ -32,6 +33,7 @@ struct plan_target_index {
     struct plan_list expr_texts; /* of a unique one, beside exprs: for errors */
     struct plan_list items; /* inverted: offsets of struct plan_item_source; exprs has every key */
     plan_off exclusion; /* struct plan_exclusion; 0 = none */
+    uint32_t vector_class, dimensions; /* These describe the key of a vector index. */
 };
 
 struct plan_item_source {

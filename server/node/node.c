@@ -10,6 +10,7 @@
 #include "base/runtime/stall.h"
 #include "executor/op/exchange.h"
 #include "executor/remote.h"
+#include "executor/vector/vector_directory.h"
 #include "server/config/addresses.h"
 #include "server/config/config.h"
 #include "server/config/file_settings.h"
@@ -21,6 +22,7 @@
 #include "server/pgwire/pgwire.h"
 #include "server/sql/background/auto_reshard.h"
 #include "server/sql/background/temp_sweep.h"
+#include "server/sql/background/vector_watch.h"
 #include "server/sql/builtin/host.h"
 #include "server/sql/builtin/host_snapshot.h"
 #include "server/sql/catalog/catalog_store.h"
@@ -124,11 +126,14 @@ static void accept_sessions(struct task *task, void *arg)
 
 static void open_core(struct task *task, void *arg)
 {
-    sql_core_open(task->core, arg);
+    struct node *node = arg;
+    sql_core_open(task->core, &node->sql);
+    task->core->local[CORE_LOCAL_EXECUTOR] = node->vector_cache;
 }
 
 static void close_core(struct task *task, void *arg)
 {
+    task->core->local[CORE_LOCAL_EXECUTOR] = NULL;
     if (sql_core_of(task->core))
         sql_core_close(task->core);
 }
@@ -716,6 +721,7 @@ static void stop_all(struct task *task, struct node *node)
     atomic_store(&node->sql.stopping, true);
     if (node->grower)
         task_cancel(node->grower, ERR_ADMIN_SHUTDOWN, "the server is shutting down");
+    vector_watch_cancel(node->vector_watch);
     backup_scheduler_stop(task, node->backups);
     if (node->http)
         http_stop(task, node->http);
@@ -745,6 +751,7 @@ static void stop_all(struct task *task, struct node *node)
     encryption_close(task, node->encryption);
     if (node->grower)
         task_join(task, node->grower);
+    vector_watch_destroy(task, node->vector_watch);
     if (node->ddl_ready)
         ddl_node_stop(task, &node->sql);
     if (node->kv_started)
@@ -771,6 +778,8 @@ static void stop_all(struct task *task, struct node *node)
     security_close(node);
     journal_detach(&node->sql);
     on_each_core(task, node, close_core, NULL);
+    if (node->vector_cache)
+        vector_cache_destroy(node->vector_cache);
     free_parts(node);
 }
 
@@ -807,6 +816,7 @@ static void serve(struct task *task, struct node *node)
     bool troubles[TROUBLE_KINDS] = {false};
     struct idle_watch idle = {0};
     backup_scheduler_tick(task, node->backups);
+    node->vector_watch = vector_watch_create(&node->sql);
     node->is_growing = true;
     node->grower = task_spawn_joinable(task_core(task), TASK_TXN, "grow_tables", run_grower, node);
     while (!task_sleep(task, 1000 * MS, &err)) {
@@ -829,6 +839,8 @@ static void serve(struct task *task, struct node *node)
         calibration_tick(task, &node->sql, &idle);
         learning_tick(task, &node->sql);
         job_node_tick(task, &node->sql);
+        vector_watch_tick(task, node->vector_watch);
+        vector_cache_expire(node->vector_cache, env_mono_ns(task->env));
     }
 }
 
@@ -896,7 +908,8 @@ void node_run(struct task *task, void *arg)
     init_shared(node);
     int rc = load_settings(task, node, &err);
     sql_memory_open(&node->sql);
-    on_each_core(task, node, open_core, &node->sql);
+    node->vector_cache = vector_cache_create(&node->sql.memory);
+    on_each_core(task, node, open_core, node);
     if (!rc)
         rc = start_node(task, node, &err);
     if (!rc && !node->config.recover)

@@ -91,6 +91,8 @@ struct node {
     struct store_port *port;
     struct placement *placement;
     struct store *store;
+    struct vector_cache *vector_cache;
+    struct vector_watch *vector_watch;
     struct task *grower; /* auto_reshard.h; on the main fiber's core */
     bool is_growing;     /* it has not ended yet */
     struct task *task; /* main fiber, while it sleeps */

@@ -1,19 +1,37 @@
-/* The tables of index access methods and inverted index operator classes. */
+/* The tables of index access methods and their operator classes. */
 #include "types/index/index_class.h"
 
 #include <string.h>
 
+#include "base/ann/ann_space.h"
 #include "types/type/array.h"
 #include "types/type/module/range.h"
 
+#define TRUTHS " on off true false yes no 1 0 "
+
+static const struct index_option btree_options[] = {
+    {"fillfactor", 10, 100}, {"deduplicate_items", .words = TRUTHS}, {NULL}};
+static const struct index_option fill_options[] = {{"fillfactor", 10, 100}, {NULL}};
+static const struct index_option gist_options[] = {
+    {"fillfactor", 10, 100}, {"buffering", .words = TRUTHS "auto "}, {NULL}};
+static const struct index_option gin_options[] = {
+    {"fastupdate", .words = TRUTHS}, {"gin_pending_list_limit", 64, INT32_MAX}, {NULL}};
+static const struct index_option brin_options[] = {
+    {"pages_per_range", 1, 131072}, {"autosummarize", .words = TRUTHS}, {NULL}};
+static const struct index_option hnsw_options[] = {
+    {"m", 2, 100, 16}, {"ef_construction", 4, 1000, 64}, {NULL}};
+static const struct index_option ivfflat_options[] = {{"lists", 1, 32768, 100}, {NULL}};
+
 static const struct index_method_info methods[] = {
     /* The flags are can_unique, can_order, can_several, can_include and can_exclude. */
-    {INDEX_BTREE, 330, "btree", true, true, true, true, true},
-    {INDEX_HASH, 331, "hash", false, false, false, false, true},
-    {INDEX_GIST, 332, "gist", false, false, true, true, true},
-    {INDEX_GIN, 333, "gin", false, false, true, false, false},
-    {INDEX_BRIN, 335, "brin", false, false, true, false, false},
-    {INDEX_SPGIST, 334, "spgist", false, false, false, true, true},
+    {INDEX_BTREE, 330, "btree", btree_options, true, true, true, true, true},
+    {INDEX_HASH, 331, "hash", fill_options, false, false, false, false, true},
+    {INDEX_GIST, 332, "gist", gist_options, false, false, true, true, true},
+    {INDEX_GIN, 333, "gin", gin_options, false, false, true, false, false},
+    {INDEX_BRIN, 335, "brin", brin_options, false, false, true, false, false},
+    {INDEX_SPGIST, 334, "spgist", fill_options, false, false, false, true, true},
+    {INDEX_IVFFLAT, 9701, "ivfflat", ivfflat_options, .orders_by_distance = true},
+    {INDEX_HNSW, 9703, "hnsw", hnsw_options, .orders_by_distance = true},
 };
 
 /* The operator classes. Their OIDs are stored on disk and must not change. OIDs below 10000 belong
@@ -28,6 +46,37 @@ static const struct item_class classes[] = {
     {9290, 9291, "gist__int_ops", INDEX_GIST, TYPE_INT4_ARRAY, true, &item_support_ints, 13},
     {9292, 9293, "gist__intbig_ops", INDEX_GIST, TYPE_INT4_ARRAY, false, &item_support_ints, 13},
     {9294, 9295, "gin__int_ops", INDEX_GIN, TYPE_INT4_ARRAY, false, &item_support_ints, 13},
+    {9710, 9711, "vector_l2_ops", INDEX_HNSW, TYPE_VECTOR, false, NULL, 13, 9510, true, ANN_L2},
+    {9712, 9713, "vector_ip_ops", INDEX_HNSW, TYPE_VECTOR, false, NULL, 13, 9511, true,
+     ANN_INNER_PRODUCT},
+    {9714, 9715, "vector_cosine_ops", INDEX_HNSW, TYPE_VECTOR, false, NULL, 13, 9512, true,
+     ANN_COSINE},
+    {9716, 9717, "vector_l1_ops", INDEX_HNSW, TYPE_VECTOR, false, NULL, 13, 9513},
+    {9718, 9719, "halfvec_l2_ops", INDEX_HNSW, TYPE_HALFVEC, false, NULL, 13, 9514, true, ANN_L2},
+    {9720, 9721, "halfvec_ip_ops", INDEX_HNSW, TYPE_HALFVEC, false, NULL, 13, 9515, true,
+     ANN_INNER_PRODUCT},
+    {9722, 9723, "halfvec_cosine_ops", INDEX_HNSW, TYPE_HALFVEC, false, NULL, 13, 9516, true,
+     ANN_COSINE},
+    {9724, 9725, "halfvec_l1_ops", INDEX_HNSW, TYPE_HALFVEC, false, NULL, 13, 9517},
+    {9726, 9727, "sparsevec_l2_ops", INDEX_HNSW, TYPE_SPARSEVEC, false, NULL, 13, 9518},
+    {9728, 9729, "sparsevec_ip_ops", INDEX_HNSW, TYPE_SPARSEVEC, false, NULL, 13, 9519},
+    {9730, 9731, "sparsevec_cosine_ops", INDEX_HNSW, TYPE_SPARSEVEC, false, NULL, 13, 9520},
+    {9732, 9733, "sparsevec_l1_ops", INDEX_HNSW, TYPE_SPARSEVEC, false, NULL, 13, 9521},
+    {9734, 9735, "bit_hamming_ops", INDEX_HNSW, TYPE_BIT, false, NULL, 13, 9522, true, ANN_HAMMING},
+    {9736, 9737, "bit_jaccard_ops", INDEX_HNSW, TYPE_BIT, false, NULL, 13, 9523},
+    {9738, 9739, "vector_l2_ops", INDEX_IVFFLAT, TYPE_VECTOR, true, NULL, 13, 9510, true, ANN_L2},
+    {9740, 9741, "vector_ip_ops", INDEX_IVFFLAT, TYPE_VECTOR, false, NULL, 13, 9511, true,
+     ANN_INNER_PRODUCT},
+    {9742, 9743, "vector_cosine_ops", INDEX_IVFFLAT, TYPE_VECTOR, false, NULL, 13, 9512, true,
+     ANN_COSINE},
+    {9744, 9745, "halfvec_l2_ops", INDEX_IVFFLAT, TYPE_HALFVEC, false, NULL, 13, 9514, true,
+     ANN_L2},
+    {9746, 9747, "halfvec_ip_ops", INDEX_IVFFLAT, TYPE_HALFVEC, false, NULL, 13, 9515, true,
+     ANN_INNER_PRODUCT},
+    {9748, 9749, "halfvec_cosine_ops", INDEX_IVFFLAT, TYPE_HALFVEC, false, NULL, 13, 9516, true,
+     ANN_COSINE},
+    {9750, 9751, "bit_hamming_ops", INDEX_IVFFLAT, TYPE_BIT, false, NULL, 13, 9522, true,
+     ANN_HAMMING},
     {10017, 3550, "inet_ops", INDEX_GIST, TYPE_INET, false, &item_support_inet, 7},
     {10018, 3794, "inet_ops", INDEX_SPGIST, TYPE_INET, true, &item_support_inet, 7},
     {10060, 2593, "box_ops", INDEX_GIST, TYPE_BOX, true, &item_support_shape, 7},
@@ -75,6 +124,15 @@ const struct index_method_info *index_method_named(const char *name)
     return NULL;
 }
 
+const struct index_option *index_method_option(uint32_t method, const char *name)
+{
+    const struct index_method_info *info = index_method_info(method);
+    for (const struct index_option *o = info ? info->options : NULL; o && o->name; o++)
+        if (strcmp(o->name, name) == 0)
+            return o;
+    return NULL;
+}
+
 const struct item_class *item_class_table(uint32_t *count)
 {
     *count = N_CLASSES;
@@ -100,6 +158,7 @@ bool item_class_accepts(const struct item_class *class, uint32_t type)
         return type == (class->type == TYPE_ANYRANGE ? range.range : range.multirange);
     return class->type == type ||
            (class->type == TYPE_TEXT && (type == TYPE_VARCHAR || type == TYPE_CITEXT)) ||
+           (class->type == TYPE_BIT && type == TYPE_VARBIT) ||
            (class->type == TYPE_INET && type == TYPE_CIDR);
 }
 
@@ -115,5 +174,5 @@ const struct item_class *item_class_default(uint32_t method, uint32_t type)
 const struct item_support *item_support_of(uint32_t class_oid)
 {
     const struct item_class *class = item_class_by_oid(class_oid);
-    return class ? class->way : &item_support_scalar;
+    return class && class->way ? class->way : &item_support_scalar;
 }

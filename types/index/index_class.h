@@ -1,4 +1,4 @@
-/* index_class.h: index access methods, and the operator classes of inverted indexes.
+/* index_class.h: index access methods, and the operator classes of inverted and vector indexes.
  *
  * An ordered type that has no operator class of its own for gin, gist or spgist is indexed with the
  * value itself as its only index key (item_support_scalar). This provides what the btree_gin and
@@ -16,18 +16,32 @@ enum index_method { /* The values are the OIDs in pg_am. */
                     INDEX_GIN = 2742,
                     INDEX_BRIN = 3580,
                     INDEX_SPGIST = 4000,
+                    INDEX_IVFFLAT = 9700,
+                    INDEX_HNSW = 9702,
+};
+
+/* A storage parameter. */
+struct index_option {
+    const char *name;
+    int64_t min, max;      /* The range of a numeric option. */
+    int64_t default_value; /* It is given only where Cairn uses the value. */
+    const char *words;     /* The values of any other option, each surrounded by spaces. */
 };
 
 struct index_method_info {
     uint32_t oid, handler;
     const char *name;
+    const struct index_option *options; /* The last one has no name. */
     bool can_unique, can_order, can_several, can_include, can_exclude;
+    bool orders_by_distance;
 };
 const struct index_method_info *index_method_table(uint32_t *count);
 /* Returns NULL if no access method has this OID. */
 const struct index_method_info *index_method_info(uint32_t oid);
 /* Returns NULL if no access method has this name. */
 const struct index_method_info *index_method_named(const char *name);
+/* Returns NULL if the access method has no such option. */
+const struct index_option *index_method_option(uint32_t method, const char *name);
 
 struct item_class {
     uint32_t oid, family;
@@ -36,6 +50,10 @@ struct item_class {
     bool is_default;
     const struct item_support *way;
     uint32_t version; /* The cluster version that added the class. */
+    /* A class of a method that orders by distance has these members instead of `way`. */
+    uint32_t distance;   /* The OID of its operator. */
+    bool is_approximate; /* Otherwise its indexes have no entries, and searches are exact. */
+    uint8_t metric;      /* enum ann_metric */
 };
 const struct item_class *item_class_table(uint32_t *count);
 /* Returns NULL if no operator class has this OID. */

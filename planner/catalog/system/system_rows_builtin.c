@@ -231,6 +231,26 @@ void make_pg_opfamily(struct system_rows *rows)
     }
 }
 
+static void add_distance_operators(struct system_rows *rows, uint32_t oid)
+{
+    enum { FLOAT_FAMILY = 1970 };
+    uint32_t n;
+    for (const struct item_class *c = item_class_table(&n); n--; c++) {
+        if (!c->distance || !catalog_builtin_schema(rows->view, c->oid))
+            continue;
+        system_row_begin(rows);
+        system_row_int(rows, "oid", oid++);
+        system_row_int(rows, "amopfamily", c->family);
+        system_row_int(rows, "amoplefttype", c->type);
+        system_row_int(rows, "amoprighttype", c->type);
+        system_row_int(rows, "amopstrategy", 1);
+        system_row_char(rows, "amoppurpose", 'o');
+        system_row_int(rows, "amopopr", c->distance);
+        system_row_int(rows, "amopmethod", c->method);
+        system_row_int(rows, "amopsortfamily", FLOAT_FAMILY);
+    }
+}
+
 /* OIDs of rows PostgreSQL numbers at initdb: above the types and below user objects. */
 void make_pg_amop(struct system_rows *rows)
 {
@@ -254,6 +274,7 @@ void make_pg_amop(struct system_rows *rows)
             system_row_int(rows, "amopmethod", o[i].method);
         }
     }
+    add_distance_operators(rows, 13600 + number);
 }
 
 void make_pg_amproc(struct system_rows *rows)
@@ -315,7 +336,8 @@ void make_pg_am(struct system_rows *rows)
     const struct index_method_info *methods = index_method_table(&n);
     add_method(rows, &(struct index_method_info){.oid = 2, .handler = 3, .name = "heap"}, 't');
     for (uint32_t i = 0; i < n; i++)
-        add_method(rows, &methods[i], 'i');
+        if (catalog_builtin_schema(rows->view, methods[i].oid))
+            add_method(rows, &methods[i], 'i');
 }
 
 /* Asking the library takes a moment for each of its locales. */

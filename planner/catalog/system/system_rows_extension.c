@@ -221,6 +221,9 @@ void add_extension_members(struct system_rows *rows)
         add_member(rows, CLASS_OPCLASS, classes[i].oid);
         add_member(rows, CLASS_OPFAMILY, classes[i].family);
     }
+    const struct index_method_info *methods = index_method_table(&n);
+    for (uint32_t i = 0; i < n; i++)
+        add_member(rows, CLASS_ACCESS_METHOD, methods[i].oid);
     add_member(rows, CLASS_TS_DICT, OID_UNACCENT_DICTIONARY);
     add_member(rows, CLASS_TS_TEMPLATE, TEMPLATE_UNACCENT);
     const struct item_class *items = item_class_table(&n);

@@ -123,12 +123,16 @@ static int emit_computed(struct planner *p, const struct rel *rel, const struct 
     if (x->form == INDEX_EMPTY || (x->retired && !x->valid))
         trees.predicate = expr_const_bool(p->arena, false);
     for (uint32_t k = 0; !rc && k < x->n_keys; k++)
-        if (!x->keys[k].attnum || x->form == INDEX_INVERTED || x->keys->oper)
+        if (!x->keys[k].attnum || x->form != INDEX_ORDERED || x->keys->oper)
             rc = emit_program(p, row, NULL, &trees.keys[k], 1, false, &exprs[k], err);
     t->exprs = plan_put_list(&p->pb, exprs, x->n_keys);
     t->inputs = emit_inputs(p, rel->object->relation, x);
     if (x->form == INDEX_INVERTED)
         t->items = emit_item_sources(p, x, &trees);
+    if (x->form == INDEX_VECTOR) {
+        t->vector_class = index_item_class(x, 0);
+        t->dimensions = (uint32_t)x->keys->typmod;
+    }
     if (!rc && trees.predicate)
         rc = emit_program(p, row, NULL, &trees.predicate, 1, true, &t->predicate, err);
     if (!rc && x->keys->oper)
@@ -147,12 +151,14 @@ static int emit_index(struct planner *p, const struct rel *rel, const struct pno
     struct plan_target_index t = {.unique = table || x->unique,
                                   .nulls_not_distinct = x && x->nulls_not_distinct,
                                   .partial = x && !x->valid,
+                                  .form = table ? INDEX_ORDERED : x->form,
                                   .oid = x ? x->oid : 0};
     t.schema = (uint16_t)emit_schema(p, schema);
     t.name = plan_put_str(&p->pb, x ? x->name : "");
     t.key = emit_key_parts(p, r, table ? NULL : x);
     t.n_unique = (uint16_t)(x ? x->n_keys : 1);
-    t.values = emit_values_of(p, r, schema);
+    if (t.form == INDEX_ORDERED)
+        t.values = emit_values_of(p, r, schema);
     bool computed = !table && (x->form != INDEX_ORDERED || x->predicate || x->keys->oper ||
                                x->retired || index_has_expressions(x));
     int rc = computed ? emit_computed(p, rel, row, x, &t, err) : 0;

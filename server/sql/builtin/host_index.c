@@ -7,7 +7,7 @@
 
 struct property {
     const char *name;
-    uint32_t methods[5]; /* The methods that have the property, followed by 0. */
+    uint32_t methods[7]; /* The methods that have the property, followed by 0. */
 };
 
 static const struct property method_properties[] = {
@@ -20,7 +20,7 @@ static const struct property method_properties[] = {
 
 static const struct property index_properties[] = {
     {"clusterable", {INDEX_BTREE, INDEX_GIST}},
-    {"index_scan", {INDEX_BTREE, INDEX_HASH, INDEX_GIST, INDEX_SPGIST}},
+    {"index_scan", {INDEX_HNSW, INDEX_IVFFLAT, INDEX_BTREE, INDEX_HASH, INDEX_GIST, INDEX_SPGIST}},
     {"backward_scan", {INDEX_BTREE, INDEX_HASH}},
     {NULL}};
 
@@ -96,7 +96,8 @@ void host_index_call(struct host_answer *a, enum host_func func)
     } else if (table && func == HOST_PG_INDEX_COLUMN_HAS_PROPERTY) {
         answer_column(a, &table->relation->indexes[at]);
     } else if (table && strcasecmp(arg_text(a, 1), "bitmap_scan") == 0) {
-        answer_bool(a, true);
+        answer_bool(
+            a, !index_method_info(index_method(&table->relation->indexes[at]))->orders_by_distance);
     } else if (table) {
         answer_property(a, index_properties, index_method(&table->relation->indexes[at]));
     }

@@ -13,12 +13,15 @@
 
 #include "base/config/optimization.h"
 #include "base/runtime/fan_out.h"
+#include "executor/vector/vector_maintain.h"
 #include "server/sql/ddl/rows/ddl_backfill.h"
+#include "server/sql/ddl/rows/ddl_vector.h"
 #include "storage/kv_history.h"
 #include "storage/kv_schema.h"
 
 enum {
     CHECKPOINT_VERSION = 1,
+    WRITER_WAIT_NS = 100000000,
     READ_SECONDS_MAX = 20, /* A resumed round repeats its reading. */
     READ_SHARE = 4,        /* Reading a row counts as this fraction of its work. */
 };
@@ -39,7 +42,8 @@ struct entry_set {
 struct filling {
     struct task *task;
     struct job *job;
-    uint32_t index_oid;
+    uint32_t table_oid, index_oid;
+    bool is_vector;
     uint16_t shard_count; /* That of the table, or 0 if the index needs no entries. */
     struct arena arena;
     struct kv_backfill target;
@@ -358,6 +362,117 @@ static int run_round(struct filling *f, struct err *err)
     return save_checkpoint(f, err) ? (int)err->code : job_yield(f->task, f->job, err);
 }
 
+/* ---- vector indexes (vector-indexes.md, Q8) ---- */
+
+struct vector_filling {
+    struct vector_host host;
+    struct filling *f;
+    struct vector_step *step;
+    struct buf end; /* Rows that writers append to the tablet from this key on are not read. */
+    bool has_skipped;
+};
+
+static int call_vector_step(struct ddl *d, void *call, struct err *err)
+{
+    return ddl_vector_run(d, call, err);
+}
+
+static int transact_vector(struct vector_host *host, bool writes, vector_step_fn *fn, void *arg,
+                           struct err *err)
+{
+    const struct filling *f = container_of(host, struct vector_filling, host)->f;
+    struct ddl_vector_call call = {f->table_oid, f->storage, writes, false, fn, arg};
+    int rc;
+    while ((rc = index_fill_transact(f->task, f->job, call_vector_step, &call, err)) ==
+           ERR_LOCK_NOT_AVAILABLE)
+        if (task_sleep(f->task, WRITER_WAIT_NS, err))
+            return err->code;
+    return rc ? rc : job_yield(f->task, f->job, err);
+}
+
+static int visit_only_batch(void *arg, uint32_t row_count, const struct bytes_view *last_key,
+                            bool *is_last, struct err *err)
+{
+    struct filling *f = ((struct vector_filling *)arg)->f;
+    f->round_rows = row_count;
+    assign(&f->to.key, view_data(last_key), last_key->len);
+    buf_put_u8(&f->to.key, 0);
+    *is_last = true;
+    return 0;
+}
+
+static int plan_entry(void *arg, const struct bytes_view *row_key, const float *point,
+                      struct err *err)
+{
+    struct vector_step *step = ((struct vector_filling *)arg)->step;
+    vector_step_plan_move(step, row_key, point, VECTOR_NO_PARTITION,
+                          vector_directory_route(step->directory, point, step->scratch));
+    return 0;
+}
+
+/* Adds the entries of one batch of rows. f->to.key stays empty if the tablet needs no further one. */
+static int fill_vector_batch(struct vector_step *step, void *arg, struct err *err)
+{
+    struct vector_filling *v = arg;
+    struct filling *f = v->f;
+    struct kv_span span = {.start = f->from.key.len ? f->from.key.data : (const uint8_t *)"",
+                           .start_len = (uint32_t)f->from.key.len};
+    struct entry_scan part = {&step->read,
+                              &span,
+                              1,
+                              &f->from.shard,
+                              .visit = visit_only_batch,
+                              .arg = v,
+                              .add_point = plan_entry};
+    v->step = step;
+    f->round_rows = 0;
+    buf_reset(&f->to.key);
+    if (!v->end.len && vector_step_find_end(step, f->from.shard, &v->end, err))
+        return err->code;
+    span.end = v->end.data;
+    span.end_len = (uint32_t)v->end.len;
+    bool has_rows =
+        v->end.len && key_compare(span.start, span.start_len, span.end, span.end_len) < 0;
+    if (has_rows && (ddl_vector_scan(step, &part, err) || vector_step_fill(step, err)))
+        return err->code;
+    v->has_skipped = step->skipped_count > 0;
+    return 0;
+}
+
+static int fill_vector_rows(struct vector_filling *v, struct err *err)
+{
+    struct filling *f = v->f;
+    while (f->from.shard < f->shard_count) {
+        if (transact_vector(&v->host, true, fill_vector_batch, v, err) ||
+            (v->has_skipped && task_sleep(f->task, WRITER_WAIT_NS, err)))
+            return err->code;
+        if (v->has_skipped)
+            continue;
+        raise_work(f, f->earlier_rows += f->round_rows);
+        assign(&f->from.key, f->to.key.data, f->to.key.len);
+        if (!f->to.key.len) {
+            f->from.shard++;
+            buf_reset(&v->end);
+        }
+        if (job_is_save_due(f->job) && save_checkpoint(f, err))
+            return err->code;
+    }
+    return save_checkpoint(f, err);
+}
+
+static int fill_vector_index(struct filling *f, struct err *err)
+{
+    struct vector_filling v = {{f->task, &f->job->s->account, transact_vector}, f};
+    struct vector_report report;
+    job_set_phase(f->job, "writing entries");
+    int rc = fill_vector_rows(&v, err);
+    buf_done(&v.end);
+    if (rc)
+        return rc;
+    job_set_phase(f->job, "clustering entries");
+    return vector_maintain(&v.host, &report, err);
+}
+
 /* ---- the whole index ---- */
 
 static int await_writers(struct ddl *d, void *arg, struct err *err)
@@ -369,6 +484,8 @@ static int await_writers(struct ddl *d, void *arg, struct err *err)
         return err->code;
     const struct cat_index *x = &table->relation->indexes[at];
     f->storage = x->storage;
+    f->table_oid = table->oid;
+    f->is_vector = x->form == INDEX_VECTOR;
     f->shard_count = x->valid || x->form == INDEX_EMPTY ? 0 : ddl_shards(table->relation);
     f->target = (struct kv_backfill){.kv = d->s->node->kv,
                                      .index = kv_schema_copy(x->schema, &f->arena),
@@ -387,6 +504,8 @@ int index_fill(struct task *task, struct job *job, uint32_t index_oid,
     int rc = index_fill_transact(task, job, await_writers, &f, err);
     if (!rc)
         rc = load_checkpoint(&f, err);
+    if (!rc && f.is_vector)
+        rc = fill_vector_index(&f, err);
     while (!rc && f.from.shard < f.shard_count)
         rc = run_round(&f, err);
     if (!rc)

@@ -58,6 +58,8 @@ struct own_run {
     struct own_client own;
     const char *sql;
     struct index_question *question; /* It takes the place of `sql`. */
+    internal_session_fn *fn;         /* So does this. */
+    void *arg;
 };
 
 static void answer_question(struct task *task, struct session *s, struct own_run *run)
@@ -77,6 +79,8 @@ static void run_session(struct task *task, void *arg)
         return;
     if (run->question)
         answer_question(task, s, run);
+    else if (run->fn)
+        run->own.err.code = (enum err_code)run->fn(task, s, run->arg, &run->own.err);
     else
         session_query(task, s, run->sql, strlen(run->sql));
     session_destroy(task, s);
@@ -100,9 +104,23 @@ static int run_in_database(struct task *task, struct own_run *run, uint32_t db_o
      * on the caller's fiber it could lose a request to shut down the node. */
     struct task_group group;
     task_group_init(&group, task_core(task));
-    task_group_spawn(&group, TASK_TXN, "own_session", run_session, run);
+    task_group_spawn(&group, run->fn ? task->cls : TASK_TXN, "own_session", run_session, run);
     int rc = task_group_wait(task, &group, err);
     catalog_unref(catalog);
+    return rc;
+}
+
+int internal_session_call(struct task *task, struct sql_node *node, uint32_t db_oid,
+                          internal_session_fn *fn, void *arg, struct err *failure, struct err *err)
+{
+    const char *const options[] = {"statement_timeout", "0", "deadlock_timeout", "1ms"};
+    struct own_run run = {
+        .node = node,
+        .start = {.n_options = sizeof options / sizeof *options, .options = options},
+        .fn = fn,
+        .arg = arg};
+    int rc = run_in_database(task, &run, db_oid, err);
+    *failure = run.own.err;
     return rc;
 }
 

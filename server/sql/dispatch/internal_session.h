@@ -15,6 +15,11 @@ int internal_session_run(struct task *task, struct sql_node *node, uint32_t db_o
 int internal_session_run_with_timeout(struct task *task, struct sql_node *node, uint32_t db_oid,
                                       const char *sql, const char *timeout, struct err *failure,
                                       struct err *err) MUST_CHECK;
+typedef int internal_session_fn(struct task *task, struct session *s, void *arg, struct err *err);
+/* Acts as internal_session_run for a function, without a timeout and in the caller's scheduling class. */
+int internal_session_call(struct task *task, struct sql_node *node, uint32_t db_oid,
+                          internal_session_fn *fn, void *arg, struct err *failure,
+                          struct err *err) MUST_CHECK;
 /* Answers a question to the index advisor in a new session, which runs no code of users. It fails
  * only if the calling task is canceled. */
 int internal_session_advise(struct task *task, struct sql_node *node,

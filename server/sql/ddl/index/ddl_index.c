@@ -6,6 +6,7 @@
 
 #include "base/config/optimization.h"
 #include "parser/parser.h"
+#include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/deparse/system_def.h"
 #include "server/sql/ddl/common/ddl_access.h"
@@ -29,11 +30,12 @@ struct cat_index *ddl_append_index(struct cat_object *table, bool first)
     return x;
 }
 
-static int take_method(struct cat_index *x, const struct ast_index_stmt *stmt, struct err *err)
+static int take_method(struct ddl *d, struct cat_index *x, const struct ast_index_stmt *stmt,
+                       struct err *err)
 {
     const char *name = stmt->access_method ? stmt->access_method : "btree";
     const struct index_method_info *method = index_method_named(name);
-    if (!method)
+    if (!method || !catalog_builtin_schema(d->view, method->oid))
         return err_set(err, ERR_UNDEFINED_OBJECT, "access method \"%s\" does not exist", name);
     const char *lacks = NULL;
     if (stmt->unique && !method->can_unique)
@@ -100,7 +102,7 @@ int ddl_shape_index(struct ddl *d, struct cat_object *table, const struct ast_in
         return err_set(err, ERR_UNDEFINED_OBJECT, "tablespace \"%s\" does not exist",
                        stmt->tablespace);
     x->keys = arena_array(table->arena, struct cat_key_part, n);
-    int rc = take_method(x, stmt, err);
+    int rc = take_method(d, x, stmt, err);
     if (!rc)
         rc = ddl_index_set_predicate(d, table, x, stmt->where, err);
     for (uint32_t i = 0; i < n && !rc; i++)
@@ -111,9 +113,8 @@ int ddl_shape_index(struct ddl *d, struct cat_object *table, const struct ast_in
         rc = ddl_index_set_options(d, table, x, stmt->options, false, err);
     if (!rc)
         rc = check_level(d, x, err);
-    if (rc)
+    if (rc || (rc = ddl_index_set_form(x, err)))
         return rc;
-    ddl_index_set_form(x);
     x->name =
         arena_strdup(table->arena, stmt->name ? stmt->name : ddl_name_index(d, table, x, label));
     return ddl_oid_in(d, table->namespace_oid, &x->oid, err);

@@ -32,9 +32,9 @@ int ddl_index_set_predicate(struct ddl *d, struct cat_object *table, struct cat_
  * class. */
 int ddl_index_check_key(struct ddl *d, const struct cat_index *x, const struct cat_key_part *key,
                         struct err *err) MUST_CHECK;
-/* Sets x->form (ordered, inverted or empty) from the access method and the keys. Call it after all
- * keys have been added. */
-void ddl_index_set_form(struct cat_index *x);
+/* Sets x->form, and checks what the access method requires of the whole index. Call it after the
+ * keys and options have been added. */
+int ddl_index_set_form(struct cat_index *x, struct err *err) MUST_CHECK;
 /* Rebinds the indexes that use column `attnum` after its type has changed. Fails if an index does
  * not support the new type. */
 int ddl_index_retype(struct ddl *d, struct cat_object *table, int32_t attnum,

@@ -2,6 +2,7 @@
  */
 #include <string.h>
 
+#include "base/ann/ann_space.h"
 #include "parser/parser.h"
 #include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/catalog_type.h"
@@ -18,7 +19,7 @@
 static const struct opclass_info *find_scalar_class(uint32_t method, uint32_t type)
 {
     const struct type_info *t = type_info(type);
-    if (!t || !(t->flags & TYPE_ORDERED))
+    if (!t || !(t->flags & TYPE_ORDERED) || index_method_info(method)->orders_by_distance)
         return NULL;
     const struct opclass_info *class =
         opclass_default(method == INDEX_HASH ? INDEX_HASH : INDEX_BTREE, type);
@@ -106,12 +107,37 @@ static int find_class(struct ddl *d, uint32_t method, const struct ast_list *nam
                    index_method_info(method)->name);
 }
 
-void ddl_index_set_form(struct cat_index *x)
+/* These limits are those of pgvector, so that a dump can be restored there. */
+static int check_vector_index(const struct cat_index *x, const struct item_class *class,
+                              struct err *err)
 {
-    bool inverted = x->method == INDEX_GIN;
-    for (uint32_t k = 0; k < x->n_keys; k++)
-        inverted |= index_item_class(x, k) != 0;
-    x->form = x->method == INDEX_BRIN ? INDEX_EMPTY : inverted ? INDEX_INVERTED : INDEX_ORDERED;
+    const char *method = index_method_info(x->method)->name;
+    int32_t dimensions = x->keys->typmod;
+    int32_t limit = class->type == TYPE_VECTOR    ? 2000
+                    : class->type == TYPE_HALFVEC ? 4000
+                                                  : ANN_DIMENSIONS_MAX;
+    if (x->keys->type_oid == TYPE_VARBIT)
+        return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "type not supported for %s index", method);
+    if (dimensions < 1)
+        return err_set(err, ERR_INVALID_PARAMETER_VALUE, "column does not have dimensions");
+    if (dimensions > limit && class->type != TYPE_SPARSEVEC)
+        return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED,
+                       "column cannot have more than %d dimensions for %s index", limit, method);
+    if (index_option_int(x, "ef_construction") < 2 * index_option_int(x, "m"))
+        return err_set(err, ERR_INVALID_PARAMETER_VALUE,
+                       "ef_construction must be greater than or equal to 2 * m");
+    if (x->method == INDEX_IVFFLAT && dimensions == 1 &&
+        (class->metric == ANN_COSINE || class->metric == ANN_INNER_PRODUCT))
+        return err_set(err, ERR_INVALID_PARAMETER_VALUE,
+                       "dimensions must be greater than one for this opclass");
+    return 0;
+}
+
+int ddl_index_set_form(struct cat_index *x, struct err *err)
+{
+    const struct item_class *class = item_class_by_oid(index_item_class(x, 0));
+    x->form = index_choose_form(x);
+    return class && class->distance ? check_vector_index(x, class, err) : 0;
 }
 
 /* ---- expressions ---- */
@@ -258,7 +284,7 @@ static int retype_index(struct ddl *d, struct cat_object *table, struct cat_inde
     if (!rc && bound_uses(x->predicate, attnum) &&
         !(rc = read_again(d, table, x->predicate, &node, err)))
         rc = ddl_index_set_predicate(d, table, x, node, err);
-    ddl_index_set_form(x);
+    rc = rc ? rc : ddl_index_set_form(x, err);
     return rc ? rc : ddl_retype_operators(d, x, err);
 }
 

@@ -1,37 +1,13 @@
-/* ddl_index_option.c: storage parameters of indexes. They tune PostgreSQL's page layout and have no
+/* ddl_index_option.c: storage parameters of indexes. Most tune PostgreSQL's page layout and have no
  * effect in Cairn. They are validated and stored so that a dump reproduces them. */
 #include <string.h>
 
 #include "server/sql/ddl/index/ddl_index.h"
 
-struct option {
-    uint32_t method;
-    const char *name;
-    int64_t min, max; /* The allowed range of a numeric option. */
-    /* The allowed values of a non-numeric option, each surrounded by spaces. NULL for a numeric
-     * option. */
-    const char *words;
-};
+static const struct index_option signature_length = {"siglen", 1, 2024};
+static const struct index_option range_count = {"numranges", 1, 252};
 
-#define TRUTHS " on off true false yes no 1 0 "
-
-static const struct option known[] = {
-    {INDEX_BTREE, "fillfactor", 10, 100},
-    {INDEX_BTREE, "deduplicate_items", .words = TRUTHS},
-    {INDEX_HASH, "fillfactor", 10, 100},
-    {INDEX_GIST, "fillfactor", 10, 100},
-    {INDEX_GIST, "buffering", .words = TRUTHS "auto "},
-    {INDEX_SPGIST, "fillfactor", 10, 100},
-    {INDEX_GIN, "fastupdate", .words = TRUTHS},
-    {INDEX_GIN, "gin_pending_list_limit", 64, INT32_MAX},
-    {INDEX_BRIN, "pages_per_range", 1, 131072},
-    {INDEX_BRIN, "autosummarize", .words = TRUTHS},
-};
-
-static const struct option signature_length = {INDEX_GIST, "siglen", 1, 2024};
-static const struct option range_count = {INDEX_GIST, "numranges", 1, 252};
-
-static int read_value(struct ddl *d, const struct option *o, const struct ast_def_elem *e,
+static int read_value(struct ddl *d, const struct index_option *o, const struct ast_def_elem *e,
                       const char **out, struct err *err)
 {
     int64_t number = 0;
@@ -66,11 +42,9 @@ static void forget_option(struct cat_index *x, const char *name)
 static int add_option(struct ddl *d, struct cat_object *table, struct cat_index *x,
                       const struct ast_def_elem *e, struct err *err)
 {
-    const struct option *o = known, *end = known + sizeof known / sizeof *known;
+    const struct index_option *o = index_method_option(index_method(x), e->name);
     const char *value = NULL;
-    while (o < end && (o->method != index_method(x) || strcmp(o->name, e->name) != 0))
-        o++;
-    if (o == end || e->name_space)
+    if (!o || e->name_space)
         return err_set(err, ERR_INVALID_PARAMETER_VALUE, "unrecognized parameter \"%s\"", e->name);
     int rc = read_value(d, o, e, &value, err);
     if (rc)
@@ -102,10 +76,10 @@ int ddl_index_set_class_options(struct ddl *d, struct cat_object *table, struct 
     for (uint32_t i = 0; i < ast_count(options); i++) {
         const struct ast_def_elem *e = ast_to(def_elem, options->items[i]);
         const char *value = NULL;
-        if (x->method != signature_length.method || !index_item_class(x, k))
+        if (x->method != INDEX_GIST || !index_item_class(x, k))
             return err_set(err, ERR_INVALID_PARAMETER_VALUE, "operator class %s has no options",
                            index_class_name(x, k));
-        const struct option *o =
+        const struct index_option *o =
             strcmp(index_class_name(x, k), "gist__int_ops") == 0 ? &range_count : &signature_length;
         if (strcmp(e->name, o->name) != 0)
             return err_set(err, ERR_INVALID_PARAMETER_VALUE, "unrecognized parameter \"%s\"",

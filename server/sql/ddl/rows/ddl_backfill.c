@@ -10,6 +10,7 @@
 #include "base/config/optimization.h"
 #include "base/runtime/fan_out.h"
 #include "executor/exec_run.h"
+#include "executor/vector/vector_build.h"
 #include "executor/write/entry_build.h"
 #include "executor/write/key_sample.h"
 #include "planner/backfill_plan.h"
@@ -24,6 +25,7 @@
 #include "server/sql/session/run_as_owner.h"
 #include "server/sql/session/session_role.h"
 #include "storage/kv_reshard.h"
+#include "types/index/vector_class.h"
 
 /* Supplies full table rows to the backfill plan, either from a scan or from a single batch. */
 struct row_source {
@@ -48,6 +50,7 @@ struct row_source {
     /* The destination of the entries. Without `sorters`, they are written with row locks. */
     struct entry_sink sink;
     struct entry_sorter *const *sorters;
+    struct vector_build **vector_builds; /* A vector index has one in front of its sorter. */
 };
 
 /* Raises the pending permission error, if any, when the first rows arrive. As in PostgreSQL,
@@ -150,6 +153,14 @@ static int sort_entries(void *ctx, uint32_t index, const struct kv_write *entrie
                             err);
 }
 
+static int pass_point(void *ctx, uint32_t index, const struct bytes_view *row_key,
+                      const float *point, struct err *err)
+{
+    const struct row_source *source = ctx;
+    return source->part ? source->part->add_point(source->part->arg, row_key, point, err)
+                        : vector_build_add(source->vector_builds[index], row_key, point, err);
+}
+
 static int run_fill(struct ddl *d, const struct fill_request *wish, const struct kv_read *read,
                     struct row_source *source, struct err *err)
 {
@@ -175,6 +186,7 @@ static int run_fill(struct ddl *d, const struct fill_request *wish, const struct
     run_as_owner_begin(s, wish->table->owner, &loan);
     source->sink.ctx = source;
     source->sink.add = sort_entries;
+    source->sink.add_point = pass_point;
     if (!rc && source->sorters)
         rc = exec_build_entries(&plan, &env, &source->sink, err);
     else if (!rc && !source->skew)
@@ -319,6 +331,10 @@ static int load_batch(struct bulk_load *load, struct err *err)
 static int load_sorted(void *ctx, struct err *err)
 {
     struct bulk_load *load = container_of(ctx, struct bulk_load, source);
+    for (uint32_t i = 1; i < load->count; i++)
+        if (load->source.vector_builds[i] &&
+            vector_build_end_pass(load->source.vector_builds[i], err))
+            return err->code;
     while (load->index < load->count) {
         if (entry_sorter_read(load->source.d->task, load->source.sorters[load->index],
                               (size_t)OPTIMIZATION(bulk_request_bytes), &load->batch, err) ||
@@ -345,6 +361,38 @@ static int report_duplicate(struct bulk_load *load, const struct cat_relation *f
     return err_detail(err, "Duplicate keys exist.");
 }
 
+struct vector_index ddl_vector_index(struct ddl *d, const struct cat_index *index)
+{
+    return (struct vector_index){
+        d->task, d->s->node->kv, d->txn, index->schema,
+        vector_class_space(index_item_class(index, 0), (uint32_t)index->keys->typmod)};
+}
+
+static int sort_vector_rows(struct task *task, void *sorter, const struct kv_write *rows,
+                            struct err *err)
+{
+    return entry_sorter_add(task, sorter, rows, NULL, err);
+}
+
+/* Starts the build of a vector index, and makes all its passes over the table but the last. */
+static int train(struct bulk_load *load, uint32_t number, const struct cat_relation *from,
+                 struct fill_request wish, const struct kv_read *read, struct err *err)
+{
+    struct row_source source = load->source;
+    struct session *s = source.d->s;
+    struct vector_index index = ddl_vector_index(source.d, wish.index);
+    struct vector_build *build = source.vector_builds[number] =
+        vector_build_create(&index, &s->account, sort_vector_rows, source.sorters[number]);
+    source.sink = (struct entry_sink){.is_wanted = (const bool[]){false, true}};
+    source.vector_builds = (struct vector_build *[]){NULL, build};
+    while (vector_build_is_training(build)) {
+        if (scan_table(from, &wish, read, &source, err) || vector_build_end_pass(build, err))
+            return err->code;
+        s->monitor.progress.rows_done = 0;
+    }
+    return 0;
+}
+
 static int fill_at(struct ddl *d, const struct cat_relation *from, struct fill_request *wish,
                    const struct kv_read *read, const struct intmap *numbers, struct err *err)
 {
@@ -365,9 +413,18 @@ static int fill_at(struct ddl *d, const struct cat_relation *from, struct fill_r
         sorters[i] = entry_sorter_create(d->s, load.schemas[i], count - first);
         is_wanted[i] = true;
     }
-    int rc = scan_table(from, wish, read, &load.source, err);
-    for (uint32_t i = first; i < count; i++)
+    int rc = 0;
+    load.source.vector_builds = arena_array(d->arena, struct vector_build *, count);
+    for (uint32_t i = 1; !rc && i < count; i++)
+        if (secondary[i - 1].form == INDEX_VECTOR)
+            rc = train(&load, i, from,
+                       (struct fill_request){.table = wish->table, .index = &secondary[i - 1]},
+                       read, err);
+    rc = rc ? rc : scan_table(from, wish, read, &load.source, err);
+    for (uint32_t i = first; i < count; i++) {
+        vector_build_destroy(load.source.vector_builds[i]);
         entry_sorter_destroy(d->task, sorters[i]);
+    }
     if (rc == ERR_UNIQUE_VIOLATION && load.duplicate.len)
         rc = report_duplicate(&load, from, wish, read, err);
     buf_done(&load.duplicate);

@@ -4,6 +4,7 @@
 #define CAIRN_SERVER_SQL_DDL_ROWS_DDL_BACKFILL_H
 
 #include "base/hashmap.h"
+#include "executor/vector/vector_layout.h"
 #include "server/sql/ddl/common/ddl_int.h"
 #include "server/sql/ddl/rows/entry_sorter.h"
 #include "storage/kv_skew.h"
@@ -26,6 +27,8 @@ int ddl_sample_index(struct ddl *d, const struct cat_object *table, const struct
 int ddl_sort_rows(struct ddl *d, const struct cat_object *table, const struct batch *rows,
                   struct entry_sorter *const *sorters, struct err *err) MUST_CHECK;
 
+struct vector_index ddl_vector_index(struct ddl *d, const struct cat_index *index);
+
 /* A part of a table, and what to do with its entries in one index. */
 struct entry_scan {
     const struct kv_read *read;
@@ -40,6 +43,7 @@ struct entry_scan {
     int (*visit)(void *arg, uint32_t row_count, const struct bytes_view *last_key, bool *is_last,
                  struct err *err);
     void *arg;
+    vector_point_fn *add_point; /* It takes the place of `sorter` for a vector index. */
 };
 int ddl_scan_entries(struct ddl *d, const struct cat_object *table, const struct cat_index *index,
                      const struct entry_scan *part, struct err *err) MUST_CHECK;

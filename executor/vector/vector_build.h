@@ -1,0 +1,27 @@
+/* vector_build.h: computes all rows of a new vector index in bounded memory.
+ *
+ * The caller passes the table's points two or three times. The first pass takes a sample, which is
+ * clustered. If memory allowed only a few points for each cluster, another pass moves each centroid
+ * to the mean of all its points. The last pass encodes the entries.
+ */
+#ifndef CAIRN_EXECUTOR_VECTOR_VECTOR_BUILD_H
+#define CAIRN_EXECUTOR_VECTOR_VECTOR_BUILD_H
+
+#include "executor/vector/vector_layout.h"
+
+/* Receives rows of the index, in no particular order. */
+typedef int vector_build_output_fn(struct task *task, void *arg, const struct kv_write *rows,
+                                   struct err *err);
+
+struct vector_build *vector_build_create(const struct vector_index *index,
+                                         struct mem_account *account,
+                                         vector_build_output_fn *output, void *arg);
+/* `build` may be NULL. */
+void vector_build_destroy(struct vector_build *build);
+/* Returns false if the next pass is the last. */
+bool vector_build_is_training(const struct vector_build *build);
+/* Passes a point to the build `arg`. */
+vector_point_fn vector_build_add;
+int vector_build_end_pass(struct vector_build *build, struct err *err) MUST_CHECK;
+
+#endif

@@ -1,0 +1,36 @@
+/* vector_class.c: the spaces and points of vector indexes. */
+#include "types/index/vector_class.h"
+
+#include "base/runtime/compute.h"
+#include "types/type/bit.h"
+#include "types/type/module/vector.h"
+
+enum { ROTATION_SEED = 1 }; /* Stored codes depend on it. */
+
+struct ann_space vector_class_space(uint32_t class_oid, uint32_t dimensions)
+{
+    return ann_space_make((enum ann_metric)item_class_by_oid(class_oid)->metric, dimensions,
+                          ROTATION_SEED);
+}
+
+int vector_class_point(const struct ann_space *space, uint32_t type, const struct datum *value,
+                       float *scratch, float *point, bool *has_point, struct err *err)
+{
+    *has_point = false;
+    if (value->null)
+        return 0;
+    bool is_bits = space->metric == ANN_HAMMING;
+    struct bits bits = is_bits ? bits_of(&value->u.bytes) : (struct bits){0};
+    struct vector vector = is_bits ? (struct vector){0} : vector_of(type, &value->u.bytes);
+    size_t dimensions = is_bits ? bits.n : vector.dimensions;
+    if (dimensions != space->dimensions)
+        return err_set(err, ERR_DATA_EXCEPTION, "expected %u dimensions, not %zu",
+                       space->dimensions, dimensions);
+    const void *elements = is_bits ? bits.bytes : vector.elements;
+    if (type == TYPE_HALFVEC) {
+        vector_to_floats(&vector, scratch);
+        elements = scratch;
+    }
+    *has_point = ann_space_point(space, elements, point);
+    return compute_check(space->width / 16, err);
+}

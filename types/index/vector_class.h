@@ -1,0 +1,18 @@
+/* vector_class.h: turns the values of an hnsw or ivfflat index into points (base/ann/ann_space.h). */
+#ifndef CAIRN_TYPES_INDEX_VECTOR_CLASS_H
+#define CAIRN_TYPES_INDEX_VECTOR_CLASS_H
+
+#include "base/ann/ann_space.h"
+#include "types/index/index_class.h"
+
+/* Returns the space of an index with this operator class, which must be approximate. The
+ * dimensions are the type modifier of the index's key. */
+struct ann_space vector_class_space(uint32_t class_oid, uint32_t dimensions);
+
+/* Computes the point of a value of `type`. `point` and `scratch` have space->width floats. A null
+ * has no point, and neither has a zero vector under the cosine distance. Fails with data_exception
+ * (22000) if the value has other dimensions than the space. */
+int vector_class_point(const struct ann_space *space, uint32_t type, const struct datum *value,
+                       float *scratch, float *point, bool *has_point, struct err *err) MUST_CHECK;
+
+#endif
