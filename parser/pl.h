@@ -65,6 +65,7 @@ struct pl_var {
     const struct ast_list *names;
     const char *collation_schema, *collation; /* The name in COLLATE. Either part may be NULL. */
     uint32_t of_var;
+    bool is_array; /* %TYPE or %ROWTYPE is followed by [] or ARRAY. */
     bool constant, not_null;
     bool mentioned; /* True if the body contains a word that may refer to the variable. */
     const struct pl_sql *initial;
@@ -103,6 +104,7 @@ enum pl_fact {
     PL_FACT_ERROR_CONTEXT,
     PL_FACT_ROW_COUNT,
     PL_FACT_CONTEXT,
+    PL_FACT_ROUTINE_OID,
 };
 
 struct pl_item {

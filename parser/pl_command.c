@@ -219,6 +219,7 @@ static const struct fact_name facts[] = {
     [PL_FACT_ERROR_CONTEXT] = {NULL, "PG_EXCEPTION_CONTEXT"},
     [PL_FACT_ROW_COUNT] = {NULL, "ROW_COUNT"},
     [PL_FACT_CONTEXT] = {NULL, "PG_CONTEXT"},
+    [PL_FACT_ROUTINE_OID] = {NULL, "PG_ROUTINE_OID"},
 };
 
 static bool is_spelled(const struct pl_token *token, const char *upper)
@@ -307,7 +308,8 @@ static void read_diagnostics(struct pl_reader *r, struct pl_stmt *stmt)
         item->target = pl_target(r);
         pl_expect(r, "= :=");
         read_fact(r, false, item);
-        if (item->fact != PL_FACT_CONTEXT && stmt->stacked == (item->fact == PL_FACT_ROW_COUNT))
+        bool is_current = item->fact == PL_FACT_ROW_COUNT || item->fact == PL_FACT_ROUTINE_OID;
+        if (item->fact != PL_FACT_CONTEXT && stmt->stacked == is_current)
             pl_fail(r, get, ERR_SYNTAX_ERROR,
                     "diagnostics item %s is not allowed in GET %s DIAGNOSTICS", item->word,
                     stmt->stacked ? "STACKED" : "CURRENT");

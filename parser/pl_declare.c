@@ -4,7 +4,7 @@
 #include "parser/pl_int.h"
 
 /* Parses a type of the form name.name%TYPE or name%ROWTYPE. `end` is the index of the first token
- * after it. */
+ * after TYPE or ROWTYPE. */
 static void read_type_of(struct pl_reader *r, struct pl_var *var, uint32_t end)
 {
     bool row = pl_is(r, &r->tokens[end - 1], "rowtype");
@@ -24,6 +24,12 @@ static void read_type_of(struct pl_reader *r, struct pl_var *var, uint32_t end)
     var->names = names;
     pl_expect(r, "%");
     pl_expect(r, "type rowtype");
+    var->is_array = pl_take(r, "array");
+    while (pl_take(r, "[")) {
+        var->is_array = true;
+        r->at += pl_peek(r, 0)->code == TK_ICONST;
+        pl_expect(r, "]");
+    }
 }
 
 static void read_type(struct pl_reader *r, struct pl_var *var, const char *until)
@@ -33,9 +39,11 @@ static void read_type(struct pl_reader *r, struct pl_var *var, const char *until
         pl_fail_near(r, "missing data type declaration");
     if (r->failed)
         return;
-    if (end - r->at > 2 && pl_is(r, &r->tokens[end - 2], "%")) {
-        read_type_of(r, var, end);
-        return;
+    for (uint32_t i = r->at + 1; i + 1 < end; i++) {
+        if (pl_is(r, &r->tokens[i], "%")) {
+            read_type_of(r, var, i + 2);
+            return;
+        }
     }
     uint32_t start = r->tokens[r->at].t.start;
     struct ast_type_name *name;

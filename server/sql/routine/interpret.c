@@ -78,7 +78,8 @@ static int initialize_variable(struct frame *f, uint32_t number, struct err *err
     const struct pl_var *var = &f->routine->pl.vars[number];
     struct slot *slot = &f->slots[number];
     slot_clear(f, slot);
-    if (var->cursor)
+    /* Since version 16, a bound cursor gets a unique name when it is opened. */
+    if (var->cursor && f->s->view.pg_version < PG_18)
         return put_text(f, number, var->name, err);
     if (!var->initial)
         return slot->domain ? slot_assign(f, slot, &slot->value, err) : 0;

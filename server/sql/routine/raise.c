@@ -209,6 +209,10 @@ static const char *find_fact_text(struct frame *f, enum pl_fact fact, struct err
 
 static struct value read_fact(struct frame *f, enum pl_fact fact, struct err *room)
 {
+    if (fact == PL_FACT_ROUTINE_OID) {
+        const struct cat_object *routine = f->routine->object;
+        return (struct value){datum_i64(routine ? routine->oid : 0), TYPE_OID, -1};
+    }
     if (fact == PL_FACT_ROW_COUNT)
         return (struct value){datum_i64((int64_t)f->row_count), TYPE_INT8, -1};
     struct buf scratch = {0};

@@ -5,6 +5,7 @@
 
 #include "base/runtime/compute.h"
 #include "planner/bind/bind_dml.h"
+#include "server/sql/command/command.h"
 #include "server/sql/routine/embedded_sql.h"
 #include "server/sql/routine/extra_checks.h"
 #include "server/sql/session/reserved_name.h"
@@ -190,13 +191,20 @@ static int end_delivery(struct delivery *d, const char *text, int rc, struct err
 
 static int check_read_only(struct frame *f, const struct ast_node *node, struct err *err)
 {
-    if (!f->routine->read_only || ast_is(variable_show_stmt, node) || ast_is(explain_stmt, node))
+    if (!f->routine->read_only || ast_is(variable_show_stmt, node))
         return 0;
-    if (ast_is(select_stmt, node) && !ast_count(ast_to(select_stmt, node)->locking))
+    if (ast_is(explain_stmt, node)) {
+        if (!explain_executes(ast_to(explain_stmt, node)))
+            return 0;
+        node = ast_to(explain_stmt, node)->query;
+    }
+    bool locks = ast_is(select_stmt, node) && ast_count(ast_to(select_stmt, node)->locking);
+    /* PostgreSQL lets a function in the language SQL write through WITH. */
+    if (ast_is(select_stmt, node) && !locks && (f->routine->in_sql || !bind_writes_in_with(node)))
         return 0;
     char tag[COMMAND_TAG_BYTES];
     return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "%s is not allowed in a non-volatile function",
-                   ast_is(select_stmt, node) ? "SELECT FOR UPDATE" : statement_tag(node, tag));
+                   locks ? "SELECT FOR UPDATE" : statement_tag(node, tag));
 }
 
 /* Returns where a STABLE routine keeps its snapshot if no statement provides one, or NULL for any

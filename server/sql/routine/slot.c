@@ -412,6 +412,29 @@ static int declare_var(struct frame *f, struct slot *slot, const struct pl_var *
     return 0;
 }
 
+/* Declares a variable of the type x%TYPE[] or x%ROWTYPE[]. */
+static int declare_array(struct frame *f, struct slot *slot, const struct pl_var *var,
+                         struct err *err)
+{
+    if (declare_var(f, slot, var, err))
+        return err->code;
+    uint32_t element = slot->domain ? slot->domain : slot->value.type, collation = slot->collation;
+    uint32_t type = slot->domain                  ? element | USER_TYPE_ARRAY
+                    : array_element_type(element) ? element
+                                                  : array_type_of(element);
+    if (!type)
+        return err_set(err, ERR_UNDEFINED_OBJECT, "could not find array type for data type %s",
+                       type_name(element, &f->scratch));
+    if (element == TYPE_RECORD)
+        return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "variable \"%s\" has pseudo-type record[]",
+                       var->name);
+    slot->shape = NULL;
+    slot->keeps_shape = false;
+    int rc = slot_declare(f, slot, type, slot->value.typmod, err);
+    slot->collation = collation;
+    return rc;
+}
+
 /* Returns the shape of a record result, whose fields have the domains of the output parameters. */
 static const struct shape *shape_of_result(struct frame *f)
 {
@@ -454,7 +477,8 @@ int slots_declare(struct frame *f, struct err *err)
         result->keeps_shape = true;
     }
     for (uint32_t i = r->pl.result_var + 1; i < r->pl.n_vars && !rc; i++) {
-        rc = declare_var(f, &f->slots[i], &r->pl.vars[i], err);
+        rc = r->pl.vars[i].is_array ? declare_array(f, &f->slots[i], &r->pl.vars[i], err)
+                                    : declare_var(f, &f->slots[i], &r->pl.vars[i], err);
         if (!rc && r->pl.vars[i].collation)
             rc = declare_collation(f, &f->slots[i], &r->pl.vars[i], err);
     }
