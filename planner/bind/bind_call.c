@@ -875,6 +875,8 @@ int bind_call(struct binder *b, struct scope *s, const struct ast_func_call *cal
     const struct func_info *func;
     drop_outputs(&args);
     rc = resolve_func(b, call->name, &args, &call->node, &func, &result, err);
+    b->unresolved = rc ? call->args : NULL;
+    b->unresolved_args = args.items;
     if (rc)
         return rc;
     if (!func)

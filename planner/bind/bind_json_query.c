@@ -5,6 +5,7 @@
 #include "planner/bind/bind_sql_json.h"
 #include "planner/bind/coerce_user.h"
 #include "planner/bind/collate.h"
+#include "types/func/json/json_path_zone.h"
 #include "types/func/json/json_query.h"
 #include "types/type/array.h"
 #include "types/type/json.h"
@@ -16,6 +17,9 @@ struct bound_query {
     struct json_result result;
     struct expr *defaults[JSON_OUTCOME_ERROR + 1]; /* The DEFAULT of each outcome, or NULL. */
     const char *path;                              /* Only the parts of a table have it. */
+    /* The variables that are dates or times, as alternating names and values. */
+    struct expr **times;
+    uint32_t time_count;
 };
 
 static struct expr *make_bytes(struct binder *b, uint32_t type, const void *data, size_t len)
@@ -39,11 +43,12 @@ static int make_object(struct binder *b, struct expr *const *items, uint32_t cou
 }
 
 static int bind_variables(struct binder *b, struct scope *s, const struct ast_list *list,
-                          struct expr **args, struct err *err)
+                          struct bound_query *bound, struct expr **args, struct err *err)
 {
     struct expr **values = arena_array(b->arena, struct expr *, 2 * (size_t)ast_count(list) + 1);
     struct expr **types = arena_array(b->arena, struct expr *, 2 * (size_t)ast_count(list) + 1);
     uint32_t value_count = 0, type_count = 0;
+    bound->times = arena_array(b->arena, struct expr *, 2 * (size_t)ast_count(list) + 1);
     /* The first variable of a name counts, whereas jsonb keeps the last member. */
     for (uint32_t i = ast_count(list); i-- > 0;) {
         const char *name = ast_to(json_argument, list->items[i])->name;
@@ -53,6 +58,8 @@ static int bind_variables(struct binder *b, struct scope *s, const struct ast_li
         values[value_count++] = make_text(b, name);
         values[value_count++] = value;
         if (type_info(value->type)->category == 'D') {
+            bound->times[bound->time_count++] = make_text(b, name);
+            bound->times[bound->time_count++] = value;
             types[type_count++] = make_text(b, name);
             types[type_count++] = make_text(b, type_info(value->type)->name);
         }
@@ -63,7 +70,7 @@ static int bind_variables(struct binder *b, struct scope *s, const struct ast_li
 
 /* Binds all arguments except ARG_QUERIES. */
 static int bind_inputs(struct binder *b, struct scope *s, const struct ast_func_call *call,
-                       struct expr **args, struct err *err)
+                       struct bound_query *bound, struct expr **args, struct err *err)
 {
     const struct ast_json_clause *passing = sql_json_clause(call->clauses, AST_JSON_PASSING);
     struct ast_node *written = call->args->items[1];
@@ -71,7 +78,7 @@ static int bind_inputs(struct binder *b, struct scope *s, const struct ast_func_
     if (bind_sql_json_value(b, s, call->args->items[0], &args[ARG_DOCUMENT], err) ||
         coerce_to(b, args[ARG_DOCUMENT], TYPE_JSONB, -1, COERCE_EXPLICIT, &args[ARG_DOCUMENT],
                   err) ||
-        b->bind_expr(b, s, written, &path, err))
+        bind_sql_json_argument(b, s, written, &path, err))
         return err->code;
     if (!coerce_possible(path->type, TYPE_JSONPATH, COERCE_EXPLICIT))
         return err_set(err, ERR_DATATYPE_MISMATCH,
@@ -83,7 +90,7 @@ static int bind_inputs(struct binder *b, struct scope *s, const struct ast_func_
         ast_to(a_const, written)->text = arena_strndup(
             b->arena, (const char *)view_data(&path->value.u.bytes), path->value.u.bytes.len);
     args[ARG_PATH] = path;
-    return bind_variables(b, s, passing ? passing->items : NULL, args, err);
+    return bind_variables(b, s, passing ? passing->items : NULL, bound, args, err);
 }
 
 /* ---- clauses ---- */
@@ -205,17 +212,36 @@ static struct expr *choose_value(struct binder *b, const struct bound_query *bou
     return value;
 }
 
-/* Dates and times depend on the session, whether the path or the result type reads them. */
-static bool is_immutable(const struct json_query *q, const struct expr *path)
+static uint32_t find_time_type(void *bound_query, const char *name, uint32_t len)
 {
+    const struct bound_query *bound = bound_query;
+    struct datum wanted = datum_bytes(name, len);
+    for (uint32_t i = bound->time_count; i > 0; i -= 2)
+        if (view_equal(&bound->times[i - 2]->value.u.bytes, &wanted.u.bytes))
+            return bound->times[i - 1]->type;
+    return 0;
+}
+
+/* Dates and times can depend on the session, whether the path or the result type reads them. */
+static bool is_immutable(struct binder *b, struct bound_query *bound, const struct expr *path)
+{
+    const struct json_query *q = &bound->query;
     uint32_t type = array_element_type(q->type) ? array_element_type(q->type) : q->type;
     const struct func_info *input = func_info(type_info(type)->in);
     if (q->domain || !input || input->volatility != 'i' || path->op != EXPR_CONST)
         return false;
     const struct bytes_view *text = &path->value.u.bytes;
-    /* Keys are printed in quotes, so these prefixes find the methods. */
-    return path->value.null || (!memmem(view_data(text), text->len, ".date", strlen(".date")) &&
-                                !memmem(view_data(text), text->len, ".time", strlen(".time")));
+    struct jsonpath parsed;
+    struct err ignored;
+    if (path->value.null)
+        return true;
+    /* JSON_VALUE prints a date in the session's style. */
+    if (q->kind == JSON_QUERY_SCALAR &&
+        (bound->time_count ||
+         memmem(view_data(text), text->len, ".datetime(", strlen(".datetime("))))
+        return false;
+    return !jsonpath_parse((const char *)view_data(text), text->len, b->arena, &parsed, &ignored) &&
+           !json_path_uses_zone(&parsed, find_time_type, bound);
 }
 
 int bind_json_query(struct binder *b, struct scope *s, const struct ast_func_call *call,
@@ -235,13 +261,14 @@ int bind_json_query(struct binder *b, struct scope *s, const struct ast_func_cal
     if (function == SQL_JSON_VALUE && sql_json_clause(call->clauses, AST_JSON_FORMAT))
         return err_set(err, ERR_SYNTAX_ERROR,
                        "cannot specify FORMAT JSON in RETURNING clause of JSON_VALUE()");
-    if (bind_inputs(b, s, call, args, err) || bug_if(!args[ARG_PATH], err) ||
+    if (bind_inputs(b, s, call, &bound, args, err) || bug_if(!args[ARG_PATH], err) ||
         bind_sql_json_result(b, returning ? returning->type : NULL, implied[q->kind], call->clauses,
                              &bound.result, err) ||
         bind_clauses(b, s, call->clauses, &bound, err))
         return err->code;
     args[ARG_QUERIES] = make_bytes(b, TYPE_BYTEA, q, sizeof *q);
-    uint32_t func = is_immutable(q, args[ARG_PATH]) ? FUNC_JSON_QUERY : FUNC_JSON_QUERY_STABLE;
+    uint32_t func =
+        is_immutable(b, &bound, args[ARG_PATH]) ? FUNC_JSON_QUERY : FUNC_JSON_QUERY_STABLE;
     if (json_query_has_default(q)) {
         struct expr *record = expr_new(b->arena, EXPR_BOUND, TYPE_RECORD, -1, 0);
         *out = expr_new(b->arena, EXPR_LET, q->type, q->typmod, 2);
@@ -382,7 +409,7 @@ int bind_json_table(struct binder *b, struct scope *s, const struct ast_func_cal
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                        "only string constants are supported in JSON_TABLE path specification");
     if (bind_clauses(b, &t.scope, call->clauses, &whole, err) ||
-        bind_inputs(b, &t.scope, call, args, err))
+        bind_inputs(b, &t.scope, call, &whole, args, err))
         return err->code;
     if (t.scope.has_srf)
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED,

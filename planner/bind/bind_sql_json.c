@@ -47,12 +47,24 @@ static int read_as(struct binder *b, struct expr **e, uint32_t type, struct err 
     return coerce_to(b, *e, type, -1, COERCE_EXPLICIT, e, err);
 }
 
+int bind_sql_json_argument(struct binder *b, struct scope *s, const struct ast_node *node,
+                           struct expr **out, struct err *err)
+{
+    for (uint32_t i = 0; i < ast_count(b->unresolved); i++) {
+        if (b->unresolved->items[i] == node) {
+            *out = b->unresolved_args[i];
+            return 0;
+        }
+    }
+    return b->bind_expr(b, s, node, out, err);
+}
+
 int bind_sql_json_value(struct binder *b, struct scope *s, const struct ast_node *node,
                         struct expr **out, struct err *err)
 {
     const struct ast_json_argument *arg =
         ast_is(json_argument, node) ? ast_to(json_argument, node) : NULL;
-    if (b->bind_expr(b, s, arg ? arg->value : node, out, err) ||
+    if (bind_sql_json_argument(b, s, arg ? arg->value : node, out, err) ||
         coerce_unknown_text(b, *out, out, err))
         return err->code;
     uint32_t type = (*out)->type;
@@ -194,6 +206,7 @@ static int bind_json_aggregate(struct binder *b, struct scope *s, const struct a
                                              flags & JSON_MAKES_OBJECT ? "_object" : "",
                                              flags & JSON_NEEDS_UNIQUE ? "_unique" : "",
                                              flags & JSON_OMITS_NULLS ? "_strict" : ""));
+    b->unresolved = NULL; /* An aggregate must see what its arguments refer to. */
     plain->form = AST_FORM_CALL;
     plain->args = flags & JSON_MAKES_OBJECT
                       ? ast_list_add(b->arena, NULL, ast_to(json_argument, arg)->key)
@@ -349,11 +362,13 @@ int bind_sql_json_call(struct binder *b, struct scope *s, const struct ast_func_
 {
     enum sql_json_function function = sql_json_called(call);
     bool is_plain = call->form != AST_FORM_JSON, has_misfit = sql_json_find_misfit(call);
-    if (is_plain && (has_misfit || function == SQL_JSON_PARSE)) /* json(x) is a cast. */
+    if (is_plain && has_misfit)
         return b->bind_call(b, s, call, out, err);
-    if (is_plain && may_be_users(b, call)) {
+    /* json(x) is a cast if there is one. */
+    if (is_plain && (function == SQL_JSON_PARSE || may_be_users(b, call))) {
         int rc = b->bind_call(b, s, call, out, err);
-        if (rc != ERR_UNDEFINED_FUNCTION)
+        if (rc != ERR_UNDEFINED_FUNCTION || b->unresolved != call->args ||
+            (function == SQL_JSON_PARSE && b->unresolved_args[0]->type != TYPE_BYTEA))
             return rc;
         err_clear(err);
     }
@@ -361,6 +376,7 @@ int bind_sql_json_call(struct binder *b, struct scope *s, const struct ast_func_
                                   "%s does not allow this FILTER, OVER or WITHIN GROUP clause",
                                   sql_json_title(function))
                         : bind_standard_call(b, s, call, out, err);
+    b->unresolved = NULL;
     if (rc)
         return err->position ? rc : bind_error(b, &call->node, err);
     if (bind_stores(b) && b->opt->newest)

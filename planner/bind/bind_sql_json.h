@@ -40,5 +40,10 @@ struct expr *bind_sql_json_int(struct binder *b, int32_t value);
 /* Binds JSON_EXISTS, JSON_VALUE or JSON_QUERY. */
 int bind_json_query(struct binder *b, struct scope *s, const struct ast_func_call *call,
                     struct expr **out, struct err *err) MUST_CHECK;
+/* Binds an argument, unless the search for a user's function of the same name has done so. Nested
+ * calls would otherwise take exponential time. */
+MUST_CHECK int bind_sql_json_argument(struct binder *b, struct scope *s,
+                                      const struct ast_node *node, struct expr **out,
+                                      struct err *err);
 
 #endif

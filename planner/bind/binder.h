@@ -64,6 +64,9 @@ struct binder {
     uint32_t n_names, cap_names;
     struct ast_list *replaced;      /* Pairs of a node and the node that is stored for it. */
     const char *casts, *used_casts; /* See stored_context.h. */
+    /* The arguments of the last call that fitted no function, as written and as bound. */
+    const struct ast_list *unresolved;
+    struct expr **unresolved_args;
     /* bind_expr and bind_call, for the files that they call in turn. */
     int (*bind_expr)(struct binder *b, struct scope *s, const struct ast_node *node,
                      struct expr **out, struct err *err);
