@@ -180,7 +180,7 @@ int plan_statement(const struct ast_node *stmt, const struct planner_options *op
 
 /* ---- COPY FROM ---- */
 
-/* Adds the flags to the source, and makes each value of `row` yield to the default if its is set. */
+/* Adds the flags to the source, and makes each value of `row` the default where its flag is set. */
 static int add_default_flags(struct binder *b, const struct cat_object *table, struct rel *source,
                              struct expr **row, struct err *err)
 {
@@ -265,14 +265,17 @@ static struct expr *copied_value(struct expr *e, void *ctx, struct err *err)
     for (uint32_t i = 0; i < r->n_columns; i++)
         if (r->columns[i].attnum == attnum)
             col = &r->columns[i];
-    struct expr *value =
-        col && !col->generated_expr ? c->q->targets[row_position(r, attnum)].expr : NULL;
+    if (col && col->generated_expr) {
+        err_set(err, ERR_INVALID_COLUMN_REFERENCE,
+                "generated columns are not supported in COPY FROM WHERE conditions");
+        err_detail(err, "Column \"%s\" is a generated column.", col->name);
+        return NULL;
+    }
+    struct expr *value = col ? c->q->targets[row_position(r, attnum)].expr : NULL;
     if (value && !(expr_traits(value) & EXPR_HAS_VOLATILE))
         return expr_copy(c->b->arena, value);
     err_set(err, ERR_FEATURE_NOT_SUPPORTED, "COPY FROM ... WHERE over %s is not supported",
-            !col                  ? "system columns"
-            : col->generated_expr ? "generated columns"
-                                  : "columns with a volatile default");
+            col ? "columns with a volatile default" : "system columns");
     return NULL;
 }
 

@@ -66,7 +66,8 @@ int copy_read_options(const struct utility_run *u, const struct ast_copy_stmt *s
 {
     const struct ast_node *at;
     int charset = u->s->type_env.client_charset ? u->s->type_env.client_charset : CHARSET_UTF8;
-    int rc = copy_options_read(stmt->options, stmt->is_from, charset, out, &at, err);
+    int rc = copy_options_read(stmt->options, stmt->is_from, charset,
+                               u->s->view.pg_version >= PG_18, out, &at, err);
     if (rc && at && u->text)
         err_position(err, parse_position(u->text, u->len, at->at));
     return rc;

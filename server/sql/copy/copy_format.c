@@ -85,6 +85,9 @@ static int take_marker(const struct copy_options *o, const uint8_t *data, size_t
         return 0;
     bool has_cr = next < len && data[next] == '\r', has_nl = next < len && data[next] == '\n';
     bool has_both = has_cr && next + 1 < len && data[next + 1] == '\n';
+    if (o->is_version_18 && (at || (next < len && !has_cr && !has_nl)))
+        return err_set(err, ERR_BAD_COPY_FILE_FORMAT,
+                       "end-of-copy marker is not alone on its line");
     if (next < len && !has_cr && !has_nl) {
         *is_marker = o->format != COPY_CSV;
         return *is_marker ? err_set(err, ERR_BAD_COPY_FILE_FORMAT, "end-of-copy marker corrupt")
@@ -141,7 +144,7 @@ int copy_find_line(const struct copy_options *o, const uint8_t *data, size_t len
             scan->escaped = false;
             continue;
         }
-        if (c == '\\' && (!csv || scan->at == 0)) {
+        if (c == '\\' && (!csv || (scan->at == 0 && !o->is_version_18))) {
             bool is_marker;
             int rc = take_marker(o, data, len, at_end, eol, scan->at, out, &is_marker, err);
             if (rc || is_marker || (scan->at + 1 == len && !at_end))

@@ -32,6 +32,7 @@ struct copy_options {
     bool skips_errors;        /* ON_ERROR ignore */
     uint64_t reject_limit;    /* The number of rows that may be skipped, or 0 for any. */
     enum copy_verbosity verbosity;
+    bool is_version_18; /* \. is data in CSV, and must be alone on its line in text. */
     bool force_quote_all, force_not_null_all, force_null_all;
     const struct ast_list *force_quote, *force_not_null, *force_null; /* column names */
 };
@@ -44,7 +45,7 @@ struct copy_field {
 
 /* Options of a COPY statement. 42601, 22023, 0A000. *at: the option an error points at, or NULL. */
 int copy_options_read(const struct ast_list *options, bool is_from, int client_charset,
-                      struct copy_options *out, const struct ast_node **at,
+                      bool is_version_18, struct copy_options *out, const struct ast_node **at,
                       struct err *err) MUST_CHECK;
 
 enum copy_eol { COPY_EOL_UNKNOWN, COPY_EOL_NL, COPY_EOL_CRNL, COPY_EOL_CR };

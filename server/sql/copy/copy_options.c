@@ -289,6 +289,9 @@ static int check_forced(const struct copy_options *o, bool is_from, struct err *
         if (forced[i].said && o->format != COPY_CSV)
             return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "COPY %s available only in CSV mode",
                            forced[i].name);
+        if (forced[i].said && forced[i].with_from && !is_from && o->is_version_18)
+            return err_set(err, ERR_INVALID_PARAMETER_VALUE, "COPY %s cannot be used with COPY TO",
+                           i == 1 ? "FORCE_NOT_NULL" : "FORCE_NULL");
         if (forced[i].said && forced[i].with_from != is_from)
             return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "COPY %s only available using COPY %s",
                            forced[i].name, is_from ? "TO" : "FROM");
@@ -357,9 +360,10 @@ static int check_on_error(const struct copy_options *o, struct err *err)
 }
 
 int copy_options_read(const struct ast_list *options, bool is_from, int client_charset,
-                      struct copy_options *out, const struct ast_node **at, struct err *err)
+                      bool is_version_18, struct copy_options *out, const struct ast_node **at,
+                      struct err *err)
 {
-    struct reading r = {.o.charset = client_charset};
+    struct reading r = {.o = {.charset = client_charset, .is_version_18 = is_version_18}};
     int rc = 0;
     for (uint32_t i = 0; i < ast_count(options) && !rc; i++) {
         const struct ast_def_elem *e = ast_to(def_elem, options->items[i]);
