@@ -16,6 +16,7 @@
 #include "planner/bind/bind_version.h"
 #include "planner/bind/binder.h"
 #include "planner/bind/write_view.h"
+#include "types/type/user_type.h"
 
 struct merge_state {
     struct binder *b;
@@ -24,10 +25,9 @@ struct merge_state {
     /* WHEN MATCHED clauses are bound in `both`, WHEN NOT MATCHED clauses in `source`, and those BY
      * SOURCE in `target_only`. */
     struct scope both, source, target_only;
-    /* With BY SOURCE, a relation whose column is null in the pairs without a source row. */
-    struct rel *marker;
-    /* The same for the target. It is the target itself unless that is a view, which has no key. */
-    struct rel *target_marker;
+    /* With BY SOURCE, a column that is null in the pairs without a source row. */
+    struct expr *marker;
+    struct expr *target_marker; /* It is null exactly in the pairs without a target row. */
     uint32_t n;
     const struct ast_merge_when **whens;
     /* For each WHEN clause, an expression that is true if that clause was chosen. */
@@ -93,17 +93,22 @@ static int find_target(struct merge_state *m, const struct ast_range_var *rv, st
                                                    : "materialized views");
 }
 
-/* Tests whether a pair has a row of `rel`. The last column of the target is its row key. */
-static struct expr *test_side(struct binder *b, struct rel *rel, bool is_present)
+static struct expr *last_column(struct binder *b, struct rel *rel)
+{
+    return rel_column_expr(b, rel, rel->n_columns - 1);
+}
+
+/* Tests whether a pair has a row on the side of `marker`. */
+static struct expr *test_side(struct binder *b, struct expr *marker, bool is_present)
 {
     struct expr *test = expr_new(b->arena, EXPR_IS_NULL, TYPE_BOOL, -1, 1);
     test->sub = is_present;
-    test->args[0] = rel_column_expr(b, rel, rel->n_columns - 1);
+    test->args[0] = marker;
     return test;
 }
 
-/* Joins *side with a relation *marker of one row, whose column is never null. */
-static int add_marker(struct merge_state *m, struct join_node **side, struct rel **marker,
+/* Joins *side with a relation of one row, whose column *marker is never null. */
+static int add_marker(struct merge_state *m, struct join_node **side, struct expr **marker,
                       struct err *err)
 {
     static const char sql[] = "SELECT FROM (SELECT true LIMIT 1) source(is_present)";
@@ -117,7 +122,7 @@ static int add_marker(struct merge_state *m, struct join_node **side, struct rel
                   err))
         return err->code;
     *side = marked;
-    *marker = bind_rel(b, marked->right->rel);
+    *marker = last_column(b, bind_rel(b, marked->right->rel));
     return 0;
 }
 
@@ -145,6 +150,33 @@ static struct scope *scope_of(struct merge_state *m, const struct ast_merge_when
     return when->matched ? &m->both : when->by_source ? &m->target_only : &m->source;
 }
 
+/* Returns a column of `rel` that is not null if `condition` holds, or NULL if none is known. */
+static struct expr *find_compared_column(struct expr *condition, const struct rel *rel)
+{
+    bool is_list = condition->op == EXPR_AND;
+    for (uint32_t i = 0; i < (is_list ? condition->n_args : 1); i++) {
+        const struct expr *term = is_list ? condition->args[i] : condition;
+        for (uint32_t k = 0; term->op == EXPR_FUNC && k < term->n_args; k++)
+            if (term->args[k]->op == EXPR_COLUMN && term->args[k]->rel == rel->number &&
+                !type_is_record(term->args[k]->type) && expr_strict_in(term, rel->number))
+                return term->args[k];
+    }
+    return NULL;
+}
+
+/* A table is marked by its row key. A view has none, and a join with a marker would keep it from
+ * being searched by the source's keys, so that is the last choice. */
+static int mark_target(struct merge_state *m, struct join_node *join, struct err *err)
+{
+    if (!m->target->takes_writes)
+        m->target_marker = last_column(m->b, m->target);
+    else if (join->type == PLAN_JOIN_INNER)
+        m->target_marker = expr_const_bool(m->b->arena, true);
+    else if (!m->q->merge->has_by_source)
+        m->target_marker = find_compared_column(join->on, m->target);
+    return m->target_marker ? 0 : add_marker(m, &join->right, &m->target_marker, err);
+}
+
 static int bind_pairs(struct merge_state *m, const struct ast_merge_stmt *stmt, struct err *err)
 {
     struct binder *b = m->b;
@@ -170,8 +202,7 @@ static int bind_pairs(struct merge_state *m, const struct ast_merge_stmt *stmt, 
         if (bind_bool(b, &m->both, stmt->on, CLAUSE_ON, "JOIN/ON", conditions[i], err) ||
             write_view_restrict(b, m->target, conditions[i], err))
             return err->code;
-    m->target_marker = m->target;
-    return m->target->takes_writes ? add_marker(m, &join->right, &m->target_marker, err) : 0;
+    return mark_target(m, join, err);
 }
 
 static int bind_condition(struct merge_state *m, const struct ast_merge_when *when,
