@@ -193,10 +193,13 @@ int bind_routine_columns(struct binder *b, struct expr *e, const struct ast_list
 {
     struct routine_call call;
     uint32_t n = ast_count(column_defs);
-    if (!routine_call_of(e, b->arena, &call))
+    if (!routine_call_of(e, b->arena, &call)) {
+        if (n && e->type != TYPE_RECORD)
+            return refuse_columns(&(struct routine_call){0}, err);
         return n ? err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                            "a column definition list for this function is not supported")
                  : 0;
+    }
     if (call.result != TYPE_RECORD || call.n_columns)
         return n ? refuse_columns(&call, err) : 0;
     if (!n)

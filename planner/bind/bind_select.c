@@ -28,10 +28,38 @@ static void note_origin(struct binder *b, struct target *t)
     if (t->expr->op != EXPR_COLUMN)
         return;
     const struct rel *rel = bind_rel(b, t->expr->rel);
-    if (rel && rel->kind == REL_TABLE && t->expr->index < rel->n_columns) {
+    uint32_t at = t->expr->index;
+    if (!rel || at >= rel->n_columns)
+        return;
+    const struct query *q = rel->kind == REL_CTE ? rel->cte->query : rel->query;
+    if (rel->object) {
         t->table_oid = rel->object->oid;
-        t->attnum = rel->columns[t->expr->index].attnum;
+        t->attnum = rel->columns[at].attnum;
+    } else if (q && !q->set && at < (q->in_with ? q->n_returning : q->n_targets)) {
+        const struct target *inner = q->in_with ? &q->returning[at] : &q->targets[at];
+        t->table_oid = inner->table_oid;
+        t->attnum = inner->attnum;
     }
+}
+
+static bool find_subquery_name(const struct expr *e, void *name, bool *stop)
+{
+    *stop = e->op == EXPR_SUBQUERY;
+    if (*stop)
+        *(const char **)name = ((const struct sub_link *)e->extra)->query->targets[0].name;
+    return true;
+}
+
+/* A scalar subquery has the name of its column, which the text does not show if it is a star. */
+static const char *name_target(const struct ast_res_target *item, const struct expr *e)
+{
+    const char *name = ast_output_name(item);
+    const struct ast_node *value = item->val;
+    while (ast_is(type_cast, value))
+        value = ast_to(type_cast, value)->arg;
+    if (!item->name && ast_is(sub_link, value) && ast_to(sub_link, value)->kind == AST_SUB_EXPR)
+        expr_walk(e, find_subquery_name, (void *)&name);
+    return name;
 }
 
 enum { TARGETS_MAX = 1664 }; /* PostgreSQL's; a row's message counts columns in 16 bits */
@@ -115,7 +143,7 @@ int bind_targets(struct binder *b, struct scope *s, const struct ast_list *list,
             /* A field may be stored as the column that it was made of. */
             if (field && bind_stores(b) && strcmp(field, ast_output_name(item)) != 0)
                 ((struct ast_res_target *)item)->name = field;
-            t.name = ast_output_name(item);
+            t.name = rc ? NULL : name_target(item, t.expr);
             *targets = bind_grow(b, *targets, *n, &cap, sizeof **targets);
             (*targets)[(*n)++] = t;
         }
@@ -536,16 +564,15 @@ int bind_spread_values(struct binder *b, struct scope *s, const struct ast_selec
     return 0;
 }
 
-/* VALUES (t.*). A stored text would keep the star, and gain the columns that t gains. */
+/* VALUES (t.*). A stored text lists the columns, so that it does not gain those that t gains. */
 static int spread_values(struct binder *b, struct scope *s, const struct ast_select_stmt **stmt,
                          struct err *err)
 {
     const struct ast_select_stmt *written = *stmt;
     int rc = b->view_depth ? 0 : bind_spread_values(b, s, stmt, err);
-    if (rc || *stmt == written || !bind_stores(b))
-        return rc;
-    err_set(err, ERR_FEATURE_NOT_SUPPORTED, "\"*\" in the VALUES list of a view is not supported");
-    return bind_error(b, &written->node, err);
+    if (!rc && bind_stores(b))
+        ((struct ast_select_stmt *)written)->values = (*stmt)->values;
+    return rc;
 }
 
 static int bind_values(struct binder *b, struct scope *s, const struct ast_select_stmt *stmt,

@@ -2,6 +2,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "base/cluster_version.h"
 #include "planner/bind/bind_access.h"
 #include "planner/bind/bind_variable.h"
 #include "planner/bind/bind_version.h"
@@ -227,7 +228,7 @@ static struct expr *tableoid_of(struct binder *b, struct scope *s, struct scope 
 }
 
 /* A row's key (types/type/module/tid.h). Only scans give it: not what a statement makes of a row,
- * which stored expressions and views may come to be asked about. */
+ * which stored expressions may come to be asked about. A view can have it in its select list. */
 static int find_ctid(struct binder *b, struct scope *s, struct scope *owner, struct rel *rel,
                      const struct ast_node *at, struct expr **out, struct err *err)
 {
@@ -237,6 +238,11 @@ static int find_ctid(struct binder *b, struct scope *s, struct scope *owner, str
     const struct query *q = owner->query;
     bool is_written = q->command != PLAN_SELECT && q->target_rel == rel->number;
     bool is_stored = bind_stores(b) && !(b->opt->variables && b->opt->variables->is_of_definition);
+    if (is_stored && owner->clause == CLAUSE_SELECT) {
+        if (b->opt->newest)
+            bind_version_raise(b->opt->newest, KV_LEVEL_LIVE_DATA, "column", "ctid");
+        is_stored = false;
+    }
     if (i == rel->n_columns || is_stored || rel->object->relation->kind != 'r' ||
         (is_written && (owner->clause == CLAUSE_RETURNING || q->command == PLAN_INSERT)))
         return report_system_column(b, "ctid", at, err);

@@ -241,6 +241,8 @@ static void map_view_to_row(struct binder *b, struct write_view *v, struct rel *
     for (uint32_t i = 0; i < rel->n_columns; i++) {
         const struct rel_column *c = &rel->columns[i];
         same->targets[i].expr = expr_const_null(b->arena, c->type, c->typmod);
+        if (c->attnum == REL_KEY) /* plan_dml refuses it if `row` has no key. */
+            same->targets[i].expr = rel_column_expr(b, rel, i);
         for (uint32_t k = 0; k < row->n_columns; k++)
             if (row->columns[k].attnum == c->attnum)
                 same->targets[i].expr = rel_column_expr(b, row, k);
@@ -313,6 +315,9 @@ static int open_target(struct binder *b, struct write_view *v, struct rel **targ
 {
     v->last = &v->levels;
     if (v->named->takes_writes) {
+        /* An INSERT does not run the query of such a view. */
+        for (uint32_t i = v->named->number + 1; v->verb[0] == 'i' && i < b->n_rels; i++)
+            b->rels[i]->access = NULL;
         int rc = make_target(b, v->named, v->named->object, v, target, err);
         (*target)->alias = v->named->alias;
         return rc;
@@ -353,12 +358,14 @@ static int check_merged_views(struct binder *b, struct rel *view, const char *co
             return err_detail(err, "MERGE is not supported for relations with rules.");
         }
         for (uint32_t i = 0; i < count; i++)
-            handled += write_view_has_trigger(b->view, view->object, command_of(verbs[i]), b->arena);
+            handled +=
+                write_view_has_trigger(b->view, view->object, command_of(verbs[i]), b->arena);
         if (handled == count || find_obstacle(b, view))
             return 0;
         if (!handled)
             continue;
-        err_set(err, ERR_FEATURE_NOT_SUPPORTED, "cannot merge into view \"%s\"", view->object->name);
+        err_set(err, ERR_FEATURE_NOT_SUPPORTED, "cannot merge into view \"%s\"",
+                view->object->name);
         err_detail(err, "MERGE is not supported for views with INSTEAD OF triggers for some "
                         "actions but not all.");
         return err_hint(err, "To enable merging into the view, either provide a full set of "

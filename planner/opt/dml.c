@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "planner/bind/bind_returning.h"
+#include "planner/bind/write_view.h"
 #include "planner/opt/key_hints.h"
 #include "planner/opt/partitioned.h"
 #include "types/expr/setting_reader.h"
@@ -422,8 +423,47 @@ static void note_triggers(struct planner *p, const struct query *q)
         p->statement_traits |= EXPR_SEES_WRITES;
 }
 
+struct key_search {
+    struct planner *p;
+    uint32_t target;
+    bool is_found;
+};
+
+static bool find_written_key(const struct expr *e, void *arg, bool *stop)
+{
+    struct key_search *s = arg;
+    const struct rel *rel = e->op == EXPR_COLUMN ? bind_rel(s->p->b, e->rel) : NULL;
+    if (rel && rel->columns[e->index].attnum == REL_KEY)
+        *stop = s->is_found |= e->rel == s->target || !s->p->known[e->rel].is_in_from;
+    return true;
+}
+
+/* Only scans supply ctid. The binder cannot refuse it for a written row if a view hides it. */
+static int check_written_keys(struct planner *p, const struct query *q, struct err *err)
+{
+    const struct rel *target = p->b->rels[q->target_rel];
+    struct key_search search = {p, q->target_rel};
+    if (!target->through)
+        return 0;
+    for (uint32_t i = 0; i < q->n_returning; i++)
+        expr_walk(q->returning[i].expr, find_written_key, &search);
+    for (const struct view_check *check = target->through->checks; check; check = check->next)
+        expr_walk(check->condition, find_written_key, &search);
+    for (uint32_t i = 0; q->conflict && q->conflict->set && i <= target->n_visible; i++) {
+        const struct expr *e = i < target->n_visible ? q->conflict->set[i] : q->conflict->where;
+        if (e)
+            expr_walk(e, find_written_key, &search);
+    }
+    if (!search.is_found)
+        return 0;
+    return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                   "system column \"ctid\" of a written row is not supported");
+}
+
 int plan_dml(struct planner *p, struct query *q, struct pnode **out, struct err *err)
 {
+    if (check_written_keys(p, q, err))
+        return err->code;
     note_triggers(p, q);
     struct pnode *source;
     struct expr **terms = NULL; /* of an INSERT: COPY's WHERE */

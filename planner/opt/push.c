@@ -5,6 +5,8 @@
  * for all rows it could tell apart (a group's keys, a window's partition, what DISTINCT ON goes
  * by), and nothing counts the rows behind it (LIMIT, EXCEPT).
  */
+#include <string.h>
+
 #include "base/config/optimization.h"
 #include "planner/bind/leakproof.h"
 #include "planner/opt/node/opt.h"
@@ -49,6 +51,24 @@ static bool check_column(const struct expr *e, void *arg, bool *stop)
     return c->go_in;
 }
 
+static bool find_image_comparison(const struct expr *e, void *found, bool *stop)
+{
+    static const char prefix[] = "record_image_";
+    const struct func_info *f = e->op == EXPR_FUNC ? func_info(e->func) : NULL;
+    *stop = *(bool *)found |= f && strncmp(f->name, prefix, sizeof prefix - 1) == 0;
+    return true;
+}
+
+/* Operators such as *= tell values apart that the query treats as one, like 1.0 and 1.00. */
+static bool splits_groups(const struct query *q, const struct expr *term)
+{
+    bool is_found = false;
+    if (q->distinct || q->n_distinct_on || q->n_windows || q->n_group ||
+        (q->set && q->set != SET_UNION_ALL))
+        expr_walk(term, find_image_comparison, &is_found);
+    return is_found;
+}
+
 static bool term_goes_in(const struct query *q, uint32_t rel, const struct expr *term,
                          bool is_hidden)
 {
@@ -56,7 +76,7 @@ static bool term_goes_in(const struct query *q, uint32_t rel, const struct expr 
     if (is_hidden && !term_is_leakproof(term))
         return false;
     if (q->command != PLAN_SELECT || q->limit || q->offset || q->set == SET_EXCEPT ||
-        q->set == SET_EXCEPT_ALL)
+        q->set == SET_EXCEPT_ALL || splits_groups(q, term))
         return false;
     for (uint32_t i = 0; i < q->n_arms; i++)
         if (!term_goes_in(q->arms[i], rel, term, is_hidden))

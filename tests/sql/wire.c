@@ -27,7 +27,8 @@
  * session.
  *
  * Answers: T:name/type,name/type  t:23,25  D:value,value  C:SELECT 1  E:SQLSTATE message @ context
- * Z:I  A:channel=payload, others by their letter.
+ * Z:I  A:channel=payload, others by their letter. A column named origin also shows the number of
+ * the column that it comes from.
  */
 #include "tests/support/wire.h"
 
@@ -54,11 +55,14 @@ static void say_columns(struct buf_reader *r, struct buf *out)
     uint16_t n = buf_take_be16(r);
     for (uint16_t i = 0; i < n; i++) {
         const char *name = (const char *)r->at;
-        buf_take(r, strlen(name) + 1 + 6);
+        buf_take(r, strlen(name) + 1 + 4);
+        uint16_t attnum = buf_take_be16(r);
         uint32_t type = buf_take_be32(r);
         buf_take(r, 6);
         uint16_t format = buf_take_be16(r);
         buf_printf(out, "%s%s/%u%s", i ? "," : "", name, type, format ? "/binary" : "");
+        if (strcmp(name, "origin") == 0)
+            buf_printf(out, "@%u", attnum);
     }
 }
 
