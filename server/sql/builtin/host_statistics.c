@@ -59,7 +59,7 @@ static void add_column(struct system_rows *rows, const struct session *s,
                        const struct cat_object *table, const struct stat_column *c)
 {
     const struct cat_column *column = cat_column_at(table->relation, c->attnum);
-    if (!column || column->dropped || column->type_oid != c->type)
+    if (!column || column->dropped || column->is_virtual || column->type_oid != c->type)
         return;
     system_row_begin(rows);
     system_row_text(rows, "schemaname",
@@ -81,7 +81,7 @@ static void add_slots(struct system_rows *rows, const struct session *s,
 {
     enum { KIND_COMMON_VALUES = 1, KIND_HISTOGRAM = 2 };
     const struct cat_column *column = cat_column_at(table->relation, c->attnum);
-    if (!column || column->dropped || column->type_oid != c->type)
+    if (!column || column->dropped || column->is_virtual || column->type_oid != c->type)
         return;
     system_row_begin(rows);
     system_row_int(rows, "starelid", table->oid);
