@@ -132,6 +132,7 @@ static void print_column_def(struct printer *p, const void *node)
     const struct ast_column_def *c = node;
     print_name(p, c->name);
     print_clause(p, " ", c->type);
+    print_named(p, " STORAGE ", c->storage);
     print_named(p, " COMPRESSION ",
                 c->compression && strcmp(c->compression, "default") != 0 ? c->compression : NULL);
     if (c->compression && strcmp(c->compression, "default") == 0)
@@ -154,15 +155,27 @@ static void print_fk_action(struct printer *p, const char *on, enum ast_fk_actio
     print_columns(p, columns);
 }
 
+/* Prints a list of key columns, with `before` and `after` around the last one. */
+static void print_key_columns(struct printer *p, const struct ast_list *names, const char *before,
+                              const char *after)
+{
+    for (uint32_t i = 0; i < ast_count(names); i++) {
+        print_text(p, i ? ", " : " (");
+        print_named(p, i + 1 == names->count ? before : "", ast_string_at(names, i));
+    }
+    print_text(p, after);
+    print_text(p, names ? ")" : "");
+}
+
 static void print_references(struct printer *p, const struct ast_constraint *c)
 {
     if (c->keys) {
         print_text(p, "FOREIGN KEY");
-        print_columns(p, c->keys);
+        print_key_columns(p, c->keys, c->has_period ? "PERIOD " : "", "");
         print_text(p, " ");
     }
     print_clause(p, "REFERENCES ", c->pk_table);
-    print_columns(p, c->pk_keys);
+    print_key_columns(p, c->pk_keys, c->has_pk_period ? "PERIOD " : "", "");
     if (c->match == AST_FK_MATCH_FULL)
         print_text(p, " MATCH FULL");
     print_fk_action(p, " ON UPDATE ", c->on_update, NULL);
@@ -191,7 +204,7 @@ static void print_index_part(struct printer *p, const struct ast_constraint *c)
         print_named(p, " USING INDEX ", c->index_name);
         return;
     }
-    print_columns(p, c->keys);
+    print_key_columns(p, c->keys, "", c->has_period ? " WITHOUT OVERLAPS" : "");
     if (c->including) {
         print_text(p, " INCLUDE");
         print_columns(p, c->including);
@@ -212,6 +225,7 @@ static void print_constraint_body(struct printer *p, const struct ast_constraint
         break;
     case AST_CONSTR_NOT_NULL:
         print_text(p, "NOT NULL");
+        print_named(p, " ", c->keys ? ast_string_at(c->keys, 0) : NULL);
         break;
     case AST_CONSTR_DEFAULT:
         print_text(p, "DEFAULT ");
@@ -258,6 +272,10 @@ static void print_constraint_body(struct printer *p, const struct ast_constraint
     case AST_CONSTR_ATTR_DEFERRED:
         print_text(p, "INITIALLY DEFERRED");
         break;
+    case AST_CONSTR_ATTR_ENFORCED:
+    case AST_CONSTR_ATTR_NOT_ENFORCED:
+        print_text(p, c->kind == AST_CONSTR_ATTR_ENFORCED ? "ENFORCED" : "NOT ENFORCED");
+        break;
     case AST_CONSTR_ATTR_IMMEDIATE:
         print_text(p, "INITIALLY IMMEDIATE");
         break;
@@ -266,9 +284,10 @@ static void print_constraint_body(struct printer *p, const struct ast_constraint
 
 static void print_constraint_attrs(struct printer *p, const struct ast_constraint *c)
 {
-    print_text(p, c->deferrable ? " DEFERRABLE" : "");
+    print_text(p, c->deferrable ? " DEFERRABLE" : c->sets_deferrability ? " NOT DEFERRABLE" : "");
     print_text(p, c->initially_deferred ? " INITIALLY DEFERRED" : "");
-    print_text(p, c->no_inherit ? " NO INHERIT" : "");
+    print_text(p, c->no_inherit ? " NO INHERIT" : c->sets_inheritance ? " INHERIT" : "");
+    print_text(p, c->not_enforced ? " NOT ENFORCED" : c->sets_enforcement ? " ENFORCED" : "");
     print_text(p, c->not_valid ? " NOT VALID" : "");
 }
 

@@ -96,6 +96,9 @@ enum constraint_attr {
     CAS_INITIALLY_DEFERRED = 8,
     CAS_NOT_VALID = 16,
     CAS_NO_INHERIT = 32,
+    CAS_NOT_ENFORCED = 64,
+    CAS_ENFORCED = 128,
+    CAS_ENFORCEMENT = CAS_NOT_ENFORCED | CAS_ENFORCED,
     CAS_DEFER = 15 /* the four about when */
 };
 

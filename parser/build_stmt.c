@@ -249,6 +249,7 @@ struct parse_token build_join_constraint_attrs(struct parse_state *ps, struct pa
         build_error(ps, ERR_SYNTAX_ERROR, more.start,
                     "constraint declared INITIALLY DEFERRED must be DEFERRABLE");
     if ((bits & (CAS_NOT_DEFERRABLE | CAS_DEFERRABLE)) == (CAS_NOT_DEFERRABLE | CAS_DEFERRABLE) ||
+        (bits & CAS_ENFORCEMENT) == CAS_ENFORCEMENT ||
         (bits & (CAS_INITIALLY_IMMEDIATE | CAS_INITIALLY_DEFERRED)) ==
             (CAS_INITIALLY_IMMEDIATE | CAS_INITIALLY_DEFERRED))
         build_error(ps, ERR_SYNTAX_ERROR, more.start, "conflicting constraint properties");
@@ -281,6 +282,11 @@ void build_constraint_attrs(struct parse_state *ps, struct ast_constraint *const
                         "%s constraints cannot be marked NO INHERIT", what);
         constraint->no_inherit = true;
     }
+    constraint->not_enforced = (bits & CAS_NOT_ENFORCED) != 0;
+    if (bits & CAS_ENFORCEMENT & ~allowed)
+        build_error(ps, ERR_FEATURE_NOT_SUPPORTED, attrs.start,
+                    "%s constraints cannot be marked %sENFORCED", what,
+                    constraint->not_enforced ? "NOT " : "");
 }
 
 struct ast_partition_spec *build_partition_spec(struct parse_state *ps, uint32_t start,

@@ -2033,8 +2033,13 @@ table_element(A) ::= table_constraint(B). { A = &B->node; }
 typed_table_element(A) ::= columnOptions(B). { A = B; }
 typed_table_element(A) ::= table_constraint(B). { A = &B->node; }
 %type columnDef {struct ast_column_def *}
-columnDef(A) ::= col_id(B) type_name(T) opt_column_compression(C) create_generic_options(O) col_qual_list(Q). {
-    A = build_column(ps, B, T, C.text, O, Q); }
+columnDef(A) ::= col_id(B) type_name(T) opt_column_storage(G) opt_column_compression(C) create_generic_options(O)
+                col_qual_list(Q). {
+    A = build_column(ps, B, T, C.text, O, Q); A->storage = G.text; }
+column_storage(A) ::= STORAGE col_id(B). { A = B; }
+column_storage(A) ::= STORAGE DEFAULT(B). { A = B; A.text = "default"; }
+opt_column_storage(A) ::= column_storage(B). { A = B; }
+opt_column_storage(A) ::= . { A = TOKEN_NONE; }
 %type columnOptions {struct ast_node *}
 columnOptions(A) ::= col_id(B) col_qual_list(Q). { A = &build_column(ps, B, NULL, NULL, NULL, Q)->node; }
 columnOptions(A) ::= col_id(B) WITH OPTIONS col_qual_list(Q). { A = &build_column(ps, B, NULL, NULL, NULL, Q)->node; }
@@ -2053,7 +2058,8 @@ col_constraint(A) ::= constraint_attr(B). { A = &B->node; }
 col_constraint(A) ::= COLLATE(S) any_name(B). {
     struct ast_collate_clause *n = NEW(collate_clause, S); n->name = B; A = &n->node; }
 %type col_constraint_elem {struct ast_constraint *}
-col_constraint_elem(A) ::= NOT(S) NULL. { A = build_constraint(ps, S.start, AST_CONSTR_NOT_NULL); }
+col_constraint_elem(A) ::= NOT(S) NULL opt_no_inherit(I). {
+    A = build_constraint(ps, S.start, AST_CONSTR_NOT_NULL); A->no_inherit = I.value; }
 col_constraint_elem(A) ::= NULL(S). { A = build_constraint(ps, S.start, AST_CONSTR_NULL); }
 col_constraint_elem(A) ::= UNIQUE(S) opt_unique_null_treatment(U) opt_definition(D) opt_cons_table_space(Z). {
     A = build_constraint(ps, S.start, AST_CONSTR_UNIQUE); A->nulls_not_distinct = U.value; A->options = D;
@@ -2086,6 +2092,8 @@ constraint_attr(A) ::= DEFERRABLE(S). { A = build_constraint(ps, S.start, AST_CO
 constraint_attr(A) ::= NOT(S) DEFERRABLE. { A = build_constraint(ps, S.start, AST_CONSTR_ATTR_NOT_DEFERRABLE); }
 constraint_attr(A) ::= INITIALLY(S) DEFERRED. { A = build_constraint(ps, S.start, AST_CONSTR_ATTR_DEFERRED); }
 constraint_attr(A) ::= INITIALLY(S) IMMEDIATE. { A = build_constraint(ps, S.start, AST_CONSTR_ATTR_IMMEDIATE); }
+constraint_attr(A) ::= ENFORCED(S). { A = build_constraint(ps, S.start, AST_CONSTR_ATTR_ENFORCED); }
+constraint_attr(A) ::= NOT(S) ENFORCED. { A = build_constraint(ps, S.start, AST_CONSTR_ATTR_NOT_ENFORCED); }
 %type table_like_clause {struct ast_node *}
 table_like_clause(A) ::= LIKE(S) qualified_name(R) table_like_option_list(O). {
     struct ast_table_like *n = NEW(table_like, S); n->relation = R; n->options = O; A = &n->node; }
@@ -2111,18 +2119,21 @@ table_constraint(A) ::= constraint_elem(B). { A = B; }
 %type constraint_elem {struct ast_constraint *}
 constraint_elem(A) ::= CHECK(S) LPAREN a_expr(B) RPAREN constraint_attribute_spec(T). {
     A = build_constraint(ps, S.start, AST_CONSTR_CHECK); A->expr = B;
-    build_constraint_attrs(ps, A, T, CAS_NOT_VALID | CAS_NO_INHERIT, "CHECK"); }
-constraint_elem(A) ::= UNIQUE(S) opt_unique_null_treatment(U) LPAREN columnList(K) RPAREN opt_c_include(I)
+    build_constraint_attrs(ps, A, T, CAS_NOT_VALID | CAS_NO_INHERIT | CAS_ENFORCEMENT, "CHECK"); }
+constraint_elem(A) ::= NOT(S) NULL col_id(C) constraint_attribute_spec(T). {
+    A = build_constraint(ps, S.start, AST_CONSTR_NOT_NULL); A->keys = LIST1(STRING(C));
+    build_constraint_attrs(ps, A, T, CAS_NOT_VALID | CAS_NO_INHERIT, "NOT NULL"); }
+constraint_elem(A) ::= UNIQUE(S) opt_unique_null_treatment(U) LPAREN columnList(K) opt_without_overlaps(W) RPAREN opt_c_include(I)
                       opt_definition(D) opt_cons_table_space(Z) constraint_attribute_spec(T). {
     A = build_constraint(ps, S.start, AST_CONSTR_UNIQUE); A->nulls_not_distinct = U.value; A->keys = K; A->including = I;
-    A->options = D; A->tablespace = Z.text; build_constraint_attrs(ps, A, T, CAS_DEFER, "UNIQUE"); }
+    A->has_period = W.value; A->options = D; A->tablespace = Z.text; build_constraint_attrs(ps, A, T, CAS_DEFER, "UNIQUE"); }
 constraint_elem(A) ::= UNIQUE(S) existing_index(X) constraint_attribute_spec(T). {
     A = build_constraint(ps, S.start, AST_CONSTR_UNIQUE); A->index_name = X.text;
     build_constraint_attrs(ps, A, T, CAS_DEFER, "UNIQUE"); }
-constraint_elem(A) ::= PRIMARY(S) KEY LPAREN columnList(K) RPAREN opt_c_include(I) opt_definition(D)
+constraint_elem(A) ::= PRIMARY(S) KEY LPAREN columnList(K) opt_without_overlaps(W) RPAREN opt_c_include(I) opt_definition(D)
                       opt_cons_table_space(Z) constraint_attribute_spec(T). {
     A = build_constraint(ps, S.start, AST_CONSTR_PRIMARY); A->keys = K; A->including = I; A->options = D;
-    A->tablespace = Z.text; build_constraint_attrs(ps, A, T, CAS_DEFER, "PRIMARY KEY"); }
+    A->has_period = W.value; A->tablespace = Z.text; build_constraint_attrs(ps, A, T, CAS_DEFER, "PRIMARY KEY"); }
 constraint_elem(A) ::= PRIMARY(S) KEY existing_index(X) constraint_attribute_spec(T). {
     A = build_constraint(ps, S.start, AST_CONSTR_PRIMARY); A->index_name = X.text;
     build_constraint_attrs(ps, A, T, CAS_DEFER, "PRIMARY KEY"); }
@@ -2131,10 +2142,20 @@ constraint_elem(A) ::= EXCLUDE(S) access_method_clause(M) LPAREN exclusion_const
     A = build_constraint(ps, S.start, AST_CONSTR_EXCLUSION); A->access_method = M.text; A->exclusions = E;
     A->including = I; A->options = D; A->tablespace = Z.text; A->where = W;
     build_constraint_attrs(ps, A, T, CAS_DEFER, "EXCLUDE"); }
-constraint_elem(A) ::= FOREIGN(S) KEY LPAREN columnList(K) RPAREN REFERENCES qualified_name(R) opt_column_list(C)
+constraint_elem(A) ::= FOREIGN(S) KEY period_key(K) REFERENCES qualified_name(R) opt_period_key(C)
                       key_match(M) key_actions(Y) constraint_attribute_spec(T). {
-    A = build_foreign_key(ps, S.start, K, R, C, M.value, &Y);
-    build_constraint_attrs(ps, A, T, CAS_DEFER | CAS_NOT_VALID, "FOREIGN KEY"); }
+    A = build_foreign_key(ps, S.start, K->keys, R, C ? C->keys : NULL, M.value, &Y);
+    A->has_period = K->has_period; A->has_pk_period = C && C->has_period;
+    build_constraint_attrs(ps, A, T, CAS_DEFER | CAS_NOT_VALID | CAS_ENFORCEMENT, "FOREIGN KEY"); }
+%type period_key {struct ast_constraint *}
+period_key(A) ::= LPAREN(S) columnList(K) RPAREN. { A = NEW(constraint, S); A->keys = K; }
+period_key(A) ::= LPAREN(S) columnList(K) COMMA PERIOD col_id(P) RPAREN. {
+    A = NEW(constraint, S); A->keys = ADD(K, STRING(P)); A->has_period = true; }
+%type opt_period_key {struct ast_constraint *}
+opt_period_key(A) ::= period_key(B). { A = B; }
+opt_period_key(A) ::= . { A = NULL; }
+opt_without_overlaps(A) ::= WITHOUT(B) OVERLAPS. { A = B; A.value = 1; }
+opt_without_overlaps(A) ::= . { A = TOKEN_NONE; }
 opt_no_inherit(A) ::= NO(B) INHERIT. { A = B; A.value = 1; }
 opt_no_inherit(A) ::= . { A = TOKEN_NONE; }
 %type opt_c_include {struct ast_list *}
@@ -2273,6 +2294,8 @@ constraint_attribute_elem(A) ::= INITIALLY(B) IMMEDIATE. { A = B; A.value = CAS_
 constraint_attribute_elem(A) ::= INITIALLY(B) DEFERRED. { A = B; A.value = CAS_INITIALLY_DEFERRED; }
 constraint_attribute_elem(A) ::= NOT(B) VALID. { A = B; A.value = CAS_NOT_VALID; }
 constraint_attribute_elem(A) ::= NO(B) INHERIT. { A = B; A.value = CAS_NO_INHERIT; }
+constraint_attribute_elem(A) ::= ENFORCED(B). { A = B; A.value = CAS_ENFORCED; }
+constraint_attribute_elem(A) ::= NOT(B) ENFORCED. { A = B; A.value = CAS_NOT_ENFORCED; }
 
 %type create_as_stmt {struct ast_node *}
 create_as_stmt(A) ::= CREATE(S) opt_temp(T) TABLE opt_if_not_exists(X) create_as_target(I) AS select_stmt(Q) opt_with_data(D). {
@@ -2489,7 +2512,12 @@ alter_domain_stmt(A) ::= ALTER(S) DOMAIN any_name(N) SET NOT NULL. {
     A = build_alter_domain(ps, S.start, N, "set not null", NULL, NULL, 0, 0); }
 alter_domain_stmt(A) ::= ALTER(S) DOMAIN any_name(N) DROP NOT NULL. {
     A = build_alter_domain(ps, S.start, N, "drop not null", NULL, NULL, 0, 0); }
-alter_domain_stmt(A) ::= ALTER(S) DOMAIN any_name(N) ADD table_constraint(B). {
+%type domain_constraint {struct ast_constraint *}
+domain_constraint(A) ::= table_constraint(B). { A = B; }
+domain_constraint(A) ::= NOT(S) NULL. { A = build_constraint(ps, S.start, AST_CONSTR_NOT_NULL); }
+domain_constraint(A) ::= CONSTRAINT(S) name(N) NOT NULL. {
+    A = build_constraint(ps, S.start, AST_CONSTR_NOT_NULL); A->name = N.text; }
+alter_domain_stmt(A) ::= ALTER(S) DOMAIN any_name(N) ADD domain_constraint(B). {
     A = build_alter_domain(ps, S.start, N, "add", NULL, &B->node, 0, 0); }
 alter_domain_stmt(A) ::= ALTER(S) DOMAIN any_name(N) DROP CONSTRAINT opt_if_exists(X) name(C) opt_drop_behavior(D). {
     A = build_alter_domain(ps, S.start, N, "drop", C.text, NULL, D.value, X.value); }
@@ -2971,9 +2999,11 @@ alter_table_cmd(A) ::= ALTER(S) opt_column col_id(N) DROP EXPRESSION. {
     A = build_at(ps, S.start, AST_AT_DROP_EXPRESSION, N.text, NULL); }
 alter_table_cmd(A) ::= ALTER(S) opt_column col_id(N) DROP EXPRESSION IF_LA EXISTS. {
     A = build_at(ps, S.start, AST_AT_DROP_EXPRESSION, N.text, NULL); A->missing_ok = true; }
-alter_table_cmd(A) ::= ALTER(S) opt_column col_id(N) SET STATISTICS signed_iconst(V). {
+statistics_target(A) ::= signed_iconst(B). { A = B; }
+statistics_target(A) ::= DEFAULT(B). { A = B; A.value = -1; }
+alter_table_cmd(A) ::= ALTER(S) opt_column col_id(N) SET STATISTICS statistics_target(V). {
     A = build_at(ps, S.start, AST_AT_SET_STATISTICS, N.text, NULL); A->value = V.value; }
-alter_table_cmd(A) ::= ALTER(S) opt_column iconst(N) SET STATISTICS signed_iconst(V). {
+alter_table_cmd(A) ::= ALTER(S) opt_column iconst(N) SET STATISTICS statistics_target(V). {
     A = build_at(ps, S.start, AST_AT_SET_STATISTICS, NULL, NULL); A->num = N.value; A->value = V.value;
     if (N.value <= 0 || N.value > INT16_MAX)
         build_error(ps, ERR_INVALID_PARAMETER_VALUE, N.start, "column number must be in range from 1 to %d", INT16_MAX); }
@@ -2981,7 +3011,7 @@ alter_table_cmd(A) ::= ALTER(S) opt_column col_id(N) SET reloptions(O). {
     A = build_at(ps, S.start, AST_AT_SET_COLUMN_OPTIONS, N.text, NULL); A->options = O; }
 alter_table_cmd(A) ::= ALTER(S) opt_column col_id(N) RESET reloptions(O). {
     A = build_at(ps, S.start, AST_AT_RESET_COLUMN_OPTIONS, N.text, NULL); A->options = O; }
-alter_table_cmd(A) ::= ALTER(S) opt_column col_id(N) SET STORAGE col_id(V). {
+alter_table_cmd(A) ::= ALTER(S) opt_column col_id(N) SET column_storage(V). {
     A = build_at(ps, S.start, AST_AT_SET_STORAGE, N.text, NULL); A->name2 = V.text; }
 alter_table_cmd(A) ::= ALTER(S) opt_column col_id(N) SET column_compression(V). {
     A = build_at(ps, S.start, AST_AT_SET_COMPRESSION, N.text, NULL); A->name2 = V.text; }
@@ -3007,7 +3037,12 @@ alter_table_cmd(A) ::= ALTER(S) opt_column col_id(N) alter_generic_options. {
 alter_table_cmd(A) ::= ADD(S) table_constraint(C). { A = build_at(ps, S.start, AST_AT_ADD_CONSTRAINT, NULL, &C->node); }
 alter_table_cmd(A) ::= ALTER(S) CONSTRAINT name(N) constraint_attribute_spec(T). {
     struct ast_constraint *c = build_constraint(ps, N.start, AST_CONSTR_FOREIGN); c->name = N.text;
-    build_constraint_attrs(ps, c, T, CAS_DEFER, "FOREIGN KEY");
+    build_constraint_attrs(ps, c, T, CAS_DEFER | CAS_ENFORCEMENT | CAS_NO_INHERIT, "FOREIGN KEY");
+    c->sets_enforcement = T.value & CAS_ENFORCEMENT; c->sets_inheritance = c->no_inherit;
+    c->sets_deferrability = !T.value || (T.value & CAS_DEFER);
+    A = build_at(ps, S.start, AST_AT_ALTER_CONSTRAINT, N.text, &c->node); }
+alter_table_cmd(A) ::= ALTER(S) CONSTRAINT name(N) INHERIT. {
+    struct ast_constraint *c = build_constraint(ps, N.start, AST_CONSTR_FOREIGN); c->name = N.text; c->sets_inheritance = true;
     A = build_at(ps, S.start, AST_AT_ALTER_CONSTRAINT, N.text, &c->node); }
 alter_table_cmd(A) ::= VALIDATE(S) CONSTRAINT name(N). {
     A = build_at(ps, S.start, AST_AT_VALIDATE_CONSTRAINT, N.text, NULL); }
@@ -3048,6 +3083,7 @@ alter_table_cmd(A) ::= OF(S) any_name(N). {
 alter_table_cmd(A) ::= NOT(S) OF. { A = build_at(ps, S.start, AST_AT_NOT_OF_TYPE, NULL, NULL); }
 alter_table_cmd(A) ::= OWNER(S) TO role_spec(R). { A = build_at(ps, S.start, AST_AT_OWNER, NULL, &R->node); }
 alter_table_cmd(A) ::= SET(S) ACCESS METHOD name(N). { A = build_at(ps, S.start, AST_AT_SET_ACCESS_METHOD, N.text, NULL); }
+alter_table_cmd(A) ::= SET(S) ACCESS METHOD DEFAULT. { A = build_at(ps, S.start, AST_AT_SET_ACCESS_METHOD, "heap", NULL); }
 alter_table_cmd(A) ::= SET(S) TABLESPACE name(N). { A = build_at(ps, S.start, AST_AT_SET_TABLESPACE, N.text, NULL); }
 alter_table_cmd(A) ::= SET(S) reloptions(O). { A = build_at(ps, S.start, AST_AT_SET_OPTIONS, NULL, NULL); A->options = O; }
 alter_table_cmd(A) ::= RESET(S) reloptions(O). {

@@ -74,6 +74,7 @@ static const struct cat_object *reduce_target(const struct conversion *c, struct
     r->columns = arena_array(arena, struct cat_column, r->n_columns + 1);
     for (uint32_t i = 0; i < r->n_columns; i++) {
         r->columns[i] = full->columns[i];
+        r->columns[i].null_constraint.not_valid = false; /* Existing rows may be null. */
         if (!c->values[i] && !r->columns[i].is_virtual)
             r->columns[i].generated_expr = NULL;
     }

@@ -9,6 +9,7 @@
 #include "base/sort.h"
 #include "executor/key_stream.h"
 #include "types/index/index_class.h"
+#include "types/type/module/range.h"
 
 enum { CANDIDATES_AT_ONCE = 256 };
 
@@ -327,6 +328,26 @@ static void drop_null_keys(struct check *c)
     c->in.n = n;
 }
 
+/* An empty period overlaps nothing, so it would let a temporal key have duplicates. */
+static int refuse_empty_periods(const struct check *c, struct err *err)
+{
+    const struct plan *bytes = &c->t->x->plan->plan;
+    uint32_t last = c->e->plan->keys.n - 1;
+    for (uint32_t i = 0; i < c->in.n; i++) {
+        struct datum period = vec_datum(&c->in.exprs[last], c->in.rows[i]);
+        if (period.null)
+            continue;
+        struct range_reader reader = range_open(&period.u.bytes);
+        struct range first;
+        if (!range_next(&reader, &first))
+            return err_set(err, ERR_CHECK_VIOLATION,
+                           "empty WITHOUT OVERLAPS value found in column \"%s\" in relation \"%s\"",
+                           target_column(c->t, c->e->keys[last]->column),
+                           plan_str(bytes, c->t->plan->table_name));
+    }
+    return 0;
+}
+
 /* Checks `rows` until the first conflict, which is left in c->row and c->other. `are_written` tells
  * whether the rows already have their index entries. */
 static int check_rows(struct check *c, struct batch *rows, bool are_written, struct err *err)
@@ -337,6 +358,8 @@ static int check_rows(struct check *c, struct batch *rows, bool are_written, str
     int rc = target_keys(t, 0, rows, NULL, c->row_keys, &c->arena, err);
     if (!rc)
         rc = target_compute(t, c->index, rows, NULL, &c->in, &c->arena, err);
+    if (!rc && c->e->plan->without_overlaps)
+        rc = refuse_empty_periods(c, err);
     if (rc)
         return rc;
     drop_null_keys(c);

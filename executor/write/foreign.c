@@ -7,6 +7,7 @@
 
 #include "base/config/optimization.h"
 #include "base/runtime/compute.h"
+#include "base/sqlstate.h"
 #include "executor/trigger_host.h"
 #include "executor/write/foreign_lock.h"
 #include "types/type/type.h"
@@ -32,7 +33,13 @@ static int report_foreign(struct target *t, const struct plan_foreign_key *f,
     buf_put_text(&text, ")");
     const char *table = plan_str(bytes, f->table), *other = plan_str(bytes, f->other_table),
                *name = plan_str(bytes, f->name);
-    if (f->reverse) {
+    if (f->restricts && target_env(t->x)->pg_version >= PG_18) {
+        err_set(err, (enum err_code)sqlstate_code("23001"), /* restrict_violation */
+                "update or delete on table \"%s\" violates RESTRICT setting of foreign key "
+                "constraint \"%s\" on table \"%s\"",
+                table, name, other);
+        err_detail(err, "Key %s is referenced from table \"%s\".", buf_text(&text), other);
+    } else if (f->reverse) {
         err_set(err, ERR_FOREIGN_KEY_VIOLATION,
                 "update or delete on table \"%s\" violates foreign key constraint \"%s\" on table "
                 "\"%s\"",
@@ -537,6 +544,10 @@ int foreign_check(struct foreign_key *key, const struct datum *values, struct er
      * referencing row is therefore not locked before the session has been asked. */
     bool is_no_action = f->reverse && !f->restricts && (!f->action || f->action == 'd');
     bool seen, found, settled = false;
+    if (f->has_period)
+        return ask_session(key,
+                           (struct exec_foreign){.key_count = 1, .is_immediate = !f->deferrable},
+                           values, NULL, &settled, err);
     if (choose_partition(key, values, &f, err) || take_snapshot(key, f, err) ||
         find_row(t, f, &key->read, values, is_no_action, &seen, &found, err))
         return err->code;
@@ -756,7 +767,7 @@ static void list_parents(struct foreign_batch *batch, struct buf *lists, struct 
 bool foreign_may_lock_parents(const struct exec *x, const struct exec_plan *plan,
                               const struct plan_foreign_key *f)
 {
-    return !f->reverse && OPTIMIZATION(foreign_key_lock_request) &&
+    return !f->reverse && !f->has_period && OPTIMIZATION(foreign_key_lock_request) &&
            kv_may_lock_keys(x->env.txn, plan->schemas[f->schema]);
 }
 

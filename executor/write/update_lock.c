@@ -11,6 +11,10 @@ static bool is_key_column(const struct target *t, uint32_t column)
 {
     for (uint32_t i = 0; i < t->n_indexes; i++) {
         const struct target_index *index = &t->indexes[i];
+        const struct exclusion *e = index->exclusion;
+        for (uint32_t k = 0; e && e->plan->without_overlaps && k < e->plan->keys.n; k++)
+            if (e->keys[k]->column == column)
+                return true;
         bool is_key = index->plan->unique && !index->plan->inputs.n;
         for (uint32_t k = 0; is_key && k < index->plan->key.n; k++)
             if (index->parts[k]->column == column)

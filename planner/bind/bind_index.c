@@ -150,7 +150,8 @@ static int infer_arbiters(struct binder *b, const struct scope *s, struct rel *t
         rc = bind_part(b, target, clause->index_where, CLAUSE_PREDICATE, &in.where, err);
     for (uint32_t i = 0; i < r->n_indexes && !rc; i++) {
         struct bound_index bound;
-        if (!index_is_unique(r, &r->indexes[i]) || !r->indexes[i].valid)
+        if (!index_is_unique(r, &r->indexes[i]) || !r->indexes[i].valid ||
+            r->indexes[i].without_overlaps)
             continue;
         rc = bind_index(b, target, &r->indexes[i], &bound, err);
         if (!rc && is_inferred(&in, &r->indexes[i], &bound))
@@ -187,7 +188,7 @@ static int check_arbiter(const struct cat_relation *r, const struct cat_index *x
                          const struct ast_on_conflict *clause, struct err *err)
 {
     const struct cat_constraint *c = x->keys->oper ? index_constraint(r, x) : NULL;
-    if (c && c->kind == 'x' && clause->action != AST_CONFLICT_NOTHING)
+    if (c && (c->kind == 'x' || c->has_period) && clause->action != AST_CONFLICT_NOTHING)
         return err_set(err, ERR_WRONG_OBJECT_TYPE,
                        "ON CONFLICT DO UPDATE not supported with exclusion constraints");
     if (c && c->deferrable)

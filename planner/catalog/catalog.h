@@ -59,6 +59,12 @@ enum {
  * it was not handed out: what SELECT last_value FROM the sequence asks. */
 #define OID_SEQUENCE_STATE 0x80000000u
 
+/* The properties of a NOT NULL constraint, which not_null.h explains. */
+struct cat_not_null {
+    const char *name, *comment;
+    bool not_valid, no_inherit, inherited, is_explicit, is_derived;
+};
+
 struct cat_column {
     int32_t attnum; /* 1.. ; stable column id in the table's storage */
     const char *name;
@@ -76,6 +82,9 @@ struct cat_column {
     const uint8_t *absent;      /* row.h bytes holding the value older rows read as; NULL = null */
     uint32_t absent_len;
     int32_t ndims;
+    struct cat_not_null null_constraint;
+    char storage, compression; /* As in pg_attribute, or 0 for the default. */
+    int32_t statistics_target; /* One more than pg_attribute.attstattarget. */
 };
 
 struct cat_key_part {
@@ -104,7 +113,7 @@ struct cat_index {
     const char *name;
     uint32_t constraint_oid;
     storage_id storage;
-    bool primary, unique, nulls_not_distinct, valid;
+    bool primary, unique, nulls_not_distinct, valid, without_overlaps;
     bool clustered, identifies; /* CLUSTER ON, REPLICA IDENTITY USING INDEX */
     bool retired;    /* Writers skip this invalid index, which is about to be dropped. */
     uint8_t form;    /* enum index_form */
@@ -135,6 +144,8 @@ struct cat_constraint {
     char match, on_update, on_delete; /* as pg_constraint has them */
     bool deferrable, initially_deferred, validated;
     bool inherited, no_inherit; /* of a check (inherit.h) */
+    bool not_enforced;          /* Such a constraint is never `validated`. */
+    bool has_period;            /* The last column has WITHOUT OVERLAPS or PERIOD. */
 };
 
 struct cat_sequence {
@@ -154,7 +165,7 @@ struct cat_texts {
 
 struct cat_relation {
     char kind; /* pg_class.relkind: 'r' 'v' 'S'; system tables 'r' with system = true */
-    bool system;
+    bool system, unlogged;
     bool unpopulated;  /* a materialized view WITH NO DATA */
     bool keys_disabled; /* DISABLE TRIGGER ALL: writing it neither checks foreign keys nor acts */
     bool row_security, force_row_security; /* policy.h */

@@ -6,6 +6,7 @@
 
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/dependency.h"
+#include "planner/catalog/not_null.h"
 #include "types/stored/stored_text.h"
 
 /* ---- keys ---- */
@@ -161,6 +162,11 @@ static void change_all(const struct change *c)
         change_relation(c);
     for (uint32_t i = 0; c->object->type && i < c->object->type->n_constraints; i++)
         change_constraint(c, &c->object->type->constraints[i]);
+    for (const struct cat_column *column = NULL; (column = not_null_next(c->object, column));) {
+        struct cat_constraint constraint = not_null_describe(c->object, column);
+        if (constraint.name)
+            change_constraint(c, &constraint);
+    }
 }
 
 static void drop_object(const void *value)

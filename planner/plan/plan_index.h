@@ -45,6 +45,7 @@ struct plan_key_scan {
 struct plan_exclusion {
     uint32_t deferrable;   /* The OID of the constraint if it is deferrable, otherwise 0. */
     bool is_key;           /* Whether errors report the constraint as UNIQUE or PRIMARY KEY. */
+    bool without_overlaps; /* The last key must not be empty. */
     struct plan_list keys; /* The offsets of one struct plan_exclusion_key for each key column. */
     /* A filter that is true if two rows conflict. Its input is the keys of one row followed by the
      * keys of the other. */
@@ -56,6 +57,7 @@ enum plan_exclusion_kind { PLAN_EXCLUDE_OTHER, PLAN_EXCLUDE_EQUAL, PLAN_EXCLUDE_
 struct plan_exclusion_key {
     uint8_t kind; /* enum plan_exclusion_kind. PLAN_EXCLUDE_OVERLAP is used only for ranges. */
     uint32_t type_oid, class_oid;
+    uint32_t column; /* For a temporal key, the column's position in the full row. */
     plan_off oper; /* The name of the operator. */
 };
 

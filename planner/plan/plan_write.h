@@ -72,6 +72,7 @@ struct plan_foreign_key {
     uint32_t other_oid;
     bool reverse;
     bool match_full;
+    bool has_period; /* The session checks this temporal key. */
     bool deferrable;
     bool restricts;  /* reverse: no other row may stand in for the one whose key goes */
     bool follows_move; /* reverse: a row that moves to another partition counts as updated */

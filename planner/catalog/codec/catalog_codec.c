@@ -9,6 +9,7 @@
 #include "planner/catalog/codec/acl_codec.h"
 #include "planner/catalog/codec/routine_codec.h"
 #include "planner/catalog/descriptor.pb-c.h"
+#include "planner/catalog/not_null.h"
 #include "planner/catalog/physical.h"
 #include "planner/stat/stat.h"
 
@@ -48,6 +49,33 @@ static ProtobufCBinaryData schema_out(struct arena *arena, const struct kv_schem
     return out;
 }
 
+static Cairn__CatNotNull *not_null_out(struct arena *arena, const struct cat_not_null *c)
+{
+    if (c->is_derived || !c->name)
+        return NULL;
+    Cairn__CatNotNull *out = arena_new(arena, Cairn__CatNotNull);
+    cairn__cat_not_null__init(out);
+    out->name = text_out(c->name);
+    out->comment = text_out(c->comment);
+    out->not_valid = c->not_valid;
+    out->no_inherit = c->no_inherit;
+    out->inherited = c->inherited;
+    out->is_explicit = c->is_explicit;
+    return out;
+}
+
+static struct cat_not_null not_null_in(struct arena *arena, const Cairn__CatNotNull *c)
+{
+    if (!c)
+        return (struct cat_not_null){0};
+    return (struct cat_not_null){.name = text_in(arena, c->name),
+                                 .comment = text_in(arena, c->comment),
+                                 .not_valid = c->not_valid,
+                                 .no_inherit = c->no_inherit,
+                                 .inherited = c->inherited,
+                                 .is_explicit = c->is_explicit};
+}
+
 static void column_out(struct arena *arena, const struct cat_column *c, pb_column *out)
 {
     cairn__cat_column__init(out);
@@ -66,6 +94,10 @@ static void column_out(struct arena *arena, const struct cat_column *c, pb_colum
     out->absent = (ProtobufCBinaryData){c->absent_len, (uint8_t *)c->absent};
     out->collation = c->collation;
     out->ndims = c->ndims;
+    out->null_constraint = not_null_out(arena, &c->null_constraint);
+    out->storage = (uint8_t)c->storage;
+    out->compression = (uint8_t)c->compression;
+    out->statistics_target = c->statistics_target;
     out->domain_oid = c->domain_oid;
     out->inherited = c->inherited;
 }
@@ -87,6 +119,10 @@ static void column_in(struct arena *arena, const pb_column *c, struct cat_column
         .is_virtual = c->is_virtual && *c->generated_expr,
         .sequence_oid = c->sequence_oid,
         .ndims = c->ndims,
+        .null_constraint = not_null_in(arena, c->null_constraint),
+        .storage = (char)c->storage,
+        .compression = (char)c->compression,
+        .statistics_target = c->statistics_target,
         .domain_oid = c->domain_oid,
         .inherited = c->inherited,
     };
@@ -110,6 +146,7 @@ static void index_out(struct arena *arena, const struct cat_index *x, pb_index *
     out->retired = x->retired && !x->valid;
     out->clustered = x->clustered;
     out->identifies = x->identifies;
+    out->without_overlaps = x->without_overlaps;
     out->n_keys = x->n_keys;
     out->keys = arena_array(arena, pb_key_part *, x->n_keys);
     for (uint32_t i = 0; i < x->n_keys; i++) {
@@ -152,6 +189,7 @@ static void index_in(struct arena *arena, const pb_index *x, struct cat_index *o
         .retired = x->retired,
         .clustered = x->clustered,
         .identifies = x->identifies,
+        .without_overlaps = x->without_overlaps,
         .n_keys = (uint32_t)x->n_keys,
         .n_include = (uint32_t)x->n_include,
         .include = arena_memdup(arena, x->include, x->n_include * sizeof *x->include),
@@ -223,6 +261,8 @@ static void constraint_out(struct arena *arena, const struct cat_constraint *c, 
     out->deferrable = c->deferrable;
     out->initially_deferred = c->initially_deferred;
     out->validated = c->validated;
+    out->not_enforced = c->not_enforced;
+    out->has_period = c->has_period;
     out->inherited = c->inherited;
     out->no_inherit = c->no_inherit;
 }
@@ -249,6 +289,8 @@ static void constraint_in(struct arena *arena, const pb_constraint *c, struct ca
         .deferrable = c->deferrable,
         .initially_deferred = c->initially_deferred,
         .validated = c->validated,
+        .not_enforced = c->not_enforced,
+        .has_period = c->has_period,
         .inherited = c->inherited,
         .no_inherit = c->no_inherit,
     };
@@ -318,6 +360,7 @@ static pb_relation *relation_out(struct arena *arena, const struct cat_relation 
     out->hidden_rowid = r->hidden_rowid;
     out->unpopulated = r->unpopulated;
     out->keys_disabled = r->keys_disabled;
+    out->unlogged = r->unlogged;
     out->row_security = r->row_security;
     out->force_row_security = r->force_row_security;
     if (r->statistics) {
@@ -364,6 +407,7 @@ static int relation_in(struct arena *arena, const pb_relation *r, struct cat_rel
     rel->hidden_rowid = r->hidden_rowid;
     rel->unpopulated = r->unpopulated;
     rel->keys_disabled = r->keys_disabled;
+    rel->unlogged = r->unlogged;
     rel->row_security = r->row_security;
     rel->force_row_security = r->force_row_security;
     rel->n_columns = (uint32_t)r->n_columns;
@@ -585,6 +629,7 @@ int cat_object_decode(const uint8_t *data, size_t len, hlc_time version, struct 
         cat_object_unref(obj);
         return rc;
     }
+    not_null_assign_names(obj, NULL);
     *out = obj;
     return 0;
 }

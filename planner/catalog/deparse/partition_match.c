@@ -61,12 +61,14 @@ static bool is_same_index(struct pair t, const struct cat_index *a, const struct
     bool same = a->unique == b->unique && a->nulls_not_distinct == b->nulls_not_distinct &&
                 a->method == b->method && a->n_keys == b->n_keys && a->n_include == b->n_include &&
                 !a->constraint_oid == !b->constraint_oid && a->primary == b->primary &&
+                a->without_overlaps == b->without_overlaps &&
                 are_same_columns(t, a->include, b->include, a->n_include) &&
                 is_same_text(t, a->predicate, b->predicate);
     for (uint32_t k = 0; same && k < a->n_keys; k++) {
         const struct cat_key_part *x = &a->keys[k], *y = &b->keys[k];
         same = x->opclass == y->opclass && x->desc == y->desc && x->nulls_first == y->nulls_first &&
-               is_same_column(t, x->attnum, y->attnum) && is_same_text(t, x->expr, y->expr);
+               x->oper == y->oper && is_same_column(t, x->attnum, y->attnum) &&
+               is_same_text(t, x->expr, y->expr);
     }
     return same;
 }
@@ -97,7 +99,8 @@ static bool is_same_reference(struct pair t, const struct cat_constraint *a,
 {
     return b->kind == 'f' && a->ref_table == b->ref_table && a->n_columns == b->n_columns &&
            a->match == b->match && a->on_update == b->on_update && a->on_delete == b->on_delete &&
-           a->deferrable == b->deferrable && a->initially_deferred == b->initially_deferred &&
+           a->has_period == b->has_period && a->deferrable == b->deferrable &&
+           a->initially_deferred == b->initially_deferred &&
            are_same_columns(t, a->columns, b->columns, a->n_columns) &&
            !memcmp(a->ref_columns, b->ref_columns, a->n_columns * sizeof *a->ref_columns);
 }

@@ -248,17 +248,27 @@ static const char *action_of(char code)
     }
 }
 
+static void put_key_columns(const struct cat_object *table, const int32_t *attnums,
+                            const struct cat_constraint *c, struct buf *out)
+{
+    put_columns(table, attnums, c->n_columns - c->has_period, out);
+    if (!c->has_period)
+        return;
+    buf_put_text(out, ", PERIOD ");
+    put_column(table, attnums[c->n_columns - 1], out);
+}
+
 static void put_foreign_key(const struct catalog_view *view, const struct cat_object *table,
                             const struct cat_constraint *c, struct buf *out)
 {
     const struct cat_object *parent = catalog_view_object(view, c->ref_table);
     buf_put_text(out, "FOREIGN KEY (");
-    put_columns(table, c->columns, c->n_columns, out);
+    put_key_columns(table, c->columns, c, out);
     buf_put_text(out, ") REFERENCES ");
     if (parent) {
         system_def_relation(view, parent, false, out);
         buf_put_text(out, "(");
-        put_columns(parent, c->ref_columns, c->n_ref_columns, out);
+        put_key_columns(parent, c->ref_columns, c, out);
         buf_put_text(out, ")");
     }
     if (c->match == 'f')
@@ -292,7 +302,7 @@ int system_def_constraint(const struct catalog_view *view, const struct cat_obje
         if (c->kind == 'u')
             buf_put_text(out, index && index->nulls_not_distinct ? "NULLS NOT DISTINCT (" : "(");
         put_columns(table, c->columns, c->n_columns, out);
-        buf_put_text(out, ")");
+        buf_put_text(out, c->has_period ? " WITHOUT OVERLAPS)" : ")");
         if (index && index->n_include) {
             buf_put_text(out, " INCLUDE (");
             put_columns(table, index->include, index->n_include, out);
@@ -305,6 +315,10 @@ int system_def_constraint(const struct catalog_view *view, const struct cat_obje
             return rc;
     } else if (c->kind == 'f') {
         put_foreign_key(view, table, c, out);
+    } else if (c->kind == 'n') {
+        buf_put_text(out, c->n_columns ? "NOT NULL " : "NOT NULL");
+        put_columns(table, c->columns, c->n_columns, out);
+        buf_put_text(out, c->no_inherit ? " NO INHERIT" : "");
     } else if (c->kind == 'c') {
         buf_put_text(out, "CHECK (");
         int rc = system_def_styled_expr(view, c->check_expr, table->oid, pretty, out, err);
@@ -314,7 +328,9 @@ int system_def_constraint(const struct catalog_view *view, const struct cat_obje
     }
     if (c->deferrable)
         buf_put_text(out, c->initially_deferred ? " DEFERRABLE INITIALLY DEFERRED" : " DEFERRABLE");
-    if (!c->validated && (c->kind == 'f' || c->kind == 'c'))
+    if (c->not_enforced)
+        buf_put_text(out, " NOT ENFORCED");
+    else if (!c->validated && strchr("fcn", c->kind))
         buf_put_text(out, " NOT VALID");
     return 0;
 }

@@ -7,6 +7,7 @@
 #include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/dependency.h"
+#include "planner/catalog/not_null.h"
 #include "planner/catalog/privilege/acl.h"
 #include "planner/catalog/relkind.h"
 #include "planner/catalog/role.h"
@@ -126,11 +127,15 @@ static void find_index(struct named *n)
 static void find_constraint(struct named *n)
 {
     const struct cat_constraint *constraint;
-    if (!(n->parent = catalog_view_constraint(n->view, n->address.oid, &constraint)) &&
-        !(n->parent = catalog_domain_constraint(n->view, n->address.oid, &constraint)))
+    const struct cat_column *column;
+    if ((n->parent = not_null_find(n->view, n->address.oid, &column)))
+        n->name = column->null_constraint.name;
+    else if ((n->parent = catalog_view_constraint(n->view, n->address.oid, &constraint)) ||
+             (n->parent = catalog_domain_constraint(n->view, n->address.oid, &constraint)))
+        n->name = constraint->name;
+    else
         return;
     n->noun = n->parent->type ? "domain constraint" : "table constraint";
-    n->name = constraint->name;
     n->schema = n->parent->namespace_oid;
 }
 

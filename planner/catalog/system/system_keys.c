@@ -4,6 +4,7 @@
 
 #include "planner/catalog/catalog_lookup.h"
 #include "planner/catalog/catalog_type.h"
+#include "planner/catalog/not_null.h"
 #include "planner/catalog/role_predefined.h"
 #include "planner/catalog/system/system_rows_int.h"
 #include "planner/catalog/system_layout.h"
@@ -152,6 +153,9 @@ static bool may_have_name(const struct system_rows *rows, const struct cat_objec
             return true;
     for (uint32_t i = 0; r && i < r->n_constraints; i++)
         if (system_rows_want_name(rows, r->constraints[i].name))
+            return true;
+    for (const struct cat_column *c = NULL; (c = not_null_next(obj, c));)
+        if (rows->view->pg_version >= PG_18 && system_rows_want_name(rows, c->null_constraint.name))
             return true;
     return false;
 }

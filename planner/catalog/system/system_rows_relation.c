@@ -17,6 +17,7 @@
 #include "planner/catalog/distribution.h"
 #include "planner/catalog/extension_member.h"
 #include "planner/catalog/index_kind.h"
+#include "planner/catalog/not_null.h"
 #include "planner/catalog/privilege/acl.h"
 #include "planner/catalog/relkind.h"
 #include "planner/catalog/role_predefined.h"
@@ -94,7 +95,9 @@ static void add_size(struct system_rows *rows, const struct kv_schema *schema, b
 
 static char persistence_of(const struct system_rows *rows, const struct cat_object *obj)
 {
-    return temp_is_schema(rows->view, obj->namespace_oid) ? 't' : 'p';
+    return temp_is_schema(rows->view, obj->namespace_oid) ? 't'
+           : obj->relation->unlogged                      ? 'u'
+                                                          : 'p';
 }
 
 static void add_class_index(struct system_rows *rows, const struct cat_object *table,
@@ -244,7 +247,14 @@ static void add_attribute(struct system_rows *rows, const struct cat_object *obj
     system_row_int(rows, "attcacheoff", -1);
     system_row_int(rows, "atttypmod", c->domain_oid ? -1 : c->typmod);
     add_type_shape(rows, c->type_oid);
-    system_row_bool(rows, "attnotnull", c->not_null && !c->dropped);
+    system_row_bool(rows, "attnotnull",
+                    not_null_is_enforced(c) && (c->not_null || rows->view->pg_version >= PG_18));
+    if (c->storage)
+        system_row_char(rows, "attstorage", c->storage);
+    if (c->compression)
+        system_row_char(rows, "attcompression", c->compression);
+    if (c->statistics_target)
+        system_row_int(rows, "attstattarget", c->statistics_target - 1);
     system_row_bool(rows, "atthasdef", (c->default_expr || c->generated_expr) && !c->dropped);
     system_row_bool(rows, "atthasmissing", c->absent_len > 0);
     if (c->identity)
@@ -366,7 +376,7 @@ static void add_indexes(struct system_rows *rows, const struct cat_object *obj)
         system_row_bool(rows, "indisunique", index_is_unique(obj->relation, x));
         system_row_bool(rows, "indnullsnotdistinct", x->nulls_not_distinct);
         system_row_bool(rows, "indisprimary", x->primary || (c && c->kind == 'p'));
-        system_row_bool(rows, "indisexclusion", c && c->kind == 'x');
+        system_row_bool(rows, "indisexclusion", c && (c->kind == 'x' || c->has_period));
         system_row_bool(rows, "indimmediate", !c || !c->deferrable);
         system_row_bool(rows, "indisclustered", x->clustered);
         system_row_bool(rows, "indisreplident", x->identifies);
@@ -420,6 +430,14 @@ static void add_exclusion_operators(struct system_rows *rows, const struct cat_r
     system_row_ints(rows, "conexclop", TYPE_OID_ARRAY, opers, c->n_columns);
 }
 
+/* Iterates over the columns whose NOT NULL constraints the session's catalogs list. */
+static const struct cat_column *next_not_null(const struct system_rows *rows,
+                                              const struct cat_object *obj,
+                                              const struct cat_column *previous)
+{
+    return rows->view->pg_version >= PG_18 ? not_null_next(obj, previous) : NULL;
+}
+
 static void add_constraint(struct system_rows *rows, const struct cat_object *obj,
                            const struct cat_constraint *c)
 {
@@ -431,7 +449,6 @@ static void add_constraint(struct system_rows *rows, const struct cat_object *ob
     system_row_char(rows, "contype", c->kind);
     system_row_bool(rows, "condeferrable", c->deferrable);
     system_row_bool(rows, "condeferred", c->initially_deferred);
-    system_row_bool(rows, "conenforced", true);
     system_row_bool(rows, "convalidated", c->kind == 'p' || c->kind == 'u' || c->validated);
     system_row_int(rows, obj->type ? "contypid" : "conrelid", obj->oid);
     system_row_int(rows, "conindid", c->index_oid);
@@ -439,16 +456,21 @@ static void add_constraint(struct system_rows *rows, const struct cat_object *ob
     system_row_char(rows, "confupdtype", foreign ? (c->on_update ? c->on_update : 'a') : ' ');
     system_row_char(rows, "confdeltype", foreign ? (c->on_delete ? c->on_delete : 'a') : ' ');
     system_row_char(rows, "confmatchtype", foreign ? (c->match ? c->match : 's') : ' ');
+    system_row_bool(rows, "conenforced", !c->not_enforced);
+    system_row_bool(rows, "conperiod", c->has_period);
+    add_attnums(rows, "conkey", c->columns, c->n_columns);
+    if (c->kind == 'n')
+        return;
     const struct cat_object *parent = partition_parent(rows->view, obj);
     const struct cat_constraint *above = parent ? partition_match_constraint(obj, c, parent) : NULL;
     system_row_int(rows, "conparentid", above && c->kind != 'c' ? above->oid : 0);
     system_row_bool(rows, "conislocal", !above && !c->inherited);
     system_row_int(rows, "coninhcount", inherit_count_constraint(rows->view, obj, c));
-    system_row_bool(rows, "connoinherit", !inherit_passes(c));
-    add_attnums(rows, "conkey", c->columns, c->n_columns);
+    system_row_bool(rows, "connoinherit",
+                    !inherit_passes(c) && !above && !(foreign && is_partitioned(obj)));
     add_attnums(rows, "confkey", c->ref_columns, c->n_ref_columns);
     add_attnums(rows, "confdelsetcols", c->set_columns, c->n_set_columns);
-    if (c->kind == 'x')
+    if (c->kind == 'x' || (c->has_period && !foreign))
         add_exclusion_operators(rows, obj->relation, c);
     if (foreign)
         add_equality_operators(rows, obj, c);
@@ -460,8 +482,18 @@ static void add_constraint(struct system_rows *rows, const struct cat_object *ob
 
 static void add_constraints(struct system_rows *rows, const struct cat_object *obj)
 {
-    for (uint32_t i = 0; i < obj->relation->n_constraints; i++)
+    for (const struct cat_column *c = NULL; (c = next_not_null(rows, obj, c));) {
+        struct cat_constraint not_null = not_null_describe(obj, c);
+        uint32_t parent_count = not_null_count_parents(rows->view, obj, c);
+        add_constraint(rows, obj, &not_null);
+        system_row_bool(rows, "conislocal", !not_null.inherited || !parent_count);
+        system_row_int(rows, "coninhcount", parent_count);
+        system_row_bool(rows, "connoinherit", not_null.no_inherit);
+    }
+    for (uint32_t i = 0; obj->relation && i < obj->relation->n_constraints; i++)
         add_constraint(rows, obj, &obj->relation->constraints[i]);
+    for (uint32_t i = 0; obj->type && i < obj->type->n_constraints; i++)
+        add_constraint(rows, obj, &obj->type->constraints[i]);
 }
 
 void make_pg_constraint(struct system_rows *rows)
@@ -469,8 +501,7 @@ void make_pg_constraint(struct system_rows *rows)
     const struct cat_object *domain;
     visit_relations(rows, false, add_constraints);
     for (uint64_t at = 0; (domain = system_rows_next(rows, CLASS_TYPE, &at));)
-        for (uint32_t i = 0; i < domain->type->n_constraints; i++)
-            add_constraint(rows, domain, &domain->type->constraints[i]);
+        add_constraints(rows, domain);
 }
 
 /* ---- pg_attrdef ---- */
@@ -736,6 +767,9 @@ static void add_object_depends(struct system_rows *rows, const struct cat_object
                                                   obj->namespace_oid, 0, 'n'});
     if (cat_object_type(obj))
         add_type_depends(rows, obj, cat_object_type(obj));
+    for (const struct cat_column *c = NULL; (c = next_not_null(rows, obj, c));)
+        add_dependency(rows, &(struct dependency){CLASS_CONSTRAINT, not_null_describe(obj, c).oid,
+                                                  0, own.class_oid, own.oid, c->attnum, 'a'});
     if (parent)
         add_dependency(rows, &(struct dependency){obj->class_oid, obj->oid, 0, parent->class_oid,
                                                   parent->oid, 0, 'a'});
@@ -848,6 +882,10 @@ void make_pg_description(struct system_rows *rows)
             add_description(rows, own.oid, own.class_oid, 0, obj->comment);
         for (uint32_t i = 0; i < obj->n_column_comments; i++)
             add_part_description(rows, obj, obj->column_comments[i]);
+        for (const struct cat_column *c = NULL; (c = next_not_null(rows, obj, c));)
+            if (c->null_constraint.comment)
+                add_description(rows, not_null_describe(obj, c).oid, CLASS_CONSTRAINT, 0,
+                                c->null_constraint.comment);
     }
     if (!rows->object)
         return;

@@ -10,6 +10,7 @@
 #include "planner/bind/write_view.h"
 #include "planner/catalog/deparse/inherit.h"
 #include "planner/catalog/index_kind.h"
+#include "planner/catalog/not_null.h"
 #include "planner/catalog/physical.h"
 #include "planner/opt/emit/emit_index.h"
 #include "planner/opt/emit/emit_trigger.h"
@@ -112,15 +113,16 @@ static int emit_foreign_key(struct planner *p, const struct cat_object *self,
              *types = arena_array(p->arena, uint32_t, n + 1),
              *typmods = arena_array(p->arena, uint32_t, n + 1);
     const struct cat_relation *o = other->relation;
-    bool searches = !reverse || are_alike(self->relation, here, o, there, n);
-    const struct cat_index *x = reverse ? NULL : find_index_on(o, there, n, true, order);
+    bool searches = !c->has_period && (!reverse || are_alike(self->relation, here, o, there, n));
+    bool needs_index = !reverse && !c->has_period;
+    const struct cat_index *x = !needs_index ? NULL : find_index_on(o, there, n, true, order);
     if (!x && searches)
         x = find_index_on(o, there, n, false, order);
-    if (!x && !reverse)
+    if (!x && needs_index)
         return err_set(err, ERR_INTERNAL_ERROR, "foreign key \"%s\" has no unique index to check",
                        c->name);
     /* A parent is looked for in the snapshot too, which may be older than the index. */
-    if (!reverse && !x->primary && p->opt->tables_only &&
+    if (needs_index && !x->primary && p->opt->tables_only &&
         are_alike(self->relation, here, o, there, n))
         x = NULL;
     struct plan_foreign_key f = {.oid = c->oid,
@@ -130,6 +132,7 @@ static int emit_foreign_key(struct planner *p, const struct cat_object *self,
                                  .action = action == 'r' || action == 'a' ? 0 : action,
                                  .restricts = action == 'r',
                                  .match_full = c->match == 'f',
+                                 .has_period = c->has_period,
                                  .full_scan = !x};
     for (uint32_t k = 0; k < n; k++) {
         uint32_t at = places[k] = x ? order[k] : k;
@@ -153,7 +156,7 @@ static int emit_foreign_key(struct planner *p, const struct cat_object *self,
     f.other_types = plan_put_list(&p->pb, types, n);
     f.other_typmods = plan_put_list(&p->pb, typmods, n);
     bind_use(p->b, other->oid, KV_ROW_SHARE);
-    p->uses_session |= f.reverse && f.action;
+    p->uses_session |= (f.reverse && f.action) || f.has_period;
     *out = f;
     return 0;
 }
@@ -295,7 +298,7 @@ static int add_keys_to(struct planner *p, const struct rel *rel, const struct ca
         for (uint32_t k = 0; other && k < other->relation->n_constraints; k++) {
             const struct cat_constraint *c = &other->relation->constraints[k];
             struct plan_foreign_key f;
-            if (c->kind != 'f' || c->ref_table != above->oid ||
+            if (c->kind != 'f' || c->not_enforced || c->ref_table != above->oid ||
                 (is_partition(other) && !partition_is_detaching(other) &&
                  inherit_count_constraint(p->opt->view, other, c)) != of_partitions)
                 continue;
@@ -324,13 +327,15 @@ static int emit_foreign_keys(struct planner *p, const struct rel *rel, uint8_t c
     const struct cat_relation *r = rel->object->relation;
     for (uint32_t i = 0; command != PLAN_DELETE && i < r->n_constraints; i++) {
         const struct cat_constraint *c = &r->constraints[i];
-        const struct cat_object *other =
-            c->kind == 'f' ? catalog_view_object(p->opt->view, c->ref_table) : NULL;
+        const struct cat_object *other = c->kind == 'f' && !c->not_enforced
+                                             ? catalog_view_object(p->opt->view, c->ref_table)
+                                             : NULL;
         struct plan_foreign_key f;
         if (!other || (command == PLAN_UPDATE && !sets_any(r, set, c->columns, c->n_columns)))
             continue;
         if (emit_foreign_key(p, rel->object, other, c, false, 0, &f, err) ||
-            (is_partitioned(other) && emit_key_partitions(p, rel, other, c, &f, err)))
+            (is_partitioned(other) && !c->has_period &&
+             emit_key_partitions(p, rel, other, c, &f, err)))
             return err->code;
         add_key(p, &keys, &f);
     }
@@ -369,7 +374,7 @@ static int emit_virtual_checks(struct planner *p, const struct rel *rel, const s
     const struct cat_relation *r = rel->object->relation;
     for (uint32_t i = 0; i < r->n_columns; i++) {
         const struct cat_column *c = &r->columns[i];
-        if (!c->is_virtual || !c->not_null)
+        if (!c->is_virtual || !not_null_is_enforced(c))
             continue;
         struct expr *test = bind_is_null(p->b, row->outs[row_position(r, c->attnum)], true);
         if (bind_virtual_expand(p->b, rel, &test, err) ||
@@ -377,6 +382,25 @@ static int emit_virtual_checks(struct planner *p, const struct rel *rel, const s
             return err->code;
     }
     return 0;
+}
+
+static int compare_names(const void *a, const void *b)
+{
+    return strcmp(((const struct cat_constraint *)a)->name,
+                  ((const struct cat_constraint *)b)->name);
+}
+
+/* Returns the enforced checks in the order of their names, in which PostgreSQL tests them. */
+static uint32_t list_checks(struct planner *p, const struct cat_relation *r,
+                            struct cat_constraint **out)
+{
+    uint32_t count = 0;
+    *out = arena_array(p->arena, struct cat_constraint, r->n_constraints + 1);
+    for (uint32_t i = 0; i < r->n_constraints; i++)
+        if (r->constraints[i].kind == 'c' && !r->constraints[i].not_enforced)
+            (*out)[count++] = r->constraints[i];
+    qsort(*out, count, sizeof **out, compare_names);
+    return count;
 }
 
 static int emit_checks(struct planner *p, const struct rel *rel, const struct pnode *row,
@@ -390,11 +414,10 @@ static int emit_checks(struct planner *p, const struct rel *rel, const struct pn
     uint32_t *items = arena_array(p->arena, uint32_t, room + r->n_columns);
     if (emit_virtual_checks(p, rel, row, items, &n, err))
         return err->code;
-    for (uint32_t i = 0; i < r->n_constraints; i++) {
-        if (r->constraints[i].kind != 'c')
-            continue;
-        struct plan_check check = {.name = plan_put_str(&p->pb, r->constraints[i].name)};
-        int rc = emit_stored(p, rel, row, r->constraints[i].check_expr, false, &check.program, err);
+    struct cat_constraint *checks;
+    for (uint32_t i = 0, count = list_checks(p, r, &checks); i < count; i++) {
+        struct plan_check check = {.name = plan_put_str(&p->pb, checks[i].name)};
+        int rc = emit_stored(p, rel, row, checks[i].check_expr, false, &check.program, err);
         if (rc)
             return rc;
         items[n++] = plan_put(&p->pb, &check, sizeof check);
@@ -479,7 +502,7 @@ static int emit_storages(struct planner *p, const struct rel *rel, const struct 
         cols[i] = plan_put(&p->pb, &col, sizeof col);
         if (c && c->is_virtual)
             virtuals[n_virtuals++] = i;
-        else if (c && c->not_null)
+        else if (not_null_is_enforced(c))
             not_null[n_not_null++] = i;
     }
     t.column_names = plan_put_list(&p->pb, names, total);
@@ -598,7 +621,9 @@ static bool sets_key(const struct rel *rel, struct expr *const *set)
 {
     const struct cat_relation *r = rel->object->relation;
     for (uint32_t i = 0; i < r->n_indexes; i++)
-        for (uint32_t k = 0; index_is_key(&r->indexes[i]) && k < r->indexes[i].n_keys; k++) {
+        for (uint32_t k = 0; (index_is_key(&r->indexes[i]) || r->indexes[i].without_overlaps) &&
+                             k < r->indexes[i].n_keys;
+             k++) {
             int32_t at = row_position(r, r->indexes[i].keys[k].attnum);
             if (at < 0 || set[at] || live_column(r, (uint32_t)at)->generated_expr)
                 return true;

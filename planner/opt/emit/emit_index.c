@@ -90,12 +90,15 @@ static int emit_exclusion(struct planner *p, const struct cat_relation *r,
     struct expr **terms = arena_array(p->arena, struct expr *, n);
     struct pnode pair = {.n_outs = 2 * n, .outs = arena_array(p->arena, struct expr *, 2 * n)};
     struct plan_exclusion e = {.deferrable = c && c->deferrable ? c->oid : 0,
-                               .is_key = index_is_unique(r, x)};
+                               .without_overlaps = x->without_overlaps,
+                               .is_key = index_is_unique(r, x) && !x->without_overlaps};
     for (uint32_t k = 0; k < n; k++) {
         const struct oper_info *oper = oper_info(x->keys[k].oper);
         uint32_t type = x->keys[k].type_oid, class_oid = index_item_class(x, k);
         struct plan_exclusion_key key = {exclusion_kind(oper, class_oid), type, class_oid,
-                                         plan_put_str(&p->pb, oper->name)};
+                                         .oper = plan_put_str(&p->pb, oper->name)};
+        if (x->without_overlaps)
+            key.column = (uint32_t)row_position(r, x->keys[k].attnum);
         keys[k] = plan_put(&p->pb, &key, sizeof key);
         pair.outs[k] = expr_column(p->arena, 0, k, type, -1);
         pair.outs[n + k] = expr_column(p->arena, 0, n + k, type, -1);

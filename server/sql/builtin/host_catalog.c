@@ -10,6 +10,7 @@
 #include "planner/catalog/deparse/extended_statistics.h"
 #include "planner/catalog/deparse/rule.h"
 #include "planner/catalog/deparse/system_def.h"
+#include "planner/catalog/not_null.h"
 #include "planner/catalog/privilege/acl.h"
 #include "planner/catalog/privilege/policy.h"
 #include "planner/catalog/text_search.h"
@@ -165,6 +166,12 @@ static int answer_constraint(struct host_answer *a, struct err *err)
 {
     const struct cat_constraint *con;
     const struct cat_object *table = catalog_view_constraint(a->view, arg_oid(a, 0), &con);
+    const struct cat_column *column;
+    struct cat_constraint not_null;
+    if (!table && (table = not_null_find(a->view, arg_oid(a, 0), &column))) {
+        not_null = not_null_describe(table, column);
+        con = &not_null;
+    }
     if (!table)
         table = catalog_domain_constraint(a->view, arg_oid(a, 0), &con);
     if (!table) {
@@ -326,6 +333,7 @@ static void answer_comment(struct host_answer *a)
 {
     uint32_t at, oid = arg_oid(a, 0), class_oid = CLASS_RELATION;
     const struct cat_constraint *con;
+    const struct cat_column *column;
     const struct cat_object *obj = catalog_view_object(a->view, oid);
     const char *text = NULL;
     if (a->n_args > 1 && strcmp(arg_text(a, 1), "pg_largeobject") == 0) {
@@ -342,6 +350,9 @@ static void answer_comment(struct host_answer *a)
         text = obj->relation->kind == 'c' ? obj->comment : NULL;
     } else if ((obj = catalog_view_index_by_oid(a->view, oid, &at))) {
         text = cat_part_comment(obj, oid);
+    } else if (not_null_find(a->view, oid, &column)) {
+        class_oid = CLASS_CONSTRAINT;
+        text = column->null_constraint.comment;
     } else if ((obj = catalog_view_constraint(a->view, oid, &con)) ||
                (obj = catalog_domain_constraint(a->view, oid, &con))) {
         class_oid = CLASS_CONSTRAINT;

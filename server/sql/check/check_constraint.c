@@ -6,6 +6,7 @@
 #include "planner/catalog/deparse/system_def.h"
 #include "server/sql/check/check_sweep.h"
 #include "server/sql/constraint/foreign.h"
+#include "server/sql/constraint/foreign_period.h"
 #include "server/sql/portal/portal.h"
 #include "server/sql/session/run_as_owner.h"
 
@@ -84,6 +85,11 @@ static int put_orphan_condition(struct check *c, const struct cat_constraint *ke
         const char *between = key->match == 'f' ? " OR c." : " AND c.";
         put_column(out, i ? between : "(c.", c->table, key->columns[i]);
         buf_put_text(out, " IS NOT NULL");
+    }
+    if (key->has_period) {
+        buf_put_text(out, ") AND ");
+        foreign_period_put_test(c->d.view, c->table, key, PERIOD_ROW_UNCOVERED, out);
+        return 0;
     }
     buf_printf(out, ") AND NOT EXISTS (SELECT FROM %s%s AS p WHERE ",
                is_partitioned(parent) ? "" : "ONLY ",

@@ -232,12 +232,12 @@ static int check_column_options(struct option_check *c, const struct ast_list *o
     return 0;
 }
 
-static int check_column_storage(struct option_check *c, const char *kind)
+static int check_column_storage(struct option_check *c, const char *kind, const char *clause)
 {
     static const char *const kinds[] = {"plain", "external", "extended", "main", "default"};
     for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++) {
         if (strcasecmp(kind, kinds[i]) == 0) {
-            add_keyword(c, "SET STORAGE");
+            add_keyword(c, clause);
             return 0;
         }
     }
@@ -257,11 +257,15 @@ static int check_alteration(struct option_check *c, const struct ast_alter_table
     case AST_AT_SET_COLUMN_OPTIONS:
         return check_column_options(c, cmd->options);
     case AST_AT_SET_STORAGE:
-        return check_column_storage(c, cmd->name2);
+        return check_column_storage(c, cmd->name2, "SET STORAGE");
     case AST_AT_SET_COMPRESSION:
         return check_compression(c, cmd->name2);
     case AST_AT_SET_OPTIONS:
         return check_storage_parameters(c, cmd->options);
+    case AST_AT_SET_ACCESS_METHOD:
+        return check_storage(c, NULL, NULL, cmd->name);
+    case AST_AT_SET_TABLESPACE:
+        return check_storage(c, NULL, cmd->name, NULL);
     case AST_AT_SET_UNLOGGED:
         add_keyword(c, "UNLOGGED");
         return 0;
@@ -309,6 +313,9 @@ static int check_table_part(struct option_check *c, const struct ast_node *node)
     case AST_column_def:
         if (ast_to(column_def, node)->options)
             add_keyword(c, "OPTIONS");
+        if (ast_to(column_def, node)->storage &&
+            check_column_storage(c, ast_to(column_def, node)->storage, "STORAGE"))
+            return c->err->code;
         return check_compression(c, ast_to(column_def, node)->compression);
     case AST_alter_table_cmd:
         return check_alteration(c, ast_to(alter_table_cmd, node));

@@ -20,6 +20,7 @@
 #include "server/sql/constraint/cascade_order.h"
 #include "server/sql/constraint/deferred_events.h"
 #include "server/sql/constraint/deferred_rows.h"
+#include "server/sql/constraint/foreign_period.h"
 #include "server/sql/portal/portal.h"
 #include "server/sql/portal/portal_access.h"
 #include "server/sql/session/session_role.h"
@@ -340,12 +341,34 @@ static int settle_one(struct task *task, struct session *s, const struct foreign
     return report(s, k, w, err);
 }
 
+static int check_period(struct task *task, struct session *s, const struct foreign_wait *w,
+                        const struct key *k, struct err *err)
+{
+    struct buf sql = {0};
+    uint64_t count = 0;
+    bool reads_latest = s->txn.reads_latest;
+    foreign_period_put_test(&s->view, k->child, k->constraint,
+                            w->reverse ? PERIOD_KEY_NEEDED : PERIOD_KEY_COVERED, &sql);
+    /* The referenced rows must be in the transaction's snapshot, if it has one. */
+    s->txn.reads_latest = w->reverse || s->txn.isolation == KV_READ_COMMITTED;
+    int rc = statement_run_text(task, s, buf_text(&sql), w->types, w->key, w->n, count_rows, &count,
+                                err);
+    buf_done(&sql);
+    bool is_violated = w->reverse && count;
+    s->txn.reads_latest = true;
+    if (!rc && !w->reverse && !count) /* The referencing row may be gone by now. */
+        rc = any_row(task, s, k, false, w, " LIMIT 1", &is_violated, err);
+    s->txn.reads_latest = reads_latest;
+    return rc || !is_violated ? rc : report(s, k, w, err);
+}
+
 /* It waits for others, and the view goes on meanwhile. */
 static int settle_held(struct task *task, struct session *s, const struct foreign_wait *w,
                        const struct key *k, struct err *err)
 {
     const struct cat_object *child = cat_object_ref(k->child), *parent = cat_object_ref(k->parent);
-    int rc = settle_one(task, s, w, k, err);
+    int rc = k->constraint->has_period ? check_period(task, s, w, k, err)
+                                       : settle_one(task, s, w, k, err);
     cat_object_unref(child);
     cat_object_unref(parent);
     return rc;
@@ -485,9 +508,11 @@ static int judge_violation(struct task *task, struct session *s, const struct ex
         *settled = true;
         return remember(s, k.constraint, e, err);
     }
+    struct foreign_wait w = {.reverse = e->reverse, .n = e->n, .types = e->types, .key = e->key};
+    if (k.constraint->kind == 'f' && k.constraint->has_period)
+        return settle_held(task, s, &w, &k, err);
     if (!e->rechecks)
         return 0;
-    struct foreign_wait w = {.n = e->n, .types = e->types, .key = e->key};
     bool exists, reads_latest = s->txn.reads_latest;
     s->txn.reads_latest = true;
     int rc = any_row(task, s, &k, e->reverse, &w, e->reverse ? " FOR KEY SHARE" : " LIMIT 1",

@@ -23,9 +23,12 @@
 #include "server/sql/ddl/rows/ddl_alter_pass.h"
 #include "server/sql/ddl/rows/ddl_distribution.h"
 #include "server/sql/ddl/rows/ddl_reshard.h"
+#include "server/sql/ddl/table/ddl_alter_constraint.h"
 #include "server/sql/ddl/table/ddl_column_group.h"
+#include "server/sql/ddl/table/ddl_not_null.h"
 #include "server/sql/ddl/table/ddl_policy.h"
 #include "server/sql/ddl/table/ddl_rule.h"
+#include "server/sql/ddl/table/ddl_storage_hint.h"
 #include "server/sql/ddl/table/ddl_table_option.h"
 #include "server/sql/ddl/table/ddl_view_option.h"
 #include "server/sql/ddl/table/reshard_job.h"
@@ -378,40 +381,6 @@ static int set_identity(struct ddl *d, const struct cat_object *old,
     return rc || add ? rc : ddl_drop_owned(d, oid, attnum, NULL, false, err);
 }
 
-static int set_not_null(struct ddl *d, const struct cat_object *old,
-                        const struct ast_alter_table_cmd *cmd, struct err *err)
-{
-    bool on = cmd->kind == AST_AT_SET_NOT_NULL;
-    const struct cat_column *c;
-    int rc = ddl_find_column(d, old, cmd->name, &c, err);
-    if (rc || c->not_null == on)
-        return rc;
-    const struct cat_constraint *pk = ddl_primary_key(old->relation);
-    if (!on && pk && constraint_uses(pk, c->attnum))
-        return err_set(err, ERR_INVALID_TABLE_DEFINITION, "column \"%s\" is in a primary key",
-                       c->name);
-    for (uint32_t i = 0; !on && i < old->relation->n_indexes; i++)
-        if (old->relation->indexes[i].identifies &&
-            index_uses(&old->relation->indexes[i], c->attnum))
-            return err_set(err, ERR_INVALID_TABLE_DEFINITION,
-                           "column \"%s\" is in index used as replica identity", c->name);
-    if (!on && c->identity)
-        return err_set(err, ERR_SYNTAX_ERROR,
-                       "column \"%s\" of relation \"%s\" is an identity column", c->name,
-                       old->name);
-    rc = on ? ddl_validate_not_null(d, old, c, err) : 0;
-    if (rc)
-        return rc;
-    struct cat_object *copy = cat_object_copy(old);
-    column_of(copy, c)->not_null = on;
-    rc = on ? ddl_oblige_writers(d, old, copy, err) : 0;
-    if (rc) {
-        cat_object_unref(copy);
-        return rc;
-    }
-    return ddl_put(d, old, copy, err);
-}
-
 /* SET GENERATED, and the sequence's options. */
 static int change_identity(struct ddl *d, const struct cat_object *old,
                            const struct ast_alter_table_cmd *cmd, struct err *err)
@@ -480,7 +449,8 @@ static int add_constraint_now(struct ddl *d, uint32_t oid, const struct ast_cons
     rc = ddl_add_constraint(d, copy, c, err) ? err->code : ddl_virtual_check(d, copy, err);
     const struct cat_constraint *con =
         rc ? NULL : &copy->relation->constraints[copy->relation->n_constraints - 1];
-    for (uint32_t i = 0; !rc && con->kind == 'p' && con->deferrable && i < con->n_columns; i++)
+    bool keeps_layout = c->deferrable || c->has_period;
+    for (uint32_t i = 0; !rc && con->kind == 'p' && keeps_layout && i < con->n_columns; i++)
         rc = ddl_validate_not_null(d, old, cat_column_at(old->relation, con->columns[i]), err);
     if (!rc && c->index_name && con->deferrable)
         rc = rebuild_deferrable(d, old, copy, con, err);
@@ -609,7 +579,7 @@ static int drop_constraint(struct ddl *d, const struct cat_object *old,
     if (rc || bug_if(!c, err))
         return err->code;
     struct cat_object *copy = cat_object_copy(old);
-    bool primary = c->kind == 'p' && !c->deferrable;
+    bool primary = c->kind == 'p' && !c->deferrable && !c->has_period;
     rc = remove_parts(d, copy, 0, c->oid, err);
     if (!rc && primary) {
         copy->relation->hidden_rowid = true;
@@ -630,6 +600,9 @@ static int validate_constraint(struct ddl *d, const struct cat_object *old,
     if (!c)
         return err_set(err, ERR_UNDEFINED_OBJECT,
                        "constraint \"%s\" of relation \"%s\" does not exist", cmd->name, old->name);
+    if (c->not_enforced)
+        return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                       "cannot validate NOT ENFORCED constraint");
     if (c->validated)
         return 0;
     int rc = c->kind == 'c' ? ddl_validate_check(d, old, c, err)
@@ -744,6 +717,7 @@ static int drop_column(struct ddl *d, const struct cat_object *old,
     struct cat_column *mine = (struct cat_column *)cat_column_at(copy->relation, attnum);
     rc = remove_parts(d, copy, attnum, 0, err);
     mine->dropped = true;
+    mine->null_constraint = (struct cat_not_null){0};
     mine->not_null = mine->has_default = false;
     mine->default_expr = mine->generated_expr = NULL;
     mine->is_virtual = false;
@@ -786,18 +760,6 @@ static int set_options(struct ddl *d, const struct cat_object *old,
     return ddl_put(d, old, copy, err);
 }
 
-static const char *name_refused(const struct ast_alter_table_cmd *cmd)
-{
-    switch (cmd->kind) {
-    case AST_AT_SET_ACCESS_METHOD:
-        return "ALTER TABLE ... SET ACCESS METHOD";
-    case AST_AT_SET_TABLESPACE:
-        return "ALTER TABLE ... SET TABLESPACE";
-    default:
-        return "this form of ALTER TABLE";
-    }
-}
-
 static int change_table(struct ddl *d, const struct cat_object *old,
                         const struct ast_alter_table_cmd *cmd, struct err *err);
 
@@ -807,7 +769,6 @@ static int run_command(struct ddl *d, const struct cat_object *old,
     bool storing = cmd->kind == AST_AT_SET_OPTIONS || cmd->kind == AST_AT_RESET_OPTIONS ||
                    cmd->kind == AST_AT_CLUSTER_ON || cmd->kind == AST_AT_SET_WITHOUT_CLUSTER ||
                    cmd->kind == AST_AT_REPLICA_IDENTITY;
-    const struct cat_column *column;
     bool table = (storing ? old->relation->kind : cat_relkind(old->relation)) == 'r';
     switch (cmd->kind) {
     case AST_AT_OWNER:
@@ -817,9 +778,12 @@ static int run_command(struct ddl *d, const struct cat_object *old,
     case AST_AT_RESET_COLUMN_OPTIONS:
     case AST_AT_SET_STORAGE:
     case AST_AT_SET_COMPRESSION:
-        return cmd->name ? ddl_find_column(d, old, cmd->name, &column, err) : 0;
+        return ddl_storage_hint_alter_column(d, old, cmd, err);
     case AST_AT_SET_LOGGED:
     case AST_AT_SET_UNLOGGED:
+        return ddl_storage_hint_set_logged(d, old, cmd->kind == AST_AT_SET_LOGGED, err);
+    case AST_AT_SET_ACCESS_METHOD: /* statement_options.c has refused all but the current one. */
+    case AST_AT_SET_TABLESPACE:
     case AST_AT_SET_WITHOUT_OIDS:
         return 0; /* about PostgreSQL's storage */
     default:
@@ -830,6 +794,8 @@ static int run_command(struct ddl *d, const struct cat_object *old,
         return ddl_view_set_options(d, old, cmd->options, cmd->kind == AST_AT_RESET_OPTIONS, err);
     if (view && (cmd->kind == AST_AT_SET_DEFAULT || cmd->kind == AST_AT_DROP_DEFAULT))
         return set_default(d, old, cmd, err);
+    if (table && ddl_not_null_handles(d, old, cmd))
+        return ddl_not_null_alter(d, old, cmd, err);
     if (table)
         return change_table(d, old, cmd, err);
     err_set(err, ERR_WRONG_OBJECT_TYPE, "this ALTER action cannot be performed on relation \"%s\"",
@@ -876,9 +842,6 @@ static int change_table(struct ddl *d, const struct cat_object *old,
     case AST_AT_OF_TYPE:
     case AST_AT_NOT_OF_TYPE:
         return ddl_typed_alter(d, old, cmd, err);
-    case AST_AT_SET_NOT_NULL:
-    case AST_AT_DROP_NOT_NULL:
-        return set_not_null(d, old, cmd, err);
     case AST_AT_ADD_CONSTRAINT:
         return add_constraint_now(d, old->oid, ast_to(constraint, cmd->def), false, err);
     case AST_AT_DROP_CONSTRAINT:
@@ -894,7 +857,7 @@ static int change_table(struct ddl *d, const struct cat_object *old,
     case AST_AT_NO_INHERIT:
         return ddl_inherit_alter(d, old, cmd, err);
     default:
-        return session_unsupported(err, name_refused(cmd));
+        return session_unsupported(err, "this form of ALTER TABLE");
     }
 }
 

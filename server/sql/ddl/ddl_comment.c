@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "server/sql/ddl/table/ddl_not_null.h"
 #include "server/sql/ddl/type/ddl_type.h"
 
 static int comment_part(struct ddl *d, const struct cat_object *table, uint32_t part,
@@ -44,6 +45,12 @@ static int comment_constraint(struct ddl *d, const struct ast_comment_stmt *stmt
     const struct cat_object *table;
     const char *schema, *name = ddl_last_name(stmt->object, &schema);
     int rc = find_table(d, stmt, "r", &table, err);
+    const struct cat_column *column = rc ? NULL : not_null_visible(d->view, table, name);
+    if (column) {
+        struct cat_not_null commented = column->null_constraint;
+        commented.comment = stmt->text && *stmt->text ? stmt->text : NULL;
+        return ddl_not_null_put(d, table, column, commented, err);
+    }
     for (uint32_t i = 0; !rc && i < table->relation->n_constraints; i++)
         if (strcmp(table->relation->constraints[i].name, name) == 0)
             return comment_part(d, table, table->relation->constraints[i].oid, stmt->text, err);

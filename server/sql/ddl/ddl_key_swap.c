@@ -15,7 +15,7 @@ static bool only_drops_and_adds_key(const struct ast_alter_table_stmt *stmt)
         switch (cmd->kind) {
         case AST_AT_ADD_CONSTRAINT: {
             const struct ast_constraint *c = ast_to(constraint, cmd->def);
-            if (c->kind != AST_CONSTR_PRIMARY || c->deferrable)
+            if (c->kind != AST_CONSTR_PRIMARY || c->deferrable || c->has_period)
                 return false;
             adds_key = true;
             break;

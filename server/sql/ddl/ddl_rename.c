@@ -6,6 +6,7 @@
 #include "server/sql/ddl/common/ddl_access.h"
 #include "server/sql/ddl/common/ddl_column_name.h"
 #include "server/sql/ddl/extension/ddl_extension.h"
+#include "server/sql/ddl/table/ddl_not_null.h"
 #include "server/sql/ddl/table/ddl_rule.h"
 #include "server/sql/ddl/type/ddl_type.h"
 
@@ -92,11 +93,17 @@ static int rename_constraint(struct ddl *d, const struct ast_rename_stmt *stmt, 
     int rc = ddl_find(d, stmt->relation, "r", KV_ACCESS_EXCLUSIVE, stmt->missing_ok, &obj, err);
     if (rc || !obj)
         return rc;
+    const struct cat_column *column = not_null_visible(d->view, obj, stmt->sub_name);
+    if (column && not_null_count_parents(d->view, obj, column))
+        return err_set(err, ERR_INVALID_TABLE_DEFINITION,
+                       "cannot rename inherited constraint \"%s\"", stmt->sub_name);
+    if (column)
+        return ddl_not_null_rename(d, obj, column, stmt->new_name, err);
     struct cat_object *copy = cat_object_copy(obj);
     struct cat_constraint *found = NULL;
     for (uint32_t i = 0; i < copy->relation->n_constraints; i++) {
         struct cat_constraint *c = &copy->relation->constraints[i];
-        if (strcmp(c->name, stmt->new_name) == 0)
+        if (strcmp(c->name, stmt->new_name) == 0 || not_null_visible(d->view, obj, stmt->new_name))
             rc = err_set(err, ERR_DUPLICATE_OBJECT,
                          "constraint \"%s\" for relation \"%s\" already exists", stmt->new_name,
                          obj->name);

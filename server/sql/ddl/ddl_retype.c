@@ -49,6 +49,7 @@ static int make_twin(struct ddl *d, const struct cat_object *table, struct cat_o
         c->has_default = false;
         c->default_expr = NULL;
         c->identity = 0;
+        c->null_constraint = (struct cat_not_null){0};
         c->sequence_oid = 0;
     }
     r->n_constraints = r->n_referenced_by = r->n_parents = r->of_type = 0;
@@ -137,7 +138,7 @@ static int explain_failure(struct ddl *d, const struct cat_object *table,
         const char *number = strrchr(err->constraint_name, '_');
         if (number && sscanf(number + 1, "%u", &at) == 1 && at < table->relation->n_indexes) {
             const struct cat_index *x = &table->relation->indexes[at];
-            bool unique = index_is_unique(table->relation, x);
+            bool unique = index_is_unique(table->relation, x) && !x->without_overlaps;
             return err_set(err, unique ? ERR_UNIQUE_VIOLATION : ERR_EXCLUSION_VIOLATION,
                            "could not create %s \"%s\"",
                            unique ? "unique index" : "exclusion constraint", x->name);
@@ -430,6 +431,7 @@ static int retype_column(struct ddl *d, const struct cat_object *old,
     struct cat_column *mine = (struct cat_column *)cat_column_at(t->copy->relation, c->attnum);
     mine->type_oid = type;
     mine->typmod = typmod;
+    mine->storage = mine->compression = 0;
     mine->domain_oid = to.domain_oid;
     mine->collation = collation;
     return retype_default(d, t->copy, mine, err);

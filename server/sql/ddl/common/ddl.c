@@ -4,10 +4,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/utf8.h"
 #include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/collation.h"
+#include "planner/catalog/object_name.h"
 #include "planner/catalog/relkind.h"
 #include "server/sql/catalog/catalog_lease.h"
 #include "server/sql/catalog/node_catalog.h"
@@ -15,6 +15,7 @@
 #include "server/sql/ddl/common/ddl_access.h"
 #include "server/sql/ddl/common/ddl_batch.h"
 #include "server/sql/ddl/common/ddl_class.h"
+#include "server/sql/ddl/common/ddl_complete.h"
 #include "server/sql/ddl/common/ddl_distribution_check.h"
 #include "server/sql/ddl/common/ddl_membership.h"
 #include "server/sql/ddl/common/ddl_temp.h"
@@ -173,29 +174,12 @@ static bool has_own_name(const struct cat_object *self, const char *name)
     return false;
 }
 
-/* PostgreSQL's makeObjectName: the longer name gives first. */
-static const char *make_name(struct arena *arena, const char *a, const char *b, const char *label)
-{
-    size_t room = 63 - (label ? strlen(label) + 1 : 0) - (b && *b ? 1 : 0);
-    size_t na = strlen(a), nb = b ? strlen(b) : 0;
-    while (na + nb > room) {
-        if (na > nb)
-            na--;
-        else
-            nb--;
-    }
-    na = utf8_cut(a, strlen(a), na);
-    nb = b ? utf8_cut(b, strlen(b), nb) : 0;
-    return arena_printf(arena, "%.*s%s%.*s%s%s", (int)na, a, b && *b ? "_" : "", (int)nb,
-                        b ? b : "", label ? "_" : "", label ? label : "");
-}
-
 const char *ddl_choose_name(struct ddl *d, uint32_t namespace_oid, const char *a, const char *b,
                             const char *label, const struct cat_object *self)
 {
     for (uint32_t i = 0;; i++) {
         const char *with = i ? arena_printf(d->arena, "%s%u", label, i) : label;
-        const char *name = make_name(d->arena, a, b, with);
+        const char *name = object_name_make(d->arena, a, b, with);
         if (!has_own_name(self, name) && !ddl_name_taken(d, namespace_oid, name))
             return name;
     }
@@ -432,6 +416,8 @@ int ddl_put(struct ddl *d, const struct cat_object *old, struct cat_object *take
             struct err *err)
 {
     int rc = old ? check_current(d, old, err) : 0;
+    if (!rc && take_new)
+        rc = ddl_complete(d, old, take_new, err);
     if (!rc)
         rc = ddl_temp_check_change(d, old, take_new, err);
     if (!rc && take_new)

@@ -76,6 +76,8 @@ bool ddl_defer_foreign_key(struct ddl *d, const struct cat_constraint *key)
 {
     if (!d->deferral)
         return false;
+    if (key->has_period && is_in_mode(d, DEFERRAL_DRY_RUN))
+        d->deferral->refusal = "a temporal foreign key must be validated";
     ddl_oids_add(&d->deferral->foreign_keys, key->oid, d->arena);
     return true;
 }

@@ -1,14 +1,26 @@
 /* ddl_partition_validate.c: enforces the restrictions on partitioned tables whenever one is stored,
  * regardless of the statement that changed it. */
+#include <string.h>
+
 #include "planner/catalog/deparse/inherit.h"
 #include "planner/catalog/index_kind.h"
+#include "planner/catalog/not_null.h"
 #include "planner/catalog/routine.h"
 #include "server/sql/ddl/common/ddl_int.h"
 #include "storage/kv_cluster_version.h"
+#include "types/func/func.h"
 
+static bool tests_equality(const struct cat_key_part *key)
+{
+    return !key->oper || strcmp(oper_info(key->oper)->name, "=") == 0;
+}
+
+/* Each partition checks only its own rows, so conflicting rows must have equal partition keys. */
 static int check_unique(const struct cat_object *table, const struct cat_index *x, struct err *err)
 {
-    const char *what = x->primary ? "PRIMARY KEY" : "UNIQUE";
+    const char *what = x->primary                            ? "PRIMARY KEY"
+                       : index_is_unique(table->relation, x) ? "UNIQUE"
+                                                             : "EXCLUDE";
     for (uint32_t part = 0; part < partition_count(&table->relation->partition_key); part++) {
         int32_t attnum = partition_key_column(table, part);
         bool included = false;
@@ -20,7 +32,7 @@ static int check_unique(const struct cat_object *table, const struct cat_index *
                 what);
         }
         for (uint32_t k = 0; k < x->n_keys; k++)
-            included |= x->keys[k].attnum == attnum;
+            included |= x->keys[k].attnum == attnum && tests_equality(&x->keys[k]);
         if (included)
             continue;
         err_set(err, ERR_FEATURE_NOT_SUPPORTED,
@@ -117,6 +129,18 @@ static int check_row_triggers(struct ddl *d, const struct cat_object *old,
     return 0;
 }
 
+/* Released versions accept a deferrable key that lacks the partition key, so such a key is refused
+ * only if it is new and the session reports version 18. */
+static bool needs_partition_key(const struct ddl *d, const struct cat_object *old,
+                                const struct cat_relation *r, const struct cat_index *x)
+{
+    const struct cat_constraint *c = index_constraint(r, x);
+    if (x->unique || x->primary || (c && (c->kind == 'x' || c->has_period)))
+        return true;
+    return c && d->view->pg_version >= PG_18 && !d->restores_all &&
+           !(is_partitioned(old) && index_constraint(old->relation, x));
+}
+
 int ddl_partition_admit(struct ddl *d, const struct cat_object *old, const struct cat_object *new,
                         struct err *err)
 {
@@ -135,14 +159,15 @@ int ddl_partition_admit(struct ddl *d, const struct cat_object *old, const struc
         if (r->constraints[i].no_inherit)
             rc = err_set(err, ERR_INVALID_TABLE_DEFINITION,
                          "cannot add NO INHERIT constraint to partitioned table \"%s\"", new->name);
-        if (r->constraints[i].kind == 'x')
-            rc = err_set(err, ERR_FEATURE_NOT_SUPPORTED,
-                         "exclusion constraints are not supported on partitioned tables");
     }
+    for (const struct cat_column *c = NULL; !rc && (c = not_null_next(new, c));)
+        if (c->null_constraint.no_inherit)
+            rc = err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                         "not-null constraints on partitioned tables cannot be NO INHERIT");
     if (!rc && r->n_referenced_by)
         rc = check_referenced(d, old, new, err);
     for (uint32_t i = 0; !rc && i < r->n_indexes; i++)
-        if (r->indexes[i].unique || r->indexes[i].primary)
+        if (needs_partition_key(d, old, r, &r->indexes[i]))
             rc = check_unique(new, &r->indexes[i], err);
     return rc;
 }

@@ -70,8 +70,6 @@ int ddl_index_set_class_options(struct ddl *d, struct cat_object *table, struct 
 
 /* ---- ddl_index_alter.c ---- */
 
-int ddl_alter_constraint(struct ddl *d, const struct cat_object *old,
-                         const struct ast_alter_table_cmd *cmd, struct err *err) MUST_CHECK;
 int ddl_alter_index(struct ddl *d, const struct ast_alter_table_stmt *stmt,
                     struct err *err) MUST_CHECK;
 

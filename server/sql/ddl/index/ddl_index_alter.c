@@ -75,24 +75,3 @@ int ddl_alter_index(struct ddl *d, const struct ast_alter_table_stmt *stmt, stru
     cat_object_unref(copy);
     return rc;
 }
-
-int ddl_alter_constraint(struct ddl *d, const struct cat_object *old,
-                         const struct ast_alter_table_cmd *cmd, struct err *err)
-{
-    const struct ast_constraint *wish = ast_to(constraint, cmd->def);
-    const struct cat_relation *r = old->relation;
-    uint32_t at = 0;
-    while (at < r->n_constraints && strcmp(r->constraints[at].name, cmd->name) != 0)
-        at++;
-    if (at == r->n_constraints)
-        return err_set(err, ERR_UNDEFINED_OBJECT,
-                       "constraint \"%s\" of relation \"%s\" does not exist", cmd->name, old->name);
-    if (r->constraints[at].kind != 'f')
-        return err_set(err, ERR_WRONG_OBJECT_TYPE,
-                       "constraint \"%s\" of relation \"%s\" is not a foreign key constraint",
-                       cmd->name, old->name);
-    struct cat_object *copy = cat_object_copy(old);
-    copy->relation->constraints[at].deferrable = wish->deferrable;
-    copy->relation->constraints[at].initially_deferred = wish->initially_deferred;
-    return ddl_put(d, old, copy, err);
-}

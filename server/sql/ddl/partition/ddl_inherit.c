@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "planner/catalog/catalog_temp.h"
+#include "planner/catalog/not_null.h"
 #include "server/sql/ddl/common/ddl_virtual.h"
 #include "storage/kv_cluster_version.h"
 #include "types/stored/stored_text.h"
@@ -56,7 +57,14 @@ int ddl_inherit_check_column(const struct cat_column *above, const struct cat_ob
     const struct cat_column *own = cat_column_named(table->relation, above->name);
     if (ddl_inherit_check_type(above, table, err))
         return err->code;
-    if (above->not_null && !own->not_null)
+    if (not_null_is_inheritable(above) &&
+        (own->null_constraint.no_inherit || (above->not_null && own->null_constraint.not_valid)))
+        return err_set(err, ERR_INVALID_OBJECT_DEFINITION,
+                       "constraint \"%s\" conflicts with %s constraint on child table \"%s\"",
+                       own->null_constraint.name,
+                       own->null_constraint.no_inherit ? "non-inherited" : "NOT VALID",
+                       table->name);
+    if (not_null_is_inheritable(above) && !not_null_is_enforced(own))
         return err_set(err, ERR_DATATYPE_MISMATCH,
                        "column \"%s\" in child table must be marked NOT NULL", above->name);
     if (above->generated_expr && !own->generated_expr)
@@ -76,10 +84,15 @@ static int check_check(const struct cat_object *parent, const struct cat_constra
         return err_set(err, is_new ? ERR_DUPLICATE_OBJECT : ERR_DATATYPE_MISMATCH,
                        "child table \"%s\" has different definition for check constraint \"%s\"",
                        table->name, c->name);
-    if (own->no_inherit || (c->validated && !own->validated))
+    if (own->no_inherit || (c->validated && !own->validated) ||
+        (own->not_enforced && !c->not_enforced))
         return err_set(err, ERR_INVALID_OBJECT_DEFINITION,
                        "constraint \"%s\" conflicts with %s constraint on child table \"%s\"",
-                       c->name, own->no_inherit ? "non-inherited" : "NOT VALID", table->name);
+                       c->name,
+                       own->no_inherit     ? "non-inherited"
+                       : own->not_enforced ? "NOT ENFORCED"
+                                           : "NOT VALID",
+                       table->name);
     return 0;
 }
 
@@ -335,6 +348,16 @@ int ddl_inherit_finish_alter(struct ddl *d, const struct cat_object *old, bool o
 
 /* ---- redeclaring an inherited check ---- */
 
+static int enforce_check(struct ddl *d, const struct cat_object *table, struct cat_object *copy,
+                         struct cat_constraint *check, bool validates, struct err *err)
+{
+    check->not_enforced = false;
+    check->validated = validates;
+    if (validates && ddl_validate_check(d, table, check, err))
+        return err->code;
+    return ddl_oblige_writers(d, table, copy, err);
+}
+
 /* Verifies that the newly declared check `said` has the same definition as the inherited check of
  * the same name, and marks the inherited one as locally defined. */
 static int mark_check_local(struct ddl *d, const struct cat_object *table,
@@ -351,17 +374,25 @@ static int mark_check_local(struct ddl *d, const struct cat_object *table,
         return err_set(err, ERR_DUPLICATE_OBJECT,
                        "constraint \"%s\" for relation \"%s\" already exists", had->name,
                        table->name);
-    if (said->no_inherit || (!said->not_valid && !had->validated))
+    if (said->no_inherit ||
+        (!had->not_enforced && (said->not_enforced || (!said->not_valid && !had->validated))))
         return err_set(err, ERR_INVALID_OBJECT_DEFINITION,
                        "constraint \"%s\" conflicts with %s constraint on relation \"%s\"",
-                       had->name, said->no_inherit ? "inherited" : "NOT VALID", table->name);
+                       had->name,
+                       said->no_inherit     ? "inherited"
+                       : said->not_enforced ? "NOT ENFORCED"
+                                            : "NOT VALID",
+                       table->name);
     session_notice(d->s, "NOTICE", ERR_OK, "merging constraint \"%s\" with inherited definition",
                    had->name);
     struct cat_object *copy = cat_object_copy(table);
     struct cat_constraint *own = constraint_named(copy, said->name);
     assert(own);
     own->inherited = false;
-    return ddl_put(d, table, copy, err);
+    int rc = own->not_enforced && !said->not_enforced
+                 ? enforce_check(d, table, copy, own, !said->not_valid, err)
+                 : 0;
+    return ddl_put_unless(rc, d, table, copy, err);
 }
 
 int ddl_inherit_add_check(struct ddl *d, const struct cat_object *table,

@@ -131,6 +131,11 @@ static int add_parent(struct merging *m, struct ast_range_var *name, const struc
         }
         struct ast_constraint *check = ast_to(constraint, e);
         check->not_valid = false;
+        for (uint32_t k = 0; !check->no_inherit && k < ast_count(m->rest); k++) {
+            struct ast_constraint *earlier = ast_to(constraint, m->rest->items[k]);
+            if (strcmp(earlier->name, check->name) == 0)
+                earlier->not_enforced &= check->not_enforced;
+        }
         if (check->no_inherit || has_check(m->rest, check->name))
             continue;
         if (has_check(own, check->name))
@@ -159,6 +164,8 @@ static int merge_own(struct merging *m, struct ast_column_def *def,
     if ((generated || m->d->view->pg_version >= PG_18) && ddl_virtual_check_override(def, own, err))
         return err->code;
     *def = *own;
+    def->storage = own->storage ? own->storage : above.storage;
+    def->compression = own->compression ? own->compression : above.compression;
     def->constraints = NULL;
     for (uint32_t i = 0; i < ast_count(own->constraints); i++)
         if (ast_to(constraint, own->constraints->items[i])->kind != AST_CONSTR_NULL)

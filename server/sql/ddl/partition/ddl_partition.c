@@ -8,6 +8,7 @@
 #include "server/sql/ddl/common/ddl_access.h"
 #include "server/sql/ddl/common/ddl_virtual.h"
 #include "server/sql/ddl/partition/ddl_inherit.h"
+#include "server/sql/ddl/partition/ddl_inherit_not_null.h"
 #include "server/sql/ddl/partition/ddl_typed.h"
 #include "server/sql/ddl/rows/ddl_distribution.h"
 
@@ -157,6 +158,9 @@ static int create_table(struct ddl *d, ddl_command *command, const struct ast_cr
     uint32_t ns;
     plain.partition_of = NULL;
     plain.partition_by = NULL;
+    if (stmt->partition_by && stmt->relation->persistence == AST_UNLOGGED &&
+        d->view->pg_version >= PG_18)
+        return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "partitioned tables cannot be unlogged");
     if (ddl_namespace_for(d, stmt->relation, &ns, err))
         return err->code;
     /* Let the ordinary CREATE TABLE report that the name is taken. */
@@ -215,7 +219,8 @@ static bool drops_constraint(const struct cat_object *table, const struct ast_no
 /* Returns whether `stmt` may change a partitioned table without changing its partitions, as with
  * ONLY. This holds for defaults, for example, and for indexes that are later attached one partition
  * at a time. */
-static bool is_allowed_with_only(const struct cat_object *table, const struct ast_node *stmt)
+static bool is_allowed_with_only(const struct ddl *d, const struct cat_object *table,
+                                 const struct ast_node *stmt)
 {
     if (!ast_is(alter_table_stmt, stmt))
         return !ast_is(rename_stmt, stmt) || !ast_to(rename_stmt, stmt)->sub_name;
@@ -227,8 +232,10 @@ static bool is_allowed_with_only(const struct cat_object *table, const struct as
                                              : AST_CONSTR_PRIMARY;
         if (added == AST_CONSTR_CHECK || added == AST_CONSTR_FOREIGN ||
             cmd->kind == AST_AT_ADD_COLUMN || cmd->kind == AST_AT_DROP_COLUMN ||
-            cmd->kind == AST_AT_ALTER_TYPE || cmd->kind == AST_AT_DROP_NOT_NULL ||
-            dropped_kind(table, cmd) == 'c' || cmd->kind == AST_AT_DROP_EXPRESSION)
+            cmd->kind == AST_AT_ALTER_TYPE ||
+            (d->view->pg_version < PG_18 &&
+             (cmd->kind == AST_AT_DROP_NOT_NULL || dropped_kind(table, cmd) == 'c')) ||
+            cmd->kind == AST_AT_DROP_EXPRESSION)
             return false;
     }
     return true;
@@ -243,7 +250,8 @@ static bool is_not_null_below(const struct ddl *d, const struct cat_object *tabl
         for (uint32_t i = 0; i < table->relation->n_columns; i++) {
             const struct cat_column *c = &table->relation->columns[i],
                                     *own = cat_column_named(below->relation, c->name);
-            if (!c->dropped && c->not_null && own && !own->not_null)
+            if (not_null_is_enforced(c) && own &&
+                (!not_null_is_inheritable(own) || (c->not_null && !own->not_null)))
                 return false;
         }
     }
@@ -259,12 +267,14 @@ static int finish_alter(struct ddl *d, ddl_command *command, const struct cat_ob
     uint64_t at = 0;
     if (locked && locked->version > old->version)
         return ddl_again(d, old->name, err);
+    if (only && ddl_inherit_not_null_all(d, old, NOT_NULL_MAKE_LOCAL, err))
+        return err->code;
     if (!is_partitioned(old) && !is_partition(old)) {
         int rc = only ? 0 : ddl_partition_propagate(d, command, old, stmt, err);
         return rc ? rc : ddl_inherit_finish_alter(d, old, only, err);
     }
     if (only && partition_next(d->view, old, &at) &&
-        (!is_allowed_with_only(old, stmt) ||
+        (!is_allowed_with_only(d, old, stmt) ||
          !is_not_null_below(d, catalog_view_object(d->view, old->oid)))) {
         err_set(err, ERR_INVALID_TABLE_DEFINITION, "the partitions of \"%s\" must be changed too",
                 old->name);

@@ -1,6 +1,7 @@
 /* ddl_partition_attach.c: ATTACH PARTITION. It changes only the catalog and moves no rows. */
 #include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/deparse/system_def.h"
+#include "planner/catalog/not_null.h"
 #include "server/sql/ddl/partition/ddl_inherit.h"
 #include "server/sql/ddl/rows/ddl_proof.h"
 
@@ -225,6 +226,8 @@ int ddl_partition_attach(struct ddl *d, ddl_command *command, uint32_t parent_oi
     copy->relation->partition_bound = bound;
     copy->relation->had_heirs = false;
     copy->parent_oid = parent_oid;
+    for (struct cat_column *c = NULL; !is_new && (c = not_null_next(copy, c));)
+        c->null_constraint.inherited = not_null_count_parents(d->view, copy, c) > 0;
     if (ddl_partition_put_both(d, parent, copy, err) ||
         ddl_partition_complete(d, command, oid, err))
         return err->code;

@@ -8,6 +8,7 @@
 
 #include "planner/catalog/deparse/system_def.h"
 #include "server/sql/ddl/partition/ddl_inherit.h"
+#include "server/sql/ddl/partition/ddl_inherit_not_null.h"
 
 /* A list of the child tables that have several parents and to which the statement's change has
  * already been propagated through one of those parents. */
@@ -25,6 +26,7 @@ struct propagation {
     uint32_t oid; /* The partition or child table that is being updated. */
     struct reached **reached;
     bool inherit_is_child, was_reached;
+    bool keeps_checks; /* The statement has ONLY, so the partition keeps a dropped check. */
 };
 
 static int propagate_to_children(struct propagation f, const struct ast_node *stmt,
@@ -116,6 +118,9 @@ static bool has_constraint_named(const struct cat_object *table, const char *nam
     return false;
 }
 
+static int add_constraint(const struct propagation *f, const struct cat_constraint *c,
+                          struct err *err);
+
 /* Updates the partition's constraint `own` after its parent's constraint `was` has been dropped,
  * renamed, validated or given another deferrability. Only check constraints are renamed, because
  * they must have the same name as in the parent. */
@@ -126,13 +131,19 @@ static int keep_constraint(const struct propagation *f, const struct cat_constra
     bool renamed = is && is->kind == 'c' && strcmp(is->name, was->name) != 0;
     struct buf sql = {0};
     if (is && is->kind == 'f' &&
-        (is->deferrable != own->deferrable || is->initially_deferred != own->initially_deferred)) {
+        (is->deferrable != own->deferrable || is->initially_deferred != own->initially_deferred ||
+         is->not_enforced != own->not_enforced)) {
         begin_alter(f, "ALTER CONSTRAINT", &sql);
         system_def_name(&sql, own->name);
         buf_put_text(&sql, is->deferrable ? " DEFERRABLE" : " NOT DEFERRABLE");
         buf_put_text(&sql, is->initially_deferred ? " INITIALLY DEFERRED" : "");
+        buf_put_text(&sql, is->not_enforced ? " NOT ENFORCED" : " ENFORCED");
         return run_text(f, &sql, err);
     }
+    if (f->keeps_checks && was->kind == 'c' && !is)
+        return 0;
+    if (is && own->not_enforced && !is->not_enforced)
+        return add_constraint(f, is, err);
     if (f->inherit_is_child && !is &&
         (!own->inherited || inherit_count_constraint(f->d->view, partition_now(f), own)))
         return 0;
@@ -210,41 +221,34 @@ static int add_index(const struct propagation *f, const struct cat_index *x, str
     return run(f, stmt, err);
 }
 
+/* Lets the child's existing constraint `own` stand for its parent's constraint `c`. */
+static int adopt_constraint(const struct propagation *f, const struct cat_constraint *c,
+                            const struct cat_constraint *own, struct err *err)
+{
+    if (own->not_enforced != c->not_enforced && (c->kind == 'f' || own->not_enforced))
+        return err_set(err, ERR_INVALID_OBJECT_DEFINITION,
+                       "constraint \"%s\" enforceability conflicts with constraint \"%s\" on "
+                       "relation \"%s\"",
+                       c->name, own->name, partition_now(f)->name);
+    return c->kind == 'f' && f->d->view->pg_version >= PG_18 ? keep_constraint(f, c, own, err) : 0;
+}
+
 static int add_new_parts(const struct propagation *f, struct err *err)
 {
     const struct cat_relation *r = f->new->relation;
     int rc = 0;
     for (uint32_t i = 0; !rc && i < r->n_constraints; i++) {
         const struct cat_constraint *c = &r->constraints[i];
-        if (!constraint_of(f->old, c->oid) && (!f->inherit_is_child || inherit_passes(c)) &&
-            !partition_match_constraint(f->new, c, partition_now(f)))
-            rc = add_constraint(f, c, err);
+        if (constraint_of(f->old, c->oid) || (f->inherit_is_child && !inherit_passes(c)))
+            continue;
+        const struct cat_constraint *own = partition_match_constraint(f->new, c, partition_now(f));
+        rc = own ? adopt_constraint(f, c, own, err) : add_constraint(f, c, err);
     }
     for (const struct cat_index *x = r->indexes; !rc && x && x < r->indexes + r->n_indexes; x++)
         if (!f->inherit_is_child && !x->constraint_oid && !has_index(f->old, x->oid) &&
             !partition_match_index(f->new, x, partition_now(f)))
             rc = add_index(f, x, err);
     return rc;
-}
-
-/* Sets NOT NULL on the child's columns that have become NOT NULL in the parent. A child table does
- * not inherit a primary key, but it does inherit the NOT NULL that the key implies. */
-static int add_not_null(const struct propagation *f, struct err *err)
-{
-    const struct cat_relation *r = f->new->relation;
-    for (const struct cat_column *c = r->columns; c && c < r->columns + r->n_columns; c++) {
-        const struct cat_column *was = cat_column_at(f->old->relation, c->attnum),
-                                *own = cat_column_named(partition_now(f)->relation, c->name);
-        struct buf sql = {0};
-        if (!c->not_null || (was && was->not_null) || !own || own->not_null)
-            continue;
-        begin_alter(f, "ALTER", &sql);
-        system_def_name(&sql, c->name);
-        buf_put_text(&sql, " SET NOT NULL");
-        if (run_text(f, &sql, err))
-            return err->code;
-    }
-    return 0;
 }
 
 int ddl_partition_complete(struct ddl *d, ddl_command *command, uint32_t oid, struct err *err)
@@ -275,6 +279,11 @@ static int define_column(const struct propagation *f, struct ast_alter_table_cmd
         if (ast_is(column_def, columns->items[i]) &&
             strcmp(ast_to(column_def, columns->items[i])->name, name) == 0)
             (*cmd)->def = columns->items[i];
+    /* A column definition cannot say NOT VALID, so such a constraint is added afterwards. */
+    struct ast_list *clauses = ast_to(column_def, (*cmd)->def)->constraints;
+    for (uint32_t i = 0; c && c->null_constraint.not_valid && i < ast_count(clauses); i++)
+        if (ast_to(constraint, clauses->items[i])->kind == AST_CONSTR_NOT_NULL)
+            clauses->items[i] = clauses->items[--clauses->count];
     return 0;
 }
 
@@ -286,8 +295,8 @@ static bool is_about_column(const struct ast_alter_table_cmd *cmd)
     case AST_AT_ALTER_TYPE:
     case AST_AT_SET_DEFAULT:
     case AST_AT_DROP_DEFAULT:
-    case AST_AT_SET_NOT_NULL:
-    case AST_AT_DROP_NOT_NULL:
+    case AST_AT_SET_STORAGE:
+    case AST_AT_SET_STATISTICS:
     case AST_AT_DROP_EXPRESSION:
     case AST_AT_SET_EXPRESSION:
         return true;
@@ -367,7 +376,8 @@ static bool looks_at_children(const struct ast_node *stmt)
         const struct ast_alter_table_cmd *cmd = ast_to(alter_table_cmd, cmds->items[i]);
         const struct ast_constraint *added =
             cmd->kind == AST_AT_ADD_CONSTRAINT ? ast_to(constraint, cmd->def) : NULL;
-        if (is_about_column(cmd) || cmd->kind == AST_AT_DROP_CONSTRAINT ||
+        if ((is_about_column(cmd) && cmd->kind != AST_AT_SET_STATISTICS) ||
+            cmd->kind == AST_AT_DROP_CONSTRAINT ||
             (added && (added->kind == AST_CONSTR_PRIMARY ||
                        (added->kind == AST_CONSTR_CHECK && !added->no_inherit))))
             return true;
@@ -406,11 +416,13 @@ static int propagate_to_children(struct propagation f, const struct ast_node *st
         if (!rc)
             rc = propagate_existing_parts(&f, err);
         if (!rc)
+            rc = ddl_inherit_not_null(d, old, f.oid, NOT_NULL_REMOVE, err);
+        if (!rc)
             rc = propagate_columns(&f, stmt, err);
         if (!rc)
+            rc = ddl_inherit_not_null(d, old, f.oid, NOT_NULL_ADD, err);
+        if (!rc)
             rc = add_new_parts(&f, err);
-        if (!rc && f.inherit_is_child)
-            rc = add_not_null(&f, err);
     }
     return rc;
 }
@@ -427,7 +439,7 @@ int ddl_partition_propagate_drops(struct ddl *d, ddl_command *command, const str
                                   struct err *err)
 {
     struct reached *reached = NULL;
-    struct propagation f = {d, command, old, .reached = &reached};
+    struct propagation f = {d, command, old, .reached = &reached, .keeps_checks = true};
     const struct cat_object *partition;
     f.new = catalog_view_object(d->view, old->oid);
     for (uint64_t at = 0; (partition = inherit_next(d->view, f.new, &at));) {
@@ -460,7 +472,7 @@ static int check_columns_kept(const struct cat_object *parent, const struct cat_
         if (verb)
             return err_set(err, ERR_INVALID_TABLE_DEFINITION, "cannot %s inherited column \"%s\"",
                            verb, was->name);
-        if (above->not_null && was->not_null && !is->not_null)
+        if (not_null_is_enforced(above) && not_null_is_enforced(was) && !not_null_is_enforced(is))
             return err_set(err, ERR_INVALID_TABLE_DEFINITION,
                            "column \"%s\" is marked NOT NULL in parent table", is->name);
     }
@@ -477,6 +489,12 @@ int ddl_partition_check_kept(struct ddl *d, const struct cat_object *old, struct
     for (uint32_t i = 0; i < r->n_constraints; i++) {
         const struct cat_constraint *own =
             partition_match_constraint(parent, &r->constraints[i], old);
+        const struct cat_constraint *is = own ? constraint_of(new, own->oid) : NULL;
+        if (is && (is->not_enforced != own->not_enforced || is->deferrable != own->deferrable ||
+                   is->initially_deferred != own->initially_deferred))
+            return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                           "cannot alter constraint \"%s\" on relation \"%s\"", own->name,
+                           old->name);
         if (own && !partition_match_constraint(parent, &r->constraints[i], new))
             return err_set(err, ERR_INVALID_TABLE_DEFINITION,
                            "cannot %s inherited constraint \"%s\" of relation \"%s\"",

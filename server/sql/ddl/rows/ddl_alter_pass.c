@@ -26,7 +26,7 @@ static enum pass pass_of(const struct ast_alter_table_cmd *cmd)
     case AST_AT_ADD_CONSTRAINT: {
         const struct ast_constraint *c = ast_to(constraint, cmd->def);
         bool key = c->kind == AST_CONSTR_PRIMARY || c->kind == AST_CONSTR_UNIQUE;
-        return key ? PASS_KEY : PASS_CONSTRAINT;
+        return key ? PASS_KEY : c->kind == AST_CONSTR_NOT_NULL ? PASS_ATTRIBUTE : PASS_CONSTRAINT;
     }
     case AST_AT_SET_DEFAULT:
     case AST_AT_ADD_IDENTITY:

@@ -133,22 +133,26 @@ static int read_group(struct ddl *d, const struct ast_create_stats_stmt *stmt,
     return is_alone ? 0 : read_kinds(stmt->kinds, group, err);
 }
 
+const char *ddl_name_group(struct ddl *d, const struct cat_object *table, const char *columns)
+{
+    for (uint32_t i = 0;; i++) {
+        const char *label = i ? arena_printf(d->arena, "stat%u", i) : "stat";
+        const char *name =
+            ddl_choose_name(d, table->namespace_oid, table->name, columns, label, table);
+        if (!catalog_view_named(d->view, CLASS_COLUMN_GROUP, table->namespace_oid, name))
+            return name;
+    }
+}
+
 static const char *choose_name(struct ddl *d, const struct cat_object *table,
                                const struct ast_list *columns)
 {
     const char *joined = "";
     for (uint32_t i = 0; i < ast_count(columns) && i < COLUMN_GROUP_MAX; i++) {
-        const char *column = find_column_name(table, columns->items[i]);
-        joined = arena_printf(d->arena, "%s%s%s", joined, i ? "_" : "", column ? column : "expr");
+        const char *name = find_column_name(table, columns->items[i]);
+        joined = arena_printf(d->arena, "%s%s%s", joined, i ? "_" : "", name ? name : "expr");
     }
-    for (uint32_t i = 0;; i++) {
-        const char *label = i ? arena_printf(d->arena, "stat%u", i) : "stat";
-        const char *name =
-            ddl_choose_name(d, table->namespace_oid, table->name, joined, label, NULL);
-        if (!catalog_view_named(d->view, CLASS_COLUMN_GROUP, table->namespace_oid, name))
-            return name;
-        task_tick(d->task, 10);
-    }
+    return ddl_name_group(d, table, joined);
 }
 
 int ddl_create_column_group(struct ddl *d, const struct ast_create_stats_stmt *stmt,
@@ -160,10 +164,8 @@ int ddl_create_column_group(struct ddl *d, const struct ast_create_stats_stmt *s
     if (ddl_find(d, stmt->relation, "rm", KV_SHARE_UPDATE_EXCLUSIVE, false, &table, err))
         return err->code;
     const char *name = n ? ast_string_at(stmt->name, n - 1) : choose_name(d, table, stmt->columns);
-    const char *schema = n > 1 ? ast_string_at(stmt->name, n - 2)
-                         : n   ? NULL
-                               : catalog_view_namespace_name(d->view, table->namespace_oid);
-    if (ddl_namespace(d, schema, &namespace_oid, err))
+    const char *schema = n ? NULL : catalog_view_namespace_name(d->view, table->namespace_oid);
+    if (ddl_namespace(d, n > 1 ? ast_string_at(stmt->name, n - 2) : schema, &namespace_oid, err))
         return err->code;
     if (stmt->if_not_exists &&
         catalog_view_named(d->view, CLASS_COLUMN_GROUP, namespace_oid, name)) {

@@ -22,5 +22,7 @@ int ddl_retype_groups(struct ddl *d, const struct cat_object *table,
                       struct ddl_group_change **changes, struct err *err) MUST_CHECK;
 int ddl_put_group_changes(struct ddl *d, const struct ddl_group_change *changes,
                           struct err *err) MUST_CHECK;
+/* Returns an unused name for statistics on `columns`, which are joined by underscores. */
+const char *ddl_name_group(struct ddl *d, const struct cat_object *table, const char *columns);
 
 #endif

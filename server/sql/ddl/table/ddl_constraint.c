@@ -9,10 +9,13 @@
 #include "planner/catalog/deparse/system_def.h"
 #include "planner/catalog/physical.h"
 #include "server/sql/constraint/foreign.h"
+#include "server/sql/constraint/foreign_period.h"
 #include "server/sql/ddl/common/ddl_access.h"
 #include "server/sql/ddl/common/ddl_deferral.h"
 #include "server/sql/ddl/index/ddl_index.h"
 #include "server/sql/ddl/rows/ddl_proof.h"
+#include "server/sql/ddl/table/ddl_not_null.h"
+#include "server/sql/ddl/table/ddl_temporal.h"
 #include "server/sql/portal/portal.h"
 #include "storage/kv_cluster_version.h"
 #include "types/func/func.h"
@@ -73,12 +76,13 @@ static int key_columns(struct ddl *d, const struct cat_object *table, const stru
 static int take_constraint_name(struct ddl *d, struct cat_object *table, const char *name,
                                 struct err *err)
 {
+    bool is_taken = not_null_visible(d->view, table, name) != NULL;
     for (uint32_t i = 0; i < table->relation->n_constraints; i++)
-        if (strcmp(table->relation->constraints[i].name, name) == 0)
-            return err_set(err, ERR_DUPLICATE_OBJECT,
-                           "constraint \"%s\" for relation \"%s\" already exists", name,
-                           table->name);
-    return 0;
+        is_taken |= strcmp(table->relation->constraints[i].name, name) == 0;
+    if (!is_taken)
+        return 0;
+    return err_set(err, ERR_DUPLICATE_OBJECT,
+                   "constraint \"%s\" for relation \"%s\" already exists", name, table->name);
 }
 
 /* ---- PRIMARY KEY, UNIQUE ---- */
@@ -126,12 +130,14 @@ static int add_key_constraint(struct ddl *d, struct cat_object *table, struct ca
     con->deferrable = c->deferrable;
     con->initially_deferred = c->initially_deferred;
     con->index_oid = x->oid;
+    con->has_period = c->has_period;
     con->n_columns = x->n_keys;
     con->columns = arena_array(table->arena, int32_t, x->n_keys);
     for (uint32_t i = 0; i < x->n_keys; i++) {
         con->columns[i] = x->keys[i].attnum;
-        if (con->kind == 'p')
-            ((struct cat_column *)cat_column_at(table->relation, con->columns[i]))->not_null = true;
+        const struct cat_column *column = cat_column_at(table->relation, con->columns[i]);
+        if (con->kind == 'p' && ddl_not_null_imply(table, (struct cat_column *)column, c, err))
+            return err->code;
     }
     return 0;
 }
@@ -209,7 +215,7 @@ static int adopt_index(struct ddl *d, struct cat_object *table, const struct ast
 static bool is_said_before(const struct cat_relation *r, const struct ast_constraint *c,
                            const int32_t *columns)
 {
-    if (r->schema || c->name || c->deferrable || ast_count(c->including))
+    if (r->schema || c->name || c->deferrable || c->has_period || ast_count(c->including))
         return false;
     for (const struct cat_index *x = r->indexes; x < r->indexes + r->n_indexes; x++) {
         uint32_t k = 0;
@@ -254,7 +260,12 @@ static int add_key(struct ddl *d, struct cat_object *table, const struct ast_con
                                     ddl_join_names(d, table, all, n_all), "key", table);
     if (c->name && ddl_name_taken(d, table->namespace_oid, name))
         return err_set(err, ERR_DUPLICATE_TABLE, "relation \"%s\" already exists", name);
-    struct cat_index *x = ddl_append_index(table, primary && !c->deferrable);
+    struct cat_index *x = NULL;
+    if (c->has_period) {
+        rc = ddl_temporal_add_index(d, table, c, name, &x, err);
+        return rc ? rc : add_key_constraint(d, table, x, c, err);
+    }
+    x = ddl_append_index(table, primary && !c->deferrable);
     x->name = arena_strdup(table->arena, name);
     x->primary = primary && !c->deferrable;
     x->unique = true;
@@ -329,7 +340,8 @@ static int add_check(struct ddl *d, struct cat_object *table, const struct ast_c
     con->kind = 'c';
     con->check_expr = arena_strdup(table->arena, bound);
     cat_check_columns(con, table->arena);
-    con->validated = !c->not_valid || !table->relation->schema;
+    con->validated = !c->not_enforced && (!c->not_valid || !table->relation->schema);
+    con->not_enforced = c->not_enforced;
     con->no_inherit = c->no_inherit;
     return 0;
 }
@@ -401,11 +413,15 @@ static char action_code(enum ast_fk_action action)
 }
 
 static const struct cat_index *find_unique(const struct cat_relation *r, const int32_t *columns,
-                                           uint32_t n)
+                                           uint32_t n, bool has_period)
 {
     for (uint32_t i = 0; i < r->n_indexes; i++) {
         const struct cat_index *x = &r->indexes[i];
-        if (!x->unique || !x->valid || x->n_keys != n || x->predicate)
+        if (!x->valid || x->n_keys != n || x->predicate)
+            continue;
+        if (has_period ? !x->without_overlaps || x->keys[n - 1].attnum != columns[n - 1] ||
+                             index_constraint(r, x)->deferrable
+                       : !x->unique)
             continue;
         uint32_t found = 0;
         for (uint32_t k = 0; k < n; k++)
@@ -439,7 +455,7 @@ static int parent_columns(struct ddl *d, struct cat_object *table, const struct 
         if (has_duplicates(*columns, *n))
             return err_set(err, ERR_INVALID_FOREIGN_KEY,
                            "foreign key referenced-columns list must not contain duplicates");
-        *index = find_unique(r, *columns, *n);
+        *index = find_unique(r, *columns, *n, c->has_pk_period);
         if (!*index)
             return err_set(
                 err, ERR_INVALID_FOREIGN_KEY,
@@ -447,10 +463,17 @@ static int parent_columns(struct ddl *d, struct cat_object *table, const struct 
                 parent->name);
         return 0;
     }
-    if (!phys_primary(r))
+    const struct cat_constraint *key = ddl_primary_key(r);
+    if (key && key->deferrable)
+        return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                       "cannot use a deferrable primary key for referenced table \"%s\"",
+                       parent->name);
+    if (!key)
         return err_set(err, ERR_UNDEFINED_OBJECT,
                        "there is no primary key for referenced table \"%s\"", parent->name);
     *index = &r->indexes[0];
+    while ((*index)->oid != key->index_oid)
+        ++*index;
     *n = (*index)->n_keys;
     *columns = arena_array(table->arena, int32_t, *n);
     for (uint32_t i = 0; i < *n; i++)
@@ -569,6 +592,8 @@ static int add_foreign(struct ddl *d, struct cat_object *table, const struct ast
         rc = check_actions(table->relation, c, columns, n, err);
     if (!rc)
         rc = parent_columns(d, table, parent, c, &ref, &n_ref, &index, err);
+    if (!rc)
+        rc = ddl_temporal_check_reference(c, index, err);
     if (!rc && !own)
         rc = ddl_need_columns(d, parent, ref, n_ref, ACL_REFERENCES, err);
     if (rc)
@@ -605,7 +630,9 @@ static int add_foreign(struct ddl *d, struct cat_object *table, const struct ast
                                    .on_delete = action_code(c->on_delete),
                                    .deferrable = c->deferrable,
                                    .initially_deferred = c->initially_deferred,
-                                   .validated = !c->not_valid};
+                                   .not_enforced = c->not_enforced,
+                                   .has_period = c->has_period,
+                                   .validated = !c->not_valid && !c->not_enforced};
     if (own) {
         struct cat_relation *r = table->relation;
         uint32_t *grown = arena_array(table->arena, uint32_t, r->n_referenced_by + 1);
@@ -644,7 +671,12 @@ int ddl_reference(struct ddl *d, uint32_t parent_oid, uint32_t child_oid, bool a
 int ddl_add_constraint(struct ddl *d, struct cat_object *table, const struct ast_constraint *c,
                        struct err *err)
 {
+    const struct cat_column *column;
     switch (c->kind) {
+    case AST_CONSTR_NOT_NULL:
+        if (ddl_find_column(d, table, ast_string_at(c->keys, 0), &column, err))
+            return err->code;
+        return ddl_not_null_declare(d, table, (struct cat_column *)column, c, err);
     case AST_CONSTR_PRIMARY:
     case AST_CONSTR_UNIQUE:
         return add_key(d, table, c, err);
@@ -750,6 +782,26 @@ static void put_asked(const struct cat_object *table, const struct cat_constrain
     buf_put_text(out, ")");
 }
 
+static void put_unmatched(struct ddl *d, const struct cat_object *table,
+                          const struct cat_object *parent, const struct cat_constraint *c,
+                          struct buf *sql)
+{
+    buf_put_text(sql, "NOT EXISTS (SELECT 1 FROM ");
+    buf_put_text(sql, is_partitioned(parent) ? "" : "ONLY ");
+    put_table(d, parent, sql);
+    buf_put_text(sql, " AS p WHERE ");
+    for (uint32_t i = 0; i < c->n_columns; i++) {
+        const struct cat_column *key = cat_column_at(parent->relation, c->ref_columns[i]);
+        const struct cat_column *own = cat_column_at(table->relation, c->columns[i]);
+        buf_put_text(sql, i ? " AND p." : "p.");
+        system_def_name(sql, key->name);
+        buf_put_text(sql, " = c.");
+        system_def_name(sql, own->name);
+        buf_put_text(sql, foreign_cast(own->type_oid, key->type_oid));
+    }
+    buf_put_text(sql, ")");
+}
+
 int ddl_validate_foreign_key(struct ddl *d, const struct cat_object *table,
                              const struct cat_constraint *c, struct err *err)
 {
@@ -766,20 +818,12 @@ int ddl_validate_foreign_key(struct ddl *d, const struct cat_object *table,
     put_table(d, table, &sql);
     buf_put_text(&sql, " AS c WHERE ");
     put_asked(table, c, &sql);
-    buf_put_text(&sql, " AND NOT EXISTS (SELECT 1 FROM ");
-    buf_put_text(&sql, is_partitioned(parent) ? "" : "ONLY ");
-    put_table(d, parent, &sql);
-    buf_put_text(&sql, " AS p WHERE ");
-    for (uint32_t i = 0; i < c->n_columns; i++) {
-        const struct cat_column *key = cat_column_at(parent->relation, c->ref_columns[i]);
-        const struct cat_column *own = cat_column_at(table->relation, c->columns[i]);
-        buf_put_text(&sql, i ? " AND p." : "p.");
-        system_def_name(&sql, key->name);
-        buf_put_text(&sql, " = c.");
-        system_def_name(&sql, own->name);
-        buf_put_text(&sql, foreign_cast(own->type_oid, key->type_oid));
-    }
-    buf_put_text(&sql, ") LIMIT 1");
+    buf_put_text(&sql, " AND ");
+    if (c->has_period)
+        foreign_period_put_test(d->view, table, c, PERIOD_ROW_UNCOVERED, &sql);
+    else
+        put_unmatched(d, table, parent, c, &sql);
+    buf_put_text(&sql, " LIMIT 1");
     bool any = false;
     rc = any_row(d, buf_text(&sql), &any, err);
     buf_done(&sql);

@@ -9,9 +9,11 @@
 #include "planner/catalog/collation.h"
 #include "planner/catalog/deparse/extended_statistics.h"
 #include "planner/catalog/deparse/system_def.h"
+#include "planner/catalog/not_null.h"
 #include "server/sql/ddl/common/ddl_access.h"
 #include "server/sql/ddl/index/ddl_index.h"
 #include "server/sql/ddl/table/ddl_column_group.h"
+#include "server/sql/ddl/table/ddl_storage_hint.h"
 #include "types/type/extension.h"
 #include "types/type/type.h"
 
@@ -43,6 +45,23 @@ static bool is_spelled_out(const struct ast_table_like *like)
     return n && strcmp(ast_to(def_elem, like->options->items[n - 1])->name, spelled_out) == 0;
 }
 
+/* The first option of the LIKE that copies a parent table. No user can write it. */
+static const char for_child[] = "for child";
+
+static bool is_for_child(const struct ast_table_like *like)
+{
+    return ast_count(like->options) && ast_to(def_elem, like->options->items[0])->name == for_child;
+}
+
+static void put_not_null(const struct cat_not_null *constraint, struct buf *out)
+{
+    if (constraint->name) {
+        buf_put_text(out, " CONSTRAINT ");
+        system_def_name(out, constraint->name);
+    }
+    buf_put_text(out, constraint->no_inherit ? " NOT NULL NO INHERIT" : " NOT NULL");
+}
+
 static void put_identity(struct ddl *d, const struct cat_column *c, struct buf *out)
 {
     const struct cat_object *obj = catalog_view_object(d->view, c->sequence_oid);
@@ -64,11 +83,16 @@ static int put_column(struct ddl *d, const struct cat_object *from, const struct
     if (cat_column_declared(c) >= USER_TYPE_FIRST ||
         !catalog_type_format(d->view, c->type_oid, c->typmod, out))
         type_format(cat_column_declared(c), c->typmod, out);
+    if (c->storage && (is_for_child(like) || includes(like, "storage")))
+        buf_printf(out, " STORAGE %s", ddl_storage_hint_name(c->storage));
+    if (c->compression && (is_for_child(like) || includes(like, "compression")))
+        buf_printf(out, " COMPRESSION %s", c->compression == 'l' ? "lz4" : "pglz");
     if (t && c->collation && c->collation != t->collation) {
         buf_put_text(out, " COLLATE ");
         (void)collation_put_name(d->view, c->collation, out);
     }
-    buf_put_text(out, c->not_null ? " NOT NULL" : "");
+    if (is_for_child(like) ? not_null_is_inheritable(c) : not_null_is_enforced(c))
+        put_not_null(&c->null_constraint, out);
     if (c->default_expr && includes(like, "defaults")) {
         buf_put_text(out, " DEFAULT ");
         rc = system_def_expr(d->view, c->default_expr, 0, out, err);
@@ -140,17 +164,30 @@ int ddl_like_elements(struct ddl *d, const struct ast_table_like *like, struct a
     return read_elements(d, like, ACL_SELECT | ACL_USAGE, elements, err);
 }
 
+static void mark_inherited(const struct ast_list *elements)
+{
+    for (uint32_t i = 0; i < ast_count(elements); i++) {
+        if (ast_is(column_def, elements->items[i]))
+            mark_inherited(ast_to(column_def, elements->items[i])->constraints);
+        else
+            ast_to(constraint, elements->items[i])->is_inherited = true;
+    }
+}
+
 int ddl_like_all(struct ddl *d, struct ast_range_var *table, bool keys, struct ast_list **elements,
                  struct err *err)
 {
     struct ast_table_like like = {.relation = table};
+    include(d, &like, for_child);
     include(d, &like, "defaults");
     include(d, &like, "generated");
     include(d, &like, "constraints");
     if (keys)
         include(d, &like, "indexes");
     /* Whose parent or type it is has been asked for more than LIKE needs, or for something else. */
-    return read_elements(d, &like, DDL_NEEDS_NOTHING, elements, err);
+    int rc = read_elements(d, &like, DDL_NEEDS_NOTHING, elements, err);
+    mark_inherited(*elements);
+    return rc;
 }
 
 int ddl_like_spell_out(struct ddl *d, const struct ast_list *elements, struct ast_list **out,
@@ -221,22 +258,16 @@ static uint32_t same_part(const struct cat_object *from, uint32_t part,
 
 static void copy_comments(const struct cat_object *from, struct cat_object *table)
 {
+    for (const struct cat_column *c = NULL; (c = not_null_next(from, c));) {
+        struct cat_column *own = (struct cat_column *)cat_column_named(table->relation, c->name);
+        if (c->null_constraint.comment)
+            own->null_constraint.comment = arena_strdup(table->arena, c->null_constraint.comment);
+    }
     for (uint32_t i = 0; i < from->n_column_comments; i++) {
         uint32_t part = (uint32_t)strtoul(from->column_comments[i], NULL, 10);
         uint32_t mine = same_part(from, part, table);
         if (mine)
             ddl_put_part_comment(table, mine, cat_part_comment(from, part));
-    }
-}
-
-static const char *name_group(struct ddl *d, const struct cat_object *table, const char *columns)
-{
-    for (uint32_t i = 0;; i++) {
-        const char *label = i ? arena_printf(d->arena, "stat%u", i) : "stat";
-        const char *name =
-            ddl_choose_name(d, table->namespace_oid, table->name, columns, label, table);
-        if (!catalog_view_named(d->view, CLASS_COLUMN_GROUP, table->namespace_oid, name))
-            return name;
     }
 }
 
@@ -257,8 +288,8 @@ static int copy_groups(struct ddl *d, const struct cat_object *from, const struc
         }
         if (ddl_rebind_group(d, from->oid, table, &group, err) || ddl_oid(d, &oid, err))
             return err->code;
-        const char *name =
-            name_group(d, table, ddl_join_names(d, table, attnums, old.n + old.expression_count));
+        const char *name = ddl_name_group(
+            d, table, ddl_join_names(d, table, attnums, old.n + old.expression_count));
         struct cat_object *copy = cat_object_create(CLASS_COLUMN_GROUP, oid, table->db_oid, name);
         copy->namespace_oid = table->namespace_oid;
         copy->parent_oid = table->oid;
@@ -281,7 +312,7 @@ int ddl_like_rest(struct ddl *d, const struct ast_table_like *like, struct cat_o
     for (uint32_t i = 0; !rc && includes(like, "indexes") && i < from->relation->n_indexes; i++)
         if (!from->relation->indexes[i].constraint_oid)
             rc = ddl_copy_index(d, from, &from->relation->indexes[i], table, err);
-    if (!rc && includes(like, "comments") && from->n_column_comments)
+    if (!rc && includes(like, "comments"))
         copy_comments(from, table);
     if (!rc && includes(like, "statistics"))
         rc = copy_groups(d, from, table, includes(like, "comments"), err);

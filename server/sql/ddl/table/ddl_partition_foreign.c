@@ -53,7 +53,7 @@ static int check_key(struct ddl *d, const struct cat_object *child, const struct
     for (uint32_t i = 0; i < c->n_columns; i++) {
         buf_put_text(&sql, i ? " AND p." : " AS p ON p.");
         system_def_name(&sql, cat_column_at(parent->relation, c->ref_columns[i])->name);
-        buf_put_text(&sql, " = c.");
+        buf_put_text(&sql, c->has_period && i + 1 == c->n_columns ? " && c." : " = c.");
         system_def_name(&sql, cat_column_at(child->relation, c->columns[i])->name);
     }
     buf_put_text(&sql, " LIMIT 1");
@@ -77,7 +77,7 @@ int ddl_partition_check_unreferenced(struct ddl *d, const struct cat_object *par
                 catalog_view_object(d->view, up->relation->referenced_by[i]);
             for (uint32_t k = 0; child && k < child->relation->n_constraints; k++) {
                 const struct cat_constraint *c = &child->relation->constraints[k];
-                if (c->kind == 'f' && c->ref_table == up->oid &&
+                if (c->kind == 'f' && !c->not_enforced && c->ref_table == up->oid &&
                     check_key(d, child, c, up, partition, err))
                     return err->code;
             }

@@ -297,6 +297,7 @@ int ddl_make_sequence(struct ddl *d, const struct cat_object *table, struct cat_
     struct cat_object *obj = new_sequence(d, *oid, table->namespace_oid, name, column->type_oid);
     struct seq_options o = {0};
     obj->owner = table->owner;
+    obj->relation->unlogged = table->relation->unlogged;
     obj->relation->sequence->owner_table = table->oid;
     obj->relation->sequence->owner_attnum = column->attnum;
     rc = read_options(d, options, obj->relation->sequence, &o, true, err);
@@ -326,6 +327,7 @@ int ddl_create_sequence(struct ddl *d, const struct ast_create_seq_stmt *stmt, s
     if (rc)
         return rc;
     struct cat_object *obj = new_sequence(d, oid, ns, stmt->relation->name, TYPE_INT8);
+    obj->relation->unlogged = stmt->relation->persistence == AST_UNLOGGED;
     struct cat_sequence *q = obj->relation->sequence;
     struct seq_options o = {0};
     rc = read_options(d, stmt->options, q, &o, true, err);

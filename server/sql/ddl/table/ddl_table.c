@@ -12,7 +12,9 @@
 #include "server/sql/ddl/common/ddl_temp.h"
 #include "server/sql/ddl/rows/ddl_distribution.h"
 #include "server/sql/ddl/rows/ddl_reshard.h"
+#include "server/sql/ddl/table/ddl_not_null.h"
 #include "server/sql/ddl/table/ddl_shadowed_name.h"
+#include "server/sql/ddl/table/ddl_storage_hint.h"
 #include "server/sql/ddl/table/ddl_table_option.h"
 #include "storage/kv_cluster_version.h"
 #include "types/type/type.h"
@@ -177,7 +179,7 @@ static int add_attribute(const struct ast_constraint *con, const char *column,
 }
 
 /* NULL, NOT NULL, or an identity, which says the latter. */
-static int set_not_null(struct ddl *d, const struct cat_object *table, struct cat_column *c,
+static int set_not_null(struct ddl *d, struct cat_object *table, struct cat_column *c,
                         const struct ast_constraint *con, bool *said_null, struct err *err)
 {
     bool not_null = con->kind != AST_CONSTR_NULL;
@@ -188,8 +190,27 @@ static int set_not_null(struct ddl *d, const struct cat_object *table, struct ca
         return ddl_position(d, &con->node, err);
     }
     *said_null = true;
-    c->not_null = not_null;
-    return 0;
+    return not_null ? ddl_not_null_declare(d, table, c, con, err) : 0;
+}
+
+/* Applies the clause at `index`, which is ENFORCED or NOT ENFORCED, to the constraint before it. */
+static int set_enforcement(const struct ast_list *clauses, uint32_t index,
+                           const struct ast_list *later, struct err *err)
+{
+    bool is_enforced = ast_to(constraint, clauses->items[index])->kind == AST_CONSTR_ATTR_ENFORCED;
+    while (index--) {
+        enum ast_constraint_kind kind = ast_to(constraint, clauses->items[index])->kind;
+        if (kind == AST_CONSTR_ATTR_ENFORCED || kind == AST_CONSTR_ATTR_NOT_ENFORCED)
+            return err_set(err, ERR_SYNTAX_ERROR,
+                           "multiple ENFORCED/NOT ENFORCED clauses not allowed");
+        if (later && (kind == AST_CONSTR_CHECK || kind == AST_CONSTR_FOREIGN)) {
+            ast_to(constraint, later->items[later->count - 1])->not_enforced = !is_enforced;
+            return 0;
+        }
+        if (kind < AST_CONSTR_ATTR_DEFERRABLE)
+            break;
+    }
+    return err_set(err, ERR_SYNTAX_ERROR, "misplaced %sENFORCED clause", is_enforced ? "" : "NOT ");
 }
 
 static int add_column_constraint(struct ddl *d, struct cat_object *table, struct cat_column *c,
@@ -232,6 +253,8 @@ int ddl_add_column(struct ddl *d, struct cat_object *table, const struct ast_col
     int rc = check_column(d, table, def, err);
     if (!rc)
         rc = column_type(d, def, &shape, &serial, err);
+    if (!rc)
+        rc = ddl_storage_hint_set(d, &shape, def->storage, def->compression, err);
     if (rc)
         return rc;
     struct cat_column *c = append_column(d, table);
@@ -241,9 +264,12 @@ int ddl_add_column(struct ddl *d, struct cat_object *table, const struct ast_col
     bool said_null = serial;
     if (serial)
         rc = add_serial(d, table, c, err);
-    for (uint32_t i = 0; i < ast_count(def->constraints) && !rc; i++)
-        rc = add_column_constraint(d, table, c, ast_to(constraint, def->constraints->items[i]),
-                                   &said_null, later, err);
+    for (uint32_t i = 0; i < ast_count(def->constraints) && !rc; i++) {
+        const struct ast_constraint *con = ast_to(constraint, def->constraints->items[i]);
+        rc = con->kind == AST_CONSTR_ATTR_ENFORCED || con->kind == AST_CONSTR_ATTR_NOT_ENFORCED
+                 ? set_enforcement(def->constraints, i, *later, err)
+                 : add_column_constraint(d, table, c, con, &said_null, later, err);
+    }
     return rc;
 }
 
@@ -426,6 +452,7 @@ int ddl_create_table(struct ddl *d, const struct ast_create_stmt *stmt, struct e
     if (rc)
         return rc;
     struct cat_object *table = ddl_new_relation(d, 'r', oid, ns, stmt->relation->name);
+    table->relation->unlogged = stmt->relation->persistence == AST_UNLOGGED;
     struct ast_list *later = NULL;
     rc = ddl_set_options(d, table, stmt->options, false, err);
     if (!rc)
@@ -525,6 +552,7 @@ int ddl_create_table_as(struct ddl *d, const struct ast_node *query,
     ast_to(select_stmt, query)->into = NULL;
     struct ast_node *run = into->no_data ? NULL : ast_copy(d->arena, query); /* binding marks it */
     struct cat_object *table = ddl_new_relation(d, 'r', oid, ns, into->relation->name);
+    table->relation->unlogged = into->relation->persistence == AST_UNLOGGED;
     struct ast_list *references = ddl_find_references(d, (struct ast_node *)query, table->name);
     rc = ddl_set_options(d, table, into->options, false, err);
     if (!rc)

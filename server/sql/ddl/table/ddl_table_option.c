@@ -34,6 +34,8 @@ static const struct option known[] = {
     {"log_autovacuum_min_duration", -1, INT32_MAX},
     {"autovacuum_enabled", .words = TRUTHS},
     {"autovacuum_vacuum_threshold", 0, INT32_MAX},
+    {"autovacuum_vacuum_max_threshold", -1, INT32_MAX},
+    {"vacuum_max_eager_freeze_failure_rate", 0, 1},
     {"autovacuum_vacuum_insert_threshold", -1, INT32_MAX},
     {"autovacuum_analyze_threshold", 0, INT32_MAX},
     {"autovacuum_vacuum_cost_limit", 1, 10000},
@@ -194,11 +196,12 @@ int ddl_table_cluster(struct ddl *d, const struct ast_cluster_stmt *stmt, struct
 static int check_identity(const struct cat_object *table, const struct cat_index *x,
                           struct err *err)
 {
-    bool deferrable = x->n_keys && x->keys[0].oper;
-    if (!x->unique && !deferrable)
+    const struct cat_constraint *key = index_constraint(table->relation, x);
+    bool deferrable = key && key->deferrable;
+    if (!index_is_unique(table->relation, x))
         return err_set(err, ERR_WRONG_OBJECT_TYPE,
                        "cannot use non-unique index \"%s\" as replica identity", x->name);
-    if (deferrable || !index_is_key(x))
+    if (deferrable || !(index_is_key(x) || x->without_overlaps))
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                        "cannot use %s index \"%s\" as replica identity",
                        deferrable     ? "non-immediate"

@@ -6,6 +6,7 @@
 #include "base/utf8.h"
 #include "parser/ast_print.h"
 #include "planner/catalog/deparse/rebind.h"
+#include "planner/catalog/not_null.h"
 #include "server/sql/ddl/type/ddl_type.h"
 #include "types/stored/stored_name.h"
 
@@ -80,6 +81,11 @@ static int add_check(struct ddl *d, struct cat_object *domain, const struct ast_
 {
     struct cat_type *t = domain->type;
     const char *bound, *name = con->name ? con->name : choose_name(d, domain);
+    if (con->not_enforced || con->kind == AST_CONSTR_ATTR_ENFORCED ||
+        con->kind == AST_CONSTR_ATTR_NOT_ENFORCED)
+        return err_set(
+            err, con->not_enforced ? ERR_FEATURE_NOT_SUPPORTED : ERR_INVALID_OBJECT_DEFINITION,
+            "specifying constraint enforceability not supported for domains");
     if (con->kind != AST_CONSTR_CHECK)
         return refuse_constraint(con, err);
     if (con->no_inherit)
@@ -103,6 +109,29 @@ static int add_check(struct ddl *d, struct cat_object *domain, const struct ast_
     t->constraints = grown;
     sort_checks(t);
     return 0;
+}
+
+static int add_not_null(struct cat_object *domain, const struct ast_constraint *con,
+                        struct err *err)
+{
+    struct cat_column *base = &domain->type->base;
+    if (con->keys)
+        return err_set(err, ERR_SYNTAX_ERROR, "a constraint of a domain cannot name a column");
+    if (con->no_inherit)
+        return err_set(err, ERR_INVALID_OBJECT_DEFINITION,
+                       "not-null constraints for domains cannot be marked NO INHERIT");
+    if (con->name && !base->not_null)
+        base->null_constraint.name = arena_strdup(domain->arena, con->name);
+    base->not_null = true;
+    return 0;
+}
+
+static int drop_not_null(struct ddl *d, const struct cat_object *domain, struct err *err)
+{
+    struct cat_object *copy = cat_object_copy(domain);
+    copy->type->base.not_null = false;
+    copy->type->base.null_constraint = (struct cat_not_null){0};
+    return ddl_put(d, domain, copy, err);
 }
 
 /* A callback for expr_walk. It records a dependency of the domain on each regclass constant in its
@@ -178,7 +207,8 @@ static int take_constraints(struct ddl *d, struct cat_object *domain, const stru
         } else if (not_null || con->kind == AST_CONSTR_NULL) {
             if (has_nullity && domain->type->base.not_null != not_null)
                 rc = err_set(err, ERR_SYNTAX_ERROR, "conflicting NULL/NOT NULL constraints");
-            domain->type->base.not_null = not_null;
+            else if (not_null)
+                rc = add_not_null(domain, con, err);
             has_nullity = true;
         } else {
             rc = add_check(d, domain, con, &added, err);
@@ -318,6 +348,8 @@ static int drop_check(struct ddl *d, const struct cat_object *domain,
     const struct cat_constraint *c = find_check(domain, stmt->constraint);
     if (c)
         return ddl_drop_domain_constraint(d, domain, c->oid, err);
+    if (not_null_visible(d->view, domain, stmt->constraint))
+        return drop_not_null(d, domain, err);
     int rc = refuse_missing(domain, stmt->constraint, err);
     if (stmt->missing_ok)
         session_notice(d->s, "NOTICE", ERR_OK, "%s, skipping", err->message);
@@ -331,12 +363,17 @@ static int change_domain(struct ddl *d, const struct cat_object *old, struct cat
     struct cat_constraint added = {0};
     if (strstr(stmt->action, "default"))
         return set_default(d, copy, stmt->def, err);
-    if (strstr(stmt->action, "not null")) {
-        copy->type->base.not_null = strcmp(stmt->action, "set not null") == 0;
-        if (!copy->type->base.not_null || old->type->base.not_null)
+    const struct ast_constraint *con = ast_to(constraint, stmt->def);
+    if (strcmp(stmt->action, "set not null") == 0 || (con && con->kind == AST_CONSTR_NOT_NULL)) {
+        if (con &&
+            ((con->name && check_unused(old, con->name, err)) || add_not_null(copy, con, err)))
+            return err->code;
+        if (old->type->base.not_null)
             return 0;
-    } else if (strcmp(stmt->action, "add") == 0) {
-        if (add_check(d, copy, ast_to(constraint, stmt->def), &added, err))
+        copy->type->base.not_null = true;
+        copy->type->base.null_constraint.is_explicit = con != NULL;
+    } else if (con) {
+        if (add_check(d, copy, con, &added, err))
             return err->code;
         new_constraint.check = added.check_expr;
         new_constraint.validates = added.validated;
@@ -359,6 +396,8 @@ int ddl_alter_domain(struct ddl *d, const struct ast_alter_domain_stmt *stmt, st
         return rc;
     if (strcmp(stmt->action, "drop") == 0)
         return drop_check(d, old, stmt, err);
+    if (strcmp(stmt->action, "drop not null") == 0)
+        return drop_not_null(d, old, err);
     struct cat_object *copy = cat_object_copy(old);
     return ddl_put_unless(change_domain(d, old, copy, stmt, err), d, old, copy, err);
 }
@@ -367,7 +406,7 @@ static int find_named_check(struct ddl *d, const struct ast_node *domain, const 
                             const struct cat_object **out, struct err *err)
 {
     int rc = ddl_find_object(d, AST_OBJ_DOMAIN, domain, KV_SHARE_UPDATE_EXCLUSIVE, false, out, err);
-    if (rc || find_check(*out, name))
+    if (rc || find_check(*out, name) || not_null_visible(d->view, *out, name))
         return rc;
     return err_set(err, ERR_UNDEFINED_OBJECT, "constraint \"%s\" for domain %s does not exist",
                    name, ddl_type_name(d, (*out)->oid));
@@ -383,9 +422,13 @@ int ddl_rename_domain_constraint(struct ddl *d, const struct ast_rename_stmt *st
         return rc;
     struct cat_object *copy = cat_object_copy(old);
     struct cat_constraint *c = find_check(copy, stmt->sub_name);
-    if (c)
+    if (c) {
         c->name = arena_strdup(copy->arena, stmt->new_name);
-    sort_checks(copy->type);
+        sort_checks(copy->type);
+    } else {
+        copy->type->base.null_constraint.name = arena_strdup(copy->arena, stmt->new_name);
+        copy->type->base.null_constraint.is_explicit = true;
+    }
     return ddl_put(d, old, copy, err);
 }
 
@@ -397,10 +440,14 @@ int ddl_comment_domain_constraint(struct ddl *d, const struct ast_comment_stmt *
     const char *name = ast_string_at(all, --domain->count);
     const struct cat_object *old;
     int rc = find_named_check(d, ddl_name_node(d, domain), name, &old, err);
-    const struct cat_constraint *c = rc ? NULL : find_check(old, name);
-    if (!c)
+    if (rc)
         return rc;
+    const struct cat_constraint *c = find_check(old, name);
     struct cat_object *copy = cat_object_copy(old);
-    ddl_put_part_comment(copy, c->oid, stmt->text);
+    if (c)
+        ddl_put_part_comment(copy, c->oid, stmt->text);
+    else
+        copy->type->base.null_constraint.comment =
+            stmt->text && *stmt->text ? arena_strdup(copy->arena, stmt->text) : NULL;
     return ddl_put(d, old, copy, err);
 }

@@ -1,0 +1,72 @@
+/* foreign_period.c: writes the queries that check temporal foreign keys. */
+#include "server/sql/constraint/foreign_period.h"
+
+#include "planner/catalog/deparse/partition.h"
+#include "planner/catalog/deparse/system_def.h"
+
+/* The key columns of a table, or the parameters if `table` is NULL. */
+struct side {
+    const struct cat_object *table;
+    const int32_t *columns;
+    const char *alias;
+};
+
+static void put_value(struct side side, uint32_t index, struct buf *sql)
+{
+    if (!side.table) {
+        buf_printf(sql, "$%u", index + 1);
+        return;
+    }
+    buf_printf(sql, "%s.", side.alias);
+    system_def_name(sql, cat_column_at(side.table->relation, side.columns[index])->name);
+}
+
+/* Writes FROM and WHERE for the rows of `side` that overlap `other`. */
+static void put_overlapping(const struct catalog_view *view, struct side side, struct side other,
+                            uint32_t period, struct buf *sql)
+{
+    buf_put_text(sql, is_partitioned(side.table) ? " FROM " : " FROM ONLY ");
+    system_def_relation(view, side.table, true, sql);
+    buf_printf(sql, " AS %s", side.alias);
+    for (uint32_t i = 0; i <= period; i++) {
+        buf_put_text(sql, i ? " AND " : " WHERE ");
+        put_value(side, i, sql);
+        buf_put_text(sql, i < period ? " = " : " OPERATOR(pg_catalog.&&) ");
+        put_value(other, i, sql);
+    }
+}
+
+void foreign_period_put_test(const struct catalog_view *view, const struct cat_object *child,
+                             const struct cat_constraint *key, enum period_test test,
+                             struct buf *sql)
+{
+    struct side parent = {catalog_view_object(view, key->ref_table), key->ref_columns, "p"};
+    struct side row = {child, key->columns, "c"}, parameters = {0};
+    uint32_t period = key->n_columns - 1;
+    if (test == PERIOD_KEY_COVERED) {
+        buf_put_text(sql, "SELECT 1 FROM (SELECT ");
+        put_value(parent, period, sql);
+        put_overlapping(view, parent, parameters, period, sql);
+        buf_printf(sql,
+                   " FOR KEY SHARE) AS locked (r) "
+                   "HAVING $%u OPERATOR(pg_catalog.<@) pg_catalog.range_agg(r)",
+                   period + 1);
+        return;
+    }
+    bool is_removal = test == PERIOD_KEY_NEEDED;
+    if (is_removal) {
+        buf_put_text(sql, "SELECT 1");
+        put_overlapping(view, row, parameters, period, sql);
+        buf_put_text(sql, " AND ");
+    }
+    buf_put_text(sql, "(");
+    put_value(row, period, sql);
+    if (is_removal)
+        buf_printf(sql, " OPERATOR(pg_catalog.*) $%u", period + 1);
+    buf_put_text(sql, " OPERATOR(pg_catalog.<@) (SELECT pg_catalog.range_agg(");
+    put_value(parent, period, sql);
+    buf_put_text(sql, ")");
+    put_overlapping(view, parent, is_removal ? parameters : row, period, sql);
+    buf_put_text(sql, ")) IS NOT TRUE");
+    buf_put_text(sql, is_removal ? " LIMIT 1 FOR KEY SHARE OF c" : "");
+}
