@@ -177,6 +177,8 @@ static const struct cat_object *next_linked(const struct system_rows *rows, uint
         return catalog_view_next_referencing(rows->view, rows->object, at);
     if (rows->link == SYSTEM_LINK_USED) {
         obj = catalog_view_index_by_oid(rows->view, rows->object, &position);
+        const struct cat_constraint *constraint;
+        obj = obj ? obj : catalog_view_constraint(rows->view, rows->object, &constraint);
         return catalog_view_next_dependant(rows->view, obj ? obj->oid : rows->object, at);
     }
     if (*at == 0 && (obj = find_stored(rows->view, rows->object))) {

@@ -287,6 +287,7 @@ static void add_index_attributes(struct system_rows *rows, const struct cat_obje
         c.name = names[i];
         c.type_oid = of ? of->type_oid : x->keys[i].type_oid;
         c.typmod = of ? of->typmod : x->keys[i].typmod;
+        c.domain_oid = of ? of->domain_oid : 0;
         c.collation = of ? of->collation : collation_of_key(&x->keys[i]);
         add_attribute(rows, &index, &c);
     }
@@ -611,6 +612,11 @@ static void add_constraint_depends(struct system_rows *rows, const struct cat_ob
         add_dependency(rows, &d);
     }
     add_expression_depends(rows, obj, d, c->check_expr);
+    const struct cat_object *parent = c->index_oid ? partition_parent(rows->view, obj) : NULL;
+    const struct cat_constraint *above = parent ? partition_match_constraint(obj, c, parent) : NULL;
+    if (above)
+        add_dependency(rows, &(struct dependency){CLASS_CONSTRAINT, c->oid, 0, CLASS_CONSTRAINT,
+                                                  above->oid, 0, 'P'});
     if (c->kind != 'f')
         return;
     d.kind = 'n';

@@ -7,6 +7,7 @@
 
 #include "base/config/optimization.h"
 #include "planner/catalog/role.h"
+#include "server/sql/builtin/dump_warning.h"
 #include "server/sql/builtin/host_access.h"
 #include "server/sql/builtin/host_int.h"
 #include "server/sql/builtin/host_login.h"
@@ -351,34 +352,11 @@ static void add_optimizations(struct system_rows *rows)
     }
 }
 
-/* pg_dumpall reads no INHERIT or SET option from a server of version 15, but it prints warnings. */
-static void warn_of_lost_options(struct session *s)
-{
-    const struct cat_object *member;
-    if (strcmp(s->settings->s.application_name, "pg_dumpall") != 0)
-        return;
-    for (uint64_t at = 0; (member = role_next(&s->view, &at));) {
-        for (uint32_t i = 0; i < member->role->n_memberships; i++) {
-            const struct cat_membership *m = &member->role->memberships[i];
-            const char *role = role_name(&s->view, m->role);
-            bool loses_inherit = member->role->no_inherit ? m->always_inherits : m->never_inherits;
-            const char *inherit = m->never_inherits ? "INHERIT FALSE" : "INHERIT TRUE";
-            if (role && (loses_inherit || m->forbids_set))
-                session_notice(s, "WARNING", ERR_WARNING,
-                               "the dump omits %s%s%s from the grant of role \"%s\" to \"%s\"",
-                               loses_inherit ? inherit : "",
-                               loses_inherit && m->forbids_set ? " and " : "",
-                               m->forbids_set ? "SET FALSE" : "", role, member->name);
-        }
-    }
-}
-
 int host_system_rows(void *ctx, uint32_t table_oid, struct system_rows *rows, struct err *err)
 {
-    if (table_oid == PG_AUTH_MEMBERS) {
-        warn_of_lost_options(ctx);
+    dump_warning_send(ctx, table_oid);
+    if (table_oid == PG_AUTH_MEMBERS)
         return 0;
-    }
     if (session_require_origin(ctx, err))
         return err->code;
     if (history_view_exists(table_oid))

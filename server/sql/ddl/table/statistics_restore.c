@@ -205,7 +205,7 @@ static int find_table(struct request *r, const char *schema, const char *name, s
                                         : "system catalogs");
     }
     const struct cat_object *database = catalog_view_object(d->view, d->s->db_oid);
-    if (!session_acts_as(d->s, r->table->owner) &&
+    if (!session_acts_as(d->s, r->table->owner) && !ddl_may_maintain(d, r->table) &&
         !(database && session_acts_as(d->s, database->owner)))
         return err_set(err, ERR_INSUFFICIENT_PRIVILEGE, "permission denied for table %s",
                        r->table->name);
