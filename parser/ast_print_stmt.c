@@ -676,15 +676,18 @@ static void print_define_stmt(struct printer *p, const void *node)
     const struct ast_define_stmt *s = node;
     print_text(p, s->is_alter ? "ALTER " : "CREATE ");
     print_text(p, ast_object_kind_name(s->kind));
-    print_text(p, s->if_not_exists ? " IF NOT EXISTS " : " ");
+    print_text(p, !s->if_not_exists ? " " : s->is_alter ? " IF EXISTS " : " IF NOT EXISTS ");
     print_dotted(p, s->name);
+    print_text(p, s->options ? "" : " REFRESH VERSION");
     if (s->kind == AST_OBJ_EVENT_TRIGGER) {
         print_event_trigger(p, s);
-        return;
-    }
-    print_text(p, s->options ? " " : " REFRESH VERSION");
-    if (s->options)
+    } else if (s->kind == AST_OBJ_STATISTICS) {
+        print_format(p, " SET STATISTICS %d",
+                     (int)ast_to(a_const, option_at(s->options, 0)->arg)->ival);
+    } else if (s->options) {
+        print_text(p, " ");
         print_reloptions(p, s->options);
+    }
 }
 
 static void print_alter_mapping_stmt(struct printer *p, const void *node)

@@ -2569,8 +2569,15 @@ stats_params(A) ::= stats_params(B) COMMA stats_param(C). { A = ADD(B, C); }
 stats_param(A) ::= col_id(B). { struct ast_column_ref *n = NEW(column_ref, B); n->fields = LIST1(STRING(B)); A = &n->node; }
 stats_param(A) ::= func_expr_windowless(B). { A = B; }
 stats_param(A) ::= LPAREN a_expr(B) RPAREN. { A = B; }
-stmt(A) ::= ALTER(S) STATISTICS any_name SET STATISTICS signed_iconst. { A = build_unsupported_stmt(ps, S.start, "ALTER STATISTICS ... SET STATISTICS"); }
-stmt(A) ::= ALTER(S) STATISTICS IF EXISTS any_name SET STATISTICS signed_iconst. { A = build_unsupported_stmt(ps, S.start, "ALTER STATISTICS ... SET STATISTICS"); }
+%type statistics_change {struct ast_define_stmt *}
+statistics_change(A) ::= any_name(N) SET STATISTICS(S) signed_iconst(V). {
+    A = NEW(define_stmt, S); A->name = N; A->options = LIST1(build_def(ps, S.start, "statistics", build_int_const(ps, V.start, V.value))); }
+statistics_change(A) ::= any_name(N) SET STATISTICS(S) DEFAULT(V). {
+    A = NEW(define_stmt, S); A->name = N; A->options = LIST1(build_def(ps, S.start, "statistics", build_int_const(ps, V.start, -1))); }
+stmt(A) ::= ALTER(S) STATISTICS statistics_change(C). {
+    C->node.start = S.start; C->kind = AST_OBJ_STATISTICS; C->is_alter = true; A = &C->node; }
+stmt(A) ::= ALTER(S) STATISTICS IF_LA EXISTS statistics_change(C). {
+    C->node.start = S.start; C->kind = AST_OBJ_STATISTICS; C->is_alter = C->if_not_exists = true; A = &C->node; }
 rename_stmt(A) ::= ALTER(S) STATISTICS any_name(T) RENAME TO name(N). {
     A = build_rename(ps, S.start, AST_OBJ_STATISTICS, 0, NULL, build_name_node(ps, T), NULL, N.text, 0); }
 alter_object_schema_stmt(A) ::= ALTER(S) STATISTICS any_name(T) SET SCHEMA name(N). {

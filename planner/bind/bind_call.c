@@ -840,6 +840,23 @@ static void drop_outputs(struct call_args *args)
     args->n = n;
 }
 
+/* Reads name(row) as (row).name. Keeps the error in `err` if the row has no such field. */
+static int bind_as_field(struct binder *b, const struct ast_func_call *call,
+                         const struct call_args *args, struct expr **out, struct err *err)
+{
+    struct err no_field;
+    if (args->n != 1 || ast_count(call->name) != 1 || call->variadic || call->over ||
+        ast_is(named_arg, call->args->items[0]) || check_plain(b, call, &no_field) ||
+        bind_record_field(b, args->items[0], call_name(call), &call->node, out, &no_field))
+        return err->code;
+    if (!bind_stores(b))
+        return 0;
+    return refuse_call(
+        b, call, ERR_FEATURE_NOT_SUPPORTED,
+        "functional notation for field \"%s\" is not supported in a stored expression",
+        call_name(call), err);
+}
+
 int bind_call(struct binder *b, struct scope *s, const struct ast_func_call *call,
               struct expr **out, struct err *err)
 {
@@ -878,7 +895,7 @@ int bind_call(struct binder *b, struct scope *s, const struct ast_func_call *cal
     b->unresolved = rc ? call->args : NULL;
     b->unresolved_args = args.items;
     if (rc)
-        return rc;
+        return rc == ERR_UNDEFINED_FUNCTION ? bind_as_field(b, call, &args, out, err) : rc;
     if (!func)
         return coerce_to(b, args.items[0], result, -1, COERCE_EXPLICIT, out, err);
     if (func->kind == 'a' && args.n == 0 && !call->star) {

@@ -29,6 +29,20 @@ check "a user's function named like the type wins" x "$(play -q "$(node_url 1)" 
 check "a user's type of the same name wins" '(1)' \
     "$(play -q "$(node_url 1)" -c 'CREATE TABLE event_trigger (a int)' -c "SELECT '(1)'::event_trigger")"
 
+sql "$(node_url 1)" -c 'CREATE DATABASE gated' -c 'CREATE USER visitor' -c 'ALTER SYSTEM SET privileges = enforce'
+sql "$(at_node 1 gated)" <<'SQL'
+CREATE TABLE logins (name text CHECK (name <> 'barred'));
+CREATE FUNCTION note() RETURNS event_trigger SECURITY DEFINER LANGUAGE plpgsql
+    AS $$BEGIN INSERT INTO logins VALUES (current_setting('application_name')); SET app.seen = yes; END$$;
+CREATE EVENT TRIGGER note ON login EXECUTE FUNCTION note();
+SQL
+log_in() { play "$(at_node 2 gated)?application_name=$1" -c "SELECT count(*), current_setting('app.seen', true) FROM logins"; }
+check 'a login trigger commits' '1|yes' "$(log_in welcome)"
+check 'its error ends the session' 1 "$(log_in barred | grep -c 'FATAL.*logins_name_check')"
+check 'a superuser can skip it' '1|' "$(log_in 'barred&options=-cevent_triggers%3Doff')"
+check 'another role cannot' 1 "$(log_in 'barred&user=visitor&options=-cevent_triggers%3Doff' | grep -c FATAL)"
+sql "$(node_url 1)" -c 'ALTER SYSTEM SET privileges = report'
+
 # fired STATEMENT...: prints what the triggers have committed for these statements.
 fired() {
     printf '%s;\n' 'DELETE FROM seen' "$@" "SELECT string_agg(tag, ',' ORDER BY n) FROM seen" | play -q "$(at_node 3)" | grep -v '^INFO'

@@ -55,6 +55,24 @@ uint32_t builtin_version_of_name(const char *name)
     return oldest;
 }
 
+/* PostgreSQL 15 has these, but Cairn lacked them, so users may have written their own. */
+static bool was_missing(uint32_t func)
+{
+    enum {
+        TABLE_TO_XML = 2923,
+        QUERY_TO_XML = 2924,
+        IDENTIFY_AS_ADDRESS = 3382,
+        TS_REWRITE = 3684,
+        TS_REWRITE_QUERY = 3685,
+        TS_STAT = 3689,
+        TS_STAT_WEIGHTS = 3690,
+        GET_OBJECT_ADDRESS = 3954
+    };
+    return func == TABLE_TO_XML || func == QUERY_TO_XML || func == IDENTIFY_AS_ADDRESS ||
+           func == TS_REWRITE || func == TS_REWRITE_QUERY || func == TS_STAT ||
+           func == TS_STAT_WEIGHTS || func == GET_OBJECT_ADDRESS;
+}
+
 /* PostgreSQL assigned these two ranges of OIDs in versions 16 to 18, and a few unused ones. */
 bool builtin_is_after_15(uint32_t func)
 {
@@ -66,10 +84,10 @@ bool builtin_is_after_15(uint32_t func)
         JSON_STRIP_IN_ARRAYS = 12762,
         JSONB_STRIP_IN_ARRAYS = 12763
     };
-    return func == XMLTEXT || func == UNICODE_VERSION || func == ICU_UNICODE_VERSION ||
-           func == UNICODE_ASSIGNED || func == JSON_STRIP_IN_ARRAYS ||
-           func == JSONB_STRIP_IN_ARRAYS || (func >= 6208 && func <= 6223) ||
-           (func >= 6273 && func <= 6430);
+    return was_missing(func) || func == XMLTEXT || func == UNICODE_VERSION ||
+           func == ICU_UNICODE_VERSION || func == UNICODE_ASSIGNED ||
+           func == JSON_STRIP_IN_ARRAYS || func == JSONB_STRIP_IN_ARRAYS ||
+           (func >= 6208 && func <= 6223) || (func >= 6273 && func <= 6430);
 }
 
 bool builtin_name_is_after_15(const char *name)

@@ -2,6 +2,7 @@
  * configuration. */
 #include "types/func/kern_row.h"
 #include "types/search/match.h"
+#include "types/search/query_rewrite.h"
 
 static const struct bytes_view *view_at(const struct kern_row *r, uint32_t arg)
 {
@@ -235,6 +236,15 @@ ROW_KERNEL(tsquery_or)
 ROW_KERNEL(tsquery_not)
 {
     return join_queries(r, TS_NOT, 0, err);
+}
+ROW_KERNEL(tsquery_rewrite)
+{
+    if (!row_len(r, 1))
+        buf_put(r->text, row_data(r, 0), row_len(r, 0));
+    else if (query_rewrite_apply(view_at(r, 0), view_at(r, 1), view_at(r, 2), r->arena->account,
+                                 r->text, err))
+        return err->code;
+    return give_text(r);
 }
 ROW_KERNEL(tsquery_phrase)
 {

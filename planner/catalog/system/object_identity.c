@@ -391,12 +391,13 @@ static void list_address(const struct named *n, struct object_names *out)
     enum { NAMES_MAX = 4 };
     out->names.items = arena_array(n->arena, const char *, NAMES_MAX);
     out->args.items = arena_array(n->arena, const char *, n->n_types + 1);
-    if (n->address.class_oid == CLASS_TYPE) {
+    if (n->address.class_oid == CLASS_TYPE || n->address.class_oid == CLASS_LARGE_OBJECT) {
         add_name(n, &out->names, out->identity);
     } else if (n->parent && n->parent->type) {
         add_name(n, &out->names, print_type(n, cat_object_type(n->parent), true));
         add_name(n, &out->args, n->name);
     } else if (n->address.class_oid != CLASS_CAST) {
+        add_name(n, &out->names, n->method);
         add_name(
             n, &out->names,
             catalog_view_namespace_name(n->view, n->parent ? n->parent->namespace_oid : n->schema));
@@ -419,6 +420,7 @@ static void name_default_acl(const struct named *n, struct object_names *out)
                        : kind == 'S' ? "sequences"
                        : kind == 'f' ? "functions"
                        : kind == 'T' ? "types"
+                       : kind == 'L' ? "large objects"
                                      : "schemas";
     out->name = NULL;
     out->identity = arena_printf(n->arena, "for role %s%s%s on %s", quote(n, role ? role : ""),

@@ -1,5 +1,6 @@
 /* system_rows_view.c: the views of pg_catalog (pg_tables, pg_roles, ...) and the tables of whole
  * objects (databases, schemas, roles). */
+#include <stdlib.h>
 #include <string.h>
 
 #include "planner/catalog/collation.h"
@@ -337,7 +338,11 @@ void make_pg_statistic_ext(struct system_rows *rows)
         system_row_text(rows, "stxname", obj->name);
         system_row_int(rows, "stxnamespace", obj->namespace_oid);
         system_row_int(rows, "stxowner", obj->owner);
-        system_row_default_target(rows, "stxstattarget");
+        const char *target = cat_attribute(obj, "target");
+        if (target)
+            system_row_int(rows, "stxstattarget", strtol(target, NULL, 10));
+        else
+            system_row_default_target(rows, "stxstattarget");
         system_row_ints(rows, "stxkeys", TYPE_INT2VECTOR, group.attnums, group.n);
         system_row_datum(rows, "stxkind", &all);
         const char *list = group.expressions[0]; /* pg_get_expr splits it like indexprs. */

@@ -82,6 +82,8 @@ int host_describe_call(struct host_answer *a, enum host_func func, bool *handled
         return 0;
     case HOST_PG_GET_FUNCTIONDEF:
         return answer_function(a, err);
+    case HOST_PG_IDENTIFY_OBJECT_AS_ADDRESS:
+        return host_identify_as_address(a, err);
     case HOST_PG_IDENTIFY_OBJECT:
         return host_identify_object(a, err);
     case HOST_PG_EVENT_TRIGGER_DDL_COMMANDS:

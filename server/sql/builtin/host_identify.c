@@ -4,11 +4,20 @@
 #include <string.h>
 
 #include "planner/catalog/system/object_identity.h"
+#include "types/type/array.h"
 #include "types/type/record.h"
+
+uint32_t host_identify_class(const struct host_answer *a)
+{
+    uint32_t oid = arg_oid(a, 0);
+    return oid == catalog_view_relation(a->view, "pg_catalog", "pg_largeobject")->oid
+               ? CLASS_LARGE_OBJECT
+               : oid;
+}
 
 static int identify(struct host_answer *a, struct object_identity *id, struct err *err)
 {
-    struct object_address address = {arg_oid(a, 0), arg_oid(a, 1), a->args[2].u.i32};
+    struct object_address address = {host_identify_class(a), arg_oid(a, 1), a->args[2].u.i32};
     if (object_identify(a->view, address, a->arena, id, err))
         return err->code;
     if (address.class_oid != CLASS_LARGE_OBJECT)
@@ -45,5 +54,37 @@ int host_describe_object(struct host_answer *a, struct err *err)
     if ((arg_oid(a, 0) || arg_oid(a, 1)) && identify(a, &id, err))
         return err->code;
     answer_text(a, id.description);
+    return 0;
+}
+
+static void add_list(struct host_answer *a, struct buf *row, const char *name,
+                     struct cat_texts list)
+{
+    struct array_builder array;
+    array_begin(&array, TYPE_TEXT);
+    for (uint32_t i = 0; i < list.n; i++) {
+        struct datum text = datum_bytes(list.items[i], (uint32_t)strlen(list.items[i]));
+        array_add(&array, &text);
+    }
+    struct datum value = array_end(&array, a->arena);
+    value.null = !list.items;
+    record_add(row, TYPE_TEXT_ARRAY, name, (uint32_t)strlen(name), &value);
+}
+
+int host_identify_as_address(struct host_answer *a, struct err *err)
+{
+    struct object_address address = {host_identify_class(a), arg_oid(a, 1), a->args[2].u.i32};
+    struct object_identity id;
+    struct object_names names = {0};
+    struct buf row = {0};
+    if (identify(a, &id, err) ||
+        (id.identity && object_list_names(a->view, address, NULL, a->arena, &names, err)))
+        return err->code;
+    struct datum type = datum_bytes(id.type, (uint32_t)strlen(id.type));
+    record_begin(&row, 3);
+    record_add(&row, TYPE_TEXT, "type", strlen("type"), &type);
+    add_list(a, &row, "object_names", names.names);
+    add_list(a, &row, "object_args", names.args);
+    answer_buf(a, &row);
     return 0;
 }

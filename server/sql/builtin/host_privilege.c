@@ -8,7 +8,7 @@
 
 #include "planner/catalog/privilege/acl.h"
 #include "planner/catalog/privilege/policy.h"
-#include "planner/catalog/system/object_address.h"
+#include "server/sql/builtin/host_identify.h"
 #include "server/sql/builtin/host_int.h"
 #include "server/sql/session/session_role.h"
 #include "types/type/array.h"
@@ -236,22 +236,24 @@ static void answer_acl(struct host_answer *a, const struct acl *acl)
 /* Implements pg_get_acl. */
 static void answer_stored(struct host_answer *a)
 {
-    enum { PG_TABLESPACE = 1213, PG_LANGUAGE = 2612, PG_LARGEOBJECT_METADATA = 2995 };
     static const struct {
         uint32_t class_oid;
         enum acl_kind kind;
-    } kinds[] = {{CLASS_RELATION, ACL_OF_TABLE},    {CLASS_PROC, ACL_OF_FUNCTION},
-                 {CLASS_TYPE, ACL_OF_TYPE},         {CLASS_NAMESPACE, ACL_OF_SCHEMA},
-                 {CLASS_DATABASE, ACL_OF_DATABASE}, {PG_LANGUAGE, ACL_OF_LANGUAGE},
-                 {PG_TABLESPACE, ACL_OF_TABLESPACE}};
-    uint32_t class_oid = arg_oid(a, 0), oid = arg_oid(a, 1);
+    } kinds[] = {{CLASS_RELATION, ACL_OF_TABLE},
+                 {CLASS_PROC, ACL_OF_FUNCTION},
+                 {CLASS_TYPE, ACL_OF_TYPE},
+                 {CLASS_NAMESPACE, ACL_OF_SCHEMA},
+                 {CLASS_DATABASE, ACL_OF_DATABASE},
+                 {CLASS_LANGUAGE, ACL_OF_LANGUAGE},
+                 {CLASS_TABLESPACE, ACL_OF_TABLESPACE}};
+    uint32_t class_oid = host_identify_class(a), oid = arg_oid(a, 1);
     struct acl_subject subject;
     const struct acl *acl = NULL;
     for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++)
         if (kinds[i].class_oid == class_oid &&
             acl_subject_find(a->view, kinds[i].kind, oid, &subject))
             acl = acl_stored(subject.lists, class_oid == CLASS_RELATION ? a->args[2].u.i32 : 0);
-    if (class_oid == CLASS_LARGE_OBJECT || class_oid == PG_LARGEOBJECT_METADATA) {
+    if (class_oid == CLASS_LARGE_OBJECT) {
         acl_subject_large(a->view, oid, 0, &subject);
         acl = acl_stored(subject.lists, 0);
     }

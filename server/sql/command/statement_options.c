@@ -102,10 +102,10 @@ static int check_maintenance(struct option_check *c, const struct maintenance *c
 static int check_buffer_limit(struct option_check *c, const struct ast_def_elem *option)
 {
     enum { KB_MIN = 128 };
-    char plain[SETTING_TEXT_MAX], *unit;
+    char plain[SETTING_TEXT_MAX];
     int rc = pg_setting_check(pg_setting_find("vacuum_buffer_usage_limit"),
                               option_value(option, &c->arena), plain, c->err);
-    if (!rc && (strtol(plain, &unit, 10) >= KB_MIN || strcmp(unit, "kB") != 0))
+    if (!rc && (strtol(plain, NULL, 10) >= KB_MIN || strcmp(plain, "0") == 0))
         return 0;
     return err_set(c->err, ERR_INVALID_PARAMETER_VALUE,
                    "BUFFER_USAGE_LIMIT option must be 0 or between 128 kB and 16777216 kB");
@@ -408,6 +408,8 @@ static int check_node(struct ast_node *node, void *context)
     else if (ast_is(create_range_stmt, node))
         add_other_attributes(c, ast_to(create_range_stmt, node)->params,
                              " subtype subtype_opclass collation multirange_type_name ");
+    else if (ast_is(define_stmt, node) && ast_to(define_stmt, node)->kind == AST_OBJ_STATISTICS)
+        add_keyword(c, "SET STATISTICS");
     else if (ast_is(create_stats_stmt, node))
         add_keyword(c, "CREATE STATISTICS");
     else

@@ -383,7 +383,8 @@ static int add_statement(struct collector *c, const struct ast_node *stmt, struc
             add_extension(c, ast_to(alter_extension_stmt, stmt)->name);
         return 0;
     default:
-        if (ast_is(define_stmt, stmt) && ast_to(define_stmt, stmt)->is_alter)
+        if (ast_is(define_stmt, stmt) && ast_to(define_stmt, stmt)->is_alter &&
+            !ast_to(define_stmt, stmt)->if_not_exists)
             return add_by_list(c, ast_to(define_stmt, stmt)->kind, ast_to(define_stmt, stmt)->name,
                                err);
         add_created(c, stmt);

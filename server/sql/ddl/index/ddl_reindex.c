@@ -339,13 +339,17 @@ static int begin_many(struct ddl *d, const struct ast_reindex_stmt *stmt, bool c
     if (!rc && system && concurrently)
         rc = err_set(err, ERR_FEATURE_NOT_SUPPORTED, "cannot reindex system catalogs concurrently");
     uint32_t schema = 0;
+    bool maintains = role_acts_as(d->view, d->s->role_oid, ROLE_MAINTAIN);
+    if (maintains && stmt->kind == AST_REINDEX_SCHEMA) /* It needs no CREATE on the schema. */
+        schema = catalog_view_namespace(d->view, stmt->name);
     if (!rc && stmt->kind == AST_REINDEX_SCHEMA)
-        rc = ddl_namespace(d, stmt->name, &schema, err);
+        rc = schema ? ddl_lock_object(d, schema, KV_ACCESS_SHARE, err)
+                    : ddl_namespace(d, stmt->name, &schema, err);
     else if (!rc && stmt->name && strcmp(stmt->name, d->s->database) != 0)
         rc =
             err_set(err, ERR_FEATURE_NOT_SUPPORTED, "can only reindex the currently open database");
     const struct cat_object *all = catalog_view_object(d->view, schema ? schema : d->s->db_oid);
-    if (!rc && all && !role_acts_as(d->view, d->s->role_oid, ROLE_MAINTAIN))
+    if (!rc && all && !maintains)
         rc = ddl_need(d, all, DDL_NEEDS_OWNER, err);
     if (!rc && !system) /* catalogs have no indexes */
         *b = (struct index_build){

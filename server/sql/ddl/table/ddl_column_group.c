@@ -6,12 +6,38 @@
 #include "parser/parser.h"
 #include "planner/canonical/canonical.h"
 #include "planner/catalog/catalog_type.h"
+#include "planner/catalog/collation.h"
 #include "planner/catalog/deparse/bound_sql.h"
 #include "planner/catalog/index_kind.h"
 #include "storage/kv_cluster_version.h"
 #include "types/stored/stored_name.h"
 
-const struct ddl_class ddl_class_column_group = {0};
+/* Runs ALTER STATISTICS ... SET STATISTICS. The target is kept for the catalogs and for dumps. */
+static int set_target(struct ddl *d, const struct ast_define_stmt *stmt, struct err *err)
+{
+    enum { TARGET_MAX = 10000 };
+    int target = (int)ast_to(a_const, ast_to(def_elem, stmt->options->items[0])->arg)->ival;
+    struct ast_node_list *name = ast_new(d->arena, node_list);
+    const struct cat_object *old;
+    name->items = stmt->name;
+    if (target < -1)
+        return err_set(err, ERR_INVALID_PARAMETER_VALUE, "statistics target %d is too low", target);
+    if (kv_level_known(d->task, d->s->node->kv, KV_LEVEL_LIVE_DATA, "set a statistics target",
+                       err) ||
+        ddl_find_object(d, stmt->kind, &name->node, KV_SHARE_UPDATE_EXCLUSIVE, stmt->if_not_exists,
+                        &old, err))
+        return err->code;
+    if (!old)
+        return 0;
+    struct cat_object *copy = cat_object_copy(old);
+    cat_set_attribute(
+        copy, "target",
+        target < 0 ? NULL
+                   : arena_printf(d->arena, "%d", target < TARGET_MAX ? target : TARGET_MAX));
+    return ddl_put(d, old, copy, err);
+}
+
+const struct ddl_class ddl_class_column_group = {.define = set_target};
 
 /* Binding has replaced the name of each ordinary column with a marker. */
 static int find_system_column(struct ast_node *node, void *arg)
