@@ -134,15 +134,6 @@ static int compute_similarity(struct kern_row *r, float *out, struct err *err)
     return 0;
 }
 
-static int check_threshold(double value, enum measure measure, struct err *err)
-{
-    if (value >= 0 && value <= 1)
-        return 0;
-    return err_set(err, ERR_INVALID_PARAMETER_VALUE,
-                   "%g is outside the valid range for parameter \"%s\" (0 .. 1)", value,
-                   thresholds[measure].name);
-}
-
 static int read_threshold(struct kern_row *r, enum measure measure, double *out, struct err *err)
 {
     const char *text = NULL;
@@ -150,7 +141,7 @@ static int read_threshold(struct kern_row *r, enum measure measure, double *out,
     *out = thresholds[measure].otherwise;
     if (!rc && text && *text)
         rc = scalar_float8_in(text, strlen(text), out, err);
-    return rc ? rc : check_threshold(*out, measure, err);
+    return rc;
 }
 
 ROW_KERNEL(similarity)
@@ -190,9 +181,8 @@ ROW_KERNEL(set_limit)
     struct datum set, args[] = {datum_bytes(name, (uint32_t)strlen(name)),
                                 datum_bytes(r->text->data, (uint32_t)r->text->len),
                                 {.kind = PHYS_BOOL, .dec_scale = -1}};
-    int rc = check_threshold(r->arg[0].u.f32, WHOLE_TEXTS, err);
-    if (rc || (rc = kern_row_call(r, SET_CONFIG, args, &set, err)))
-        return rc;
+    if (kern_row_call(r, SET_CONFIG, args, &set, err))
+        return err->code;
     return give(r, r->arg[0]);
 }
 

@@ -7,6 +7,9 @@
 
 static const struct pg_group auto_explain = {
     "Customized Options", "logged plans have a fixed severity and level of detail"};
+static const struct pg_group pg_trgm = {"Customized Options"};
+static const struct pg_group vector = {
+    "Customized Options", "a vector search always continues until it has filled its LIMIT"};
 static const struct pg_group autovacuum = {"Autovacuum",
                                            "compaction removes old row versions automatically"};
 static const struct pg_group locale_and_formatting = {
@@ -140,6 +143,15 @@ const char *pg_setting_why_no_effect(const char *name)
     return NULL;
 }
 
+const char *pg_setting_why_not_followed(const char *name, const char *value)
+{
+    const struct pg_setting *known = value && strchr(name, '.') ? pg_setting_find(name) : NULL;
+    if (!known || known->group != &vector || known->effect)
+        return NULL;
+    bool asks_to_continue = known->info.type == SETTING_ENUM && strcasecmp(value, "off") != 0;
+    return asks_to_continue ? NULL : vector.no_effect;
+}
+
 const struct pg_setting *pg_setting_find(const char *name)
 {
     size_t lo = 0, hi = SETTINGS;
@@ -256,7 +268,7 @@ const char *pg_setting_effect(const struct pg_setting *p)
         return "How bytea is written in xml: base64 or hex.";
     if (strcmp(p->info.name, "xmloption") == 0)
         return "Whether xml_is_well_formed requires a document. Casts to xml ignore it.";
-    return NULL;
+    return p->effect;
 }
 
 static const char *describe(const struct pg_setting *p, struct arena *arena)

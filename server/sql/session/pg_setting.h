@@ -22,6 +22,7 @@ struct pg_setting {
     const char *context;      /* "user", "sighup", ... */
     const struct pg_group *group;
     const char *boot;
+    const char *effect; /* The description of a setting that an extension reads, or NULL. */
     uint8_t unlisted_in; /* A bit for each enum pg_version that lacks the setting. */
 };
 
@@ -31,6 +32,8 @@ const struct pg_setting *pg_setting_find(const char *name); /* NULL = none */
 const char *pg_setting_effect(const struct pg_setting *p);
 /* Returns the reason why setting `name` changes nothing, or NULL. */
 const char *pg_setting_why_no_effect(const char *name);
+/* Returns the reason why a value for one of pgvector's limits is not followed, or NULL. */
+const char *pg_setting_why_not_followed(const char *name, const char *value);
 /* The value in its plain form. 22023 invalid, 0A000 for a value with a meaning that is missing. */
 int pg_setting_check(const struct pg_setting *p, const char *value, char out[SETTING_TEXT_MAX],
                      struct err *err) MUST_CHECK;

@@ -8,6 +8,7 @@
 #include "planner/catalog/cluster_setting.h"
 #include "planner/catalog/database.h"
 #include "server/sql/session/audit.h"
+#include "server/sql/session/pg_setting.h"
 #include "server/sql/session/session.h"
 #include "server/sql/session/session_random.h"
 #include "server/sql/session/session_role.h"
@@ -109,6 +110,10 @@ int setting_set(struct session *s, const char *name, const char *text, bool loca
     }
     if (session_need_setting(s, name, err) || session_setting_set(s, name, text, local, err))
         return err->code;
+    const char *reason = pg_setting_why_not_followed(name, text);
+    if (reason)
+        session_notice(s, "WARNING", ERR_WARNING, "parameter \"%s\" has no effect here: %s", name,
+                       reason);
     transaction_timeout_update(s);
     return 0;
 }
