@@ -56,6 +56,14 @@ static void put_counters(struct explain *x, const struct plan_op *op, const stru
                    (unsigned long long)a->blocks_pruned, (unsigned long long)a->columns_decoded,
                    (unsigned long long)a->values_decoded, (unsigned long long)a->remote_requests);
     }
+    if (op->kind == PLAN_OP_VECTOR_SCAN) {
+        put_detail_indent(x, x->depth);
+        buf_printf(x->out, "Search: partitions=%llu entries=%llu rows fetched=%llu blocks read=%llu "
+                   "remote requests=%llu\n",
+                   (unsigned long long)a->partitions, (unsigned long long)a->scanned,
+                   (unsigned long long)a->asked, (unsigned long long)a->blocks_read,
+                   (unsigned long long)a->remote_requests);
+    }
     if (a->key_filtered) {
         put_detail_indent(x, x->depth);
         buf_printf(x->out, "%s: %llu\n", explain_filter_label(x->feeds_sort),

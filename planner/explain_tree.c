@@ -235,6 +235,13 @@ static void put_actual(struct tree *t, struct group *g, const struct plan_op *op
         put_number(t, g, "Blocks Pruned", 0, (double)a->blocks_pruned);
         put_number(t, g, "Remote Requests", 0, (double)a->remote_requests);
     }
+    if (op->kind == PLAN_OP_VECTOR_SCAN) {
+        put_number(t, g, "Partitions", 0, (double)a->partitions);
+        put_number(t, g, "Entries", 0, (double)a->scanned);
+        put_number(t, g, "Rows Fetched", 0, (double)a->asked);
+        put_number(t, g, "Blocks Read", 0, (double)a->blocks_read);
+        put_number(t, g, "Remote Requests", 0, (double)a->remote_requests);
+    }
     if (a->key_filtered)
         put_number(t, g, explain_filter_label(feeds_sort), 0, (double)a->key_filtered);
     if (a->lanes)

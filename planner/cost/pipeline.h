@@ -34,6 +34,7 @@ struct plan_actual {
     uint64_t blocks_from_disk; /* those of blocks_read that were not in the cache */
     uint64_t inserted, updated, deleted;
     uint64_t key_filtered; /* rows of a scan that a join's keys ruled out */
+    uint64_t partitions;   /* The partitions of a vector index that were read. */
     uint32_t lanes;        /* a scan's, when several cores shared it */
     bool executed;
     bool elsewhere; /* by a fragment on another node */

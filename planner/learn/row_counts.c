@@ -62,6 +62,7 @@ static bool drains_child(const struct walk *w, const struct plan_op *op, int chi
     case PLAN_OP_SORT: /* A top-N sort can pass its bound to a scan. */
         return !((const struct plan_sort *)op)->limit || !has_filtered_source(w, op);
     case PLAN_OP_EITHER:
+    case PLAN_OP_VECTOR_SCAN:
         return false;
     case PLAN_OP_WITH: /* Its first child runs only as far as it is read. */
         return is_drained && child == 1;

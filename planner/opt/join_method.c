@@ -749,6 +749,7 @@ static double count_at_most(struct planner *p, const struct pnode *n)
     switch (n->kind) {
     case PLAN_OP_SCAN:
     case PLAN_OP_KEY_SCAN:
+    case PLAN_OP_VECTOR_SCAN:
         return rel_known(p, n->rel)->rows;
     case PLAN_OP_VALUES:
         return n->n_rows;

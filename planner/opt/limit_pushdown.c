@@ -5,6 +5,7 @@
 
 #include "base/config/optimization.h"
 #include "planner/bind/collate.h"
+#include "planner/opt/access/access_nearest.h"
 #include "planner/opt/join_int.h"
 #include "planner/opt/key_hints.h"
 #include "planner/opt/node/param_probe.h"
@@ -77,6 +78,17 @@ static int plan_under(struct limited *l, struct join_node *from, struct expr *li
     int rc = plan_from(p, from, l->terms, l->n_terms, l->order, n_order, out, err);
     p->limit = outer_limit;
     p->offset = outer_offset;
+    return rc;
+}
+
+/* Works like plan_under, but lets a vector index give the order approximately. */
+static int plan_nearest(struct limited *l, struct join_node *from, struct expr *limit,
+                        struct expr *offset, uint32_t n_order, struct pnode **out, struct err *err)
+{
+    const struct expr *outer = l->p->nearest;
+    l->p->nearest = n_order == 1 ? nearest_distance(l->order) : NULL;
+    int rc = plan_under(l, from, limit, offset, n_order, out, err);
+    l->p->nearest = outer;
     return rc;
 }
 
@@ -361,23 +373,61 @@ static int plan_arms(const struct ordered_read *r, const struct query *q, struct
     return rc;
 }
 
+/* A callback for expr_rewrite that replaces a subquery's column by its definition. */
+static struct expr *replace_column(struct expr *e, void *subquery, struct err *err)
+{
+    const struct rel *rel = subquery;
+    return e->op == EXPR_COLUMN && e->rel == rel->number && e->index < rel->query->n_targets
+               ? rel->query->targets[e->index].expr
+               : e;
+}
+
+/* Works like plan_arm for the distance in p->nearest, which becomes an additional column. */
+static int plan_nearest_arm(const struct ordered_read *r, const struct rel *rel, struct pnode **out,
+                            struct err *err)
+{
+    struct planner *p = r->p;
+    struct query q = *rel->query;
+    struct pnode columns = {.n_outs = r->plain->n_outs + 1};
+    uint32_t last = r->plain->n_outs;
+    q.targets = arena_array(p->arena, struct target, last + 1);
+    columns.outs = arena_array(p->arena, struct expr *, last + 1);
+    for (uint32_t i = 0; i < last; i++) {
+        q.targets[i] = rel->query->targets[i];
+        columns.outs[i] = r->plain->outs[i];
+    }
+    columns.outs[last] = r->order->expr;
+    if (expr_rewrite(p->arena, r->order->expr, replace_column, (void *)rel, &q.targets[last].expr,
+                     err))
+        return err->code;
+    struct expr_order key = {.expr = expr_column(p->arena, rel->number, last, TYPE_FLOAT8, -1)};
+    p->nearest = q.targets[last].expr;
+    int rc = plan_arm(&(struct ordered_read){p, &columns, &key, 1}, &q, out, err);
+    p->nearest = r->order->expr;
+    if (!rc && *out)
+        (*out)->order = r->order;
+    return rc;
+}
+
 int try_ordered_subquery(struct planner *p, const struct rel *rel, const struct expr_order *order,
                          uint32_t n_order, struct unit *u, struct err *err)
 {
     double taken = limit_value(p->limit, p->offset);
     if (!n_order || taken <= 0 || !OPTIMIZATION(ordered_subquery))
         return 0;
-    for (uint32_t i = 0; i < n_order; i++)
+    bool is_nearest = order->expr == p->nearest && !rel->query->set;
+    for (uint32_t i = 0; !is_nearest && i < n_order; i++)
         if (order[i].expr->op != EXPR_COLUMN || node_find(u->node, order[i].expr) < 0)
             return 0;
     struct ordered_read r = {p, u->node, arena_memdup(p->arena, order, n_order * sizeof *order),
-                             n_order};
+                             is_nearest ? 0 : n_order};
     if (!count_parameterized_tables(p, rel) || !may_stream(&r, rel->query))
         return 0;
     const struct search *outer_hints = p->key_hints;
-    struct pnode *rows;
+    struct pnode *rows = NULL;
     p->key_hints = key_hints_find(p, rel, u->terms, u->n_terms);
-    int rc = plan_arms(&r, rel->query, &rows, err);
+    int rc =
+        is_nearest ? plan_nearest_arm(&r, rel, &rows, err) : plan_arms(&r, rel->query, &rows, err);
     p->key_hints = outer_hints;
     if (rc || !rows)
         return rc;
@@ -537,17 +587,20 @@ static int try_prefix(struct limited *l, struct join_node *from, uint32_t n_keys
     /* Each further run has at least one of the rows ahead, whatever the order within the runs. */
     int64_t ahead = count_rows_ahead(l->q);
     bool by_runs = l->q->has_agg || l->q->distinct || ahead;
-    double run = all_rows / exprs_distinct(p, keys, n_keys, all_rows);
+    double run =
+        nearest_distance(l->order) ? 1 : all_rows / exprs_distinct(p, keys, n_keys, all_rows);
     double taken = limit_value(l->taken, NULL) + (double)ahead;
     double needed = by_runs ? taken * run : taken + run;
     if (!OPTIMIZATION_CHOOSES(limit_prefix, needed <= all_rows / 2))
         return 0;
-    int rc = plan_under(l, from, int8_const(p, (int64_t)needed + 1), NULL, n_keys, &rows, err);
+    int rc = (by_runs ? plan_under : plan_nearest)(l, from, int8_const(p, (int64_t)needed + 1),
+                                                   NULL, n_keys, &rows, err);
     if (rc || !node_ordered_by(rows, l->order, n_keys))
         return rc;
     struct pnode *n = node_limit(l, node_with(p, rows, keys, n_keys), needed);
     n->with_ties = true;
     n->by_runs = by_runs;
+    n->n_order = nearest_is_approximate(rows) ? 0 : n->n_order;
     if (ahead && (resolve_oper_name(p->b, "+", capped(p, l->taken), int8_const(p, ahead), NULL,
                                     &n->limit, err) ||
                   expr_fold(p->arena, n->limit, p->opt->env, false, &n->limit, err)))
@@ -888,8 +941,8 @@ int plan_rows_needed(struct planner *p, struct query *q, struct expr **terms, ui
         limit_numbered(&l);
     int rc = is_exact ? limit_subquery(&l, err) : 0;
     if (!rc)
-        rc = plan_under(&l, from, plain && !q->with_ties ? q->limit : NULL, q->offset,
-                        plain ? q->n_sort : 0, out, err);
+        rc = plan_nearest(&l, from, plain && !q->with_ties ? q->limit : NULL, q->offset,
+                          plain ? q->n_sort : 0, out, err);
     if (rc)
         return rc;
     const struct pnode *all = *out;
@@ -899,5 +952,7 @@ int plan_rows_needed(struct planner *p, struct query *q, struct expr **terms, ui
         rc = try_incremental_sort(&l, out, err);
     if (!rc && from != q->from)
         return join_first_rows(&l, from, out, err);
-    return rc || *out != all ? rc : plan_kept(p, q, l.terms, l.n_terms, out, err);
+    return rc || *out != all || nearest_is_approximate(all)
+               ? rc
+               : plan_kept(p, q, l.terms, l.n_terms, out, err);
 }

@@ -4,6 +4,7 @@
 
 #include "planner/bind/collate.h"
 #include "planner/catalog/index_kind.h"
+#include "planner/opt/access/access_nearest.h"
 #include "planner/opt/eager_aggregation.h"
 #include "planner/opt/limit_pushdown.h"
 #include "planner/opt/node/estimate.h"
@@ -879,10 +880,15 @@ static int plan_output(struct planner *p, struct query *q, struct pnode *node, b
             return rc;
     }
     uint32_t n_shown = keep_junk ? q->n_targets : n_visible;
+    bool sorts_again = q->n_sort && nearest_is_approximate(node);
     if (shows_skipped(q, n_visible))
-        node = node_project(p, node, all, n_shown);
+        node = node_project(p, node, all, sorts_again ? q->n_targets : n_shown);
     if (q->limit || q->offset)
         node = plan_limit(p, q, node, keys);
+    if (sorts_again) {
+        node->n_order = 0;
+        node = node_sort(p, node, keys, q->n_sort, NULL, NULL);
+    }
     *out = node_project(p, node, all, n_shown);
     if ((*out)->kind == PLAN_OP_PROJECT && (*out)->child[0] == node) {
         (*out)->order = node->order;

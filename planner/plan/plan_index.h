@@ -39,6 +39,25 @@ struct plan_key_scan {
     plan_off recheck;     /* A filter that is applied to the rows unless the search was exact. */
 };
 
+enum { PLAN_VECTOR_PATIENCE = 40 }; /* The default of hnsw.ef_search. */
+
+/* Returns the table rows that pass `filter`, approximately in the order of `distance`. The output
+ * is `columns`, optionally the row's key, and the distance. The child outputs the keys of the same
+ * rows in the exact order, and runs only if the index does not suffice. */
+struct plan_vector_scan {
+    struct plan_op op;
+    uint16_t table_schema, index_schema;
+    uint32_t class_oid, type, dimensions;
+    uint32_t lists;           /* The option of an ivfflat index, or 0. */
+    struct plan_list columns; /* Stable column IDs. */
+    /* Programs without column inputs. The last two may be 0, and only size the first round. */
+    plan_off query, limit, offset;
+    plan_off distance, filter; /* Programs over the output without the distance. */
+    plan_off cutoff; /* A filter over the output, or 0. The scan ends at a row that fails it. */
+    /* The estimated times to score an entry, to fetch a row, and to run the child. */
+    float entry_us, row_us, exact_us;
+};
+
 /* Defines which rows conflict under an exclusion constraint or a deferrable unique key
  * (executor/write/exclusion.h). For such an index, `exprs` and `expr_texts` cover every key column.
  */

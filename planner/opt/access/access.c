@@ -7,6 +7,7 @@
  * test them in storage (access_tests.c).
  */
 #include "planner/opt/access/access_int.h"
+#include "planner/opt/access/access_nearest.h"
 
 #include <math.h>
 #include <string.h>
@@ -856,6 +857,11 @@ int plan_rel(struct planner *p, struct rel *rel, struct expr **terms, uint32_t n
                        .terms = order_terms(p, terms, n_terms),
                        .n_order = n_order,
                        .order = order};
+    if (n_order == 1 && order->expr == p->nearest) {
+        int rc = nearest_plan(p, &s, out, err);
+        if (rc || *out)
+            return rc;
+    }
     struct key_scans by_keys;
     read_bounds(p, &s);
     plan_key_scans(p, &s, &by_keys);

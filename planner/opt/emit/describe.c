@@ -7,6 +7,7 @@
 #include "planner/bind/bind_index.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/routine.h"
+#include "planner/opt/access/access_nearest.h"
 #include "planner/opt/emit/distribute.h"
 #include "planner/opt/emit/emit_index.h"
 #include "planner/opt/emit/range_join.h"
@@ -484,6 +485,18 @@ static void describe_exchange(struct planner *p, const struct pnode *n, struct b
         add_line(p, details, "Shuffle Key", n->outs + x->key_column, 1, "");
 }
 
+static const char *name_command(const struct query *q)
+{
+    return q->command == PLAN_INSERT ? "Insert" : q->command == PLAN_UPDATE ? "Update" : q->command == PLAN_MERGE ? "Merge" : "Delete";
+}
+
+static void describe_vector_scan(struct planner *p, const struct pnode *n, struct buf *title, struct buf *details)
+{
+    buf_printf(title, "Vector Scan using %s on %s", n->index->name, n->rel->object->name);
+    add_line(p, details, "Order By", &n->nearest->distance, 1, "");
+    add_line(p, details, "Cutoff", &n->nearest->cutoff, n->nearest->cutoff != NULL, "");
+}
+
 void describe_node(struct planner *p, const struct pnode *n, struct buf *title, struct buf *details)
 {
     switch (n->kind) {
@@ -499,6 +512,9 @@ void describe_node(struct planner *p, const struct pnode *n, struct buf *title, 
     case PLAN_OP_EXCHANGE:
         describe_exchange(p, n, title, details);
         return;
+    case PLAN_OP_VECTOR_SCAN:
+        describe_vector_scan(p, n, title, details);
+        break;
     case PLAN_OP_KEY_SCAN:
         describe_key_scan(p, n, title, details);
         return;
@@ -513,12 +529,7 @@ void describe_node(struct planner *p, const struct pnode *n, struct buf *title, 
         return;
     case PLAN_OP_FIRE:
     case PLAN_OP_ROUTE:
-        buf_printf(title, "%s on %s",
-                   n->query->command == PLAN_INSERT   ? "Insert"
-                   : n->query->command == PLAN_UPDATE ? "Update"
-                   : n->query->command == PLAN_MERGE  ? "Merge"
-                                                      : "Delete",
-                   n->rel->object->name);
+        buf_printf(title, "%s on %s", name_command(n->query), n->rel->object->name);
         return;
     case PLAN_OP_INSERT:
         buf_printf(title, "Insert on %s", n->rel->object->name);

@@ -768,6 +768,8 @@ static int emit_plain(struct planner *p, struct pnode *n, plan_off *out, struct 
     switch (n->kind) {
     case PLAN_OP_SCAN:
         return emit_scan(p, n, out, err);
+    case PLAN_OP_VECTOR_SCAN:
+        return emit_vector_scan(p, n, kids, out, err);
     case PLAN_OP_KEY_SCAN:
         return emit_key_scan(p, n, kids, out, err);
     case PLAN_OP_CATALOG_SCAN:

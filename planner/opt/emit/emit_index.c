@@ -6,6 +6,7 @@
 #include "planner/catalog/deparse/system_def.h"
 #include "planner/catalog/index_kind.h"
 #include "planner/opt/access/access_int.h"
+#include "planner/opt/access/access_nearest.h"
 #include "planner/plan/plan_index.h"
 
 /* ---- index entries ---- */
@@ -222,6 +223,39 @@ int emit_key_scan(struct planner *p, struct pnode *n, const plan_off *kids, plan
     if (!rc)
         *out = plan_put(&p->pb, &s, sizeof s);
     return rc;
+}
+
+static int emit_value(struct planner *p, struct expr *value, plan_off *out, struct err *err)
+{
+    return value ? emit_program(p, NULL, NULL, &value, 1, false, out, err) : 0;
+}
+
+int emit_vector_scan(struct planner *p, struct pnode *n, const plan_off *kids, plan_off *out,
+                     struct err *err)
+{
+    const struct pnearest *search = n->nearest;
+    const struct pnode *rows = n->own ? n->own : n;
+    struct pnode fetched = {.outs = rows->outs, .n_outs = n->n_ids + n->with_key};
+    struct plan_vector_scan s = {.class_oid = search->class_oid,
+                                 .type = n->index->keys->type_oid,
+                                 .dimensions = search->dimensions,
+                                 .lists = search->lists,
+                                 .entry_us = (float)search->entry_us,
+                                 .row_us = (float)search->row_us,
+                                 .exact_us = (float)search->exact_us};
+    emit_base(p, n, kids, &s.op);
+    s.table_schema = (uint16_t)emit_schema(p, n->schema);
+    s.index_schema = (uint16_t)emit_schema(p, n->index->schema);
+    s.columns = plan_put_list(&p->pb, n->ids, n->n_ids);
+    if (emit_value(p, search->query, &s.query, err) || emit_value(p, n->limit, &s.limit, err) ||
+        emit_value(p, n->offset, &s.offset, err) ||
+        emit_program(p, &fetched, NULL, &search->distance, 1, false, &s.distance, err) ||
+        (n->n_terms &&
+         emit_program(p, &fetched, NULL, n->terms, n->n_terms, true, &s.filter, err)) ||
+        (search->cutoff && emit_program(p, rows, NULL, &search->cutoff, 1, true, &s.cutoff, err)))
+        return err->code;
+    *out = plan_put(&p->pb, &s, sizeof s);
+    return 0;
 }
 
 static void describe_search(struct planner *p, const struct psearch *s, struct buf *out)

@@ -13,6 +13,9 @@ int emit_indexes(struct planner *p, const struct rel *rel, const struct pnode *r
  * error code. */
 int emit_key_scan(struct planner *p, struct pnode *n, const plan_off *kids, plan_off *out,
                   struct err *err) MUST_CHECK;
+/* Works like emit_key_scan for a Vector Scan. */
+int emit_vector_scan(struct planner *p, struct pnode *n, const plan_off *kids, plan_off *out,
+                     struct err *err) MUST_CHECK;
 /* Appends the EXPLAIN title and details of the Key Set Scan node `n`. */
 void describe_key_scan(struct planner *p, const struct pnode *n, struct buf *title,
                        struct buf *details);

@@ -73,6 +73,7 @@ struct pnode {
     uint8_t lock, wait;
     bool through;           /* LOOKUP_JOIN: the index gives the table's keys, that the columns */
     struct psearch *search; /* KEY_SCAN */
+    const struct pnearest *nearest; /* VECTOR_SCAN */
     /* CATALOG_SCAN: the value of each enum system_key, or NULL. NULL: all rows are generated. */
     struct expr **catalog_keys;
     uint32_t entries_max; /* EITHER */
@@ -175,6 +176,7 @@ struct planner {
     double unread_in_order;   /* the same, of rows that come in the LIMIT's order */
     struct unit **subqueries; /* by relation: as the first time made them; NULL: no second comes */
     struct planned_join planned;
+    const struct expr *nearest;     /* See ../access/access_nearest.h. It is usually NULL. */
     const struct search *key_hints; /* See ../key_hints.h. It is usually NULL. */
     /* A bit for the slot of each WITH query that is spooled only because it has several readers. */
     uint64_t shared_ctes;
@@ -218,8 +220,6 @@ void split_terms(struct arena *arena, struct expr *e, struct expr ***terms, uint
 struct expr *replace_slots(struct planner *p, struct expr *e, const struct query_param *params,
                            uint32_t n, struct err *err);
 
-/* The order conditions of one operator are asked in: PostgreSQL's, cheap ones first, as written
- * among equals. It shows where one of them fails. */
 /* Elements of an array; ten, when they are not known. */
 uint32_t count_items(const struct expr *array);
 /* otherwise may be NULL. */
@@ -235,6 +235,7 @@ bool is_row_independent(const struct expr *e);
 bool may_copy_expr(const struct expr *e);
 /* Returns whether `n` is a FILTER that is tested once, before its child runs. */
 bool is_one_time_filter(const struct pnode *n);
+/* Returns the conditions in PostgreSQL's order: cheap ones first, and otherwise as written. */
 struct expr **order_terms(struct planner *p, struct expr *const *terms, uint32_t n);
 
 /* node.c */

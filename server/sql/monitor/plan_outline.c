@@ -50,8 +50,9 @@ static const char *const type_names[PLAN_OP_COUNT] = {
     [PLAN_OP_STEPS] = "Statements by Rules",
     [PLAN_OP_KEPT] = "Keep by Key",
     [PLAN_OP_EITHER] = "Index or Table",
+    [PLAN_OP_VECTOR_SCAN] = "Vector Scan",
 };
-_Static_assert(PLAN_OP_COUNT == PLAN_OP_MERGE_APPEND + 1, "a new operator needs a name");
+_Static_assert(PLAN_OP_COUNT == PLAN_OP_VECTOR_SCAN + 1, "a new operator needs a name");
 
 struct visit {
     plan_off at;
@@ -230,6 +231,10 @@ static void describe_operator(struct builder *b, struct outline_node *node)
         break;
     case PLAN_OP_LOOKUP_JOIN:
         describe_lookup(b, op, node);
+        break;
+    case PLAN_OP_VECTOR_SCAN:
+        node->access = OUTLINE_SCAN;
+        find_owner(b, ((const struct plan_vector_scan *)op)->index_schema, node);
         break;
     case PLAN_OP_KEY_SCAN:
         describe_key_scan(b, op, node);
