@@ -379,6 +379,14 @@ static void put_typed(struct mapping *m, struct mapping_column *c, struct field 
         put_text(m, c, f, out);
 }
 
+/* Appends an array of floats in square brackets, which vector and halfvec expect. */
+static void put_vector(struct field array, struct buf *out)
+{
+    buf_put_u8(out, '[');
+    buf_put(out, array.text + 1, array.len - 2);
+    buf_put_u8(out, ']');
+}
+
 int mapping_convert(struct mapping *m, struct buf *out, struct err *err)
 {
     struct source *s = m->source;
@@ -393,6 +401,8 @@ int mapping_convert(struct mapping *m, struct buf *out, struct err *err)
         }
         if (!f->text)
             buf_put_text(out, "\\N");
+        else if (c->kind != MAPPING_ARRAY && s->columns[i].is_float_list)
+            put_vector(*f, out);
         else if (*s->columns[i].type && (c->kind == MAPPING_TEXT || c->kind == MAPPING_JSON) &&
                  strcmp(s->columns[i].type, "bytea") == 0)
             put_bytes_as_text(m, c, *f, out);

@@ -27,6 +27,7 @@ struct source_column {
     char *name;
     char type[32]; /* If this is empty, the type is inferred. Otherwise values have its syntax. */
     int key_position;    /* Its position in the primary key from 1, or 0. */
+    bool is_float_list;  /* Its values are arrays of floats with one dimension. */
     bool is_marked_text; /* Its heading has needless quotation marks, unlike another heading. */
 };
 

@@ -43,6 +43,7 @@ int source_parquet_open(struct source *s, struct err *err)
         const struct parquet_column *c = &r->chunks[i].column;
         if (source_add_column(s, c->name, (size_t)c->name_len, err))
             return err->code;
+        s->columns[i].is_float_list = c->element_level > 0;
         parquet_sql_type(c, s->columns[i].type, sizeof s->columns[i].type);
     }
     source_note(s, "Reading Parquet.");

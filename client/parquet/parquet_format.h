@@ -29,7 +29,8 @@ enum {
 enum {
     LOGICAL_NONE,
     LOGICAL_STRING,
-    LOGICAL_ENUM = 4,
+    LOGICAL_LIST = 3,
+    LOGICAL_ENUM,
     LOGICAL_DECIMAL,
     LOGICAL_DATE,
     LOGICAL_TIME,
@@ -44,7 +45,8 @@ enum {
 };
 enum {
     CONVERTED_UTF8,
-    CONVERTED_ENUM = 4,
+    CONVERTED_LIST = 3,
+    CONVERTED_ENUM,
     CONVERTED_DECIMAL,
     CONVERTED_DATE,
     CONVERTED_TIME_MILLIS,
@@ -127,6 +129,8 @@ struct parquet_column {
     int physical, logical;
     int width; /* The bytes of a value, or 0 if that varies. A boolean has one in memory. */
     int precision, scale, unit;
+    /* For a list of such values, the definition level from which it has an element. Otherwise 0. */
+    int element_level;
     bool is_optional, is_unsigned, is_utc;
 };
 

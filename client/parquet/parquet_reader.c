@@ -58,16 +58,16 @@ int parquet_reader_open(struct parquet_reader *r, int fd, struct err *err)
     struct buf_reader in = reader_of(&r->footer), schema;
     struct thrift file = thrift_take_struct(&in);
     uint64_t count = thrift_list(file, FILE_SCHEMA, &schema);
-    if (count < 2)
+    int64_t columns = thrift_integer(thrift_take_struct(&schema), SCHEMA_CHILDREN);
+    if (columns < 1 || (uint64_t)columns >= count)
         return damaged("the schema", err);
-    if (count - 1 > PARQUET_COLUMNS_MAX)
+    if (columns > PARQUET_COLUMNS_MAX)
         return too_large("1600 columns", err);
-    thrift_take_struct(&schema); /* The root is not a column. */
-    r->column_count = count - 1;
+    r->column_count = columns;
     r->chunks = mem_zalloc(r->column_count, sizeof *r->chunks);
     r->row_count = thrift_integer(file, FILE_ROWS);
     for (int i = 0; i < r->column_count; i++)
-        if (parquet_schema_read(thrift_take_struct(&schema), &r->chunks[i].column, err))
+        if (parquet_schema_read(&schema, &r->chunks[i].column, err))
             return err->code;
     parquet_reader_rewind(r);
     return 0;
@@ -158,33 +158,50 @@ static bool load_dictionary(struct parquet_reader *r, struct parquet_chunk *c, s
     return !in.bad;
 }
 
+/* Returns the definition level of a value that is not null. */
+static int value_level(const struct parquet_chunk *c)
+{
+    return c->column.element_level + c->column.is_optional;
+}
+
+static struct buf_reader take_levels(struct buf_reader *in, size_t size)
+{
+    const uint8_t *levels = buf_take(in, size);
+    return levels ? buf_reader_of(levels, size) : *in;
+}
+
 /* The levels are compressed with the values in version 1, and precede them in version 2. */
 static bool load_data(struct parquet_reader *r, struct parquet_chunk *c, struct thrift data,
                       bool is_v2, size_t size, size_t count)
 {
     struct buf_reader in = reader_of(&r->stored);
-    buf_take(&in, is_v2 ? thrift_integer(data, V2_REPETITION_BYTES) : 0);
-    size_t level_bytes = is_v2 ? thrift_integer(data, V2_DEFINITION_BYTES) : 0;
-    const uint8_t *levels = buf_take(&in, level_bytes);
+    struct buf_reader repetitions =
+        take_levels(&in, is_v2 ? thrift_integer(data, V2_REPETITION_BYTES) : 0);
+    struct buf_reader levels =
+        take_levels(&in, is_v2 ? thrift_integer(data, V2_DEFINITION_BYTES) : 0);
     size_t used = in.at - r->stored.data, present = 0;
     bool is_raw = is_v2 && thrift_field(data, V2_IS_COMPRESSED).type == THRIFT_FALSE;
     if (in.bad || used > size ||
         !decompress(is_raw ? CODEC_NONE : c->codec, in, size - used, &r->page))
         return false;
     in = reader_of(&r->page);
-    if (!is_v2 && c->column.is_optional) {
-        level_bytes = buf_take_le32(&in);
-        levels = buf_take(&in, level_bytes);
+    if (!is_v2 && c->column.element_level)
+        repetitions = take_levels(&in, buf_take_le32(&in));
+    if (!is_v2 && value_level(c)) {
+        levels = take_levels(&in, buf_take_le32(&in));
         if (in.bad || thrift_integer(data, DATA_DEFINITION_ENCODING) != ENCODING_RLE)
             return false;
     }
-    c->level_at = c->levels.len = c->values.len = 0;
-    if (!c->column.is_optional)
-        memset(buf_extend(&c->levels, count), 1, count);
-    else if (!parquet_decode_hybrid(buf_reader_of(levels, level_bytes), 1, count, 1, &c->levels))
+    c->level_at = c->levels.len = c->repetitions.len = c->values.len = 0;
+    if (!value_level(c))
+        memset(buf_extend(&c->levels, count), 0, count);
+    else if (!parquet_decode_hybrid(levels, value_level(c) > 1 ? 2 : 1, count, 1, &c->levels))
+        return false;
+    if (c->column.element_level &&
+        !parquet_decode_hybrid(repetitions, 1, count, 1, &c->repetitions))
         return false;
     for (size_t i = 0; i < count; i++)
-        present += c->levels.data[i];
+        present += c->levels.data[i] == value_level(c);
     int64_t encoding = thrift_integer(data, is_v2 ? V2_ENCODING : DATA_ENCODING);
     c->has_indexes = encoding == ENCODING_DICTIONARY || encoding == ENCODING_PLAIN_DICTIONARY;
     bool is_valid = parquet_decode_values(&c->column, encoding, in, present, &c->values);
@@ -194,7 +211,7 @@ static bool load_data(struct parquet_reader *r, struct parquet_chunk *c, struct 
 
 static size_t held_by(const struct parquet_chunk *c)
 {
-    return c->dictionary.cap + c->entries.cap + c->levels.cap + c->values.cap;
+    return c->dictionary.cap + c->entries.cap + c->levels.cap + c->repetitions.cap + c->values.cap;
 }
 
 static void release_if_large(struct buf *b)
@@ -243,14 +260,10 @@ static int read_page(struct parquet_reader *r, struct parquet_chunk *c, struct e
     return r->held_bytes > held_bytes_max ? too_large("2 GB for one page of every column", err) : 0;
 }
 
-static bool read_value(struct parquet_chunk *c)
+static bool append_value(struct parquet_chunk *c)
 {
     struct buf_reader entry, *in = &c->unread;
     size_t len;
-    buf_reset(&c->text);
-    c->is_null = !c->levels.data[c->level_at++];
-    if (c->is_null)
-        return true;
     if (c->has_indexes) {
         size_t index = buf_take_le32(in);
         if (index >= c->entries.len / 4)
@@ -261,6 +274,40 @@ static bool read_value(struct parquet_chunk *c)
     }
     const uint8_t *data = take_value(c, in, &len);
     return !in->bad && parquet_value_format(&c->column, data, len, &c->text);
+}
+
+/* Appends a list as an SQL array. The list can continue in the next pages. */
+static int append_list(struct parquet_reader *r, struct parquet_chunk *c, int level,
+                       struct err *err)
+{
+    buf_put_u8(&c->text, '{');
+    while (level >= c->column.element_level && c->text.len <= PARQUET_PAGE_BYTES_MAX) {
+        if (level != value_level(c))
+            buf_put_text(&c->text, "NULL");
+        else if (!append_value(c))
+            return damaged("a value", err);
+        while (c->level_at == c->levels.len && c->offset < c->end)
+            if (read_page(r, c, err))
+                return err->code;
+        if (c->level_at == c->levels.len || !c->repetitions.data[c->level_at])
+            break;
+        buf_put_u8(&c->text, ',');
+        level = c->levels.data[c->level_at++];
+    }
+    buf_put_u8(&c->text, '}');
+    return 0;
+}
+
+static int read_value(struct parquet_reader *r, struct parquet_chunk *c, struct err *err)
+{
+    int level = c->levels.data[c->level_at++], element_level = c->column.element_level;
+    buf_reset(&c->text);
+    c->is_null = level < (element_level ? element_level - 1 : value_level(c));
+    if (c->is_null)
+        return 0;
+    if (element_level)
+        return append_list(r, c, level, err);
+    return append_value(c) ? 0 : damaged("a value", err);
 }
 
 int parquet_reader_next(struct parquet_reader *r, bool *has_row, struct err *err)
@@ -279,8 +326,8 @@ int parquet_reader_next(struct parquet_reader *r, bool *has_row, struct err *err
         while (c->level_at == c->levels.len)
             if (read_page(r, c, err))
                 return err->code;
-        if (!read_value(c))
-            return damaged("a value", err);
+        if (read_value(r, c, err))
+            return err->code;
         if (c->level_at == c->levels.len) {
             r->held_bytes -= held_by(c);
             release_if_large(&c->values);
@@ -301,6 +348,7 @@ void parquet_reader_close(struct parquet_reader *r)
         buf_done(&c->dictionary);
         buf_done(&c->entries);
         buf_done(&c->levels);
+        buf_done(&c->repetitions);
         buf_done(&c->values);
     }
     free(r->chunks);

@@ -11,9 +11,9 @@ struct parquet_chunk {
     struct buf text;
 
     int64_t codec;
-    uint64_t offset, end;           /* The pages that remain. */
-    struct buf dictionary, entries; /* `entries` has the offset of each entry, as le32. */
-    struct buf levels, values;
+    uint64_t offset, end;                   /* The pages that remain. */
+    struct buf dictionary, entries;         /* `entries` has the offset of each entry, as le32. */
+    struct buf levels, repetitions, values; /* Each level takes a byte. */
     size_t level_at;
     struct buf_reader unread;
     bool has_indexes;

@@ -45,10 +45,30 @@ static void read_logical(struct thrift choice, struct parquet_column *c)
     }
 }
 
-int parquet_schema_read(struct thrift element, struct parquet_column *c, struct err *err)
+/* Returns the innermost of the three elements of a list of floats, and otherwise `group`. */
+static struct thrift enter_list(struct thrift group, struct buf_reader *elements,
+                                struct parquet_column *c)
 {
+    int64_t repetition = thrift_integer(group, SCHEMA_REPETITION);
+    if (thrift_integer(group, SCHEMA_CHILDREN) != 1 || repetition == REPETITION_REPEATED ||
+        (thrift_integer(group, SCHEMA_CONVERTED) != CONVERTED_LIST &&
+         !thrift_field(thrift_field(group, SCHEMA_LOGICAL), LOGICAL_LIST).type))
+        return group;
+    struct thrift middle = thrift_take_struct(elements), item = thrift_take_struct(elements);
+    int64_t physical = thrift_integer(item, SCHEMA_TYPE);
+    if (thrift_integer(middle, SCHEMA_CHILDREN) != 1 ||
+        thrift_integer(middle, SCHEMA_REPETITION) != REPETITION_REPEATED ||
+        (physical != PHYSICAL_FLOAT && physical != PHYSICAL_DOUBLE))
+        return group;
+    c->element_level = 1 + (repetition == REPETITION_OPTIONAL);
+    return item;
+}
+
+int parquet_schema_read(struct buf_reader *elements, struct parquet_column *c, struct err *err)
+{
+    struct thrift outer = thrift_take_struct(elements), element = enter_list(outer, elements, c);
     static const int widths[] = {1, 4, 8, 12, 4, 8, 0};
-    struct thrift name = thrift_field(element, SCHEMA_NAME),
+    struct thrift name = thrift_field(outer, SCHEMA_NAME),
                   logical = thrift_field(element, SCHEMA_LOGICAL);
     size_t len = 0;
     const uint8_t *text = name.type == THRIFT_BINARY ? buf_take_sized(&name.in, &len) : NULL;

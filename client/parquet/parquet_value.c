@@ -27,9 +27,9 @@ void parquet_sql_type(const struct parquet_column *c, char *out, size_t size)
     else if (c->is_unsigned)
         snprintf(out, size, "%s", c->width == 4 ? "bigint" : "numeric(20)");
     else
-        snprintf(out, size, "%s%s",
+        snprintf(out, size, "%s%s%s",
                  logical[c->logical] ? logical[c->logical] : physical[c->physical],
-                 c->is_utc ? "tz" : "");
+                 c->is_utc ? "tz" : "", c->element_level ? "[]" : "");
 }
 
 void parquet_put_hex(struct buf *out, const uint8_t *data, size_t len)

@@ -112,6 +112,19 @@ for version in v1 v2; do
 done
 gives 5 0A000 import "$FILES/nested.parquet" --json
 
+# ---- vectors ----
+ask 1 'CREATE EXTENSION vector'
+gives 0 '30 rows' import "$FILES/floats.parquet" --types 'embedding=vector(3)'
+check 'Parquet lists of floats' "$(rows "(SELECT i, ARRAY[i, 0.25, -1e-7]::vector,
+    CASE i % 3 WHEN 1 THEN '{}' WHEN 2 THEN ARRAY[NULL, i / 4::float8] END FROM generate_series(0, 29) i)")" "$(rows floats)"
+ask 1 'CREATE TABLE vectors AS SELECT embedding, embedding::halfvec(3) AS half, embedding::sparsevec AS sparse FROM floats'
+for format in csv jsonl parquet; do
+    ask 1 "CREATE TABLE vectors_$format (LIKE vectors)"
+    gives 0 'Exported 30 rows' export vectors "$DIR/vectors_$format.$format"
+    gives 0 'Imported 30 rows' import "$DIR/vectors_$format.$format"
+    check "vectors in $format" "$(rows vectors)" "$(rows "vectors_$format")"
+done
+
 # ---- exports ----
 ask 1 "CREATE TABLE kinds (i int8, t text, n numeric(30,3), f real, d date, z timestamptz, u uuid, b bytea, j jsonb, a text[]);
     INSERT INTO kinds VALUES (-1, E' \"a\",\\t\\\\N\\r\\n', -0.005, 'NaN', '0044-03-15 BC', '1969-12-31 23:59:59.25+05:30',

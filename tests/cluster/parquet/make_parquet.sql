@@ -4,3 +4,5 @@ CREATE TABLE t AS SELECT i::int AS id, nullif(i % 3, 0)::text AS kind, 'n' || i 
 COPY t TO 'v1.parquet' (COMPRESSION snappy);
 COPY t TO 'v2.parquet' (COMPRESSION gzip, PARQUET_VERSION v2);
 COPY (SELECT [1] AS list) TO 'nested.parquet';
+COPY (SELECT i::int AS id, [i, 0.25, -1e-7]::float[3] AS embedding,
+    [NULL, [], [NULL, i / 4]][1 + i % 3]::double[] AS list FROM range(30) r(i)) TO 'floats.parquet';
