@@ -354,6 +354,8 @@ struct expr *collate_text_of(struct binder *b, struct expr *value, const struct 
 {
     struct expr *e = expr_call(b->arena, FUNC_COLLATED_TEXT, TYPE_TEXT, &value, 1);
     e->derivation = COLLATE_NONE;
+    if (collation_is_nondeterministic(b->view, like->collation))
+        e->collation = like->collation; /* The planner reads it, also below a relabeling. */
     if (b->has_locale && collator_nested_takes(like->type)) {
         e->type = like->type;
         e->typmod = like->typmod;

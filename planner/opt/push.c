@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/config/optimization.h"
+#include "planner/bind/collate.h"
 #include "planner/bind/leakproof.h"
 #include "planner/opt/node/opt.h"
 
@@ -128,6 +129,37 @@ static bool is_pushdown_visible(const struct planner *p, const struct query *q)
     return query_traits(p->b, q) & (EXPR_FALLIBLE | EXPR_HAS_VOLATILE);
 }
 
+struct spelling_search {
+    const struct catalog_view *view;
+    bool is_found;
+};
+
+static bool is_text_of_key(const struct expr *e)
+{
+    return e->op == EXPR_FUNC && e->func == FUNC_COLLATED_TEXT;
+}
+
+static bool find_spelling(const struct expr *e, void *arg, bool *stop)
+{
+    struct spelling_search *search = arg;
+    if (e->op == EXPR_FUNC && e->func == FUNC_COLLATED && is_text_of_key(e->args[0]) &&
+        e->args[0]->collation == e->index)
+        return false;
+    search->is_found |=
+        is_text_of_key(e) && collation_is_nondeterministic(search->view, e->collation);
+    return !search->is_found;
+}
+
+/* Returns whether the condition can tell apart strings that a nondeterministic collation has put
+ * into one group. Below the grouping, it would remove a part of the group. */
+static bool reads_spelling(const struct planner *p, const struct expr *term)
+{
+    struct spelling_search search = {p->b->view};
+    if (p->b->collates)
+        expr_walk(term, find_spelling, &search);
+    return search.is_found;
+}
+
 int push_terms(struct planner *p, const struct rel *rel, struct expr ***terms, uint32_t *n,
                struct err *err)
 {
@@ -138,7 +170,8 @@ int push_terms(struct planner *p, const struct rel *rel, struct expr ***terms, u
         struct expr *term = (*terms)[i];
         struct relset s = relset_of(term);
         bool moves = is_enabled && !relset_empty(&s) && !(expr_traits(term) & EXPR_HAS_VOLATILE) &&
-                     may_copy_expr(term) && term_goes_in(rel->query, rel->number, term, false);
+                     may_copy_expr(term) && !reads_spelling(p, term) &&
+                     term_goes_in(rel->query, rel->number, term, false);
         int rc = moves ? push_term(p, rel->query, rel->number, term, err) : 0;
         if (rc)
             return rc;
@@ -162,8 +195,8 @@ void lower_having(struct planner *p, struct query *q)
     if (q->where)
         moved[n_moved++] = q->where;
     for (uint32_t i = 0; i < n; i++) {
-        bool stays =
-            (expr_traits(terms[i]) & (EXPR_HAS_AGG | EXPR_HAS_SRF)) || !may_copy_expr(terms[i]);
+        bool stays = (expr_traits(terms[i]) & (EXPR_HAS_AGG | EXPR_HAS_SRF)) ||
+                     !may_copy_expr(terms[i]) || reads_spelling(p, terms[i]);
         if (stays)
             terms[kept++] = terms[i];
         else
