@@ -22,11 +22,12 @@ static const struct format {
     {offsetof(struct type_env, client_charset), 0, CHARSET_COUNT - 1},
     {offsetof(struct type_env, abbrev_set), 0, ABBREV_SET_COUNT - 1},
     {offsetof(struct type_env, pg_version), 0, PG_VERSION_COUNT - 1},
+    {offsetof(struct type_env, has_older_nodes), 0, 1},
     {offsetof(struct type_env, missing_formats), 0, LOCALE_USE_ALL},
 };
 enum { FORMAT_COUNT = sizeof formats / sizeof *formats };
 
-_Static_assert(offsetof(struct type_env, missing_formats) + 1 == sizeof(struct tz *) + FORMAT_COUNT,
+_Static_assert(offsetof(struct type_env, has_older_nodes) + 1 == sizeof(struct tz *) + FORMAT_COUNT,
                "every format setting must be listed");
 
 void portable_env_copy(const struct type_env *session, struct type_names *names,

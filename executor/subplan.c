@@ -137,6 +137,7 @@ static int eval_array(struct op *root, struct arena *arena, struct datum *out, s
     const struct plan_col *col = plan_at(&root->x->plan->plan, root->plan->cols, struct plan_col);
     struct array_builder builder;
     uint32_t elem = array_element_type(col->type_oid);
+    elem = elem && array_type_of(elem) == col->type_oid ? elem : 0;
     array_begin(&builder, elem ? elem : col->type_oid);
     for (;;) {
         struct batch *b;

@@ -8,6 +8,7 @@
 #include "planner/bind/coerce_user.h"
 #include "planner/bind/schema_helper.h"
 #include "planner/bind/sort_by.h"
+#include "planner/catalog/catalog_type.h"
 #include "types/type/array.h"
 
 static const char *clause_name(enum clause c)
@@ -304,9 +305,26 @@ static void order_distinct(struct binder *b, struct expr *e)
 }
 
 /* Arguments, FILTER and ORDER BY. */
+/* min and max of rows need an order for every field. */
+static int check_row_extreme(struct binder *b, const struct expr *e, struct err *err)
+{
+    enum { FUNC_MAX_RECORD = 6373, FUNC_MIN_RECORD = 6374 };
+    struct target *fields = NULL;
+    if (e->func != FUNC_MAX_RECORD && e->func != FUNC_MIN_RECORD)
+        return 0;
+    for (uint32_t i = 0, n = bind_record_fields(b, e->args[0], &fields); i < n; i++)
+        if (!catalog_type_is_ordered(b->view, fields[i].expr->type))
+            return err_set(err, ERR_UNDEFINED_FUNCTION,
+                           "could not identify a comparison function for type %s",
+                           type_name(fields[i].expr->type, b->arena));
+    return 0;
+}
+
 static int check_agg_parts(struct binder *b, const struct ast_func_call *call, const struct expr *e,
                            struct err *err)
 {
+    if (check_row_extreme(b, e, err))
+        return err->code;
     uint32_t traits = expr_traits(e);
     if (traits & EXPR_HAS_WINDOW)
         return refuse_call(b, call, ERR_GROUPING_ERROR,

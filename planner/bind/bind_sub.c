@@ -61,8 +61,9 @@ static int bind_value(struct binder *b, struct scope *s, const struct ast_sub_li
     const struct expr *column = l->query->targets[0].expr;
     l->kind = link->kind == AST_SUB_ARRAY ? PLAN_SUB_ARRAY : PLAN_SUB_SCALAR;
     if (l->kind == PLAN_SUB_ARRAY) {
-        uint32_t type =
-            array_element_type(column->type) ? column->type : array_type_of(column->type);
+        uint32_t item = array_element_type(column->type); /* An oidvector stays one element. */
+        uint32_t type = item && array_type_of(item) == column->type ? column->type
+                                                                    : array_type_of(column->type);
         if (!type) {
             err_set(err, ERR_UNDEFINED_OBJECT, "could not find array type for data type %s",
                     type_name(column->type, b->arena));

@@ -2,6 +2,7 @@
 #include "planner/bind/binder.h"
 #include "planner/bind/coerce_user.h"
 #include "types/type/array.h"
+#include "types/type/shape_assign.h"
 
 /* One end of a slice; left out: beyond any array's. */
 static int bind_subscript(struct binder *b, struct scope *s, const struct ast_node *node,
@@ -29,6 +30,9 @@ int bind_subscripts(struct binder *b, struct scope *s, const struct ast_a_indire
          *end < ast_count(a->indirection) && ast_is(a_indices, a->indirection->items[*end]);
          (*end)++)
         slice |= ast_to(a_indices, a->indirection->items[*end])->is_slice;
+    if (slice && shape_assign_part_type((*e)->type))
+        return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                       "slices of fixed-length arrays not implemented");
     if (!elem || (*e)->type == TYPE_NAME) {
         err_set(err, ERR_DATATYPE_MISMATCH,
                 "cannot subscript type %s because it does not support subscripting",

@@ -358,7 +358,10 @@ static int guard_infinity(struct planner *p, const struct window_spec *w, struct
         make_literal(p, e->type, end != w->order[0].desc ? "Infinity" : "-Infinity", &e->args[1],
                      err))
         return err->code;
-    e->args[0] = expr_and(p->arena, both, 2);
+    both[0] = expr_and(p->arena, (struct expr *[]){both[0], both[1]}, 2);
+    if (compare_text(p, "=", by, "-Infinity", &both[1], err)) /* The window refuses it later. */
+        return err->code;
+    e->args[0] = expr_or(p->arena, both, 2);
     e->args[2] = *bound;
     *bound = e;
     return 0;

@@ -11,12 +11,18 @@ machine 2 # A second node keeps the cluster from finalizing itself.
 start_node 2
 eventually sql "$(node_url 2)" -c 'SELECT 1'
 
-is_gated() { check "$1" 1 "$(q "BEGIN; $1; ROLLBACK" | grep -c 'before the upgrade is finalized')"; }
+is_gated() { check "$1" 1 "$(q "BEGIN; $1; ROLLBACK" | grep -c '^ERROR.* the upgrade .*is finalized')"; }
 for expression in 'uuidv7()' 'random(1, 2)' 'any_value(1)' 'now() AT LOCAL' "'1' IS JSON" 'json_array(1)' \
+    system_user 1::bytea "text 'a' COLLATE pg_c_utf8" "xmlserialize(CONTENT 'a' AS text INDENT)" \
     "json_value('1', '\$')" 'json_object(1: 2)' "a FROM json_table('1', '\$' COLUMNS (a int))"; do
     is_gated "CREATE VIEW x AS SELECT $expression"
 done
 is_gated 'CREATE TABLE x (a json DEFAULT json_scalar(1))'
+is_gated 'CREATE TABLE x (a text COLLATE unicode)'
+is_gated "CREATE COLLATION x (provider = builtin, locale = 'C')"
+is_gated 'SELECT pg_current_snapshot()'
+is_gated "SELECT interval 'infinity'"
+is_gated "SELECT jsonpath '\$.date()'"
 is_gated 'CREATE ROLE x; GRANT pg_monitor TO x WITH SET FALSE'
 check 'what is stored in the old forms' 16 "$(q 'CREATE VIEW old_forms AS SELECT * FROM (SELECT 0x10); TABLE old_forms')"
 eventually status upgrade check --wait
@@ -28,11 +34,20 @@ check 'definitions' '' "$(DB=newer q "CREATE DOMAIN amount AS int CHECK (VALUE >
     CREATE INDEX ON doc (json_exists(j, '\$.a'));
     CREATE VIEW items AS SELECT k, n, uuid_extract_version(id), array_sort('{Z,b}'::text[], false)
         FROM (TABLE doc), json_table(j, '\$.a[*]' COLUMNS (n amount PATH '\$' DEFAULT 9 ON ERROR));
+    CREATE EXTENSION tablefunc;
+    CREATE FUNCTION pivot(text, OUT a int, OUT b int) RETURNS SETOF record LANGUAGE c AS 'tablefunc', 'crosstab';
+    CREATE COLLATION fast FROM pg_unicode_fast;
+    CREATE TABLE word (s text COLLATE fast, u text COLLATE unicode DEFAULT system_user);
+    INSERT INTO word VALUES ('ß');
+    CREATE CAST (int AS bytea) WITH INOUT;
+    CREATE VIEW others AS SELECT p.b, upper(s), b::bytea AS own_cast, (SELECT system_user FROM (SELECT 5) t (system_user))
+        FROM pivot('SELECT 1, 2, 3') p, word;
     CREATE FUNCTION uuidv7() RETURNS uuid RETURN NULL::uuid;
     CREATE FUNCTION json_value(jsonb, text) RETURNS text IMMUTABLE RETURN 'own';
     CREATE TABLE other (LIKE doc INCLUDING ALL);
     ALTER TABLE other ALTER id TYPE uuid USING id::text::uuid")"
 is_whole() {
+    check "functions, collations and casts in $1" '3|SS|\x33|5' "$(DB=$1 q 'TABLE others')"
     check "the database $1" 'x|9|7|{b,Z}|x|7|own' "$(DB=$1 q "BEGIN; INSERT INTO doc (j) VALUES ('{\"k\": \"x\", \"a\": [0]}');
         INSERT INTO other (j) SELECT j FROM doc;
         SELECT items.*, other.k, uuid_extract_version(id), json_value(j, '\$') FROM items, other; ROLLBACK")"

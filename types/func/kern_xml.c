@@ -105,7 +105,9 @@ ROW_KERNEL(xmlcomment)
 ROW_KERNEL(xmlpi)
 {
     if (!r->arg[0].null && strcasecmp(row_name(r, 0), "xml") == 0)
-        return err_set(err, ERR_SYNTAX_ERROR,
+        return err_set(err,
+                       r->call->env->pg_version >= PG_18 ? ERR_INVALID_XML_PROCESSING_INSTRUCTION
+                                                         : ERR_SYNTAX_ERROR,
                        "XML processing instruction target name cannot be xml");
     if (r->arg[0].null || (r->n_args == 2 && r->arg[1].null))
         return give_null(r);

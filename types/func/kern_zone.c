@@ -171,7 +171,12 @@ static int offset_or_zone(struct func_call *call, const struct bytes_view *v, st
         char text[32];
         int n = snprintf(text, sizeof text, "00:00%.*s", (int)v->len, name);
         struct err ignored;
-        if (n < (int)sizeof text && timetz_in(call->env, text, (size_t)n, -1, &t, &ignored) == 0) {
+        int rc = n < (int)sizeof text ? timetz_in(call->env, text, (size_t)n, -1, &t, &ignored)
+                                      : ERR_INVALID_DATETIME_FORMAT;
+        if (rc == ERR_INVALID_TIME_ZONE_DISPLACEMENT_VALUE)
+            return err_set(err, ERR_INVALID_PARAMETER_VALUE,
+                           "numeric time zone \"%.*s\" out of range", (int)v->len, name);
+        if (!rc) {
             *out = (struct zone_ref){.fixed = true, .seconds = -t.zone};
             return 0;
         }

@@ -352,8 +352,12 @@ static int take_zone(struct scan *s, const struct piece *p, bool open)
     for (; len; len--) {
         int32_t seconds;
         bool is_dst;
-        s->f.zone = tz_abbrev_history(s->p, len, s->arena);
-        if (!s->f.zone && abbrev_set_find(s->env->abbrev_set, s->p, len, &seconds, &is_dst))
+        /* A jsonpath is immutable, so it must not depend on the session. */
+        const struct type_env *env = s->is_exact ? &type_env_default : s->env;
+        s->f.zone = tz_own_abbrev(env->zone, s->p, len, s->arena);
+        if (!s->f.zone)
+            s->f.zone = tz_abbrev_history(s->p, len, s->arena);
+        if (!s->f.zone && abbrev_set_find(env->abbrev_set, s->p, len, &seconds, &is_dst))
             s->f.zone = tz_fixed(seconds, s->arena);
         if (s->f.zone) {
             s->p += len;

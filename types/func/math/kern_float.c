@@ -744,9 +744,9 @@ static int bucket(double v, double low, double high, int32_t count, int32_t *out
     bool below = up ? v < low : v > low, above = up ? v >= high : v <= high;
     if (above && count == INT32_MAX)
         return err_set(err, ERR_NUMERIC_VALUE_OUT_OF_RANGE, "integer out of range");
-    *out = below ? 0 : above ? count + 1 : (int32_t)(count * ((v - low) / (high - low))) + 1;
-    if (!below && !above && *out > count)
-        *out = count;
+    double share =
+        isinf(high - low) ? (v / 2 - low / 2) / (high / 2 - low / 2) : (v - low) / (high - low);
+    *out = below ? 0 : above ? count + 1 : (int32_t)fmin(count * share, count - 1) + 1;
     return 0;
 }
 

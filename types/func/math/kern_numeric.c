@@ -364,6 +364,13 @@ static int change_scale(struct func_call *call, bool round, struct err *err)
             numeric_round(&a, scale, &scratch, &a);
         else
             numeric_trunc(&a, scale, &scratch, &a);
+        if (round && a.kind == NUMERIC_FINITE && a.n > 2 &&
+            numeric_weight10(&a) >= NUMERIC_WEIGHT_MAX) {
+            arena_done(&scratch);
+            return fail_row(
+                call, i,
+                err_set(err, ERR_NUMERIC_VALUE_OUT_OF_RANGE, "value overflows numeric format"));
+        }
         put_num(call, row, &a);
         arena_reset(&scratch);
     }

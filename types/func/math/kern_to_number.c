@@ -484,7 +484,7 @@ static int write_scientific(const struct format *f, const struct numeric *value,
     const char *all = buf_text(&text), *first = all + strspn(all, "0.");
     int32_t point = (int32_t)strcspn(all, "."), at = (int32_t)(first - all);
     int32_t exponent = !*first ? 0 : at < point ? point - at - 1 : point - at;
-    for (const char *c = first; *c; c++) {
+    for (const char *c = first; *c && c - first < f->post + 3; c++) {
         if (c == first + 1)
             buf_put_u8(&digits, '.');
         if (*c != '.')
@@ -622,6 +622,11 @@ static int to_char_rows(struct func_call *call, struct err *err)
         buf_reset(&text);
         if (rc == 0) {
             open_value(call, row, f, &scratch, &v);
+            int64_t whole = 0;
+            if (f->roman && call->env->pg_version >= PG_18 &&
+                (v.kind != NUMERIC_FINITE || !numeric_to_i64(&v, &whole) ||
+                 whole != (int32_t)whole))
+                v = (struct numeric){.kind = NUMERIC_FINITE}; /* Zero has no numeral either. */
             rc = write_value(f, &v, &scratch, &text, err);
         }
         if (rc)

@@ -105,6 +105,29 @@ static enum outcome read_offset(struct reading *r, const char *text)
     return *end ? BAD_SYNTAX : OK;
 }
 
+static struct arena *open_scratch(struct reading *r)
+{
+    if (!r->has_scratch)
+        arena_init(&r->scratch, NULL);
+    r->has_scratch = true;
+    return &r->scratch;
+}
+
+/* Version 18 prefers the meaning that an abbreviation has in the session's zone. */
+static bool find_own_abbrev(struct reading *r, const char *word, unsigned *gives)
+{
+    if (r->env->pg_version < PG_18 || !r->env->zone)
+        return false;
+    const struct tz *own = tz_own_abbrev(r->env->zone, word, strlen(word), open_scratch(r));
+    if (!own)
+        return false;
+    struct tz_offset latest = tz_at(own, DATETIME_END_US);
+    r->east = latest.seconds;
+    r->zone = r->time_only || tz_is_fixed(own) ? NULL : own;
+    *gives = ZONE | (latest.dst ? SUMMER_ZONE : 0);
+    return true;
+}
+
 /* A zone's full name or POSIX specification. */
 static bool find_zone(struct reading *r, const char *name)
 {
@@ -113,10 +136,7 @@ static bool find_zone(struct reading *r, const char *name)
         r->zone = r->env->names->zone_of(r->env->names_ctx, name, len);
     if (r->zone)
         return true;
-    if (!r->has_scratch)
-        arena_init(&r->scratch, NULL);
-    r->has_scratch = true;
-    r->zone = tz_posix(name, len, &r->scratch);
+    r->zone = tz_posix(name, len, open_scratch(r));
     return r->zone != NULL;
 }
 
@@ -142,6 +162,8 @@ static enum outcome read_run(struct reading *r, char *text, bool date_known, uns
 {
     size_t n = strspn(text, "0123456789");
     char *point = strchr(text, '.');
+    if (r->env->pg_version >= PG_18 && text[strspn(text, "0123456789.")])
+        return BAD_SYNTAX;
     if (point) {
         r->t.us = (int32_t)rint(strtod(point, NULL) * 1000000);
         *point = 0;
@@ -423,7 +445,7 @@ static enum outcome read_point(struct reading *r, int point, unsigned *gives)
     }
     if (point >= POINT_EPOCH) {
         r->point = point;
-        *gives = POINT;
+        *gives = r->env->pg_version >= PG_18 ? DATE | CLOCK | ZONE : POINT;
         return OK;
     }
     int64_t days = point == POINT_TOMORROW ? 1 : point == POINT_YESTERDAY ? -1 : 0;
@@ -458,12 +480,11 @@ static enum outcome read_word(struct reading *r, int i, unsigned *gives)
     const char *word = r->f.text[i];
     int value = 0, next = i + 1 < r->f.n ? r->f.kind[i + 1] : -1;
     bool summer;
+    if (find_own_abbrev(r, word, gives))
+        return OK;
     if (abbrev_set_find(r->env->abbrev_set, word, strlen(word), &r->east, &summer)) {
         *gives = ZONE | (summer ? SUMMER_ZONE : 0);
-        if (!r->has_scratch)
-            arena_init(&r->scratch, NULL);
-        r->has_scratch = true;
-        r->zone = r->time_only ? NULL : tz_abbrev_history(word, strlen(word), &r->scratch);
+        r->zone = r->time_only ? NULL : tz_abbrev_history(word, strlen(word), open_scratch(r));
         return OK;
     }
     switch (datetime_word(word, &value)) {
@@ -490,6 +511,8 @@ static enum outcome read_word(struct reading *r, int i, unsigned *gives)
         *gives = ERA;
         return OK;
     case WORD_LABEL:
+        if (r->env->pg_version >= PG_18 && (r->label || value != 'j'))
+            return BAD_SYNTAX;
         r->label = value;
         return OK;
     case WORD_CLOCK: /* the T of ISO 8601 */
@@ -663,6 +686,8 @@ static enum outcome read_text(struct reading *r, const struct type_env *env, con
             return o ? o : BAD_SYNTAX;
         r->have |= gives;
     }
+    if (r->label && env->pg_version >= PG_18)
+        return BAD_SYNTAX;
     return r->point >= 0 ? OK : check_all(r);
 }
 

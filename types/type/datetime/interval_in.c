@@ -378,6 +378,18 @@ static bool negate_sum(struct sum *s)
     return true;
 }
 
+/* Returns whether a unit lacks its number, or "ago" is not the last word. */
+static bool has_stray_word(const struct datetime_fields *f)
+{
+    for (int i = 0; i < f->n; i++) {
+        if (f->kind[i] != FIELD_WORD)
+            continue;
+        if (strcmp(f->text[i], "ago") == 0 ? i + 1 < f->n : i == 0 || f->kind[i - 1] == FIELD_WORD)
+            return true;
+    }
+    return false;
+}
+
 static enum outcome read_words(const struct type_env *env, const char *text, size_t len,
                                int32_t range, struct sum *out)
 {
@@ -390,6 +402,8 @@ static enum outcome read_words(const struct type_env *env, const char *text, siz
         *out = (struct sum){.months = infinite.months, .days = infinite.days, .us = infinite.us};
         return OK;
     }
+    if (env->pg_version >= PG_18 && has_stray_word(&r.f))
+        return BAD_SYNTAX;
     r.s = (struct sum){0};
     r.range = range;
     r.unit = UNIT_NONE;

@@ -38,6 +38,11 @@ bool tz_is_utc(const struct tz *zone)
     return true;
 }
 
+bool tz_is_fixed(const struct tz *zone)
+{
+    return !zone || !zone->n_transitions;
+}
+
 const char *tz_name(const struct tz *zone)
 {
     return zone ? zone->name : "UTC";
@@ -456,6 +461,33 @@ static const struct {
 #include "types/type/datetime/tz_abbrev.def"
 #undef ZONE
 };
+
+const struct tz *tz_own_abbrev(const struct tz *zone, const char *name, size_t len,
+                               struct arena *arena)
+{
+    bool is_named[TYPES_MAX] = {false}, has_changed = false;
+    const struct zone_type *first = NULL;
+    for (uint32_t i = 0; zone && i < zone->n_types; i++) {
+        const struct zone_type *type = &zone->types[i];
+        is_named[i] = strlen(type->abbrev) == len && strncasecmp(type->abbrev, name, len) == 0;
+        if (!is_named[i])
+            continue;
+        first = first ? first : type;
+        has_changed |= type->seconds != first->seconds;
+    }
+    if (!first)
+        return NULL;
+    struct tz *z = new_zone(first->abbrev, has_changed ? zone->n_transitions : 0, arena);
+    z->types = zone->types;
+    z->n_types = zone->n_types;
+    z->first = (uint8_t)(first - zone->types);
+    for (uint32_t i = 0; has_changed && i < zone->n_transitions; i++) {
+        z->at[z->n_transitions] = zone->at[i];
+        z->to[z->n_transitions] = zone->to[i];
+        z->n_transitions += is_named[zone->to[i]];
+    }
+    return z;
+}
 
 const struct tz *tz_abbrev_history(const char *name, size_t len, struct arena *arena)
 {

@@ -37,11 +37,17 @@ const struct tz *tz_posix(const char *spec, size_t len, struct arena *arena);
 const char *tz_name(const struct tz *zone);
 /* Returns whether the zone's offset is zero at all times. */
 bool tz_is_utc(const struct tz *zone);
+/* Returns whether the zone has no transitions. */
+bool tz_is_fixed(const struct tz *zone);
 
 /* us since 2000-01-01 UTC. */
 struct tz_offset tz_at(const struct tz *zone, int64_t instant_us);
 /* The offset to subtract from a local time (us since 2000-01-01 local). */
 struct tz_offset tz_at_local(const struct tz *zone, int64_t local_us);
+/* Returns a zone with the meanings that an abbreviation has had in `zone`, or NULL if it had none.
+ * Each meaning lasts until the next one. The result refers to `zone`. */
+const struct tz *tz_own_abbrev(const struct tz *zone, const char *name, size_t len,
+                               struct arena *arena);
 
 /* Zone abbreviations of PostgreSQL's Default set ("PST", "CEST"): seconds east; false = unknown. */
 bool tz_abbrev(const char *name, size_t len, int32_t *seconds_east, bool *dst);

@@ -116,8 +116,9 @@ static int read_libc(struct ddl *d, const struct ast_def_elem *const *said, stru
             return err_set(err, ERR_INVALID_OBJECT_DEFINITION, "parameter \"%s\" must be specified",
                            k == LC_CTYPE_SAID ? "lc_ctype" : "lc_collate");
         out->locale = ddl_attribute_text(d, e, NULL);
-        if (strcmp(out->locale, "C") != 0 && strcmp(out->locale, "POSIX") != 0 &&
-            strcasecmp(out->locale, "C.UTF-8") != 0 && strcasecmp(out->locale, "C.utf8") != 0) {
+        if (strcmp(out->locale, "PG_UNICODE_FAST") != 0 && strcmp(out->locale, "C") != 0 &&
+            strcmp(out->locale, "POSIX") != 0 && strcasecmp(out->locale, "C.UTF-8") != 0 &&
+            strcasecmp(out->locale, "C.utf8") != 0) {
             err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                     "locale \"%s\" of provider libc is not supported", out->locale);
             return err_hint(err, "Use provider = icu.");
@@ -191,6 +192,8 @@ static int create_collation(struct ddl *d, const struct ast_define_stmt *stmt, s
         read_definition(d, stmt->options, &def, err) ||
         (def.is_icu && library_version(d, def.locale, &version, err)))
         return err->code;
+    /* Version 15 has no built-in provider, so its catalogs and dumps show this locale as libc's. */
+    def.has_builtin_provider |= !def.is_icu && strcmp(def.locale, "PG_UNICODE_FAST") == 0;
     if (!def.is_icu && !def.is_deterministic)
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                        "nondeterministic collations not supported with this provider");
