@@ -254,7 +254,7 @@ static void put_options(const struct cat_function *f, struct buf *out)
     buf_put_text(out, f->strict ? " STRICT" : "");
     buf_put_text(out, f->security_definer ? " SECURITY DEFINER" : "");
     buf_put_text(out, f->leakproof ? " LEAKPROOF" : "");
-    if (f->cost != ROUTINE_COST)
+    if (f->cost != (f->language == LANGUAGE_NATIVE ? 1 : ROUTINE_COST))
         buf_printf(out, " COST %g", (double)f->cost);
     if (f->returns_set && f->rows != ROUTINE_ROWS)
         buf_printf(out, " ROWS %g", (double)f->rows);

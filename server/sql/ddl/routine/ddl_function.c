@@ -265,6 +265,7 @@ static int read_language(struct ddl *d, const struct ast_create_function_stmt *s
     if (strcmp(name, "c") == 0 &&
         (strcmp(library, ROUTINE_NATIVE_LIBRARY) == 0 || strcmp(library, "tablefunc") == 0)) {
         f->language = LANGUAGE_NATIVE;
+        f->cost = 1;
         if (!role_is_superuser(d->view, d->s->role_oid))
             return err_set(err, ERR_INSUFFICIENT_PRIVILEGE, "permission denied for language c");
         return kv_level_known(d->task, d->s->node->kv, KV_LEVEL_LIVE_DATA,
