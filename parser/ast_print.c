@@ -674,8 +674,10 @@ static void print_func_call(struct printer *p, const void *node)
         (print_xml_form(p, c) || print_sql_form(p, c) || print_odd_sql_form(p, c)))
         return;
     const char *name = ast_string_at(c->name, 0);
-    if (c->name->count == 1 && (strcmp(name, "rollup") == 0 || strcmp(name, "cube") == 0))
-        print_text(p, quote_with(p->arena, name, '"', "", false)); /* bare, GROUP BY takes it */
+    /* Without quotes, GROUP BY takes the first two, and PostgreSQL 16 reserves the third. */
+    if (c->name->count == 1 && (strcmp(name, "rollup") == 0 || strcmp(name, "cube") == 0 ||
+                                strcmp(name, "system_user") == 0))
+        print_text(p, quote_with(p->arena, name, '"', "", false));
     else if (c->form == AST_FORM_JSON && (c->clauses || c->name->count == 1))
         print_text(p, sql_json_title(sql_json_called(c)));
     else
