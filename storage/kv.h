@@ -223,14 +223,14 @@ struct kv_test {
     const struct datum *values;
 };
 
-/* Half-open span of key bytes. end_len == 0 with end == NULL: to the end. A point: start = the full
- * key, point = true. */
+/* Half-open span of key bytes. A NULL `end` is unbounded. A point has the full key in `start`. */
 struct kv_span {
     const uint8_t *start;
     const uint8_t *end;
     uint32_t start_len, end_len;
     bool point;
     bool wants_one; /* scans may leave out all rows behind the first that they give of it */
+    bool is_hot;    /* Many scans read all of it, and may share its decoded rows. */
 };
 
 enum kv_lock_mode {

@@ -210,9 +210,11 @@ int vector_search_read(struct vector_search *s, uint32_t count, uint64_t entries
     count = count < SCAN_PARTITIONS_MAX ? count : SCAN_PARTITIONS_MAX;
     const struct scanned_partition *partitions = take_partitions(s, count, &arena);
     struct kv_span *spans = arena_array(&arena, struct kv_span, count);
-    for (uint32_t i = 0; i < count; i++)
+    for (uint32_t i = 0; i < count; i++) {
         spans[i] = vector_layout_span(VECTOR_ENTRY, partitions[i].number, partitions[i].number + 1,
                                       &arena);
+        spans[i].is_hot = true;
+    }
     struct kv_scan_spec spec = {.schema = s->index.schema,
                                 .column_ids = columns,
                                 .n_columns = 2,

@@ -72,6 +72,8 @@ void lsm_version_unref(struct lsm_version *v)
             lsm_file_unref(v->runs[r].files[i]);
         free(v->runs[r].files);
     }
+    if (v->cache_id)
+        sst_cache_drop_file(sst_store_cache(v->node->store), v->cache_id);
     free(v->runs);
     free(v);
 }

@@ -69,6 +69,7 @@ struct lsm_version {
     hlc_time max_ts;
     /* The deleted keys that scans have skipped and the tablet has not yet collected. */
     _Atomic uint64_t skipped_keys;
+    _Atomic uint64_t cache_id; /* It names the entries of lsm_span_cache.h, or is 0. */
 };
 
 struct lsm_snapshot {

@@ -5,6 +5,7 @@
 #include "base/config/optimization.h"
 #include "base/mem.h"
 #include "storage/kv_schema.h"
+#include "storage/lsm/lsm_span_cache.h"
 
 enum { STEP_KEYS = 64 }; /* merged between two looks at the clock */
 enum { TRIED_MAX = 4 };  /* keys, for a span's first row, one by one */
@@ -640,8 +641,16 @@ static int step_ranges(struct task *task, struct lsm_scan *scan, uint32_t rows_m
     if (!scan->in_span) {
         if (*ended)
             return 0;
-        int code = begin_span(task, scan, err);
-        if (code)
+        bool is_hot = scan->spec.n_spans && scan->spec.spans[scan->span_at].is_hot;
+        bool is_served = false;
+        if (is_hot && scan->n_pending)
+            return scan_emit_pending(task, scan, account, out, err);
+        int code = is_hot ? lsm_span_cache_read(task, scan, rows_max, account, &is_served, out, err) : 0;
+        if (is_served)
+            *ended = !next_span(scan);
+        else if (!code)
+            code = begin_span(task, scan, err);
+        if (code || is_served)
             return code;
     }
     int code = 0;

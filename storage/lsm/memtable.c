@@ -181,7 +181,7 @@ bool memtable_insert(struct task *task, struct memtable *m, const void *key, uin
         m->before[i] = n;
     }
     atomic_store_explicit(&m->count, atomic_load_explicit(&m->count, memory_order_relaxed) + 1,
-                          memory_order_relaxed);
+                          memory_order_release);
     m->min_ts = ts < m->min_ts ? ts : m->min_ts;
     if (ts > atomic_load_explicit(&m->max_ts, memory_order_relaxed))
         atomic_store_explicit(&m->max_ts, ts, memory_order_relaxed);

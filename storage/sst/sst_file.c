@@ -49,6 +49,16 @@ void sst_store_destroy(struct task *task, struct sst_store *store)
         free_store(store);
 }
 
+struct sst_cache *sst_store_cache(struct sst_store *store)
+{
+    return store->cache;
+}
+
+uint64_t sst_store_next_id(struct sst_store *store)
+{
+    return 1 + atomic_fetch_add(&store->next_id, 1);
+}
+
 void sst_store_stats_get(struct sst_store *store, struct sst_store_stats *out)
 {
     sst_cache_stats_get(store->cache, &out->cache);
@@ -67,7 +77,7 @@ struct sst_file *sst_file_create(struct sst_store *store, const char *path, uint
     struct sst_file *f = mem_zalloc(1, sizeof *f);
     atomic_init(&f->refs, 1);
     f->store = store;
-    f->id = 1 + atomic_fetch_add(&store->next_id, 1);
+    f->id = sst_store_next_id(store);
     f->path = mem_strdup(path);
     f->size_bytes = size_bytes;
     f->uid = uid;

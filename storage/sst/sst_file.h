@@ -25,6 +25,10 @@ void sst_store_destroy(struct task *task, struct sst_store *store);
  * A descriptor that is in use is closed when its read ends. */
 void sst_store_close_descriptors(struct task *task, struct sst_store *store);
 
+struct sst_cache *sst_store_cache(struct sst_store *store);
+/* Returns a new number for sst_cached.file. */
+uint64_t sst_store_next_id(struct sst_store *store);
+
 struct sst_store_stats {
     struct sst_cache_stats cache;
     uint64_t open_files, corrupt_blocks, bytes_read;

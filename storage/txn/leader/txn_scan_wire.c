@@ -14,6 +14,7 @@ enum {
     SPAN_POINT = 1,
     SPAN_OPEN = 2,
     SPAN_WANTS_ONE = 4, /* who does not know it gives all rows, as he may */
+    SPAN_IS_HOT = 8,
     SCAN_ANSWER_TURNS = 64, /* an answer has at most this many batches */
 };
 
@@ -57,7 +58,8 @@ void txn_scan_request_encode(const struct kv_read *read, const struct txn_scan_s
     for (uint32_t i = 0; i < spec->n_spans; i++) {
         const struct kv_span *span = &spec->spans[i];
         buf_put_u8(out, (uint8_t)((span->point ? SPAN_POINT : 0) | (span->end ? 0 : SPAN_OPEN) |
-                                  (span->wants_one ? SPAN_WANTS_ONE : 0)));
+                                  (span->wants_one ? SPAN_WANTS_ONE : 0) |
+                                  (span->is_hot ? SPAN_IS_HOT : 0)));
         buf_put_sized(out, span->start, span->start_len);
         buf_put_sized(out, span->end, span->end ? span->end_len : 0);
     }
@@ -93,6 +95,7 @@ static void take_span(struct buf_reader *in, struct kv_span *span)
     span->end_len = (uint32_t)end_len;
     span->point = flags & SPAN_POINT;
     span->wants_one = flags & SPAN_WANTS_ONE;
+    span->is_hot = flags & SPAN_IS_HOT;
     if (flags & SPAN_OPEN) {
         span->end = NULL;
         span->end_len = 0;
