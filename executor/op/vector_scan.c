@@ -25,7 +25,7 @@
 #include "types/type/float_rank.h"
 #include "types/type/sort.h"
 
-enum { AIM_MIN = 10, AIM_MAX = 1 << 17, GROWTH = 4, FETCH_ROWS = 256 };
+enum { AIM_MIN = 10, AIM_MAX = 1 << 15, GROWTH = 4, FETCH_ROWS = 256 };
 
 enum phase { NOT_STARTED, APPROXIMATE, EXACT, ENDED };
 
@@ -72,7 +72,7 @@ static void count_reads(struct plan_actual *actual, const struct kv_scan_stats *
 static void forget_rows(struct vector_scan_op *v)
 {
     count_reads(&v->op.actual, &v->search.stats);
-    v->op.actual.scanned += v->search.entry_count;
+    v->op.actual.scanned += v->search.entries_read;
     v->op.actual.partitions += v->search.partitions_read;
     vector_search_close(&v->search);
     arena_reset(&v->arena);
@@ -224,7 +224,7 @@ static int run_exact_round(struct vector_scan_op *v, struct err *err)
 /* Returns how many candidates will probably yield the wanted rows. */
 static double choose_aim(const struct vector_scan_op *v)
 {
-    double last = v->search.best_max, found = (double)count_found(v);
+    double last = v->search.aim, found = (double)count_found(v);
     if (!last)
         return fmax(v->wanted, AIM_MIN);
     double expected = v->wanted * (double)v->fetched / fmax(found, 1);
@@ -237,10 +237,8 @@ static int fetch_best(struct vector_scan_op *v, struct err *err)
     double aim = choose_aim(v);
     double entries_max =
         ((double)v->plan->exact_us - aim * (double)v->plan->row_us) / (double)v->plan->entry_us;
-    bool gives_up = aim > AIM_MAX || entries_max < (double)search->entry_count ||
-                    search->best_count < search->best_max;
-    if (!gives_up)
-        vector_search_aim(search, (uint32_t)aim);
+    bool gives_up = aim > AIM_MAX || entries_max < (double)search->entries_read ||
+                    !vector_search_aim(search, (uint32_t)aim);
     while (!gives_up) {
         uint32_t count = vector_search_lacks(search);
         if (!count) {
@@ -257,7 +255,7 @@ static int fetch_best(struct vector_scan_op *v, struct err *err)
 static int run_approximate_round(struct vector_scan_op *v, struct err *err)
 {
     while (v->phase == APPROXIMATE &&
-           ((double)count_found(v) < v->wanted || v->search.best_max < v->wanted))
+           ((double)count_found(v) < v->wanted || v->search.aim < v->wanted))
         if (fetch_best(v, err))
             return err->code;
     if (v->phase != APPROXIMATE)

@@ -11,29 +11,22 @@
 enum {
     SCAN_PARTITIONS_MAX = 128,
     LATE_ONE_IN = 10,
-    RIVALS_PER_ENTRY = 4, /* This bounds the work for equal vectors, which are all rivals. */
+    KEPT_PER_AIM = 8,
+    KEPT_PER_AIM_MIN = 2,
 };
 /* A true score is assumed to be at most this many standard errors below its estimate. */
 static const float errors_max = 2;
 
-struct entry {
+struct kept_entry {
     struct bytes_view row_key;
-    float score, score_min;
+    float score_min;
     uint32_t partition_rank;
-    bool is_taken;
 };
 
-struct entry_block {
-    struct entry_block *next;
-    uint32_t count;
-    struct entry entries[];
-};
-
-/* An element of a heap with the largest key on top. It stands for a partition or an entry. */
+/* An element of a heap with the largest key on top. */
 struct ranked_item {
     float key;
-    uint32_t position;
-    struct entry *entry;
+    uint32_t position; /* In the directory, or among the kept entries. */
 };
 
 static void push(struct ranked_item *heap, uint32_t *count, struct ranked_item item)
@@ -56,13 +49,19 @@ static void replace_top(struct ranked_item *heap, uint32_t count, struct ranked_
     heap[at] = item;
 }
 
-static inline void keep_if_best(struct ranked_item *heap, uint32_t *count, uint32_t max,
-                                struct entry *entry)
+/* Moves the top to the place that the heap gives up, and returns it. */
+static struct ranked_item pop(struct ranked_item *heap, uint32_t *count)
 {
-    if (*count < max)
-        push(heap, count, (struct ranked_item){entry->score, .entry = entry});
-    else if (entry->score < heap->key)
-        replace_top(heap, max, (struct ranked_item){entry->score, .entry = entry});
+    struct ranked_item top = *heap;
+    --*count;
+    replace_top(heap, *count, heap[*count]);
+    return heap[*count] = top;
+}
+
+static int compare_descending(const void *a, const void *b, void *ctx)
+{
+    const struct ranked_item *x = a, *y = b;
+    return (x->key < y->key) - (x->key > y->key);
 }
 
 /* ---- choosing partitions ---- */
@@ -73,12 +72,12 @@ int vector_search_open(struct vector_search *s, struct err *err)
     if (vector_directory_get(&s->index, &s->read, &s->directory, err))
         return err->code;
     const struct vector_directory *d = s->directory;
-    s->unread = arena_alloc(s->arena, d->count * sizeof *s->unread);
+    s->partitions = arena_alloc(s->arena, d->count * sizeof *s->partitions);
     for (uint32_t i = 0; i < d->count; i++) {
         float key = i < d->ranked_count
                         ? -ann_space_score(&d->space, s->query, vector_directory_centroid(d, i))
                         : INFINITY;
-        push(s->unread, &s->unread_count, (struct ranked_item){key, i});
+        push(s->partitions, &s->unread_count, (struct ranked_item){key, i});
         if (i % 256 == 255 && compute_check(d->space.width / 4, err))
             return err->code;
     }
@@ -92,39 +91,62 @@ void vector_search_close(struct vector_search *s)
     *s = (struct vector_search){0};
 }
 
-void vector_search_aim(struct vector_search *s, uint32_t count)
+bool vector_search_aim(struct vector_search *s, uint32_t count)
 {
-    s->best = arena_alloc(s->arena, count * sizeof *s->best);
-    s->best_max = count;
-    s->best_count = 0;
-    for (struct entry_block *b = s->blocks; b && !compute_over(b->count / 8); b = b->next)
-        for (uint32_t i = 0; i < b->count; i++)
-            keep_if_best(s->best, &s->best_count, count, &b->entries[i]);
+    size_t kept = (size_t)KEPT_PER_AIM * count;
+    if (s->kept_count < s->aim)
+        return false;
+    s->aim = count;
+    if (KEPT_PER_AIM_MIN * count <= s->kept_max)
+        return true;
+    if (!mem_has_room(s->arena->account, 2 * kept * (sizeof *s->best + sizeof *s->entries)))
+        return false;
+    s->best = arena_alloc(s->arena, kept * sizeof *s->best);
+    s->entries = arena_alloc(s->arena, kept * sizeof *s->entries);
+    s->kept_max = (uint32_t)kept;
+    s->kept_count = 0;
+    while (s->unread_count < s->directory->count)
+        push(s->partitions, &s->unread_count, s->partitions[s->unread_count]);
+    return true;
 }
 
-/* Returns the number of first partitions that contain more than nine tenths of the best entries. */
-static uint32_t count_useful_partitions(struct vector_search *s)
+/* Returns the entry with this rank, while the heap is sorted. */
+static const struct kept_entry *entry_at(const struct vector_search *s, uint32_t rank)
 {
-    uint32_t useful = s->partitions_read, late = 0;
-    if (s->best_count < s->best_max)
-        return useful;
-    uint32_t *counts = mem_zalloc(useful + 1, sizeof *counts);
-    for (uint32_t i = 0; i < s->best_count; i++)
-        counts[s->best[i].entry->partition_rank]++;
-    for (; useful && late + counts[useful - 1] < s->best_count / LATE_ONE_IN; useful--)
-        late += counts[useful - 1];
-    free(counts);
-    compute_tick(s->best_count / 16);
-    return useful;
+    return &s->entries[s->best[s->kept_count - 1 - rank].position];
+}
+
+/* Returns the number of first partitions that contain almost all of the best `count` entries. */
+static uint32_t count_useful_partitions(const struct vector_search *s, uint32_t count)
+{
+    uint32_t useful = s->directory->count - s->unread_count, late = 0;
+    if (s->kept_count >= count) {
+        uint32_t *counts = mem_zalloc(useful + 1, sizeof *counts);
+        for (uint32_t i = 0; i < count; i++)
+            counts[entry_at(s, i)->partition_rank]++;
+        for (; useful && late + counts[useful - 1] < s->aim / LATE_ONE_IN; useful--)
+            late += counts[useful - 1];
+        free(counts);
+    }
+    uint32_t unranked = s->directory->count - s->directory->ranked_count;
+    return useful > unranked ? useful : unranked + 1;
 }
 
 uint32_t vector_search_lacks(struct vector_search *s)
 {
+    /* The shortcut divides the default patience by 8, and fades as the patience grows. */
+    enum { SHORTCUT_END = 320, SHORT_PATIENCE_MIN = 3, STEP_SHARE = 4 };
     const struct vector_directory *d = s->directory;
-    double unranked = d->count - d->ranked_count;
-    double wanted = fmax(count_useful_partitions(s), unranked + 1) + s->patience;
-    wanted = fmin(fmax(wanted, unranked + ceil(s->share_min * d->ranked_count)), d->count);
-    return (uint32_t)fmax(wanted - s->partitions_read, 0);
+    double read = d->count - s->unread_count, patience = s->patience;
+    sort_stable(s->best, s->kept_count, sizeof *s->best, compare_descending, NULL, compute_over);
+    double wanted = count_useful_partitions(s, s->aim) + patience;
+    if (s->kept_max == KEPT_PER_AIM * s->aim) {
+        double soon = count_useful_partitions(s, s->kept_max) +
+                      fmax(patience * patience / SHORTCUT_END, SHORT_PATIENCE_MIN);
+        wanted = fmin(wanted, soon > read ? fmax(soon, read + read / STEP_SHARE) : soon);
+    }
+    wanted = fmax(wanted, d->count - d->ranked_count + s->share_min * d->ranked_count);
+    return (uint32_t)fmax(ceil(fmin(wanted, d->count)) - read, 0);
 }
 
 /* ---- reading entries ---- */
@@ -146,17 +168,38 @@ static struct scanned_partition *take_partitions(struct vector_search *s, uint32
     const struct vector_directory *d = s->directory;
     struct scanned_partition *out = arena_array(arena, struct scanned_partition, count);
     for (uint32_t i = 0; i < count; i++) {
-        uint32_t position = s->unread->position;
-        s->unread_count--;
-        replace_top(s->unread, s->unread_count, s->unread[s->unread_count]);
+        out[i].rank = d->count - s->unread_count;
+        uint32_t position = pop(s->partitions, &s->unread_count).position;
         out[i].number = d->partitions[position].number;
-        out[i].rank = s->partitions_read++;
         ann_probe_init(&out[i].probe, &d->space, s->query, vector_directory_centroid(d, position),
                        arena_alloc(arena, d->space.width));
         compute_tick(d->space.width / 128);
     }
+    s->partitions_read += count;
     sort_stable(out, count, sizeof *out, compare_numbers, NULL, NULL);
     return out;
+}
+
+static void keep_entry(struct vector_search *s, const struct bytes_view *row_key,
+                       struct ann_estimate e, uint32_t partition_rank)
+{
+    bool is_full = s->kept_count == s->kept_max;
+    struct ranked_item item = {e.score, is_full ? s->best->position : s->kept_count};
+    s->entries[item.position] =
+        (struct kept_entry){view_copy(s->arena, view_data(row_key), row_key->len),
+                            e.score - errors_max * e.error, partition_rank};
+    if (is_full)
+        replace_top(s->best, s->kept_count, item);
+    else
+        push(s->best, &s->kept_count, item);
+}
+
+/* Scoring is faster than memory, and the next codes usually follow this one. */
+static void prefetch_after(const uint8_t *code, size_t size)
+{
+    enum { LINE_BYTES = 64, AHEAD_BYTES = 2048 };
+    for (size_t at = 0; at < size; at += LINE_BYTES)
+        __builtin_prefetch(code + AHEAD_BYTES + at);
 }
 
 /* The batch has the row key, the code and the position in `partitions`. */
@@ -165,28 +208,23 @@ static int score_batch(struct vector_search *s, const struct scanned_partition *
 {
     uint32_t count = batch_count(b);
     size_t code_bytes = ann_code_bytes(&s->index.space);
-    for (uint32_t c = 0; c < b->n_cols; c++)
+    bool is_one_partition = b->cols[2].form == VEC_CONST;
+    for (uint32_t c = 0; c < b->n_cols - is_one_partition; c++)
         vec_flatten(&b->cols[c], b->sel, b->n_sel, b->arena);
     const struct bytes_view *keys = b->cols[0].data, *codes = b->cols[1].data;
     const int32_t *positions = b->cols[2].data;
-    struct entry_block *block = arena_alloc(s->arena, sizeof *block + count * sizeof(struct entry));
     for (uint32_t i = 0; i < count; i++) {
         uint32_t row = batch_row(b, i);
         if (vec_is_null(&b->cols[1], row) || codes[row].len != code_bytes)
             return vector_layout_fail(&s->index, "entry", err);
-        const struct scanned_partition *partition = &partitions[positions[row]];
+        const struct scanned_partition *partition =
+            &partitions[positions[is_one_partition ? 0 : row]];
+        prefetch_after(view_data(&codes[row]), code_bytes);
         struct ann_estimate e = ann_probe_estimate(&partition->probe, view_data(&codes[row]));
-        struct entry *entry = &block->entries[i];
-        *entry =
-            (struct entry){keys[row], e.score, e.score - errors_max * e.error, partition->rank};
-        if (keys[row].len > VIEW_INLINE)
-            entry->row_key = view_copy(s->arena, keys[row].ptr, keys[row].len);
-        keep_if_best(s->best, &s->best_count, s->best_max, entry);
+        if (s->kept_count < s->kept_max || e.score < s->best->key)
+            keep_entry(s, &keys[row], e, partition->rank);
     }
-    block->count = count;
-    block->next = s->blocks;
-    s->blocks = block;
-    s->entry_count += count;
+    s->entries_read += count;
     return compute_check(COMPUTE_BYTES(count * code_bytes / 4), err);
 }
 
@@ -231,7 +269,7 @@ int vector_search_read(struct vector_search *s, uint32_t count, uint64_t entries
         rc = score_batch(s, partitions, b, err);
         batch_destroy(b);
         *is_full =
-            s->entry_count > entries_max || !mem_has_room(arena.account, s->arena->total_bytes);
+            s->entries_read > entries_max || !mem_has_room(arena.account, s->arena->total_bytes);
     }
     if (scan)
         close_scan(s, scan);
@@ -241,31 +279,27 @@ int vector_search_read(struct vector_search *s, uint32_t count, uint64_t entries
 
 /* ---- taking row keys ---- */
 
-static void take_entries(struct vector_search *s, const struct ranked_item *items, uint32_t count,
-                         struct buf *spans)
+static void take_entry(struct vector_search *s, const struct kept_entry *e, struct buf *spans)
 {
-    for (uint32_t i = 0; i < count && !compute_over(1); i++) {
-        struct entry *e = items[i].entry;
-        struct kv_span span = {
-            .start = view_data(&e->row_key), .start_len = e->row_key.len, .point = true};
-        if (!e->is_taken && !hashmap_put(&s->taken, span.start, span.start_len, e))
-            buf_put(spans, &span, sizeof span);
-        e->is_taken = true;
-    }
+    const struct bytes_view *key = &e->row_key;
+    if (hashmap_get(&s->taken, view_data(key), key->len))
+        return;
+    struct kv_span span = {.start = arena_memdup(s->arena, view_data(key), key->len),
+                           .start_len = key->len,
+                           .point = true};
+    hashmap_put(&s->taken, span.start, span.start_len, s);
+    buf_put(spans, &span, sizeof span);
 }
 
 void vector_search_take_best(struct vector_search *s, struct buf *spans)
 {
-    take_entries(s, s->best, s->best_count, spans);
+    for (uint32_t i = 0; i < s->aim && i < s->kept_count && !compute_over(1); i++)
+        take_entry(s, entry_at(s, i), spans);
 }
 
 void vector_search_take_rivals(struct vector_search *s, float score, struct buf *spans)
 {
-    uint32_t count = 0, max = RIVALS_PER_ENTRY * s->best_max;
-    struct ranked_item *rivals = arena_alloc(s->arena, max * sizeof *rivals);
-    for (struct entry_block *b = s->blocks; b && !compute_over(b->count / 32); b = b->next)
-        for (uint32_t i = 0; i < b->count; i++)
-            if (b->entries[i].score_min < score && !b->entries[i].is_taken)
-                keep_if_best(rivals, &count, max, &b->entries[i]);
-    take_entries(s, rivals, count, spans);
+    for (uint32_t i = s->aim; i < s->kept_count && !compute_byte(i); i++)
+        if (entry_at(s, i)->score_min < score)
+            take_entry(s, entry_at(s, i), spans);
 }
