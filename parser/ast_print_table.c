@@ -85,6 +85,8 @@ static void print_seq_options(struct printer *p, const struct ast_list *options,
         const char *words_null;
     } known[] = {{"as", " AS ", ""},
                  {"cache", " CACHE ", ""},
+                 {"logged", "", " LOGGED"},
+                 {"unlogged", "", " UNLOGGED"},
                  {"increment", " INCREMENT BY ", ""},
                  {"maxvalue", " MAXVALUE ", " NO MAXVALUE"},
                  {"minvalue", " MINVALUE ", " NO MINVALUE"},

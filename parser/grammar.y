@@ -2414,6 +2414,8 @@ seq_opt_list(A) ::= seq_opt_list(B) seq_opt_elem(C). { A = ADD(B, C); }
 %type seq_opt_elem {struct ast_node *}
 seq_opt_elem(A) ::= AS(S) simple_typename(B). { A = build_def(ps, S.start, "as", &B->node); }
 seq_opt_elem(A) ::= CACHE(S) numeric_only(B). { A = build_def(ps, S.start, "cache", B); }
+seq_opt_elem(A) ::= LOGGED(S). { A = build_def(ps, S.start, "logged", NULL); }
+seq_opt_elem(A) ::= UNLOGGED(S). { A = build_def(ps, S.start, "unlogged", NULL); }
 seq_opt_elem(A) ::= CYCLE(S). { A = build_def(ps, S.start, "cycle", build_bool_const(ps, S, true)); }
 seq_opt_elem(A) ::= NO(S) CYCLE. { A = build_def(ps, S.start, "cycle", build_bool_const(ps, S, false)); }
 seq_opt_elem(A) ::= INCREMENT(S) opt_by numeric_only(B). { A = build_def(ps, S.start, "increment", B); }

@@ -11,6 +11,7 @@
 #include "executor/write/duplicate.h"
 #include "executor/write/exclusion.h"
 #include "executor/write/trigger.h"
+#include "executor/write/update_lock.h"
 #include "executor/write/write_all.h"
 #include "executor/write/writers.h"
 #include "storage/kv_bulk.h"
@@ -708,13 +709,9 @@ static bool sets_column(const struct insert_op *ins, uint32_t column)
 static uint8_t choose_lock(const struct insert_op *ins)
 {
     const struct target *t = &ins->target;
-    for (uint32_t i = 0; i < t->n_indexes; i++) {
-        const struct target_index *index = &t->indexes[i];
-        bool is_key = index->plan->unique && !index->plan->inputs.n;
-        for (uint32_t k = 0; is_key && k < index->plan->key.n; k++)
-            if (sets_column(ins, index->parts[k]->column))
-                return KV_LOCK_UPDATE;
-    }
+    for (uint32_t c = 0; c < t->n_row; c++)
+        if (sets_column(ins, c) && update_lock_is_key(t, c))
+            return KV_LOCK_UPDATE;
     return KV_LOCK_NO_KEY_UPDATE;
 }
 

@@ -7,7 +7,7 @@
 /* An assignment with one of these traits must run only once for a row. */
 enum { UNREPEATABLE = EXPR_HAS_VOLATILE | EXPR_WAITS | EXPR_HAS_SUBPLAN | EXPR_HAS_HOST };
 
-static bool is_key_column(const struct target *t, uint32_t column)
+bool update_lock_is_key(const struct target *t, uint32_t column)
 {
     for (uint32_t i = 0; i < t->n_indexes; i++) {
         const struct target_index *index = &t->indexes[i];
@@ -46,7 +46,7 @@ int update_lock_predict(const struct target *t, const struct program *set, uint3
     for (uint32_t c = 0; c < set_count; c++) {
         struct vec assigned;
         uint32_t computed;
-        if (!set[c].exec || !is_key_column(t, c))
+        if (!set[c].exec || !update_lock_is_key(t, c))
             continue;
         if (set[c].traits & UNREPEATABLE)
             return 0;
@@ -68,7 +68,7 @@ int update_lock_raise(const struct target *t, const struct relock *lock, const s
         return 0;
     bool *has_new_key = arena_array(old->arena, bool, old->n_rows);
     for (uint32_t c = 0; c < t->n_row; c++) {
-        bool is_key = is_key_column(t, c);
+        bool is_key = update_lock_is_key(t, c);
         for (uint32_t i = 0; is_key && i < old->n_rows; i++)
             has_new_key[i] |= differs(lock->types[c], &old->cols[c], &new_rows->cols[c], i);
     }

@@ -18,5 +18,7 @@ MUST_CHECK int update_lock_predict(const struct target *t, const struct program 
 MUST_CHECK int update_lock_raise(const struct target *t, const struct relock *lock,
                                  const struct batch *old, const struct batch *new_rows,
                                  struct err *err);
+/* Returns whether a foreign key could reference the column at this position of the full row. */
+bool update_lock_is_key(const struct target *t, uint32_t column);
 
 #endif

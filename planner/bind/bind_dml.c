@@ -16,6 +16,7 @@
 #include "planner/bind/rule_context.h"
 #include "planner/bind/stored_context.h"
 #include "planner/bind/write_view.h"
+#include "planner/catalog/deparse/partition_identity.h"
 #include "planner/catalog/relkind.h"
 #include "types/stored/stored_name.h"
 
@@ -82,8 +83,9 @@ int bind_default_of(struct binder *b, const struct cat_object *table,
 {
     struct expr *e = NULL;
     int rc;
-    if (column->identity)
-        rc = make_nextval(b, column->sequence_oid, &e, err);
+    const struct cat_column *source = partition_identity_source(b->view, table, column);
+    if (source->identity)
+        rc = make_nextval(b, source->sequence_oid, &e, err);
     else if (column->has_default && column->default_expr)
         return bind_stored_value(b, table, UINT32_MAX, column->default_expr, column, out, err);
     else if (column->generated_expr) {
@@ -285,7 +287,8 @@ static int bind_insert_values(struct binder *b, struct scope *s, const struct as
             return bind_error(b, row->items[0], err);
         }
         for (uint32_t c = 0; c < given; c++) {
-            const struct cat_column *col = columns[c];
+            const struct cat_column *col =
+                partition_identity_source(b->view, target->object, columns[c]);
             struct expr *e;
             int rc = check_assignable(b, col, row->items[c], stmt->overriding, true, err);
             if (rc == 0)
@@ -376,10 +379,12 @@ static int make_insert_row(struct binder *b, struct query *q, struct rel *target
                 return err->code;
             continue;
         }
-        if (source->kind == REL_SUBQUERY && c->identity && stmt->overriding == AST_OVERRIDING_USER)
+        const struct cat_column *shared = partition_identity_source(b->view, target->object, c);
+        if (source->kind == REL_SUBQUERY && shared->identity &&
+            stmt->overriding == AST_OVERRIDING_USER)
             continue; /* its default */
-        if (source->kind == REL_SUBQUERY && (c->generated_expr || c->identity == 'a')) {
-            int rc = check_assignable(b, c, stmt->query, stmt->overriding, true, err);
+        if (source->kind == REL_SUBQUERY && (c->generated_expr || shared->identity == 'a')) {
+            int rc = check_assignable(b, shared, stmt->query, stmt->overriding, true, err);
             if (rc)
                 return rc;
         }
@@ -532,7 +537,8 @@ static int find_set_column(struct binder *b, const struct ast_res_target *t,
     bind_access_write(b, row->target, ACL_UPDATE, c->attnum);
     int32_t at = row_position(row->target->object->relation, c->attnum);
     if (!row->values[at] || (row->in_parts[at] && t->indirection))
-        return check_assignable(b, c, value, AST_OVERRIDING_NONE, false, err);
+        return check_assignable(b, partition_identity_source(b->view, row->target->object, c),
+                                value, AST_OVERRIDING_NONE, false, err);
     err_set(err, ERR_SYNTAX_ERROR, "multiple assignments to same column \"%s\"", t->name);
     return bind_error(b, &t->node, err);
 }

@@ -305,13 +305,14 @@ int bind_default(const struct planner_options *options, const struct ast_node *e
     struct expr *e;
     bind_init(&b, options, arena);
     b.records_refs = true;
-    if (ast_is(column_ref, expr) && !bind_is_system_user(ast_to(column_ref, expr))) {
+    (void)stored_tree_enclosed(expr, &b.casts); /* The list also covers the assignment. */
+    int rc = bind_expr(&b, &s, expr, &e, err);
+    bool is_column = ast_is(column_ref, expr) && !bind_is_system_user(ast_to(column_ref, expr));
+    if (is_column || rc == ERR_UNDEFINED_COLUMN) {
         err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                 "cannot use column reference in DEFAULT expression");
         return bind_error(&b, expr, err);
     }
-    (void)stored_tree_enclosed(expr, &b.casts); /* The list also covers the assignment. */
-    int rc = bind_expr(&b, &s, expr, &e, err);
     if (rc == 0 && e->type != TYPE_UNKNOWN &&
         !coerce_find_user_cast(&b, e->type, column->type_oid, COERCE_ASSIGNMENT, NULL) &&
         !coerce_possible(e->type, column->type_oid, COERCE_ASSIGNMENT)) {

@@ -5,6 +5,7 @@
 #include "planner/bind/bind_trace.h"
 #include "planner/bind/bind_version.h"
 #include "planner/bind/binder.h"
+#include "planner/bind/coerce_parent.h"
 #include "planner/bind/coerce_user.h"
 #include "planner/bind/stored_context.h"
 #include "planner/catalog/catalog_cast.h"
@@ -312,7 +313,10 @@ static int convert(struct binder *b, struct expr *e, uint32_t type, int32_t typm
             e = make_cast(b, e, EXPR_RELABEL, type);
         break;
     case 0:
-        return report_cannot_cast(b, e, type, err);
+        if (!coerce_parent_applies(b, e->type, type))
+            return report_cannot_cast(b, e, type, err);
+        *out = coerce_parent_row(b, e, type);
+        return 0;
     case 'r':
         if (e->type != type) {
             e = make_cast(b, e, EXPR_RELABEL, type);
@@ -378,6 +382,7 @@ int coerce_assign(struct binder *b, struct expr *e, uint32_t type, int32_t typmo
 {
     uint32_t base = catalog_type_base(b->view, type, NULL);
     if (!coerce_possible(e->type, base, COERCE_ASSIGNMENT) &&
+        !coerce_parent_applies(b, e->type, base) &&
         !coerce_find_user_cast(b, e->type, base, COERCE_ASSIGNMENT, NULL)) {
         err_set(err, ERR_DATATYPE_MISMATCH,
                 "column \"%s\" is of type %s but expression is of type %s", column,

@@ -7,6 +7,7 @@
 
 #include "planner/bind/bind_access.h"
 #include "planner/bind/bind_version.h"
+#include "planner/bind/coerce_parent.h"
 #include "planner/bind/coerce_user.h"
 #include "planner/catalog/catalog_cast.h"
 #include "planner/catalog/catalog_type.h"
@@ -201,6 +202,19 @@ static void choose_as_known(struct choice *choice, const uint32_t *types, uint32
     }
 }
 
+static bool fits_as_parents(const struct binder *b, const struct candidate *c,
+                            const uint32_t *types, uint32_t n)
+{
+    uint32_t *converted = NULL;
+    for (uint32_t i = 0; i < n; i++) {
+        if (!coerce_parent_applies(b, types[i], c->types[i]))
+            continue;
+        converted = converted ? converted : arena_memdup(b->arena, types, n * sizeof *types);
+        converted[i] = c->types[i];
+    }
+    return converted && fits(b, c, converted, n);
+}
+
 /* Narrows `choice` to one, or leaves 0 (none fits) or several (ambiguous). */
 void resolve_select(const struct binder *b, struct choice *choice, const uint32_t *types,
                     uint32_t n)
@@ -210,6 +224,10 @@ void resolve_select(const struct binder *b, struct choice *choice, const uint32_
     bool has_casts = b->casts || catalog_view_next(b->view, CLASS_CAST, &(uint64_t){0});
     for (uint32_t c = 0; c < choice->n; c++)
         if (fits(has_casts ? b : NULL, &choice->items[c], types, n))
+            choice->items[kept++] = choice->items[c];
+    /* This comes last, so that no call that a released version resolves becomes ambiguous. */
+    for (uint32_t c = 0, count = kept ? 0 : choice->n; c < count; c++)
+        if (fits_as_parents(b, &choice->items[c], types, n))
             choice->items[kept++] = choice->items[c];
     choice->n = kept;
     for (uint32_t i = 0; i < n; i++)

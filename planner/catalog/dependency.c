@@ -124,11 +124,22 @@ static void visit_text(void *walk, const struct cat_text *text)
     }
 }
 
+static bool is_in_partition_key(const struct cat_relation *r, int32_t attnum)
+{
+    for (uint32_t i = 1; i < r->partition_key.n; i++)
+        for (struct stored_ref ref = stored_text_refs(r->partition_key.items[i]);
+             stored_text_next(&ref);)
+            if (ref.kind == STORED_COLUMN && ref.attnum == attnum)
+                return true;
+    return false;
+}
+
 static void visit_column(const struct walk *w, const struct cat_relation *r,
                          const struct cat_column *c)
 {
-    enum cat_part part = r->view_query ? CAT_WHOLE : CAT_COLUMN;
-    uint32_t number = r->view_query ? 0 : (uint32_t)c->attnum;
+    bool is_essential = r->view_query || is_in_partition_key(r, c->attnum);
+    enum cat_part part = is_essential ? CAT_WHOLE : CAT_COLUMN;
+    uint32_t number = is_essential ? 0 : (uint32_t)c->attnum;
     visit_oid(w, part, number, cat_column_declared(c));
     visit_collation(w, part, number, c->collation);
 }

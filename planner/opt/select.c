@@ -682,7 +682,9 @@ bool rel_locks_column(const struct rel *rel, int32_t attnum)
 {
     const struct cat_relation *r = rel->object->relation;
     for (uint32_t i = 0; rel->lock == KV_LOCK_KEY_SHARE && i < r->n_indexes; i++)
-        for (uint32_t k = 0; index_is_key(&r->indexes[i]) && k < r->indexes[i].n_keys; k++)
+        for (uint32_t k = 0; (index_is_key(&r->indexes[i]) || r->indexes[i].without_overlaps) &&
+                             k < r->indexes[i].n_keys;
+             k++)
             if (!r->indexes[i].primary && r->indexes[i].keys[k].attnum == attnum)
                 return true;
     return false;

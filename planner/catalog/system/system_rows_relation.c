@@ -11,6 +11,7 @@
 #include "planner/catalog/collation.h"
 #include "planner/catalog/deparse/bound_sql.h"
 #include "planner/catalog/deparse/inherit.h"
+#include "planner/catalog/deparse/partition_identity.h"
 #include "planner/catalog/deparse/rule.h"
 #include "planner/catalog/deparse/system_def.h"
 #include "planner/catalog/dependency.h"
@@ -100,6 +101,16 @@ static char persistence_of(const struct system_rows *rows, const struct cat_obje
                                                           : 'p';
 }
 
+static bool has_index_below(const struct system_rows *rows, const struct cat_object *table,
+                            const struct cat_index *x)
+{
+    const struct cat_object *partition;
+    for (uint64_t at = 0; (partition = partition_next(rows->view, table, &at));)
+        if (partition_match_index(table, x, partition))
+            return true;
+    return false;
+}
+
 static void add_class_index(struct system_rows *rows, const struct cat_object *table,
                             const struct cat_index *x)
 {
@@ -111,7 +122,9 @@ static void add_class_index(struct system_rows *rows, const struct cat_object *t
     system_row_int(rows, "relam", index_method(x));
     if (x->n_options)
         system_row_texts(rows, "reloptions", x->options, x->n_options);
-    system_row_int(rows, "relfilenode", x->oid);
+    system_row_int(rows, "relfilenode", is_partitioned(table) ? 0 : x->oid);
+    system_row_bool(rows, "relhassubclass",
+                    system_row_wants(rows, "relhassubclass") && has_index_below(rows, table, x));
     add_size(rows, x->schema, false);
     system_row_char(rows, "relpersistence", persistence_of(rows, table));
     system_row_char(rows, "relkind", is_partitioned(table) ? 'I' : 'i');
@@ -257,8 +270,9 @@ static void add_attribute(struct system_rows *rows, const struct cat_object *obj
         system_row_int(rows, "attstattarget", c->statistics_target - 1);
     system_row_bool(rows, "atthasdef", (c->default_expr || c->generated_expr) && !c->dropped);
     system_row_bool(rows, "atthasmissing", c->absent_len > 0);
-    if (c->identity)
-        system_row_char(rows, "attidentity", c->identity);
+    char identity = partition_identity_source(rows->view, obj, c)->identity;
+    if (identity)
+        system_row_char(rows, "attidentity", identity);
     else
         system_row_text(rows, "attidentity", zero);
     /* The clients of version 15 would take the expression of a 'v' column for a default. */

@@ -2,10 +2,22 @@
  * sizes. */
 #include "server/sql/builtin/host_access.h"
 
+#include "planner/catalog/deparse/partition.h"
 #include "server/sql/lock/object_lock.h"
 #include "server/sql/sequence/sequence.h"
 #include "server/sql/session/activity.h"
 #include "server/sql/session/session_role.h"
+
+static bool is_written(const struct catalog_view *view, const struct object_locks *locks,
+                       const struct cat_object *table)
+{
+    const struct cat_object *partition;
+    bool is_found = object_modes_held(locks, table->oid) >> KV_ROW_EXCLUSIVE;
+    for (uint64_t at = 0;
+         !is_found && view->pg_version >= PG_18 && (partition = partition_next(view, table, &at));)
+        is_found = is_written(view, locks, partition);
+    return is_found;
+}
 
 /* Returns true if `oid` is the sequence of an identity column whose table this transaction is
  * writing. No privilege on the sequence is required in that case. */
@@ -18,8 +30,7 @@ static bool feeds_written_table(const struct host_answer *a, uint32_t oid)
     const struct cat_column *column =
         table ? cat_column_at(table->relation, sequence->owner_attnum) : NULL;
     const struct object_locks *locks = a->host->session->txn.locks;
-    return column && column->identity && locks &&
-           (object_modes_held(locks, table->oid) >> KV_ROW_EXCLUSIVE);
+    return column && column->identity && locks && is_written(a->view, locks, table);
 }
 
 /* Checks the privilege to call nextval. This runs for every row, so the last successful check is

@@ -6,11 +6,13 @@
 #include "base/encoding/row.h"
 #include "parser/ast_print.h"
 #include "planner/catalog/catalog_type.h"
+#include "planner/catalog/deparse/partition_identity.h"
 #include "planner/catalog/deparse/rebind.h"
 #include "planner/catalog/deparse/system_def.h"
 #include "planner/catalog/physical.h"
 #include "planner/catalog/relkind.h"
 #include "server/sql/ddl/common/ddl_access.h"
+#include "server/sql/ddl/common/ddl_column_name.h"
 #include "server/sql/ddl/common/ddl_deferral.h"
 #include "server/sql/ddl/common/ddl_virtual.h"
 #include "server/sql/ddl/ddl_expression.h"
@@ -317,9 +319,10 @@ static int set_default(struct ddl *d, const struct cat_object *old,
     int rc = ddl_find_column(d, old, cmd->name, &c, err);
     if (rc)
         return rc;
-    if (c->identity || c->generated_expr)
+    bool is_identity = partition_identity_source(d->view, old, c)->identity;
+    if (is_identity || c->generated_expr)
         return err_set(err, ERR_SYNTAX_ERROR, "column \"%s\" of relation \"%s\" is %s column",
-                       c->name, old->name, c->identity ? "an identity" : "a generated");
+                       c->name, old->name, is_identity ? "an identity" : "a generated");
     struct cat_object *copy = cat_object_copy(old);
     struct cat_column *mine = column_of(copy, c);
     mine->has_default = false;
@@ -349,6 +352,17 @@ static int refuse_identity(const struct cat_object *table, const struct cat_colu
                    c->name, table->name, why);
 }
 
+/* In version 18, an identity belongs to a whole partition tree. */
+static int check_identity_owner(const struct ddl *d, const struct cat_object *table,
+                                const struct cat_column *c, const char *verb, struct err *err)
+{
+    bool is_shared = is_partition(table) && !c->identity;
+    if (d->view->pg_version < PG_18 || !(is_shared || (d->alters_only && is_partitioned(table))))
+        return 0;
+    return err_set(err, ERR_INVALID_TABLE_DEFINITION, "cannot %s column of %s", verb,
+                   is_shared ? "a partition" : "only the partitioned table");
+}
+
 /* ADD GENERATED ... AS IDENTITY, DROP IDENTITY. */
 static int set_identity(struct ddl *d, const struct cat_object *old,
                         const struct ast_alter_table_cmd *cmd, struct err *err)
@@ -358,6 +372,8 @@ static int set_identity(struct ddl *d, const struct cat_object *old,
     int rc = ddl_find_column(d, old, cmd->name, &c, err);
     if (rc)
         return rc;
+    if (check_identity_owner(d, old, c, add ? "add identity to a" : "drop identity from a", err))
+        return err->code;
     if (!add && !c->identity && cmd->missing_ok)
         return 0;
     bool number = c->type_oid == TYPE_INT2 || c->type_oid == TYPE_INT4 || c->type_oid == TYPE_INT8;
@@ -388,6 +404,8 @@ static int change_identity(struct ddl *d, const struct cat_object *old,
     const struct cat_column *c;
     struct ast_list *rest = NULL;
     int rc = ddl_find_column(d, old, cmd->name, &c, err);
+    if (!rc)
+        rc = check_identity_owner(d, old, c, "change identity", err);
     if (rc || !c->identity)
         return rc ? rc : refuse_identity(old, c, false, err);
     uint32_t sequence_oid = c->sequence_oid;
@@ -763,6 +781,16 @@ static int set_options(struct ddl *d, const struct cat_object *old,
 static int change_table(struct ddl *d, const struct cat_object *old,
                         const struct ast_alter_table_cmd *cmd, struct err *err);
 
+static bool is_about_system_column(const struct cat_object *table,
+                                   const struct ast_alter_table_cmd *cmd)
+{
+    bool names_column = cmd->kind == AST_AT_DROP_COLUMN || cmd->kind == AST_AT_SET_NOT_NULL ||
+                        cmd->kind == AST_AT_DROP_NOT_NULL || cmd->kind == AST_AT_SET_DEFAULT ||
+                        cmd->kind == AST_AT_DROP_DEFAULT;
+    return names_column && !cmd->missing_ok &&
+           ddl_column_name_is_system(table->relation, cmd->name);
+}
+
 static int run_command(struct ddl *d, const struct cat_object *old,
                        const struct ast_alter_table_cmd *cmd, struct err *err)
 {
@@ -794,6 +822,9 @@ static int run_command(struct ddl *d, const struct cat_object *old,
         return ddl_view_set_options(d, old, cmd->options, cmd->kind == AST_AT_RESET_OPTIONS, err);
     if (view && (cmd->kind == AST_AT_SET_DEFAULT || cmd->kind == AST_AT_DROP_DEFAULT))
         return set_default(d, old, cmd, err);
+    if (table && is_about_system_column(old, cmd))
+        return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "cannot %s system column \"%s\"",
+                       cmd->kind == AST_AT_DROP_COLUMN ? "drop" : "alter", cmd->name);
     if (table && ddl_not_null_handles(d, old, cmd))
         return ddl_not_null_alter(d, old, cmd, err);
     if (table)

@@ -167,7 +167,7 @@ static int copy_rows(struct ddl *d, const struct cat_object *old, const struct c
     system_def_name(&sql, ddl_bound_name(d, twin));
     buf_put_text(&sql, " (");
     put_columns(twin->relation, NULL, 0, &sql);
-    buf_put_text(&sql, ") SELECT ");
+    buf_put_text(&sql, ") OVERRIDING SYSTEM VALUE SELECT ");
     put_columns(twin->relation, values, n, &sql);
     buf_put_text(&sql, " FROM ONLY ");
     system_def_name(&sql, ddl_bound_name(d, old));

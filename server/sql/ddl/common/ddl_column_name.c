@@ -17,3 +17,8 @@ int ddl_column_name_check(const struct cat_relation *relation, const char *name,
                            "column name \"%s\" conflicts with a system column name", name);
     return 0;
 }
+
+bool ddl_column_name_is_system(const struct cat_relation *relation, const char *name)
+{
+    return ddl_column_name_check(relation, name, NULL) && !cat_column_named(relation, name);
+}

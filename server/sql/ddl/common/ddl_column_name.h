@@ -8,5 +8,7 @@
  * composite types have no system columns. */
 int ddl_column_name_check(const struct cat_relation *relation, const char *name,
                           struct err *err) MUST_CHECK;
+/* Returns whether `name` means a system column of the relation. */
+bool ddl_column_name_is_system(const struct cat_relation *relation, const char *name);
 
 #endif

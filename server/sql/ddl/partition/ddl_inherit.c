@@ -208,13 +208,25 @@ int ddl_inherit_mark_new(struct ddl *d, const struct cat_object *before, struct 
     return put_if(d, changed, table, copy, err);
 }
 
-static int mark_orphans_local(struct ddl *d, const struct cat_object *table, struct err *err)
+/* Returns whether the parent `old` of `table` has since dropped its column `name`. */
+static bool has_dropped(const struct ddl *d, const struct cat_object *old,
+                        const struct cat_object *table, const char *name)
+{
+    return old && inherits_from(table, old->oid) && cat_column_named(old->relation, name) &&
+           !cat_column_named(now(d, old->oid)->relation, name);
+}
+
+/* `only` is the earlier version of a table that was altered with ONLY, or NULL. A column that it
+ * has dropped becomes local even if another parent still has it. */
+static int mark_orphans_local(struct ddl *d, const struct cat_object *table,
+                              const struct cat_object *only, struct err *err)
 {
     struct cat_object *copy = cat_object_copy(table);
     struct cat_relation *r = copy->relation;
     bool changed = false;
     for (struct cat_column *c = r->columns; c && c < r->columns + r->n_columns; c++) {
-        bool orphan = c->inherited && !inherit_count_column(d->view, copy, c->name);
+        bool orphan = c->inherited && (!inherit_count_column(d->view, copy, c->name) ||
+                                       has_dropped(d, only, table, c->name));
         c->inherited &= !orphan;
         changed |= orphan;
     }
@@ -268,7 +280,7 @@ static int unlink_child(struct ddl *d, const struct cat_object *parent,
             r->parents[r->n_parents++] = table->relation->parents[i];
     if (ddl_put(d, table, copy, err) || ddl_put(d, parent, cat_object_copy(parent), err))
         return err->code;
-    return mark_orphans_local(d, now(d, table->oid), err);
+    return mark_orphans_local(d, now(d, table->oid), NULL, err);
 }
 
 int ddl_inherit_alter(struct ddl *d, const struct cat_object *table,
@@ -340,7 +352,7 @@ int ddl_inherit_finish_alter(struct ddl *d, const struct cat_object *old, bool o
         for (uint32_t k = 0; (parent = inherit_parent(d->view, family[i], k)); k++)
             if (check_kept(parent, i ? NULL : old, family[i], err))
                 return i && only ? refuse_only(old, err) : err->code;
-        if (task_check(d->task, err) || mark_orphans_local(d, family[i], err))
+        if (task_check(d->task, err) || mark_orphans_local(d, family[i], only ? old : NULL, err))
             return err->code;
     }
     return 0;

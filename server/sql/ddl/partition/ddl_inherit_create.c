@@ -71,6 +71,15 @@ static int check_types(struct ddl *d, const struct ast_column_def *a,
 {
     uint32_t types[2];
     int32_t typmods[2];
+    if (d->view->pg_version >= PG_18 && a->storage && b->storage &&
+        strcmp(a->storage, b->storage) != 0)
+        return err_set(err, ERR_DATATYPE_MISMATCH, "column \"%s\" has a storage parameter conflict",
+                       a->name);
+    if (find_clause(a, AST_CONSTR_NOT_NULL) && find_clause(b, AST_CONSTR_NOT_NULL) &&
+        find_clause(b, AST_CONSTR_NOT_NULL)->no_inherit)
+        return err_set(err, ERR_DATATYPE_MISMATCH,
+                       "cannot define not-null constraint with NO INHERIT on column \"%s\"",
+                       a->name);
     if (ddl_is_serial(b->type))
         return 0;
     if (bind_declared_type(&d->po, a->type, d->arena, &types[0], &typmods[0], err) ||

@@ -11,7 +11,7 @@ static bool has_changed(const struct cat_column *was, const struct cat_column *i
                         enum not_null_phase phase)
 {
     if (phase != NOT_NULL_ADD)
-        return not_null_is_inheritable(was) && !not_null_is_inheritable(is);
+        return !is->dropped && not_null_is_inheritable(was) && !not_null_is_inheritable(is);
     return not_null_is_inheritable(is) &&
            (!not_null_is_inheritable(was) || was->not_null != is->not_null ||
             (is->null_constraint.is_explicit &&
@@ -19,7 +19,8 @@ static bool has_changed(const struct cat_column *was, const struct cat_column *i
 }
 
 static int follow_removal(struct ddl *d, const struct cat_object *child,
-                          const struct cat_column *was, bool is_kept, struct err *err)
+                          const struct cat_column *was, const struct cat_column *is, bool is_only,
+                          struct err *err)
 {
     const struct cat_column *own = cat_column_named(child->relation, was->name);
     if (!not_null_is_enforced(own))
@@ -29,10 +30,12 @@ static int follow_removal(struct ddl *d, const struct cat_object *child,
     /* PostgreSQL 15 does not track where a constraint came from. */
     bool is_tracked =
         d->view->pg_version >= PG_18 || local.is_explicit || was->null_constraint.is_explicit;
-    if (!is_kept && (is_orphan || !is_tracked))
+    if (!is_only && !not_null_is_enforced(is) && (is_orphan || !is_tracked))
         return ddl_not_null_drop(d, child, own, err);
     local.inherited = false;
-    return is_orphan ? ddl_not_null_put(d, child, own, local, err) : 0;
+    return is_orphan || (is->null_constraint.no_inherit && own->null_constraint.inherited)
+               ? ddl_not_null_put(d, child, own, local, err)
+               : 0;
 }
 
 static int follow_addition(struct ddl *d, const struct cat_object *child,
@@ -80,14 +83,14 @@ int ddl_inherit_not_null(struct ddl *d, const struct cat_object *old, uint32_t c
         const struct cat_object *child = catalog_view_object(d->view, child_oid);
         if (!child)
             return 0;
-        bool is_kept = phase == NOT_NULL_MAKE_LOCAL || is->dropped || not_null_is_enforced(is);
         if (!before && phase != NOT_NULL_MAKE_LOCAL &&
             (ddl_need(d, child, DDL_NEEDS_OWNER, err) || temp_check_access(d->view, child, err) ||
              d->s->above->check_unused(d->s, child, "ALTER TABLE", err)))
             return err->code;
         before = before ? before : child;
-        if (phase == NOT_NULL_ADD ? follow_addition(d, child, was, is, err)
-                                  : follow_removal(d, child, was, is_kept, err))
+        if (phase == NOT_NULL_ADD
+                ? follow_addition(d, child, was, is, err)
+                : follow_removal(d, child, was, is, phase == NOT_NULL_MAKE_LOCAL, err))
             return err->code;
     }
     return before ? ddl_inherit_not_null_all(d, before, phase, err) : 0;

@@ -23,6 +23,11 @@ static int check_place(const struct ddl *d, const struct cat_object *parent,
 {
     bool temporary = temp_is_schema(d->view, table->namespace_oid);
     uint32_t levels = count_levels_below(d, table);
+    for (uint32_t i = 0; d->view->pg_version >= PG_18 && i < table->relation->n_columns; i++)
+        if (table->relation->columns[i].identity && !table->relation->columns[i].dropped)
+            return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                           "table \"%s\" being attached contains an identity column \"%s\"",
+                           table->name, table->relation->columns[i].name);
     if (is_partition(table))
         return err_set(err, ERR_WRONG_OBJECT_TYPE, "\"%s\" is already a partition", table->name);
     if (inherit_is_child(table) || inherit_has_children(d->view, table) || table->relation->of_type)
@@ -277,8 +282,10 @@ int ddl_partition_alter(struct ddl *d, ddl_command *command,
     if (rc || !parent)
         return rc;
     if (!is_partitioned(parent))
-        return err_set(err, ERR_INVALID_OBJECT_DEFINITION, "table \"%s\" is not partitioned",
-                       parent->name);
+        return err_set(err,
+                       d->view->pg_version >= PG_18 ? ERR_WRONG_OBJECT_TYPE
+                                                    : ERR_INVALID_OBJECT_DEFINITION,
+                       "table \"%s\" is not partitioned", parent->name);
     if (cmd->kind != AST_AT_ATTACH_PARTITION)
         return ddl_partition_detach(d, parent, cmd, err);
     if (ddl_find(d, what->relation, "r", KV_ACCESS_EXCLUSIVE, false, &table, err))

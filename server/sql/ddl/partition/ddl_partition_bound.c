@@ -7,6 +7,7 @@
 #include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/collation.h"
 #include "planner/catalog/index_kind.h"
+#include "server/sql/ddl/common/ddl_column_name.h"
 #include "server/sql/ddl/partition/ddl_partition.h"
 #include "types/func/partition_hash.h"
 
@@ -38,6 +39,10 @@ static int check_part(struct ddl *d, const struct cat_object *table, enum partit
         err_set(err, ERR_INVALID_OBJECT_DEFINITION, "cannot use generated column in partition key");
         return err_detail(err, "Column \"%s\" is a generated column.", c->name);
     }
+    /* Released versions accept an anonymous row. */
+    if (d->view->pg_version >= PG_18 && (type_info(e->type)->flags & TYPE_PSEUDO))
+        return err_set(err, ERR_INVALID_TABLE_DEFINITION, "partition key column has pseudo-type %s",
+                       type_name(e->type, d->arena));
     if (!(expr_traits(e) & EXPR_HAS_COLUMN))
         return err_set(err, ERR_INVALID_OBJECT_DEFINITION,
                        "cannot use constant expression as partition key");
@@ -75,6 +80,9 @@ static int read_part(struct ddl *d, struct cat_object *table, enum partition_kin
     struct ast_node *written = elem->expr;
     struct expr *e;
     const char *bound;
+    if (elem->name && ddl_column_name_is_system(table->relation, elem->name))
+        return err_set(err, ERR_INVALID_OBJECT_DEFINITION,
+                       "cannot use system column \"%s\" in partition key", elem->name);
     if (elem->name && !cat_column_named(table->relation, elem->name)) {
         err_set(err, ERR_UNDEFINED_COLUMN, "column \"%s\" named in partition key does not exist",
                 elem->name);

@@ -221,6 +221,25 @@ static int add_index(const struct propagation *f, const struct cat_index *x, str
     return run(f, stmt, err);
 }
 
+/* Returns the child's foreign key that links the same columns as `c` but differs in enforcement. */
+static const struct cat_constraint *find_conflicting_key(const struct propagation *f,
+                                                         const struct cat_constraint *c)
+{
+    const struct cat_relation *r = partition_now(f)->relation;
+    for (uint32_t i = 0; c->kind == 'f' && i < r->n_constraints; i++) {
+        const struct cat_constraint *own = &r->constraints[i];
+        bool conflicts = own->not_enforced != c->not_enforced && own->ref_table == c->ref_table &&
+                         own->n_columns == c->n_columns;
+        for (uint32_t k = 0; conflicts && k < c->n_columns; k++)
+            conflicts = own->ref_columns[k] == c->ref_columns[k] &&
+                        strcmp(cat_column_at(r, own->columns[k])->name,
+                               cat_column_at(f->new->relation, c->columns[k])->name) == 0;
+        if (conflicts)
+            return own;
+    }
+    return NULL;
+}
+
 /* Lets the child's existing constraint `own` stand for its parent's constraint `c`. */
 static int adopt_constraint(const struct propagation *f, const struct cat_constraint *c,
                             const struct cat_constraint *own, struct err *err)
@@ -242,6 +261,7 @@ static int add_new_parts(const struct propagation *f, struct err *err)
         if (constraint_of(f->old, c->oid) || (f->inherit_is_child && !inherit_passes(c)))
             continue;
         const struct cat_constraint *own = partition_match_constraint(f->new, c, partition_now(f));
+        own = own || !f->old ? own : find_conflicting_key(f, c);
         rc = own ? adopt_constraint(f, c, own, err) : add_constraint(f, c, err);
     }
     for (const struct cat_index *x = r->indexes; !rc && x && x < r->indexes + r->n_indexes; x++)
@@ -269,7 +289,7 @@ static int define_column(const struct propagation *f, struct ast_alter_table_cmd
     const char *name = ast_to(column_def, (*cmd)->def)->name;
     const struct cat_column *c = cat_column_named(f->new->relation, name);
     struct ast_list *columns;
-    if (c && c->identity)
+    if (c && c->identity && f->inherit_is_child)
         return err_set(err, ERR_INVALID_TABLE_DEFINITION,
                        "cannot recursively add identity column to table that has child tables");
     if (ddl_like_all(d, ddl_partition_name(d, f->new), false, &columns, err))
@@ -284,6 +304,30 @@ static int define_column(const struct propagation *f, struct ast_alter_table_cmd
     for (uint32_t i = 0; c && c->null_constraint.not_valid && i < ast_count(clauses); i++)
         if (ast_to(constraint, clauses->items[i])->kind == AST_CONSTR_NOT_NULL)
             clauses->items[i] = clauses->items[--clauses->count];
+    if (!c || !c->identity)
+        return 0;
+    /* A default numbers the existing rows, and drop_numbering then removes it. */
+    struct ast_constraint *numbering = ast_new(d->arena, constraint);
+    const char *sql =
+        arena_printf(d->arena, "pg_catalog.nextval('%u'::pg_catalog.regclass)", c->sequence_oid);
+    numbering->kind = AST_CONSTR_DEFAULT;
+    ast_to(column_def, (*cmd)->def)->constraints = ast_list_add(d->arena, clauses, numbering);
+    return parse_expression(sql, strlen(sql), d->arena, &numbering->expr, err);
+}
+
+static int drop_numbering(const struct propagation *f, struct err *err)
+{
+    const struct cat_relation *r = f->new->relation;
+    for (uint32_t i = f->old->relation->n_columns; !f->inherit_is_child && i < r->n_columns; i++) {
+        struct buf sql = {0};
+        if (!r->columns[i].identity)
+            continue;
+        begin_alter(f, "ALTER", &sql);
+        system_def_name(&sql, r->columns[i].name);
+        buf_put_text(&sql, " DROP DEFAULT");
+        if (run_text(f, &sql, err))
+            return err->code;
+    }
     return 0;
 }
 
@@ -363,7 +407,7 @@ static int propagate_columns(const struct propagation *f, const struct ast_node 
         if (concerns)
             own.cmds = ast_list_add(arena, own.cmds, cmd);
     }
-    return own.cmds ? run(f, &own.node, err) : 0;
+    return own.cmds && (run(f, &own.node, err) || drop_numbering(f, err)) ? err->code : 0;
 }
 
 /* Returns whether the effect of `stmt` on a child table depends on that child's current definition.

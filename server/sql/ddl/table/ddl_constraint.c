@@ -11,6 +11,7 @@
 #include "server/sql/constraint/foreign.h"
 #include "server/sql/constraint/foreign_period.h"
 #include "server/sql/ddl/common/ddl_access.h"
+#include "server/sql/ddl/common/ddl_column_name.h"
 #include "server/sql/ddl/common/ddl_deferral.h"
 #include "server/sql/ddl/index/ddl_index.h"
 #include "server/sql/ddl/rows/ddl_proof.h"
@@ -58,6 +59,10 @@ static int key_columns(struct ddl *d, const struct cat_object *table, const stru
     for (uint32_t i = 0; i < n; i++) {
         const char *name = ast_string_at(names, i);
         const struct cat_column *c = cat_column_named(table->relation, name);
+        if (ddl_column_name_is_system(table->relation, name))
+            return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                           foreign ? "system columns cannot be used in foreign keys"
+                                   : "index creation on system columns is not supported");
         if (!c)
             return err_set(err, ERR_UNDEFINED_COLUMN,
                            foreign

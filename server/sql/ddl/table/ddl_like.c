@@ -8,6 +8,7 @@
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/collation.h"
 #include "planner/catalog/deparse/extended_statistics.h"
+#include "planner/catalog/deparse/partition_identity.h"
 #include "planner/catalog/deparse/system_def.h"
 #include "planner/catalog/not_null.h"
 #include "server/sql/ddl/common/ddl_access.h"
@@ -102,6 +103,7 @@ static int put_column(struct ddl *d, const struct cat_object *from, const struct
         rc = system_def_expr(d->view, c->generated_expr, from->oid, out, err);
         buf_put_text(out, c->is_virtual ? ") VIRTUAL" : ") STORED");
     }
+    c = partition_identity_source(d->view, from, c);
     if (c->identity && includes(like, "identity"))
         put_identity(d, c, out);
     return rc;

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "planner/catalog/deparse/inherit.h"
+#include "planner/catalog/deparse/partition_identity.h"
 #include "planner/catalog/index_kind.h"
 #include "server/sql/ddl/index/ddl_index.h"
 
@@ -133,7 +134,8 @@ int ddl_not_null_drop(struct ddl *d, const struct cat_object *table, const struc
 {
     const struct cat_relation *r = table->relation;
     const struct cat_constraint *key = ddl_primary_key(r);
-    if (is_required_by_parent(d, table, c))
+    bool is_identity = partition_identity_source(d->view, table, c)->identity;
+    if (!is_identity && is_required_by_parent(d, table, c))
         return err_set(err, ERR_INVALID_TABLE_DEFINITION,
                        "cannot drop inherited constraint \"%s\" of relation \"%s\"",
                        c->null_constraint.name, table->name);
@@ -145,7 +147,7 @@ int ddl_not_null_drop(struct ddl *d, const struct cat_object *table, const struc
         if (r->indexes[i].identifies && index_uses(&r->indexes[i], c->attnum))
             return err_set(err, ERR_INVALID_TABLE_DEFINITION,
                            "column \"%s\" is in index used as replica identity", c->name);
-    if (c->identity)
+    if (is_identity)
         return err_set(err, ERR_SYNTAX_ERROR,
                        "column \"%s\" of relation \"%s\" is an identity column", c->name,
                        table->name);

@@ -4,6 +4,7 @@
 #include "server/sql/ddl/common/ddl_deferral.h"
 #include "server/sql/ddl/common/ddl_int.h"
 #include "server/sql/ddl/common/ddl_membership.h"
+#include "server/sql/ddl/rows/ddl_distribution.h"
 #include "server/sql/sequence/sequence.h"
 #include "types/type/type.h"
 
@@ -18,6 +19,7 @@ struct seq_options {
         has_increment, has_type;
     int64_t restart;
     const struct ast_list *owner; /* NULL = NONE */
+    bool is_for_column;           /* The options belong to a new identity column. */
 };
 
 static int read_number(const struct ast_def_elem *e, int64_t *value, struct err *err)
@@ -86,9 +88,12 @@ static int read_option(struct ddl *d, const struct ast_def_elem *e, struct cat_s
             ast_count(names) == 1 && strcmp(ast_string_at(names, 0), "none") == 0 ? NULL : names;
         return 0;
     }
-    if (strcmp(e->name, "sequence_name") == 0 || strcmp(e->name, "logged") == 0 ||
-        strcmp(e->name, "unlogged") == 0)
+    if (strcmp(e->name, "sequence_name") == 0)
         return 0;
+    if (strcmp(e->name, "logged") == 0 || strcmp(e->name, "unlogged") == 0)
+        return o->is_for_column
+                   ? 0
+                   : err_set(err, ERR_SYNTAX_ERROR, "option \"%s\" not recognized", e->name);
     return session_unsupported(err, arena_printf(d->arena, "sequence option \"%s\"", e->name));
 }
 
@@ -295,9 +300,11 @@ int ddl_make_sequence(struct ddl *d, const struct cat_object *table, struct cat_
     if (!name)
         name = ddl_choose_name(d, table->namespace_oid, table->name, column->name, "seq", table);
     struct cat_object *obj = new_sequence(d, *oid, table->namespace_oid, name, column->type_oid);
-    struct seq_options o = {0};
+    struct seq_options o = {.is_for_column = true};
     obj->owner = table->owner;
-    obj->relation->unlogged = table->relation->unlogged;
+    obj->relation->unlogged = table->relation->unlogged
+                                  ? !ddl_find_option(options, "logged")
+                                  : ddl_find_option(options, "unlogged") != NULL;
     obj->relation->sequence->owner_table = table->oid;
     obj->relation->sequence->owner_attnum = column->attnum;
     rc = read_options(d, options, obj->relation->sequence, &o, true, err);
