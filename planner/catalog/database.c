@@ -6,9 +6,9 @@
 
 enum { OID_TEMPLATE1 = 1, ATTRIBUTE_COUNT = 3, LOCALE_PART_COUNT = 6 };
 
-static const char *const locale_parts[LOCALE_PART_COUNT] = {
-    "locale.collate", "locale.ctype", "locale.icu", "locale.order", "locale.letters",
-    "locale.builtin"};
+static const char *const locale_parts[LOCALE_PART_COUNT] = {"locale.collate", "locale.ctype",
+                                                            "locale.icu",     "locale.order",
+                                                            "locale.letters", "locale.builtin"};
 
 static int32_t get_attribute(const struct cat_object *database, const char *name, int32_t absent)
 {
@@ -68,8 +68,8 @@ struct database_locale database_locale_of(const struct catalog_view *view)
 
 void database_locale_set(struct cat_object *database, const struct database_locale *locale)
 {
-    const char *parts[] = {locale->collate, locale->ctype, locale->icu_locale, locale->rules.order,
-                           locale->rules.letters, locale->builtin};
+    const char *parts[] = {locale->collate,     locale->ctype,         locale->icu_locale,
+                           locale->rules.order, locale->rules.letters, locale->builtin};
     struct cat_setting *all =
         arena_array(database->arena, struct cat_setting, database->n_settings + LOCALE_PART_COUNT);
     for (uint32_t i = 0; i < database->n_settings; i++)

@@ -74,14 +74,21 @@ uint32_t system_layout_public_oid(uint32_t oid)
     return l ? l->public_oid : oid;
 }
 
+static int32_t find_attnum(const struct cat_object *table, const char *name)
+{
+    for (uint32_t i = 0; i < table->relation->n_columns; i++)
+        if (strcmp(table->relation->columns[i].name, name) == 0)
+            return table->relation->columns[i].attnum;
+    return 0;
+}
+
 int32_t system_layout_public_attnum(const struct cat_object *table, int32_t attnum)
 {
     const struct layout *l = find_layout(table->oid);
-    const struct cat_column *column = l ? cat_column_at(table->relation, attnum) : NULL;
-    if (!column)
+    if (!l || attnum < 1 || (uint32_t)attnum > table->relation->n_columns)
         return attnum;
-    column = cat_column_named(system_table_object(l->public_oid)->relation, column->name);
-    return column ? column->attnum : 0;
+    return find_attnum(system_table_object(l->public_oid),
+                       table->relation->columns[attnum - 1].name);
 }
 
 const struct cat_object *system_layout_added(enum pg_version version, const char *name)
@@ -108,6 +115,5 @@ const struct cat_object *system_layout_next_table(enum pg_version version, uint3
 bool system_layout_knows_column(uint32_t public_oid, const char *column)
 {
     const struct cat_object *table = system_table_object(public_oid);
-    return cat_column_named(table->relation, column) ||
-           cat_column_named(system_layout_in(PG_18, table)->relation, column);
+    return find_attnum(table, column) || find_attnum(system_layout_in(PG_18, table), column);
 }

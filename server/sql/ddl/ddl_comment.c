@@ -45,7 +45,7 @@ static int comment_constraint(struct ddl *d, const struct ast_comment_stmt *stmt
     const struct cat_object *table;
     const char *schema, *name = ddl_last_name(stmt->object, &schema);
     int rc = find_table(d, stmt, "r", &table, err);
-    const struct cat_column *column = rc ? NULL : not_null_visible(d->view, table, name);
+    const struct cat_column *column = rc ? NULL : not_null_named(table, name);
     if (column) {
         struct cat_not_null commented = column->null_constraint;
         commented.comment = stmt->text && *stmt->text ? stmt->text : NULL;

@@ -73,12 +73,8 @@ static const struct view_column block_io_columns[] = {
 };
 
 static const struct view_column wal_io_columns[] = {
-    {"writes", NODE_IO_WRITES},
-    {"write_bytes", NODE_IO_WRITE_BYTES},
-    {"write_time", VIEW_ZERO},
-    {"fsyncs", NODE_IO_SYNCS},
-    {"fsync_time", NODE_IO_SYNC_MS},
-    {NULL, 0},
+    {"writes", NODE_IO_WRITES}, {"write_bytes", NODE_IO_WRITE_BYTES}, {"write_time", VIEW_ZERO},
+    {"fsyncs", NODE_IO_SYNCS},  {"fsync_time", NODE_IO_SYNC_MS},      {NULL, 0},
 };
 
 static void add_database(struct view *v, const struct record_set *counts,

@@ -406,7 +406,7 @@ static int find_named_check(struct ddl *d, const struct ast_node *domain, const 
                             const struct cat_object **out, struct err *err)
 {
     int rc = ddl_find_object(d, AST_OBJ_DOMAIN, domain, KV_SHARE_UPDATE_EXCLUSIVE, false, out, err);
-    if (rc || find_check(*out, name) || not_null_visible(d->view, *out, name))
+    if (rc || find_check(*out, name) || not_null_named(*out, name))
         return rc;
     return err_set(err, ERR_UNDEFINED_OBJECT, "constraint \"%s\" for domain %s does not exist",
                    name, ddl_type_name(d, (*out)->oid));
