@@ -32,13 +32,15 @@ struct watched {
     uint64_t rows, bytes;                 /* The last estimates. */
     uint64_t changed_rows, changed_bytes; /* Their changes since the last run began. */
     mono_ns ran_at, rests_until;
+    bool is_queued, is_running;
     uint32_t retry_seconds; /* If not 0, the last run has left work. */
 };
 
 struct worker {
     struct vector_host host;
+    struct vector_watch *watch;
     struct sql_node *node;
-    struct task *fiber; /* It is NULL if the worker is free. */
+    struct task *fiber; /* It is NULL if the worker has never run. */
     bool has_ended;
     const struct cat_object *table;
     const struct cat_index *index;
@@ -50,8 +52,8 @@ struct worker {
 
 struct vector_watch {
     struct sql_node *node;
-    uint64_t catalog_number;
-    struct buf indexes; /* An array of struct watched. */
+    struct catalog *catalog; /* The one from which `indexes` was made. */
+    struct buf indexes;      /* An array of struct watched. */
     struct intmap by_storage;
     size_t turn;
     struct worker workers[WORKERS];
@@ -122,9 +124,8 @@ static bool has_worked(const struct vector_report *report)
     return report->split_count || report->merge_count || report->move_count;
 }
 
-static void run_worker(struct task *task, void *arg)
+static void run_session(struct task *task, struct worker *w)
 {
-    struct worker *w = arg;
     const struct vector_report *r = &w->report;
     mono_ns began = env_mono_ns(task->env);
     struct err failure, err;
@@ -141,31 +142,54 @@ static void run_worker(struct task *task, void *arg)
     if (!rc && failure.code && !is_conflict(failure.code) && failure.code != ERR_ADMIN_SHUTDOWN)
         log_event(w->node->log, LOG_WARN, "vector_index_maintenance_failed",
                   LOG_TEXT("index", w->index->name), LOG_ERR(&failure));
-    w->has_ended = true;
 }
 
 /* ---- scheduling ---- */
 
-static void end_worker(struct task *task, struct vector_watch *watch, struct worker *w)
+static void note_result(struct watched *x, const struct worker *w)
 {
-    task_join(task, w->fiber);
-    struct watched *x = intmap_get(&watch->by_storage, w->index->storage);
-    if (x) {
-        bool is_stalled = x->retry_seconds && !has_worked(&w->report);
-        if (!w->report.is_unfinished || !is_stalled)
-            x->retry_seconds = w->report.is_unfinished;
-        else if (x->retry_seconds < RETRY_SECONDS_MAX)
-            x->retry_seconds *= 2;
-        if (!has_worked(&w->report) && !w->report.is_unfinished)
-            x->rests_until = x->ran_at + REST_PER_COUNT * w->elapsed_ns;
-    }
-    cat_object_unref(w->table);
-    w->fiber = NULL;
+    bool is_stalled = x->retry_seconds && !has_worked(&w->report);
+    if (!w->report.is_unfinished || !is_stalled)
+        x->retry_seconds = w->report.is_unfinished;
+    else if (x->retry_seconds < RETRY_SECONDS_MAX)
+        x->retry_seconds *= 2;
+    if (!has_worked(&w->report) && !w->report.is_unfinished)
+        x->rests_until = x->ran_at + REST_PER_COUNT * w->elapsed_ns;
+    x->is_running = false;
 }
 
 static size_t count_watched(const struct vector_watch *watch)
 {
     return watch->indexes.len / sizeof(struct watched);
+}
+
+static struct watched *find_queued(struct vector_watch *watch)
+{
+    struct watched *all = (void *)watch->indexes.data;
+    for (size_t i = 0, count = count_watched(watch); i < count; i++)
+        if (all[++watch->turn % count].is_queued)
+            return &all[watch->turn % count];
+    return NULL;
+}
+
+static void run_worker(struct task *task, void *arg)
+{
+    struct worker *w = arg;
+    for (struct watched *x; !task_is_cancelled(task) && (x = find_queued(w->watch));) {
+        x->is_queued = false;
+        x->is_running = true;
+        x->changed_rows = x->changed_bytes = 0;
+        x->ran_at = env_mono_ns(task->env);
+        cat_object_ref(w->table = catalog_find(w->watch->catalog, x->table_oid));
+        w->index = &w->table->relation->indexes[x->position];
+        w->path = 0;
+        w->report = (struct vector_report){.is_unfinished = true};
+        run_session(task, w);
+        if ((x = intmap_get(&w->watch->by_storage, w->index->storage)))
+            note_result(x, w);
+        cat_object_unref(w->table);
+    }
+    w->has_ended = true;
 }
 
 static void list_indexes(struct task *task, struct vector_watch *watch, struct catalog *catalog)
@@ -177,17 +201,23 @@ static void list_indexes(struct task *task, struct vector_watch *watch, struct c
             const struct cat_index *index = &table->relation->indexes[i];
             if (index->form != INDEX_VECTOR || !index->valid || !index->schema)
                 continue;
-            const struct watched *known = intmap_get(&watch->by_storage, index->storage);
-            struct watched x = known ? *known : (struct watched){.storage = index->storage};
-            x.table_oid = table->oid;
-            x.position = i;
+            struct watched x = {table->oid, i, index->storage};
             buf_put(&list, &x, sizeof x);
         }
+    }
+    /* Workers update the old list, so nothing below may yield. */
+    struct watched *all = (void *)list.data;
+    for (size_t i = 0; i < list.len / sizeof *all; i++) {
+        struct watched *known = intmap_get(&watch->by_storage, all[i].storage);
+        if (!known)
+            continue;
+        known->table_oid = all[i].table_oid;
+        known->position = all[i].position;
+        all[i] = *known;
     }
     buf_done(&watch->indexes);
     watch->indexes = list;
     intmap_clear(&watch->by_storage);
-    struct watched *all = (void *)list.data;
     for (size_t i = 0; i < count_watched(watch); i++)
         intmap_put(&watch->by_storage, all[i].storage, &all[i]);
 }
@@ -213,55 +243,40 @@ static bool is_due(struct kv *kv, struct watched *x, const struct kv_schema *sch
     return leaders[0] == kv_self(kv);
 }
 
-/* Returns NULL if all workers are busy, or if one has this index. */
-static struct worker *find_worker(struct vector_watch *watch, storage_id storage)
-{
-    struct worker *found = NULL;
-    for (struct worker *w = watch->workers; w < watch->workers + WORKERS; w++) {
-        if (!w->fiber)
-            found = w;
-        else if (w->index->storage == storage)
-            return NULL;
-    }
-    return found;
-}
-
 void vector_watch_tick(struct task *task, struct vector_watch *watch)
 {
     uint64_t number;
-    for (struct worker *w = watch->workers; w < watch->workers + WORKERS; w++)
-        if (w->fiber && w->has_ended)
-            end_worker(task, watch, w);
-    struct catalog *catalog = node_catalog_get(watch->node->catalog, &number);
-    if (number != watch->catalog_number)
+    struct catalog *catalog = node_catalog_get(watch->node->catalog, &number),
+                   *old = watch->catalog;
+    if (catalog != old)
         list_indexes(task, watch, catalog);
-    watch->catalog_number = number;
-    mono_ns now = env_mono_ns(task->env);
-    for (size_t i = 0, first = watch->turn, count = count_watched(watch); i < count; i++) {
-        struct watched *x = (struct watched *)watch->indexes.data + (first + i) % count;
-        const struct cat_object *table = catalog_find(catalog, x->table_oid);
-        const struct cat_index *index = &table->relation->indexes[x->position];
-        struct worker *w = find_worker(watch, x->storage);
-        task_tick(task, 10);
-        if (!is_due(watch->node->kv, x, index->schema, now) || !w)
+    watch->catalog = catalog;
+    if (old)
+        catalog_unref(old);
+    bool has_work = false;
+    for (size_t i = 0; i < count_watched(watch); i++, task_tick(task, 10)) {
+        struct watched *x = (struct watched *)watch->indexes.data + i;
+        const struct cat_relation *r = catalog_find(catalog, x->table_oid)->relation;
+        x->is_queued =
+            is_due(watch->node->kv, x, r->indexes[x->position].schema, env_mono_ns(task->env)) &&
+            !x->is_running;
+        has_work |= x->is_queued;
+    }
+    for (struct worker *w = watch->workers; has_work && w < watch->workers + WORKERS; w++) {
+        if (w->fiber && !w->has_ended)
             continue;
-        x->changed_rows = x->changed_bytes = 0;
-        x->ran_at = now;
-        watch->turn = first + i + 1;
-        cat_object_ref(table);
-        *w = (struct worker){
-            .node = watch->node, .table = table, .index = index, .report.is_unfinished = true};
+        if (w->fiber)
+            task_join(task, w->fiber);
+        *w = (struct worker){.watch = watch, .node = watch->node};
         w->fiber =
             task_spawn_joinable(task_core(task), TASK_ANALYTICS, "vector_index", run_worker, w);
     }
-    catalog_unref(catalog);
 }
 
 struct vector_watch *vector_watch_create(struct sql_node *node)
 {
     struct vector_watch *watch = mem_zalloc(1, sizeof *watch);
     watch->node = node;
-    watch->catalog_number = UINT64_MAX;
     intmap_init(&watch->by_storage);
     return watch;
 }
@@ -269,7 +284,7 @@ struct vector_watch *vector_watch_create(struct sql_node *node)
 void vector_watch_cancel(struct vector_watch *watch)
 {
     for (int i = 0; watch && i < WORKERS; i++)
-        if (watch->workers[i].fiber)
+        if (watch->workers[i].fiber && !watch->workers[i].has_ended)
             task_cancel(watch->workers[i].fiber, ERR_ADMIN_SHUTDOWN, "the server is shutting down");
 }
 
@@ -279,7 +294,9 @@ void vector_watch_destroy(struct task *task, struct vector_watch *watch)
         return;
     for (struct worker *w = watch->workers; w < watch->workers + WORKERS; w++)
         if (w->fiber)
-            end_worker(task, watch, w);
+            task_join(task, w->fiber);
+    if (watch->catalog)
+        catalog_unref(watch->catalog);
     intmap_done(&watch->by_storage);
     buf_done(&watch->indexes);
     free(watch);
