@@ -8,7 +8,7 @@
 #include "base/mem.h"
 #include "base/runtime/compute.h"
 
-enum { POINTS_MIN = 16, CLUSTER_POINTS_MIN = 6, CLUSTER_POINTS_MAX = 128 };
+enum { POINTS_MIN = 16, CLUSTER_POINTS_MIN = 6, CLUSTER_POINTS_MAX = 64, EXTRA_POINTS = 256 };
 
 static size_t point_bytes(const struct vector_sample *sample)
 {
@@ -71,7 +71,7 @@ static uint64_t count_partitions(uint64_t population)
 
 uint32_t vector_sample_useful_count(const struct vector_sample *sample, uint64_t population)
 {
-    uint64_t count = count_partitions(population) * CLUSTER_POINTS_MAX;
+    uint64_t count = count_partitions(population) * CLUSTER_POINTS_MAX + EXTRA_POINTS;
     return count < sample->count_max ? (uint32_t)count : sample->count_max;
 }
 
