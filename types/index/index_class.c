@@ -30,8 +30,9 @@ static const struct index_method_info methods[] = {
     {INDEX_GIN, 333, "gin", gin_options, false, false, true, false, false},
     {INDEX_BRIN, 335, "brin", brin_options, false, false, true, false, false},
     {INDEX_SPGIST, 334, "spgist", fill_options, false, false, false, true, true},
-    {INDEX_IVFFLAT, 9701, "ivfflat", ivfflat_options, .orders_by_distance = true},
-    {INDEX_HNSW, 9703, "hnsw", hnsw_options, .orders_by_distance = true},
+    {INDEX_IVFFLAT, 9701, "ivfflat", ivfflat_options, .can_exclude = true,
+     .orders_by_distance = true},
+    {INDEX_HNSW, 9703, "hnsw", hnsw_options, .can_exclude = true, .orders_by_distance = true},
 };
 
 /* The operator classes. Their OIDs are stored on disk and must not change. OIDs below 10000 belong

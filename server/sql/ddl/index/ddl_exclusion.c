@@ -9,6 +9,8 @@
 
 static bool is_in_class(const struct cat_index *x, uint32_t k, const char *oper)
 {
+    if (index_method_info(index_method(x))->orders_by_distance)
+        return false;
     if (index_item_class(x, k))
         return item_support_has_operator(item_support_of(index_item_class(x, k)), oper);
     return strcmp(oper, "=") == 0 || (x->method == INDEX_GIST && strcmp(oper, "<>") == 0);

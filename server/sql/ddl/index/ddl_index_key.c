@@ -268,12 +268,17 @@ static int retype_index(struct ddl *d, struct cat_object *table, struct cat_inde
     for (uint32_t k = 0; k < x->n_keys && !rc; k++) {
         struct cat_key_part *key = &x->keys[k];
         uint32_t collation = collation_of_key(key);
+        int32_t typmod = key->typmod;
         bool has_own_collation = key->attnum == attnum && collation != was->collation;
         bool is_changed = key->attnum == attnum || bound_uses(key->expr, attnum);
         if (key->attnum == attnum)
             take_column(key, cat_column_at(table->relation, attnum));
         else if (is_changed && !(rc = read_again(d, table, key->expr, &node, err)))
             rc = take_expression(d, table, key, node, err);
+        /* As in PostgreSQL, a vector index keeps its dimensions when its column loses them. */
+        if (key->attnum == attnum && key->typmod < 0 && key->type_oid == was->type_oid &&
+            index_method_info(index_method(x))->orders_by_distance)
+            key->typmod = typmod;
         if (has_own_collation && key->collation)
             key->collation = collation;
         if (is_changed)
