@@ -120,7 +120,8 @@ static void take(const struct model *m, struct taker *taker, struct state s, con
             else if (row->codes[p] && !(list_partitions(&s) >> p & 1))
                 s.violation = UNREACHABLE;
         }
-        if (!m->is_building && !s.writers[r].must_insert && !search_is_right(m, &s.writers[r]))
+        if (!r && !m->is_building && !s.writers[r].must_insert &&
+            !search_is_right(m, &s.writers[r]))
             s.violation = WRONG_SEARCH;
     }
     taker_step(taker, &s, "%s %d", what, n);
@@ -137,7 +138,7 @@ static bool maintainer_holds(const struct state *s, enum action action, int numb
 static void set_locator(struct state *s, int r, int locator)
 {
     s->rows[r].locator = (uint8_t)locator;
-    s->writers[r].has_newer_locator = s->writers[r].is_active;
+    s->writers[r].has_newer_locator = !r && s->writers[r].is_active;
     for (struct maintainer *j = s->maintainers; j < s->maintainers + MAINTAINERS; j++)
         j->has_newer_locator |= j->action == PLANS_MOVE && j->row == r;
 }
@@ -159,7 +160,7 @@ static void remove_entry(const struct model *m, struct state next, int r, struct
     w->has_locator_lock |= locator || (m->is_building && m->on[TOMBSTONE]);
     w->has_written = true;
     w->own.locator = 0;
-    for (int vector = 0; vector <= VECTORS; vector++) {
+    for (int vector = 0; vector <= VECTORS / m->rows; vector++) {
         w->own.vector = (uint8_t)vector;
         w->must_insert = vector != 0;
         take(m, taker, next, "a writer removes its entry and sets the vector", vector);
@@ -210,7 +211,8 @@ static void move_writer(const struct model *m, const struct state *s, int r, str
     struct state next = *s;
     next.writers[r].is_active = true;
     next.writers[r].has_newer_locator = false;
-    next.writers[r].seen = s->rows[r];
+    if (!r) /* Only the first writer searches, which keeps the states few. */
+        next.writers[r].seen = s->rows[r];
     next.writers[r].visible = list_partitions(s);
     if (!w->must_insert)
         take(m, taker, next, "a snapshot is taken by writer", r);

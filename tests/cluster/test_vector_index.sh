@@ -1,0 +1,37 @@
+#!/bin/sh
+# Vector indexes match their tables after every kind of write and copy, and maintenance follows the data.
+OPTIMIZATIONS=${OPTIMIZATIONS:-normal},vector_partition_rows=16,vector_sample_bytes=eager,vector_bulk_router_partitions=16
+. "$(dirname "$0")/common.sh"
+use_ram_disk
+NODES=1 CORES=2 start_cluster "$1"
+status() { "$BUILD/cairnctl" "$@" --url "$(node_http 1)"; }
+A=$(node_url 1)
+V=${A%/*}/vectors
+was_maintained() { grep -aE "vector_index_maintained index=$1" "$DIR"/nodes/n1.log; }
+
+sql "$A" -c 'CREATE DATABASE vectors' -c 'CREATE DATABASE dumped' &&
+    sql "$V" -f tests/cluster/vector_writes.sql
+check 'the writes succeed' 0 $?
+eventually was_maintained 'computed_idx splits=[1-9].* entries=100 '
+eventually was_maintained 'loaded_v_idx1 .*merges=[1-9]'
+eventually was_maintained 'loaded_v_idx splits=[1-9] .* entries=300 largest=1[0-9][0-9] '
+check 'maintenance does not fail' '' "$(grep -a vector_index_maintenance_failed "$DIR"/nodes/n1.log)"
+
+sql "$V" -c 'DROP TABLE app.computed' && sql "$A" -c 'CREATE DATABASE copied TEMPLATE vectors' &&
+    pg_dump "$V" | sql "${A%/*}/dumped" >/dev/null
+check 'the database is copied and dumped' 0 $?
+ends 0 'whole as of' backup create "$DIR/backup" --pace 100
+ends 0 'restored database' restore "$DIR/backup" --database vectors --as restored
+INDEXES='SELECT pg_get_indexdef(indexrelid) FROM pg_index WHERE indisvalid AND indexrelid >= 16384 ORDER BY 1'
+for name in copied dumped restored; do
+    check "the indexes of $name" "$(sql "$V" -c "$INDEXES")" "$(sql "${A%/*}/$name" -c "$INDEXES")"
+done
+ends 0 'findings: 0, skipped: 0' check
+
+sql "$V" -c 'CREATE TABLE wrong AS SELECT generate_series(1, 10) AS i' \
+    -c 'CREATE INDEX wrong_codes ON wrong USING hnsw ((point_of(i)::vector(4)) vector_l2_ops)' \
+    -c 'CREATE OR REPLACE FUNCTION point_of(i int) RETURNS vector IMMUTABLE RETURN ARRAY[i, 0, 0, 0]::vector'
+status check >"$DIR/found" 2>&1
+grep -q wrong_codes "$DIR/found"
+check 'wrong codes are found' 0 $?
+end_rounds
