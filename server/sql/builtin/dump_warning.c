@@ -28,68 +28,72 @@ static void warn_of_lost_options(struct session *s)
     }
 }
 
-static void warn(struct session *s, const struct cat_object *obj, const char *feature,
-                 const char *name)
+static int refuse(const struct session *s, const struct cat_object *obj, const char *feature,
+                  const char *name, struct err *err)
 {
-    struct err warning;
+    err_set(err, ERR_FEATURE_NOT_SUPPORTED, "a dump under version 15 would lose %s \"%s\"", feature,
+            name);
     if (obj->relation)
-        err_set(&warning, ERR_WARNING, "the dump omits %s \"%s\" in relation \"%s.%s\"", feature,
-                name, catalog_view_namespace_name(&s->view, obj->namespace_oid), obj->name);
+        err_detail(err, "It belongs to relation \"%s.%s\".",
+                   catalog_view_namespace_name(&s->view, obj->namespace_oid), obj->name);
     else
-        err_set(&warning, ERR_WARNING, "the dump omits %s \"%s\" in default privileges", feature,
-                name);
-    err_hint(&warning, "Run pg_dump 18 with PGOPTIONS='-c postgresql_version=18'.");
-    session_notice_err(s, "WARNING", &warning);
+        err_detail(err, "It is a default privilege.");
+    return err_hint(err, "Run pg_dump 18 with PGOPTIONS='-c postgresql_version=18'.");
 }
 
-static void warn_of_privileges(struct session *s, const struct cat_object *obj)
+/* A complete set of privileges is dumped as ALL, which includes MAINTAIN under version 18. */
+static int check_privileges(const struct session *s, const struct cat_object *obj, struct err *err)
 {
     const struct acl *acl = acl_stored(obj, 0);
     for (uint32_t i = 0; acl && i < acl->n; i++) {
         const struct acl_item *item = &acl->items[i];
         const char *grantee = role_name(&s->view, item->grantee);
-        if (item->privileges & ACL_MAINTAIN && item->grantee != obj->owner)
-            warn(s, obj, "MAINTAIN for role", grantee ? grantee : "public");
+        if (item->privileges & ACL_MAINTAIN && item->grantee != obj->owner &&
+            item->privileges != acl_all(ACL_OF_TABLE))
+            return refuse(s, obj, "MAINTAIN of role", grantee ? grantee : "public", err);
     }
+    return 0;
 }
 
-static void warn_of_relation(struct session *s, const struct cat_object *obj)
+static int check_relation(struct session *s, const struct cat_object *obj, struct err *err)
 {
     const struct cat_relation *r = obj->relation;
     for (uint32_t i = 0; i < r->n_columns; i++) {
         const struct cat_column *c = &r->columns[i];
         if (c->dropped)
             continue;
-        if (c->is_virtual)
-            warn(s, obj, "VIRTUAL from column", c->name);
         if (c->null_constraint.not_valid)
-            warn(s, obj, "NOT NULL NOT VALID from column", c->name);
-        else if (c->not_null && c->null_constraint.no_inherit)
-            warn(s, obj, "NO INHERIT from NOT NULL of column", c->name);
-        else if (c->not_null && c->null_constraint.is_explicit)
-            warn(s, obj, "the name of NOT NULL of column", c->name);
+            return refuse(s, obj, "NOT NULL NOT VALID of column", c->name, err);
+        if (c->not_null && c->null_constraint.no_inherit)
+            return refuse(s, obj, "NOT NULL NO INHERIT of column", c->name, err);
+        if (c->is_virtual)
+            session_notice(s, "WARNING", ERR_WARNING,
+                           "virtual column \"%s\" of relation \"%s\" is dumped as a stored one",
+                           c->name, obj->name);
     }
     for (uint32_t i = 0; i < r->n_constraints; i++)
         if (r->constraints[i].has_period && r->constraints[i].kind != 'f')
-            warn(s, obj, "WITHOUT OVERLAPS from constraint", r->constraints[i].name);
-    warn_of_privileges(s, obj);
+            return refuse(s, obj, "WITHOUT OVERLAPS of constraint", r->constraints[i].name, err);
+    return check_privileges(s, obj, err);
 }
 
-void dump_warning_send(struct session *s, uint32_t table_oid)
+int dump_warning_send(struct session *s, uint32_t table_oid, struct err *err)
 {
     const char *program = s->settings->s.application_name;
     const struct cat_object *obj;
     if (s->view.pg_version >= PG_18)
-        return;
+        return 0;
     if (table_oid == PG_AUTH_MEMBERS && strcmp(program, "pg_dumpall") == 0)
         warn_of_lost_options(s);
     if (table_oid != PG_FOREIGN_DATA_WRAPPER || strcmp(program, "pg_dump") != 0)
-        return;
+        return 0;
     for (uint64_t at = 0; (obj = catalog_view_next(&s->view, CLASS_RELATION, &at));) {
-        if (!temp_is_schema(&s->view, obj->namespace_oid))
-            warn_of_relation(s, obj);
+        if (!temp_is_schema(&s->view, obj->namespace_oid) && check_relation(s, obj, err))
+            return err->code;
         task_tick(task_running(), obj->relation->n_columns);
     }
     for (uint64_t at = 0; (obj = catalog_view_next(&s->view, CLASS_DEFAULT_ACL, &at));)
-        warn_of_privileges(s, obj);
+        if (check_privileges(s, obj, err))
+            return err->code;
+    return 0;
 }

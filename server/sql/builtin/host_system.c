@@ -354,7 +354,8 @@ static void add_optimizations(struct system_rows *rows)
 
 int host_system_rows(void *ctx, uint32_t table_oid, struct system_rows *rows, struct err *err)
 {
-    dump_warning_send(ctx, table_oid);
+    if (dump_warning_send(ctx, table_oid, err))
+        return err->code;
     if (table_oid == PG_AUTH_MEMBERS)
         return 0;
     if (session_require_origin(ctx, err))
