@@ -848,8 +848,10 @@ static int bind_column(struct binder *b, struct scope *s, const struct ast_colum
 {
     int rc = bind_name(b, s, ref, out, err);
     uint32_t n = ast_count(ref->fields);
-    if (rc == ERR_UNDEFINED_COLUMN && bind_is_system_user(ref))
-        return bind_system_user(b, s, ref, out, err);
+    if (rc == ERR_UNDEFINED_COLUMN && bind_is_system_user(ref)) {
+        err_clear(err);
+        return bind_expr(b, s, bind_system_user_call(b, ref), out, err);
+    }
     if (rc != ERR_UNDEFINED_COLUMN || n < 2 || !ast_is(string, ref->fields->items[n - 1]) ||
         !may_be_call(b, ast_string_at(ref->fields, n - 1)))
         return rc;

@@ -9,14 +9,12 @@ bool bind_is_system_user(const struct ast_column_ref *ref)
            strcmp(ast_string_at(ref->fields, 0), "system_user") == 0;
 }
 
-int bind_system_user(struct binder *b, struct scope *s, const struct ast_column_ref *ref,
-                     struct expr **out, struct err *err)
+const struct ast_node *bind_system_user_call(struct binder *b, const struct ast_column_ref *ref)
 {
     struct ast_func_call *call = ast_new(b->arena, func_call);
     call->name = ast_name_list(b->arena, "pg_catalog", "system_user");
     if (bind_stores(b))
         b->replaced =
             ast_list_add(b->arena, ast_list_add(b->arena, b->replaced, (void *)ref), call);
-    err_clear(err);
-    return bind_expr(b, s, &call->node, out, err);
+    return &call->node;
 }

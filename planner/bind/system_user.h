@@ -5,8 +5,7 @@
 #include "planner/bind/binder.h"
 
 bool bind_is_system_user(const struct ast_column_ref *ref);
-/* Binds the call after the lookup of the name has failed. A definition stores the call. */
-int bind_system_user(struct binder *b, struct scope *s, const struct ast_column_ref *ref,
-                     struct expr **out, struct err *err) MUST_CHECK;
+/* Returns the call that the name stands for. A definition stores the call instead of the name. */
+const struct ast_node *bind_system_user_call(struct binder *b, const struct ast_column_ref *ref);
 
 #endif
