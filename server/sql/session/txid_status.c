@@ -37,13 +37,16 @@ static void raise_to(uint64_t *value, uint64_t least)
         *value = least;
 }
 
-static void count_open(struct txid_table *book, uint64_t txid, intptr_t change)
+static void count_open(struct txid_table *book, uint64_t txid, int change)
 {
-    intptr_t count = (intptr_t)intmap_get(&book->open, txid) + change;
-    if (count > 0)
-        intmap_put(&book->open, txid, (void *)count);
-    else
-        intmap_remove(&book->open, txid);
+    int *count = intmap_get(&book->open, txid);
+    if (!count) {
+        count = mem_zalloc(1, sizeof *count);
+        intmap_put(&book->open, txid, count);
+    }
+    *count += change;
+    if (*count <= 0)
+        free(intmap_remove(&book->open, txid));
 }
 
 struct txid_table *txid_table_create(uint64_t known_from)
@@ -60,6 +63,8 @@ void txid_table_destroy(struct txid_table *book)
 {
     if (!book)
         return;
+    for (size_t i = 0; i < book->open.entry_count; i++)
+        free(book->open.entries[i].value);
     intmap_done(&book->open);
     lock_done(&book->lock);
     free(book->ended);
