@@ -71,9 +71,6 @@ static void count_reads(struct plan_actual *actual, const struct kv_scan_stats *
 
 static void forget_rows(struct vector_scan_op *v)
 {
-    count_reads(&v->op.actual, &v->search.stats);
-    v->op.actual.scanned += v->search.entries_read;
-    v->op.actual.partitions += v->search.partitions_read;
     vector_search_close(&v->search);
     arena_reset(&v->arena);
     buf_reset(&v->spans);
@@ -231,6 +228,19 @@ static double choose_aim(const struct vector_scan_op *v)
     return ceil(fmin(fmax(expected, 1.25 * last), GROWTH * last));
 }
 
+static int read_partitions(struct vector_scan_op *v, uint32_t count, uint64_t entries_max,
+                           bool *is_full, struct err *err)
+{
+    struct vector_search *search = &v->search;
+    uint64_t entries = search->entries_read, unread = search->unread_count;
+    if (vector_search_read(search, count, entries_max, is_full, err))
+        return err->code;
+    count_reads(&v->op.actual, &search->stats);
+    v->op.actual.scanned += search->entries_read - entries;
+    v->op.actual.partitions += unread - search->unread_count;
+    return 0;
+}
+
 static int fetch_best(struct vector_scan_op *v, struct err *err)
 {
     struct vector_search *search = &v->search;
@@ -245,7 +255,7 @@ static int fetch_best(struct vector_scan_op *v, struct err *err)
             vector_search_take_best(search, &v->spans);
             return fetch_rows(v, err);
         }
-        if (vector_search_read(search, count, (uint64_t)entries_max, &gives_up, err))
+        if (read_partitions(v, count, (uint64_t)entries_max, &gives_up, err))
             return err->code;
     }
     switch_to_exact(v);

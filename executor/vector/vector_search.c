@@ -175,7 +175,6 @@ static struct scanned_partition *take_partitions(struct vector_search *s, uint32
                        arena_alloc(arena, d->space.width));
         compute_tick(d->space.width / 128);
     }
-    s->partitions_read += count;
     sort_stable(out, count, sizeof *out, compare_numbers, NULL, NULL);
     return out;
 }
@@ -228,17 +227,6 @@ static int score_batch(struct vector_search *s, const struct scanned_partition *
     return compute_check(COMPUTE_BYTES(count * code_bytes / 4), err);
 }
 
-static void close_scan(struct vector_search *s, struct kv_scan *scan)
-{
-    struct kv_scan_stats stats;
-    kv_scan_stats_get(scan, &stats);
-    s->stats.blocks_read += stats.blocks_read;
-    s->stats.blocks_from_disk += stats.blocks_from_disk;
-    s->stats.remote_requests += stats.remote_requests;
-    s->stats.remote_bytes += stats.remote_bytes;
-    kv_scan_close(s->index.task, scan);
-}
-
 int vector_search_read(struct vector_search *s, uint32_t count, uint64_t entries_max, bool *is_full,
                        struct err *err)
 {
@@ -271,8 +259,10 @@ int vector_search_read(struct vector_search *s, uint32_t count, uint64_t entries
         *is_full =
             s->entries_read > entries_max || !mem_has_room(arena.account, s->arena->total_bytes);
     }
-    if (scan)
-        close_scan(s, scan);
+    if (scan) {
+        kv_scan_stats_get(scan, &s->stats);
+        kv_scan_close(s->index.task, scan);
+    }
     arena_done(&arena);
     return rc;
 }

@@ -24,8 +24,8 @@ struct vector_search {
     double share_min; /* The search reads at least this share of the partitions. */
 
     uint32_t aim;
-    uint64_t entries_read, partitions_read; /* These include repeated reads. */
-    struct kv_scan_stats stats;
+    uint64_t entries_read;      /* This includes repeated reads. */
+    struct kv_scan_stats stats; /* Of the last scan. */
 
     struct vector_directory *directory;
     /* A heap of the unread partitions. The others follow it, with the nearest last. */

@@ -565,10 +565,11 @@ static bool window_ends_with(const struct limited *l, uint32_t window, uint32_t 
 static bool may_cut_by(const struct limited *l, uint32_t at)
 {
     const struct query *q = l->q;
-    bool may =
-        !(expr_traits(l->order[at].expr) & (EXPR_HAS_AGG | EXPR_HAS_WINDOW | EXPR_HAS_SUBQUERY)) &&
-        (!q->has_agg || is_grouped_by(q, collate_peel_locale(l->order[at].expr))) &&
-        is_distinct_on(q, q->sort[at].target);
+    bool is_search = nearest_distance(&l->order[at]) && may_copy_expr(l->order[at].expr);
+    uint32_t refused = EXPR_HAS_AGG | EXPR_HAS_WINDOW | (is_search ? 0 : EXPR_HAS_SUBQUERY);
+    bool may = !(expr_traits(l->order[at].expr) & refused) &&
+               (!q->has_agg || is_grouped_by(q, collate_peel_locale(l->order[at].expr))) &&
+               is_distinct_on(q, q->sort[at].target);
     for (uint32_t w = 0; may && w < q->n_windows; w++)
         may = window_ends_with(l, w, at);
     return may;

@@ -2,6 +2,7 @@
 #include "planner/rewrite/single_row_pullup.h"
 
 #include "base/config/optimization.h"
+#include "types/index/vector_class.h"
 
 struct finder {
     struct planner *p;
@@ -60,7 +61,8 @@ static struct expr *change_operands(struct expr *e, void *finder, struct err *er
     struct expr *own = value_of(f, e);
     if (own && own->op == EXPR_PARAM) /* Its value may decide an optional filter. */
         return own;
-    if (e->op != EXPR_FUNC || !e->oper || e->type != TYPE_BOOL || oper_strategy(e->oper))
+    if (e->op != EXPR_FUNC || !e->oper ||
+        (e->type != TYPE_BOOL && !vector_class_is_distance(e->oper)) || oper_strategy(e->oper))
         return e;
     for (uint32_t i = 0; i < e->n_args; i++) {
         struct expr *value = value_of(f, e->args[i]);
@@ -104,5 +106,10 @@ int pull_up_single_row_values(struct planner *p, struct query *q, struct err *er
         find_rels(&f, q->from);
     if (relset_empty(&f.rels))
         return 0;
+    struct expr **key = q->n_sort && q->limit && !q->has_agg && !q->has_window
+                            ? &q->targets[q->sort->target].expr
+                            : NULL;
+    if (key && vector_class_is_distance((*key)->oper) && change_terms(&f, key, err))
+        return err->code;
     return change_terms(&f, &q->where, err) ? err->code : change_joins(&f, q->from, err);
 }

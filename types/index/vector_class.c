@@ -3,9 +3,20 @@
 
 #include "base/runtime/compute.h"
 #include "types/type/bit.h"
+#include "types/type/extension.h"
 #include "types/type/module/vector.h"
 
 enum { ROTATION_SEED = 1 }; /* Stored codes depend on it. */
+
+bool vector_class_is_distance(uint32_t oper)
+{
+    uint32_t count;
+    const struct item_class *classes = item_class_table(&count);
+    for (uint32_t i = 0; extension_has(oper) && i < count; i++)
+        if (classes[i].distance == oper)
+            return true;
+    return false;
+}
 
 struct ann_space vector_class_space(uint32_t class_oid, uint32_t dimensions)
 {

@@ -5,6 +5,9 @@
 #include "base/ann/ann_space.h"
 #include "types/index/index_class.h"
 
+/* Returns whether some operator class orders by this operator, which may be 0. */
+bool vector_class_is_distance(uint32_t oper);
+
 /* Returns the space of an index with this operator class, which must be approximate. The
  * dimensions are the type modifier of the index's key. */
 struct ann_space vector_class_space(uint32_t class_oid, uint32_t dimensions);

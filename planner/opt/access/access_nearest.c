@@ -8,7 +8,7 @@
 #include "planner/catalog/index_kind.h"
 #include "planner/opt/access/access_int.h"
 #include "planner/plan/plan_index.h"
-#include "types/type/extension.h"
+#include "types/index/vector_class.h"
 
 enum { PARTITION_ENTRIES = 256, OPER_FLOAT8_MINUS = 592 };
 
@@ -19,8 +19,7 @@ static const double start_us = 30, entry_us = 0.02, entry_dimension_us = 0.00005
 const struct expr *nearest_distance(const struct expr_order *key)
 {
     const struct expr *e = key->expr;
-    bool is_distance = e->op == EXPR_FUNC && e->type == TYPE_FLOAT8 && extension_has(e->oper) &&
-                       extension_of(e->oper)->number == EXTENSION_VECTOR;
+    bool is_distance = e->op == EXPR_FUNC && vector_class_is_distance(e->oper);
     return is_distance && !key->desc && !key->nulls_first ? e : NULL;
 }
 
@@ -166,7 +165,7 @@ static int plan_exact(struct planner *p, const struct search *s, const struct di
  * many are fetched, and more candidates come from more partitions. */
 static void price_scan(struct planner *p, struct pnode *n, struct pnearest *search)
 {
-    enum { ENTRIES_PER_CANDIDATE = 20 };
+    enum { ENTRIES_PER_CANDIDATE = 100 };
     double all = rel_known(p, n->rel)->rows;
     double entries = fmax(all * index_share(p, n->rel, n->index, NULL, 0), 1);
     double words = search->query->type == TYPE_BIT ? search->dimensions / 8.0 : search->dimensions;
@@ -178,7 +177,8 @@ static void price_scan(struct planner *p, struct pnode *n, struct pnearest *sear
     search->row_us = fetch_us + compare_us;
     search->exact_us = n->child[0]->child[0]->cost + n->rows * compare_us;
     n->startup = start_us + n->scanned * search->entry_us;
-    n->cost = n->startup + entries * (search->row_us + ENTRIES_PER_CANDIDATE * search->entry_us);
+    double further = entries > n->scanned ? ENTRIES_PER_CANDIDATE : 0;
+    n->cost = n->startup + entries * (search->row_us + further * search->entry_us);
 }
 
 int nearest_plan(struct planner *p, const struct search *s, struct pnode **out, struct err *err)

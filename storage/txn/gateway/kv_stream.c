@@ -374,10 +374,12 @@ static void map_ordinals(struct kv_stream *s, struct batch *batch, uint32_t firs
     if (!s->scan->spec->with_span || (!s->ordinals && !first))
         return;
     struct vec *v = &batch->cols[s->spec.n_columns + (uint32_t)s->spec.with_key];
-    vec_flatten(v, NULL, 0, batch->arena);
+    bool is_constant = v->form == VEC_CONST;
+    if (!is_constant)
+        vec_flatten(v, NULL, 0, batch->arena);
     int32_t *at = v->data;
-    for (uint32_t i = 0; i < batch_count(batch); i++) {
-        uint32_t row = batch_row(batch, i);
+    for (uint32_t i = 0, count = is_constant ? 1 : batch_count(batch); i < count; i++) {
+        uint32_t row = is_constant ? 0 : batch_row(batch, i);
         uint32_t span = first + (uint32_t)at[row];
         at[row] = (int32_t)(s->ordinals ? s->ordinals[span] : span);
     }
