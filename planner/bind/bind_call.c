@@ -4,6 +4,7 @@
 
 #include "parser/parser.h"
 #include "planner/bind/bind_routine.h"
+#include "planner/bind/bind_version.h"
 #include "planner/bind/binder.h"
 #include "planner/bind/coerce_user.h"
 #include "planner/bind/schema_helper.h"
@@ -720,6 +721,18 @@ static int check_populated(struct binder *b, struct expr **e, struct err *err)
     return domain ? b->check_domain(b, e, domain, err) : 0;
 }
 
+/* Returns true for a call of a type's output function, or of an input function that takes only the
+ * text. Such a call is a conversion to or from cstring. */
+static bool is_type_io(const struct resolved *r)
+{
+    if (r->n != 1)
+        return false;
+    const struct type_info *from = type_info(r->args[0]->type), *to = type_info(r->type);
+    if (r->type == TYPE_CSTRING)
+        return from && from->out == r->func->oid;
+    return to && to->in == r->func->oid && !(to->flags & TYPE_PSEUDO);
+}
+
 static int bind_plain(struct binder *b, struct scope *s, const struct resolved *r,
                       struct expr **out, struct err *err)
 {
@@ -754,6 +767,12 @@ static int bind_plain(struct binder *b, struct scope *s, const struct resolved *
         rc = bind_routine_call(b, stored, call, r->args, out, err);
         bool may = !rc && b->inline_call && s->clause != CLAUSE_FROM_FUNCTION;
         return may ? b->inline_call(b, stored->object, out, err) : rc;
+    }
+    if (!func->kernel && is_type_io(r)) {
+        bind_version_use_cast(b, r->args[0]->type, r->type);
+        *out = expr_new(b->arena, EXPR_CAST_IO, r->type, -1, 1);
+        (*out)->args[0] = r->args[0];
+        return 0;
     }
     if (!func->kernel)
         return refuse_call(b, call, ERR_FEATURE_NOT_SUPPORTED, "function %s is not supported",

@@ -66,6 +66,11 @@ static bool accepts_polymorphic(uint32_t from, uint32_t to)
     }
 }
 
+static bool has_text_form(const struct type_info *type)
+{
+    return !(type->flags & TYPE_PSEUDO) || type->oid == TYPE_VOID || type->oid == TYPE_CSTRING;
+}
+
 /* How from becomes to: 0 not at all, 'r' relabel, 'f' function, 'i' through text, 'a' array element
  * by element. */
 static char find_path(uint32_t from, uint32_t to, enum coercion context, uint32_t *func)
@@ -99,9 +104,8 @@ static char find_path(uint32_t from, uint32_t to, enum coercion context, uint32_
     }
     /* PostgreSQL's implicit text I/O casts: to string types by assignment, from them explicitly. */
     const struct type_info *f = type_info(from), *t = type_info(to);
-    if (!f || !t ||
-        ((f->flags & TYPE_PSEUDO) && from != TYPE_RECORD && from != TYPE_RECORD_ARRAY) ||
-        (t->flags & TYPE_PSEUDO))
+    if (!f || !t || (!has_text_form(f) && from != TYPE_RECORD && from != TYPE_RECORD_ARRAY) ||
+        !has_text_form(t))
         return 0;
     if (context != COERCE_IMPLICIT && t->category == 'S')
         return 'i';
