@@ -76,11 +76,13 @@ struct pl_var {
     bool scroll;
 };
 
-/* One step from a variable to the part that is assigned: a field or a subscript. */
+/* One step from a variable to the part that is assigned: a field, a subscript or a slice. */
 struct pl_step {
     struct pl_step *next;
     const char *field;
     const struct pl_sql *subscript;
+    bool is_slice;
+    const struct pl_sql *lower, *upper; /* A bound of a slice is NULL if it is omitted. */
 };
 
 struct pl_target {

@@ -238,9 +238,10 @@ static struct pl_step *read_step(struct pl_reader *r)
     pl_expect(r, "[");
     if (!pl_at(r, ":"))
         step->subscript = pl_expression(r, "] :");
-    if (pl_at(r, ":"))
-        pl_fail(r, pl_peek(r, 0), ERR_FEATURE_NOT_SUPPORTED,
-                "assignment to a slice of an array is not supported");
+    if (pl_take(r, ":")) {
+        *step = (struct pl_step){.is_slice = true, .lower = step->subscript};
+        step->upper = pl_at(r, "]") ? NULL : pl_expression(r, "]");
+    }
     pl_expect(r, "]");
     return step;
 }

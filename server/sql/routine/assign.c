@@ -6,6 +6,7 @@
 #include "base/runtime/stack.h"
 #include "server/sql/routine/extra_checks.h"
 #include "server/sql/routine/routine_int.h"
+#include "types/func/kern_row.h"
 #include "types/type/array_assign.h"
 #include "types/type/shape_assign.h"
 
@@ -195,6 +196,101 @@ static int update_shape_part(const struct update *u)
                         u->err);
 }
 
+static bool has_slice(const struct pl_step *step)
+{
+    while (step && step->subscript)
+        step = step->next;
+    return step && step->is_slice;
+}
+
+/* Finishes an assignment with the built-in function `func` that UPDATE uses for it. Its arguments
+ * are the whole value, the new part, and the two that locate the part. `rest` has the steps that
+ * follow the subscripts. */
+static int replace_part(const struct update *u, const struct pl_step *rest, uint32_t func,
+                        const struct datum place[2])
+{
+    struct frame *f = u->f;
+    struct value part = {null_of(u->whole->type), u->whole->type, u->whole->typmod};
+    if (update(f, &part, rest, u->value, u->err))
+        return u->err->code;
+    const struct func_info *info = func_info(func);
+    uint32_t types[] = {part.type, part.type, info->args[2], info->args[3]};
+    struct func_call call = {
+        .info = info, .arg_types = types, .arena = &f->scratch, .task = f->task};
+    struct kern_row row = {.call = &call,
+                           .arg = {u->whole->datum, part.datum, place[0], place[1]},
+                           .n_args = 4,
+                           .arena = &f->scratch};
+    bool computes = compute_open(f->task);
+    int rc = info->row(&row, u->err);
+    rc = rc ? rc : compute_check(0, u->err);
+    compute_close(f->task, computes);
+    if (!rc)
+        u->whole->datum = row.out;
+    return rc;
+}
+
+static int update_slice(const struct update *u)
+{
+    enum { FUNC_ARRAY_ASSIGN_SLICE = 12963 };
+    const struct pl_step *step = u->step;
+    struct datum bounds[2];
+    int rc = 0;
+    for (int is_upper = 1; is_upper >= 0 && !rc; is_upper--) {
+        struct array_builder list;
+        array_begin(&list, TYPE_INT4);
+        for (step = u->step; step && !step->field && !rc; step = step->next) {
+            const struct pl_sql *upper = step->is_slice ? step->upper : step->subscript;
+            const struct pl_sql *sql = is_upper ? upper : step->lower;
+            /* The extreme values stand for omitted bounds. Beside a slice, [n] means [1:n]. */
+            struct datum bound = {.kind = PHYS_INT32, .dec_scale = -1};
+            bound.u.i32 = is_upper ? INT32_MAX : step->is_slice ? INT32_MIN : 1;
+            rc = sql ? evaluate_as(u->f, sql, TYPE_INT4, &bound, u->err) : 0;
+            array_add(&list, &bound);
+        }
+        bounds[is_upper] = array_end(&list, &u->f->scratch);
+    }
+    return rc ? rc : replace_part(u, step, FUNC_ARRAY_ASSIGN_SLICE, bounds);
+}
+
+/* Appends a subscript of jsonb to `path` as text, and reports whether it was an integer. */
+static int add_json_key(struct frame *f, const struct pl_sql *sql, struct array_builder *path,
+                        bool *is_number, struct err *err)
+{
+    struct value key;
+    if (evaluate(f, sql, &key, err))
+        return err->code;
+    *is_number = key.type == TYPE_INT2 || key.type == TYPE_INT4;
+    if (!*is_number && type_info(key.type)->category != 'S') {
+        err_set(err, ERR_DATATYPE_MISMATCH, "subscript type %s is not supported",
+                type_name(key.type, &f->scratch));
+        return err_hint(err, "jsonb subscript must be coercible to either integer or text.");
+    }
+    if (convert(f, &key, TYPE_TEXT, -1, 0, err))
+        return err->code;
+    array_add(path, &key.datum);
+    return 0;
+}
+
+static int update_json(const struct update *u)
+{
+    enum { FUNC_JSONB_ASSIGN = 12964 };
+    const struct pl_step *step = u->step;
+    struct array_builder path;
+    bool starts_as_array = false, is_number = false;
+    int rc = 0;
+    if (has_slice(step))
+        return err_set(u->err, ERR_DATATYPE_MISMATCH, "jsonb subscript does not support slices");
+    array_begin(&path, TYPE_TEXT);
+    for (; step && step->subscript && !rc; step = step->next) {
+        rc = add_json_key(u->f, step->subscript, &path, &is_number, u->err);
+        starts_as_array |= step == u->step && is_number;
+    }
+    struct datum place[] = {array_end(&path, &u->f->scratch),
+                            {.kind = PHYS_BOOL, .dec_scale = -1, .u.b = starts_as_array}};
+    return rc ? rc : replace_part(u, step, FUNC_JSONB_ASSIGN, place);
+}
+
 static int update_element(const struct update *u)
 {
     struct frame *f = u->f;
@@ -202,14 +298,19 @@ static int update_element(const struct update *u)
     const struct pl_step *step = u->step;
     uint32_t type = array_element_type(whole->type), n = 0;
     int32_t at[ARRAY_DIMS_MAX];
-    if (shape_assign_part_type(whole->type))
+    if (shape_assign_part_type(whole->type) && !has_slice(step))
         return update_shape_part(u);
+    if (shape_assign_part_type(whole->type)) /* As in PostgreSQL, a null value stays null. */
+        return whole->datum.null ? 0
+                                 : session_unsupported(u->err, "a slice of a fixed-length array");
     if (whole->type == TYPE_JSONB)
-        return session_unsupported(u->err, "assignment to a subscript of jsonb");
+        return update_json(u);
     if (!type)
         return err_set(u->err, ERR_DATATYPE_MISMATCH,
                        "cannot subscript type %s because it does not support subscripting",
                        type_name(whole->type, &f->scratch));
+    if (has_slice(step))
+        return update_slice(u);
     if (read_subscripts(f, &step, at, &n, u->err))
         return u->err->code;
     struct value element = {null_of(type), type, whole->typmod};
@@ -270,7 +371,7 @@ int target_assign(struct frame *f, const struct pl_target *target, const struct 
     }
     if (!step)
         return slot_assign(f, slot, value, err);
-    if (step->subscript && slot_has_elements(slot))
+    if (step->subscript && slot_has_elements(slot) && !has_slice(step))
         return assign_element(f, slot, step, value, err);
     struct value whole;
     int rc = slot_get(f, slot, &whole, err);

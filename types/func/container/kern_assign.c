@@ -172,7 +172,7 @@ ROW_KERNEL(cairn_array_assign_slice)
     if (n_upper != part.n_dims || (old.n_dims && old.n_dims < part.n_dims))
         return refuse_subscripts("wrong number of array subscripts", err);
     rc = complete_slice(&old, &part, err);
-    if (!rc && count_box(&part) > source.n)
+    if (!rc && count_box(&part) > source.n && count_box(&part) <= ARRAY_ELEMENTS_MAX)
         rc = refuse_subscripts("source array too small", err);
     return rc ? rc : give_changed(r, &old, &part, NULL, &source, err);
 }
