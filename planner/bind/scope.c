@@ -415,8 +415,9 @@ static int find_whole(struct binder *b, struct scope *s, const char *schema, con
             note_whole(b, s, level, r, at, (*out)->type);
         return 0;
     }
-    if (is_bare)
-        return scope_no_column(b, s, NULL, name, at, err);
+    if (is_bare) /* The error is discarded for a variable, so it needs no search for a hint. */
+        return scope_no_column(b, bind_is_variable(b, ast_to(column_ref, at)) ? NULL : s, NULL,
+                               name, at, err);
     err_set(err, ERR_UNDEFINED_TABLE, "missing FROM-clause entry for table \"%s\"", name);
     return bind_error(b, at, err);
 }
