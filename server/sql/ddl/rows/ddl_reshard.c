@@ -184,6 +184,13 @@ uint16_t ddl_family_tablets_due(struct sql_node *node, const struct catalog_view
     return count_due(&f, root->relation);
 }
 
+/* Returns the Raft group of a relation's first tablet, or 0 if it has no replicated rows. */
+static uint32_t first_group_of(const struct cat_object *relation)
+{
+    const struct cat_relation *r = relation->relation;
+    return !r || r->system || !r->schema || kv_is_temp(r->storage) ? 0 : r->schema->groups[0];
+}
+
 /* Returns the Raft group for the first tablet of a new table. It is the group of the other small
  * tables in the same database, so that a transaction on them commits with one Raft entry. A
  * database's first table goes to the group in which the fewest tables start. Groups without a
@@ -195,22 +202,26 @@ static uint32_t choose_group(struct ddl *d, const struct cat_object *table)
     uint32_t *tables = arena_array(d->arena, uint32_t, n);
     const uint32_t lost = UINT32_MAX; /* In `tables`, this marks a group that has no leader. */
     const struct cat_object *other;
-    for (uint64_t at = 0; (other = catalog_next(d->view->catalog, &at)); task_tick(d->task, 1)) {
-        const struct cat_relation *r = other->relation;
-        if (!r || r->system || !r->schema || kv_is_temp(r->storage))
-            continue;
-        uint32_t group = r->schema->groups[0], *count = &tables[(group - KV_GROUP_FIRST) % n];
-        if (*count == lost)
-            continue;
-        ++*count;
-        if (other->db_oid != table->db_oid)
+    const struct catalog_view database = {.catalog = d->view->catalog, .db_oid = table->db_oid};
+    for (uint64_t at = 0; (other = catalog_view_next(&database, CLASS_RELATION, &at));
+         task_tick(d->task, 1)) {
+        uint32_t group = first_group_of(other);
+        if (!group || other->db_oid != table->db_oid ||
+            tables[(group - KV_GROUP_FIRST) % n] == lost)
             continue;
         if (!kv_group_is_available(d->task, d->s->node->kv, group))
-            *count = lost;
-        else if (r->schema->n_shards == 1)
+            tables[(group - KV_GROUP_FIRST) % n] = lost;
+        else if (other->relation->schema->n_shards == 1)
             return group;
-        else if (!related || ddl_tablets_requested(r))
+        else if (!related || ddl_tablets_requested(other->relation))
             related = group;
+    }
+    for (uint64_t at = 0;
+         !related && (other = catalog_next_of(d->view->catalog, CLASS_RELATION, &at));
+         task_tick(d->task, 1)) {
+        uint32_t group = first_group_of(other);
+        if (group && tables[(group - KV_GROUP_FIRST) % n] != lost)
+            tables[(group - KV_GROUP_FIRST) % n]++;
     }
     while (!related) {
         for (uint32_t i = 0; i < n; i++)
