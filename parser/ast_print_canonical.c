@@ -2,6 +2,7 @@
  * uses. In the style PRINT_BRACKETED, every operation encloses itself. In PRINT_PRETTY, an
  * operation encloses those of its operands whose meaning would otherwise not be obvious. */
 #include <string.h>
+#include <strings.h>
 
 #include "parser/ast_print_int.h"
 
@@ -163,10 +164,19 @@ static void print_subquery_test(struct printer *p, const struct ast_sub_link *li
 static bool print_extract(struct printer *p, const struct ast_func_call *call)
 {
     const char *field = ast_to(a_const, call->args->items[0])->text;
-    if (!field[0] || field[strspn(field, "abcdefghijklmnopqrstuvwxyz_")])
+    static const char *const units[] = {
+        "century",      "day",        "decade",       "dow",           "doy",
+        "epoch",        "hour",       "isodow",       "isoyear",       "julian",
+        "microseconds", "millennium", "milliseconds", "minute",        "month",
+        "quarter",      "second",     "timezone",     "timezone_hour", "timezone_minute",
+        "week",         "year"};
+    bool is_unit = false;
+    for (size_t i = 0; i < sizeof units / sizeof *units; i++)
+        is_unit |= strcasecmp(field, units[i]) == 0;
+    if (!is_unit && (!field[0] || field[strspn(field, "abcdefghijklmnopqrstuvwxyz_")]))
         return false;
     print_text(p, "EXTRACT(");
-    print_name(p, field);
+    (is_unit ? print_text : print_name)(p, field);
     print_clause(p, " FROM ", call->args->items[1]);
     print_text(p, ")");
     return true;

@@ -21,7 +21,10 @@ void system_def_name(struct buf *out, const char *name)
 void system_def_relation(const struct catalog_view *view, const struct cat_object *obj,
                          bool qualify, struct buf *out)
 {
-    if (qualify || catalog_view_relation(view, NULL, obj->name) != obj) {
+    /* A catalog can have a second object of its name, such as the table of large objects. */
+    const struct cat_object *visible =
+        qualify ? NULL : catalog_view_relation(view, NULL, obj->name);
+    if (!visible || visible->namespace_oid != obj->namespace_oid) {
         const char *schema = catalog_view_namespace_name(view, obj->namespace_oid);
         system_def_name(out, schema ? schema : "?");
         buf_put_text(out, ".");
@@ -223,8 +226,7 @@ int system_def_index(const struct catalog_view *view, const struct cat_object *t
 {
     if (column > 0)
         return put_index_column(view, table, index, (uint32_t)column - 1, !qualify, out, err);
-    buf_printf(out, "CREATE %sINDEX ",
-               index_is_unique(table->relation, index) ? "UNIQUE " : "");
+    buf_printf(out, "CREATE %sINDEX ", index_is_unique(table->relation, index) ? "UNIQUE " : "");
     system_def_name(out, index->name);
     buf_put_text(out, table->relation->partition_key.n ? " ON ONLY " : " ON ");
     system_def_relation(view, table, qualify, out);

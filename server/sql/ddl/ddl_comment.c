@@ -3,8 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "planner/catalog/role.h"
 #include "server/sql/ddl/table/ddl_not_null.h"
 #include "server/sql/ddl/type/ddl_type.h"
+#include "server/sql/session/session_role.h"
 
 static int comment_part(struct ddl *d, const struct cat_object *table, uint32_t part,
                         const char *text, struct err *err)
@@ -79,11 +81,23 @@ static int comment_relation(struct ddl *d, const struct ast_comment_stmt *stmt, 
     return ddl_find(d, rv, kinds, KV_SHARE_UPDATE_EXCLUSIVE, false, obj, err);
 }
 
+/* Dumps of PostgreSQL 10 and earlier give the extension plpgsql the comment that it already has. */
+static bool repeats_built_in_comment(const struct ast_comment_stmt *stmt)
+{
+    const char *schema;
+    return stmt->kind == AST_OBJ_EXTENSION && stmt->text &&
+           strcmp(ddl_last_name(stmt->object, &schema), "plpgsql") == 0 &&
+           strcmp(stmt->text, "PL/pgSQL procedural language") == 0;
+}
+
 int ddl_comment(struct ddl *d, const struct ast_comment_stmt *stmt, struct err *err)
 {
     const struct cat_object *obj;
     const char *schema;
     int rc;
+    if (repeats_built_in_comment(stmt))
+        return session_require(d->s, role_is_superuser(d->view, d->s->role_oid), err,
+                               "must be owner of extension plpgsql");
     switch (stmt->kind) {
     case AST_OBJ_TABLE:
         rc = comment_relation(d, stmt, "r", &obj, err);

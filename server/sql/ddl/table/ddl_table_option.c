@@ -158,17 +158,19 @@ static const struct cat_index *find_clustered(const struct cat_object *table)
     return NULL;
 }
 
-static int check_order(const struct cat_index *x, struct err *err)
+static void warn_of_order(struct ddl *d, const struct cat_index *x)
 {
+    struct err warning;
     if (!x || x->primary)
-        return 0;
-    session_unsupported(err, "CLUSTER by an index other than the primary key");
-    return err_hint(err,
-                    "To read columns in index order, create an index that lists them in INCLUDE.");
+        return;
+    err_set(&warning, ERR_WARNING, "CLUSTER by index \"%s\" has no effect here", x->name);
+    err_detail(&warning, "Rows are always stored in the order of the primary key.");
+    err_hint(&warning,
+             "To read columns in index order, create an index that lists them in INCLUDE.");
+    session_notice_err(d->s, "WARNING", &warning);
 }
 
-/* Rows are always stored in primary key order, so clustering on the primary key moves no rows. Any
- * other index fails with feature_not_supported (0A000). */
+/* Rows are always stored in primary key order, so CLUSTER only records the index. */
 int ddl_table_cluster(struct ddl *d, const struct ast_cluster_stmt *stmt, struct err *err)
 {
     const struct cat_object *table;
@@ -176,7 +178,7 @@ int ddl_table_cluster(struct ddl *d, const struct ast_cluster_stmt *stmt, struct
     if (!stmt->relation) {
         int rc = session_forbid_block(d->s, "CLUSTER", err);
         for (uint64_t at = 0; !rc && (table = catalog_view_next(d->view, CLASS_RELATION, &at));)
-            rc = check_order(find_clustered(table), err);
+            warn_of_order(d, find_clustered(table));
         return rc;
     }
     if (ddl_find_for(d, stmt->relation, "rm", KV_SHARE_UPDATE_EXCLUSIVE, false, ACL_MAINTAIN,
@@ -188,8 +190,12 @@ int ddl_table_cluster(struct ddl *d, const struct ast_cluster_stmt *stmt, struct
     if (!x)
         return err_set(err, ERR_UNDEFINED_OBJECT,
                        "there is no previously clustered index for table \"%s\"", table->name);
-    if (check_order(x, err))
-        return err->code;
+    if (x->method && x->method != INDEX_BTREE && x->method != INDEX_GIST)
+        return err_set(
+            err, ERR_FEATURE_NOT_SUPPORTED,
+            "cannot cluster on index \"%s\" because access method does not support clustering",
+            x->name);
+    warn_of_order(d, x);
     return is_partitioned(table) ? 0 : ddl_table_cluster_on(d, table, x->name, err);
 }
 
