@@ -73,8 +73,15 @@ static void pin_type(struct mark_args *a, struct ast_type_name *name)
 static void pin_collation(struct mark_args *a, struct ast_collate_clause *c)
 {
     uint32_t n = ast_count(c->name);
-    uint32_t oid = collation_named(a->opt->view, n > 1 ? ast_string_at(c->name, n - 2) : NULL,
-                                   ast_string_at(c->name, n - 1));
+    const char *schema = n > 1 ? ast_string_at(c->name, n - 2) : NULL;
+    const char *name = ast_string_at(c->name, n - 1);
+    uint32_t oid = collation_named(a->opt->view, schema, name);
+    struct collation stand_in;
+    struct err absent;
+    /* Older nodes do not know the names of libc locales. */
+    if (!oid && !collation_find(a->opt->view, schema, name, &oid, &absent) &&
+        collation_get(a->opt->view, oid, &stand_in))
+        c->name = ast_name_list(a->arena, NULL, arena_strdup(a->arena, stand_in.name));
     if (collation_is_stored(oid))
         c->name = ast_name_list(a->arena, NULL, stored_name_of_object(a->arena, oid));
 }

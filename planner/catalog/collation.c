@@ -182,10 +182,39 @@ uint32_t collation_named(const struct catalog_view *v, const char *schema, const
     return obj ? obj->oid : oid;
 }
 
+/* Returns the built-in collation that stands in for a libc locale such as "en_US.utf8", or 0. */
+static uint32_t find_libc_locale(const char *name)
+{
+    const char *encoding = name + strcspn(name, ".");
+    if (*encoding && strcmp(encoding, ".utf8") != 0 && strcmp(encoding, ".UTF-8") != 0)
+        return 0;
+    if (strncmp(name, "C.", strlen("C.")) == 0)
+        return COLLATION_PG_C_UTF8;
+    char tag[64];
+    snprintf(tag, sizeof tag, "%.*s%s", (int)(encoding - name), name, icu_suffix);
+    char *separator = strchr(tag, '_');
+    if (!separator)
+        return 0;
+    *separator = '-';
+    uint32_t oid = builtin_named(tag);
+    if (oid || strspn(separator + 1, "ABCDEFGHIJKLMNOPQRSTUVWXYZ") != 2)
+        return oid;
+    /* ICU's name may have a script in the middle, as zh-Hans-CN has. */
+    size_t language_len = (size_t)(separator - tag) + 1, script_len = strlen("Hans-");
+    for (const struct builtin *b = builtins; b < builtins + N_BUILTINS; b++)
+        if (name + language_len + 2 == encoding && strncmp(b->tag, tag, language_len) == 0 &&
+            strlen(b->tag) == language_len + script_len + 2 &&
+            strncmp(b->tag + language_len + script_len, separator + 1, 2) == 0)
+            return b->oid;
+    return 0;
+}
+
 int collation_find(const struct catalog_view *v, const char *schema, const char *name,
                    uint32_t *oid, struct err *err)
 {
     uint32_t found = collation_named(v, schema, name);
+    if (!found && (!schema || strcmp(schema, "pg_catalog") == 0))
+        found = find_libc_locale(name);
     if (!found && schema && !catalog_view_namespace(v, schema))
         return err_set(err, ERR_INVALID_SCHEMA_NAME, "schema \"%s\" does not exist", schema);
     if (!found)

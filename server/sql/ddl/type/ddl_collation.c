@@ -105,25 +105,41 @@ static int copy_definition(struct ddl *d, const struct ast_def_elem *from, struc
     return 0;
 }
 
-/* Reads the definition of a libc collation. Only C, POSIX and C.UTF-8 are accepted, because other
- * libc locales differ between machines and have no version that could be checked. */
+static bool is_bytewise(const char *locale)
+{
+    return strcmp(locale, "C") == 0 || strcmp(locale, "PG_UNICODE_FAST") == 0 ||
+           strcmp(locale, "POSIX") == 0 || strcasecmp(locale, "C.UTF-8") == 0 ||
+           strcasecmp(locale, "C.utf8") == 0;
+}
+
+/* Reads the definition of a libc collation. The locale of a language becomes ICU's, because those of
+ * libc differ between machines and have no version that could be checked. */
 static int read_libc(struct ddl *d, const struct ast_def_elem *const *said, struct definition *out,
                      struct err *err)
 {
-    for (int k = LC_COLLATE_SAID; k <= LC_CTYPE_SAID; k++) {
-        const struct ast_def_elem *e = said[LOCALE] ? said[LOCALE] : said[k];
-        if (!e)
-            return err_set(err, ERR_INVALID_OBJECT_DEFINITION, "parameter \"%s\" must be specified",
-                           k == LC_CTYPE_SAID ? "lc_ctype" : "lc_collate");
-        out->locale = ddl_attribute_text(d, e, NULL);
-        if (strcmp(out->locale, "PG_UNICODE_FAST") != 0 && strcmp(out->locale, "C") != 0 &&
-            strcmp(out->locale, "POSIX") != 0 && strcasecmp(out->locale, "C.UTF-8") != 0 &&
-            strcasecmp(out->locale, "C.utf8") != 0) {
-            err_set(err, ERR_FEATURE_NOT_SUPPORTED,
-                    "locale \"%s\" of provider libc is not supported", out->locale);
-            return err_hint(err, "Use provider = icu.");
-        }
+    const struct ast_def_elem *collate = said[LOCALE] ? said[LOCALE] : said[LC_COLLATE_SAID];
+    const struct ast_def_elem *ctype = said[LOCALE] ? said[LOCALE] : said[LC_CTYPE_SAID];
+    if (!collate || !ctype)
+        return err_set(err, ERR_INVALID_OBJECT_DEFINITION, "parameter \"%s\" must be specified",
+                       collate ? "lc_ctype" : "lc_collate");
+    const char *order = ddl_attribute_text(d, collate, NULL);
+    out->locale = ddl_attribute_text(d, ctype, NULL);
+    if (!out->is_deterministic || (is_bytewise(order) && is_bytewise(out->locale)))
+        return 0; /* The caller refuses a nondeterministic one. */
+    if (strcmp(order, out->locale) != 0)
+        return session_unsupported(err, "a collation whose LC_COLLATE and LC_CTYPE differ");
+    struct collation stand_in;
+    uint32_t oid = 0;
+    if (collation_named(d->view, "pg_catalog", order) ||
+        collation_find(d->view, "pg_catalog", order, &oid, err) ||
+        !collation_get(d->view, oid, &stand_in)) {
+        err_set(err, ERR_FEATURE_NOT_SUPPORTED, "locale \"%s\" of provider libc is not supported",
+                order);
+        return err_hint(err, "Use provider = icu.");
     }
+    session_notice(d->s, "NOTICE", ERR_OK, "using ICU locale \"%s\" for libc locale \"%s\"",
+                   stand_in.locale, order);
+    *out = (struct definition){.is_icu = true, .is_deterministic = true, .locale = stand_in.locale};
     return 0;
 }
 
