@@ -4,7 +4,17 @@
 #include <string.h>
 
 #include "parser/parser.h"
+#include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/deparse/system_def.h"
+
+/* Returns the extension tsm_system_rows if it is installed and `sample` uses its method. */
+static const struct cat_object *find_extension(const struct binder *b,
+                                               const struct ast_range_table_sample *sample)
+{
+    const char *method = ast_string_at(sample->method, ast_count(sample->method) - 1);
+    return strcmp(method, "system_rows") == 0 ? catalog_extension_named(b->view, "tsm_system_rows")
+                                              : NULL;
+}
 
 static int check_form(struct binder *b, const struct ast_range_table_sample *sample, bool is_cte,
                       struct err *err)
@@ -15,7 +25,8 @@ static int check_form(struct binder *b, const struct ast_range_table_sample *sam
     if (is_cte || (table && table->relation->kind != 'r'))
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                        "TABLESAMPLE clause can only be applied to tables and materialized views");
-    if (strcmp(method, "system") != 0 && strcmp(method, "bernoulli") != 0)
+    if (strcmp(method, "system") != 0 && strcmp(method, "bernoulli") != 0 &&
+        !find_extension(b, sample))
         return err_set(err, ERR_UNDEFINED_OBJECT, "tablesample method %s does not exist", method);
     if (ast_count(sample->args) != 1)
         return err_set(err, ERR_INVALID_TABLESAMPLE_ARGUMENT,
@@ -24,11 +35,12 @@ static int check_form(struct binder *b, const struct ast_range_table_sample *sam
     return 0;
 }
 
-/* Evaluates `e` as a double precision value and stores it in *out. Fails unless the value is known
+/* Evaluates `e` as a value of `type` and stores it in *out. Fails unless the value is known
  * at planning time. */
-static int read_number(struct binder *b, struct expr *e, struct datum *out, struct err *err)
+static int read_number(struct binder *b, struct expr *e, uint32_t type, struct datum *out,
+                       struct err *err)
 {
-    if (coerce_to(b, e, TYPE_FLOAT8, -1, COERCE_ASSIGNMENT, &e, err) ||
+    if (coerce_to(b, e, type, -1, COERCE_ASSIGNMENT, &e, err) ||
         expr_fold(b->arena, e, b->opt->env, false, &e, err))
         return err->code;
     if (e->op != EXPR_CONST)
@@ -42,8 +54,8 @@ static int put_condition(struct binder *b, const struct sample *sample, const ch
                          struct buf *sql, struct err *err)
 {
     struct datum percent = {0}, seed = {0};
-    if (read_number(b, sample->percent, &percent, err) ||
-        (sample->seed && read_number(b, sample->seed, &seed, err)))
+    if (read_number(b, sample->percent, TYPE_FLOAT8, &percent, err) ||
+        (sample->seed && read_number(b, sample->seed, TYPE_FLOAT8, &seed, err)))
         return err->code;
     if (percent.null || !(percent.u.f64 >= 0 && percent.u.f64 <= 100))
         return err_set(err, ERR_INVALID_TABLESAMPLE_ARGUMENT,
@@ -65,6 +77,23 @@ static int put_condition(struct binder *b, const struct sample *sample, const ch
     return 0;
 }
 
+static int put_row_limit(struct binder *b, const struct sample *sample, struct buf *sql,
+                         struct err *err)
+{
+    struct datum count = {0};
+    if (sample->seed)
+        return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                       "tablesample method system_rows does not support REPEATABLE");
+    if (read_number(b, sample->percent, TYPE_INT8, &count, err))
+        return err->code;
+    if (count.null || count.u.i64 < 0)
+        return err_set(err, ERR_INVALID_TABLESAMPLE_ARGUMENT,
+                       count.null ? "TABLESAMPLE parameter cannot be null"
+                                  : "sample size must not be negative");
+    buf_printf(sql, "ORDER BY pg_catalog.random() LIMIT %lld", (long long)count.u.i64);
+    return 0;
+}
+
 int sample_as_subquery(struct binder *b, const struct sample *bound,
                        struct ast_range_subselect **out, struct err *err)
 {
@@ -75,10 +104,14 @@ int sample_as_subquery(struct binder *b, const struct sample *bound,
     struct buf sql = {0};
     sub->alias = ast_new(b->arena, alias);
     sub->alias->name = rv->alias ? rv->alias->name : rv->name;
-    buf_put_text(&sql, "SELECT * FROM t WHERE ");
+    const struct cat_object *extension = find_extension(b, sample);
+    if (extension)
+        bind_use(b, extension->oid, 0);
+    buf_put_text(&sql, extension ? "SELECT * FROM t " : "SELECT * FROM t WHERE ");
     int rc = check_form(b, sample, bound->is_cte, err);
     if (!rc)
-        rc = put_condition(b, bound, sub->alias->name, &sql, err);
+        rc = extension ? put_row_limit(b, bound, &sql, err)
+                       : put_condition(b, bound, sub->alias->name, &sql, err);
     const char *text = arena_strdup(b->arena, buf_text(&sql));
     buf_done(&sql);
     if (rc)

@@ -14,6 +14,8 @@
     extern const char extension_bundled_##name[]
 
 EMBED(earthdistance);
+EMBED(lo);
+EMBED(moddatetime);
 EMBED(pgstattuple);
 EMBED(tablefunc);
 
@@ -25,6 +27,14 @@ static const struct {
      "comment = 'calculate great-circle distances on the surface of the Earth'\n"
      "default_version = '1.1'\nrelocatable = true\nrequires = 'cube'\n"},
     {{.name = "earthdistance", .signature = "--1.1.sql"}, extension_bundled_earthdistance},
+    {{.name = "lo", .signature = ".control"},
+     "comment = 'Large Object maintenance'\n"
+     "default_version = '1.1'\nrelocatable = true\ntrusted = true\n"},
+    {{.name = "lo", .signature = "--1.1.sql"}, extension_bundled_lo},
+    {{.name = "moddatetime", .signature = ".control"},
+     "comment = 'functions for tracking last modification time'\n"
+     "default_version = '1.0'\nrelocatable = true\n"},
+    {{.name = "moddatetime", .signature = "--1.0.sql"}, extension_bundled_moddatetime},
     {{.name = "pgstattuple", .signature = ".control"},
      "comment = 'show tuple-level statistics'\ndefault_version = '1.5'\nrelocatable = true\n"},
     {{.name = "pgstattuple", .signature = "--1.5.sql"}, extension_bundled_pgstattuple},
@@ -32,6 +42,11 @@ static const struct {
      "comment = 'functions that manipulate whole tables, including crosstab'\n"
      "default_version = '1.0'\nrelocatable = true\ntrusted = true\n"},
     {{.name = "tablefunc", .signature = "--1.0.sql"}, extension_bundled_tablefunc},
+    {{.name = "tsm_system_rows", .signature = ".control"},
+     "comment = 'TABLESAMPLE method which accepts number of rows as a limit'\n"
+     "default_version = '1.0'\nrelocatable = true\ntrusted = true\n"},
+    /* It has no members. The binder offers the method where the extension exists. */
+    {{.name = "tsm_system_rows", .signature = "--1.0.sql"}, "\n"},
 };
 enum { FILE_COUNT = sizeof files / sizeof *files };
 

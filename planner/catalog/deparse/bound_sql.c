@@ -484,6 +484,19 @@ static void name_operator(struct unmark_args *a, struct ast_a_expr *e)
                                 ast_string_at(e->name, 1));
 }
 
+/* Qualifies the method of the extension tsm_system_rows unless the search path finds it. */
+static void name_sample_method(struct unmark_args *a, struct ast_range_table_sample *sample)
+{
+    const char *method = ast_string_at(sample->method, sample->method->count - 1);
+    const struct cat_object *extension = catalog_extension_named(a->view, "tsm_system_rows");
+    if (!extension || strcmp(method, "system_rows") != 0)
+        return;
+    const char *schema = catalog_view_namespace_name(a->view, extension->namespace_oid);
+    for (uint32_t i = 0; i < a->view->n_search_path; i++)
+        schema = a->view->search_path[i] == extension->namespace_oid ? NULL : schema;
+    sample->method = ast_name_list(a->arena, schema, method);
+}
+
 static void name_collation(struct unmark_args *a, struct ast_collate_clause *clause)
 {
     const char *mark = ast_string_at(clause->name, 0);
@@ -555,6 +568,8 @@ static int unmark_node(struct ast_node *node, void *arg)
         name_type(a, ast_to(type_name, node));
     if (ast_is(collate_clause, node))
         name_collation(a, ast_to(collate_clause, node));
+    if (ast_is(range_table_sample, node))
+        name_sample_method(a, ast_to(range_table_sample, node));
     if (ast_is(a_expr, node))
         name_operator(a, ast_to(a_expr, node));
     if (ast_is(func_call, node))
