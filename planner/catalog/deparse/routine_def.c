@@ -7,7 +7,7 @@
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/deparse/bound_sql.h"
 #include "planner/catalog/deparse/system_def.h"
-#include "planner/catalog/routine_native.h"
+#include "planner/catalog/routine_alias.h"
 #include "planner/catalog/stored_tree.h"
 #include "types/stored/stored_text.h"
 
@@ -244,7 +244,7 @@ static void put_setting(const char *setting, struct buf *out)
     buf_done(&name);
 }
 
-static void put_options(const struct cat_function *f, struct buf *out)
+static void put_options(const struct cat_function *f, float default_cost, struct buf *out)
 {
     size_t before = out->len;
     buf_put_text(out, f->volatility == 'i' ? " IMMUTABLE" : f->volatility == 's' ? " STABLE" : "");
@@ -254,7 +254,7 @@ static void put_options(const struct cat_function *f, struct buf *out)
     buf_put_text(out, f->strict ? " STRICT" : "");
     buf_put_text(out, f->security_definer ? " SECURITY DEFINER" : "");
     buf_put_text(out, f->leakproof ? " LEAKPROOF" : "");
-    if (f->cost != (f->language == LANGUAGE_NATIVE ? 1 : ROUTINE_COST))
+    if (f->cost != default_cost)
         buf_printf(out, " COST %g", (double)f->cost);
     if (f->returns_set && f->rows != ROUTINE_ROWS)
         buf_printf(out, " ROWS %g", (double)f->rows);
@@ -281,11 +281,9 @@ int routine_def(const struct catalog_view *view, const struct cat_object *routin
         routine_def_result(view, f, out);
         buf_put_text(out, "\n");
     }
-    buf_printf(out, " LANGUAGE %s\n",
-               f->language == LANGUAGE_SQL      ? "sql"
-               : f->language == LANGUAGE_NATIVE ? "c"
-                                                : "plpgsql");
-    put_options(f, out);
+    struct routine_declaration declared = routine_alias_declaration(routine);
+    buf_printf(out, " LANGUAGE %s\n", declared.language_name);
+    put_options(f, declared.default_cost, out);
     if (f->sql_body) {
         int rc = routine_def_sql_body(view, routine, out, err);
         buf_put_text(out, "\n");
@@ -293,11 +291,13 @@ int routine_def(const struct catalog_view *view, const struct cat_object *routin
     }
     struct buf quote = {0};
     buf_put_text(&quote, f->kind == 'p' ? "$procedure" : "$function");
-    while (strstr(f->source, buf_text(&quote)))
+    while (strstr(declared.source, buf_text(&quote)))
         buf_put_text(&quote, "x");
     buf_put_text(&quote, "$");
-    buf_put_text(out, f->language == LANGUAGE_NATIVE ? "AS '" ROUTINE_NATIVE_LIBRARY "', " : "AS ");
-    buf_printf(out, "%s%s%s\n", buf_text(&quote), f->source, buf_text(&quote));
+    buf_put_text(out, "AS ");
+    if (declared.library)
+        buf_printf(out, "'%s', ", declared.library);
+    buf_printf(out, "%s%s%s\n", buf_text(&quote), declared.source, buf_text(&quote));
     buf_done(&quote);
     return 0;
 }

@@ -4,10 +4,12 @@
 
 #include <string.h>
 
+#include "planner/catalog/collation.h"
 #include "planner/catalog/deparse/bound_sql.h"
 #include "planner/catalog/deparse/partition.h"
 #include "planner/catalog/deparse/routine_def.h"
-#include "planner/catalog/routine_native.h"
+#include "planner/catalog/operator_hint.h"
+#include "planner/catalog/routine_alias.h"
 #include "planner/catalog/system/system_rows_access.h"
 #include "planner/catalog/system/system_rows_int.h"
 #include "types/type/array.h"
@@ -72,7 +74,8 @@ void add_stored_procs(struct system_rows *rows)
         system_row_int(rows, "pronamespace", obj->namespace_oid);
         system_row_int(rows, "proowner", obj->owner);
         system_row_acl(rows, "proacl", ACL_OF_FUNCTION, obj->oid, 0);
-        system_row_int(rows, "prolang", f->kind == 'a' ? AGGREGATE_LANGUAGE : f->language);
+        struct routine_declaration declared = routine_alias_declaration(obj);
+        system_row_int(rows, "prolang", f->kind == 'a' ? AGGREGATE_LANGUAGE : declared.language);
         system_row_float(rows, "procost", f->cost);
         system_row_float(rows, "prorows", f->rows);
         system_row_char(rows, "prokind", f->kind);
@@ -87,9 +90,8 @@ void add_stored_procs(struct system_rows *rows)
         system_row_text(rows, "prosrc",
                         f->kind == 'a' ? "aggregate_dummy"
                         : f->sql_body  ? ""
-                                       : f->source);
-        if (f->language == LANGUAGE_NATIVE)
-            system_row_text(rows, "probin", ROUTINE_NATIVE_LIBRARY);
+                                       : declared.source);
+        system_row_text(rows, "probin", declared.library);
         system_row_text(rows, "prosqlbody", f->sql_body ? f->source : NULL);
         if (f->n_settings)
             system_row_texts(rows, "proconfig", f->settings, f->n_settings);
@@ -132,6 +134,12 @@ void add_stored_operators(struct system_rows *rows)
         system_row_int(rows, "oprright", f->params[f->n_params - 1].type);
         system_row_int(rows, "oprresult", f->result);
         system_row_int(rows, "oprcode", f->calls);
+        system_row_int(rows, "oprcom",
+                       operator_hint_find(rows->view, obj, "commutator", rows->arena));
+        system_row_int(rows, "oprnegate",
+                       operator_hint_find(rows->view, obj, "negator", rows->arena));
+        system_row_bool(rows, "oprcanhash", cat_attribute(obj, "hashes") != NULL);
+        system_row_bool(rows, "oprcanmerge", cat_attribute(obj, "merges") != NULL);
     }
 }
 

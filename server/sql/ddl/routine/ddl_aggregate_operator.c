@@ -6,7 +6,10 @@
 #include "parser/ast_print.h"
 #include "planner/bind/variable.h"
 #include "planner/catalog/catalog_type.h"
+#include "planner/catalog/collation.h"
+#include "planner/catalog/operator_hint.h"
 #include "server/sql/ddl/routine/ddl_routine.h"
+#include "server/sql/session/option.h"
 
 /* Returns the value of the attribute `name`, or NULL. It also accepts the obsolete spellings that
  * end in 1, such as sfunc1, stype1 and initcond1. */
@@ -85,6 +88,56 @@ static int define_operator(struct ddl *d, const struct ast_create_function_stmt 
         return err->code;
     obj->function->calls = found.oid;
     obj->function->result = found.result;
+    return 0;
+}
+
+/* Makes the operator that a hint of operator `oid` names refer back to it, unless that one has such
+ * a hint or another owner. */
+static int link_back(struct ddl *d, uint32_t oid, const char *kind, struct err *err)
+{
+    const struct cat_object *oper = catalog_view_object(d->view, oid);
+    uint32_t other_oid = operator_hint_find(d->view, oper, kind, d->arena);
+    const struct cat_object *other = catalog_view_object(d->view, other_oid);
+    if (!other || !other->function || other->owner != oper->owner ||
+        operator_hint_find(d->view, other, kind, d->arena))
+        return 0;
+    if (ddl_lock_object(d, other_oid, KV_SHARE_UPDATE_EXCLUSIVE, err))
+        return err->code;
+    oper = catalog_view_object(d->view, oid);
+    other = catalog_view_object(d->view, other_oid);
+    if (!other)
+        return 0;
+    struct cat_object *copy = cat_object_copy(other);
+    operator_hint_set(d->view, copy, kind,
+                      catalog_view_namespace_name(d->view, oper->namespace_oid), oper->name);
+    return ddl_put(d, other, copy, err);
+}
+
+int ddl_operator_set_hints(struct ddl *d, uint32_t oid, const struct ast_list *attributes,
+                           struct err *err)
+{
+    for (uint32_t i = 0; !d->po.has_older_nodes && i < ast_count(attributes); i++) {
+        const struct ast_def_elem *e = ast_to(def_elem, attributes->items[i]);
+        const struct cat_object *old = catalog_view_object(d->view, oid);
+        bool is_binary = old->function->n_params == 2, is_test = old->function->result == TYPE_BOOL;
+        /* A hint that PostgreSQL would refuse in a dump is not kept. */
+        bool is_link = e->arg && ((is_binary && strcmp(e->name, "commutator") == 0) ||
+                                  (is_test && strcmp(e->name, "negator") == 0));
+        bool is_flag = is_binary && is_test && option_is_on(attributes, e->name) &&
+                       (strcmp(e->name, "hashes") == 0 || strcmp(e->name, "merges") == 0);
+        if (!is_link && !is_flag)
+            continue;
+        struct cat_object *copy = cat_object_copy(old);
+        const char *schema = NULL;
+        const char *name =
+            ast_is(node_list, e->arg) ? ddl_last_name(e->arg, &schema) : ddl_text_of(e->arg);
+        if (is_link)
+            operator_hint_set(d->view, copy, e->name, schema, name);
+        else
+            cat_set_attribute(copy, e->name, "true");
+        if (ddl_put(d, old, copy, err) || (is_link && link_back(d, oid, e->name, err)))
+            return err->code;
+    }
     return 0;
 }
 

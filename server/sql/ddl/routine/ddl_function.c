@@ -6,6 +6,7 @@
 #include "planner/bind/bound_body.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/role.h"
+#include "planner/catalog/routine_alias.h"
 #include "planner/catalog/routine_native.h"
 #include "server/sql/ddl/common/ddl_access.h"
 #include "server/sql/ddl/common/ddl_membership.h"
@@ -253,6 +254,12 @@ static const struct ast_node *find_option(const struct ast_list *options, const 
     return NULL;
 }
 
+static bool has_language(const struct ast_create_function_stmt *stmt, const char *name)
+{
+    const struct ast_node *said = find_option(stmt->options, "language");
+    return said && strcmp(ddl_text_of(said), name) == 0;
+}
+
 static int read_language(struct ddl *d, const struct ast_create_function_stmt *stmt,
                          struct cat_function *f, struct err *err)
 {
@@ -262,17 +269,20 @@ static int read_language(struct ddl *d, const struct ast_create_function_stmt *s
     const char *name = said ? ddl_text_of(said) : "sql";
     const struct ast_node *as = find_option(stmt->options, "as");
     const char *library = as ? ast_string_at(ast_to(node_list, as)->items, 0) : "";
-    if (strcmp(name, "c") == 0 &&
-        (strcmp(library, ROUTINE_NATIVE_LIBRARY) == 0 || strcmp(library, "tablefunc") == 0)) {
-        f->language = LANGUAGE_NATIVE;
+    if (has_language(stmt, "c") || has_language(stmt, "internal")) {
+        bool is_native = name[0] == 'c' && (strcmp(library, ROUTINE_NATIVE_LIBRARY) == 0 ||
+                                            strcmp(library, "tablefunc") == 0);
+        f->language = is_native ? LANGUAGE_NATIVE : LANGUAGE_SQL;
         f->cost = 1;
         if (!role_is_superuser(d->view, d->s->role_oid))
-            return err_set(err, ERR_INSUFFICIENT_PRIVILEGE, "permission denied for language c");
+            return err_set(err, ERR_INSUFFICIENT_PRIVILEGE, "permission denied for language %s",
+                           name);
+        if (stmt->sql_body)
+            return refuse(err, "inline SQL function body only valid for language SQL");
         return kv_level_known(d->task, d->s->node->kv, KV_LEVEL_LIVE_DATA,
-                              "create a function in language c", err);
+                              arena_printf(d->arena, "create a function in language %s", name),
+                              err);
     }
-    if (strcmp(name, "c") == 0 || strcmp(name, "internal") == 0)
-        return session_unsupported(err, arena_printf(d->arena, "a function in language %s", name));
     if (strcmp(name, "sql") != 0 && strcmp(name, "plpgsql") != 0)
         return err_set(err, ERR_UNDEFINED_OBJECT, "language \"%s\" does not exist", name);
     f->language = name[0] == 's' ? LANGUAGE_SQL : LANGUAGE_PLPGSQL;
@@ -314,6 +324,16 @@ static int read_symbol(const struct ast_list *items, struct cat_object *routine,
     return err_hint(err, "The function must return a set and have the original's parameters.");
 }
 
+static int read_alias(struct ddl *d, const struct ast_list *items, bool has_library,
+                      struct cat_object *routine, struct err *err)
+{
+    if (!has_library && ast_count(items) != 1)
+        return refuse(err, "only one AS item needed for language \"internal\"");
+    const char *symbol = ast_count(items) > has_library ? ast_string_at(items, has_library) : "";
+    return routine_alias_define(d->view, routine, has_library ? ast_string_at(items, 0) : NULL,
+                                *symbol ? symbol : routine->name, err);
+}
+
 static int read_body(struct ddl *d, const struct ast_create_function_stmt *stmt,
                      struct cat_object *routine, struct err *err)
 {
@@ -323,6 +343,8 @@ static int read_body(struct ddl *d, const struct ast_create_function_stmt *stmt,
         return refuse(err, as ? "duplicate function body specified" : "no function body specified");
     if (as && f->language == LANGUAGE_NATIVE)
         return read_symbol(ast_to(node_list, as)->items, routine, err);
+    if (as && (has_language(stmt, "c") || has_language(stmt, "internal")))
+        return read_alias(d, ast_to(node_list, as)->items, has_language(stmt, "c"), routine, err);
     if (as && ast_count(ast_to(node_list, as)->items) != 1)
         return err_set(err, ERR_INVALID_FUNCTION_DEFINITION,
                        "only one AS item needed for language \"%s\"",
@@ -550,7 +572,9 @@ int ddl_create_function(struct ddl *d, const struct ast_create_function_stmt *st
     uint32_t oid = routine->oid;
     if (ddl_put(d, old, routine, err))
         return err->code;
-    if (stmt->is_aggregate || stmt->is_operator)
+    if (stmt->is_operator)
+        return ddl_operator_set_hints(d, oid, stmt->options, err);
+    if (stmt->is_aggregate)
         return 0;
     bool is_checked =
         !session_settings_plain(d->s->settings, "check_function_bodies", checks, sizeof checks) ||

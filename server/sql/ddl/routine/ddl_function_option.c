@@ -159,7 +159,7 @@ int ddl_alter_function(struct ddl *d, const struct ast_alter_function_stmt *stmt
         return err->code;
     /* As in CREATE OPERATOR, statement_options_check warns that the attributes have no effect. */
     if (stmt->kind == AST_OBJ_OPERATOR)
-        return 0;
+        return ddl_operator_set_hints(d, old->oid, stmt->actions, err);
     struct cat_object *copy = cat_object_copy(old);
     if (ddl_function_options(d, stmt->actions, copy, err)) {
         cat_object_unref(copy);
