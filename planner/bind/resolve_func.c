@@ -323,7 +323,7 @@ static int arrange(struct binder *b, const struct candidate *c, struct call_args
         if (rc == 0)
             rc = bind_default_argument(b, tree, &full[i], err);
         if (rc == 0)
-            rc = coerce_to(b, full[i], f->args[i], -1, COERCE_IMPLICIT, &full[i], err);
+            rc = coerce_to(b, full[i], f->args[i], -1, COERCE_ASSIGNMENT, &full[i], err);
     }
     call->items = full;
     call->n = n;
