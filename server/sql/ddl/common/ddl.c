@@ -1,3 +1,4 @@
+#include "planner/catalog/catalog_lookup.h"
 #include "server/sql/ddl/common/ddl_int.h"
 
 #include <stdio.h>
@@ -174,13 +175,34 @@ static bool has_own_name(const struct cat_object *self, const char *name)
     return false;
 }
 
+/* Returns true if a table of the schema other than `self` has a constraint of this name. The copies
+ * in partitions and child tables do not count, because they follow their parent's changes only at
+ * the end of the statement. */
+static bool is_constraint_elsewhere(const struct ddl *d, uint32_t namespace_oid, const char *name,
+                                    const struct cat_object *self)
+{
+    const struct cat_object *obj;
+    for (uint64_t at = 0; (obj = catalog_view_next_called(d->view, name, &at));) {
+        const struct cat_relation *r = obj->namespace_oid == namespace_oid ? obj->relation : NULL;
+        while (r && obj && obj->oid != self->oid)
+            obj = obj->parent_oid ? catalog_view_object(d->view, obj->parent_oid) : NULL;
+        for (uint32_t i = 0; r && !obj && i < r->n_constraints; i++)
+            if (!r->constraints[i].inherited && strcmp(r->constraints[i].name, name) == 0)
+                return true;
+    }
+    return false;
+}
+
 const char *ddl_choose_name(struct ddl *d, uint32_t namespace_oid, const char *a, const char *b,
                             const char *label, const struct cat_object *self)
 {
+    /* As in PostgreSQL, the generated name of a constraint is unique in its schema. */
+    bool is_constraint = self && strcmp(label, "idx") != 0 && strcmp(label, "seq") != 0;
     for (uint32_t i = 0;; i++) {
         const char *with = i ? arena_printf(d->arena, "%s%u", label, i) : label;
         const char *name = object_name_make(d->arena, a, b, with);
-        if (!has_own_name(self, name) && !ddl_name_taken(d, namespace_oid, name))
+        if (!has_own_name(self, name) && !ddl_name_taken(d, namespace_oid, name) &&
+            !(is_constraint && is_constraint_elsewhere(d, namespace_oid, name, self)))
             return name;
     }
 }
