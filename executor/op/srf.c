@@ -338,7 +338,7 @@ struct function_op {
 
 static int start_function(struct function_op *f, struct err *err)
 {
-    struct datum args[8];
+    struct datum args[8] = {{0}};
     struct arena scratch;
     int rc = 0;
     arena_init(&scratch, NULL);
