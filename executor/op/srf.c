@@ -496,7 +496,7 @@ static int open_row(struct project_set_op *p, struct err *err)
     for (uint32_t c = 0; c < p->n; c++) {
         if (!p->args[c])
             continue;
-        struct datum values[8];
+        struct datum values[8] = {{0}};
         for (uint32_t k = 0; k < p->n_args[c] && k < 8; k++) {
             struct vec v;
             uint32_t n_ok;
