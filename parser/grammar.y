@@ -2664,6 +2664,7 @@ alter_enum_stmt(A) ::= ALTER(S) TYPE any_name(N) ADD VALUE opt_if_not_exists(X) 
     A = build_alter_enum(ps, S.start, N, NULL, V.text, P.text, true, X.value); }
 alter_enum_stmt(A) ::= ALTER(S) TYPE any_name(N) RENAME VALUE sconst(O) TO sconst(V). {
     A = build_alter_enum(ps, S.start, N, O.text, V.text, NULL, false, 0); }
+stmt(A) ::= ALTER(S) TYPE any_name DROP VALUE sconst. { A = build_unsupported_stmt(ps, S.start, "ALTER TYPE ... DROP VALUE"); }
 %type alter_composite_type_stmt {struct ast_node *}
 alter_composite_type_stmt(A) ::= ALTER(S) TYPE any_name(N) alter_type_cmds(L). {
     A = build_alter_table(ps, S.start, AST_OBJ_TYPE, 0, build_range_var_of_name(ps, N), L); }
