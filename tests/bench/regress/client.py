@@ -2,6 +2,7 @@
 
 import socket
 import struct
+from collections import Counter
 from dataclasses import dataclass, field
 from typing import Callable
 
@@ -16,6 +17,9 @@ class Answer:
     columns: list[str] = field(default_factory=list)
     rows: list[Row] = field(default_factory=list)
     copy_inputs: list[str] = field(default_factory=list)
+
+    def count_rows(self) -> Counter[tuple[str | None, ...]]:
+        return Counter(tuple(row) for row in self.rows)
 
 
 def decode_row(body: bytes) -> Row:

@@ -43,7 +43,7 @@ def describe(answer: Answer, other: Answer) -> str:
     """Returns the error, or the first rows that the other answer lacks."""
     if answer.sqlstate:
         return f"{answer.sqlstate} {answer.message}"
-    rows = list(Counter(map(tuple, answer.rows)) - Counter(map(tuple, other.rows)))
+    rows = list(answer.count_rows() - other.count_rows())
     return f"{answer.tag} {rows[:4] or answer.rows[:4]}"[:600]
 
 

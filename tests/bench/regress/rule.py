@@ -1,7 +1,6 @@
 """Decides which statements count, and whether two answers agree."""
 
 import re
-from collections import Counter
 
 from client import Answer
 
@@ -49,7 +48,7 @@ def find_difference(tokens: list[str], expected: Answer, actual: Answer) -> str 
         return f"{actual.sqlstate} {actual.message}"
     if expected.sqlstate:
         return None
-    if Counter(map(tuple, expected.rows)) != Counter(map(tuple, actual.rows)):
+    if expected.count_rows() != actual.count_rows():
         return "other rows"
     if expected.tag[-1:].isdigit() and expected.tag != actual.tag:
         return "other row count"
