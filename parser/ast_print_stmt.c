@@ -843,8 +843,8 @@ static void print_alter_function_stmt(struct printer *p, const void *node)
 {
     const struct ast_alter_function_stmt *s = node;
     print_text(p, "ALTER ");
-    print_text(p, ast_object_kind_name(s->kind));
-    print_clause(p, " ", s->func);
+    print_format(p, "%s ", ast_object_kind_name(s->kind));
+    print_object(p, s->kind, &s->func->node);
     if (s->kind == AST_OBJ_OPERATOR) {
         print_text(p, " SET ");
         print_reloptions(p, s->actions);

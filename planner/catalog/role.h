@@ -22,7 +22,8 @@
 #include "planner/catalog/role_predefined.h"
 
 /* Iterates over the predefined roles and then the stored roles, and returns NULL at the end. Set
- * *at to 0 before the first call. Version 15 shows a predefined role of a later version only if it has members. */
+ * *at to 0 before the first call. Version 15 shows a predefined role of a later version only if it
+ * has members. */
 const struct cat_object *role_next(const struct catalog_view *v, uint64_t *at);
 
 /* Returns the attributes of a role. Never returns NULL: an OID that is not a role has all
@@ -63,8 +64,8 @@ bool role_acts_as(const struct catalog_view *v, uint32_t member, uint32_t role);
 bool role_is_admin(const struct catalog_view *v, uint32_t member, uint32_t role);
 /* Returns true if the admin option on `role` was granted to `member` itself. */
 bool role_holds_admin(const struct catalog_view *v, uint32_t member, uint32_t role);
-/* Returns the grantor that version 18 shows. A grant under the rules of version 15 can record a role
- * without the admin option, and then counts as a grant by the cluster's first role. */
+/* Returns the grantor that version 18 shows. A grant under the rules of version 15 can record a
+ * role without the admin option, and then counts as a grant by the cluster's first role. */
 uint32_t role_find_grantor(const struct catalog_view *v, const struct cat_membership *m);
 
 #endif

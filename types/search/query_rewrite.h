@@ -8,8 +8,8 @@
 
 #include "types/type/module/tsquery.h"
 
-/* Appends `query` to `out` with each occurrence of `target` replaced. An empty target only sorts the
- * query. Fails with statement_too_complex (54001) or program_limit_exceeded (54000). */
+/* Appends `query` to `out` with each occurrence of `target` replaced. An empty target only sorts
+ * it. Fails with statement_too_complex (54001) or program_limit_exceeded (54000). */
 int query_rewrite_apply(const struct bytes_view *query, const struct bytes_view *target,
                         const struct bytes_view *substitute, struct mem_account *account,
                         struct buf *out, struct err *err) MUST_CHECK;

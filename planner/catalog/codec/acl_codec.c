@@ -16,8 +16,8 @@ static const char *text_in(struct arena *arena, const char *text)
 }
 
 /* Converts the privileges of an item to or from their stored form. An owner with all other
- * privileges on a table has MAINTAIN unless its bit is set. The default ACL is therefore stored as it
- * was before that privilege existed. */
+ * privileges on a table has MAINTAIN unless its bit is set. The default ACL is therefore stored as
+ * it was before that privilege existed. */
 static uint32_t convert_privileges(const struct cat_object *obj, const struct acl_item *item)
 {
     bool is_owner = item->grantee == item->grantor &&

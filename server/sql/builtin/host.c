@@ -10,10 +10,8 @@
 #include "planner/catalog/role.h"
 #include "planner/catalog/text_search.h"
 #include "server/sql/builtin/host_access.h"
-#include "server/sql/builtin/host_address.h"
 #include "server/sql/builtin/host_forward.h"
 #include "server/sql/builtin/host_int.h"
-#include "server/sql/builtin/host_query.h"
 #include "server/sql/builtin/host_size.h"
 #include "server/sql/builtin/host_snapshot.h"
 #include "server/sql/builtin/host_stat.h"
@@ -537,9 +535,8 @@ static int wait_call(struct task *task, struct expr_host *host, enum host_func f
     case HOST_HAS_LARGEOBJECT_PRIVILEGE_NAME ... HOST_HAS_LARGEOBJECT_PRIVILEGE_ID:
         return host_privilege_call(&a, func, &(bool){true}, err);
     case HOST_TS_REWRITE_QUERY ... HOST_QUERY_TO_XML:
-        return host_query_call(&a, func, err);
     case HOST_PG_GET_OBJECT_ADDRESS:
-        return host_address_find(&a, err);
+        return s->above->query_call(&a, func, err);
     case HOST_LO_CREAT ... HOST_LO_PUT:
         return s->above->large_call(task, s, func, args, arena, out, err);
     case HOST_JOB_RESULT ... HOST_JOB_END:

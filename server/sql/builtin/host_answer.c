@@ -1,8 +1,8 @@
 /* host_answer.c: helpers that read the arguments and set the result of a host function, which is a
  * built-in SQL function that needs the session or the catalog. */
-#include <string.h>
+#include "server/sql/builtin/host_answer.h"
 
-#include "server/sql/builtin/host_int.h"
+#include <string.h>
 
 void answer_null(struct host_answer *a)
 {

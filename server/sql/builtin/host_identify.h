@@ -9,7 +9,8 @@ int host_identify_object(struct host_answer *a, struct err *err) MUST_CHECK;
 int host_describe_object(struct host_answer *a, struct err *err) MUST_CHECK;
 /* Answers pg_identify_object_as_address. */
 int host_identify_as_address(struct host_answer *a, struct err *err) MUST_CHECK;
-/* Returns the class that the first argument names. pg_largeobject becomes a stored table with an OID of its own when it is first used. */
+/* Returns the class that the first argument names. pg_largeobject becomes a stored table with an
+ * OID of its own when it is first used. */
 uint32_t host_identify_class(const struct host_answer *a);
 
 #endif

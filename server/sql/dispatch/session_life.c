@@ -23,6 +23,7 @@
 #include "server/sql/monitor/counters.h"
 #include "server/sql/notify/notify.h"
 #include "server/sql/portal/portal_key.h"
+#include "server/sql/query_function/query_function.h"
 #include "server/sql/routine/routine.h"
 #include "server/sql/session/activity.h"
 #include "server/sql/session/advisory.h"
@@ -179,6 +180,7 @@ static const struct session_above above = {.foreign_event = foreign_event,
                                            .setting_text = utility_setting_text,
                                            .run_internal = internal_session_run_with_timeout,
                                            .advise_index = internal_session_advise,
+                                           .query_call = query_function_call,
                                            .large_call = large_object_call,
                                            .large_set_owner = large_object_set_owner,
                                            .large_owned = large_store_owned,

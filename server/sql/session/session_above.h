@@ -7,6 +7,7 @@
 #include "executor/exec.h"
 #include "types/expr/host.h"
 
+struct host_answer;
 struct routine_above;
 struct index_question;
 struct session;
@@ -66,6 +67,7 @@ struct session_above {
     /* Runs the functions that change extensions (see ddl/extension/ddl_extension.h). */
     int (*extension_call)(struct task *task, struct session *s, enum host_func func,
                           const struct datum *args, struct err *err);
+    int (*query_call)(struct host_answer *a, enum host_func func, struct err *err);
 };
 
 #endif

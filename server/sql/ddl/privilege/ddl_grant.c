@@ -147,7 +147,8 @@ static bool grants_back(struct ddl *d, const struct acl *acl, const struct acl_i
     return item->grantable & ~left;
 }
 
-/* Version 15 does not show MAINTAIN, so there the owner has it together with all other privileges. */
+/* Version 15 does not show MAINTAIN, so there the owner has it together with all other
+ * privileges. */
 static void follow_owner_privileges(struct acl *acl, uint32_t owner)
 {
     uint32_t kept = 0;

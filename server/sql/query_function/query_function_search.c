@@ -1,7 +1,8 @@
-/* host_query_search.c: ts_rewrite with a query of rules, and ts_stat. */
+/* query_function_search.c: ts_rewrite with a query of rules, and ts_stat. */
 #include <string.h>
 
-#include "server/sql/builtin/host_query.h"
+#include "server/sql/query_function/query_function.h"
+#include "server/sql/query_function/text_query.h"
 #include "types/search/query_rewrite.h"
 #include "types/type/array.h"
 #include "types/type/record.h"
@@ -27,13 +28,13 @@ static int apply_rule(void *ctx, const struct datum *rule, struct err *err)
     return rc;
 }
 
-int host_query_ts_rewrite(struct host_answer *a, struct err *err)
+int query_function_ts_rewrite(struct host_answer *a, struct err *err)
 {
     const struct datum only_sort[] = {datum_bytes("", 0), datum_bytes("", 0)};
     struct rewriting r = {a->arena->account};
     struct result_shape shape;
     const char *sql;
-    if (host_query_describe(a, arg_text(a, 1), &shape, &sql, err))
+    if (text_query_describe(a, arg_text(a, 1), &shape, &sql, err))
         return err->code;
     if (shape.n != 2 || shape.columns[0].type_oid != TYPE_TSQUERY ||
         shape.columns[1].type_oid != TYPE_TSQUERY)
@@ -41,7 +42,7 @@ int host_query_ts_rewrite(struct host_answer *a, struct err *err)
                        "ts_rewrite query must return two tsquery columns");
     buf_put(&r.query, view_data(&a->args[0].u.bytes), a->args[0].u.bytes.len);
     int rc =
-        host_query_run(a, sql, apply_rule, &r, err) ? err->code : apply_rule(&r, only_sort, err);
+        text_query_run(a, sql, apply_rule, &r, err) ? err->code : apply_rule(&r, only_sort, err);
     answer_buf(a, &r.query);
     return rc;
 }
@@ -82,12 +83,12 @@ static const char *count_entries(struct host_answer *a)
     return arena_printf(a->arena, "pg_catalog.cardinality(%s)", kept);
 }
 
-int host_query_ts_stat(struct host_answer *a, struct err *err)
+int query_function_ts_stat(struct host_answer *a, struct err *err)
 {
     struct word_list list = {a->arena};
     struct result_shape shape;
     const char *sql;
-    if (host_query_describe(a, arg_text(a, 0), &shape, &sql, err))
+    if (text_query_describe(a, arg_text(a, 0), &shape, &sql, err))
         return err->code;
     if (shape.n != 1 || shape.columns[0].type_oid != TYPE_TSVECTOR)
         return err_set(err, ERR_INVALID_PARAMETER_VALUE,
@@ -99,7 +100,7 @@ int host_query_ts_stat(struct host_answer *a, struct err *err)
                        "WHERE n OPERATOR(pg_catalog.>) 0 GROUP BY 1 ORDER BY 1 DESC",
                        count_entries(a), sql);
     array_begin(&list.rows, TYPE_RECORD);
-    int rc = host_query_run(a, sql, add_word, &list, err);
+    int rc = text_query_run(a, sql, add_word, &list, err);
     *a->out = array_end(&list.rows, a->arena);
     return rc;
 }

@@ -1,9 +1,11 @@
-/* host_query_xml.c: maps the rows of a table or a query to XML. XMLELEMENT formats the values. */
+/* query_function_xml.c: maps the rows of a table or a query to XML. XMLELEMENT formats the
+ * values. */
 #include <string.h>
 #include <strings.h>
 
 #include "parser/ast_print.h"
-#include "server/sql/builtin/host_query.h"
+#include "server/sql/query_function/query_function.h"
+#include "server/sql/query_function/text_query.h"
 #include "types/type/module/xml.h"
 
 enum { ARG_SOURCE, ARG_NULLS, ARG_FOREST, ARG_NAMESPACE };
@@ -55,7 +57,7 @@ static int add_rows(struct document *d, const char *source, struct err *err)
 {
     struct result_shape shape;
     struct buf sql = {0};
-    if (host_query_describe(d->a, source, &shape, &source, err))
+    if (text_query_describe(d->a, source, &shape, &source, err))
         return err->code;
     d->column_count = shape.n;
     d->names = arena_array(d->a->arena, const char *, shape.n + 1);
@@ -67,12 +69,12 @@ static int add_rows(struct document *d, const char *source, struct err *err)
     buf_printf(&sql, " FROM (%s\n) q", source);
     for (uint32_t i = 0; i < shape.n; i++)
         buf_printf(&sql, "%sc%u%s", i ? ", " : "(", i, i + 1 == shape.n ? ")" : "");
-    int rc = host_query_run(d->a, buf_text(&sql), add_row, d, err);
+    int rc = text_query_run(d->a, buf_text(&sql), add_row, d, err);
     buf_done(&sql);
     return rc;
 }
 
-int host_query_to_xml(struct host_answer *a, bool is_table, struct err *err)
+int query_function_to_xml(struct host_answer *a, bool is_table, struct err *err)
 {
     bool is_forest = a->args[ARG_FOREST].u.b;
     const char *name = is_forest ? "row" : "table", *source;

@@ -1,4 +1,4 @@
-#include "server/sql/builtin/host_query.h"
+#include "server/sql/query_function/text_query.h"
 
 #include <string.h>
 
@@ -88,23 +88,15 @@ static int run_apart(struct text_query *q)
     return rc;
 }
 
-int host_query_describe(struct host_answer *a, const char *sql, struct result_shape *shape,
+int text_query_describe(struct host_answer *a, const char *sql, struct result_shape *shape,
                         const char **body, struct err *err)
 {
     return run_apart(&(struct text_query){a, sql, err, shape, body});
 }
 
-int host_query_run(struct host_answer *a, const char *sql,
+int text_query_run(struct host_answer *a, const char *sql,
                    int (*each)(void *ctx, const struct datum *row, struct err *err), void *ctx,
                    struct err *err)
 {
     return run_apart(&(struct text_query){a, sql, err, .each = each, .ctx = ctx});
-}
-
-int host_query_call(struct host_answer *a, enum host_func func, struct err *err)
-{
-    if (func == HOST_TABLE_TO_XML || func == HOST_QUERY_TO_XML)
-        return host_query_to_xml(a, func == HOST_TABLE_TO_XML, err);
-    return func == HOST_TS_REWRITE_QUERY ? host_query_ts_rewrite(a, err)
-                                         : host_query_ts_stat(a, err);
 }

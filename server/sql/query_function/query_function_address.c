@@ -1,11 +1,11 @@
-#include "server/sql/builtin/host_address.h"
-
+/* query_function_address.c: finds an object by its type and name in the system catalogs. */
 #include <string.h>
 
 #include "base/runtime/stack.h"
 #include "parser/ast_print.h"
 #include "planner/catalog/system/object_address.h"
 #include "server/sql/portal/portal.h"
+#include "server/sql/query_function/query_function.h"
 #include "types/type/array.h"
 #include "types/type/record.h"
 
@@ -201,7 +201,7 @@ static int look_up(void *arg)
                                          last, lookup->type);
 }
 
-int host_address_find(struct host_answer *a, struct err *err)
+int query_function_find_address(struct host_answer *a, struct err *err)
 {
     const struct lookup *lookup = lookups, *end = lookups + sizeof lookups / sizeof *lookups;
     const char *type = arg_text(a, 0);
