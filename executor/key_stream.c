@@ -329,7 +329,7 @@ static int compare_density(const void *a, const void *b, void *ctx)
     return view_compare(&y->keys[y->n - 1], &x->keys[x->n - 1]);
 }
 
-static bool has_few(const struct key_stream *s)
+bool key_stream_has_few(const struct key_stream *s)
 {
     return s && (s->n == 0 || (s->is_last && s->n <= KEYS_FEW));
 }
@@ -343,7 +343,7 @@ int key_stream_intersect(struct key_streams *all, struct key_stream **parts, uin
             parts[kept++] = parts[i];
     sort_pointers((void **)parts, kept, compare_density, NULL, NULL);
     uint32_t most = (uint32_t)OPTIMIZATION(inverted_intersection_parts);
-    kept = kept && has_few(parts[0]) ? 1 : kept > most ? most : kept;
+    kept = kept && key_stream_has_few(parts[0]) ? 1 : kept > most ? most : kept;
     all->loose |= kept < n;
     if (kept <= 1) {
         *out = kept ? parts[0] : NULL;
@@ -650,7 +650,7 @@ static int search_all(const struct item_source *from, const struct item_search *
     uint32_t most = search->n_parts < PARTS_SEEN_MAX ? search->n_parts : PARTS_SEEN_MAX, n = 0;
     struct key_stream **parts = arena_array(&from->all->arena, struct key_stream *, most + 1);
     int rc = 0;
-    while (!rc && n < most && !(n && has_few(parts[n - 1]))) {
+    while (!rc && n < most && !(n && key_stream_has_few(parts[n - 1]))) {
         rc =
             search_items(from, search->parts[(uint64_t)n * search->n_parts / most], &parts[n], err);
         n++;

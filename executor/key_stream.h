@@ -53,6 +53,10 @@ int key_stream_intersect(struct key_streams *all, struct key_stream **parts, uin
 int key_stream_unite(struct key_streams *all, struct key_stream **parts, uint32_t n,
                      struct key_stream **out, struct err *err) MUST_CHECK;
 
+/* Returns whether the unread stream is so short that an intersection would ignore its other parts.
+ * The caller may then leave them NULL. */
+bool key_stream_has_few(const struct key_stream *s);
+
 /* Sets *key to the next key, or to NULL at the end. The key is valid until the next call. */
 int key_stream_next(struct key_stream *s, const struct bytes_view **key,
                     struct err *err) MUST_CHECK;

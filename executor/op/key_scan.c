@@ -97,8 +97,11 @@ static int run_search(struct key_scan_op *k, struct search *s, struct key_stream
     uint32_t n = s->plan->parts.n;
     struct key_stream **parts = arena_array(&k->streams.arena, struct key_stream *, n + 1);
     int rc = 0;
-    for (uint32_t i = 0; i < n && !rc; i++)
+    for (uint32_t i = 0; i < n && !rc; i++) {
         rc = run_search(k, &s->parts[i], &parts[i], err);
+        if (!rc && s->plan->kind == PLAN_SEARCH_AND && key_stream_has_few(parts[i]))
+            break;
+    }
     if (rc)
         return rc;
     return s->plan->kind == PLAN_SEARCH_AND ? key_stream_intersect(&k->streams, parts, n, out, err)

@@ -202,6 +202,8 @@ static int search_items(struct check *c, uint32_t row, struct key_streams *all,
         if (item_support_has_operator(way, condition.oper) &&
             !(rc = way->search(&condition, &search, err)))
             rc = key_stream_of_items(all, x->schema, (uint8_t)k, search, &parts[n++], err);
+        if (!rc && n && key_stream_has_few(parts[n - 1]))
+            break; /* The periods of all other rows may overlap this one. */
     }
     return rc ? rc : key_stream_intersect(all, parts, n, out, err);
 }

@@ -3,10 +3,10 @@
 
 #include <string.h>
 
+#include "base/cluster_version.h"
 #include "planner/bind/bind_version.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/deparse/inherit.h"
-#include "storage/kv_cluster_version.h"
 
 bool coerce_parent_applies(const struct binder *b, uint32_t from, uint32_t to)
 {

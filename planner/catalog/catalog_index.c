@@ -6,7 +6,6 @@
 
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/dependency.h"
-#include "planner/catalog/not_null.h"
 #include "types/stored/stored_text.h"
 
 /* ---- keys ---- */
@@ -119,6 +118,14 @@ static void change_constraint(const struct change *c, const struct cat_constrain
     change_pair(c, CATALOG_BY_TARGET, constraint->ref_table);
 }
 
+static void change_not_null(const struct change *c, const struct cat_column *column)
+{
+    struct cat_constraint constraint = {.oid = cat_default_oid(c->object, column),
+                                        .name = column->null_constraint.name};
+    if (constraint.name)
+        change_constraint(c, &constraint);
+}
+
 static void change_relation(const struct change *c)
 {
     const struct cat_relation *r = c->object->relation;
@@ -133,6 +140,7 @@ static void change_relation(const struct change *c)
     for (uint32_t i = 0; i < r->n_columns; i++) {
         const struct cat_column *column = &r->columns[i];
         change_default_sequences(c, column->default_expr);
+        change_not_null(c, column);
         if (column->default_expr || column->generated_expr)
             change_pair(c, CATALOG_BY_PART, cat_default_oid(c->object, column));
     }
@@ -162,11 +170,8 @@ static void change_all(const struct change *c)
         change_relation(c);
     for (uint32_t i = 0; c->object->type && i < c->object->type->n_constraints; i++)
         change_constraint(c, &c->object->type->constraints[i]);
-    for (const struct cat_column *column = NULL; (column = not_null_next(c->object, column));) {
-        struct cat_constraint constraint = not_null_describe(c->object, column);
-        if (constraint.name)
-            change_constraint(c, &constraint);
-    }
+    if (c->object->type)
+        change_not_null(c, &c->object->type->base);
 }
 
 static void drop_object(const void *value)

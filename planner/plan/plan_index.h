@@ -77,7 +77,7 @@ struct plan_exclusion_key {
     uint8_t kind; /* enum plan_exclusion_kind. PLAN_EXCLUDE_OVERLAP is used only for ranges. */
     uint32_t type_oid, class_oid;
     uint32_t column; /* For a temporal key, the column's position in the full row. */
-    plan_off oper; /* The name of the operator. */
+    plan_off oper;   /* The name of the operator. */
 };
 
 enum plan_fill_mode {

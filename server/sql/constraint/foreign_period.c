@@ -3,12 +3,14 @@
 
 #include "planner/catalog/deparse/partition.h"
 #include "planner/catalog/deparse/system_def.h"
+#include "types/type/type.h"
 
 /* The key columns of a table, or the parameters if `table` is NULL. */
 struct side {
     const struct cat_object *table;
     const int32_t *columns;
     const char *alias;
+    bool is_referenced;
 };
 
 static void put_value(struct side side, uint32_t index, struct buf *sql)
@@ -33,6 +35,10 @@ static void put_overlapping(const struct catalog_view *view, struct side side, s
         put_value(side, i, sql);
         buf_put_text(sql, i < period ? " = " : " OPERATOR(pg_catalog.&&) ");
         put_value(other, i, sql);
+        /* The index of the referenced key can be searched only for a value of its own type. */
+        uint32_t type = cat_column_at(side.table->relation, side.columns[i])->type_oid;
+        if (side.is_referenced && type_info(type)->category == 'N' && type < CATALOG_OID_FIRST)
+            buf_printf(sql, "::pg_catalog.%s", type_info(type)->name);
     }
 }
 
@@ -40,7 +46,7 @@ void foreign_period_put_test(const struct catalog_view *view, const struct cat_o
                              const struct cat_constraint *key, enum period_test test,
                              struct buf *sql)
 {
-    struct side parent = {catalog_view_object(view, key->ref_table), key->ref_columns, "p"};
+    struct side parent = {catalog_view_object(view, key->ref_table), key->ref_columns, "p", true};
     struct side row = {child, key->columns, "c"}, parameters = {0};
     uint32_t period = key->n_columns - 1;
     if (test == PERIOD_KEY_COVERED) {

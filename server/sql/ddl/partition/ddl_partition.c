@@ -292,10 +292,9 @@ static bool is_in_tree(const struct cat_object *table)
            (table && table->relation && table->relation->had_heirs);
 }
 
-static int change_table(struct ddl *d, ddl_command *command, const struct ast_node *stmt,
-                        struct err *err)
+static int change_table(struct ddl *d, ddl_command *command, const struct ast_range_var *rv,
+                        const struct ast_node *stmt, struct err *err)
 {
-    const struct ast_range_var *rv = changed_by(stmt);
     const struct cat_object *old = catalog_view_relation(d->view, rv->schema, rv->name);
     if (!is_in_tree(old)) {
         int rc = command(d, stmt, err);
@@ -428,8 +427,9 @@ static int run(struct ddl *d, ddl_command *command, const struct ast_node *stmt,
         return create_table(d, command, create, err);
     if (is_partition_cmd(stmt))
         return ddl_partition_alter(d, command, ast_to(alter_table_stmt, stmt), err);
-    if (changed_by(stmt))
-        return change_table(d, command, stmt, err);
+    const struct ast_range_var *changed = changed_by(stmt);
+    if (changed)
+        return change_table(d, command, changed, stmt, err);
     if (ast_is(drop_stmt, stmt) && ast_to(drop_stmt, stmt)->kind == AST_OBJ_INDEX)
         return drop_indexes(d, command, ast_to(drop_stmt, stmt), err);
     if (ast_is(truncate_stmt, stmt))

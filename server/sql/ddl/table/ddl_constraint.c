@@ -495,18 +495,20 @@ static bool casts_to(uint32_t from, uint32_t to)
 
 static int check_types(struct ddl *d, const struct cat_object *table,
                        const struct cat_object *parent, const char *name, const int32_t *columns,
-                       const int32_t *ref, uint32_t n, struct err *err)
+                       const int32_t *ref, uint32_t n, bool has_period, struct err *err)
 {
     for (uint32_t i = 0; i < n; i++) {
         const struct cat_column *a = cat_column_at(table->relation, columns[i]),
                                 *b = cat_column_at(parent->relation, ref[i]);
-        if (a->type_oid == b->type_oid || oper_exact("=", b->type_oid, a->type_oid))
+        if (a->type_oid == b->type_oid ||
+            (!has_period && oper_exact("=", b->type_oid, a->type_oid)))
             continue;
         const struct opclass_info *x = opclass_default(AM_BTREE, a->type_oid),
                                   *y = opclass_default(AM_BTREE, b->type_oid);
         /* One class serves all enums, all rows or all arrays, but compares only those of a type. */
         bool generic = y && (type_info(y->type)->flags & TYPE_PSEUDO);
-        if ((x && y && x->family == y->family && !generic) || (y && casts_to(a->type_oid, y->type)))
+        if ((x && y && x->family == y->family && !generic && !has_period) ||
+            (y && casts_to(a->type_oid, y->type)))
             continue;
         err_set(err, ERR_DATATYPE_MISMATCH, "foreign key constraint \"%s\" cannot be implemented",
                 name);
@@ -612,7 +614,7 @@ static int add_foreign(struct ddl *d, struct cat_object *table, const struct ast
                                              ddl_join_names(d, table, columns, n), "fkey", table);
     rc = take_constraint_name(d, table, name, err);
     if (!rc)
-        rc = check_types(d, table, parent, name, columns, ref, n, err);
+        rc = check_types(d, table, parent, name, columns, ref, n, c->has_period, err);
     if (!rc && has_duplicates(columns, n))
         rc = kv_level_known(d->task, d->s->node->kv, KV_LEVEL_LIVE_DATA,
                             "name a column twice in a foreign key", err);
@@ -848,6 +850,7 @@ int ddl_recheck_foreign_key(struct ddl *d, const struct cat_object *table,
     const struct cat_object *parent = catalog_view_object(d->view, c->ref_table);
     if (bug_if(!parent, err))
         return err->code;
-    int rc = check_types(d, table, parent, c->name, c->columns, c->ref_columns, c->n_columns, err);
+    int rc = check_types(d, table, parent, c->name, c->columns, c->ref_columns, c->n_columns,
+                         c->has_period, err);
     return rc || !c->validated ? rc : ddl_validate_foreign_key(d, table, c, err);
 }
