@@ -1,10 +1,10 @@
-#include "planner/catalog/catalog_lookup.h"
 #include "server/sql/ddl/common/ddl_int.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "planner/catalog/catalog_lookup.h"
 #include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/collation.h"

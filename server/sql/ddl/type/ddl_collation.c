@@ -112,8 +112,8 @@ static bool is_bytewise(const char *locale)
            strcasecmp(locale, "C.utf8") == 0;
 }
 
-/* Reads the definition of a libc collation. The locale of a language becomes ICU's, because those of
- * libc differ between machines and have no version that could be checked. */
+/* Reads the definition of a libc collation. The locale of a language becomes ICU's, because those
+ * of libc differ between machines and have no version that could be checked. */
 static int read_libc(struct ddl *d, const struct ast_def_elem *const *said, struct definition *out,
                      struct err *err)
 {
