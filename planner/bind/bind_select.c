@@ -66,7 +66,8 @@ enum { TARGETS_MAX = 1664 }; /* PostgreSQL's; a row's message counts columns in 
 
 /* (record).*: each field a column. */
 static int expand_record(struct binder *b, struct scope *s, const struct ast_a_indirection *a,
-                         struct target **targets, uint32_t *n, uint32_t *cap, struct err *err)
+                         struct target **targets, uint32_t *n, uint32_t *cap, uint32_t *type,
+                         struct err *err)
 {
     struct expr *e;
     struct target *fields;
@@ -77,6 +78,7 @@ static int expand_record(struct binder *b, struct scope *s, const struct ast_a_i
     int rc = bind_expr(b, s, steps->count ? &inner->node : a->arg, &e, err);
     if (rc)
         return rc;
+    *type = e->type;
     uint32_t n_fields = type_is_record(e->type) ? bind_record_fields(b, e, &fields) : 0;
     if (!n_fields) {
         err_set(err, ERR_FEATURE_NOT_SUPPORTED,
@@ -106,6 +108,25 @@ static struct ast_list *name_fields(struct binder *b, struct scope *s, const str
     return names;
 }
 
+/* Writes (x).* out as (x).a, (x).b and so on, so that a stored query keeps its columns when the
+ * type of x gains or loses fields. `star` must not have been bound. Each copy of it is bound here,
+ * which prepares it for storing. */
+static int select_fields(struct binder *b, struct scope *s, const struct ast_node *star,
+                         const struct target *fields, uint32_t n, struct ast_list **out,
+                         struct err *err)
+{
+    for (uint32_t i = 0; i < n; i++) {
+        struct ast_node *field = ast_copy(b->arena, star);
+        struct ast_list *steps = ast_to(a_indirection, field)->indirection;
+        struct expr *unused;
+        steps->items[steps->count - 1] = ast_new_string(b->arena, fields[i].name);
+        if (bind_expr(b, s, field, &unused, err))
+            return err->code;
+        *out = ast_list_add(b->arena, *out, field);
+    }
+    return 0;
+}
+
 static bool is_record_star(const struct ast_node *node)
 {
     if (!ast_is(a_indirection, node))
@@ -129,11 +150,15 @@ int bind_targets(struct binder *b, struct scope *s, const struct ast_list *list,
                 ((struct ast_res_target *)item)->indirection =
                     scope_star_columns(b, s, ast_to(column_ref, item->val));
         } else if (is_record_star(item->val)) {
-            uint32_t first = *n;
-            rc = expand_record(b, s, ast_to(a_indirection, item->val), targets, n, &cap, err);
-            if (rc == 0 && bind_stores(b))
-                ((struct ast_res_target *)item)->indirection =
-                    name_fields(b, s, *targets + first, *n - first);
+            uint32_t first = *n, type = 0;
+            const struct ast_node *star = bind_stores(b) ? ast_copy(b->arena, item->val) : NULL;
+            struct ast_list **written = &((struct ast_res_target *)item)->indirection;
+            rc =
+                expand_record(b, s, ast_to(a_indirection, item->val), targets, n, &cap, &type, err);
+            if (rc == 0 && star)
+                *written = name_fields(b, s, *targets + first, *n - first);
+            if (rc == 0 && star && !*written && type_is_named_row(type))
+                rc = select_fields(b, s, star, *targets + first, *n - first, written, err);
         } else {
             struct target t = {0};
             const char *field = ast_is(a_indirection, item->val) ? ast_output_name(item) : NULL;
