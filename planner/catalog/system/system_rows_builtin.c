@@ -148,7 +148,7 @@ void make_pg_range(struct system_rows *rows)
 
 static void add_opclass(struct system_rows *rows, const struct opclass_info *o)
 {
-    if (!catalog_builtin_schema(rows->view, o->oid))
+    if ((rows->object && rows->object != o->oid) || !catalog_builtin_schema(rows->view, o->oid))
         return;
     system_row_begin(rows);
     system_row_int(rows, "oid", o->oid);
@@ -323,6 +323,8 @@ void make_pg_aggregate(struct system_rows *rows)
 
 static void add_method(struct system_rows *rows, const struct index_method_info *m, char type)
 {
+    if (rows->object && rows->object != m->oid)
+        return;
     system_row_begin(rows);
     system_row_int(rows, "oid", m->oid);
     system_row_text(rows, "amname", m->name);
