@@ -130,7 +130,8 @@ static int end_sampling(struct vector_build *b, struct err *err)
     return begin_routing(b, err);
 }
 
-/* The planned sizes leave maintenance nothing to do, except for partitions that are far too large. */
+/* The planned sizes leave maintenance nothing to do, except for partitions that are far too
+ * large. */
 static int add_directory(struct vector_build *b, struct err *err)
 {
     const struct vector_clusters *c = &b->clusters;

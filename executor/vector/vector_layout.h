@@ -83,7 +83,8 @@ struct vector_row {
 };
 typedef int vector_row_fn(void *arg, struct vector_row *row, struct err *err);
 
-/* Takes a snapshot of the index, and of `table` unless that is NULL. It has every commit whose lock the transaction has taken over. Its reads never restart, and take no predicate locks. */
+/* Takes a snapshot of the index, and of `table` unless that is NULL. It has every commit whose lock
+ * the transaction has taken over. Its reads never restart, and take no predicate locks. */
 int vector_layout_read_latest(const struct vector_index *index, const struct kv_schema *table,
                               struct kv_read *read, struct err *err) MUST_CHECK;
 /* Passes the rows of a span to `fn`. With a `shard`, only its rows are read, in key order. */

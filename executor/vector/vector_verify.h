@@ -9,7 +9,8 @@
 int vector_verify(const struct vector_index *index, const struct kv_read *read,
                   const struct item_list *row_keys, const float *points, uint64_t *matched,
                   uint64_t *missing, struct err *err) MUST_CHECK;
-/* Does the same for the stored rows of the directory, which searches usually take from the cache. */
+/* Does the same for the stored rows of the directory, which searches usually take from the
+ * cache. */
 int vector_verify_directory(const struct vector_index *index, const struct kv_read *read,
                             struct arena *arena, uint64_t *matched, uint64_t *missing,
                             struct err *err) MUST_CHECK;

@@ -49,9 +49,6 @@ struct index_ops {
     int (*verify_metadata)(struct verifier *v, struct err *err);
 };
 
-/* `form` is an enum index_form. */
-const struct index_ops *index_ops_of(uint8_t form);
-
 index_write_fn index_write_ordered, index_write_inverted, index_write_vector;
 index_compare_fn index_compare_ordered, index_compare_inverted, index_compare_vector;
 index_try_fn index_try_ordered, index_try_inverted;

@@ -110,7 +110,8 @@ static int encode_next_write(struct writing *w, struct kv_write *out, struct err
     return 0;
 }
 
-/* Encodes the writes up to the first that reads its index, or may have many entries in an inverted index. */
+/* Encodes the writes up to the first that reads its index, or may have many entries in an inverted
+ * index. */
 static int encode_writes(struct writing *w, struct err *err)
 {
     w->listed = arena_array(w->arena, struct kv_listed_write, w->count);

@@ -410,7 +410,8 @@ static int plan_entry(void *arg, const struct bytes_view *row_key, const float *
     return 0;
 }
 
-/* Adds the entries of one batch of rows. f->to.key stays empty if the tablet needs no further one. */
+/* Adds the entries of one batch of rows. f->to.key stays empty if the tablet needs no further
+ * one. */
 static int fill_vector_batch(struct vector_step *step, void *arg, struct err *err)
 {
     struct vector_filling *v = arg;

@@ -16,7 +16,8 @@ int internal_session_run_with_timeout(struct task *task, struct sql_node *node, 
                                       const char *sql, const char *timeout, struct err *failure,
                                       struct err *err) MUST_CHECK;
 typedef int internal_session_fn(struct task *task, struct session *s, void *arg, struct err *err);
-/* Acts as internal_session_run for a function, without a timeout and in the caller's scheduling class. */
+/* Acts as internal_session_run for a function, without a timeout and in the caller's scheduling
+ * class. */
 int internal_session_call(struct task *task, struct sql_node *node, uint32_t db_oid,
                           internal_session_fn *fn, void *arg, struct err *failure,
                           struct err *err) MUST_CHECK;
