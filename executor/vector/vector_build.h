@@ -21,7 +21,7 @@ void vector_build_destroy(struct vector_build *build);
 /* Returns false if the next pass is the last. */
 bool vector_build_is_training(const struct vector_build *build);
 /* Passes a point to the build `arg`. */
-vector_point_fn vector_build_add;
+extern vector_point_fn vector_build_add;
 int vector_build_end_pass(struct vector_build *build, struct err *err) MUST_CHECK;
 
 #endif

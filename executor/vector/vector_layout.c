@@ -4,7 +4,6 @@
 #include "base/encoding/key_bucket.h"
 #include "base/runtime/env.h"
 #include "base/runtime/task.h"
-#include "storage/kv_schema.h"
 
 static void put_prefix(struct buf *key, enum vector_kind kind, uint32_t number)
 {
@@ -44,10 +43,11 @@ struct kv_span vector_layout_span(enum vector_kind kind, uint32_t first, uint32_
 uint16_t vector_layout_shard(const struct kv_schema *schema, uint32_t partition)
 {
     struct buf key = {0};
-    put_prefix(&key, VECTOR_ENTRY, partition);
-    uint32_t shard = kv_schema_shard_of(schema, key.data, (uint32_t)key.len);
+    struct key_part part = {.kind = PHYS_INT32};
+    key_append(&key, &part, &(struct datum){.kind = PHYS_INT32, .u.i32 = (int32_t)partition});
+    uint32_t bucket = key_bucket_of_value(&part, key.data, (uint32_t)key.len);
     buf_done(&key);
-    return (uint16_t)shard;
+    return (uint16_t)key_bucket_shard(bucket, schema->n_shards);
 }
 
 int vector_layout_fail(const struct vector_index *index, const char *what, struct err *err)

@@ -25,7 +25,7 @@ void vector_sample_init(struct vector_sample *sample, const struct ann_space *sp
                         struct mem_account *account);
 void vector_sample_done(struct vector_sample *sample);
 /* Offers a point to the sample `arg`. */
-vector_point_fn vector_sample_add;
+extern vector_point_fn vector_sample_add;
 /* Returns how many points of a population are worth clustering. */
 uint32_t vector_sample_useful_count(const struct vector_sample *sample, uint64_t population);
 /* Finds clusters that divide the population into partitions of the usual size, or into larger ones

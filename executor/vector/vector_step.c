@@ -116,8 +116,10 @@ int vector_step_find_end(struct vector_step *step, uint16_t shard, struct buf *e
         return err->code;
     int rc = kv_scan_next(index->task, scan, 1, &last, err);
     if (!rc && last) {
-        struct datum key = vec_datum(&last->cols[0], batch_row(last, 0));
-        buf_put(end, view_data(&key.u.bytes), key.u.bytes.len);
+        vec_flatten(&last->cols[0], last->sel, last->n_sel, last->arena);
+        const struct bytes_view *key =
+            (const struct bytes_view *)last->cols[0].data + batch_row(last, 0);
+        buf_put(end, view_data(key), key->len);
         buf_put_u8(end, 0);
         batch_destroy(last);
     }

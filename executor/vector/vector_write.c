@@ -104,10 +104,12 @@ static int place_pending(struct inserting *in, struct err *err)
 static int insert_rows(struct inserting *in, struct err *err)
 {
     const struct vector_write *write = in->write;
-    for (int64_t attempt = 0; in->pending_count && attempt < OPTIMIZATION(vector_insert_attempts);
-         attempt++)
-        if (((attempt || !in->directory) && read_directory(in, err)) || place_pending(in, err))
+    int64_t attempt = 0;
+    do {
+        int rc = attempt || !in->directory ? read_directory(in, err) : 0;
+        if (rc || bug_if(!in->directory, err) || place_pending(in, err))
             return err->code;
+    } while (in->pending_count && ++attempt < OPTIMIZATION(vector_insert_attempts));
     for (uint32_t i = 0; i < in->pending_count; i++)
         place_row(in, in->pending[i], in->directory->count - 1);
     return vector_rows_write(&in->rows, &write->index, KV_WAIT, write->is_bulk, err);
@@ -126,7 +128,7 @@ int vector_write_insert(const struct vector_write *write, struct err *err)
         in.pending[in.pending_count] = in.pending_count;
     in.directory = in.is_shared ? vector_directory_peek(index) : NULL;
     uint64_t timeout_ns = kv_exchange_lock_timeout(index->txn, 0);
-    int rc = insert_rows(&in, err);
+    int rc = in.pending_count ? insert_rows(&in, err) : 0;
     kv_exchange_lock_timeout(index->txn, timeout_ns);
     vector_directory_unref(in.directory);
     return rc;

@@ -49,11 +49,11 @@ struct index_ops {
     int (*verify_metadata)(struct verifier *v, struct err *err);
 };
 
-index_write_fn index_write_ordered, index_write_inverted, index_write_vector;
-index_compare_fn index_compare_ordered, index_compare_inverted, index_compare_vector;
-index_try_fn index_try_ordered, index_try_inverted;
-index_build_fn index_build_ordered, index_build_inverted, index_build_vector;
-index_verify_fn index_verify_ordered, index_verify_inverted, index_verify_vector;
+extern index_write_fn index_write_ordered, index_write_inverted, index_write_vector;
+extern index_compare_fn index_compare_ordered, index_compare_inverted, index_compare_vector;
+extern index_try_fn index_try_ordered, index_try_inverted;
+extern index_build_fn index_build_ordered, index_build_inverted, index_build_vector;
+extern index_verify_fn index_verify_ordered, index_verify_inverted, index_verify_vector;
 int index_verify_vector_metadata(struct verifier *v, struct err *err) MUST_CHECK;
 
 #endif

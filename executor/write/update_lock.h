@@ -21,4 +21,8 @@ MUST_CHECK int update_lock_raise(const struct target *t, const struct relock *lo
 /* Returns whether a foreign key could reference the column at this position of the full row. */
 bool update_lock_is_key(const struct target *t, uint32_t column);
 
+/* Keeps the statement's row locks from announcing writes (transactions.md, W4) if it may wait for
+ * another transaction, or skip the row, between a lock and its write. `programs` run in between. */
+void target_limit_announcements(struct target *t, const struct program *programs, uint32_t count);
+
 #endif

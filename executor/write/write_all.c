@@ -6,7 +6,6 @@
 #include "base/config/optimization.h"
 #include "executor/write/duplicate.h"
 #include "executor/write/index_ops.h"
-#include "executor/write/trigger.h"
 #include "storage/kv_write_many.h"
 #include "types/index/index_class.h"
 
@@ -43,25 +42,6 @@ static bool is_empty(const struct index_write *write)
 {
     return write->entries ? !write->entries->n
                           : write->pick && !memchr(write->pick, true, write->rows->n_rows);
-}
-
-/* Returns whether a program or one of its subqueries calls a function that may wait for a lock. */
-static bool may_wait(const struct program *programs, uint32_t count)
-{
-    for (uint32_t i = 0; i < count; i++)
-        if (programs[i].traits & EXPR_WAITS &&
-            programs[i].traits & (EXPR_HAS_HOST | EXPR_HAS_VOLATILE))
-            return true;
-    return false;
-}
-
-void target_limit_announcements(struct target *t, const struct program *programs, uint32_t count)
-{
-    uint32_t flags = t->x->plan->head->flags;
-    bool has_locking_clause = flags & (PLAN_PLAIN_INSERT - PLAN_FIRST_LOCK);
-    if (triggers_precede_changes(t) || may_wait(programs, count) ||
-        may_wait(t->checks, t->plan->checks.n) || flags & PLAN_CALLS_STABLE || has_locking_clause)
-        kv_forgo_announcements(t->x->env.txn);
 }
 
 /* ---- writing together ---- */

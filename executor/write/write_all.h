@@ -42,8 +42,4 @@ int target_encode_write(struct target *t, const struct index_write *write, struc
 int target_list_entries(struct target *t, const struct index_write *write, struct item_list *out,
                         struct err *err) MUST_CHECK;
 
-/* Keeps the statement's row locks from announcing writes (transactions.md, W4) if it may wait for
- * another transaction, or skip the row, between a lock and its write. `programs` run in between. */
-void target_limit_announcements(struct target *t, const struct program *programs, uint32_t count);
-
 #endif

@@ -1,4 +1,4 @@
-/* vector_class.h: turns the values of an hnsw or ivfflat index into points (base/ann/ann_space.h). */
+/* vector_class.h: turns the values of an hnsw or ivfflat index into points. */
 #ifndef CAIRN_TYPES_INDEX_VECTOR_CLASS_H
 #define CAIRN_TYPES_INDEX_VECTOR_CLASS_H
 
