@@ -97,10 +97,17 @@ static int run_search(struct key_scan_op *k, struct search *s, struct key_stream
     uint32_t n = s->plan->parts.n;
     struct key_stream **parts = arena_array(&k->streams.arena, struct key_stream *, n + 1);
     int rc = 0;
-    for (uint32_t i = 0; i < n && !rc; i++) {
+    bool is_narrow = false;
+    /* Equalities run first, because a short result makes the other searches needless. */
+    for (uint32_t step = 0; step < 2 * n && !rc && !is_narrow; step++) {
+        uint32_t i = step % n;
+        const struct plan_search *part = s->parts[i].plan;
+        bool is_equality = part->kind == PLAN_SEARCH_ITEMS &&
+                           strcmp(plan_str(&k->op.x->plan->plan, part->oper), "=") == 0;
+        if (is_equality != (step < n))
+            continue;
         rc = run_search(k, &s->parts[i], &parts[i], err);
-        if (!rc && s->plan->kind == PLAN_SEARCH_AND && key_stream_has_few(parts[i]))
-            break;
+        is_narrow = !rc && s->plan->kind == PLAN_SEARCH_AND && key_stream_has_few(parts[i]);
     }
     if (rc)
         return rc;
