@@ -58,7 +58,8 @@ static void put_counters(struct explain *x, const struct plan_op *op, const stru
     }
     if (op->kind == PLAN_OP_VECTOR_SCAN) {
         put_detail_indent(x, x->depth);
-        buf_printf(x->out, "Search: partitions=%llu entries=%llu rows fetched=%llu blocks read=%llu "
+        buf_printf(x->out,
+                   "Search: partitions=%llu entries=%llu rows fetched=%llu blocks read=%llu "
                    "remote requests=%llu\n",
                    (unsigned long long)a->partitions, (unsigned long long)a->scanned,
                    (unsigned long long)a->asked, (unsigned long long)a->blocks_read,

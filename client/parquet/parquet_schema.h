@@ -5,7 +5,8 @@
 #include "client/parquet/parquet_format.h"
 #include "client/parquet/thrift.h"
 
-/* Takes the elements of one column. Fails for nested columns other than lists of floats, and for types that parquet_value_format cannot read. */
+/* Takes the elements of one column. Fails for nested columns other than lists of floats, and for
+ * types that parquet_value_format cannot read. */
 MUST_CHECK int parquet_schema_read(struct buf_reader *elements, struct parquet_column *c,
                                    struct err *err);
 void parquet_schema_put(struct buf *out, const struct parquet_column *c);

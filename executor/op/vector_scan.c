@@ -1,8 +1,8 @@
 /* vector_scan.c: the VECTOR_SCAN operator, which returns a table's rows by approximate distance.
  *
- * It works in rounds. A round takes candidates from the index (vector_search.h), fetches and filters
- * their rows, and returns the nearest by their exact distance. The first round has the rows that
- * the LIMIT needs, and later rounds grow.
+ * It works in rounds. A round takes candidates from the index (vector_search.h), fetches and
+ * filters their rows, and returns the nearest by their exact distance. The first round has the rows
+ * that the LIMIT needs, and later rounds grow.
  *
  * The child is an exact search, which returns keys. It takes over when the index has no more
  * entries, when memory is short, or when the index would cost more than the child.

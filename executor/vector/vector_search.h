@@ -45,13 +45,15 @@ void vector_search_close(struct vector_search *search);
 bool vector_search_aim(struct vector_search *search, uint32_t count);
 /* Returns how many more partitions must be read at least. */
 uint32_t vector_search_lacks(struct vector_search *search);
-/* Reads that many partitions, or fewer, with one scan. Stops early and sets *is_full when the search
- * has more than `entries_max` entries or too little memory, after which it can only be closed. */
+/* Reads that many partitions, or fewer, with one scan. Stops early and sets *is_full when the
+ * search has more than `entries_max` entries or too little memory, after which it can only be
+ * closed. */
 int vector_search_read(struct vector_search *search, uint32_t count, uint64_t entries_max,
                        bool *is_full, struct err *err) MUST_CHECK;
 
-/* Once no partitions are lacking, these append a point span (struct kv_span) for each row key that has not been taken. The first
- * takes the best entries, and the second the entries whose true score may be below `score`. */
+/* Once no partitions are lacking, these append a point span (struct kv_span) for each row key that
+ * has not been taken. The first takes the best entries, and the second the entries whose true score
+ * may be below `score`. */
 void vector_search_take_best(struct vector_search *search, struct buf *spans);
 void vector_search_take_rivals(struct vector_search *search, float score, struct buf *spans);
 

@@ -12,8 +12,9 @@
 
 #include "planner/opt/node/opt.h"
 
-/* Applies the substitution to the WHERE clause and inner join conditions of `q`, and to a vector distance that it is ordered by. Call it after
- * subqueries have been pulled up. Returns 0 or an error code. */
+/* Applies the substitution to the WHERE clause and inner join conditions of `q`, and to a vector
+ * distance that it is ordered by. Call it after subqueries have been pulled up. Returns 0 or an
+ * error code. */
 int pull_up_single_row_values(struct planner *p, struct query *q, struct err *err) MUST_CHECK;
 
 #endif

@@ -645,7 +645,8 @@ static int step_ranges(struct task *task, struct lsm_scan *scan, uint32_t rows_m
         bool is_served = false;
         if (is_hot && scan->n_pending)
             return scan_emit_pending(task, scan, account, out, err);
-        int code = is_hot ? lsm_span_cache_read(task, scan, rows_max, account, &is_served, out, err) : 0;
+        int code =
+            is_hot ? lsm_span_cache_read(task, scan, rows_max, account, &is_served, out, err) : 0;
         if (is_served)
             *ended = !next_span(scan);
         else if (!code)

@@ -34,6 +34,7 @@ INSERT INTO literal (type, value) VALUES
     ('int4range', '[1,3)'), ('int8range', '[1,3)'), ('numrange', '[1,3)'), ('daterange', '[2024-02-03,)'),
     ('tsrange', '[2024-02-03,)'), ('tstzrange', '[2024-02-03,)'), ('tstzmultirange', '{[2024-02-03,)}'),
     ('hstore', 'm=>sad, r=>pg_class'), ('citext', 'É'), ('ltree', 'a.b'), ('lquery', 'a.*'),
+    ('vector', '[0.123456789,2]'), ('halfvec', '[0.123456789,2]'), ('sparsevec', '{1:0.123456789}/2'),
     ('cube', '(0.123456789,1),(2,3)'), ('earth', '(6378168,0,0)'), ('query_int', '1&!2');
 
 -- These types stand in for polymorphic arguments, in this order.

@@ -180,13 +180,15 @@ int type_coerce_length(uint32_t oid, int32_t typmod, bool explicit_cast, const s
             *out = interval_datum(&iv, arena);
         return rc;
     }
-    default:
-        if (find_modifier(oid))
-            return find_modifier(oid)->apply(oid, typmod, explicit_cast, value, arena, out, err);
+    default: {
+        const struct type_modifier *modifier = find_modifier(oid);
+        if (modifier)
+            return modifier->apply(oid, typmod, explicit_cast, value, arena, out, err);
         if (array_element_type(oid))
             return fit_elements(array_element_type(oid), typmod, explicit_cast, v, arena, out, err);
         *out = *value;
         return 0;
+    }
     }
 }
 
@@ -248,8 +250,9 @@ int type_mod_in(uint32_t oid, const int32_t *mods, uint32_t n_mods, int32_t *typ
                 struct err *err)
 {
     uint32_t base = array_element_type(oid) ? array_element_type(oid) : oid;
-    if (find_modifier(base))
-        return find_modifier(base)->read(base, mods, n_mods, typmod, err);
+    const struct type_modifier *modifier = find_modifier(base);
+    if (modifier)
+        return modifier->read(base, mods, n_mods, typmod, err);
     switch (base) {
     case TYPE_VARCHAR:
         return length_mod("varchar", mods, n_mods, typmod, err);

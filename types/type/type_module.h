@@ -24,7 +24,8 @@ struct type_module_input {
     struct arena *arena; /* The arena in which the resulting value is allocated. */
 };
 
-/* The functions for a type's modifier, such as the 3 in bit(3). The modifier is shown as a number. */
+/* The functions for a type's modifier, such as the 3 in bit(3). The modifier is shown as a
+ * number. */
 struct type_modifier {
     /* Encodes the numbers that follow the type's name. */
     int (*read)(uint32_t type, const int32_t *numbers, uint32_t count, int32_t *typmod,

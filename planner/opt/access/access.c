@@ -7,7 +7,6 @@
  * test them in storage (access_tests.c).
  */
 #include "planner/opt/access/access_int.h"
-#include "planner/opt/access/access_nearest.h"
 
 #include <math.h>
 #include <string.h>
@@ -15,6 +14,7 @@
 #include "base/config/optimization.h"
 #include "planner/bind/collate.h"
 #include "planner/catalog/index_kind.h"
+#include "planner/opt/access/access_nearest.h"
 #include "planner/opt/node/estimate.h"
 #include "planner/opt/node/guided_search.h"
 #include "planner/opt/node/learned_rows.h"

@@ -10,7 +10,8 @@
 
 #include "planner/opt/node/access_term.h"
 
-/* Returns the key's expression if it is an ascending distance between vectors, and otherwise NULL. */
+/* Returns the key's expression if it is an ascending distance between vectors, and otherwise
+ * NULL. */
 const struct expr *nearest_distance(const struct expr_order *key);
 /* Returns whether the order that `n` claims comes from a Vector Scan. */
 bool nearest_is_approximate(const struct pnode *n);

@@ -487,10 +487,14 @@ static void describe_exchange(struct planner *p, const struct pnode *n, struct b
 
 static const char *name_command(const struct query *q)
 {
-    return q->command == PLAN_INSERT ? "Insert" : q->command == PLAN_UPDATE ? "Update" : q->command == PLAN_MERGE ? "Merge" : "Delete";
+    return q->command == PLAN_INSERT   ? "Insert"
+           : q->command == PLAN_UPDATE ? "Update"
+           : q->command == PLAN_MERGE  ? "Merge"
+                                       : "Delete";
 }
 
-static void describe_vector_scan(struct planner *p, const struct pnode *n, struct buf *title, struct buf *details)
+static void describe_vector_scan(struct planner *p, const struct pnode *n, struct buf *title,
+                                 struct buf *details)
 {
     buf_printf(title, "Vector Scan using %s on %s", n->index->name, n->rel->object->name);
     add_line(p, details, "Order By", &n->nearest->distance, 1, "");
