@@ -53,10 +53,14 @@ int ddl_shape_exclusion(struct ddl *d, struct cat_object *table, const struct as
         index_method_named(c->access_method ? c->access_method : "btree");
     struct ast_index_stmt stmt = {.name = c->name,
                                   .access_method = c->access_method,
-                                  .including = c->including,
                                   .options = c->options,
                                   .tablespace = c->tablespace,
                                   .where = c->where};
+    for (uint32_t i = 0; i < ast_count(c->including); i++) {
+        struct ast_index_elem *column = ast_new(d->arena, index_elem);
+        column->name = ast_string_at(c->including, i);
+        stmt.including = ast_list_add(d->arena, stmt.including, column);
+    }
     if (method && !method->can_exclude)
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                        "access method \"%s\" does not support exclusion constraints", method->name);
