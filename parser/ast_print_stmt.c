@@ -399,12 +399,13 @@ static void print_cost_model_stmt(struct printer *p, const void *node)
 
 static void print_reindex_stmt(struct printer *p, const void *node)
 {
-    static const char *const words[] = {" INDEX ", " TABLE ", " SCHEMA ", " SYSTEM ", " DATABASE "};
+    static const char *const words[] = {" INDEX ", " TABLE ", " SCHEMA", " SYSTEM", " DATABASE"};
     const struct ast_reindex_stmt *s = node;
     print_text(p, "REINDEX");
     print_paren_options(p, s->options);
     print_text(p, words[s->kind]);
     print_child(p, s->relation);
+    print_text(p, s->name ? " " : "");
     if (s->name)
         print_name(p, s->name);
 }

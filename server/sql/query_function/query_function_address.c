@@ -9,7 +9,7 @@
 #include "types/type/array.h"
 #include "types/type/record.h"
 
-enum { LIST_MAX = 100, QUALIFIED_MAX = 3, PARAMETER_COUNT = 5 };
+enum { LIST_MAX = 100, QUALIFIED_MAX = 3, PARAMETER_COUNT = 5, FIELD_COUNT = 3 };
 
 /* The query returns the object's OID, its column number, and whether it has the right kind. $1 is
  * the quoted name, $2 its last part, $3 the quoted parts before that, $4 the list of arguments, and
@@ -160,8 +160,8 @@ struct found {
 static int take_row(void *ctx, struct batch *batch, struct err *err)
 {
     struct found *found = ctx;
-    struct datum *fields[] = {&found->oid, &found->column, &found->is_right};
-    for (size_t i = 0; batch_count(batch) && i < sizeof fields / sizeof *fields; i++) {
+    struct datum *fields[FIELD_COUNT] = {&found->oid, &found->column, &found->is_right};
+    for (size_t i = 0; batch_count(batch) && i < FIELD_COUNT; i++) {
         vec_flatten(&batch->cols[i], batch->sel, batch->n_sel, batch->arena);
         *fields[i] = vec_datum(&batch->cols[i], batch_row(batch, 0));
     }
@@ -218,7 +218,7 @@ int query_function_find_address(struct host_answer *a, struct err *err)
         return err->code;
     struct datum class_oid =
         datum_i64(catalog_view_relation(a->view, "pg_catalog", lookup->catalog)->oid);
-    record_begin(&row, 3);
+    record_begin(&row, FIELD_COUNT);
     record_add(&row, TYPE_OID, "classid", strlen("classid"), &class_oid);
     record_add(&row, TYPE_OID, "objid", strlen("objid"), &found.oid);
     record_add(&row, TYPE_INT4, "objsubid", strlen("objsubid"), &found.column);

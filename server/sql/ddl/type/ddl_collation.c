@@ -27,6 +27,8 @@ int ddl_read_attributes(struct ddl *d, const struct ast_list *list, const char *
         }
         if (k < n)
             err_set(err, ERR_SYNTAX_ERROR, "conflicting or redundant options");
+        else if (strcmp(what, "collation") == 0 && strcmp(e->name, "rules") == 0)
+            session_unsupported(err, "the option RULES of a collation");
         else
             err_set(err, ERR_SYNTAX_ERROR, "%s attribute \"%s\" not recognized", what, e->name);
         return ddl_position(d, &e->node, err);
