@@ -10,7 +10,7 @@
 
 enum {
     SCAN_PARTITIONS_MAX = 128,
-    LATE_ONE_IN = 10,
+    LATE_ONE_IN = 40,
     KEPT_PER_AIM = 8,
     KEPT_PER_AIM_MIN = 2,
 };
@@ -124,7 +124,7 @@ static uint32_t count_useful_partitions(const struct vector_search *s, uint32_t 
         uint32_t *counts = mem_zalloc(useful + 1, sizeof *counts);
         for (uint32_t i = 0; i < count; i++)
             counts[entry_at(s, i)->partition_rank]++;
-        for (; useful && late + counts[useful - 1] < s->aim / LATE_ONE_IN; useful--)
+        for (; useful && late + counts[useful - 1] <= s->aim / LATE_ONE_IN; useful--)
             late += counts[useful - 1];
         free(counts);
     }
@@ -137,7 +137,9 @@ uint32_t vector_search_lacks(struct vector_search *s)
     /* The shortcut divides the default patience by 8, and fades as the patience grows. */
     enum { SHORTCUT_END = 320, SHORT_PATIENCE_MIN = 3, STEP_SHARE = 4 };
     const struct vector_directory *d = s->directory;
-    double read = d->count - s->unread_count, patience = s->patience;
+    double read = d->count - s->unread_count;
+    /* A centroid says less about inner products than about distances. */
+    double patience = s->patience * (d->space.metric == ANN_INNER_PRODUCT ? 1.5 : 1);
     sort_stable(s->best, s->kept_count, sizeof *s->best, compare_descending, NULL, compute_over);
     double wanted = count_useful_partitions(s, s->aim) + patience;
     if (s->kept_max == KEPT_PER_AIM * s->aim) {
