@@ -28,14 +28,14 @@ INSERT INTO literal (type, value) VALUES
     ('json', '{"m": "sad", "r": "pg_class", "i": "-1 2:00"}'), ('json', '["é"]'),
     ('jsonb', '{"m": "sad", "r": "pg_class", "t": "2024-02-03 04:05:00"}'), ('jsonb', '["é"]'), ('jsonb', '1.5'),
     ('jsonpath', '$.t.datetime()'), ('tsvector', 'café:1 day:2'), ('tsquery', 'café | day'),
-    ('regclass', 'pg_class'), ('regtype', 'mood'), ('regproc', 'now'), ('regprocedure', 'abs(int)'),
+    ('regclass', 'pg_am'), ('regtype', 'mood'), ('regproc', 'now'), ('regprocedure', 'abs(int)'),
     ('regoper', '||/'), ('regoperator', '+(int,int)'), ('regrole', 'cairn'), ('regnamespace', 'public'),
     ('regcollation', '"C"'), ('regconfig', 'own_language'), ('regconfig', 'english'), ('regdictionary', 'own_words'),
     ('int4range', '[1,3)'), ('int8range', '[1,3)'), ('numrange', '[1,3)'), ('daterange', '[2024-02-03,)'),
     ('tsrange', '[2024-02-03,)'), ('tstzrange', '[2024-02-03,)'), ('tstzmultirange', '{[2024-02-03,)}'),
     ('hstore', 'm=>sad, r=>pg_class'), ('citext', 'É'), ('ltree', 'a.b'), ('lquery', 'a.*'),
     ('vector', '[0.123456789,2]'), ('halfvec', '[0.123456789,2]'), ('sparsevec', '{1:0.123456789}/2'),
-    ('cube', '(0.123456789,1),(2,3)'), ('earth', '(6378168,0,0)'), ('query_int', '1&!2');
+    ('cube', '(0.123456789,1),(2,3)'), ('earth', '(6378168,0,0)'), ('query_int', '1&!2'), ('lo', '1');
 
 -- These types stand in for polymorphic arguments, in this order.
 CREATE TABLE element AS SELECT * FROM unnest('{interval, timestamptz, mood, mixed, styled, regclass, float8, bytea, point, aclitem}'::regtype[])
