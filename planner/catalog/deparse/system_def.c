@@ -167,6 +167,15 @@ static void put_key_options(const struct catalog_view *view, const struct cat_ob
         buf_put_text(out, " NULLS FIRST");
 }
 
+static void put_key_operator(const struct catalog_view *view, uint32_t oper, struct buf *out)
+{
+    const char *schema = catalog_builtin_qualifier(view, oper);
+    buf_put_text(out, schema ? " WITH OPERATOR(" : " WITH ");
+    if (schema)
+        system_def_name(out, schema);
+    buf_printf(out, schema ? ".%s)" : "%s", oper_info(oper)->name);
+}
+
 /* From USING on; as a constraint, with the operators. */
 static int put_index_body(const struct catalog_view *view, const struct cat_object *table,
                           const struct cat_index *index, bool constraint, bool pretty,
@@ -184,7 +193,7 @@ static int put_index_body(const struct catalog_view *view, const struct cat_obje
             rc = put_key_expr(view, table, key, pretty, out, err);
         put_key_options(view, table, index, i, out);
         if (constraint && oper_info(key->oper))
-            buf_printf(out, " WITH %s", oper_info(key->oper)->name);
+            put_key_operator(view, key->oper, out);
     }
     buf_put_text(out, ")");
     if (index->n_include) {
