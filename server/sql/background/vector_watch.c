@@ -20,7 +20,7 @@ enum {
     WORKERS = 2,
     CHANGED_SHARE = 128,        /* Maintenance is due when this fraction of an index has changed, */
     SMALL_CHANGE_SECONDS = 300, /* or this long after a smaller change. */
-    REST_PER_COUNT = 20,        /* A run that only counts rests this many times as long. */
+    REST_NS_PER_ENTRY = 4000,   /* The rest after a run that has only counted the entries. */
     RETRY_SECONDS_MAX = 64,
     STEP_ATTEMPTS = 5,
     STEP_RETRY_NS = 20000000,
@@ -47,7 +47,6 @@ struct worker {
     struct session *s;
     uint32_t path; /* The index expressions have failed under the search paths before this one. */
     struct vector_report report;
-    uint64_t elapsed_ns;
 };
 
 struct vector_watch {
@@ -132,13 +131,13 @@ static void run_session(struct task *task, struct worker *w)
     metric_add(task->core->metrics, METRIC_vector_index_workers, 1);
     int rc = internal_session_call(task, w->node, w->table->db_oid, maintain, w, &failure, &err);
     metric_add(task->core->metrics, METRIC_vector_index_workers, -1);
-    w->elapsed_ns = env_mono_ns(task->env) - began;
+    uint64_t elapsed_ns = env_mono_ns(task->env) - began;
     if (has_worked(r))
         log_event(w->node->log, LOG_INFO, "vector_index_maintained",
                   LOG_TEXT("index", w->index->name), LOG_U64("splits", r->split_count),
                   LOG_U64("merges", r->merge_count), LOG_U64("moves", r->move_count),
                   LOG_U64("partitions", r->partition_count), LOG_U64("entries", r->entry_count),
-                  LOG_U64("largest", r->largest_size), LOG_U64("ms", w->elapsed_ns / 1000000));
+                  LOG_U64("largest", r->largest_size), LOG_U64("ms", elapsed_ns / 1000000));
     if (!rc && failure.code && !is_conflict(failure.code) && failure.code != ERR_ADMIN_SHUTDOWN)
         log_event(w->node->log, LOG_WARN, "vector_index_maintenance_failed",
                   LOG_TEXT("index", w->index->name), LOG_ERR(&failure));
@@ -154,7 +153,7 @@ static void note_result(struct watched *x, const struct worker *w)
     else if (x->retry_seconds < RETRY_SECONDS_MAX)
         x->retry_seconds *= 2;
     if (!has_worked(&w->report) && !w->report.is_unfinished)
-        x->rests_until = x->ran_at + REST_PER_COUNT * w->elapsed_ns;
+        x->rests_until = x->ran_at + REST_NS_PER_ENTRY * w->report.entry_count;
     x->is_running = false;
 }
 
