@@ -1,6 +1,8 @@
 /* vector_write.c: maintains a vector index for INSERT, UPDATE and DELETE. */
 #include "executor/vector/vector_write.h"
 
+#include <assert.h>
+
 #include "base/config/optimization.h"
 #include "base/hashmap.h"
 #include "base/runtime/compute.h"
@@ -107,7 +109,8 @@ static int insert_rows(struct inserting *in, struct err *err)
     int64_t attempt = 0;
     do {
         int rc = attempt || !in->directory ? read_directory(in, err) : 0;
-        if (rc || bug_if(!in->directory, err) || place_pending(in, err))
+        assert(rc || in->directory);
+        if (rc || place_pending(in, err))
             return err->code;
     } while (in->pending_count && ++attempt < OPTIMIZATION(vector_insert_attempts));
     for (uint32_t i = 0; i < in->pending_count; i++)

@@ -59,7 +59,7 @@ static int open_exclusion(struct exec *x, plan_off at, struct exclusion **out, s
     struct exclusion *e = *out = op_alloc(x, sizeof *e);
     e->plan = plan_at(bytes, at, struct plan_exclusion);
     e->written.arena = &x->arena;
-    e->keys = op_alloc(x, sizeof *e->keys * e->plan->keys.n);
+    e->keys = op_alloc(x, sizeof(struct plan_exclusion_key *) * e->plan->keys.n);
     for (uint32_t k = 0; k < e->plan->keys.n; k++)
         e->keys[k] =
             plan_at(bytes, plan_list_get(bytes, e->plan->keys, k), struct plan_exclusion_key);
@@ -76,7 +76,7 @@ static int open_index(struct target *t, const struct plan_target_index *plan,
     out->plan = plan;
     out->ops = index_ops_of(plan->form);
     out->schema = x->plan->schemas[plan->schema];
-    out->parts = op_alloc(x, sizeof *out->parts * (plan->key.n + 1));
+    out->parts = op_alloc(x, sizeof(struct plan_key_part *) * (plan->key.n + 1));
     out->exprs = op_alloc(x, sizeof *out->exprs * (plan->exprs.n + 1));
     for (uint32_t k = 0; k < plan->key.n; k++)
         out->parts[k] = plan_at(bytes, plan_list_get(bytes, plan->key, k), struct plan_key_part);
@@ -94,7 +94,7 @@ int target_open(struct exec *x, plan_off at, struct target *out, struct err *err
     const struct plan_target *plan = plan_at(bytes, at, struct plan_target);
     *out =
         (struct target){.x = x, .plan = plan, .n_row = plan->n_row, .n_indexes = plan->indexes.n};
-    out->cols = op_alloc(x, sizeof *out->cols * (plan->n_row + 1));
+    out->cols = op_alloc(x, sizeof(struct plan_col *) * (plan->n_row + 1));
     for (uint32_t i = 0; i < plan->n_row; i++)
         out->cols[i] = plan_at(bytes, plan_list_get(bytes, plan->row_cols, i), struct plan_col);
     out->indexes = op_alloc(x, sizeof *out->indexes * (plan->indexes.n + 1));
