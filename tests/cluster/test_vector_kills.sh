@@ -8,8 +8,9 @@ use_ram_disk
 FIXED_LEADERS=1 start_cluster "$1"
 A=$(node_url 1)
 
-# A search that runs out of entries falls back on the table, which would hide a missing one. Each
-# search therefore asks for a third of the rows, and together they cover all directions.
+# A search that runs out of entries falls back on the table, which would hide a missing one. The last
+# rows within a LIMIT also depend on estimates. Each search therefore asks for two thirds of the rows,
+# which must include the nearest third. Together the searches cover all directions.
 sql "$A" <<'SQL' || exit 1
 CREATE EXTENSION vector;
 CREATE TABLE item (id int PRIMARY KEY, v vector(4)) WITH (tablets = 3);
@@ -20,15 +21,18 @@ CREATE FUNCTION count_missed(q vector) RETURNS bigint STABLE LANGUAGE plpgsql SE
 DECLARE n int := (SELECT count(*) / 3 FROM item);
 BEGIN
     RETURN count(*) FROM ((SELECT v <-> q FROM item ORDER BY (v <-> q) + 0 LIMIT n)
-        EXCEPT ALL (SELECT v <-> q FROM item ORDER BY v <-> q LIMIT n)) missed;
+        EXCEPT ALL (SELECT v <-> q FROM item ORDER BY v <-> q LIMIT 2 * n)) missed;
 END $$;
 CREATE VIEW missed AS SELECT sum(count_missed(near(topic))) FROM generate_series(0, 5) topic;
 INSERT INTO item SELECT i, near(0) FROM generate_series(0, 299) i;
 SQL
-check 'searches use the index' 1 \
-    "$(sql "$A" -c "EXPLAIN SELECT id FROM item ORDER BY v <-> '[0,0,0,0]' LIMIT 100" | grep -c 'Vector Scan')"
+check_plan() {
+    check 'the index alone answers such a search' 1 "$(sql "$1" -c 'SET hnsw.ef_search = 1000' \
+        -c "EXPLAIN ANALYZE SELECT id FROM item ORDER BY v <-> '[0,0,0,0]' LIMIT $2" | grep -c 'Seq Scan.*never executed')"
+}
 count_splits() { curl -s "http://$(node_http "$1")/metrics" | awk '/^cairn_vector_index_splits/ { n += $2 } END { print n + 0 }'; }
-has_split() { [ "$(count_splits "$1")" -gt "$2" ]; }
+# Rebalancing may give the index to another node first.
+has_split() { [ "$(count_splits "$1")" -gt "$2" ] || [ "$(leader_of item)" != "$1" ]; }
 
 # Each client writes its own rows, so only maintenance could make it fail.
 for level in 'READ COMMITTED' 'REPEATABLE READ' SERIALIZABLE; do
@@ -86,6 +90,7 @@ add_topic "$A" 1
 eventually is_even '(89|90).'
 close_snapshot
 stop_writers
+check_plan "$A" 600
 check 'no writer has a conflict' '' "$(grep ERROR "$DIR/writers")"
 ends 0 'findings: 0, skipped: 0' check --database cairn
 sql "$A" -c 'DROP INDEX second'
@@ -102,6 +107,7 @@ for topic in $(seq 2 $((${ROUNDS:-1} + 1))); do
     eventually has_split "$victim" "$splits"
     kill_node "$victim"
     check 'a search after the kill' 0 "$(sql "$B" -c 'TABLE missed')"
+    check_plan "$B" 1000
     sql "$B" -c "COMMIT PREPARED 'pin'"
     close_snapshot
     start_node "$victim"
