@@ -100,7 +100,7 @@ check 'a variable and a dollar quote in cairnsql' 'a;b' \
 printf 'id,body\n901,%s\n902,%s\n' "$LONG" "$LONG" >"$DIR/item.csv"
 check 'an error in cairnctl' 1 "$("$BUILD/cairnctl" import "$DIR/item.csv" --into item --url "$(node_http 2)" 2>&1 | count_long)"
 # This file has only a schema, with one nested column.
-printf 'PAR1\051\054\000\110\270\027%s\025\002\000\000\302\013\000\000PAR1' "$LONG" >"$DIR/named.parquet"
+printf 'PAR1\051\054\125\002\000\110\270\027%s\025\002\000\000\304\013\000\000PAR1' "$LONG" >"$DIR/named.parquet"
 check 'a Parquet name' 1 "$("$BUILD/cairnctl" import "$DIR/named.parquet" --url "$(node_http 2)" 2>&1 | count_long)"
 check 'the detail of an XML error' 1 "$(sql "$URL" -c "SELECT '<$LONG></b>'::xml" 2>&1 | grep ^DETAIL | count_long)"
 
