@@ -15,6 +15,11 @@ enum { FACTOR_AT = 0, TERM_AT = 4, LEVELS_AT = 8 };
 #define LEVEL_ERROR 0.33f
 /* A vector with a smaller squared length counts as zero, so that no division overflows. */
 #define SQUARED_LENGTH_MIN 1e-32f
+/* Rounding changes a score by less than this share of the squared lengths that it comes from. */
+#define ROUNDING_SHARE 1e-4f
+/* Outside these squared lengths, a residual may have counted as zero, or a point was clamped. */
+#define BOUNDED_SQUARES_MIN 1e-22f
+#define BOUNDED_SQUARES_MAX 1e29f
 
 static float load_float(const uint8_t *at)
 {
@@ -134,4 +139,41 @@ struct ann_estimate ann_probe_estimate(const struct ann_probe *probe, const uint
     return (struct ann_estimate){.score = probe->centroid_score + probe->term_scale * term -
                                           factor * probe->product_scale * product,
                                  .error = factor * probe->error_scale};
+}
+
+/* Returns the squared length of a code's levels, each counted from the middle level. */
+static float sum_level_squares(const uint8_t *levels, size_t width)
+{
+    int32_t sum = 0;
+    for (size_t block = 0; block < width / 2; block += ANN_BLOCK_BYTES) {
+        for (size_t i = 0; i < ANN_BLOCK_BYTES; i++) {
+            int low = 2 * (levels[block + i] & 15) - 15, high = 2 * (levels[block + i] >> 4) - 15;
+            sum += low * low + high * high;
+        }
+    }
+    return (float)sum / 4;
+}
+
+/* The factor makes the decoded residual d satisfy <d, r> = |r|^2. The true residual r is therefore
+ * at the distance sqrt(|d|^2 - |r|^2) from d. If |r| is not stored, r is still known to be at the
+ * distance |d| / 2 from d / 2. The Cauchy-Schwarz inequality turns either fact into a bound. */
+float ann_probe_bound(const struct ann_probe *probe, const struct ann_space *space,
+                      const uint8_t *code, float lengths)
+{
+    float score = ann_probe_estimate(probe, code).score;
+    if (probe->is_exact)
+        return score;
+    float term = load_float(code + TERM_AT), weights = probe->error_scale / LEVEL_ERROR;
+    float decoded =
+        load_float(code + FACTOR_AT) * sqrtf(sum_level_squares(code + LEVELS_AT, probe->width));
+    float squares = (lengths + decoded) * (lengths + decoded);
+    if (!(squares > BOUNDED_SQUARES_MIN && squares < BOUNDED_SQUARES_MAX))
+        return -INFINITY;
+    if (space->metric == ANN_INNER_PRODUCT)
+        score = (score + probe->centroid_score + probe->term_scale * term - weights * decoded) / 2;
+    else
+        score -= weights * sqrtf(fabsf(decoded * decoded * (1 + ROUNDING_SHARE) - term));
+    /* Each weight has been rounded by at most one half. */
+    return score - probe->product_scale * sqrtf((float)probe->width) / 2 * decoded -
+           ROUNDING_SHARE * squares;
 }

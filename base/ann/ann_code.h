@@ -48,5 +48,9 @@ struct ann_estimate {
 
 /* Any ann_code_bytes bytes are safe to pass, but an invalid code can give NaN. */
 struct ann_estimate ann_probe_estimate(const struct ann_probe *probe, const uint8_t *code);
+/* Returns a number that is certainly not above the true score. `lengths` is the length of the query
+ * plus that of the centroid. */
+float ann_probe_bound(const struct ann_probe *probe, const struct ann_space *space,
+                      const uint8_t *code, float lengths);
 
 #endif

@@ -8,9 +8,10 @@
  * entries, when memory is short, or when the index would cost more than the child.
  *
  * Invariants:
- * 1. Read to its end, the operator returns every row that passes the filter exactly once, unless
- *    the plan has a cutoff.
- * 2. The rows of a round are sorted. A later round may have nearer rows.
+ * 1. Read to its end, the operator returns every row that passes the filter and the cutoff exactly
+ *    once. With a cutoff, it may leave out rows whose distance is NaN.
+ * 2. The rows of a round are sorted. A later round may have nearer rows, unless the search is
+ *    exhaustive. Each round of such a search ends with a sweep.
  */
 #include <math.h>
 #include <stdlib.h>
@@ -26,6 +27,7 @@
 #include "types/type/sort.h"
 
 enum { AIM_MIN = 10, AIM_MAX = 1 << 15, GROWTH = 4, FETCH_ROWS = 256 };
+enum { PATIENCE_MAX = 1000 }; /* The largest value of hnsw.ef_search. */
 
 enum phase { NOT_STARTED, APPROXIMATE, EXACT, ENDED };
 
@@ -39,6 +41,8 @@ struct vector_scan_op {
     const struct plan_vector_scan *plan;
     struct program query, distance, filter, cutoff, limit, offset;
     enum phase phase;
+    bool is_exhaustive;
+    bool has_met_cutoff; /* The row at `position` has failed the cutoff, and one round remains. */
     struct vector_search search;
     struct arena arena; /* It holds the search and the found rows. */
     struct buf spans;   /* The keys to fetch next. */
@@ -262,6 +266,47 @@ static int fetch_best(struct vector_scan_op *v, struct err *err)
     return 0;
 }
 
+static float score_at(const struct vector_scan_op *v, size_t position)
+{
+    enum ann_metric metric = v->search.index.space.metric;
+    double distance = found_rows(v)[position].values[v->plan->columns.n + 1].u.f64;
+    return (float)(metric == ANN_L2       ? distance * distance
+                   : metric == ANN_COSINE ? 2 * distance
+                                          : distance);
+}
+
+/* Finds all remaining rows whose scores are at most `score`, and some others. */
+static int fetch_all_within(struct vector_scan_op *v, float score, struct err *err)
+{
+    struct vector_search *search = &v->search;
+    struct vector_sweep sweep = {.score = score,
+                                 .spans = &v->spans,
+                                 .row_cost = (double)(v->plan->row_us / v->plan->entry_us),
+                                 .entries_max = (double)(v->plan->exact_us / v->plan->entry_us)};
+    uint64_t entries = search->entries_read;
+    bool gives_up = false;
+    while (!gives_up && sweep.position < search->directory->count) {
+        if (vector_search_sweep(search, &sweep, &gives_up, err))
+            return err->code;
+        count_reads(&v->op.actual, &search->stats);
+    }
+    v->op.actual.scanned += search->entries_read - entries;
+    v->op.actual.partitions += sweep.position;
+    if (!gives_up)
+        return fetch_rows(v, err);
+    switch_to_exact(v);
+    return 0;
+}
+
+/* The LIMIT is not filled, so no row within the cutoff may be missed. The round includes the row
+ * that has failed the cutoff, and therefore ends the scan. */
+static int run_last_round(struct vector_scan_op *v, struct err *err)
+{
+    int rc = fetch_all_within(v, score_at(v, v->position), err);
+    v->round_end = count_found(v);
+    return rc;
+}
+
 static int run_approximate_round(struct vector_scan_op *v, struct err *err)
 {
     while (v->phase == APPROXIMATE &&
@@ -271,10 +316,10 @@ static int run_approximate_round(struct vector_scan_op *v, struct err *err)
     if (v->phase != APPROXIMATE)
         return 0;
     v->round_end = (size_t)v->wanted;
-    enum ann_metric metric = v->search.index.space.metric;
-    double last = found_rows(v)[v->round_end - 1].values[v->plan->columns.n + 1].u.f64;
-    double score = metric == ANN_L2 ? last * last : metric == ANN_COSINE ? 2 * last : last;
-    vector_search_take_rivals(&v->search, (float)score, &v->spans);
+    float score = score_at(v, v->round_end - 1);
+    if (v->is_exhaustive)
+        return fetch_all_within(v, score, err);
+    vector_search_take_rivals(&v->search, score, &v->spans);
     return fetch_rows(v, err);
 }
 
@@ -371,7 +416,13 @@ static int start_search(struct vector_scan_op *v, struct err *err)
         if (lock_predicate(v, err))
             return err->code;
     }
-    return vector_search_open(search, err);
+    if (vector_search_open(search, err))
+        return err->code;
+    v->is_exhaustive =
+        search->patience == PATIENCE_MAX && search->directory->ranked_count <= PATIENCE_MAX;
+    if (v->is_exhaustive)
+        search->patience = PLAN_VECTOR_PATIENCE; /* The sweep reads the other partitions. */
+    return 0;
 }
 
 /* ---- the operator ---- */
@@ -403,16 +454,23 @@ static int next_vector_scan(struct op *op, uint32_t rows_max, struct batch **out
     v->search.read.deadline_ns = op->x->read.deadline_ns;
     while (!rc && v->phase != ENDED && v->position == v->round_end) {
         v->wanted *= v->round_end ? GROWTH : 1;
-        rc = v->phase == EXACT ? run_exact_round(v, err) : run_approximate_round(v, err);
+        rc = v->phase == EXACT   ? run_exact_round(v, err)
+             : v->has_met_cutoff ? run_last_round(v, err)
+                                 : run_approximate_round(v, err);
     }
     if (rc || v->phase == ENDED)
         return rc;
     *out = take_rows(v);
     if (v->cutoff.exec && v->phase == APPROXIMATE)
         rc = program_filter(op->x, &v->cutoff, *out, BATCH_ROWS, &seen, err);
-    if (batch_count(*out) < (*out)->n_rows)
+    if (rc || batch_count(*out) == (*out)->n_rows)
+        return rc;
+    if (v->has_met_cutoff || v->is_exhaustive)
         v->phase = ENDED;
-    return rc;
+    v->has_met_cutoff = true;
+    v->position -= (*out)->n_rows - batch_count(*out);
+    v->round_end = v->position;
+    return 0;
 }
 
 static void rewind_vector_scan(struct op *op)
@@ -422,6 +480,7 @@ static void rewind_vector_scan(struct op *op)
     hashmap_clear(&v->returned);
     arena_reset(&v->returned_arena);
     v->fetched = 0;
+    v->has_met_cutoff = false;
     v->phase = NOT_STARTED;
 }
 

@@ -4,6 +4,7 @@
 #include <math.h>
 #include <stdlib.h>
 
+#include "base/ann/distance.h"
 #include "base/mem.h"
 #include "base/runtime/compute.h"
 #include "base/sort.h"
@@ -156,6 +157,7 @@ uint32_t vector_search_lacks(struct vector_search *s)
 struct scanned_partition {
     uint32_t number, rank;
     struct ann_probe probe;
+    float lengths; /* In a sweep, the argument of ann_probe_bound. */
 };
 
 static int compare_numbers(const void *a, const void *b, void *ctx)
@@ -164,21 +166,42 @@ static int compare_numbers(const void *a, const void *b, void *ctx)
     return (x->number > y->number) - (x->number < y->number);
 }
 
-static struct scanned_partition *take_partitions(struct vector_search *s, uint32_t count,
+static float measure_length(const struct vector_search *s, const float *point)
+{
+    return sqrtf(distance_dot(point, point, s->index.space.width));
+}
+
+static struct scanned_partition *take_partitions(struct vector_search *s,
+                                                 struct vector_sweep *sweep, uint32_t count,
                                                  struct arena *arena)
 {
     const struct vector_directory *d = s->directory;
     struct scanned_partition *out = arena_array(arena, struct scanned_partition, count);
     for (uint32_t i = 0; i < count; i++) {
         out[i].rank = d->count - s->unread_count;
-        uint32_t position = pop(s->partitions, &s->unread_count).position;
+        uint32_t position =
+            sweep ? sweep->position++ : pop(s->partitions, &s->unread_count).position;
+        const float *centroid = vector_directory_centroid(d, position);
+        if (sweep)
+            out[i].lengths = measure_length(s, s->query) + measure_length(s, centroid);
         out[i].number = d->partitions[position].number;
-        ann_probe_init(&out[i].probe, &d->space, s->query, vector_directory_centroid(d, position),
+        ann_probe_init(&out[i].probe, &d->space, s->query, centroid,
                        arena_alloc(arena, d->space.width));
         compute_tick(d->space.width / 128);
     }
     sort_stable(out, count, sizeof *out, compare_numbers, NULL, NULL);
     return out;
+}
+
+static void take_key(struct vector_search *s, const struct bytes_view *key, struct buf *spans)
+{
+    if (hashmap_get(&s->taken, view_data(key), key->len))
+        return;
+    struct kv_span span = {.start = arena_memdup(s->arena, view_data(key), key->len),
+                           .start_len = key->len,
+                           .point = true};
+    hashmap_put(&s->taken, span.start, span.start_len, s);
+    buf_put(spans, &span, sizeof span);
 }
 
 static void keep_entry(struct vector_search *s, const struct bytes_view *row_key,
@@ -204,8 +227,8 @@ static void prefetch_after(const uint8_t *code, size_t size)
 }
 
 /* The batch has the row key, the code and the position in `partitions`. */
-static int score_batch(struct vector_search *s, const struct scanned_partition *partitions,
-                       struct batch *b, struct err *err)
+static int score_batch(struct vector_search *s, const struct vector_sweep *sweep,
+                       const struct scanned_partition *partitions, struct batch *b, struct err *err)
 {
     uint32_t count = batch_count(b);
     size_t code_bytes = ann_code_bytes(&s->index.space);
@@ -221,6 +244,12 @@ static int score_batch(struct vector_search *s, const struct scanned_partition *
         const struct scanned_partition *partition =
             &partitions[positions[is_one_partition ? 0 : row]];
         prefetch_after(view_data(&codes[row]), code_bytes);
+        if (sweep) {
+            if (!(ann_probe_bound(&partition->probe, &s->index.space, view_data(&codes[row]),
+                                  partition->lengths) > sweep->score))
+                take_key(s, &keys[row], sweep->spans);
+            continue;
+        }
         struct ann_estimate e = ann_probe_estimate(&partition->probe, view_data(&codes[row]));
         if (s->kept_count < s->kept_max || e.score < s->best->key)
             keep_entry(s, &keys[row], e, partition->rank);
@@ -229,14 +258,15 @@ static int score_batch(struct vector_search *s, const struct scanned_partition *
     return compute_check(COMPUTE_BYTES(count * code_bytes / 4), err);
 }
 
-int vector_search_read(struct vector_search *s, uint32_t count, uint64_t entries_max, bool *is_full,
-                       struct err *err)
+/* `sweep` may be NULL. */
+static int scan_partitions(struct vector_search *s, struct vector_sweep *sweep, uint32_t count,
+                           double entries_max, bool *is_full, struct err *err)
 {
     static const uint32_t columns[] = {VECTOR_COLUMN_ROW_KEY, VECTOR_COLUMN_PAYLOAD};
     struct arena arena;
     arena_init(&arena, s->arena->account);
     count = count < SCAN_PARTITIONS_MAX ? count : SCAN_PARTITIONS_MAX;
-    const struct scanned_partition *partitions = take_partitions(s, count, &arena);
+    const struct scanned_partition *partitions = take_partitions(s, sweep, count, &arena);
     struct kv_span *spans = arena_array(&arena, struct kv_span, count);
     for (uint32_t i = 0; i < count; i++) {
         spans[i] = vector_layout_span(VECTOR_ENTRY, partitions[i].number, partitions[i].number + 1,
@@ -256,10 +286,11 @@ int vector_search_read(struct vector_search *s, uint32_t count, uint64_t entries
         rc = kv_scan_next(s->index.task, scan, BATCH_ROWS, &b, err);
         if (rc || !b)
             break;
-        rc = score_batch(s, partitions, b, err);
+        rc = score_batch(s, sweep, partitions, b, err);
         batch_destroy(b);
-        *is_full =
-            s->entries_read > entries_max || !mem_has_room(arena.account, s->arena->total_bytes);
+        double rows_cost = sweep ? sweep->row_cost * (double)sweep->spans->len / sizeof *spans : 0;
+        *is_full = (double)s->entries_read + rows_cost > entries_max ||
+                   !mem_has_room(arena.account, s->arena->total_bytes);
     }
     if (scan) {
         kv_scan_stats_get(scan, &s->stats);
@@ -269,29 +300,30 @@ int vector_search_read(struct vector_search *s, uint32_t count, uint64_t entries
     return rc;
 }
 
-/* ---- taking row keys ---- */
-
-static void take_entry(struct vector_search *s, const struct kept_entry *e, struct buf *spans)
+int vector_search_read(struct vector_search *s, uint32_t count, uint64_t entries_max, bool *is_full,
+                       struct err *err)
 {
-    const struct bytes_view *key = &e->row_key;
-    if (hashmap_get(&s->taken, view_data(key), key->len))
-        return;
-    struct kv_span span = {.start = arena_memdup(s->arena, view_data(key), key->len),
-                           .start_len = key->len,
-                           .point = true};
-    hashmap_put(&s->taken, span.start, span.start_len, s);
-    buf_put(spans, &span, sizeof span);
+    return scan_partitions(s, NULL, count, (double)entries_max, is_full, err);
 }
+
+int vector_search_sweep(struct vector_search *s, struct vector_sweep *sweep, bool *is_full,
+                        struct err *err)
+{
+    return scan_partitions(s, sweep, s->directory->count - sweep->position, sweep->entries_max,
+                           is_full, err);
+}
+
+/* ---- taking row keys ---- */
 
 void vector_search_take_best(struct vector_search *s, struct buf *spans)
 {
     for (uint32_t i = 0; i < s->aim && i < s->kept_count && !compute_over(1); i++)
-        take_entry(s, entry_at(s, i), spans);
+        take_key(s, &entry_at(s, i)->row_key, spans);
 }
 
 void vector_search_take_rivals(struct vector_search *s, float score, struct buf *spans)
 {
     for (uint32_t i = s->aim; i < s->kept_count && !compute_byte(i); i++)
         if (entry_at(s, i)->score_min < score)
-            take_entry(s, entry_at(s, i), spans);
+            take_key(s, &entry_at(s, i)->row_key, spans);
 }

@@ -6,6 +6,9 @@
  * fewer partitions prove that. The caller takes the row keys, computes the exact distances, and may
  * then continue with a larger n.
  *
+ * A sweep relies on no estimate. It reads all partitions, and takes every entry that can be within
+ * a given score.
+ *
  * A row key is taken at most once, even if the index has outdated entries for it.
  */
 #ifndef CAIRN_EXECUTOR_VECTOR_VECTOR_SEARCH_H
@@ -56,5 +59,18 @@ int vector_search_read(struct vector_search *search, uint32_t count, uint64_t en
  * may be below `score`. */
 void vector_search_take_best(struct vector_search *search, struct buf *spans);
 void vector_search_take_rivals(struct vector_search *search, float score, struct buf *spans);
+
+struct vector_sweep {
+    float score;
+    struct buf *spans; /* It receives the row keys, as above. */
+    /* The sweep gives up if a row costs as much as `row_cost` entries, and the search's entries and
+     * the new rows together cost more than `entries_max`. */
+    double row_cost, entries_max;
+    uint32_t position; /* The next partition in the directory. */
+};
+
+/* Continues a sweep with one scan. *is_full has the meaning that it has for vector_search_read. */
+int vector_search_sweep(struct vector_search *search, struct vector_sweep *sweep, bool *is_full,
+                        struct err *err) MUST_CHECK;
 
 #endif

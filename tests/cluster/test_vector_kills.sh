@@ -8,9 +8,8 @@ use_ram_disk
 FIXED_LEADERS=1 start_cluster "$1"
 A=$(node_url 1)
 
-# A search that runs out of entries falls back on the table, which would hide a missing one. The last
-# rows within a LIMIT also depend on estimates. Each search therefore asks for two thirds of the rows,
-# which must include the nearest third. Together the searches cover all directions.
+# A search that runs out of entries falls back on the table, which would hide a missing one. Each
+# search therefore asks for a third of the rows, and together they cover all directions.
 sql "$A" <<'SQL' || exit 1
 CREATE EXTENSION vector;
 CREATE TABLE item (id int PRIMARY KEY, v vector(4)) WITH (tablets = 3);
@@ -20,8 +19,9 @@ CREATE FUNCTION near(topic int) RETURNS vector RETURN
 CREATE FUNCTION count_missed(q vector) RETURNS bigint STABLE LANGUAGE plpgsql SET hnsw.ef_search = 1000 AS $$
 DECLARE n int := (SELECT count(*) / 3 FROM item);
 BEGIN
-    RETURN count(*) FROM ((SELECT v <-> q FROM item ORDER BY (v <-> q) + 0 LIMIT n)
-        EXCEPT ALL (SELECT v <-> q FROM item ORDER BY v <-> q LIMIT 2 * n)) missed;
+    RETURN count(*) FROM unnest(ARRAY(SELECT v <-> q FROM item ORDER BY (v <-> q) + 0 LIMIT n),
+        ARRAY(SELECT v <-> q FROM item ORDER BY v <-> q LIMIT n)) AS found (in_table, in_index)
+        WHERE in_table IS DISTINCT FROM in_index;
 END $$;
 CREATE VIEW missed AS SELECT sum(count_missed(near(topic))) FROM generate_series(0, 5) topic;
 INSERT INTO item SELECT i, near(0) FROM generate_series(0, 299) i;
@@ -90,7 +90,7 @@ add_topic "$A" 1
 eventually is_even '(89|90).'
 close_snapshot
 stop_writers
-check_plan "$A" 600
+check_plan "$A" 300
 check 'no writer has a conflict' '' "$(grep ERROR "$DIR/writers")"
 ends 0 'findings: 0, skipped: 0' check --database cairn
 sql "$A" -c 'DROP INDEX second'
@@ -107,7 +107,7 @@ for topic in $(seq 2 $((${ROUNDS:-1} + 1))); do
     eventually has_split "$victim" "$splits"
     kill_node "$victim"
     check 'a search after the kill' 0 "$(sql "$B" -c 'TABLE missed')"
-    check_plan "$B" 1000
+    check_plan "$B" 500
     sql "$B" -c "COMMIT PREPARED 'pin'"
     close_snapshot
     start_node "$victim"

@@ -107,6 +107,29 @@ static void test_estimates_are_within_their_error(void **state)
     }
 }
 
+/* The query is on the line from the decoded point to the true one, where the estimate is worst. */
+static void test_bounds_hold_for_the_worst_query(void **state)
+{
+    struct prng random;
+    prng_init(&random, 5);
+    for (int i = 0; i < 3000; i++) {
+        struct ann_space space =
+            ann_space_make(i % 2 ? ANN_L2 : ANN_INNER_PRODUCT, dimensions[i % DIMENSION_COUNT], i);
+        struct trial t;
+        struct ann_probe probe;
+        uint8_t scratch[WIDTH_MAX];
+        run_trial(&space, &random, powf(10, (float)prng_range(&random, -20, 13)), &t);
+        assert_true(ann_code_decode(&space, t.code, t.centroid, t.query));
+        for (uint32_t k = 0; k < space.width; k++)
+            t.query[k] = t.centroid[k] + 10 * (t.point[k] - t.query[k]);
+        ann_probe_init(&probe, &space, t.query, t.centroid, scratch);
+        float lengths = sqrtf(distance_dot(t.query, t.query, space.width)) +
+                        sqrtf(distance_dot(t.centroid, t.centroid, space.width));
+        assert_true(ann_probe_bound(&probe, &space, t.code, lengths) <=
+                    ann_space_score(&space, t.query, t.point));
+    }
+}
+
 static uint64_t hash_trials(const char *optimizations)
 {
     static const float scales[] = {0, 1e-44f, 1e-17f, 1, 1e15f, 3e38f};
@@ -195,6 +218,7 @@ int main(void)
         cmocka_unit_test(test_distances),
         cmocka_unit_test(test_rotation_keeps_distances),
         cmocka_unit_test(test_estimates_are_within_their_error),
+        cmocka_unit_test(test_bounds_hold_for_the_worst_query),
         cmocka_unit_test(test_all_kernels_give_the_stored_bits),
         cmocka_unit_test(test_clusters),
     };
