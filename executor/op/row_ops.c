@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "base/config/optimization.h"
+#include "base/encoding/key.h"
 #include "base/runtime/compute.h"
 
 #include "executor/exec_int.h"
@@ -314,7 +315,8 @@ static void put_tie_key(struct limit_op *l, struct batch *b, uint32_t live_row, 
     row_key_make(&l->op.x->plan->plan, l->plan->ties, b, batch_row(b, live_row), out);
 }
 
-/* Of the rows that come, those of the last key and of l->left more. */
+/* Keeps the rows of the last key and of l->left more keys. A Vector Scan can go back to a smaller
+ * key. That key may have been counted already, so it does not start a run. */
 static void keep_runs(struct limit_op *l, struct batch *b)
 {
     struct buf key = {0};
@@ -323,7 +325,9 @@ static void keep_runs(struct limit_op *l, struct batch *b)
         vec_flatten(&b->cols[c], b->sel, b->n_sel, b->arena);
     for (; n < live; n++) {
         put_tie_key(l, b, n, &key);
-        if (key.len == l->last_key.len && memcmp(key.data, l->last_key.data, key.len) == 0)
+        int order =
+            l->last_key.len ? key_compare(key.data, key.len, l->last_key.data, l->last_key.len) : 1;
+        if (order == 0 || (order < 0 && l->plan->by_runs))
             continue;
         if (l->left == 0)
             break;

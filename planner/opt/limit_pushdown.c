@@ -307,6 +307,8 @@ struct ordered_read {
     const struct pnode *plain; /* The first plan, whose columns the new plan must have. */
     struct expr_order *order;  /* Its keys are columns of the subquery. */
     uint32_t n_order;
+    const struct rel *searched; /* If set, the order is p->nearest over this subquery instead. */
+    bool may_sort;              /* An arm that does not have the order is sorted. */
 };
 
 static bool may_stream(const struct ordered_read *r, const struct query *q)
@@ -340,6 +342,8 @@ static int plan_arm(const struct ordered_read *r, const struct query *q, struct 
     split_terms(p->arena, q->where, &terms, &n_terms, &capacity);
     *out = NULL;
     int rc = plan_from(p, q->from, terms, n_terms, order, r->n_order, &rows, err);
+    if (!rc && r->may_sort && !node_ordered_by(rows, order, r->n_order))
+        rows = node_sort(p, rows, order, r->n_order, NULL, NULL);
     if (rc || !node_ordered_by(rows, order, r->n_order))
         return rc;
     struct pnode *n = *out = node_new(p, PLAN_OP_PROJECT, rows, NULL);
@@ -354,10 +358,50 @@ static int plan_arm(const struct ordered_read *r, const struct query *q, struct 
     return 0;
 }
 
+/* A callback for expr_rewrite that replaces a subquery's column by its definition. */
+static struct expr *replace_column(struct expr *e, void *subquery, struct err *err)
+{
+    const struct rel *rel = subquery;
+    return e->op == EXPR_COLUMN && e->rel == rel->number && e->index < rel->query->n_targets
+               ? rel->query->targets[e->index].expr
+               : e;
+}
+
+/* Works like plan_arm for the distance in p->nearest, which becomes an additional column. */
+static int plan_nearest_arm(const struct ordered_read *r, const struct query *arm,
+                            struct pnode **out, struct err *err)
+{
+    struct planner *p = r->p;
+    struct query q = *arm;
+    struct rel rel = {.number = r->searched->number, .query = &q};
+    struct pnode columns = {.n_outs = r->plain->n_outs + 1};
+    uint32_t last = r->plain->n_outs;
+    q.targets = arena_array(p->arena, struct target, last + 1);
+    columns.outs = arena_array(p->arena, struct expr *, last + 1);
+    for (uint32_t i = 0; i < last; i++) {
+        q.targets[i] = arm->targets[i];
+        columns.outs[i] = r->plain->outs[i];
+    }
+    q.n_targets = last;
+    columns.outs[last] = r->order->expr;
+    if (expr_rewrite(p->arena, r->order->expr, replace_column, &rel, &q.targets[last].expr, err))
+        return err->code;
+    struct expr_order key = {.expr = expr_column(p->arena, rel.number, last, TYPE_FLOAT8, -1)};
+    p->nearest = q.targets[last].expr;
+    struct ordered_read by_column = {p, &columns, &key, 1, .may_sort = r->may_sort};
+    int rc = plan_arm(&by_column, &q, out, err);
+    p->nearest = r->order->expr;
+    if (!rc && *out)
+        (*out)->order = r->order;
+    return rc;
+}
+
 static int plan_arms(const struct ordered_read *r, const struct query *q, struct pnode **out,
                      struct err *err)
 {
-    int rc = q->set ? plan_arms(r, q->arms[0], out, err) : plan_arm(r, q, out, err);
+    int rc = q->set        ? plan_arms(r, q->arms[0], out, err)
+             : r->searched ? plan_nearest_arm(r, q, out, err)
+                           : plan_arm(r, q, out, err);
     for (uint32_t i = 1; !rc && *out && i < q->n_arms; i++) {
         struct pnode *earlier = *out;
         rc = plan_arms(r, q->arms[i], out, err);
@@ -373,63 +417,29 @@ static int plan_arms(const struct ordered_read *r, const struct query *q, struct
     return rc;
 }
 
-/* A callback for expr_rewrite that replaces a subquery's column by its definition. */
-static struct expr *replace_column(struct expr *e, void *subquery, struct err *err)
-{
-    const struct rel *rel = subquery;
-    return e->op == EXPR_COLUMN && e->rel == rel->number && e->index < rel->query->n_targets
-               ? rel->query->targets[e->index].expr
-               : e;
-}
-
-/* Works like plan_arm for the distance in p->nearest, which becomes an additional column. */
-static int plan_nearest_arm(const struct ordered_read *r, const struct rel *rel, struct pnode **out,
-                            struct err *err)
-{
-    struct planner *p = r->p;
-    struct query q = *rel->query;
-    struct pnode columns = {.n_outs = r->plain->n_outs + 1};
-    uint32_t last = r->plain->n_outs;
-    q.targets = arena_array(p->arena, struct target, last + 1);
-    columns.outs = arena_array(p->arena, struct expr *, last + 1);
-    for (uint32_t i = 0; i < last; i++) {
-        q.targets[i] = rel->query->targets[i];
-        columns.outs[i] = r->plain->outs[i];
-    }
-    columns.outs[last] = r->order->expr;
-    if (expr_rewrite(p->arena, r->order->expr, replace_column, (void *)rel, &q.targets[last].expr,
-                     err))
-        return err->code;
-    struct expr_order key = {.expr = expr_column(p->arena, rel->number, last, TYPE_FLOAT8, -1)};
-    p->nearest = q.targets[last].expr;
-    int rc = plan_arm(&(struct ordered_read){p, &columns, &key, 1}, &q, out, err);
-    p->nearest = r->order->expr;
-    if (!rc && *out)
-        (*out)->order = r->order;
-    return rc;
-}
-
 int try_ordered_subquery(struct planner *p, const struct rel *rel, const struct expr_order *order,
                          uint32_t n_order, struct unit *u, struct err *err)
 {
     double taken = limit_value(p->limit, p->offset);
     if (!n_order || taken <= 0 || !OPTIMIZATION(ordered_subquery))
         return 0;
-    bool is_nearest = order->expr == p->nearest && !rel->query->set;
+    bool is_nearest = order->expr == p->nearest &&
+                      (!rel->query->set || (!p->b->has_guards && may_copy_expr(order->expr)));
     for (uint32_t i = 0; !is_nearest && i < n_order; i++)
         if (order[i].expr->op != EXPR_COLUMN || node_find(u->node, order[i].expr) < 0)
             return 0;
     struct ordered_read r = {p, u->node, arena_memdup(p->arena, order, n_order * sizeof *order),
-                             is_nearest ? 0 : n_order};
+                             is_nearest ? 0 : n_order, is_nearest ? rel : NULL,
+                             .may_sort = is_nearest && rel->query->set && !u->n_terms};
     if (!count_parameterized_tables(p, rel) || !may_stream(&r, rel->query))
         return 0;
     const struct search *outer_hints = p->key_hints;
     struct pnode *rows = NULL;
     p->key_hints = key_hints_find(p, rel, u->terms, u->n_terms);
-    int rc =
-        is_nearest ? plan_nearest_arm(&r, rel, &rows, err) : plan_arms(&r, rel->query, &rows, err);
+    r.n_order = n_order;
+    int rc = plan_arms(&r, rel->query, &rows, err);
     p->key_hints = outer_hints;
-    if (rc || !rows)
+    if (rc || !rows || (r.may_sort && !nearest_is_approximate(rows)))
         return rc;
     rows = node_filter(p, rows, u->terms, u->n_terms);
     const struct pnode *sorted = node_sort(p, u->node, order, n_order, p->limit, p->offset);
@@ -594,8 +604,10 @@ static int try_prefix(struct limited *l, struct join_node *from, uint32_t n_keys
     double needed = by_runs ? taken * run : taken + run;
     if (!OPTIMIZATION_CHOOSES(limit_prefix, needed <= all_rows / 2))
         return 0;
-    int rc = (by_runs ? plan_under : plan_nearest)(l, from, int8_const(p, (int64_t)needed + 1),
-                                                   NULL, n_keys, &rows, err);
+    /* An approximate order can separate the rows of a run, which only DISTINCT tolerates. */
+    bool needs_whole_runs = by_runs && (l->q->has_agg || l->q->has_window);
+    int rc = (needs_whole_runs ? plan_under : plan_nearest)(
+        l, from, int8_const(p, (int64_t)needed + 1), NULL, n_keys, &rows, err);
     if (rc || !node_ordered_by(rows, l->order, n_keys))
         return rc;
     struct pnode *n = node_limit(l, node_with(p, rows, keys, n_keys), needed);
