@@ -325,7 +325,7 @@ static int run_approximate_round(struct vector_scan_op *v, struct err *err)
 
 /* ---- starting ---- */
 
-/* Leaves *out unchanged if there is no session. */
+/* Reads an integer or a boolean. Leaves *out unchanged if there is no session. */
 static int read_setting(struct vector_scan_op *v, const char *name, uint32_t *out, struct err *err)
 {
     struct expr_host *host = v->op.x->env.host;
@@ -335,10 +335,11 @@ static int read_setting(struct vector_scan_op *v, const char *name, uint32_t *ou
     text.null = !host;
     if (host && host->call(host, HOST_CURRENT_SETTING_MISSING_OK, args, 2, &v->arena, &text, err))
         return err->code;
-    if (!text.null)
-        *out = (uint32_t)strtoul(
-            arena_strndup(&v->arena, (const char *)view_data(&text.u.bytes), text.u.bytes.len),
-            NULL, 10);
+    if (text.null)
+        return 0;
+    const char *value =
+        arena_strndup(&v->arena, (const char *)view_data(&text.u.bytes), text.u.bytes.len);
+    *out = strcmp(value, "on") == 0 ? 1 : (uint32_t)strtoul(value, NULL, 10);
     return 0;
 }
 
@@ -396,7 +397,7 @@ static int start_search(struct vector_scan_op *v, struct err *err)
     struct exec *x = v->op.x;
     const struct plan_vector_scan *plan = v->plan;
     struct vector_search *search = &v->search;
-    uint32_t probes = 0;
+    uint32_t probes = 0, is_enabled = 1;
     *search = (struct vector_search){
         .index = {x->env.task, x->env.kv, x->env.txn, x->plan->schemas[plan->index_schema],
                   vector_class_space(plan->class_oid, plan->dimensions)},
@@ -404,11 +405,13 @@ static int start_search(struct vector_scan_op *v, struct err *err)
         .arena = &v->arena,
         .patience = PLAN_VECTOR_PATIENCE};
     if (count_wanted(v, err) || find_point(v, err) ||
+        read_setting(v, "enable_indexscan", &is_enabled, err) ||
         read_setting(v, "hnsw.ef_search", &search->patience, err) ||
         (plan->lists && read_setting(v, "ivfflat.probes", &probes, err)))
         return err->code;
     search->share_min = plan->lists ? (double)probes / plan->lists : 0;
-    v->phase = search->query && search->share_min < 1 && v->wanted <= AIM_MAX ? APPROXIMATE : EXACT;
+    bool may_approximate = is_enabled && search->query && search->share_min < 1;
+    v->phase = may_approximate && v->wanted <= AIM_MAX ? APPROXIMATE : EXACT;
     if (v->phase == EXACT)
         return 0;
     if (x->read.isolation == KV_SERIALIZABLE) {
