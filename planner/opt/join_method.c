@@ -289,7 +289,8 @@ static bool is_searchable(struct planner *p, struct rel *rel, const struct expr 
 {
     const struct cat_relation *r = rel->object->relation;
     for (const struct cat_index *x = r->indexes; x < r->indexes + r->n_indexes; x++) {
-        const struct bound_index *trees = x->form == INDEX_INVERTED ? index_trees(p, rel, x) : NULL;
+        const struct bound_index *trees =
+            index_paths_of(x)->search_key ? index_trees(p, rel, x) : NULL;
         for (uint32_t k = 0; trees && k < x->n_keys; k++)
             if (expr_equal(expr_bare(trees->keys[k]), expr_bare(e)))
                 return true;

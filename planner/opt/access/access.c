@@ -538,18 +538,23 @@ static struct pnode *make_scan(struct planner *p, const struct search *s, const 
     return out;
 }
 
-static bool is_ordered_index(struct planner *p, const struct search *s, const struct cat_index *x)
+static bool has_all_rows(struct planner *p, const struct search *s, const struct cat_index *x)
 {
-    return x->form == INDEX_ORDERED && index_serves(p, s->rel, x, s->terms, s->n_terms);
+    return index_serves(p, s->rel, x, s->terms, s->n_terms);
 }
 
 struct pnode *plan_index_keys(struct planner *p, const struct search *s, const struct cat_index *x,
                               uint32_t n_own, bool *applied)
 {
+    index_keys_fn *plan_keys = index_paths_of(x)->plan_keys;
+    return plan_keys && has_all_rows(p, s, x) ? plan_keys(p, s, x, n_own, applied) : NULL;
+}
+
+static struct pnode *plan_span_keys(struct planner *p, const struct search *s,
+                                    const struct cat_index *x, uint32_t n_own, bool *applied)
+{
     const struct bound *bounds[PARTS_MAX + 2];
     struct access a;
-    if (!is_ordered_index(p, s, x))
-        return NULL;
     init_access(p, s->rel, x, &a);
     match_parts(s, &a);
     uint32_t n_bounds = list_bounds(&a, bounds);
@@ -791,8 +796,9 @@ static struct pnode *try_guarded(struct planner *p, const struct search *s, stru
         return sure;
     for (uint32_t i = 0; i < r->n_indexes; i++) {
         const struct cat_index *x = &r->indexes[i];
-        struct expr *guard = x->form == INDEX_ORDERED ? index_guard(p, s, x) : NULL;
-        if (guard && try_access(p, s, x, &choice))
+        index_offer_fn *offer_rows = index_paths_of(x)->offer_rows;
+        struct expr *guard = offer_rows ? index_guard(p, s, x) : NULL;
+        if (guard && offer_rows(p, s, x, &choice))
             best_guard = guard;
     }
     return best_guard ? node_either(p, s, best_guard, choice.best, sure) : sure;
@@ -818,7 +824,7 @@ static void try_key_hints(struct planner *p, const struct search *plain, struct 
         const struct bound *bounds[PARTS_MAX + 2];
         struct access a;
         bool is_hinted = false;
-        if (!is_ordered_index(p, plain, x))
+        if (!index_paths_of(x)->has_key_order || !has_all_rows(p, plain, x))
             continue;
         init_access(p, s.rel, x, &a);
         match_parts(&s, &a);
@@ -867,10 +873,12 @@ int plan_rel(struct planner *p, struct rel *rel, struct expr **terms, uint32_t n
     plan_key_scans(p, &s, &by_keys);
     struct choice choice = {.row_cost = by_keys.row_cost};
     try_access(p, &s, phys_primary(r), &choice);
-    for (uint32_t i = 0; i < r->n_indexes; i++)
-        if (OPTIMIZATION(index_scan) && !r->indexes[i].primary &&
-            is_ordered_index(p, &s, &r->indexes[i]))
-            try_access(p, &s, &r->indexes[i], &choice);
+    for (uint32_t i = 0; OPTIMIZATION(index_scan) && i < r->n_indexes; i++) {
+        const struct cat_index *x = &r->indexes[i];
+        index_offer_fn *offer_rows = index_paths_of(x)->offer_rows;
+        if (!x->primary && offer_rows && has_all_rows(p, &s, x))
+            offer_rows(p, &s, x, &choice);
+    }
     for (uint32_t i = 0; OPTIMIZATION(key_set_scan) && i < by_keys.n; i++)
         offer(p, &s, by_keys.nodes[i], 0, &choice);
     try_key_hints(p, &s, &choice);
@@ -893,6 +901,28 @@ static bool reads_left(const struct access *a)
     return any;
 }
 
+static void try_lookup(struct planner *p, const struct search *s, const struct cat_index *x,
+                       struct lookup_way ways[LOOKUP_WAYS])
+{
+    struct access a;
+    init_access(p, s->rel, x, &a);
+    match_parts(s, &a);
+    bool through = a.n_eq && !covers(p, s->rel, x->primary ? NULL : x);
+    bool full = (x->primary || x->unique) && a.n_eq >= x->n_keys;
+    struct lookup_way *way = &ways[through ? LOOKUP_THROUGH : LOOKUP_COVERING];
+    if (way->unique || (!full && a.n_eq <= way->n_keys) || (through && !reads_left(&a)))
+        return;
+    *way = (struct lookup_way){.index = x,
+                               .keys = arena_array(p->arena, struct expr *, a.n_eq),
+                               .n_keys = full ? x->n_keys : a.n_eq,
+                               .consumed = arena_array(p->arena, bool, s->n_terms),
+                               .unique = full};
+    for (uint32_t k = 0; k < way->n_keys; k++) {
+        way->keys[k] = a.eq[k]->value;
+        way->consumed[a.eq[k]->term] = true;
+    }
+}
+
 void find_lookups(struct planner *p, struct rel *rel, struct expr **terms, uint32_t n_terms,
                   const struct relset *left, struct lookup_way ways[LOOKUP_WAYS])
 {
@@ -902,24 +932,13 @@ void find_lookups(struct planner *p, struct rel *rel, struct expr **terms, uint3
     read_join_bounds(p, &s, left);
     for (uint32_t i = 0; s.n_bounds && i < r->n_indexes && !ways[LOOKUP_COVERING].unique; i++) {
         const struct cat_index *x = &r->indexes[i];
-        struct access a;
-        if (!is_ordered_index(p, &s, x))
-            continue;
-        init_access(p, rel, x, &a);
-        match_parts(&s, &a);
-        bool through = a.n_eq && !covers(p, rel, x->primary ? NULL : x);
-        bool full = (x->primary || x->unique) && a.n_eq >= x->n_keys;
-        struct lookup_way *way = &ways[through ? LOOKUP_THROUGH : LOOKUP_COVERING];
-        if (way->unique || (!full && a.n_eq <= way->n_keys) || (through && !reads_left(&a)))
-            continue;
-        *way = (struct lookup_way){.index = x,
-                                   .keys = arena_array(p->arena, struct expr *, a.n_eq),
-                                   .n_keys = full ? x->n_keys : a.n_eq,
-                                   .consumed = arena_array(p->arena, bool, n_terms),
-                                   .unique = full};
-        for (uint32_t k = 0; k < way->n_keys; k++) {
-            way->keys[k] = a.eq[k]->value;
-            way->consumed[a.eq[k]->term] = true;
-        }
+        index_lookup_fn *offer_lookup = index_paths_of(x)->offer_lookup;
+        if (offer_lookup && has_all_rows(p, &s, x))
+            offer_lookup(p, &s, x, ways);
     }
 }
+
+const struct index_paths index_paths_ordered = {.has_key_order = true,
+                                                .offer_rows = try_access,
+                                                .plan_keys = plan_span_keys,
+                                                .offer_lookup = try_lookup};

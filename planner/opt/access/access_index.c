@@ -36,7 +36,7 @@ const struct bound_index *index_trees(struct planner *p, const struct rel *rel,
 
 static bool is_readable(struct planner *p, const struct rel *rel, const struct cat_index *x)
 {
-    return x->valid && x->form != INDEX_EMPTY && (x->primary || !p->opt->tables_only) &&
+    return x->valid && (x->primary || !p->opt->tables_only) &&
            ((!x->predicate && !index_has_expressions(x)) || index_trees(p, rel, x));
 }
 
@@ -104,7 +104,7 @@ double index_share(struct planner *p, const struct rel *rel, const struct cat_in
         if (!expr_implies(said, n_said, terms[i]))
             terms[kept++] = terms[i];
     double share = terms_selectivity(p, terms, kept);
-    if (kept < n || !p->opt->size_est || x->form != INDEX_ORDERED)
+    if (kept < n || !p->opt->size_est || !index_paths_of(x)->has_key_order)
         return share;
     p->opt->size_est(p->opt->ctx, x->schema, &rows, &bytes);
     double counted = (double)rows / rel_known(p, rel)->rows;

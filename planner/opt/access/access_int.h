@@ -16,6 +16,7 @@
 #define CAIRN_PLANNER_OPT_ACCESS_ACCESS_INT_H
 
 #include "planner/bind/bind_index.h"
+#include "planner/opt/access/index_paths.h"
 #include "planner/opt/node/access_term.h"
 #include "planner/opt/node/opt.h"
 #include "types/expr/imply.h"

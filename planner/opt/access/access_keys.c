@@ -131,6 +131,8 @@ static struct psearch *search_key(struct finder *f, struct expr *term, const str
     return NULL;
 }
 
+const struct index_paths index_paths_inverted = {.search_key = search_key};
+
 static struct psearch *search_ctid(struct finder *f, const struct expr *term, int side)
 {
     struct planner *p = f->p;
@@ -156,7 +158,7 @@ static struct psearch *search_atom(struct finder *f, struct expr *term)
     struct psearch *found = NULL;
     for (uint32_t i = 0; binary && i < f->n_indexes; i++)
         for (uint32_t k = 0; !found && k < f->indexes[i]->n_keys; k++)
-            found = search_key(f, term, f->indexes[i], k);
+            found = index_paths_of(f->indexes[i])->search_key(f, term, f->indexes[i], k);
     return found;
 }
 
@@ -290,8 +292,8 @@ static void find_indexes(struct finder *f)
     const struct cat_relation *r = s->rel->object->relation;
     for (uint32_t i = 0; i < r->n_indexes; i++) {
         const struct cat_index *x = &r->indexes[i];
-        if (x->form != INDEX_INVERTED || !index_serves(f->p, s->rel, x, s->terms, s->n_terms) ||
-            !index_trees(f->p, s->rel, x))
+        if (!index_paths_of(x)->search_key ||
+            !index_serves(f->p, s->rel, x, s->terms, s->n_terms) || !index_trees(f->p, s->rel, x))
             continue;
         if (!f->indexes)
             f->indexes = arena_array(f->p->arena, const struct cat_index *, r->n_indexes);

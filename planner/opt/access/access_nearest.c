@@ -77,6 +77,11 @@ static struct divided_terms divide_terms(struct planner *p, const struct search 
 
 /* ---- the index ---- */
 
+struct nearest_request {
+    const struct search *search;
+    struct divided_terms terms;
+};
+
 /* Returns the operand that `distance` compares the key of `x` with, or NULL. */
 static struct expr *find_query(struct planner *p, const struct rel *rel, const struct cat_index *x,
                                const struct expr *distance)
@@ -89,26 +94,6 @@ static struct expr *find_query(struct planner *p, const struct rel *rel, const s
             return query;
     }
     return NULL;
-}
-
-static bool orders_by(const struct cat_index *x, uint32_t oper)
-{
-    return x->form == INDEX_VECTOR && item_class_by_oid(index_class_oid(x, 0))->distance == oper;
-}
-
-/* Prefers a partial index, in which fewer entries fail the filter. */
-static const struct cat_index *find_index(struct planner *p, const struct search *s,
-                                          const struct divided_terms *t)
-{
-    const struct cat_relation *r = s->rel->object->relation;
-    const struct cat_index *best = NULL;
-    for (const struct cat_index *x = r->indexes; x < r->indexes + r->n_indexes; x++)
-        if (orders_by(x, s->order->expr->oper) &&
-            index_serves(p, s->rel, x, t->own, t->own_count) &&
-            find_query(p, s->rel, x, s->order->expr) &&
-            (!best || index_share(p, s->rel, x, NULL, 0) < index_share(p, s->rel, best, NULL, 0)))
-            best = x;
-    return best;
 }
 
 /* The distance is computed before a policy that the scan does not evaluate. A routine in the query
@@ -181,14 +166,16 @@ static void price_scan(struct planner *p, struct pnode *n, struct pnearest *sear
     n->cost = n->startup + entries * (search->row_us + further * search->entry_us);
 }
 
-int nearest_plan(struct planner *p, const struct search *s, struct pnode **out, struct err *err)
+static int plan_scan(struct planner *p, const struct nearest_request *request,
+                     const struct cat_index *x, struct pnode **out, struct err *err)
 {
+    const struct search *s = request->search;
+    struct divided_terms t = request->terms;
     double taken = limit_value(p->limit, p->offset);
-    struct divided_terms t = divide_terms(p, s);
-    const struct cat_index *x = taken > 0 && OPTIMIZATION(index_scan) ? find_index(p, s, &t) : NULL;
+    bool has_operator = item_class_by_oid(index_class_oid(x, 0))->distance == s->order->expr->oper;
+    struct expr *query = has_operator ? find_query(p, s->rel, x, s->order->expr) : NULL;
     struct pnode *exact = NULL;
     *out = NULL;
-    struct expr *query = x ? find_query(p, s->rel, x, s->order->expr) : NULL;
     if (!query || may_reveal_rows(p, s->rel, &t, query))
         return 0;
     if (plan_exact(p, s, &t, &exact, err))
@@ -218,5 +205,35 @@ int nearest_plan(struct planner *p, const struct search *s, struct pnode **out, 
     /* Partitions can be merged only if all have the order. A small one soon searches exactly. */
     if (cost_of_part(n, taken) < search->exact_us || s->rel->object->parent_oid)
         *out = n;
+    return 0;
+}
+
+const struct index_paths index_paths_vector = {.plan_nearest = plan_scan};
+
+/* ---- choosing an index ---- */
+
+/* Prefers a partial index, in which fewer entries fail the filter. */
+int nearest_plan(struct planner *p, const struct search *s, struct pnode **out, struct err *err)
+{
+    const struct cat_relation *r = s->rel->object->relation;
+    struct nearest_request request = {s, divide_terms(p, s)};
+    double best_share = HUGE_VAL;
+    *out = NULL;
+    if (limit_value(p->limit, p->offset) <= 0 || !OPTIMIZATION(index_scan))
+        return 0;
+    for (const struct cat_index *x = r->indexes; x < r->indexes + r->n_indexes; x++) {
+        index_nearest_fn *plan_nearest = index_paths_of(x)->plan_nearest;
+        struct pnode *path = NULL;
+        if (!plan_nearest ||
+            !index_serves(p, s->rel, x, request.terms.own, request.terms.own_count))
+            continue;
+        double share = index_share(p, s->rel, x, NULL, 0);
+        if (share < best_share && plan_nearest(p, &request, x, &path, err))
+            return err->code;
+        if (path) {
+            best_share = share;
+            *out = path;
+        }
+    }
     return 0;
 }

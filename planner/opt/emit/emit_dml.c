@@ -12,6 +12,7 @@
 #include "planner/catalog/index_kind.h"
 #include "planner/catalog/not_null.h"
 #include "planner/catalog/physical.h"
+#include "planner/opt/access/index_paths.h"
 #include "planner/opt/emit/emit_index.h"
 #include "planner/opt/emit/emit_trigger.h"
 #include "planner/opt/partitioned.h"
@@ -55,7 +56,7 @@ static const struct cat_index *find_index_on(const struct cat_relation *r, const
 {
     for (uint32_t i = 0; i < r->n_indexes; i++) {
         const struct cat_index *x = &r->indexes[i];
-        if (x->n_keys < n || x->predicate || !x->valid || x->form != INDEX_ORDERED)
+        if (x->n_keys < n || x->predicate || !x->valid || !index_paths_of(x)->has_key_order)
             continue;
         bool all = !is_key || (x->unique && x->n_keys == n);
         uint64_t matched = 0; /* Both the index and the foreign key may name a column twice. */

@@ -63,15 +63,39 @@ static int emit_expr_texts(struct planner *p, const struct cat_object *table,
     return rc;
 }
 
-static struct plan_list emit_item_sources(struct planner *p, const struct cat_index *x,
-                                          const struct bound_index *trees)
+static void emit_inverted(struct planner *p, const struct cat_index *x, struct bound_index *trees,
+                          struct plan_target_index *t)
 {
     uint32_t *items = arena_array(p->arena, uint32_t, x->n_keys);
     for (uint32_t k = 0; k < x->n_keys; k++) {
         struct plan_item_source source = {index_item_class(x, k), trees->keys[k]->type};
         items[k] = plan_put(&p->pb, &source, sizeof source);
     }
-    return plan_put_list(&p->pb, items, x->n_keys);
+    t->items = plan_put_list(&p->pb, items, x->n_keys);
+}
+
+static void emit_empty(struct planner *p, const struct cat_index *x, struct bound_index *trees,
+                       struct plan_target_index *t)
+{
+    trees->predicate = expr_const_bool(p->arena, false);
+}
+
+static void emit_vector(struct planner *p, const struct cat_index *x, struct bound_index *trees,
+                        struct plan_target_index *t)
+{
+    t->vector_class = index_item_class(x, 0);
+    t->dimensions = (uint32_t)x->keys->typmod;
+}
+
+/* Adds what a writer needs to derive entries from the keys. An ordered index stores the keys. */
+typedef void emit_entries_fn(struct planner *p, const struct cat_index *x,
+                             struct bound_index *trees, struct plan_target_index *t);
+
+static emit_entries_fn *find_emitter(uint8_t form)
+{
+    static emit_entries_fn *const emitters[] = {
+        [INDEX_INVERTED] = emit_inverted, [INDEX_EMPTY] = emit_empty, [INDEX_VECTOR] = emit_vector};
+    return form < sizeof emitters / sizeof *emitters ? emitters[form] : NULL;
 }
 
 static uint8_t exclusion_kind(const struct oper_info *oper, uint32_t class_oid)
@@ -124,19 +148,16 @@ static int emit_computed(struct planner *p, const struct rel *rel, const struct 
     int rc = bind_index(p->b, rel, x, &trees, err);
     if (rc)
         return rc;
-    if (x->form == INDEX_EMPTY || (x->retired && !x->valid))
+    emit_entries_fn *emit_entries = find_emitter(x->form);
+    if (x->retired && !x->valid)
         trees.predicate = expr_const_bool(p->arena, false);
     for (uint32_t k = 0; !rc && k < x->n_keys; k++)
-        if (!x->keys[k].attnum || x->form != INDEX_ORDERED || x->keys->oper)
+        if (!x->keys[k].attnum || emit_entries || x->keys->oper)
             rc = emit_program(p, row, NULL, &trees.keys[k], 1, false, &exprs[k], err);
     t->exprs = plan_put_list(&p->pb, exprs, x->n_keys);
     t->inputs = emit_inputs(p, rel->object->relation, x);
-    if (x->form == INDEX_INVERTED)
-        t->items = emit_item_sources(p, x, &trees);
-    if (x->form == INDEX_VECTOR) {
-        t->vector_class = index_item_class(x, 0);
-        t->dimensions = (uint32_t)x->keys->typmod;
-    }
+    if (emit_entries)
+        emit_entries(p, x, &trees, t);
     if (!rc && trees.predicate)
         rc = emit_program(p, row, NULL, &trees.predicate, 1, true, &t->predicate, err);
     if (!rc && x->keys->oper)
@@ -161,9 +182,9 @@ static int emit_index(struct planner *p, const struct rel *rel, const struct pno
     t.name = plan_put_str(&p->pb, x ? x->name : "");
     t.key = emit_key_parts(p, r, table ? NULL : x);
     t.n_unique = (uint16_t)(x ? x->n_keys : 1);
-    if (t.form == INDEX_ORDERED)
+    if (!find_emitter(t.form))
         t.values = emit_values_of(p, r, schema);
-    bool computed = !table && (x->form != INDEX_ORDERED || x->predicate || x->keys->oper ||
+    bool computed = !table && (find_emitter(t.form) || x->predicate || x->keys->oper ||
                                x->retired || index_has_expressions(x));
     int rc = computed ? emit_computed(p, rel, row, x, &t, err) : 0;
     if (rc == 0)
