@@ -80,6 +80,7 @@ static struct divided_terms divide_terms(struct planner *p, const struct search 
 struct nearest_request {
     const struct search *search;
     struct divided_terms terms;
+    struct expr *guard; /* If not NULL, the path may read the index only while this is true. */
 };
 
 /* Returns the operand that `distance` compares the key of `x` with, or NULL. */
@@ -98,13 +99,13 @@ static struct expr *find_query(struct planner *p, const struct rel *rel, const s
 
 /* The distance is computed before a policy that the scan does not evaluate. A routine in the query
  * vector could then tell that there is a hidden row. An error cannot, because the scan computes and
- * checks the vector before it reads anything. */
-static bool may_reveal_rows(const struct planner *p, const struct rel *rel,
-                            const struct divided_terms *t, const struct expr *query)
+ * checks the vector before it reads anything, unless it has a guard. */
+static bool may_reveal_rows(const struct planner *p, const struct nearest_request *request,
+                            const struct expr *query)
 {
-    const struct query *q = p->known[rel->number].query;
-    return p->b->has_guards && (t->above_count || !q || q->is_barrier) &&
-           (!is_for_all(query) || (expr_traits(query) & EXPR_HAS_SUBQUERY));
+    const struct query *q = p->known[request->search->rel->number].query;
+    return p->b->has_guards && (request->terms.above_count || !q || q->is_barrier) &&
+           (request->guard || !is_for_all(query) || (expr_traits(query) & EXPR_HAS_SUBQUERY));
 }
 
 /* ---- the exact search ---- */
@@ -166,6 +167,17 @@ static void price_scan(struct planner *p, struct pnode *n, struct pnearest *sear
     n->cost = n->startup + entries * (search->row_us + further * search->entry_us);
 }
 
+/* A scan whose query vector is null leaves everything to its exact search. */
+static struct expr *guard_query(struct planner *p, struct expr *guard, struct expr *query)
+{
+    if (!guard)
+        return query;
+    struct expr *e = expr_new(p->arena, EXPR_CASE, query->type, query->typmod, 2);
+    e->args[0] = guard;
+    e->args[1] = query;
+    return e;
+}
+
 static int plan_scan(struct planner *p, const struct nearest_request *request,
                      const struct cat_index *x, struct pnode **out, struct err *err)
 {
@@ -176,12 +188,12 @@ static int plan_scan(struct planner *p, const struct nearest_request *request,
     struct expr *query = has_operator ? find_query(p, s->rel, x, s->order->expr) : NULL;
     struct pnode *exact = NULL;
     *out = NULL;
-    if (!query || may_reveal_rows(p, s->rel, &t, query))
+    if (!query || may_reveal_rows(p, request, query))
         return 0;
     if (plan_exact(p, s, &t, &exact, err))
         return err->code;
     struct pnearest *search = arena_new(p->arena, struct pnearest);
-    *search = (struct pnearest){.query = query,
+    *search = (struct pnearest){.query = guard_query(p, request->guard, query),
                                 .distance = s->order->expr,
                                 .cutoff = t.cutoff,
                                 .class_oid = index_class_oid(x, 0),
@@ -212,6 +224,31 @@ const struct index_paths index_paths_vector = {.plan_nearest = plan_scan};
 
 /* ---- choosing an index ---- */
 
+/* Puts the partial indexes whose predicates depend on parameters in front of *path, which may be NULL. */
+static int add_guarded(struct planner *p, struct nearest_request request, struct pnode **path,
+                       struct err *err)
+{
+    enum { GUARDED_MAX = 64 };
+    struct search own = {
+        .rel = request.search->rel, .terms = request.terms.own, .n_terms = request.terms.own_count};
+    const struct cat_relation *r = own.rel->object->relation;
+    read_bounds(p, &own);
+    for (uint32_t i = 0, count = 0; i < r->n_indexes && count < GUARDED_MAX; i++) {
+        const struct cat_index *x = &r->indexes[i];
+        index_nearest_fn *plan_nearest = index_paths_of(x)->plan_nearest;
+        struct expr *guard = plan_nearest ? index_guard(p, &own, x) : NULL;
+        struct pnode *scan = NULL;
+        request.guard = *path ? NULL : guard;
+        if (guard && plan_nearest(p, &request, x, &scan, err))
+            return err->code;
+        if (!scan)
+            continue;
+        *path = *path ? node_either(p, request.search, guard, scan, *path) : scan;
+        count++;
+    }
+    return 0;
+}
+
 /* Prefers a partial index, in which fewer entries fail the filter. */
 int nearest_plan(struct planner *p, const struct search *s, struct pnode **out, struct err *err)
 {
@@ -235,5 +272,5 @@ int nearest_plan(struct planner *p, const struct search *s, struct pnode **out, 
             *out = path;
         }
     }
-    return 0;
+    return add_guarded(p, request, out, err);
 }
