@@ -231,11 +231,11 @@ struct loading {
 static int take_header(void *arg, struct vector_row *row, struct err *err)
 {
     struct loading *l = arg;
-    const uint8_t *payload = view_data(&row->payload);
-    if (row->payload.len != VECTOR_HEADER_BYTES || payload[0] != VECTOR_FORMAT)
+    struct vector_header header;
+    if (!vector_layout_decode_header(&row->payload, &header))
         return vector_layout_fail(l->index, "header", err);
-    l->header.version = load_le64(payload + 1);
-    l->header.next_number = load_le32(payload + 9);
+    l->header.version = header.version;
+    l->header.next_number = header.next_number;
     l->header.row_count = 1;
     return 0;
 }
@@ -251,18 +251,14 @@ static void add_partition(struct loading *l, struct vector_partition partition)
 static int take_partition(void *arg, struct vector_row *row, struct err *err)
 {
     struct loading *l = arg;
-    const uint8_t *payload = view_data(&row->payload);
+    struct vector_partition partition;
     bool is_initial = row->number == VECTOR_INITIAL;
-    if (row->payload.len != VECTOR_PARTITION_BYTES || row->row_key.len ||
-        row->number >= l->header.next_number ||
-        payload[0] > (is_initial ? VECTOR_CLOSED : VECTOR_UNRANKED) ||
-        (is_initial && payload[0] < VECTOR_UNRANKED))
+    if (!vector_layout_decode_partition(row, l->header.next_number, &partition))
         return vector_layout_fail(l->index, "partition", err);
     l->has_initial_row |= is_initial;
     l->header.row_count += is_initial ? 1 : 2;
-    if (payload[0] != VECTOR_CLOSED)
-        add_partition(l,
-                      (struct vector_partition){row->number, load_le32(payload + 1), payload[0]});
+    if (partition.state != VECTOR_CLOSED)
+        add_partition(l, partition);
     return 0;
 }
 
@@ -324,10 +320,7 @@ static int take_centroid(void *arg, struct vector_row *row, struct err *err)
     size_t width = l->index->space.width;
     float *centroid =
         l->centroids + width * vector_directory_find(&l->loaded->directory, row->number);
-    if (row->payload.len == width * sizeof *centroid) {
-        memcpy(centroid, view_data(&row->payload), row->payload.len);
-        l->missing_count -= ann_space_contains(&l->index->space, centroid);
-    }
+    l->missing_count -= vector_layout_decode_centroid(&row->payload, &l->index->space, centroid);
     return 0;
 }
 

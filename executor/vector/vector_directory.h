@@ -13,12 +13,6 @@
 
 #include "executor/vector/vector_layout.h"
 
-struct vector_partition {
-    uint32_t number;
-    uint32_t planned_size; /* The number of entries that maintenance regards as normal for it. */
-    uint8_t state;         /* enum vector_state */
-};
-
 /* The active partitions come first, then the retired ones that are ranked, and then the unranked
  * ones. The overflow partition is the last. Without active partitions, the initial partition is the
  * first and takes new entries. */

@@ -57,6 +57,46 @@ int vector_layout_fail(const struct vector_index *index, const char *what, struc
     return err_hint(err, "Rebuild the index with REINDEX.");
 }
 
+/* ---- decoding ---- */
+
+bool vector_layout_decode_header(const struct bytes_view *payload, struct vector_header *out)
+{
+    const uint8_t *bytes = view_data(payload);
+    if (payload->len != VECTOR_HEADER_BYTES || bytes[0] != VECTOR_FORMAT)
+        return false;
+    *out = (struct vector_header){load_le64(bytes + 1), load_le32(bytes + 9)};
+    return out->version && out->next_number >= VECTOR_FIRST_TRAINED &&
+           out->next_number < VECTOR_NO_PARTITION;
+}
+
+bool vector_layout_decode_partition(const struct vector_row *row, uint32_t next_number,
+                                    struct vector_partition *out)
+{
+    const uint8_t *bytes = view_data(&row->payload);
+    if (row->payload.len != VECTOR_PARTITION_BYTES || row->row_key.len ||
+        row->number == VECTOR_OVERFLOW || row->number >= next_number)
+        return false;
+    *out = (struct vector_partition){row->number, load_le32(bytes + 1), bytes[0]};
+    return row->number == VECTOR_INITIAL
+               ? out->state == VECTOR_UNRANKED || out->state == VECTOR_CLOSED
+               : out->state <= VECTOR_UNRANKED;
+}
+
+bool vector_layout_decode_centroid(const struct bytes_view *payload, const struct ann_space *space,
+                                   float *out)
+{
+    if (payload->len != space->width * sizeof *out)
+        return false;
+    memcpy(out, view_data(payload), payload->len);
+    return ann_space_contains(space, out);
+}
+
+bool vector_layout_decode_locator(const struct bytes_view *payload, uint32_t *out)
+{
+    *out = payload->len == sizeof *out ? load_le32(view_data(payload)) : VECTOR_NO_PARTITION;
+    return *out < VECTOR_NO_PARTITION;
+}
+
 /* ---- reading ---- */
 
 int vector_layout_read_latest(const struct vector_index *index, const struct kv_schema *table,
@@ -141,9 +181,8 @@ struct locating {
 static int take_locator(void *arg, struct vector_row *row, struct err *err)
 {
     const struct locating *l = arg;
-    if (row->payload.len != sizeof(uint32_t))
+    if (!vector_layout_decode_locator(&row->payload, &l->partitions[row->position]))
         return vector_layout_fail(l->index, "locator", err);
-    l->partitions[row->position] = load_le32(view_data(&row->payload));
     return 0;
 }
 

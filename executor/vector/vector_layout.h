@@ -83,6 +83,25 @@ struct vector_row {
 };
 typedef int vector_row_fn(void *arg, struct vector_row *row, struct err *err);
 
+struct vector_header {
+    uint64_t version;
+    uint32_t next_number;
+};
+
+struct vector_partition {
+    uint32_t number;
+    uint32_t planned_size; /* The number of entries that maintenance regards as normal for it. */
+    uint8_t state;         /* enum vector_state */
+};
+
+/* The decoders return false for an invalid row, and *out is then undefined. */
+bool vector_layout_decode_header(const struct bytes_view *payload, struct vector_header *out);
+bool vector_layout_decode_partition(const struct vector_row *row, uint32_t next_number,
+                                    struct vector_partition *out);
+bool vector_layout_decode_centroid(const struct bytes_view *payload, const struct ann_space *space,
+                                   float *out);
+bool vector_layout_decode_locator(const struct bytes_view *payload, uint32_t *out);
+
 /* Takes a snapshot of the index, and of `table` unless that is NULL. It has every commit whose lock
  * the transaction has taken over. Its reads never restart, and take no predicate locks. */
 int vector_layout_read_latest(const struct vector_index *index, const struct kv_schema *table,

@@ -157,8 +157,9 @@ static int lock_locators(const struct vector_write *write, const struct item_lis
         return err->code;
     for (uint32_t i = 0; i < locators->n; i++) {
         struct datum payload = changed ? vec_datum(&changed->cols[0], i) : datum_null(PHYS_BYTES);
-        bool is_known = !payload.null && payload.u.bytes.len == sizeof *partitions;
-        partitions[i] = is_known ? load_le32(view_data(&payload.u.bytes)) : VECTOR_NO_PARTITION;
+        partitions[i] = VECTOR_NO_PARTITION;
+        bool is_known =
+            !payload.null && vector_layout_decode_locator(&payload.u.bytes, &partitions[i]);
         needs_scan |= !is_known && results[i] != KV_ROW_GONE;
     }
     batch_destroy(changed);
