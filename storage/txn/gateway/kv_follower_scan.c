@@ -74,6 +74,11 @@ bool kv_stream_prefers_follower(struct kv_stream *s)
     return false;
 }
 
+static bool is_hot(const struct kv_scan *scan)
+{
+    return scan->spec->n_spans && scan->spec->spans->is_hot;
+}
+
 /* Returns whether the scan is likely to return so many rows that it should wait for read indexes
  * instead of fetching the rows from the leaders. */
 static bool is_large(const struct kv_scan *scan)
@@ -84,7 +89,7 @@ static bool is_large(const struct kv_scan *scan)
     uint64_t bytes;
     if (spec->limit_hint)
         return false;
-    if (spec->n_spans >= OPTIMIZATION(follower_scan_spans))
+    if (is_hot(scan) || spec->n_spans >= OPTIMIZATION(follower_scan_spans))
         return true;
     if (first->point || (scan->n_streams == 1 && (first->start_len || first->end)))
         return false;
@@ -118,6 +123,13 @@ int kv_scan_request_read_indexes(struct task *task, struct kv_scan *scan, struct
     if (!scan->n_streams || !OPTIMIZATION(follower_reads) || kv_is_temp(scan->spec->schema->id))
         return 0;
     struct index_requests r = {.tables = {.n = 1, .ids = {scan->spec->schema->home}}};
+    /* Hot spans are much cheaper to read here, so a commit that has paused the table's requests must
+     * not stop theirs. Only these requests name the index, and they pause it if the replica lags. */
+    struct table_list pausing = r.tables;
+    if (is_hot(scan)) {
+        pausing.ids[0] = scan->spec->schema->id;
+        table_list_add(&r.tables, pausing.ids[0]);
+    }
     for (const struct kv_stream *s = scan->streams; s < scan->streams + scan->n_streams; s++) {
         struct txn_group *g = s->is_combined ? NULL : find_replica(s);
         if (!g || g->leading || is_listed(&r, g) || is_closed(g, s))
@@ -127,7 +139,7 @@ int kv_scan_request_read_indexes(struct task *task, struct kv_scan *scan, struct
         if (!r.replicas)
             r.replicas = arena_array(&scan->arena, struct txn_group *, scan->n_streams);
         if (read_index_replica(scan->kv, s->group) &&
-            !closed_is_paused(&g->closed, &r.tables, read_index_clock_us(scan->kv)))
+            !closed_is_paused(&g->closed, &pausing, read_index_clock_us(scan->kv)))
             r.replicas[r.count++] = g;
     }
     return r.count ? fan_out(task, "kv_read_index", r.count, request_index, &r, err) : 0;
