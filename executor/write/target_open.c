@@ -48,7 +48,9 @@ static int program_open_fixed(struct exec *x, plan_off at, struct program *out, 
     if (rc || !(out->traits & EXPR_HAS_SETTING))
         return rc;
     struct expr_env *env = arena_memdup(&x->arena, &x->expr_env, sizeof *env);
-    env->env = &type_env_default;
+    struct type_env *fixed = arena_new(&x->arena, struct type_env);
+    fixed->pg_version = target_env(x)->pg_version; /* It decides only whether a cast fails. */
+    env->env = fixed;
     expr_exec_rebind(out->exec, env);
     return 0;
 }
