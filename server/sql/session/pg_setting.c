@@ -129,6 +129,14 @@ static const struct pg_setting every[] = {
 };
 enum { SETTINGS = sizeof every / sizeof *every };
 
+static const char misspelled[] = "the module has no such setting in Cairn; check the spelling";
+
+static bool has_vector_prefix(const char *name)
+{
+    return strncasecmp(name, "hnsw.", strlen("hnsw.")) == 0 ||
+           strncasecmp(name, "ivfflat.", strlen("ivfflat.")) == 0;
+}
+
 const char *pg_setting_why_no_effect(const char *name)
 {
     static const char *const modules[] = {"auto_explain.", "pg_stat_statements."};
@@ -139,15 +147,17 @@ const char *pg_setting_why_no_effect(const char *name)
         return pg_setting_effect(known) ? NULL : known->group->no_effect;
     for (size_t i = 0; i < sizeof modules / sizeof *modules; i++)
         if (strncasecmp(name, modules[i], strlen(modules[i])) == 0)
-            return "the module has no such setting in Cairn; check the spelling";
-    return NULL;
+            return misspelled;
+    return has_vector_prefix(name) ? misspelled : NULL;
 }
 
 const char *pg_setting_why_not_followed(const char *name, const char *value)
 {
-    const struct pg_setting *known = value && strchr(name, '.') ? pg_setting_find(name) : NULL;
-    if (!known || known->group != &vector || known->effect)
+    if (!value || !has_vector_prefix(name))
         return NULL;
+    const struct pg_setting *known = pg_setting_find(name);
+    if (!known || known->effect)
+        return known ? NULL : misspelled;
     bool asks_to_continue = known->info.type == SETTING_ENUM && strcasecmp(value, "off") != 0;
     return asks_to_continue ? NULL : vector.no_effect;
 }
