@@ -1,11 +1,24 @@
 /* ddl_index_option.c: storage parameters of indexes. Most tune PostgreSQL's page layout and have no
  * effect in Cairn. They are validated and stored so that a dump reproduces them. */
+#include <math.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "server/sql/ddl/index/ddl_index.h"
 
 static const struct index_option signature_length = {"siglen", 1, 2024};
 static const struct index_option range_count = {"numranges", 1, 252};
+
+/* PostgreSQL rounds a fraction. Programs produce one with formulas like lists = sqrt(rows). */
+static bool read_rounded(const char *text, int64_t *out)
+{
+    char *end;
+    double value = rint(strtod(text, &end));
+    bool is_valid = end != text && !end[strspn(end, " ")] && fabs(value) <= INT32_MAX;
+    if (is_valid)
+        *out = (int64_t)value;
+    return is_valid;
+}
 
 static int read_value(struct ddl *d, const struct index_option *o, const struct ast_def_elem *e,
                       const char **out, struct err *err)
@@ -16,7 +29,7 @@ static int read_value(struct ddl *d, const struct index_option *o, const struct 
     if (!text)
         text = is_number ? arena_printf(d->arena, "%lld", (long long)number) : "true";
     if (o->words ? strchr(text, ' ') || !strcasestr(o->words, arena_printf(d->arena, " %s ", text))
-                 : !is_number)
+                 : !is_number && !read_rounded(text, &number))
         return err_set(err, ERR_INVALID_PARAMETER_VALUE, "invalid value for %s option \"%s\": %s",
                        o->words ? "boolean" : "integer", o->name, text);
     if (!o->words && (number < o->min || number > o->max)) {
