@@ -28,7 +28,16 @@ static const struct index_ops vector = {
     .verify_metadata = index_verify_vector_metadata,
 };
 
-static const struct index_ops *index_ops_of(uint8_t form)
+/* A vector index whose searches are exact has no entries, and only checks its keys. */
+static const struct index_ops exact_vector = {
+    .reads_index = true,
+    .write = index_write_exact_vector,
+    .compare = index_compare_vector,
+    .build = index_build_vector,
+    .verify = index_verify_vector,
+};
+
+static const struct index_ops *index_ops_of(const struct plan_target_index *plan)
 {
     static const struct index_ops *const forms[] = {
         [INDEX_ORDERED] = &ordered,
@@ -36,7 +45,7 @@ static const struct index_ops *index_ops_of(uint8_t form)
         [INDEX_EMPTY] = &ordered, /* Its predicate is false. */
         [INDEX_VECTOR] = &vector,
     };
-    return forms[form];
+    return plan->form == INDEX_EMPTY && plan->vector_class ? &exact_vector : forms[plan->form];
 }
 
 /* ---- opening ---- */
@@ -76,7 +85,7 @@ static int open_index(struct target *t, const struct plan_target_index *plan,
     if (bug_if(plan->schema >= x->plan->n_schemas, err))
         return err->code;
     out->plan = plan;
-    out->ops = index_ops_of(plan->form);
+    out->ops = index_ops_of(plan);
     out->schema = x->plan->schemas[plan->schema];
     out->parts = op_alloc(x, sizeof(struct plan_key_part *) * (plan->key.n + 1));
     out->exprs = op_alloc(x, sizeof *out->exprs * (plan->exprs.n + 1));

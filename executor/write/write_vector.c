@@ -15,9 +15,34 @@ struct vector_index write_vector_index(const struct target *t, uint32_t index)
                                  vector_class_space(x->plan->vector_class, x->plan->dimensions)};
 }
 
+/* An index without entries still rejects the rows whose key fails or is too large. */
+static int check_keys(struct target *t, uint32_t index, struct batch *rows, const bool *pick,
+                      struct err *err)
+{
+    uint32_t type = item_class_by_oid(t->indexes[index].plan->vector_class)->type;
+    struct arena arena;
+    struct index_input in;
+    arena_init(&arena, t->x->env.account);
+    int rc = target_compute(t, index, rows, pick, &in, &arena, err);
+    for (uint32_t i = 0; !rc && i < in.n; i++) {
+        struct datum value = vec_datum(&in.exprs[0], in.rows[i]);
+        rc = vector_class_check_value(type, &value, err);
+    }
+    arena_done(&arena);
+    return rc;
+}
+
+int index_write_exact_vector(struct target *t, const struct index_write *write, bool is_bulk,
+                             uint8_t *results, struct arena *arena, struct err *err)
+{
+    return write->op == KV_PUT ? check_keys(t, write->index, write->rows, write->pick, err) : 0;
+}
+
 int write_vector_points(struct target *t, uint32_t index, struct batch *rows, const bool *pick,
                         write_vector_fn *fn, void *arg, struct err *err)
 {
+    if (t->indexes[index].plan->form == INDEX_EMPTY)
+        return check_keys(t, index, rows, pick, err);
     struct ann_space space = write_vector_index(t, index).space;
     uint32_t type = item_class_by_oid(t->indexes[index].plan->vector_class)->type;
     struct arena arena, part_arena;

@@ -45,3 +45,14 @@ int vector_class_point(const struct ann_space *space, uint32_t type, const struc
     *has_point = ann_space_point(space, elements, point);
     return compute_check(space->width / 16, err);
 }
+
+int vector_class_check_value(uint32_t type, const struct datum *value, struct err *err)
+{
+    enum { NONZERO_MAX = 1000 };
+    if (type != TYPE_SPARSEVEC || value->null ||
+        vector_of(type, &value->u.bytes).count <= NONZERO_MAX)
+        return 0;
+    return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED,
+                   "sparsevec cannot have more than %d non-zero elements for hnsw index",
+                   NONZERO_MAX);
+}

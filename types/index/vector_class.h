@@ -18,4 +18,8 @@ struct ann_space vector_class_space(uint32_t class_oid, uint32_t dimensions);
 int vector_class_point(const struct ann_space *space, uint32_t type, const struct datum *value,
                        float *scratch, float *point, bool *has_point, struct err *err) MUST_CHECK;
 
+/* Fails with program_limit_exceeded (54000) if pgvector could not index the value, in which case it
+ * could not restore a dump either. */
+int vector_class_check_value(uint32_t type, const struct datum *value, struct err *err) MUST_CHECK;
+
 #endif

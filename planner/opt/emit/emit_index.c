@@ -77,7 +77,9 @@ static void emit_inverted(struct planner *p, const struct cat_index *x, struct b
 static void emit_empty(struct planner *p, const struct cat_index *x, struct bound_index *trees,
                        struct plan_target_index *t)
 {
-    trees->predicate = expr_const_bool(p->arena, false);
+    t->vector_class = index_item_class(x, 0); /* The keys of an hnsw index are still checked. */
+    if (!t->vector_class)
+        trees->predicate = expr_const_bool(p->arena, false);
 }
 
 static void emit_vector(struct planner *p, const struct cat_index *x, struct bound_index *trees,

@@ -18,6 +18,7 @@
 #include "server/sql/ddl/rows/ddl_vector.h"
 #include "storage/kv_history.h"
 #include "storage/kv_schema.h"
+#include "types/index/index_class.h"
 
 enum {
     CHECKPOINT_VERSION = 1,
@@ -487,7 +488,7 @@ static int await_writers(struct ddl *d, void *arg, struct err *err)
     f->storage = x->storage;
     f->table_oid = table->oid;
     f->is_vector = x->form == INDEX_VECTOR;
-    f->shard_count = x->valid || x->form == INDEX_EMPTY ? 0 : ddl_shards(table->relation);
+    f->shard_count = x->valid || x->method == INDEX_BRIN ? 0 : ddl_shards(table->relation);
     f->target = (struct kv_backfill){.kv = d->s->node->kv,
                                      .index = kv_schema_copy(x->schema, &f->arena),
                                      .is_unique = x->unique && x->form == INDEX_ORDERED,

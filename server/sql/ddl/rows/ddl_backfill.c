@@ -460,7 +460,7 @@ int ddl_fill_index(struct ddl *d, const struct cat_object *table, const struct c
                    struct err *err)
 {
     const struct cat_object *committed = catalog_find(d->view->catalog, table->oid);
-    if (index->form == INDEX_EMPTY)
+    if (index->method == INDEX_BRIN)
         return 0;
     /* The index is built from the latest rows, so it is newer than this transaction's own snapshot.
      * The transaction must stop reading through secondary indexes (transactions.md, S18). */
