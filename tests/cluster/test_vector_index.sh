@@ -34,4 +34,26 @@ sql "$V" -c 'CREATE TABLE wrong AS SELECT generate_series(1, 10) AS i' \
 status check >"$DIR/found" 2>&1
 grep -q wrong_codes "$DIR/found"
 check 'wrong codes are found' 0 $?
+
+# The predicate fails under any role but the owner, and blocks in maintenance.
+sql "$V" <<'SQL'
+CREATE ROLE sleeper;
+GRANT CREATE ON SCHEMA public TO sleeper;
+SET ROLE sleeper;
+SET app.is_client = on;
+CREATE FUNCTION stall(i int) RETURNS bool IMMUTABLE LANGUAGE plpgsql AS $$ BEGIN
+    ASSERT current_user = 'sleeper';
+    IF current_setting('app.is_client', true) IS NULL THEN PERFORM pg_sleep(600); END IF;
+    RETURN true; END $$;
+CREATE TABLE stalled (id int, v vector(4));
+CREATE INDEX ON stalled USING hnsw (v vector_l2_ops) WHERE stall(id);
+CREATE INDEX ON stalled USING hnsw (v vector_ip_ops) WHERE stall(id);
+INSERT INTO stalled SELECT i, point_of(i) FROM generate_series(1, 100) i;
+SQL
+is_stalled() { sql "$V" -c "SELECT query FROM pg_stat_activity WHERE wait_event = 'PgSleep'" | grep stalled_v_idx; }
+eventually is_stalled
+sql "$V" -c 'CREATE TABLE beside (v vector(4))' -c 'CREATE INDEX ON beside USING hnsw (v vector_l2_ops)' \
+    -c 'INSERT INTO beside SELECT point_of(i) FROM generate_series(1, 100) i'
+eventually was_maintained beside_v_idx
+check "one role's expressions occupy one worker" 1 "$(is_stalled | wc -l)"
 end_rounds

@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "base/metric.h"
 #include "executor/vector/vector_maintain.h"
+#include "planner/catalog/index_kind.h"
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/ddl/rows/ddl_vector.h"
 #include "server/sql/ddl/rows/ddl_verify.h"
@@ -42,7 +43,7 @@ struct worker {
     struct sql_node *node;
     struct task *fiber; /* It is NULL if the worker has never run. */
     bool has_ended;
-    const struct cat_object *table;
+    const struct cat_object *table; /* It is NULL between runs. */
     const struct cat_index *index;
     struct session *s;
     uint32_t path; /* The index expressions have failed under the search paths before this one. */
@@ -162,11 +163,26 @@ static size_t count_watched(const struct vector_watch *watch)
     return watch->indexes.len / sizeof(struct watched);
 }
 
+static bool is_computed(const struct cat_index *index)
+{
+    return index->predicate || index_has_expressions(index);
+}
+
+/* An expression can take any time, so those of one role must not occupy all workers. */
+static bool may_start(const struct vector_watch *watch, const struct watched *x)
+{
+    const struct cat_object *table = catalog_find(watch->catalog, x->table_oid);
+    for (const struct worker *w = watch->workers; w < watch->workers + WORKERS; w++)
+        if (w->table && w->table->owner == table->owner && is_computed(w->index))
+            return !is_computed(&table->relation->indexes[x->position]);
+    return true;
+}
+
 static struct watched *find_queued(struct vector_watch *watch)
 {
     struct watched *all = (void *)watch->indexes.data;
     for (size_t i = 0, count = count_watched(watch); i < count; i++)
-        if (all[++watch->turn % count].is_queued)
+        if (all[++watch->turn % count].is_queued && may_start(watch, &all[watch->turn % count]))
             return &all[watch->turn % count];
     return NULL;
 }
@@ -187,6 +203,7 @@ static void run_worker(struct task *task, void *arg)
         if ((x = intmap_get(&w->watch->by_storage, w->index->storage)))
             note_result(x, w);
         cat_object_unref(w->table);
+        w->table = NULL;
     }
     w->has_ended = true;
 }
