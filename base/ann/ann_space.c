@@ -80,6 +80,19 @@ float ann_space_score(const struct ann_space *space, const float *query, const f
     return ann_kernels()->l2_squared(query, point, space->width);
 }
 
+static bool is_moderate(float length)
+{
+    return length > 10 / COORDINATE_MAX && length < COORDINATE_MAX / 10;
+}
+
+bool ann_space_can_rank(const struct ann_space *space, const float *query, float score)
+{
+    float length = sqrtf(ann_kernels()->dot(query, query, space->width));
+    if (space->metric == ANN_INNER_PRODUCT)
+        return score == 0 || (is_moderate(length) && is_moderate(fabsf(score) / length));
+    return score == 0 || (is_moderate(sqrtf(score)) && is_moderate(sqrtf(score) + length));
+}
+
 bool ann_space_contains(const struct ann_space *space, const float *point)
 {
     return ann_kernels()->dot(point, point, space->width) <= SQUARED_LENGTH_MAX;

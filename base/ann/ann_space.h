@@ -44,6 +44,10 @@ bool ann_space_point(const struct ann_space *space, const void *vector, float *p
 /* Returns the score of a point or a centroid for a query. */
 float ann_space_score(const struct ann_space *space, const float *query, const float *point);
 
+/* Returns false if the points that have about this score may be clamped, or too close together for
+ * their codes to differ. */
+bool ann_space_can_rank(const struct ann_space *space, const float *query, float score);
+
 /* Returns true if a decoded point or centroid may be passed to the functions of this folder. */
 bool ann_space_contains(const struct ann_space *space, const float *point);
 

@@ -5,7 +5,7 @@
  * that the LIMIT needs, and later rounds grow.
  *
  * The child is an exact search, which returns keys. It takes over when the index has no more
- * entries, when memory is short, or when the index would cost more than the child.
+ * entries or cannot rank them, when memory is short, or when the index would cost more than the child.
  *
  * Invariants:
  * 1. Read to its end, the operator returns every row that passes the filter and the cutoff exactly
@@ -23,7 +23,9 @@
 #include "planner/plan/plan_index.h"
 #include "types/expr/host.h"
 #include "types/index/vector_class.h"
+#include "types/type/bit.h"
 #include "types/type/float_rank.h"
+#include "types/type/module/vector.h"
 #include "types/type/sort.h"
 
 enum { AIM_MIN = 10, AIM_MAX = 1 << 15, GROWTH = 4, FETCH_ROWS = 256 };
@@ -245,10 +247,9 @@ static int read_partitions(struct vector_scan_op *v, uint32_t count, uint64_t en
     return 0;
 }
 
-static int fetch_best(struct vector_scan_op *v, struct err *err)
+static int fetch_best(struct vector_scan_op *v, double aim, struct err *err)
 {
     struct vector_search *search = &v->search;
-    double aim = choose_aim(v);
     double entries_max =
         ((double)v->plan->exact_us - aim * (double)v->plan->row_us) / (double)v->plan->entry_us;
     bool gives_up = aim > AIM_MAX || entries_max < (double)search->entries_read ||
@@ -307,20 +308,37 @@ static int run_last_round(struct vector_scan_op *v, struct err *err)
     return rc;
 }
 
+/* Fetches the rows that may well be nearer than the round's last row. */
+static int fetch_rivals(struct vector_scan_op *v, struct err *err)
+{
+    struct vector_search *search = &v->search;
+    while (v->phase == APPROXIMATE) {
+        vector_search_take_rivals(search, score_at(v, v->round_end - 1), &v->spans);
+        int rc = fetch_rows(v, err);
+        if (rc || v->phase != APPROXIMATE)
+            return rc;
+        float score = score_at(v, v->round_end - 1);
+        if (!ann_space_can_rank(&search->index.space, search->query, score))
+            switch_to_exact(v);
+        else if (!vector_search_is_crowded(search, score))
+            break;
+        else if (fetch_best(v, search->kept_max, err))
+            return err->code;
+    }
+    return 0;
+}
+
 static int run_approximate_round(struct vector_scan_op *v, struct err *err)
 {
     while (v->phase == APPROXIMATE &&
            ((double)count_found(v) < v->wanted || v->search.aim < v->wanted))
-        if (fetch_best(v, err))
+        if (fetch_best(v, choose_aim(v), err))
             return err->code;
     if (v->phase != APPROXIMATE)
         return 0;
     v->round_end = (size_t)v->wanted;
-    float score = score_at(v, v->round_end - 1);
-    if (v->is_exhaustive)
-        return fetch_all_within(v, score, err);
-    vector_search_take_rivals(&v->search, score, &v->spans);
-    return fetch_rows(v, err);
+    return v->is_exhaustive ? fetch_all_within(v, score_at(v, v->round_end - 1), err)
+                            : fetch_rivals(v, err);
 }
 
 /* ---- starting ---- */
@@ -376,6 +394,18 @@ static int lock_predicate(struct vector_scan_op *v, struct err *err)
     return rc;
 }
 
+/* Fails as the distance operator would. */
+static int check_query(const struct plan_vector_scan *plan, const struct datum *query,
+                       struct err *err)
+{
+    if (query->null)
+        return 0;
+    uint32_t dimensions = plan->type == TYPE_BIT
+                              ? (uint32_t)bits_of(&query->u.bytes).n
+                              : vector_of(plan->type, &query->u.bytes).dimensions;
+    return vector_check_same_dimensions(plan->type, plan->dimensions, dimensions, err);
+}
+
 /* Sets the search's query unless it has no point. */
 static int find_point(struct vector_scan_op *v, struct err *err)
 {
@@ -384,6 +414,7 @@ static int find_point(struct vector_scan_op *v, struct err *err)
     struct datum value;
     bool has_point = false;
     if (program_scalar(v->op.x, &v->query, &v->arena, &value, err) ||
+        check_query(v->plan, &value, err) ||
         vector_class_point(space, v->plan->type, &value, point + space->width, point, &has_point,
                            err))
         return err->code;

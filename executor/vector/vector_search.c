@@ -327,3 +327,12 @@ void vector_search_take_rivals(struct vector_search *s, float score, struct buf 
         if (entry_at(s, i)->score_min < score)
             take_key(s, &entry_at(s, i)->row_key, spans);
 }
+
+bool vector_search_is_crowded(const struct vector_search *s, float score)
+{
+    const float rounding = 1e-6F; /* Equal vectors need not be told apart. */
+    if (s->kept_count < s->kept_max || (score <= 0 && s->index.space.metric != ANN_INNER_PRODUCT))
+        return false;
+    float rival = fmaxf(score, s->best[s->kept_count - 1].key);
+    return entry_at(s, s->kept_count - 1)->score_min < rival - rounding * fabsf(rival);
+}

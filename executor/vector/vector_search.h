@@ -59,6 +59,9 @@ int vector_search_read(struct vector_search *search, uint32_t count, uint64_t en
  * may be below `score`. */
 void vector_search_take_best(struct vector_search *search, struct buf *spans);
 void vector_search_take_rivals(struct vector_search *search, float score, struct buf *spans);
+/* Returns true if the codes cannot tell the worst kept entry from the best one, or from a row with
+ * this true score. Better rows may then be among the entries that were not kept. */
+bool vector_search_is_crowded(const struct vector_search *search, float score);
 
 struct vector_sweep {
     float score;
