@@ -429,14 +429,15 @@ int try_ordered_subquery(struct planner *p, const struct rel *rel, const struct 
         if (order[i].expr->op != EXPR_COLUMN || node_find(u->node, order[i].expr) < 0)
             return 0;
     struct ordered_read r = {p, u->node, arena_memdup(p->arena, order, n_order * sizeof *order),
-                             is_nearest ? 0 : n_order, is_nearest ? rel : NULL,
-                             .may_sort = is_nearest && rel->query->set && !u->n_terms};
+                             is_nearest ? 0 : n_order, is_nearest ? rel : NULL};
     if (!count_parameterized_tables(p, rel) || !may_stream(&r, rel->query))
         return 0;
     const struct search *outer_hints = p->key_hints;
     struct pnode *rows = NULL;
     p->key_hints = key_hints_find(p, rel, u->terms, u->n_terms);
     r.n_order = n_order;
+    /* A sort would compute the distance of rows that the conditions above it reject. */
+    r.may_sort = is_nearest && rel->query->set && !u->n_terms;
     int rc = plan_arms(&r, rel->query, &rows, err);
     p->key_hints = outer_hints;
     if (rc || !rows || (r.may_sort && !nearest_is_approximate(rows)))
