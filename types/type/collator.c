@@ -10,10 +10,12 @@
 #include <unicode/utf16.h>
 
 #include "base/config/optimization.h"
+#include "base/encoding/key.h"
 #include "base/hash.h"
 #include "base/mem.h"
 #include "base/runtime/compute.h"
 #include "base/utf8.h"
+#include "types/type/collator_latin.h"
 #include "types/type/collator_nested.h"
 #include "types/type/scalar/text.h"
 
@@ -27,14 +29,46 @@ static int report(UErrorCode status, const char *what, struct err *err)
     return err_set(err, ERR_INVALID_PARAMETER_VALUE, "could not %s: %s", what, u_errorName(status));
 }
 
+/* Replaces the collator by one whose rules are followed by `tailoring`. Closes it on failure. */
+static int add_tailoring(struct collator *c, const char *locale, const char *tailoring,
+                         struct err *err)
+{
+    UErrorCode status = U_ZERO_ERROR;
+    int32_t own_count, added_count = 0;
+    const UChar *own = ucol_getRules(c->icu, &own_count);
+    UChar *all = mem_alloc(((size_t)own_count + COLLATOR_RULES_MAX) * sizeof *all);
+    u_memcpy(all, own, own_count);
+    u_strFromUTF8(all + own_count, COLLATOR_RULES_MAX, &added_count, tailoring, -1, &status);
+    ucol_close(c->icu);
+    c->icu =
+        ucol_openRules(all, own_count + added_count, UCOL_DEFAULT, UCOL_DEFAULT, NULL, &status);
+    free(all);
+    if (U_SUCCESS(status))
+        return 0;
+    return err_set(err, ERR_INVALID_PARAMETER_VALUE,
+                   "could not open collator for locale \"%s\" with rules \"%s\": %s", locale,
+                   tailoring, u_errorName(status));
+}
+
+static void read_locale(const char *rules, char locale[COLLATOR_RULES_MAX])
+{
+    const char *name = rules + (rules[0] != 0);
+    size_t len = strcspn(name, "\n") % COLLATOR_RULES_MAX;
+    memcpy(locale, name, len);
+    locale[len] = 0;
+}
+
 static int open_private(struct collator *c, const char *rules, struct err *err)
 {
     UErrorCode status = U_ZERO_ERROR;
     if (!rules[0] || !strchr("dnl", rules[0]) || strlen(rules) >= COLLATOR_RULES_MAX)
         return err_set(err, ERR_INVALID_PARAMETER_VALUE, "invalid locale name");
-    *c = (struct collator){ucol_open(rules + 1, &status), rules[0] != 'n', rules[0] == 'l'};
+    char locale[COLLATOR_RULES_MAX];
+    const char *tailoring = strchr(rules, '\n');
+    read_locale(rules, locale);
+    *c = (struct collator){ucol_open(locale, &status), rules[0] != 'n', rules[0] == 'l'};
     if (U_SUCCESS(status))
-        return 0;
+        return tailoring ? add_tailoring(c, locale, tailoring + 1, err) : 0;
     return err_set(err, ERR_INVALID_PARAMETER_VALUE,
                    "could not open collator for locale \"%s\": %s", rules + 1, u_errorName(status));
 }
@@ -127,24 +161,27 @@ static struct shared_collator *create_shared(const char *rules)
         return NULL;
     struct shared_collator *shared = mem_alloc(sizeof *shared);
     c.is_shared = true;
+    c.latin = collator_latin_create(c.icu);
     *shared = (struct shared_collator){c, key_version_of(&c, rules)};
     memcpy(shared->rules, rules, strlen(rules) + 1);
     return shared;
 }
 
-/* Returns the process's collator for a database's locale, or NULL for other rules and if all slots
+/* Returns the process's collator for a database's locale or a tailoring, or NULL for other rules and if all slots
  * are taken. Opening a collator costs more than a sort key, and threads may share an open one. */
 static const struct shared_collator *find_shared(const char *rules)
 {
-    enum { SLOTS = 32 };
+    enum { SLOTS = 128 };
     static struct shared_collator *_Atomic slots[SLOTS];
-    for (int i = 0; rules[0] == 'l' && OPTIMIZATION(shared_collators) && i < SLOTS; i++) {
+    bool is_kept = rules[0] == 'l' || strchr(rules, '\n');
+    for (int i = 0; is_kept && OPTIMIZATION(shared_collators) && i < SLOTS; i++) {
         struct shared_collator *shared = atomic_load(&slots[i]);
         if (!shared) {
             struct shared_collator *made = create_shared(rules);
             if (!made || atomic_compare_exchange_strong(&slots[i], &shared, made))
                 return made;
             ucol_close(made->collator.icu);
+            free((void *)made->collator.latin);
             free(made);
         }
         if (shared && strcmp(shared->rules, rules) == 0)
@@ -236,13 +273,10 @@ static uint32_t counted_length(uint32_t type, const struct bytes_view *text)
     return len;
 }
 
-int collator_put_key(const struct collator *c, uint32_t type, const struct bytes_view *text,
-                     struct buf *out, struct err *err)
+static int put_icu_key(const struct collator *c, const struct bytes_view *text, uint32_t len,
+                       struct buf *out, struct err *err)
 {
-    if (!collator_takes(type))
-        return collator_nested_put_key(c, type, text, out, err);
     struct units u;
-    uint32_t len = counted_length(type, text);
     /* The rest of a very long text counts only in the tie break. */
     size_t sorted = c->is_of_database && len > COLLATOR_TEXT_MAX
                         ? utf8_cut(view_data(text), len, COLLATOR_TEXT_MAX)
@@ -259,9 +293,37 @@ int collator_put_key(const struct collator *c, uint32_t type, const struct bytes
         }
     }
     units_done(&u);
+    return rc;
+}
+
+int collator_put_key(const struct collator *c, uint32_t type, const struct bytes_view *text,
+                     struct buf *out, struct err *err)
+{
+    if (!collator_takes(type))
+        return collator_nested_put_key(c, type, text, out, err);
+    uint32_t len = counted_length(type, text);
+    bool is_done = c->latin && OPTIMIZATION(latin_sort_keys) &&
+                   collator_latin_put_key(c->latin, view_data(text), len, out);
+    int rc = is_done ? compute_check(len / 64 + 1, err) : put_icu_key(c, text, len, out, err);
     if (!rc && c->is_deterministic)
         buf_put(out, view_data(text), len);
     return rc;
+}
+
+int collator_compare(const char *rules, uint32_t type, const struct bytes_view *a,
+                     const struct bytes_view *b)
+{
+    struct collator c = {0};
+    struct buf x = compute_buf(), y = compute_buf();
+    struct err canceled;
+    bool has_failed = collator_open(&c, rules, &canceled) ||
+                      collator_put_key(&c, type, a, &x, &canceled) ||
+                      collator_put_key(&c, type, b, &y, &canceled);
+    int order = has_failed ? view_compare(a, b) : key_compare(x.data, x.len, y.data, y.len);
+    collator_close(&c);
+    buf_done(&x);
+    buf_done(&y);
+    return order;
 }
 
 int collator_put_value(const struct collator *c, uint32_t type, const struct bytes_view *text,
@@ -362,7 +424,8 @@ static int put_icu_case(const char *rules, enum collator_case to, const struct b
 {
     struct units from, made;
     UErrorCode status = U_ZERO_ERROR;
-    const char *locale = rules + (rules[0] != 0);
+    char locale[COLLATOR_RULES_MAX];
+    read_locale(rules, locale);
     bool has_dotless_i = strcspn(locale, "-_@") == 2 &&
                          (strncmp(locale, "tr", 2) == 0 || strncmp(locale, "az", 2) == 0);
     int rc = units_read(&from, view_data(text), text->len, err);
@@ -439,10 +502,23 @@ static int put_full_title(const struct bytes_view *text, struct buf *out, struct
     return compute_check(1, err);
 }
 
+/* Only Turkish and Azerbaijani map ASCII letters differently. ICU also takes three-letter codes. */
+static bool maps_as_ascii(const char *rules, enum collator_case to, const struct bytes_view *text)
+{
+    enum { TEXT_BYTES_MAX = 4096 };
+    if (to == COLLATOR_TITLE || text->len > TEXT_BYTES_MAX || !OPTIMIZATION(ascii_case_mapping) ||
+        !rules[0] || (rules[1] | 32) == 't' || (rules[1] | 32) == 'a')
+        return false;
+    uint8_t bits = 0;
+    for (const uint8_t *at = view_data(text), *end = at + text->len; at < end; at++)
+        bits |= *at;
+    return bits < 0x80;
+}
+
 int collator_put_case(const char *rules, enum collator_case to, const struct bytes_view *text,
                       struct buf *out, struct err *err)
 {
-    if (strcmp(rules, COLLATOR_ASCII) == 0)
+    if (strcmp(rules, COLLATOR_ASCII) == 0 || maps_as_ascii(rules, to, text))
         return put_ascii_case(to, text, out, err);
     if (strcmp(rules, COLLATOR_SIMPLE) == 0)
         return put_simple_case(to, text, out, err);

@@ -16,6 +16,7 @@
  *
  * A collation's "rules" string is all that a node needs to build such values, and it is included in
  * plans. It is 'd' (deterministic) or 'n' (nondeterministic) followed by the ICU locale name.
+ * A line feed and tailoring rules in ICU's syntax may follow.
  *
  * The rules of a database's locale start with 'l'. They are deterministic, have no limit on the
  * length of a text, and also order citext and the values that contain text (collator_nested.h).
@@ -34,6 +35,8 @@ struct collator {
     bool is_deterministic;
     bool is_of_database;
     bool is_shared; /* The process keeps `icu` open, and its attributes must not be changed. */
+    const struct collator_latin *latin; /* Only a shared collator may have this table. */
+    const char *fields; /* The collations of a row's fields (collator_nested.h), or NULL. */
 };
 
 /* Opens a collator for `rules`. Fails with invalid_parameter_value (22023) if ICU rejects them. */
@@ -56,6 +59,10 @@ const char *collator_version_text(uint32_t version, struct arena *arena);
 /* Appends the collation key of a text value to `out`. Trailing spaces of char(n) are ignored. */
 int collator_put_key(const struct collator *c, uint32_t type, const struct bytes_view *text,
                      struct buf *out, struct err *err) MUST_CHECK;
+/* Compares two values by their keys under a database's rules. The result has no meaning if the
+ * statement is canceled meanwhile. */
+int collator_compare(const char *rules, uint32_t type, const struct bytes_view *a,
+                     const struct bytes_view *b);
 /* Appends the complete TYPE_COLLATED value for a text to `out`. */
 int collator_put_value(const struct collator *c, uint32_t type, const struct bytes_view *text,
                        struct buf *out, struct err *err) MUST_CHECK;

@@ -33,15 +33,15 @@ int collator_order_open(struct collator_order *order, const struct bytes_view *r
     memcpy(order->rules, view_data(rules), rules->len);
     order->rules[rules->len] = 0;
     order->rules_length = rules->len;
-    /* The collator of a database's locale may be shared, so its attributes cannot be set. */
-    char private_rules[COLLATOR_RULES_MAX];
-    memcpy(private_rules, order->rules, rules->len + 1);
-    private_rules[0] = 'd';
-    if (collator_open(&order->exact, order->rules, err) ||
-        collator_open(&order->primary, private_rules, err))
+    if (collator_open(&order->exact, order->rules, err))
         return err->code;
     order->needs_keys = needs_keys(&order->exact);
     UErrorCode status = U_ZERO_ERROR;
+#if U_ICU_VERSION_MAJOR_NUM >= 71
+    order->primary.icu = ucol_clone(order->exact.icu, &status);
+#else
+    order->primary.icu = ucol_safeClone(order->exact.icu, NULL, NULL, &status);
+#endif
     ucol_setAttribute(order->primary.icu, UCOL_STRENGTH, UCOL_PRIMARY, &status);
     ucol_setAttribute(order->primary.icu, UCOL_CASE_LEVEL, UCOL_OFF, &status);
     return bug_if(U_FAILURE(status), err) ? (int)err->code : 0;

@@ -1,4 +1,4 @@
-/* Tests that comparing two texts directly gives the order of their sort keys. */
+/* Tests that comparing two texts directly gives the order of their sort keys, and that the table of Latin characters gives the same keys as ICU. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -9,7 +9,9 @@
 
 #include "base/encoding/key.h"
 #include "base/prng.h"
+#include "types/type/collator_latin.h"
 #include "types/type/collator_order.h"
+#include "types/type/scalar/text.h"
 
 static const char *const collations[] = {"den-US",
                                          "dfr-CA",
@@ -83,8 +85,62 @@ static void order_is_that_of_keys(void **state)
     collator_order_close(&order);
 }
 
+static void latin_keys_equal_those_of_icu(void **state)
+{
+    static const char *const locales[] = {"len_US",
+                                          "lsv",
+                                          "lcs",
+                                          "lhu",
+                                          "lvi",
+                                          "lpl",
+                                          "lru",
+                                          "ltr",
+                                          "lth",
+                                          "lja",
+                                          "lda",
+                                          "llt",
+                                          "lhr",
+                                          "lde-u-co-phonebk",
+                                          "len-u-kr-latn-digit",
+                                          "len\n&z<abc<<q<<<r &a<<b|c"};
+    struct prng p;
+    struct err err;
+    struct buf text = {0}, fast = {0}, wanted = {0};
+    prng_init(&p, 1);
+    for (size_t i = 0; i < sizeof locales / sizeof *locales; i++) {
+        struct collator c;
+        assert_int_equal(collator_open(&c, locales[i], &err), 0);
+        struct collator plain = {.icu = c.icu};
+        int built = 0;
+        for (int round = 0; c.latin && round < 10000; round++) {
+            buf_reset(&text);
+            buf_reset(&fast);
+            buf_reset(&wanted);
+            for (uint64_t left = prng_below(&p, round % 8 ? 8 : 300); left; left--) {
+                uint8_t bytes[4];
+                uint64_t code = prng_below(&p, round % 8 ? 2 : 60)
+                                    ? 'a' + prng_below(&p, 8)
+                                    : 1 + prng_below(&p, round % 3 ? 0x260 : 0x7f);
+                buf_put(&text, bytes, text_encode((uint32_t)code, bytes));
+            }
+            struct bytes_view view = view_of(buf_text(&text), (uint32_t)text.len);
+            if (!collator_latin_put_key(c.latin, view_data(&view), view.len, &fast))
+                continue;
+            assert_int_equal(collator_put_key(&plain, TYPE_TEXT, &view, &wanted, &err), 0);
+            assert_int_equal(key_compare(fast.data, fast.len, wanted.data, wanted.len), 0);
+            built++;
+        }
+        assert_true(i > 0 || built > 8000);
+        collator_close(&c);
+    }
+    buf_done(&text);
+    buf_done(&fast);
+    buf_done(&wanted);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(order_is_that_of_keys)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(latin_keys_equal_those_of_icu),
+                                       cmocka_unit_test(order_is_that_of_keys)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,213 @@
+/* collator_latin.c: learns the weights of Latin characters from ICU, and joins them to keys. */
+#include "types/type/collator_latin.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <unicode/ucol.h>
+#include <unicode/uset.h>
+
+#include "base/mem.h"
+#include "types/type/scalar/text.h"
+
+enum {
+    CHAR_COUNT = 0x250,
+    TEXT_BYTES_MAX = 512,
+    PRIMARY_BYTES_MAX = 4,
+    WEIGHTS_MAX = 3,
+    KEY_GROWTH_MAX = PRIMARY_BYTES_MAX + 2 * WEIGHTS_MAX,
+    SEPARATOR_COUNT = 3,
+    COMMON = 5,
+    /* A level uses the bytes from COMMON to COMMON + 2 * span for runs. */
+    SECONDARY_SPAN = 0x20,
+    TERTIARY_SPAN = 0x60
+};
+
+enum entry_kind { ENTRY_ABSENT, ENTRY_COMMON, ENTRY_WEIGHTED };
+
+struct entry {
+    _Alignas(16) uint8_t primary[PRIMARY_BYTES_MAX];
+    uint8_t kind, primary_len, weight_count;
+    uint8_t secondary[WEIGHTS_MAX], tertiary[WEIGHTS_MAX];
+};
+
+struct collator_latin {
+    struct entry entries[CHAR_COUNT];
+};
+
+/* ---- building keys ---- */
+
+struct level {
+    uint8_t *at;
+    uint32_t run, span;
+};
+
+/* Runs count up at the end of a level and down before a higher weight, which keeps the order. */
+static inline void end_run(struct level *level, bool is_last)
+{
+    if (!level->run)
+        return;
+    uint32_t left = level->run - 1;
+    for (; left > level->span; left -= level->span + 1)
+        *level->at++ = (uint8_t)(COMMON + level->span);
+    *level->at++ = (uint8_t)(is_last ? COMMON + left : COMMON + 2 * level->span - left);
+    level->run = 0;
+}
+
+static inline void add_weight(struct level *level, uint8_t weight)
+{
+    if (weight == COMMON) {
+        level->run++;
+        return;
+    }
+    end_run(level, false);
+    *level->at++ = weight;
+}
+
+static inline uint8_t *put_level(struct level *level, const uint8_t *start, uint8_t *to)
+{
+    *to++ = 1;
+    while (start < level->at)
+        *to++ = *start++;
+    level->at = to;
+    end_run(level, true);
+    return level->at;
+}
+
+bool collator_latin_put_key(const struct collator_latin *table, const uint8_t *text, uint32_t len,
+                            struct buf *out)
+{
+    if (len > TEXT_BYTES_MAX)
+        return false;
+    uint8_t accents[TEXT_BYTES_MAX * WEIGHTS_MAX], cases[TEXT_BYTES_MAX * WEIGHTS_MAX];
+    struct level second = {accents, 0, SECONDARY_SPAN}, third = {cases, 0, TERTIARY_SPAN};
+    buf_reserve(out, (size_t)len * (KEY_GROWTH_MAX + 1) + SEPARATOR_COUNT);
+    uint8_t *to = out->data + out->len;
+    for (const uint8_t *end = text + len; text < end;) {
+        uint32_t code = *text++;
+        if (code >= 0x80 &&
+            (text == end || (code = (code - 0xc0) << 6 | (*text++ & 0x3f)) >= CHAR_COUNT))
+            return false;
+        const struct entry *e = &table->entries[code];
+        memcpy(to, e->primary, PRIMARY_BYTES_MAX);
+        to += e->primary_len;
+        if (e->kind == ENTRY_COMMON) {
+            second.run++;
+            third.run++;
+            continue;
+        }
+        if (e->kind == ENTRY_ABSENT)
+            return false;
+        for (uint32_t i = 0; i < e->weight_count; i++) {
+            add_weight(&second, e->secondary[i]);
+            add_weight(&third, e->tertiary[i]);
+        }
+    }
+    to = put_level(&third, cases, put_level(&second, accents, to));
+    *to++ = 0;
+    out->len = (size_t)(to - out->data);
+    return true;
+}
+
+/* ---- learning the table ---- */
+
+/* Expands the level after the separator at *at. Returns the number of its weights, or -1. */
+static int read_level(const uint8_t **at, int span, uint8_t weights[WEIGHTS_MAX])
+{
+    int count = 0, high = COMMON + 2 * span;
+    if (**at != 1)
+        return -1;
+    for (++*at; **at > 1; ++*at) {
+        int byte = **at, run = byte < COMMON + span ? byte - COMMON + 1 : high - byte + 1;
+        run = byte > high ? 1 : run;
+        if (run < 1 || count + run > WEIGHTS_MAX)
+            return -1;
+        while (run--)
+            weights[count++] = (uint8_t)(byte > high ? byte : COMMON);
+    }
+    return count;
+}
+
+static struct entry read_entry(const UCollator *icu, UChar code)
+{
+    uint8_t key[KEY_GROWTH_MAX + SEPARATOR_COUNT + 1] = {0};
+    struct entry e = {0};
+    if (ucol_getSortKey(icu, &code, 1, key, sizeof key - 1) >= (int32_t)sizeof key)
+        return e;
+    const uint8_t *at = key;
+    while (*at > 1 && e.primary_len < PRIMARY_BYTES_MAX)
+        e.primary[e.primary_len++] = *at++;
+    int count = read_level(&at, SECONDARY_SPAN, e.secondary);
+    if (count < 0 || read_level(&at, TERTIARY_SPAN, e.tertiary) != count || *at)
+        return e;
+    bool is_common = count == 1 && e.secondary[0] == COMMON && e.tertiary[0] == COMMON;
+    e.weight_count = (uint8_t)count;
+    e.kind = is_common ? ENTRY_COMMON : ENTRY_WEIGHTED;
+    return e;
+}
+
+/* Compares the keys of a text that has `code` three times, among runs of `gap` digits. */
+static bool agrees_with_icu(const struct collator_latin *table, const UCollator *icu, UChar code,
+                            int32_t gap)
+{
+    UChar units[TEXT_BYTES_MAX];
+    uint8_t text[TEXT_BYTES_MAX], wanted[2 * TEXT_BYTES_MAX];
+    int32_t count = 3 * (gap + 1);
+    uint32_t len = 0;
+    for (int32_t i = 0; i < count; i++) {
+        units[i] = i == gap || i == gap + 1 || i == 2 * gap + 2 ? code : '0';
+        len += (uint32_t)text_encode(units[i], text + len);
+    }
+    size_t size = (size_t)ucol_getSortKey(icu, units, count, wanted, sizeof wanted);
+    struct buf key = {0};
+    bool agrees = collator_latin_put_key(table, text, len, &key) && key.len == size &&
+                  size <= sizeof wanted && memcmp(buf_text(&key), wanted, size) == 0;
+    buf_done(&key);
+    return agrees;
+}
+
+static bool omit_contractions(struct collator_latin *table, const UCollator *icu)
+{
+    UErrorCode status = U_ZERO_ERROR;
+    USet *all = uset_openEmpty();
+    ucol_getContractionsAndExpansions(icu, all, NULL, true, &status);
+    for (int32_t i = 0; U_SUCCESS(status) && i < uset_getItemCount(all); i++) {
+        UChar units[TEXT_BYTES_MAX];
+        UChar32 first, last;
+        int32_t len = uset_getItem(all, i, &first, &last, units, TEXT_BYTES_MAX, &status), at = 0;
+        while (U_SUCCESS(status) && at < len && units[at] < CHAR_COUNT)
+            at++;
+        if (at && at == len)
+            table->entries[units[at - 1]].kind = ENTRY_ABSENT;
+    }
+    uset_close(all);
+    return U_SUCCESS(status);
+}
+
+static bool has_default_options(const UCollator *icu)
+{
+    static const UColAttribute switches[] = {UCOL_FRENCH_COLLATION, UCOL_CASE_FIRST,
+                                             UCOL_CASE_LEVEL, UCOL_NUMERIC_COLLATION};
+    UErrorCode status = U_ZERO_ERROR;
+    for (size_t i = 0; i < sizeof switches / sizeof *switches; i++)
+        if (ucol_getAttribute(icu, switches[i], &status) != UCOL_OFF)
+            return false;
+    return ucol_getStrength(icu) == UCOL_TERTIARY &&
+           ucol_getAttribute(icu, UCOL_ALTERNATE_HANDLING, &status) == UCOL_NON_IGNORABLE;
+}
+
+struct collator_latin *collator_latin_create(const struct UCollator *icu)
+{
+    if (!has_default_options(icu))
+        return NULL;
+    struct collator_latin *table = mem_zalloc(1, sizeof *table);
+    for (int code = 1; code < CHAR_COUNT; code++)
+        table->entries[code] = read_entry(icu, (UChar)code);
+    for (int code = 1; code < CHAR_COUNT; code++)
+        if (!agrees_with_icu(table, icu, (UChar)code, 0) ||
+            !agrees_with_icu(table, icu, (UChar)code, TERTIARY_SPAN + 2))
+            table->entries[code].kind = ENTRY_ABSENT;
+    if (omit_contractions(table, icu))
+        return table;
+    free(table);
+    return NULL;
+}
