@@ -23,6 +23,8 @@ struct kv_prepared_xact {
     uint32_t n_groups;
     /* The participating Raft groups. The first is the group of the `names` table. */
     const uint32_t *groups;
+    uint32_t journal_group; /* The group that files its change set, or 0 if it has none. */
+    struct bytes_view change_set;
 };
 
 /* Prepares the transaction under `name`. Frees `txn` whether or not it succeeds.

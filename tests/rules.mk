@@ -25,7 +25,7 @@ $(B)/tests/unit/support/%: $(B)/obj/tests/unit/support/%.o $(B)/lib/libsupport.a
 
 # The model checkers and benchmark programs are standalone. They link no library of the server.
 OBJ_explorer := $(patsubst %.c,$(B)/obj/%.o,tests/model/search.c tests/model/explorer.c)
-PROTOCOLS := txid archive retention clock follower floor restore txn snapshot stream schema roster recovery reuse lock_order removal overlap copy serial park keys lease sequence buffer forward fragment value job backfill rewrite stage validation vector
+PROTOCOLS := txid journal archive retention clock follower floor restore txn snapshot stream schema roster recovery reuse lock_order removal overlap copy serial park keys lease sequence buffer forward fragment value job backfill rewrite stage validation vector
 EXPLORERS := $(PROTOCOLS:%=$(B)/tests/model/%_explorer)
 define EXPLORER_RULES
 $(B)/tests/model/$(1)_explorer: $(patsubst %.c,$(B)/obj/%.o,$(sort $(wildcard tests/model/$(1)_*.c))) $(OBJ_explorer)
@@ -100,7 +100,7 @@ $(B)/tests/fuzz/fuzz_sql: $(B)/obj/tests/fuzz/fuzz_sql.o $(B)/lib/libparser.a $(
 
 # Simulates the transaction layer under faults, with mock Raft groups and tablets:
 #   build/tests/sim/kv_sim --seeds 1..500, or --bugs
-OBJ_kv_work := $(patsubst %,$(B)/obj/tests/sim/kv_%.o,work work_combined work_end work_follower work_keys work_lazy skew two_phase)
+OBJ_kv_work := $(patsubst %,$(B)/obj/tests/sim/kv_%.o,work work_combined work_end work_follower work_journal work_keys work_lazy skew two_phase)
 OBJ_kv_sim := $(OBJ_kv_work) $(patsubst %.c,$(B)/obj/%.o,$(filter-out %/kv_replica.c,$(sort $(wildcard tests/sim/kv_sim*.c storage/txn/*.c storage/txn/*/*.c))) tests/support/kv_rows.c storage/kv_schema.c storage/sst/sst_compress.c storage/tablet/place.c \
 	storage/tablet/node_fan_out.c storage/tablet/node_set.c storage/tablet/state_map.c)
 $(patsubst %.c,$(B)/obj/%.o,$(wildcard tests/sim/kv_*.c)): | $(GEN_HDR_base) $(GEN_HDR_raft) $(GEN_HDR_storage)

@@ -120,6 +120,8 @@ list_simulations() {
     simulation kv kv --seeds 1..200
     simulation kv_late_request kv --seeds 3678..3678
     simulation kv_unheard_writer kv --seeds 6020..6020
+    simulation kv_journal kv --seeds 1..60 --journal
+    simulation kv_stack_journal kv_stack --seeds 1..4 --journal
     simulation kv_followers kv --seeds 1..60 --followers
     simulation kv_lazy kv --seeds 1..20 --lazy
     simulation kv_clock_service kv --seeds 1..20 --lazy --nodes 5 --ms 8000

@@ -8,6 +8,7 @@
 #include "storage/txn/entry/txn_stage.h"
 #include "storage/txn/gateway/kv_counter_writer.h"
 #include "storage/txn/gateway/kv_txn.h"
+#include "storage/txn/group/journal_news.h"
 #include "storage/txn/group/kv_size.h"
 #include "storage/txn/group/read_leases.h"
 #include "storage/txn/group/txn_group.h"
@@ -143,6 +144,7 @@ static struct kv_core *create_core(struct kv *kv, struct core *core)
     list_init(&c->active);
     mutex_init(&c->id_mutex);
     wait_queue_init(&c->clock.finished);
+    wait_queue_init(&c->journal_news);
     return c;
 }
 
@@ -177,6 +179,7 @@ int kv_node_create(const struct kv_node_config *config, struct kv **out, struct 
     kv_clock_register(kv);
     kv_sizes_register(kv);
     read_leases_register(kv);
+    journal_news_register(kv);
     *out = kv;
     return 0;
 }

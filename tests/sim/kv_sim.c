@@ -429,6 +429,7 @@ void kv_sim_run(const struct kv_sim_config *config, struct kv_sim_result *result
     sim->work = kv_work_create(&(struct kv_work_world){
         .seed = config->seed,
         .clients = sim->clients,
+        .journal = config->journal,
         .followers = config->followers,
         .lazy = config->lazy,
         .prng = &sim->rng,

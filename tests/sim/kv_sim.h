@@ -27,6 +27,7 @@ struct kv_sim_config {
     uint32_t n_nodes; /* 0 = 3 */
     uint32_t work_ms; /* virtual; 0 = 4000 */
     bool no_nemesis;
+    bool journal;   /* Transactions have change sets (kv_work_journal.c). */
     bool followers; /* Most clients read from followers (kv_work_follower.c). */
     bool lazy;      /* No snapshot asks all groups, and clients rely on that path more. */
     bool verbose;

@@ -180,6 +180,8 @@ int main(int argc, char **argv)
             config.work_ms = (uint32_t)atoi(argv[++i]);
         } else if (!strcmp(argv[i], "--nodes") && i + 1 < argc) {
             config.n_nodes = (uint32_t)atoi(argv[++i]);
+        } else if (!strcmp(argv[i], "--journal")) {
+            config.journal = true;
         } else if (!strcmp(argv[i], "--followers")) {
             config.followers = true;
         } else if (!strcmp(argv[i], "--lazy")) {
@@ -192,7 +194,7 @@ int main(int argc, char **argv)
             fprintf(
                 stderr,
                 "usage: kv_sim [--seeds A..B] [--bugs] [--bug NAME] [--ms N] [--nodes N] [--calm] "
-                "[--followers] [--lazy] [--verbose]\n");
+                "[--followers] [--lazy] [--journal] [--verbose]\n");
             return 2;
         }
     }

@@ -2,7 +2,7 @@
  * on the simulator of machines (env_sim.h). Nodes crash and vanish, disks stall and lose what was
  * not synced, links are cut, clocks are off; then all heals and everything is read.
  *
- *     kv_stack_sim [--seeds A..B] [--fault BITS] [--followers] [--verbose]
+ *     kv_stack_sim [--seeds A..B] [--fault BITS] [--followers] [--journal] [--verbose]
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -22,6 +22,7 @@
 
 enum { PORT = 26257, NODES = 3, DATA_GROUPS = 3 };
 
+static bool uses_journal;    /* --journal */
 static bool reads_followers; /* --followers */
 
 struct world;
@@ -378,6 +379,7 @@ static void run_seed(uint64_t seed, uint64_t faults, bool verbose, struct kv_sim
     w->work = kv_work_create(&(struct kv_work_world){
         .seed = seed,
         .clients = 1 + (uint32_t)prng_below(&w->prng, 3),
+        .journal = uses_journal,
         .followers = reads_followers,
         .prng = &w->prng,
         .result = result,
@@ -440,13 +442,15 @@ int main(int argc, char **argv)
                 to = strtoull(end + 2, NULL, 10);
         } else if (!strcmp(argv[i], "--fault") && i + 1 < argc) {
             faults = strtoull(argv[++i], NULL, 0);
+        } else if (!strcmp(argv[i], "--journal")) {
+            uses_journal = true;
         } else if (!strcmp(argv[i], "--followers")) {
             reads_followers = true;
         } else if (!strcmp(argv[i], "--verbose")) {
             verbose = true;
         } else {
             fprintf(stderr,
-                    "usage: kv_stack_sim [--seeds A..B] [--fault BITS] [--followers] "
+                    "usage: kv_stack_sim [--seeds A..B] [--fault BITS] [--followers] [--journal] "
                     "[--verbose]\n");
             return 2;
         }

@@ -46,7 +46,7 @@ static void judge_error(struct client *c, int code, const char *where)
     }
 }
 
-static uint8_t finish(struct client *c, struct kv_txn *txn, int code, const char *where)
+static uint8_t end_txn(struct client *c, struct kv_txn *txn, int code, const char *where)
 {
     if (code) {
         judge_error(c, code, where);
@@ -68,6 +68,14 @@ static uint8_t finish(struct client *c, struct kv_txn *txn, int code, const char
     }
     c->result->aborted++;
     return OP_ABORTED;
+}
+
+static uint8_t finish(struct client *c, struct kv_txn *txn, int code, const char *where)
+{
+    if (code || !c->w->world.journal || c->w->changes.count == OPS_MAX)
+        return end_txn(c, txn, code, where);
+    uint32_t id = c->w->changes.count++;
+    return c->w->changes.sets[id].state = end_txn(c, txn, kv_work_journal_write(c, txn, id), where);
 }
 
 /* ---- transfers ------------------------------------------------------------------------------ */
@@ -812,15 +820,23 @@ static void run_client(struct task *task, void *arg)
         if (!c.w->ready)
             continue;
         int code = 0;
-        if (c.w->world.followers && chance(&c, 0.9))
+        if (c.reads_journal)
+            code = kv_work_journal_read(&c);
+        else if (c.w->world.followers && chance(&c, 0.9))
             code = kv_work_read_follower(&c);
         else
             do_one(&c);
-        if (code)
-            judge_error(&c, code, "follower read");
+        if (code && !(c.reads_journal && c.w->stop)) /* The last check trims everything. */
+            judge_error(&c, code, c.reads_journal ? "journal" : "follower read");
     }
     if (c.running)
         --*c.running;
+}
+
+static void run_journal_reader(struct task *task, void *arg)
+{
+    ((struct client *)arg)->reads_journal = true;
+    run_client(task, arg);
 }
 
 static void run_setup(struct task *task, void *arg)
@@ -861,10 +877,11 @@ void kv_work_start(struct kv_work *w, const struct kv_work_node *node, bool firs
     if (first)
         spawn_client(w, node, "setup", run_setup);
     kv_work_node_died(w, kv_self(node->kv)); /* if nobody said so */
-    for (uint32_t i = 0; i < w->world.clients; i++) {
+    bool reads_journal = w->world.journal && kv_self(node->kv) <= JOURNAL_READERS;
+    for (uint32_t i = 0; i < w->world.clients + reads_journal; i++) {
         if (node->running)
             ++*node->running;
-        spawn_client(w, node, "client", run_client);
+        spawn_client(w, node, "client", i < w->world.clients ? run_client : run_journal_reader);
     }
 }
 
@@ -877,6 +894,11 @@ struct kv_work *kv_work_create(const struct kv_work_world *world)
     w->skew.starts_early = world->lazy;
     if (world->followers &&
         optimization_configure("follower_reads=eager,read_leases=eager,read_lease_reads=1", NULL))
+        abort();
+    if (world->journal &&
+        optimization_configure("journal_chunk_bytes=eager,journal_tail_bytes=eager,"
+                               "journal_segment_bytes=eager,journal_page_bytes=eager",
+                               NULL))
         abort();
     kv_rows_table_init(&w->accounts, 20001, 2, 3);
     kv_rows_table_init(&w->journal, 20002, 4, 3);

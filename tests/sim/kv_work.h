@@ -28,6 +28,7 @@ struct kv_work_world {
     uint32_t clients; /* a node */
     bool followers;   /* Most clients read from followers (kv_work_follower.c). */
     bool lazy;        /* Clients rely on snapshots that ask few groups (kv_work_lazy.c). */
+    bool journal;     /* Transactions have change sets (kv_work_journal.c). */
     struct prng *prng;
     struct kv_sim_result *result;
     uint64_t (*now_ns)(void *clock); /* the same for all nodes */

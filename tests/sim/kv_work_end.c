@@ -118,6 +118,8 @@ void kv_work_check_end(struct client *c)
         check_rest(c, &rows[2], &rows[3], &rows[4]);
         check_made_tables(c);
         check_lock(c);
+        if (c->w->world.journal)
+            kv_work_journal_check_end(c);
     }
     for (uint32_t i = 0; i < 5; i++)
         kv_rows_done(&rows[i]);

@@ -6,6 +6,7 @@
 #include "base/runtime/core.h"
 #include "base/runtime/env.h"
 #include "storage/kv_deferred_snapshot.h"
+#include "storage/kv_journal.h"
 #include "tests/sim/kv_skew.h"
 #include "tests/sim/kv_work.h"
 
@@ -56,6 +57,17 @@ struct follower_history {
     int64_t sums[FOLLOWER_STEPS]; /* A sum that was reached by the end of each step of time. */
 };
 
+enum { JOURNAL_READERS = 3 }; /* The first nodes each have one. */
+
+struct journal_history {
+    uint32_t count;
+    struct change_set {
+        uint8_t state; /* An enum op_state. */
+        uint64_t lsn;  /* It is 0 until a reader has found the change set. */
+    } sets[OPS_MAX];
+    struct kv_journal_position slots[JOURNAL_READERS];
+};
+
 struct kv_work {
     struct kv_work_world world;
     uint32_t n_made;
@@ -72,6 +84,7 @@ struct kv_work {
     int64_t counter_seen[COUNTERS]; /* The highest value that any client has read. */
     int64_t child_next;
     struct follower_history followers;
+    struct journal_history changes;
 };
 
 struct client {
@@ -82,6 +95,7 @@ struct client {
     struct kv_sim_result *result;
     const bool *stop;  /* Points to the node's stop flag, or is NULL. */
     uint32_t *running; /* Points to the node's count of running clients, or is NULL. */
+    bool reads_journal;
     struct task *task;
     struct err err;
     hlc_time commit_ts; /* The timestamp of this client's last commit. */
@@ -101,6 +115,10 @@ void kv_work_check_seen_counter(struct client *c);
 void kv_work_check_lazy_snapshot(struct client *c, hlc_time commit_ts);
 /* Runs one transaction that reads from followers, and returns its error code. */
 int kv_work_read_follower(struct client *c);
+/* kv_work_journal.c */
+int kv_work_journal_write(struct client *c, struct kv_txn *txn, uint32_t id);
+int kv_work_journal_read(struct client *c);
+void kv_work_journal_check_end(struct client *c);
 
 static inline uint64_t draw(struct client *c, uint64_t below)
 {

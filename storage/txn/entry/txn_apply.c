@@ -10,6 +10,7 @@
 #include "storage/txn/entry/txn_fault.h"
 #include "storage/txn/entry/txn_hold.h"
 #include "storage/txn/entry/txn_ingest.h"
+#include "storage/txn/entry/txn_journal.h"
 #include "storage/txn/entry/txn_spill.h"
 #include "storage/txn/entry/txn_stage.h"
 
@@ -351,6 +352,9 @@ static void apply_items(struct applying *a, const struct txn_command *command, h
             break;
         case LOCK_OP_SPILL:
             commit_held(a, &command->txn, &item, ts);
+            break;
+        case LOCK_OP_CHANGE_SET:
+            txn_journal_file(a->apply, &command->txn, &item, ts);
             break;
         case LOCK_OP_GATES:
             assert((!i && command->flags & TXN_GATES) || !is_judged(a)); /* see lacks_gates */
@@ -927,6 +931,10 @@ uint64_t txn_apply(struct group_apply *apply, uint64_t faults, const struct txn_
         return txn_stage_apply(apply, command, answer);
     case TXN_HOLD:
         txn_hold_apply(apply, command, answer);
+        break;
+    case TXN_CHUNK:
+    case TXN_TRIM:
+        txn_journal_apply(apply, command, answer);
         break;
     case TXN_ALLOC:
         apply_alloc(&a);

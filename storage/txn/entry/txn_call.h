@@ -24,7 +24,7 @@
  *     CHANGE   lock op (u8), rewritten (u8), storage (varint), schema bytes: a storage appears,
  *              changes or goes with the commit
  *     COMMIT, PREPARE   flags generation epoch (u32) n_groups (u16) groups, with TXN_GATES the
- *              number (u64) of its table locks. Answer: a txn_answer
+ *              number (u64) of its table locks, with TXN_CHANGE_SET that. Answer: a txn_answer
  *     PROPOSE  a command (txn_command.h), stamped and proposed.             Answer: a txn_answer
  *     BULK     storage, version, n_rows, schema (sized); shard key data x n. Answer: result x n
  *     COPY     as BULK; they replace those of earlier fillings, no data deletes. No answer
@@ -106,6 +106,7 @@ enum txn_op {
     TXN_OP_HISTORY_HELD = 76, /* As HISTORY, with the rules of kv_hold.h. Level 13. */
     TXN_OP_COPY_READ = 77,
     TXN_OP_COPY_CONFLICTS = 78, /* txn_copy_conflicts.h */
+    TXN_OP_JOURNAL = 80,        /* txn_journal.h */
 };
 /* deadlock_detected as the first version counts errors: the only reason it was ever sent with. */
 enum { TXN_CANCEL_DEADLOCK = 63 };

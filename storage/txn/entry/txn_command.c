@@ -116,7 +116,7 @@ static bool is_change(uint8_t op)
 
 static void put_place(struct buf *out, const struct txn_item *item)
 {
-    assert(item->op <= LOCK_OP_ANNEX);
+    assert(item->op <= LOCK_OP_CHANGE_SET);
     assert(!is_change(item->op) || (!item->key_len && item->data_len)); /* a schema, no row */
     buf_reserve(out, 3 * VARINT_BYTES_MAX + 2);
     uint8_t *at = varint_put(varint_put(out->data + out->len, item->storage), item->shard);

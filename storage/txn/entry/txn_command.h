@@ -34,6 +34,7 @@
  *     'Y' + storage: since when it is there (u64) and how it came (u8 enum txn_made)
  *     'V' + storage: the table from which resharding copied it (txn_copy.h)
  *     'J' + job: its fence and its garbage collection hold (txn_stage.h)
+ *     'W', 'X', 'Z': the change journal (txn_journal.h)
  *
  * Table locks (gates) are kept locks with TXN_GATES. All that a transaction has in a group lie in
  * its one 'K' value, each item with the sequence number (u32) it was closed under. An entry
@@ -66,7 +67,9 @@ enum txn_kind {
     TXN_LEASE,      /* Writes or removes the 'L' key of a table (read_leases.h). Level 10. */
     TXN_STAGE,      /* Acts on the staged tablets of a job (txn_stage.h). Level 13. */
     TXN_HOLD,       /* Writes a hold of a backup (txn_hold.h). Level 13. */
-    TXN_KIND_LAST = TXN_HOLD,
+    TXN_CHUNK,      /* Stores a part of a change set (txn_journal.h). Level 13. */
+    TXN_TRIM,       /* Drops old segments of the change journal. Level 13. */
+    TXN_KIND_LAST = TXN_TRIM,
 };
 
 enum { LOCK_SHARD_CHANGES = 0xffff };
@@ -80,21 +83,23 @@ enum lock_op {
     LOCK_OP_CREATE,
     LOCK_OP_ALTER,
     LOCK_OP_DROP,
-    LOCK_OP_SPILL, /* in entries only: the rest of the transaction's rows is in its side tablet */
-    LOCK_OP_GATES, /* in entries only: the number of its table locks */
+    LOCK_OP_SPILL,  /* in entries only: the rest of the transaction's rows is in its side tablet */
+    LOCK_OP_GATES,  /* in entries only: the number of its table locks */
     LOCK_OP_PARKED, /* in entries only, as their first item: txn_prepared_set.h */
     LOCK_OP_ANNEX,  /* in SPILL and SETTLE entries only: txn_ingest.h */
+    LOCK_OP_CHANGE_SET, /* in entries only, as their last item: txn_journal.h */
 };
 
 enum txn_flag {
-    TXN_AT_ANCHOR = 1,    /* PREPARE: the record goes with it */
-    TXN_TO_COMMITTED = 2, /* CAS: otherwise to ABORTED */
-    TXN_LAST = 4,         /* SETTLE: nothing is left in the side tablet */
-    TXN_FREES = 8,        /* COMMIT, PREPARE: storages go with it; a full disk takes it if small */
-    TXN_GATES = 16,       /* KEEP: table locks; COMMIT, PREPARE: they are named */
-    TXN_ANNEXES = 32,     /* SPILL: it may fill some; the last SETTLE: some are adopted. Level 9 */
-    TXN_VERSIONS = 64,    /* BULK: the rows have commit timestamps (txn_copy.h). Level 11 */
-    TXN_FLAGS_KNOWN = 127, /* an entry with others is a later version's */
+    TXN_AT_ANCHOR = 1,     /* PREPARE: the record goes with it */
+    TXN_TO_COMMITTED = 2,  /* CAS: otherwise to ABORTED */
+    TXN_LAST = 4,          /* SETTLE: nothing is left in the side tablet */
+    TXN_FREES = 8,         /* COMMIT, PREPARE: storages go with it; a full disk takes it if small */
+    TXN_GATES = 16,        /* KEEP: table locks; COMMIT, PREPARE: they are named */
+    TXN_ANNEXES = 32,      /* SPILL: it may fill some; the last SETTLE: some are adopted. Level 9 */
+    TXN_VERSIONS = 64,     /* BULK: the rows have commit timestamps (txn_copy.h). Level 11 */
+    TXN_CHANGE_SET = 128,  /* COMMIT, PREPARE: a change set is filed here. Level 13 */
+    TXN_FLAGS_KNOWN = 255, /* an entry with others is a later version's */
 };
 
 enum txn_verdict {

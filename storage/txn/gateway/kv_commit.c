@@ -8,6 +8,7 @@
 #include "storage/txn/entry/txn_operation.h"
 #include "storage/txn/gateway/kv_batch.h"
 #include "storage/txn/gateway/kv_certify.h"
+#include "storage/txn/gateway/kv_change_set.h"
 #include "storage/txn/route/kv_clock.h"
 
 /* ---- outcome slots --------------------------------------------------------------------------
@@ -67,9 +68,10 @@ struct prepare {
 static void encode_body(const struct commit *c, const struct kv_part *part, struct buf *body)
 {
     bool at_anchor = part->group == c->anchor;
+    bool files = part->group == kv_change_set_group(c->txn);
     assert(c->epoch && c->n && c->session);
     buf_put_le32(body, (at_anchor ? TXN_AT_ANCHOR : 0) | (c->txn->drops ? TXN_FREES : 0) |
-                           (part->gated ? TXN_GATES : 0));
+                           (part->gated ? TXN_GATES : 0) | (files ? TXN_CHANGE_SET : 0));
     uint32_t heard = atomic_load(&c->txn->kv->generations[part->group]);
     if (c->forces_stale && part == c->parts[c->n - 1])
         heard = UINT32_MAX;
@@ -80,6 +82,8 @@ static void encode_body(const struct commit *c, const struct kv_part *part, stru
         buf_put_le32(body, c->groups[i]);
     if (part->gated)
         buf_put_le64(body, part->gate);
+    if (files)
+        kv_change_set_encode(c->txn, body);
 }
 
 /* Sends COMMIT or PREPARE to a group until an answer is there. Returns 0 or the error of a refusal.
@@ -516,7 +520,8 @@ static int commit(struct task *task, struct kv_txn *txn, hlc_time *commit_ts, st
     kv_send_postponed_commit(task, txn);
     if (txn->postponed && txn->postponed->commit)
         return end_commit(task, txn->postponed->commit, commit_ts, err);
-    if (kv_postponed_send(task, txn, err)) {
+    if (kv_postponed_send(task, txn, err) ||
+        kv_change_set_seal(task, txn, (size_t)OPTIMIZATION(journal_tail_bytes), err)) {
         release_locks(task, txn, NULL, false);
         return err->code;
     }
@@ -550,7 +555,10 @@ static int commit(struct task *task, struct kv_txn *txn, hlc_time *commit_ts, st
 int kv_commit(struct task *task, struct kv_txn *txn, hlc_time *commit_ts, struct err *err)
 {
     hlc_time ts = 0;
-    int code = txn->serial ? kv_serial_certify(task, txn, err) : 0;
+    /* Sealing can add a group, which must happen before the certification. */
+    int code = txn->serial ? kv_change_set_seal(task, txn, SIZE_MAX, err) : 0;
+    if (!code && txn->serial)
+        code = kv_serial_certify(task, txn, err);
     if (code) {
         kv_abort(task, txn);
     } else {

@@ -2,12 +2,14 @@
  * on the session's node. The requests are described in leader/txn_prepared.h. The anchor group (the
  * Raft group whose log decides whether the transaction is prepared) stores this record:
  *
- *     note := name (sized), n (varint), group (varint) x n, the caller's note (sized)
+ *     note    := name (sized), changes?, n (varint), group (varint) x n, the caller's note (sized)
+ *     changes := a zero byte, the group that files them (varint), the change set (sized)
  */
 #include "storage/kv_prepared.h"
+#include "storage/txn/gateway/kv_change_set.h"
 #include "storage/txn/gateway/kv_txn.h"
 
-enum { FINISH_ATTEMPTS_MAX = 10 };
+enum { FINISH_ATTEMPTS_MAX = 10, NOTED_TAIL_BYTES_MAX = 1024 };
 
 /* ---- PREPARE TRANSACTION ---- */
 
@@ -88,6 +90,13 @@ static int prepare_in_all_groups(struct task *task, struct kv_txn *txn, struct b
         n++;
     }
     buf_put_sized(&note, view_data(&name), name.len);
+    if (kv_change_set_group(txn)) {
+        buf_put_u8(&note, 0);
+        buf_put_varint(&note, kv_change_set_group(txn));
+        size_t begun = buf_begin_sized(&note);
+        kv_change_set_encode(txn, &note);
+        buf_end_sized(&note, begun);
+    }
     buf_put_varint(&note, n + 1);
     buf_put_varint(&note, txn->anchor_group);
     for (uint32_t i = 0; i < txn->n_parts; i++)
@@ -105,6 +114,8 @@ int kv_prepare_transaction(struct task *task, struct kv_txn *txn, const struct k
 {
     bool unsure = false;
     int code = check_can_prepare(txn, err);
+    if (!code)
+        code = kv_change_set_seal(task, txn, NOTED_TAIL_BYTES_MAX, err);
     if (!code)
         code = lock_name(task, txn, names, name, err);
     if (!code) {
@@ -142,6 +153,12 @@ static void decode_prepared(struct buf_reader *in, struct arena *arena, struct k
     p->txn.number = buf_take_le64(in);
     p->name = take_view(in);
     uint64_t n = buf_take_varint(in);
+    if (!n) {
+        p->journal_group = (uint32_t)buf_take_varint(in);
+        p->change_set = take_view(in);
+        in->bad |= p->journal_group > TXN_GROUP_ID_MAX;
+        n = buf_take_varint(in);
+    }
     in->bad |= !n || n > TXN_GROUPS_MAX;
     p->n_groups = in->bad ? 0 : (uint32_t)n;
     uint32_t *groups = arena_array(arena, uint32_t, p->n_groups + 1);
@@ -238,6 +255,9 @@ int kv_finish_prepared(struct task *task, struct kv *kv, const struct kv_txn_opt
         struct kv_txn *finisher_txn = kv_txn_begin(kv, options);
         err_clear(err);
         code = take_over_locks(task, finisher_txn, parked, commits, found, err);
+        if (!code && commits && parked->journal_group)
+            code =
+                kv_change_set_adopt(finisher_txn, parked->journal_group, &parked->change_set, err);
         if (code || !*found)
             kv_abort(task, finisher_txn);
         else

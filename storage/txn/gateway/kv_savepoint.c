@@ -8,6 +8,7 @@
 #include "storage/kv_availability.h"
 #include "storage/kv_savepoint.h"
 #include "storage/txn/gateway/kv_batch.h"
+#include "storage/txn/gateway/kv_change_set.h"
 #include "storage/txn/gateway/kv_groups.h"
 #include "storage/txn/gateway/kv_held_rows.h"
 #include "storage/txn/route/txn_buffer.h"
@@ -98,6 +99,7 @@ int kv_rollback_to(struct task *task, struct kv_txn *txn, uint32_t savepoint, st
     note_rolled_back(txn, savepoint, txn->seq);
     kv_held_rows_clear(txn);
     txn_buffer_roll_back(txn, savepoint);
+    kv_change_set_roll_back(txn, savepoint);
     if (txn->postponed && txn->postponed->seq >= savepoint)
         txn->postponed = NULL;
     if (txn->temps)

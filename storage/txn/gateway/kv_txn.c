@@ -8,6 +8,7 @@
 #include "storage/kv_retry.h"
 #include "storage/kv_statement_snapshot.h"
 #include "storage/txn/gateway/kv_certify.h"
+#include "storage/txn/gateway/kv_change_set.h"
 #include "storage/txn/gateway/kv_follower_int.h"
 #include "storage/txn/gateway/kv_lazy_snapshot.h"
 
@@ -61,6 +62,7 @@ void kv_txn_free(struct kv_txn *txn)
     intmap_done(&txn->table_locks_by_table);
     intmap_done(&txn->privates_by_id);
     buf_done(&txn->locked_ahead.bytes);
+    kv_change_set_done(txn);
     buf_done(&txn->rolled_back);
     buf_done(&txn->named);
     buf_done(&txn->named_groups);
@@ -78,7 +80,7 @@ bool kv_txn_wrote(const struct kv_txn *txn)
     for (uint32_t i = 0; i < txn->n_parts; i++)
         if (txn->parts[i].rows || txn->parts[i].incarnation || txn->parts[i].gated)
             return true;
-    return txn->temps != NULL;
+    return txn->temps || txn->change_set;
 }
 
 enum kv_retry kv_txn_retry(const struct kv_txn *txn)

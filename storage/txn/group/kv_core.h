@@ -45,7 +45,8 @@ enum txn_method {
     TXN_METHOD_SIZES,  /* One-way. Reports table sizes (kv_size.h). */
     /* Requests an exported snapshot from the node that runs the exporting transaction. */
     TXN_METHOD_EXPORT,
-    TXN_METHOD_CLOCK = 210, /* Requests a node's clock (kv_clock.h). */
+    TXN_METHOD_CLOCK = 210,  /* Requests a node's clock (kv_clock.h). */
+    TXN_METHOD_JOURNAL_NEWS, /* One-way. Wakes readers of the change journal (journal_news.h). */
 };
 
 enum {
@@ -314,6 +315,7 @@ struct kv_txn {
     const struct kv_hold *holds;
     struct kv_follower_state follower;
     struct kv_exported *exported; /* The most recently exported snapshot (kv_export.c). */
+    struct kv_change_set *change_set; /* The records for the change journal, or NULL. */
     struct kv_private *privates;
     struct temp_storage *temps; /* The list of temporary tables that the transaction has changed. */
     /* A bit mask with the kv_txn_table_bit of each table that the transaction has written rows to.
@@ -358,6 +360,9 @@ struct kv_core {
     uint64_t concurrent_until_ns;       /* Until then, the core's leaders expect further commits. */
     uint64_t proposal_turn;             /* The last event loop iteration with a proposal. */
     uint32_t lazy_penalty;              /* It grows when requests wait for held entries. */
+    _Atomic uint32_t journal_reader_count;
+    struct wait_queue journal_news; /* The core's readers of the change journal wait here. */
+    hlc_time journal_ts;            /* The newest commit that they were told of. */
 };
 
 static inline uint64_t kv_txn_table_bit(const struct kv_schema *schema)

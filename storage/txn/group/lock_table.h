@@ -123,6 +123,7 @@ struct lock_txn {
     uint8_t isolation;
     uint8_t phase; /* enum lock_phase */
     bool recovering;
+    bool has_change_set; /* Whether its commit files a change set in this group. */
     uint32_t lost_group; /* The group without a quorum at which recovery last failed, or 0. */
     bool one_group; /* published by a one-group commit: its outcome has that very timestamp */
     uint32_t epoch; /* staging epoch once published */

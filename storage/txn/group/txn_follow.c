@@ -6,6 +6,7 @@
 
 #include "storage/tablet/group_recovery.h"
 #include "storage/txn/entry/txn_spill.h"
+#include "storage/txn/group/journal_news.h"
 #include "storage/txn/group/kv_size.h"
 #include "storage/txn/group/read_leases.h"
 #include "storage/txn/group/txn_prepared_set.h"
@@ -24,6 +25,8 @@ static void end_txn(struct txn_group *g, const struct kv_txn_id *id, hlc_time ou
         replaced_log_add(&g->replaced, txn->replaced, outcome_ts);
         txn->replaced = NULL;
         counter_table_commit(&g->counters, id, outcome_ts);
+        if (txn->has_change_set)
+            journal_news_send(g);
     }
     if (outcome_ts && txn->spill_batches) {
         lock_txn_settle(&g->locks, txn, outcome_ts);
@@ -98,6 +101,8 @@ static void follow_apply(struct txn_group *g, const struct txn_command *c,
     case TXN_LEASE:
     case TXN_STAGE:
     case TXN_HOLD:
+    case TXN_CHUNK:
+    case TXN_TRIM:
     case TXN_SPILL:
     case TXN_SPILL_DROP:
     case TXN_BULK:
@@ -220,10 +225,11 @@ static void load_prepared(struct txn_group *g, const struct txn_command *c, hlc_
     if (!txn)
         txn = lock_table_txn_add(&g->locks, &c->txn);
     txn->session = c->session;
+    txn->has_change_set = c->flags & TXN_CHANGE_SET;
     txn->anchor_group = c->anchor_group;
     for (uint32_t i = 0; !finishes_prepared && i < c->n_items && txn_item_take(&in, &item); i++) {
         struct txn_held held;
-        if (item.op == LOCK_OP_GATES || item.op == LOCK_OP_PARKED)
+        if (item.op == LOCK_OP_GATES || item.op == LOCK_OP_PARKED || item.op == LOCK_OP_CHANGE_SET)
             continue;
         if (item.op == LOCK_OP_SPILL) {
             txn->uses_unknown = true;

@@ -79,6 +79,7 @@ struct txn_group {
     struct intmap leased_tables; /* The read leases that the leader has granted (read_leases.c). */
     struct closed_timestamps closed; /* Every replica has these, and any core may use them. */
     struct txn_backfill *backfills;  /* The latched key ranges (leader/txn_backfill.h). */
+    struct node_set journal_readers; /* The nodes to tell of the next commit (journal_news.h). */
 };
 
 /* What a waiting fiber owns; lock_waiter.owner and lock_watch.owner. */

@@ -34,7 +34,7 @@ static int eval_propose(struct task *task, struct txn_group *g, const struct txn
         return err_set(err, ERR_PROTOCOL_VIOLATION, "transaction command is malformed");
     if (parsed.kind == TXN_FINISH)
         note_dropping(g, &parsed);
-    bool has_rows = parsed.kind == TXN_BULK ||
+    bool has_rows = parsed.kind == TXN_BULK || parsed.kind == TXN_CHUNK ||
                     (parsed.kind == TXN_STAGE && parsed.session == TXN_STAGE_WRITE);
     command.task = has_rows ? task : NULL;
     buf_put(&command, call->body, call->body_len);
@@ -272,6 +272,8 @@ static int dispatch_call(struct task *task, struct txn_group *g, const struct tx
         return txn_eval_history(task, g, call, result, err);
     case TXN_OP_COPY_CONFLICTS:
         return txn_eval_copy_conflicts(task, g, call, result, err);
+    case TXN_OP_JOURNAL:
+        return txn_eval_journal(task, g, call, result, err);
     case TXN_OP_COUNTER:
         return txn_eval_counter(task, g, call, result, err);
     case TXN_OP_ENROLL:

@@ -1,7 +1,9 @@
 /* The leader's part of a commit: checks, the choice of the timestamp, the entry. */
 #include <assert.h>
 
+#include "base/config/optimization.h"
 #include "storage/txn/entry/txn_copy.h"
+#include "storage/txn/entry/txn_journal.h"
 #include "storage/txn/entry/txn_spill.h"
 #include "storage/txn/group/read_leases.h"
 #include "storage/txn/leader/txn_leader.h"
@@ -12,6 +14,7 @@ struct committing {
     bool prepare;
     struct txn_command head;
     uint64_t gates; /* the number the transaction's table locks here should have */
+    struct buf_reader change_set;
     uint32_t groups[TXN_GROUPS_MAX];
 };
 
@@ -28,6 +31,9 @@ static int decode_body(struct committing *c, struct err *err)
         c->groups[i] = buf_take_le32(&in);
     if (c->head.flags & TXN_GATES)
         c->gates = buf_take_le64(&in);
+    c->change_set = in;
+    if (c->head.flags & TXN_CHANGE_SET)
+        in.bad |= !txn_change_set_decode(in.at, buf_reader_left(&in), &(struct txn_change_set){0});
     c->head.kind = c->prepare ? TXN_PREPARE : TXN_COMMIT;
     c->head.txn = c->call->txn;
     c->head.session = c->call->session;
@@ -165,6 +171,14 @@ static void build_entry(struct committing *c, const struct lock_txn *txn, struct
     for (int changes = 1; changes >= 0 && !txn->discards; changes--)
         list_each(struct lock_holder, h, &txn->holders, txn_link) n +=
             put_holder(c, h, changes, out);
+    if (c->head.flags & TXN_CHANGE_SET) {
+        struct txn_item item = {.storage = (uint64_t)OPTIMIZATION(journal_segment_bytes),
+                                .op = LOCK_OP_CHANGE_SET,
+                                .data = c->change_set.at,
+                                .data_len = (uint32_t)buf_reader_left(&c->change_set)};
+        txn_item_put(out, &item);
+        n++;
+    }
     txn_command_set_items(out, n);
 }
 
@@ -218,6 +232,7 @@ static int propose_entry(struct task *task, struct committing *c, struct lock_tx
     assert(!was_prepared || c->prepare); /* several groups are never one again */
     txn_command_set_ts(&entry, ts);
     txn->one_group = !c->prepare;
+    txn->has_change_set = c->head.flags & TXN_CHANGE_SET;
     if (!(g->kv->faults & TXN_FAULT_PUBLISH_LATE))
         lock_txn_publish(&g->locks, txn, ts, c->head.epoch);
     int code = txn_group_propose(task, g, &entry, &result->status, answer, err);

@@ -176,4 +176,8 @@ int txn_wait_lock(struct task *task, struct txn_group *g, const struct txn_call 
 struct lock_txn *txn_find_or_add(struct txn_group *g, const struct txn_call *call,
                                  struct txn_result *result, struct err *err);
 
+/* txn_eval_journal.c */
+int txn_eval_journal(struct task *task, struct txn_group *g, const struct txn_call *call,
+                     struct txn_result *result, struct err *err) MUST_CHECK;
+
 #endif

@@ -132,7 +132,7 @@ static bool reads_newest_rows(const struct txn_call *call)
 {
     return call->op == TXN_OP_WRITE || call->op == TXN_OP_LOCK || call->op == TXN_OP_CHANGE ||
            call->op == TXN_OP_BATCH || call->op == TXN_OP_FIRST_SCAN ||
-           call->op == TXN_OP_READ_INDEX || call->op == TXN_OP_DRAIN;
+           call->op == TXN_OP_READ_INDEX || call->op == TXN_OP_DRAIN || call->op == TXN_OP_JOURNAL;
 }
 
 int txn_serve_covered(struct task *task, struct txn_group *g, const struct txn_call *call,

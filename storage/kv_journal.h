@@ -1,0 +1,77 @@
+/* kv_journal.h: the change journal, from which logical replication reads (journal.md).
+ *
+ * A transaction appends records, which storage does not interpret. Together they are its change
+ * set, which becomes durable with its commit. A reader on any node gets the change sets of all Raft
+ * groups in commit order. All functions need JOURNAL_LEVEL.
+ */
+#ifndef CAIRN_STORAGE_KV_JOURNAL_H
+#define CAIRN_STORAGE_KV_JOURNAL_H
+
+#include "storage/kv.h"
+
+/* ---- writing ---- */
+
+/* Appends a record that is not empty. kv_rollback_to removes it like a row that is written now.
+ * All records of a transaction have the same `scope`, by which readers select change sets. Only one
+ * fiber of a transaction may be in this function, and none in another request of it. */
+int kv_journal_append(struct task *task, struct kv_txn *txn, uint32_t scope, const void *record,
+                      uint32_t len, struct err *err) MUST_CHECK;
+
+/* ---- positions ---- */
+
+enum {
+    /* A change set occupies this many LSNs before its first record, and after its last one. */
+    KV_JOURNAL_MARGIN = 8,
+    KV_JOURNAL_KEY_BYTES = 24,
+};
+
+/* A place between two change sets. It may be stored. */
+struct kv_journal_position {
+    /* A commit timestamp and a transaction ID, in big-endian order. The change sets at or below
+     * this key come before the position. */
+    uint8_t key[KV_JOURNAL_KEY_BYTES];
+    uint64_t lsn;   /* The size of those change sets, in all scopes. */
+    uint64_t count; /* Their number. */
+};
+
+hlc_time kv_journal_position_ts(const struct kv_journal_position *position);
+/* Returns the position after the commits that a snapshot at `ts` sees. It waits for the change sets
+ * that are being committed at or below `ts`. */
+int kv_journal_position_at(struct task *task, struct kv *kv, hlc_time ts,
+                           struct kv_journal_position *out, struct err *err) MUST_CHECK;
+/* Lets all groups remove the change sets below `floor`. Positions below it may then fail with
+ * snapshot_too_old (72000). It also frees what aborted transactions have left, so call it regularly
+ * while anybody appends, and until *kept_bytes is zero. A group without a leader is an error, but
+ * the other groups are trimmed anyway. */
+int kv_journal_trim(struct task *task, struct kv *kv, hlc_time floor, uint64_t *kept_bytes,
+                    struct err *err) MUST_CHECK;
+
+/* ---- reading ---- */
+
+struct kv_journal_reader;
+
+struct kv_journal_record {
+    const uint8_t *data; /* It is valid until the next call for the reader. */
+    uint32_t len;        /* It is 0 after the last record. */
+    uint64_t lsn;
+};
+
+/* The reader belongs to the calling core. */
+struct kv_journal_reader *kv_journal_open(struct task *task, struct kv *kv, uint32_t scope,
+                                          const struct kv_journal_position *from);
+void kv_journal_close(struct kv_journal_reader *reader);
+/* Moves to the next change set of the scope, and skips the rest of the current one. It waits for a
+ * commit until the monotonic time `until_ns` at most, and for a leader for a few seconds. *found
+ * may be false before that time. A group without a leader delays the reader, and is no error. */
+int kv_journal_next(struct task *task, struct kv_journal_reader *reader, uint64_t until_ns,
+                    bool *found, struct err *err) MUST_CHECK;
+/* Returns the position after the current change set, which has its commit timestamp, its end LSN
+ * and its number. If none was found, this is the position up to which there is none. */
+struct kv_journal_position kv_journal_reached(const struct kv_journal_reader *reader);
+/* Reads the next record of the current change set. */
+int kv_journal_take(struct task *task, struct kv_journal_reader *reader,
+                    struct kv_journal_record *out, struct err *err) MUST_CHECK;
+/* Returns true if the reader has passed every commit that it has heard of. */
+bool kv_journal_is_current(const struct kv_journal_reader *reader);
+
+#endif

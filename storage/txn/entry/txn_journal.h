@@ -1,0 +1,90 @@
+/* txn_journal.h: the formats of the change journal, and its part of applying entries (journal.md).
+ *
+ *     change set := scope (u32), length of all records (u64), chunks (sized), tail
+ *     chunks     := nothing, or the writer's 'W' key followed by chunk x n
+ *     chunk      := segment, number, length in use (u32 each)
+ *
+ * The records are the used parts of the chunks followed by the tail. Each has a length (u32).
+ * A COMMIT or PREPARE with the flag TXN_CHANGE_SET has the change set as its last item.
+ *
+ * TXN_CHUNK stores the bytes after the header as chunk number `epoch`, and answers with the segment
+ * in `first`. TXN_TRIM has the floor in `ts`, and the pins to remove as the keys of its items.
+ *
+ * State store:
+ *
+ *     'Z'                          struct txn_journal (u64 each)
+ *     'X' + segment                struct txn_segment without its number (u64 each)
+ *     'W' + transaction + segment  a pin, without a value
+ *
+ * A segment is a tablet. Its rows are named 'S' + the key of a position for a change set, and the
+ * writer's 'W' key + the number for a chunk.
+ */
+#ifndef CAIRN_STORAGE_TXN_TXN_JOURNAL_H
+#define CAIRN_STORAGE_TXN_TXN_JOURNAL_H
+
+#include "storage/kv_journal.h"
+#include "storage/tablet/group.h"
+#include "storage/txn/entry/txn_command.h"
+
+enum { TXN_CHUNK_REF_BYTES = 12, TXN_CHANGE_SET_HEAD_BYTES = 12 };
+/* The column IDs of a segment. The ordinal is the group's count of change sets with this one. */
+enum { SEGMENT_NAME = 1, SEGMENT_ORDINAL, SEGMENT_SIZE, SEGMENT_DATA };
+
+/* The first byte of a TXN_OP_JOURNAL request. Its response has this head, and then the rest:
+ *
+ *     head := closed timestamp, newest commit (u64 each), number of groups (u32)
+ */
+enum txn_journal_request {
+    /* key, scope, byte limit (u32 each). Response: whether the page is cut short (u8), then key and
+     * change set (sized) x n. A change set of another scope has no chunks and no tail. */
+    JOURNAL_READ = 1,
+    JOURNAL_CHUNK, /* segment (u32), the row's name. Response: the bytes. */
+    /* timestamp (u64). Response: the size and count up to there (u64 each), if it is closed. */
+    JOURNAL_TOTAL,
+    JOURNAL_TRIM, /* floor (u64). Response: the bytes in all segments (u64). */
+};
+
+struct txn_journal {
+    uint64_t size, count; /* Of all change sets that were ever filed in the group. */
+    hlc_time newest_ts, floor;
+    uint64_t last_segment;
+};
+
+struct txn_segment {
+    uint32_t number;
+    hlc_time start_ts;  /* It has the change sets from here to the start of the next segment. */
+    hlc_time needed_ts; /* The last commit with a change set or a chunk in it. */
+    uint64_t bytes;
+};
+
+struct txn_change_set {
+    uint32_t scope;
+    uint64_t size; /* The number of LSNs that it occupies. */
+    const uint8_t *writer;
+    struct buf_reader chunks, tail;
+};
+
+bool txn_change_set_decode(const uint8_t *bytes, size_t len, struct txn_change_set *out);
+/* Makes the key of the position after all commits at `ts`. */
+void txn_journal_key_after(uint8_t *key, hlc_time ts);
+
+struct txn_journal txn_journal_get(const struct group *group);
+/* Finds the segment with the lowest number above segment->number. */
+bool txn_segment_next(const struct group *group, struct txn_segment *segment);
+/* Finds the segment for change sets at `ts`. Its number is 0 if all segments start later. */
+struct txn_segment txn_segment_at(const struct group *group, hlc_time ts);
+bool txn_segment_is_needed(const struct group *group, const struct txn_segment *segment,
+                           hlc_time floor);
+storage_id txn_segment_storage(const struct group *group, uint32_t number);
+/* Appends the tablet key for the name of a row. */
+void txn_segment_key(struct buf *out, const void *name, size_t len);
+
+/* Files a change set. item->storage is the size at which a segment is full. For a TXN_CHUNK, that
+ * size is command->session. */
+void txn_journal_file(struct group_apply *apply, const struct kv_txn_id *txn,
+                      const struct txn_item *item, hlc_time ts);
+/* Applies TXN_CHUNK or TXN_TRIM. */
+void txn_journal_apply(struct group_apply *apply, const struct txn_command *command,
+                       struct txn_answer *answer);
+
+#endif

@@ -1,0 +1,391 @@
+/* kv_journal.c: merges, measures and trims the change journals of all groups (journal.md). */
+#include "storage/kv_journal.h"
+
+#include <assert.h>
+#include <stdlib.h>
+
+#include "base/config/optimization.h"
+#include "base/mem.h"
+#include "base/runtime/fan_out.h"
+#include "storage/kv_commit_ticket.h"
+#include "storage/txn/entry/txn_journal.h"
+#include "storage/txn/route/txn_route.h"
+
+enum {
+    LEADER_WAIT_MS = 5000,
+    IDLE_POLL_MS = 1000,
+    /* Rounds of requests are this far apart, so that a reader takes a bounded share of the CPU. */
+    ROUND_NS = 2000000,
+    ROUND_NS_PER_GROUP = 40000,
+    /* After this many rounds without progress, the pauses grow up to PAUSE_ROUNDS_MAX times. */
+    QUICK_ROUNDS = 16,
+    PAUSE_ROUNDS_MAX = 32,
+    FULL_PAGES_MAX = 32, /* With more groups, the pages become smaller. */
+    SKIP_WORK_UNITS = 4,
+};
+
+/* ---- requests ---- */
+
+struct response {
+    struct txn_result result;
+    hlc_time closed_ts, newest_ts;
+    uint32_t group_count;
+    struct buf_reader rest;
+};
+
+static int fail_malformed(struct err *err)
+{
+    return err_set(err, ERR_DATA_CORRUPTED, "change journal is malformed");
+}
+
+/* Sends the request and frees it. The caller frees out->result.body. */
+static int ask(struct task *task, struct kv *kv, uint32_t group, struct buf *take_request,
+               uint64_t deadline_ns, struct response *out, struct err *err)
+{
+    /* These requests must not attract leaders to this node. */
+    struct txn_call call = {.op = TXN_OP_JOURNAL,
+                            .group = group,
+                            .txn = {kv->self, kv->boot_epoch, KV_TXN_FOR_OTHER_NODE},
+                            .deadline_ns = deadline_ns,
+                            .body = take_request->data,
+                            .body_len = take_request->len};
+    out->rest = buf_reader_of("", 0);
+    int code = txn_send(task, kv, &call, true, &out->result, err);
+    buf_done(take_request);
+    if (code)
+        return code;
+    out->rest = buf_reader_of(out->result.body.data, out->result.body.len);
+    out->closed_ts = buf_take_le64(&out->rest);
+    out->newest_ts = buf_take_le64(&out->rest);
+    out->group_count = buf_take_le32(&out->rest);
+    return out->rest.bad || out->group_count > TXN_GROUP_ID_MAX ? fail_malformed(err) : 0;
+}
+
+/* ---- sums over all groups ---- */
+
+struct sum {
+    struct kv *kv;
+    uint8_t request;
+    hlc_time ts;
+    uint32_t asked_count, group_count;
+    uint64_t bytes, count;
+    struct err failure;
+};
+
+static int add_group(struct task *task, void *arg, uint32_t index, struct err *err)
+{
+    struct sum *sum = arg;
+    struct response response = {0};
+    uint32_t group = PLACE_SYSTEM_GROUP + sum->asked_count + index;
+    int code = 0;
+    for (uint64_t tries = 1; !code; tries += tries < PAUSE_ROUNDS_MAX) {
+        struct buf request = {0};
+        buf_put_u8(&request, sum->request);
+        buf_put_le64(&request, sum->ts);
+        code = ask(task, sum->kv, group, &request, 0, &response, err);
+        if (code || buf_reader_left(&response.rest))
+            break;
+        code = task_sleep(task, tries * TXN_MS, err);
+    }
+    if (code) { /* The other groups continue. */
+        sum->failure = *err;
+    } else {
+        sum->bytes += buf_take_le64(&response.rest);
+        sum->count += sum->request == JOURNAL_TOTAL ? buf_take_le64(&response.rest) : 0;
+        if (response.group_count > sum->group_count)
+            sum->group_count = response.group_count;
+    }
+    buf_done(&response.result.body);
+    return 0;
+}
+
+static int add_all_groups(struct task *task, struct sum *sum, struct err *err)
+{
+    sum->group_count = store_group_count(sum->kv->store);
+    for (uint32_t more; (more = sum->group_count - sum->asked_count); sum->asked_count += more)
+        if (fan_out(task, "journal_sum", more, add_group, sum, err))
+            return err->code;
+    if (sum->failure.code)
+        *err = sum->failure;
+    return sum->failure.code;
+}
+
+hlc_time kv_journal_position_ts(const struct kv_journal_position *position)
+{
+    return load_be64(position->key);
+}
+
+int kv_journal_position_at(struct task *task, struct kv *kv, hlc_time ts,
+                           struct kv_journal_position *out, struct err *err)
+{
+    struct sum sum = {.kv = kv, .request = JOURNAL_TOTAL, .ts = ts};
+    (void)!hlc_merge(kv->hlc, ts); /* Otherwise the leaders' clocks get there by themselves. */
+    int code = add_all_groups(task, &sum, err);
+    *out = (struct kv_journal_position){.lsn = sum.bytes, .count = sum.count};
+    txn_journal_key_after(out->key, ts);
+    return code;
+}
+
+int kv_journal_trim(struct task *task, struct kv *kv, hlc_time floor, uint64_t *kept_bytes,
+                    struct err *err)
+{
+    struct sum sum = {.kv = kv, .request = JOURNAL_TRIM, .ts = floor};
+    int code = add_all_groups(task, &sum, err);
+    *kept_bytes = sum.bytes;
+    return code;
+}
+
+/* ---- merging ---- */
+
+/* The journal of one group. `page.rest` has its next change sets. */
+struct source {
+    struct response page;
+    uint8_t passed[KV_JOURNAL_KEY_BYTES]; /* No change set up to this key is left in the group. */
+    bool is_cut;                          /* Whether the page ends before its closed timestamp. */
+};
+
+struct kv_journal_reader {
+    struct kv_core *core;
+    uint32_t scope, source_count, stuck_rounds;
+    struct source *sources;
+    struct kv_journal_position position;
+    hlc_time newest_ts;
+    uint64_t round_ns; /* When the last round began. */
+    /* The unread part of the current change set is `piece`, set.chunks and set.tail. */
+    uint32_t group;
+    struct txn_change_set set;
+    struct buf_reader piece;
+    uint64_t record_lsn;
+    struct response chunk;
+    struct buf joined; /* The bytes of a record that spans several pieces. */
+};
+
+static void add_sources(struct kv_journal_reader *r, uint32_t count)
+{
+    if (count > r->source_count)
+        r->sources = mem_resize(r->sources, count * sizeof *r->sources);
+    for (; r->source_count < count; r->source_count++) {
+        struct source *source = &r->sources[r->source_count];
+        *source = (struct source){.page.rest = buf_reader_of("", 0)};
+        memcpy(source->passed, r->position.key, KV_JOURNAL_KEY_BYTES);
+    }
+}
+
+struct kv_journal_reader *kv_journal_open(struct task *task, struct kv *kv, uint32_t scope,
+                                          const struct kv_journal_position *from)
+{
+    struct kv_journal_reader *r = mem_zalloc(1, sizeof *r);
+    r->core = kv_core_of(kv, task);
+    r->scope = scope;
+    r->position = *from;
+    r->newest_ts = kv_journal_position_ts(from) + 1; /* The first round is due at once. */
+    add_sources(r, store_group_count(kv->store));
+    atomic_fetch_add(&r->core->journal_reader_count, 1);
+    return r;
+}
+
+void kv_journal_close(struct kv_journal_reader *reader)
+{
+    atomic_fetch_sub(&reader->core->journal_reader_count, 1);
+    for (uint32_t i = 0; i < reader->source_count; i++)
+        buf_done(&reader->sources[i].page.result.body);
+    buf_done(&reader->chunk.result.body);
+    buf_done(&reader->joined);
+    free(reader->sources);
+    free(reader);
+}
+
+static bool has_change_set(const struct source *source)
+{
+    return buf_reader_left(&source->page.rest) >= KV_JOURNAL_KEY_BYTES;
+}
+
+/* Returns the key up to which this source lets the reader advance. */
+static const uint8_t *bound_of(const struct source *source)
+{
+    return has_change_set(source) ? source->page.rest.at : source->passed;
+}
+
+static void pass_closed(struct source *source)
+{
+    if (!has_change_set(source) && !source->is_cut &&
+        source->page.closed_ts >= load_be64(source->passed))
+        txn_journal_key_after(source->passed, source->page.closed_ts);
+}
+
+static int refill(struct task *task, void *arg, uint32_t index, struct err *err)
+{
+    struct kv_journal_reader *r = arg;
+    struct source *source = &r->sources[index];
+    struct buf request = {0};
+    if (has_change_set(source))
+        return 0;
+    buf_put_u8(&request, JOURNAL_READ);
+    buf_put(&request, source->passed, KV_JOURNAL_KEY_BYTES);
+    buf_put_le32(&request, r->scope);
+    buf_put_le32(&request, (uint32_t)OPTIMIZATION(journal_page_bytes) /
+                               (1 + r->source_count / FULL_PAGES_MAX));
+    source->is_cut = false;
+    int code = ask(task, r->core->kv, PLACE_SYSTEM_GROUP + index, &request,
+                   env_mono_ns(task->env) + LEADER_WAIT_MS * TXN_MS, &source->page, err);
+    if (code == ERR_QUERY_CANCELED || code == ERR_SYSTEM_ERROR) {
+        err_clear(err);
+        return task_check(task, err);
+    }
+    if (code)
+        return code;
+    source->is_cut = buf_take_u8(&source->page.rest);
+    pass_closed(source);
+    if (source->page.newest_ts > r->newest_ts)
+        r->newest_ts = source->page.newest_ts;
+    return 0;
+}
+
+static struct source *find_lowest(const struct kv_journal_reader *r)
+{
+    struct source *lowest = r->sources;
+    for (uint32_t i = 1; i < r->source_count; i++)
+        if (memcmp(bound_of(&r->sources[i]), bound_of(lowest), KV_JOURNAL_KEY_BYTES) < 0)
+            lowest = &r->sources[i];
+    return lowest;
+}
+
+/* Moves the position up to the next change set of the scope, or to the lowest bound (J5). */
+static int advance(struct task *task, struct kv_journal_reader *r, bool *found, struct err *err)
+{
+    add_sources(r, r->sources[0].page.group_count);
+    for (*found = false; !*found; task_tick(task, SKIP_WORK_UNITS)) {
+        struct source *source = find_lowest(r);
+        size_t len = 0;
+        int order = memcmp(bound_of(source), r->position.key, KV_JOURNAL_KEY_BYTES);
+        assert(order > 0 || (order == 0 && !has_change_set(source)));
+        r->stuck_rounds = order ? 0 : r->stuck_rounds;
+        memcpy(r->position.key, bound_of(source), KV_JOURNAL_KEY_BYTES);
+        if (!has_change_set(source))
+            return 0;
+        memcpy(source->passed, r->position.key, KV_JOURNAL_KEY_BYTES);
+        buf_take(&source->page.rest, KV_JOURNAL_KEY_BYTES);
+        const uint8_t *bytes = buf_take_sized(&source->page.rest, &len);
+        if (!bytes || !txn_change_set_decode(bytes, len, &r->set))
+            return fail_malformed(err);
+        pass_closed(source);
+        r->group = PLACE_SYSTEM_GROUP + (uint32_t)(source - r->sources);
+        r->piece = buf_reader_of("", 0);
+        r->record_lsn = r->position.lsn + KV_JOURNAL_MARGIN;
+        r->position.lsn += r->set.size;
+        r->position.count++;
+        *found = r->set.scope == r->scope;
+    }
+    return 0;
+}
+
+bool kv_journal_is_current(const struct kv_journal_reader *reader)
+{
+    uint8_t key[KV_JOURNAL_KEY_BYTES];
+    hlc_time heard = reader->core->journal_ts;
+    txn_journal_key_after(key, heard > reader->newest_ts ? heard : reader->newest_ts);
+    return memcmp(reader->position.key, key, sizeof key) >= 0;
+}
+
+static uint64_t next_round_ns(const struct kv_journal_reader *r)
+{
+    uint64_t rounds = 1 + r->stuck_rounds / QUICK_ROUNDS;
+    if (kv_journal_is_current(r))
+        return r->round_ns + IDLE_POLL_MS * TXN_MS;
+    return r->round_ns + (rounds < PAUSE_ROUNDS_MAX ? rounds : PAUSE_ROUNDS_MAX) *
+                             (ROUND_NS + (uint64_t)r->source_count * ROUND_NS_PER_GROUP);
+}
+
+/* Asks all groups whose pages are used up, unless that is not due by `until_ns`. */
+static int run_round(struct task *task, struct kv_journal_reader *r, uint64_t until_ns,
+                     struct err *err)
+{
+    for (uint64_t now; (now = env_mono_ns(task->env)) < next_round_ns(r);) {
+        uint64_t wake_ns = next_round_ns(r) < until_ns ? next_round_ns(r) : until_ns;
+        if (now >= until_ns)
+            return 0;
+        if (wait_queue_wait(task, &r->core->journal_news, wake_ns) == PARK_CANCELED)
+            return task_cancel_error(task, err);
+    }
+    r->round_ns = env_mono_ns(task->env);
+    r->stuck_rounds++;
+    (void)!hlc_merge(r->core->kv->hlc, r->core->journal_ts); /* The leaders close above it. */
+    return fan_out(task, "journal_read", r->source_count, refill, r, err);
+}
+
+int kv_journal_next(struct task *task, struct kv_journal_reader *reader, uint64_t until_ns,
+                    bool *found, struct err *err)
+{
+    buf_done(&reader->joined);
+    int code = advance(task, reader, found, err);
+    if (code || *found)
+        return code;
+    const struct source *lowest = find_lowest(reader);
+    code = lowest->is_cut ? refill(task, reader, (uint32_t)(lowest - reader->sources), err)
+                          : run_round(task, reader, until_ns, err);
+    return code ? code : advance(task, reader, found, err);
+}
+
+struct kv_journal_position kv_journal_reached(const struct kv_journal_reader *reader)
+{
+    return reader->position;
+}
+
+/* ---- records ---- */
+
+static int load_piece(struct task *task, struct kv_journal_reader *r, struct err *err)
+{
+    struct buf request = {0};
+    if (!buf_reader_left(&r->set.chunks)) {
+        r->piece = r->set.tail;
+        r->set.tail = buf_reader_of("", 0);
+        return buf_reader_left(&r->piece) ? 0 : fail_malformed(err);
+    }
+    buf_put_u8(&request, JOURNAL_CHUNK);
+    buf_put_le32(&request, buf_take_le32(&r->set.chunks));
+    buf_put(&request, r->set.writer, TXN_KEY_MAX);
+    buf_put_be32(&request, buf_take_le32(&r->set.chunks));
+    uint32_t used = buf_take_le32(&r->set.chunks);
+    if (ask(task, r->core->kv, r->group, &request, 0, &r->chunk, err))
+        return err->code;
+    if (used > buf_reader_left(&r->chunk.rest))
+        return fail_malformed(err);
+    r->piece = buf_reader_of(r->chunk.rest.at, used);
+    task_tick(task, TASK_BYTES(used));
+    return 0;
+}
+
+/* Returns the next `len` bytes of the records, or NULL after an error. */
+static const uint8_t *take_bytes(struct task *task, struct kv_journal_reader *r, size_t len,
+                                 struct err *err)
+{
+    r->record_lsn += len;
+    for (buf_reset(&r->joined); r->joined.len < len;) {
+        if (!buf_reader_left(&r->piece) && load_piece(task, r, err))
+            return NULL;
+        size_t left = buf_reader_left(&r->piece), missing = len - r->joined.len;
+        size_t part = left < missing ? left : missing;
+        const uint8_t *bytes = r->piece.at;
+        r->piece.at += part;
+        if (part == len)
+            return bytes;
+        buf_put(&r->joined, bytes, part);
+    }
+    return r->joined.data;
+}
+
+int kv_journal_take(struct task *task, struct kv_journal_reader *reader,
+                    struct kv_journal_record *out, struct err *err)
+{
+    *out = (struct kv_journal_record){.lsn = reader->record_lsn};
+    if (out->lsn + KV_JOURNAL_MARGIN == reader->position.lsn)
+        return 0;
+    const uint8_t *len = take_bytes(task, reader, sizeof out->len, err);
+    if (!len)
+        return err->code;
+    out->len = load_le32(len);
+    if (!out->len)
+        return fail_malformed(err);
+    out->data = take_bytes(task, reader, out->len, err);
+    return out->data ? 0 : (int)err->code;
+}

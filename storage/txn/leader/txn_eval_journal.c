@@ -1,0 +1,248 @@
+/* txn_eval_journal.c: serves the readers of a group's change journal (journal.md, J4 to J7). */
+#include "base/encoding/row.h"
+#include "storage/txn/entry/txn_journal.h"
+#include "storage/txn/group/txn_prepared_set.h"
+#include "storage/txn/leader/txn_leader.h"
+
+enum { SCAN_ROWS = 256, ROW_WORK_UNITS = 2, PINS_PER_ENTRY = 1024 };
+
+/* A walk over the change sets after a key, which either copies them or subtracts them. */
+struct walk {
+    struct txn_group *g;
+    struct txn_journal journal; /* The state at the moment of closing. */
+    hlc_time closed_ts;
+    uint8_t after[1 + KV_JOURNAL_KEY_BYTES + 1]; /* The lowest row name above that key. */
+    struct buf *page;                            /* It is NULL for a walk that subtracts. */
+    uint32_t scope, page_bytes;
+    uint64_t size, count;
+    bool is_done, is_cut;
+};
+
+/* J4. Later commits of this leader are above its clock, and those of its successors above the read
+ * limit. A transaction that is moving its spilled rows has filed its change set already. */
+static hlc_time close_journal(const struct txn_group *g)
+{
+    hlc_time now = hlc_now(g->kv->hlc), limit = group_read_limit(g->group);
+    hlc_time ts = now < limit ? now : limit;
+    for (size_t i = 0; g->locks.prepared_count && i < g->locks.txns.entry_count; i++) {
+        const struct lock_txn *txn = g->locks.txns.entries[i].value;
+        if (txn && txn->has_change_set && txn->phase != LOCK_ACTIVE && !txn->settling &&
+            txn->prep_ts <= ts)
+            ts = txn->prep_ts - 1;
+    }
+    return ts;
+}
+
+static int fail_trimmed(struct err *err)
+{
+    return err_set(err, ERR_SNAPSHOT_TOO_OLD,
+                   "the requested changes have been removed from the change journal");
+}
+
+static int fail_malformed(struct err *err)
+{
+    return err_set(err, ERR_PROTOCOL_VIOLATION, "request for the change journal is malformed");
+}
+
+static void copy_change_set(struct walk *w, const struct bytes_view *name,
+                            const struct bytes_view *set)
+{
+    const uint8_t *key = view_data(name) + 1;
+    w->is_done = load_be64(key) > w->closed_ts;
+    if (w->is_done)
+        return;
+    buf_put(w->page, key, KV_JOURNAL_KEY_BYTES);
+    bool is_wanted = load_le32(view_data(set)) == w->scope;
+    buf_put_sized(w->page, view_data(set), is_wanted ? set->len : TXN_CHANGE_SET_HEAD_BYTES + 1);
+    if (!is_wanted)
+        w->page->data[w->page->len - 1] = 0;
+    w->is_done = w->is_cut = w->page->len >= w->page_bytes;
+}
+
+static void visit_batch(struct walk *w, struct batch *batch)
+{
+    for (uint32_t c = 0; c < batch->n_cols; c++)
+        vec_flatten(&batch->cols[c], batch->sel, batch->n_sel, batch->arena);
+    for (uint32_t i = 0; i < batch_count(batch) && !w->is_done; i++) {
+        struct datum first = vec_datum(&batch->cols[0], batch_row(batch, i));
+        struct datum second = vec_datum(&batch->cols[1], batch_row(batch, i));
+        if (w->page) {
+            copy_change_set(w, &first.u.bytes, &second.u.bytes);
+        } else if ((uint64_t)first.u.i64 <= w->journal.count) { /* Others were filed meanwhile. */
+            w->size -= (uint64_t)second.u.i64;
+            w->count--;
+        }
+    }
+}
+
+static int walk_segment(struct task *task, struct walk *w, struct lsm *lsm, struct err *err)
+{
+    static const uint32_t copied[] = {SEGMENT_NAME, SEGMENT_DATA};
+    static const uint32_t subtracted[] = {SEGMENT_ORDINAL, SEGMENT_SIZE};
+    struct buf start = {0}, end = {0};
+    struct arena arena;
+    arena_init(&arena, NULL);
+    txn_segment_key(&start, w->after, sizeof w->after);
+    txn_segment_key(&end, "T", 1);
+    struct kv_span span = {start.data, end.data, (uint32_t)start.len, (uint32_t)end.len};
+    struct lsm_scan_spec spec = {.schema = kv_schema_copy(lsm_schema(lsm), &arena),
+                                 .column_ids = w->page ? copied : subtracted,
+                                 .n_columns = 2,
+                                 .spans = &span,
+                                 .n_spans = 1,
+                                 .ts = HLC_MAX};
+    struct lsm_snapshot *snapshot = lsm_snapshot_take(lsm);
+    struct lsm_scan *scan = NULL;
+    int code = lsm_scan_open(task, snapshot, &spec, &scan, err);
+    while (!code && !w->is_done) {
+        struct batch *batch = NULL;
+        code = lsm_scan_next(task, scan, SCAN_ROWS, NULL, &batch, err);
+        if (code || !batch)
+            break;
+        visit_batch(w, batch);
+        task_tick(task, batch->n_rows * ROW_WORK_UNITS);
+        batch_destroy(batch);
+    }
+    if (scan)
+        lsm_scan_close(scan);
+    lsm_snapshot_release(snapshot);
+    arena_done(&arena);
+    buf_done(&start);
+    buf_done(&end);
+    return code;
+}
+
+static int walk_segments(struct task *task, struct walk *w, struct err *err)
+{
+    const struct group *group = w->g->group;
+    hlc_time from = load_be64(w->after + 1);
+    if (from > w->journal.newest_ts)
+        return 0;
+    struct txn_segment segment = txn_segment_at(group, from);
+    segment.number -= segment.number > 0;
+    while (!w->is_done && txn_segment_next(group, &segment)) {
+        struct lsm *lsm = group_tablet(group, txn_segment_storage(group, segment.number), 0);
+        if (bug_if(!lsm && w->g->leading, err) || (lsm && walk_segment(task, w, lsm, err)))
+            return err->code;
+    }
+    return from < txn_journal_get(group).floor ? fail_trimmed(err) : 0;
+}
+
+static int read_page(struct task *task, struct walk *w, struct buf_reader in, struct buf *out,
+                     struct err *err)
+{
+    const uint8_t *key = buf_take(&in, KV_JOURNAL_KEY_BYTES);
+    w->scope = buf_take_le32(&in);
+    w->page_bytes = buf_take_le32(&in);
+    w->page = out;
+    if (in.bad || !key)
+        return fail_malformed(err);
+    memcpy(w->after + 1, key, KV_JOURNAL_KEY_BYTES);
+    size_t flag_at = out->len;
+    buf_put_u8(out, 0);
+    int code = walk_segments(task, w, err);
+    out->data[flag_at] = w->is_cut;
+    return code;
+}
+
+static int read_total(struct task *task, struct walk *w, hlc_time ts, struct buf *out,
+                      struct err *err)
+{
+    if (w->closed_ts < ts)
+        return 0;
+    txn_journal_key_after(w->after + 1, ts);
+    w->size = w->journal.size;
+    w->count = w->journal.count;
+    int code = walk_segments(task, w, err);
+    buf_put_le64(out, w->size);
+    buf_put_le64(out, w->count);
+    return code;
+}
+
+static int read_chunk(struct task *task, const struct group *group, struct buf_reader in,
+                      struct buf *out, struct err *err)
+{
+    struct lsm *lsm = group_tablet(group, txn_segment_storage(group, buf_take_le32(&in)), 0);
+    struct lsm_version_info info;
+    struct buf key = {0}, row = {0};
+    struct datum data;
+    if (!lsm)
+        return fail_trimmed(err);
+    txn_segment_key(&key, in.at, buf_reader_left(&in));
+    int code = lsm_get(task, lsm, key.data, (uint32_t)key.len, HLC_MAX, &info, &row, err);
+    if (!code && info.found && row_find(row.data, row.len, SEGMENT_DATA, &data) == 1)
+        buf_put(out, view_data(&data.u.bytes), data.u.bytes.len);
+    else if (!code)
+        code = fail_trimmed(err);
+    buf_done(&key);
+    buf_done(&row);
+    return code;
+}
+
+/* A transaction that has lost its locks here can never commit here (J2). */
+static void list_abandoned_pins(const struct txn_group *g, struct buf *command)
+{
+    struct group_state_iter it;
+    struct group_state_item pin;
+    struct kv_txn_id id;
+    group_state_seek(g->group, &it, "W", 1, NULL, 0);
+    for (uint32_t count = 0; count < PINS_PER_ENTRY && group_state_next(&it, &pin);) {
+        if (!txn_key_read(pin.key, TXN_KEY_MAX, &id) || lock_table_txn(&g->locks, &id) ||
+            txn_is_kept(g, &id))
+            continue;
+        txn_item_put(command, &(struct txn_item){.key = pin.key, .key_len = (uint32_t)pin.key_len});
+        count++;
+    }
+}
+
+static int trim(struct task *task, struct txn_group *g, hlc_time floor, struct txn_result *result,
+                struct err *err)
+{
+    struct txn_command head = {.kind = TXN_TRIM, .flags = TXN_FREES, .ts = floor};
+    struct buf command = {0};
+    struct txn_answer answer;
+    uint64_t bytes = 0;
+    txn_command_begin(&command, &head, NULL);
+    list_abandoned_pins(g, &command);
+    bool is_due = command.len > TXN_COMMAND_HEADER;
+    for (struct txn_segment segment = {0}; !is_due && txn_segment_next(g->group, &segment);)
+        is_due = !txn_segment_is_needed(g->group, &segment, floor);
+    int code = is_due ? txn_group_propose(task, g, &command, &result->status, &answer, err) : 0;
+    buf_done(&command);
+    if (result->status == TXN_UNSURE)
+        result->status = TXN_BUSY; /* The request can be repeated. */
+    for (struct txn_segment segment = {0}; txn_segment_next(g->group, &segment);)
+        bytes += segment.bytes;
+    buf_put_le64(&result->body, bytes);
+    return code;
+}
+
+int txn_eval_journal(struct task *task, struct txn_group *g, const struct txn_call *call,
+                     struct txn_result *result, struct err *err)
+{
+    struct buf_reader in = buf_reader_of(call->body, call->body_len);
+    struct walk w = {g, txn_journal_get(g->group), close_journal(g), {'S'}};
+    raft_term term = g->term;
+    uint8_t request = buf_take_u8(&in);
+    int code;
+    if (!txn_is_serving(g, result)) /* The leader may have been paused before it closed (R5). */
+        return 0;
+    buf_put_le64(&result->body, w.closed_ts);
+    buf_put_le64(&result->body, w.journal.newest_ts);
+    buf_put_le32(&result->body, store_group_count(g->kv->store));
+    if (request == JOURNAL_READ && node_id_is_valid(call->txn.gateway)) {
+        node_set_add(&g->journal_readers, call->txn.gateway);
+        code = read_page(task, &w, in, &result->body, err);
+    } else if (request == JOURNAL_CHUNK) {
+        code = read_chunk(task, g->group, in, &result->body, err);
+    } else if (request == JOURNAL_TOTAL) {
+        code = read_total(task, &w, buf_take_le64(&in), &result->body, err);
+    } else if (request == JOURNAL_TRIM) {
+        code = trim(task, g, buf_take_le64(&in), result, err);
+    } else {
+        code = fail_malformed(err);
+    }
+    if (!code && !txn_group_is_leading(g, term)) /* Its tablets may have been replaced. */
+        txn_result_elsewhere(g, result);
+    return code;
+}
