@@ -2,8 +2,10 @@
 #include "storage/txn/entry/txn_hold.h"
 
 #include "base/arena.h"
+#include "base/config/optimization.h"
 #include "base/encoding/history_hold.h"
 #include "storage/kv_schema.h"
+#include "storage/lsm/lsm_purge.h"
 #include "storage/tablet/group_retired.h"
 
 enum { RECORDS_MAX = 64, CHANGE_HEAD_BYTES = 9 };
@@ -138,6 +140,16 @@ static void note_change(struct group_apply *apply, const struct txn_item *item, 
     buf_done(&value);
 }
 
+/* The rows that a build leaves in memory take several times the space that they need in a file. */
+static void flush_built_index(struct lsm *lsm)
+{
+    enum { FLUSHED_SHARE = 32 };
+    struct lsm_stats stats;
+    lsm_stats_get(lsm, &stats);
+    if (stats.memtable_bytes >= (uint64_t)OPTIMIZATION(memtable_bytes) / FLUSHED_SHARE)
+        lsm_purge_start_flush(lsm);
+}
+
 void txn_hold_change_tablets(struct group_apply *apply, const struct txn_item *item,
                              hlc_time commit_ts)
 {
@@ -166,6 +178,9 @@ void txn_hold_change_tablets(struct group_apply *apply, const struct txn_item *i
             group_tablet_alter(apply, schema, i);
         else
             group_tablet_drop(apply, schema->id, i);
+        struct lsm *made = item->op == LOCK_OP_CREATE ? group_tablet(group, schema->id, i) : NULL;
+        if (made && commit_ts && schema->home != schema->id)
+            flush_built_index(made);
     }
     arena_done(&arena);
 }
