@@ -46,4 +46,10 @@ void kv_temp_forget_since(struct kv_txn *txn, uint32_t savepoint);
  * transactions. */
 void kv_temp_empty(struct kv_temps *temps, storage_id id);
 
+/* Returns a table or index that the transaction has written, and whose rows have been written more
+ * than `rows_min` times plus an eighth of their number. Returns 0 if there is none. */
+storage_id kv_temp_find_changed(const struct kv_txn *txn, uint64_t rows_min);
+/* Restarts the count of writes that kv_temp_find_changed uses. */
+void kv_temp_reset_changes(struct kv_txn *txn, storage_id id);
+
 #endif

@@ -3,6 +3,7 @@
 #include "server/sql/catalog/session_catalog.h"
 #include "server/sql/ddl/common/ddl_int.h"
 #include "server/sql/ddl/common/ddl_temp.h"
+#include "server/sql/ddl/ddl_temp_vector.h"
 #include "storage/kv_temp.h"
 
 int ddl_temp_run(struct task *task, struct session *s,
@@ -102,6 +103,8 @@ int ddl_temp_commit(struct task *task, struct session *s, struct err *err)
         return err->code;
     if (t->lends && s->txn.overlay &&
         ddl_temp_run(task, s, ddl_temp_check_shared_dependents, NULL, err))
+        return err->code;
+    if (t->storages && ddl_temp_vector_maintain(task, s, err))
         return err->code;
     if (!t->empties)
         return 0;

@@ -120,9 +120,26 @@ int kv_temp_write(struct task *task, struct kv_txn *txn, const struct kv_write *
     if (!t)
         return temp_storage_refuse(err);
     note_changed(txn, t);
+    t->written_rows += write->n_rows;
     int code = temp_rows_write(task, &t->rows, write, only_live, &txn->seq, results, err);
     temp_storage_note_size(&txn->kv->temps, t);
     return code;
+}
+
+storage_id kv_temp_find_changed(const struct kv_txn *txn, uint64_t rows_min)
+{
+    enum { CHANGED_SHARE = 8 };
+    for (const struct temp_storage *t = txn->temps; t; t = t->next)
+        if (!t->dropped_seq && t->written_rows > rows_min + t->size.rows_est / CHANGED_SHARE)
+            return t->id;
+    return 0;
+}
+
+void kv_temp_reset_changes(struct kv_txn *txn, storage_id id)
+{
+    struct temp_storage *t = find_own(txn, id);
+    if (t)
+        t->written_rows = 0;
 }
 
 int kv_temp_lock(struct task *task, struct kv_txn *txn, const struct kv_lock_request *request,

@@ -28,6 +28,7 @@ struct temp_storage {
     struct temp_rows rows;
     /* The size at the last temp_storage_note_size, protected by the map's lock. */
     struct lsm_stats size;
+    uint64_t written_rows; /* Counted since the last kv_temp_reset_changes. */
     /* The changes of the open transaction. If `changed` is set, the table is in the transaction's
      * list of changed tables, which is linked through `next`. */
     bool changed;
