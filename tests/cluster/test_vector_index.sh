@@ -28,6 +28,34 @@ for name in copied dumped restored; do
 done
 ends 0 'findings: 0, skipped: 0' check
 
+# The first commit cannot maintain the index, because the function needs another search path.
+sql "$V" >"$DIR/temporary" 2>&1 <<'SQL'
+CREATE FUNCTION fragile(i int) RETURNS vector IMMUTABLE LANGUAGE plpgsql AS
+    $$ BEGIN RETURN ARRAY[i, sign_of(i)]; END $$;
+CREATE FUNCTION sign_of(i int) RETURNS int RETURN sign(i);
+CREATE TEMP TABLE own (i int);
+CREATE INDEX ON own USING hnsw ((fragile(i)::vector(2)) vector_l2_ops);
+BEGIN; INSERT INTO own SELECT generate_series(1, 1000); SET LOCAL search_path = ''; COMMIT;
+BEGIN ISOLATION LEVEL SERIALIZABLE READ ONLY; INSERT INTO own SELECT generate_series(1001, 3000); COMMIT;
+DELETE FROM own WHERE i BETWEEN 500 AND 1500;
+SELECT ARRAY(SELECT i FROM own ORDER BY fragile(i)::vector(2) <-> '[999.9,0]' LIMIT 3);
+EXPLAIN ANALYZE SELECT i FROM own ORDER BY fragile(i)::vector(2) <-> '[999.9,0]' LIMIT 3;
+SQL
+check 'the index of a temporary table is maintained' 3 \
+    "$(grep -cE 'WARNING: +could not maintain|^.499,1501,498.$| entries=[0-9]{2,3} ' "$DIR/temporary")"
+
+sql "$V" <<'SQL'
+CREATE FUNCTION slow(i int) RETURNS vector IMMUTABLE LANGUAGE plpgsql AS $$ BEGIN
+    PERFORM pg_sleep(1000) WHERE current_setting('application_name') <> 'psql'; RETURN ARRAY[i]; END $$;
+CREATE TABLE busy (i int);
+CREATE INDEX busy_codes ON busy USING hnsw ((slow(i)::vector(1)) vector_l2_ops);
+INSERT INTO busy SELECT generate_series(1, 100);
+SQL
+is_busy() { sql "$V" -c "SELECT mode FROM pg_locks WHERE relation = 'busy'::regclass" | grep Lock; }
+eventually is_busy
+sql "$V" -c 'SET lock_timeout = 1; BEGIN; LOCK busy NOWAIT; RESET lock_timeout; DROP TABLE busy; COMMIT'
+check 'maintenance gives way to a lock' 0 $?
+
 sql "$V" -c 'CREATE TABLE wrong AS SELECT generate_series(1, 10) AS i' \
     -c 'CREATE INDEX wrong_codes ON wrong USING hnsw ((point_of(i)::vector(4)) vector_l2_ops)' \
     -c 'CREATE OR REPLACE FUNCTION point_of(i int) RETURNS vector IMMUTABLE RETURN ARRAY[i, 0, 0, 0]::vector'

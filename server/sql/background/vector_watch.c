@@ -14,6 +14,7 @@
 #include "server/sql/dispatch/internal_session.h"
 #include "server/sql/dispatch/sql.h"
 #include "server/sql/dispatch/statement.h"
+#include "server/sql/lock/object_mark.h"
 
 #define SECOND UINT64_C(1000000000)
 
@@ -70,6 +71,7 @@ static int try_step(struct worker *w, const struct ddl_vector_call *call, struct
     s->txn.isolation = KV_READ_COMMITTED;
     s->txn.read_only = false;
     s->txn.ran_statement = true;
+    object_locks_need(s)->maintainer = w->host.task;
     arena_init(&arena, &s->account);
     struct ddl d = {
         .task = w->host.task, .s = s, .arena = &arena, .result = &result, .nowait = true};

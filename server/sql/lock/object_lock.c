@@ -10,6 +10,8 @@
  *                                        1: nothing conflicts
  *                                        2: other requests came first; for each of them
  *                                           X, mode, u8 granted
+ *                                        3: as 0, but all users maintain vector indexes,
+ *                                           which exist from cluster version 13 on
  *     CONFIRM  X, oid, mode, number   -> u8, true if that mark has stayed in place
  *     RENEW    n x (X, oid, mode)     no reply
  *     FORGET   X, oid (0: all), mode  no reply
@@ -33,6 +35,7 @@
 
 enum { METHOD_MARK = 164, METHOD_CONFIRM = 165, METHOD_RENEW = 166, METHOD_FORGET = 167 };
 enum { MARK_BYTES = 21, ID_BYTES = 16, QUEUE_MAX = 16 };
+enum { STATUS_USED, STATUS_FREE, STATUS_QUEUED, STATUS_MAINTAINED };
 
 #define MS UINT64_C(1000000)
 #define LIFE_NS (1000 * MS)
@@ -85,11 +88,20 @@ static mono_ns mark_life_ns(const struct sql_node *node, const struct object_mar
 
 struct users_call {
     const struct object_mark *mark;
-    uint32_t n;
+    uint32_t n, maintainer_count;
     /* The IDs of the transactions that use the object. A transaction without an ID is only counted
      * in `n`. */
     struct buf *ids;
 };
+
+/* A short step may finish, because frequent locks would otherwise prevent all maintenance. */
+static void cancel_slow_maintenance(const struct session *s)
+{
+    enum { STEP_US_MAX = 1000000 };
+    if (store_clock_us(s->node->store) > s->txn.locks->since_us + STEP_US_MAX)
+        task_cancel(s->txn.locks->maintainer, ERR_LOCK_NOT_AVAILABLE,
+                    "canceling index maintenance because it blocks a lock");
+}
 
 static void list_users(struct task *task, void *arg)
 {
@@ -107,6 +119,10 @@ static void list_users(struct task *task, void *arg)
         if (object_txn_same(&id, &call->mark->owner))
             continue;
         call->n++;
+        if (s->txn.locks->maintainer) {
+            call->maintainer_count++;
+            cancel_slow_maintenance(s);
+        }
         if (id.number)
             put_id(call->ids, &id);
     }
@@ -130,7 +146,11 @@ static void answer_mark(struct task *task, struct sql_node *node, const struct o
     made.number = number;
     uint32_t n = object_marks_before(&node->locks->marks, &made, now, before, QUEUE_MAX);
     bool used = call.n || now < node->locks->ready;
-    buf_put_u8(out, used ? 0 : n ? 2 : 1);
+    if (used)
+        buf_put_u8(out,
+                   call.n && call.n == call.maintainer_count ? STATUS_MAINTAINED : STATUS_USED);
+    else
+        buf_put_u8(out, n ? STATUS_QUEUED : STATUS_FREE);
     buf_put_le64(out, number);
     for (uint32_t i = 0; i < n && !used; i++) {
         put_id(out, &before[i].owner);
@@ -268,8 +288,9 @@ struct lock_request {
      * node's queue decides. */
     uint32_t first;
     struct buf queue;
-    bool clear;     /* True if no node has reported a user in this round. */
-    bool confirmed; /* True if no node has refused a CONFIRM message. */
+    bool clear;       /* True if no node has reported a user in this round. */
+    bool has_clients; /* True if one of those users is not index maintenance. */
+    bool confirmed;   /* True if no node has refused a CONFIRM message. */
     struct asked nodes[NODE_SET_MAX + 1];
 };
 
@@ -339,16 +360,18 @@ static int mark_node(struct task *task, void *arg, uint32_t to, struct err *err)
     int rc = ask(task, a, to, METHOD_MARK, &msg, &answer, &answered, err);
     struct buf_reader in = buf_reader_of(answer.data, answer.len);
     if (!rc) {
-        uint8_t said = answered ? buf_take_u8(&in) : 1;
+        uint8_t said = answered ? buf_take_u8(&in) : STATUS_FREE;
+        bool is_used = said == STATUS_USED || said == STATUS_MAINTAINED;
         n->gone = !answered;
         n->number = answered ? buf_take_le64(&in) : 0;
-        a->clear &= said != 0;
-        if (!said && !in.bad)
+        a->clear &= !is_used;
+        a->has_clients |= said == STATUS_USED;
+        if (is_used && !in.bad)
             buf_put(&a->users, in.at, buf_reader_left(&in));
         if (answered && (!a->first || to < a->first)) {
             a->first = to;
             buf_reset(&a->queue);
-            if (said == 2)
+            if (said == STATUS_QUEUED)
                 buf_put(&a->queue, in.at, buf_reader_left(&in));
         }
     }
@@ -374,10 +397,12 @@ static enum kv_wait_kind hope_for_users(const struct lock_request *a, const stru
  * conflicting mode and no conflicting request is queued ahead. */
 static int wait_for_users(struct lock_request *a, struct object_wait *wait, struct err *err)
 {
+    const mono_ns until = wait->until;
     for (;;) {
         buf_reset(&a->users);
         buf_reset(&a->before);
         a->soft = a->clear = true;
+        a->has_clients = false;
         a->first = 0;
         int rc = ask_all(a, mark_node, err);
         if (rc)
@@ -387,8 +412,10 @@ static int wait_for_users(struct lock_request *a, struct object_wait *wait, stru
         bool clear = a->clear;
         if (clear && !a->before.len)
             return 0;
-        if (a->nowait)
+        bool may_fail = a->has_clients || a->before.len;
+        if (a->nowait && may_fail)
             return object_refuse_waiting(a->s, a->oid, err);
+        wait->until = may_fail ? until : TASK_FOREVER;
         const struct buf *blockers = clear ? &a->before : &a->users;
         struct kv_txn_id ids[QUEUE_MAX];
         struct buf_reader in = buf_reader_of(blockers->data, blockers->len);
@@ -555,7 +582,7 @@ static int mark_jointly(struct task *task, void *arg, uint32_t to, struct err *e
     uint32_t count = 0;
     int rc = ask_jointly(task, j, to, METHOD_MARK, 0, j->count, &answer, err);
     for (struct buf_reader in = buf_reader_of(answer.data, answer.len);
-         buf_reader_left(&in) && buf_take_u8(&in) == 1; count++)
+         buf_reader_left(&in) && buf_take_u8(&in) == STATUS_FREE; count++)
         buf_put_le64(&j->numbers[to], buf_take_le64(&in));
     if (!j->request.nodes[to].gone && count < j->free_count)
         j->free_count = count;
