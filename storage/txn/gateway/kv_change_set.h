@@ -4,6 +4,15 @@
 
 #include "storage/txn/gateway/kv_txn.h"
 
+struct kv_change_set {
+    uint32_t scope, group, chunk_number;
+    uint64_t len;      /* Of all records. */
+    struct buf chunks; /* In the format of txn_journal.h. */
+    struct buf tail;
+    bool is_adopted;  /* The chunks have another transaction's ID, so none can be added. */
+    struct buf marks; /* Where the records of each sequence number begin. */
+};
+
 /* Chooses the group that will file the change set, if there is one. A tail above `tail_max` bytes
  * is stored as a chunk. */
 int kv_change_set_seal(struct task *task, struct kv_txn *txn, size_t tail_max,
@@ -15,6 +24,9 @@ void kv_change_set_encode(const struct kv_txn *txn, struct buf *out);
 /* Gives the encoded change set of a prepared transaction to the transaction that commits it. */
 int kv_change_set_adopt(struct kv_txn *txn, uint32_t group, const struct bytes_view *encoded,
                         struct err *err) MUST_CHECK;
+/* Notes that the next record has this sequence number. */
+void kv_change_set_mark(struct kv_change_set *set, uint32_t seq);
+void kv_change_set_cut(struct kv_change_set *set, uint64_t len);
 void kv_change_set_roll_back(struct kv_txn *txn, uint32_t savepoint);
 void kv_change_set_done(struct kv_txn *txn);
 

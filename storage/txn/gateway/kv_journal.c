@@ -1,6 +1,4 @@
 /* kv_journal.c: merges, measures and trims the change journals of all groups (journal.md). */
-#include "storage/kv_journal.h"
-
 #include <assert.h>
 #include <stdlib.h>
 

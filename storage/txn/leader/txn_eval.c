@@ -186,8 +186,11 @@ static bool is_kept_out(struct txn_group *g, const struct txn_call *call)
     return g->lull && locks && !lock_table_txn(&g->locks, &call->txn);
 }
 
-static int eval_kept(struct txn_group *g, const struct txn_call *call, struct txn_result *result)
+static int eval_session_lock(struct task *task, struct txn_group *g, const struct txn_call *call,
+                             struct txn_result *result, struct err *err)
 {
+    if (call->op == TXN_OP_KEEP)
+        return txn_eval_keep(task, g, call, result, err);
     txn_eval_kept(g, call, result);
     return 0;
 }
@@ -262,9 +265,8 @@ static int dispatch_call(struct task *task, struct txn_group *g, const struct tx
     case TXN_OP_GATE_WAIT:
         return txn_eval_table_lock_wait(task, g, call, result, err);
     case TXN_OP_KEEP:
-        return txn_eval_keep(task, g, call, result, err);
     case TXN_OP_KEPT:
-        return eval_kept(g, call, result);
+        return eval_session_lock(task, g, call, result, err);
     case TXN_OP_HISTORY:
     case TXN_OP_COPY_READ:
     case TXN_OP_HISTORY_HELD:
