@@ -8,6 +8,7 @@
 #include "types/func/json/json_path_zone.h"
 #include "types/func/json/json_query.h"
 #include "types/type/array.h"
+#include "types/type/collator_tag.h"
 #include "types/type/json.h"
 
 enum { ARG_DOCUMENT, ARG_PATH, ARG_VARIABLES, ARG_VARIABLE_TYPES, ARG_QUERIES, ARG_COUNT };
@@ -380,13 +381,19 @@ static int add_path(struct table *t, const char *path, const struct ast_list *cl
 
 static struct rel *make_rows(const struct table *t, struct expr **args)
 {
-    struct buf queries = {0};
+    struct buf queries = {0}, tag = {0};
+    const char *rules = collate_regex_rules(t->b, COLLATION_DEFAULT);
+    if (rules)
+        collator_tag_put(&tag, rules);
     for (uint32_t i = 0; i < t->count; i++) {
+        t->parts[i].query.path_bytes += (uint32_t)tag.len;
         buf_put(&queries, &t->parts[i].query, sizeof(struct json_query));
+        buf_put(&queries, buf_text(&tag), tag.len);
         buf_put_text(&queries, t->parts[i].path);
     }
     args[ARG_QUERIES] = make_bytes(t->b, TYPE_BYTEA, queries.data, queries.len);
     buf_done(&queries);
+    buf_done(&tag);
     struct rel *rows = bind_new_rel(t->b, REL_FUNCTION, "json_table");
     rows->func = FUNC_JSON_TABLE;
     rows->args = args;

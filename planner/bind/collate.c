@@ -214,9 +214,7 @@ static uint32_t declared_collation(struct binder *b, const struct expr *e)
 
 /* ---- converting strings to TYPE_COLLATED ---- */
 
-/* Returns the rules by which a collation that is not ICU's maps case in a database that has a
- * locale. Returns NULL if the plain functions do that. */
-static const char *find_letter_rules(const struct binder *b, uint32_t collation)
+const char *collate_letter_rules(const struct binder *b, uint32_t collation)
 {
     if (collation == COLLATION_DEFAULT)
         return database_locale_of(b->view).rules.letters;
@@ -233,7 +231,7 @@ static struct expr *make_call(struct binder *b, uint32_t func, uint32_t type, st
                               uint32_t collation, uint32_t n_args)
 {
     char icu_rules[COLLATOR_RULES_MAX];
-    const char *rules = collation_is_icu(collation) ? NULL : find_letter_rules(b, collation);
+    const char *rules = collation_is_icu(collation) ? NULL : collate_letter_rules(b, collation);
     struct expr *e = expr_new(b->arena, EXPR_FUNC, type, -1, n_args);
     collation_rules(b->view, collation, icu_rules);
     rules = rules ? rules : icu_rules;
@@ -243,6 +241,8 @@ static struct expr *make_call(struct binder *b, uint32_t func, uint32_t type, st
     e->args[1] = expr_const(b->arena, TYPE_TEXT, -1, &value);
     e->position = arg->position;
     e->derivation = COLLATE_NONE;
+    if (collation == COLLATION_DATABASE)
+        collate_row_describe(b, &e, 1);
     return e;
 }
 
@@ -287,8 +287,8 @@ static bool stay_unwrapped(struct binder *b, struct expr *const *operands, uint3
     return false;
 }
 
-/* Returns whether the locale can order the fields of an anonymous row (see collation_of_order). */
-static bool has_default_fields(struct binder *b, struct expr *e)
+/* Returns whether an anonymous row may contain strings. */
+static bool has_text_fields(struct binder *b, struct expr *e)
 {
     const struct expr *row = bind_record_origin(b, e);
     while (row->op == EXPR_RELABEL)
@@ -298,8 +298,6 @@ static bool has_default_fields(struct binder *b, struct expr *e)
     bool has_text = row->op != EXPR_ROW;
     for (uint32_t i = 0; row->op == EXPR_ROW && i < row->n_args; i++) {
         const struct expr *field = row->args[i];
-        if (field->type != TYPE_NAME && field->collation && field->collation != COLLATION_DEFAULT)
-            return false;
         has_text |= collator_takes(field->type) || collator_nested_takes(field->type);
     }
     return has_text;
@@ -329,7 +327,7 @@ static uint32_t order_of(struct binder *b, struct expr *const *operands, uint32_
         uint32_t type = operands[i]->type;
         if (collation_of_order(b->view, type, collation ? collation : own_collation(type)) !=
                 COLLATION_DATABASE ||
-            (type == TYPE_RECORD && !has_default_fields(b, operands[i])))
+            (type == TYPE_RECORD && !has_text_fields(b, operands[i])))
             return collation;
     }
     return COLLATION_DATABASE;
@@ -388,6 +386,17 @@ static int wrap_args(struct binder *b, struct expr *e, uint32_t collation, struc
     for (uint32_t i = 0; i < e->n_args; i++)
         if (wrap(b, &e->args[i], collation, err))
             return err->code;
+    collate_row_describe(b, e->args, e->n_args);
+    return 0;
+}
+
+/* Converts the arguments of `e`, which are a value and an array to compare it with. */
+static int wrap_with_items(struct binder *b, struct expr *e, uint32_t collation, struct err *err)
+{
+    e->args[1] = make_call(b, FUNC_COLLATED_ITEMS, TYPE_COLLATED_ARRAY, e->args[1], collation, 2);
+    if (wrap(b, e->args, collation, err))
+        return err->code;
+    collate_row_describe(b, e->args, 2);
     return 0;
 }
 
@@ -468,8 +477,7 @@ static int apply_comparison(struct binder *b, struct expr *e, uint32_t collation
     take_operator(e, name);
     if (e->op != EXPR_ANY_ARRAY)
         return wrap_args(b, e, collation, err);
-    e->args[1] = make_call(b, FUNC_COLLATED_ITEMS, TYPE_COLLATED_ARRAY, e->args[1], collation, 2);
-    return wrap(b, &e->args[0], collation, err);
+    return wrap_with_items(b, e, collation, err);
 }
 
 static int reject_nondeterministic(struct binder *b, const struct expr *e, const char *what,
@@ -608,9 +616,12 @@ static int apply_to_rows(struct binder *b, struct expr *e, struct err *err)
             return report_undecided(b, e, err);
         struct expr *both[] = {e->args[i], e->args[half + i]};
         pair.oid = order_of(b, both, 2, pair.derivation > COLLATE_NONE ? pair.oid : 0);
-        if (collation_is_icu(pair.oid) && !stay_unwrapped(b, both, 2, pair.oid) &&
-            (wrap(b, &e->args[i], pair.oid, err) || wrap(b, &e->args[half + i], pair.oid, err)))
+        if (!collation_is_icu(pair.oid) || stay_unwrapped(b, both, 2, pair.oid))
+            continue;
+        if (wrap_args(b, &(struct expr){.args = both, .n_args = 2}, pair.oid, err))
             return err->code;
+        e->args[i] = both[0];
+        e->args[half + i] = both[1];
     }
     return 0;
 }
@@ -654,7 +665,8 @@ static struct expr *convert(struct binder *b, struct expr *value, uint32_t type)
 static int apply_letters(struct binder *b, struct expr *e, const struct func_info *f, enum use use,
                          uint32_t collation, struct err *err)
 {
-    if (!own_collation(e->args[0]->type) || !find_letter_rules(b, collation))
+    if (!own_collation(e->args[0]->type) ||
+        !(collation_is_icu(collation) || collate_letter_rules(b, collation)))
         return 0;
     if (use == USE_CASE)
         return apply_to_call(b, e, f, use, collation, err);
@@ -672,32 +684,29 @@ static int apply_letters(struct binder *b, struct expr *e, const struct func_inf
 
 /* Rewrites a direct call of a function that compares its two arguments, such as text_lt. */
 static int apply_to_support_call(struct binder *b, struct expr *e, const char *name,
-                                 struct err *err)
+                                 uint32_t collation, struct err *err)
 {
     static const char *const operators[][2] = {
-        {"<", "text_lt bpcharlt citext_lt array_lt jsonb_lt record_lt"},
-        {"<=", "text_le bpcharle citext_le array_le jsonb_le record_le"},
-        {">", "text_gt bpchargt citext_gt array_gt jsonb_gt record_gt"},
-        {">=", "text_ge bpcharge citext_ge array_ge jsonb_ge record_ge"}};
+        {"<", "text_lt bpcharlt citext_lt array_lt jsonb_lt record_lt range_lt multirange_lt"},
+        {"<=", "text_le bpcharle citext_le array_le jsonb_le record_le range_le multirange_le"},
+        {">", "text_gt bpchargt citext_gt array_gt jsonb_gt record_gt range_gt multirange_gt"},
+        {">=", "text_ge bpcharge citext_ge array_ge jsonb_ge record_ge range_ge multirange_ge"}};
     for (size_t i = 0; i < sizeof operators / sizeof *operators; i++) {
         if (!is_among(name, operators[i][1]))
             continue;
         take_operator(e, operators[i][0]);
-        return wrap_args(b, e, COLLATION_DATABASE, err);
+        return wrap_args(b, e, collation, err);
     }
-    if (is_among(name, "bttextcmp bpcharcmp citext_cmp btarraycmp jsonb_cmp btrecordcmp")) {
+    if (is_among(name, "bttextcmp bpcharcmp citext_cmp btarraycmp jsonb_cmp btrecordcmp "
+                       "range_cmp multirange_cmp")) {
         e->func = FUNC_COLLATED_CMP;
-        return wrap_args(b, e, COLLATION_DATABASE, err);
+        return wrap_args(b, e, collation, err);
     }
     if (strstr(name, "_smaller") || strstr(name, "_larger")) {
         e->func = strstr(name, "_smaller") ? FUNC_COLLATED_SMALLER : FUNC_COLLATED_LARGER;
-        return pick_collated(b, e, COLLATION_DATABASE, err);
+        return pick_collated(b, e, collation, err);
     }
-    if (strcmp(name, "width_bucket") != 0)
-        return 0;
-    e->args[1] =
-        make_call(b, FUNC_COLLATED_ITEMS, TYPE_COLLATED_ARRAY, e->args[1], COLLATION_DATABASE, 2);
-    return wrap(b, e->args, COLLATION_DATABASE, err);
+    return strcmp(name, "width_bucket") == 0 ? wrap_with_items(b, e, collation, err) : 0;
 }
 
 /* Rewrites a node whose arguments have no ICU collation of their own. `f` is the function that it
@@ -719,7 +728,7 @@ static int apply_locale(struct binder *b, struct expr *e, const struct func_info
     if (use == USE_COMPARES || use == USE_PICKS)
         return apply_to_call(b, e, f, use, COLLATION_DATABASE, err);
     return e->op == EXPR_FUNC && !e->oper && e->n_args == 2
-               ? apply_to_support_call(b, e, f->name, err)
+               ? apply_to_support_call(b, e, f->name, COLLATION_DATABASE, err)
                : 0;
 }
 
@@ -756,6 +765,8 @@ static int apply(struct binder *b, struct expr *e, struct collate_state in, stru
     enum use use = f && in.derivation > COLLATE_NONE ? use_of(f, e) : USE_NONE;
     if (e->agg && apply_to_aggregate(b, e, err))
         return err->code;
+    if (f)
+        collate_tag_arguments(b, e, f, in.derivation > COLLATE_NONE ? in.oid : COLLATION_DEFAULT);
     if (f && strcmp(f->name, "array_sort") == 0)
         return sort_collated(b, e, in, err);
     /* mode must count the strings that are equal under the collation together. */
@@ -766,6 +777,12 @@ static int apply(struct binder *b, struct expr *e, struct collate_state in, stru
         return apply_locale(b, e, f, 0, err);
     if (b->has_locale && in.oid && !collation_is_icu(in.oid))
         return apply_locale(b, e, f, in.oid, err);
+    if (b->has_locale && f && in.oid && !matters(b, in.oid, true)) {
+        if (use == USE_FOLDS)
+            return apply_letters(b, e, f, use, in.oid, err);
+        if (!use && e->op == EXPR_FUNC && e->n_args == 2 && collator_takes(e->args[0]->type))
+            return apply_to_support_call(b, e, f->name, in.oid, err);
+    }
     if (in.derivation <= COLLATE_NONE || !(orders || equates || use))
         return 0;
     if (!in.oid)

@@ -92,6 +92,21 @@ struct expr *collate_original(struct binder *b, struct expr *value, const struct
  * types do not compare alike. */
 struct expr *collate_compare(struct binder *b, const char *name, struct expr *left,
                              struct expr *right);
+/* Returns the rules by which a collation that is not ICU's maps case in a database that has a
+ * locale. Returns NULL if the plain functions do that. */
+const char *collate_letter_rules(const struct binder *b, uint32_t collation);
+
+/* ---- rows (collate_row.c) ---- */
+/* Adds the collations of the fields to the rules of calls that make the keys of rows. The keys are
+ * compared with each other, so all get those of the first row that has any. */
+void collate_row_describe(struct binder *b, struct expr *const *keys, uint32_t n);
+
+/* ---- tags (collate_tag.c) ---- */
+/* Returns the rules for the tag of a regular expression, or NULL if it needs no tag. */
+const char *collate_regex_rules(const struct binder *b, uint32_t collation);
+/* Tags the regular expression, the JSON path or the range bounds that `e` passes to `f`. */
+void collate_tag_arguments(struct binder *b, struct expr *e, const struct func_info *f,
+                           uint32_t collation);
 
 /* ---- unsupported operations (collate_waiver.c) ---- */
 /* Returns true if an operation that is not supported under `collation` uses the default collation

@@ -11,6 +11,7 @@
 #include "base/utf8.h"
 #include "parser/ast_print.h"
 #include "planner/catalog/catalog_extension.h"
+#include "planner/catalog/collation.h"
 #include "planner/catalog/search_path.h"
 #include "planner/catalog/system_layout.h"
 #include "planner/catalog/system_table.h"
@@ -317,5 +318,11 @@ static uint32_t fields_of(void *ctx, uint32_t type, struct arena *arena, struct 
     return n;
 }
 
-static const struct user_type_names user_names = {.labels_of = labels_of, .fields_of = fields_of};
+static const char *range_rules_of(void *ctx, uint32_t type)
+{
+    return collation_range_rules(ctx, type);
+}
+
+static const struct user_type_names user_names = {
+    .labels_of = labels_of, .fields_of = fields_of, .range_rules_of = range_rules_of};
 const struct type_names catalog_type_names = {.user = &user_names};

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "planner/catalog/catalog_type.h"
 #include "planner/catalog/database.h"
 #include "planner/catalog/index_kind.h"
 #include "planner/catalog/search_path.h"
@@ -12,6 +13,8 @@
 #include "types/stored/stored_name.h"
 #include "types/type/array.h"
 #include "types/type/collator_nested.h"
+#include "types/type/module/range.h"
+#include "types/type/record.h"
 #include "types/type/scalar/text.h"
 #include "types/type/user_type.h"
 
@@ -267,6 +270,11 @@ bool collation_is_nondeterministic(const struct catalog_view *v, uint32_t oid)
            !c.is_deterministic;
 }
 
+const char *collation_tailoring(const struct collation *c)
+{
+    return c->object ? cat_attribute(c->object, "rules") : NULL;
+}
+
 void collation_rules(const struct catalog_view *v, uint32_t oid, char out[COLLATOR_RULES_MAX])
 {
     struct collation c;
@@ -275,7 +283,9 @@ void collation_rules(const struct catalog_view *v, uint32_t oid, char out[COLLAT
     if (order)
         snprintf(out, COLLATOR_RULES_MAX, "%s", order);
     else if (collation_get(v, oid, &c) && c.locale)
-        snprintf(out, COLLATOR_RULES_MAX, "%c%s", c.is_deterministic ? 'd' : 'n', c.locale);
+        snprintf(out, COLLATOR_RULES_MAX, "%c%s%s%s", c.is_deterministic ? 'd' : 'n', c.locale,
+                 collation_tailoring(&c) ? "\n" : "",
+                 collation_tailoring(&c) ? collation_tailoring(&c) : "");
 }
 
 static uint32_t element_or_self(uint32_t type)
@@ -283,19 +293,57 @@ static uint32_t element_or_self(uint32_t type)
     return array_element_type(type) ? array_element_type(type) : type;
 }
 
-static bool has_default_fields(const struct catalog_view *v, uint32_t type)
+static bool has_text_fields(const struct catalog_view *v, uint32_t type)
 {
     const struct cat_object *row = catalog_view_object(v, user_type_object(type));
-    bool has_text = false;
     for (uint32_t i = 0; row && row->relation && i < row->relation->n_columns; i++) {
         const struct cat_column *c = &row->relation->columns[i];
-        if (c->dropped || element_or_self(c->type_oid) == TYPE_NAME)
-            continue;
-        if (c->collation && c->collation != COLLATION_DEFAULT)
-            return false;
-        has_text |= c->collation || collator_nested_takes(c->type_oid);
+        if (!c->dropped && (c->collation || collator_nested_takes(c->type_oid)))
+            return true;
     }
-    return has_text;
+    return false;
+}
+
+/* A type can contain another many times at each depth, so the length needs a limit too. */
+static bool put_field(const struct catalog_view *v, uint32_t type, uint32_t oid, int depth,
+                      struct buf *out)
+{
+    enum { DESCRIPTION_BYTES_MAX = 65536 };
+    type = element_or_self(type);
+    if (collation_is_icu(oid)) {
+        char rules[COLLATOR_RULES_MAX];
+        collation_rules(v, oid, rules);
+        buf_printf(out, "%zu:%s", strlen(rules), rules);
+        return true;
+    }
+    if (!type_is_named_row(type) || depth > RECORD_DEPTH_MAX || out->len > DESCRIPTION_BYTES_MAX) {
+        bool is_bytewise = oid ? oid != COLLATION_DEFAULT : type == TYPE_NAME;
+        buf_put_u8(out, is_bytewise ? 'c' : 'l');
+        return is_bytewise != (type == TYPE_NAME);
+    }
+    const struct cat_object *row = catalog_view_object(v, user_type_object(type));
+    bool differs = false;
+    buf_put_u8(out, '(');
+    for (uint32_t i = 0; row && row->relation && i < row->relation->n_columns; i++) {
+        const struct cat_column *c = &row->relation->columns[i];
+        differs |= !c->dropped && put_field(v, c->type_oid, c->collation, depth + 1, out);
+    }
+    buf_put_u8(out, ')');
+    return differs;
+}
+
+bool collation_put_field(const struct catalog_view *v, uint32_t type, uint32_t oid, struct buf *out)
+{
+    return put_field(v, type, oid, 0, out);
+}
+
+const char *collation_range_rules(const struct catalog_view *v, uint32_t type)
+{
+    const struct cat_object *range =
+        range_has_strings(type) ? catalog_view_object(v, range_type_of(type).range) : NULL;
+    return range && range->type && range->type->base.collation == COLLATION_DEFAULT
+               ? database_locale_of(v).rules.order
+               : NULL;
 }
 
 uint32_t collation_of_order(const struct catalog_view *v, uint32_t type, uint32_t oid)
@@ -304,7 +352,7 @@ uint32_t collation_of_order(const struct catalog_view *v, uint32_t type, uint32_
         !(collator_takes(type) || collator_nested_takes(type)) ||
         !database_locale_of(v).rules.order)
         return oid;
-    return type_is_named_row(element_or_self(type)) && !has_default_fields(v, type)
+    return type_is_named_row(element_or_self(type)) && !has_text_fields(v, type)
                ? oid
                : COLLATION_DATABASE;
 }
@@ -331,7 +379,7 @@ uint32_t collation_of_key(const struct cat_key_part *key)
 {
     if (key->collation != COLLATION_DATABASE)
         return key->collation;
-    return element_or_self(key->type_oid) == TYPE_JSONB ? 0 : COLLATION_DEFAULT;
+    return type_info(key->type_oid)->collation ? COLLATION_DEFAULT : 0;
 }
 
 bool collation_orders_key(const struct cat_key_part *key)

@@ -2,7 +2,7 @@
  *
  * "default" follows the database's locale (database.h). "C", "POSIX" and "ucs_basic" sort
  * bytewise. Every locale of the ICU library is built in as "<tag>-x-icu". A user-defined
- * collation is an object of CLASS_COLLATION with the attributes "locale", "deterministic" and
+ * collation is an object of CLASS_COLLATION with the attributes "locale", "deterministic", "rules" and
  * "version". Its OID encodes its provider (types/type/collator.h).
  */
 #ifndef CAIRN_PLANNER_CATALOG_COLLATION_H
@@ -71,8 +71,16 @@ bool collation_is_nondeterministic(const struct catalog_view *v, uint32_t oid);
 void collation_rules(const struct catalog_view *v, uint32_t oid, char out[COLLATOR_RULES_MAX]);
 /* Returns COLLATION_DATABASE if the database's locale is not bytewise and orders the values that
  * have this type and collation. Otherwise returns `oid`. The strings in jsonb always have the
- * default collation. A row with a field that has a collation of its own is compared bytewise. */
+ * default collation. */
 uint32_t collation_of_order(const struct catalog_view *v, uint32_t type, uint32_t oid);
+/* Appends the description of a field (collator_nested.h) that has this type and collation. Returns
+ * true if it differs from what a missing description means. */
+bool collation_put_field(const struct catalog_view *v, uint32_t type, uint32_t oid,
+                         struct buf *out);
+/* Returns the rules of the locale that orders the bounds of a range or multirange type, or NULL. */
+const char *collation_range_rules(const struct catalog_view *v, uint32_t type);
+/* Returns the tailoring rules of an ICU collation, or NULL. */
+const char *collation_tailoring(const struct collation *c);
 /* Gives a new or retyped key of `index` COLLATION_DATABASE if it is to hold the locale's sort
  * keys. */
 void collation_resolve_key(const struct catalog_view *v, const struct cat_index *index,

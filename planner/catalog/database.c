@@ -4,11 +4,16 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { OID_TEMPLATE1 = 1, ATTRIBUTE_COUNT = 3, LOCALE_PART_COUNT = 6 };
+enum { OID_TEMPLATE1 = 1, ATTRIBUTE_COUNT = 3, LOCALE_PART_COUNT = 7 };
 
-static const char *const locale_parts[LOCALE_PART_COUNT] = {"locale.collate", "locale.ctype",
-                                                            "locale.icu",     "locale.order",
-                                                            "locale.letters", "locale.builtin"};
+static const char *const locale_parts[LOCALE_PART_COUNT] = {
+    "locale.collate", "locale.ctype",   "locale.icu",    "locale.order",
+    "locale.letters", "locale.builtin", "locale.version"};
+
+static bool is_locale_part(const struct cat_setting *setting)
+{
+    return setting->db_oid && strncmp(setting->name, "locale.", strlen("locale.")) == 0;
+}
 
 static int32_t get_attribute(const struct cat_object *database, const char *name, int32_t absent)
 {
@@ -39,7 +44,7 @@ void database_attributes_set(struct cat_object *database, struct database_attrib
     database->settings = arena_array(database->arena, struct cat_setting, n_old + ATTRIBUTE_COUNT);
     database->n_settings = 0;
     for (uint32_t i = 0; i < n_old; i++)
-        if (!old[i].db_oid || strstr(old[i].name, "locale.") == old[i].name)
+        if (!old[i].db_oid || is_locale_part(&old[i]))
             database->settings[database->n_settings++] = old[i];
     struct database_attributes defaults = database_attributes_get(database);
     if (attributes.is_template != defaults.is_template)
@@ -57,7 +62,8 @@ struct database_locale database_locale_get(const struct cat_object *database)
         for (int k = 0; database->settings[i].db_oid && k < LOCALE_PART_COUNT; k++)
             if (strcmp(database->settings[i].name, locale_parts[k]) == 0)
                 parts[k] = database->settings[i].value;
-    return (struct database_locale){parts[0], parts[1], parts[2], {parts[3], parts[4]}, parts[5]};
+    return (struct database_locale){parts[0], parts[1], parts[2], {parts[3], parts[4]},
+                                    parts[5], parts[6]};
 }
 
 struct database_locale database_locale_of(const struct catalog_view *view)
@@ -69,16 +75,34 @@ struct database_locale database_locale_of(const struct catalog_view *view)
 void database_locale_set(struct cat_object *database, const struct database_locale *locale)
 {
     const char *parts[] = {locale->collate,     locale->ctype,         locale->icu_locale,
-                           locale->rules.order, locale->rules.letters, locale->builtin};
+                           locale->rules.order, locale->rules.letters, locale->builtin,
+                           locale->version};
     struct cat_setting *all =
         arena_array(database->arena, struct cat_setting, database->n_settings + LOCALE_PART_COUNT);
+    uint32_t kept = 0;
     for (uint32_t i = 0; i < database->n_settings; i++)
-        all[i] = database->settings[i];
+        if (!is_locale_part(&database->settings[i]))
+            all[kept++] = database->settings[i];
+    database->n_settings = kept;
     for (int k = 0; k < LOCALE_PART_COUNT; k++)
         if (parts[k])
             all[database->n_settings++] = (struct cat_setting){
                 database->oid, locale_parts[k], arena_strdup(database->arena, parts[k])};
     database->settings = all;
+}
+
+const char *database_locale_actual_version(const struct database_locale *locale,
+                                           struct arena *arena)
+{
+    if (locale->rules.order)
+        return collator_version_text(collator_version(locale->rules.order), arena);
+    return locale->builtin ? "1" : NULL;
+}
+
+const char *database_locale_tailoring(const struct database_locale *locale)
+{
+    const char *separator = locale->rules.order ? strchr(locale->rules.order, '\n') : NULL;
+    return separator ? separator + 1 : NULL;
 }
 
 static bool are_same_rules(const char *a, const char *b)

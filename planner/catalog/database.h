@@ -20,12 +20,13 @@ struct database_attributes database_attributes_get(const struct cat_object *data
  * defaults are stored. */
 void database_attributes_set(struct cat_object *database, struct database_attributes attributes);
 
-/* The locale of a database, which never changes. All pointers are NULL for the default locale. */
+/* The locale of a database, of which only the version can change. All pointers are NULL for the default locale. */
 struct database_locale {
     const char *collate, *ctype, *icu_locale; /* The names that pg_database shows. */
     /* The rules are stored too, so that a later version may map the names differently. */
     struct locale_rules rules;
     const char *builtin; /* The locale of the built-in provider, if that was chosen. */
+    const char *version; /* The version of the order when it was last recorded. */
 };
 
 #define DATABASE_LOCALE_DEFAULT "C.UTF-8"
@@ -34,8 +35,13 @@ struct database_locale {
 struct database_locale database_locale_get(const struct cat_object *database);
 /* Returns the locale of the view's database. */
 struct database_locale database_locale_of(const struct catalog_view *view);
-/* Stores the locale in a new database object. */
+/* Stores the locale in a new or copied database object. */
 void database_locale_set(struct cat_object *database, const struct database_locale *locale);
+/* Returns the version that this node's library gives to the locale's order, or NULL. */
+const char *database_locale_actual_version(const struct database_locale *locale,
+                                           struct arena *arena);
+/* Returns the value of the option ICU_RULES, or NULL. */
+const char *database_locale_tailoring(const struct database_locale *locale);
 /* Returns true if two locales sort text and map case by the same rules. */
 bool database_locale_is_alike(const struct database_locale *a, const struct database_locale *b);
 

@@ -29,6 +29,17 @@ static void put_place(uint32_t type, const struct datum *value, uint8_t unbounde
         digits[i] = (uint8_t)(view_data(&key)[i / 2] >> (i % 2 ? 0 : 4) & 0xf);
 }
 
+/* Sort keys change with ICU, and this index records no version. A range that a locale orders
+ * therefore counts as unbounded. */
+static bool read_bounds(const struct datum *value, struct range *out)
+{
+    if (!range_extent(&value->u.bytes, out))
+        return false;
+    out->lower.value.null |= out->lower.rules != NULL;
+    out->upper.value.null |= out->upper.rules != NULL;
+    return true;
+}
+
 /* Computes the first and last position of a range, a multirange or a single value, treating all
  * bounds as inclusive. Returns false if the range is empty. */
 static bool read_extent(uint32_t type, const struct datum *value, struct extent *out,
@@ -36,7 +47,7 @@ static bool read_extent(uint32_t type, const struct datum *value, struct extent 
 {
     uint32_t subtype = range_type_of(type).subtype ? range_type_of(type).subtype : type;
     struct range range = {.lower.value = *value, .upper.value = *value};
-    if (type != subtype && !range_extent(&value->u.bytes, &range))
+    if (type != subtype && !read_bounds(value, &range))
         return false;
     put_place(subtype, &range.lower.value, 0, out->low, arena);
     put_place(subtype, &range.upper.value, 0xf, out->high, arena);
@@ -110,7 +121,7 @@ bool item_range_places(uint32_t type, const struct datum *value, struct arena *a
                        uint64_t *high)
 {
     struct range range;
-    if (!range_extent(&value->u.bytes, &range))
+    if (!read_bounds(value, &range))
         return false;
     *low = number_bound(range_type_of(type).subtype, &range.lower, arena);
     *high = number_bound(range_type_of(type).subtype, &range.upper, arena);

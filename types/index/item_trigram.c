@@ -9,6 +9,7 @@
 #include "types/expr/host.h"
 #include "types/ext/trigram.h"
 #include "types/index/index_class.h"
+#include "types/type/collator_tag.h"
 
 enum { TAG_TRIGRAM = 't', BRANCHES_MAX = 64 };
 
@@ -117,7 +118,8 @@ static int search_regex(const struct item_condition *c, struct item_search **out
     struct item_search **parts = arena_array(c->arena, struct item_search *, BRANCHES_MAX);
     uint32_t n = 0;
     int rc = 0;
-    r.unknown = pattern->len && *r.at == '*';
+    r.at += collator_tag_length(r.at, pattern->len);
+    r.unknown = r.at < r.end && *r.at == '*';
     do {
         r.at += n > 0;
         read_branch(&r);

@@ -11,6 +11,7 @@
 
 #include "base/hashmap.h"
 #include "base/runtime/stack.h"
+#include "types/regex/letters.h"
 #include "types/regex/lex.h"
 #include "types/regex/run.h"
 #include "types/type/scalar/text.h"
@@ -44,8 +45,11 @@ static const uint8_t *repeat_once(const struct run *run, struct regex_span group
         return (size_t)(stop - at) >= len && memcmp(p, at, len) == 0 ? at + len : NULL;
     while (p < end) {
         uint32_t n, m;
-        if (at == stop ||
-            text_lower_char(text_decode(p, end, &n)) != text_lower_char(text_decode(at, stop, &m)))
+        if (at == stop)
+            return NULL;
+        uint32_t x = text_decode(p, end, &n), y = text_decode(at, stop, &m);
+        if (x != y && ((x | y) > letters_last_cased(run->p->letters) ||
+                       text_lower_char(x) != text_lower_char(y)))
             return NULL;
         p += n;
         at += m;

@@ -4,7 +4,9 @@
 #include "base/hashmap.h"
 #include "base/runtime/compute.h"
 #include "base/runtime/stack.h"
+#include "types/regex/letters.h"
 #include "types/regex/lex.h"
+#include "types/type/collator_tag.h"
 #include "types/type/scalar/text.h"
 
 enum {
@@ -110,9 +112,14 @@ static const struct char_set *keep_set(struct parser *p, struct char_set *set)
     return kept;
 }
 
+static uint8_t letters_of(const struct parser *p)
+{
+    return (uint8_t)(p->lex.flags >> REGEX_LETTERS_SHIFT);
+}
+
 static void add_char(struct parser *p, struct char_set *set, uint32_t c)
 {
-    if (!(p->lex.flags & REGEX_ICASE)) {
+    if (!(p->lex.flags & REGEX_ICASE) || c > letters_last_cased(letters_of(p))) {
         char_set_add(set, &p->work, c, c);
         return;
     }
@@ -127,7 +134,7 @@ static void add_class(struct parser *p, struct char_set *set, enum char_class cl
     bool cased = class == CLASS_LOWER || class == CLASS_UPPER;
     if (cased && (p->lex.flags & REGEX_ICASE))
         class = CLASS_ALPHA;
-    char_set_add_class(set, &p->work, class);
+    letters_add_class(letters_of(p), set, &p->work, class);
 }
 
 static const struct char_set *single_char(struct parser *p, uint32_t c)
@@ -216,8 +223,9 @@ static void parse_range(struct parser *p, struct char_set *set, uint32_t first)
         return;
     }
     char_set_add(set, &p->work, first, last);
+    uint32_t last_cased = letters_last_cased(letters_of(p));
     if (l->flags & REGEX_ICASE)
-        char_set_add_cases(set, &p->work, first, last);
+        char_set_add_cases(set, &p->work, first, last < last_cased ? last : last_cased);
 }
 
 static void parse_bracket_part(struct parser *p, struct char_set *set)
@@ -487,7 +495,9 @@ int regex_parse(const uint8_t *pattern, size_t len, uint32_t flags, struct arena
     arena_init(&scratch, arena->account);
     uint32_t *chars = arena_alloc(&scratch, (len + 1) * sizeof *chars);
     size_t n = 0;
-    for (const uint8_t *c = pattern, *end = pattern + len; c < end;) {
+    uint32_t skipped = collator_tag_length(pattern, len);
+    flags |= skipped ? (uint32_t)pattern[1] << REGEX_LETTERS_SHIFT : 0;
+    for (const uint8_t *c = pattern + skipped, *end = pattern + len; c < end;) {
         uint32_t bytes;
         chars[n++] = text_decode(c, end, &bytes);
         c += bytes;

@@ -380,7 +380,9 @@ static bool is_anchored(const struct regex_node *node, uint32_t depth)
 int program_build(struct program *p, const struct regex_tree *tree, struct arena *arena,
                   struct arena *scratch, struct err *err)
 {
-    *p = (struct program){.n_groups = tree->n_groups, .icase = tree->flags & REGEX_ICASE};
+    *p = (struct program){.n_groups = tree->n_groups,
+                          .icase = tree->flags & REGEX_ICASE,
+                          .letters = (uint8_t)(tree->flags >> REGEX_LETTERS_SHIFT)};
     if (!alphabet_build(&p->alphabet, tree->sets, tree->n_sets, arena, scratch))
         return regex_fault_set(FAULT_SYMBOLS, err);
     p->set_words = (p->alphabet.n_symbols + 31) / 32;

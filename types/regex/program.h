@@ -71,6 +71,7 @@ struct program {
     uint32_t n_groups;
     bool anchored; /* matches begin where the text does */
     bool icase;
+    uint8_t letters;
     bool has_places; /* neighbours matter */
     uint32_t n_prefix;
     uint8_t prefix[PREFIX_MAX]; /* each match begins with it */

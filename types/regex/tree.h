@@ -36,6 +36,8 @@ enum regex_flags {
     REGEX_LINES = REGEX_LINE_STOPS | REGEX_LINE_EDGES, /* n */
 };
 
+enum { REGEX_LETTERS_SHIFT = 24 }; /* The highest byte of the flags is `letters` (letters.h). */
+
 enum regex_kind {
     REGEX_ALTERN,
     REGEX_CONCAT,

@@ -1,9 +1,13 @@
 /* collator_nested.c: builds the collation keys of values that contain strings. */
 #include "types/type/collator_nested.h"
 
+#include <stdlib.h>
+#include <string.h>
+
 #include "base/runtime/compute.h"
 #include "types/type/array.h"
 #include "types/type/jsonb.h"
+#include "types/type/module/range.h"
 #include "types/type/record.h"
 #include "types/type/scalar/text.h"
 #include "types/type/user_type.h"
@@ -12,6 +16,7 @@ enum { MARK_END, MARK_VALUE = 2, MARK_NULL };
 
 struct writer {
     const struct collator *collator;
+    const char *field; /* The description of the value that is being written. */
     struct buf key;
     struct err *err;
     int rc;
@@ -22,7 +27,24 @@ bool collator_nested_takes(uint32_t type)
     uint32_t element = array_element_type(type);
     type = element ? element : type;
     return collator_takes(element) || type == TYPE_CITEXT || type == TYPE_JSONB ||
-           type_is_record(type);
+           type_is_record(type) || range_has_strings(type);
+}
+
+const char *collator_nested_skip_field(const char *field)
+{
+    for (int depth = 0; *field;) {
+        if (form_is_digit((uint8_t)*field)) {
+            char *colon;
+            size_t len = strtoul(field, &colon, 10);
+            field = colon + strnlen(colon, len + 1);
+        } else {
+            depth += (*field == '(') - (*field == ')');
+            field++;
+        }
+        if (depth <= 0)
+            break;
+    }
+    return field;
 }
 
 static void put_value(struct writer *w, uint32_t type, const struct bytes_view *value);
@@ -49,6 +71,9 @@ static void put_array(struct writer *w, const struct bytes_view *value)
         put_member(w, array.elem, &item, true);
     buf_put_u8(&w->key, MARK_END);
     buf_put_u8(&w->key, (uint8_t)array.n_dims);
+    /* All lengths count before the lower bounds. The last length follows from the others. */
+    for (uint32_t i = 0; array.n_dims > 2 && i < array.n_dims; i++)
+        buf_put_be32(&w->key, (uint32_t)array.dims[i]);
     for (uint32_t i = 0; i < array.n_dims; i++) {
         buf_put_be32(&w->key, (uint32_t)array.dims[i]);
         buf_put_be32(&w->key, (uint32_t)array.lower[i] ^ 0x80000000u);
@@ -62,9 +87,48 @@ static void put_record(struct writer *w, const struct bytes_view *value)
         w->rc = err_set(w->err, ERR_DATA_CORRUPTED, "malformed record");
         return;
     }
-    for (struct record_field field; !w->rc && record_next(&record, &field);)
-        put_member(w, field.type, &field.value,
-                   field.type != TYPE_NAME && field.type != TYPE_NAME_ARRAY);
+    const char *whole = w->field, *next = *whole == '(' ? whole + 1 : "";
+    for (struct record_field field; !w->rc && record_next(&record, &field);) {
+        bool is_name = field.type == TYPE_NAME || field.type == TYPE_NAME_ARRAY;
+        w->field = next;
+        put_member(w, field.type, &field.value, *next ? *next != 'c' : !is_name);
+        next = collator_nested_skip_field(next);
+    }
+    w->field = whole;
+    buf_put_u8(&w->key, MARK_END);
+}
+
+static void put_string(struct writer *w, uint32_t type, const struct bytes_view *value)
+{
+    const char *colon = form_is_digit((uint8_t)*w->field) ? strchr(w->field, ':') : NULL;
+    if (colon) {
+        char rules[COLLATOR_RULES_MAX] = {0};
+        struct collator own = {0};
+        memcpy(rules, colon + 1, strnlen(colon + 1, strtoul(w->field, NULL, 10) % sizeof rules));
+        w->rc = collator_open(&own, rules, w->err);
+        if (!w->rc)
+            w->rc = collator_put_key(&own, type, value, &w->key, w->err);
+        collator_close(&own);
+    } else {
+        w->rc = collator_put_key(w->collator, type, value, &w->key, w->err);
+    }
+    buf_put_u8(&w->key, 0);
+}
+
+static void put_bound(struct writer *w, uint32_t subtype, const struct range_bound *bound)
+{
+    if (!bound->value.null && !w->rc)
+        put_member(w, subtype, &bound->value, bound->rules != NULL);
+    buf_put_u8(&w->key, (uint8_t)(MARK_VALUE + range_bound_side(bound)));
+}
+
+static void put_range(struct writer *w, const struct bytes_view *value)
+{
+    struct range_reader reader = range_open(value);
+    for (struct range range; !w->rc && range_next(&reader, &range);) {
+        put_bound(w, reader.subtype, &range.lower);
+        put_bound(w, reader.subtype, &range.upper);
+    }
     buf_put_u8(&w->key, MARK_END);
 }
 
@@ -84,9 +148,10 @@ static void put_value(struct writer *w, uint32_t type, const struct bytes_view *
         put_record(w, value);
     } else if (array_element_type(type)) {
         put_array(w, value);
+    } else if (range_has_strings(type)) {
+        put_range(w, value);
     } else {
-        w->rc = collator_put_key(w->collator, type, value, &w->key, w->err);
-        buf_put_u8(&w->key, 0);
+        put_string(w, type, value);
     }
 }
 
@@ -108,7 +173,8 @@ int collator_nested_put_key(const struct collator *c, uint32_t type, const struc
         return err->code;
     if (type == TYPE_CITEXT)
         return put_citext(c, value, out, err);
-    struct writer w = {.collator = c, .key = compute_buf(), .err = err};
+    struct writer w = {
+        .collator = c, .field = c->fields ? c->fields : "", .key = compute_buf(), .err = err};
     put_value(&w, type, value);
     for (size_t i = 0; !w.rc && i < w.key.len && !compute_byte(i); i++) {
         uint8_t byte = w.key.data[i];

@@ -1,4 +1,4 @@
-/* collator_nested.h: the collation keys of citext, arrays, rows and jsonb under a database's
+/* collator_nested.h: the collation keys of citext, arrays, rows, ranges and jsonb under a database's
  * locale.
  *
  * The key of a citext is that of its text in lower case. The key of any other value is its
@@ -6,14 +6,21 @@
  * zero byte. The bytes 0 and 1 are then written as 1 1 and 1 2, and a zero byte ends the key. It
  * thus has the form of a sort key with an empty tie break (collator.h). Indexes store these
  * keys.
+ *
+ * If some fields of a row have collations of their own, collator.fields describes all of them:
+ *
+ *     fields := '(' field... ')'
+ *     field  := 'l' (the locale) | 'c' (bytes) | length ':' rules | fields
  */
 #ifndef CAIRN_TYPES_TYPE_COLLATOR_NESTED_H
 #define CAIRN_TYPES_TYPE_COLLATOR_NESTED_H
 
 #include "types/type/collator.h"
 
-/* Returns true for citext, jsonb and rows, and for arrays of these types and of strings. */
+/* Returns true for citext, jsonb, rows and ranges of strings, and for arrays of these types and of strings. */
 bool collator_nested_takes(uint32_t type);
+/* Returns the end of the description of one field, or the end of the string if it is malformed. */
+const char *collator_nested_skip_field(const char *field);
 /* Appends the key of a value of such a type. Fails as collator_put_key does. */
 MUST_CHECK int collator_nested_put_key(const struct collator *c, uint32_t type,
                                        const struct bytes_view *value, struct buf *out,

@@ -13,7 +13,7 @@ bool locale_name_read_builtin(const char *name, struct locale_rules *out)
                     {"POSIX", COLLATOR_ASCII},
                     {"C.UTF-8", NULL},
                     {"C.utf8", NULL},
-                    {"PG_UNICODE_FAST", "lund"}};
+                    {"PG_UNICODE_FAST", COLLATOR_FULL}};
     for (size_t i = 0; i < sizeof builtins / sizeof *builtins; i++) {
         if (strcasecmp(name, builtins[i].name) != 0)
             continue;
@@ -63,7 +63,7 @@ bool locale_name_read_libc(const char *name, struct arena *arena, struct locale_
 bool locale_name_read_icu(const char *name, struct arena *arena, struct locale_rules *out)
 {
     const char *rules = arena_printf(arena, "l%s", *name ? name : "und");
-    if (!collator_version(rules))
+    if (strchr(name, '\n') || !collator_version(rules))
         return false;
     *out = (struct locale_rules){rules, rules};
     return true;

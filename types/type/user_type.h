@@ -116,6 +116,9 @@ struct user_type_names {
      * array type. This callback may be NULL. */
     int (*check_domain)(void *ctx, uint32_t domain, uint32_t type, const struct datum *values,
                         uint32_t n, struct err *err);
+    /* Returns the rules that order the bounds of a range or multirange type, or NULL if their bytes
+     * do. This callback may be NULL. */
+    const char *(*range_rules_of)(void *ctx, uint32_t type);
 };
 
 /* Equal to type_env_default, except that enum labels are written as markers. */

@@ -7,21 +7,23 @@
 #include "base/config/optimization.h"
 #include "base/runtime/compute.h"
 #include "planner/catalog/catalog_lookup.h"
+#include "types/type/collator.h"
 #include "types/type/user_type.h"
 
-static int compare_limits(uint32_t type, const struct partition_limit *a,
-                          const struct partition_limit *b)
+int partition_index_compare(uint32_t type, const char *rules, const struct partition_limit *a,
+                            const struct partition_limit *b)
 {
     if (a->infinite || b->infinite)
         return a->infinite - b->infinite;
-    return type_compare(type, &a->value, &b->value);
+    return rules ? collator_compare(rules, type, &a->value.u.bytes, &b->value.u.bytes)
+                 : type_compare(type, &a->value, &b->value);
 }
 
 static int compare_entries(const void *first, const void *second)
 {
     const struct partition_entry *a = first, *b = second;
-    int order = compare_limits(a->type, &a->low, &b->low);
-    return order ? order : compare_limits(a->type, &a->high, &b->high);
+    int order = partition_index_compare(a->type, a->rules, &a->low, &b->low);
+    return order ? order : partition_index_compare(a->type, a->rules, &a->high, &b->high);
 }
 
 /* ---- building ---- */
@@ -31,6 +33,7 @@ struct builder {
     struct arena *arena;
     uint32_t type;
     struct partition_index *index;
+    const char *rules;
 };
 
 static bool read_limit(const struct builder *b, const char *stored, struct partition_limit *out)
@@ -50,7 +53,7 @@ static bool read_limit(const struct builder *b, const char *stored, struct parti
 static bool add_entry(const struct builder *b, uint32_t oid, const char *low, const char *high)
 {
     struct partition_entry *entry = &b->index->entries[b->index->n_entries++];
-    *entry = (struct partition_entry){.oid = oid, .type = b->type};
+    *entry = (struct partition_entry){.oid = oid, .type = b->type, .rules = b->rules};
     compute_tick(20);
     return read_limit(b, low, &entry->low) && read_limit(b, high, &entry->high);
 }
@@ -96,13 +99,15 @@ static bool fill_index(const struct builder *b, const struct catalog_view *view,
 
 static const struct partition_index *build_index(const struct catalog_view *view,
                                                  const struct type_env *env,
-                                                 const struct cat_object *table, uint32_t type)
+                                                 const struct cat_object *table, uint32_t type,
+                                                 const char *rules)
 {
     struct arena arena;
     arena_init(&arena, NULL);
     bool is_hash = partition_kind(&table->relation->partition_key) == PARTITION_HASH;
     struct builder b = {env, &arena, is_hash ? TYPE_INT8 : type,
-                        arena_new(&arena, struct partition_index)};
+                        arena_new(&arena, struct partition_index),
+                        rules ? arena_strdup(&arena, rules) : NULL};
     if (!fill_index(&b, view, table)) {
         arena_done(&arena);
         return NULL;
@@ -123,7 +128,8 @@ static bool has_many_partitions(const struct catalog_view *view, const struct ca
 
 const struct partition_index *partition_index_of(const struct catalog_view *view,
                                                  const struct type_env *env,
-                                                 const struct cat_object *table, uint32_t type)
+                                                 const struct cat_object *table, uint32_t type,
+                                                 const char *rules)
 {
     /* The cached index reflects only committed state. Bounds of a user-defined type are parsed with
      * names that any uncommitted change may have altered. */
@@ -135,7 +141,7 @@ const struct partition_index *partition_index_of(const struct catalog_view *view
         return index;
     struct catalog_view committed = *view;
     committed.overlay = NULL;
-    return has_many_partitions(&committed, table) ? build_index(&committed, env, table, type)
+    return has_many_partitions(&committed, table) ? build_index(&committed, env, table, type, rules)
                                                   : NULL;
 }
 
@@ -149,8 +155,8 @@ static uint32_t search(const struct partition_index *index, const struct datum *
     uint32_t from = 0, to = index->n_entries;
     while (from < to) {
         const struct partition_entry *e = &index->entries[from + (to - from) / 2];
-        bool is_before = by_low ? compare_limits(e->type, &e->low, &wanted) <= 0
-                                : compare_limits(e->type, &e->high, &wanted) < 0;
+        bool is_before = by_low ? partition_index_compare(e->type, e->rules, &e->low, &wanted) <= 0
+                                : partition_index_compare(e->type, e->rules, &e->high, &wanted) < 0;
         if (is_before)
             from = (uint32_t)(e - index->entries) + 1;
         else

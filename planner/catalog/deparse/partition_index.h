@@ -20,6 +20,7 @@ struct partition_limit {
 struct partition_entry {
     uint32_t oid;
     uint32_t type;
+    const char *rules;
     struct partition_limit low, high;
 };
 
@@ -30,12 +31,16 @@ struct partition_index {
     struct partition_entry *entries; /* Sorted by `low`, then by `high`. */
 };
 
+/* Compares two limits, under the rules of a locale unless those are NULL. */
+int partition_index_compare(uint32_t type, const char *rules, const struct partition_limit *a,
+                            const struct partition_limit *b);
 /* Returns the partition index of a table whose first key part has the type `type`. Returns NULL if
  * the table has few partitions, or if the transaction's uncommitted changes may have altered them.
- */
+ * `rules` are those of the locale that orders the limits, or NULL. */
 const struct partition_index *partition_index_of(const struct catalog_view *view,
                                                  const struct type_env *env,
-                                                 const struct cat_object *table, uint32_t type);
+                                                 const struct cat_object *table, uint32_t type,
+                                                 const char *rules);
 
 /* Returns the position of the first range or list entry that is not entirely below `value`. */
 uint32_t partition_index_from(const struct partition_index *index, const struct datum *value);

@@ -373,6 +373,7 @@ static void add_collation(struct system_rows *rows, const struct collation *c)
     system_row_text(rows, "collctype", icu || is_builtin ? NULL : c->locale);
     system_row_text(rows, "colliculocale", icu ? c->locale : NULL);
     system_row_text(rows, "colllocale", icu || is_builtin ? c->locale : NULL);
+    system_row_text(rows, "collicurules", collation_tailoring(c));
     put_collation_version(rows, c);
 }
 

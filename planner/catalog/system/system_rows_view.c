@@ -292,6 +292,8 @@ void make_pg_database(struct system_rows *rows)
         system_row_text(rows, "datctype", locale.ctype ? locale.ctype : DATABASE_LOCALE_DEFAULT);
         system_row_text(rows, "daticulocale", locale.icu_locale);
         system_row_text(rows, "datlocale", is_builtin ? locale.builtin : locale.icu_locale);
+        system_row_text(rows, "daticurules", database_locale_tailoring(&locale));
+        system_row_text(rows, "datcollversion", locale.version);
     }
 }
 

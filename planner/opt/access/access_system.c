@@ -15,6 +15,7 @@
 #include "planner/opt/access/access_int.h"
 #include "planner/opt/node/estimate.h"
 #include "types/type/array.h"
+#include "types/type/collator_tag.h"
 
 /* Assumed row counts for system tables. The catalog has no statistics, and a cached plan outlives
  * many catalog changes. A table that supports key lookups is assumed to be large, because a lookup
@@ -76,7 +77,9 @@ static struct expr *read_regex(struct planner *p, const struct expr *e)
     if (e->op != EXPR_CONST || e->value.null)
         return NULL;
     const struct bytes_view *bytes = &e->value.u.bytes;
-    const char *text = arena_strndup(p->arena, (const char *)view_data(bytes), bytes->len);
+    uint32_t skipped = collator_tag_length(view_data(bytes), bytes->len);
+    const char *text =
+        arena_strndup(p->arena, (const char *)view_data(bytes) + skipped, bytes->len - skipped);
     if (strncmp(text, "^(", 2) != 0)
         return NULL;
     size_t len = strcspn(text + 2, "\\^$.|?*+()[]{}");

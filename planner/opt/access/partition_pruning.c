@@ -9,6 +9,7 @@
 #include "base/sort.h"
 #include "planner/bind/collate.h"
 #include "planner/catalog/catalog_temp.h"
+#include "planner/catalog/database.h"
 #include "planner/catalog/deparse/inherit.h"
 #include "planner/catalog/deparse/partition_index.h"
 #include "planner/opt/access/access_int.h"
@@ -91,6 +92,14 @@ static bool has_locale_ranges(const struct level *l)
 {
     return partition_kind(&l->table->relation->partition_key) == PARTITION_RANGE &&
            is_by_locale(l, 0);
+}
+
+/* Returns the rules by which the bounds are sorted for a binary search, or NULL for their bytes. */
+static const char *find_bound_rules(const struct level *l)
+{
+    return collator_takes(l->key[0]->type) && has_locale_ranges(l)
+               ? database_locale_of(l->p->b->view).rules.order
+               : NULL;
 }
 
 static struct expr *put_parameter(struct expr *e, void *planner, struct err *err)
@@ -395,9 +404,8 @@ static bool search_bounds(struct level *l, const struct partition_index *index)
     /* The test whose values drive the search. An IN list is preferred. */
     const struct key_test *leading = NULL;
     for (const struct key_test *t = l->tests; t < l->tests + l->n_tests; t++) {
-        /* The index is sorted bytewise. */
-        if (t->part || !has_key_values(l, t) || has_locale_ranges(l) ||
-            (t->op != STRATEGY_EQ && is_by_locale(l, 0)))
+        bool needs_locale = has_locale_ranges(l) || (t->op != STRATEGY_EQ && is_by_locale(l, 0));
+        if (t->part || !has_key_values(l, t) || (needs_locale && !find_bound_rules(l)))
             continue;
         if (t->n_values == 1)
             all = narrow_range(index, all, t->op, find_key_value(l, t->values[0]));
@@ -454,7 +462,7 @@ static bool find_candidates(struct level *l)
     const struct catalog_view *view = l->p->b->view;
     struct planner_pruning *pruning = l->p->opt->pruning;
     const struct partition_index *index =
-        partition_index_of(view, l->p->opt->env, l->table, l->key[0]->type);
+        partition_index_of(view, l->p->opt->env, l->table, l->key[0]->type, find_bound_rules(l));
     bool is_hash = partition_kind(&l->table->relation->partition_key) == PARTITION_HASH;
     if (index && pruning)
         pruning->n_partitions += index->n_partitions;
@@ -548,8 +556,7 @@ struct route {
 static int compare_route_limits(const struct level *l, const struct partition_limit *a,
                                 const struct partition_limit *b)
 {
-    return a->infinite || b->infinite ? a->infinite - b->infinite
-                                      : type_compare(l->key[0]->type, &a->value, &b->value);
+    return partition_index_compare(l->key[0]->type, find_bound_rules(l), a, b);
 }
 
 static int compare_routes(const void *first, const void *second, void *level)
@@ -563,7 +570,7 @@ static bool read_limits(const struct level *l, struct route *route)
 {
     uint32_t n = partition_count(route->bound);
     if (partition_kind(route->bound) == PARTITION_HASH || collation_is_icu(l->key[0]->collation) ||
-        has_locale_ranges(l))
+        (has_locale_ranges(l) && !find_bound_rules(l)))
         return false;
     for (uint32_t i = 0; i < n; i += l->n_parts, compute_tick(5)) {
         const char *text = partition_item(route->bound, i);
@@ -621,8 +628,12 @@ static struct expr *test_below(const struct level *l, const struct partition_lim
     const struct oper_info *less = oper_exact("<", type, type);
     if (!less || limit->infinite)
         return NULL;
-    return expr_oper(l->p->arena, less, l->key[0],
-                     expr_const(l->p->arena, type, -1, &limit->value));
+    struct expr *value = expr_const(l->p->arena, type, -1, &limit->value);
+    if (!find_bound_rules(l))
+        return expr_oper(l->p->arena, less, l->key[0], value);
+    struct expr *e = collate_compare(l->p->b, "<", l->key[0], value);
+    struct err ignored;
+    return !e || expr_fold(l->p->arena, e, l->p->opt->env, false, &e, &ignored) ? NULL : e;
 }
 
 /* Returns a binary search among sorted routes, whose value is null if no partition fits. */

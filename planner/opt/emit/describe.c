@@ -5,12 +5,14 @@
 
 #include "base/runtime/stack.h"
 #include "planner/bind/bind_index.h"
+#include "planner/bind/collate.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/routine.h"
 #include "planner/opt/access/access_nearest.h"
 #include "planner/opt/emit/distribute.h"
 #include "planner/opt/emit/emit_index.h"
 #include "planner/opt/emit/range_join.h"
+#include "types/type/collator_tag.h"
 
 /* ---- expressions ---- */
 
@@ -46,6 +48,17 @@ static void print_type(struct planner *p, uint32_t type, struct buf *out)
     (void)catalog_type_format(p->opt->view, type, TYPMOD_UNASKED, out);
 }
 
+static void remove_tags(struct buf *text)
+{
+    size_t kept = 0;
+    for (size_t at = 0; at < text->len;) {
+        at += collator_tag_length(text->data + at, text->len - at);
+        if (at < text->len)
+            text->data[kept++] = text->data[at++];
+    }
+    text->len = kept;
+}
+
 static void print_const(struct planner *p, const struct expr *e, struct buf *out)
 {
     if (e->value.null) {
@@ -61,6 +74,7 @@ static void print_const(struct planner *p, const struct expr *e, struct buf *out
     buf_init(&text);
     if (type_out(p->opt->env, e->type, &e->value, &text, NULL) != 0)
         buf_put_text(&text, "?");
+    remove_tags(&text);
     bool bare = e->type == TYPE_INT4 || e->type == TYPE_BOOL || e->type == TYPE_NUMERIC;
     if (e->type == TYPE_BOOL)
         buf_put_text(out, e->value.u.b ? "true" : "false");
@@ -88,6 +102,10 @@ static void print_column(struct planner *p, const struct expr *e, struct buf *ou
 static void print_func(struct planner *p, const struct expr *e, struct buf *out)
 {
     const struct oper_info *o = e->oper ? oper_info(e->oper) : NULL;
+    if (collate_peel_locale(e) != e) {
+        expr_print(p, e->args[0], out);
+        return;
+    }
     if (o && e->n_args == 2) {
         buf_put_text(out, "(");
         expr_print(p, e->args[0], out);

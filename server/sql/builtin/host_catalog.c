@@ -7,6 +7,7 @@
 #include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/collation.h"
+#include "planner/catalog/database.h"
 #include "planner/catalog/deparse/extended_statistics.h"
 #include "planner/catalog/deparse/rule.h"
 #include "planner/catalog/deparse/system_def.h"
@@ -239,6 +240,18 @@ static bool is_opclass(uint32_t oid)
     return false;
 }
 
+static void answer_locale_version(struct host_answer *a, uint32_t db_oid)
+{
+    const struct cat_object *obj = catalog_view_object(a->view, db_oid);
+    struct database_locale locale =
+        database_locale_get(obj && obj->class_oid == CLASS_DATABASE ? obj : NULL);
+    const char *version = database_locale_actual_version(&locale, a->arena);
+    if (version)
+        answer_text(a, version);
+    else
+        answer_null(a);
+}
+
 /* These are built in: in pg_catalog or an extension's schema. Null: there is no such object. */
 static void answer_collation(struct host_answer *a, enum host_func func)
 {
@@ -247,6 +260,8 @@ static void answer_collation(struct host_answer *a, enum host_func func)
     bool there = collation_get(a->view, arg_oid(a, 0), &c);
     if (there && func == HOST_PG_COLLATION_IS_VISIBLE) {
         answer_bool(a, !collation_qualifier(a->view, &c));
+    } else if (there && c.oid == COLLATION_DEFAULT) {
+        answer_locale_version(a, a->view->db_oid);
     } else if (there && collation_is_icu(c.oid)) {
         collation_rules(a->view, c.oid, rules);
         answer_text(a, collator_version_text(collator_version(rules), a->arena));
@@ -489,6 +504,9 @@ int host_catalog_call(struct host_answer *a, enum host_func func, bool *handled,
         return 0;
     case HOST_PG_TABLE_IS_VISIBLE:
         answer_visible(a);
+        return 0;
+    case HOST_PG_DATABASE_COLLATION_ACTUAL_VERSION:
+        answer_locale_version(a, arg_oid(a, 0));
         return 0;
     case HOST_PG_COLLATION_IS_VISIBLE:
     case HOST_PG_COLLATION_ACTUAL_VERSION:

@@ -3,6 +3,7 @@
 #include "base/config/tool_session.h"
 #include "base/runtime/task.h"
 #include "planner/catalog/catalog_type.h"
+#include "planner/catalog/collation.h"
 #include "server/sql/builtin/host_int.h"
 #include "server/sql/catalog/node_catalog.h"
 #include "types/expr/expr.h"
@@ -102,7 +103,13 @@ static int check_domain(void *ctx, uint32_t domain, uint32_t type, const struct 
     return stack_call_roomy(2 * (size_t)STACK_RESERVE, bind_and_check, &check, err);
 }
 
+static const char *range_rules_of(void *ctx, uint32_t type)
+{
+    return collation_range_rules(((struct session_host *)ctx)->view, type);
+}
+
 const struct user_type_names host_user_types = {.labels_of = labels_of,
                                                 .put_late_label = put_late_label,
                                                 .fields_of = fields_of,
-                                                .check_domain = check_domain};
+                                                .check_domain = check_domain,
+                                                .range_rules_of = range_rules_of};

@@ -8,10 +8,11 @@
 #include "planner/catalog/database.h"
 #include "storage/tablet/store.h"
 
-enum { LOCALE, COLLATE, CTYPE, PROVIDER, ICU_LOCALE, BUILTIN_LOCALE, OPTION_COUNT };
+enum { LOCALE, COLLATE, CTYPE, PROVIDER, ICU_LOCALE, BUILTIN_LOCALE, RULES, VERSION, OPTION_COUNT };
 
 static const char *const option_names[OPTION_COUNT] = {
-    "locale", "lc_collate", "lc_ctype", "locale_provider", "icu_locale", "builtin_locale"};
+    "locale",     "lc_collate",     "lc_ctype",  "locale_provider",
+    "icu_locale", "builtin_locale", "icu_rules", "collation_version"};
 
 struct request {
     struct arena *arena;
@@ -44,15 +45,30 @@ static const char *read_libc(struct request *r, int option, const char *inherite
     return name && strcmp(name, DATABASE_LOCALE_DEFAULT) != 0 ? name : NULL;
 }
 
+static void add_tailoring(struct request *r, const char *tailoring)
+{
+    const char *rules = arena_printf(r->arena, "%s\n%s", r->locale.rules.order, tailoring);
+    if (strlen(rules) >= COLLATOR_RULES_MAX)
+        r->obstacle = "the ICU rules are too long";
+    else if (!collator_version(rules))
+        r->obstacle = "the ICU rules are not valid";
+    r->locale.rules.order = rules;
+}
+
 static void read_locale(struct request *r, const char *provider)
 {
     struct database_locale *locale = &r->locale;
     struct locale_rules collate = {0}, ctype = {0};
+    const char *builtin = locale->builtin ? locale->builtin : DATABASE_LOCALE_DEFAULT;
     locale->builtin = NULL;
     if (strcasecmp(provider, "icu") == 0) {
         const char *name = choose_name(r, ICU_LOCALE, locale->icu_locale);
+        const char *tailoring =
+            r->values[RULES] ? r->values[RULES] : database_locale_tailoring(locale);
         if (!name || !locale_name_read_icu(name, r->arena, &locale->rules))
             note_unknown(r, name);
+        else if (tailoring && *tailoring)
+            add_tailoring(r, tailoring);
         locale->icu_locale = name && !*name ? "und" : name;
         locale->collate = choose_name(r, COLLATE, locale->collate);
         locale->ctype = choose_name(r, CTYPE, locale->ctype);
@@ -60,7 +76,7 @@ static void read_locale(struct request *r, const char *provider)
     }
     /* The tools of PostgreSQL 15 do not know this provider, so its locales become those of libc. */
     if (strcasecmp(provider, "builtin") == 0) {
-        const char *name = choose_name(r, BUILTIN_LOCALE, DATABASE_LOCALE_DEFAULT);
+        const char *name = choose_name(r, BUILTIN_LOCALE, builtin);
         if (!locale_name_read_builtin(name, &ctype)) {
             note_unknown(r, name);
             return;
@@ -71,6 +87,8 @@ static void read_locale(struct request *r, const char *provider)
     locale->collate = read_libc(r, COLLATE, locale->collate, &collate);
     locale->ctype = read_libc(r, CTYPE, locale->ctype, &ctype);
     locale->rules = (struct locale_rules){collate.order, ctype.letters};
+    if (locale->builtin && !ctype.letters)
+        locale->rules.letters = COLLATOR_SIMPLE;
 }
 
 static bool has_tables(const struct ddl *d, const struct cat_object *database)
@@ -97,8 +115,9 @@ void ddl_database_locale_apply(struct ddl *d, struct cat_object *database,
                 given |= 1u << k;
     }
     const char *provider = inherited.icu_locale ? "icu" : "libc";
+    provider = inherited.builtin && !r.values[LOCALE] ? "builtin" : provider;
     provider = r.values[PROVIDER] ? r.values[PROVIDER] : provider;
-    ignored |= strcasecmp(provider, "icu") != 0 ? 1u << ICU_LOCALE : 0;
+    ignored |= strcasecmp(provider, "icu") != 0 ? 1u << ICU_LOCALE | 1u << RULES : 0;
     ignored |= strcasecmp(provider, "builtin") != 0 ? 1u << BUILTIN_LOCALE : 0;
     if (given)
         read_locale(&r, provider);
@@ -108,10 +127,31 @@ void ddl_database_locale_apply(struct ddl *d, struct cat_object *database,
         r.obstacle = "a template that has tables determines the locale; use TEMPLATE template0";
     else if (differs && !may_store)
         r.obstacle = "a database can have a locale only after the upgrade has been finalized";
+    if (r.values[VERSION])
+        r.locale.version = r.values[VERSION];
+    else if (differs || !r.locale.version)
+        r.locale.version = database_locale_actual_version(&r.locale, d->arena);
+    ignored |= may_store ? 0 : 1u << VERSION;
     database_locale_set(database, r.obstacle || !may_store ? &inherited : &r.locale);
     if (r.obstacle)
         session_notice(d->s, "NOTICE", ERR_OK, "%s", r.obstacle);
     for (int k = 0; k < OPTION_COUNT; k++)
         if ((r.obstacle ? given : given & ignored) >> k & 1)
             unused_options_add(unused, option_names[k], true);
+}
+
+int ddl_database_locale_refresh(struct ddl *d, const struct cat_object *database, struct err *err)
+{
+    struct database_locale locale = database_locale_get(database);
+    const char *actual = database_locale_actual_version(&locale, d->arena);
+    const char *from = locale.version ? locale.version : "none", *to = actual ? actual : "none";
+    if (strcmp(from, to) == 0) {
+        session_notice(d->s, "NOTICE", ERR_OK, "version has not changed");
+        return 0;
+    }
+    session_notice(d->s, "NOTICE", ERR_OK, "changing version from %s to %s", from, to);
+    struct cat_object *copy = cat_object_copy(database);
+    locale.version = actual;
+    database_locale_set(copy, &locale);
+    return ddl_put(d, database, copy, err);
 }

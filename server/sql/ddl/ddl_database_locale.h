@@ -11,5 +11,8 @@
 void ddl_database_locale_apply(struct ddl *d, struct cat_object *database,
                                const struct cat_object *template, const struct ast_list *options,
                                struct unused_options *unused);
+/* Executes ALTER DATABASE ... REFRESH COLLATION VERSION. Indexes keep their own versions. */
+MUST_CHECK int ddl_database_locale_refresh(struct ddl *d, const struct cat_object *database,
+                                           struct err *err);
 
 #endif

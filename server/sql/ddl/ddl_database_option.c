@@ -6,6 +6,7 @@
 
 #include "planner/catalog/database.h"
 #include "server/sql/ddl/common/ddl_access.h"
+#include "server/sql/ddl/ddl_database_locale.h"
 #include "storage/kv_cluster_version.h"
 #include "types/charset/charset.h"
 
@@ -16,9 +17,9 @@ static const struct fixed_option {
     const char *valid; /* All valid values, each surrounded by spaces, or NULL for any. */
 } fixed_options[] = {
     {"builtin_locale", true, NULL},
-    {"collation_version", false, NULL},
+    {"collation_version", true, NULL},
     {"icu_locale", true, NULL},
-    {"icu_rules", false, NULL},
+    {"icu_rules", true, NULL},
     {"lc_collate", true, NULL},
     {"lc_ctype", true, NULL},
     {"locale", true, NULL},
@@ -154,6 +155,8 @@ int ddl_alter_database(struct ddl *d, const struct ast_alter_database_stmt *stmt
     if (option_check_unique(stmt->options, err) ||
         ddl_find_named(d, AST_OBJ_DATABASE, stmt->name, KV_SHARE_UPDATE_EXCLUSIVE, &old, err))
         return err->code;
+    if (!stmt->options)
+        return ddl_database_locale_refresh(d, old, err);
     struct database_attributes attributes = database_attributes_get(old);
     int rc = 0;
     for (uint32_t i = 0; !rc && i < ast_count(stmt->options); i++) {

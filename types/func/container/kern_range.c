@@ -34,6 +34,9 @@ ROW_KERNEL(range_constructor)
     }
     struct range range = {.lower = {.value = r->arg[0], .inclusive = flags[0] == '['},
                           .upper = {.value = r->arg[1], .inclusive = flags[1] == ']'}};
+    for (uint32_t i = 0; i < 2 && range_has_strings(r->call->result_type); i++)
+        if (!r->arg[i].null)
+            range_bound_set_string(i ? &range.upper : &range.lower, row_data(r, i), row_len(r, i));
     range_begin(r->text, range_type_of(r->call->result_type).subtype);
     int rc = range_add_checked(r->text, r->call->result_type, range, err);
     return rc ? rc : give_text(r);
@@ -257,7 +260,7 @@ ROW_KERNEL(range_intersect)
 /* Returns the complementary bound, which delimits the values on the other side of `b`. */
 static struct range_bound facing(struct range_bound b)
 {
-    return (struct range_bound){b.value, !b.inclusive, !b.is_lower};
+    return (struct range_bound){b.value, !b.inclusive, !b.is_lower, b.rules};
 }
 
 ROW_KERNEL(range_minus)

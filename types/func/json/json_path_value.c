@@ -254,6 +254,7 @@ static int match_regex(struct path_search *s, const struct path_node *node, stru
                          ? REGEX_LITERAL
                          : REGEX_ARE | (has_flag(node, 's') ? 0 : REGEX_LINE_STOPS) |
                                (has_flag(node, 'm') ? REGEX_LINE_EDGES : 0);
+    flags |= (uint32_t)s->path->letters << REGEX_LETTERS_SHIFT;
     int rc = *re ? 0
                  : regex_open((const uint8_t *)node->text, node->len,
                               flags | (has_flag(node, 'i') ? REGEX_ICASE : 0), s->arena->account,

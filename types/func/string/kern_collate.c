@@ -8,17 +8,19 @@
 #include "types/func/kern_row.h"
 #include "types/type/collator_nested.h"
 #include "types/type/collator_order.h"
+#include "types/type/collator_tag.h"
 
 /* The state of one call site, which keeps its collator open between rows. */
 struct site {
     struct func_state state;
     struct collator collator;
-    char rules[COLLATOR_RULES_MAX];
+    struct buf rules; /* The collations of a row's fields may precede them. */
 };
 
 static void close_site(struct func_state *state)
 {
     collator_close(&((struct site *)state)->collator);
+    buf_done(&((struct site *)state)->rules);
 }
 
 static const char *rules_of(const struct kern_row *r, struct err *err)
@@ -32,10 +34,11 @@ static const char *rules_of(const struct kern_row *r, struct err *err)
 const struct collator *kern_collate_open(struct kern_row *r, uint32_t type, struct err *err)
 {
     struct site *site = (struct site *)*r->call->state;
-    if (site && site->collator.icu && strlen(site->rules) == row_len(r, 1) &&
-        memcmp(site->rules, row_data(r, 1), row_len(r, 1)) == 0)
+    if (site && site->collator.icu && site->rules.len == row_len(r, 1) &&
+        memcmp(site->rules.data, row_data(r, 1), row_len(r, 1)) == 0)
         return &site->collator;
-    bool is_of_database = row_len(r, 1) && row_data(r, 1)[0] == 'l';
+    bool has_fields = row_len(r, 1) && row_data(r, 1)[0] == '(';
+    bool is_of_database = has_fields || (row_len(r, 1) && row_data(r, 1)[0] == 'l');
     if (!collator_takes(type) && !(is_of_database && collator_nested_takes(type))) {
         err_set(err, ERR_DATATYPE_MISMATCH, "collations are not supported by type %s",
                 type_name(type, r->arena));
@@ -47,10 +50,12 @@ const struct collator *kern_collate_open(struct kern_row *r, uint32_t type, stru
         *r->call->state = &site->state;
     }
     collator_close(&site->collator);
-    const char *rules = rules_of(r, err);
-    if (!rules || collator_open(&site->collator, rules, err))
+    buf_reset(&site->rules);
+    buf_put(&site->rules, row_data(r, 1), row_len(r, 1));
+    const char *rules = buf_text(&site->rules);
+    if (collator_open(&site->collator, has_fields ? collator_nested_skip_field(rules) : rules, err))
         return NULL;
-    memcpy(site->rules, rules, strlen(rules) + 1);
+    site->collator.fields = has_fields ? rules : NULL;
     return &site->collator;
 }
 
@@ -72,21 +77,32 @@ ROW_KERNEL(collated_key)
     return give_text(r);
 }
 
+static int put_tagged(struct kern_row *r, const struct bytes_view *text)
+{
+    buf_put(r->text, row_data(r, 1), row_len(r, 1));
+    buf_put(r->text, view_data(text), text->len);
+    return 0;
+}
+
+/* Converts each element to TYPE_COLLATED, or tags it if the rules are given as a tag. */
 ROW_KERNEL(collated_items)
 {
+    bool is_tag = collator_tag_length(row_data(r, 1), row_len(r, 1));
     uint32_t type = array_element_type(r->call->arg_types[0]);
-    const struct collator *c = kern_collate_open(r, type, err);
+    const struct collator *c = is_tag ? NULL : kern_collate_open(r, type, err);
     struct array items = {0};
     struct array_builder made;
     int rc = 0;
-    if (!c)
+    if (!c && !is_tag)
         return err->code;
     array_open(&r->arg[0].u.bytes, &items);
-    array_begin(&made, TYPE_COLLATED);
+    array_begin(&made, is_tag ? type : TYPE_COLLATED);
     if (items.n)
         array_shape(&made, items.n_dims, items.dims, items.lower);
     for (struct datum d = {0}; !rc && items.n && array_next(&items, &d); buf_reset(r->text)) {
-        rc = d.null ? 0 : collator_put_value(c, type, &d.u.bytes, r->text, err);
+        if (!d.null)
+            rc = is_tag ? put_tagged(r, &d.u.bytes)
+                        : collator_put_value(c, type, &d.u.bytes, r->text, err);
         struct datum item = d.null ? d : datum_bytes(r->text->data, (uint32_t)r->text->len);
         array_add(&made, &item);
     }

@@ -1,6 +1,7 @@
 /* kern_similar.c: SQL's SIMILAR TO patterns as regular expressions. */
 #include "types/func/kern.h"
 #include "types/func/string/regex_matches.h"
+#include "types/type/collator_tag.h"
 #include "types/type/scalar/text.h"
 
 /* The escape character's bytes; none: nothing escapes. */
@@ -69,6 +70,9 @@ int regex_of_similar(const struct bytes_view *pattern, const struct bytes_view *
     int quotes = 0;
     struct escape e;
     int rc = read_escape(escape, &e, err);
+    uint32_t tag_len = collator_tag_length(p, pattern->len);
+    buf_put(out, p, tag_len);
+    p += tag_len;
     buf_put_text(out, "^(?:");
     while (p < end && rc == 0) {
         if (e.len && (size_t)(end - p) >= e.len && memcmp(p, e.bytes, e.len) == 0) {

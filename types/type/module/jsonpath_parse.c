@@ -5,6 +5,7 @@
 
 #include "base/runtime/compute.h"
 #include "base/runtime/stack.h"
+#include "types/type/collator_tag.h"
 #include "types/type/module/jsonpath.h"
 #include "types/type/module/jsonpath_lex.h"
 #include "types/type/numeric/numeric.h"
@@ -363,13 +364,16 @@ static struct path_node *parse_operators(struct parser *p, enum path_class least
 int jsonpath_parse(const char *text, size_t len, struct arena *arena, struct jsonpath *out,
                    struct err *err)
 {
-    struct parser p = {.lex = {.at = text, .end = text + len}, .arena = arena, .err = err};
+    uint32_t skipped = collator_tag_length(text, len);
+    struct parser p = {
+        .lex = {.at = text + skipped, .end = text + len}, .arena = arena, .err = err};
     advance(&p);
     if (!p.rc && p.lex.token == PATH_END)
         check(&p, form_bad_syntax(&(struct type_module_input){.text = text, .len = len}, "jsonpath",
                                   err));
     struct jsonpath path = {.strict = !take(&p, "lax") && take(&p, "strict")};
     path.root = parse_operators(&p, PATH_IS_OR);
+    path.letters = skipped ? (uint8_t)text[1] : 0;
     path.n_regexes = p.n_regexes;
     require(&p, p.lex.token == PATH_END);
     buf_done(&p.lex.value);

@@ -2,6 +2,8 @@
 #include "types/type/module/range.h"
 
 #include "base/runtime/compute.h"
+#include "types/type/collator.h"
+#include "types/type/collator_tag.h"
 #include "types/type/datetime/datetime.h"
 #include "types/type/numeric/numeric.h"
 #include "types/type/sort.h"
@@ -29,6 +31,16 @@ struct range_type range_type_of(uint32_t type)
         if (t->range == type || t->multirange == type || t->subtype == type)
             return *t;
     return (struct range_type){0};
+}
+
+static bool is_string(uint32_t type)
+{
+    return collator_takes(type) || type == TYPE_CITEXT;
+}
+
+bool range_has_strings(uint32_t type)
+{
+    return type_is_user_range(type) && is_string(range_type_of(type).subtype);
 }
 
 /* ---- reading --------------------------------------------------------------------------------- */
@@ -63,6 +75,25 @@ static struct datum take_value(struct range_reader *reader)
     return d;
 }
 
+void range_bound_set_string(struct range_bound *b, const uint8_t *text, size_t len)
+{
+    uint32_t skipped = collator_tag_length(text, len);
+    b->rules = skipped ? (const char *)text + 1 : NULL;
+    b->value = datum_bytes(text + skipped, (uint32_t)len - skipped);
+}
+
+static void take_bound(struct range_reader *reader, bool is_absent, struct range_bound *out)
+{
+    if (is_absent || reader->kind != PHYS_BYTES || !is_string(reader->subtype)) {
+        out->value = is_absent ? datum_null(PHYS_BYTES) : take_value(reader);
+        return;
+    }
+    size_t len = 0;
+    const uint8_t *text = buf_take_sized(&reader->r, &len);
+    if (!reader->r.bad)
+        range_bound_set_string(out, text, len);
+}
+
 bool range_next(struct range_reader *reader, struct range *out)
 {
     if (!buf_reader_left(&reader->r))
@@ -70,8 +101,8 @@ bool range_next(struct range_reader *reader, struct range *out)
     uint8_t flags = buf_take_u8(&reader->r);
     *out = (struct range){.lower = {.inclusive = flags & RANGE_LOWER_INCLUSIVE, .is_lower = true},
                           .upper = {.inclusive = flags & RANGE_UPPER_INCLUSIVE}};
-    out->lower.value = flags & RANGE_NO_LOWER ? datum_null(PHYS_BYTES) : take_value(reader);
-    out->upper.value = flags & RANGE_NO_UPPER ? datum_null(PHYS_BYTES) : take_value(reader);
+    take_bound(reader, flags & RANGE_NO_LOWER, &out->lower);
+    take_bound(reader, flags & RANGE_NO_UPPER, &out->upper);
     if (buf_reader_left(&reader->r) && compute_over(1))
         reader->r.at = reader->r.end; /* The statement was canceled, so the result is discarded. */
     return !reader->r.bad;
@@ -89,21 +120,27 @@ bool range_extent(const struct bytes_view *v, struct range *out)
 
 /* ---- comparing ------------------------------------------------------------------------------- */
 
-/* Returns -1, 0 or 1 if the bound is just below, at or just above its value. For an infinite bound,
- * returns -1 or 1 for below or above all values. */
-static int side_of(const struct range_bound *b)
+int range_bound_side(const struct range_bound *b)
 {
     if (b->value.null)
         return b->is_lower ? -1 : 1;
     return b->inclusive ? 0 : b->is_lower ? 1 : -1;
 }
 
+static int compare_values(uint32_t subtype, const struct range_bound *a,
+                          const struct range_bound *b)
+{
+    const char *rules = a->rules ? a->rules : b->rules;
+    return rules ? collator_compare(rules, subtype, &a->value.u.bytes, &b->value.u.bytes)
+                 : type_compare(subtype, &a->value, &b->value);
+}
+
 int range_bound_compare(uint32_t subtype, const struct range_bound *a, const struct range_bound *b)
 {
     if (a->value.null != b->value.null)
-        return a->value.null ? side_of(a) : -side_of(b);
-    int cmp = a->value.null ? 0 : type_compare(subtype, &a->value, &b->value);
-    return cmp ? cmp : side_of(a) - side_of(b);
+        return a->value.null ? range_bound_side(a) : -range_bound_side(b);
+    int cmp = a->value.null ? 0 : compare_values(subtype, a, b);
+    return cmp ? cmp : range_bound_side(a) - range_bound_side(b);
 }
 
 bool range_bounds_touch(uint32_t subtype, const struct range_bound *upper,
@@ -144,6 +181,7 @@ int range_compare(const struct bytes_view *a, const struct bytes_view *b)
         bool has_x = range_next(&left, &x), has_y = range_next(&right, &y);
         if (!has_x || !has_y)
             return has_x - has_y;
+        x.lower.rules = x.upper.rules = y.lower.rules = y.upper.rules = NULL;
         int cmp = compare_entries(&x, &y, &left.subtype);
         if (cmp)
             return cmp;
@@ -152,11 +190,11 @@ int range_compare(const struct bytes_view *a, const struct bytes_view *b)
 
 static void put_bound_key(uint32_t subtype, const struct range_bound *b, struct buf *out)
 {
-    buf_put_u8(out, (uint8_t)(2 + (b->value.null ? side_of(b) : 0)));
+    buf_put_u8(out, (uint8_t)(2 + (b->value.null ? range_bound_side(b) : 0)));
     if (b->value.null)
         return;
     type_key_append(out, subtype, false, false, &b->value);
-    buf_put_u8(out, (uint8_t)(2 + side_of(b)));
+    buf_put_u8(out, (uint8_t)(2 + range_bound_side(b)));
 }
 
 void range_key_append(const struct bytes_view *v, struct buf *out)
@@ -183,11 +221,16 @@ uint8_t range_flags(const struct range *range)
            (upper->value.null ? RANGE_NO_UPPER : upper->inclusive * RANGE_UPPER_INCLUSIVE);
 }
 
-static void put_value(struct buf *out, uint32_t subtype, const struct datum *value)
+static void put_value(struct buf *out, uint32_t subtype, const struct range_bound *bound)
 {
+    const struct datum *value = &bound->value;
     if (value->null)
         return;
-    if (subtype == TYPE_NUMERIC) {
+    if (bound->rules) {
+        buf_put_varint(out, strlen(bound->rules) + 2 + value->u.bytes.len);
+        collator_tag_put(out, bound->rules);
+        buf_put(out, view_data(&value->u.bytes), value->u.bytes.len);
+    } else if (subtype == TYPE_NUMERIC) {
         struct arena scratch;
         struct numeric n;
         arena_init(&scratch, NULL);
@@ -208,8 +251,8 @@ void range_add(struct buf *out, const struct range *range)
     if (range_bound_compare(subtype, &range->lower, &range->upper) > 0)
         return;
     buf_put_u8(out, range_flags(range));
-    put_value(out, subtype, &range->lower.value);
-    put_value(out, subtype, &range->upper.value);
+    put_value(out, subtype, &range->lower);
+    put_value(out, subtype, &range->upper);
 }
 
 static int make_canonical(uint32_t subtype, struct range_bound *b, struct err *err)
@@ -233,7 +276,7 @@ int range_add_checked(struct buf *out, uint32_t type, struct range range, struct
     uint32_t subtype = load_le16(out->data);
     range.lower.is_lower = true;
     if (!range.lower.value.null && !range.upper.value.null &&
-        type_compare(subtype, &range.lower.value, &range.upper.value) > 0)
+        compare_values(subtype, &range.lower, &range.upper) > 0)
         return err_set(err, ERR_DATA_EXCEPTION,
                        "range lower bound must be less than or equal to range upper bound");
     if (range_bound_compare(subtype, &range.lower, &range.upper) > 0)

@@ -17,6 +17,9 @@
  *
  * The key encoding sorts as PostgreSQL does, with empty values first and the rest by lower bound
  * and then upper bound.
+ *
+ * A string that a database's locale orders is stored with a tag (collator_tag.h). range_compare and
+ * the key encoding ignore tags, because the binder orders such ranges by their collation keys.
  */
 #ifndef CAIRN_TYPES_TYPE_MODULE_RANGE_H
 #define CAIRN_TYPES_TYPE_MODULE_RANGE_H
@@ -32,9 +35,13 @@ const struct range_type *range_type_table(uint32_t *count);
  * types. */
 struct range_type range_type_of(uint32_t type);
 
+/* Returns true for a range or multirange type whose bounds can have tags. */
+bool range_has_strings(uint32_t type);
+
 struct range_bound {
     struct datum value; /* The bound's value, or a NULL datum if this side is unbounded. */
     bool inclusive, is_lower;
+    const char *rules; /* The rules in the tag of a string, or NULL. */
 };
 struct range {
     struct range_bound lower, upper;
@@ -53,6 +60,11 @@ bool range_next(struct range_reader *reader, struct range *out);
  * false if the value is empty. */
 bool range_extent(const struct bytes_view *v, struct range *out);
 
+/* Sets the value and the rules of a bound from a string that may have a tag, without copying. */
+void range_bound_set_string(struct range_bound *b, const uint8_t *text, size_t len);
+/* Returns -1, 0 or 1 if the bound is just below, at or just above its value. For an infinite bound,
+ * returns -1 or 1 for below or above all values. */
+int range_bound_side(const struct range_bound *b);
 /* Compares any two bounds, lower or upper, by their position among the values. For example, "[1"
  * and "1]" compare equal. */
 int range_bound_compare(uint32_t subtype, const struct range_bound *a, const struct range_bound *b);

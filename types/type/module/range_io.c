@@ -3,6 +3,7 @@
 
 #include "base/runtime/compute.h"
 #include "types/type/module/range.h"
+#include "types/type/user_type.h"
 
 struct reading {
     const struct type_module_input *in;
@@ -21,6 +22,15 @@ static struct reading begin_reading(const struct type_module_input *in)
                         .bound = compute_buf()};
     range_begin(&r.value, r.subtype);
     return r;
+}
+
+static int add_entry(struct reading *r, struct range range, struct err *err)
+{
+    const struct type_env *env = r->in->env;
+    const struct user_type_names *user = env && env->names ? env->names->user : NULL;
+    if (range_has_strings(r->in->type) && user && user->range_rules_of)
+        range.lower.rules = range.upper.rules = user->range_rules_of(env->names_ctx, r->in->type);
+    return range_add_checked(&r->value, r->in->type, range, err);
 }
 
 static int end_reading(int rc, struct reading *r, struct datum *out, struct err *err)
@@ -118,7 +128,7 @@ static int read_range(struct reading *r, bool is_last, struct err *err)
     text += lower_len > 0 ? lower_len : 0;
     if (!rc)
         rc = convert_bound(r, text, upper_len, &range.upper.value, err);
-    return rc ? rc : range_add_checked(&r->value, r->in->type, range, err);
+    return rc ? rc : add_entry(r, range, err);
 }
 
 static int range_in(const struct type_module_input *in, struct datum *out, struct err *err)
@@ -226,7 +236,7 @@ static int recv_entry(struct reading *r, struct buf_reader *wire, struct err *er
     int rc = recv_bound(r, wire, flags & RANGE_NO_LOWER, &range.lower.value, err);
     if (!rc)
         rc = recv_bound(r, wire, flags & RANGE_NO_UPPER, &range.upper.value, err);
-    return rc ? rc : range_add_checked(&r->value, r->in->type, range, err);
+    return rc ? rc : add_entry(r, range, err);
 }
 
 static int range_recv(const struct type_module_input *in, struct buf_reader *wire,

@@ -27,8 +27,6 @@ int ddl_read_attributes(struct ddl *d, const struct ast_list *list, const char *
         }
         if (k < n)
             err_set(err, ERR_SYNTAX_ERROR, "conflicting or redundant options");
-        else if (strcmp(what, "collation") == 0 && strcmp(e->name, "rules") == 0)
-            session_unsupported(err, "the option RULES of a collation");
         else
             err_set(err, ERR_SYNTAX_ERROR, "%s attribute \"%s\" not recognized", what, e->name);
         return ddl_position(d, &e->node, err);
@@ -82,12 +80,23 @@ static int find_collation(struct ddl *d, enum ast_object_kind kind, const struct
 
 /* ---- CREATE ---- */
 
-enum { FROM, LOCALE, LC_COLLATE_SAID, LC_CTYPE_SAID, PROVIDER, DETERMINISTIC, VERSION, N_SAID };
+enum {
+    FROM,
+    LOCALE,
+    LC_COLLATE_SAID,
+    LC_CTYPE_SAID,
+    PROVIDER,
+    DETERMINISTIC,
+    VERSION,
+    RULES,
+    N_SAID
+};
 
 struct definition {
     bool is_icu, is_deterministic;
     const char *locale, *version;
     bool has_builtin_provider;
+    const char *tailoring;
 };
 
 static int copy_definition(struct ddl *d, const struct ast_def_elem *from, struct definition *out,
@@ -102,8 +111,8 @@ static int copy_definition(struct ddl *d, const struct ast_def_elem *from, struc
     if (!c.locale)
         return err_set(err, ERR_INVALID_OBJECT_DEFINITION,
                        "collation \"default\" cannot be copied");
-    *out = (struct definition){collation_is_icu(oid), c.is_deterministic, c.locale, NULL,
-                               c.has_builtin_provider};
+    *out = (struct definition){collation_is_icu(oid),  c.is_deterministic,     c.locale, NULL,
+                               c.has_builtin_provider, collation_tailoring(&c)};
     return 0;
 }
 
@@ -160,7 +169,7 @@ static int read_definition(struct ddl *d, const struct ast_list *options, struct
                            struct err *err)
 {
     static const char *const names[N_SAID] = {"from",     "locale",        "lc_collate", "lc_ctype",
-                                              "provider", "deterministic", "version"};
+                                              "provider", "deterministic", "version",    "rules"};
     const struct ast_def_elem *said[N_SAID];
     if (ddl_read_attributes(d, options, "collation", names, N_SAID, said, err))
         return err->code;
@@ -180,6 +189,10 @@ static int read_definition(struct ddl *d, const struct ast_list *options, struct
     if (!out->is_icu && !out->has_builtin_provider && strcasecmp(provider, "libc") != 0)
         return err_set(err, ERR_INVALID_OBJECT_DEFINITION, "unrecognized collation provider: %s",
                        provider);
+    if (said[RULES] && !out->is_icu)
+        return err_set(err, ERR_INVALID_OBJECT_DEFINITION,
+                       "ICU rules cannot be specified unless locale provider is ICU");
+    out->tailoring = said[RULES] ? ddl_attribute_text(d, said[RULES], NULL) : NULL;
     out->version = said[VERSION] ? ddl_attribute_text(d, said[VERSION], NULL) : NULL;
     if (!out->is_icu && !out->has_builtin_provider)
         return read_libc(d, said, out, err);
@@ -190,9 +203,19 @@ static int read_definition(struct ddl *d, const struct ast_list *options, struct
     return out->is_icu ? 0 : check_builtin_locale(out, err);
 }
 
-static int library_version(struct ddl *d, const char *locale, const char **out, struct err *err)
+static int library_version(struct ddl *d, const char *locale, const char *tailoring,
+                           const char **out, struct err *err)
 {
     const char *rules = arena_printf(d->arena, "d%s", locale);
+    if (tailoring)
+        rules = arena_printf(d->arena, "%s\n%s", rules, tailoring);
+    if (tailoring && strlen(rules) >= COLLATOR_RULES_MAX)
+        return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED,
+                       "the locale and the rules of a collation can have at most %d bytes",
+                       COLLATOR_RULES_MAX - 3);
+    if (strchr(rules, '\n') && kv_level_known(d->task, d->s->node->kv, KV_LEVEL_LIVE_DATA,
+                                              "use ICU rules in a collation", err))
+        return err->code;
     struct collator collator;
     if (collator_open(&collator, rules, err))
         return err->code;
@@ -208,7 +231,7 @@ static int create_collation(struct ddl *d, const struct ast_define_stmt *stmt, s
     struct definition def = {0};
     if (ddl_namespace(d, n > 1 ? ast_string_at(stmt->name, n - 2) : NULL, &namespace_oid, err) ||
         read_definition(d, stmt->options, &def, err) ||
-        (def.is_icu && library_version(d, def.locale, &version, err)))
+        (def.is_icu && library_version(d, def.locale, def.tailoring, &version, err)))
         return err->code;
     /* Version 15 has no built-in provider, so its catalogs and dumps show this locale as libc's. */
     def.has_builtin_provider |= !def.is_icu && strcmp(def.locale, "PG_UNICODE_FAST") == 0;
@@ -231,6 +254,7 @@ static int create_collation(struct ddl *d, const struct ast_define_stmt *stmt, s
     obj->namespace_oid = namespace_oid;
     obj->owner = d->s->role_oid;
     cat_set_attribute(obj, "locale", def.locale);
+    cat_set_attribute(obj, "rules", def.tailoring);
     cat_set_attribute(obj, "builtin", def.has_builtin_provider ? "true" : NULL);
     cat_set_attribute(obj, "deterministic", def.is_deterministic ? "true" : "false");
     cat_set_attribute(obj, "version", def.version ? def.version : version);
@@ -251,7 +275,7 @@ static int refresh_version(struct ddl *d, const struct ast_define_stmt *stmt, st
         return err->code;
     struct collation c = {0};
     if (obj && collation_is_icu(obj->oid) && collation_get(d->view, obj->oid, &c) &&
-        library_version(d, c.locale, &version, err))
+        library_version(d, c.locale, collation_tailoring(&c), &version, err))
         return err->code;
     if (!obj || !version || (c.version && strcmp(version, c.version) == 0)) {
         session_notice(d->s, "NOTICE", ERR_OK, "version has not changed");

@@ -10,6 +10,7 @@
 #include "server/sql/ddl/type/ddl_type.h"
 #include "server/sql/session/session_role.h"
 #include "storage/kv_cluster_version.h"
+#include "types/type/module/range.h"
 
 enum { SUBTYPE, OPCLASS, COLLATION, CANONICAL, DIFFERENCE, MULTIRANGE, N_SAID };
 enum { AM_BTREE = 403, DRAWS_MAX = 2 * USER_RANGE_NUMBERS };
@@ -65,9 +66,10 @@ static int check_order(struct ddl *d, const struct ast_def_elem *const *said,
     if (said[COLLATION] &&
         ddl_collation(d, name_in(d, said[COLLATION])->names, base->type_oid, &base->collation, err))
         return err->code;
-    if (collation_of_order(d->view, base->type_oid, base->collation) == COLLATION_DATABASE)
+    if (collation_of_order(d->view, base->type_oid, base->collation) == COLLATION_DATABASE &&
+        !range_has_strings(user_range_oid(base->type_oid, 0)))
         session_notice(d->s, "WARNING", ERR_WARNING,
-                       "the database's locale has no effect on a range type, which compares its "
+                       "the database's locale has no effect on this range type, which compares its "
                        "bounds bytewise");
     return collation_is_icu(base->collation)
                ? session_unsupported(err, "a range type with an ICU collation")

@@ -1,0 +1,65 @@
+/* collate_tag.c: tags the arguments of functions that read a collation (type/collator_tag.h). */
+#include <string.h>
+
+#include "planner/bind/collate.h"
+#include "planner/catalog/database.h"
+#include "types/type/array.h"
+#include "types/type/collator_tag.h"
+#include "types/type/module/range.h"
+
+enum { FUNC_TEXTCAT = 1258, FUNC_SUBSTRING_REGEX = 2073, FUNC_SUBSTRING_SIMILAR = 2074 };
+
+static void add_tag(struct binder *b, struct expr **arg, const char *rules)
+{
+    if (!rules)
+        return;
+    struct buf bytes = {0};
+    collator_tag_put(&bytes, rules);
+    struct datum value = datum_bytes(bytes.data, (uint32_t)bytes.len);
+    struct expr *tag = expr_const(b->arena, TYPE_TEXT, -1, &value), *text = *arg;
+    buf_done(&bytes);
+    *arg =
+        array_element_type(text->type)
+            ? expr_call(b->arena, FUNC_COLLATED_ITEMS, text->type, (struct expr *[]){text, tag}, 2)
+            : expr_call(b->arena, FUNC_TEXTCAT, text->type, (struct expr *[]){tag, text}, 2);
+    (*arg)->position = text->position;
+    (*arg)->collation = text->collation;
+    (*arg)->derivation = text->derivation ? text->derivation : COLLATE_NONE;
+}
+
+/* In a database without a locale, released versions ignored the collation, and indexes may hold
+ * their results. */
+const char *collate_regex_rules(const struct binder *b, uint32_t collation)
+{
+    if (!b->has_locale)
+        return collation_builtin_letters(b->view, collation);
+    if (collation_is_icu(collation))
+        return "dund";
+    const char *rules = collate_letter_rules(b, collation);
+    /* A libc locale that borrows ICU's case mapping keeps its own classes. */
+    return rules && rules[0] == 'l' && !database_locale_of(b->view).icu_locale ? NULL : rules;
+}
+
+static bool takes_regex(const struct func_info *f)
+{
+    if (f->args[1] == TYPE_CITEXT &&
+        (strcmp(f->name, "replace") == 0 || strcmp(f->name, "split_part") == 0))
+        return true;
+    return (f->args[1] == TYPE_TEXT || f->args[1] == TYPE_CITEXT) &&
+           (strstr(f->name, "regex") || f->oid == FUNC_SUBSTRING_REGEX ||
+            f->oid == FUNC_SUBSTRING_SIMILAR);
+}
+
+void collate_tag_arguments(struct binder *b, struct expr *e, const struct func_info *f,
+                           uint32_t collation)
+{
+    if (f->n_args < 2 || e->n_args < 2)
+        return;
+    if (takes_regex(f))
+        add_tag(b, &e->args[1], collate_regex_rules(b, collation));
+    if (f->args[1] == TYPE_JSONPATH)
+        add_tag(b, &e->args[1], collate_regex_rules(b, COLLATION_DEFAULT));
+    /* The constructors of all user-defined ranges are those of int4range. */
+    for (int i = 0; i < 2 && range_has_strings(e->type) && strcmp(f->name, "int4range") == 0; i++)
+        add_tag(b, &e->args[i], collation_range_rules(b->view, e->type));
+}
