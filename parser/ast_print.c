@@ -952,6 +952,8 @@ static print_fn *find_printer(enum ast_tag tag)
         fn = print_table_fn(tag);
     if (!fn)
         fn = print_stmt_fn(tag);
+    if (!fn)
+        fn = print_object_fn(tag);
     return fn ? fn : print_role_fn(tag);
 }
 

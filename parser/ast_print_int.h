@@ -35,6 +35,7 @@ void print_indirection(struct printer *p, const struct ast_list *indirection);
 void print_behavior(struct printer *p, enum ast_drop_behavior behavior);
 /* words, then the name, or `all` where there is none */
 void print_verb(struct printer *p, const char *words, const char *name, const char *all);
+const struct ast_def_elem *print_option_at(const struct ast_list *options, uint32_t i);
 void print_setting(struct printer *p, const char *name); /* a.b */
 void print_object(struct printer *p, enum ast_object_kind kind, const struct ast_node *object);
 void print_reloptions(struct printer *p, const struct ast_list *options); /* "(a = 1, b)" */
@@ -59,6 +60,7 @@ void print_event_trigger(struct printer *p, const struct ast_define_stmt *stmt);
 
 print_fn *print_query_fn(enum ast_tag tag);
 print_fn *print_table_fn(enum ast_tag tag);
+print_fn *print_object_fn(enum ast_tag tag);
 print_fn *print_stmt_fn(enum ast_tag tag);
 print_fn *print_role_fn(enum ast_tag tag);
 
