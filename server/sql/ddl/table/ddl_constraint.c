@@ -78,18 +78,6 @@ static int key_columns(struct ddl *d, const struct cat_object *table, const stru
     return 0;
 }
 
-static int take_constraint_name(struct ddl *d, struct cat_object *table, const char *name,
-                                struct err *err)
-{
-    bool is_taken = not_null_visible(d->view, table, name) != NULL;
-    for (uint32_t i = 0; i < table->relation->n_constraints; i++)
-        is_taken |= strcmp(table->relation->constraints[i].name, name) == 0;
-    if (!is_taken)
-        return 0;
-    return err_set(err, ERR_DUPLICATE_OBJECT,
-                   "constraint \"%s\" for relation \"%s\" already exists", name, table->name);
-}
-
 /* ---- PRIMARY KEY, UNIQUE ---- */
 
 static int fill_keys(struct ddl *d, struct cat_object *table, struct cat_index *x,
@@ -123,7 +111,7 @@ const struct cat_constraint *ddl_primary_key(const struct cat_relation *r)
 static int add_key_constraint(struct ddl *d, struct cat_object *table, struct cat_index *x,
                               const struct ast_constraint *c, struct err *err)
 {
-    int rc = take_constraint_name(d, table, x->name, err);
+    int rc = ddl_not_null_check_name(d->view, table, x->name, err);
     if (!rc)
         rc = ddl_oid_in(d, table->namespace_oid, &x->constraint_oid, err);
     if (rc)
@@ -334,7 +322,7 @@ static int add_check(struct ddl *d, struct cat_object *table, const struct ast_c
         c->name ? c->name
                 : ddl_choose_name(d, table->namespace_oid, table->name, column, "check", table);
     if (!rc)
-        rc = take_constraint_name(d, table, name, err);
+        rc = ddl_not_null_check_name(d->view, table, name, err);
     if (!rc)
         rc = ddl_oid_in(d, table->namespace_oid, &oid, err);
     if (rc)
@@ -612,7 +600,7 @@ static int add_foreign(struct ddl *d, struct cat_object *table, const struct ast
                            ? c->name
                            : ddl_choose_name(d, table->namespace_oid, table->name,
                                              ddl_join_names(d, table, columns, n), "fkey", table);
-    rc = take_constraint_name(d, table, name, err);
+    rc = ddl_not_null_check_name(d->view, table, name, err);
     if (!rc)
         rc = check_types(d, table, parent, name, columns, ref, n, c->has_period, err);
     if (!rc && has_duplicates(columns, n))

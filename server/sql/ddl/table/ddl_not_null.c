@@ -8,9 +8,10 @@
 #include "planner/catalog/index_kind.h"
 #include "server/sql/ddl/index/ddl_index.h"
 
-static int check_name_free(const struct cat_object *table, const char *name, struct err *err)
+int ddl_not_null_check_name(const struct catalog_view *view, const struct cat_object *table,
+                            const char *name, struct err *err)
 {
-    bool is_taken = not_null_named(table, name) != NULL;
+    bool is_taken = view ? not_null_visible(view, table, name) : not_null_named(table, name);
     for (uint32_t i = 0; i < table->relation->n_constraints; i++)
         is_taken |= strcmp(table->relation->constraints[i].name, name) == 0;
     if (!is_taken)
@@ -54,7 +55,7 @@ int ddl_not_null_declare(struct ddl *d, struct cat_object *table, struct cat_col
             return err_set(err, ERR_SYNTAX_ERROR,
                            "conflicting not-null constraint names \"%s\" and \"%s\"", own->name,
                            name);
-        if (!own->name && check_name_free(table, name, err))
+        if (!own->name && ddl_not_null_check_name(NULL, table, name, err))
             return err->code;
     }
     if (name && !own->name)
@@ -164,14 +165,15 @@ int ddl_not_null_rename(struct ddl *d, const struct cat_object *table, const str
     struct cat_not_null renamed = c->null_constraint;
     renamed.name = name;
     renamed.is_explicit = true;
-    return check_name_free(table, name, err) ? err->code
-                                             : ddl_not_null_put(d, table, c, renamed, err);
+    return ddl_not_null_check_name(NULL, table, name, err)
+               ? err->code
+               : ddl_not_null_put(d, table, c, renamed, err);
 }
 
 static int add_new(struct ddl *d, const struct cat_object *table, const struct cat_column *c,
                    struct cat_not_null wanted, struct err *err)
 {
-    if (wanted.name && check_name_free(table, wanted.name, err))
+    if (wanted.name && ddl_not_null_check_name(NULL, table, wanted.name, err))
         return err->code;
     if (wanted.is_explicit && !wanted.no_inherit && d->alters_only &&
         inherit_has_children(d->view, table))

@@ -10,6 +10,11 @@
 #include "planner/catalog/not_null.h"
 #include "server/sql/ddl/common/ddl_int.h"
 
+/* Fails with duplicate_object (42710) if a constraint of any kind has the name. With a `view`, only
+ * the NOT NULL constraints that it shows count. */
+MUST_CHECK int ddl_not_null_check_name(const struct catalog_view *view,
+                                       const struct cat_object *table, const char *name,
+                                       struct err *err);
 /* Applies a NOT NULL clause to the new column `c` of the unstored `table`. */
 MUST_CHECK int ddl_not_null_declare(struct ddl *d, struct cat_object *table, struct cat_column *c,
                                     const struct ast_constraint *clause, struct err *err);
