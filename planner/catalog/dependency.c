@@ -6,6 +6,7 @@
 
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/collation.h"
+#include "planner/catalog/column_oid.h"
 #include "planner/catalog/index_kind.h"
 #include "planner/catalog/routine.h"
 #include "planner/catalog/rule_policy.h"
@@ -244,5 +245,5 @@ void cat_uses_add_text(struct cat_object *obj, const char *bound)
 uint32_t cat_default_oid(const struct cat_object *obj, const struct cat_column *c)
 {
     return UINT32_C(0x80000000) |
-           ((obj->oid * UINT32_C(1601) + (uint32_t)c->attnum) & UINT32_C(0x7fffffff));
+           ((obj->oid * COLUMN_OID_STRIDE + (uint32_t)c->attnum) & UINT32_C(0x7fffffff));
 }

@@ -15,6 +15,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "planner/catalog/column_oid.h"
 #include "server/sql/catalog/catalog_lease.h"
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/catalog/session_catalog.h"
@@ -341,6 +342,16 @@ static int take_oid_range(struct task *task, struct sql_node *node, uint32_t *fi
     }
 }
 
+static bool has_overlapping_columns(const struct ddl *d, uint32_t oid)
+{
+    for (uint32_t i = 0, other; d->view && (other = column_oid_find_overlap(oid, i)); i++) {
+        const struct cat_object *obj = catalog_view_object(d->view, other);
+        if (obj && (obj->relation || obj->type))
+            return true;
+    }
+    return false;
+}
+
 int ddl_oid(struct ddl *d, uint32_t *oid, struct err *err)
 {
     struct ddl_node *dn = d->s->node->ddl;
@@ -350,6 +361,8 @@ int ddl_oid(struct ddl *d, uint32_t *oid, struct err *err)
         if (have)
             *oid = dn->oid_next++;
         lock_give(&dn->oid_lock);
+        if (have && has_overlapping_columns(d, *oid))
+            continue;
         if (have)
             return 0;
         uint32_t first = 0;
@@ -380,7 +393,7 @@ int ddl_oid_in(struct ddl *d, uint32_t namespace_oid, uint32_t *oid, struct err 
         return ddl_oid(d, oid, err);
     for (uint32_t tries = 0; tries < N_OWN; tries++) {
         *oid = DDL_OID_OWN_FIRST + (uint32_t)(atomic_fetch_add(&d->s->node->own_oids, 1) % N_OWN);
-        if (!is_in_use(d, *oid))
+        if (!is_in_use(d, *oid) && !has_overlapping_columns(d, *oid))
             return 0;
         task_tick(d->task, 10);
     }
