@@ -73,15 +73,18 @@ dump "$cairn/older?options=-cpostgresql_version%3D18" >"$DIR/got"
 alike 'its dump under version 18' dump
 refuses() { # FEATURE STATEMENTS
     run "$cairn/cairn" -c "$2"
-    check "a dump of $1 under version 15" "would lose $1" "$(dump "$cairn/cairn" | grep -o "would lose $1")"
+    check "a dump of $1 under version 15" "would lose $1" "$(PGAPPNAME=nightly dump "$cairn/cairn" | grep -o "would lose $1")"
     run "$cairn/cairn" -c 'DROP TABLE t'
 }
 refuses 'WITHOUT OVERLAPS' 'CREATE TABLE t (a int4range, b int4range, UNIQUE (a, b WITHOUT OVERLAPS))'
 refuses 'NOT NULL NO INHERIT' 'CREATE TABLE t (a int NOT NULL NO INHERIT)'
 refuses 'NOT NULL NOT VALID' 'CREATE TABLE t (a int); ALTER TABLE t ADD NOT NULL a NOT VALID'
+refuses VIRTUAL 'CREATE TABLE t (a int, b int GENERATED ALWAYS AS (a))'
+refuses 'the name of constraint' 'CREATE TABLE t (a int, CONSTRAINT needed NOT NULL a)'
+refuses 'the comment on constraint' "CREATE TABLE t (a int, NOT NULL a); COMMENT ON CONSTRAINT t_a_not_null ON t IS 'x'"
 refuses MAINTAIN 'CREATE TABLE t (); GRANT MAINTAIN ON t TO shop_reader'
-run "$cairn/cairn" -c 'CREATE TABLE t (a int CHECK (a > 0) NOT ENFORCED, b int GENERATED ALWAYS AS (a))'
-check 'what version 15 can dump' 'STORED NOT ENFORCED' "$(dump "$cairn/cairn" | grep -o 'STORED\|NOT ENFORCED' | xargs)"
+run "$cairn/cairn" -c 'CREATE TABLE t (a int CHECK (a > 0) NOT ENFORCED, b int CONSTRAINT needed NOT NULL)'
+check 'what version 15 can dump' 'NOT NULL NOT ENFORCED' "$(dump "$cairn/cairn" | grep -o 'NOT NULL\|NOT ENFORCED' | xargs)"
 
 run "$cairn/direct" -c ANALYZE
 check 'pg_dump in parallel' '' "$(pg_dump -Fd -j 2 --statistics -f "$DIR/folder" "$cairn/direct" 2>&1)"

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "planner/catalog/catalog_temp.h"
+#include "planner/catalog/object_name.h"
 #include "planner/catalog/privilege/acl.h"
 #include "planner/catalog/role.h"
 
@@ -55,6 +56,19 @@ static int check_privileges(const struct session *s, const struct cat_object *ob
     return 0;
 }
 
+/* A name in a column definition does not count, because version 15 accepts and ignores it. */
+static bool has_own_constraint_name(const struct cat_object *obj, const struct cat_column *c)
+{
+    const struct cat_not_null *own = &c->null_constraint;
+    if (!c->not_null || !own->is_explicit || own->inherited || !own->name)
+        return false;
+    struct arena arena;
+    arena_init(&arena, NULL);
+    bool differs = strcmp(own->name, object_name_make(&arena, obj->name, c->name, "not_null")) != 0;
+    arena_done(&arena);
+    return differs;
+}
+
 static int check_relation(struct session *s, const struct cat_object *obj, struct err *err)
 {
     const struct cat_relation *r = obj->relation;
@@ -67,9 +81,11 @@ static int check_relation(struct session *s, const struct cat_object *obj, struc
         if (c->not_null && c->null_constraint.no_inherit)
             return refuse(s, obj, "NOT NULL NO INHERIT of column", c->name, err);
         if (c->is_virtual)
-            session_notice(s, "WARNING", ERR_WARNING,
-                           "virtual column \"%s\" of relation \"%s\" is dumped as a stored one",
-                           c->name, obj->name);
+            return refuse(s, obj, "VIRTUAL of column", c->name, err);
+        if (c->not_null && c->null_constraint.comment)
+            return refuse(s, obj, "the comment on constraint", c->null_constraint.name, err);
+        if (has_own_constraint_name(obj, c))
+            return refuse(s, obj, "the name of constraint", c->null_constraint.name, err);
     }
     for (uint32_t i = 0; i < r->n_constraints; i++)
         if (r->constraints[i].has_period && r->constraints[i].kind != 'f')
@@ -77,15 +93,19 @@ static int check_relation(struct session *s, const struct cat_object *obj, struc
     return check_privileges(s, obj, err);
 }
 
+static bool is_running(const struct session *s, const char *start)
+{
+    return strncmp(s->statement_text, start, strlen(start)) == 0;
+}
+
 int dump_warning_send(struct session *s, uint32_t table_oid, struct err *err)
 {
-    const char *program = s->settings->s.application_name;
     const struct cat_object *obj;
     if (s->view.pg_version >= PG_18)
         return 0;
-    if (table_oid == PG_AUTH_MEMBERS && strcmp(program, "pg_dumpall") == 0)
+    if (table_oid == PG_AUTH_MEMBERS && is_running(s, "SELECT ur.rolname AS role"))
         warn_of_lost_options(s);
-    if (table_oid != PG_FOREIGN_DATA_WRAPPER || strcmp(program, "pg_dump") != 0)
+    if (table_oid != PG_FOREIGN_DATA_WRAPPER || !is_running(s, "SELECT tableoid, oid, fdwname, "))
         return 0;
     for (uint64_t at = 0; (obj = catalog_view_next(&s->view, CLASS_RELATION, &at));) {
         if (!temp_is_schema(&s->view, obj->namespace_oid) && check_relation(s, obj, err))

@@ -1,7 +1,7 @@
 /* dump_warning.h: tells pg_dump and pg_dumpall what the catalogs of version 15 cannot express.
  *
  * pg_dumpall prints warnings, but pg_dump does so only with --verbose. It therefore gets an error
- * if the restored database would behave differently. Both are recognized by application_name.
+ * if the restored database would behave differently. Both are recognized by their queries.
  */
 #ifndef CAIRN_SERVER_SQL_BUILTIN_DUMP_WARNING_H
 #define CAIRN_SERVER_SQL_BUILTIN_DUMP_WARNING_H
