@@ -96,13 +96,16 @@ static int change_settings(struct ddl *d, const struct cat_object *old, uint32_t
             name ? strcasecmp(s->name, name) == 0 : !session_need_setting(d->s, s->name, &kept);
         if (!gone && !(s->db_oid == db_oid && is_meant))
             list[n++] = *s;
+        else if (!gone && !rc && ddl_setting_selects_18(s) && !(value && strcmp(value, "18") == 0))
+            rc = session_require(d->s, d->s->who.is_superuser || !ddl_may_create_roles(d), err,
+                                 "a role with CREATEROLE cannot remove postgresql_version = 18");
     }
     if (value)
         list[n++] = (struct cat_setting){db_oid, arena_strdup(copy->arena, name),
                                          arena_strdup(copy->arena, value)};
     copy->settings = list;
     copy->n_settings = n;
-    return ddl_put(d, old, copy, err);
+    return ddl_put_unless(rc, d, old, copy, err);
 }
 
 static int set_for_database(struct ddl *d, const char *name,

@@ -22,9 +22,29 @@ bool ddl_may_create_roles(const struct ddl *d)
     return d->s->who.is_superuser || role_attributes(d->view, d->s->role_oid)->create_role;
 }
 
+bool ddl_setting_selects_18(const struct cat_setting *setting)
+{
+    return strcmp(setting->name, PG_VERSION_STORED_SETTING) == 0 &&
+           strcmp(setting->value, "18") == 0;
+}
+
+/* Returns true if the role or database `oid` is set to version 18 in the session's database. */
+static bool is_set_to_18(const struct ddl *d, uint32_t oid)
+{
+    const struct cat_object *obj = catalog_view_object(d->view, oid);
+    for (uint32_t i = 0; obj && i < obj->n_settings; i++) {
+        const struct cat_setting *s = &obj->settings[i];
+        if ((!s->db_oid || s->db_oid == d->s->db_oid) && ddl_setting_selects_18(s))
+            return true;
+    }
+    return false;
+}
+
 bool ddl_tracks_grantors(const struct ddl *d)
 {
-    return d->view->pg_version >= PG_18 || d->s->node->defaults->env.pg_version >= PG_18;
+    return d->view->pg_version >= PG_18 || d->s->node->defaults->env.pg_version >= PG_18 ||
+           is_set_to_18(d, d->s->db_oid) || is_set_to_18(d, d->s->role_oid) ||
+           is_set_to_18(d, d->s->who.login_role_oid);
 }
 
 bool ddl_may_maintain(const struct ddl *d, const struct cat_object *table)
