@@ -141,6 +141,52 @@ int ddl_operator_set_hints(struct ddl *d, uint32_t oid, const struct ast_list *a
     return 0;
 }
 
+static int check_hint(const struct cat_object *oper, const struct ast_list *attributes,
+                      const struct ast_def_elem *e, struct err *err)
+{
+    bool is_commutator = strcmp(e->name, "commutator") == 0;
+    bool is_negator = strcmp(e->name, "negator") == 0;
+    const char *was = cat_attribute(oper, e->name), *schema = NULL, *value;
+    if (strcmp(e->name, "restrict") == 0 || strcmp(e->name, "join") == 0) {
+        value = e->arg ? ddl_text_of(e->arg) : "none";
+        return value && strcmp(value, "none") == 0
+                   ? 0
+                   : session_unsupported(err, "ALTER OPERATOR with a selectivity estimator");
+    }
+    if (!is_commutator && !is_negator)
+        value = option_is_on(attributes, e->name) ? "true" : NULL;
+    else if (!e->arg)
+        return err_set(err, ERR_SYNTAX_ERROR, "%s requires a parameter", e->name);
+    else
+        value = ast_is(node_list, e->arg) ? ddl_last_name(e->arg, &schema) : ddl_text_of(e->arg);
+    if (was && (!value || strcmp(was, value) != 0))
+        return err_set(err, ERR_INVALID_FUNCTION_DEFINITION,
+                       "operator attribute \"%s\" cannot be changed if it has already been set",
+                       e->name);
+    if (value && is_negator && !schema && strcmp(value, oper->name) == 0)
+        return err_set(err, ERR_INVALID_FUNCTION_DEFINITION, "operator cannot be its own negator");
+    bool lacks_operand = !is_negator && oper->function->n_params != 2;
+    if (value && (lacks_operand || (!is_commutator && oper->function->result != TYPE_BOOL)))
+        return err_set(err, ERR_INVALID_FUNCTION_DEFINITION, "only %s operators can %s",
+                       lacks_operand ? "binary" : "boolean",
+                       is_commutator                    ? "have commutators"
+                       : is_negator                     ? "have negators"
+                       : strcmp(e->name, "hashes") == 0 ? "hash"
+                                                        : "merge join");
+    return 0;
+}
+
+int ddl_operator_alter(struct ddl *d, const struct cat_object *oper,
+                       const struct ast_list *attributes, struct err *err)
+{
+    for (uint32_t i = 0; i < ast_count(attributes); i++)
+        if (check_hint(oper, attributes, ast_to(def_elem, attributes->items[i]), err))
+            return err->code;
+    if (type_env_check_upgraded(d->po.env, "ALTER OPERATOR ... SET", err))
+        return err->code;
+    return ddl_operator_set_hints(d, oper->oid, attributes, err);
+}
+
 static int check_state(const struct cat_function *f, uint32_t state, struct err *err)
 {
     bool follows = !routine_type_is_polymorphic(state);

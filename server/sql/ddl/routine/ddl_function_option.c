@@ -157,9 +157,8 @@ int ddl_alter_function(struct ddl *d, const struct ast_alter_function_stmt *stmt
     if (ddl_find_object(d, stmt->kind, &stmt->func->node, KV_SHARE_UPDATE_EXCLUSIVE, false, &old,
                         err))
         return err->code;
-    /* As in CREATE OPERATOR, statement_options_check warns that the attributes have no effect. */
     if (stmt->kind == AST_OBJ_OPERATOR)
-        return ddl_operator_set_hints(d, old->oid, stmt->actions, err);
+        return ddl_operator_alter(d, old, stmt->actions, err);
     struct cat_object *copy = cat_object_copy(old);
     if (ddl_function_options(d, stmt->actions, copy, err)) {
         cat_object_unref(copy);

@@ -25,6 +25,9 @@ int ddl_aggregate_operator_params(struct ddl *d, const struct ast_create_functio
  * parameters must already be set. */
 int ddl_aggregate_operator_body(struct ddl *d, const struct ast_create_function_stmt *stmt,
                                 struct cat_object *obj, struct err *err) MUST_CHECK;
+/* Runs ALTER OPERATOR ... SET. Fails for an attribute that it would not record. */
+int ddl_operator_alter(struct ddl *d, const struct cat_object *oper,
+                       const struct ast_list *attributes, struct err *err) MUST_CHECK;
 /* Records the COMMUTATOR, NEGATOR, HASHES and MERGES among `attributes` in the operator `oid`,
  * which is stored and locked. They have no effect, and are not kept below cluster version 13. */
 int ddl_operator_set_hints(struct ddl *d, uint32_t oid, const struct ast_list *attributes,

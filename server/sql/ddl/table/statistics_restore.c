@@ -392,6 +392,25 @@ static int store_statistics(struct request *r, struct err *err)
     return ddl_put(r->d, r->table, copy, err);
 }
 
+/* The result stays true, because the arguments are valid. */
+static void warn_of_unused(const struct request *r, bool is_stored)
+{
+    struct buf names = {0};
+    bool is_ordered = r->column && (type_info(r->column->type_oid)->flags & TYPE_ORDERED);
+    for (enum argument which = 0; which < ARG_COUNT; which++) {
+        bool is_address = which >= ARG_SCHEMA && which <= ARG_ATTNUM;
+        bool is_kept = which == ARG_TUPLES || (which >= ARG_NULL_FRACTION &&
+                                               which <= (is_ordered ? ARG_BOUNDS : ARG_DISTINCT));
+        if (r->values[which] && !is_address && !(is_stored && is_kept))
+            buf_printf(&names, "%s%s", names.len ? ", " : "", arguments[which].name);
+    }
+    if (names.len)
+        session_notice(r->d->s, "WARNING", ERR_WARNING,
+                       "statistics of relation \"%s\" that have no effect here are not stored: %s",
+                       r->index ? r->index->name : r->table->name, buf_text(&names));
+    buf_done(&names);
+}
+
 static int run_request(struct request *r, const struct datum *args, uint32_t count, struct err *err)
 {
     if (ddl_begin(r->d, err) || read_arguments(r, args, count, err) || lock_table(r, err) ||
@@ -401,10 +420,10 @@ static int run_request(struct request *r, const struct datum *args, uint32_t cou
     check_pair(r, ARG_ELEMENTS);
     check_pair(r, ARG_RANGE_LENGTHS);
     bool is_inherited = r->values[ARG_INHERITED] && r->values[ARG_INHERITED]->u.b;
-    if (r->index || is_inherited || !r->table->relation->schema ||
-        r->table->relation->partition_key.n)
-        return 0;
-    return store_statistics(r, err);
+    bool is_stored = !r->index && !is_inherited && r->table->relation->schema &&
+                     !r->table->relation->partition_key.n;
+    warn_of_unused(r, is_stored);
+    return is_stored ? store_statistics(r, err) : 0;
 }
 
 int statistics_restore_call(struct task *task, struct expr_host *host, enum host_func func,
