@@ -57,7 +57,9 @@ static void tidy_names(struct canonical *c, const struct tree_place *place)
     while (ast_is(select_stmt, tree_parent(place)))
         place = place->parent;
     const struct ast_select_stmt *first = first_arm(ast_to(select_stmt, *place->slot));
-    bool are_visible = select == first && !ast_is(sub_link, tree_parent(place));
+    bool are_visible =
+        select == first && !ast_is(sub_link, tree_parent(place)) &&
+        (place->parent || !c->options.variables); /* A routine has no column names. */
     bool are_shared = !place->parent && first->targets && !has_star(first) && !has_star(select);
     for (uint32_t i = 0; i < ast_count(select->targets); i++) {
         struct ast_res_target *target = target_at(select, i);

@@ -479,10 +479,10 @@ static void add_constraint(struct system_rows *rows, const struct cat_object *ob
     const struct cat_object *parent = partition_parent(rows->view, obj);
     const struct cat_constraint *above = parent ? partition_match_constraint(obj, c, parent) : NULL;
     system_row_int(rows, "conparentid", above && c->kind != 'c' ? above->oid : 0);
-    system_row_bool(rows, "conislocal", !above && !c->inherited);
+    system_row_bool(rows, "conislocal", !above && !(c->inherited && c->kind == 'c'));
     system_row_int(rows, "coninhcount", inherit_count_constraint(rows->view, obj, c));
     system_row_bool(rows, "connoinherit",
-                    !inherit_passes(c) && !above && !(foreign && is_partitioned(obj)));
+                    !inherit_passes(c) && !c->inherited && !(foreign && is_partitioned(obj)));
     add_attnums(rows, "confkey", c->ref_columns, c->n_ref_columns);
     add_attnums(rows, "confdelsetcols", c->set_columns, c->n_set_columns);
     if (c->kind == 'x' || (c->has_period && !foreign))

@@ -17,6 +17,7 @@
 #include "planner/catalog/deparse/system_def.h"
 #include "server/sql/constraint/foreign.h"
 #include "server/sql/ddl/common/ddl_deferral.h"
+#include "server/sql/ddl/common/ddl_partition_validate.h"
 #include "server/sql/ddl/ddl_relabel.h"
 #include "server/sql/ddl/index/ddl_index.h"
 #include "server/sql/ddl/routine/ddl_routine.h"
@@ -266,6 +267,10 @@ static int replace_rows(struct ddl *d, const struct cat_object *old, struct cat_
                         const struct ddl_value *values, uint32_t n, struct err *err)
 {
     struct cat_object *twin;
+    for (uint32_t i = 0; i < old->relation->n_columns; i++) { /* The new rows have every column. */
+        new->relation->columns[i].absent = NULL;
+        new->relation->columns[i].absent_len = 0;
+    }
     int rc = make_twin(d, new, &twin, err);
     if (!rc) {
         rc = copy_rows(d, old, twin, values, n, err);
@@ -399,6 +404,9 @@ static int retype_column(struct ddl *d, const struct cat_object *old,
     if (rc || (!cmd->expr && cat_column_declared(c) == declared && c->typmod == typmod &&
                c->collation == collation))
         return rc;
+    if ((c->type_oid != type || c->typmod != typmod) &&
+        ddl_partition_validate_column(old, c, "alter", err))
+        return err->code;
     rc = ddl_check_views(d, old, c, err);
     if (!rc)
         rc = ddl_free_column_of_triggers(d, old, c, false, false, err);

@@ -144,6 +144,8 @@ static int add_table(struct ddl *d, uint32_t oid, struct rewrite_plan *plan, str
         if (was->type_oid != is->type_oid || was->typmod != is->typmod ||
             was->collation != is->collation)
             values[i] = "";
+        r->columns[i].absent = NULL; /* The new rows have every column of the source. */
+        r->columns[i].absent_len = 0;
     }
     for (const struct deferred_value *v = d->deferral->values; v; v = v->next) {
         if (v->table_oid != oid)

@@ -187,7 +187,8 @@ static bool is_constraint_elsewhere(const struct ddl *d, uint32_t namespace_oid,
         while (r && obj && obj->oid != self->oid)
             obj = obj->parent_oid ? catalog_view_object(d->view, obj->parent_oid) : NULL;
         for (uint32_t i = 0; r && !obj && i < r->n_constraints; i++)
-            if (!r->constraints[i].inherited && strcmp(r->constraints[i].name, name) == 0)
+            if (!(r->constraints[i].inherited && r->constraints[i].kind == 'c') &&
+                strcmp(r->constraints[i].name, name) == 0)
                 return true;
     }
     return false;

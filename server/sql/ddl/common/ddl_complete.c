@@ -1,6 +1,7 @@
 /* ddl_complete.c: completes a table or domain before it is stored. */
 #include "server/sql/ddl/common/ddl_complete.h"
 
+#include "planner/catalog/deparse/partition.h"
 #include "planner/catalog/not_null.h"
 #include "storage/kv_cluster_version.h"
 #include "storage/tablet/store.h"
@@ -34,6 +35,19 @@ static void remove_newer_properties(struct cat_object *obj)
     }
 }
 
+void ddl_complete_copied_keys(const struct ddl *d, const struct cat_object *old,
+                              struct cat_object *obj)
+{
+    const struct cat_object *parent = is_partition(obj) ? partition_parent(d->view, obj) : NULL;
+    if (!parent || d->alters_only)
+        return;
+    for (uint32_t i = old ? old->relation->n_constraints : 0; i < obj->relation->n_constraints;
+         i++) {
+        struct cat_constraint *c = &obj->relation->constraints[i];
+        c->inherited |= c->kind != 'c' && partition_match_constraint(obj, c, parent);
+    }
+}
+
 int ddl_complete(struct ddl *d, const struct cat_object *old, struct cat_object *obj,
                  struct err *err)
 {
@@ -55,6 +69,7 @@ int ddl_complete(struct ddl *d, const struct cat_object *old, struct cat_object 
             c->null_constraint.inherited &= not_null_count_parents(d->view, obj, c) > 0;
         c->null_constraint.is_derived = false;
     }
+    ddl_complete_copied_keys(d, old, obj);
     not_null_assign_names(obj, d->view);
     return 0;
 }

@@ -8,5 +8,9 @@
  * older nodes would misread, and removes the properties that they accept without storing. */
 MUST_CHECK int ddl_complete(struct ddl *d, const struct cat_object *old, struct cat_object *obj,
                             struct err *err);
+/* Marks the keys that the partition `obj` has received from its parent since `old`, which may be
+ * NULL. pg_constraint.connoinherit tells them from the partition's own keys. */
+void ddl_complete_copied_keys(const struct ddl *d, const struct cat_object *old,
+                              struct cat_object *obj);
 
 #endif

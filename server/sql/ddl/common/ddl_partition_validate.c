@@ -1,5 +1,7 @@
 /* ddl_partition_validate.c: enforces the restrictions on partitioned tables whenever one is stored,
  * regardless of the statement that changed it. */
+#include "server/sql/ddl/common/ddl_partition_validate.h"
+
 #include <string.h>
 
 #include "planner/catalog/deparse/inherit.h"
@@ -53,6 +55,17 @@ static bool is_in_key(const struct cat_texts *key, int32_t attnum)
     return false;
 }
 
+int ddl_partition_validate_column(const struct cat_object *table, const struct cat_column *c,
+                                  const char *verb, struct err *err)
+{
+    if (!is_partitioned(table) || !is_in_key(&table->relation->partition_key, c->attnum))
+        return 0;
+    return err_set(err, ERR_INVALID_TABLE_DEFINITION,
+                   "cannot %s column \"%s\" because it is part of the partition key of "
+                   "relation \"%s\"",
+                   verb, c->name, table->name);
+}
+
 static int check_key_columns(const struct cat_object *old, const struct cat_object *new,
                              struct err *err)
 {
@@ -60,13 +73,11 @@ static int check_key_columns(const struct cat_object *old, const struct cat_obje
         const struct cat_column *was = &old->relation->columns[i],
                                 *is = cat_column_at(new->relation, was->attnum);
         bool dropped = !is || is->dropped;
-        if (was->dropped || !is_in_key(&old->relation->partition_key, was->attnum) ||
+        if (was->dropped ||
             (!dropped && is->type_oid == was->type_oid && is->typmod == was->typmod))
             continue;
-        return err_set(err, ERR_INVALID_TABLE_DEFINITION,
-                       "cannot %s column \"%s\" because it is part of the partition key of "
-                       "relation \"%s\"",
-                       dropped ? "drop" : "alter", was->name, old->name);
+        if (ddl_partition_validate_column(old, was, dropped ? "drop" : "alter", err))
+            return err->code;
     }
     return 0;
 }
@@ -130,15 +141,14 @@ static int check_row_triggers(struct ddl *d, const struct cat_object *old,
 }
 
 /* Released versions accept a deferrable key that lacks the partition key, so such a key is refused
- * only if it is new and the session reports version 18. */
+ * only if it is new. */
 static bool needs_partition_key(const struct ddl *d, const struct cat_object *old,
                                 const struct cat_relation *r, const struct cat_index *x)
 {
     const struct cat_constraint *c = index_constraint(r, x);
     if (x->unique || x->primary || (c && (c->kind == 'x' || c->has_period)))
         return true;
-    return c && d->view->pg_version >= PG_18 && !d->restores_all &&
-           !(is_partitioned(old) && index_constraint(old->relation, x));
+    return c && !d->restores_all && !(is_partitioned(old) && index_constraint(old->relation, x));
 }
 
 int ddl_partition_admit(struct ddl *d, const struct cat_object *old, const struct cat_object *new,

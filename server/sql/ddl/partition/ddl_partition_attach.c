@@ -2,6 +2,7 @@
 #include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/deparse/system_def.h"
 #include "planner/catalog/not_null.h"
+#include "server/sql/ddl/common/ddl_complete.h"
 #include "server/sql/ddl/partition/ddl_inherit.h"
 #include "server/sql/ddl/rows/ddl_proof.h"
 
@@ -231,6 +232,8 @@ int ddl_partition_attach(struct ddl *d, ddl_command *command, uint32_t parent_oi
     copy->relation->partition_bound = bound;
     copy->relation->had_heirs = false;
     copy->parent_oid = parent_oid;
+    if (is_new && !d->po.has_older_nodes)
+        ddl_complete_copied_keys(d, NULL, copy);
     for (struct cat_column *c = NULL; !is_new && (c = not_null_next(copy, c));)
         c->null_constraint.inherited = not_null_count_parents(d->view, copy, c) > 0;
     if (ddl_partition_put_both(d, parent, copy, err) ||

@@ -224,8 +224,8 @@ static int compare_values(const struct bounding *b, uint32_t part, const char *x
     task_tick(b->d->task, 2);
     if (rank_of(x) || rank_of(y))
         return rank_of(x) - rank_of(y);
-    if (type_in(&b->env, type, -1, x + 1, strlen(x + 1), b->d->arena, &first, &unread) ||
-        type_in(&b->env, type, -1, y + 1, strlen(y + 1), b->d->arena, &second, &unread))
+    if (type_in_stored(&b->env, type, -1, x + 1, strlen(x + 1), b->d->arena, &first, &unread) ||
+        type_in_stored(&b->env, type, -1, y + 1, strlen(y + 1), b->d->arena, &second, &unread))
         return strcmp(x, y);
     uint32_t collation = collation_of_order(b->d->view, type, b->key[part]->collation);
     if (collation != COLLATION_DATABASE && (!collation_is_icu(collation) || !collator_takes(type)))

@@ -195,6 +195,9 @@ int ddl_table_cluster(struct ddl *d, const struct ast_cluster_stmt *stmt, struct
             err, ERR_FEATURE_NOT_SUPPORTED,
             "cannot cluster on index \"%s\" because access method does not support clustering",
             x->name);
+    if (x->predicate || !partition_index_is_whole(d->view, table, x))
+        return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "cannot cluster on %s index \"%s\"",
+                       x->predicate ? "partial" : "invalid", x->name);
     warn_of_order(d, x);
     return is_partitioned(table) ? 0 : ddl_table_cluster_on(d, table, x->name, err);
 }
