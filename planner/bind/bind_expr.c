@@ -846,7 +846,8 @@ static bool may_be_call(struct binder *b, const char *name)
 static int bind_column(struct binder *b, struct scope *s, const struct ast_column_ref *ref,
                        struct expr **out, struct err *err)
 {
-    int rc = bind_name(b, s, ref, out, err);
+    int rc =
+        bind_is_dumped_system_user(b, ref) ? ERR_UNDEFINED_COLUMN : bind_name(b, s, ref, out, err);
     uint32_t n = ast_count(ref->fields);
     if (rc == ERR_UNDEFINED_COLUMN && bind_is_system_user(ref)) {
         err_clear(err);

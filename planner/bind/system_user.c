@@ -9,6 +9,14 @@ bool bind_is_system_user(const struct ast_column_ref *ref)
            strcmp(ast_string_at(ref->fields, 0), "system_user") == 0;
 }
 
+bool bind_is_dumped_system_user(const struct binder *b, const struct ast_column_ref *ref)
+{
+    static const char keyword[] = "SYSTEM_USER";
+    return bind_stores(b) && !b->view->n_search_path && bind_is_system_user(ref) && b->opt->text &&
+           ref->node.start + strlen(keyword) <= b->opt->text_len &&
+           memcmp(b->opt->text + ref->node.start, keyword, strlen(keyword)) == 0;
+}
+
 const struct ast_node *bind_system_user_call(struct binder *b, const struct ast_column_ref *ref)
 {
     struct ast_func_call *call = ast_new(b->arena, func_call);
