@@ -5,6 +5,7 @@
 #include "planner/bind/binder.h"
 #include "planner/bind/collate.h"
 #include "planner/bind/stored_context.h"
+#include "types/type/array.h"
 
 static uint32_t count_columns(const struct query *q)
 {
@@ -44,6 +45,24 @@ static void push_cte(struct binder *b, struct scope *s, struct cte *cte)
     link->cte = cte;
     link->next = s->ctes;
     s->ctes = link;
+}
+
+/* PostgreSQL cannot hash these types. Released versions accept them, so version 15 still does. */
+static int check_hashable(const struct binder *b, const struct cte *cte, const struct query *q,
+                          struct err *err)
+{
+    if (q->set != SET_UNION || b->view_depth || b->view->pg_version < PG_18)
+        return 0;
+    for (uint32_t c = 0; c < cte->n_columns; c++) {
+        uint32_t type = q->arms[0]->targets[c].expr->type;
+        type = array_element_type(type) ? array_element_type(type) : type;
+        if (type == TYPE_BIT || type == TYPE_VARBIT || type == TYPE_MONEY ||
+            type == TYPE_TSVECTOR || type == TYPE_TSQUERY) {
+            err_set(err, ERR_FEATURE_NOT_SUPPORTED, "could not implement recursive UNION");
+            return err_detail(err, "All column datatypes must be hashable.");
+        }
+    }
+    return 0;
 }
 
 /* first UNION [ALL] recursive term */
@@ -107,7 +126,7 @@ static int bind_recursive(struct binder *b, struct scope *s, struct cte *cte,
                 return rc;
         }
     }
-    return collate_recursion(b, cte, q, err);
+    return check_hashable(b, cte, q, err) ? (int)err->code : collate_recursion(b, cte, q, err);
 }
 
 /* One that writes runs once, whether it is read or not: it counts as read. */
