@@ -32,6 +32,7 @@ static void read_end_label(struct pl_reader *r, const char *label)
 static void read_handlers(struct pl_reader *r, struct pl_stmt *block)
 {
     struct pl_arm **last = &block->arms;
+    r->routine->has_handlers = true;
     block->var2 = pl_add_typed(r, "sqlstate", "text");
     (void)pl_add_typed(r, "sqlerrm", "text");
     r->routine->vars[block->var2].constant = r->routine->vars[block->var2 + 1].constant = true;

@@ -240,6 +240,7 @@ struct pl_routine {
      * examined for these only in trigger functions. */
     bool has_queries;
     struct ast_list *called;
+    bool has_handlers; /* True if a block has an EXCEPTION clause. */
     bool fetches_back; /* True if a FETCH or MOVE needs a scrollable cursor. */
 };
 

@@ -14,6 +14,7 @@
 #include "types/stored/stored_text.h"
 #include "types/type/array.h"
 #include "types/type/module/range.h"
+#include "types/type/scalar/input_rules.h"
 
 static bool is_array_like(uint32_t type)
 {
@@ -211,6 +212,21 @@ static void use_named(struct binder *b, uint32_t oid)
     bind_use(b, obj ? obj->oid : oid, sequence ? KV_ACCESS_SHARE : 0);
 }
 
+/* A definition can be a copy of one that was written under version 18, so its constants may have
+ * the new forms as soon as every node can read them. */
+static int parse_literal(struct binder *b, uint32_t type, int32_t typmod, const char *text,
+                         size_t len, struct datum *out, struct err *err)
+{
+    if (b->view_depth || b->casts)
+        return type_in_stored(b->opt->env, type, typmod, text, len, b->arena, out, err);
+    struct type_env env = b->opt->env ? *b->opt->env : type_env_default;
+    if (bind_stores(b) && b->opt->has_older_nodes)
+        env.pg_version = PG_15;
+    else if (bind_stores(b) && env.pg_version == PG_15)
+        env.pg_version = INPUT_RULES_STORED;
+    return type_in(&env, type, typmod, text, len, b->arena, out, err);
+}
+
 static int read_literal(struct binder *b, struct expr *e, uint32_t type, int32_t typmod,
                         struct expr **out, struct err *err)
 {
@@ -219,8 +235,7 @@ static int read_literal(struct binder *b, struct expr *e, uint32_t type, int32_t
                           .dec_scale = -1};
     if (!e->value.null) {
         const char *text = (const char *)view_data(&e->value.u.bytes);
-        int rc = (b->view_depth || b->casts ? type_in_stored : type_in)(
-            b->opt->env, type, typmod, text, e->value.u.bytes.len, b->arena, &value, err);
+        int rc = parse_literal(b, type, typmod, text, e->value.u.bytes.len, &value, err);
         if (rc)
             return bind_expr_error(b, e, err);
         if (type == TYPE_REGCLASS)

@@ -39,8 +39,8 @@ static int reformat(struct canonical *c, struct ast_a_const *constant, uint32_t 
     env.read_now = &has_read_now;
     env.float_digits_less = 0;
     env.missing_formats = 0;
-    int rc = type_in(&env, type, type == TYPE_INTERVAL ? typmod : -1, constant->text,
-                     strlen(constant->text), c->arena, &value, c->err);
+    int rc = type_in_stored(&env, type, type == TYPE_INTERVAL ? typmod : -1, constant->text,
+                            strlen(constant->text), c->arena, &value, c->err);
     if (!rc)
         rc = type_out(&env, type, &value, &text, c->err);
     if (!rc && !has_read_now)

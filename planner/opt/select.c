@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "planner/bind/collate.h"
+#include "planner/bind/stored_context.h"
 #include "planner/catalog/index_kind.h"
 #include "planner/opt/access/access_nearest.h"
 #include "planner/opt/eager_aggregation.h"
@@ -424,8 +425,13 @@ static int make_bound(struct planner *p, const struct window_spec *w, bool end,
         rc = coerce_to(p->b, by, TYPE_NUMERIC, -1, COERCE_IMPLICIT, &by, err);
     if (rc == 0)
         rc = call_oper(p, less ? "-" : "+", w->range_key, by, out, err);
-    bool has_infinity = has_nan || by->type == TYPE_INTERVAL;
-    return rc || !has_infinity ? rc : guard_infinity(p, w, by, less, end, out, err);
+    bool has_infinity = has_nan || (by->type == TYPE_INTERVAL && !p->opt->has_older_nodes);
+    if (rc || !has_infinity)
+        return rc;
+    const char *casts = bind_enter_stored(p->b, NULL); /* Version 15 refuses the guard's input. */
+    rc = guard_infinity(p, w, by, less, end, out, err);
+    bind_leave_stored(p->b, casts);
+    return rc;
 }
 
 static int make_range(struct planner *p, struct window_spec *w, struct err *err)

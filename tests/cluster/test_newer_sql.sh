@@ -21,9 +21,10 @@ is_gated 'CREATE TABLE x (a json DEFAULT json_scalar(1))'
 is_gated 'CREATE TABLE x (a text COLLATE unicode)'
 is_gated "CREATE COLLATION x (provider = builtin, locale = 'C')"
 is_gated 'SELECT pg_current_snapshot()'
-is_gated "SELECT interval 'infinity'"
+is_gated "SET postgresql_version = 18; SELECT interval 'infinity'"
 is_gated "SELECT jsonpath '\$.date()'"
 is_gated 'CREATE ROLE x; GRANT pg_monitor TO x WITH SET FALSE'
+check 'a frame with an interval' 1 "$(q "SELECT count(*) OVER (ORDER BY now() RANGE '1 day' PRECEDING)")"
 check 'what is stored in the old forms' 16 "$(q 'CREATE VIEW old_forms AS SELECT * FROM (SELECT 0x10); TABLE old_forms')"
 eventually status upgrade check --wait
 check 'finalizing' 0 "$(ctl upgrade finalize --wait | cut -c 1)"

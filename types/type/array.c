@@ -5,6 +5,7 @@
 #include "base/encoding/key.h"
 #include "base/runtime/compute.h"
 #include "types/type/numeric/numeric.h"
+#include "types/type/scalar/input_rules.h"
 #include "types/type/scalar/scalar_io.h"
 #include "types/type/type_module.h"
 #include "types/type/user_type.h"
@@ -356,7 +357,8 @@ static int read_level(struct reader *r, uint32_t depth)
     r->p++; /* { */
     skip_spaces(r);
     bool leaf = false, branch = false;
-    bool is_empty = r->p < r->end && *r->p == '}';
+    bool is_empty =
+        r->p < r->end && *r->p == '}' && (!depth || input_rules_accept_new_forms(r->env));
     r->p += is_empty;
     while (!is_empty) {
         skip_spaces(r);

@@ -2,13 +2,14 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "base/config/pg_version.h"
 #include "base/runtime/compute.h"
 #include "types/type/array.h"
 #include "types/type/datetime/datetime.h"
 #include "types/type/jsonb.h"
 #include "types/type/numeric/numeric.h"
 #include "types/type/record.h"
+#include "types/type/scalar/digits.h"
+#include "types/type/scalar/input_rules.h"
 #include "types/type/scalar/scalar_io.h"
 #include "types/type/scalar/text.h"
 #include "types/type/type.h"
@@ -345,7 +346,7 @@ static int xid_in(const struct type_env *env, uint32_t oid, const char *text, si
     errno = 0;
     int64_t value = (int64_t)strtoull(copy, &end, 0);
     *out = datum_i64(oid == TYPE_XID8 ? value : (uint32_t)value);
-    if (env->pg_version < PG_18)
+    if (!input_rules_refuse_junk(env))
         return 0;
     if (errno == ERANGE || (value != out->u.i64 && value != (int32_t)value))
         return err_set(err, ERR_NUMERIC_VALUE_OUT_OF_RANGE,
@@ -492,12 +493,30 @@ static int other_in(const struct type_module_input *in, struct datum *out, struc
     return no_input(in->type, err);
 }
 
+/* Fails for a prefix or an underscore in a number, unless the session accepts them. */
+static int check_digits(const struct type_env *env, uint32_t oid, const char *text, size_t len,
+                        struct err *err)
+{
+    const char *name = oid == TYPE_INT4                             ? "integer"
+                       : oid == TYPE_INT8                           ? "bigint"
+                       : oid == TYPE_INT2 || oid == TYPE_INT2VECTOR ? "smallint"
+                       : oid == TYPE_NUMERIC                        ? "numeric"
+                       : oid == TYPE_OID || oid == TYPE_OIDVECTOR   ? "oid"
+                                                                    : NULL;
+    if (!name || input_rules_accept_new_forms(env) || !digits_have_new_form(text, len))
+        return 0;
+    return err_set(err, ERR_INVALID_TEXT_REPRESENTATION,
+                   "invalid input syntax for type %s: \"%.*s\"", name, err_shown(len), text);
+}
+
 int type_in(const struct type_env *env, uint32_t oid, int32_t typmod, const char *text, size_t len,
             struct arena *arena, struct datum *out, struct err *err)
 {
     uint32_t value = 0;
     bool flag = false;
-    int rc;
+    int rc = check_digits(env, oid, text, len, err);
+    if (rc)
+        return rc;
     switch (oid) {
     case TYPE_BOOL:
         rc = scalar_bool_in(text, len, &flag, err);
@@ -565,6 +584,7 @@ int type_in_stored(const struct type_env *env, uint32_t oid, int32_t typmod, con
 {
     struct type_env plain = env ? *env : type_env_default;
     plain.missing_formats = 0;
+    plain.pg_version = INPUT_RULES_STORED;
     return type_in(&plain, oid, typmod, text, len, arena, out, err);
 }
 

@@ -5,6 +5,7 @@
 #include "types/type/jsonb.h"
 #include "types/type/numeric/numeric.h"
 #include "types/type/record.h"
+#include "types/type/scalar/input_rules.h"
 #include "types/type/scalar/text.h"
 #include "types/type/type.h"
 #include "types/type/type_module.h"
@@ -67,13 +68,15 @@ static int recv_time(uint32_t oid, int32_t typmod, struct datum *d, struct err *
     return 0;
 }
 
-static int recv_interval(const uint8_t *p, int32_t typmod, struct arena *arena, struct datum *out,
-                         struct err *err)
+static int recv_interval(const struct type_env *env, const uint8_t *p, int32_t typmod,
+                         struct arena *arena, struct datum *out, struct err *err)
 {
     struct interval iv = {.us = (int64_t)load_be64(p),
                           .days = (int32_t)load_be32(p + 8),
                           .months = (int32_t)load_be32(p + 12)};
-    int rc = interval_apply_typmod(&iv, typmod, err);
+    iv.is_infinite = interval_is_extreme(&iv) && input_rules_accept_new_forms(env);
+    int rc = iv.is_infinite ? type_env_check_upgraded(env, "an infinite interval", err)
+                            : interval_apply_typmod(&iv, typmod, err);
     if (rc == 0)
         *out = interval_datum(&iv, arena);
     return rc;
@@ -92,8 +95,8 @@ static int recv_timetz(const uint8_t *p, int32_t typmod, struct datum *out, stru
     return 0;
 }
 
-static int recv_fixed(uint32_t oid, int32_t typmod, const uint8_t *p, struct arena *arena,
-                      struct datum *out, struct err *err)
+static int recv_fixed(const struct type_env *env, uint32_t oid, int32_t typmod, const uint8_t *p,
+                      struct arena *arena, struct datum *out, struct err *err)
 {
     const struct type_info *t = type_info(oid);
     *out = (struct datum){.kind = t->phys, .dec_scale = -1};
@@ -131,7 +134,7 @@ static int recv_fixed(uint32_t oid, int32_t typmod, const uint8_t *p, struct are
         out->u.i64 = (int64_t)load_be64(p);
         return recv_time(oid, typmod, out, err);
     case TYPE_INTERVAL:
-        return recv_interval(p, typmod, arena, out, err);
+        return recv_interval(env, p, typmod, arena, out, err);
     case TYPE_TIMETZ:
         return recv_timetz(p, typmod, out, err);
     case TYPE_UUID:
@@ -211,7 +214,7 @@ int type_recv(const struct type_env *env, uint32_t oid, int32_t typmod, const ui
         return record_recv(env, oid, data, len, arena, out, err);
     size_t width = fixed_width(oid);
     if (t && width)
-        return len == width ? recv_fixed(oid, typmod, data, arena, out, err)
+        return len == width ? recv_fixed(env, oid, typmod, data, arena, out, err)
                             : bad_length(oid, len, err);
     switch (oid) {
     case TYPE_NUMERIC:

@@ -286,7 +286,8 @@ static int convert_range(uint32_t from, uint32_t to, struct datum *value, struct
     struct buf text = {0};
     int rc = type_out(&type_env_default, from, value, &text, err);
     if (!rc)
-        rc = type_in(&type_env_default, to, -1, buf_text(&text), text.len, arena, value, err);
+        rc =
+            type_in_stored(&type_env_default, to, -1, buf_text(&text), text.len, arena, value, err);
     buf_done(&text);
     return rc;
 }

@@ -421,7 +421,7 @@ static void show_literal(struct unmark_args *a, const struct ast_type_cast *cast
         env.names = &catalog_type_names;
         env.names_ctx = (void *)a->view;
     }
-    if (!type_in(&env, oid, -1, c->text, strlen(c->text), a->arena, &value, &ignored) &&
+    if (!type_in_stored(&env, oid, -1, c->text, strlen(c->text), a->arena, &value, &ignored) &&
         !read_now && !type_out(&env, oid, &value, &text, &ignored))
         c->text = arena_strdup(a->arena, buf_text(&text));
     buf_done(&text);

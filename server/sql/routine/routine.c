@@ -228,12 +228,23 @@ static void put_settings(struct session *s, struct session_settings *settings)
     s->type_env = settings->env;
 }
 
+/* An immutable routine that catches errors could turn the versions' different errors into different
+ * index entries. It therefore runs under version 15, unless a SET clause names another. */
+static bool needs_default_version(const struct routine *r, const struct session_settings *outside)
+{
+    return r->pl.has_handlers && r->object->function->volatility == 'i' &&
+           outside->env.pg_version != PG_15;
+}
+
 /* Applies the routine's SET clauses as SET LOCAL does. If `from` is not NULL, the same settings are
  * instead restored to the values that they have in `from`. */
-static int set_named(struct session *s, const struct cat_function *function,
+static int set_named(struct session *s, const struct routine *r,
                      const struct session_settings *from, struct err *err)
 {
+    const struct cat_function *function = r->object->function;
     int rc = 0;
+    if (needs_default_version(r, from ? from : s->settings))
+        rc = session_setting_set(s, "postgresql_version", from ? "18" : "15", true, err);
     for (uint32_t i = 0; i < function->n_settings && !rc; i++) {
         const char *setting = function->settings[i];
         size_t len = strcspn(setting, "=");
@@ -262,14 +273,14 @@ static int enter_settings(struct frame *f, struct err *err)
         f->acting_outside = session_act_as(s, owner->oid);
         f->acts_as_owner = true;
     }
-    if (!function || !function->n_settings)
+    if (!function || !(function->n_settings || needs_default_version(r, s->settings)))
         return 0;
     f->settings_outside = session_settings_ref(s->settings);
     if (s->settings == r->settings_outside) {
         put_settings(s, r->settings_inside);
         return 0;
     }
-    int rc = set_named(s, function, NULL, err);
+    int rc = set_named(s, r, NULL, err);
     if (rc)
         return rc;
     session_settings_unref(r->settings_outside);
@@ -292,7 +303,7 @@ static void leave_settings(struct frame *f)
         return;
     bool untouched =
         s->settings == r->settings_inside && f->settings_outside == r->settings_outside;
-    if (untouched || set_named(s, r->object->function, f->settings_outside, NULL))
+    if (untouched || set_named(s, r, f->settings_outside, NULL))
         put_settings(s, f->settings_outside);
     session_settings_unref(f->settings_outside);
     f->settings_outside = NULL;

@@ -489,6 +489,7 @@ static void test_golden(void **state)
     for (int i = 0; i < n; i++) {
         char path[512];
         snprintf(path, sizeof path, "tests/golden/types/%s", names[i]);
+        t.host.env.pg_version = strcmp(names[i], "version_18.txt") == 0 ? PG_18 : PG_15;
         run_file(&t, path);
         free(names[i]);
     }

@@ -376,6 +376,8 @@ void agg_serialise_interval(const struct agg_call *call, const void *state, stru
     buf_put_svarint(out, st->sum.us);
     buf_put_svarint(out, st->sum.days);
     buf_put_svarint(out, st->sum.months);
+    if (st->sum.is_infinite)
+        buf_put_u8(out, 1);
 }
 
 int agg_merge_interval(const struct agg_call *call, void *state, const uint8_t *data, size_t len,
@@ -386,6 +388,7 @@ int agg_merge_interval(const struct agg_call *call, void *state, const uint8_t *
     struct interval iv = {.us = buf_take_svarint(&r)};
     iv.days = (int32_t)buf_take_svarint(&r);
     iv.months = (int32_t)buf_take_svarint(&r);
+    iv.is_infinite = buf_reader_left(&r) && buf_take_u8(&r);
     return r.bad ? bad_state(err) : add_interval(state, &iv, n, err);
 }
 

@@ -5,6 +5,7 @@
 #include "types/func/kern.h"
 #include "types/type/datetime/datetime.h"
 #include "types/type/numeric/numeric.h"
+#include "types/type/scalar/input_rules.h"
 
 static int timestamp_range(struct err *err)
 {
@@ -89,6 +90,12 @@ static int to_timestamp_value(int32_t days, int64_t *us, struct err *err)
     return datetime_date_to_timestamp(days, us)
                ? err_set(err, ERR_DATETIME_FIELD_OVERFLOW, "date out of range for timestamp")
                : 0;
+}
+
+/* Returns true for a finite result that is out of range only in version 18. */
+static bool is_reserved(const struct func_call *call, const struct interval *iv)
+{
+    return interval_is_extreme(iv) && !iv->is_infinite && call->env->pg_version >= PG_18;
 }
 
 static bool negate_interval(struct interval *iv)
@@ -227,13 +234,16 @@ static void split_days(struct interval *iv)
     iv->us -= days * US_PER_DAY;
 }
 
-/* Sets a row to a - b, of which at least one is infinite. Returns false if that is undefined,
- * or if an older node would take the result for a finite interval. */
-static bool out_infinite_difference(struct func_call *call, uint32_t row, int64_t a, int64_t b)
+/* Sets a row to a - b, of which at least one is infinite. Fails with the message `refusal` if the
+ * session has no infinite intervals, or if an older node would take the result for a finite one. */
+static int out_infinite_difference(struct func_call *call, uint32_t row, int64_t a, int64_t b,
+                                   const char *refusal, struct err *err)
 {
+    if (!input_rules_accept_new_forms(call->env) || call->env->has_older_nodes)
+        return err_set(err, ERR_DATETIME_FIELD_OVERFLOW, "%s", refusal);
     struct interval difference = interval_infinity(a > b ? 1 : -1);
     out_interval(call, row, &difference);
-    return a != b && !call->env->has_older_nodes;
+    return a == b ? interval_range(err) : 0;
 }
 
 KERNEL(timestamp_mi)
@@ -243,8 +253,10 @@ KERNEL(timestamp_mi)
         int64_t a = arg_i64(call, 0, row), b = arg_i64(call, 1, row);
         struct interval iv = {0};
         if (!datetime_finite(a) || !datetime_finite(b)) {
-            if (!out_infinite_difference(call, row, a, b))
-                return fail_row(call, i, interval_range(err));
+            int rc = out_infinite_difference(call, row, a, b, "cannot subtract infinite timestamps",
+                                             err);
+            if (rc)
+                return fail_row(call, i, rc);
             continue;
         }
         if (__builtin_sub_overflow(a, b, &iv.us))
@@ -308,8 +320,9 @@ static int age_rows(struct func_call *call, bool instants, bool from_today, stru
         int64_t a = from_today ? today : arg_i64(call, 0, row),
                 b = arg_i64(call, from_today ? 0 : 1, row);
         if (!datetime_finite(a) || !datetime_finite(b)) {
-            if (!out_infinite_difference(call, row, a, b))
-                return fail_row(call, i, interval_range(err));
+            int rc = out_infinite_difference(call, row, a, b, "timestamp out of range", err);
+            if (rc)
+                return fail_row(call, i, rc);
             continue;
         }
         if (!from_today)
@@ -416,7 +429,7 @@ static int add_intervals(struct func_call *call, bool minus, struct err *err)
     for (uint32_t i = 0; i < call->n; i++) {
         uint32_t row = call_row(call, i);
         struct interval a = arg_interval(call, 0, row), b = arg_interval(call, 1, row);
-        if (!interval_add(&a, &b, minus))
+        if (!interval_add(&a, &b, minus) || is_reserved(call, &a))
             return fail_row(call, i, interval_range(err));
         out_interval(call, row, &a);
     }
@@ -452,8 +465,10 @@ static int scale_interval(struct func_call *call, uint32_t interval_arg, bool di
         struct interval iv = arg_interval(call, interval_arg, row);
         double f = arg_f64(call, 1 - interval_arg, row);
         int rc = divide ? interval_divide(&iv, f, &iv, err) : interval_multiply(&iv, f, &iv, err);
-        if (!rc && interval_infinite_sign(&iv))
-            rc = type_env_check_upgraded(call->env, "an infinite interval", err);
+        if (!rc && iv.is_infinite && isinf(f))
+            rc = input_rules_accept_new_forms(call->env)
+                     ? type_env_check_upgraded(call->env, "an infinite interval", err)
+                     : interval_range(err);
         if (rc)
             return fail_row(call, i, rc);
         out_interval(call, row, &iv);
@@ -882,7 +897,7 @@ KERNEL(make_interval)
             return fail_row(call, i, interval_range(err));
         iv = (struct interval){
             .us = (int64_t)total, .days = (int32_t)days, .months = (int32_t)months};
-        if (interval_infinite_sign(&iv))
+        if (is_reserved(call, &iv))
             return fail_row(call, i, interval_range(err));
         out_interval(call, row, &iv);
     }

@@ -13,6 +13,7 @@
 struct evaluation {
     struct json_query query;
     struct path_search search;
+    struct type_env env;
     struct buf *text;
     enum json_outcome outcome;
     struct datum value;
@@ -225,6 +226,10 @@ static int init_evaluation(struct evaluation *e, struct kern_row *r, struct err 
     e->search.variables = jsonb_of(&r->arg[2].u.bytes);
     e->search.variable_types = jsonb_of(&r->arg[3].u.bytes);
     e->search.uses_zone = true;
+    /* ON ERROR turns a failed conversion into a value, which must not depend on the session. */
+    e->env = *e->search.env;
+    e->env.pg_version = PG_18;
+    e->search.env = &e->env;
     return 0;
 }
 

@@ -3,6 +3,7 @@
 
 #include "base/sort.h"
 #include "types/func/json/kern_json.h"
+#include "types/type/scalar/input_rules.h"
 
 /* ---- comparing ----------------------------------------------------------------------------- */
 
@@ -375,7 +376,7 @@ KERNEL(jsonb_bool)
         uint32_t row = call_row(call, i);
         struct jsonb v = arg_jsonb(call, 0, row);
         enum json_event kind = jsonb_kind(v);
-        if (kind == JSON_NULL)
+        if (kind == JSON_NULL && input_rules_accept_new_forms(call->env))
             out_null(call, row);
         else if (kind != JSON_TRUE && kind != JSON_FALSE)
             return cannot_cast(call, i, v, "boolean", err);
@@ -395,7 +396,8 @@ static int number_rows(struct func_call *call, func_kernel cast, const char *typ
     for (; good < call->n; good++) {
         uint32_t row = call_row(call, good);
         struct jsonb v = arg_jsonb(call, 0, row);
-        if (jsonb_kind(v) == JSON_NULL) { /* The cast gets a zero, whose result is hidden. */
+        if (jsonb_kind(v) == JSON_NULL && input_rules_accept_new_forms(call->env)) {
+            /* The cast gets a zero, whose result is hidden. */
             struct datum zero = {.kind = PHYS_INT64, .dec_scale = 0};
             struct jsonb_value number = jsonb_value_number(&zero, call->arena);
             v = (struct jsonb){number.at, number.len};

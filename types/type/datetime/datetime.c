@@ -128,12 +128,15 @@ int64_t datetime_round(int64_t us, int32_t typmod)
 
 struct datum interval_datum(const struct interval *iv, struct arena *arena)
 {
-    uint8_t *p = arena_alloc(arena, 16);
+    uint32_t len = 16 + iv->is_infinite;
+    uint8_t *p = arena_alloc(arena, len);
+    if (iv->is_infinite)
+        p[16] = 1;
     store_le64(p, (uint64_t)iv->us);
     store_le32(p + 8, (uint32_t)iv->days);
     store_le32(p + 12, (uint32_t)iv->months);
     struct datum d = {.kind = PHYS_BYTES, .dec_scale = -1};
-    d.u.bytes = view_of(p, 16);
+    d.u.bytes = view_of(p, len);
     return d;
 }
 
@@ -159,8 +162,7 @@ bool interval_add(struct interval *sum, const struct interval *term, bool subtra
     }
     return !__builtin_add_overflow(sum->us, (int128)sign * term->us, &sum->us) &&
            !__builtin_add_overflow(sum->days, sign * term->days, &sum->days) &&
-           !__builtin_add_overflow(sum->months, sign * term->months, &sum->months) &&
-           !interval_infinite_sign(sum);
+           !__builtin_add_overflow(sum->months, sign * term->months, &sum->months);
 }
 
 struct datum timetz_datum(const struct timetz *t)
@@ -310,7 +312,8 @@ static int spread(const struct interval *iv, double months, double days, double 
     if (isnan(total) || !(total >= -9223372036854775808.0 && total < 9223372036854775808.0))
         return interval_out_of_range(err);
     out->us = (int64_t)total;
-    return interval_infinite_sign(out) ? interval_out_of_range(err) : 0;
+    out->is_infinite = false;
+    return 0;
 }
 
 int interval_multiply(const struct interval *iv, double factor, struct interval *out,

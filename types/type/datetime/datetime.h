@@ -11,8 +11,8 @@
  * with PostgreSQL's wording, never a wrapped value.
  * 2. An interval keeps months, days and microseconds apart; comparing takes 30 days a month and 24
  * hours a day.
- * 3. An interval is infinite if all three fields have their extreme value, so comparisons, hashes
- * and keys need no special case. Arithmetic on finite values never returns such an interval.
+ * 3. Every 16-byte interval is finite, as in PostgreSQL 15. An infinite one (cluster version 13)
+ * has the extreme value in all three fields, and a 17th byte with the value 1.
  */
 #ifndef CAIRN_TYPES_TYPE_DATETIME_DATETIME_H
 #define CAIRN_TYPES_TYPE_DATETIME_DATETIME_H
@@ -42,6 +42,7 @@ struct interval {
     int64_t us;
     int32_t days;
     int32_t months;
+    bool is_infinite;
 };
 
 struct timetz {
@@ -107,18 +108,23 @@ static inline struct interval interval_load(const struct bytes_view *v)
 {
     const uint8_t *p = view_data(v);
     return (struct interval){(int64_t)load_le64(p), (int32_t)load_le32(p + 8),
-                             (int32_t)load_le32(p + 12)};
+                             (int32_t)load_le32(p + 12), v->len > 16};
 }
 /* Returns infinity for a positive `sign`, and -infinity otherwise. */
 static inline struct interval interval_infinity(int sign)
 {
-    return sign > 0 ? (struct interval){INT64_MAX, INT32_MAX, INT32_MAX}
-                    : (struct interval){INT64_MIN, INT32_MIN, INT32_MIN};
+    return sign > 0 ? (struct interval){INT64_MAX, INT32_MAX, INT32_MAX, true}
+                    : (struct interval){INT64_MIN, INT32_MIN, INT32_MIN, true};
 }
 /* Returns 1 for infinity, -1 for -infinity and 0 for a finite interval. */
 static inline int interval_infinite_sign(const struct interval *iv)
 {
-    return (iv->months == INT32_MAX && iv->days == INT32_MAX && iv->us == INT64_MAX) -
+    return !iv->is_infinite ? 0 : iv->us > 0 ? 1 : -1;
+}
+/* Returns true for the two values of the fields that PostgreSQL 18 reserves for infinity. */
+static inline bool interval_is_extreme(const struct interval *iv)
+{
+    return (iv->months == INT32_MAX && iv->days == INT32_MAX && iv->us == INT64_MAX) ||
            (iv->months == INT32_MIN && iv->days == INT32_MIN && iv->us == INT64_MIN);
 }
 /* Adds `term` to `sum`, or subtracts it. Returns false if the result overflows or is undefined. */
@@ -127,7 +133,8 @@ struct datum interval_datum(const struct interval *iv, struct arena *arena);
 /* The length used in comparisons, in microseconds. */
 static inline int128 interval_span(const struct interval *iv)
 {
-    return (int128)iv->us + ((int128)iv->months * 30 + iv->days) * US_PER_DAY;
+    return (int128)iv->us + ((int128)iv->months * 30 + iv->days) * US_PER_DAY +
+           interval_infinite_sign(iv);
 }
 int interval_compare(const struct bytes_view *a, const struct bytes_view *b);
 /* Cuts fields and rounds as the typmod says. */

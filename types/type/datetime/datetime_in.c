@@ -4,6 +4,7 @@
 #include "types/type/datetime/abbrev_set.h"
 #include "types/type/datetime/datetime.h"
 #include "types/type/datetime/datetime_fields.h"
+#include "types/type/scalar/input_rules.h"
 #include "types/type/scalar/scalar_io.h"
 
 /* Reading dates and times. The text is cut into fields (datetime_fields.h), which get their meaning
@@ -116,7 +117,7 @@ static struct arena *open_scratch(struct reading *r)
 /* Version 18 prefers the meaning that an abbreviation has in the session's zone. */
 static bool find_own_abbrev(struct reading *r, const char *word, unsigned *gives)
 {
-    if (r->env->pg_version < PG_18 || !r->env->zone)
+    if (r->env->pg_version != PG_18 || !r->env->zone)
         return false;
     const struct tz *own = tz_own_abbrev(r->env->zone, word, strlen(word), open_scratch(r));
     if (!own)
@@ -162,7 +163,7 @@ static enum outcome read_run(struct reading *r, char *text, bool date_known, uns
 {
     size_t n = strspn(text, "0123456789");
     char *point = strchr(text, '.');
-    if (r->env->pg_version >= PG_18 && text[strspn(text, "0123456789.")])
+    if (input_rules_refuse_junk(r->env) && text[strspn(text, "0123456789.")])
         return BAD_SYNTAX;
     if (point) {
         r->t.us = (int32_t)rint(strtod(point, NULL) * 1000000);
@@ -445,7 +446,7 @@ static enum outcome read_point(struct reading *r, int point, unsigned *gives)
     }
     if (point >= POINT_EPOCH) {
         r->point = point;
-        *gives = r->env->pg_version >= PG_18 ? DATE | CLOCK | ZONE : POINT;
+        *gives = input_rules_refuse_junk(r->env) ? DATE | CLOCK | ZONE : POINT;
         return OK;
     }
     int64_t days = point == POINT_TOMORROW ? 1 : point == POINT_YESTERDAY ? -1 : 0;
@@ -480,6 +481,8 @@ static enum outcome read_word(struct reading *r, int i, unsigned *gives)
     const char *word = r->f.text[i];
     int value = 0, next = i + 1 < r->f.n ? r->f.kind[i + 1] : -1;
     bool summer;
+    if (*word == '+' && !input_rules_accept_new_forms(r->env))
+        return BAD_SYNTAX;
     if (find_own_abbrev(r, word, gives))
         return OK;
     if (abbrev_set_find(r->env->abbrev_set, word, strlen(word), &r->east, &summer)) {
@@ -511,7 +514,7 @@ static enum outcome read_word(struct reading *r, int i, unsigned *gives)
         *gives = ERA;
         return OK;
     case WORD_LABEL:
-        if (r->env->pg_version >= PG_18 && (r->label || value != 'j'))
+        if (input_rules_refuse_junk(r->env) && (r->label || value != 'j'))
             return BAD_SYNTAX;
         r->label = value;
         return OK;
@@ -686,7 +689,7 @@ static enum outcome read_text(struct reading *r, const struct type_env *env, con
             return o ? o : BAD_SYNTAX;
         r->have |= gives;
     }
-    if (r->label && env->pg_version >= PG_18)
+    if (r->label && input_rules_refuse_junk(env))
         return BAD_SYNTAX;
     return r->point >= 0 ? OK : check_all(r);
 }

@@ -4,6 +4,7 @@
 
 #include "types/type/datetime/datetime.h"
 #include "types/type/datetime/datetime_fields.h"
+#include "types/type/scalar/input_rules.h"
 #include "types/type/scalar/scalar_io.h"
 
 /* Reading intervals: PostgreSQL's "1 year 2 mons 3 days 04:05:06 ago", SQL's '1-2' and '3 4:05:06',
@@ -42,6 +43,7 @@ enum outcome { OK, BAD_SYNTAX, OVERFLOWS };
 
 /* Years stay apart from months until the end, as their sum may fit where one of them would not. */
 struct sum {
+    int infinite_sign;
     int32_t years, months, days;
     int64_t us;
     unsigned seen; /* bits of units met: each may come once */
@@ -398,11 +400,10 @@ static enum outcome read_words(const struct type_env *env, const char *text, siz
         return BAD_SYNTAX;
     int point;
     if (r.f.n == 1 && datetime_word(r.f.text[0], &point) == WORD_POINT && point >= POINT_INFINITY) {
-        struct interval infinite = interval_infinity(point == POINT_INFINITY ? 1 : -1);
-        *out = (struct sum){.months = infinite.months, .days = infinite.days, .us = infinite.us};
-        return OK;
+        out->infinite_sign = point == POINT_INFINITY ? 1 : -1;
+        return input_rules_accept_new_forms(env) ? OK : BAD_SYNTAX;
     }
-    if (env->pg_version >= PG_18 && has_stray_word(&r.f))
+    if (input_rules_refuse_junk(env) && has_stray_word(&r.f))
         return BAD_SYNTAX;
     r.s = (struct sum){0};
     r.range = range;
@@ -539,7 +540,9 @@ int interval_in(const struct type_env *env, const char *text, size_t len, int32_
     if (months > INT32_MAX || months < INT32_MIN)
         return err_set(err, ERR_DATETIME_FIELD_OVERFLOW, "interval out of range");
     *out = (struct interval){.us = s.us, .days = s.days, .months = (int32_t)months};
-    if (interval_infinite_sign(out))
+    if (s.infinite_sign) {
+        *out = interval_infinity(s.infinite_sign);
         return type_env_check_upgraded(env, "an infinite interval", err);
+    }
     return interval_apply_typmod(out, typmod, err);
 }

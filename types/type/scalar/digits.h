@@ -3,6 +3,7 @@
 #define CAIRN_TYPES_TYPE_SCALAR_DIGITS_H
 
 #include <stdbool.h>
+#include <stddef.h>
 
 /* Returns the value of a hexadecimal digit, or 16 for any other character. */
 static inline int digits_value(char c)
@@ -28,6 +29,15 @@ static inline int digits_take(const char **at, const char *end, int base, bool m
         return -1;
     *at = p + 1;
     return digits_value(*p);
+}
+
+/* Returns true if the text of a number has an underscore or a prefix. */
+static inline bool digits_have_new_form(const char *text, size_t len)
+{
+    for (size_t i = 0; i < len; i++)
+        if (text[i] > '9' && (text[i] == '_' || (i && digits_base(text + i - 1, text + len) != 10)))
+            return true;
+    return false;
 }
 
 #endif

@@ -1,0 +1,34 @@
+#!/bin/sh
+# Changing postgresql_version neither changes stored values nor lifts the rules for roles.
+. "$(dirname "$0")/common.sh"
+NODES=1 start_cluster "$1"
+q() { sql "$URLS" -v VERBOSITY=sqlstate -c "SET postgresql_version = $1" -c "$2" 2>&1; }
+
+largest='2147483647 months 2147483647 days 9223372036854775807 us'
+check 'the largest interval and infinity are two keys' '{t,f}' "$(q 18 "CREATE TABLE span (i interval PRIMARY KEY);
+    INSERT INTO span VALUES ('infinity'), ('$largest'); SELECT array_agg(isfinite(i) ORDER BY i) FROM span")"
+check 'a binary copy of infinity' infinity "$(q 18 "COPY (SELECT interval 'infinity') TO STDOUT (FORMAT binary)" |
+    q 18 'CREATE TABLE copied (i interval); COPY copied FROM STDIN (FORMAT binary); TABLE copied')"
+
+check 'definitions under version 15' '' "$(q 15 "CREATE VIEW junk AS SELECT '7 up'::xid;
+    CREATE FUNCTION parse(t text) RETURNS int IMMUTABLE LANGUAGE plpgsql AS
+        'BEGIN RETURN t::int; EXCEPTION WHEN OTHERS THEN RETURN -1; END'")"
+check 'a stored constant' 7 "$(q 18 'TABLE junk')"
+for version in 15 18; do
+    check "an immutable routine that catches errors under $version" "-2|$version" \
+        "$(q $version "SELECT sum(parse(t)), current_setting('postgresql_version') FROM unnest('{1_0,0x1}'::text[]) t")"
+done
+
+check 'an estimator' 'ERROR:  0A000' "$(q 18 'CREATE OPERATOR === (function = int4eq, leftarg = int, rightarg = int);
+    ALTER OPERATOR === (int, int) SET (restrict = eqsel)' | grep ERROR)"
+check 'statistics that are not stored' 'not stored: relpages' "$(sql "$URLS" -c "SELECT pg_restore_relation_stats(
+    'schemaname', 'public', 'relname', 'span', 'relpages', 1, 'reltuples', 2::real)" 2>&1 | grep -o 'not stored.*')"
+
+q 15 'ALTER SYSTEM SET privileges = enforce'
+check 'CREATEROLE of version 15' '' "$(q 15 'CREATE ROLE maker CREATEROLE; CREATE ROLE other;
+    ALTER DATABASE cairn OWNER TO maker; SET ROLE maker; ALTER ROLE other LOGIN')"
+q 15 'ALTER DATABASE cairn SET postgresql_version = 18'
+for statement in 'ALTER ROLE other NOLOGIN' 'ALTER DATABASE cairn RESET ALL' 'ALTER DATABASE cairn SET postgresql_version = 15'; do
+    check "$statement" 'ERROR:  42501' "$(q 15 "SET ROLE maker; $statement")"
+done
+end_rounds
