@@ -9,6 +9,7 @@
 #include "planner/catalog/search_path.h"
 #include "planner/catalog/stored_tree.h"
 #include "types/stored/stored_text.h"
+#include "types/type/scalar/digits.h"
 
 /* Marks an operator that was written as LIKE or ILIKE. It takes the position of the database name
  * in the qualified operator name. */
@@ -84,6 +85,22 @@ static int find_older_constant(struct ast_node *node, void *arg)
     return type && bound_is_alias_type(type->oid) ? -1 : 0;
 }
 
+/* Finds the constants that version 15 may read only as part of a stored text (input_rules.h). */
+static int find_newer_constant(struct ast_node *node, void *arg)
+{
+    const struct ast_type_cast *cast = ast_is(type_cast, node) ? ast_to(type_cast, node) : NULL;
+    const struct ast_node *value = cast ? cast->arg : node;
+    if (!ast_is(a_const, value) || ast_to(a_const, value)->kind != AST_CONST_STRING)
+        return 0;
+    const char *text = ast_to(a_const, value)->text;
+    if (cast) {
+        const char *type = ast_string_at(cast->type->names, cast->type->names->count - 1);
+        return strstr(type, "interval") && strstr(text, "infinity") ? -1 : 0;
+    }
+    bool is_number = digits_value(text[strspn(text, "{ +-.")]) < 10;
+    return (is_number && digits_have_new_form(text, strlen(text))) || strstr(text, "{{}") ? -1 : 0;
+}
+
 struct ast_node *bound_keep_casts(const struct catalog_view *view, struct arena *arena,
                                   struct ast_node *expr, const char *casts)
 {
@@ -91,7 +108,8 @@ struct ast_node *bound_keep_casts(const struct catalog_view *view, struct arena 
         ast_is(column_ref, expr))
         return expr;
     bool may_change = catalog_view_next(view, CLASS_CAST, &(uint64_t){0}) ||
-                      ast_walk(expr, arena, find_older_constant, NULL);
+                      ast_walk(expr, arena, find_older_constant, NULL) ||
+                      ast_walk(expr, arena, find_newer_constant, NULL);
     return may_change ? stored_tree_enclose(arena, expr, casts) : expr;
 }
 
