@@ -176,4 +176,24 @@ NODES=1 start_cluster "$1"
 check 'inherited values of format 9' '{4,7,0}' \
     "$(sql "$URLS" -c "SELECT array_agg(views ORDER BY id) FROM doc WHERE body = repeat('text ', 1000) || id")"
 check 'its spread index' '{1,2,3}' "$(sql "$URLS" -c 'SELECT ARRAY(SELECT at FROM job WHERE status = 0 ORDER BY at LIMIT 3)')"
+stop_cluster
+
+rm -rf "$DIR/nodes"
+mkdir -m 700 "$DIR/nodes"
+tar -xzSf "$stores/features.tar.gz" -C "$DIR/nodes" || exit 1
+NODES=1 start_cluster "$1"
+in_shop() { sql "${URLS%/*}/shop" -v VERBOSITY=sqlstate -c "$1" 2>&1; }
+check 'the reported version in format 9' 18 "$(in_shop 'SHOW postgresql_version')"
+check 'its locale' '{Äpfel,b,C}' "$(in_shop "SELECT ARRAY(SELECT name FROM word WHERE name > 'a' ORDER BY name)")"
+check 'a member of its extension' 'ERROR:  2BP01' "$(in_shop 'DROP FUNCTION greet')"
+check 'its installed extension' 'hello you' "$(sql "$URLS" -c 'CREATE EXTENSION greeting' -c "SELECT greet('you')")"
+check 'its event trigger' 'CREATE SCHEMA' "$(in_shop 'CREATE SCHEMA added; TABLE event')"
+check 'its view and virtual column' '7|4|infinity|5' "$(in_shop 'TABLE summary')"
+check 'its constraints' 'guests_needed:true stay_guests_check:false' "$(in_shop "SELECT string_agg(conname || ':' || conenforced, ' '
+    ORDER BY conname) FROM pg_constraint WHERE conname ~ 'guests'")"
+check 'its temporal key' 'ERROR:  23P01' "$(in_shop "INSERT INTO stay VALUES ('[1,1]', '[2026-01-05,2026-01-20)', 1)")"
+nearest="SELECT id FROM place ORDER BY at <-> '[10.3,10,0]' LIMIT 3"
+check 'its vector index is used' 1 "$(in_shop "SET enable_seqscan = off; EXPLAIN $nearest" | grep -c place_at_idx)"
+check 'its nearest rows' '2001 510 511' "$(in_shop "SET enable_seqscan = off; $nearest" | paste -sd ' ')"
+check 'its indexes match' 0 "$("$BUILD/cairnctl" check --database shop --url "$(node_http 1)" >/dev/null 2>&1; echo $?)"
 end_rounds

@@ -1,0 +1,1 @@
+CREATE FUNCTION greet(name text) RETURNS text RETURN 'hello ' || name;
