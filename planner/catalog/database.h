@@ -9,10 +9,15 @@
 #include "planner/catalog/catalog.h"
 #include "types/type/locale_name.h"
 
+/* The tables whose changes go to the journal. Replication slots set this, and it is stored. A
+ * statement that starts after a new level is committed follows it. */
+enum capture_level { CAPTURE_NONE, CAPTURE_PUBLISHED, CAPTURE_ALL };
+
 struct database_attributes {
     bool is_template;
     bool allows_connections;
     int32_t connection_limit; /* The maximum number of connections, or -1 for no limit. */
+    enum capture_level capture;
 };
 
 struct database_attributes database_attributes_get(const struct cat_object *database);
