@@ -2,33 +2,46 @@
  *
  * One transaction runs at its gateway, and another node finishes it if it is prepared. A reader
  * with a fixed timestamp collects the running IDs. Clocks are either below or above
- * that timestamp. The model assumes that the grace period suffices for the leader to release locks.
+ * that timestamp. A request can be delayed for any time, and the leader never releases locks.
  */
 #include "tests/model/explorer.h"
 
-enum rule { FENCE, ENDED, PREPARED_LIST, FINISHER, LEASE, LOCKS_FIRST, GRACE, RULES };
+enum rule { FENCE, ENDED, PREPARED_LIST, FINISHER, LEASE, EXPIRY, GRACE, IN_FLIGHT, RULES };
 static const struct rule_words rules[RULES] = {
     {"fence", "R19", "a node that has answered assigns no lower ID"},
     {"ended", "R19", "a transaction that ended above the timestamp counts as running"},
     {"prepared_list", "R21", "prepared transactions count as running"},
     {"finisher", "R21", "the node that finishes a prepared transaction lists it"},
-    {"lease", "R20", "a transaction fails if its node was revoked"},
-    {"locks_first", "R20", "a transaction takes its locks before that check"},
-    {"grace", "R20", "a node is skipped only if its locks were released below the timestamp"},
+    {"lease", "R20", "a node that was revoked sends no request that commits or prepares"},
+    {"expiry", "R20", "the leader refuses such a request once it has expired"},
+    {"grace", "R20", "a node is skipped only if its requests expire below the timestamp"},
+    {"in_flight", "R21", "the list waits for an expired PREPARE that is being replicated"},
 };
 
 enum violation { NONE, MISSED, STUCK };
 static const char *const violations[] = {"none", "a finished transaction commits later", "stuck"};
 
-enum phase { IDLE, OPEN, CHECKED, PREPARING, PREPARED, FINISHING, COMMITTED, DONE };
+enum phase {
+    IDLE,
+    OPEN,
+    SENT,
+    PROPOSED,
+    PREPARING,
+    PREPARED,
+    FINISHING,
+    FINISH_SENT,
+    COMMITTED,
+    DONE
+};
 enum step { LIST, ASK_GATEWAY, ASK_FINISHER, ANSWERED };
 enum { GATEWAY, OTHER };
 
 struct state {
     uint8_t violation, phase, step;
     bool is_late; /* The leader's clock has passed the timestamp. */
-    bool is_fenced, is_revoked, has_lost_locks;
-    bool is_listed[2]; /* Each node would report the ID. */
+    bool is_fenced, is_revoked[2];
+    bool expires_early; /* The last request expires below the timestamp. */
+    bool is_listed[2];  /* Each node would report the ID. */
     bool is_prepared, is_at_other, wrote_late, counts_as_running;
 };
 
@@ -53,18 +66,26 @@ static void move_writer(const bool *on, const struct state *s, struct taker *tak
         next.is_listed[GATEWAY] = true;
         next.counts_as_running |= s->is_fenced;
         offer(taker, &next, "the gateway assigns the ID");
-    } else if (s->phase == OPEN && !(on[LEASE] && s->is_revoked)) {
-        next.has_lost_locks = false;
-        offer(taker, &next, "the gateway takes the locks and checks its lease");
-    } else if (s->phase == FINISHING ||
-               (s->phase == CHECKED && !(on[LOCKS_FIRST] && s->has_lost_locks))) {
+    } else if (s->phase == OPEN || s->phase == FINISHING) {
+        next.expires_early = false;
+        if (!(on[LEASE] && s->is_revoked[s->is_at_other]))
+            offer(taker, &next, "the node checks its lease and sends the request");
+    } else if (s->phase == SENT || s->phase == FINISH_SENT) {
+        if (on[EXPIRY] && s->expires_early && s->is_late) {
+            next.phase = s->phase - 1;
+            offer(taker, &next, "the leader refuses the expired request");
+            return;
+        }
+        if (s->phase == SENT)
+            offer(taker, &next, "the leader proposes PREPARE TRANSACTION");
         next.wrote_late = s->is_late;
-        next.is_prepared = true;
-        if (s->phase == CHECKED)
-            offer(taker, &next, "the transaction is prepared");
         next.is_prepared = false;
         next.phase = COMMITTED;
         offer(taker, &next, "the transaction commits");
+    } else if (s->phase == PROPOSED) {
+        next.wrote_late = s->is_late;
+        next.is_prepared = true;
+        offer(taker, &next, "the transaction is prepared");
     } else if (s->phase == PREPARING || s->phase == COMMITTED) {
         next.is_listed[s->is_at_other] &= on[ENDED] && s->wrote_late;
         offer(taker, &next, "the node records the end");
@@ -82,12 +103,13 @@ static void move_reader(const bool *on, const struct state *s, struct taker *tak
     if (s->step == LIST) {
         next.is_late = true;
         next.counts_as_running |= on[PREPARED_LIST] && s->is_prepared;
-        offer(taker, &next, "the reader lists the prepared transactions");
+        if (!(on[IN_FLIGHT] && s->phase == PROPOSED && s->expires_early))
+            offer(taker, &next, "the reader lists the prepared transactions");
         return;
     }
-    if (s->step == ASK_GATEWAY && s->is_revoked)
-        offer(taker, &next, "the reader skips the gateway");
-    next.is_fenced |= on[FENCE] && s->step == ASK_GATEWAY && !s->is_revoked;
+    if (s->is_revoked[s->step == ASK_FINISHER])
+        offer(taker, &next, "the reader skips a node");
+    next.is_fenced |= on[FENCE] && s->step == ASK_GATEWAY && !s->is_revoked[GATEWAY];
     next.counts_as_running |= s->is_listed[s->step == ASK_FINISHER];
     offer(taker, &next, "the reader asks a node");
 }
@@ -103,10 +125,13 @@ static void make_moves(const void *model, const void *from, struct taker *taker)
     next.is_late = true;
     if (!s->is_late)
         offer(taker, &next, "the leader's clock passes the timestamp");
-    next = *s;
-    next.is_revoked = next.has_lost_locks = true;
-    if (!s->is_revoked && !(on[GRACE] && s->is_late))
-        offer(taker, &next, "the gateway is cut off, and loses its lease and its locks");
+    for (int node = GATEWAY; node <= OTHER; node++) {
+        next = *s;
+        next.is_revoked[node] = true;
+        next.expires_early |= node == s->is_at_other && !s->is_late;
+        if (!s->is_revoked[node] && !(on[GRACE] && s->is_late))
+            offer(taker, &next, "a node is cut off and loses its lease");
+    }
 }
 
 static bool is_at_rest(const void *model, const void *state)
@@ -116,12 +141,12 @@ static bool is_at_rest(const void *model, const void *state)
 
 static struct world world_at(int i)
 {
-    return (struct world){"one", "one transaction and one reader", true, true, 169};
+    return (struct world){"one", "one transaction and one reader", true, true, 400};
 }
 
 static const struct planted planted[] = {
-    {"one", {"fence"}, MISSED},    {"one", {"ended"}, MISSED}, {"one", {"prepared_list"}, MISSED},
-    {"one", {"finisher"}, MISSED}, {"one", {"lease"}, MISSED}, {"one", {"locks_first"}, MISSED},
-    {"one", {"grace"}, MISSED}};
+    {"one", {"fence"}, MISSED},     {"one", {"ended"}, MISSED}, {"one", {"prepared_list"}, MISSED},
+    {"one", {"finisher"}, MISSED},  {"one", {"lease"}, MISSED}, {"one", {"expiry"}, MISSED},
+    {"one", {"in_flight"}, MISSED}, {"one", {"grace"}, MISSED}};
 
 const struct protocol protocol = PROTOCOL("txid_explorer", 1, start, NULL);

@@ -8,12 +8,13 @@
 
 #include <stdlib.h>
 
+#include "base/config/optimization.h"
 #include "base/mem.h"
 #include "base/rpc/rpc.h"
-#include "server/sql/catalog/catalog_lease.h"
 #include "server/sql/session/prepared_txn.h"
 #include "server/sql/session/session_txid.h"
 #include "storage/kv_cluster_version.h"
+#include "storage/kv_commit_lease.h"
 #include "storage/kv_retry.h"
 #include "storage/kv_statement_snapshot.h"
 #include "storage/kv_write_many.h"
@@ -58,7 +59,7 @@ static int serve_running(struct task *task, void *ctx, const struct rpc_in *in, 
     uint64_t age_us = hlc_micros(hlc_now(clock)) - hlc_micros(read_ts);
     for (uint32_t other = 0; (other = node_set_next(absent, other));)
         if (!node_set_has(members, other) ||
-            !store_revoke_support(node->store, other, age_us + TXID_GRACE_US))
+            !store_revoke_support(node->store, other, age_us + session_txid_grace_us(node)))
             return refuse(other, err);
     return 0;
 }
@@ -186,6 +187,8 @@ static int compute_or_restart(struct task *task, struct session *s, hlc_time rea
     if (kv_level_known(task, s->node->kv, KV_LEVEL_LIVE_DATA, "list running transactions", err))
         return err->code;
     int rc = compute(task, s, read_ts, arena, err);
+    if (!rc && OPTIMIZATION(running_txids_retry))
+        rc = refuse(store_node_id(s->node->store), err);
     if (rc != ERR_SERIALIZATION_FAILURE || (rc = wait_for_nodes(task, s->node, err)))
         return rc;
     err_clear(err);
@@ -210,20 +213,12 @@ int host_snapshot_current(struct task *task, const struct session_host *host, st
     return 0;
 }
 
-int host_snapshot_check_commit(struct task *task, struct session *s, struct err *err)
+int host_snapshot_guard_commit(struct task *task, struct session *s, struct err *err)
 {
     struct session_txn *t = &s->txn;
-    bool is_unrevoked = false;
     if (t->kv && kv_has_postponed_writes(t->kv) && kv_flush_writes(task, t->kv, err))
         return err->code;
-    if (!t->kv || !kv_txn_wrote(t->kv))
-        return 0;
-    if (catalog_lease_unrevoked_since(task, s->node, t->txid_since_us, &is_unrevoked, err))
-        return err->code;
-    if (is_unrevoked)
-        return 0;
-    err_set(err, ERR_SERIALIZATION_FAILURE,
-            "could not commit: this node was cut off from the cluster after the transaction got "
-            "its ID");
-    return err_hint(err, "The transaction might succeed if retried.");
+    if (t->kv && kv_txn_wrote(t->kv))
+        kv_txn_require_lease(t->kv, t->txid_since_us);
+    return 0;
 }

@@ -15,8 +15,8 @@ void host_snapshot_open(struct sql_node *node);
  * of the snapshot, it fails with serialization_failure (40001) and requests a read restart. */
 int host_snapshot_current(struct task *task, const struct session_host *host, struct arena *arena,
                           struct datum *out, struct err *err) MUST_CHECK;
-/* Precedes the commit of a transaction that has an ID. Fails with serialization_failure (40001) if
- * a snapshot may have counted it as finished, because this node was cut off. */
-int host_snapshot_check_commit(struct task *task, struct session *s, struct err *err) MUST_CHECK;
+/* Precedes the commit of a transaction that has an ID. That commit then fails if a snapshot may
+ * have counted the ID as finished, because this node was cut off. */
+int host_snapshot_guard_commit(struct task *task, struct session *s, struct err *err) MUST_CHECK;
 
 #endif

@@ -90,7 +90,7 @@ int txn_commit(struct task *task, struct session *s, struct err *err)
     if (!rc && t->kv && kv_txn_wrote(t->kv))
         rc = object_locks_check(task, s, err);
     if (!rc && t->txid)
-        rc = host_snapshot_check_commit(task, s, err);
+        rc = host_snapshot_guard_commit(task, s, err);
     /* A write must not wait for a row lock while its transaction holds up other notifications. */
     if (!rc && t->notify && kv_has_postponed_writes(t->kv))
         rc = kv_flush_writes(task, t->kv, err);
@@ -301,7 +301,7 @@ static int prepare_block(struct task *task, struct session *s,
     if (!rc && s->txn.kv && kv_txn_wrote(s->txn.kv))
         rc = object_locks_check(task, s, err);
     if (!rc && s->txn.txid)
-        rc = host_snapshot_check_commit(task, s, err);
+        rc = host_snapshot_guard_commit(task, s, err);
     if (!rc) {
         portal_drop_since(task, s, 0, true);
         rc = prepared_txn_prepare(task, s, stmt->name, err);

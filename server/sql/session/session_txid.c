@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/rpc/rpc.h"
+#include "storage/kv_commit_lease.h"
 #include "storage/tablet/store.h"
 #include "storage/tablet/store_generation.h"
 
@@ -42,9 +43,14 @@ uint64_t session_txid_after(const struct sql_node *node, hlc_time time)
     return first_txid(tick_after(time, is_wide), is_wide);
 }
 
+uint64_t session_txid_grace_us(const struct sql_node *node)
+{
+    return KV_COMMIT_LIFETIME_US + store_max_clock_offset_us(node->store);
+}
+
 hlc_time session_txid_grace_end(const struct sql_node *node)
 {
-    return hlc_now(store_hlc(node->store)) + hlc_make(TXID_GRACE_US, 0);
+    return hlc_now(store_hlc(node->store)) + hlc_make(session_txid_grace_us(node), 0);
 }
 
 int64_t session_txid(struct session *s)

@@ -16,9 +16,6 @@
 #include "server/sql/session/session.h"
 #include "server/sql/session/txid_status.h"
 
-/* Within this time, the leaders release the locks of a node that is gone (transactions.md, R20). */
-#define TXID_GRACE_US UINT64_C(3000000)
-
 /* A value of pg_current_snapshot() in the format of types/type/module/snapshot.h. */
 struct txid_snapshot {
     hlc_time read_ts;
@@ -39,6 +36,8 @@ bool session_has_txid(const struct session *s);
  * now on if that is 0. For a prepared transaction the outcome is TXID_UNKNOWN. Only the first call
  * for a transaction has an effect. */
 void session_txid_end(struct session *s, enum txid_outcome fate, hlc_time ended_at);
+/* Returns how long after it was sent a commit can take effect, on the clock of any node (R20). */
+uint64_t session_txid_grace_us(const struct sql_node *node);
 /* Returns the time by which a request whose outcome is unknown has taken effect, if ever. */
 hlc_time session_txid_grace_end(const struct sql_node *node);
 /* Sets *status to PostgreSQL's text for the state of a transaction, or to NULL if the state is no

@@ -3,8 +3,15 @@
 #include <assert.h>
 
 #include "base/err_text.h"
+#include "storage/kv_commit_lease.h"
 
 enum { CALL_FORMAT = 1 };
+
+hlc_time txn_call_expiry(const struct txn_call *call)
+{
+    return call->flags & TXN_CALL_EXPIRES ? call->clock + hlc_make(KV_COMMIT_LIFETIME_US, 0)
+                                          : HLC_MAX;
+}
 
 void txn_call_encode(const struct txn_call *call, uint64_t now_ns, struct buf *out)
 {

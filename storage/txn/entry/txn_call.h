@@ -144,6 +144,8 @@ enum txn_call_flags {
      * key (kv_lock_keys). With both, CHANGED and the row take the place of OK. */
     TXN_CALL_KEY_LISTS = 0x400,
     TXN_CALL_WITH_ROWS = 0x800,
+    /* COMMIT, PREPARE, PARK: the leader answers BUSY after txn_call_expiry (R20). */
+    TXN_CALL_EXPIRES = 0x1000,
 };
 
 struct txn_call {
@@ -171,6 +173,7 @@ struct txn_call {
     /* The bytes with which the response to a LOCK begins, or NULL. The leader sets this for a step
      * of FIRST_SCAN, and it is never sent. */
     const struct buf *answer_prefix;
+    uint64_t lease_since_us; /* From kv_txn_require_lease, or 0. It is never sent. */
 };
 
 struct txn_result {
@@ -183,6 +186,8 @@ struct txn_result {
     struct buf body;
 };
 
+/* Returns the highest timestamp at which the call may take effect. */
+hlc_time txn_call_expiry(const struct txn_call *call);
 void txn_call_encode(const struct txn_call *call, uint64_t now_ns, struct buf *out);
 /* Memory from the arena; the body borrows from `bytes`. */
 int txn_call_decode(const uint8_t *bytes, size_t len, uint64_t now_ns, struct arena *arena,

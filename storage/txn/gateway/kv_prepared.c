@@ -6,6 +6,7 @@
  *     changes := a zero byte, the group that files them (varint), the change set (sized)
  */
 #include "storage/kv_prepared.h"
+#include "storage/kv_commit_lease.h"
 #include "storage/txn/gateway/kv_change_set.h"
 #include "storage/txn/gateway/kv_txn.h"
 
@@ -253,6 +254,8 @@ int kv_finish_prepared(struct task *task, struct kv *kv, const struct kv_txn_opt
     for (uint32_t tries = 0; code == ERR_SERIALIZATION_FAILURE && tries < FINISH_ATTEMPTS_MAX;
          tries++) {
         struct kv_txn *finisher_txn = kv_txn_begin(kv, options);
+        /* Snapshots find the transaction in the list until now, so any lease will do (R21). */
+        kv_txn_require_lease(finisher_txn, UINT64_MAX);
         err_clear(err);
         code = take_over_locks(task, finisher_txn, parked, commits, found, err);
         if (!code && commits && parked->journal_group)

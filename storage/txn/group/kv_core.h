@@ -271,6 +271,7 @@ struct kv_txn {
     struct kv_read *deferred_read;
     struct kv_locked_ahead locked_ahead;
     bool committing;
+    uint64_t lease_since_us;       /* From kv_txn_require_lease, or 0. */
     struct kv_commit_guard *guard; /* It must confirm the commit (kv_commit_ticket.h), or NULL. */
     /* Whether the transaction's locks may be in a Raft log, because kv_session_lock_persist or
      * kv_prepare_transaction was called. */

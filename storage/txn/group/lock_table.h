@@ -163,6 +163,7 @@ struct lock_txn {
     bool parked;          /* kept with its values, and no gateway knows it: txn_prepared_set.h */
     bool discards;        /* an heir that rolls back */
     uint32_t parked_anchor;
+    hlc_time park_expiry; /* The expiry of the request that prepared it at this leader, or 0. */
     size_t parked_bytes; /* its part of table->parked_bytes */
     struct kv_txn_id adopted; /* of an heir: whose locks these are; else zeros */
     /* Lets a rollback visit only the holders that changed since its savepoint. The journal starts

@@ -229,6 +229,11 @@ static int propose_entry(struct task *task, struct committing *c, struct lock_tx
     replaced_rows_roll_back(txn->replaced, c->call->voided, c->call->n_void);
     build_entry(c, txn, &entry);
     hlc_time ts = txn_group_choose_ts(g);
+    if (ts > txn_call_expiry(c->call)) {
+        buf_done(&entry);
+        result->status = TXN_BUSY;
+        return 0;
+    }
     assert(!was_prepared || c->prepare); /* several groups are never one again */
     txn_command_set_ts(&entry, ts);
     txn->one_group = !c->prepare;

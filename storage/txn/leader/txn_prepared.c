@@ -110,6 +110,11 @@ int txn_eval_park(struct task *task, struct txn_group *g, const struct txn_call 
         result->status = TXN_BUSY; /* The entry of an earlier attempt is still being replicated. */
         return 0;
     }
+    txn->park_expiry = txn_call_expiry(call);
+    if (hlc_now(g->kv->hlc) > txn->park_expiry) {
+        result->status = TXN_BUSY;
+        return 0;
+    }
     size_t bytes = lock_txn_measure(txn);
     if (check_room(g, call, txn, bytes, err))
         return err->code;
@@ -174,6 +179,18 @@ static struct lock_txn *find_committing_finisher(const struct txn_group *g, hlc_
     return NULL;
 }
 
+/* Returns whether the entry of an expired PREPARE TRANSACTION is still being replicated. Its node
+ * may no longer report the transaction as running, so the list must have it (R21). */
+static bool has_overdue_entry(struct txn_group *g, hlc_time now)
+{
+    for (size_t i = 0; g->locks.parked_bytes && i < g->locks.txns.entry_count; i++) {
+        const struct lock_txn *txn = g->locks.txns.entries[i].value;
+        if (txn && txn->parked && txn->park_expiry < now && !txn_is_kept(g, &txn->id))
+            return true;
+    }
+    return false;
+}
+
 int txn_eval_parked(struct task *task, struct txn_group *g, const struct txn_call *call,
                     struct txn_result *result, struct err *err)
 {
@@ -188,7 +205,11 @@ int txn_eval_parked(struct task *task, struct txn_group *g, const struct txn_cal
     while (ended && (finisher_txn = find_committing_finisher(g, now)))
         if (txn_wait_end(task, g, finisher_txn, call->deadline_ns, &ended, &outcome_ts, err))
             return err->code;
-    if (txn_is_serving(g, result))
+    if (!txn_is_serving(g, result))
+        return 0;
+    if (has_overdue_entry(g, now))
+        result->status = TXN_BUSY;
+    else
         list_prepared(g, &result->body);
     return 0;
 }

@@ -4,6 +4,7 @@
 
 #include "base/config/optimization.h"
 #include "storage/kv_availability.h"
+#include "storage/kv_commit_lease.h"
 #include "storage/kv_commit_ticket.h"
 #include "storage/tablet/group_recovery.h"
 #include "storage/tablet/store_requests.h"
@@ -219,6 +220,26 @@ static uint64_t attempt_timeout_ns(const struct kv *kv, const struct txn_call *c
     return may_wait(call->op) || left < usual ? left : usual;
 }
 
+/* Lets the call expire, and sets *may_send if this node has its lease (R20). The clock is read
+ * first, so that a pause after the check cannot extend the call's life. */
+static int check_lease(struct kv *kv, struct txn_call *call, uint32_t attempt,
+                       hlc_time leader_clock, bool *may_send, struct err *err)
+{
+    hlc_time now = hlc_now(kv->hlc);
+    call->flags |= TXN_CALL_EXPIRES;
+    call->clock = now > leader_clock ? now : leader_clock;
+    if (!attempt && OPTIMIZATION(commit_expired))
+        call->clock = 0;
+    uint64_t asked_us = store_clock_us(kv->store);
+    *may_send = store_is_unrevoked_since(kv->store, call->lease_since_us);
+    if (*may_send || !store_has_quorum_since(kv->store, asked_us + 1))
+        return 0;
+    err_set(err, ERR_SERIALIZATION_FAILURE,
+            "could not commit: this node was cut off from the cluster after the transaction got "
+            "its ID");
+    return err_hint(err, "The transaction might succeed if retried.");
+}
+
 int txn_send(struct task *task, struct kv *kv, struct txn_call *call, bool repeatable,
              struct txn_result *result, struct err *err)
 {
@@ -237,12 +258,16 @@ int txn_send(struct task *task, struct kv *kv, struct txn_call *call, bool repea
         if (now >= until || running_ns(kv) >= gives_up || atomic_load(&kv->stopping))
             return fail_no_leader(call, now, result->status, err);
         uint64_t left = attempt_timeout_ns(kv, call, now);
-        bool maybe;
+        bool maybe = false, may_send = true;
         node_id to = choose_node(kv, call->group, attempt, hint);
         call->clock = hlc_last(kv->hlc);
+        if (call->lease_since_us && check_lease(kv, call, attempt, result->clock, &may_send, err))
+            return err->code;
+        if (!may_send)
+            result->status = TXN_BUSY;
         result->hint = 0;
         result->clock = 0; /* only who leads tells it */
-        int code = send_to(task, kv, to, call, left, result, &maybe, err);
+        int code = may_send ? send_to(task, kv, to, call, left, result, &maybe, err) : 0;
         if (code)
             return code;
         if (result->clock)
@@ -351,8 +376,15 @@ void kv_txn_call_init(const struct kv_txn *txn, const struct kv_part *part, uint
         .n_void = txn->n_void,
         .voided = txn->voided,
     };
+    if (op == TXN_OP_COMMIT || op == TXN_OP_PREPARE || op == TXN_OP_PARK)
+        call->lease_since_us = txn->lease_since_us;
     if (part) {
         call->lock_epoch = part->lock_epoch;
         call->incarnation = part->incarnation;
     }
+}
+
+void kv_txn_require_lease(struct kv_txn *txn, uint64_t since_us)
+{
+    txn->lease_since_us = since_us;
 }

@@ -1,5 +1,5 @@
 /* test_kv_repeat.c: tests that a leader does not execute a write again after it has executed part
- * of it. */
+ * of it, and does not execute a commit that arrives after its expiry. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "base/encoding/key.h"
+#include "storage/kv_commit_lease.h"
 #include "storage/kv_lock.h"
 #include "storage/txn/gateway/kv_txn.h"
 #include "storage/txn/leader/txn_leader.h"
@@ -168,12 +169,63 @@ static void test_stopping_leader(void **state)
     rt_test_run(run_stopping_leader, NULL);
 }
 
+/* Hands the leader a request that was sent one lifetime ago, and returns the response's status. */
+static uint8_t serve_late(struct task *task, struct fixture *f, struct kv_txn *txn, uint8_t op)
+{
+    struct txn_call call;
+    struct txn_result result = {0};
+    struct buf body = {0};
+    buf_put_le32(&body, 0);
+    buf_put_le32(&body, txn_state_generation(f->g->group));
+    buf_put_le32(&body, 1);
+    buf_put_le16(&body, 0);
+    kv_txn_call_init(txn, txn->parts, op, txn->parts->group, &call);
+    call.session = kv_take_slot(txn->core);
+    call.flags = TXN_CALL_EXPIRES;
+    call.clock = hlc_now(f->g->kv->hlc) - hlc_make(KV_COMMIT_LIFETIME_US, 0);
+    call.body = body.data;
+    call.body_len = body.len;
+    rt_ok(txn_serve(task, f->g, &call, &result, &err), &err);
+    buf_done(&body);
+    buf_done(&result.body);
+    return result.status;
+}
+
+static void run_expired_commit(struct task *task, void *arg)
+{
+    struct fixture f = {0};
+    struct kv_read read;
+    start_cluster(task, &f.c, 1, 0);
+    arena_init(&f.arena, NULL);
+    kv_rows_table_init(&f.t, 20001, 2, 1);
+    struct kv_txn *txn = begin(task, &f, &read);
+    rt_ok(kv_storage_create(task, txn, &f.t.schema, false, &f.arena, &err), &err);
+    rt_ok(kv_commit(task, txn, NULL, &err), &err);
+    find_leader(task, &f);
+    txn = begin(task, &f, &read);
+    rt_ok(write_rows(task, &f, txn, KV_INSERT, 0, 0), &err);
+    rt_check(serve_late(task, &f, txn, TXN_OP_COMMIT) == TXN_BUSY);
+    rt_check(serve_late(task, &f, txn, TXN_OP_PREPARE) == TXN_BUSY);
+    rt_check(serve_late(task, &f, txn, TXN_OP_PARK) == TXN_BUSY);
+    kv_txn_require_lease(txn, UINT64_MAX);
+    rt_ok(kv_commit(task, txn, NULL, &err), &err);
+    stop_cluster(task, &f.c);
+    arena_done(&f.arena);
+}
+
+/* The locks are still held, so only the expiry stops the late requests. A new one succeeds. */
+static void test_expired_commit(void **state)
+{
+    rt_test_run(run_expired_commit, NULL);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_insert_in_failed_transfer),
         cmocka_unit_test(test_delete_in_failed_transfer),
         cmocka_unit_test(test_stopping_leader),
+        cmocka_unit_test(test_expired_commit),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
