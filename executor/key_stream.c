@@ -329,9 +329,21 @@ static int compare_density(const void *a, const void *b, void *ctx)
     return view_compare(&y->keys[y->n - 1], &x->keys[x->n - 1]);
 }
 
+uint32_t key_stream_count(const struct key_stream *s)
+{
+    return s && (s->n == 0 || s->is_last) ? s->n : UINT32_MAX;
+}
+
 bool key_stream_has_few(const struct key_stream *s)
 {
-    return s && (s->n == 0 || (s->is_last && s->n <= KEYS_FEW));
+    return key_stream_count(s) <= KEYS_FEW;
+}
+
+void key_streams_limit_sets(struct key_streams *all, const struct key_stream *part)
+{
+    uint64_t limit = key_stream_count(part) * (uint64_t)OPTIMIZATION(inverted_set_ratio) + 1;
+    if (!all->set_keys_max || limit < all->set_keys_max)
+        all->set_keys_max = limit;
 }
 
 int key_stream_intersect(struct key_streams *all, struct key_stream **parts, uint32_t n,
@@ -376,6 +388,7 @@ static void collect(struct collector *c, const struct bytes_view *key)
     uint64_t room = account && account->limit_bytes ? account->limit_bytes / 4 : UINT64_MAX;
     item_list_push(&c->keys, view_copy(&c->arena, view_data(key), key->len));
     c->overflows |= c->arena.total_bytes > room || c->arena.total_bytes > COLLECTED_BYTES_MAX;
+    c->overflows |= c->all->set_keys_max && c->keys.n > c->all->set_keys_max;
 }
 
 /* Finishes the collector and returns a stream of the keys that were collected at least `least`
@@ -577,11 +590,13 @@ static int collect_spans(struct collector *c, const struct item_source *from, st
         .schema = from->index, .spans = spans, .n_spans = merge_spans(spans, n), .with_key = true};
     struct kv_scan *scan;
     struct batch *b = NULL;
+    uint32_t rows = BATCH_ROWS;
+    if (c->all->set_keys_max && c->all->set_keys_max < BATCH_ROWS)
+        spec.limit_hint = rows = (uint32_t)c->all->set_keys_max + 1;
     int rc = spec.n_spans ? open_entries(c->all, &spec, &scan, err) : 0;
     if (rc || !spec.n_spans)
         return rc;
-    while (!c->overflows && !(rc = kv_scan_next(c->all->x->env.task, scan, BATCH_ROWS, &b, err)) &&
-           b) {
+    while (!c->overflows && !(rc = kv_scan_next(c->all->x->env.task, scan, rows, &b, err)) && b) {
         vec_flatten(&b->cols[0], b->sel, b->n_sel, b->arena);
         for (uint32_t i = 0; i < batch_count(b); i++) {
             struct bytes_view key = row_key_at(b, i);

@@ -25,6 +25,7 @@ struct key_streams {
     struct plan_actual *actual; /* Receives the read statistics for EXPLAIN ANALYZE. */
     struct arena arena;
     struct key_stream *made;
+    uint64_t set_keys_max; /* A collected set with more keys becomes NULL. 0 is no limit. */
     bool loose; /* True if some stream may contain keys that do not match the search. */
 };
 
@@ -56,6 +57,11 @@ int key_stream_unite(struct key_streams *all, struct key_stream **parts, uint32_
 /* Returns whether the unread stream is so short that an intersection would ignore its other parts.
  * The caller may then leave them NULL. */
 bool key_stream_has_few(const struct key_stream *s);
+/* Returns the number of keys in the unread stream, or UINT32_MAX if that is not known. */
+uint32_t key_stream_count(const struct key_stream *s);
+/* Lowers set_keys_max for the further parts of an intersection with the unread stream. Checking its
+ * rows is cheaper than collecting a much larger set. */
+void key_streams_limit_sets(struct key_streams *all, const struct key_stream *part);
 
 /* Sets *key to the next key, or to NULL at the end. The key is valid until the next call. */
 int key_stream_next(struct key_stream *s, const struct bytes_view **key,

@@ -98,6 +98,7 @@ static int run_search(struct key_scan_op *k, struct search *s, struct key_stream
     struct key_stream **parts = arena_array(&k->streams.arena, struct key_stream *, n + 1);
     int rc = 0;
     bool is_narrow = false;
+    uint64_t set_keys_max = k->streams.set_keys_max;
     /* Equalities run first, because a short result makes the other searches needless. */
     for (uint32_t step = 0; step < 2 * n && !rc && !is_narrow; step++) {
         uint32_t i = step % n;
@@ -107,8 +108,12 @@ static int run_search(struct key_scan_op *k, struct search *s, struct key_stream
         if (is_equality != (step < n))
             continue;
         rc = run_search(k, &s->parts[i], &parts[i], err);
-        is_narrow = !rc && s->plan->kind == PLAN_SEARCH_AND && key_stream_has_few(parts[i]);
+        if (rc || s->plan->kind != PLAN_SEARCH_AND)
+            continue;
+        is_narrow = key_stream_has_few(parts[i]);
+        key_streams_limit_sets(&k->streams, parts[i]);
     }
+    k->streams.set_keys_max = set_keys_max;
     if (rc)
         return rc;
     return s->plan->kind == PLAN_SEARCH_AND ? key_stream_intersect(&k->streams, parts, n, out, err)

@@ -5,13 +5,14 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/config/optimization.h"
 #include "base/runtime/compute.h"
 #include "base/sort.h"
-#include "executor/key_stream.h"
+#include "executor/write/exclusion_batch.h"
 #include "types/index/index_class.h"
 #include "types/type/module/range.h"
 
-enum { CANDIDATES_AT_ONCE = 256 };
+enum { CANDIDATES_AT_ONCE = 256, ROWS_AT_ONCE = 256 };
 
 void exclusion_take_over(struct target *t, const struct target *before)
 {
@@ -71,9 +72,9 @@ static int read_all(struct check *c, const struct kv_scan_spec *spec, struct bat
 /* Reads the rows with the given table keys. Each result row has all columns, followed by its key.
  */
 static int read_rows(struct check *c, const struct bytes_view *keys, uint32_t n,
-                     struct batch_list *out, struct err *err)
+                     struct arena *arena, struct batch_list *out, struct err *err)
 {
-    struct kv_span *spans = arena_array(&c->arena, struct kv_span, n + 1);
+    struct kv_span *spans = arena_array(arena, struct kv_span, n + 1);
     for (uint32_t i = 0; i < n; i++)
         spans[i] =
             (struct kv_span){.start = view_data(&keys[i]), .start_len = keys[i].len, .point = true};
@@ -204,6 +205,8 @@ static int search_items(struct check *c, uint32_t row, struct key_streams *all,
             rc = key_stream_of_items(all, x->schema, (uint8_t)k, search, &parts[n++], err);
         if (!rc && n && key_stream_has_few(parts[n - 1]))
             break; /* The periods of all other rows may overlap this one. */
+        if (!rc && n)
+            key_streams_limit_sets(all, parts[n - 1]);
     }
     return rc ? rc : key_stream_intersect(all, parts, n, out, err);
 }
@@ -265,13 +268,73 @@ static int find_other(struct check *c, uint32_t row, struct err *err)
             keys.items[n++] = keys.items[i];
     for (uint32_t at = 0; !rc && !c->other && at < n; at += CANDIDATES_AT_ONCE) {
         struct batch_list others = {0};
-        rc = read_rows(c, keys.items + at,
-                       n - at < CANDIDATES_AT_ONCE ? n - at : CANDIDATES_AT_ONCE, &others, err);
+        rc =
+            read_rows(c, keys.items + at, n - at < CANDIDATES_AT_ONCE ? n - at : CANDIDATES_AT_ONCE,
+                      &arena, &others, err);
         for (uint32_t b = 0; !rc && !c->other && b < others.n; b++)
             rc = compare_with(c, row, others.batches[b], err);
         batch_list_clear(&others);
     }
     arena_done(&arena);
+    return rc;
+}
+
+static int compare_batch(struct check *c, const struct exclusion_batch *batch,
+                         struct key_stream *candidates, struct err *err)
+{
+    const struct bytes_view *key = NULL;
+    struct arena arena;
+    int rc = 0;
+    arena_init(&arena, c->t->x->env.account);
+    do {
+        struct item_list keys = {.arena = &arena};
+        struct batch_list others = {0};
+        while (keys.n < CANDIDATES_AT_ONCE && !(rc = key_stream_next(candidates, &key, err)) && key)
+            item_list_push(&keys, view_copy(&arena, view_data(key), key->len));
+        if (!rc)
+            rc = read_rows(c, keys.items, keys.n, &arena, &others, err);
+        for (uint32_t b = 0; !rc && b < others.n; b++)
+            rc = exclusion_batch_compare(batch, others.batches[b], err);
+        batch_list_clear(&others);
+        arena_reset(&arena);
+    } while (!rc && key);
+    arena_done(&arena);
+    return rc;
+}
+
+/* Appends those of `rows` to `kept` that one search of an inverted index does not clear. */
+static int keep_suspects(struct check *c, const struct index_input *rows, uint16_t *kept,
+                         uint32_t *kept_count, struct err *err)
+{
+    struct key_streams all;
+    struct key_stream *candidates = NULL;
+    struct plan_actual ignored = {0};
+    key_streams_init(&all, c->t->x, &c->read, &ignored);
+    struct exclusion_batch batch = {c->t, c->index, rows, c->row_keys,
+                                    arena_array(&all.arena, bool, c->rows->n_rows)};
+    int rc = exclusion_batch_search(&batch, &all, &candidates, err);
+    if (!rc && candidates)
+        rc = compare_batch(c, &batch, candidates, err);
+    for (uint32_t i = 0; !rc && i < rows->n; i++)
+        if (!candidates || batch.has_conflict[rows->rows[i]])
+            kept[(*kept_count)++] = rows->rows[i];
+    key_streams_done(&all);
+    return rc ? rc : compute_check(0, err);
+}
+
+static int drop_rows_without_conflict(struct check *c, struct err *err)
+{
+    uint16_t *kept = arena_array(&c->arena, uint16_t, c->in.n);
+    uint32_t count = 0;
+    int rc = 0;
+    for (uint32_t at = 0; !rc && at < c->in.n; at += ROWS_AT_ONCE) {
+        struct index_input some = c->in;
+        some.rows += at;
+        some.n = c->in.n - at < ROWS_AT_ONCE ? c->in.n - at : ROWS_AT_ONCE;
+        rc = keep_suspects(c, &some, kept, &count, err);
+    }
+    c->in.rows = kept;
+    c->in.n = count;
     return rc;
 }
 
@@ -370,6 +433,8 @@ static int check_rows(struct check *c, struct batch *rows, bool are_written, str
         rc = refresh_snapshot(c, err);
     if (!rc && are_written && !t->indexes[c->index].plan->items.n)
         rc = drop_rows_alone_in_span(c, err);
+    else if (!rc && are_written && c->in.n >= OPTIMIZATION(exclusion_batch_rows))
+        rc = drop_rows_without_conflict(c, err);
     /* Except in an index build, check the last row first. If two new rows conflict, the error then
      * reports the earlier one as the existing row. */
     for (uint32_t i = 0; !rc && !c->other && i < c->in.n; i++)
@@ -439,7 +504,7 @@ static int check_written(struct target *t, uint32_t index, enum exclusion_phase 
     begin_check(&c, t, index, phase);
     int rc = refresh_snapshot(&c, err);
     if (!rc)
-        rc = read_rows(&c, keys, n, &rows, err);
+        rc = read_rows(&c, keys, n, &c.arena, &rows, err);
     for (uint32_t b = 0; !rc && b < rows.n; b++)
         if (!(rc = check_rows(&c, rows.batches[b], true, err)) && c.other)
             rc = report(&c, err);

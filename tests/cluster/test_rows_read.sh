@@ -240,4 +240,15 @@ for guard in 'SET TRANSACTION ISOLATION LEVEL SERIALIZABLE' 'SET ROLE reader'; d
         WHERE n < 50 AND n = (SELECT min(n) FROM pair WHERE a = p.a)'
 done
 
+# ---- One of many histories with the same periods ----
+
+sql "$url" <<SQL || exit 1
+CREATE EXTENSION btree_gist;
+CREATE TABLE price (item int, valid int4range) $sharded;
+INSERT INTO price SELECT g / 6, int4range(g % 6, g % 6 + 1) FROM generate_series(0, 11999) g;
+CREATE INDEX ON price USING gist (item, valid);
+ANALYZE price;
+SQL
+reads 500 '[2,3)' "SELECT valid FROM price WHERE item = 7 AND valid && '[2,3)'"
+
 end_rounds
