@@ -9,6 +9,7 @@
  *                                                  a       CASE WHEN chosen = 1 THEN x ELSE a END
  */
 #include "base/cluster_version.h"
+#include "base/config/optimization.h"
 #include "parser/parser.h"
 #include "planner/bind/bind_access.h"
 #include "planner/bind/bind_dml.h"
@@ -172,7 +173,7 @@ static int mark_target(struct merge_state *m, struct join_node *join, struct err
         m->target_marker = last_column(m->b, m->target);
     else if (join->type == PLAN_JOIN_INNER)
         m->target_marker = expr_const_bool(m->b->arena, true);
-    else if (!m->q->merge->has_by_source)
+    else if (!m->q->merge->has_by_source && OPTIMIZATION(merge_view_join_column))
         m->target_marker = find_compared_column(join->on, m->target);
     return m->target_marker ? 0 : add_marker(m, &join->right, &m->target_marker, err);
 }
