@@ -249,6 +249,21 @@ static int check_assignable(struct binder *b, const struct cat_column *c,
     return 0;
 }
 
+/* Binds the default of a target's column. A generated or identity column has a default expression
+ * only if a view has given it one, and that counts as an explicit value. */
+static int bind_target_default(struct binder *b, const struct rel *target,
+                               const struct cat_column *c, enum ast_overriding overriding,
+                               bool insert, struct expr **out, struct err *err)
+{
+    const struct cat_column *source = partition_identity_source(b->view, target->object, c);
+    if (!target->through || !c->has_default || !c->default_expr ||
+        (source->identity && overriding == AST_OVERRIDING_USER))
+        return c->generated_expr && !insert ? 0 : bind_default_of(b, target->object, c, out, err);
+    if (check_assignable(b, source, NULL, overriding, insert, err))
+        return err->code;
+    return bind_stored_value(b, target->object, UINT32_MAX, c->default_expr, c, out, err);
+}
+
 static int report_count(struct binder *b, bool more, const struct ast_node *at, struct err *err)
 {
     err_set(err, ERR_SYNTAX_ERROR,
@@ -295,7 +310,7 @@ static int bind_insert_values(struct binder *b, struct scope *s, const struct as
                 rc = refuse_part_default(b, steps_of(stmt->columns, c), row->items[c], err);
             if (rc == 0 && (ast_is(set_to_default, row->items[c]) ||
                             (col->identity && stmt->overriding == AST_OVERRIDING_USER)))
-                rc = bind_default_of(b, target->object, col, &e, err);
+                rc = bind_target_default(b, target, columns[c], stmt->overriding, true, &e, err);
             else if (rc == 0) {
                 s->clause = CLAUSE_VALUES;
                 rc = bind_expr(b, s, row->items[c], &e, err);
@@ -406,7 +421,7 @@ static int make_insert_row(struct binder *b, struct query *q, struct rel *target
     }
     for (uint32_t i = 0; i < width; i++) {
         const struct cat_column *c = column_at_position(r, i);
-        int rc = !row[i]         ? bind_default_of(b, target->object, c, &row[i], err)
+        int rc = !row[i] ? bind_target_default(b, target, c, stmt->overriding, true, &row[i], err)
                  : c->domain_oid ? coerce_column(b, row[i], c, &row[i], err)
                                  : 0;
         if (rc)
@@ -567,7 +582,8 @@ static int set_one(struct binder *b, struct scope *s, const struct ast_res_targe
         return err->code;
     if (ast_is(set_to_default, value)) {
         struct expr **at = &row->values[row_position(table->relation, c->attnum)];
-        return c->generated_expr ? 0 : bind_default_of(b, table, c, at, err);
+        b->sets_generated |= c->generated_expr != NULL;
+        return bind_target_default(b, row->target, c, AST_OVERRIDING_NONE, false, at, err);
     }
     s->clause = CLAUSE_SET;
     rc = bind_expr(b, s, value, &e, err);

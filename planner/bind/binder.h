@@ -50,6 +50,7 @@ struct binder {
     uint8_t first_lock;                   /* 1 + ast_lock_strength of FOR UPDATE's first kin */
     bool collates;                        /* it has met a collation (collate.h) */
     bool calls_stable;                    /* PLAN_CALLS_STABLE */
+    bool sets_generated; /* The statement sets a generated column to DEFAULT. */
     bool shows_snapshot;                  /* The statement calls pg_current_snapshot. */
     bool has_locale;                      /* The database has rules for order or case. */
     struct rel *inserted;                 /* binding RETURNING of an INSERT: its target */

@@ -279,7 +279,7 @@ static void take_defaults(struct binder *b, struct rel *view, struct cat_relatio
             const struct cat_column *own = &view->object->relation->columns[i];
             const struct cat_column *c =
                 own->has_default ? cat_column_at(table, trace_column(b, view, i, true)) : NULL;
-            if (!c || taken[c - table->columns] || c->generated_expr || c->identity)
+            if (!c || taken[c - table->columns])
                 continue;
             taken[c - table->columns] = table->columns[c - table->columns].has_default = true;
             table->columns[c - table->columns].default_expr = own->default_expr;

@@ -5,16 +5,30 @@
 
 #include "planner/bind/bind_routine.h"
 #include "planner/bind/bind_virtual.h"
+#include "types/stored/stored_text.h"
 
-/* Returns whether the assignments `set` match the UPDATE OF column list of trigger `t`. A generated
- * column always counts as assigned, because it may depend on any other column. */
-static bool sets_any(const struct cat_relation *r, const struct cat_trigger *t,
+/* Returns whether the assignments `set`, or a BEFORE trigger, may change a generated column. */
+static bool recomputes(struct planner *p, const struct cat_object *table, const char *expression,
+                       struct expr *const *set)
+{
+    const struct cat_relation *r = table->relation;
+    bool any = p->b->sets_generated || emit_columns_set(p, table, set) != set;
+    for (uint32_t i = 0; i < r->n_columns && !any; i++)
+        any = stored_text_has(expression, STORED_COLUMN, 0, r->columns[i].attnum) &&
+              set[row_position(r, r->columns[i].attnum)];
+    return any;
+}
+
+/* Returns whether the assignments `set` match the UPDATE OF column list of trigger `t`. */
+static bool sets_any(struct planner *p, const struct cat_object *table, const struct cat_trigger *t,
                      struct expr *const *set)
 {
+    const struct cat_relation *r = table->relation;
     bool any = !t->n_columns;
     for (uint32_t i = 0; i < t->n_columns && !any; i++) {
         int32_t at = row_position(r, t->columns[i]);
-        any = at >= 0 && (set[at] || cat_column_at(r, t->columns[i])->generated_expr);
+        const char *expression = at >= 0 ? cat_column_at(r, t->columns[i])->generated_expr : NULL;
+        any = at >= 0 && (set[at] || (expression && recomputes(p, table, expression, set)));
     }
     return any;
 }
@@ -63,7 +77,7 @@ int emit_triggers(struct planner *p, const struct cat_object *table, uint8_t com
         uint32_t events = command == PLAN_INSERT   ? TRIGGER_INSERT
                           : command == PLAN_DELETE ? TRIGGER_DELETE
                                                    : 0;
-        if (command != PLAN_DELETE && set && sets_any(table->relation, t, set))
+        if (command != PLAN_DELETE && set && sets_any(p, table, t, set))
             events |= TRIGGER_UPDATE;
         struct plan_trigger trigger = {.oid = all[i]->oid,
                                        .type = t->type & (events | TRIGGER_ROW | TRIGGER_BEFORE),

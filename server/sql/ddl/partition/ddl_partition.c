@@ -234,8 +234,7 @@ static bool is_allowed_with_only(const struct ddl *d, const struct cat_object *t
             cmd->kind == AST_AT_ADD_COLUMN || cmd->kind == AST_AT_DROP_COLUMN ||
             cmd->kind == AST_AT_ALTER_TYPE ||
             (d->view->pg_version < PG_18 &&
-             (cmd->kind == AST_AT_DROP_NOT_NULL || dropped_kind(table, cmd) == 'c')) ||
-            cmd->kind == AST_AT_DROP_EXPRESSION)
+             (cmd->kind == AST_AT_DROP_NOT_NULL || dropped_kind(table, cmd) == 'c')))
             return false;
     }
     return true;
@@ -292,6 +291,25 @@ static bool is_in_tree(const struct cat_object *table)
            (table && table->relation && table->relation->had_heirs);
 }
 
+/* A column stops being generated only in a whole hierarchy at once. */
+static int check_dropped_expressions(struct ddl *d, const struct cat_object *table,
+                                     const struct ast_alter_table_stmt *stmt, struct err *err)
+{
+    for (uint32_t i = 0; i < ast_count(stmt->cmds); i++) {
+        const struct ast_alter_table_cmd *cmd = ast_to(alter_table_cmd, stmt->cmds->items[i]);
+        uint64_t at = 0;
+        if (cmd->kind != AST_AT_DROP_EXPRESSION)
+            continue;
+        if (stmt->relation->only && inherit_next(d->view, table, &at))
+            return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                           "ALTER TABLE / DROP EXPRESSION must be applied to child tables too");
+        if (inherit_count_column(d->view, table, cmd->name))
+            return err_set(err, ERR_INVALID_TABLE_DEFINITION,
+                           "cannot drop generation expression from inherited column");
+    }
+    return 0;
+}
+
 static int change_table(struct ddl *d, ddl_command *command, const struct ast_range_var *rv,
                         const struct ast_node *stmt, struct err *err)
 {
@@ -308,6 +326,9 @@ static int change_table(struct ddl *d, ddl_command *command, const struct ast_ra
     if (is_partitioned(old) && ast_is(index_stmt, stmt) && ast_to(index_stmt, stmt)->concurrent)
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                        "cannot create index on partitioned table \"%s\" concurrently", old->name);
+    if (ast_is(alter_table_stmt, stmt) &&
+        check_dropped_expressions(d, old, ast_to(alter_table_stmt, stmt), err))
+        return err->code;
     int rc = command(d, ast_copy(d->arena, stmt), err);
     return rc ? rc : finish_alter(d, command, old, rv->only, stmt, err);
 }
