@@ -99,4 +99,8 @@ check 'a dump with --create' '' "$(dump --create "$cairn/created" | load "$postg
 run "$cairn/cairn" -c 'DROP DATABASE created WITH (FORCE)'
 check 'its way back' '' "$(dump --create "$postgres/created" | load "$cairn/cairn" -)"
 check 'its version and locale' '180006|SS' "$(run "$cairn/created" -c "SELECT current_setting('server_version_num'), upper(U&'\00DF')")"
+
+run "$postgres/back" -f $files/events.sql | sort >"$DIR/events"
+run "$cairn/direct" -f $files/events.sql | sort >"$DIR/got"
+same 'what event triggers see' events
 end_rounds

@@ -5,6 +5,7 @@
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/deparse/partition.h"
 #include "planner/catalog/privilege/acl.h"
+#include "planner/catalog/not_null.h"
 #include "server/sql/ddl/common/ddl_class.h"
 #include "server/sql/ddl/common/ddl_membership.h"
 #include "server/sql/ddl/event/event_collect.h"
@@ -185,6 +186,9 @@ static void add_part(struct collector *c, enum ast_object_kind kind, const struc
             add_address(c, CLASS_RELATION, obj->oid, column->attnum);
         return;
     }
+    const struct cat_column *constrained = not_null_named(obj, name);
+    if (constrained && c->d->view->pg_version >= PG_18)
+        add_address(c, CLASS_CONSTRAINT, not_null_describe(obj, constrained).oid, 0);
     const struct cat_constraint *all =
         obj->type ? obj->type->constraints : obj->relation->constraints;
     for (uint32_t i = obj->type ? obj->type->n_constraints : obj->relation->n_constraints; i--;)

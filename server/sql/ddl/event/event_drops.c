@@ -7,6 +7,7 @@
 
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/dependency.h"
+#include "planner/catalog/not_null.h"
 #include "server/sql/ddl/event/event_collect.h"
 #include "server/sql/session/ddl_event.h"
 
@@ -86,7 +87,8 @@ static void compare_column(struct collector *c, const struct cat_column *column)
     if (!has_default(column))
         return;
     bool is_named = has_command(c, AST_AT_DROP_DEFAULT, column->name) ||
-                    has_command(c, AST_AT_DROP_EXPRESSION, column->name);
+                    has_command(c, AST_AT_DROP_EXPRESSION, column->name) ||
+                    has_command(c, AST_AT_SET_EXPRESSION, column->name);
     if (!is_dropped && !is_named && has_default(cat_column_at(c->new->relation, column->attnum)))
         return;
     bool is_normal = !is_dropped || is_gone(c, column->sequence_oid) ||
@@ -109,6 +111,21 @@ static void compare_constraint(struct collector *c, const struct cat_constraint 
         (constraint->kind == 'f' && (!lost_column || is_gone(c, constraint->ref_table)));
     add_row(c, (struct object_address){CLASS_CONSTRAINT, constraint->oid, 0}, is_named,
             !is_named && is_normal);
+}
+
+/* NOT NULL constraints are objects only from version 18 on. */
+static void compare_not_nulls(struct collector *c)
+{
+    const struct cat_column *column = NULL, *now;
+    while (c->d->view->pg_version >= PG_18 && (column = not_null_next(c->old, column))) {
+        struct cat_constraint old = not_null_describe(c->old, column);
+        if (not_null_find(c->d->view, old.oid, &now))
+            continue;
+        bool is_named = ast_is(alter_domain_stmt, c->stmt) ||
+                        has_command(c, AST_AT_DROP_CONSTRAINT, old.name) ||
+                        has_command(c, AST_AT_DROP_NOT_NULL, column->name);
+        add_row(c, (struct object_address){CLASS_CONSTRAINT, old.oid, 0}, is_named, false);
+    }
 }
 
 static void compare_relation(struct collector *c)
@@ -207,6 +224,7 @@ int event_collect_drops(struct ddl *d, const struct ast_node *stmt, struct err *
             compare_relation(&c);
         if (c.old->type)
             compare_domain(&c);
+        compare_not_nulls(&c);
     }
     if (c.dependents.len)
         buf_put(&c.event->drops, c.dependents.data, c.dependents.len);

@@ -71,7 +71,8 @@ bool event_trigger_may_drop(const struct ast_node *stmt)
     for (uint32_t i = 0; i < ast_count(commands); i++) {
         enum ast_alter_table_kind kind = ast_to(alter_table_cmd, commands->items[i])->kind;
         if (kind == AST_AT_DROP_COLUMN || kind == AST_AT_DROP_CONSTRAINT ||
-            kind == AST_AT_DROP_DEFAULT || kind == AST_AT_DROP_EXPRESSION)
+            kind == AST_AT_DROP_DEFAULT || kind == AST_AT_DROP_EXPRESSION ||
+            kind == AST_AT_SET_EXPRESSION || kind == AST_AT_DROP_NOT_NULL)
             return true;
     }
     return false;
