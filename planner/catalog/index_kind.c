@@ -95,6 +95,27 @@ const struct cat_constraint *index_constraint(const struct cat_relation *r,
     return NULL;
 }
 
+const struct cat_index *index_find_referenced(const struct cat_relation *r, const int32_t *columns,
+                                              uint32_t n, bool has_period)
+{
+    for (uint32_t i = 0; i < r->n_indexes; i++) {
+        const struct cat_index *x = &r->indexes[i];
+        if (!x->valid || x->n_keys != n || x->predicate)
+            continue;
+        if (has_period ? !x->without_overlaps || x->keys[n - 1].attnum != columns[n - 1] ||
+                             index_constraint(r, x)->deferrable
+                       : !x->unique)
+            continue;
+        uint32_t found = 0;
+        for (uint32_t k = 0; k < n; k++)
+            for (uint32_t j = 0; j < n; j++)
+                found += x->keys[k].attnum && x->keys[k].attnum == columns[j];
+        if (found == n)
+            return x;
+    }
+    return NULL;
+}
+
 bool index_is_unique(const struct cat_relation *r, const struct cat_index *x)
 {
     const struct cat_constraint *c = x->unique ? NULL : index_constraint(r, x);

@@ -33,6 +33,9 @@ bool index_is_key(const struct cat_index *x);
 /* Returns the constraint that the index implements, or NULL if there is none. */
 const struct cat_constraint *index_constraint(const struct cat_relation *r,
                                               const struct cat_index *x);
+/* Returns the index through which a foreign key can reference these columns, or NULL. */
+const struct cat_index *index_find_referenced(const struct cat_relation *r, const int32_t *columns,
+                                              uint32_t n, bool has_period);
 /* Returns true if the index is unique from SQL's point of view. This includes the index of a
  * deferrable unique constraint, which physically allows duplicates. */
 bool index_is_unique(const struct cat_relation *r, const struct cat_index *x);

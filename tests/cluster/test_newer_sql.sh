@@ -59,9 +59,17 @@ is_whole copied
 pg_dump --create "$(node_url 1 | sed 's#/cairn$#/copied#')" >"$DIR/dump" && q 'DROP DATABASE copied' && sql "$(node_url 1)" -f "$DIR/dump" >/dev/null
 check 'restoring the dump' 0 $?
 is_whole copied
+DB=newer q 'CREATE TABLE room (k int4range, r int4range, PRIMARY KEY (k, r WITHOUT OVERLAPS));
+    CREATE TABLE stay (k int4range, r int4range, FOREIGN KEY (k, PERIOD r) REFERENCES room)'
 ends 0 'whole as of' backup create "$DIR/backup" --pace 100
 ends 0 'restored' restore "$DIR/backup" --database newer --as back
 is_whole back
+for table in stay room; do
+    DB=newer q "DROP TABLE $table CASCADE" >/dev/null
+    ends 0 'restored' restore "$DIR/backup" --database newer --table $table --complete
+    check "the temporal foreign key returns with $table" 1 \
+        "$(DB=newer q "INSERT INTO stay VALUES ('[1,2)', '[1,2)')" | grep -c 'violates foreign key')"
+done
 
 merge="MERGE INTO doc USING (SELECT) ON false WHEN NOT MATCHED THEN INSERT (j) VALUES ('{}')"
 check 'MERGE in COPY' INSERT "$(DB=newer q "COPY ($merge RETURNING merge_action()) TO STDOUT")"

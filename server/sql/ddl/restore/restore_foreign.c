@@ -2,6 +2,7 @@
 #include "server/sql/ddl/restore/restore_foreign.h"
 
 #include "planner/catalog/deparse/partition.h"
+#include "planner/catalog/index_kind.h"
 #include "server/sql/ddl/restore/restore_uses.h"
 
 struct planned_key {
@@ -18,31 +19,12 @@ static const struct cat_object *find_table(const struct restore_plan *p, uint32_
                : NULL;
 }
 
-static bool is_deferrable(const struct cat_relation *r, const struct cat_index *x)
-{
-    for (uint32_t i = 0; i < r->n_constraints; i++)
-        if (r->constraints[i].oid == x->constraint_oid)
-            return r->constraints[i].deferrable;
-    return false;
-}
-
 /* Returns the OID of a unique index on the referenced columns, or 0. */
 static uint32_t find_index(const struct cat_relation *parent, const struct cat_constraint *key)
 {
-    for (uint32_t i = 0; i < parent->n_indexes; i++) {
-        const struct cat_index *x = &parent->indexes[i];
-        uint32_t found = 0;
-        for (uint32_t c = 0; c < key->n_ref_columns; c++) {
-            uint32_t k = 0;
-            while (k < x->n_keys && x->keys[k].attnum != key->ref_columns[c])
-                k++;
-            found += k < x->n_keys;
-        }
-        if (found == key->n_ref_columns && found == x->n_keys && (x->unique || x->primary) &&
-            x->valid && !x->predicate && !is_deferrable(parent, x))
-            return x->oid;
-    }
-    return 0;
+    const struct cat_index *x =
+        index_find_referenced(parent, key->ref_columns, key->n_ref_columns, key->has_period);
+    return x ? x->oid : 0;
 }
 
 static const char *find_obstacle(const struct restore_plan *p, const struct planned_key *planned)

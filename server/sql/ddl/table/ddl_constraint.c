@@ -405,27 +405,6 @@ static char action_code(enum ast_fk_action action)
     }
 }
 
-static const struct cat_index *find_unique(const struct cat_relation *r, const int32_t *columns,
-                                           uint32_t n, bool has_period)
-{
-    for (uint32_t i = 0; i < r->n_indexes; i++) {
-        const struct cat_index *x = &r->indexes[i];
-        if (!x->valid || x->n_keys != n || x->predicate)
-            continue;
-        if (has_period ? !x->without_overlaps || x->keys[n - 1].attnum != columns[n - 1] ||
-                             index_constraint(r, x)->deferrable
-                       : !x->unique)
-            continue;
-        uint32_t found = 0;
-        for (uint32_t k = 0; k < n; k++)
-            for (uint32_t j = 0; j < n; j++)
-                found += x->keys[k].attnum && x->keys[k].attnum == columns[j];
-        if (found == n)
-            return x;
-    }
-    return NULL;
-}
-
 static bool has_duplicates(const int32_t *columns, uint32_t n)
 {
     for (uint32_t i = 0; i < n; i++)
@@ -448,7 +427,7 @@ static int parent_columns(struct ddl *d, struct cat_object *table, const struct 
         if (has_duplicates(*columns, *n))
             return err_set(err, ERR_INVALID_FOREIGN_KEY,
                            "foreign key referenced-columns list must not contain duplicates");
-        *index = find_unique(r, *columns, *n, c->has_pk_period);
+        *index = index_find_referenced(r, *columns, *n, c->has_pk_period);
         if (!*index)
             return err_set(
                 err, ERR_INVALID_FOREIGN_KEY,
