@@ -279,28 +279,35 @@ static bool in_all_sets(const struct query *q, uint32_t group)
     return all;
 }
 
+/* Returns the primary key unless it is deferrable. It need not be the table's first index. */
+static const struct cat_constraint *find_primary_key(const struct cat_relation *r)
+{
+    for (uint32_t i = 0; i < r->n_constraints; i++)
+        if (r->constraints[i].kind == 'p' && !r->constraints[i].deferrable)
+            return &r->constraints[i];
+    return NULL;
+}
+
 /* A table grouped by its primary key, in every set, determines its other columns: they join the
  * list, and the sets. */
 static bool is_determined(struct binder *b, struct query *q, const struct expr *column)
 {
     const struct rel *rel = bind_rel(b, column->rel);
-    if (!rel || rel->kind != REL_TABLE || !rel->object->relation->n_indexes ||
-        !rel->object->relation->indexes[0].primary)
+    const struct cat_constraint *pk =
+        rel && rel->kind == REL_TABLE ? find_primary_key(rel->object->relation) : NULL;
+    if (!pk || (rel->object->oid == b->opt->keyless_table && !b->view_depth))
         return false;
-    if (rel->object->oid == b->opt->keyless_table && !b->view_depth)
-        return false;
-    const struct cat_index *pk = &rel->object->relation->indexes[0];
-    for (uint32_t k = 0; k < pk->n_keys; k++) {
+    for (uint32_t k = 0; k < pk->n_columns; k++) {
         bool found = false;
         for (uint32_t i = 0; i < q->n_group; i++)
             found |= q->group[i]->op == EXPR_COLUMN && q->group[i]->rel == rel->number &&
-                     rel->columns[q->group[i]->index].attnum == pk->keys[k].attnum &&
+                     rel->columns[q->group[i]->index].attnum == pk->columns[k] &&
                      in_all_sets(q, i);
         if (!found)
             return false;
     }
     if (bind_stores(b)) /* pg_dump makes the view after the key */
-        bind_use(b, pk->constraint_oid, 0);
+        bind_use(b, pk->oid, 0);
     return true;
 }
 

@@ -3,6 +3,7 @@
 
 #include "planner/catalog/deparse/partition.h"
 #include "planner/catalog/deparse/system_def.h"
+#include "server/sql/constraint/foreign.h"
 #include "types/type/type.h"
 
 /* The key columns of a table, or the parameters if `table` is NULL. */
@@ -10,7 +11,6 @@ struct side {
     const struct cat_object *table;
     const int32_t *columns;
     const char *alias;
-    bool is_referenced;
 };
 
 static void put_value(struct side side, uint32_t index, struct buf *sql)
@@ -23,21 +23,29 @@ static void put_value(struct side side, uint32_t index, struct buf *sql)
     system_def_name(sql, cat_column_at(side.table->relation, side.columns[index])->name);
 }
 
-/* Writes FROM and WHERE for the rows of `side` that overlap `other`. */
-static void put_overlapping(const struct catalog_view *view, struct side side, struct side other,
-                            uint32_t period, struct buf *sql)
+static uint32_t type_of(struct side side, uint32_t index)
+{
+    return cat_column_at(side.table->relation, side.columns[index])->type_oid;
+}
+
+/* Writes FROM and WHERE for the rows of `side` that overlap `other`. Values are compared in the
+ * types of `parent`. */
+static void put_overlapping(const struct catalog_view *view, struct side parent, struct side side,
+                            struct side other, uint32_t period, struct buf *sql)
 {
     buf_put_text(sql, is_partitioned(side.table) ? " FROM " : " FROM ONLY ");
     system_def_relation(view, side.table, true, sql);
     buf_printf(sql, " AS %s", side.alias);
     for (uint32_t i = 0; i <= period; i++) {
         buf_put_text(sql, i ? " AND " : " WHERE ");
+        uint32_t type = type_of(parent, i);
         put_value(side, i, sql);
+        buf_put_text(sql, foreign_cast(type_of(side, i), type));
         buf_put_text(sql, i < period ? " = " : " OPERATOR(pg_catalog.&&) ");
         put_value(other, i, sql);
         /* The index of the referenced key can be searched only for a value of its own type. */
-        uint32_t type = cat_column_at(side.table->relation, side.columns[i])->type_oid;
-        if (side.is_referenced && type_info(type)->category == 'N' && type < CATALOG_OID_FIRST)
+        if (side.alias == parent.alias && type < CATALOG_OID_FIRST &&
+            (type_info(type)->category == 'N' || type == TYPE_BPCHAR))
             buf_printf(sql, "::pg_catalog.%s", type_info(type)->name);
     }
 }
@@ -46,13 +54,13 @@ void foreign_period_put_test(const struct catalog_view *view, const struct cat_o
                              const struct cat_constraint *key, enum period_test test,
                              struct buf *sql)
 {
-    struct side parent = {catalog_view_object(view, key->ref_table), key->ref_columns, "p", true};
+    struct side parent = {catalog_view_object(view, key->ref_table), key->ref_columns, "p"};
     struct side row = {child, key->columns, "c"}, parameters = {0};
     uint32_t period = key->n_columns - 1;
     if (test == PERIOD_KEY_COVERED) {
         buf_put_text(sql, "SELECT 1 FROM (SELECT ");
         put_value(parent, period, sql);
-        put_overlapping(view, parent, parameters, period, sql);
+        put_overlapping(view, parent, parent, parameters, period, sql);
         buf_printf(sql,
                    " FOR KEY SHARE) AS locked (r) "
                    "HAVING $%u OPERATOR(pg_catalog.<@) pg_catalog.range_agg(r)",
@@ -62,7 +70,7 @@ void foreign_period_put_test(const struct catalog_view *view, const struct cat_o
     bool is_removal = test == PERIOD_KEY_NEEDED;
     if (is_removal) {
         buf_put_text(sql, "SELECT 1");
-        put_overlapping(view, row, parameters, period, sql);
+        put_overlapping(view, parent, row, parameters, period, sql);
         buf_put_text(sql, " AND ");
     }
     buf_put_text(sql, "(");
@@ -72,7 +80,7 @@ void foreign_period_put_test(const struct catalog_view *view, const struct cat_o
     buf_put_text(sql, " OPERATOR(pg_catalog.<@) (SELECT pg_catalog.range_agg(");
     put_value(parent, period, sql);
     buf_put_text(sql, ")");
-    put_overlapping(view, parent, is_removal ? parameters : row, period, sql);
+    put_overlapping(view, parent, parent, is_removal ? parameters : row, period, sql);
     buf_put_text(sql, ")) IS NOT TRUE");
     buf_put_text(sql, is_removal ? " LIMIT 1 FOR KEY SHARE OF c" : "");
 }

@@ -134,6 +134,11 @@ static int explain_failure(struct ddl *d, const struct cat_object *table,
         memcpy(err->column_name, column, sizeof column);
         snprintf(err->table_name, sizeof err->table_name, "%s", table->name);
     }
+    const char *twin = strstr(err->message, "relation \"pg_retype_");
+    if (err->code == ERR_CHECK_VIOLATION && twin) /* A temporal key has an empty period. */
+        return err_set(err, ERR_CHECK_VIOLATION, "%srelation \"%s\"",
+                       arena_printf(d->arena, "%.*s", (int)(twin - err->message), err->message),
+                       table->name);
     if (err->code == ERR_UNIQUE_VIOLATION || err->code == ERR_EXCLUSION_VIOLATION) {
         uint32_t at = 0;
         const char *number = strrchr(err->constraint_name, '_');

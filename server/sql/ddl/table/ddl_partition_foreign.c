@@ -3,6 +3,7 @@
  * ancestors. */
 #include "planner/catalog/deparse/partition.h"
 #include "planner/catalog/deparse/system_def.h"
+#include "server/sql/constraint/foreign.h"
 #include "server/sql/ddl/common/ddl_int.h"
 
 /* Returns whether this transaction has created `table` or raised its schema version. In that case,
@@ -51,10 +52,13 @@ static int check_key(struct ddl *d, const struct cat_object *child, const struct
     buf_put_text(&sql, " AS c JOIN ");
     system_def_name(&sql, ddl_bound_name(d, partition));
     for (uint32_t i = 0; i < c->n_columns; i++) {
+        const struct cat_column *key = cat_column_at(parent->relation, c->ref_columns[i]);
+        const struct cat_column *own = cat_column_at(child->relation, c->columns[i]);
         buf_put_text(&sql, i ? " AND p." : " AS p ON p.");
-        system_def_name(&sql, cat_column_at(parent->relation, c->ref_columns[i])->name);
+        system_def_name(&sql, key->name);
         buf_put_text(&sql, c->has_period && i + 1 == c->n_columns ? " && c." : " = c.");
-        system_def_name(&sql, cat_column_at(child->relation, c->columns[i])->name);
+        system_def_name(&sql, own->name);
+        buf_put_text(&sql, foreign_cast(own->type_oid, key->type_oid));
     }
     buf_put_text(&sql, " LIMIT 1");
     int rc = ddl_run_latest(d, buf_text(&sql), note_row, &found, err);
