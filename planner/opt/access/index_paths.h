@@ -48,7 +48,7 @@ static inline const struct index_paths *index_paths_of(const struct cat_index *x
         [INDEX_EMPTY] = &none,
         [INDEX_VECTOR] = &index_paths_vector,
     };
-    return x->form < sizeof forms / sizeof *forms ? forms[x->form] : &none;
+    return x->form < sizeof forms / sizeof forms[0] ? forms[x->form] : &none;
 }
 
 #endif
