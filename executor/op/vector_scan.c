@@ -5,7 +5,7 @@
  * that the LIMIT needs, and later rounds grow.
  *
  * The child is an exact search, which returns keys. It takes over when the index has no more
- * entries or cannot rank them, when memory is short, or when the index would cost more than the child.
+ * entries or cannot rank them, when memory is short, or when the index would cost more.
  *
  * Invariants:
  * 1. Read to its end, the operator returns every row that passes the filter and the cutoff exactly

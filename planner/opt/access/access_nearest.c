@@ -224,7 +224,7 @@ const struct index_paths index_paths_vector = {.plan_nearest = plan_scan};
 
 /* ---- choosing an index ---- */
 
-/* Puts the partial indexes whose predicates depend on parameters in front of *path, which may be NULL. */
+/* Puts the partial indexes that parameters select in front of *path, which may be NULL. */
 static int add_guarded(struct planner *p, struct nearest_request request, struct pnode **path,
                        struct err *err)
 {
