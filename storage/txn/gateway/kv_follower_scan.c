@@ -123,8 +123,9 @@ int kv_scan_request_read_indexes(struct task *task, struct kv_scan *scan, struct
     if (!scan->n_streams || !OPTIMIZATION(follower_reads) || kv_is_temp(scan->spec->schema->id))
         return 0;
     struct index_requests r = {.tables = {.n = 1, .ids = {scan->spec->schema->home}}};
-    /* Hot spans are much cheaper to read here, so a commit that has paused the table's requests must
-     * not stop theirs. Only these requests name the index, and they pause it if the replica lags. */
+    /* Hot spans are much cheaper to read here, so a commit that has paused the table's requests
+     * must not stop theirs. Only these requests name the index, and they pause it if the replica
+     * lags. */
     struct table_list pausing = r.tables;
     if (is_hot(scan)) {
         pausing.ids[0] = scan->spec->schema->id;
