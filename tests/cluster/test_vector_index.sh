@@ -1,6 +1,6 @@
 #!/bin/sh
 # Vector indexes match their tables after every kind of write and copy, and maintenance follows the data.
-OPTIMIZATIONS=${OPTIMIZATIONS:-normal},vector_partition_rows=16,vector_sample_bytes=eager,vector_bulk_router_partitions=16
+OPTIMIZATIONS=${OPTIMIZATIONS:-normal},vector_partition_rows=16,vector_sample_bytes=eager,vector_bulk_router_partitions=16,idle_tablet_ms=off
 . "$(dirname "$0")/common.sh"
 use_ram_disk
 NODES=1 CORES=2 start_cluster "$1"
@@ -55,6 +55,10 @@ is_busy() { sql "$V" -c "SELECT mode FROM pg_locks WHERE relation = 'busy'::regc
 eventually is_busy
 sql "$V" -c 'SET lock_timeout = 1; BEGIN; LOCK busy NOWAIT; RESET lock_timeout; DROP TABLE busy; COMMIT'
 check 'maintenance gives way to a lock' 0 $?
+
+sql "$V" -c 'CREATE TABLE built AS SELECT generate_series(1, 30000) AS i' -c 'CREATE INDEX built_keys ON built (i)'
+is_flushed() { [ "$(sql "$V" -c "SELECT pg_relation_size('built_keys')")" -lt 1000000 ]; }
+eventually is_flushed
 
 sql "$V" -c 'CREATE TABLE wrong AS SELECT generate_series(1, 10) AS i' \
     -c 'CREATE INDEX wrong_codes ON wrong USING hnsw ((point_of(i)::vector(4)) vector_l2_ops)' \
