@@ -18,6 +18,7 @@
 #include "planner/bind/binder.h"
 #include "planner/bind/write_view.h"
 #include "types/type/user_type.h"
+#include "planner/bind/row_mask.h"
 
 struct merge_state {
     struct binder *b;
@@ -178,6 +179,19 @@ static int mark_target(struct merge_state *m, struct join_node *join, struct err
     return m->target_marker ? 0 : add_marker(m, &join->right, &m->target_marker, err);
 }
 
+static int mask_by_views(void *state, struct expr **value, struct err *err)
+{
+    struct merge_state *m = state;
+    return write_view_mask(m->b, m->target, value, err);
+}
+
+static int restrict_join(struct merge_state *m, struct join_node *join, struct err *err)
+{
+    if (m->target->through && m->q->merge->has_by_source)
+        return row_mask_join(m->b, m->target, mask_by_views, m, &join->on, err);
+    return write_view_restrict(m->b, m->target, &join->on, err);
+}
+
 static int bind_pairs(struct merge_state *m, const struct ast_merge_stmt *stmt, struct err *err)
 {
     struct binder *b = m->b;
@@ -200,9 +214,10 @@ static int bind_pairs(struct merge_state *m, const struct ast_merge_stmt *stmt, 
             join->type = PLAN_JOIN_LEFT;
     struct expr **conditions[] = {&join->on, &m->q->recheck};
     for (int i = 0; i < 2; i++)
-        if (bind_bool(b, &m->both, stmt->on, CLAUSE_ON, "JOIN/ON", conditions[i], err) ||
-            write_view_restrict(b, m->target, conditions[i], err))
+        if (bind_bool(b, &m->both, stmt->on, CLAUSE_ON, "JOIN/ON", conditions[i], err))
             return err->code;
+    if (restrict_join(m, join, err) || write_view_restrict(b, m->target, &m->q->recheck, err))
+        return err->code;
     return mark_target(m, join, err);
 }
 
@@ -219,7 +234,7 @@ static int bind_condition(struct merge_state *m, const struct ast_merge_when *wh
         return err->code;
     *out = expr_and(b->arena, terms, count);
     /* A row outside the view fails the join's condition, like a row without a source. */
-    return when->by_source ? write_view_restrict(b, m->target, out, err) : 0;
+    return when->by_source ? write_view_mask(b, m->target, out, err) : 0;
 }
 
 static int bind_inserted(struct merge_state *m, const struct ast_merge_when *when,

@@ -12,6 +12,7 @@
 #include "planner/catalog/privilege/policy.h"
 #include "planner/plan/plan_write.h"
 #include "types/stored/stored_name.h"
+#include "planner/bind/row_mask.h"
 
 enum { FUNC_POLICY_CHECK = 12969 };
 
@@ -32,14 +33,6 @@ static struct expr *both(struct binder *b, struct expr *first, struct expr *seco
 {
     struct expr *terms[2] = {first, second};
     return !first ? second : !second ? first : expr_and(b->arena, terms, 2);
-}
-
-static struct expr *only_if(struct binder *b, struct expr *condition, struct expr *value)
-{
-    struct expr *e = expr_new(b->arena, EXPR_CASE, value->type, value->typmod, 2);
-    e->args[0] = condition;
-    e->args[1] = value;
-    return e;
 }
 
 /* ---- binding one condition ---- */
@@ -202,19 +195,27 @@ static bool is_evaluated_by_scan(const struct expr *guard)
     return (traits & EXPR_HAS_COLUMN) && !(traits & (EXPR_HAS_SUBQUERY | EXPR_HAS_VOLATILE));
 }
 
-struct expr *bind_behind_guard(struct binder *b, struct expr *guard, struct expr *again,
-                               struct expr *where)
+struct expr *bind_behind_guard(struct binder *b, const struct rel *target, struct expr *guard,
+                               struct expr *again, struct expr *where)
 {
-    uint32_t n = !where ? 0 : where->op == EXPR_AND ? where->n_args : 1;
+    uint32_t n = !where ? 0 : where->op == EXPR_AND ? where->n_args : 1, join_count = 0;
     struct expr *leaky = NULL;
     for (uint32_t i = 0; i < n; i++) {
         struct expr *term = where->op == EXPR_AND ? where->args[i] : where;
-        if (term_is_leakproof(term))
+        join_count += row_mask_is_join_term(target, term);
+        if (row_mask_is_leakproof(target, term))
             guard = both(b, guard, term);
         else
             leaky = both(b, leaky, term);
     }
-    return leaky ? both(b, guard, only_if(b, again, leaky)) : guard;
+    /* The only key of a join must stay an equality, or all pairs of rows would be compared. */
+    int key = leaky && join_count == 1 ? row_mask_find_key(target, leaky) : -1;
+    if (key >= 0 && term_is_leakproof(leaky->args[1 - key])) {
+        leaky = expr_clone(b->arena, leaky);
+        leaky->args[key] = row_mask_value(b, again, leaky->args[key]);
+        return both(b, guard, leaky);
+    }
+    return leaky ? both(b, guard, row_mask_value(b, again, leaky)) : guard;
 }
 
 /* ---- a table that is read ---- */
@@ -281,8 +282,9 @@ static struct expr *guard_rows(struct policy_state *g, const char *commands, str
         return where;
     if (is_evaluated_by_scan(guard))
         return both(g->b, guard, where);
-    bool is_needed_again = where && !term_is_leakproof(where);
-    return bind_behind_guard(g->b, guard, is_needed_again ? bind_guard(g, commands) : NULL, where);
+    bool is_needed_again = where && !row_mask_is_leakproof(g->rel, where);
+    return bind_behind_guard(g->b, g->rel, guard, is_needed_again ? bind_guard(g, commands) : NULL,
+                             where);
 }
 
 /* Adds the policy filter to a statement's WHERE clause and to its recheck condition. The recheck is
@@ -323,12 +325,13 @@ static struct expr *bind_checks(struct policy_state *g, const char *commands, co
         bool of_new_row = !existing && *command != 'r';
         struct expr *next =
             make_check(g, bind_permissive(g, *command, of_new_row), row, NULL, existing);
-        all = all ? only_if(g->b, all, next) : next;
+        all = all ? row_mask_value(g->b, all, next) : next;
         for (uint32_t i = 0; i < g->n; i++) {
             const struct cat_policy *policy = g->policies[i]->policy;
             next = policy->restrictive ? bind_condition(g, policy, *command, of_new_row) : NULL;
             if (next)
-                all = only_if(g->b, all, make_check(g, next, row, g->policies[i]->name, existing));
+                all = row_mask_value(g->b, all,
+                                     make_check(g, next, row, g->policies[i]->name, existing));
         }
     }
     return all;
@@ -361,23 +364,37 @@ static void guard_insert(struct policy_state *g, struct query *q, bool reads)
     /* Check the policies before the DO UPDATE WHERE clause, which could otherwise reveal the
      * contents of a hidden row. */
     struct expr *demands = bind_checks(g, reads ? "wr" : "w", "new");
-    q->conflict->where = q->conflict->where ? only_if(g->b, demands, q->conflict->where) : demands;
+    q->conflict->where =
+        q->conflict->where ? row_mask_value(g->b, demands, q->conflict->where) : demands;
+}
+
+static int mask_by_policies(void *state, struct expr **value, struct err *err)
+{
+    struct policy_state *g = state;
+    struct expr *guard = bind_guard(g, "r");
+    if (!is_true(guard))
+        *value = row_mask_value(g->b, guard, *value);
+    return g->rc;
 }
 
 static void guard_merge(struct policy_state *g, const struct ast_merge_stmt *stmt, struct query *q,
                         bool reads)
 {
     const struct merge *merge = q->merge;
-    if (reads)
+    if (reads && merge->has_by_source) {
+        g->rc = row_mask_join(g->b, g->rel, mask_by_policies, g, &q->from->on, g->err);
+        q->recheck = guard_rows(g, "r", q->recheck);
+    } else if (reads) {
         guard_statement(g, "r", &q->from->on, &q->recheck);
+    }
     for (uint32_t i = 0; i < ast_count(stmt->whens); i++) {
         enum ast_merge_action action = ast_to(merge_when, stmt->whens->items[i])->action;
         struct expr **number = &merge->choice->args[2 * i + 1];
         /* A hidden row fails the join's condition, so it arrives like a row without a source. */
         if (reads && ast_to(merge_when, stmt->whens->items[i])->by_source)
-            number[-1] = only_if(g->b, bind_guard(g, "r"), number[-1]);
+            number[-1] = row_mask_value(g->b, bind_guard(g, "r"), number[-1]);
         if (action == AST_MERGE_UPDATE || action == AST_MERGE_DELETE)
-            *number = only_if(
+            *number = row_mask_value(
                 g->b, bind_checks(g, action == AST_MERGE_UPDATE ? "w" : "d", "target"), *number);
     }
     /* On a partitioned table the check must also cover inserts, because a row that moves to another

@@ -22,8 +22,8 @@ int bind_policies_of_write(struct binder *b, const struct ast_node *stmt, struct
 /* Combines a security filter with a WHERE clause so that no condition can leak hidden rows. Returns
  * `guard` AND the leakproof terms of `where` AND CASE WHEN `again` THEN the other terms END.
  * `again` is a separately bound copy of `guard`. `where` may be NULL. */
-struct expr *bind_behind_guard(struct binder *b, struct expr *guard, struct expr *again,
-                               struct expr *where);
+struct expr *bind_behind_guard(struct binder *b, const struct rel *target, struct expr *guard,
+                               struct expr *again, struct expr *where);
 
 /* A policy condition as CREATE POLICY stores it: its stored text, the table columns that it reads
  * and the objects that it depends on. */

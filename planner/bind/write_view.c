@@ -10,6 +10,7 @@
 #include "planner/bind/rule_context.h"
 #include "planner/catalog/routine.h"
 #include "types/stored/stored_name.h"
+#include "planner/bind/row_mask.h"
 
 enum { FUNC_BOOLEQ = 60 };
 enum taker { TAKER_ANY, TAKER_RULE, TAKER_RULE_OR_TRIGGER };
@@ -518,7 +519,8 @@ static int restrict_by(struct binder *b, struct rel *target, struct rel *view, s
             return err->code;
         for (uint32_t i = 0; i < depth; i++)
             again = rel_below(b, again);
-        *where = bind_behind_guard(b, view->query->where, add_conditions(b, again, NULL), *where);
+        *where = bind_behind_guard(b, target, view->query->where, add_conditions(b, again, NULL),
+                                   *where);
         b->has_guards = true;
     }
     return 0;
@@ -532,6 +534,20 @@ int write_view_restrict(struct binder *b, struct rel *target, struct expr **cond
         return 0;
     int rc = bind_again(b, target->through, target, &view, err);
     return rc ? rc : restrict_by(b, target, view, condition, err);
+}
+
+int write_view_mask(struct binder *b, struct rel *target, struct expr **value, struct err *err)
+{
+    struct rel *view;
+    if (!target->through)
+        return 0;
+    int rc = bind_again(b, target->through, target, &view, err);
+    if (rc)
+        return rc;
+    for (; is_view(view); view = rel_below(b, view))
+        if (view->query->where)
+            *value = row_mask_value(b, view->query->where, *value);
+    return 0;
 }
 
 static int restrict_rows(struct binder *b, struct query *q, struct rel *target, struct err *err)
