@@ -40,7 +40,7 @@ static int try_input(struct kern_row *r, bool *is_valid, struct err *err)
     if (!rc && target.domain && names->check_domain)
         rc = names->check_domain(env->names_ctx, target.domain, target.type, &value, 1, err);
     *is_valid = !rc;
-    return input_error_is_soft(rc) ? 0 : rc;
+    return rc && input_error_is_soft(err) ? 0 : rc;
 }
 
 ROW_KERNEL(pg_input_is_valid)

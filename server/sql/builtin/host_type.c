@@ -7,6 +7,7 @@
 #include "server/sql/builtin/host_int.h"
 #include "server/sql/catalog/node_catalog.h"
 #include "types/expr/expr.h"
+#include "types/func/input_error.h"
 
 static void *view_of_host(void *ctx)
 {
@@ -64,6 +65,22 @@ struct domain_check {
     struct err *err;
 };
 
+/* Returns true if the check failed because the domain rejects a value. An error from within a routine has a context. */
+static bool is_rejection(const struct domain_check *check, struct arena *arena)
+{
+    const struct err *err = check->err;
+    if (err->where[0])
+        return false;
+    if (err->code == ERR_CHECK_VIOLATION || err->code == ERR_NOT_NULL_VIOLATION)
+        return true;
+    int32_t typmod = -1;
+    struct datum fitted;
+    struct err misfit;
+    (void)catalog_type_base(check->host->view, check->domain, &typmod);
+    return typmod >= 0 && check->count == 1 && !check->values->null &&
+           type_coerce_length(check->type, typmod, false, check->values, arena, &fitted, &misfit);
+}
+
 static int bind_and_check(void *arg)
 {
     const struct domain_check *check = arg;
@@ -90,6 +107,8 @@ static int bind_and_check(void *arg)
         rc = expr_compile(&(struct expr_compile_options){0}, &e, 1, &program, &at, &len, err);
     if (!rc)
         rc = run_check(h, &program, check->values, check->count, &arena, err);
+    if (rc && !is_rejection(check, &arena))
+        input_error_harden(err);
     buf_done(&program);
     arena_done(&arena);
     return rc;

@@ -22,6 +22,7 @@
 #include "types/charset/charset.h"
 #include "types/type/plain_in.h"
 #include "types/type/scalar/text.h"
+#include "types/func/input_error.h"
 
 /* Where a row came from; its text stays in the reader until the next batch. */
 struct copy_origin {
@@ -129,10 +130,7 @@ static int put_datum(struct copy_in *c, struct batch *b, uint32_t row, uint32_t 
 static int reject_field(struct copy_in *c, const char *column, const struct copy_field *f,
                         struct err *err)
 {
-    const char *state = err_sqlstate(err->code);
-    bool is_of_value = strncmp(state, "22", 2) == 0 || strncmp(state, "23", 2) == 0 ||
-                       (strncmp(state, "42", 2) == 0 && err->code != ERR_INSUFFICIENT_PRIVILEGE);
-    if (!c->o.skips_errors || !is_of_value)
+    if (!c->o.skips_errors || !input_error_is_soft(err))
         return say_column(c, column, f, err);
     err_clear(err);
     c->skips_row = true;
@@ -597,7 +595,9 @@ static int find_table(struct session *s, const struct ast_range_var *rv,
         kind == 'v' && write_view_has_trigger(&s->view, table, PLAN_INSERT, &s->txn.arena);
     if ((kind != 'r' && !takes_rows) || table->relation->system)
         return err_set(err, ERR_WRONG_OBJECT_TYPE, "cannot copy to %s \"%s\"",
-                       kind == 'v' ? "view" : kind == 'm' ? "materialized view" : "relation",
+                       kind == 'v'   ? "view"
+                       : kind == 'm' ? "materialized view"
+                                     : "relation",
                        rv->name);
     *out = table;
     return temp_check_access(&s->view, table, err);

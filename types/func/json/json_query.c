@@ -170,7 +170,7 @@ static int behave(struct evaluation *e, enum json_outcome outcome, struct err *e
                                &(struct path_items){0}, err);
     if (!rc && behavior != JSON_GIVES_DEFAULT)
         rc = check_domain(e, err);
-    if (!rc || !input_error_is_soft(rc) || e->query.on_error == JSON_GIVES_ERROR)
+    if (!rc || !input_error_is_soft(err) || e->query.on_error == JSON_GIVES_ERROR)
         return rc;
     const char *cause = arena_strdup(e->search.arena, err->message);
     err_set(err, ERR_DATATYPE_MISMATCH,
@@ -199,7 +199,7 @@ static int evaluate(struct evaluation *e, struct err *err)
     rc = convert_items(e, &items, err);
     if (!rc)
         rc = check_domain(e, err);
-    return rc && input_error_is_soft(rc) ? behave(e, JSON_OUTCOME_ERROR, err) : rc;
+    return rc && input_error_is_soft(err) ? behave(e, JSON_OUTCOME_ERROR, err) : rc;
 }
 
 /* Replaces the contents of `out` with a record of the outcomes and values. */

@@ -78,7 +78,7 @@ ROW_KERNEL(is_json)
     if (has_kind)
         rc = r->arg[2].u.b ? json_unique_check(row_data(r, 0), row_len(r, 0), true, r->arena, err)
                            : json_check(row_data(r, 0), row_len(r, 0), err);
-    if (rc && !input_error_is_soft(rc))
+    if (rc && !input_error_is_soft(err))
         return rc;
     err_clear(err);
     return give_bool(r, has_kind && !rc);

@@ -250,7 +250,7 @@ ROW_KERNEL(jsonb_populate_record_valid)
 {
     struct datum answer = r->out;
     int rc = populate(r, &r->arg[1], err);
-    if (rc && (rc == ERR_DATATYPE_MISMATCH || !input_error_is_soft(rc)))
+    if (rc && (rc == ERR_DATATYPE_MISMATCH || !input_error_is_soft(err)))
         return rc;
     err_clear(err);
     answer.u.b = !rc;

@@ -12,6 +12,7 @@
 #include "server/sql/ddl/common/ddl_access.h"
 #include "server/sql/ddl/common/ddl_int.h"
 #include "types/type/array.h"
+#include "types/func/input_error.h"
 
 /* The largest statistics target of PostgreSQL gives this many histogram bounds. */
 enum { VALUE_COUNT_MAX = 10001 };
@@ -77,6 +78,7 @@ struct request {
     const struct expr_host *host;
     bool is_of_column, clears, has_warned;
     const struct datum *values[ARG_COUNT]; /* NULL for an absent, null or rejected argument. */
+    struct err *failure; /* An error in a value that must fail the statement, or NULL. */
     const struct cat_object *table;
     const struct cat_index *index;   /* The named index of the table, or NULL. */
     const struct cat_column *column; /* NULL for an index. */
@@ -293,7 +295,7 @@ static struct datum *list_elements(struct request *r, enum argument which,
 static struct datum *parse_values(struct request *r, enum argument which, uint32_t *count)
 {
     enum { VALUE_UNITS = 100 };
-    if (!r->values[which])
+    if (!r->values[which] || r->failure)
         return NULL;
     const char *text = copy_text(r, r->values[which]);
     struct datum *array = arena_new(r->d->arena, struct datum);
@@ -307,8 +309,10 @@ static struct datum *parse_values(struct request *r, enum argument which, uint32
         rc = type_in(&r->host->env, r->column->type_oid, r->column->typmod, text, strlen(text),
                      r->d->arena, &all[i], &invalid);
     }
-    if (rc)
+    if (rc && input_error_is_soft(&invalid))
         warn(r, invalid.message);
+    else if (rc)
+        r->failure = arena_memdup(r->d->arena, &invalid, sizeof invalid);
     return rc ? NULL : all;
 }
 
@@ -382,6 +386,10 @@ static int store_statistics(struct request *r, struct err *err)
         replace_column(r, &t);
     else if (tuples || r->clears)
         t.rows = tuples ? (uint64_t)fmin(fmax((double)tuples->u.f32, 0), rows_max) : 0;
+    if (r->failure) {
+        *err = *r->failure;
+        return err->code;
+    }
     struct cat_object *copy = cat_object_copy(r->table);
     if (bug_if(!copy, err))
         return err->code;
