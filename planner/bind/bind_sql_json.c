@@ -13,7 +13,7 @@
 #include "types/type/array.h"
 #include "types/type/json.h"
 
-enum { FUNC_CONVERT_FROM = 1714, FUNC_CONVERT_TO = 1717, FUNC_TO_JSON = 3176 };
+enum { FUNC_CONVERT_FROM = 1714, FUNC_CONVERT_TO = 1717 };
 
 static bool is_json(uint32_t type)
 {
@@ -190,6 +190,10 @@ static int bind_container(struct binder *b, struct scope *s, const struct ast_fu
         return err->code;
     *out = bind_sql_json_container(b, flags | (result.base == TYPE_JSONB ? JSON_BECOMES_BINARY : 0),
                                    items, count);
+    /* PostgreSQL allows no array here in an index, so it could not restore such a dump. */
+    for (uint32_t i = 0; i < count; i++)
+        if (array_element_type(items[i]->type))
+            (*out)->func = FUNC_JSON_CONSTRUCT_STABLE;
     return convert_result(b, &result, out, err);
 }
 
@@ -254,7 +258,7 @@ static int bind_json_conversion(struct binder *b, struct scope *s, const struct 
     if (bind_sql_json_value(b, s, call->args->items[0], out, err))
         return err->code;
     if (function == SQL_JSON_SCALAR) {
-        *out = expr_call(b->arena, FUNC_TO_JSON, TYPE_JSON, out, 1);
+        *out = bind_sql_json_container(b, JSON_MAKES_SCALAR, out, 1);
         return 0;
     }
     if (!is_string((*out)->type) && !is_json((*out)->type))

@@ -421,7 +421,8 @@ static uint32_t text_traits(uint32_t type, bool reads)
     if (!f || f->volatility != 'i')
         return EXPR_HAS_STABLE;
     bool styled = type == TYPE_FLOAT4 || type == TYPE_FLOAT8 || type == TYPE_BYTEA ||
-                  type == TYPE_INTERVAL || t->category == 'G'; /* Geometric types print floats. */
+                  type == TYPE_INTERVAL || type == TYPE_CUBE ||
+                  t->category == 'G'; /* Geometric types print floats. */
     return styled && !reads ? EXPR_HAS_SETTING : 0;
 }
 
@@ -450,6 +451,18 @@ static uint32_t search_traits(const struct expr *e)
     return is_built_in ? 0 : EXPR_HAS_HOST;
 }
 
+/* The constructors of SQL/JSON print their arguments, and the elements of those that are arrays. */
+static uint32_t json_traits(const struct expr *e)
+{
+    enum { FUNC_JSON_CONSTRUCT = 12781 };
+    uint32_t traits = 0;
+    for (uint32_t i = 0; e->func == FUNC_JSON_CONSTRUCT && i < e->n_args; i++) {
+        uint32_t type = e->args[i]->type, element = array_element_type(type);
+        traits |= text_traits(element ? element : type, false);
+    }
+    return traits & EXPR_HAS_SETTING;
+}
+
 /* text || any and any || text are declared stable for the sake of a few types' text. */
 static uint32_t call_traits(const struct expr *e)
 {
@@ -457,7 +470,7 @@ static uint32_t call_traits(const struct expr *e)
     /* The database's locale orders every value, so its comparisons are leakproof like others. */
     if (e->func == FUNC_COLLATED && e->index == COLLATION_DATABASE)
         return 0;
-    uint32_t traits = expr_func_traits(e->func) | search_traits(e);
+    uint32_t traits = expr_func_traits(e->func) | search_traits(e) | json_traits(e);
     if (e->func != FUNC_TEXTANYCAT && e->func != FUNC_ANYTEXTCAT)
         return traits;
     return (traits & ~(uint32_t)EXPR_HAS_STABLE) |

@@ -25,7 +25,8 @@ enum json_construct_flags {
     JSON_MAKES_OBJECT = 1,
     JSON_OMITS_NULLS = 2,
     JSON_NEEDS_UNIQUE = 4,
-    JSON_BECOMES_BINARY = 8
+    JSON_BECOMES_BINARY = 8,
+    JSON_MAKES_SCALAR = 16 /* The result is the only argument, which is null if that is null. */
 };
 enum json_query_kind {
     JSON_QUERY_EXISTS,

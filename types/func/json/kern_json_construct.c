@@ -1,4 +1,4 @@
-/* JSON_OBJECT, JSON_ARRAY, IS JSON, and JSON(... WITH UNIQUE KEYS). */
+/* JSON_OBJECT, JSON_ARRAY, JSON_SCALAR, IS JSON, and JSON(... WITH UNIQUE KEYS). */
 #include "types/func/input_error.h"
 #include "types/func/json/json_query.h"
 #include "types/func/json/json_unique.h"
@@ -36,9 +36,16 @@ static int put_container(const struct func_call *call, uint32_t row, int32_t fla
     return 0;
 }
 
+/* Leaves `text` empty if the result is null. */
 static int construct(const struct func_call *call, uint32_t row, struct buf *text, struct err *err)
 {
     int32_t flags = arg_i32(call, 0, row);
+    if (flags & JSON_MAKES_SCALAR) {
+        struct datum value = vec_datum(&call->args[1], row);
+        buf_reset(text);
+        return value.null ? 0
+                          : json_put_value(call->env, call->arg_types[1], &value, false, text, err);
+    }
     /* An omitted member counts as a duplicate too. */
     if ((flags & JSON_NEEDS_UNIQUE) &&
         (put_container(call, row, flags & ~JSON_OMITS_NULLS, text, err) ||
@@ -55,6 +62,8 @@ KERNEL(json_construct)
         rc = construct(call, call_row(call, i), &text, err);
         if (rc)
             call->failed = i;
+        else if (!text.len)
+            out_null(call, call_row(call, i));
         else
             out_bytes(call, call_row(call, i), text.data, text.len);
     }
