@@ -35,10 +35,13 @@ int native_return(struct native_call *call, const char *const *texts, struct err
     struct frame *f = call->frame;
     const struct shape *shape = call->result;
     struct datum *values = arena_array(&f->scratch, struct datum, shape->n);
+    struct routine_column *columns =
+        arena_memdup(&f->scratch, shape->columns, shape->n * sizeof *columns);
     bool computes = compute_open(f->task);
     int rc = compute_check(shape->n, err);
     for (uint32_t i = 0; !rc && i < shape->n; i++) {
-        const struct routine_column *column = &shape->columns[i];
+        struct routine_column *column = &columns[i];
+        column->domain = 0; /* The value has yet to be checked against the domain. */
         values[i] = null_of(column->type);
         if (texts[i])
             rc = type_in(&f->host.host.env, column->type, column->typmod, texts[i],
@@ -46,7 +49,7 @@ int native_return(struct native_call *call, const char *const *texts, struct err
     }
     compute_close(f->task, computes);
     if (!rc)
-        rc = result_add_row(f, &(struct row){shape->n, shape->columns, values}, err);
+        rc = result_add_row(f, &(struct row){shape->n, columns, values}, err);
     arena_reset(&f->scratch);
     return rc;
 }
