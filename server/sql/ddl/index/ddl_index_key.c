@@ -283,6 +283,11 @@ static int retype_index(struct ddl *d, struct cat_object *table, struct cat_inde
             key->collation = collation;
         if (is_changed)
             collation_resolve_key(d->view, x, key);
+        if (!rc && x->without_overlaps && k + 1 == x->n_keys &&
+            type_info(key->type_oid)->category != 'R')
+            rc = err_set(err, ERR_DATATYPE_MISMATCH,
+                         "column \"%s\" in WITHOUT OVERLAPS is not a range or multirange type",
+                         was->name);
         if (!rc)
             rc = ddl_index_check_key(d, x, key, err);
     }
