@@ -3,6 +3,8 @@
 
 #include <string.h>
 
+#include "planner/catalog/search_path.h"
+
 #define LOWER "abcdefghijklmnopqrstuvwxyz_"
 #define LETTERS LOWER "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
 
@@ -74,6 +76,13 @@ static bool needs_quotes(const char *sql, const char *at, size_t len)
            strncmp(at + len, " =>", strlen(" =>")) == 0;
 }
 
+/* In PostgreSQL, merge_action() is syntax, and the quoted name means a user's function. */
+static bool is_merge_action(const struct catalog_view *view, const char *sql, const char *at)
+{
+    return strncmp(at, "merge_action()", strlen("merge_action()")) == 0 &&
+           (at == sql || at[-1] != '.') && !search_path_has_routine(view, "merge_action");
+}
+
 void newer_keywords_quote(struct host_answer *a, enum host_func func)
 {
     if (a->view->pg_version < PG_18 || a->out->null || !prints_sql(func))
@@ -85,7 +94,7 @@ void newer_keywords_quote(struct host_answer *a, enum host_func func)
     struct buf quoted = {0};
     for (const char *at = sql; *at;) {
         size_t len = measure_token(at);
-        bool is_quoted = needs_quotes(sql, at, len);
+        bool is_quoted = needs_quotes(sql, at, len) && !is_merge_action(a->view, sql, at);
         buf_put(&quoted, "\"", is_quoted);
         buf_put(&quoted, at, len);
         buf_put(&quoted, "\"", is_quoted);
