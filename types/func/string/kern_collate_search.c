@@ -79,7 +79,9 @@ ROW_KERNEL(collated_like)
         if (!wildcard && read_literal(&at, end, r->text, err))
             return err->code;
         memset(next, 0, s.len + 1);
-        for (uint32_t from = 0; from <= s.len; from = step(&s, from)) {
+        /* Before a %, only the earliest end of a match matters. */
+        uint32_t last = s.len;
+        for (uint32_t from = 0; from <= last; from = step(&s, from)) {
             if (!reached[from])
                 continue;
             if (wildcard == '%') {
@@ -88,9 +90,12 @@ ROW_KERNEL(collated_like)
             }
             if (wildcard)
                 next[step(&s, from)] = true;
-            for (uint32_t to = at == end ? s.len : from; !wildcard && to <= s.len;
-                 to = step(&s, to))
+            for (uint32_t to = at == end ? s.len : from; !wildcard && to <= last;
+                 to = step(&s, to)) {
                 next[to] = next[to] || is_equal(&s, from, to, r->text->data, r->text->len);
+                if (next[to] && at < end && *at == '%')
+                    last = to;
+            }
         }
     }
     return compute_check(0, err) ? err->code : give_bool(r, reached[s.len]);
