@@ -135,6 +135,8 @@ int ddl_operator_set_hints(struct ddl *d, uint32_t oid, const struct ast_list *a
             operator_hint_set(d->view, copy, e->name, schema, name);
         else
             cat_set_attribute(copy, e->name, "true");
+        if (operator_hint_find(d->view, copy, "negator", d->arena) == oid)
+            operator_hint_set(d->view, copy, "negator", NULL, NULL);
         if (ddl_put(d, old, copy, err) || (is_link && link_back(d, oid, e->name, err)))
             return err->code;
     }
