@@ -7,6 +7,9 @@ q() { sql "$URLS" -v VERBOSITY=sqlstate -c "SET postgresql_version = $1" -c "$2"
 largest='2147483647 months 2147483647 days 9223372036854775807 us'
 check 'the largest interval and infinity are two keys' '{t,f}' "$(q 18 "CREATE TABLE span (i interval PRIMARY KEY);
     INSERT INTO span VALUES ('infinity'), ('$largest'); SELECT array_agg(isfinite(i) ORDER BY i) FROM span")"
+for expression in "-interval '$largest ago'" "2 * interval '-1073741824 mons -1073741824 days -4611686018427387904 us'"; do
+    check "$expression" 't ERROR:  22008' "$(q 15 "SELECT isfinite($expression)") $(q 18 "SELECT $expression")"
+done
 check 'a binary copy of infinity' infinity "$(q 18 "COPY (SELECT interval 'infinity') TO STDOUT (FORMAT binary)" |
     q 18 'CREATE TABLE copied (i interval); COPY copied FROM STDIN (FORMAT binary); TABLE copied')"
 
@@ -21,6 +24,8 @@ done
 
 check 'an estimator' 'ERROR:  0A000' "$(q 18 'CREATE OPERATOR === (function = int4eq, leftarg = int, rightarg = int);
     ALTER OPERATOR === (int, int) SET (restrict = eqsel)' | grep ERROR)"
+check 'an operator is not its own negator' 0 "$(q 15 "CREATE OPERATOR !== (function = int4ne, leftarg = int, rightarg = int,
+    negator = !==); SELECT oprnegate FROM pg_operator WHERE oprname = '!=='" | tail -n 1)"
 check 'statistics that are not stored' 'not stored: relpages' "$(sql "$URLS" -c "SELECT pg_restore_relation_stats(
     'schemaname', 'public', 'relname', 'span', 'relpages', 1, 'reltuples', 2::real)" 2>&1 | grep -o 'not stored.*')"
 

@@ -450,7 +450,7 @@ KERNEL(interval_um)
     for (uint32_t i = 0; i < call->n; i++) {
         uint32_t row = call_row(call, i);
         struct interval iv = arg_interval(call, 0, row);
-        if (!negate_interval(&iv))
+        if (!negate_interval(&iv) || is_reserved(call, &iv))
             return fail_row(call, i, interval_range(err));
         out_interval(call, row, &iv);
     }
@@ -465,6 +465,8 @@ static int scale_interval(struct func_call *call, uint32_t interval_arg, bool di
         struct interval iv = arg_interval(call, interval_arg, row);
         double f = arg_f64(call, 1 - interval_arg, row);
         int rc = divide ? interval_divide(&iv, f, &iv, err) : interval_multiply(&iv, f, &iv, err);
+        if (!rc && is_reserved(call, &iv))
+            rc = interval_range(err);
         if (!rc && iv.is_infinite && isinf(f))
             rc = input_rules_accept_new_forms(call->env)
                      ? type_env_check_upgraded(call->env, "an infinite interval", err)
