@@ -220,11 +220,16 @@ static int parse_literal(struct binder *b, uint32_t type, int32_t typmod, const 
     if (b->view_depth || b->casts)
         return type_in_stored(b->opt->env, type, typmod, text, len, b->arena, out, err);
     struct type_env env = b->opt->env ? *b->opt->env : type_env_default;
-    if (bind_stores(b) && b->opt->has_older_nodes)
-        env.pg_version = PG_15;
-    else if (bind_stores(b) && env.pg_version == PG_15)
+    if (bind_stores(b) && !env.has_older_nodes && env.pg_version == PG_15)
         env.pg_version = INPUT_RULES_STORED;
-    return type_in(&env, type, typmod, text, len, b->arena, out, err);
+    int rc = type_in(&env, type, typmod, text, len, b->arena, out, err);
+    if (rc || !bind_stores(b) || !env.has_older_nodes || env.pg_version == PG_15)
+        return rc;
+    struct datum older;
+    env.pg_version = PG_15;
+    return type_in(&env, type, typmod, text, len, b->arena, &older, err)
+               ? type_env_check_upgraded(&env, "this form of a constant", err)
+               : 0;
 }
 
 static int read_literal(struct binder *b, struct expr *e, uint32_t type, int32_t typmod,

@@ -53,12 +53,38 @@ has_all_changes() {
     for n in $(seq "$changes"); do echo "SELECT note FROM v$n;"; done | sql "$(node_url "$1")" | grep -c x
 }
 
+# The features of cluster version 13. Each must be refused until the upgrade is finalized.
+use_features() { # NODE PATTERN LOCALE_RESULT
+    [ "$old_level" -lt 13 ] || return 0
+    while read -r statement; do
+        answer=$(sql_across_elections "$(node_url "$1")" -c "$statement" 2>&1 </dev/null && echo accepted)
+        check "$statement: $answer" 1 "$(echo "$answer" | grep -c "$2")"
+    done <<'END'
+CREATE EXTENSION vector; CREATE TABLE point (v vector(2)); CREATE INDEX ON point USING hnsw (v vector_l2_ops)
+CREATE FUNCTION note() RETURNS event_trigger LANGUAGE plpgsql AS 'BEGIN END'; CREATE EVENT TRIGGER note ON sql_drop WHEN TAG IN ('DROP DOMAIN') EXECUTE FUNCTION note()
+CREATE TABLE computed (a int, b int GENERATED ALWAYS AS (a) VIRTUAL)
+CREATE TABLE required (a int, CONSTRAINT needed NOT NULL a NO INHERIT)
+CREATE TABLE unchecked (a int CHECK (a > 0) NOT ENFORCED)
+CREATE TABLE stay (room int4range, during daterange, UNIQUE (room, during WITHOUT OVERLAPS))
+CREATE VIEW newer AS SELECT uuidv7(), json_value('1', '$')
+SET postgresql_version = 18; CREATE TABLE endless AS SELECT interval 'infinity'
+SET postgresql_version = 18; CREATE VIEW thousand AS SELECT '1_000'::int
+END
+    answer=$("$new/cairnctl" extension install tests/cluster/stores/greeting.control --url "$(node_http "$1")" 2>&1 && echo accepted)
+    check "an extension: $answer" 1 "$(echo "$answer" | grep -c "$2")"
+    # The release accepts a locale and sorts by bytes, so the statement warns and does not fail.
+    url=$(node_url "$1")
+    sql_across_elections "$url" -c "CREATE DATABASE english$changes LOCALE 'en_US.UTF-8'"
+    check 'a locale' "$3" "$({ grep -om 1 WARNING "$DIR/abort"; sql "${url%/*}/english$changes" -c "SELECT 'a' < 'B'"; } | xargs)"
+}
+
 for round in $(seq "${ROUNDS:-1}"); do
     for n in 1 2 3; do
         # Finalizing succeeds without effect while all nodes are old, and fails while versions are
         # mixed.
         check "finalising before node $n" $((n == 1 || new_level == old_level ? 0 : 5)) "$(ctl upgrade finalize | cut -c 1)"
         switch_to "$new" $n
+        [ $n = 2 ] || use_features $n 'cannot .* \(the upgrade .*is finalized\|runs an older version\)' 'WARNING f'
     done
     check 'all are upgraded' 0 "$(ctl upgrade check | cut -c 1)"
     check 'a dry run' 0 "$(ctl upgrade finalize --dry-run | cut -c 1)"
@@ -73,6 +99,7 @@ for n in 3 1 2; do
 done
 check 'finalised' '0 the upgrade is finalized' "$(ctl upgrade finalize --wait | cut -c 1-26)"
 check 'the cluster version' "$new_level" "$(level)"
+use_features 1 '^accepted' t
 await_progress
 
 if [ "$new_level" -gt "$old_level" ]; then
