@@ -519,7 +519,7 @@ static void print_create_database_stmt(struct printer *p, const void *node)
 static void print_alter_database_stmt(struct printer *p, const void *node)
 {
     const struct ast_alter_database_stmt *s = node;
-    print_verb(p, "ALTER DATABASE ", s->name, "");
+    print_verb(p, "ALTER DATABASE ", s->name, s->options ? "" : " REFRESH COLLATION VERSION");
     print_database_options(p, s->options);
 }
 

@@ -3377,8 +3377,8 @@ alter_database_stmt(A) ::= ALTER(S) DATABASE name(N) createdb_opt_list(O). {
 alter_database_stmt(A) ::= ALTER(S) DATABASE name(N) SET TABLESPACE name(T). {
     struct ast_alter_database_stmt *n = NEW(alter_database_stmt, S); n->name = N.text;
     n->options = LIST1(build_def(ps, T.start, "tablespace", STRING(T))); A = &n->node; }
-alter_database_stmt(A) ::= ALTER(S) DATABASE name REFRESH COLLATION VERSION. {
-    A = build_unsupported_stmt(ps, S.start, "ALTER DATABASE REFRESH COLLATION VERSION"); }
+alter_database_stmt(A) ::= ALTER(S) DATABASE name(N) REFRESH COLLATION VERSION. {
+    struct ast_alter_database_stmt *n = NEW(alter_database_stmt, S); n->name = N.text; A = &n->node; }
 alter_database_stmt(A) ::= ALTER(S) DATABASE name(N) set_reset_clause(C). {
     struct ast_alter_database_set_stmt *n = NEW(alter_database_set_stmt, S); n->name = N.text; n->set = C; A = &n->node; }
 %type dropdb_stmt {struct ast_node *}
