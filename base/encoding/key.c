@@ -131,23 +131,17 @@ void key_append(struct buf *out, const struct key_part *part, const struct datum
  * one. */
 static size_t measure_bytes(const uint8_t *at, const uint8_t *end, uint8_t flip, size_t *len)
 {
-    const uint8_t *first_escape = memchr(at, flip, (size_t)(end - at));
-    if (!first_escape)
-        return 0;
-    size_t n = (size_t)(first_escape - at);
-    for (const uint8_t *p = first_escape; p < end; p++, n++) {
-        if ((uint8_t)(*p ^ flip) != 0)
-            continue;
+    size_t zero_count = 0;
+    for (const uint8_t *p = at; (p = memchr(p, flip, (size_t)(end - p))); p += 2, zero_count++) {
         if (p + 1 >= end)
             return 0;
         uint8_t next = (uint8_t)(p[1] ^ flip);
         if (next == ESCAPE_END) {
-            *len = n;
+            *len = (size_t)(p - at) - zero_count;
             return (size_t)(p + 2 - at);
         }
         if (next != ESCAPE_ZERO)
             return 0;
-        p++;
     }
     return 0;
 }
@@ -163,10 +157,15 @@ static bool decode_bytes(const uint8_t **at, const uint8_t *end, uint8_t flip, s
     *at += taken;
     out->u.bytes = (struct bytes_view){.len = (uint32_t)len};
     uint8_t *to = len <= VIEW_INLINE ? out->u.bytes.inl : arena_alloc(arena, len);
-    bool is_verbatim = !flip && taken == len + 2;
-    if (is_verbatim)
-        memcpy(to, from, len);
-    for (size_t i = 0; !is_verbatim && i < len; i++) {
+    /* A collation key has one zero byte, and most other strings have none. */
+    bool is_copied = !flip && taken <= len + 3;
+    if (is_copied) {
+        size_t head = taken == len + 2 ? len : strlen((const char *)from) + 1;
+        memcpy(to, from, head);
+        if (head < len)
+            memcpy(to + head, from + head + 1, len - head);
+    }
+    for (size_t i = 0; !is_copied && i < len; i++) {
         to[i] = (uint8_t)(*from ^ flip);
         from += to[i] == 0 ? 2 : 1;
     }

@@ -7,6 +7,7 @@
 #include "base/config/optimization.h"
 #include "base/runtime/compute.h"
 #include "executor/rows/vector.h"
+#include "types/type/collator.h"
 #include "types/type/scalar/text.h"
 
 enum {
@@ -70,6 +71,8 @@ static const struct bytes_view *make_comparable(uint32_t type, const struct vec 
             to[i] = (struct bytes_view){0};
         else if (type == TYPE_BPCHAR)
             to[i] = view_of(view_data(&from[i]), text_bpchar_len(&from[i]));
+        else if (type == TYPE_COLLATED)
+            to[i] = collated_key(&from[i]);
         else
             to[i] = type_key_bytes(type, &value, arena).u.bytes;
         if (compute_over(COMPUTE_BYTES(from[i].len)))

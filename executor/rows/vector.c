@@ -98,11 +98,17 @@ static bool is_short_copy(const struct bytes_view *view)
  * cache of addresses finds most repetitions, which then share one copy. */
 static bool copy_short_batch(struct bytes_view *views, size_t n, struct arena *arena)
 {
-    enum { CACHE_BITS = 8 };
+    enum { CACHE_BITS = 8, PREFETCH_ROWS = 16 };
     uint16_t recent[1 << CACHE_BITS] = {0}, originals[BATCH_ROWS];
     size_t bytes = 0;
     bool are_short = true;
     for (size_t i = 0; i < n; i++) {
+        /* After a sort, the strings are scattered. */
+        if (i + PREFETCH_ROWS < n && is_short_copy(&views[i + PREFETCH_ROWS])) {
+            const struct bytes_view *later = &views[i + PREFETCH_ROWS];
+            __builtin_prefetch(later->ptr);
+            __builtin_prefetch(later->ptr + later->len - 1);
+        }
         are_short &= views[i].len <= VIEW_SHORT_BYTES;
         originals[i] = (uint16_t)i;
         if (!is_short_copy(&views[i]))

@@ -382,6 +382,11 @@ struct bytes_view collated_text(const struct bytes_view *value)
     return at < value->len ? view_of(view_data(value) + at, value->len - at) : view_of("", 0);
 }
 
+struct bytes_view collated_key(const struct bytes_view *value)
+{
+    return view_of(view_data(value), key_length(value));
+}
+
 static int collated_in(const struct type_module_input *in, struct datum *out, struct err *err)
 {
     return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "cannot accept a value of type cairn_collated");

@@ -68,6 +68,8 @@ int collator_put_value(const struct collator *c, uint32_t type, const struct byt
                        struct buf *out, struct err *err) MUST_CHECK;
 /* Returns the original text of a TYPE_COLLATED value, without allocating. */
 struct bytes_view collated_text(const struct bytes_view *value);
+/* Returns the key of a TYPE_COLLATED value, without allocating. */
+struct bytes_view collated_key(const struct bytes_view *value);
 /* Appends the collation key for an index entry. Fails with object_not_in_prerequisite_state (55000)
  * unless collator_accepts(rules, key_version). */
 int collator_put_stored_key(const char *rules, uint64_t key_version, uint32_t type,
