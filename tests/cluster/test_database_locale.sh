@@ -25,6 +25,12 @@ created icu "LOCALE_PROVIDER icu ICU_LOCALE 'sv'" "$swedish"
 created fast "LOCALE_PROVIDER builtin LOCALE 'PG_UNICODE_FAST'" 'c|PG_UNICODE_FAST|PG_UNICODE_FAST||Zbä|ÉSSI|t'
 created unknown "LOCALE 'nowhere'" "without LOCALE: $plain"
 created stray "ICU_LOCALE 'sv'" "without ICU_LOCALE: $plain"
+created tailored "LOCALE_PROVIDER icu ICU_LOCALE 'sv' ICU_RULES '&Z < b' COLLATION_VERSION '1.2'" 'i|C.UTF-8|C.UTF-8|sv|Zbä|ÉSSI|t'
+created simple "LOCALE_PROVIDER builtin LOCALE 'C.UTF-8'" "$plain"
+check 'the built-in provider' "σ|é O'Neil" "$(DB=simple q "SELECT casefold('ς'), upper('é' COLLATE \"C\")") $(DB=fast q "SELECT initcap('o''neil')")"
+stale='SELECT datname, datcollversion FROM pg_database WHERE datcollversion IS DISTINCT FROM pg_database_collation_actual_version(oid)'
+check 'recorded versions' 'tailored|1.2' "$(q "$stale")"
+check 'a refreshed version' 1 "$(q 'ALTER DATABASE tailored REFRESH COLLATION VERSION' | grep -c 'from 1.2 to')$(q "$stale")"
 q "CREATE DATABASE tr LOCALE 'tr_TR.UTF-8'"
 check 'the dotless i' 'İ|ı' "$(DB='tr' q "SELECT upper('i'), lower('I')")"
 q 'ALTER DATABASE en CONNECTION LIMIT 50; ALTER DATABASE en RESET ALL'
@@ -32,6 +38,8 @@ check 'settings' 'en_US.UTF-8|en_US.UTF-8|0' "$(DB=en q "SELECT current_setting(
     (SELECT count(*) FROM pg_db_role_setting) FROM pg_settings WHERE name = 'lc_ctype'")"
 URLS=$(echo "$URLS" | sed -E 's#/cairn(,|$)#/en\1#g') TABLETS=3 slt_everywhere "$1" tests/sql/locale/*.slt
 check 'tests/sql/locale' 0 $?
+"$1/tests/sql/slt" --url "$(url_of icu)" tests/sql/locale/icu/*.slt
+check 'tests/sql/locale/icu' 0 $?
 
 export DB=en
 q "CREATE TABLE shop (k text PRIMARY KEY, n int) WITH (distribute_by = k, tablets = 3);
@@ -75,23 +83,33 @@ DB=plain q "CREATE DOMAIN early AS text CHECK (VALUE < 'a');
     CREATE TABLE checked (k text CHECK (k < 'a')); CREATE TABLE typed (k early);
     CREATE TABLE computed (k text, g bool GENERATED ALWAYS AS (k < 'a') STORED);
     CREATE TABLE listed (k text) PARTITION BY LIST ((k < 'a')); CREATE TABLE listed_low PARTITION OF listed FOR VALUES IN (true);
-    CREATE TABLE ranged (k text) PARTITION BY RANGE (k)"
+    CREATE TABLE ranged (k text) PARTITION BY RANGE (k); CREATE TABLE ranged_low PARTITION OF ranged FOR VALUES FROM ('Z') TO ('a');
+    CREATE TABLE sole (k text); CREATE UNIQUE INDEX ON sole ((k < 'b')); INSERT INTO sole VALUES ('C'), ('c')"
 for table in checked typed computed listed; do DB=plain q "INSERT INTO $table VALUES ('B')"; done
+DB=copied q "CREATE EXTENSION citext; CREATE TABLE wide (n numeric, k citext, b char(3), v text UNIQUE, PRIMARY KEY (n, k, b));
+    INSERT INTO wide VALUES (1.0, 'É', 'x', 'a'), (1, 'z', 'y', 'B')"
 ends 0 'whole as of' backup create "$DIR/backup" --pace 100
 ends 0 'restored' restore "$DIR/backup" --database en --as back
 is_whole back
 ends 0 ': 2600 rows' restore "$DIR/backup" --database en --table hashed --as again
-q 'DROP DATABASE copied' && q 'CREATE DATABASE copied'
-check 'a table of another locale' 1 "$(status restore "$DIR/backup" --database copied --table hashed --as again 2>&1 | grep -c 'another locale')"
+for pair in C.UTF-8,1400 sv_SE.UTF-8,200; do
+    q 'DROP DATABASE copied' && q "CREATE DATABASE copied LOCALE '${pair%,*}'" && DB=copied q 'CREATE EXTENSION citext'
+    for table in shop wide; do ends 0 'restored' restore "$DIR/backup" --database copied --complete --table $table; done
+    check "tables under ${pair%,*}" "${pair#*,}|1|a" "$(DB=copied q "SELECT count(*), (SELECT n FROM shop WHERE k = 'b1'),
+        (SELECT v FROM wide WHERE (n, k, b) = (1, 'é', 'x')) FROM shop WHERE k < 'c'")"
+done
+ends 0 ': 2600 rows' restore "$DIR/backup" --database copied --complete --table part
 q 'DROP DATABASE plain' && q "CREATE DATABASE plain LOCALE 'en_US.UTF-8'"
 DB=plain q "CREATE DOMAIN early AS text CHECK (VALUE < 'a')"
 ends 0 ': 2 rows' restore "$DIR/backup" --database plain --complete --table fits
-check 'a bytewise key under the locale' a "$(DB=plain q "SELECT k FROM fits WHERE k < 'B'")"
+check 'a key that gains sort keys' a "$(DB=plain q "SELECT k FROM fits WHERE k < 'B'")"
 for table in checked typed computed listed ranged; do
     check "$table is invalid under the locale" '1 t' "$(status restore "$DIR/backup" --database plain --complete --table $table 2>&1 |
         grep -c 'another locale\|"early_check"') $(DB=plain q "SELECT to_regclass('$table') IS NULL")"
 done
 ends 0 'restored' restore "$DIR/backup" --database plain --table checked
+check 'an index that is no longer unique' '1 f' "$(status restore "$DIR/backup" --database plain --complete --table sole 2>&1 |
+    grep -c sole_expr_idx) $(DB=plain q "SELECT indisvalid FROM pg_index WHERE indrelid = 'sole'::regclass; DROP TABLE sole")"
 ends 0 'findings: 0, skipped: 0' check
 
 # A restore computes the sort keys anew, and another ICU library is noticed.

@@ -46,6 +46,10 @@ int ddl_partition_set_key(struct ddl *d, struct cat_object *table,
 int ddl_partition_read_bound(struct ddl *d, const struct cat_object *parent, const char *name,
                              const struct ast_partition_bound *spec, struct arena *arena,
                              struct cat_texts *out, struct err *err) MUST_CHECK;
+/* Fails with invalid_object_definition (42P17) if a stored table is a range partition whose bounds
+ * are empty or overlap those of an older partition. */
+MUST_CHECK int ddl_partition_check_range(struct ddl *d, const struct cat_object *partition,
+                                         struct err *err);
 
 /* Attaches the table `oid` to `parent_oid` with the bound `spec`. Both tables must be locked.
  * `is_new` means that this statement created the table, so that it has no rows to check. */

@@ -207,10 +207,16 @@ static int make_key(const struct bounding *b, const struct expr *part, struct da
                     struct err *err)
 {
     char rules[COLLATOR_RULES_MAX];
-    struct buf key = {0};
+    struct buf key = {0}, fields = {0};
+    struct collator c = {0};
     collation_rules(b->d->view, collation_of_order(b->d->view, part->type, part->collation), rules);
-    int rc = collator_put_stored_key(rules, collator_version(rules), part->type, &value->u.bytes,
-                                     &key, err);
+    int rc = collator_open(&c, rules, err);
+    if (collation_put_field(b->d->view, part->type, 0, &fields))
+        c.fields = buf_text(&fields);
+    if (!rc)
+        rc = collator_put_key(&c, part->type, &value->u.bytes, &key, err);
+    collator_close(&c);
+    buf_done(&fields);
     return form_finish(rc, &key, b->d->arena, value, err);
 }
 
@@ -270,15 +276,20 @@ static int read_side(struct bounding *b, const struct ast_list *values, const ch
     return 0;
 }
 
+static int check_not_empty(const struct bounding *b, const char *name, struct err *err)
+{
+    if (compare_sides(b, b->out->items + 1, b->out->items + 1 + b->n_parts) < 0)
+        return 0;
+    return err_set(err, ERR_INVALID_OBJECT_DEFINITION,
+                   "empty range bound specified for partition \"%s\"", name);
+}
+
 static int read_range(struct bounding *b, const char *name, const struct ast_partition_bound *spec,
                       struct err *err)
 {
     if (read_side(b, spec->lower, "FROM", err) || read_side(b, spec->upper, "TO", err))
         return err->code;
-    if (compare_sides(b, b->out->items + 1, b->out->items + 1 + b->n_parts) < 0)
-        return 0;
-    return err_set(err, ERR_INVALID_OBJECT_DEFINITION,
-                   "empty range bound specified for partition \"%s\"", name);
+    return check_not_empty(b, name, err);
 }
 
 static bool lists(const struct bounding *b, const struct cat_texts *bound, const char *value)
@@ -382,5 +393,30 @@ int ddl_partition_read_bound(struct ddl *d, const struct cat_object *parent, con
     const struct cat_object *other;
     for (uint64_t at = 0; !rc && (other = partition_next(d->view, parent, &at));)
         rc = check_no_overlap(&b, name, other, err);
+    return rc;
+}
+
+int ddl_partition_check_range(struct ddl *d, const struct cat_object *partition, struct err *err)
+{
+    const struct cat_object *parent = partition_parent(d->view, partition), *other;
+    struct cat_texts bound = partition->relation->partition_bound;
+    if (!parent || partition_kind(&bound) != PARTITION_RANGE)
+        return 0;
+    struct bounding b = {.d = d,
+                         .parent = parent,
+                         .out = &bound,
+                         .n_parts = partition_count(&parent->relation->partition_key),
+                         .env = {.names = d->po.env->names, .names_ctx = d->po.env->names_ctx}};
+    if (bind_partition_types(&d->po, parent, d->arena, b.key, err))
+        return err->code;
+    struct arena scratch, *outer = d->arena;
+    arena_init(&scratch, &d->s->account);
+    d->arena = &scratch;
+    int rc = check_not_empty(&b, partition->name, err);
+    for (uint64_t at = 0; !rc && (other = partition_next(d->view, parent, &at));)
+        if (other->oid < partition->oid)
+            rc = check_no_overlap(&b, partition->name, other, err);
+    d->arena = outer;
+    arena_done(&scratch);
     return rc;
 }

@@ -8,6 +8,7 @@
 #include "planner/catalog/deparse/partition.h"
 #include "planner/catalog/index_kind.h"
 #include "planner/catalog/physical.h"
+#include "server/sql/ddl/restore/restore_locale.h"
 #include "server/sql/ddl/rows/ddl_backfill.h"
 #include "server/sql/ddl/rows/ddl_reshard.h"
 #include "server/sql/ddl/rows/ddl_verify.h"
@@ -96,7 +97,9 @@ static int choose_storages(struct restore *r, const struct restore_target *t, st
         restore_layout_add(&r->layout, t->saved_id, rel->schema, phys_primary(rel));
     for (uint32_t i = 0; !rc && i < rel->n_indexes; i++) {
         const struct cat_index *x = &rel->indexes[i], *saved = &t->table->relation->indexes[i];
-        if (may_stage(&r->d, copy, x, saved))
+        /* Under another locale, an expression can give two rows the same key. */
+        bool may_conflict = (x->unique || x->constraint_oid) && restore_locale_differs(&r->plan);
+        if (!may_conflict && may_stage(&r->d, copy, x, saved))
             restore_layout_add(&r->layout, saved->storage, x->schema, x);
     }
     cat_object_unref(copy);

@@ -2,13 +2,19 @@
 #include "server/sql/ddl/restore/restore_locale.h"
 
 #include "parser/ast_print.h"
+#include "planner/catalog/catalog_type.h"
+#include "planner/catalog/collation.h"
 #include "planner/catalog/database.h"
 #include "planner/catalog/deparse/partition.h"
 #include "planner/catalog/deparse/system_def.h"
 #include "planner/catalog/index_kind.h"
+#include "server/sql/ddl/partition/ddl_partition.h"
 #include "server/sql/ddl/rows/likely_schemas.h"
 #include "server/sql/session/run_as_owner.h"
+#include "types/type/array.h"
 #include "types/type/collator_nested.h"
+#include "types/type/module/range.h"
+#include "types/type/record.h"
 
 static bool has_other_locale(const struct restore_plan *p, bool is_order_only)
 {
@@ -20,6 +26,11 @@ static bool has_other_locale(const struct restore_plan *p, bool is_order_only)
     if (is_order_only)
         saved.rules.letters = own.rules.letters;
     return !database_locale_is_alike(&saved, &own);
+}
+
+bool restore_locale_differs(const struct restore_plan *p)
+{
+    return has_other_locale(p, false);
 }
 
 static int refuse(const struct cat_object *table, const char *reason, struct err *err)
@@ -36,30 +47,37 @@ static bool has_text(const struct cat_column *c)
     return !c->dropped && (collator_takes(c->type_oid) || collator_nested_takes(c->type_oid));
 }
 
-/* Such ranges could overlap in another order. */
-static bool has_text_ranges(const struct cat_relation *r)
+/* The values of such a range type record their order. */
+static bool has_text_ranges(const struct restore_plan *p, const struct cat_relation *r, int depth)
 {
-    const struct cat_texts *key = &r->partition_key;
-    if (!key->n || partition_kind(key) != PARTITION_RANGE)
-        return false;
-    for (uint32_t k = 0; k < partition_count(key); k++)
-        for (const struct cat_column *c = r->columns; c < r->columns + r->n_columns; c++)
-            if (has_text(c) && bound_uses(partition_item(key, k), c->attnum))
-                return true;
+    for (uint32_t i = 0; i < r->n_columns && depth < RECORD_DEPTH_MAX; i++) {
+        uint32_t type = r->columns[i].dropped ? 0 : r->columns[i].type_oid;
+        type = array_element_type(type) ? array_element_type(type) : type;
+        task_tick(p->d->task, 1);
+        if (!range_has_strings(type) && !type_is_named_row(type))
+            continue;
+        const struct cat_object *obj = restore_plan_saved(
+            p, type_is_named_row(type) ? user_type_object(type) : range_type_of(type).range);
+        if (obj && (obj->relation ? has_text_ranges(p, obj->relation, depth + 1)
+                                  : obj->type && obj->type->base.collation == COLLATION_DEFAULT))
+            return true;
+    }
     return false;
 }
 
-int restore_locale_check_keys(struct restore_plan *p, const struct cat_object *table,
-                              struct err *err)
+int restore_locale_adapt_keys(struct restore_plan *p, struct cat_object *table, struct err *err)
 {
     const struct cat_relation *r = table->relation;
     if (!has_other_locale(p, true))
         return 0;
-    for (uint32_t i = 0; i < r->n_indexes; i++)
-        for (uint32_t k = 0; k < r->indexes[i].n_keys; k++)
-            if (r->indexes[i].keys[k].collation == COLLATION_DATABASE)
-                return refuse(table, "an index is sorted by the old locale", err);
-    return has_text_ranges(r) ? refuse(table, "it is partitioned by ranges of text", err) : 0;
+    for (uint32_t i = 0; i < r->n_indexes; i++) {
+        for (uint32_t k = 0; k < r->indexes[i].n_keys; k++) {
+            struct cat_key_part *key = &r->indexes[i].keys[k];
+            key->collation = collation_of_key(key);
+            collation_resolve_key(p->d->view, &r->indexes[i], key);
+        }
+    }
+    return has_text_ranges(p, r, 0) ? refuse(table, "it contains ranges of text", err) : 0;
 }
 
 static int put_violation(struct ddl *d, const char *condition, uint32_t table_oid, struct buf *out,
@@ -146,6 +164,10 @@ int restore_locale_check_rows(struct restore_plan *p, struct err *err)
     for (size_t at = 0; (saved = restore_plan_next(p->request->backup, &at));
          task_tick(p->d->task, 10)) {
         const struct cat_object *table = intmap_get(&p->objects, saved->oid);
+        if (table && table->relation && ddl_partition_check_range(p->d, table, err))
+            return err->code == ERR_INVALID_OBJECT_DEFINITION
+                       ? refuse(table, arena_strdup(p->d->arena, err->message), err)
+                       : (int)err->code;
         if (!table || !table->relation || !table->relation->schema || is_partitioned(table) ||
             table->relation->unpopulated)
             continue;

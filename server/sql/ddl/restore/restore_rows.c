@@ -41,8 +41,13 @@ void restore_rows_prepare(struct restore_target *t)
     t->schema = t->table->relation->schema;
     if (t->plan->request->scope == RESTORE_DATABASE)
         find_oid_columns(t);
+    struct phys_part *saved;
+    uint32_t saved_count = phys_key(t->saved->relation, NULL, d->arena, &saved);
     for (uint32_t k = 0; k < n; k++) {
-        if (parts[k].collation || (t->oid_types && cat_type_has_oids(parts[k].type)))
+        if (k < saved_count && !parts[k].collation != !saved[k].collation)
+            t->old_layout = t->saved->relation->schema;
+        if (parts[k].collation || t->old_layout ||
+            (t->oid_types && cat_type_has_oids(parts[k].type)))
             t->parts = parts;
         if (parts[k].collation && !t->rules)
             t->rules = arena_alloc(d->arena, n * sizeof *t->rules);
@@ -159,7 +164,8 @@ static int compute_key(const struct restore_target *t, struct restore_rows *rows
             struct datum computed = datum_bytes(sort_key.data, (uint32_t)sort_key.len);
             rows->has_new_sort_key |= view_compare(&computed.u.bytes, &value.u.bytes) != 0;
             value = computed;
-        } else if (p && p->opaque && t->oid_types && cat_type_has_oids(p->type)) {
+        } else if (p && p->opaque &&
+                   (t->old_layout || (t->oid_types && cat_type_has_oids(p->type)))) {
             value = type_key_bytes(p->type, &source, arena);
         }
         if (!rc)
@@ -190,6 +196,22 @@ static int renumber_row(const struct restore_target *t, struct restore_rows *row
     return 0;
 }
 
+/* Arranges the decoded columns as the new schema has them. A key column starts as a copy of the old
+ * one at its position, until compute_key replaces the key. */
+static void change_layout(const struct restore_target *t, struct restore_rows *rows,
+                          struct arena *arena)
+{
+    const struct kv_schema *from = t->old_layout, *to = t->schema;
+    struct vec *columns = arena_array(arena, struct vec, to->n_columns);
+    for (uint32_t k = 0; k < to->n_key; k++)
+        columns[to->key[k].column] = rows->columns[from->key[k].column];
+    for (uint32_t c = 0; c < to->n_columns; c++)
+        if (cat_column_at(t->table->relation, (int32_t)to->columns[c].id))
+            columns[c] = rows->columns[kv_schema_column(from, to->columns[c].id)];
+    rows->columns = columns;
+    rows->has_new_sort_key = true; /* Such rows are written from their columns. */
+}
+
 /* Replaces a hidden ID that this cluster might generate again (resharding.md, H3). Returns whether
  * it has changed. */
 static bool shift_row_id(const struct restore_target *t, struct restore_rows *rows, uint32_t row)
@@ -204,8 +226,11 @@ int restore_rows_take(const struct restore_target *t, struct buf_reader *version
 {
     struct task *task = t->plan->d->task;
     struct row_columns values;
-    if (!decode_rows(task, t->schema, versions, arena, out, &values))
+    if (!decode_rows(task, t->old_layout ? t->old_layout : t->schema, versions, arena, out,
+                     &values))
         return restore_rows_fail(t->saved_id, "do not match the table definition", err);
+    if (t->old_layout)
+        change_layout(t, out, arena);
     bool shifts = t->row_id_shift && t->table->relation->hidden_rowid;
     for (uint32_t row = 0; (shifts || t->parts || t->oid_types) && row < out->count; row++) {
         if (t->oid_types && renumber_row(t, out, row, &values, arena, err))

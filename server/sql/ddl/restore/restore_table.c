@@ -415,7 +415,7 @@ int restore_table_plan(struct restore_plan *p, struct err *err)
     add_transitively(&s, is_member);
     for (size_t at = 0; (obj = restore_plan_next(&p->objects, &at)); task_tick(s.d->task, 400))
         if (obj->relation->schema &&
-            (restore_locale_check_keys(p, obj, err) || check_required(&s, obj, err)))
+            (restore_locale_adapt_keys(p, obj, err) || check_required(&s, obj, err)))
             return err->code;
     if (check_name(&s, err))
         return err->code;
