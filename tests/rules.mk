@@ -316,7 +316,7 @@ $(foreach f,$(FUZZ_SERVER),$(B)/tests/fuzz/fuzz_$(f)): $(B)/tests/fuzz/%: $(B)/o
 
 # The fuzzer for PostgreSQL's stream of changes.
 $(B)/obj/tests/fuzz/fuzz_pgoutput.o: CFLAGS_ALL += -DFUZZ_STANDALONE
-$(B)/tests/fuzz/fuzz_pgoutput: $(B)/obj/tests/fuzz/fuzz_pgoutput.o $(B)/obj/client/migrate/pgoutput.o $(B)/lib/libbase.a
+$(B)/tests/fuzz/fuzz_pgoutput: $(B)/obj/tests/fuzz/fuzz_pgoutput.o $(B)/lib/libbase.a
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"
 	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $^ $(LIBS_SYS)

@@ -153,7 +153,7 @@ int migrate_run(const struct migrate_options *options, PGconn *take_target, stru
     m->omits_owners = options->omits_owners;
     pthread_mutex_init(&m->stream.mutex, NULL);
     arena_init(&m->arena, NULL);
-    arena_init(&m->batch.arena, NULL);
+    apply_batch_init(&m->batch, &migrate_batch_ops, NULL);
     intmap_init(&m->objects);
     intmap_init(&m->tables);
     intmap_init(&m->skipped);
@@ -172,15 +172,11 @@ int migrate_run(const struct migrate_options *options, PGconn *take_target, stru
     migrate_sql_close(&m->stream.sender);
     migrate_sql_close(&m->target);
     migrate_sql_close(&m->source);
-    for (size_t i = 0; i < m->tables.count; i++)
-        hashmap_done(&((struct migrate_table *)m->tables.entries[i].value)->changes);
+    apply_batch_done(&m->batch);
     intmap_done(&m->objects);
     intmap_done(&m->tables);
     intmap_done(&m->skipped);
     buf_done(&m->role_statements);
-    buf_done(&m->batch.key);
-    buf_done(&m->batch.sql);
-    arena_done(&m->batch.arena);
     arena_done(&m->arena);
     free(m);
     return rc;

@@ -62,7 +62,7 @@ static int copy_part(struct migrate_worker *w, size_t task, struct err *err)
                         "COPY (SELECT %s FROM ONLY %s WHERE ctid >= '(%" PRId64
                         ",0)' AND ctid < '(%" PRId64 ",0)') TO STDOUT",
                         t->sent_columns, t->name, part->first_page, part->end_page) ||
-        migrate_sql_run(&w->target, err, "COPY %s %s FROM STDIN", t->name, t->column_list) ||
+        migrate_sql_run(&w->target, err, "COPY %s %s FROM STDIN", t->name, t->apply.column_list) ||
         relay_rows(w, err))
         return err->code;
     if (--*part->unfinished_count)

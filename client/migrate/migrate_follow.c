@@ -55,7 +55,7 @@ static int commit_batch(struct migrate *m, struct err *err)
     if (migrate_sql_run(&m->target, err, "COMMIT"))
         return err->code;
     m->applied_lsn = s->received_lsn;
-    m->batch.is_open = false;
+    m->is_batch_open = false;
     s->batch_started_ms = 0;
     int64_t lag_ms = migrate_clock_ms() - s->batch_commit_ms;
     s->lag_ms = lag_ms > s->lag_ms ? lag_ms : s->lag_ms;
@@ -93,10 +93,10 @@ static int truncate_tables(struct migrate *m, const struct pgoutput *message, st
 
 static bool has_same_columns(const struct migrate_table *t, const struct pgoutput *message)
 {
-    if (message->column_count != t->column_count)
+    if (message->column_count != t->apply.column_count)
         return false;
-    for (uint32_t i = 0; i < t->column_count && message->kind == PGOUTPUT_RELATION; i++) {
-        const struct pgoutput_column *known = &t->columns[i].source;
+    for (uint32_t i = 0; i < t->apply.column_count && message->kind == PGOUTPUT_RELATION; i++) {
+        const struct pgoutput_column *known = &t->apply.columns[i].source;
         const struct pgoutput_column *sent = &message->columns[i];
         if (strcmp(known->name, sent->name) != 0 || known->type != sent->type ||
             known->modifier != sent->modifier)
@@ -123,7 +123,7 @@ static int handle_table_message(struct migrate *m, struct pgoutput *message, str
     if (message->kind == PGOUTPUT_RELATION || m->stream.transaction_lsn < t->copied_lsn)
         return 0;
     count_change(&m->stream);
-    return migrate_batch_add(m, t, message, err);
+    return apply_batch_add(&m->batch, &t->apply, message, err);
 }
 
 static int handle_message(struct migrate *m, struct pgoutput *message, struct err *err)
@@ -210,7 +210,7 @@ int migrate_follow(struct migrate *m, struct err *err)
     int64_t now_ms = migrate_clock_ms();
     if (now_ms - s->checked_ms >= CHECK_MS && check_standby_names(m, err))
         return err->code;
-    bool is_due = m->batch.is_open || now_ms - s->batch_started_ms >= BATCH_MS;
+    bool is_due = m->is_batch_open || now_ms - s->batch_started_ms >= BATCH_MS;
     if (!s->is_in_transaction && is_due && commit_batch(m, err))
         return err->code;
     if (now_ms - s->reported_ms >= REPORT_MS)

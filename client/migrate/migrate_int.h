@@ -6,9 +6,9 @@
 #include <pthread.h>
 
 #include "base/hashmap.h"
+#include "base/logical/apply_batch.h"
 #include "client/migrate/migrate.h"
 #include "client/migrate/migrate_sql.h"
-#include "client/migrate/pgoutput.h"
 
 /* Selects, as c, the source's relations that belong neither to the system nor to an extension. */
 #define MIGRATE_USER_RELATIONS                                                                     \
@@ -37,30 +37,14 @@ struct migrate_object {
     int dependent_count;
 };
 
-struct migrate_column {
-    struct pgoutput_column source;
-    const char *name, *type; /* Both are quoted. */
-    bool is_key;
-};
-
 struct migrate_table {
-    uint32_t oid, column_count;
-    const char *name;               /* Qualified and quoted. */
-    struct migrate_column *columns; /* Without generated columns. */
-    const char *column_list;        /* Their names in parentheses, or "" if there are none. */
+    uint32_t oid;
+    const char *name;                             /* Qualified and quoted. */
+    struct apply_table apply;                     /* It lacks the generated columns. */
     const char *sent_columns, *generated_columns; /* Select lists, which may be empty. */
-    bool has_key, has_replica_identity;
-    bool may_update; /* An UPDATE can set all columns outside the key, and there are some. */
+    bool has_replica_identity;
     int64_t pages, size_bytes;
-    uint64_t copied_lsn;    /* The copy has the commits before this position. 0 means no copy. */
-    struct hashmap changes; /* The net changes that have not been sent, by key. */
-};
-
-struct migrate_batch {
-    struct arena arena;
-    struct buf key, sql;
-    size_t unsent_count;
-    bool is_open; /* The target has an open transaction. */
+    uint64_t copied_lsn; /* The copy has the commits before this position. 0 means no copy. */
 };
 
 struct migrate_stream {
@@ -108,7 +92,8 @@ struct migrate {
     struct intmap objects, tables; /* By ID in the dump's order, and by OID. */
     struct intmap skipped;         /* The OIDs of the relations that are left out. */
     struct buf role_statements;
-    struct migrate_batch batch;
+    struct apply_batch batch;
+    bool is_batch_open; /* The target has an open transaction. */
     struct migrate_stream stream;
 };
 
@@ -166,9 +151,7 @@ int migrate_verify(struct migrate *m, struct err *err) MUST_CHECK;
 
 /* migrate_batch.c */
 
-/* Adds an INSERT, UPDATE or DELETE to the batch. It may modify the message. */
-int migrate_batch_add(struct migrate *m, struct migrate_table *t, struct pgoutput *change,
-                      struct err *err) MUST_CHECK;
+extern const struct apply_batch_ops migrate_batch_ops;
 /* Sends the batch's changes in a transaction that stays open. */
 int migrate_batch_send(struct migrate *m, struct err *err) MUST_CHECK;
 

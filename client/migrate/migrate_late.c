@@ -18,7 +18,6 @@ static struct migrate_table *find_table(struct migrate *m, uint32_t oid)
         return t;
     t = arena_new(&m->arena, struct migrate_table);
     t->name = arena_printf(&m->arena, "%u", oid);
-    hashmap_init(&t->changes);
     intmap_put(&m->tables, oid, t);
     return t;
 }
@@ -31,14 +30,14 @@ static void put_row(struct buf *sql, const struct migrate_table *t,
         return;
     }
     buf_put_text(sql, ", jsonb_object(ARRAY[");
-    for (uint32_t i = 0, count = 0; i < t->column_count; i++) {
-        const char *name = t->columns[i].source.name;
+    for (uint32_t i = 0, count = 0; i < t->apply.column_count; i++) {
+        const char *name = t->apply.columns[i].source.name;
         if (row[i].is_unchanged)
             continue;
         buf_put_text(sql, count++ ? ", " : "");
-        migrate_sql_put_literal(sql, name, strlen(name));
+        apply_batch_put_literal(sql, name, strlen(name));
         buf_put_text(sql, ", ");
-        migrate_sql_put_literal(sql, row[i].text, row[i].len);
+        apply_batch_put_literal(sql, row[i].text, row[i].len);
     }
     buf_put_text(sql, "]::text[])");
 }
@@ -47,12 +46,12 @@ static int save(struct migrate *m, const struct migrate_table *t, const char *ac
                 const struct pgoutput_value *old_row, const struct pgoutput_value *new_row,
                 struct err *err)
 {
-    if (!m->batch.is_open &&
+    if (!m->is_batch_open &&
         (migrate_sql_run(&m->target, err, "%s", table_sql) || migrate_batch_send(m, err)))
         return err->code;
     struct buf values = {0};
     buf_printf(&values, "%" PRIu64 ", ", m->stream.transaction_lsn);
-    migrate_sql_put_literal(&values, t->name, strlen(t->name));
+    apply_batch_put_literal(&values, t->name, strlen(t->name));
     buf_printf(&values, ", '%s'", action);
     put_row(&values, t, old_row);
     put_row(&values, t, new_row);
@@ -73,13 +72,13 @@ int migrate_late_save(struct migrate *m, const struct pgoutput *message, struct 
     }
     struct migrate_table *t = find_table(m, message->relation);
     if (message->kind == PGOUTPUT_RELATION) {
-        t->column_count = message->column_count;
-        t->columns = arena_array(&m->arena, struct migrate_column, t->column_count);
-        for (uint32_t i = 0; i < t->column_count; i++)
-            t->columns[i].source.name = arena_strdup(&m->arena, message->columns[i].name);
+        t->apply.column_count = message->column_count;
+        t->apply.columns = arena_array(&m->arena, struct apply_column, t->apply.column_count);
+        for (uint32_t i = 0; i < t->apply.column_count; i++)
+            t->apply.columns[i].source.name = arena_strdup(&m->arena, message->columns[i].name);
         return 0;
     }
-    if (message->column_count != t->column_count)
+    if (message->column_count != t->apply.column_count)
         return err_set(err, ERR_PROTOCOL_VIOLATION, "a row of %s has the wrong number of columns",
                        t->name);
     if (message->kind == PGOUTPUT_INSERT)

@@ -53,7 +53,7 @@ static int store_state(struct migrate *m, struct buf *take_sql, enum migrate_sou
         &m->arena, "{\"id\": \"%s\", \"state\": %d, \"connection_limit\": %d, \"read_only\": %d}",
         m->source_id, state, m->connection_limit, m->was_read_only);
     buf_printf(take_sql, "; COMMENT ON PUBLICATION %s IS ", m->slot);
-    migrate_sql_put_literal(take_sql, comment, strlen(comment));
+    apply_batch_put_literal(take_sql, comment, strlen(comment));
     int rc = migrate_sql_run(&m->source, err, "%s", buf_text(take_sql));
     buf_done(take_sql);
     if (!rc)

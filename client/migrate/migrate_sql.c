@@ -192,18 +192,3 @@ bool migrate_sql_is_true(const struct migrate_sql *s, int row, int column)
 {
     return *migrate_sql_text(s, row, column) == 't';
 }
-
-void migrate_sql_put_literal(struct buf *out, const char *text, size_t len)
-{
-    if (!text) {
-        buf_put_text(out, "NULL");
-        return;
-    }
-    buf_put_u8(out, '\'');
-    for (size_t i = 0; i < len; i++) {
-        if (text[i] == '\'')
-            buf_put_u8(out, '\'');
-        buf_put_u8(out, (uint8_t)text[i]);
-    }
-    buf_put_u8(out, '\'');
-}

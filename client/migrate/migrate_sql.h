@@ -35,7 +35,5 @@ int migrate_sql_accept(struct migrate_sql *s, PGresult *take_result, struct err 
 const char *migrate_sql_text(const struct migrate_sql *s, int row, int column);
 int64_t migrate_sql_number(const struct migrate_sql *s, int row, int column);
 bool migrate_sql_is_true(const struct migrate_sql *s, int row, int column);
-/* Appends a string literal, or NULL if `text` is NULL. */
-void migrate_sql_put_literal(struct buf *out, const char *text, size_t len);
 
 #endif

@@ -22,29 +22,27 @@ static int read_columns(struct migrate *m, struct migrate_table *t, struct err *
         return err->code;
     struct buf sent = {0};
     struct buf generated = {0};
-    bool has_fixed_column = false;
-    t->columns = arena_array(&m->arena, struct migrate_column, PQntuples(s->result));
+    t->apply.columns = arena_array(&m->arena, struct apply_column, PQntuples(s->result));
     for (int i = 0; i < PQntuples(s->result); i++) {
         if (migrate_sql_is_true(s, i, 7)) {
             buf_printf(&generated, "%s%s", generated.len ? ", " : "", migrate_sql_text(s, i, 3));
             continue;
         }
-        struct migrate_column *c = &t->columns[t->column_count++];
+        struct apply_column *c = &t->apply.columns[t->apply.column_count++];
         c->source.name = arena_strdup(&m->arena, migrate_sql_text(s, i, 0));
         c->source.type = (uint32_t)migrate_sql_number(s, i, 1);
         c->source.modifier = (uint32_t)migrate_sql_number(s, i, 2);
         c->name = arena_strdup(&m->arena, migrate_sql_text(s, i, 3));
-        c->type = arena_strdup(&m->arena, migrate_sql_text(s, i, 4));
+        c->type = c->input_type = arena_strdup(&m->arena, migrate_sql_text(s, i, 4));
         c->is_key = migrate_sql_is_true(s, i, 5);
-        t->has_key |= c->is_key;
-        t->may_update |= !c->is_key;
-        has_fixed_column |= !c->is_key && migrate_sql_is_true(s, i, 6);
+        t->apply.has_key |= c->is_key;
+        c->is_fixed = migrate_sql_is_true(s, i, 6);
         buf_printf(&sent, "%s%s", sent.len ? ", " : "", c->name);
     }
-    t->may_update &= t->has_key && !has_fixed_column;
-    t->has_replica_identity |= t->has_key;
+    t->apply.name = t->name;
+    t->has_replica_identity |= t->apply.has_key;
     t->sent_columns = arena_strdup(&m->arena, buf_text(&sent));
-    t->column_list = sent.len ? arena_printf(&m->arena, "(%s)", t->sent_columns) : "";
+    t->apply.column_list = sent.len ? arena_printf(&m->arena, "(%s)", t->sent_columns) : "";
     t->generated_columns = arena_strdup(&m->arena, buf_text(&generated));
     buf_done(&sent);
     buf_done(&generated);
@@ -67,7 +65,6 @@ int migrate_tables_read(struct migrate *m, struct err *err)
         t->has_replica_identity = migrate_sql_is_true(s, i, 2);
         t->size_bytes = migrate_sql_number(s, i, 3);
         t->pages = migrate_sql_number(s, i, 4);
-        hashmap_init(&t->changes);
         if (!intmap_get(&m->skipped, t->oid))
             intmap_put(&m->tables, t->oid, t);
     }

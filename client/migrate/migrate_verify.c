@@ -15,7 +15,7 @@ struct comparison {
 
 /* Appends a hash of the column and its position, or returns false if the value must be printed
  * first. An integer is passed as the seed, because hashint8extended would fold it to 32 bits. */
-static bool put_direct_hash(struct buf *sql, const struct migrate_column *c, uint32_t position)
+static bool put_direct_hash(struct buf *sql, const struct apply_column *c, uint32_t position)
 {
     if (position > DIRECT_COLUMNS_MAX)
         return false;
@@ -39,9 +39,9 @@ static void put_row_hash(struct buf *sql, const struct migrate_table *t, bool is
     struct buf printed = {0};
     buf_put_text(&printed, t->generated_columns);
     buf_put_text(sql, "hashint4extended(0, ");
-    for (uint32_t i = 0; i < t->column_count; i++)
-        if (!is_utf8 || !put_direct_hash(sql, &t->columns[i], i + 1))
-            buf_printf(&printed, "%s%s", printed.len ? ", " : "", t->columns[i].name);
+    for (uint32_t i = 0; i < t->apply.column_count; i++)
+        if (!is_utf8 || !put_direct_hash(sql, &t->apply.columns[i], i + 1))
+            buf_printf(&printed, "%s%s", printed.len ? ", " : "", t->apply.columns[i].name);
     /* hashtextextended is faster than md5, but hashes the bytes of the server's encoding. */
     if (!printed.len)
         buf_put_text(sql, "0)");

@@ -2,7 +2,7 @@
  * message, and whatever it returns must lie within the input. */
 #include <assert.h>
 
-#include "client/migrate/pgoutput.h"
+#include "base/logical/pgoutput.h"
 #include "tests/fuzz/fuzz_main.h"
 
 static struct pgoutput message;

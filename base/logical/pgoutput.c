@@ -1,5 +1,5 @@
 /* pgoutput.c: decodes logical replication messages. */
-#include "client/migrate/pgoutput.h"
+#include "base/logical/pgoutput.h"
 
 static void require(struct buf_reader *in, bool is_valid)
 {
@@ -50,13 +50,13 @@ static void take_change(struct buf_reader *in, struct pgoutput *out)
 static void take_relation(struct buf_reader *in, struct pgoutput *out)
 {
     out->relation = buf_take_be32(in);
-    take_string(in); /* The schema. */
-    take_string(in); /* The name. */
-    buf_take_u8(in); /* The kind of replica identity. */
+    out->schema = take_string(in);
+    out->name = take_string(in);
+    out->has_full_identity = buf_take_u8(in) == 'f';
     out->column_count = buf_take_be16(in);
     require(in, out->column_count <= PGOUTPUT_COLUMNS_MAX);
     for (uint32_t i = 0; i < out->column_count && !in->bad; i++) {
-        buf_take_u8(in); /* Flags. */
+        out->columns[i].is_identity = buf_take_u8(in) & 1;
         out->columns[i].name = take_string(in);
         out->columns[i].type = buf_take_be32(in);
         out->columns[i].modifier = buf_take_be32(in);
@@ -87,7 +87,7 @@ static void take_message(struct buf_reader *in, struct pgoutput *out)
         break;
     case PGOUTPUT_TRUNCATE:
         out->truncated_count = buf_take_be32(in);
-        buf_take_u8(in); /* CASCADE and RESTART IDENTITY. */
+        out->has_restart_identity = buf_take_u8(in) & 2;
         out->truncated = buf_take(in, (size_t)out->truncated_count * 4);
         break;
     case PGOUTPUT_TYPE:
@@ -109,10 +109,12 @@ int pgoutput_decode(const void *data, size_t len, struct pgoutput *out, struct e
     out->lsn = buf_take_be64(&in);
     if (envelope == PGOUTPUT_KEEPALIVE) {
         out->kind = PGOUTPUT_KEEPALIVE;
-        buf_take(&in, 8 + 1); /* The sender's clock, and whether it wants a reply. */
+        out->send_time_us = buf_take_be64(&in);
+        out->is_reply_requested = buf_take_u8(&in);
     } else {
         require(&in, envelope == 'w');
-        buf_take(&in, 8 + 8); /* The end of the log, and the sender's clock. */
+        buf_take(&in, 8); /* The end of the log. */
+        out->send_time_us = buf_take_be64(&in);
         take_message(&in, out);
     }
     if (in.bad || buf_reader_left(&in))

@@ -3,8 +3,8 @@
  * PostgreSQL's manual defines the format in "Streaming Replication Protocol" and "Logical
  * Replication Message Formats". A decoded message points into its input.
  */
-#ifndef CAIRN_CLIENT_MIGRATE_PGOUTPUT_H
-#define CAIRN_CLIENT_MIGRATE_PGOUTPUT_H
+#ifndef CAIRN_BASE_LOGICAL_PGOUTPUT_H
+#define CAIRN_BASE_LOGICAL_PGOUTPUT_H
 
 #include "base/buf.h"
 
@@ -33,6 +33,7 @@ struct pgoutput_value {
 struct pgoutput_column {
     const char *name;
     uint32_t type, modifier;
+    bool is_identity; /* It belongs to the replica identity. */
 };
 
 struct pgoutput {
@@ -41,7 +42,12 @@ struct pgoutput {
     uint64_t lsn;
     uint64_t commit_time_us; /* Since the year 2000. */
     uint32_t relation, column_count, truncated_count;
-    const uint8_t *truncated; /* Big-endian OIDs of four bytes each. */
+    const uint8_t *truncated;  /* Big-endian OIDs of four bytes each. */
+    uint64_t send_time_us;     /* The sender's clock. */
+    const char *schema, *name; /* Of a RELATION. */
+    bool has_full_identity;    /* The RELATION has REPLICA IDENTITY FULL. */
+    bool has_restart_identity; /* Of a TRUNCATE. */
+    bool is_reply_requested;   /* By a KEEPALIVE. */
     bool has_old_row;
     struct pgoutput_value old_row[PGOUTPUT_COLUMNS_MAX], new_row[PGOUTPUT_COLUMNS_MAX];
     struct pgoutput_column columns[PGOUTPUT_COLUMNS_MAX];

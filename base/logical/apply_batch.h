@@ -1,0 +1,68 @@
+/* apply_batch.h: turns replicated row changes into few SQL statements.
+ *
+ * Changes are folded into their net effect for each key, and each table gets one DELETE, one UPDATE
+ * and one INSERT. The order of rows does not matter, because foreign keys are off and Cairn checks
+ * unique keys at the end of a statement. The caller runs the statements, in a transaction of its
+ * own and with standard_conforming_strings. A full batch sends itself, which bounds its memory.
+ */
+#ifndef CAIRN_BASE_LOGICAL_APPLY_BATCH_H
+#define CAIRN_BASE_LOGICAL_APPLY_BATCH_H
+
+#include "base/arena.h"
+#include "base/hashmap.h"
+#include "base/logical/pgoutput.h"
+
+enum apply_action { APPLY_DELETE, APPLY_UPDATE, APPLY_INSERT, APPLY_ACTION_COUNT };
+
+/* The names of columns, types and tables are quoted. */
+struct apply_column {
+    struct pgoutput_column source;
+    const char *name, *type;
+    const char *input_type; /* For assigned values. A cast to `type` could truncate them. */
+    bool is_key;
+    bool is_fixed; /* UPDATE cannot set it, because it is GENERATED ALWAYS AS IDENTITY. */
+};
+
+struct apply_table {
+    const char *name;
+    uint32_t column_count;
+    struct apply_column *columns; /* Those that the source sends, in its order. */
+    const char *column_list;      /* Their names in parentheses, or "" if there are none. */
+    const char *other_columns;    /* The other writable columns, each after a comma, or NULL. */
+    bool has_key, is_partitioned;
+    bool may_differ;        /* The target can have other rows or columns than the source. */
+    bool is_ordered;        /* Each change gets its own statement, in the source's order. */
+    struct hashmap changes; /* The unsent net changes by key. It exists only while there are any. */
+};
+
+struct apply_batch;
+struct apply_batch_ops {
+    /* Runs batch->sql, and returns the number of rows that it changed. */
+    int (*run)(struct apply_batch *batch, const struct apply_table *t, enum apply_action action,
+               int64_t *row_count, struct err *err);
+    /* Decides what happens when `count` changes had no effect. */
+    int (*miss)(struct apply_batch *batch, const struct apply_table *t, enum apply_action action,
+                int64_t count, struct err *err);
+};
+
+struct apply_batch {
+    const struct apply_batch_ops *ops;
+    struct arena arena;
+    struct buf key, sql;
+    struct buf tables; /* Pointers to the tables with unsent changes, which must stay valid. */
+    size_t unsent_count;
+};
+
+/* `account` may be NULL. */
+void apply_batch_init(struct apply_batch *b, const struct apply_batch_ops *ops,
+                      struct mem_account *account);
+void apply_batch_done(struct apply_batch *b);
+/* Adds an INSERT, UPDATE or DELETE that has the table's columns. It may modify the message. */
+int apply_batch_add(struct apply_batch *b, struct apply_table *t, struct pgoutput *change,
+                    struct err *err) MUST_CHECK;
+/* Runs the statements for all unsent changes. */
+int apply_batch_send(struct apply_batch *b, struct err *err) MUST_CHECK;
+/* Appends a string literal, or NULL if `text` is NULL. */
+void apply_batch_put_literal(struct buf *out, const char *text, size_t len);
+
+#endif
