@@ -215,7 +215,8 @@ static int report_lateral(struct binder *b, const char *table, const struct ast_
     return bind_error(b, at, err);
 }
 
-/* tableoid reads as the table's OID. */
+/* tableoid reads as the table's OID, or as null where an outer join has no row of a stored
+ * table. */
 static struct expr *tableoid_of(struct binder *b, struct scope *s, struct scope *owner,
                                 struct rel *rel)
 {
@@ -224,7 +225,19 @@ static struct expr *tableoid_of(struct binder *b, struct scope *s, struct scope 
         if (rel->columns[i].attnum == REL_TABLEOID)
             return scope_outer(b, s, owner, rel_column_expr(b, rel, i));
     struct datum oid = datum_i64(system_layout_public_oid(rel->object->oid));
-    return expr_const(b->arena, TYPE_OID, -1, &oid);
+    struct expr *value = expr_const(b->arena, TYPE_OID, -1, &oid);
+    for (uint32_t i = 0; rel->nullable && !rel->object->relation->system && i < rel->n_columns;
+         i++) {
+        if (rel->columns[i].attnum != REL_KEY)
+            continue;
+        struct expr *if_present = expr_new(b->arena, EXPR_CASE, TYPE_OID, -1, 2);
+        if_present->args[0] = expr_new(b->arena, EXPR_IS_NULL, TYPE_BOOL, -1, 1);
+        if_present->args[0]->sub = true;
+        if_present->args[0]->args[0] = rel_column_expr(b, rel, i);
+        if_present->args[1] = value;
+        return scope_outer(b, s, owner, if_present);
+    }
+    return value;
 }
 
 /* A row's key (types/type/module/tid.h). Only scans give it: not what a statement makes of a row,
