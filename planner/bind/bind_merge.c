@@ -16,9 +16,9 @@
 #include "planner/bind/bind_returning.h"
 #include "planner/bind/bind_version.h"
 #include "planner/bind/binder.h"
+#include "planner/bind/row_mask.h"
 #include "planner/bind/write_view.h"
 #include "types/type/user_type.h"
-#include "planner/bind/row_mask.h"
 
 struct merge_state {
     struct binder *b;

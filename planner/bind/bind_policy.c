@@ -7,12 +7,12 @@
 #include "parser/parser.h"
 #include "planner/bind/bind_access.h"
 #include "planner/bind/leakproof.h"
+#include "planner/bind/row_mask.h"
 #include "planner/bind/stored_context.h"
 #include "planner/bind/write_view.h"
 #include "planner/catalog/privilege/policy.h"
 #include "planner/plan/plan_write.h"
 #include "types/stored/stored_name.h"
-#include "planner/bind/row_mask.h"
 
 enum { FUNC_POLICY_CHECK = 12969 };
 

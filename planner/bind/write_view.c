@@ -7,10 +7,10 @@
 #include "planner/bind/bind_partition.h"
 #include "planner/bind/bind_policy.h"
 #include "planner/bind/binder.h"
+#include "planner/bind/row_mask.h"
 #include "planner/bind/rule_context.h"
 #include "planner/catalog/routine.h"
 #include "types/stored/stored_name.h"
-#include "planner/bind/row_mask.h"
 
 enum { FUNC_BOOLEQ = 60 };
 enum taker { TAKER_ANY, TAKER_RULE, TAKER_RULE_OR_TRIGGER };

@@ -62,7 +62,8 @@ int write_view_open_merge(struct binder *b, const struct ast_range_var *name,
 /* Makes *condition false for the rows of the target that its views, if any, do not show. */
 int write_view_restrict(struct binder *b, struct rel *target, struct expr **condition,
                         struct err *err) MUST_CHECK;
-/* Makes *value null for the rows of the target that its views, if any, do not show. The original value is not computed for those rows. */
+/* Makes *value null for the rows of the target that its views, if any, do not show. The original
+ * value is not computed for those rows. */
 int write_view_mask(struct binder *b, struct rel *target, struct expr **value,
                     struct err *err) MUST_CHECK;
 /* Adds the WHERE conditions and check options of the views to a bound statement. Does nothing if

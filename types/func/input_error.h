@@ -9,7 +9,8 @@
 /* This prefix of an error's source file marks the error as hard. */
 #define INPUT_ERROR_HARD "domain check: "
 
-/* Marks an error that was raised while a domain's constraint was being evaluated. A function may have left a statement half done, so only a rollback may recover from the error. */
+/* Marks an error that was raised while a domain's constraint was being evaluated. A function may
+ * have left a statement half done, so only a rollback may recover from the error. */
 static inline void input_error_harden(struct err *err)
 {
     size_t len = strlen(INPUT_ERROR_HARD);
@@ -17,7 +18,8 @@ static inline void input_error_harden(struct err *err)
     memcpy(err->file, INPUT_ERROR_HARD, len);
 }
 
-/* Returns true if `err`, from a type's input function or a domain's checks, means that the value is invalid. A cancellation, a lack of memory or a missing privilege does not. */
+/* Returns true if `err`, from a type's input function or a domain's checks, means that the value is
+ * invalid. A cancellation, a lack of memory or a missing privilege does not. */
 static inline bool input_error_is_soft(const struct err *err)
 {
     const char *state = err_sqlstate(err->code);

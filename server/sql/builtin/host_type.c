@@ -65,7 +65,8 @@ struct domain_check {
     struct err *err;
 };
 
-/* Returns true if the check failed because the domain rejects a value. An error from within a routine has a context. */
+/* Returns true if the check failed because the domain rejects a value. An error from within a
+ * routine has a context. */
 static bool is_rejection(const struct domain_check *check, struct arena *arena)
 {
     const struct err *err = check->err;

@@ -20,9 +20,9 @@
 #include "server/sql/copy/copy_reader.h"
 #include "storage/kv_bulk.h"
 #include "types/charset/charset.h"
+#include "types/func/input_error.h"
 #include "types/type/plain_in.h"
 #include "types/type/scalar/text.h"
-#include "types/func/input_error.h"
 
 /* Where a row came from; its text stays in the reader until the next batch. */
 struct copy_origin {

@@ -11,8 +11,8 @@
 #include "planner/stat/stat_import.h"
 #include "server/sql/ddl/common/ddl_access.h"
 #include "server/sql/ddl/common/ddl_int.h"
-#include "types/type/array.h"
 #include "types/func/input_error.h"
+#include "types/type/array.h"
 
 /* The largest statistics target of PostgreSQL gives this many histogram bounds. */
 enum { VALUE_COUNT_MAX = 10001 };
