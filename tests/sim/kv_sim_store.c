@@ -802,6 +802,16 @@ bool store_has_quorum_since(const struct store *store, uint64_t since_us)
     return sim_has_quorum(store->node->sim, store->node->id);
 }
 
+bool store_is_unrevoked_since(const struct store *store, uint64_t since_us)
+{
+    return store_has_quorum(store);
+}
+
+uint64_t store_clock_us(const struct store *store)
+{
+    return env_mono_ns(&store->node->env) / 1000;
+}
+
 uint64_t store_paused_us(const struct store *store)
 {
     return 0;
