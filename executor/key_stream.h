@@ -26,7 +26,7 @@ struct key_streams {
     struct arena arena;
     struct key_stream *made;
     uint64_t set_keys_max; /* A collected set with more keys becomes NULL. 0 is no limit. */
-    bool loose; /* True if some stream may contain keys that do not match the search. */
+    bool loose;            /* True if some stream may contain keys that do not match the search. */
 };
 
 void key_streams_init(struct key_streams *all, struct exec *x, const struct kv_read *read,

@@ -102,8 +102,10 @@ const struct cat_index *index_find_referenced(const struct cat_relation *r, cons
         const struct cat_index *x = &r->indexes[i];
         if (!x->valid || x->n_keys != n || x->predicate)
             continue;
-        if (has_period ? !x->without_overlaps || x->keys[n - 1].attnum != columns[n - 1] ||
-                             index_constraint(r, x)->deferrable
+        const struct cat_constraint *key = index_constraint(r, x);
+        if (key && key->deferrable)
+            continue;
+        if (has_period ? !x->without_overlaps || x->keys[n - 1].attnum != columns[n - 1]
                        : !x->unique)
             continue;
         uint32_t found = 0;

@@ -6,6 +6,7 @@
  *     changes := a zero byte, the group that files them (varint), the change set (sized)
  */
 #include "storage/kv_prepared.h"
+
 #include "storage/kv_commit_lease.h"
 #include "storage/txn/gateway/kv_change_set.h"
 #include "storage/txn/gateway/kv_txn.h"
