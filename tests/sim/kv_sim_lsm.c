@@ -13,6 +13,7 @@
 #include "storage/lsm/lsm_history.h"
 #include "storage/lsm/lsm_inherit.h"
 #include "storage/lsm/lsm_overlay.h"
+#include "storage/lsm/lsm_purge.h"
 
 static void *must_alloc(size_t bytes)
 {
@@ -471,4 +472,9 @@ void lsm_count_rows(struct task *task, struct lsm *lsm, uint64_t until_ns, uint6
                     uint64_t *dead_rows)
 {
     abort(); /* Only the statistics views count rows, and this simulator has no SQL. */
+}
+
+void lsm_purge_start_flush(struct lsm *lsm)
+{
+    /* A modeled tablet has no files. */
 }
