@@ -45,12 +45,16 @@ static int give_numbers(struct kern_row *r, struct numbers list, bool has_bounds
     struct array a;
     if (type_check_room(r->arena, 2 * sizeof(int32_t) * list.count, err))
         return err->code;
-    array_begin(&b, TYPE_INT4);
-    if (has_bounds && list.count && array_open(&r->arg[0].u.bytes, &a)) {
-        for (uint32_t i = 0; i < a.n_dims && a.n != list.count; i++)
-            a.dims[i] = i ? 1 : (int32_t)list.count;
-        array_shape(&b, a.n_dims, a.dims, a.lower);
+    has_bounds = has_bounds && list.count && array_open(&r->arg[0].u.bytes, &a);
+    for (uint32_t i = 0; has_bounds && i < a.n_dims && a.n != list.count; i++) {
+        a.dims[i] = i ? 1 : (int32_t)list.count;
+        if ((int64_t)a.lower[i] + a.dims[i] > INT32_MAX)
+            return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED, "array lower bound is too large: %d",
+                           a.lower[i]);
     }
+    array_begin(&b, TYPE_INT4);
+    if (has_bounds)
+        array_shape(&b, a.n_dims, a.dims, a.lower);
     for (uint32_t i = 0; i < list.count && !compute_over(1); i++)
         array_add(&b, &(struct datum){.kind = PHYS_INT32, .u.i32 = list.items[i]});
     return give_array(r, &b, compute_check(0, err));
