@@ -55,6 +55,32 @@ static bool is_text(uint32_t type)
     return type == TYPE_TEXT || type == TYPE_VARCHAR || type == TYPE_CITEXT;
 }
 
+static uint32_t base_of(const struct ddl *d, uint32_t type)
+{
+    const struct cat_object *domain = catalog_domain(d->view, type);
+    return domain ? domain->type->base.type_oid : type;
+}
+
+/* Finds a user's function by its declared types, which a call does not keep apart from their base
+ * types. Returns false if there is no such function. */
+static bool find_declared(struct ddl *d, const struct ast_object_with_args *said,
+                          struct function_found *out)
+{
+    const struct cat_object *obj;
+    struct err missing;
+    if (said->args_unspecified ||
+        ddl_look_up_object(d, AST_OBJ_FUNCTION, &said->node, false, &obj, &missing) ||
+        obj->function->returns_set)
+        return false;
+    *out = (struct function_found){obj->oid, obj->function->result};
+    return true;
+}
+
+static bool has_domain(const struct ddl *d, const struct cast_info *c)
+{
+    return catalog_domain(d->view, c->from) || catalog_domain(d->view, c->to);
+}
+
 static int read_function(struct ddl *d, const struct ast_object_with_args *said,
                          struct cast_info *c, struct err *err)
 {
@@ -69,9 +95,10 @@ static int read_function(struct ddl *d, const struct ast_object_with_args *said,
                                                           : ast_to(type_name, arg),
                                   d->arena, &takes, &typmod, err))
         return err->code;
-    if (bind_function_of_types(&d->po, said->name, &takes, 1, d->arena, &found, err))
+    if (!(has_domain(d, c) && find_declared(d, said, &found)) &&
+        bind_function_of_types(&d->po, said->name, &takes, 1, d->arena, &found, err))
         return err->code;
-    if (takes != c->from && !(is_text(takes) && is_text(c->from)))
+    if (takes != c->from && takes != base_of(d, c->from) && !(is_text(takes) && is_text(c->from)))
         return err_set(err, ERR_INVALID_OBJECT_DEFINITION,
                        "argument of cast function must match source data type");
     if (found.result != c->to && !(is_text(found.result) && c->to == TYPE_VARCHAR))
@@ -87,9 +114,11 @@ static int check_types(struct ddl *d, const struct cast_info *c, struct err *err
         session_need(d->s, ACL_OF_TYPE, c->from, ACL_USAGE, err) ||
         session_need(d->s, ACL_OF_TYPE, c->to, ACL_USAGE, err))
         return err->code;
-    if (!type_info(c->from) || !type_info(c->to))
-        return session_unsupported(err, "a cast from or to a domain");
-    if ((type_info(c->from)->flags | type_info(c->to)->flags) & TYPE_PSEUDO)
+    const struct type_info *from = type_info(base_of(d, c->from)),
+                           *to = type_info(base_of(d, c->to));
+    if (!from || !to)
+        return session_unsupported(err, "a cast from or to an array of a domain");
+    if ((from->flags | to->flags) & TYPE_PSEUDO)
         return err_set(err, ERR_WRONG_OBJECT_TYPE, "a cast cannot be from or to a pseudo-type");
     if (c->from == c->to)
         return err_set(err, ERR_INVALID_OBJECT_DEFINITION,
@@ -113,6 +142,14 @@ int ddl_create_cast(struct ddl *d, const struct ast_create_cast_stmt *stmt, stru
         read_types(d, stmt->types, &c, err) || check_types(d, &c, err) ||
         (stmt->function && read_function(d, stmt->function, &c, err)) || ddl_oid(d, &c.oid, err))
         return err->code;
+    if (has_domain(d, &c)) { /* Programs such as PostgREST look such casts up in pg_cast. */
+        if (kv_level_known(d->task, d->s->node->kv, KV_LEVEL_LIVE_DATA, "create a cast of a domain",
+                           err))
+            return err->code;
+        session_notice(d->s, "WARNING", ERR_WRONG_OBJECT_TYPE,
+                       "cast will be ignored because the %s data type is a domain",
+                       catalog_domain(d->view, c.from) ? "source" : "target");
+    }
     struct cat_object *cast = cat_cast_create(&c, d->view->db_oid);
     cast->owner = d->s->role_oid;
     if (!d->po.has_older_nodes)
