@@ -30,6 +30,8 @@ int bind_subscripts(struct binder *b, struct scope *s, const struct ast_a_indire
          *end < ast_count(a->indirection) && ast_is(a_indices, a->indirection->items[*end]);
          (*end)++)
         slice |= ast_to(a_indices, a->indirection->items[*end])->is_slice;
+    if ((*e)->type == TYPE_HSTORE)
+        return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "hstore allows only one subscript");
     if (slice && shape_assign_part_type((*e)->type))
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                        "slices of fixed-length arrays not implemented");

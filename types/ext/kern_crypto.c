@@ -1,6 +1,7 @@
 /* The pgcrypto functions for digests, ciphers, password hashing and random bytes. */
 #include <crypt.h>
 #include <openssl/evp.h>
+#include <stdlib.h>
 #include <strings.h>
 
 #include "base/runtime/env.h"
@@ -97,11 +98,18 @@ static int choose_cipher(const char *kind, size_t key_len, const EVP_CIPHER **ou
     p = kind;
     bool is_aes = take_word(&p, "aes") || take_word(&p, "rijndael");
     bool known = is_aes || take_word(&p, "3des") || take_word(&p, "des3");
-    bool chained = take_word(&p, "-cbc") || !take_word(&p, "-ecb");
+    bool is_feedback = is_aes && take_word(&p, "-cfb");
+    bool chained = is_feedback || take_word(&p, "-cbc") || !take_word(&p, "-ecb");
     *padded = take_word(&p, "/pad:pkcs") || !take_word(&p, "/pad:none");
     if (!known || *p)
         return err_set(err, ERR_INVALID_PARAMETER_VALUE,
                        "Cannot use \"%s\": No such cipher algorithm", kind);
+    if (is_feedback) {
+        *out = key_len <= 16   ? EVP_aes_128_cfb()
+               : key_len <= 24 ? EVP_aes_192_cfb()
+                               : EVP_aes_256_cfb();
+        return 0;
+    }
     *out = !is_aes         ? chained ? EVP_des_ede3_cbc() : EVP_des_ede3_ecb()
                    : key_len <= 16 ? chained ? EVP_aes_128_cbc() : EVP_aes_128_ecb()
                    : key_len <= 24 ? chained ? EVP_aes_192_cbc() : EVP_aes_192_ecb()
@@ -175,6 +183,34 @@ static void hash_password(struct task *task, void *arg)
     h->hash = crypt_rn(h->password, h->salt, h->state, sizeof *h->state);
 }
 
+/* The counts of rounds for SHA-256 and SHA-512. The highest has the same reason as Blowfish's. */
+enum { SHA_ROUNDS_MIN = 1000, SHA_ROUNDS_MAX = 2000000 };
+
+static bool is_sha_salt(const char *salt)
+{
+    return strncmp(salt, "$5$", 3) == 0 || strncmp(salt, "$6$", 3) == 0;
+}
+
+/* Refuses what libcrypt cannot do for a SHA salt, and raises too few rounds to the minimum. */
+static int limit_sha_work(struct kern_row *r, struct hashing *h, struct err *err)
+{
+    static const char option[] = "rounds=";
+    char *rest;
+    if (row_len(r, 0) >= CRYPT_MAX_PASSPHRASE_SIZE)
+        return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED, "a password can have at most %d bytes",
+                       CRYPT_MAX_PASSPHRASE_SIZE - 1);
+    if (strncmp(h->salt + 3, option, strlen(option)) != 0)
+        return 0;
+    long long rounds = strtoll(h->salt + 3 + strlen(option), &rest, 10);
+    if (rounds > SHA_ROUNDS_MAX)
+        return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED,
+                       "more than %d rounds are not allowed because they take too long",
+                       SHA_ROUNDS_MAX);
+    h->salt = arena_printf(r->arena, "%.3s%s%lld%.17s", h->salt, option,
+                           rounds < SHA_ROUNDS_MIN ? SHA_ROUNDS_MIN : rounds, rest);
+    return 0;
+}
+
 ROW_KERNEL(pg_crypt)
 {
     struct hashing h = {row_name(r, 0), row_name(r, 1)};
@@ -184,14 +220,14 @@ ROW_KERNEL(pg_crypt)
         return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED,
                        "a cost above %d is not allowed because it takes too long",
                        BLOWFISH_COST_MAX);
-    if (bug_if(!r->call->task, err))
+    if (bug_if(!r->call->task, err) || (is_sha_salt(h.salt) && limit_sha_work(r, &h, err)))
         return err->code;
     /* Blowfish uses only the first 72 bytes of a password and DES the first 8, but libcrypt rejects
      * passwords longer than 511 bytes. */
     if (is_blowfish && row_len(r, 0) > 72)
         h.password = arena_strndup(r->arena, h.password, 72);
     h.state = arena_new(r->arena, struct crypt_data);
-    if (*h.salt != '$' || is_blowfish || strncmp(h.salt, "$1$", 3) == 0)
+    if (*h.salt != '$' || is_blowfish || is_sha_salt(h.salt) || strncmp(h.salt, "$1$", 3) == 0)
         job_run(r->call->task, hash_password, &h);
     if (!h.hash)
         return err_set(err, ERR_INVALID_PARAMETER_VALUE, "invalid salt");
@@ -204,8 +240,12 @@ ROW_KERNEL(pg_gen_salt)
     static const struct {
         const char *name, *prefix;
         int32_t rounds, least, most;
-    } kinds[] = {
-        {"des", ""}, {"md5", "$1$"}, {"xdes", "_", 725, 1, 0xffffff}, {"bf", "$2a$", 6, 4, 31}};
+    } kinds[] = {{"des", ""},
+                 {"md5", "$1$"},
+                 {"xdes", "_", 725, 1, 0xffffff},
+                 {"bf", "$2a$", 6, 4, 31},
+                 {"sha256crypt", "$5$", 5000, SHA_ROUNDS_MIN, 999999999},
+                 {"sha512crypt", "$6$", 5000, SHA_ROUNDS_MIN, 999999999}};
     size_t k = 0, n = sizeof kinds / sizeof *kinds;
     while (k < n && strcasecmp(kinds[k].name, row_name(r, 0)) != 0)
         k++;
@@ -222,7 +262,14 @@ ROW_KERNEL(pg_gen_salt)
                                        salt, CRYPT_GENSALT_OUTPUT_SIZE),
                      err))
         return err->code;
+    if (is_sha_salt(salt)) /* libcrypt omits the default count of rounds. */
+        salt = arena_printf(r->arena, "%srounds=%d%s", kinds[k].prefix, rounds, strrchr(salt, '$'));
     return give_bytes(r, salt, strlen(salt));
+}
+
+ROW_KERNEL(pg_fips_mode)
+{
+    return give_bool(r, EVP_default_properties_is_fips_enabled(NULL));
 }
 
 ROW_KERNEL(pg_random_bytes)

@@ -42,6 +42,21 @@ ROW_KERNEL(hstore_from_text)
     return hstore_end(hstore_add(&b, r->arg[0], r->arg[1], err), &b, &r->out, err);
 }
 
+/* Assigns to a subscript. The arguments are the hstore, the new value and the key. */
+ROW_KERNEL(hstore_subscript_assign)
+{
+    enum { FUNC_HSTORE_CONCAT = 8380 };
+    if (r->arg[2].null)
+        return err_set(err, ERR_NULL_VALUE_NOT_ALLOWED,
+                       "hstore subscript in assignment must not be null");
+    struct hstore_builder b = hstore_begin(r->arena);
+    struct datum parts[2] = {r->arg[0]};
+    if (hstore_end(hstore_add(&b, r->arg[2], r->arg[1], err), &b, &parts[1], err))
+        return err->code;
+    return parts[0].null ? give(r, parts[1])
+                         : kern_row_call(r, FUNC_HSTORE_CONCAT, parts, &r->out, err);
+}
+
 static int give_pairs(struct kern_row *r, struct array *keys, struct array *values, uint32_t n,
                       struct err *err)
 {

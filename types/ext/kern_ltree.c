@@ -83,18 +83,48 @@ ROW_KERNEL(ltree_index)
     return give_i32(r, -1);
 }
 
+/* Appends the text of an argument, which is an ltree or a text, to r->text. */
+static void put_argument(struct kern_row *r, uint32_t arg)
+{
+    size_t start = r->text->len;
+    buf_put(r->text, row_data(r, arg), row_len(r, arg));
+    if (r->call->info->args[arg] == TYPE_LTREE && r->text->len > start)
+        ltree_swap_hyphens(r->text->data + start, r->text->len - start);
+}
+
+/* With a second argument, which is the seed, the hash has 64 bits. */
+ROW_KERNEL(hash_ltree)
+{
+    enum { FUNC_HASHTEXT = 400, FUNC_HASHTEXT_EXTENDED = 448 };
+    struct path p = path_at(r, 0);
+    bool is_extended = r->n_args == 2;
+    uint64_t hash = 1 + (is_extended && !p.n ? (uint64_t)r->arg[1].u.i64 : 0);
+    put_argument(r, 0);
+    p.text = buf_text(r->text);
+    for (int64_t i = 0; i < p.n; i++) {
+        struct datum args[] = {labels_of(&p, i, i + 1), r->arg[r->n_args - 1]}, part;
+        if (compute_check(4, err) ||
+            kern_row_call(r, is_extended ? FUNC_HASHTEXT_EXTENDED : FUNC_HASHTEXT, args, &part,
+                          err))
+            return err->code;
+        hash = 31 * hash + (uint64_t)(is_extended ? part.u.i64 : part.u.i32);
+    }
+    return is_extended ? give_i64(r, (int64_t)hash) : give_i32(r, (int32_t)hash);
+}
+
 ROW_KERNEL(text2ltree)
 {
-    return type_in(r->call->env, r->call->result_type, -1, (const char *)row_data(r, 0),
-                   row_len(r, 0), r->arena, &r->out, err);
+    put_argument(r, 0);
+    return type_in(r->call->env, r->call->result_type, -1, buf_text(r->text), r->text->len,
+                   r->arena, &r->out, err);
 }
 
 /* Concatenates two paths. Either argument may be of type text. */
 ROW_KERNEL(ltree_addltree)
 {
-    buf_put(r->text, row_data(r, 0), row_len(r, 0));
+    put_argument(r, 0);
     buf_put(r->text, ".", row_len(r, 0) && row_len(r, 1));
-    buf_put(r->text, row_data(r, 1), row_len(r, 1));
+    put_argument(r, 1);
     return type_in(r->call->env, TYPE_LTREE, -1, buf_text(r->text), r->text->len, r->arena, &r->out,
                    err);
 }

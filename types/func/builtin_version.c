@@ -74,6 +74,21 @@ static bool was_missing(uint32_t func)
 }
 
 /* PostgreSQL assigned these two ranges of OIDs in versions 16 to 18, and a few unused ones. */
+/* Returns whether the function was added to an extension that the last release already had. */
+static bool is_new_in_extension(uint32_t func)
+{
+    enum {
+        FIPS_MODE = 8037,
+        DAITCH_MOKOTOFF = 8311,
+        HSTORE_ASSIGN = 8446,
+        HASH_LTREE = 8680,
+        HASH_LTREE_EXTENDED = 8681,
+        STATEMENTS_RESET_MINMAX = 12957
+    };
+    return func == FIPS_MODE || func == DAITCH_MOKOTOFF || func == HSTORE_ASSIGN ||
+           func == HASH_LTREE || func == HASH_LTREE_EXTENDED || func == STATEMENTS_RESET_MINMAX;
+}
+
 bool builtin_is_after_15(uint32_t func)
 {
     enum {
@@ -84,6 +99,8 @@ bool builtin_is_after_15(uint32_t func)
         JSON_STRIP_IN_ARRAYS = 12762,
         JSONB_STRIP_IN_ARRAYS = 12763
     };
+    if (is_new_in_extension(func))
+        return true;
     return was_missing(func) || func == XMLTEXT || func == UNICODE_VERSION ||
            func == ICU_UNICODE_VERSION || func == UNICODE_ASSIGNED ||
            func == JSON_STRIP_IN_ARRAYS || func == JSONB_STRIP_IN_ARRAYS ||

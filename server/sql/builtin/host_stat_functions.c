@@ -174,11 +174,17 @@ static int run_reset(struct task *task, struct host_answer *a, enum host_func fu
         scope = RESET_RELATION;
         filter.id = indexed ? indexed->oid : oid;
         filter.sub_id = indexed ? oid : 0;
-    } else if (func == HOST_PG_STAT_STATEMENTS_RESET) {
-        scope = RESET_STATEMENTS;
+    } else if (func == HOST_PG_STAT_STATEMENTS_RESET ||
+               func == HOST_PG_STAT_STATEMENTS_RESET_MINMAX) {
+        scope = a->n_args == 4 && a->args[3].u.b ? RESET_MINMAX : RESET_STATEMENTS;
         filter = (struct record_key){
             .role_oid = arg_oid(a, 0), .db_oid = arg_oid(a, 1), .id = (uint64_t)a->args[2].u.i64};
     }
+    if (scope == RESET_MINMAX && kv_level_known(task, s->node->kv, KV_LEVEL_LIVE_DATA,
+                                                "reset only minimum and maximum times", err))
+        return err->code;
+    if (func == HOST_PG_STAT_STATEMENTS_RESET_MINMAX)
+        *a->out = datum_i64((int64_t)env_wall_us(task->env) - SQL_EPOCH_US);
     return reset_cluster(task, s, scope, filter, err);
 }
 

@@ -40,6 +40,10 @@ double latency_percentile(const struct stat_record *statement, double fraction)
             double low =
                 fmax(bucket ? latency_bucket_start_ms(bucket) : 0, values[STATEMENT_MIN_MS]);
             double high = fmin(latency_bucket_start_ms(bucket + 1), values[STATEMENT_MAX_MS]);
+            if (values[STATEMENT_MINMAX_RESET_US] > 0) { /* The extremes no longer bound it. */
+                low = bucket ? latency_bucket_start_ms(bucket) : 0;
+                high = latency_bucket_start_ms(bucket + 1);
+            }
             return low + (high - low) * rank / count;
         }
         rank -= count;

@@ -119,7 +119,8 @@ void record_merge_value(struct stat_record *to, uint32_t index, double value)
     double *old = &to->values[index];
     if (kinds[to->key.kind].minimums & bit)
         *old = *old == 0 || (value > 0 && value < *old) ? value : *old;
-    else if (kinds[to->key.kind].maximums & bit)
+    else if ((kinds[to->key.kind].maximums & bit) ||
+             (to->key.kind == RECORD_STATEMENT && index == STATEMENT_MINMAX_RESET_US))
         *old = value > *old ? value : *old;
     else
         *old += value;

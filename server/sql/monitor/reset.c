@@ -20,13 +20,30 @@ struct reset {
     struct node_set missing;
 };
 
+static bool is_selected(const struct stat_record *record, const struct record_key *filter)
+{
+    return (!filter->db_oid || record->key.db_oid == filter->db_oid) &&
+           (!filter->role_oid || record->key.role_oid == filter->role_oid) &&
+           (!filter->id || record->key.id == filter->id);
+}
+
+static void reset_minmax(struct record_set *statements, const struct reset *reset)
+{
+    double now_us = (double)env_wall_us(reset->node->env);
+    list_each_safe(struct stat_record, record, &statements->records, link)
+    {
+        if (record->key.kind != RECORD_STATEMENT || !is_selected(record, &reset->filter))
+            continue;
+        record->values[STATEMENT_MIN_MS] = record->values[STATEMENT_MAX_MS] = 0;
+        record->values[STATEMENT_MINMAX_RESET_US] = now_us;
+    }
+}
+
 static void remove_matching(struct record_set *set, const struct record_key *filter)
 {
     list_each_safe(struct stat_record, record, &set->records, link)
     {
-        if ((!filter->db_oid || record->key.db_oid == filter->db_oid) &&
-            (!filter->role_oid || record->key.role_oid == filter->role_oid) &&
-            (!filter->id || record->key.id == filter->id))
+        if (is_selected(record, filter))
             record_remove(set, record);
     }
 }
@@ -88,6 +105,9 @@ static void reset_core(struct task *task, void *arg)
         remove_matching(&counters->statements, filter);
         reset_node_values(task, reset);
         break;
+    case RESET_MINMAX:
+        reset_minmax(&counters->statements, reset);
+        break;
     case RESET_DATABASE:
         remove_matching(&counters->relations, &database);
         remove_matching(&counters->databases, &database);
@@ -116,6 +136,8 @@ static void reset_report(struct record_set *report, void *arg)
         for (uint32_t i = 0; i < NODE_VALUE_COUNT; i++)
             if (covers_node_value(reset, i, &is_time))
                 node->values[i] = is_time ? (double)env_wall_us(reset->node->env) : 0;
+    } else if (reset->scope == RESET_MINMAX) {
+        reset_minmax(report, reset);
     } else if (reset->scope == RESET_RELATION) {
         reset_relation(report, reset);
     } else if (reset->scope == RESET_DATABASE) {
@@ -136,6 +158,7 @@ static void reset_this_node(struct task *task, struct reset *reset)
         [RESET_ARCHIVER] = GATHER(RECORD_NODE),
         [RESET_IO] = GATHER(RECORD_NODE),
         [RESET_CHECKPOINTER] = GATHER(RECORD_NODE),
+        [RESET_MINMAX] = GATHER(RECORD_STATEMENT),
     };
     for (uint32_t i = 0; i < reset->node->runtime->core_count; i++)
         core_call(task, reset->node->runtime->cores[i], TASK_TXN, reset_core, reset);

@@ -17,6 +17,7 @@ enum reset_scope {
     RESET_ARCHIVER,
     RESET_IO,
     RESET_CHECKPOINTER,
+    RESET_MINMAX, /* Only the minimum and maximum times, with the filter of RESET_STATEMENTS. */
     RESET_SCOPE_COUNT
 };
 

@@ -79,7 +79,8 @@ static void add_row(struct view *v, const struct stat_record *sum, const struct 
     set_latencies(v, sum);
     view_set_int(v, "plan_count", sum->tag);
     view_set_time(v, "stats_since", sum->values[STATEMENT_FIRST_US]);
-    view_set_time(v, "minmax_stats_since", sum->values[STATEMENT_FIRST_US]);
+    view_set_time(v, "minmax_stats_since",
+                  fmax(sum->values[STATEMENT_FIRST_US], sum->values[STATEMENT_MINMAX_RESET_US]));
     view_set_time(v, "first_call", sum->values[STATEMENT_FIRST_US]);
     view_set_time(v, "last_call", sum->values[STATEMENT_LAST_US]);
     if (key->role_oid != v->session->role_oid &&

@@ -204,22 +204,23 @@ static bool has_slice(const struct pl_step *step)
 }
 
 /* Finishes an assignment with the built-in function `func` that UPDATE uses for it. Its arguments
- * are the whole value, the new part, and the two that locate the part. `rest` has the steps that
+ * are the whole value, the new part, and those that locate the part. `rest` has the steps that
  * follow the subscripts. */
 static int replace_part(const struct update *u, const struct pl_step *rest, uint32_t func,
                         const struct datum place[2])
 {
     struct frame *f = u->f;
-    struct value part = {null_of(u->whole->type), u->whole->type, u->whole->typmod};
+    uint32_t type = u->whole->type == TYPE_HSTORE ? TYPE_TEXT : u->whole->type;
+    struct value part = {null_of(type), type, u->whole->typmod};
     if (update(f, &part, rest, u->value, u->err))
         return u->err->code;
     const struct func_info *info = func_info(func);
-    uint32_t types[] = {part.type, part.type, info->args[2], info->args[3]};
+    uint32_t types[] = {u->whole->type, type, info->args[2], info->args[info->n_args - 1]};
     struct func_call call = {
         .info = info, .arg_types = types, .arena = &f->scratch, .task = f->task};
     struct kern_row row = {.call = &call,
                            .arg = {u->whole->datum, part.datum, place[0], place[1]},
-                           .n_args = 4,
+                           .n_args = info->n_args,
                            .arena = &f->scratch};
     bool computes = compute_open(f->task);
     int rc = info->row(&row, u->err);
@@ -291,6 +292,17 @@ static int update_json(const struct update *u)
     return rc ? rc : replace_part(u, step, FUNC_JSONB_ASSIGN, place);
 }
 
+static int update_hstore(const struct update *u)
+{
+    enum { FUNC_HSTORE_ASSIGN = 8446 };
+    const struct pl_step *rest = u->step->next;
+    struct datum place[2] = {0};
+    if (u->step->is_slice || (rest && !rest->field))
+        return err_set(u->err, ERR_FEATURE_NOT_SUPPORTED, "hstore allows only one subscript");
+    int rc = evaluate_as(u->f, u->step->subscript, TYPE_TEXT, &place[0], u->err);
+    return rc ? rc : replace_part(u, rest, FUNC_HSTORE_ASSIGN, place);
+}
+
 static int update_element(const struct update *u)
 {
     struct frame *f = u->f;
@@ -303,6 +315,8 @@ static int update_element(const struct update *u)
     if (shape_assign_part_type(whole->type)) /* As in PostgreSQL, a null value stays null. */
         return whole->datum.null ? 0
                                  : session_unsupported(u->err, "a slice of a fixed-length array");
+    if (whole->type == TYPE_HSTORE)
+        return update_hstore(u);
     if (whole->type == TYPE_JSONB)
         return update_json(u);
     if (!type)

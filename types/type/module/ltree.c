@@ -4,7 +4,14 @@
 #include "base/runtime/compute.h"
 #include "types/type/scalar/text.h"
 
-enum { LABEL_CHARS_MAX = 255 };
+enum { LABEL_CHARS_MAX = 1000, RELEASED_LABEL_CHARS_MAX = 255 };
+
+void ltree_swap_hyphens(uint8_t *bytes, size_t len)
+{
+    for (size_t i = 0; i < len && !compute_byte(i); i++)
+        if (bytes[i] == '-' || bytes[i] == '/')
+            bytes[i] = bytes[i] == '-' ? '/' : '-';
+}
 
 static bool take(const char **p, const char *end, const char *signs)
 {
@@ -20,7 +27,7 @@ static uint32_t take_label(const char **p, const char *end)
     uint32_t n = 0;
     for (uint32_t len; *p < end && n <= LABEL_CHARS_MAX; *p += len, n++) {
         uint32_t c = text_decode((const uint8_t *)*p, (const uint8_t *)end, &len);
-        if (c != '_' && !text_is_alnum_char(c))
+        if (c != '_' && c != '/' && !text_is_alnum_char(c))
             break;
     }
     return n;
@@ -77,7 +84,7 @@ static int refuse_levels(const struct type_module_input *in, struct err *err)
                    type_info(in->type)->name, LTREE_LEVELS_MAX);
 }
 
-static int ltree_in(const struct type_module_input *in, struct datum *out, struct err *err)
+static int check_ltree(const struct type_module_input *in, struct err *err)
 {
     const char *p = in->text, *end = p + in->len;
     for (uint32_t n = 1; p < end; n++) {
@@ -90,11 +97,10 @@ static int ltree_in(const struct type_module_input *in, struct datum *out, struc
             return refuse_levels(in, err);
         compute_tick(1 + chars / 8);
     }
-    *out = form_bytes(in->text, in->len, in->arena);
     return 0;
 }
 
-static int lquery_in(const struct type_module_input *in, struct datum *out, struct err *err)
+static int check_lquery(const struct type_module_input *in, struct err *err)
 {
     const char *p = in->text, *end = p + in->len;
     uint32_t n = 0;
@@ -105,9 +111,44 @@ static int lquery_in(const struct type_module_input *in, struct datum *out, stru
         if (++n > LTREE_LEVELS_MAX)
             return refuse_levels(in, err);
     } while (p < end);
-    *out = form_bytes(in->text, in->len, in->arena);
     return 0;
 }
 
-const struct type_module ltree_form = {.in = ltree_in, .out = form_out_text, .wire_version = 1};
-const struct type_module lquery_form = {.in = lquery_in, .out = form_out_text, .wire_version = 1};
+/* Returns whether a label has a hyphen or a length that cluster version 12 does not allow. */
+static bool has_newer_label(const char *text, size_t len)
+{
+    for (const char *p = text, *end = p + len; p < end && !compute_over(1); p += p < end)
+        if (take_label(&p, end) > RELEASED_LABEL_CHARS_MAX)
+            return true;
+    return memchr(text, '/', len) != NULL;
+}
+
+static int read_path(const struct type_module_input *in, struct datum *out, struct err *err)
+{
+    struct type_module_input stored = *in;
+    uint8_t *bytes = form_zeros(in->arena, in->len + 1, err);
+    if (!bytes)
+        return err->code;
+    compute_copy(bytes, in->text, in->len);
+    ltree_swap_hyphens(bytes, in->len);
+    stored.text = (const char *)bytes;
+    if (in->type == TYPE_LTREE ? check_ltree(&stored, err) : check_lquery(&stored, err))
+        return err->code;
+    if (in->env && in->env->has_older_nodes && has_newer_label(stored.text, in->len))
+        return type_env_check_upgraded(in->env, "a label with hyphens or over 255 characters", err);
+    *out = datum_bytes(bytes, (uint32_t)in->len);
+    return 0;
+}
+
+static int write_path(const struct type_env *env, uint32_t type, const struct datum *value,
+                      struct buf *out, struct err *err)
+{
+    size_t start = out->len;
+    int rc = form_out_text(env, type, value, out, err);
+    if (!rc && out->len > start)
+        ltree_swap_hyphens(out->data + start, out->len - start);
+    return rc;
+}
+
+const struct type_module ltree_form = {.in = read_path, .out = write_path, .wire_version = 1};
+const struct type_module lquery_form = {.in = read_path, .out = write_path, .wire_version = 1};

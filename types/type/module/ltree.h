@@ -1,8 +1,9 @@
 /* ltree.h: the types ltree, a path of labels such as top.science.astronomy, and lquery, a pattern
  * for such paths.
  *
- * Both are stored as their text. A dot sorts before every label character, so byte order equals
- * tree order and a subtree is a contiguous range of an index.
+ * Both are stored as their text, with a slash in place of each hyphen. A dot then sorts before
+ * every label character, so byte order equals tree order and a subtree is a contiguous range of an
+ * index.
  */
 #ifndef CAIRN_TYPES_TYPE_MODULE_LTREE_H
 #define CAIRN_TYPES_TYPE_MODULE_LTREE_H
@@ -10,6 +11,9 @@
 #include "types/type/type_module.h"
 
 enum { LTREE_LEVELS_MAX = 65535 };
+
+/* Converts between the text and the stored form, in either direction and in place. */
+void ltree_swap_hyphens(uint8_t *bytes, size_t len);
 
 /* One level of an lquery pattern, such as `*{1,2}` or `!a|b@*%{2}`. */
 struct lquery_level {
