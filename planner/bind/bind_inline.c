@@ -15,6 +15,7 @@
 #include "planner/bind/collate.h"
 #include "planner/bind/stored_context.h"
 #include "planner/bind/variable.h"
+#include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/stored_tree.h"
 #include "types/stored/stored_name.h"
@@ -283,11 +284,14 @@ static bool is_immutable(struct binder *b, const struct expr *e, uint32_t depth)
 static struct expr *mark_immutable(struct expr *e, void *arg, struct err *err)
 {
     struct mutable_search *search = arg;
-    if (search->is_found || e->op != EXPR_FUNC || !routine_is_caller(e->func) ||
-        func_info(e->func)->volatility == 'i')
+    if (search->is_found || e->op != EXPR_FUNC)
         return e;
-    const struct expr *body = search->depth < NESTING_MAX ? find_body(search->b, e) : NULL;
-    search->is_found = !body || !is_immutable(search->b, body, search->depth + 1);
+    if (!catalog_builtin_is_marked_immutable(search->b->view, e->func)) {
+        if (!routine_is_caller(e->func) || func_info(e->func)->volatility == 'i')
+            return e;
+        const struct expr *body = search->depth < NESTING_MAX ? find_body(search->b, e) : NULL;
+        search->is_found = !body || !is_immutable(search->b, body, search->depth + 1);
+    }
     if (search->is_found)
         return e;
     e = expr_clone(search->b->arena, e);

@@ -1,14 +1,30 @@
 /* catalog_extension.c: finds installed extensions and the schemas of their members. */
 #include "planner/catalog/catalog_extension.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "planner/catalog/collation.h"
 #include "types/stored/stored_name.h"
 
 bool extension_is_built_in(const char *name)
 {
     return extension_named(name) || strcmp(name, "plpgsql") == 0;
+}
+
+const char *extension_version_in(const struct extension *x, enum pg_version version)
+{
+    static const struct {
+        uint32_t number;
+        const char *version;
+    } in_18[] = {{EXTENSION_BTREE_GIST, "1.8"},          {EXTENSION_CITEXT, "1.8"},
+                 {EXTENSION_FUZZYSTRMATCH, "1.2"},       {EXTENSION_LTREE, "1.3"},
+                 {EXTENSION_PG_STAT_STATEMENTS, "1.12"}, {EXTENSION_PGCRYPTO, "1.4"}};
+    for (size_t i = 0; version >= PG_18 && i < sizeof in_18 / sizeof *in_18; i++)
+        if (in_18[i].number == x->number)
+            return in_18[i].version;
+    return x->version;
 }
 
 const struct cat_object *catalog_extension_named(const struct catalog_view *v, const char *name)
@@ -47,8 +63,9 @@ uint32_t catalog_builtin_schema(const struct catalog_view *v, uint32_t oid)
 bool catalog_builtin_is_in(const struct catalog_view *v, uint32_t oid, const char *schema)
 {
     /* This function is built in, and is also found in the schema of its extension. */
-    enum { OID_STAT_STATEMENTS_RESET = 12956 };
-    if (oid == OID_STAT_STATEMENTS_RESET && schema && strcmp(schema, "pg_catalog") != 0)
+    enum { OID_STAT_STATEMENTS_RESET = 12956, OID_STAT_STATEMENTS_RESET_MINMAX = 12957 };
+    if ((oid == OID_STAT_STATEMENTS_RESET || oid == OID_STAT_STATEMENTS_RESET_MINMAX) && schema &&
+        strcmp(schema, "pg_catalog") != 0)
         oid = EXTENSION_PG_STAT_STATEMENTS;
     if (!extension_has(oid))
         return !schema || strcmp(schema, "pg_catalog") == 0;
@@ -67,6 +84,21 @@ bool catalog_builtin_is_at(const struct catalog_view *v, uint32_t oid, uint32_t 
         if (v->search_path[i] == own)
             return true;
     return own == OID_PG_CATALOG;
+}
+
+const struct cat_object *catalog_builtin_holder(const struct catalog_view *v, uint32_t func)
+{
+    char name[16];
+    if (!extension_has(func) || !v || !v->catalog)
+        return NULL;
+    (void)snprintf(name, sizeof name, "f%u", func);
+    return catalog_view_named(v, CLASS_ACL_HOLDER, 0, name);
+}
+
+bool catalog_builtin_is_marked_immutable(const struct catalog_view *v, uint32_t func)
+{
+    const struct cat_object *holder = catalog_builtin_holder(v, func);
+    return holder && cat_attribute(holder, "immutable");
 }
 
 const char *catalog_builtin_qualifier(const struct catalog_view *v, uint32_t oid)

@@ -21,6 +21,8 @@
 enum { OID_PLPGSQL = 16 };
 
 bool extension_is_built_in(const char *name);
+/* Returns the version that the extension has in this version of PostgreSQL. */
+const char *extension_version_in(const struct extension *x, enum pg_version version);
 /* Returns the database's extension of either kind that has this name, or NULL. */
 const struct cat_object *catalog_extension_named(const struct catalog_view *v, const char *name);
 /* Returns the catalog object of an installed extension, or NULL if it is not installed. `oid` is
@@ -39,6 +41,10 @@ bool catalog_builtin_is_in(const struct catalog_view *v, uint32_t oid, const cha
 /* Returns true if the compiled-in object `oid` is in the schema with OID `schema`, or on the search
  * path if `schema` is 0. */
 bool catalog_builtin_is_at(const struct catalog_view *v, uint32_t oid, uint32_t schema);
+/* Returns the object that stores the changes to a function of an extension, or NULL. */
+const struct cat_object *catalog_builtin_holder(const struct catalog_view *v, uint32_t func);
+/* Returns whether ALTER FUNCTION has declared a STABLE function of an extension IMMUTABLE. */
+bool catalog_builtin_is_marked_immutable(const struct catalog_view *v, uint32_t func);
 /* Returns the schema with which the compiled-in object's name must be qualified, or NULL if it
  * needs no qualification. */
 const char *catalog_builtin_qualifier(const struct catalog_view *v, uint32_t oid);

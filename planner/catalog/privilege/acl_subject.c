@@ -179,6 +179,8 @@ static bool find_built_in(const struct catalog_view *v, enum acl_kind kind, uint
         describe_built_in(v, kind, oid, func->kind == 'a' ? "aggregate" : "function", func->name,
                           out);
         out->for_public = is_closed_function(func) ? 0 : ACL_EXECUTE;
+        if (out->lists && out->lists->owner)
+            out->owner = out->lists->owner;
         return true;
     }
     if (kind == ACL_OF_SCHEMA && (oid == OID_PG_CATALOG || oid == OID_INFORMATION_SCHEMA)) {

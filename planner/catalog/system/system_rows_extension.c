@@ -26,7 +26,7 @@ static void add_extension(struct system_rows *rows, const struct extension *x,
     system_row_int(rows, "extnamespace", obj ? obj->namespace_oid : OID_PG_CATALOG);
     system_row_bool(rows, "extrelocatable",
                     obj && (x->number || cat_attribute(obj, "relocatable")));
-    system_row_text(rows, "extversion", x->version);
+    system_row_text(rows, "extversion", extension_version_in(x, rows->view->pg_version));
 }
 
 static int compare_positions(const void *a, const void *b)
@@ -157,10 +157,11 @@ static void add_available(struct system_rows *rows, bool as_versions)
     const struct extension *all = extension_table(&n);
     for (uint32_t i = 0; i <= n; i++) {
         const struct extension *x = i < n ? &all[i] : &plpgsql;
+        const char *version = extension_version_in(x, rows->view->pg_version);
         bool installed = i == n || catalog_extension(rows->view, x->number);
         system_row_begin(rows);
         system_row_text(rows, "name", x->name);
-        system_row_text(rows, as_versions ? "version" : "default_version", x->version);
+        system_row_text(rows, as_versions ? "version" : "default_version", version);
         if (as_versions) {
             if (cat_column_named(rows->relation, "installed"))
                 system_row_bool(rows, "installed", installed);
@@ -169,7 +170,7 @@ static void add_available(struct system_rows *rows, bool as_versions)
             system_row_bool(rows, "relocatable", i < n);
             system_row_text(rows, "schema", i < n ? NULL : "pg_catalog");
         } else if (cat_column_named(rows->relation, "installed_version")) {
-            system_row_text(rows, "installed_version", installed ? x->version : NULL);
+            system_row_text(rows, "installed_version", installed ? version : NULL);
         }
         system_row_text(rows, "comment", x->comment);
     }

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "planner/catalog/role.h"
+#include "server/sql/ddl/common/ddl_builtin.h"
 #include "server/sql/ddl/table/ddl_not_null.h"
 #include "server/sql/ddl/type/ddl_type.h"
 #include "server/sql/session/session_role.h"
@@ -134,6 +135,8 @@ int ddl_comment(struct ddl *d, const struct ast_comment_stmt *stmt, struct err *
         if (!ddl_class_of_kind(stmt->kind))
             return session_unsupported(
                 err, arena_printf(d->arena, "COMMENT ON %s", ast_object_kind_name(stmt->kind)));
+        if (ddl_builtin_find(d, stmt->kind, stmt->object))
+            return session_unsupported(err, "COMMENT ON a built-in function");
         d->comments = true;
         rc = ddl_find_object(d, stmt->kind, stmt->object, KV_SHARE_UPDATE_EXCLUSIVE, false, &obj,
                              err);

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "server/sql/ddl/common/ddl_access.h"
+#include "server/sql/ddl/common/ddl_builtin.h"
 #include "server/sql/ddl/common/ddl_column_name.h"
 #include "server/sql/ddl/extension/ddl_extension.h"
 #include "server/sql/ddl/table/ddl_not_null.h"
@@ -279,6 +280,10 @@ int ddl_set_owner(struct ddl *d, const struct ast_alter_owner_stmt *stmt, struct
         return session_unsupported(
             err, arena_printf(d->arena, "ALTER %s ... OWNER TO", ast_object_kind_name(stmt->kind)));
     int rc = ddl_role(d, stmt->owner, &owner, err);
+    const struct func_info *func = rc ? NULL : ddl_builtin_find(d, stmt->kind, stmt->object);
+    if (func)
+        return ddl_builtin_lock(d, func, &obj, err) ? (int)err->code
+                                                    : ddl_change_owner(d, obj, owner, err);
     /* Anybody may give it to who has it. */
     if (!rc && class)
         rc = ddl_look_up_object(d, stmt->kind, stmt->object, false, &obj, err);

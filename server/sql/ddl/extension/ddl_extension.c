@@ -4,6 +4,7 @@
 
 #include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/extension_bundled.h"
+#include "server/sql/ddl/common/ddl_builtin.h"
 #include "server/sql/ddl/extension/extension_int.h"
 #include "storage/kv_cluster_version.h"
 #include "types/func/builtin_version.h"
@@ -34,16 +35,15 @@ static int find_extension(struct ddl *d, enum ast_object_kind kind, const struct
     return 0;
 }
 
-static int check_not_running(struct ddl *d, const struct cat_object *obj, struct err *err)
+static int prepare_drop(struct ddl *d, const struct cat_object *obj, struct err *err)
 {
     if (obj->oid != ddl_running_extension(d->s))
-        return 0;
+        return ddl_builtin_drop_holders(d, obj, err);
     return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
                    "cannot drop extension \"%s\" because it is being modified", obj->name);
 }
 
-const struct ddl_class ddl_class_extension = {.find = find_extension,
-                                              .before_drop = check_not_running};
+const struct ddl_class ddl_class_extension = {.find = find_extension, .before_drop = prepare_drop};
 
 static bool is_created(const struct ddl *d, const char *name)
 {
@@ -167,11 +167,12 @@ static int create_built_in(struct ddl *d, const struct request *r, const struct 
                            struct err *err)
 {
     uint32_t oid, namespace_oid = OID_PG_CATALOG;
-    if (r->version && strcmp(r->version, x->version) != 0)
+    const char *version = extension_version_in(x, d->view->pg_version);
+    if (r->version && strcmp(r->version, x->version) != 0 && strcmp(r->version, version) != 0)
         return err_set(
             err, ERR_FEATURE_NOT_SUPPORTED,
             "version \"%s\" of extension \"%s\" is not supported; the supported version is %s",
-            r->version, x->name, x->version);
+            r->version, x->name, version);
     if (!(r->schema && strcmp(r->schema, "pg_catalog") == 0) &&
         ddl_namespace(d, r->schema, &namespace_oid, err))
         return err->code;
@@ -307,7 +308,7 @@ int ddl_alter_extension(struct ddl *d, const struct ast_alter_extension_stmt *st
     const char *version = obj ? extension_script_version(obj) : NULL;
     if (!version) { /* A built-in extension has only one version. */
         const struct extension *x = extension_named(stmt->name);
-        version = x ? x->version : "1.0";
+        version = x ? extension_version_in(x, d->view->pg_version) : "1.0";
         return stmt->version && strcmp(stmt->version, version) != 0
                    ? refuse_update(stmt->name, version, stmt->version, err)
                    : report_current(d, stmt->name, version);

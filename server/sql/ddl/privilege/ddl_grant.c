@@ -10,6 +10,7 @@
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/routine.h"
 #include "server/sql/ddl/common/ddl_access.h"
+#include "server/sql/ddl/common/ddl_builtin.h"
 #include "server/sql/ddl/common/ddl_class.h"
 #include "storage/kv_cluster_version.h"
 #include "types/func/builtin_version.h"
@@ -411,50 +412,13 @@ static int find_type(const struct grant *g, const struct ast_node *name, uint32_
     return 0;
 }
 
-static bool takes_types(struct ddl *d, const struct func_info *func, const struct ast_list *args)
-{
-    struct err ignored;
-    bool same = func->n_args == ast_count(args);
-    for (uint32_t i = 0; same && i < func->n_args; i++) {
-        uint32_t type;
-        int32_t typmod;
-        same = !bind_declared_type(&d->po, ast_to(func_param, args->items[i])->type, d->arena,
-                                   &type, &typmod, &ignored) &&
-               type == func->args[i];
-    }
-    return same;
-}
-
-/* Looks among the built-in functions of PostgreSQL 15, or among the later ones. Returns 0 unless
- * there is a match, which must be the only one for a name without arguments. */
-static uint32_t find_built_in_function(const struct grant *g, const struct ast_node *name,
-                                       bool is_after_15)
-{
-    const struct ast_object_with_args *named = ast_to(object_with_args, name);
-    uint32_t parts = ast_count(named->name), first, found = 0, oid = 0;
-    const char *last = ast_string_at(named->name, parts - 1);
-    bool may_be_built_in =
-        parts == 1 || strcmp(ast_string_at(named->name, parts - 2), "pg_catalog") == 0;
-    uint32_t n = may_be_built_in ? func_find(last, strlen(last), &first) : 0;
-    for (uint32_t i = 0; i < n; i++) {
-        const struct func_info *f = func_by_name(first + i);
-        if (builtin_is_after_15(f->oid) != is_after_15 ||
-            !catalog_builtin_is_in(g->d->view, f->oid, NULL))
-            continue;
-        if (!named->args_unspecified && takes_types(g->d, f, named->args))
-            return f->oid;
-        found++;
-        oid = f->oid;
-    }
-    return named->args_unspecified && found == 1 ? oid : 0;
-}
-
 static int find_function(const struct grant *g, const struct ast_node *name, uint32_t *oid,
                          struct err *err)
 {
     const struct cat_object *obj;
-    *oid = find_built_in_function(g, name, false);
-    if (*oid)
+    bool is_qualified = ast_count(ast_to(object_with_args, name)->name) > 1;
+    uint32_t built_in = *oid = ddl_builtin_match(g->d, name, false);
+    if (built_in && !is_qualified)
         return 0;
     int rc = ddl_look_up_object(g->d, g->stmt->kind, name, false, &obj, err);
     if (rc && g->stmt->kind == AST_OBJ_FUNCTION) { /* GRANT ON FUNCTION also accepts aggregates. */
@@ -462,7 +426,8 @@ static int find_function(const struct grant *g, const struct ast_node *name, uin
         rc = ddl_look_up_object(g->d, AST_OBJ_AGGREGATE, name, false, &obj, &ignored) ? rc : 0;
     }
     *oid = !rc                            ? obj->oid
-           : rc == ERR_UNDEFINED_FUNCTION ? find_built_in_function(g, name, true)
+           : built_in                     ? built_in
+           : rc == ERR_UNDEFINED_FUNCTION ? ddl_builtin_match(g->d, name, true)
                                           : 0;
     return *oid ? 0 : rc;
 }
