@@ -2448,6 +2448,23 @@ stmt(A) ::= ALTER(S) EXTENSION name extension_action OPERATOR comment_opclass an
     A = build_unsupported_stmt(ps, S.start, "ALTER EXTENSION with an operator class or family"); }
 stmt(A) ::= ALTER(S) EXTENSION name extension_action TRANSFORM FOR type_name LANGUAGE name. {
     A = build_unsupported_stmt(ps, S.start, "ALTER EXTENSION with a transform"); }
+stmt(A) ::= ALTER(S) INDEX opt_if_exists(X) qualified_name(R) extension_dependency(D). {
+    if (X.value)
+        build_error(ps, ERR_SYNTAX_ERROR, D->node.start, "syntax error at or near \"DEPENDS\"");
+    D->kind = AST_OBJ_INDEX; D->object = &R->node; A = &D->node; A->start = S.start; }
+stmt(A) ::= ALTER(S) MATERIALIZED VIEW opt_if_exists(X) qualified_name(R) extension_dependency(D). {
+    if (X.value)
+        build_error(ps, ERR_SYNTAX_ERROR, D->node.start, "syntax error at or near \"DEPENDS\"");
+    D->kind = AST_OBJ_MATVIEW; D->object = &R->node; A = &D->node; A->start = S.start; }
+stmt(A) ::= ALTER(S) routine_kind(K) function_with_argtypes(F) extension_dependency(D). {
+    D->kind = (enum ast_object_kind)K.value; D->object = &F->node; A = &D->node; A->start = S.start; }
+stmt(A) ::= ALTER(S) TRIGGER name(N) ON any_name(T) extension_dependency(D). {
+    D->kind = AST_OBJ_TRIGGER; D->object = build_name_node(ps, ADD(T, STRING(N))); A = &D->node; A->start = S.start; }
+%type extension_dependency {struct ast_alter_depends_stmt *}
+extension_dependency(A) ::= DEPENDS(S) ON EXTENSION name(N). {
+    A = NEW(alter_depends_stmt, S); A->extension = N.text; }
+extension_dependency(A) ::= NO(S) DEPENDS ON EXTENSION name(N). {
+    A = NEW(alter_depends_stmt, S); A->extension = N.text; A->is_removed = true; }
 extension_action(A) ::= ADD(B). { A = B; A.value = 0; }
 extension_action(A) ::= DROP(B). { A = B; A.value = 1; }
 /* A member is named as in COMMENT, whose node carries its kind and name. */
@@ -2964,10 +2981,6 @@ alter_table_stmt(A) ::= ALTER(S) INDEX opt_if_exists(X) qualified_name(R) index_
     if (X.value)
         build_error(ps, ERR_SYNTAX_ERROR, C->node.start, "syntax error at or near \"ATTACH\"");
     A = build_alter_table(ps, S.start, AST_OBJ_INDEX, 0, R, LIST1(C)); }
-alter_table_stmt(A) ::= ALTER(S) INDEX opt_if_exists(X) qualified_name DEPENDS(D) ON EXTENSION name. {
-    if (X.value)
-        build_error(ps, ERR_SYNTAX_ERROR, D.start, "syntax error at or near \"DEPENDS\"");
-    A = build_unsupported_stmt(ps, S.start, "ALTER INDEX DEPENDS ON EXTENSION"); }
 alter_table_stmt(A) ::= ALTER(S) SEQUENCE opt_if_exists(X) qualified_name(R) alter_table_cmds(L). {
     A = build_alter_table(ps, S.start, AST_OBJ_SEQUENCE, X.value, R, L); }
 alter_table_stmt(A) ::= ALTER(S) VIEW opt_if_exists(X) qualified_name(R) alter_table_cmds(L). {
@@ -3231,12 +3244,6 @@ alter_owner_stmt(A) ::= ALTER(S) routine_kind(K) function_with_argtypes(F) OWNER
 alter_owner_stmt(A) ::= ALTER(S) routine_kind(K) function_with_argtypes(F) alterfunc_opt_list(L) opt_restrict. {
     struct ast_alter_function_stmt *n = NEW(alter_function_stmt, S); n->kind = (enum ast_object_kind)K.value; n->func = F;
     n->actions = L; A = &n->node; }
-alter_owner_stmt(A) ::= ALTER(S) routine_kind function_with_argtypes DEPENDS ON EXTENSION name. {
-    A = build_unsupported_stmt(ps, S.start, "ALTER FUNCTION DEPENDS ON EXTENSION"); }
-alter_owner_stmt(A) ::= ALTER(S) routine_kind function_with_argtypes NO DEPENDS ON EXTENSION name. {
-    A = build_unsupported_stmt(ps, S.start, "ALTER FUNCTION DEPENDS ON EXTENSION"); }
-alter_owner_stmt(A) ::= ALTER(S) MATERIALIZED VIEW opt_if_exists qualified_name DEPENDS ON EXTENSION name. {
-    A = build_unsupported_stmt(ps, S.start, "ALTER MATERIALIZED VIEW DEPENDS ON EXTENSION"); }
 alter_owner_stmt(A) ::= ALTER(S) TYPE any_name SET LPAREN def_list RPAREN. {
     A = build_unsupported_stmt(ps, S.start, "ALTER TYPE SET"); }
 %type alterfunc_opt_list {struct ast_list *}

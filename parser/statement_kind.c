@@ -103,6 +103,8 @@ static const char *find_object_words(const struct ast_node *node)
     }
     case AST_alter_function_stmt:
         return ast_object_kind_name(ast_to(alter_function_stmt, node)->kind);
+    case AST_alter_depends_stmt:
+        return ast_object_kind_name(ast_to(alter_depends_stmt, node)->kind);
     case AST_alter_owner_stmt:
         return ast_object_kind_name(ast_to(alter_owner_stmt, node)->kind);
     case AST_alter_schema_stmt:

@@ -6,6 +6,7 @@
 #include "parser/ast_print.h"
 #include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/deparse/inherit.h"
+#include "planner/catalog/extension_depends.h"
 #include "planner/catalog/physical.h"
 #include "planner/catalog/relkind.h"
 #include "server/sql/ddl/common/ddl_access.h"
@@ -384,6 +385,39 @@ static void tell_cascade(struct ddl *d, struct drop_plan *p)
     buf_done(&lines);
 }
 
+/* Adds what DEPENDS ON EXTENSION has tied to `extension`. That needs no CASCADE, unless a
+ * constraint or another extension must be dropped with it. */
+static void add_tied(struct ddl *d, struct drop_plan *p, const struct cat_object *extension,
+                     const struct cat_object *obj, const struct cat_index *index)
+{
+    const struct cat_object *holder = find_holder(d, obj->oid);
+    if (index) {
+        struct lost_part *part = arena_new(d->arena, struct lost_part);
+        *part = (struct lost_part){p->parts, obj->oid, {CAT_INDEX, index->oid}};
+        p->parts = part;
+        add_oid(d, &p->loses, obj->oid);
+        if (index->constraint_oid) {
+            part->use = (struct cat_use){CAT_CONSTRAINT, index->constraint_oid};
+            note_dependant(d, p, ddl_describe_part(d, obj, &part->use), extension);
+        }
+    } else if (!holder) {
+        add_oid(d, &p->drop, obj->oid);
+        add_oid(d, &p->asked, obj->oid);
+    } else if (!has_oid(&p->drop, holder->oid)) {
+        note_dependant(d, p, ddl_describe(d, holder), extension);
+        add_oid(d, &p->drop, holder->oid);
+    }
+}
+
+static void add_all_tied(struct ddl *d, struct drop_plan *p, const struct cat_object *extension)
+{
+    const struct cat_object *obj;
+    for (uint64_t at = 0; (obj = catalog_view_next(d->view, 0, &at)); task_tick(d->task, 1))
+        for (struct extension_depends tie = {0}; extension_depends_next(obj, &tie);)
+            if (strcmp(tie.extension, extension->name) == 0)
+                add_tied(d, p, extension, obj, tie.index);
+}
+
 static void find_dependants(struct ddl *d, struct drop_plan *p)
 {
     p->drop.n = p->asked.n = p->n_named;
@@ -392,6 +426,8 @@ static void find_dependants(struct ddl *d, struct drop_plan *p)
     buf_reset(&p->detail);
     for (uint32_t i = 0; i < p->drop.n; i++) {
         const struct cat_object *obj = catalog_view_object(d->view, p->drop.oids[i]);
+        if (obj && obj->class_oid == CLASS_EXTENSION)
+            add_all_tied(d, p, obj);
         if (obj)
             add_dependants_of(d, p, obj, obj->oid);
         if (obj && cat_extension_number(obj))

@@ -6,6 +6,7 @@
 #include "planner/catalog/deparse/partition.h"
 #include "planner/catalog/not_null.h"
 #include "planner/catalog/privilege/acl.h"
+#include "server/sql/ddl/common/ddl_builtin.h"
 #include "server/sql/ddl/common/ddl_class.h"
 #include "server/sql/ddl/common/ddl_membership.h"
 #include "server/sql/ddl/event/event_collect.h"
@@ -215,7 +216,13 @@ static int add_named(struct collector *c, enum ast_object_kind kind, const struc
     struct ast_range_var rv = {0};
     int64_t number;
     rv.name = ddl_last_name(name, &rv.schema);
-    if (ddl_class_of_kind(kind)) {
+    const struct func_info *func =
+        find_changed(c, CLASS_ACL_HOLDER) ? ddl_builtin_find(c->d, kind, name) : NULL;
+    if (ast_is(range_var, name))
+        rv = *ast_to(range_var, name);
+    if (func) {
+        add_address(c, CLASS_PROC, func->oid, 0);
+    } else if (ddl_class_of_kind(kind)) {
         const struct cat_object *obj = find_changed(c, classes[kind]);
         if (!obj && ddl_look_up_object(c->d, kind, name, false, &obj, err))
             return err->code;
@@ -375,6 +382,12 @@ static int add_statement(struct collector *c, const struct ast_node *stmt, struc
     case AST_alter_owner_stmt:
         return add_named(c, ast_to(alter_owner_stmt, stmt)->kind,
                          ast_to(alter_owner_stmt, stmt)->object, err);
+    case AST_alter_depends_stmt:
+        return add_named(c, ast_to(alter_depends_stmt, stmt)->kind,
+                         ast_to(alter_depends_stmt, stmt)->object, err);
+    case AST_alter_function_stmt:
+        return add_named(c, ast_to(alter_function_stmt, stmt)->kind,
+                         &ast_to(alter_function_stmt, stmt)->func->node, err);
     case AST_comment_stmt:
         return add_named(c, ast_to(comment_stmt, stmt)->kind, ast_to(comment_stmt, stmt)->object,
                          err);
