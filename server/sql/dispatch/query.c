@@ -117,6 +117,7 @@ static int run_simple_statement(struct task *task, struct session *s, struct pre
         return rc;
     session_timeout_start(task, s);
     txn_enter(s, !single);
+    s->txn.has_next_statement = !last;
     lock_wait_log_begin(s);
     if (!statement_is_plannable(st->node))
         return run_utility_statement(task, s, st->node, whole->whole, whole->whole_len, single,

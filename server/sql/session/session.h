@@ -159,6 +159,7 @@ struct session_txn {
     uint8_t isolation;               /* enum kv_isolation */
     bool uncommitted; /* asked for as READ UNCOMMITTED, which is called so and is none */
     bool ran_statement;              /* isolation can be changed no more */
+    bool has_next_statement;         /* In TXN_IMPLICIT, the query has another statement. */
     bool pipelined;                  /* a statement has run since the last Sync */
     bool apart;                      /* its statement has it alone, and ends it */
     struct kv_txn *kv;               /* NULL: nothing read or written yet, or failed and aborted */

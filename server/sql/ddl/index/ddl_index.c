@@ -179,14 +179,24 @@ static bool may_overlap(const struct ddl *d, const struct ast_index_stmt *stmt)
            !r->partition_key.n && !r->partition_bound.n && !r->n_parents && !r->had_heirs;
 }
 
+/* pg_restore sends CREATE INDEX in one query with statements such as ALTER INDEX, which need a
+ * stronger lock. A second build would hold SHARE while it waits for the table's catalog row, and
+ * the two would deadlock. So a build that more statements follow excludes other builds. */
+static enum kv_table_lock choose_lock(const struct ddl *d, const struct ast_index_stmt *stmt)
+{
+    if (stmt->concurrent)
+        return KV_SHARE_UPDATE_EXCLUSIVE;
+    return d->s->txn.block == TXN_IMPLICIT && d->s->txn.has_next_statement ? KV_SHARE_ROW_EXCLUSIVE
+                                                                           : KV_SHARE;
+}
+
 int ddl_create_index(struct ddl *d, const struct ast_index_stmt *stmt, struct err *err)
 {
     const struct cat_object *old;
     int rc = stmt->concurrent ? session_forbid_block(d->s, "CREATE INDEX CONCURRENTLY", err) : 0;
     bool overlaps = d->changes_nothing = may_overlap(d, stmt);
     if (!rc)
-        rc = ddl_find(d, stmt->relation, "rm",
-                      stmt->concurrent ? KV_SHARE_UPDATE_EXCLUSIVE : KV_SHARE, false, &old, err);
+        rc = ddl_find(d, stmt->relation, "rm", choose_lock(d, stmt), false, &old, err);
     d->changes_nothing = false;
     if (!rc) /* a statement that is under way would go on without it */
         rc = d->s->above->check_unused(d->s, old, "CREATE INDEX", err);
