@@ -119,7 +119,11 @@ compare 'a template' "$(url 3 twin)" list
 check 'the bundled extensions' '' "$(q 'CREATE SCHEMA geo; CREATE EXTENSION cube SCHEMA geo;
     CREATE EXTENSION earthdistance SCHEMA geo; CREATE EXTENSION intarray SCHEMA geo;
     CREATE TABLE place AS SELECT 10 AS a, geo.ll_to_earth(10, 0) AS e, ARRAY[1] AS tags;
-    CREATE INDEX ON place USING gist (geo.ll_to_earth(a, 0), tags)')"
+    CREATE INDEX ON place USING gist (geo.ll_to_earth(a, 0), tags);
+    CREATE EXTENSION unaccent; ALTER FUNCTION unaccent(text) IMMUTABLE; CREATE INDEX plain ON place (unaccent(a::text));
+    ALTER INDEX plain DEPENDS ON EXTENSION unaccent')"
+check 'the versions under 18' '1.3' "$(q "SET postgresql_version = 18; BEGIN; CREATE EXTENSION ltree VERSION '1.3';
+    SELECT extversion FROM pg_extension WHERE extname = 'ltree'; ROLLBACK")"
 ends 0 'as of' backup create "$DIR/backup"
 stop_cluster
 rm -r "$DIR/nodes"
@@ -133,6 +137,8 @@ compare 'one database of a backup' "$(url 3 again)" list
 compare 'DROP' "$(url 2 again)" drop
 check 'the restored bundled extensions' 10 \
     "$(q "SELECT a FROM place WHERE geo.earth_box(e, 1) @> geo.ll_to_earth(a, 0) AND tags @@ '1|2'")"
+check 'the restored changes to a built-in extension' '' "$(q 'CREATE INDEX second ON place (unaccent(a::text));
+    DROP INDEX second; DROP EXTENSION unaccent')"
 check 'the restored files' 233 "$(q 'CREATE EXTENSION latin; TABLE latin')"
 check 'the catalog is consistent' 0 "$(ctl check | cut -d ' ' -f 1)"
 end_rounds

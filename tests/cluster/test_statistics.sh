@@ -117,6 +117,9 @@ run 1 'GRANT pg_monitor TO ann'
 expect '6' "SET ROLE ann; SELECT calls FROM pg_stat_statements WHERE $point"
 
 # ---- resets and eviction ----
+expect 't' 'SELECT public.pg_stat_statements_reset(minmax_only => true) IS NOT NULL'
+expect '6|0|0|t' "SET postgresql_version = 18; SELECT calls, min_exec_time, max_exec_time, minmax_stats_since > stats_since
+    FROM pg_stat_statements WHERE $point"
 run 3 "SELECT public.pg_stat_statements_reset(queryid => queryid) FROM pg_stat_statements WHERE $point"
 expect 'f' "SELECT bool_or($point) FROM pg_stat_statements"
 run 3 'SELECT pg_stat_statements_reset()'
