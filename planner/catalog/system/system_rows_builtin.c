@@ -31,7 +31,8 @@ static void add_proc(struct system_rows *rows, const struct func_info *f)
     system_row_int(rows, "oid", f->oid);
     system_row_text(rows, "proname", f->name);
     system_row_int(rows, "pronamespace", catalog_builtin_schema(rows->view, f->oid));
-    system_row_int(rows, "proowner", OID_ROLE_CAIRN);
+    const struct cat_object *holder = catalog_builtin_holder(rows->view, f->oid);
+    system_row_int(rows, "proowner", holder && holder->owner ? holder->owner : OID_ROLE_CAIRN);
     system_row_acl(rows, "proacl", ACL_OF_FUNCTION, f->oid, 0);
     system_row_int(rows, "prolang", LANGUAGE_INTERNAL);
     system_row_float(rows, "procost", f->cost);
@@ -41,7 +42,8 @@ static void add_proc(struct system_rows *rows, const struct func_info *f)
     system_row_bool(rows, "proleakproof", f->flags & FUNC_LEAKPROOF);
     system_row_bool(rows, "proisstrict", f->flags & FUNC_STRICT);
     system_row_bool(rows, "proretset", f->flags & FUNC_RETSET);
-    system_row_char(rows, "provolatile", f->volatility);
+    system_row_char(rows, "provolatile",
+                    catalog_builtin_is_marked_immutable(rows->view, f->oid) ? 'i' : f->volatility);
     system_row_char(rows, "proparallel", f->volatility == 'v' ? 'u' : 's');
     system_row_int(rows, "pronargs", f->n_args);
     system_row_int(rows, "pronargdefaults", f->n_defaults);

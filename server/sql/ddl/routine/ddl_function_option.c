@@ -5,7 +5,10 @@
 #include <strings.h>
 
 #include "parser/ast_print.h"
+#include "planner/catalog/catalog_extension.h"
+#include "planner/catalog/collation.h"
 #include "planner/catalog/stored_tree.h"
+#include "server/sql/ddl/common/ddl_builtin.h"
 #include "server/sql/ddl/routine/ddl_routine.h"
 
 /* Sets the routine's SET clause for the setting `name`, or removes it if `value` is NULL. */
@@ -151,9 +154,44 @@ void ddl_function_keep_path(struct ddl *d, struct cat_object *routine)
     buf_done(&path);
 }
 
+/* Of a compiled-in function's properties, only STABLE can be changed to IMMUTABLE and back.
+ * statement_options_check warns that COST, ROWS and PARALLEL SAFE have no effect. */
+static int alter_built_in(struct ddl *d, const struct func_info *func,
+                          const struct ast_list *options, struct err *err)
+{
+    const struct cat_object *holder = NULL;
+    const struct cat_function fixed = {.kind = 'f',
+                                       .strict = func->flags & FUNC_STRICT,
+                                       .leakproof = func->flags & FUNC_LEAKPROOF,
+                                       .returns_set = func->flags & FUNC_RETSET};
+    struct cat_function asked = fixed;
+    if (ddl_builtin_lock(d, func, &holder, err) ||
+        ddl_function_options(d, options,
+                             &(struct cat_object){.arena = d->arena, .function = &asked}, err))
+        return err->code;
+    bool is_marked = asked.volatility == 'i' && func->volatility == 's' &&
+                     !(func->flags & (FUNC_HOST | FUNC_WAITS));
+    if (asked.volatility && asked.volatility != func->volatility && !is_marked)
+        return session_unsupported(err, "this change to the volatility of a built-in function");
+    if (asked.strict != fixed.strict || asked.leakproof != fixed.leakproof ||
+        asked.security_definer || asked.n_settings)
+        return session_unsupported(
+            err, "changing STRICT, LEAKPROOF, SECURITY or SET of a built-in function");
+    if (asked.parallel && asked.parallel != 's' && func->volatility != 'v')
+        return session_unsupported(err, "restricting the parallel use of a built-in function");
+    if (!asked.volatility)
+        return 0;
+    struct cat_object *copy = cat_object_copy(holder);
+    cat_set_attribute(copy, "immutable", is_marked ? "true" : NULL);
+    return ddl_put(d, holder, copy, err);
+}
+
 int ddl_alter_function(struct ddl *d, const struct ast_alter_function_stmt *stmt, struct err *err)
 {
     const struct cat_object *old;
+    const struct func_info *func = ddl_builtin_find(d, stmt->kind, &stmt->func->node);
+    if (func)
+        return alter_built_in(d, func, stmt->actions, err);
     if (ddl_find_object(d, stmt->kind, &stmt->func->node, KV_SHARE_UPDATE_EXCLUSIVE, false, &old,
                         err))
         return err->code;
