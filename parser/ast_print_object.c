@@ -493,6 +493,17 @@ static void print_create_extension_stmt(struct printer *p, const void *node)
     }
 }
 
+static void print_alter_depends_stmt(struct printer *p, const void *node)
+{
+    const struct ast_alter_depends_stmt *s = node;
+    print_text(p, "ALTER ");
+    print_text(p, ast_object_kind_name(s->kind));
+    print_text(p, " ");
+    print_object(p, s->kind, s->object);
+    print_text(p, s->is_removed ? " NO" : "");
+    print_verb(p, " DEPENDS ON EXTENSION ", s->extension, "");
+}
+
 static void print_alter_extension_stmt(struct printer *p, const void *node)
 {
     const struct ast_alter_extension_stmt *s = node;
@@ -564,6 +575,7 @@ print_fn *print_object_fn(enum ast_tag tag)
         [AST_return_stmt] = print_return_stmt,
         [AST_alter_function_stmt] = print_alter_function_stmt,
         [AST_create_extension_stmt] = print_create_extension_stmt,
+        [AST_alter_depends_stmt] = print_alter_depends_stmt,
         [AST_alter_extension_stmt] = print_alter_extension_stmt,
         [AST_create_database_stmt] = print_create_database_stmt,
         [AST_alter_database_stmt] = print_alter_database_stmt,

@@ -10,6 +10,7 @@
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/collation.h"
 #include "planner/catalog/descriptor.pb-c.h"
+#include "planner/catalog/extension_depends.h"
 #include "types/stored/stored_text.h"
 #include "types/type/array.h"
 #include "types/type/module/range.h"
@@ -185,6 +186,11 @@ static void renumber_attributes(const struct intmap *numbers, const struct cat_o
                                 Cairn__CatObject *stored, struct arena *arena)
 {
     const char *name = obj->class_oid == CLASS_CAST ? "function" : "subtype_diff";
+    for (size_t i = 0; i < stored->n_settings; i++)
+        if (strncmp(stored->settings[i]->name, EXTENSION_DEPENDS_PREFIX,
+                    strlen(EXTENSION_DEPENDS_PREFIX)) == 0)
+            stored->settings[i]->value =
+                renumber_text(numbers, MARK_OID_LIST, stored->settings[i]->value, arena);
     if (obj->class_oid == CLASS_CAST || obj->class_oid == CLASS_DEFAULT_ACL ||
         obj->class_oid == CLASS_ACL_HOLDER)
         stored->name = renumber_text(numbers, MARK_OID_LIST, stored->name, arena);

@@ -16,6 +16,7 @@
 #include "planner/catalog/deparse/system_def.h"
 #include "planner/catalog/dependency.h"
 #include "planner/catalog/distribution.h"
+#include "planner/catalog/extension_depends.h"
 #include "planner/catalog/extension_member.h"
 #include "planner/catalog/index_kind.h"
 #include "planner/catalog/not_null.h"
@@ -782,6 +783,12 @@ static void add_object_depends(struct system_rows *rows, const struct cat_object
     if (extension)
         add_dependency(rows, &(struct dependency){own.class_oid, own.oid, 0, CLASS_EXTENSION,
                                                   extension->oid, 0, 'e'});
+    for (struct extension_depends at = {0}; extension_depends_next(obj, &at);) {
+        extension = catalog_extension_named(rows->view, at.extension);
+        if (extension)
+            add_dependency(rows, &(struct dependency){own.class_oid, at.oid, 0, CLASS_EXTENSION,
+                                                      extension->oid, 0, 'x'});
+    }
     if (catalog_view_namespace_name(rows->view, obj->namespace_oid))
         add_dependency(rows, &(struct dependency){own.class_oid, own.oid, 0, CLASS_NAMESPACE,
                                                   obj->namespace_oid, 0, 'n'});
@@ -838,6 +845,10 @@ static void add_references(struct system_rows *rows)
         add_depends_once(rows, &seen, find_relation(view, whole->relation->referenced_by[i]));
     for (uint64_t at = 0; whole && (obj = distribution_next_member(view, whole, &at));)
         add_depends_once(rows, &seen, obj);
+    if (whole && whole->class_oid == CLASS_EXTENSION)
+        for (uint64_t at = 0; (obj = catalog_view_next(view, 0, &at));)
+            if (extension_depends_next(obj, &(struct extension_depends){0}))
+                add_depends_once(rows, &seen, obj);
     hashmap_done(&seen);
     if (whole && whole->class_oid == CLASS_EXTENSION)
         add_extension_members(rows);
