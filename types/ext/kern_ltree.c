@@ -1,6 +1,7 @@
 /* Functions and operators of ltree and lquery. */
 #include "types/func/kern_row.h"
 #include "types/type/module/ltree.h"
+#include "types/type/scalar/input_rules.h"
 #include "types/type/scalar/text.h"
 
 /* An ltree split into its n labels. Label i runs from offset starts[i] to the dot before starts[i +
@@ -122,10 +123,17 @@ ROW_KERNEL(text2ltree)
 /* Concatenates two paths. Either argument may be of type text. */
 ROW_KERNEL(ltree_addltree)
 {
+    /* The session's version limits the labels of a text, but not those of an existing path. */
+    const struct type_env any_labels = {.pg_version = INPUT_RULES_STORED};
+    for (uint32_t i = 0; i < 2; i++)
+        if (r->call->info->args[i] != TYPE_LTREE &&
+            type_in(r->call->env, TYPE_LTREE, -1, (const char *)row_data(r, i), row_len(r, i),
+                    r->arena, &r->out, err))
+            return err->code;
     put_argument(r, 0);
     buf_put(r->text, ".", row_len(r, 0) && row_len(r, 1));
     put_argument(r, 1);
-    return type_in(r->call->env, TYPE_LTREE, -1, buf_text(r->text), r->text->len, r->arena, &r->out,
+    return type_in(&any_labels, TYPE_LTREE, -1, buf_text(r->text), r->text->len, r->arena, &r->out,
                    err);
 }
 

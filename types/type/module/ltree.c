@@ -2,9 +2,10 @@
 #include "types/type/module/ltree.h"
 
 #include "base/runtime/compute.h"
+#include "types/type/scalar/input_rules.h"
 #include "types/type/scalar/text.h"
 
-enum { LABEL_CHARS_MAX = 1000, RELEASED_LABEL_CHARS_MAX = 255 };
+enum { LABEL_CHARS_MAX = 1000, LABEL_CHARS_MAX_15 = 255 };
 
 void ltree_swap_hyphens(uint8_t *bytes, size_t len)
 {
@@ -114,13 +115,18 @@ static int check_lquery(const struct type_module_input *in, struct err *err)
     return 0;
 }
 
-/* Returns whether a label has a hyphen or a length that cluster version 12 does not allow. */
-static bool has_newer_label(const char *text, size_t len)
+/* Fails if a label has a hyphen or a length that PostgreSQL 15 does not allow. */
+static int check_labels_15(const struct type_module_input *in, struct err *err)
 {
-    for (const char *p = text, *end = p + len; p < end && !compute_over(1); p += p < end)
-        if (take_label(&p, end) > RELEASED_LABEL_CHARS_MAX)
-            return true;
-    return memchr(text, '/', len) != NULL;
+    const char *hyphen = memchr(in->text, '/', in->len);
+    if (hyphen)
+        return refuse(in, hyphen, err);
+    if (in->len <= LABEL_CHARS_MAX_15)
+        return 0;
+    for (const char *p = in->text, *end = p + in->len; p < end && !compute_over(1); p += p < end)
+        if (take_label(&p, end) > LABEL_CHARS_MAX_15)
+            return err_set(err, ERR_NAME_TOO_LONG, "label string is too long");
+    return 0;
 }
 
 static int read_path(const struct type_module_input *in, struct datum *out, struct err *err)
@@ -132,10 +138,11 @@ static int read_path(const struct type_module_input *in, struct datum *out, stru
     compute_copy(bytes, in->text, in->len);
     ltree_swap_hyphens(bytes, in->len);
     stored.text = (const char *)bytes;
+    if ((!input_rules_accept_new_forms(in->env) || in->env->has_older_nodes) &&
+        check_labels_15(&stored, err))
+        return err->code;
     if (in->type == TYPE_LTREE ? check_ltree(&stored, err) : check_lquery(&stored, err))
         return err->code;
-    if (in->env && in->env->has_older_nodes && has_newer_label(stored.text, in->len))
-        return type_env_check_upgraded(in->env, "a label with hyphens or over 255 characters", err);
     *out = datum_bytes(bytes, (uint32_t)in->len);
     return 0;
 }
