@@ -136,10 +136,16 @@ static void pronounce(struct codes *codes, struct code code, const char *digits,
     uint32_t before = code.endings, first = *digits ? 1U << (*digits - '0') : 0;
     code.endings = (uint16_t)(*digits ? 1U << (digits[strlen(digits) - 1] - '0') : SILENCE);
     code.positions = (uint16_t)(1U << position);
-    if (before & first)
-        add_extended(codes, code, digits + 1);
-    if (before != first)
-        add_extended(codes, code, digits);
+    /* If the digit may or may not be a repetition, PostgreSQL also codes it without a second. It
+     * lists that code first if the code is complete. */
+    bool is_in_doubt = (before & first) && before != first;
+    const char alone[] = {*digits, 0};
+    if (is_in_doubt && code.count == CODE_DIGITS - 1)
+        add_extended(codes, code, alone);
+    add_extended(codes, code, before & first ? digits + 1 : digits);
+    code.endings = (uint16_t)first;
+    if (is_in_doubt)
+        add_extended(codes, code, alone);
 }
 
 /* Returns the position of the sound that precedes this pronunciation. */
