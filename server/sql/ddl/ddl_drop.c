@@ -138,6 +138,7 @@ struct drop_plan {
     struct lost_part *parts;
     struct buf detail; /* what stands in the way */
     uint32_t n_in_the_way;
+    const char *required; /* A trigger or index that would go, but whose parent stays. */
     bool cascade;
     /* ddl_drop_owned: the column whose sequences go, and what the user said */
     uint32_t table_oid;
@@ -409,13 +410,55 @@ static void add_tied(struct ddl *d, struct drop_plan *p, const struct cat_object
     }
 }
 
+/* Moves from a trigger or an index of a partition to the parent's one that requires it. Returns
+ * false if there is none. */
+static bool find_above(struct ddl *d, const struct cat_object **obj, const struct cat_index **index)
+{
+    const struct cat_object *table = (*obj)->trigger
+                                         ? catalog_view_object(d->view, (*obj)->parent_oid)
+                                     : *index ? *obj
+                                              : NULL;
+    const struct cat_object *parent = table ? partition_parent(d->view, table) : NULL;
+    if (!parent)
+        return false;
+    if (*index) {
+        *index = partition_match_index(table, *index, parent);
+        *obj = parent;
+        return *index != NULL;
+    }
+    *obj = catalog_view_named(d->view, CLASS_TRIGGER, parent->oid, (*obj)->name);
+    return *obj && ((*obj)->trigger->type & TRIGGER_ROW);
+}
+
+/* The triggers and indexes of partitions go with those of the topmost table, and only with them. */
+static void add_if_tied(struct ddl *d, struct drop_plan *p, const struct cat_object *extension,
+                        const struct cat_object *obj, const struct cat_index *index)
+{
+    const struct cat_object *top = obj;
+    const struct cat_index *top_index = index;
+    bool is_top_tied, is_any_tied = false;
+    do {
+        is_top_tied = false;
+        for (struct extension_depends tie = {0}; extension_depends_next(top, &tie);)
+            is_top_tied |= tie.index == top_index && strcmp(tie.extension, extension->name) == 0;
+        is_any_tied |= is_top_tied;
+        task_tick(d->task, 2);
+    } while (find_above(d, &top, &top_index));
+    if (is_top_tied)
+        add_tied(d, p, extension, obj, index);
+    else if (is_any_tied)
+        p->required =
+            index ? arena_printf(d->arena, "index %s", index->name) : ddl_describe(d, obj);
+}
+
 static void add_all_tied(struct ddl *d, struct drop_plan *p, const struct cat_object *extension)
 {
     const struct cat_object *obj;
-    for (uint64_t at = 0; (obj = catalog_view_next(d->view, 0, &at)); task_tick(d->task, 1))
-        for (struct extension_depends tie = {0}; extension_depends_next(obj, &tie);)
-            if (strcmp(tie.extension, extension->name) == 0)
-                add_tied(d, p, extension, obj, tie.index);
+    for (uint64_t at = 0; (obj = catalog_view_next(d->view, 0, &at));) {
+        add_if_tied(d, p, extension, obj, NULL);
+        for (uint32_t i = 0; obj->relation && i < obj->relation->n_indexes; i++)
+            add_if_tied(d, p, extension, obj, &obj->relation->indexes[i]);
+    }
 }
 
 static void find_dependants(struct ddl *d, struct drop_plan *p)
@@ -504,6 +547,9 @@ static int finish_plan(struct ddl *d, struct drop_plan *p, struct err *err)
             return err->code;
         n_locks = object_lock_count(d->s);
         find_dependants(d, p);
+        if (p->required)
+            return err_set(err, ERR_DEPENDENT_OBJECTS_STILL_EXIST,
+                           "cannot drop %s because the partitioned table requires it", p->required);
         int rc = lock_all(d, &p->drop, err);
         if (!rc && (p->cascade || !p->n_in_the_way))
             rc = lock_all(d, &p->loses, err);
