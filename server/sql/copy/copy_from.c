@@ -22,6 +22,7 @@
 #include "types/charset/charset.h"
 #include "types/func/input_error.h"
 #include "types/type/plain_in.h"
+#include "types/type/scalar/input_rules.h"
 #include "types/type/scalar/text.h"
 
 /* Where a row came from; its text stays in the reader until the next batch. */
@@ -206,8 +207,11 @@ static int put_field(struct copy_in *c, struct batch *b, uint32_t row, uint32_t 
         plain_in(col->type_oid, col->typmod, f.data, f.len, &b->cols[i], row, b->arena))
         return 0;
     struct datum d;
-    int rc =
-        type_in(&c->host.host.env, col->type_oid, col->typmod, f.data, f.len, b->arena, &d, err);
+    struct type_env env = c->host.host.env;
+    /* A dump, which has an empty search path, can hold infinite intervals under either version. */
+    if (env.pg_version == PG_15 && !c->host.view->n_search_path)
+        env.pg_version = INPUT_RULES_STORED;
+    int rc = type_in(&env, col->type_oid, col->typmod, f.data, f.len, b->arena, &d, err);
     if (!rc)
         rc = put_datum(c, b, row, i, &d, err);
     return rc ? reject_field(c, col->name, &f, err) : 0;
