@@ -19,6 +19,7 @@
 #include "executor/key_ranges.h"
 #include "executor/op/lookup_hash.h"
 #include "executor/parallel.h"
+#include "executor/rows/key_sort.h"
 #include "executor/rows/row_store.h"
 #include "types/type/type.h"
 
@@ -115,12 +116,38 @@ static int make_keys(struct lookup_op *l, const struct vec *values, struct want 
     return rc;
 }
 
+static int sort_wants(struct want *wants, uint32_t n, struct err *err)
+{
+    uint32_t sorted = 1;
+    while (sorted < n && compare_wants(&wants[sorted - 1], &wants[sorted], NULL) <= 0)
+        sorted++;
+    if (sorted >= n)
+        return 0;
+    if (n < OPTIMIZATION(lookup_radix_keys)) {
+        sort_stable(wants, n, sizeof *wants, compare_wants, NULL, NULL);
+        return 0;
+    }
+    struct arena scratch; /* One batch bounds its size. */
+    arena_init(&scratch, NULL);
+    const struct want *given = arena_memdup(&scratch, wants, n * sizeof *wants);
+    struct bytes_view *keys = arena_alloc(&scratch, n * sizeof *keys);
+    struct key_ref *refs = arena_alloc(&scratch, 2 * sizeof *refs * n);
+    for (uint32_t i = 0; i < n; i++) {
+        keys[i] = view_of(wants[i].key, wants[i].len);
+        refs[i] = (struct key_ref){.row = i};
+    }
+    int rc = key_sort(refs, refs + n, n, &keys, err);
+    for (uint32_t i = 0; !rc && i < n; i++)
+        wants[i] = given[refs[i].row];
+    arena_done(&scratch);
+    return rc;
+}
+
 static struct kv_span *make_spans(struct lookup_op *l, struct want *wants, uint32_t n,
                                   struct arena *arena, uint32_t *n_spans)
 {
     struct kv_span *spans = arena_array(arena, struct kv_span, n + 1);
     bool point = l->n_keys == l->plan->key.n;
-    sort_stable(wants, n, sizeof *wants, compare_wants, NULL, NULL);
     *n_spans = 0;
     for (uint32_t i = 0; i < n; i++) {
         if (i == 0 || compare_wants(&wants[i], &wants[i - 1], NULL) != 0) {
@@ -343,6 +370,8 @@ static int request_answers(struct lookup_op *l, struct err *err)
             if (l->wants[i].row >= l->at && l->wants[i].row < p->end)
                 wants[n++] = l->wants[i];
     }
+    if (sort_wants(wants, n, err))
+        return err->code;
     struct kv_span *spans = make_spans(l, wants, n, arena, &n_spans);
     if (p->page_start.len) {
         spans->start = p->page_start.data;

@@ -52,6 +52,13 @@ int lsm_find(struct task *task, const struct lsm_snapshot *s, const void *key, u
              hlc_time ts, sst_columns wanted, struct sst_reads *reads, struct lsm_found *out,
              struct err *err)
 {
+    return lsm_find_after(task, s, NULL, key, key_len, ts, wanted, reads, out, err);
+}
+
+int lsm_find_after(struct task *task, const struct lsm_snapshot *s, const struct lsm_found *earlier,
+                   const void *key, uint32_t key_len, hlc_time ts, sst_columns wanted,
+                   struct sst_reads *reads, struct lsm_found *out, struct err *err)
+{
     *out = (struct lsm_found){0};
     for (size_t i = 0; i < s->n_mems; i++) {
         const struct mem_node *n = find_in_mem(s->mems[i], key, key_len, ts);
@@ -63,9 +70,15 @@ int lsm_find(struct task *task, const struct lsm_snapshot *s, const void *key, u
         struct lsm_file *f = lsm_run_find_file(&s->version->runs[r], key, key_len);
         if (!f || f->meta.min_ts > ts || (lsm_found_any(out) && out->ts >= f->meta.max_ts))
             continue;
+        struct sst_found found;
+        if (earlier && earlier->file == f &&
+            sst_file_get_after((struct sst_found){earlier->block, earlier->row}, key, key_len, ts,
+                               reads, &found)) {
+            take_found(out, &found, f);
+            continue;
+        }
         if (!hash)
             hash = sst_bloom_hash(key, key_len);
-        struct sst_found found;
         int code = sst_file_get(task, f->sst, key, key_len, hash, ts, wanted, reads, &found, err);
         if (code) {
             lsm_found_done(out);

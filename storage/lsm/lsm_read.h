@@ -43,6 +43,11 @@ struct lsm_file *lsm_run_find_file(const struct lsm_run *run, const void *key, u
 int lsm_find(struct task *task, const struct lsm_snapshot *s, const void *key, uint32_t key_len,
              hlc_time ts, sst_columns wanted, struct sst_reads *reads, struct lsm_found *out,
              struct err *err) MUST_CHECK;
+/* Does what lsm_find does, but first tries the block of `earlier`, which may be NULL. That is the
+ * result for a lower key with the same columns, and its block is still pinned. */
+int lsm_find_after(struct task *task, const struct lsm_snapshot *s, const struct lsm_found *earlier,
+                   const void *key, uint32_t key_len, hlc_time ts, sst_columns wanted,
+                   struct sst_reads *reads, struct lsm_found *out, struct err *err) MUST_CHECK;
 /* Its row in row format; of a tombstone the key it moved to. wanted: for each column of the schema
  * whether the row must have it; NULL: all. The snapshot is needed only for inherited values. */
 int lsm_found_append(struct task *task, const struct lsm_snapshot *s, const struct lsm_found *f,

@@ -674,6 +674,18 @@ static int step_ranges(struct task *task, struct lsm_scan *scan, uint32_t rows_m
     return code;
 }
 
+/* Returns the last pending row if the keys are so dense that the next is likely in its block. */
+static struct lsm_found find_earlier(const struct lsm_scan *scan)
+{
+    if (scan->n_pending < 2 || !OPTIMIZATION(lookup_in_last_block))
+        return (struct lsm_found){0};
+    const struct scan_row *last = &scan->pending[scan->n_pending - 1];
+    if (!last->block || last[-1].block != last->block || last[-1].row >= last->row ||
+        2 * last->row - last[-1].row >= last->block->n_rows)
+        return (struct lsm_found){0};
+    return (struct lsm_found){.block = last->block, .row = last->row, .file = last->file};
+}
+
 static int step_points(struct task *task, struct lsm_scan *scan, bool *ended, struct err *err)
 {
     if (scan->span_at >= scan->spec.n_spans) {
@@ -693,8 +705,9 @@ static int step_points(struct task *task, struct lsm_scan *scan, bool *ended, st
             note_version(scan, found.ts);
         lsm_found_done(&found);
     }
-    code = lsm_find(task, scan->snapshot, span->start, span->start_len, ts, scan->wanted,
-                    &scan->reads, &found, err);
+    struct lsm_found earlier = find_earlier(scan);
+    code = lsm_find_after(task, scan->snapshot, &earlier, span->start, span->start_len, ts,
+                          scan->wanted, &scan->reads, &found, err);
     if (code)
         return code;
     scan->stats.versions_seen += lsm_found_any(&found);

@@ -633,6 +633,11 @@ void enc_gather(const struct enc_chunk *c, const uint32_t *rows, uint32_t n, voi
         WITH_WORD_WIDTH(c, gather_words, *c, rows, n, data);
         return;
     }
+    /* A view copies the start of its string, so each row would wait for memory in turn. */
+    for (uint32_t i = 1; c->kind == PHYS_BYTES && c->enc == ENC_PLAIN && i < n; i++) {
+        __builtin_prefetch(c->values + string_start(c, rows[i]));
+        __builtin_prefetch(c->values + string_start(c, rows[i] + 1));
+    }
     for (uint32_t i = 0; i < n; i++) {
         struct datum d = enc_get(c, rows[i]);
         put_datum(data, i, &d);
@@ -714,11 +719,14 @@ static void narrow_by_guess(const struct enc_chunk *c, uint64_t wanted, uint32_t
     if (wanted <= word || wanted >= last)
         return;
     double rows_per_unit = (double)(*to - 1 - *from) / (double)(last - word);
+    uint64_t first = word;
     uint32_t row = *from;
     for (int i = 0; i < GUESSES && word != wanted; i++) {
         double guess = row + (double)(int64_t)(wanted - word) * rows_per_unit;
         row = guess <= *from ? *from : guess >= *to - 1 ? *to - 1 : (uint32_t)guess;
         word = ordered_word(c, row);
+        if (word > first) /* Values such as row IDs come in dense runs with gaps between them. */
+            rows_per_unit = (double)(row - *from) / (double)(word - first);
     }
     /* A string with an equal word may be on either side, so each side is searched by itself. */
     for (uint32_t step = 1; step <= row - *from && word >= wanted; step *= 4) {

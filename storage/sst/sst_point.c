@@ -27,7 +27,7 @@ static bool find_version(struct sst_block *b, const void *key, size_t len, hlc_t
     struct sst_probe probe;
     struct buf scratch = {0};
     sst_probe_init(&probe, b->keys, key, len, &arena);
-    uint32_t at = 0;
+    uint32_t at = *row;
     bool found = false;
     if (sst_block_find(b, &probe, &at, &scratch)) {
         uint32_t end = sst_block_key_end(b, at);
@@ -52,6 +52,19 @@ static void search_block(struct sst_file *f, struct sst_block *b, const void *ke
         *out = (struct sst_found){b, row};
     else
         sst_cached_unref(&b->cached);
+}
+
+bool sst_file_get_after(struct sst_found earlier, const void *key, size_t len, hlc_time ts,
+                        struct sst_reads *reads, struct sst_found *out)
+{
+    /* Only the first key of a block can have newer versions in another block. */
+    uint32_t row = sst_block_key_end(earlier.block, earlier.row);
+    if (!find_version(earlier.block, key, len, ts, &row))
+        return false;
+    reads->blocks++;
+    sst_cached_ref(&earlier.block->cached);
+    *out = (struct sst_found){earlier.block, row};
+    return true;
 }
 
 int sst_file_get(struct task *task, struct sst_file *f, const void *key, size_t len, uint64_t hash,

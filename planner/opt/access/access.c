@@ -488,6 +488,26 @@ static struct pnode *add_fixed_columns(struct planner *p, struct pnode *scan, st
     return n;
 }
 
+/* The operators above use the first of two equal columns, which is that of the index. */
+static void omit_indexed_strings(struct pnode *lookup)
+{
+    const struct pnode *entries = lookup->child[0];
+    uint32_t kept = 0;
+    if (lookup->with_key || !OPTIMIZATION(strings_from_index))
+        return;
+    for (uint32_t i = 0; i < lookup->n_ids; i++) {
+        struct expr *e = lookup->rows_exprs[i];
+        if (collator_takes(e->type) && node_find(entries, e) >= 0 &&
+            (kept || i + 1 < lookup->n_ids))
+            continue;
+        lookup->ids[kept] = lookup->ids[i];
+        lookup->outs[entries->n_outs + kept] = lookup->rows_exprs[kept] = e;
+        kept++;
+    }
+    lookup->n_ids = lookup->n_rows = kept;
+    lookup->n_outs = entries->n_outs + kept;
+}
+
 static struct pnode *make_scan(struct planner *p, const struct search *s, const struct access *a)
 {
     struct rel *rel = s->rel;
@@ -533,6 +553,7 @@ static struct pnode *make_scan(struct planner *p, const struct search *s, const 
     lookup->n_order = n->n_order;
     lookup->rows = lookup->scanned = n->rows;
     node_price(p, lookup);
+    omit_indexed_strings(lookup);
     struct pnode *out = node_filter(p, lookup, rest, n_rest);
     out->rows = rows;
     return out;
