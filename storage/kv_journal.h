@@ -16,6 +16,14 @@
  * fiber of a transaction may be in this function, and none in another request of it. */
 int kv_journal_append(struct task *task, struct kv_txn *txn, uint32_t scope, const void *record,
                       uint32_t len, struct err *err) MUST_CHECK;
+/* Appends a record that defines `key` for later records. It may skip the record if the last
+ * definition of that key in the change set has the same hash, which must depend on the key. */
+int kv_journal_define(struct task *task, struct kv_txn *txn, uint32_t scope, uint32_t key,
+                      uint64_t hash, const void *record, uint32_t len, struct err *err) MUST_CHECK;
+/* From now on, kv_journal_account_for must follow the transaction's writes to this physical table.
+ * Otherwise its commit fails with internal_error (XX000). */
+void kv_journal_watch(struct kv_txn *txn, storage_id table);
+void kv_journal_account_for(struct kv_txn *txn, storage_id table);
 
 /* ---- positions ---- */
 

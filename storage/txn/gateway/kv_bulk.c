@@ -5,6 +5,7 @@
 #include "storage/kv_bulk.h"
 #include "storage/kv_row.h"
 #include "storage/tablet/store_stall.h"
+#include "storage/txn/gateway/kv_journal_watch.h"
 #include "storage/txn/gateway/kv_txn.h"
 
 /* Sent again, its own rows would look like duplicates (L6). A statement that was ended while it
@@ -153,6 +154,7 @@ int kv_bulk_write(struct task *task, struct kv_txn *txn, const struct kv_write *
             code = kv_bulk_send(task, txn, TXN_OP_BULK, p, &bulks[i], results, err);
         buf_done(&bulks[i].body);
     }
+    kv_journal_watch_count(txn, write, code ? NULL : results);
     arena_done(&arena);
     return code;
 }

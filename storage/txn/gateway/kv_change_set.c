@@ -20,6 +20,7 @@ void kv_change_set_cut(struct kv_change_set *set, uint64_t len)
     uint64_t excess = set->len - len;
     size_t in_tail = excess < set->tail.len ? excess : set->tail.len;
     set->len = len;
+    memset(set->definitions, 0, sizeof set->definitions);
     set->tail.len -= in_tail;
     for (excess -= in_tail; excess;) {
         assert(set->chunks.len > TXN_KEY_MAX);

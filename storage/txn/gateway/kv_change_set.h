@@ -4,6 +4,8 @@
 
 #include "storage/txn/gateway/kv_txn.h"
 
+enum { KV_DEFINITION_SLOTS = 61 };
+
 struct kv_change_set {
     uint32_t scope, group, chunk_number;
     uint64_t len;      /* Of all records. */
@@ -11,6 +13,7 @@ struct kv_change_set {
     struct buf tail;
     bool is_adopted;  /* The chunks have another transaction's ID, so none can be added. */
     struct buf marks; /* Where the records of each sequence number begin. */
+    uint64_t definitions[KV_DEFINITION_SLOTS]; /* The hashes of kv_journal_define, or 0. */
 };
 
 /* Chooses the group that will file the change set, if there is one. A tail above `tail_max` bytes

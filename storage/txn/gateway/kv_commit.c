@@ -9,6 +9,7 @@
 #include "storage/txn/gateway/kv_batch.h"
 #include "storage/txn/gateway/kv_certify.h"
 #include "storage/txn/gateway/kv_change_set.h"
+#include "storage/txn/gateway/kv_journal_watch.h"
 #include "storage/txn/route/kv_clock.h"
 
 /* ---- outcome slots --------------------------------------------------------------------------
@@ -477,7 +478,8 @@ static void discount_wait(struct commit *c, uint64_t earlier_paused_us)
 
 void kv_send_postponed_commit(struct task *task, struct kv_txn *txn)
 {
-    if (!txn->postponed || txn->postponed->commit || txn->n_parts != 1 || txn->parts[0].request)
+    if (!txn->postponed || txn->postponed->commit || txn->n_parts != 1 || txn->parts[0].request ||
+        kv_journal_watch_check(txn, NULL))
         return;
     struct commit *c = txn->postponed->commit = arena_new(&txn->arena, struct commit);
     struct txn_result result = {0};
@@ -520,7 +522,7 @@ static int commit(struct task *task, struct kv_txn *txn, hlc_time *commit_ts, st
     kv_send_postponed_commit(task, txn);
     if (txn->postponed && txn->postponed->commit)
         return end_commit(task, txn->postponed->commit, commit_ts, err);
-    if (kv_postponed_send(task, txn, err) ||
+    if (kv_journal_watch_check(txn, err) || kv_postponed_send(task, txn, err) ||
         kv_change_set_seal(task, txn, (size_t)OPTIMIZATION(journal_tail_bytes), err)) {
         release_locks(task, txn, NULL, false);
         return err->code;

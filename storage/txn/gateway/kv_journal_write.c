@@ -82,6 +82,18 @@ int kv_journal_append(struct task *task, struct kv_txn *txn, uint32_t scope, con
     return 0;
 }
 
+int kv_journal_define(struct task *task, struct kv_txn *txn, uint32_t scope, uint32_t key,
+                      uint64_t hash, const void *record, uint32_t len, struct err *err)
+{
+    uint32_t slot = key % KV_DEFINITION_SLOTS;
+    if (hash && txn->change_set && txn->change_set->definitions[slot] == hash)
+        return 0;
+    if (kv_journal_append(task, txn, scope, record, len, err))
+        return err->code;
+    txn->change_set->definitions[slot] = hash;
+    return 0;
+}
+
 int kv_change_set_seal(struct task *task, struct kv_txn *txn, size_t tail_max, struct err *err)
 {
     const struct kv_change_set *set = txn->change_set;

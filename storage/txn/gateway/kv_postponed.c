@@ -6,6 +6,7 @@
 #include "storage/txn/entry/txn_operation.h"
 #include "storage/txn/gateway/kv_batch.h"
 #include "storage/txn/gateway/kv_first_scan.h"
+#include "storage/txn/gateway/kv_journal_watch.h"
 
 /* Returns how many bytes of rows are postponed at most. The statement's output must still be in the
  * session's buffer if the commit fails. */
@@ -117,6 +118,7 @@ void kv_postpone_writes(struct kv_txn *txn, const struct kv_listed_write *writes
         buf_done(&share->body);
         kv_write_note_start(txn, write);
         memset(writes[i].results, KV_ROW_OK, write->n_rows);
+        kv_journal_watch_count(txn, write, writes[i].results);
         if (write->op != KV_INSERT)
             continue;
         postponed->violations[i] =

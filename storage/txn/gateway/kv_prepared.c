@@ -9,6 +9,7 @@
 
 #include "storage/kv_commit_lease.h"
 #include "storage/txn/gateway/kv_change_set.h"
+#include "storage/txn/gateway/kv_journal_watch.h"
 #include "storage/txn/gateway/kv_txn.h"
 
 enum { FINISH_ATTEMPTS_MAX = 10, NOTED_TAIL_BYTES_MAX = 1024 };
@@ -116,6 +117,8 @@ int kv_prepare_transaction(struct task *task, struct kv_txn *txn, const struct k
 {
     bool unsure = false;
     int code = check_can_prepare(txn, err);
+    if (!code)
+        code = kv_journal_watch_check(txn, err);
     if (!code)
         code = kv_change_set_seal(task, txn, NOTED_TAIL_BYTES_MAX, err);
     if (!code)

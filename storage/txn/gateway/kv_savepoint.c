@@ -11,6 +11,7 @@
 #include "storage/txn/gateway/kv_change_set.h"
 #include "storage/txn/gateway/kv_groups.h"
 #include "storage/txn/gateway/kv_held_rows.h"
+#include "storage/txn/gateway/kv_journal_watch.h"
 #include "storage/txn/route/txn_buffer.h"
 
 uint32_t kv_savepoint(struct kv_txn *txn)
@@ -100,6 +101,7 @@ int kv_rollback_to(struct task *task, struct kv_txn *txn, uint32_t savepoint, st
     kv_held_rows_clear(txn);
     txn_buffer_roll_back(txn, savepoint);
     kv_change_set_roll_back(txn, savepoint);
+    kv_journal_watch_roll_back(txn, savepoint);
     if (txn->postponed && txn->postponed->seq >= savepoint)
         txn->postponed = NULL;
     if (txn->temps)

@@ -19,6 +19,7 @@ struct kv_txn *kv_txn_begin(struct kv *kv, const struct kv_txn_options *options)
     arena_init(&txn->arena, NULL);
     intmap_init(&txn->table_locks_by_table);
     intmap_init(&txn->privates_by_id);
+    intmap_init(&txn->watches);
     txn->kv = kv;
     txn->core = core;
     txn->options = *options;
@@ -61,6 +62,7 @@ void kv_txn_free(struct kv_txn *txn)
     list_remove(&txn->link);
     intmap_done(&txn->table_locks_by_table);
     intmap_done(&txn->privates_by_id);
+    intmap_done(&txn->watches);
     buf_done(&txn->locked_ahead.bytes);
     kv_change_set_done(txn);
     buf_done(&txn->rolled_back);

@@ -14,6 +14,7 @@
 #include "storage/txn/gateway/kv_first_scan.h"
 #include "storage/txn/gateway/kv_groups.h"
 #include "storage/txn/gateway/kv_held_rows.h"
+#include "storage/txn/gateway/kv_journal_watch.h"
 
 /* ---- rows to groups ------------------------------------------------------------------------- */
 
@@ -376,6 +377,7 @@ void kv_write_note_results(struct kv_txn *txn, const struct kv_write *write, uin
     if (results)
         note_growth(&work);
     kv_held_rows_note_write(txn, write, results);
+    kv_journal_watch_count(txn, write, results);
 }
 
 static int await_stalls(struct task *task, struct kv_txn *txn, const struct kv_write *write,
@@ -411,6 +413,7 @@ static int write_rows(struct task *task, struct kv_txn *txn, const struct kv_wri
     if (!code)
         note_growth(&work);
     kv_held_rows_note_write(txn, write, code ? NULL : results);
+    kv_journal_watch_count(txn, write, code ? NULL : results);
     arena_done(&arena);
     return code;
 }

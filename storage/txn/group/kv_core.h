@@ -328,6 +328,7 @@ struct kv_txn {
     /* Maps a table ID to the most recent struct kv_held_table_lock on that table. */
     struct intmap table_locks_by_table;
     struct intmap privates_by_id;
+    struct intmap watches; /* The tables of kv_journal_watch. */
     /* The tables and lock modes of the last kv_stmt_begin, encoded as a TXN_OP_OPEN body. */
     struct buf named;
     uint32_t named_seq;      /* The sequence number just before that statement began. */
