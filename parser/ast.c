@@ -81,6 +81,11 @@ const char *ast_object_kind_name(enum ast_object_kind kind)
     return words_of_object_kind[kind];
 }
 
+const char *ast_replication_action_name(enum ast_replication_action action)
+{
+    return words_of_replication_action[action];
+}
+
 /* ---- building ---- */
 
 struct ast_node *ast_new_node(struct arena *arena, enum ast_tag tag)

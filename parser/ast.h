@@ -181,6 +181,7 @@ struct ast_node_info {
 
 const struct ast_node_info *ast_info(enum ast_tag tag);
 const char *ast_object_kind_name(enum ast_object_kind kind); /* "TABLE" */
+const char *ast_replication_action_name(enum ast_replication_action action); /* "ADD" */
 
 /* Building trees: the grammar's actions, and planners that turn stored objects back into SQL. */
 struct ast_node *ast_new_node(struct arena *arena, enum ast_tag tag);

@@ -56,6 +56,9 @@ void print_json_argument(struct printer *p, const void *node);
 void print_json_column(struct printer *p, const void *node);
 void print_json_test(struct printer *p, const void *node);
 void print_json_operand(struct printer *p, const void *node);
+void print_publication_item(struct printer *p, const void *node);
+void print_publication_stmt(struct printer *p, const void *node);
+void print_subscription_stmt(struct printer *p, const void *node);
 void print_event_trigger(struct printer *p, const struct ast_define_stmt *stmt);
 
 print_fn *print_query_fn(enum ast_tag tag);

@@ -278,6 +278,9 @@ print_fn *print_role_fn(enum ast_tag tag)
     static print_fn *const printers[AST_TAG_COUNT] = {
         [AST_create_trigger_stmt] = print_create_trigger_stmt,
         [AST_policy_stmt] = print_policy_stmt,
+        [AST_publication_item] = print_publication_item,
+        [AST_publication_stmt] = print_publication_stmt,
+        [AST_subscription_stmt] = print_subscription_stmt,
         [AST_rule_stmt] = print_rule_stmt,
         [AST_role_spec] = print_role_spec,
         [AST_create_role_stmt] = print_create_role_stmt,

@@ -28,6 +28,7 @@
 #include "base/mem.h"
 #include "parser/build_int.h"
 #include "parser/build_json_int.h"
+#include "parser/build_replication_int.h"
 #include "parser/build_xml_int.h"
 #define YYNOERRORRECOVERY 1
 #define parse_grammar_ENGINEALWAYSONSTACK 1
@@ -2603,6 +2604,62 @@ alter_object_schema_stmt(A) ::= ALTER(S) STATISTICS any_name(T) SET SCHEMA name(
     A = build_set_schema(ps, S.start, AST_OBJ_STATISTICS, NULL, build_name_node(ps, T), N.text, 0); }
 alter_owner_stmt(A) ::= ALTER(S) STATISTICS any_name(N) OWNER TO role_spec(R). {
     A = build_owner(ps, S.start, AST_OBJ_STATISTICS, build_name_node(ps, N), R); }
+stmt(A) ::= CREATE(S) PUBLICATION name(N) opt_definition(D). {
+    S.value = AST_REPLICATION_CREATE; A = build_publication(ps, S, N.text, NULL, D); }
+stmt(A) ::= CREATE(S) PUBLICATION name(N) FOR ALL TABLES opt_definition(D). {
+    S.value = AST_REPLICATION_CREATE; A = build_publication(ps, S, N.text, NULL, D);
+    ast_to(publication_stmt, A)->has_all_tables = true; }
+stmt(A) ::= CREATE(S) PUBLICATION name(N) FOR publication_items(L) opt_definition(D). {
+    S.value = AST_REPLICATION_CREATE; A = build_publication(ps, S, N.text, L, D); }
+stmt(A) ::= ALTER(S) PUBLICATION name(N) SET definition(D). {
+    S.value = AST_REPLICATION_SET; A = build_publication(ps, S, N.text, NULL, D); }
+stmt(A) ::= ALTER(S) PUBLICATION name(N) replication_edit(E) publication_items(L). {
+    S.value = E.value; A = build_publication(ps, S, N.text, L, NULL); }
+replication_edit(A) ::= ADD(B). { A = B; A.value = AST_REPLICATION_ADD; }
+replication_edit(A) ::= DROP(B). { A = B; A.value = AST_REPLICATION_DROP; }
+replication_edit(A) ::= SET(B). { A = B; A.value = AST_REPLICATION_SET; }
+%type publication_items {struct ast_list *}
+publication_items(A) ::= publication_item(B). { A = LIST1(B); }
+publication_items(A) ::= publication_bare_item(B). { A = build_publication_items(ps, NULL, B); }
+publication_items(A) ::= publication_items(L) COMMA publication_item(B). { A = ADD(L, B); }
+publication_items(A) ::= publication_items(L) COMMA publication_bare_item(B). { A = build_publication_items(ps, L, B); }
+%type publication_item {struct ast_publication_item *}
+publication_item(A) ::= TABLE publication_table(B). { A = B; }
+publication_item(A) ::= TABLES(S) IN SCHEMA col_id(N). { A = NEW(publication_item, S); A->schema = N.text; }
+publication_item(A) ::= TABLES(S) IN SCHEMA CURRENT_SCHEMA. { A = NEW(publication_item, S); }
+%type publication_bare_item {struct ast_publication_item *}
+publication_bare_item(A) ::= publication_table(B). { A = B; }
+publication_bare_item(A) ::= CURRENT_SCHEMA(S). { A = NEW(publication_item, S); }
+%type publication_table {struct ast_publication_item *}
+publication_table(A) ::= relation_expr(T) opt_column_list(C) opt_row_filter(W). {
+    A = NEW(publication_item, &T->node); A->table = T; A->columns = C; A->where = W; }
+%type opt_row_filter {struct ast_node *}
+opt_row_filter(A) ::= . { A = NULL; }
+opt_row_filter(A) ::= WHERE LPAREN a_expr(B) RPAREN. { A = B; }
+stmt(A) ::= CREATE(S) SUBSCRIPTION name(N) CONNECTION sconst(C) PUBLICATION name_list(L) opt_definition(D). {
+    S.value = AST_REPLICATION_CREATE; A = build_subscription(ps, S, N.text, C.text, L, D); }
+stmt(A) ::= ALTER(S) SUBSCRIPTION name(N) replication_edit(E) PUBLICATION name_list(L) opt_definition(D). {
+    S.value = E.value; A = build_subscription(ps, S, N.text, NULL, L, D); }
+stmt(A) ::= ALTER(S) SUBSCRIPTION name(N) SET definition(D). {
+    S.value = AST_REPLICATION_SET; A = build_subscription(ps, S, N.text, NULL, NULL, D); }
+stmt(A) ::= ALTER(S) SUBSCRIPTION name(N) SKIP definition(D). {
+    S.value = AST_REPLICATION_SKIP; A = build_subscription(ps, S, N.text, NULL, NULL, D); }
+stmt(A) ::= ALTER(S) SUBSCRIPTION name(N) CONNECTION sconst(C). {
+    S.value = AST_REPLICATION_CONNECTION; A = build_subscription(ps, S, N.text, C.text, NULL, NULL); }
+stmt(A) ::= ALTER(S) SUBSCRIPTION name(N) REFRESH PUBLICATION opt_definition(D). {
+    S.value = AST_REPLICATION_REFRESH; A = build_subscription(ps, S, N.text, NULL, NULL, D); }
+stmt(A) ::= ALTER(S) SUBSCRIPTION name(N) ENABLE. {
+    S.value = AST_REPLICATION_ENABLE; A = build_subscription(ps, S, N.text, NULL, NULL, NULL); }
+stmt(A) ::= ALTER(S) SUBSCRIPTION name(N) DISABLE. {
+    S.value = AST_REPLICATION_DISABLE; A = build_subscription(ps, S, N.text, NULL, NULL, NULL); }
+rename_stmt(A) ::= ALTER(S) PUBLICATION name(T) RENAME TO name(N). {
+    A = build_rename(ps, S.start, AST_OBJ_PUBLICATION, 0, NULL, STRING(T), NULL, N.text, 0); }
+alter_owner_stmt(A) ::= ALTER(S) PUBLICATION name(N) OWNER TO role_spec(R). {
+    A = build_owner(ps, S.start, AST_OBJ_PUBLICATION, STRING(N), R); }
+rename_stmt(A) ::= ALTER(S) SUBSCRIPTION name(T) RENAME TO name(N). {
+    A = build_rename(ps, S.start, AST_OBJ_SUBSCRIPTION, 0, NULL, STRING(T), NULL, N.text, 0); }
+alter_owner_stmt(A) ::= ALTER(S) SUBSCRIPTION name(N) OWNER TO role_spec(R). {
+    A = build_owner(ps, S.start, AST_OBJ_SUBSCRIPTION, STRING(N), R); }
 /* The options of CREATE EVENT TRIGGER are the filters, the event and the function, in this order. */
 stmt(A) ::= CREATE(S) EVENT TRIGGER name(N) ON col_label(E) opt_event_filters(W) EXECUTE(X) function_or_procedure func_name(F) LPAREN RPAREN. {
     struct ast_define_stmt *n = NEW(define_stmt, S); n->kind = AST_OBJ_EVENT_TRIGGER; n->name = LIST1(STRING(N));
@@ -3295,6 +3352,7 @@ drop_type_name(A) ::= EXTENSION(B). { A = B; A.value = AST_OBJ_EXTENSION; }
 drop_type_name(A) ::= FOREIGN(B) DATA WRAPPER. { A = B; A.value = AST_OBJ_FDW; }
 drop_type_name(A) ::= opt_procedural LANGUAGE(B). { A = B; A.value = AST_OBJ_LANGUAGE; }
 drop_type_name(A) ::= PUBLICATION(B). { A = B; A.value = AST_OBJ_PUBLICATION; }
+drop_type_name(A) ::= SUBSCRIPTION(B). { A = B; A.value = AST_OBJ_SUBSCRIPTION; }
 drop_type_name(A) ::= SCHEMA(B). { A = B; A.value = AST_OBJ_SCHEMA; }
 drop_type_name(A) ::= SERVER(B). { A = B; A.value = AST_OBJ_FOREIGN_SERVER; }
 opt_procedural ::= PROCEDURAL.
@@ -3347,7 +3405,6 @@ comment_opclass ::= FAMILY.
 object_type_name(A) ::= drop_type_name(B). { A = B; }
 object_type_name(A) ::= DATABASE(B). { A = B; A.value = AST_OBJ_DATABASE; }
 object_type_name(A) ::= ROLE(B). { A = B; A.value = AST_OBJ_ROLE; }
-object_type_name(A) ::= SUBSCRIPTION(B). { A = B; A.value = AST_OBJ_SUBSCRIPTION; }
 object_type_name(A) ::= TABLESPACE(B). { A = B; A.value = AST_OBJ_TABLESPACE; }
 comment_text(A) ::= sconst(B). { A = B; }
 comment_text(A) ::= NULL. { A = TOKEN_NONE; }

@@ -66,6 +66,10 @@ static const char *find_variant(const struct ast_node *node)
     case AST_create_table_as:
         return ast_to(create_table_as, node)->kind == AST_OBJ_MATVIEW ? "CREATE MATERIALIZED VIEW"
                                                                       : NULL;
+    case AST_publication_stmt:
+        return ast_to(publication_stmt, node)->action ? "ALTER PUBLICATION" : NULL;
+    case AST_subscription_stmt:
+        return ast_to(subscription_stmt, node)->action ? "ALTER SUBSCRIPTION" : NULL;
     case AST_policy_stmt:
         return ast_to(policy_stmt, node)->is_alter ? "ALTER POLICY" : NULL;
     case AST_define_stmt:

@@ -8,6 +8,7 @@
 #include "executor/exec_snapshot.h"
 #include "executor/op/upsert_batch.h"
 #include "executor/write/after_queue.h"
+#include "executor/write/capture.h"
 #include "executor/write/duplicate.h"
 #include "executor/write/exclusion.h"
 #include "executor/write/trigger.h"
@@ -363,6 +364,8 @@ static int replace_existing(struct insert_op *ins, struct batch *old, const stru
         rc = target_check_untouched(t, old, key, "updated", err);
     if (rc == 0)
         rc = target_replace(t, old, new_row, err);
+    if (rc == 0)
+        rc = capture_rows(t, old, new_row, err);
     if (rc == 0 && (ins->lock == KV_LOCK_UPDATE || t->triggers)) /* It may have a new key. */
         rc = touch_rows(ins, new_row, err);
     if (rc == 0)
@@ -514,7 +517,9 @@ static int take_batch(struct insert_op *ins, struct batch *in, bool *again, stru
         if (ins->plan->role.counts)
             x->affected += kept;
         ins->op.actual.inserted += kept;
-        rc = check_written(ins, rows, &written, err);
+        rc = capture_rows(t, NULL, &written, err);
+        if (rc == 0)
+            rc = check_written(ins, rows, &written, err);
         if (rc == 0 && (ins->plan->on_conflict == PLAN_CONFLICT_UPDATE ||
                         (ins->plan->role.shares && !writers_are_disjoint(x))))
             rc = touch_rows(ins, &written, err);
@@ -569,7 +574,8 @@ static int report_upserts(struct insert_op *ins, const struct upsert_result *wri
         struct batch old = updated ? *written->old : run;
         old.sel = run.sel;
         old.n_sel = run.n_sel;
-        if (after_queue_add_rows(&ins->target, updated ? &old : NULL, &run, err) ||
+        if (capture_rows(&ins->target, updated ? &old : NULL, &run, err) ||
+            after_queue_add_rows(&ins->target, updated ? &old : NULL, &run, err) ||
             return_rows(ins, &run, updated ? &old : NULL, err))
             return err->code;
     }
@@ -682,6 +688,7 @@ static void close_insert(struct op *op)
     struct insert_op *ins = (struct insert_op *)op;
     batch_queue_clear(&ins->out);
     target_drop_gathered(&ins->target);
+    capture_close(&ins->target);
 }
 
 /* For a partition's next rows, of the same statement. */
@@ -738,6 +745,8 @@ int op_plan_insert(struct exec *x, const struct plan_insert *plan, struct op **o
     ins->op.pure = false;
     ins->returns = plan->role.returns;
     rc = target_open(x, plan->target, &ins->target, err);
+    if (rc == 0)
+        rc = capture_open(&ins->target, err);
     if (rc == 0)
         rc = triggers_open(&ins->target, err);
     ins->op.by_row = writers_interleave(&ins->target, plan->role);

@@ -21,6 +21,7 @@
 #include "executor/batch_queue.h"
 #include "executor/op/scan.h"
 #include "executor/write/after_queue.h"
+#include "executor/write/capture.h"
 #include "executor/write/exclusion.h"
 #include "executor/write/index_delete_batch.h"
 #include "executor/write/lock_recheck.h"
@@ -179,6 +180,15 @@ static int report_rows(struct modify_op *m, struct batch *old, struct batch *new
     return rc;
 }
 
+/* Captures rows that are completely written. */
+static int capture_written(struct modify_op *m, struct batch *old, struct batch *new_rows,
+                           struct err *err)
+{
+    if (new_rows && old->n_rows > 1 && capture_announce_updates(&m->target, old, new_rows, err))
+        return err->code;
+    return capture_rows(&m->target, old, new_rows, err);
+}
+
 /* All else that goes with rows which the table has taken. */
 static int follow_table(struct modify_op *m, struct batch *old, struct batch *new_rows,
                         struct err *err)
@@ -191,6 +201,8 @@ static int follow_table(struct modify_op *m, struct batch *old, struct batch *ne
              : is_few ? target_remove(t, old, NULL, err)
                       : index_delete_batch_add(&m->removals, t, old, err);
     t->first_index = 0;
+    if (rc == 0)
+        rc = capture_written(m, old, new_rows, err);
     return rc ? rc : report_rows(m, old, new_rows, err);
 }
 
@@ -239,12 +251,16 @@ static int write_locked(struct modify_op *m, struct batch *old, struct batch *ne
     if (target_check_untouched(t, old, keys_of(m, old), m->update ? "updated" : "deleted", err))
         return err->code;
     if (!m->update)
-        return target_remove(t, old, m->plan->role.leaves ? keys_of(m, old) : NULL, err);
+        return target_remove(t, old, m->plan->role.leaves ? keys_of(m, old) : NULL, err)
+                   ? err->code
+                   : capture_written(m, old, NULL, err);
     if (m->plan->key_changes && update_lock_raise(t, &m->lock, old, new_rows, err))
         return err->code;
     if (!m->postpones)
-        return target_replace(t, old, new_rows, err);
+        return target_replace(t, old, new_rows, err) ? err->code
+                                                     : capture_written(m, old, new_rows, err);
     if (target_replace_old(t, old, new_rows, err) ||
+        capture_announce_updates(t, old, new_rows, err) ||
         batch_queue_push(m->op.x, &m->postponed, old, "UPDATE", err))
         return err->code;
     return batch_queue_push(m->op.x, &m->postponed, new_rows, "UPDATE", err);
@@ -339,7 +355,8 @@ static int finish_modify(struct modify_op *m, struct err *err)
         struct batch *old = NULL, *new_rows = NULL;
         if (batch_queue_pop(m->op.x, &m->postponed, &old, err) ||
             batch_queue_pop(m->op.x, &m->postponed, &new_rows, err) ||
-            target_replace_new(&m->target, old, new_rows, err) || compute_check(0, err))
+            target_replace_new(&m->target, old, new_rows, err) ||
+            capture_rows(&m->target, old, new_rows, err) || compute_check(0, err))
             rc = err->code;
         batch_destroy(new_rows);
         batch_destroy(old);
@@ -353,7 +370,8 @@ static int finish_modify(struct modify_op *m, struct err *err)
 static bool *find_unused(struct modify_op *m)
 {
     const struct target *t = &m->target;
-    if (m->update || m->returns || t->triggers || m->plan->role.shares || m->plan->role.leaves)
+    if (m->update || m->returns || t->triggers || m->plan->role.shares || m->plan->role.leaves ||
+        capture_needs_old_rows(t))
         return NULL;
     bool *unused = memset(arena_alloc(&m->arena, t->n_row), 1, t->n_row);
     for (const struct target_index *x = t->indexes; x < t->indexes + t->n_indexes; x++) {
@@ -534,6 +552,7 @@ static void close_modify(struct op *op)
 {
     struct modify_op *m = (struct modify_op *)op;
     rewind_modify(op);
+    capture_close(&m->target);
     index_delete_batch_done(&m->removals);
     row_table_done(&m->touched);
     arena_done(&m->arena);
@@ -566,6 +585,8 @@ int op_plan_modify(struct exec *x, const struct plan_modify *plan, struct op **o
     row_table_init(&m->touched, 1, &m->arena);
     rc = target_open(x, plan->target, &m->target, err);
     m->target.check_rows = exclusion_end_statement;
+    if (rc == 0)
+        rc = capture_open(&m->target, err);
     if (rc == 0)
         rc = triggers_open(&m->target, err);
     if (rc)

@@ -7,6 +7,7 @@
 #include "base/runtime/compute.h"
 #include "executor/batch_queue.h"
 #include "executor/write/after_queue.h"
+#include "executor/write/capture.h"
 #include "executor/write/write_int.h"
 #include "executor/write/writers.h"
 #include "types/type/type.h"
@@ -244,5 +245,7 @@ int op_plan_route(struct exec *x, const struct plan_route *plan, struct op **out
     /* Ignore the failed execution that this one continues. It left no rows whose exclusion
      * constraints are unchecked, because the writers check them after every batch. */
     x->env.before = NULL;
-    return 0;
+    for (uint32_t i = 0; !rc && i < plan->n_ways; i++)
+        rc = capture_check_writer(&x->plan->plan, r->ways[i].writer, err);
+    return rc;
 }

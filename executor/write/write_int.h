@@ -45,6 +45,7 @@ struct target {
     /* Of the rows that were noted, when the statement ends (exclusion_end_statement). */
     int (*check_rows)(struct target *t, struct err *err);
     struct triggers *triggers; /* trigger.h */
+    struct capture *capture;   /* It is NULL unless the table is captured (capture.h). */
     struct after_source *after_source; /* after_queue.h; NULL until it has queued an event */
     bool is_settled_later;             /* check_rows waits for the other writers */
     uint32_t writes_seen;      /* target_watch */

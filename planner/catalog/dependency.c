@@ -71,7 +71,9 @@ void cat_texts_visit(const struct cat_object *obj, cat_text_visitor *visit, void
         list_expression(&w, CAT_WHOLE, 0, obj->type->base.default_expr);
         list_checks(&w, obj->type->constraints, obj->type->n_constraints);
     }
-    for (uint32_t i = 0; obj->class_oid == CLASS_COLUMN_GROUP && i < obj->n_settings; i++)
+    bool has_expressions =
+        obj->class_oid == CLASS_COLUMN_GROUP || obj->class_oid == CLASS_PUBLICATION_TABLE;
+    for (uint32_t i = 0; has_expressions && i < obj->n_settings; i++)
         if (strncmp(obj->settings[i].name, "expression", strlen("expression")) == 0)
             list_expression(&w, CAT_WHOLE, 0, obj->settings[i].value);
     if (obj->trigger)

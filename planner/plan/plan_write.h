@@ -113,6 +113,22 @@ struct plan_trigger {
     plan_off when;   /* program over the old full row and the new one; 0 = always */
 };
 
+/* What a writer puts into the change journal (planner/catalog/publication/capture_spec.h). */
+struct plan_capture {
+    uint64_t record_hash;
+    struct plan_bytes record;
+    uint32_t database;
+    uint16_t actions, has_full_identity;
+    struct plan_list identity, named_types;
+    struct plan_list filters; /* Programs over the full row. */
+};
+
+/* A statement that lacks a replica identity can be planned, but fails when it runs. */
+struct plan_identity_error {
+    int32_t code;
+    plan_off message, detail, hint;
+};
+
 struct plan_target {
     uint32_t table_oid;
     plan_off schema_name, table_name;
@@ -133,6 +149,8 @@ struct plan_target {
     bool has_whole;
     struct plan_list whole;
     bool gathers_moves; /* of such a table: a row that goes and one that comes were an UPDATE */
+    plan_off capture;        /* A struct plan_capture, or 0. */
+    plan_off identity_error; /* A struct plan_identity_error, or 0. */
 };
 
 /* What a writing operator is to its statement. */

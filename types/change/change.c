@@ -7,7 +7,7 @@
  *     table        OID, schema, name, identity (1), partitioned (1), depth, count, columns
  *     column       name, flags (1), type, typmod + 1, [attnum, position], [declared type, 4 names]
  *     publication  name, actions (1), table, filter, one byte for each column
- *     insert, update, delete   table OID, filter bytes, old row, new row
+ *     insert, update, delete   table OID, split (1), filter bytes, old row, new row
  *     row          0 if absent; otherwise count + 1, values, name bytes
  *     value        physical kind (1; 0 is null), [scale], a zigzag integer, bytes or a fixed width
  *     truncate     options (1), count, table OIDs
@@ -126,6 +126,7 @@ void change_encode(const struct change *change, struct buf *out)
     case CHANGE_UPDATE:
     case CHANGE_DELETE:
         buf_put_varint(out, change->table_oid);
+        buf_put_u8(out, change->is_split_update && change->kind != CHANGE_UPDATE);
         buf_put_sized(out, change->filters, change->filter_count);
         put_row(out, change->old_row);
         put_row(out, change->new_row);
@@ -283,6 +284,7 @@ int change_decode(const uint8_t *data, size_t len, struct arena *arena, struct c
     case CHANGE_UPDATE:
     case CHANGE_DELETE:
         change.table_oid = take_number(&in);
+        change.is_split_update = buf_take_u8(&in);
         change.filter_count = take_count(&in);
         change.filters = buf_take(&in, change.filter_count);
         change.old_row = take_row(&in, arena);

@@ -22,7 +22,9 @@ enum change_kind {
 };
 
 enum { PUBLISH_INSERT = 1, PUBLISH_UPDATE = 2, PUBLISH_DELETE = 4, PUBLISH_TRUNCATE = 8 };
-enum { CHANGE_OLD_PASSES = 1, CHANGE_NEW_PASSES = 2 };
+enum { PUBLISH_ALL = PUBLISH_INSERT | PUBLISH_UPDATE | PUBLISH_DELETE | PUBLISH_TRUNCATE };
+/* A filter has failed if it raised a data exception, such as a division by zero. */
+enum { CHANGE_OLD_PASSES = 1, CHANGE_NEW_PASSES = 2, CHANGE_FILTER_FAILED = 4 };
 enum { CHANGE_CASCADE = 1, CHANGE_RESTART_IDENTITY = 2 };
 
 struct change_column {
@@ -81,6 +83,9 @@ struct change {
     /* As in PostgreSQL, an update has an old row only if the identity is FULL or has changed. The
      * columns of an old row outside the identity are null. An absent row is NULL. */
     struct change_row *old_row, *new_row;
+    /* This delete or insert is one half of an update whose unique key went to another row. It
+     * belongs to the publications with PUBLISH_UPDATE. */
+    bool is_split_update;
     uint32_t filter_count;
     const uint8_t *filters; /* CHANGE_OLD_PASSES and CHANGE_NEW_PASSES for each row filter. */
     struct {

@@ -58,7 +58,7 @@ static bool record_name(void *ctx, uint32_t reg, uint32_t oid, struct buf *out)
 {
     struct recorder *r = ctx;
     size_t start = out->len;
-    bool exists = r->env->names->name_of(r->env->names_ctx, reg, oid, out);
+    bool exists = r->env->names->name_of(r->env->names_ctx, reg | REG_QUALIFIED, oid, out);
     add_answer(r, reg, oid, out, start);
     return exists;
 }

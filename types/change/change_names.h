@@ -9,6 +9,9 @@
 
 #include "types/change/change.h"
 
+/* Added to the type in type_names.name_of, this asks for a name that needs no search path. */
+enum { REG_QUALIFIED = 1 << 20 };
+
 /* Returns whether the output of this type can depend on the catalog. */
 bool change_names_are_needed(uint32_t type);
 /* Adds the answers for a value that is not null to `names`, which becomes change_row.names. */

@@ -96,6 +96,7 @@ bool builtin_is_after_15(uint32_t func)
         UNICODE_VERSION = 4549,
         ICU_UNICODE_VERSION = 6099,
         UNICODE_ASSIGNED = 6105,
+        PUBLICATION_TABLES_OF_ARRAY = 12769,
         JSON_STRIP_IN_ARRAYS = 12762,
         JSONB_STRIP_IN_ARRAYS = 12763
     };
@@ -104,6 +105,7 @@ bool builtin_is_after_15(uint32_t func)
     return was_missing(func) || func == XMLTEXT || func == UNICODE_VERSION ||
            func == ICU_UNICODE_VERSION || func == UNICODE_ASSIGNED ||
            func == JSON_STRIP_IN_ARRAYS || func == JSONB_STRIP_IN_ARRAYS ||
+           func == PUBLICATION_TABLES_OF_ARRAY ||
            (func >= 6208 && func <= 6223) || (func >= 6273 && func <= 6430);
 }
 

@@ -9,6 +9,7 @@
 #include "planner/catalog/dependency.h"
 #include "planner/catalog/not_null.h"
 #include "planner/catalog/privilege/acl.h"
+#include "planner/catalog/publication/publication.h"
 #include "planner/catalog/relkind.h"
 #include "planner/catalog/role.h"
 #include "planner/catalog/routine.h"
@@ -27,6 +28,7 @@ struct named {
     bool is_visible;                 /* The search path finds it without its schema. */
     const struct cat_object *parent; /* The table or domain that the object is a part of. */
     const struct cat_column *column;
+    const char *publication; /* The publication that the object is a member of. */
     const char *method; /* The access method of an operator class or family. */
     uint32_t n_types;   /* The types of a routine's arguments, of operands, or of a cast. */
     const uint32_t *types;
@@ -76,6 +78,8 @@ static void read_stored(struct named *n, const struct cat_object *obj)
         n->schema = obj->namespace_oid;
         n->is_visible = found && found->oid == obj->oid;
     }
+    if (publication_is_member(obj) && catalog_view_object(n->view, obj->uses[0]))
+        n->publication = catalog_view_object(n->view, obj->uses[0])->name;
     if (obj->function)
         read_routine(n, obj);
     if (obj->class_oid == CLASS_CAST)
@@ -311,6 +315,8 @@ static const char *print_identity(const struct named *n)
 {
     const char *text = n->parent ? qualify(n, n->parent->namespace_oid, quote(n, n->parent->name))
                                  : print_name(n, true);
+    if (n->publication)
+        return arena_printf(n->arena, "%s in publication %s", text, n->publication);
     if (n->column)
         return arena_printf(n->arena, "%s%s.%s", n->parent ? "for " : "", text,
                             quote(n, n->column->name));
@@ -328,6 +334,8 @@ static const char *print_description(const struct named *n)
     const char *text = arena_printf(n->arena, "%s %s",
                                     n->address.class_oid == CLASS_PROC ? "function" : whole.noun,
                                     print_name(&whole, false));
+    if (n->publication)
+        return arena_printf(n->arena, "publication of %s in publication %s", text, n->publication);
     if (n->column)
         return arena_printf(n->arena, "%scolumn %s of %s", n->parent ? "default value for " : "",
                             n->column->name, text);
@@ -402,7 +410,8 @@ static void list_address(const struct named *n, struct object_names *out)
             n, &out->names,
             catalog_view_namespace_name(n->view, n->parent ? n->parent->namespace_oid : n->schema));
         add_name(n, &out->names, n->parent ? n->parent->name : NULL);
-        add_name(n, &out->names, n->name);
+        add_name(n, &out->names, n->publication ? NULL : n->name);
+        add_name(n, &out->args, n->publication);
         add_name(n, &out->names, n->column && !n->parent ? n->column->name : NULL);
     }
     for (uint32_t i = 0; i < n->n_types; i++)
@@ -443,7 +452,8 @@ int object_list_names(const struct catalog_view *view, struct object_address add
                                                         : n.noun};
     if (!n.name)
         return 0;
-    uint32_t schema = n.parent && class->oid != CLASS_RULE ? n.parent->namespace_oid : n.schema;
+    bool has_parents_schema = n.parent && class->oid != CLASS_RULE && !n.publication;
+    uint32_t schema = has_parents_schema ? n.parent->namespace_oid : n.schema;
     bool is_name_unique = !n.parent && !n.column && !n.n_types && class->oid != CLASS_PROC;
     out->is_temporary = schema && schema == view->temp_oid;
     out->schema = copy_name(&n, catalog_view_namespace_name(view, schema));

@@ -296,6 +296,7 @@ static const struct {
     {12033, make_pg_tables},
     {12038, make_pg_matviews},
     {12043, make_pg_indexes},
+    {12068, make_pg_publication_tables},
     {12081, make_pg_available_extensions},
     {12085, make_pg_available_extension_versions},
     {12901, make_cairn_colocated_tables},

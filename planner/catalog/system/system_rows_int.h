@@ -78,6 +78,8 @@ void add_table_options(struct system_rows *rows, const struct cat_object *table)
 const struct cat_object *find_root_to_dump_first(const struct catalog_view *view,
                                                  const struct cat_object *obj);
 
+/* system_rows_publication.c */
+system_rows_maker make_pg_publication_tables;
 /* system_rows_relation.c */
 system_rows_maker make_pg_attribute, make_pg_index, make_pg_sequence, make_pg_depend,
     make_pg_description, make_pg_shdescription;

@@ -21,6 +21,7 @@
 #include "planner/catalog/index_kind.h"
 #include "planner/catalog/not_null.h"
 #include "planner/catalog/privilege/acl.h"
+#include "planner/catalog/publication/publication.h"
 #include "planner/catalog/relkind.h"
 #include "planner/catalog/role_predefined.h"
 #include "planner/catalog/routine.h"
@@ -771,6 +772,23 @@ static void add_type_depends(struct system_rows *rows, const struct cat_object *
                                                   0, CLASS_TYPE, type, 0, 'a'});
 }
 
+static void add_member_depends(struct system_rows *rows, const struct cat_object *member,
+                               const struct cat_object *target)
+{
+    struct dependency d = {
+        member->class_oid, member->oid, 0, target->class_oid, target->oid, 0, 'a'};
+    add_dependency(rows, &(struct dependency){d.class_oid, d.oid, 0, CLASS_PUBLICATION,
+                                              member->uses[0], 0, 'a'});
+    add_dependency(rows, &d);
+    if (!target->relation)
+        return;
+    add_expression_depends(rows, target, d, publication_filter(member));
+    d.kind = 'n';
+    for (d.ref_column = 1; d.ref_column < target->relation->next_attnum; d.ref_column++)
+        if (publication_lists_column(member, d.ref_column))
+            add_dependency(rows, &d);
+}
+
 static void add_object_depends(struct system_rows *rows, const struct cat_object *obj)
 {
     const struct cat_object *parent = catalog_view_object(rows->view, obj->parent_oid);
@@ -780,6 +798,10 @@ static void add_object_depends(struct system_rows *rows, const struct cat_object
     const struct cat_object *extension = extension_of_member(rows->view, obj->oid);
     if (obj->class_oid == CLASS_EXTENSION_MEMBER)
         return;
+    if (parent && publication_is_member(obj)) {
+        add_member_depends(rows, obj, parent);
+        return;
+    }
     if (extension)
         add_dependency(rows, &(struct dependency){own.class_oid, own.oid, 0, CLASS_EXTENSION,
                                                   extension->oid, 0, 'e'});

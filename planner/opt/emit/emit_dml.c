@@ -13,6 +13,7 @@
 #include "planner/catalog/not_null.h"
 #include "planner/catalog/physical.h"
 #include "planner/opt/access/index_paths.h"
+#include "planner/opt/emit/emit_capture.h"
 #include "planner/opt/emit/emit_index.h"
 #include "planner/opt/emit/emit_trigger.h"
 #include "planner/opt/partitioned.h"
@@ -543,6 +544,8 @@ static int emit_target(struct planner *p, const struct rel *rel, uint8_t command
     if (rc == 0)
         rc = emit_triggers(p, obj, command, set, rel->routed ? FIRE_ROWS : FIRE_ALL, &t.triggers,
                            err);
+    if (rc == 0)
+        rc = emit_capture(p, rel, row, command, set != NULL, &t, err);
     t.has_whole = rel->whole != NULL;
     if (rel->whole)
         t.whole = emit_places(p, rel->whole->relation, obj->relation);

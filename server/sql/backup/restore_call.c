@@ -425,6 +425,8 @@ static int serve_commit(struct restore_call *c, struct buf_reader *in, struct er
         rc = restore_locale_check_rows(&c->restore->plan, err);
     if (!rc)
         rc = restore_foreign_create(&c->restore->plan, &unchecked, err);
+    if (!rc)
+        rc = restore_capture_rows(c->restore, err);
     if (!rc && c->job)
         rc = job_complete(c->task, c->job, err);
     buf_put(c->answer, c->restore->plan.notes.data, c->restore->plan.notes.len);

@@ -18,6 +18,7 @@
 #include "server/sql/builtin/host_index.h"
 #include "server/sql/builtin/host_int.h"
 #include "server/sql/builtin/host_partition.h"
+#include "server/sql/builtin/host_publication.h"
 #include "server/sql/builtin/host_server.h"
 #include "types/search/tokenizer.h"
 #include "types/type/array.h"
@@ -561,7 +562,7 @@ int host_catalog_call(struct host_answer *a, enum host_func func, bool *handled,
     case HOST_PG_COLUMN_IS_UPDATABLE:
         return answer_updatable(a, func == HOST_PG_COLUMN_IS_UPDATABLE, err);
     case HOST_PG_RELATION_IS_PUBLISHABLE:
-        answer_bool(a, false);
+        host_publication_test_relation(a);
         return 0;
     default:
         return definition_call(a, func, handled, err);

@@ -4,6 +4,7 @@
 #include <strings.h>
 
 #include "planner/catalog/index_kind.h"
+#include "planner/catalog/publication/publication.h"
 
 struct property {
     const char *name;
@@ -75,12 +76,9 @@ static void answer_replica_identity(struct host_answer *a)
 {
     const struct cat_object *table = catalog_view_object(a->view, arg_oid(a, 0));
     const struct cat_relation *r = table ? table->relation : NULL;
-    for (uint32_t i = 0; r && i < r->n_indexes; i++) {
-        const struct cat_constraint *key = index_constraint(r, &r->indexes[i]);
-        bool is_default = !r->replica_identity || r->replica_identity == 'd';
-        if (is_default ? key && key->kind == 'p' && !key->deferrable : r->indexes[i].identifies)
-            answer_int(a, r->indexes[i].oid);
-    }
+    const struct cat_index *index = r ? publication_identity_index(r) : NULL;
+    if (index)
+        answer_int(a, index->oid);
 }
 
 void host_index_call(struct host_answer *a, enum host_func func)

@@ -9,6 +9,7 @@
 #include "planner/catalog/routine.h"
 #include "planner/catalog/text_search.h"
 #include "server/sql/builtin/host_int.h"
+#include "types/change/change_names.h"
 #include "types/func/builtin_version.h"
 #include "types/type/scalar/text.h"
 
@@ -212,25 +213,29 @@ static bool name_of(void *ctx, uint32_t reg, uint32_t oid, struct buf *out)
 {
     struct session_host *h = ctx;
     const struct cat_object *obj;
+    struct catalog_view view = *h->view;
+    if (reg & REG_QUALIFIED)
+        view.n_search_path = view.temp_oid = 0;
+    reg &= ~(uint32_t)REG_QUALIFIED;
     switch (reg) {
     case TYPE_REGCLASS:
-        return put_relation(h->view, oid, out);
+        return put_relation(&view, oid, out);
     case TYPE_REGTYPE:
-        return catalog_type_format(h->view, oid, TYPMOD_UNASKED, out);
+        return catalog_type_format(&view, oid, TYPMOD_UNASKED, out);
     case TYPE_REGNAMESPACE:
-        return put_name(out, catalog_view_namespace_name(h->view, oid));
+        return put_name(out, catalog_view_namespace_name(&view, oid));
     case TYPE_REGROLE:
-        obj = catalog_view_object(h->view, oid);
+        obj = catalog_view_object(&view, oid);
         return put_name(out, obj && obj->class_oid == CLASS_ROLE ? obj->name : NULL);
     case TYPE_REGCOLLATION:
-        return collation_put_name(h->view, oid, out);
+        return collation_put_name(&view, oid, out);
     case TYPE_REGCONFIG:
     case TYPE_REGDICTIONARY:
-        return search_put_name(h->view, search_class_of(reg), oid, out);
+        return search_put_name(&view, search_class_of(reg), oid, out);
     default:
         if ((reg == TYPE_REGPROC || reg == TYPE_REGPROCEDURE) && oid >= CATALOG_OID_FIRST)
-            return host_routine_name(h->view, oid, reg == TYPE_REGPROCEDURE, out);
-        return host_oper_name(h->view, reg, oid, out);
+            return host_routine_name(&view, oid, reg == TYPE_REGPROCEDURE, out);
+        return host_oper_name(&view, reg, oid, out);
     }
 }
 

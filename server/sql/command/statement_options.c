@@ -270,10 +270,6 @@ static int check_alteration(struct option_check *c, const struct ast_alter_table
     case AST_AT_SET_UNLOGGED:
         add_keyword(c, "UNLOGGED");
         return 0;
-    case AST_AT_REPLICA_IDENTITY:
-        if (strcmp(cmd->name, "default") != 0)
-            add_keyword(c, "REPLICA IDENTITY");
-        return 0;
     case AST_AT_SET_IDENTITY:
         return check_sequence(c, cmd->options);
     default:

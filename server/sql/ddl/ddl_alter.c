@@ -21,6 +21,7 @@
 #include "server/sql/ddl/index/ddl_index.h"
 #include "server/sql/ddl/partition/ddl_inherit.h"
 #include "server/sql/ddl/partition/ddl_typed.h"
+#include "server/sql/ddl/publication/ddl_publication_member.h"
 #include "server/sql/ddl/routine/ddl_routine.h"
 #include "server/sql/ddl/rows/ddl_alter_pass.h"
 #include "server/sql/ddl/rows/ddl_distribution.h"
@@ -686,6 +687,8 @@ static int cut_column(struct ddl *d, uint32_t oid, int32_t attnum, bool cascade,
         rc = ddl_free_column_of_triggers(d, table, c, true, cascade, err);
     if (!rc)
         rc = ddl_free_column_of_policies(d, table, c, true, cascade, err);
+    if (!rc)
+        rc = ddl_publication_free_column(d, table, c, true, cascade, err);
     if (!rc)
         rc = ddl_drop_groups_of_column(d, oid, attnum, err);
     if (!rc)

@@ -13,6 +13,7 @@
 #include "server/sql/ddl/common/ddl_class.h"
 #include "server/sql/ddl/common/ddl_membership.h"
 #include "server/sql/ddl/index/ddl_index_drop.h"
+#include "server/sql/ddl/publication/ddl_capture.h"
 #include "server/sql/ddl/routine/ddl_routine.h"
 #include "server/sql/lock/object_users.h"
 #include "server/sql/sequence/sequence.h"
@@ -200,7 +201,7 @@ static void add_dependants_of(struct ddl *d, struct drop_plan *p, const struct c
                 note_dependant(d, p, ddl_describe(d, holder), obj);
                 add_oid(d, &p->drop, holder->oid);
             }
-        } else if (parent == obj->oid) {
+        } else if (parent == obj->oid || obj->class_oid == CLASS_PUBLICATION) {
             add_oid(d, &p->drop, other->oid);
             add_oid(d, &p->asked, other->oid);
         } else if (!has_oid(&p->drop, other->oid) && (inside || needs_whole(d, other, used_as))) {
@@ -903,6 +904,8 @@ int ddl_truncate(struct ddl *d, const struct ast_truncate_stmt *stmt, struct err
         if (table && !rc && stmt->restart_identity)
             rc = restart_owned(d, tables.oids[i], err);
     }
+    if (!rc)
+        rc = ddl_capture_truncate(d, stmt, tables.oids, tables.n, err);
     for (uint32_t i = 0; i < tables.n && !rc; i++)
         rc = ddl_fire_truncate(d, tables.oids[i], false, err);
     return rc;

@@ -1,6 +1,7 @@
 /* ddl_expression.c: changes or removes the expression of a generated column. */
 #include "server/sql/ddl/ddl_expression.h"
 
+#include "planner/catalog/publication/publication.h"
 #include "server/sql/constraint/foreign.h"
 #include "server/sql/ddl/ddl_retype.h"
 #include "server/sql/ddl/type/ddl_type.h"
@@ -41,6 +42,14 @@ static int set_expression(struct ddl *d, const struct cat_object *old, const str
     struct ast_constraint *clause = ast_new(d->arena, constraint);
     struct ddl_value value = {.attnum = c->attnum, .retyped = true};
     uint32_t oid = old->oid;
+    if (c->is_virtual &&
+        publication_next_for(d->view, CLASS_PUBLICATION_TABLE, oid, &(uint64_t){0})) {
+        err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                "ALTER TABLE / SET EXPRESSION is not supported for virtual generated columns in "
+                "tables that are part of a publication");
+        return err_detail(err, "Column \"%s\" of relation \"%s\" is a virtual generated column.",
+                          c->name, old->name);
+    }
     clause->kind = AST_CONSTR_GENERATED;
     clause->keys = ast_name_list(d->arena, NULL, c->name);
     clause->expr = ast_copy(d->arena, expression);

@@ -20,6 +20,7 @@
 #include "server/sql/ddl/common/ddl_partition_validate.h"
 #include "server/sql/ddl/ddl_relabel.h"
 #include "server/sql/ddl/index/ddl_index.h"
+#include "server/sql/ddl/publication/ddl_publication_member.h"
 #include "server/sql/ddl/routine/ddl_routine.h"
 #include "server/sql/ddl/table/ddl_column_group.h"
 #include "server/sql/ddl/table/ddl_policy.h"
@@ -417,6 +418,8 @@ static int retype_column(struct ddl *d, const struct cat_object *old,
         rc = ddl_free_column_of_triggers(d, old, c, false, false, err);
     if (!rc)
         rc = ddl_free_column_of_policies(d, old, c, false, false, err);
+    if (!rc)
+        rc = ddl_publication_free_column(d, old, c, false, false, err);
     for (uint32_t i = 0; i < old->relation->n_columns && !rc; i++) {
         if (!bound_uses(old->relation->columns[i].generated_expr, c->attnum))
             continue;

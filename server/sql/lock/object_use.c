@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "planner/catalog/publication/publication.h"
 #include "server/sql/catalog/catalog_lease.h"
 #include "server/sql/catalog/session_catalog.h"
 #include "server/sql/lock/object_lock.h"
@@ -128,7 +129,7 @@ int object_table_lock_wait(struct task *task, struct session *s, uint32_t n, str
     return rc;
 }
 
-static bool is_stale(struct session *s, const uint32_t *oids, uint32_t n)
+static bool is_stale(struct session *s, const uint32_t *oids, const uint8_t *modes, uint32_t n)
 {
     uint64_t number;
     if (session_catalog_number(s) == s->view_number)
@@ -137,6 +138,12 @@ static bool is_stale(struct session *s, const uint32_t *oids, uint32_t n)
     bool stale = false;
     for (uint32_t i = 0; i < n && !stale; i++)
         stale = catalog_find(now, oids[i]) != catalog_find(s->view.catalog, oids[i]);
+    /* A new replication slot waits only for the writers that already have their locks. */
+    if (!stale && n && memchr(modes, KV_ROW_EXCLUSIVE, n)) {
+        struct catalog_view newest = s->view;
+        newest.catalog = now;
+        stale = publication_stamp(&newest) != publication_stamp(&s->view);
+    }
     catalog_unref(now);
     return stale;
 }
@@ -235,7 +242,7 @@ int object_use(struct task *task, struct session *s, const uint32_t *oids, const
         }
         object_remember(s, oids[i], modes[i]);
     }
-    *stale = is_stale(s, oids, n);
+    *stale = is_stale(s, oids, modes, n);
     if (*stale)
         object_unlock_to(task, s, before);
     return 0;

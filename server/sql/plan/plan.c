@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "base/runtime/compute.h"
+#include "planner/catalog/publication/publication.h"
 #include "planner/catalog/system_layout.h"
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/plan/planning.h"
@@ -102,6 +103,7 @@ int plan_load(struct session *s, const struct plan *plan, struct cached_plan **o
     for (uint32_t i = 0; i < p->n_depends; i++)
         p->versions[i] = catalog_view_version(&s->view, p->depends[i]);
     p->catalog_number = s->view_number;
+    p->publication_stamp = p->flags & PLAN_READ_ONLY ? 0 : publication_stamp(&s->view);
     fill_shape(plan, p);
     fill_locks(s, plan, p);
     *out = p;
@@ -115,7 +117,7 @@ bool plan_holds(struct session *s, struct cached_plan *p)
     for (uint32_t i = 0; i < p->n_depends; i++)
         if (catalog_view_version(&s->view, p->depends[i]) != p->versions[i])
             return false;
-    return true;
+    return (p->flags & PLAN_READ_ONLY) || p->publication_stamp == publication_stamp(&s->view);
 }
 
 bool result_shape_same(const struct result_shape *a, const struct result_shape *b)

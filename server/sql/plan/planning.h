@@ -35,6 +35,7 @@ struct cached_plan {
     const uint8_t *schema_locks; /* of each storage the plan reads or writes */
     uint64_t *versions;
     uint64_t catalog_number;      /* session.view_number it was made at */
+    uint64_t publication_stamp;   /* It is 0 for a plan that only reads. */
     uint64_t *rows;               /* of the plan's storages, when it was made */
     mono_ns sized;                /* they were last looked at */
     bool outgrown;                /* by them */

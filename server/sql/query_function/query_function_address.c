@@ -25,6 +25,7 @@ struct lookup {
 #define FIND(catalog, is_right, where)                                                             \
     "SELECT oid, 0, " is_right " FROM pg_catalog." catalog " WHERE " where
 #define AMONG(column, letters) column IS "ANY ('{" letters "}')"
+#define PUBLICATION "(SELECT oid FROM pg_catalog.pg_publication WHERE pubname" IS "$4)"
 #define SIGNATURE "pg_catalog.format('%s(%s)', $1, $4)"
 #define PLAIN(type, catalog, name, missing)                                                        \
     {                                                                                              \
@@ -102,14 +103,18 @@ static const struct lookup lookups[] = {
           "pg_catalog.pg_get_userbyid(defaclrole)" IS "$5 AND defaclobjtype::pg_catalog.text" IS
           "$4 AND defaclnamespace" IS "CASE WHEN $3 IS NULL THEN 0::pg_catalog.oid ELSE "
           "pg_catalog.to_regnamespace(pg_catalog.quote_ident($2))::pg_catalog.oid END")},
+    {"publication namespace", "pg_publication_namespace", 1, 1, ERR_UNDEFINED_OBJECT,
+     FIND("pg_publication_namespace", "true",
+          "pnnspid" IS "$1::pg_catalog.regnamespace AND pnpubid" IS PUBLICATION)},
+    {"publication relation", "pg_publication_rel", 1, QUALIFIED_MAX, ERR_UNDEFINED_OBJECT,
+     FIND("pg_publication_rel", "true",
+          "prrelid" IS "$1::pg_catalog.regclass AND prpubid" IS PUBLICATION)},
     {"conversion"},
     {"foreign table column"},
     {"function of access method"},
     {"operator class"},
     {"operator family"},
     {"operator of access method"},
-    {"publication namespace"},
-    {"publication relation"},
     {"text search parser"},
     {"text search template"},
     {"transform"},

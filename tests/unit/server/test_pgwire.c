@@ -74,7 +74,7 @@ static void test_simple(void **state)
     check_query(&c, "selec", "E:42601 Z:I");
     check_query(&c, "select '\xff'", "E:22021 Z:I");
     check_query(&c, "select $1", "E:42P02 Z:I");
-    check_query(&c, "create publication p", "E:0A000 Z:I");
+    check_query(&c, "create conversion c", "E:0A000 Z:I");
     client_close(&c);
 }
 

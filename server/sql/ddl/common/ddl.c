@@ -9,6 +9,7 @@
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/collation.h"
 #include "planner/catalog/object_name.h"
+#include "planner/catalog/publication/publication.h"
 #include "planner/catalog/relkind.h"
 #include "server/sql/catalog/catalog_lease.h"
 #include "server/sql/catalog/node_catalog.h"
@@ -460,8 +461,9 @@ int ddl_put(struct ddl *d, const struct cat_object *old, struct cat_object *take
         cat_object_unref(take_new);
         return rc;
     }
-    uint32_t oid = take_new ? take_new->oid : old->oid;
-    ddl_note_changed(d, oid);
+    const struct cat_object *changed = take_new ? take_new : old;
+    uint32_t oid = changed->oid;
+    ddl_note_changed(d, publication_is_member(changed) ? changed->parent_oid : oid);
     ddl_event_note_change(ddl_event_of(d->s, d->result), oid, old);
     if (!d->s->txn.overlay) {
         d->s->txn.overlay = catalog_overlay_create();

@@ -6,6 +6,7 @@
 #include "planner/catalog/deparse/partition.h"
 #include "planner/catalog/not_null.h"
 #include "planner/catalog/privilege/acl.h"
+#include "planner/catalog/publication/publication.h"
 #include "server/sql/ddl/common/ddl_builtin.h"
 #include "server/sql/ddl/common/ddl_class.h"
 #include "server/sql/ddl/common/ddl_membership.h"
@@ -321,6 +322,18 @@ static void add_revokes(struct collector *c)
     }
 }
 
+/* As in PostgreSQL, a change of the lists reports only the new members. */
+static void add_publication(struct collector *c, const struct ast_publication_stmt *stmt)
+{
+    for (uint32_t i = c->start; stmt->action != AST_REPLICATION_CREATE && i < c->end; i++) {
+        const struct cat_object *obj = catalog_view_object(c->d->view, c->undo[i].oid);
+        if (obj && publication_is_member(obj))
+            add_object(c, obj);
+    }
+    if (stmt->action == AST_REPLICATION_CREATE || !stmt->items)
+        add_object(c, find_changed(c, CLASS_PUBLICATION));
+}
+
 /* Handles the statements that create or replace an object. They add no row if they were skipped. */
 static void add_created(struct collector *c, const struct ast_node *stmt)
 {
@@ -335,6 +348,8 @@ static void add_created(struct collector *c, const struct ast_node *stmt)
         add_object(c, find_changed(c, CLASS_TRIGGER));
     else if (ast_is(policy_stmt, stmt))
         add_object(c, find_changed(c, CLASS_POLICY));
+    else if (ast_is(publication_stmt, stmt))
+        add_publication(c, ast_to(publication_stmt, stmt));
     else if (ast_is(rule_stmt, stmt))
         add_object(c, find_changed(c, CLASS_RULE));
     else

@@ -1,6 +1,7 @@
 /* ddl_owner.c: ALTER ... OWNER TO for all kinds of objects. */
 #include "planner/catalog/catalog_temp.h"
 #include "server/sql/ddl/common/ddl_access.h"
+#include "server/sql/ddl/publication/ddl_publication_member.h"
 
 static int check_new_owner(struct ddl *d, const struct cat_object *obj, uint32_t owner,
                            struct err *err)
@@ -10,6 +11,8 @@ static int check_new_owner(struct ddl *d, const struct cat_object *obj, uint32_t
         return 0;
     if (ddl_need_member(d, owner, err))
         return err->code;
+    if (obj->class_oid == CLASS_PUBLICATION)
+        return ddl_publication_check_owner(d, obj, owner, err);
     if (obj->class_oid == CLASS_DATABASE)
         return ddl_need_create_db(d, "change owner of", err);
     if (obj->class_oid == CLASS_NAMESPACE)

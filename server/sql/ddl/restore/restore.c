@@ -7,10 +7,12 @@
 #include "base/mem.h"
 #include "base/utf8.h"
 #include "planner/catalog/cluster_setting.h"
+#include "planner/catalog/database.h"
 #include "planner/catalog/deparse/partition.h"
 #include "server/sql/ddl/common/ddl_access.h"
 #include "server/sql/ddl/ddl_restore_index.h"
 #include "server/sql/ddl/index/ddl_index.h"
+#include "server/sql/ddl/publication/ddl_capture.h"
 #include "server/sql/ddl/restore/restore_table.h"
 #include "server/sql/ddl/rows/ddl_backfill.h"
 #include "server/sql/ddl/rows/likely_schemas.h"
@@ -311,6 +313,17 @@ static int put_table(struct restore *r, struct cat_object *table, struct err *er
     return rc ? rc : ddl_put(&r->d, NULL, cat_object_ref(table), err);
 }
 
+/* Replication slots are not restored, so a database starts without capture. */
+static int put_without_rows(struct ddl *d, struct cat_object *obj, struct err *err)
+{
+    if (obj->class_oid == CLASS_DATABASE) {
+        struct database_attributes attributes = database_attributes_get(obj);
+        attributes.capture = CAPTURE_NONE;
+        database_attributes_set(obj, attributes);
+    }
+    return ddl_put(d, NULL, cat_object_ref(obj), err);
+}
+
 int restore_put_objects(struct restore *r, struct err *err)
 {
     struct ddl *d = &r->d;
@@ -322,7 +335,7 @@ int restore_put_objects(struct restore *r, struct err *err)
     for (size_t at = 0; !rc && (obj = restore_plan_next(&r->plan.objects, &at));
          task_tick(d->task, TICK_OBJECT))
         if (!obj->relation || !obj->relation->schema)
-            rc = ddl_put(d, NULL, cat_object_ref(obj), err);
+            rc = put_without_rows(d, obj, err);
     if (!rc)
         rc = put_settings(r, err);
     /* The tables come last, because their keys record the versions of collations. */
@@ -403,6 +416,17 @@ int restore_finish_target(struct restore *r, storage_id saved_id, struct err *er
         rc = fill_late_indexes(r, true, err);
     int back = ddl_switch_database(&r->d, own, rc ? &later : err);
     return rc ? rc : back;
+}
+
+int restore_capture_rows(struct restore *r, struct err *err)
+{
+    const struct cat_object *obj;
+    for (size_t at = 0; (obj = restore_plan_next(&r->plan.objects, &at));
+         task_tick(r->d.task, TICK_OBJECT))
+        if (obj->relation && obj->db_oid == r->d.s->db_oid &&
+            ddl_capture_restored(&r->d, obj->oid, err))
+            return err->code;
+    return 0;
 }
 
 int restore_check_whole(const struct restore *r, struct err *err)

@@ -41,6 +41,8 @@ struct restore_target *restore_find_target(const struct restore *r, storage_id s
                                            struct err *err);
 /* Builds the remaining indexes of a target that has all its rows, and removes the target. */
 int restore_finish_target(struct restore *r, storage_id saved_id, struct err *err) MUST_CHECK;
+/* Gives the rows of the restored tables to the replication slots of their database. */
+int restore_capture_rows(struct restore *r, struct err *err) MUST_CHECK;
 /* Fails with data_corrupted (XX001) if a target remains. */
 int restore_check_whole(const struct restore *r, struct err *err) MUST_CHECK;
 

@@ -299,6 +299,8 @@ static void add_attached(struct selection *s)
             continue;
         if (table && obj->class_oid == CLASS_EXTENSION_MEMBER)
             note_tie(s, "the membership in extension", obj->n_uses ? obj->uses[0] : 0);
+        else if (table && obj->class_oid == CLASS_PUBLICATION_TABLE)
+            note_tie(s, "the membership in publication", obj->n_uses ? obj->uses[0] : 0);
         else if (table && is_inherited_trigger(s, obj))
             restore_plan_note(s->p, "left out: trigger \"%s\", which ATTACH PARTITION adds",
                               obj->name);

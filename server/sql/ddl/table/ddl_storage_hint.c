@@ -5,6 +5,7 @@
 
 #include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/deparse/partition.h"
+#include "planner/catalog/publication/publication.h"
 #include "types/type/type.h"
 
 enum { STATISTICS_TARGET_MAX = 10000 };
@@ -95,6 +96,12 @@ int ddl_storage_hint_set_logged(struct ddl *d, const struct cat_object *table, b
                              table->name);
     if (table->relation->unlogged != is_logged)
         return 0;
+    if (publication_next_for(d->view, CLASS_PUBLICATION_TABLE, table->oid, &(uint64_t){0})) {
+        err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                "cannot change table \"%s\" to unlogged because it is part of a publication",
+                table->name);
+        return err_detail(err, "Unlogged relations cannot be replicated.");
+    }
     if (is_strict && check_references(d, table, is_logged, err))
         return err->code;
     uint64_t at = 0;

@@ -1,0 +1,243 @@
+/* capture.c: evaluates row filters, orders changes of unique keys, and passes rows to the journal. */
+#include "executor/write/capture.h"
+
+#include "base/hash.h"
+#include "base/hashmap.h"
+#include "executor/write/change_writer.h"
+#include "storage/kv_journal.h"
+
+enum { TAKEN_KEYS_MAX = 1 << 19 }; /* They take 12 MiB. */
+
+struct capture {
+    struct change_writer writer;
+    uint32_t actions;
+    struct program *filters;
+    /* The hashes of the unique keys that announced rows take. */
+    struct intmap taken;
+    /* A bit for each announced row, which is set if the row was captured as a delete. */
+    struct buf split;
+    bool has_split;
+    uint64_t announced_count, captured_count;
+};
+
+static int check_identity(const struct plan *bytes, const struct plan_target *target,
+                          struct err *err)
+{
+    if (!target->identity_error)
+        return 0;
+    const struct plan_identity_error *error =
+        plan_at(bytes, target->identity_error, struct plan_identity_error);
+    err_set(err, (enum err_code)error->code, "%s", plan_str(bytes, error->message));
+    err_detail(err, "%s", plan_str(bytes, error->detail));
+    return err_hint(err, "%s", plan_str(bytes, error->hint));
+}
+
+int capture_check_writer(const struct plan *bytes, plan_off writer, struct err *err)
+{
+    while (writer) {
+        const struct plan_op *op = plan_at(bytes, writer, struct plan_op);
+        if (op->kind == PLAN_OP_MODIFY)
+            return check_identity(
+                bytes, plan_at(bytes, ((const struct plan_modify *)op)->target, struct plan_target),
+                err);
+        for (uint32_t i = 0;
+             op->kind == PLAN_OP_ROUTE && i < ((const struct plan_route *)op)->n_ways; i++) {
+            plan_off ways = ((const struct plan_route *)op)->ways;
+            if (capture_check_writer(bytes, plan_at(bytes, ways, struct plan_route_way)[i].writer,
+                                     err))
+                return err->code;
+        }
+        writer = op->n_children ? op->children[0] : 0;
+    }
+    return 0;
+}
+
+int capture_open(struct target *t, struct err *err)
+{
+    struct exec *x = t->x;
+    const struct plan *bytes = &x->plan->plan;
+    if (check_identity(bytes, t->plan, err))
+        return err->code;
+    if (!t->plan->capture)
+        return 0;
+    const struct plan_capture *plan = plan_at(bytes, t->plan->capture, struct plan_capture);
+    struct capture *c = t->capture = op_alloc(x, sizeof *c);
+    c->actions = plan->actions;
+    c->writer =
+        (struct change_writer){.txn = x->env.txn,
+                               .database = plan->database,
+                               .table_oid = t->plan->table_oid,
+                               .record = plan_at(bytes, plan->record.at, uint8_t),
+                               .record_len = plan->record.len,
+                               .record_hash = plan->record_hash,
+                               .width = plan->named_types.n,
+                               .identity_count = plan->identity.n,
+                               .filter_count = plan->filters.n,
+                               .identity = plan_at(bytes, plan->identity.at, uint32_t),
+                               .named_types = plan_at(bytes, plan->named_types.at, uint32_t),
+                               .has_full_identity = plan->has_full_identity,
+                               .values = op_alloc(x, sizeof(struct datum) * 2 * t->n_row)};
+    intmap_init(&c->taken);
+    kv_journal_watch(x->env.txn, t->indexes[0].schema->id);
+    c->filters = plan->filters.n ? op_alloc(x, sizeof *c->filters * plan->filters.n) : NULL;
+    for (uint32_t i = 0; i < plan->filters.n; i++)
+        if (program_open(x, plan_list_get(bytes, plan->filters, i), &c->filters[i], err))
+            return err->code;
+    return 0;
+}
+
+void capture_close(struct target *t)
+{
+    if (!t->capture)
+        return;
+    intmap_done(&t->capture->taken);
+    buf_done(&t->capture->split);
+    t->capture = NULL;
+}
+
+bool capture_needs_old_rows(const struct target *t)
+{
+    return t->capture && t->capture->writer.has_full_identity;
+}
+
+/* ---- row filters ---- */
+
+/* Sets `passes` in the results of `count` rows from `first` on. As in PostgreSQL, a data exception
+ * fails the consumer and not the writer. */
+static int run_filter(struct target *t, uint32_t filter, const struct batch *all, uint32_t first,
+                      uint32_t count, uint8_t passes, uint8_t *results, struct err *err)
+{
+    size_t stride = t->capture->writer.filter_count;
+    struct batch *rows = batch_slice(t->x, all, first, count);
+    struct vec verdicts;
+    uint32_t done;
+    int rc = expr_eval(t->x->env.task, t->capture->filters[filter].exec, rows, count, &verdicts,
+                       rows->arena, &done, err);
+    for (uint32_t i = 0; !rc && i < count; i++) {
+        struct datum verdict = vec_datum(&verdicts, i);
+        results[(first + i) * stride + filter] |= !verdict.null && verdict.u.b ? passes : 0;
+    }
+    batch_destroy(rows);
+    if (!rc || strncmp(err_sqlstate(err->code), "22", 2) != 0)
+        return rc;
+    err_clear(err);
+    if (count == 1)
+        results[first * stride + filter] |= CHANGE_FILTER_FAILED;
+    for (uint32_t i = 0; count > 1 && i < count; i++)
+        if (run_filter(t, filter, all, first + i, 1, passes, results, err))
+            return err->code;
+    return 0;
+}
+
+static int append(struct target *t, const struct batch *old, const struct batch *new_rows,
+                  struct err *err)
+{
+    struct change_writer *writer = &t->capture->writer;
+    const struct batch *rows = old ? old : new_rows;
+    uint32_t count = batch_count(rows);
+    uint8_t *results = NULL;
+    if (!count)
+        return 0;
+    if (writer->filter_count)
+        results = arena_array(rows->arena, uint8_t, (size_t)count * writer->filter_count);
+    for (uint32_t i = 0; results && i < writer->filter_count; i++)
+        if ((old && run_filter(t, i, old, 0, count, CHANGE_OLD_PASSES, results, err)) ||
+            (new_rows && run_filter(t, i, new_rows, 0, count, CHANGE_NEW_PASSES, results, err)))
+            return err->code;
+    writer->env = target_env(t->x);
+    return change_writer_append(t->x->env.task, writer, old, new_rows, results, err);
+}
+
+/* ---- unique keys that change hands ---- */
+
+/* Flags the rows whose old key in one index is taken by an earlier row. Once the set of taken keys
+ * is full, it flags every row whose key changes. */
+static int find_taken_keys(struct target *t, uint32_t index, struct batch *old,
+                           struct batch *new_rows, bool *is_split, struct err *err)
+{
+    struct intmap *taken = &t->capture->taken;
+    struct bytes_view *from = arena_array(old->arena, struct bytes_view, old->n_rows + 1);
+    struct bytes_view *to = arena_array(old->arena, struct bytes_view, old->n_rows + 1);
+    if (target_keys(t, index, old, NULL, from, old->arena, err) ||
+        target_keys(t, index, new_rows, NULL, to, old->arena, err))
+        return err->code;
+    for (uint32_t i = 0; i < old->n_rows; i++) {
+        if (view_equal(&from[i], &to[i]))
+            continue;
+        bool is_full = taken->count >= TAKEN_KEYS_MAX;
+        is_split[i] |=
+            from[i].len &&
+            (is_full || intmap_get(taken, hash_bytes(view_data(&from[i]), from[i].len, index)));
+        if (to[i].len && !is_full)
+            intmap_put(taken, hash_bytes(view_data(&to[i]), to[i].len, index), taken);
+    }
+    return 0;
+}
+
+static struct batch select_row(const struct batch *rows, const uint16_t *row)
+{
+    struct batch one = *rows;
+    one.sel = row;
+    one.n_sel = 1;
+    return one;
+}
+
+int capture_announce_updates(struct target *t, struct batch *old, struct batch *new_rows,
+                             struct err *err)
+{
+    struct capture *c = t->capture;
+    if (!c || !(c->actions & PUBLISH_UPDATE))
+        return 0;
+    bool *is_split = arena_array(old->arena, bool, old->n_rows + 1);
+    for (uint32_t i = t->plan->hidden_rowid; i < t->n_indexes; i++)
+        if (t->indexes[i].plan->unique && find_taken_keys(t, i, old, new_rows, is_split, err))
+            return err->code;
+    c->writer.is_split_update = true;
+    for (uint32_t i = 0; i < old->n_rows; i++, c->announced_count++) {
+        uint16_t row = (uint16_t)i;
+        struct batch one = select_row(old, &row);
+        if (c->announced_count % 8 == 0)
+            buf_put_u8(&c->split, 0);
+        c->split.data[c->announced_count / 8] |= (uint8_t)(is_split[i] << c->announced_count % 8);
+        c->has_split |= is_split[i];
+        if (is_split[i] && append(t, &one, NULL, err))
+            return err->code;
+    }
+    return 0;
+}
+
+static int append_announced(struct target *t, const struct batch *old, const struct batch *new_rows,
+                            struct err *err)
+{
+    struct capture *c = t->capture;
+    if (bug_if(c->captured_count + old->n_rows > c->announced_count, err) ||
+        (!c->has_split && append(t, old, new_rows, err)))
+        return err->code;
+    for (uint32_t i = 0; c->has_split && i < old->n_rows; i++) {
+        uint64_t at = c->captured_count + i;
+        uint16_t row = (uint16_t)i;
+        struct batch before = select_row(old, &row), after = select_row(new_rows, &row);
+        if (append(t, c->split.data[at / 8] >> at % 8 & 1 ? NULL : &before, &after, err))
+            return err->code;
+    }
+    c->captured_count += old->n_rows;
+    if (c->captured_count == c->announced_count) {
+        c->captured_count = c->announced_count = 0;
+        c->has_split = false;
+        buf_reset(&c->split);
+        intmap_clear(&c->taken);
+    }
+    return 0;
+}
+
+int capture_rows(struct target *t, const struct batch *old, const struct batch *new_rows,
+                 struct err *err)
+{
+    const struct capture *c = t->capture;
+    uint32_t action = !old ? PUBLISH_INSERT : new_rows ? PUBLISH_UPDATE : PUBLISH_DELETE;
+    kv_journal_account_for(t->x->env.txn, t->indexes[0].schema->id);
+    if (!c || !(c->actions & action))
+        return 0;
+    return c->announced_count && old && new_rows ? append_announced(t, old, new_rows, err)
+                                                 : append(t, old, new_rows, err);
+}

@@ -1,0 +1,28 @@
+/* capture.h: the one place that sees each changed row, and puts it into the change journal.
+ *
+ * A writing operator calls capture_rows once storage has accepted the rows for good, and before any
+ * other statement can run. Storage refuses to commit a captured table's rows without that call
+ * (kv_journal_watch).
+ */
+#ifndef CAIRN_EXECUTOR_WRITE_CAPTURE_H
+#define CAIRN_EXECUTOR_WRITE_CAPTURE_H
+
+#include "executor/write/write_int.h"
+
+/* Fails if the table lacks a replica identity that the operator needs. */
+int capture_open(struct target *t, struct err *err) MUST_CHECK;
+/* Makes that check for the UPDATE or DELETE of a partition, which only a row would open. */
+int capture_check_writer(const struct plan *bytes, plan_off writer, struct err *err) MUST_CHECK;
+/* Returns whether a DELETE must keep the columns that are in no index. */
+bool capture_needs_old_rows(const struct target *t);
+/* Captures the selected rows. `old` is NULL for an insert, and `new_rows` for a delete. */
+int capture_rows(struct target *t, const struct batch *old, const struct batch *new_rows,
+                 struct err *err) MUST_CHECK;
+/* Announces dense rows that an UPDATE changes together, and that capture_rows will get later, in
+ * the same order. If an earlier one of these takes a unique key that a row gives up, a subscriber
+ * could not replay them. That row is therefore captured as a delete now, and as an insert later. */
+int capture_announce_updates(struct target *t, struct batch *old, struct batch *new_rows,
+                             struct err *err) MUST_CHECK;
+void capture_close(struct target *t);
+
+#endif
