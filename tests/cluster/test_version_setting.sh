@@ -22,6 +22,10 @@ for version in 15 18; do
         "$(q $version "SELECT sum(parse(t)), current_setting('postgresql_version') FROM unnest('{1_0,0x1}'::text[]) t")"
 done
 
+q 15 "CREATE TABLE log (n int); CREATE FUNCTION log_read(OUT result int) STABLE LANGUAGE plpgsql AS
+    'BEGIN WITH added AS (INSERT INTO log VALUES (1) RETURNING n) SELECT n INTO result FROM added; END'"
+check 'a stable routine that writes through WITH' '1 ERROR:  0A000' "$(q 15 'SELECT log_read()') $(q 18 'SELECT log_read()')"
+
 check 'an estimator' 'ERROR:  0A000' "$(q 18 'CREATE OPERATOR === (function = int4eq, leftarg = int, rightarg = int);
     ALTER OPERATOR === (int, int) SET (restrict = eqsel)' | grep ERROR)"
 check 'an operator is not its own negator' 0 "$(q 15 "CREATE OPERATOR !== (function = int4ne, leftarg = int, rightarg = int,

@@ -199,8 +199,8 @@ static int check_read_only(struct frame *f, const struct ast_node *node, struct 
         node = ast_to(explain_stmt, node)->query;
     }
     bool locks = ast_is(select_stmt, node) && ast_count(ast_to(select_stmt, node)->locking);
-    /* Released versions let a function in the language SQL write through WITH. */
-    bool is_lenient = f->routine->in_sql && !f->routine->is_native && f->s->view.pg_version < PG_18;
+    /* Released versions let a user's routine write through WITH. */
+    bool is_lenient = !f->routine->is_native && f->s->view.pg_version < PG_18;
     if (ast_is(select_stmt, node) && !locks && (is_lenient || !bind_writes_in_with(node)))
         return 0;
     char tag[COMMAND_TAG_BYTES];
