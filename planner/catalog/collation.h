@@ -2,8 +2,8 @@
  *
  * "default" follows the database's locale (database.h). "C", "POSIX" and "ucs_basic" sort
  * bytewise. Every locale of the ICU library is built in as "<tag>-x-icu". A user-defined
- * collation is an object of CLASS_COLLATION with the attributes "locale", "deterministic", "rules" and
- * "version". Its OID encodes its provider (types/type/collator.h).
+ * collation is an object of CLASS_COLLATION with the attributes "locale", "deterministic", "rules"
+ * and "version". Its OID encodes its provider (types/type/collator.h).
  */
 #ifndef CAIRN_PLANNER_CATALOG_COLLATION_H
 #define CAIRN_PLANNER_CATALOG_COLLATION_H

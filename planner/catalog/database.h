@@ -25,7 +25,8 @@ struct database_attributes database_attributes_get(const struct cat_object *data
  * defaults are stored. */
 void database_attributes_set(struct cat_object *database, struct database_attributes attributes);
 
-/* The locale of a database, of which only the version can change. All pointers are NULL for the default locale. */
+/* The locale of a database, of which only the version can change. All pointers are NULL for the
+ * default locale. */
 struct database_locale {
     const char *collate, *ctype, *icu_locale; /* The names that pg_database shows. */
     /* The rules are stored too, so that a later version may map the names differently. */

@@ -136,8 +136,8 @@ struct sst_found {
     struct sst_block *block; /* pinned when not NULL */
     uint32_t row;
 };
-/* Searches the keys that follow `earlier` in its pinned block. Returns true if that gives the result
- * of sst_file_get, and false if the file must be searched. */
+/* Searches the keys that follow `earlier` in its pinned block. Returns true if that gives the
+ * result of sst_file_get, and false if the file must be searched. */
 bool sst_file_get_after(struct sst_found earlier, const void *key, size_t len, hlc_time ts,
                         struct sst_reads *reads, struct sst_found *out);
 /* Newest version <= ts of the key in this file: block NULL when there is none. hash:

@@ -1,4 +1,5 @@
-/* letters.c: defines the character classes of ICU and the built-in provider by Unicode properties. */
+/* letters.c: defines the character classes of ICU and the built-in provider by Unicode
+ * properties. */
 #include "types/regex/letters.h"
 
 #include <assert.h>

@@ -1,8 +1,8 @@
 /* letters.h: the character classes and cases of a regular expression under a collation.
  *
  * `letters` is the first character of the rules in the pattern's tag (type/collator_tag.h): 'c' for
- * ASCII, 's' and 'f' for the built-in provider, and any other for ICU. It is 0 for a pattern without
- * a tag, which has the classes of the C library (chars.h).
+ * ASCII, 's' and 'f' for the built-in provider, and any other for ICU. It is 0 for a pattern
+ * without a tag, which has the classes of the C library (chars.h).
  */
 #ifndef CAIRN_TYPES_REGEX_LETTERS_H
 #define CAIRN_TYPES_REGEX_LETTERS_H

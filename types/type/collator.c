@@ -167,8 +167,9 @@ static struct shared_collator *create_shared(const char *rules)
     return shared;
 }
 
-/* Returns the process's collator for a database's locale or a tailoring, or NULL for other rules and if all slots
- * are taken. Opening a collator costs more than a sort key, and threads may share an open one. */
+/* Returns the process's collator for a database's locale or a tailoring, or NULL for other rules
+ * and if all slots are taken. Opening a collator costs more than a sort key, and threads may share
+ * an open one. */
 static const struct shared_collator *find_shared(const char *rules)
 {
     enum { SLOTS = 128 };

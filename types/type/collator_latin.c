@@ -66,9 +66,10 @@ static inline void add_weight(struct level *level, uint8_t weight)
 static inline uint8_t *put_level(struct level *level, const uint8_t *start, uint8_t *to)
 {
     *to++ = 1;
-    while (start < level->at)
-        *to++ = *start++;
-    level->at = to;
+    size_t len = (size_t)(level->at - start);
+    if (len)
+        memcpy(to, start, len);
+    level->at = to + len;
     end_run(level, true);
     return level->at;
 }

@@ -6,8 +6,8 @@
  *
  * In the last two, one byte stands for a run of the common weight. The table is read from the keys
  * that the loaded library gives to single characters. Indexes store the result, so it must equal
- * ICU's key. A character is therefore left out if it ends a contraction, or if any test text with it
- * gets another key from ICU.
+ * ICU's key. A character is therefore left out if it ends a contraction, or if any test text with
+ * it gets another key from ICU.
  */
 #ifndef CAIRN_TYPES_TYPE_COLLATOR_LATIN_H
 #define CAIRN_TYPES_TYPE_COLLATOR_LATIN_H

@@ -7,7 +7,6 @@
 #include "base/runtime/compute.h"
 #include "types/type/array.h"
 #include "types/type/jsonb.h"
-#include "types/type/module/range.h"
 #include "types/type/record.h"
 #include "types/type/scalar/text.h"
 #include "types/type/user_type.h"
@@ -22,12 +21,18 @@ struct writer {
     int rc;
 };
 
+static bool has_string_bounds(uint32_t type)
+{
+    uint32_t subtype = type % USER_TYPE_FIRST;
+    return type_is_user_range(type) && (collator_takes(subtype) || subtype == TYPE_CITEXT);
+}
+
 bool collator_nested_takes(uint32_t type)
 {
     uint32_t element = array_element_type(type);
     type = element ? element : type;
     return collator_takes(element) || type == TYPE_CITEXT || type == TYPE_JSONB ||
-           type_is_record(type) || range_has_strings(type);
+           type_is_record(type) || has_string_bounds(type);
 }
 
 const char *collator_nested_skip_field(const char *field)
@@ -115,21 +120,11 @@ static void put_string(struct writer *w, uint32_t type, const struct bytes_view 
     buf_put_u8(&w->key, 0);
 }
 
-static void put_bound(struct writer *w, uint32_t subtype, const struct range_bound *bound)
+static void put_bound(void *writer, uint32_t subtype, const struct datum *value, bool is_collated)
 {
-    if (!bound->value.null && !w->rc)
-        put_member(w, subtype, &bound->value, bound->rules != NULL);
-    buf_put_u8(&w->key, (uint8_t)(MARK_VALUE + range_bound_side(bound)));
-}
-
-static void put_range(struct writer *w, const struct bytes_view *value)
-{
-    struct range_reader reader = range_open(value);
-    for (struct range range; !w->rc && range_next(&reader, &range);) {
-        put_bound(w, reader.subtype, &range.lower);
-        put_bound(w, reader.subtype, &range.upper);
-    }
-    buf_put_u8(&w->key, MARK_END);
+    struct writer *w = writer;
+    if (!w->rc)
+        put_member(w, subtype, value, is_collated);
 }
 
 static void put_json_string(void *writer, const struct bytes_view *text, struct buf *out)
@@ -148,8 +143,8 @@ static void put_value(struct writer *w, uint32_t type, const struct bytes_view *
         put_record(w, value);
     } else if (array_element_type(type)) {
         put_array(w, value);
-    } else if (range_has_strings(type)) {
-        put_range(w, value);
+    } else if (has_string_bounds(type)) {
+        type_module(type)->key_append_with(value, put_bound, w, &w->key);
     } else {
         put_string(w, type, value);
     }

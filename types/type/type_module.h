@@ -35,6 +35,9 @@ struct type_modifier {
                  struct arena *arena, struct datum *out, struct err *err);
 };
 
+/* Appends the key of a value inside another. `is_collated` is true if a locale orders it. */
+typedef void type_module_put(void *ctx, uint32_t type, const struct datum *value, bool is_collated);
+
 struct type_module {
     int (*in)(const struct type_module_input *in, struct datum *out, struct err *err);
     int (*out)(const struct type_env *env, uint32_t type, const struct datum *value,
@@ -49,6 +52,9 @@ struct type_module {
     void (*key_append)(const struct bytes_view *v, struct buf *out);
     const struct type_modifier *modifier; /* NULL if the type takes none. */
     uint8_t wire_version;
+    /* Only ranges have this function. It appends a key whose bounds `put` writes to `out`. */
+    void (*key_append_with)(const struct bytes_view *v, type_module_put *put, void *ctx,
+                            struct buf *out);
 };
 
 /* Returns the module that implements `type`, or NULL if the type is not implemented by a module. */

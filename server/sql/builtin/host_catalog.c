@@ -485,7 +485,11 @@ static int definition_call(struct host_answer *a, enum host_func func, bool *han
     case HOST_PG_INDEX_COLUMN_HAS_PROPERTY:
         host_index_call(a, func);
         return 0;
-    case HOST_PG_CURRENT_WAL_LSN ... HOST_PG_COLUMN_COMPRESSION:
+    case HOST_PG_DATABASE_COLLATION_ACTUAL_VERSION:
+        answer_locale_version(a, arg_oid(a, 0));
+        return 0;
+    case HOST_PG_CURRENT_WAL_LSN ... HOST_PG_JIT_AVAILABLE:
+    case HOST_PG_COLUMN_COMPRESSION:
         return host_server_call(a, func, err);
     default:
         return host_describe_call(a, func, handled, err);
@@ -505,9 +509,6 @@ int host_catalog_call(struct host_answer *a, enum host_func func, bool *handled,
         return 0;
     case HOST_PG_TABLE_IS_VISIBLE:
         answer_visible(a);
-        return 0;
-    case HOST_PG_DATABASE_COLLATION_ACTUAL_VERSION:
-        answer_locale_version(a, arg_oid(a, 0));
         return 0;
     case HOST_PG_COLLATION_IS_VISIBLE:
     case HOST_PG_COLLATION_ACTUAL_VERSION:

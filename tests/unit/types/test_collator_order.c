@@ -1,4 +1,5 @@
-/* Tests that comparing two texts directly gives the order of their sort keys, and that the table of Latin characters gives the same keys as ICU. */
+/* Tests that comparing two texts directly gives the order of their sort keys, and that the table of
+ * Latin characters gives the same keys as ICU. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -120,7 +120,9 @@ bool range_extent(const struct bytes_view *v, struct range *out)
 
 /* ---- comparing ------------------------------------------------------------------------------- */
 
-int range_bound_side(const struct range_bound *b)
+/* Returns -1, 0 or 1 if the bound is just below, at or just above its value. For an infinite bound,
+ * returns -1 or 1 for below or above all values. */
+static int side_of(const struct range_bound *b)
 {
     if (b->value.null)
         return b->is_lower ? -1 : 1;
@@ -138,9 +140,9 @@ static int compare_values(uint32_t subtype, const struct range_bound *a,
 int range_bound_compare(uint32_t subtype, const struct range_bound *a, const struct range_bound *b)
 {
     if (a->value.null != b->value.null)
-        return a->value.null ? range_bound_side(a) : -range_bound_side(b);
+        return a->value.null ? side_of(a) : -side_of(b);
     int cmp = a->value.null ? 0 : compare_values(subtype, a, b);
-    return cmp ? cmp : range_bound_side(a) - range_bound_side(b);
+    return cmp ? cmp : side_of(a) - side_of(b);
 }
 
 bool range_bounds_touch(uint32_t subtype, const struct range_bound *upper,
@@ -188,23 +190,31 @@ int range_compare(const struct bytes_view *a, const struct bytes_view *b)
     }
 }
 
-static void put_bound_key(uint32_t subtype, const struct range_bound *b, struct buf *out)
+void range_key_append_with(const struct bytes_view *v, type_module_put *put, void *ctx,
+                           struct buf *out)
 {
-    buf_put_u8(out, (uint8_t)(2 + (b->value.null ? range_bound_side(b) : 0)));
-    if (b->value.null)
-        return;
-    type_key_append(out, subtype, false, false, &b->value);
-    buf_put_u8(out, (uint8_t)(2 + range_bound_side(b)));
+    struct range_reader reader = range_open(v);
+    for (struct range range; range_next(&reader, &range);) {
+        for (int i = 0; i < 2; i++) {
+            const struct range_bound *b = i ? &range.upper : &range.lower;
+            if (!b->value.null) {
+                buf_put_u8(out, 2);
+                put(ctx, reader.subtype, &b->value, b->rules != NULL);
+            }
+            buf_put_u8(out, (uint8_t)(2 + side_of(b)));
+        }
+    }
+    buf_put_u8(out, 0);
+}
+
+static void put_plain_key(void *out, uint32_t subtype, const struct datum *value, bool is_collated)
+{
+    type_key_append(out, subtype, false, false, value);
 }
 
 void range_key_append(const struct bytes_view *v, struct buf *out)
 {
-    struct range_reader reader = range_open(v);
-    for (struct range range; range_next(&reader, &range);) {
-        put_bound_key(reader.subtype, &range.lower, out);
-        put_bound_key(reader.subtype, &range.upper, out);
-    }
-    buf_put_u8(out, 0);
+    range_key_append_with(v, put_plain_key, out, out);
 }
 
 /* ---- building ---- */

@@ -62,9 +62,6 @@ bool range_extent(const struct bytes_view *v, struct range *out);
 
 /* Sets the value and the rules of a bound from a string that may have a tag, without copying. */
 void range_bound_set_string(struct range_bound *b, const uint8_t *text, size_t len);
-/* Returns -1, 0 or 1 if the bound is just below, at or just above its value. For an infinite bound,
- * returns -1 or 1 for below or above all values. */
-int range_bound_side(const struct range_bound *b);
 /* Compares any two bounds, lower or upper, by their position among the values. For example, "[1"
  * and "1]" compare equal. */
 int range_bound_compare(uint32_t subtype, const struct range_bound *a, const struct range_bound *b);
@@ -92,6 +89,8 @@ void range_intersect(const struct bytes_view *a, const struct bytes_view *b, str
 
 int range_compare(const struct bytes_view *a, const struct bytes_view *b);
 void range_key_append(const struct bytes_view *v, struct buf *out);
+void range_key_append_with(const struct bytes_view *v, type_module_put *put, void *ctx,
+                           struct buf *out);
 
 enum { RANGE_HEAD_BYTES = 2 };
 enum range_flags {

@@ -315,10 +315,12 @@ const struct type_module range_form = {.in = range_in,
                                        .recv = range_recv,
                                        .send = range_send,
                                        .compare = range_compare,
-                                       .key_append = range_key_append};
+                                       .key_append = range_key_append,
+                                       .key_append_with = range_key_append_with};
 const struct type_module multirange_form = {.in = multirange_in,
                                             .out = range_out,
                                             .recv = multirange_recv,
                                             .send = multirange_send,
                                             .compare = range_compare,
-                                            .key_append = range_key_append};
+                                            .key_append = range_key_append,
+                                            .key_append_with = range_key_append_with};
