@@ -195,7 +195,7 @@ static void close_generator(struct generator *g)
     regex_rows_close(&g->regex);
 }
 
-/* A null argument gives no rows. */
+/* A null argument gives no rows, except to a kernel that is not strict. */
 static int start_generator(struct exec *x, struct generator *g, uint32_t func,
                            const struct datum *args, uint32_t n, struct err *err)
 {
@@ -204,7 +204,7 @@ static int start_generator(struct exec *x, struct generator *g, uint32_t func,
     g->func = func;
     g->running = g->done_after = false;
     for (uint32_t k = 0; k < n; k++)
-        if (args[k].null)
+        if (args[k].null && !func_rows_takes_nulls(func))
             return 0;
     switch (func) {
     case SRF_INT4:

@@ -8,6 +8,7 @@
 #include "server/http/http_int.h"
 #include "server/sql/job/job_node.h"
 #include "server/sql/login/login.h"
+#include "server/sql/replication/slot_watch.h"
 #include "server/sql/status/backup_status.h"
 #include "server/sql/status/storage_status.h"
 #include "server/sql/status/trouble.h"
@@ -223,6 +224,8 @@ void metrics_page(struct task *task, struct sql_node *node, struct buf *out)
         backup_status_put_metrics(node, out);
     if (ready)
         job_node_put_metrics(node, out);
+    if (ready)
+        slot_watch_put_metrics(node, out);
     metrics_print(node->runtime->metrics, out);
     if (ready)
         put_store(task, node, out);

@@ -41,6 +41,8 @@
 #include "server/sql/notify/notify.h"
 #include "server/sql/plan/calibration.h"
 #include "server/sql/plan/cost_models.h"
+#include "server/sql/replication/replication.h"
+#include "server/sql/replication/slot_watch.h"
 #include "server/sql/session/activity.h"
 #include "server/sql/session/node_settings.h"
 #include "server/sql/session/row_id.h"
@@ -332,6 +334,8 @@ static int open_rpc(struct task *task, struct node *node, struct err *err)
     http_serve_nodes(&node->sql);
     notify_open(&node->sql);
     job_node_open(&node->sql, &job_host);
+    node->sql.replication = &replication_hooks;
+    slot_watch_open(&node->sql, node->config.accept_loss);
     if (node->config.local)
         node->backups = backup_scheduler_create(
             &node->sql, *node->local_path ? node->local_path : node->config.sql);
@@ -722,6 +726,7 @@ static void stop_all(struct task *task, struct node *node)
     if (node->grower)
         task_cancel(node->grower, ERR_ADMIN_SHUTDOWN, "the server is shutting down");
     vector_watch_cancel(node->vector_watch);
+    slot_watch_cancel(&node->sql);
     backup_scheduler_stop(task, node->backups);
     if (node->http)
         http_stop(task, node->http);
@@ -752,6 +757,7 @@ static void stop_all(struct task *task, struct node *node)
     if (node->grower)
         task_join(task, node->grower);
     vector_watch_destroy(task, node->vector_watch);
+    slot_watch_close(task, &node->sql);
     if (node->ddl_ready)
         ddl_node_stop(task, &node->sql);
     if (node->kv_started)
@@ -839,6 +845,7 @@ static void serve(struct task *task, struct node *node)
         calibration_tick(task, &node->sql, &idle);
         learning_tick(task, &node->sql);
         job_node_tick(task, &node->sql);
+        slot_watch_tick(task, &node->sql);
         vector_watch_tick(task, node->vector_watch);
         vector_cache_expire(node->vector_cache, env_mono_ns(task->env));
     }

@@ -94,7 +94,7 @@ int conn_need(struct task *task, struct pg_conn *c, size_t n, bool *got, struct 
 {
     *got = true;
     while (conn_pending(c) < n) {
-        int rc = conn_flush(task, c, err);
+        int rc = c->is_duplex ? 0 : conn_flush(task, c, err);
         if (rc)
             return rc;
         size_t missing = n - conn_pending(c), here;
@@ -116,7 +116,7 @@ int conn_need(struct task *task, struct pg_conn *c, size_t n, bool *got, struct 
 
 static size_t longest_message(const struct pg_conn *c)
 {
-    return (size_t)c->node->defaults->s.max_message_mb << 20;
+    return c->is_duplex ? READ_BYTES : (size_t)c->node->defaults->s.max_message_mb << 20;
 }
 
 bool conn_peek(const struct pg_conn *c, char *type)
@@ -184,6 +184,7 @@ static void close_conn(struct task *task, struct pg_conn *c)
         release_message(c);
         if (s->monitor.ending == SESSION_OPEN)
             s->monitor.ending = SESSION_ABANDONED;
+        replication_end_export(task, &c->replication);
         session_destroy(task, s);
     }
     core_timer_stop(c->core, &c->notice_timer);

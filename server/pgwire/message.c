@@ -248,7 +248,7 @@ static int client_copy_in(struct task *task, struct session_client *client, stru
         int rc = conn_read_message(task, c, &type, &body, &got, err);
         if (rc)
             return rc;
-        if (!got) {
+        if (!got || (type == 'X' && c->is_duplex)) {
             c->ending = c->broken = true;
             return err_set(err, ERR_CONNECTION_FAILURE,
                            "unexpected EOF on client connection with an open transaction");
@@ -281,6 +281,33 @@ static int client_copy_in(struct task *task, struct session_client *client, stru
     }
 }
 
+static void client_copy_both_begin(struct session_client *client)
+{
+    struct pg_conn *c = conn_of(client);
+    put_copy_response(c, 'W', COPY_TEXT, 0);
+    conn_keep_message(c);
+    c->is_duplex = true;
+}
+
+static int client_flush(struct task *task, struct session_client *client, struct err *err)
+{
+    return conn_flush(task, conn_of(client), err);
+}
+
+static bool client_copy_offer(struct session_client *client, const void *data, size_t len)
+{
+    struct pg_conn *c = conn_of(client);
+    if (c->is_writing || c->out.task || sock_queued_bytes(c->sock) > SOCK_QUEUE_HIGH)
+        return false;
+    size_t at = message_begin(c, 'd');
+    buf_put(&c->out, data, len);
+    message_end(c, at);
+    conn_send_early(c, c->out.len);
+    c->flushed += c->out.len;
+    c->out.len = c->out_sent = c->notice_end = 0;
+    return true;
+}
+
 const struct session_client_ops conn_client_ops = {
     .describe = rows_describe,
     .rows = rows_send,
@@ -296,6 +323,9 @@ const struct session_client_ops conn_client_ops = {
     .copy_out_end = client_copy_out_end,
     .copy_in_begin = client_copy_in_begin,
     .copy_in = client_copy_in,
+    .copy_both_begin = client_copy_both_begin,
+    .flush = client_flush,
+    .copy_offer = client_copy_offer,
     .notified = conn_notified,
     .drain = client_drain,
     .terminate = client_terminate,
@@ -332,6 +362,9 @@ static void handle_query(struct task *task, struct pg_conn *c, struct buf_reader
     if (check_message_end(r, &refused) || encoding_take(c, &text, &refused)) {
         message_error(c, &refused, "ERROR");
         session_fail(task, c->session);
+    } else if (c->replication.is_enabled) {
+        replication_query(task, &c->replication, c->session, text);
+        c->is_duplex = false;
     } else {
         session_query(task, c->session, text, strlen(text));
     }

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "server/pgwire/pgwire.h"
+#include "server/sql/replication/replication.h"
 
 enum {
     STARTUP_BYTES_MAX = 10000,
@@ -47,6 +48,8 @@ struct pg_conn {
     struct buf out;
     uint64_t flushed; /* bytes that left before out.data[0] */
     struct err write_error;
+    struct replication_client replication;
+    bool is_duplex; /* During COPY BOTH, reading does not flush, because another fiber writes. */
     /* notice.c */
     struct core_timer notice_timer;
     size_t out_sent;             /* This many bytes at the start of `out` have been sent. */

@@ -21,8 +21,7 @@ enum { AUTH_OK = 0, AUTH_SASL = 10, AUTH_SASL_CONTINUE = 11, AUTH_SASL_FINAL = 1
 /* ---- the packet ---- */
 
 struct startup {
-    const char *user, *database, *options;
-    bool wants_replication;
+    const char *user, *database, *options, *replication;
     struct buf parameters; /* Names and values of settings, as an array of `const char *`. */
     /* The settings from `options`, followed by `parameters`, which override them. */
     struct buf settings;
@@ -44,7 +43,7 @@ static bool is_false(const char *value)
 
 static int read_startup(struct buf_reader *r, struct startup *st, struct err *err)
 {
-    *st = (struct startup){.user = "", .database = ""};
+    *st = (struct startup){.user = "", .database = "", .replication = "off"};
     arena_init(&st->arena, NULL);
     while (!r->bad && buf_reader_left(r) && *r->at) {
         const char *name = take_text(r), *value = take_text(r);
@@ -57,7 +56,7 @@ static int read_startup(struct buf_reader *r, struct startup *st, struct err *er
         else if (strcmp(name, "options") == 0)
             st->options = value;
         else if (strcmp(name, "replication") == 0)
-            st->wants_replication = !is_false(value);
+            st->replication = value;
         else if (strncmp(name, "_pq_.", 5) == 0 && st->n_unknown < 16)
             st->unknown[st->n_unknown++] = name;
         else
@@ -196,9 +195,6 @@ static void warn_of_unused(struct session *s, struct startup *st)
     if (st->unused.len)
         session_notice(s, "WARNING", ERR_WARNING, "connection option %s has no effect here",
                        buf_text(&st->unused));
-    if (st->wants_replication)
-        session_notice(s, "WARNING", ERR_WARNING,
-                       "connection parameter \"replication\" has no effect here");
 }
 
 static int create_session(struct task *task, struct pg_conn *c, struct startup *st, struct err *err)
@@ -220,7 +216,9 @@ static int create_session(struct task *task, struct pg_conn *c, struct startup *
         connection_limit_check(task, c->session, err))
         return err->code;
     c->session->login = c->facts;
-    if (session_fire_login(task, c->session, err))
+    c->replication.is_enabled = !is_false(st->replication);
+    if ((c->replication.is_enabled && replication_admit(c->session, err)) ||
+        session_fire_login(task, c->session, err))
         return err->code;
     monitor_history_note_login(c->session);
     warn_of_unused(c->session, st);

@@ -6,6 +6,14 @@
 
 /* ---- fencing ---- */
 
+uint64_t store_recovery_count(const struct store *store)
+{
+    uint64_t count = 0;
+    for (uint32_t i = 0; store_has_recovered_group(store) && i < store->n_routes; i++)
+        count += atomic_load(&store->routes[i].term_min) >> RAFT_EPOCH_SHIFT;
+    return count;
+}
+
 void store_recovery_publish(struct store *store)
 {
     const struct recovery_record *record = &store->dir->identity.roster.recovery;

@@ -29,6 +29,8 @@ void store_replica_state(struct task *task, struct store *store, uint32_t group_
 bool store_is_fenced(const struct store *store, uint32_t group_id, uint32_t node);
 /* Returns whether any group of the cluster has been recovered. */
 bool store_has_recovered_group(const struct store *store);
+/* Returns the number of recoveries of all groups that this node knows of. */
+uint64_t store_recovery_count(const struct store *store);
 
 /* Makes the recovery epochs of the store's membership record take effect. Runs on core 0. */
 void store_recovery_publish(struct store *store);

@@ -73,6 +73,13 @@ static bool was_missing(uint32_t func)
            func == TS_STAT_WEIGHTS || func == GET_OBJECT_ADDRESS;
 }
 
+static bool is_about_slots(uint32_t func)
+{
+    enum { DROP = 3780, CREATE = 3786, ADVANCE = 3878, COPY = 4222, LAST_COPY = 4224, RESET = 6170 };
+    return (func >= DROP && func <= CREATE) || func == ADVANCE ||
+           (func >= COPY && func <= LAST_COPY) || func == RESET;
+}
+
 /* PostgreSQL assigned these two ranges of OIDs in versions 16 to 18, and a few unused ones. */
 /* Returns whether the function was added to an extension that the last release already had. */
 static bool is_new_in_extension(uint32_t func)
@@ -102,7 +109,8 @@ bool builtin_is_after_15(uint32_t func)
     };
     if (is_new_in_extension(func))
         return true;
-    return was_missing(func) || func == XMLTEXT || func == UNICODE_VERSION ||
+    return was_missing(func) || is_about_slots(func) ||
+           func == XMLTEXT || func == UNICODE_VERSION ||
            func == ICU_UNICODE_VERSION || func == UNICODE_ASSIGNED ||
            func == JSON_STRIP_IN_ARRAYS || func == JSONB_STRIP_IN_ARRAYS ||
            func == PUBLICATION_TABLES_OF_ARRAY ||

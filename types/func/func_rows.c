@@ -10,6 +10,11 @@ bool func_rows_is(uint32_t func)
     return f && f->kernel && (f->flags & FUNC_RETSET);
 }
 
+bool func_rows_takes_nulls(uint32_t func)
+{
+    return func_rows_is(func) && !(func_info(func)->flags & FUNC_STRICT);
+}
+
 int func_rows_open(struct array *rows, uint32_t func, const struct type_env *env,
                    struct expr_host *host, const struct datum *args, uint32_t n,
                    struct arena *arena, struct err *err)

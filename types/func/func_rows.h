@@ -14,6 +14,8 @@ enum { FUNC_ROWS_VALUES_MAX = 23 }; /* The maximum number of columns in a result
 
 /* Returns true if `func` is a set-returning function that has a kernel. */
 bool func_rows_is(uint32_t func);
+/* Returns whether the function has a set-returning kernel that is not strict. */
+bool func_rows_takes_nulls(uint32_t func);
 /* Calls the set-returning function `func` and opens `rows` on its result, which is allocated in
  * `arena`. No argument may be NULL. */
 int func_rows_open(struct array *rows, uint32_t func, const struct type_env *env,

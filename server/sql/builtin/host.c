@@ -13,6 +13,7 @@
 #include "server/sql/builtin/host_forward.h"
 #include "server/sql/builtin/host_int.h"
 #include "server/sql/builtin/host_publication.h"
+#include "server/sql/builtin/host_server.h"
 #include "server/sql/builtin/host_size.h"
 #include "server/sql/builtin/host_snapshot.h"
 #include "server/sql/builtin/host_stat.h"
@@ -21,6 +22,7 @@
 #include "server/sql/notify/notify.h"
 #include "server/sql/sequence/sequence.h"
 #include "server/sql/session/activity.h"
+#include "server/sql/session/replication_hooks.h"
 #include "server/sql/session/session_random.h"
 #include "server/sql/session/session_role.h"
 #include "server/sql/session/session_snapshot.h"
@@ -469,13 +471,17 @@ static int answer_sequence_data(struct task *task, struct host_answer *a, struct
     return 0;
 }
 
-/* Answers the functions of pg_dump and of publications, and passes on all others. */
+/* Answers the functions of pg_dump and of replication, and passes on all others. */
 static int dump_call(struct task *task, struct host_answer *a, enum host_func func, struct err *err)
 {
     if (func == HOST_PG_GET_PUBLICATION_TABLES || func == HOST_PG_GET_PUBLICATION_TABLES_ARRAY)
         return host_publication_list_tables(a, func != HOST_PG_GET_PUBLICATION_TABLES, err);
     if (func == HOST_PG_LOGICAL_EMIT_MESSAGE_TEXT || func == HOST_PG_LOGICAL_EMIT_MESSAGE_BYTEA)
         return host_publication_emit_message(task, a, err);
+    if (func >= HOST_SLOT_DROP && func <= HOST_SLOT_RESET_STATISTICS)
+        return a->host->session->node->replication->call(a, func, err);
+    if (func >= HOST_PG_CURRENT_WAL_LSN && func <= HOST_PG_CURRENT_WAL_FLUSH_LSN)
+        return host_server_call(a, func, err);
     if (func == HOST_PG_GET_SEQUENCE_DATA)
         return answer_sequence_data(task, a, err);
     if (func >= HOST_PG_RESTORE_RELATION_STATS && func <= HOST_PG_CLEAR_ATTRIBUTE_STATS)

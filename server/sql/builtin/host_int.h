@@ -56,8 +56,6 @@ bool host_oper_name(const struct catalog_view *view, uint32_t reg, uint32_t oid,
 int host_system_rows(void *ctx, uint32_t table_oid, struct system_rows *rows,
                      struct err *err) MUST_CHECK;
 void host_system_size(void *ctx, const struct kv_schema *schema, uint64_t *n_rows, uint64_t *bytes);
-/* "10.0.0.1:5000" apart; false: not a TCP address. */
-bool host_split_address(const char *text, char *host, size_t size, int *port);
 
 /* host_type.c */
 extern const struct user_type_names host_user_types;

@@ -7,6 +7,7 @@
 #include "planner/catalog/deparse/partition.h"
 #include "planner/catalog/publication/publication.h"
 #include "server/sql/catalog/session_catalog.h"
+#include "server/sql/session/replication_hooks.h"
 #include "server/sql/session/session_txid.h"
 #include "storage/kv_cluster_version.h"
 #include "storage/kv_journal.h"
@@ -164,6 +165,6 @@ int host_publication_emit_message(struct task *task, struct host_answer *a, stru
         return err->code;
     if (kv_journal_position_at(task, s->node->kv, ts, &position, err))
         return err->code;
-    answer_int(a, (int64_t)position.lsn);
+    answer_int(a, (int64_t)(SLOT_LSN_BASE + position.lsn));
     return 0;
 }

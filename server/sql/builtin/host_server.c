@@ -9,6 +9,7 @@
 #include "planner/catalog/extension_file.h"
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/session/node_settings.h"
+#include "server/sql/session/replication_hooks.h"
 #include "server/sql/session/session_role.h"
 #include "storage/lsm/lsm.h"
 #include "storage/tablet/store.h"
@@ -30,6 +31,15 @@ static int64_t find_log_position(const struct sql_node *node)
     store_stats_get(node->store, &log, &tablets);
     uint64_t offset = wal_pos_offset(log.durable), size = WAL_SEGMENT_BYTES;
     return (int64_t)(wal_pos_segment(log.durable) * size + (offset < size ? offset : size));
+}
+
+static int answer_current_lsn(struct host_answer *a, struct err *err)
+{
+    struct sql_node *node = a->host->session->node;
+    uint64_t lsn = 0;
+    int rc = node->replication->current_lsn(task_running(), node, &lsn, err);
+    answer_int(a, lsn ? (int64_t)lsn : find_log_position(node));
+    return rc;
 }
 
 static void add_file(struct array_builder *rows, const char *name, const struct file_stat *stat)
@@ -150,8 +160,7 @@ int host_server_call(struct host_answer *a, enum host_func func, struct err *err
     case HOST_PG_CURRENT_WAL_LSN:
     case HOST_PG_CURRENT_WAL_INSERT_LSN:
     case HOST_PG_CURRENT_WAL_FLUSH_LSN:
-        answer_int(a, find_log_position(node));
-        return 0;
+        return answer_current_lsn(a, err);
     case HOST_PG_IS_WAL_REPLAY_PAUSED:
     case HOST_PG_GET_WAL_REPLAY_PAUSE_STATE:
         err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "recovery is not in progress");
@@ -208,6 +217,8 @@ int host_server_rows(struct session *s, uint32_t table_oid, struct system_rows *
         add_memory(rows, s);
     } else if (table_oid == PG_FILE_SETTINGS) {
         node_settings_list_files(s->node->catalog->settings, rows);
+    } else if (s->node->replication) {
+        return s->node->replication->add_rows(s, table_oid, rows, err);
     }
     return 0;
 }

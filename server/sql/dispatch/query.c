@@ -30,6 +30,7 @@ static int run_and_commit(struct task *task, struct session *s, struct portal *p
 {
     uint64_t mark = s->client->ops->mark(s->client);
     bool alone = commit && txn_is_new(s);
+    uint64_t slot_changes = s->slot_changes;
     if (alone && !session_is_proxy(s)) /* A proxy commits only through its guard (X3). */
         kv_txn_expect_commit(session_kv(s));
     for (int attempt = 0;; attempt++) {
@@ -41,7 +42,8 @@ static int run_and_commit(struct task *task, struct session *s, struct portal *p
         if (s->forward)
             forward_note_plan(s, p, tag);
         /* What it did to the session's own locks stays, whatever becomes of the transaction. */
-        bool again = alone && s->txn.kv && kv_txn_wrote(s->txn.kv) && !s->txn.advisory_steps;
+        bool again = alone && s->txn.kv && kv_txn_wrote(s->txn.kv) && !s->txn.advisory_steps &&
+                     s->slot_changes == slot_changes;
         if (commit) {
             bool is_postponed = kv_has_postponed_writes(s->txn.kv);
             rc = txn_commit(task, s, err);

@@ -27,6 +27,7 @@
 #include "server/sql/routine/routine.h"
 #include "server/sql/session/activity.h"
 #include "server/sql/session/advisory.h"
+#include "server/sql/session/replication_hooks.h"
 #include "server/sql/session/session_role.h"
 #include "server/sql/session/start_settings.h"
 #include "storage/kv_temp.h"
@@ -250,6 +251,8 @@ void session_destroy(struct task *task, struct session *s)
     txn_abort(task, s);
     portal_drop_all(task, s);
     advisory_release_all(task, s);
+    if (s->slot_changes)
+        s->node->replication->release_slots(task, s);
     host_session_done(s);
     routine_session_done(s);
     notify_session_done(s);

@@ -24,6 +24,7 @@
 #include "server/sql/sequence/sequence.h"
 #include "server/sql/session/advisory.h"
 #include "server/sql/session/prepared_txn.h"
+#include "server/sql/session/replication_hooks.h"
 #include "server/sql/session/session_txid.h"
 #include "server/sql/session/setting_restore.h"
 #include "server/sql/session/transaction_timeout.h"
@@ -206,6 +207,8 @@ void session_fail(struct task *task, struct session *s)
     task_cancel_clear(task);
     (void)!sequence_before_output(task, s, NULL); /* The error message may quote a value. */
     txn_fail(task, s);
+    if (s->slot_changes)
+        s->node->replication->release_slots(task, s);
 }
 
 int session_sync(struct task *task, struct session *s, struct err *err)

@@ -139,6 +139,11 @@ int job_store_get(struct job_txn *t, struct job_key key, struct buf *value, stru
     return get_row(t, key, KV_LOCK_NONE, value, err);
 }
 
+int job_store_lock(struct job_txn *t, struct job_key key, struct buf *value, struct err *err)
+{
+    return get_row(t, key, KV_LOCK_UPDATE, value, err);
+}
+
 static int write_row(struct job_txn *t, enum kv_write_op op, struct job_key key,
                      const struct buf *value, struct err *err)
 {

@@ -16,6 +16,7 @@ enum job_section {
     JOB_SECTION_ARGUMENTS,
     JOB_SECTION_SETTINGS,   /* See job_session.c. */
     JOB_SECTION_CHECKPOINT, /* The work as a varint, and then the kind's bytes. */
+    JOB_SECTION_REPLICATION, /* Replication slots, which belong to no job (slot_store.c). */
 };
 
 struct job_key {
@@ -44,6 +45,9 @@ int job_store_run(struct task *task, struct sql_node *node, job_store_fn *fn, vo
 /* All reads see the latest committed rows. An absent row has an empty value. */
 int job_store_get(struct job_txn *t, struct job_key key, struct buf *value,
                   struct err *err) MUST_CHECK;
+/* Reads a row, and locks it if it exists. */
+int job_store_lock(struct job_txn *t, struct job_key key, struct buf *value,
+                   struct err *err) MUST_CHECK;
 /* Writes a row, or deletes it if `value` is NULL. */
 int job_store_put(struct job_txn *t, struct job_key key, const struct buf *value,
                   struct err *err) MUST_CHECK;

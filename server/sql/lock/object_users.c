@@ -17,19 +17,30 @@
 
 enum { METHOD_USERS = 168 };
 enum { REQUEST_BYTES = 5, IDENTITY_BYTES = 12, USER_BYTES = 28, BLOCKERS_MAX = 16 };
-enum scope { SCOPE_OBJECT, SCOPE_SERIALIZABLE };
+enum scope { SCOPE_OBJECT, SCOPE_SERIALIZABLE, SCOPE_WRITERS };
 
 struct search {
     enum scope scope;
-    uint32_t oid; /* The object, or the database of the SERIALIZABLE transactions. */
+    uint32_t oid; /* The object, or the database of the transactions. */
     const struct session *asker;
     struct buf *answer;
 };
+
+bool object_may_have_written(const struct session *s)
+{
+    for (uint32_t i = 0; s->txn.locks && i < s->txn.locks->n; i++)
+        if (s->txn.locks->held[i].mode >= KV_ROW_EXCLUSIVE &&
+            s->txn.locks->held[i].mode != KV_SHARE_UPDATE_EXCLUSIVE)
+            return true;
+    return s->txn.overlay || s->txn.txid;
+}
 
 static bool is_wanted(const struct search *search, const struct session *s)
 {
     if (search->scope == SCOPE_OBJECT)
         return object_modes_held(s->txn.locks, search->oid);
+    if (search->scope == SCOPE_WRITERS)
+        return s->db_oid == search->oid && object_may_have_written(s);
     return s->db_oid == search->oid && s->txn.kv && s->txn.isolation == KV_SERIALIZABLE &&
            !s->txn.read_only;
 }
@@ -60,7 +71,7 @@ static void search_node(struct task *task, struct sql_node *node, struct search 
 static int serve(struct task *task, void *node, const struct rpc_in *in, struct rpc_out *out,
                  struct err *err)
 {
-    if (in->msg_len != REQUEST_BYTES || in->msg[0] > SCOPE_SERIALIZABLE)
+    if (in->msg_len != REQUEST_BYTES || in->msg[0] > SCOPE_WRITERS)
         return err_set(err, ERR_PROTOCOL_VIOLATION, "request for an object's users is malformed");
     search_node(task, node, (struct search){in->msg[0], load_le32(in->msg + 1), NULL, &out->msg});
     return 0;
@@ -189,6 +200,11 @@ int object_users_await(struct task *task, struct session *s, struct object_users
 int object_await_users(struct task *task, struct session *s, uint32_t oid, struct err *err)
 {
     return await_scope(task, s, SCOPE_OBJECT, oid, err);
+}
+
+int object_await_writers(struct task *task, struct session *s, struct err *err)
+{
+    return await_scope(task, s, SCOPE_WRITERS, s->db_oid, err);
 }
 
 int object_await_serializable(struct task *task, struct session *s, uint32_t oid, struct err *err)

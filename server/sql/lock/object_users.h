@@ -19,6 +19,10 @@ int object_await_users(struct task *task, struct session *s, uint32_t oid,
  * reported as one for `oid`. Fails on a deadlock, a lock timeout or cancellation. */
 int object_await_serializable(struct task *task, struct session *s, uint32_t oid,
                               struct err *err) MUST_CHECK;
+/* Returns whether the session's transaction may have changed rows or the catalog. */
+bool object_may_have_written(const struct session *s);
+/* Waits until the database's open transactions that may have written have ended. */
+int object_await_writers(struct task *task, struct session *s, struct err *err) MUST_CHECK;
 
 /* Some transactions that use an object. The caller sets `oid`, and frees `identities`. */
 struct object_users {

@@ -23,7 +23,7 @@ struct retry_point {
     uint64_t output; /* The position in the client's output buffer. */
     /* The session state that these counters track cannot be restored for a retry. They only show
      * whether an attempt to run the statement has changed it. */
-    uint64_t catalog_stamp, large_moves, prepared_count, sequence_calls;
+    uint64_t catalog_stamp, large_moves, prepared_count, sequence_calls, slot_changes;
 };
 
 void retry_point_init(struct retry_point *point, struct session *s);

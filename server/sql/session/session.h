@@ -114,6 +114,8 @@ struct sql_node {
     char sql_address[120];     /* inet_server_addr, /status */
     const char *store_path;
     struct job_node *jobs; /* job/job_node.h */
+    const struct replication_hooks *replication; /* replication_hooks.h */
+    struct slot_watch *slot_watch;               /* replication/slot_watch.h */
 };
 
 /* What a core's sessions share: in core->local[CORE_LOCAL_SERVER]. */
@@ -294,6 +296,7 @@ struct session {
     bool has_password, has_syntax_error; /* These describe the current statement, for the log. */
     struct long_path *long_path; /* session_view.c: room for a path that exceeds search_path */
     int64_t last_uuid_ticks;     /* The time of the session's last uuidv7(), in 1/4096 ms. */
+    uint64_t slot_changes;       /* A statement that has changed a slot cannot be retried. */
     struct ddl_event *ddl_event; /* ddl_event.h; NULL unless event triggers watch a statement. */
 };
 

@@ -37,6 +37,12 @@ struct session_client_ops {
     /* One CopyData's bytes appended to out; *end: CopyDone. CopyFail is 57014. */
     int (*copy_in)(struct task *task, struct session_client *c, struct buf *out, bool *end,
                    struct err *err);
+    /* Starts COPY BOTH, which copy_out_end ends. Meanwhile one fiber may be in copy_in, and another
+     * in copy_out or flush. Only a client that can ask for replication has these three. */
+    void (*copy_both_begin)(struct session_client *c);
+    int (*flush)(struct task *task, struct session_client *c, struct err *err);
+    /* Sends a CopyData message from any fiber, or returns false if it would have to wait. */
+    bool (*copy_offer)(struct session_client *c, const void *data, size_t len);
     void (*notified)(struct session_client *c); /* notify_next has something; may be NULL */
     /* Sends what waits, if that is much: between messages that may have no end. May be NULL. */
     int (*drain)(struct task *task, struct session_client *c, struct err *err);

@@ -11,11 +11,17 @@ enum { NAME_PARTS = 4 };
 
 int session_export_snapshot(struct task *task, struct session *s, char *name, struct err *err)
 {
-    struct kv_export e;
     if (s->txn.savepoints)
         return err_set(err, ERR_ACTIVE_SQL_TRANSACTION,
                        "cannot export a snapshot from a subtransaction");
-    if (kv_export(task, session_kv(s), s->db_oid, &e, err))
+    return session_export_snapshot_of(task, s, session_kv(s), name, err);
+}
+
+int session_export_snapshot_of(struct task *task, const struct session *s, struct kv_txn *txn,
+                               char *name, struct err *err)
+{
+    struct kv_export e;
+    if (kv_export(task, txn, s->db_oid, &e, err))
         return err->code;
     snprintf(name, SNAPSHOT_NAME_BYTES, "%08X-%08X-%llX-%X", e.txn.gateway, e.txn.boot_epoch,
              (unsigned long long)e.txn.number, e.number);

@@ -14,6 +14,9 @@ enum { SNAPSHOT_NAME_BYTES = 48 };
  * It must be called while a statement is running. */
 int session_export_snapshot(struct task *task, struct session *s, char *name,
                             struct err *err) MUST_CHECK;
+/* Exports the snapshot of `txn`, which may be a transaction beside the session's own. */
+int session_export_snapshot_of(struct task *task, const struct session *s, struct kv_txn *txn,
+                               char *name, struct err *err) MUST_CHECK;
 /* Makes the transaction use the exported snapshot `name`. The transaction must be REPEATABLE READ
  * and must not have run a query yet. */
 int session_import_snapshot(struct task *task, struct session *s, const char *name,

@@ -311,11 +311,17 @@ static int run_round(struct task *task, struct kv_journal_reader *r, uint64_t un
     return fan_out(task, "journal_read", r->source_count, refill, r, err);
 }
 
+int kv_journal_next_fetched(struct task *task, struct kv_journal_reader *reader, bool *found,
+                            struct err *err)
+{
+    buf_done(&reader->joined);
+    return advance(task, reader, found, err);
+}
+
 int kv_journal_next(struct task *task, struct kv_journal_reader *reader, uint64_t until_ns,
                     bool *found, struct err *err)
 {
-    buf_done(&reader->joined);
-    int code = advance(task, reader, found, err);
+    int code = kv_journal_next_fetched(task, reader, found, err);
     if (code || *found)
         return code;
     const struct source *lowest = find_lowest(reader);

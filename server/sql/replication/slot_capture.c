@@ -1,0 +1,86 @@
+/* slot_capture.c: changes the capture level of a database in an internal session. */
+#include "server/sql/replication/slot_capture.h"
+
+#include <stdlib.h>
+
+#include "server/sql/ddl/ddl_database_option.h"
+#include "server/sql/dispatch/internal_session.h"
+#include "server/sql/dispatch/statement.h"
+#include "server/sql/replication/plugin.h"
+#include "storage/kv_full_disk.h"
+
+enum { ATTEMPTS_MAX = 20, RETRY_MS = 20 };
+
+enum capture_level slot_capture_needed(const struct slot_list *slots, uint32_t db_oid)
+{
+    enum capture_level level = CAPTURE_NONE;
+    for (size_t i = 0; i < slots->count; i++) {
+        const struct slot *slot = &slots->items[i];
+        if (slot->db_oid == db_oid && !(slot->flags & SLOT_LOST) &&
+            plugin_capture_level(slot->plugin) > level)
+            level = plugin_capture_level(slot->plugin);
+    }
+    return level;
+}
+
+/* The slots are read under the lock of the database's row, so the last update has seen them all. An
+ * unchanged level is stored too, because its first commit may not have reached every node yet. */
+static int store_level_of_slots(struct ddl *d, struct err *err)
+{
+    uint32_t db_oid = d->s->db_oid;
+    struct slot_list slots;
+    if (ddl_begin(d, err) || ddl_own(d, db_oid, err))
+        return err->code;
+    int rc = slot_store_list(d->task, d->s->node, &slots, err);
+    const struct cat_object *old = catalog_view_object(d->view, db_oid);
+    if (!rc && old) {
+        struct cat_object *copy = cat_object_copy(old);
+        struct database_attributes attributes = database_attributes_get(old);
+        attributes.capture = slot_capture_needed(&slots, db_oid);
+        database_attributes_set(copy, attributes);
+        rc = ddl_put(d, old, copy, err);
+    }
+    free(slots.items);
+    return rc;
+}
+
+static int transact(struct task *task, struct session *s, void *uses_reserve, struct err *err)
+{
+    struct command_result result = {0};
+    struct arena arena;
+    struct ddl d = {.task = task, .s = s, .arena = &arena, .result = &result};
+    session_message_begin(task, s, NULL, 0);
+    txn_enter(s, false);
+    s->txn.isolation = KV_READ_COMMITTED;
+    s->txn.read_only = false;
+    if (*(bool *)uses_reserve)
+        kv_full_disk_use_reserve(session_kv(s));
+    arena_init(&arena, &s->account);
+    int rc = store_level_of_slots(&d, err);
+    ddl_done(&d);
+    if (!rc)
+        rc = txn_commit(task, s, err);
+    session_message_end(s, true);
+    return rc;
+}
+
+int slot_capture_update(struct task *task, struct sql_node *node, uint32_t db_oid, struct err *err)
+{
+    bool uses_reserve = false;
+    for (uint64_t attempt = 1;; attempt++) {
+        struct err failure;
+        int rc = internal_session_call(task, node, db_oid, transact, &uses_reserve, &failure, err);
+        if (rc || !failure.code)
+            return rc;
+        bool may_retry = failure.code == ERR_SERIALIZATION_FAILURE ||
+                         failure.code == ERR_STATEMENT_COMPLETION_UNKNOWN ||
+                         (failure.code == ERR_DISK_FULL && !uses_reserve);
+        uses_reserve |= failure.code == ERR_DISK_FULL;
+        if (!may_retry || attempt == ATTEMPTS_MAX) {
+            *err = failure;
+            return err->code;
+        }
+        if (task_sleep(task, attempt * RETRY_MS * SLOT_MS, err))
+            return err->code;
+    }
+}

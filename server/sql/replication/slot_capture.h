@@ -1,0 +1,13 @@
+/* slot_capture.h: keeps the capture level of a database at what its slots need. */
+#ifndef CAIRN_SERVER_SQL_REPLICATION_SLOT_CAPTURE_H
+#define CAIRN_SERVER_SQL_REPLICATION_SLOT_CAPTURE_H
+
+#include "planner/catalog/database.h"
+#include "server/sql/replication/slot_owner.h"
+
+enum capture_level slot_capture_needed(const struct slot_list *slots, uint32_t db_oid);
+/* Stores the needed level in a transaction of its own, and returns when all nodes follow it. */
+int slot_capture_update(struct task *task, struct sql_node *node, uint32_t db_oid,
+                        struct err *err) MUST_CHECK;
+
+#endif
