@@ -1,10 +1,12 @@
 /* LIKE and substring searches under a nondeterministic collation. The arguments of each function
  * are the text, the collation's rules, and the pattern or substring.
  *
- * Equal strings can differ in length, so a search compares substrings of every length, as it does
- * in PostgreSQL. It can be canceled after each comparison. */
+ * Equal strings can differ in length, so a search compares substrings of every length up to a
+ * horizon. It can be canceled after each comparison. */
 #include <unicode/ucol.h>
+#include <unicode/uiter.h>
 
+#include "base/config/optimization.h"
 #include "types/func/kern_row.h"
 #include "types/func/string/kern_collate.h"
 #include "types/type/scalar/text.h"
@@ -18,6 +20,9 @@ struct search {
     uint32_t len;
     /* The text before the last match, and the end of that match. */
     uint32_t piece_start, piece_end, match_end;
+    /* No match that starts before `horizon_from` ends after `horizon`. */
+    uint32_t horizon_from, horizon;
+    size_t primary_bytes_max;
 };
 
 static int begin_search(struct kern_row *r, struct search *s, struct err *err)
@@ -48,6 +53,60 @@ static bool is_equal(const struct search *s, uint32_t from, uint32_t to, const u
     compute_tick(COMPUTE_BYTES(len));
     return ucol_strcollUTF8(s->collator->icu, (const char *)s->text + from, (int32_t)(to - from),
                             (const char *)other, (int32_t)len, &status) == UCOL_EQUAL;
+}
+
+/* ---- the horizon ---- */
+
+/* Returns the size of the first level of a string's sort key. */
+static size_t measure_primary(const struct search *s, const uint8_t *text, size_t len)
+{
+    enum { LEVEL_SEPARATOR = 1, FIRST_BYTES = 256 };
+    struct buf key = {0};
+    size_t size = 0;
+    for (size_t room = FIRST_BYTES; size == key.len && room < INT32_MAX; room *= 2) {
+        UCharIterator chars;
+        UErrorCode status = U_ZERO_ERROR;
+        uint32_t state[2] = {0};
+        uiter_setUTF8(&chars, (const char *)text, (int32_t)len);
+        buf_reset(&key);
+        int32_t filled = ucol_nextSortKeyPart(s->collator->icu, &chars, state,
+                                              buf_extend(&key, room), (int32_t)room, &status);
+        for (size = 0; size < (size_t)filled && key.data[size] > LEVEL_SEPARATOR;)
+            size++;
+        compute_tick(COMPUTE_BYTES(len));
+    }
+    buf_done(&key);
+    return size;
+}
+
+/* Returns the first character boundary at or after `at`, or the end of the text. */
+static uint32_t align(const struct search *s, size_t at)
+{
+    while (at < s->len && U8_IS_TRAIL(s->text[at]))
+        at++;
+    return at < s->len ? (uint32_t)at : s->len;
+}
+
+/* Returns the last position at which a match that starts at `from` can end. Equal strings have the
+ * same primary weights. Extending a string removes weights only by completing a contraction at one
+ * of its ends. The slack covers those of the locales, and grows with custom rules. */
+static uint32_t find_horizon(struct search *s, uint32_t from, const uint8_t *pattern, size_t len)
+{
+    enum { STRIDE_BYTES = 16, SLACK_BYTES = 32 };
+    size_t slack = SLACK_BYTES + (size_t)row_len(s->row, ARG_RULES);
+    if (from < s->horizon_from)
+        return s->horizon;
+    if (s->len - from <= len + slack || !OPTIMIZATION(collated_search_horizon))
+        return s->len;
+    if (!s->horizon_from)
+        s->primary_bytes_max = measure_primary(s, pattern, len) + slack;
+    uint32_t start = s->horizon_from = align(s, (size_t)from + STRIDE_BYTES);
+    for (size_t width = s->primary_bytes_max + STRIDE_BYTES;; width *= 2) {
+        s->horizon = align(s, start + width);
+        if (s->horizon == s->len ||
+            measure_primary(s, s->text + start, s->horizon - start) > s->primary_bytes_max)
+            return s->horizon;
+    }
 }
 
 /* ---- LIKE ---- */
@@ -81,6 +140,7 @@ ROW_KERNEL(collated_like)
         memset(next, 0, s.len + 1);
         /* Before a %, only the earliest end of a match matters. */
         uint32_t last = s.len;
+        s.horizon_from = 0;
         for (uint32_t from = 0; from <= last; from = step(&s, from)) {
             if (!reached[from])
                 continue;
@@ -90,7 +150,8 @@ ROW_KERNEL(collated_like)
             }
             if (wildcard)
                 next[step(&s, from)] = true;
-            for (uint32_t to = at == end ? s.len : from; !wildcard && to <= last;
+            uint32_t horizon = wildcard ? 0 : find_horizon(&s, from, r->text->data, r->text->len);
+            for (uint32_t to = at == end ? s.len : from; !wildcard && to <= last && to <= horizon;
                  to = step(&s, to)) {
                 next[to] = next[to] || is_equal(&s, from, to, r->text->data, r->text->len);
                 if (next[to] && at < end && *at == '%')
@@ -115,7 +176,8 @@ static bool find_next(struct search *s)
     uint32_t len = row_len(s->row, ARG_PATTERN);
     s->piece_start = s->match_end;
     for (uint32_t from = s->piece_start; len && from < s->len; from = step(s, from)) {
-        for (uint32_t to = step(s, from); to <= s->len; to = step(s, to))
+        uint32_t horizon = find_horizon(s, from, row_data(s->row, ARG_PATTERN), len);
+        for (uint32_t to = step(s, from); to <= horizon; to = step(s, to))
             if (is_equal(s, from, to, row_data(s->row, ARG_PATTERN), len))
                 s->match_end = to;
         s->piece_end = from;
