@@ -471,7 +471,7 @@ int after_queue_finish_moves(struct exec *x, struct err *err)
 
 int after_queue_add_statement(struct target *t, struct err *err)
 {
-    static const uint32_t operations[] = {TRIGGER_UPDATE, TRIGGER_DELETE, TRIGGER_INSERT};
+    static const uint32_t operations[] = {TRIGGER_DELETE, TRIGGER_UPDATE, TRIGGER_INSERT};
     for (size_t i = 0; i < sizeof operations / sizeof *operations; i++) {
         if (!triggers_follow_statement(t, operations[i]))
             continue;

@@ -341,8 +341,10 @@ static void list_returned(struct planner *p, const struct query *q, struct carri
 {
     struct carried all = {.p = p, .target = UINT32_MAX};
     *returned = *beside = all;
+    struct rel *target = p->b->rels[q->target_rel];
     if (q->n_returning) /* A writer without columns would output no rows. */
-        expr_walk(rel_column_expr(p->b, p->b->rels[q->target_rel], 0), add_carried, &all);
+        expr_walk(target->n_visible ? rel_column_expr(p->b, target, 0) : q->merge->chosen,
+                  add_carried, &all);
     for (uint32_t i = 0; i < q->n_returning; i++)
         expr_walk(q->returning[i].expr, add_carried, &all);
     for (uint32_t i = 0; i < all.n; i++) {

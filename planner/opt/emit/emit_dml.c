@@ -654,6 +654,16 @@ static int emit_modify(struct planner *p, struct pnode *n, const plan_off *kids,
     return rc;
 }
 
+static int emit_parent_triggers(struct planner *p, const struct pnode *n, struct expr **set,
+                                struct plan_target *t, struct err *err)
+{
+    const struct query *q = n->query, *whole = p->known[q->target_rel].query;
+    if (q->command == PLAN_UPDATE && whole && whole->merge)
+        return emit_merge_update_triggers(p, n->rel->object, whole, &t->triggers, err);
+    t->gathers_moves = q->command == PLAN_UPDATE;
+    return emit_triggers(p, n->rel->object, q->command, set, FIRE_STATEMENT, &t->triggers, err);
+}
+
 static int emit_fire(struct planner *p, struct pnode *n, const plan_off *kids, plan_off *out,
                      struct err *err)
 {
@@ -665,13 +675,10 @@ static int emit_fire(struct planner *p, struct pnode *n, const plan_off *kids, p
     emit_base(p, n, kids, &f.op);
     if (f.instead ? emit_target(p, n->rel, q->command, set, &f.target, err)
                   : emit_storages(p, n->rel, row_input(p, n->rel), &t, err) ||
-                        emit_triggers(p, n->rel->object, q->command, set, FIRE_STATEMENT,
-                                      &t.triggers, err))
+                        emit_parent_triggers(p, n, set, &t, err))
         return err->code;
-    if (!f.instead) {
-        t.gathers_moves = q->command == PLAN_UPDATE;
+    if (!f.instead)
         f.target = plan_put(&p->pb, &t, sizeof t);
-    }
     if (f.instead && q->set_exprs && emit_set(p, n->child[0], NULL, n->rel, set, &f.set, err))
         return err->code;
     *out = plan_put(&p->pb, &f, sizeof f);

@@ -65,9 +65,10 @@ static enum plan_trigger_rank rank_name(const char *name)
     return strcmp(name, "RI_ConstraintTrigger_c_") <= 0 ? PLAN_TRIGGER_BETWEEN : PLAN_TRIGGER_LAST;
 }
 
-int emit_triggers(struct planner *p, const struct cat_object *table, uint8_t command,
-                  struct expr *const *set, enum trigger_choice choice, struct plan_list *out,
-                  struct err *err)
+/* The AFTER triggers of `after_events` are emitted in addition to those of `command`. */
+static int emit_chosen(struct planner *p, const struct cat_object *table, uint8_t command,
+                       uint32_t after_events, struct expr *const *set, enum trigger_choice choice,
+                       struct plan_list *out, struct err *err)
 {
     const struct cat_object **all;
     uint32_t n_all = cat_triggers_of(p->opt->view, table->oid, p->arena, &all), n = 0;
@@ -79,6 +80,8 @@ int emit_triggers(struct planner *p, const struct cat_object *table, uint8_t com
                                                    : 0;
         if (command != PLAN_DELETE && set && sets_any(p, table, t, set))
             events |= TRIGGER_UPDATE;
+        if (!(t->type & TRIGGER_BEFORE))
+            events |= after_events;
         struct plan_trigger trigger = {.oid = all[i]->oid,
                                        .type = t->type & (events | TRIGGER_ROW | TRIGGER_BEFORE),
                                        .enabled = t->enabled,
@@ -100,6 +103,22 @@ int emit_triggers(struct planner *p, const struct cat_object *table, uint8_t com
     if (n)
         *out = plan_put_list(&p->pb, items, n);
     return 0;
+}
+
+int emit_triggers(struct planner *p, const struct cat_object *table, uint8_t command,
+                  struct expr *const *set, enum trigger_choice choice, struct plan_list *out,
+                  struct err *err)
+{
+    return emit_chosen(p, table, command, 0, set, choice, out, err);
+}
+
+int emit_merge_update_triggers(struct planner *p, const struct cat_object *table,
+                               const struct query *merge, struct plan_list *out,
+                               struct err *err)
+{
+    uint32_t others = (merge->merge->deletes ? TRIGGER_DELETE : 0) |
+                      (merge->merge->inserts ? TRIGGER_INSERT : 0);
+    return emit_chosen(p, table, PLAN_UPDATE, others, merge->set_exprs, FIRE_STATEMENT, out, err);
 }
 
 struct expr *const *emit_columns_set(struct planner *p, const struct cat_object *table,
