@@ -8,6 +8,7 @@
 #include "planner/bind/bind_sample.h"
 #include "planner/bind/bind_sql_json.h"
 #include "planner/bind/bind_table.h"
+#include "planner/bind/bind_type.h"
 #include "planner/bind/bind_xml.h"
 #include "planner/bind/binder.h"
 #include "planner/bind/collate.h"
@@ -15,6 +16,7 @@
 #include "planner/bind/table_function.h"
 #include "planner/bind/variable.h"
 #include "planner/bind/write_view.h"
+#include "planner/catalog/catalog_type.h"
 #include "planner/catalog/deparse/join_alias.h"
 #include "planner/catalog/system_layout.h"
 #include "planner/catalog/system_table.h"
@@ -299,6 +301,23 @@ static struct rel *show_function(struct binder *b, struct query *q, struct expr 
     return rel;
 }
 
+/* A routine returns the base types of its column definition list. This adds the domains. */
+static int apply_domains(struct binder *b, const struct ast_list *definitions,
+                         struct target *fields, struct err *err)
+{
+    for (uint32_t i = 0; i < ast_count(definitions); i++) {
+        const struct ast_column_def *c = ast_to(column_def, definitions->items[i]);
+        uint32_t type;
+        int32_t typmod;
+        if (bind_declared_type(b->opt, bind_type_meant(b, c->type), b->arena, &type, &typmod, err))
+            return err->code;
+        if (catalog_domain(b->view, type) &&
+            coerce_to(b, fields[i].expr, type, -1, COERCE_ASSIGNMENT, &fields[i].expr, err))
+            return err->code;
+    }
+    return 0;
+}
+
 static int refuse_definitions(struct err *err)
 {
     return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
@@ -372,6 +391,8 @@ static int bind_function_rel(struct binder *b, struct scope *s, const struct ast
         q->targets[i] =
             (struct target){.name = fn->columns[i].name, .expr = rel_column_expr(b, fn, i)};
     *out = show_function(b, q, n_outs ? NULL : e, alias);
+    if (apply_domains(b, f->column_defs ? f->column_defs : item->column_defs, q->targets, err))
+        return err->code;
     bool is_older = variables_are_older(b->opt->variables, b->view_depth);
     for (uint32_t i = 0; !is_older && i < q->n_targets; i++)
         if (collate_expr(b, q->targets[i].expr, err))
