@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/runtime/compute.h"
 #include "planner/bind/bind_sql_json.h"
 #include "planner/bind/coerce_user.h"
 #include "planner/bind/collate.h"
@@ -43,6 +44,16 @@ static int make_object(struct binder *b, struct expr *const *items, uint32_t cou
                      COERCE_EXPLICIT, out, err);
 }
 
+/* Only the first variable of a name counts. */
+static bool is_shadowed(const struct ast_list *list, uint32_t at)
+{
+    const char *name = ast_to(json_argument, list->items[at])->name;
+    for (uint32_t i = 0; i < at && !compute_over(1); i++)
+        if (strcmp(ast_to(json_argument, list->items[i])->name, name) == 0)
+            return true;
+    return false;
+}
+
 static int bind_variables(struct binder *b, struct scope *s, const struct ast_list *list,
                           struct bound_query *bound, struct expr **args, struct err *err)
 {
@@ -50,12 +61,13 @@ static int bind_variables(struct binder *b, struct scope *s, const struct ast_li
     struct expr **types = arena_array(b->arena, struct expr *, 2 * (size_t)ast_count(list) + 1);
     uint32_t value_count = 0, type_count = 0;
     bound->times = arena_array(b->arena, struct expr *, 2 * (size_t)ast_count(list) + 1);
-    /* The first variable of a name counts, whereas jsonb keeps the last member. */
-    for (uint32_t i = ast_count(list); i-- > 0;) {
+    for (uint32_t i = 0; i < ast_count(list); i++) {
         const char *name = ast_to(json_argument, list->items[i])->name;
         struct expr *value;
         if (bind_sql_json_value(b, s, list->items[i], &value, err))
             return err->code;
+        if (is_shadowed(list, i))
+            continue;
         values[value_count++] = make_text(b, name);
         values[value_count++] = value;
         if (type_info(value->type)->category == 'D') {
@@ -63,6 +75,10 @@ static int bind_variables(struct binder *b, struct scope *s, const struct ast_li
             bound->times[bound->time_count++] = value;
             types[type_count++] = make_text(b, name);
             types[type_count++] = make_text(b, type_info(value->type)->name);
+        } else if (value->type == TYPE_FLOAT4 || value->type == TYPE_FLOAT8 ||
+                   value->type == TYPE_NUMERIC) {
+            types[type_count++] = make_text(b, name);
+            types[type_count++] = make_text(b, "numeric");
         }
     }
     int rc = make_object(b, values, value_count, &args[ARG_VARIABLES], err);

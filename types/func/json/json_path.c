@@ -24,6 +24,14 @@ static int add_variable(struct path_search *s, const struct path_node *node, str
         struct bytes_view name = jsonb_scalar(jsonb_item(s->variable_types, at)).u.bytes;
         item.time_type = type_by_name((const char *)view_data(&name), name.len)->oid;
     }
+    if (item.time_type == TYPE_NUMERIC) { /* jsonb holds NaN and the infinities as strings. */
+        struct bytes_view text = jsonb_scalar(value).u.bytes;
+        struct datum number;
+        if (numeric_in((const char *)view_data(&text), text.len, -1, s->arena, &number, s->err))
+            return s->err->code;
+        struct jsonb_value made = jsonb_value_number(&number, s->arena);
+        item = (struct path_item){{made.at, made.len}};
+    }
     return path_items_add(s, out, item);
 }
 

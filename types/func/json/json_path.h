@@ -35,8 +35,8 @@ struct path_search {
     struct jsonb root;
     /* A jsonb object with the path variables, or a value of length 0 if there are none. */
     struct jsonb variables;
-    /* A jsonb object with the type name of each variable that is a date or time. It may be
-     * absent. */
+    /* A jsonb object with the type name of each variable that is a date, a time or a number
+     * that need not be finite. It may be absent. */
     struct jsonb variable_types;
     /* True if values without a time zone may be compared with values that have one. */
     bool uses_zone;

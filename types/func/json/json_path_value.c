@@ -75,6 +75,8 @@ static int put_signs(struct path_search *s, enum path_kind kind, const struct pa
                            "operand of unary jsonpath operator %s is not a numeric value",
                            path_kinds[kind].text);
         n.neg ^= kind == PATH_MINUS && !numeric_is_zero(&n);
+        if (kind == PATH_MINUS && n.kind >= NUMERIC_INF)
+            n.kind = n.kind == NUMERIC_INF ? NUMERIC_NEG_INF : NUMERIC_INF;
         rc = add_number(s, out, &n);
     }
     return rc;
@@ -232,6 +234,8 @@ int path_call_method(struct path_search *s, const struct path_node *node, struct
                        "jsonpath item method .%s() can only be applied to a numeric value",
                        path_kinds[node->kind].text);
     struct numeric result = n;
+    if (node->kind == PATH_ABS && n.kind == NUMERIC_NEG_INF)
+        result.kind = NUMERIC_INF;
     result.neg = false;
     if (node->kind != PATH_ABS)
         (node->kind == PATH_FLOOR ? numeric_floor : numeric_ceil)(&n, s->arena, &result);

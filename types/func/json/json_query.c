@@ -5,6 +5,7 @@
 #include "types/func/json/json_path.h"
 #include "types/func/json/kern_json.h"
 #include "types/func/kern_row.h"
+#include "types/type/numeric/numeric.h"
 #include "types/type/record.h"
 #include "types/type/type_module.h"
 #include "types/type/user_type.h"
@@ -33,6 +34,23 @@ static void clear_result(struct evaluation *e)
 
 /* ---- conversion to the result type ---- */
 
+/* NaN and the infinities come from PASSING. A result has them as strings, like that of to_jsonb,
+ * because JSON with such a number could not be read back. */
+static struct jsonb quote_nonfinite(struct jsonb json, struct arena *arena)
+{
+    static const char *const names[] = {
+        [NUMERIC_NAN] = "NaN", [NUMERIC_INF] = "Infinity", [NUMERIC_NEG_INF] = "-Infinity"};
+    if (jsonb_kind(json) != JSON_NUMBER)
+        return json;
+    struct datum value = jsonb_scalar(json);
+    struct numeric n;
+    numeric_open(&value, arena, &n);
+    if (n.kind == NUMERIC_FINITE)
+        return json;
+    struct jsonb_value made = jsonb_value_string(names[n.kind], strlen(names[n.kind]), arena);
+    return (struct jsonb){made.at, made.len};
+}
+
 static int convert_text(struct evaluation *e, struct err *err)
 {
     const char *text = buf_text(e->text);
@@ -46,6 +64,7 @@ static int convert_text(struct evaluation *e, struct err *err)
 static int convert_json(struct evaluation *e, struct jsonb json, struct err *err)
 {
     struct user_field field = {.type = e->query.type, .typmod = e->query.typmod};
+    json = quote_nonfinite(json, e->search.arena);
     if (e->query.omits_quotes && jsonb_kind(json) == JSON_STRING)
         return jsonb_put_text(json, e->text, err) ? err->code : convert_text(e, err);
     if (field.type == TYPE_JSONB) {
@@ -95,7 +114,7 @@ static int convert_container(struct evaluation *e, enum json_event kind,
         return err->code;
     struct jsonb_value *values = arena_alloc(arena, (items->n + 1) * sizeof all);
     for (size_t i = 0; i < items->n; i++) {
-        values[i] = jsonb_value_of(items->at[i].value);
+        values[i] = jsonb_value_of(quote_nonfinite(items->at[i].value, arena));
         compute_tick(1);
     }
     if (jsonb_value_container(kind, values, (uint32_t)items->n, &all, err) ||

@@ -1,7 +1,7 @@
 /* json_query.h: what the binder passes to the kernels of SQL/JSON.
  *
  * The functions FUNC_JSON_QUERY and FUNC_JSON_TABLE take a document, a path, an object of
- * variables, an object with the type names of the variables that are dates or times, and a bytea.
+ * variables, an object with the type names of some variables (json_path.h), and a bytea.
  * The bytea has one struct json_query, or one for each path and column of a table, each followed by
  * its path. It is never stored, and only nodes of the same build exchange it. */
 #ifndef CAIRN_TYPES_FUNC_JSON_JSON_QUERY_H
