@@ -8,6 +8,7 @@
 #include "planner/catalog/collation.h"
 #include "planner/catalog/deparse/bound_sql.h"
 #include "planner/catalog/index_kind.h"
+#include "planner/catalog/scoped_option.h"
 #include "types/func/func.h"
 
 void system_def_name(struct buf *out, const char *name)
@@ -203,11 +204,14 @@ static int put_index_body(const struct catalog_view *view, const struct cat_obje
     }
     if (index->nulls_not_distinct)
         buf_put_text(out, " NULLS NOT DISTINCT");
+    uint32_t shown = 0;
     for (uint32_t i = 0; i < index->n_options; i++) {
-        buf_put_text(out, i ? ", " : " WITH (");
+        if (scoped_option_in(index->options[i], SCOPE_STATISTICS))
+            continue;
+        buf_put_text(out, shown++ ? ", " : " WITH (");
         put_option(index->options[i], out);
     }
-    buf_put_text(out, index->n_options ? ")" : "");
+    buf_put_text(out, shown ? ")" : "");
     if (rc || !index->predicate)
         return rc;
     buf_put_text(out, constraint ? " WHERE (" : " WHERE ");

@@ -8,6 +8,7 @@
 #include "planner/catalog/deparse/system_def.h"
 #include "planner/catalog/dependency.h"
 #include "planner/catalog/distribution.h"
+#include "planner/catalog/scoped_option.h"
 #include "planner/catalog/system/system_rows_int.h"
 #include "types/func/func.h"
 #include "types/type/type.h"
@@ -110,13 +111,15 @@ void add_table_options(struct system_rows *rows, const struct cat_object *table)
     uint32_t n = 0;
     /* A table that was the root for a while may still store a number of tablets. */
     for (uint32_t i = 0; i < r->n_options; i++)
-        if (root == table || strncmp(r->options[i], "tablets=", strlen("tablets=")) != 0)
+        if (!scoped_option_in(r->options[i], SCOPE_TOAST) &&
+            (root == table || strncmp(r->options[i], "tablets=", strlen("tablets=")) != 0))
             options[n++] = r->options[i];
     if (is_declared)
         options[n++] = arena_printf(rows->arena, "distribute_by=%s", column_name(r));
     if (root != table)
         options[n++] = arena_printf(rows->arena, "colocate_with=%s", qualified_name(rows, root));
-    system_row_texts(rows, "reloptions", options, n);
+    if (n)
+        system_row_texts(rows, "reloptions", options, n);
 }
 
 static const struct cat_object *find_declared_root(const struct catalog_view *view,

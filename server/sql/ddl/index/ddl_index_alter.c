@@ -2,13 +2,32 @@
  * the catalog. */
 #include <string.h>
 
+#include "planner/catalog/scoped_option.h"
 #include "server/sql/ddl/index/ddl_index.h"
+#include "storage/tablet/store.h"
 
-/* Validates ALTER INDEX ... SET STATISTICS. The target is not stored, because Cairn keeps no
- * statistics on expressions. */
-static int check_statistics(struct ddl *d, const struct cat_object *table,
-                            const struct cat_index *x, const struct ast_alter_table_cmd *cmd,
-                            struct err *err)
+/* The target is kept for dumps. Cluster versions before 13 store nothing. */
+static void store_target(struct ddl *d, struct cat_object *table, struct cat_index *x,
+                         uint32_t column, int64_t target)
+{
+    enum { TARGET_MAX = 10000 };
+    if (d->s->node->store && store_level(d->s->node->store) < KV_LEVEL_LIVE_DATA)
+        return;
+    const char *name = arena_printf(d->arena, SCOPE_STATISTICS "%u=", column);
+    const char **options = arena_array(table->arena, const char *, x->n_options + 1);
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < x->n_options; i++)
+        if (!scoped_option_in(x->options[i], name))
+            options[count++] = x->options[i];
+    if (target >= 0)
+        options[count++] = arena_printf(table->arena, "%s%d", name,
+                                        target < TARGET_MAX ? (int)target : TARGET_MAX);
+    x->options = options;
+    x->n_options = count;
+}
+
+static int set_statistics(struct ddl *d, struct cat_object *table, struct cat_index *x,
+                          const struct ast_alter_table_cmd *cmd, struct err *err)
 {
     const char **names = index_column_names(table->relation, x, d->arena);
     uint32_t at = 0, n = x->n_keys + x->n_include;
@@ -24,8 +43,10 @@ static int check_statistics(struct ddl *d, const struct cat_object *table,
         return err_set(err, ERR_UNDEFINED_COLUMN,
                        "column number %d of relation \"%s\" does not exist", (int)cmd->num,
                        x->name);
-    if (at < x->n_keys && !x->keys[at].attnum)
+    if (at < x->n_keys && !x->keys[at].attnum) {
+        store_target(d, table, x, at + 1, cmd->value);
         return 0;
+    }
     return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                    "cannot alter statistics on %s column \"%s\" of index \"%s\"",
                    at < x->n_keys ? "non-expression" : "included", names[at], x->name);
@@ -61,7 +82,7 @@ int ddl_alter_index(struct ddl *d, const struct ast_alter_table_stmt *stmt, stru
     for (uint32_t i = 0; i < ast_count(stmt->cmds) && !rc; i++) {
         const struct ast_alter_table_cmd *cmd = ast_to(alter_table_cmd, stmt->cmds->items[i]);
         if (cmd->kind == AST_AT_SET_STATISTICS)
-            rc = check_statistics(d, table, &table->relation->indexes[at], cmd, err);
+            rc = set_statistics(d, copy, &copy->relation->indexes[at], cmd, err);
         else if (cmd->kind == AST_AT_OWNER)
             rc = warn_about_owner(d, table, &table->relation->indexes[at], cmd, err);
         else if (cmd->kind != AST_AT_SET_OPTIONS && cmd->kind != AST_AT_RESET_OPTIONS)

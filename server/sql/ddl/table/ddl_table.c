@@ -17,6 +17,7 @@
 #include "server/sql/ddl/table/ddl_storage_hint.h"
 #include "server/sql/ddl/table/ddl_table_option.h"
 #include "storage/kv_cluster_version.h"
+#include "storage/tablet/store.h"
 #include "types/type/type.h"
 #include "types/type/type_module.h"
 
@@ -275,13 +276,19 @@ int ddl_add_column(struct ddl *d, struct cat_object *table, const struct ast_col
 
 /* ---- options ---- */
 
+static const char *name_option(struct ddl *d, const struct ast_def_elem *e)
+{
+    return e->name_space ? arena_printf(d->arena, "%s.%s", e->name_space, e->name) : e->name;
+}
+
 static int add_option(struct ddl *d, struct cat_object *table, const struct ast_def_elem *e,
                       struct err *err)
 {
     struct cat_relation *r = table->relation;
     int64_t number = 0;
     bool tablets = strcmp(e->name, "tablets") == 0;
-    if ((e->name_space && strcmp(e->name_space, "toast") == 0) ||
+    const struct store *store = d->s->node->store;
+    if ((e->name_space && store && store_level(store) < KV_LEVEL_LIVE_DATA) ||
         ddl_is_distribution_option(e->name))
         return 0;
     if (strcmp(e->name, "oids") == 0)
@@ -305,7 +312,7 @@ static int add_option(struct ddl *d, struct cat_object *table, const struct ast_
     const char **grown = arena_array(table->arena, const char *, r->n_options + 1);
     if (r->n_options)
         memcpy(grown, r->options, r->n_options * sizeof *grown);
-    grown[r->n_options++] = arena_printf(table->arena, "%s=%s", e->name, text);
+    grown[r->n_options++] = arena_printf(table->arena, "%s=%s", name_option(d, e), text);
     r->options = grown;
     return 0;
 }
@@ -326,8 +333,7 @@ int ddl_set_options(struct ddl *d, struct cat_object *table, const struct ast_li
     int rc = ddl_table_option_check(d, options, reset, err);
     for (uint32_t i = 0; i < ast_count(options) && !rc; i++) {
         const struct ast_def_elem *e = ast_to(def_elem, options->items[i]);
-        if (!e->name_space)
-            forget_option(table->relation, e->name);
+        forget_option(table->relation, name_option(d, e));
         if (!reset)
             rc = add_option(d, table, e, err);
     }
