@@ -130,7 +130,7 @@ static void collect_scan(struct planner *p, const struct pnode *n, const struct 
     for (uint32_t i = 0; i < n->n_terms; i++) {
         const struct expr *e = first_arm(n->terms[i]);
         struct comparison c;
-        if (read_comparison(p, e, &c) && !c.negated && c.rel == rel)
+        if (read_comparison(p, e, &c) && !c.negated && c.rel == rel && c.column->attnum > 0)
             note_filter(p, rel, c.column->attnum, c.op == STRATEGY_EQ, &f);
         else if ((e->op == EXPR_IN || e->op == EXPR_ANY_ARRAY) && !e->sub &&
                  column_facts_of(p, e->args[0], &facts) && facts.rel == rel)

@@ -1,7 +1,8 @@
 /* extended_statistics.h: the objects that CREATE STATISTICS creates, each of which names a group of
  * columns and expressions of a table.
  *
- * The planner does not use these objects. Every table's statistics include a row sample, which
+ * The planner uses only their expressions (statistics_expression.h).
+ * Every table's statistics include a row sample, which
  * provides for any combination of columns what PostgreSQL collects only for declared groups
  * (planner/opt/node/estimate_sample.c). The objects are stored so that schemas and dumps are
  * preserved.

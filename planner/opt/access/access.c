@@ -234,8 +234,10 @@ static double rows_in_spans(struct planner *p, const struct search *s, const str
             rows *= sqrt(share > 0 ? share : STAT_DEFAULT_RANGE); /* It has two bounds. */
             continue;
         }
-        /* Statistics know columns only; a value of an indexed expression is taken to be rare. */
+        /* Without statistics, a value of an indexed expression is taken to be rare. */
+        const struct rel *described;
         if (!bounds[i]->column && bounds[i]->value && !bounds[i]->each && i < a->n_eq &&
+            !(bounds[i]->subject && expression_column(p, bounds[i]->subject, &described)) &&
             term_selectivity(p, s->terms[bounds[i]->term]) > STAT_DEFAULT_EQUAL)
             rows *= STAT_DEFAULT_EQUAL;
         else if (i == 0 || bounds[i]->term != bounds[i - 1]->term)

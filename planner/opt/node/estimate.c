@@ -53,10 +53,12 @@ static const struct expr *strip(const struct expr *e)
 
 /* The table column that an expression is, through subqueries; NULL = it is none. The first arm of
  * a set operation stands for all of them. */
-static const struct rel_column *base_column(struct planner *p, const struct expr *e,
-                                            const struct rel **rel)
+static const struct rel_column *trace_column(struct planner *p, const struct expr *e,
+                                             bool takes_expressions, const struct rel **rel)
 {
     for (int depth = 0; depth < 16; depth++) {
+        if (takes_expressions && strip(e)->op != EXPR_COLUMN)
+            return expression_column(p, e, rel);
         e = strip(e);
         if (e->op != EXPR_COLUMN || e->rel >= p->b->n_rels)
             return NULL;
@@ -72,6 +74,19 @@ static const struct rel_column *base_column(struct planner *p, const struct expr
         e = q->targets[e->index].expr;
     }
     return NULL;
+}
+
+static const struct rel_column *base_column(struct planner *p, const struct expr *e,
+                                            const struct rel **rel)
+{
+    return trace_column(p, e, false, rel);
+}
+
+/* Returns the column or pseudo column whose statistics describe `e`, or NULL. */
+static const struct rel_column *described_column(struct planner *p, const struct expr *e,
+                                                 const struct rel **rel)
+{
+    return trace_column(p, e, true, rel);
 }
 
 static bool is_unique(const struct cat_relation *r, int32_t attnum)
@@ -100,9 +115,8 @@ static const struct stat_column *column_stats(struct planner *p, const struct re
     return room;
 }
 
-bool column_facts_of(struct planner *p, const struct expr *e, struct column_facts *out)
+static bool fill_facts(struct planner *p, const struct rel_column *c, struct column_facts *out)
 {
-    const struct rel_column *c = base_column(p, e, &out->rel);
     if (!c || out->rel->object->relation->system)
         return false;
     struct stat_column room;
@@ -111,6 +125,16 @@ bool column_facts_of(struct planner *p, const struct expr *e, struct column_fact
     out->rows = rel_known(p, out->rel)->rows;
     out->distinct = stat_distinct(s, out->rows, out->rows);
     return true;
+}
+
+bool column_facts_of(struct planner *p, const struct expr *e, struct column_facts *out)
+{
+    return fill_facts(p, base_column(p, e, &out->rel), out);
+}
+
+bool value_facts_of(struct planner *p, const struct expr *e, struct column_facts *out)
+{
+    return fill_facts(p, described_column(p, e, &out->rel), out);
 }
 
 /* The number of arms of a set operation that has a constant in this column in its first arm: such a
@@ -131,6 +155,7 @@ static uint32_t count_tagged_arms(const struct planner *p, const struct expr *co
 struct distinct_of {
     struct planner *p;
     double rows, n;
+    const struct expr *root;
 };
 
 static bool multiply_distinct(const struct expr *e, void *arg, bool *stop)
@@ -143,9 +168,10 @@ static bool multiply_distinct(const struct expr *e, void *arg, bool *stop)
         *stop = true;
         return false;
     }
-    if (e->op != EXPR_COLUMN)
+    bool is_column = e->op == EXPR_COLUMN;
+    const struct rel_column *c = is_column || e == d->root ? described_column(d->p, e, &rel) : NULL;
+    if (!c && !is_column)
         return true;
-    const struct rel_column *c = base_column(d->p, e, &rel);
     if (!c || rel->object->relation->system) {
         uint32_t n_arms = count_tagged_arms(d->p, e);
         d->n *= n_arms ? n_arms : STAT_DEFAULT_DISTINCT;
@@ -153,14 +179,16 @@ static bool multiply_distinct(const struct expr *e, void *arg, bool *stop)
     }
     double all = rel_known(d->p, rel)->rows;
     d->n *= stat_distinct(column_stats(d->p, rel, c, &room), all, d->rows < all ? d->rows : all);
-    return true;
+    return false;
 }
 
 double exprs_distinct(struct planner *p, struct expr *const *es, uint32_t n, double rows)
 {
     struct distinct_of d = {.p = p, .rows = rows, .n = 1};
-    for (uint32_t i = 0; i < n && d.n < rows; i++)
+    for (uint32_t i = 0; i < n && d.n < rows; i++) {
+        d.root = es[i];
         expr_walk(es[i], multiply_distinct, &d);
+    }
     double together = columns_distinct(p, es, n);
     d.n = together > 0 && together < d.n ? together : d.n;
     return d.n < 1 ? 1 : d.n > rows && rows >= 1 ? rows : d.n;
@@ -245,7 +273,7 @@ bool read_comparison(struct planner *p, const struct expr *e, struct comparison 
     for (int side = 0; side < 2; side++) {
         const struct expr *value = e->args[1 - side];
         const struct expr *subject = collate_peel_locale(e->args[side]);
-        const struct rel_column *c = base_column(p, subject, &out->rel);
+        const struct rel_column *c = described_column(p, subject, &out->rel);
         if (!c || out->rel->object->relation->system || (expr_traits(value) & EXPR_HAS_COLUMN))
             continue;
         out->is_by_locale = subject != e->args[side];
@@ -430,7 +458,7 @@ static double either_share(struct planner *p, const struct expr *e)
 static double in_share(struct planner *p, struct expr *e)
 {
     const struct rel *rel;
-    const struct rel_column *c = base_column(p, e->args[0], &rel);
+    const struct rel_column *c = described_column(p, e->args[0], &rel);
     double share = 0, nulls = 0;
     if (!c || rel->object->relation->system) {
         share = e->n_args <= TRIED_VALUES_MAX ? probe_share(p, e) : -1;
@@ -458,7 +486,7 @@ static double any_share(struct planner *p, struct expr *e)
 {
     enum { ITEMS_ASKED_MAX = 200 };
     const struct rel *rel;
-    const struct rel_column *c = base_column(p, e->args[0], &rel);
+    const struct rel_column *c = described_column(p, e->args[0], &rel);
     bool is_equal = !e->sub && e->oper && oper_strategy(e->oper) == STRATEGY_EQ;
     double share = 0, n = count_items(e->args[1]);
     if (!is_equal || !c || rel->object->relation->system) {
@@ -483,7 +511,7 @@ static double any_share(struct planner *p, struct expr *e)
 static double null_share(struct planner *p, const struct expr *e)
 {
     const struct rel *rel;
-    const struct rel_column *c = base_column(p, e->args[0], &rel);
+    const struct rel_column *c = described_column(p, e->args[0], &rel);
     const struct stat_column *s = c && !rel->object->relation->system
                                       ? stat_column_of(rel_known(p, rel)->stats, c->attnum)
                                       : NULL;

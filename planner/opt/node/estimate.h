@@ -24,11 +24,17 @@ struct column_facts {
 };
 /* Fills in *out if `e` is a column of a stored table, and returns whether it is. */
 bool column_facts_of(struct planner *p, const struct expr *e, struct column_facts *out);
+/* Works like column_facts_of, but also accepts an expression that ANALYZE has described. */
+bool value_facts_of(struct planner *p, const struct expr *e, struct column_facts *out);
+/* Returns a pseudo column of *rel under which the statistics of the expression `e` are stored, or
+ * NULL if there are none (estimate_expression.c). */
+const struct rel_column *expression_column(struct planner *p, const struct expr *e,
+                                           const struct rel **rel);
 /* The assumed number of distinct values of a key column of a system table (access_system.c), or 0
  * for any other expression. */
 double system_key_distinct(const struct planner *p, const struct expr *e);
 
-/* A comparison of a table's column with a value. */
+/* A comparison of a value with a table's column, or with the result of expression_column. */
 struct comparison {
     const struct rel *rel;
     const struct rel_column *column;

@@ -51,7 +51,7 @@ static void read_list(struct planner *p, const struct expr *term, struct tests *
 {
     struct column_facts f;
     float passes[STAT_CLASSES] = {0};
-    if (term->sub || term->n_args > VALUES_MAX || !column_facts_of(p, term->args[0], &f))
+    if (term->sub || term->n_args > VALUES_MAX || !value_facts_of(p, term->args[0], &f))
         return;
     const struct stat_column *c = sampled_column(p, f.rel, f.stats.attnum, f.stats.type);
     for (uint32_t i = 1; c && i < term->n_args; i++)
@@ -113,10 +113,10 @@ double columns_distinct(struct planner *p, struct expr *const *columns, uint32_t
     enum { SLOTS = 4 * STAT_ROWS_KEPT };
     const struct stat_column *of[COLUMNS_MAX];
     struct column_facts first, f;
-    if (n < 2 || n > COLUMNS_MAX || !column_facts_of(p, columns[0], &first))
+    if (n < 2 || n > COLUMNS_MAX || !value_facts_of(p, columns[0], &first))
         return 0;
     for (uint32_t k = 0; k < n; k++) {
-        if (!column_facts_of(p, columns[k], &f) || f.rel != first.rel ||
+        if (!value_facts_of(p, columns[k], &f) || f.rel != first.rel ||
             f.distinct > 1.5 * f.stats.n_common + 1)
             return 0;
         of[k] = sampled_column(p, f.rel, f.stats.attnum, f.stats.type);

@@ -140,6 +140,8 @@ struct known {
     double rows, bytes;             /* rows >= 1 */
     const struct stat_table *stats; /* NULL = none */
     struct bound_index *indexes;    /* those that were needed so far (index_trees) */
+    /* The expressions with statistics, or NULL until they are needed (estimate_expression.c). */
+    struct known_expressions *expressions;
     struct column_use *uses;        /* by column; NULL: all are read to the end */
     struct known_storage *storages; /* those that were priced so far */
     /* The conditions of a table that has been planned, and the rows that pass them. */

@@ -1,12 +1,18 @@
 /* host_statistics.c: the system tables that show what the planner knows: pg_stats (what ANALYZE
  * found) and cairn_pipelines (what pipelines cost, planner/cost/actual.h). */
+#include "server/sql/builtin/host_statistics.h"
+
 #include <string.h>
 
 #include "executor/remote.h"
 #include "planner/catalog/catalog_type.h"
+#include "planner/catalog/deparse/extended_statistics.h"
+#include "planner/catalog/deparse/statistics_expression.h"
+#include "planner/catalog/deparse/system_def.h"
 #include "planner/catalog/privilege/policy.h"
 #include "server/sql/builtin/host_access.h"
 #include "server/sql/builtin/host_int.h"
+#include "server/sql/session/session_role.h"
 #include "types/type/array.h"
 
 /* ---- pg_stats ---- */
@@ -55,6 +61,18 @@ static void add_floats(struct system_rows *rows, const char *column, const float
     arena_done(&arena);
 }
 
+static void add_distribution(struct system_rows *rows, const struct session *s,
+                             const struct stat_column *c)
+{
+    system_row_int(rows, "inherited", false);
+    system_row_float(rows, "null_frac", c->null_frac);
+    system_row_int(rows, "avg_width", (int64_t)(c->width + 0.5));
+    system_row_float(rows, "n_distinct", c->distinct);
+    add_values(rows, s, "most_common_vals", c, c->common, c->n_common);
+    add_floats(rows, "most_common_freqs", c->common_frac, c->n_common);
+    add_values(rows, s, "histogram_bounds", c, c->bounds, c->n_bounds);
+}
+
 static void add_column(struct system_rows *rows, const struct session *s,
                        const struct cat_object *table, const struct stat_column *c)
 {
@@ -66,13 +84,7 @@ static void add_column(struct system_rows *rows, const struct session *s,
                     catalog_view_namespace_name(&s->view, table->namespace_oid));
     system_row_text(rows, "tablename", table->name);
     system_row_text(rows, "attname", column->name);
-    system_row_int(rows, "inherited", false);
-    system_row_float(rows, "null_frac", c->null_frac);
-    system_row_int(rows, "avg_width", (int64_t)(c->width + 0.5));
-    system_row_float(rows, "n_distinct", c->distinct);
-    add_values(rows, s, "most_common_vals", c, c->common, c->n_common);
-    add_floats(rows, "most_common_freqs", c->common_frac, c->n_common);
-    add_values(rows, s, "histogram_bounds", c, c->bounds, c->n_bounds);
+    add_distribution(rows, s, c);
 }
 
 /* Adds a row of pg_statistic. The common values are in slot 1, and the histogram follows them. */
@@ -103,9 +115,56 @@ void host_add_stats(struct system_rows *rows, const struct session *s, bool as_s
     while ((obj = system_rows_next(rows, CLASS_RELATION, &at))) {
         const struct stat_table *t = obj->relation ? obj->relation->statistics : NULL;
         for (uint32_t i = 0; t && i < t->n_columns; i++)
-            if (statistics_are_visible(&s->view, obj, t->columns[i].attnum))
+            if (t->columns[i].attnum > 0 &&
+                statistics_are_visible(&s->view, obj, t->columns[i].attnum))
                 (as_slots ? add_slots : add_column)(rows, s, obj, &t->columns[i]);
     }
+}
+
+/* ---- pg_stats_ext_exprs ---- */
+
+static int add_expression(struct system_rows *rows, const struct session *s,
+                          const struct cat_object *group, const char *bound, struct err *err)
+{
+    const struct catalog_view *view = &s->view;
+    const struct cat_object *table = catalog_view_object(view, group->parent_oid);
+    /* An expression can read any column, so only the table's owner may see its values. */
+    if (!table || !session_acts_as(s, table->owner) ||
+        policies_apply_to_role(view, table, view->role_oid))
+        return 0;
+    const struct cat_object *owner = catalog_view_object(view, group->owner);
+    const struct stat_column *c = statistics_expression_find(table->relation, bound);
+    struct catalog_view shown = *view;
+    struct session_host host;
+    struct buf text = {0};
+    session_host_init(&host, (struct session *)s, view, 0);
+    session_host_show(&host, s, &shown);
+    int rc = system_def_expr(&shown, bound, table->oid, &text, err);
+    system_row_begin(rows);
+    system_row_text(rows, "schemaname", catalog_view_namespace_name(view, table->namespace_oid));
+    system_row_text(rows, "tablename", table->name);
+    system_row_text(rows, "statistics_schemaname",
+                    catalog_view_namespace_name(view, group->namespace_oid));
+    system_row_text(rows, "statistics_name", group->name);
+    if (owner)
+        system_row_text(rows, "statistics_owner", owner->name);
+    system_row_text(rows, "expr", buf_text(&text));
+    if (c)
+        add_distribution(rows, s, c);
+    buf_done(&text);
+    return rc;
+}
+
+int host_add_expression_stats(struct system_rows *rows, const struct session *s, struct err *err)
+{
+    const struct cat_object *obj;
+    for (uint64_t at = 0; (obj = system_rows_next(rows, CLASS_COLUMN_GROUP, &at));) {
+        struct column_group group = column_group_of(obj);
+        for (uint32_t i = 0; i < group.expression_count; i++)
+            if (add_expression(rows, s, obj, group.expressions[i], err))
+                return err->code;
+    }
+    return 0;
 }
 
 /* ---- cairn_pipelines ---- */

@@ -13,6 +13,7 @@
 #include "server/sql/builtin/host_login.h"
 #include "server/sql/builtin/host_server.h"
 #include "server/sql/builtin/host_stat.h"
+#include "server/sql/builtin/host_statistics.h"
 #include "server/sql/history/history_view.h"
 #include "server/sql/lock/object_lock.h"
 #include "server/sql/monitor/stat_snapshot.h"
@@ -29,6 +30,7 @@ enum {
     PG_LOCKS = 12073,
     PG_STATISTIC = 2619,
     PG_STATS = 12053,
+    PG_STATS_EXT_EXPRS = 12063,
     PG_CURSORS = 12077,
     PG_PREPARED_XACTS = 12090,
     PG_PREPARED_STATEMENTS = 12095,
@@ -378,6 +380,8 @@ int host_system_rows(void *ctx, uint32_t table_oid, struct system_rows *rows, st
         return host_add_rules(rows, ctx, err);
     else if (table_oid == PG_STATS || table_oid == PG_STATISTIC)
         host_add_stats(rows, ctx, table_oid == PG_STATISTIC);
+    else if (table_oid == PG_STATS_EXT_EXPRS)
+        return host_add_expression_stats(rows, ctx, err);
     else if (table_oid == OPTIMIZATIONS_FUNC)
         add_optimizations(rows);
     else if (table_oid == PIPELINES)

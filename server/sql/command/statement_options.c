@@ -245,6 +245,14 @@ static int check_column_storage(struct option_check *c, const char *kind, const 
     return err_set(c->err, ERR_INVALID_PARAMETER_VALUE, "invalid storage type \"%s\"", kind);
 }
 
+static bool has_only_columns(const struct ast_list *items)
+{
+    for (uint32_t i = 0; i < ast_count(items); i++)
+        if (!ast_is(column_ref, items->items[i]))
+            return false;
+    return true;
+}
+
 static int check_alteration(struct option_check *c, const struct ast_alter_table_cmd *cmd)
 {
     switch (cmd->kind) {
@@ -407,7 +415,8 @@ static int check_node(struct ast_node *node, void *context)
                              " subtype subtype_opclass collation multirange_type_name ");
     else if (ast_is(define_stmt, node) && ast_to(define_stmt, node)->kind == AST_OBJ_STATISTICS)
         add_keyword(c, "SET STATISTICS");
-    else if (ast_is(create_stats_stmt, node))
+    else if (ast_is(create_stats_stmt, node) &&
+             has_only_columns(ast_to(create_stats_stmt, node)->columns))
         add_keyword(c, "CREATE STATISTICS");
     else
         rc = check_table_part(c, node);

@@ -117,11 +117,6 @@ int session_plan(struct task *task, struct session *s, const struct ast_node *st
                  struct err *err) MUST_CHECK;
 /* planner_options.stats. */
 const struct stat_table *session_table_stats(void *session, const struct cat_object *table);
-/* Statistics of all columns from about rows_max rows, into the arena. may_scan: if this node holds
- * none, the table is read in the session's transaction. */
-int session_sample_table(struct task *task, struct session *s, const struct cat_object *table,
-                         uint32_t rows_max, bool may_scan, struct arena *arena,
-                         struct stat_table *out, struct err *err) MUST_CHECK;
 
 /* ---- prepared statements ---- */
 

@@ -21,6 +21,7 @@
 #include "planner/stat/stat_missing.h"
 #include "server/sql/plan/planning.h"
 #include "server/sql/plan/statistics_keyed.h"
+#include "server/sql/plan/statistics_sample.h"
 #include "server/sql/session/session_role.h"
 #include "types/stored/stored_name.h"
 #include "types/type/type.h"
@@ -226,12 +227,13 @@ static void widen_bounds(struct task *task, struct session *s, const struct cat_
         c->bounds[c->n_bounds - 1] = zone.max;
 }
 
-int session_sample_table(struct task *task, struct session *s, const struct cat_object *table,
-                         uint32_t rows_max, bool may_scan, struct arena *arena,
-                         struct stat_table *out, struct err *err)
+int statistics_sample(struct task *task, struct session *s, const struct cat_object *table,
+                      const struct sample_request *request, struct arena *arena,
+                      struct stat_table *out, struct err *err)
 {
+    uint32_t rows_max = request->rows_max;
     const struct cat_relation *r = table->relation;
-    if (may_scan) /* ANALYZE */
+    if (request->may_scan) /* ANALYZE */
         s->node->changes[r->schema->home % SQL_CHANGE_COUNTERS] = 0;
     struct arena scratch;
     arena_init(&scratch, &s->account);
@@ -251,13 +253,13 @@ int session_sample_table(struct task *task, struct session *s, const struct cat_
             .starts = sampling.starts,
             .values = arena_alloc(&scratch, sampling.capacity * sizeof(struct datum))};
     }
-    int rc = sampling.n_columns
+    int rc = sampling.n_columns && !request->must_scan
                  ? kv_sample(task, s->node->kv, r->schema, ids, (uint16_t)sampling.n_columns,
                              rows_max, take_batch, &sampling, err)
                  : 0;
     uint64_t rows, bytes;
     kv_size_est(s->node->kv, r->schema, &rows, &bytes);
-    if (!rc && may_scan && sampling.n_columns && !sampling.rows) {
+    if (!rc && request->may_scan && sampling.n_columns && !sampling.rows) {
         sampling.stride = rows / rows_max / 2 + 1;
         rc = sample_by_scan(task, s, r->schema, ids, &sampling, err);
         for (uint32_t at = 0; at < sampling.rows; at += RUN_ROWS)
@@ -275,6 +277,8 @@ int session_sample_table(struct task *task, struct session *s, const struct cat_
         task_tick(task, 4 * sampling.rows);
         rc = task_check(task, err);
     }
+    if (!rc && sampling.rows && request->use_rows)
+        rc = request->use_rows(request->ctx, sampling.columns, out, err);
     arena_done(&scratch);
     return rc;
 }
@@ -315,7 +319,8 @@ static void sample_into(struct task *task, struct session *s, const struct cat_o
     struct entry *e = arena_new(&arena, struct entry);
     e->storage = table->relation->storage;
     e->changes = statistics_changes(s->node, table->relation->schema->home);
-    if (session_sample_table(task, s, table, SAMPLE_ROWS, false, &arena, &e->table, &ignored))
+    struct sample_request request = {.rows_max = SAMPLE_ROWS};
+    if (statistics_sample(task, s, table, &request, &arena, &e->table, &ignored))
         e->table.n_columns = 0;
     e->arena = arena;
     remember_unless_canceled(task, s, e);

@@ -10,8 +10,10 @@
 #include "planner/catalog/deparse/partition.h"
 #include "server/sql/ddl/common/ddl_access.h"
 #include "server/sql/ddl/common/ddl_int.h"
+#include "server/sql/ddl/table/analyze_expression.h"
 #include "server/sql/monitor/progress.h"
 #include "server/sql/monitor/reset.h"
+#include "server/sql/plan/statistics_sample.h"
 #include "server/sql/portal/portal.h"
 #include "server/sql/session/option.h"
 #include "storage/kv_replica.h"
@@ -19,21 +21,53 @@
 
 enum { ANALYZE_ROWS = 30000 };
 
-static int analyze_table(struct ddl *d, const struct cat_object *table, struct err *err)
+static bool is_alone(const struct ddl *d)
 {
+    return d->s->txn.block == TXN_NONE && !d->s->txn.pipelined && !d->s->routine_depth;
+}
+
+/* The table is looked up again, because a function in an expression may have changed it. */
+static int store_statistics(struct ddl *d, const struct cat_object *sampled,
+                            const struct stat_table *statistics, struct err *err)
+{
+    const struct cat_object *table = catalog_view_object(d->view, sampled->oid);
+    if (!table || table->relation->storage != sampled->relation->storage)
+        return err_set(err, ERR_OBJECT_IN_USE, "table \"%s\" was changed while it was analyzed",
+                       sampled->name);
     struct cat_object *copy = cat_object_copy(table);
     if (bug_if(!copy, err))
         return err->code;
-    struct stat_table *t = arena_new(copy->arena, struct stat_table);
-    progress_set_phase(d->s, PHASE_SAMPLING, table->oid, 0, NULL);
-    int rc = session_sample_table(d->task, d->s, table, ANALYZE_ROWS, true, copy->arena, t, err);
-    if (rc) {
-        cat_object_unref(copy);
-        return rc;
-    }
-    t->analyzed = true;
-    copy->relation->statistics = t;
+    struct buf encoded = {0}; /* The codec makes the deep copy. */
+    stat_encode(statistics, &encoded);
+    copy->relation->statistics = stat_decode(encoded.data, encoded.len, copy->arena);
+    buf_done(&encoded);
     return ddl_put(d, table, copy, err);
+}
+
+static int analyze_table(struct ddl *d, const struct cat_object *table, struct err *err)
+{
+    const struct store *store = d->s->node->store;
+    struct arena arena;
+    struct stat_table statistics;
+    struct expression_analysis analysis = {.d = d, .table = table, .arena = &arena};
+    struct sample_request request = {.rows_max = ANALYZE_ROWS, .may_scan = true, .ctx = &analysis};
+    arena_init(&arena, &d->s->account);
+    cat_object_ref(table);
+    if (!store || store_level(store) >= KV_LEVEL_LIVE_DATA)
+        analysis.expressions = statistics_expression_list(d->view, table, &arena);
+    if (analysis.expressions) {
+        request.use_rows = analyze_expressions;
+        /* A replica's sample has rows that this transaction has deleted, on which an expression
+         * could fail. */
+        request.must_scan = !is_alone(d);
+    }
+    progress_set_phase(d->s, PHASE_SAMPLING, table->oid, 0, NULL);
+    int rc = statistics_sample(d->task, d->s, table, &request, &arena, &statistics, err);
+    if (!rc)
+        rc = store_statistics(d, table, &statistics, err);
+    cat_object_unref(table);
+    arena_done(&arena);
+    return rc;
 }
 
 static const char *name_work(const struct ddl *d)
@@ -60,8 +94,7 @@ static int maintain_replicas(struct ddl *d, const struct cat_object *table, stru
                                : b->is_full ? KV_MAINTAIN_REWRITE
                                             : KV_MAINTAIN_PURGE;
     /* Within a longer transaction, the table may not exist for other transactions yet. */
-    bool is_alone = d->s->txn.block == TXN_NONE && !d->s->txn.pipelined && !d->s->routine_depth;
-    if ((b->vacuums || is_alone) && await_commits(d, r, err))
+    if ((b->vacuums || is_alone(d)) && await_commits(d, r, err))
         return err->code;
     hlc_time began = hlc_now(store_hlc(d->s->node->store));
     int rc = kv_replicas_maintain(d->task, kv, r->schema, work, began, err);
