@@ -46,9 +46,9 @@ test-programs: $(B)/tests/cluster/bucket
 
 # The administrator's tool: base/, and the SQL shell's way of printing tables.
 CAIRNCTL_OBJ := $(patsubst %.c,$(B)/obj/%.o,$(sort $(wildcard client/cairnctl/*.c client/migrate/*.c \
-	client/files/*.c client/parquet/*.c)))
-FILE_LIBS := -lsqlite3 -lsnappy -larchive -lz
-$(CAIRNCTL_OBJ): CFLAGS_ALL += -I/usr/include/postgresql
+	client/files/*.c client/parquet/*.c client/workbook/*.c)))
+FILE_LIBS := -lsqlite3 -lsnappy -lbrotlidec -larchive -lz
+$(CAIRNCTL_OBJ): CFLAGS_ALL += -I/usr/include/postgresql -isystem $(LIBXML2_INCLUDE)
 $(CAIRNCTL_OBJ): | $(GEN_HDR_base)
 $(B)/cairnctl: $(CAIRNCTL_OBJ) $(BACKUP_OBJ) $(B)/obj/client/cairnsql/cairnsql_print.o \
 		$(B)/obj/client/cairnsql/cairnsql_split.o $(B)/obj/client/cairnsql/cairnsql_var.o \
@@ -58,10 +58,11 @@ $(B)/cairnctl: $(CAIRNCTL_OBJ) $(BACKUP_OBJ) $(B)/obj/client/cairnsql/cairnsql_p
 	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $^ -lpq -lcurl $(FILE_LIBS) $(LIBS_SYS) \
 		-Wl,--wrap=mem_alloc,--wrap=mem_zalloc,--wrap=mem_resize
 all: $(B)/cairnctl
-FILE_FUZZERS := tests/fuzz/fuzz_import tests/fuzz/fuzz_parquet
+FILE_FUZZERS := tests/fuzz/fuzz_import tests/fuzz/fuzz_parquet tests/fuzz/fuzz_workbook
 $(FILE_FUZZERS:%=$(B)/obj/%.o): CFLAGS_ALL += -DFUZZ_STANDALONE
 $(FILE_FUZZERS:%=$(B)/%): $(B)/%: $(B)/obj/%.o $(BACKUP_OBJ) \
-		$(filter $(B)/obj/client/files/% $(B)/obj/client/parquet/%,$(CAIRNCTL_OBJ)) $(B)/lib/libbase.a
+		$(filter $(B)/obj/client/files/% $(B)/obj/client/parquet/% $(B)/obj/client/workbook/%,$(CAIRNCTL_OBJ)) \
+		$(B)/lib/libbase.a
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"
 	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $^ -lpq -lcurl $(FILE_LIBS) $(LIBS_SYS)

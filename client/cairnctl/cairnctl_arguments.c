@@ -112,13 +112,13 @@ static enum ctl_exit read_option(struct ctl_arguments *a, const char *argument, 
     return CTL_DONE;
 }
 
-enum ctl_exit ctl_arguments_read(int argc, char **argv, int operands_min, int operands_max,
-                                 struct ctl_arguments *out)
+static enum ctl_exit read_arguments(int argc, char **argv, int operands_min, int operands_max,
+                                    const char **operands, struct ctl_arguments *out)
 {
     const char *words[2];
     ctl_arguments_words(argc, argv, words);
     *out = (struct ctl_arguments){.command = ctl_subcommand_find(words)};
-    assert(out->command && operands_max <= CTL_OPERANDS_MAX);
+    assert(out->command);
     const char *space = strchr(out->command->words, ' ');
     int words_left = space && strcmp(space + 1, uri_word) != 0 ? 2 : 1;
     for (int i = 1; i < argc; i += ctl_argument_span(argc, argv, i)) {
@@ -132,7 +132,7 @@ enum ctl_exit ctl_arguments_read(int argc, char **argv, int operands_min, int op
                 return ctl_arguments_refuse(out, "unexpected argument: a URL with a login");
             return ctl_arguments_refuse(out, "unexpected argument \"%s\"", argv[i]);
         } else {
-            out->operands[out->operand_count++] = argv[i];
+            operands[out->operand_count++] = argv[i];
         }
     }
     if (out->operand_count < operands_min)
@@ -141,6 +141,19 @@ enum ctl_exit ctl_arguments_read(int argc, char **argv, int operands_min, int op
     if (ctl_argument(out, "--json") && ctl_argument(out, "--plain"))
         return ctl_arguments_refuse(out, "--json cannot be combined with --plain");
     return CTL_DONE;
+}
+
+enum ctl_exit ctl_arguments_read(int argc, char **argv, int operands_min, int operands_max,
+                                 struct ctl_arguments *out)
+{
+    assert(operands_max <= CTL_OPERANDS_MAX);
+    return read_arguments(argc, argv, operands_min, operands_max, out->operands, out);
+}
+
+enum ctl_exit ctl_arguments_read_list(int argc, char **argv, const char **operands,
+                                      struct ctl_arguments *out)
+{
+    return read_arguments(argc, argv, 1, argc, operands, out);
 }
 
 const char *ctl_argument(const struct ctl_arguments *a, const char *name)

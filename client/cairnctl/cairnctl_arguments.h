@@ -34,6 +34,9 @@ const struct ctl_subcommand *ctl_subcommand_find(const char *const words[2]);
  * operands or an option that the command does not accept. */
 enum ctl_exit ctl_arguments_read(int argc, char **argv, int operands_min, int operands_max,
                                  struct ctl_arguments *out);
+/* Accepts one or more operands, and stores them in `operands`, which has room for argc of them. */
+enum ctl_exit ctl_arguments_read_list(int argc, char **argv, const char **operands,
+                                      struct ctl_arguments *out);
 /* Returns an option's value, its name if it is a switch, or NULL if it was not given. */
 const char *ctl_argument(const struct ctl_arguments *a, const char *name);
 /* Prints an error that points to the command's help, and returns CTL_WRONG_ARGUMENTS. */

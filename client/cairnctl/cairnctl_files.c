@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "base/err_text.h"
+#include "base/mem.h"
 #include "client/backup/backup_text.h"
 #include "client/cairnctl/admin_command.h"
 #include "client/cairnctl/cairnctl_memory.h"
@@ -119,16 +120,18 @@ static struct import_options read_import_options(const struct ctl_arguments *a)
     };
 }
 
-int ctl_import_file_main(int argc, char **argv)
+static int import_paths(int argc, char **argv, const char **paths)
 {
     struct ctl_arguments a;
-    if (ctl_arguments_read(argc, argv, 1, 1, &a) || check_values(&a))
+    if (ctl_arguments_read_list(argc, argv, paths, &a) || check_values(&a))
         return CTL_WRONG_ARGUMENTS;
     struct import_options o = read_import_options(&a);
     if (o.is_dry_run && o.rejects)
         return ctl_arguments_refuse(&a, "--dry-run cannot be combined with --rejects");
-    if (strstr(a.operands[0], "://") || strstr(a.operands[0], "password="))
-        return ctl_arguments_refuse(&a, "the source must be a local file or a postgresql:// URI");
+    for (int i = 0; i < a.operand_count; i++)
+        if (strstr(paths[i], "://") || strstr(paths[i], "password="))
+            return ctl_arguments_refuse(&a,
+                                        "the source must be a local file or a postgresql:// URI");
     PGconn *conn;
     enum ctl_exit status = ctl_target_connect(&a, &conn);
     if (status)
@@ -136,7 +139,7 @@ int ctl_import_file_main(int argc, char **argv)
     struct loader_totals totals;
     struct err err;
     ctl_memory_set_handler((struct ctl_memory_handler){exit_without_memory, &a});
-    int code = import_file(conn, a.operands[0], &o, &totals, &err);
+    int code = import_file(conn, paths, a.operand_count, &o, &totals, &err);
     ctl_memory_set_handler((struct ctl_memory_handler){0});
     PQfinish(conn);
     if (code)
@@ -151,6 +154,14 @@ int ctl_import_file_main(int argc, char **argv)
         fprintf(o.notes, "Rejected rows: %" PRIu64 ". They are in %s.\n", totals.rejected,
                 o.rejects);
     return totals.rejected ? CTL_NOT_HEALTHY : CTL_DONE;
+}
+
+int ctl_import_file_main(int argc, char **argv)
+{
+    const char **paths = mem_zalloc(argc, sizeof *paths);
+    int status = import_paths(argc, argv, paths);
+    free(paths);
+    return status;
 }
 
 static enum ctl_exit choose_format(const struct ctl_arguments *a, struct export_options *o)

@@ -9,6 +9,7 @@
 #include "client/files/mapping.h"
 #include "client/files/output.h"
 #include "client/files/spelling.h"
+#include "client/files/totals.h"
 #include "client/parquet/parquet_schema.h"
 #include "client/parquet/parquet_writer.h"
 
@@ -16,13 +17,19 @@ enum {
     BOOL_OID = 16,
     INT8_OID = 20,
     INT2_OID = 21,
+    INT2VECTOR_OID = 22,
     INT4_OID = 23,
     TEXT_OID = 25,
+    OIDVECTOR_OID = 30,
+    JSON_OID = 114,
+    JSON_ARRAY_OID = 199,
     FLOAT4_OID = 700,
     FLOAT8_OID = 701,
     BPCHAR_OID = 1042,
     VARCHAR_OID = 1043,
-    NUMERIC_OID = 1700
+    NUMERIC_OID = 1700,
+    JSONB_OID = 3802,
+    JSONB_ARRAY_OID = 3807
 };
 enum { FLUSH_BYTES = 256 << 10 };
 
@@ -97,6 +104,13 @@ static bool put_marked_heading(struct exporter *e, int column)
     return false;
 }
 
+/* Returns true if the text needs quotation marks only so that an import takes its row as data. */
+static bool looks_like_total(const char *text, size_t len, char delimiter)
+{
+    return strpbrk(text, "oOmM") && totals_is_mentioned((struct field){text, len}) &&
+           !csv_field_needs_quotes(text, len, delimiter);
+}
+
 static void put_csv_row(struct exporter *e, bool is_header)
 {
     const struct export_options *o = e->options;
@@ -118,7 +132,10 @@ static void put_csv_row(struct exporter *e, bool is_header)
             sample_text(e, i, (struct field){text, len});
         bool is_formula = csv_field_is_formula(text, len) && (!is_number || text[1] == 'I');
         e->formulas += is_formula;
-        csv_field_put(out, text, len, o->delimiter, is_formula && o->is_for_spreadsheet);
+        if (!is_header && !is_number && !is_formula && looks_like_total(text, len, o->delimiter))
+            buf_printf(out, "\"%s\"", text);
+        else
+            csv_field_put(out, text, len, o->delimiter, is_formula && o->is_for_spreadsheet);
     }
     buf_put_text(out, o->is_for_spreadsheet ? "\r\n" : "\n");
     e->empty_rows += is_empty;
@@ -180,7 +197,22 @@ static int describe(struct exporter *e, struct err *err)
     return 0;
 }
 
-static void begin_parquet(struct exporter *e)
+/* Sets `scratch` to the name of a column's type. */
+static int read_type_name(struct exporter *e, int column, struct err *err)
+{
+    PGresult *name;
+    buf_reset(&e->scratch);
+    buf_printf(&e->scratch, "SELECT pg_catalog.format_type(%u, %d)", PQftype(e->columns, column),
+               PQfmod(e->columns, column));
+    if (statement_run(e->conn, buf_text(&e->scratch), NULL, &name, err))
+        return err->code;
+    buf_reset(&e->scratch);
+    buf_put_text(&e->scratch, PQgetvalue(name, 0, 0));
+    PQclear(name);
+    return 0;
+}
+
+static int begin_parquet(struct exporter *e, struct err *err)
 {
     e->parquet = parquet_writer_create(&e->output.pending);
     for (int i = 0; i < e->count; i++) {
@@ -192,8 +224,51 @@ static void begin_parquet(struct exporter *e)
                     "cairnctl: column \"%s\" is written as text; a Parquet decimal needs a type "
                     "such as numeric(38,2)\n",
                     c.name);
-        parquet_writer_add_column(e->parquet, c);
+        if (read_type_name(e, i, err))
+            return err->code;
+        parquet_writer_add_column(e->parquet, c, buf_text(&e->scratch));
     }
+    return 0;
+}
+
+/* Appends a column in a form that row_to_json does not change. An array that JSON cannot express
+ * becomes a string, and a tab follows JSON's own null to tell it from NULL. */
+static void put_json_column(struct buf *sql, const char *name, Oid type, bool is_array)
+{
+    const char *pattern = is_array ? "^[[]" : NULL;
+    if (type == JSON_ARRAY_OID || type == JSONB_ARRAY_OID)
+        pattern = "^([[]|[{][{])|[{,]\"null\"";
+    if (type == INT2VECTOR_OID || type == OIDVECTOR_OID)
+        pattern = "^";
+    if (type == JSON_OID || type == JSONB_OID)
+        buf_printf(sql,
+                   "CASE WHEN pg_catalog.%s_typeof(%s) OPERATOR(pg_catalog.=) 'null' THEN 'null\t' "
+                   "ELSE %s::pg_catalog.json END AS ",
+                   type == JSON_OID ? "json" : "jsonb", name, name);
+    else if (pattern)
+        buf_printf(
+            sql,
+            "CASE WHEN %s::pg_catalog.text COLLATE pg_catalog.\"C\" OPERATOR(pg_catalog.~) '%s' "
+            "THEN pg_catalog.to_json(%s::pg_catalog.text) ELSE pg_catalog.to_json(%s) END AS ",
+            name, pattern, name, name);
+    buf_put_text(sql, name);
+}
+
+static int put_json_query(struct exporter *e, struct err *err)
+{
+    buf_put_text(&e->sql, "COPY (SELECT pg_catalog.row_to_json(exported.*) FROM (SELECT ");
+    for (int i = 0; i < e->count; i++) {
+        if (read_type_name(e, i, err))
+            return err->code;
+        bool is_array = strstr(buf_text(&e->scratch), "[]");
+        buf_reset(&e->scratch);
+        statement_put_name(&e->scratch, PQfname(e->columns, i));
+        buf_put(&e->sql, ",", i > 0);
+        put_json_column(&e->sql, buf_text(&e->scratch), PQftype(e->columns, i), is_array);
+    }
+    buf_printf(&e->sql, " FROM (%s\n) original) exported) TO STDOUT", buf_text(&e->query));
+    e->count = 1;
+    return 0;
 }
 
 static int run(struct exporter *e, struct err *err)
@@ -202,18 +277,13 @@ static int run(struct exporter *e, struct err *err)
     uint64_t shown_us = 0;
     if (output_open(&e->output, o->path, o->may_replace, err) || describe(e, err))
         return err->code;
-    buf_printf(
-        &e->sql,
-        o->format == EXPORT_JSON
-            ? "COPY (SELECT pg_catalog.row_to_json(exported.*) FROM (%s\n) exported) TO STDOUT"
-            : "COPY (%s\n) TO STDOUT",
-        buf_text(&e->query));
-    if (o->format == EXPORT_PARQUET)
-        begin_parquet(e);
-    else if (o->format == EXPORT_CSV)
-        e->is_sampling = true;
-    else
-        e->count = 1;
+    if (o->format != EXPORT_JSON)
+        buf_printf(&e->sql, "COPY (%s\n) TO STDOUT", buf_text(&e->query));
+    else if (put_json_query(e, err))
+        return err->code;
+    if (o->format == EXPORT_PARQUET && begin_parquet(e, err))
+        return err->code;
+    e->is_sampling = o->format == EXPORT_CSV;
     if (statement_run(e->conn, buf_text(&e->sql), NULL, NULL, err))
         return err->code;
     char *row;

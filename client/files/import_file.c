@@ -1,199 +1,212 @@
-/* import_file.c: recognizes the format of a file, and loads its tables. */
+/* import_file.c: lists the tables of all files, orders them, and loads them. */
 #include "client/files/import_file.h"
 
 #include <errno.h>
-#include <fcntl.h>
-#include <limits.h>
-#include <sqlite3.h>
 #include <stdlib.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/err_text.h"
+#include "base/mem.h"
+#include "client/files/data_file.h"
 #include "client/files/destination.h"
+#include "client/files/file_list.h"
+#include "client/files/table_plan.h"
 #include "client/files/unfinished.h"
+
+/* A table of a database, a sheet of a workbook, or the whole of any other file. */
+struct part {
+    const char *path;
+    char *member;
+    char table[66]; /* The quoted name that it gets without --into. */
+    Oid oid;        /* The table, if it existed before the import. */
+    bool is_begun, is_loaded;
+};
 
 struct import {
     PGconn *conn;
     const struct import_options *options;
-    const char *path, *format;
-    char spool[PATH_MAX]; /* The name of the temporary copy while it has one. */
-    int fd;
-    struct input input;
-    sqlite3 *db;
+    struct buf paths; /* Each is zero-terminated. */
+    bool has_several_files;
+    struct data_file file; /* Only one file is open at a time. */
+    struct part *parts;
+    int part_count, loaded_count;
+    struct table_plan *plan;
     FILE *rejects;
-    struct buf names; /* The zero-terminated names of the tables so far. */
     struct loader_totals totals;
 };
 
-static bool is_format(const struct import *im, const char *name)
+static const char *table_of(const struct import *im, const struct part *p)
 {
-    return strcmp(im->format, name) == 0;
+    return im->options->table ? im->options->table : p->table;
 }
 
-static int open_file(struct import *im, struct err *err)
+/* Adds the file and the member to an error, unless the command line leaves no doubt. */
+static int name_origin(const struct import *im, const char *member, struct err *err)
 {
-    struct input *in = &im->input;
-    struct stat file;
-    bool is_stdin = strcmp(im->path, "-") == 0;
-    im->fd = is_stdin ? dup(STDIN_FILENO) : open(im->path, O_RDONLY);
-    if (im->fd < 0 || fstat(im->fd, &file))
-        return err_set(err, ERR_IO_ERROR, "could not open \"%s\": %s", im->path, strerror(errno));
-    if (input_open(in, im->fd, err))
-        return err->code;
-    if (in->compression && im->options->notes)
-        fprintf(im->options->notes, "Unpacking %s.\n", in->compression);
-    const char *text = buf_text(&in->window);
-    if (strncmp(text, "\xd0\xcf\x11\xe0", 4) == 0)
-        return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
-                       "workbooks are not supported; save the sheet as CSV");
-    if (!*im->format && strcmp(text, "SQLite format 3") == 0)
-        im->format = "sqlite";
-    if (!*im->format &&
-        (!strncmp(text, "PAR1\x15", 5) || strcasestr(basename(im->path), ".parquet")))
-        im->format = "parquet";
-    bool is_binary = is_format(im, "sqlite") || is_format(im, "parquet");
-    if (!S_ISREG(file.st_mode) || (is_binary && (in->compression || is_stdin))) {
-        const char *directory = getenv("TMPDIR");
-        snprintf(im->spool, sizeof im->spool, "%s/cairn-import-XXXXXX",
-                 directory ? directory : "/tmp");
-        unfinished_set(UNFINISHED_SPOOL, im->spool);
-        if (input_spool(in, im->spool, &im->fd, err))
-            return err->code;
-        close(in->fd);
-        input_close(in);
-        if (!is_format(im, "sqlite") && unlink(im->spool) == 0)
-            *im->spool = 0;
-        if (input_open(in, im->fd, err))
-            return err->code;
+    struct buf message = {0}, text = {0};
+    if (im->has_several_files)
+        buf_printf(&message, "%s: ", im->file.path);
+    if (*member && im->part_count > 1)
+        buf_printf(&message, "%s \"%s\": ", im->file.workbook ? "sheet" : "table", member);
+    buf_put_text(&message, err_text_get(err, ERR_FIELD_MESSAGE, &text));
+    err_text_set(err, ERR_FIELD_MESSAGE, buf_text(&message));
+    if (*member && im->part_count > 1 && im->file.workbook && !im->options->from) {
+        buf_reset(&message);
+        buf_put_text(&message, err_text_get(err, ERR_FIELD_HINT, &text));
+        err_hint(err, "%s%s--from selects one sheet.", buf_text(&message), message.len ? " " : "");
     }
-    if (*im->format)
+    buf_done(&message);
+    buf_done(&text);
+    return err->code;
+}
+
+static int open_file(struct import *im, const char *path, struct err *err)
+{
+    if (im->file.path == path)
         return 0;
-    if (input_decode(in, im->options->encoding, err))
-        return err->code;
-    text = buf_text(&in->window) + in->at;
-    bool is_json = text[strspn(text, "[ \t\r\n")] == '{' ||
-                   strcasestr(basename(im->path), ".json") ||
-                   strcasestr(basename(im->path), ".ndjson");
-    im->format = is_json ? "jsonl" : "csv";
-    return 0;
+    if (im->file.path)
+        data_file_close(&im->file);
+    im->file = (struct data_file){im->options, path, .is_one_of_several = im->has_several_files};
+    return data_file_open(&im->file, err);
 }
 
-static int check_options(const struct import *im, struct err *err)
+static int name_table(const struct import *im, struct part *p, bool is_only_member, struct err *err)
 {
-    const struct import_options *o = im->options;
-    const char *why = NULL;
-    if (!is_format(im, "csv") &&
-        (o->delimiter || o->quote || o->header || o->null || o->keeps_spaces))
-        why = "--delimiter, --quote, --header, --null and --keep-spaces apply only to CSV and TSV";
-    else if (!is_format(im, "csv") && !is_format(im, "jsonl") && (o->encoding || o->skip_lines))
-        why = "--encoding and --skip-lines apply only to text files";
-    else if (!is_format(im, "csv") && o->keeps_empty_rows)
-        why = "--keep-empty-rows applies only to CSV and TSV";
-    else if (!is_format(im, "sqlite") && o->from)
-        why = "--from applies only to SQLite databases";
-    else if (is_format(im, "sqlite") && !o->from && (o->table || o->types || o->primary_key))
-        why = "with a SQLite database, --into, --types and --primary-key need --from";
-    return why ? err_set(err, ERR_INVALID_PARAMETER_VALUE, "%s", why) : 0;
-}
-
-static int claim_name(struct import *im, const char *name, struct err *err)
-{
-    const char *names = buf_text(&im->names);
-    for (size_t at = 0; at < im->names.len; at += strlen(names + at) + 1)
-        if (strcmp(names + at, name) == 0) {
-            err_set(err, ERR_DUPLICATE_TABLE, "two tables would both be named \"%s\"", name);
-            return err_hint(err, "Rename one, or load each table with --from and --into.");
-        }
-    buf_put(&im->names, name, strlen(name) + 1);
-    return 0;
-}
-
-static int load_table(struct import *im, const char *name, struct err *err)
-{
-    char simple[64];
+    enum { STEM_BYTES_MAX = 31 }; /* This leaves room for the name of a sheet. */
+    const char *file = basename(p->path);
+    int len = im->file.db ? 0 : (int)strcspn(file, ".");
+    char name[NAME_MAX + 1], simple[64];
+    bool has_member = im->file.db || !is_only_member || im->options->from;
+    snprintf(name, sizeof name, "%.*s %s",
+             has_member && len > STEM_BYTES_MAX ? STEM_BYTES_MAX : len, file,
+             has_member ? p->member : "");
     destination_simplify_name(name, simple);
-    if (!*simple && !im->options->table)
+    if (!*simple)
         return err_set(err, ERR_INVALID_PARAMETER_VALUE, "give --into with the name of the table");
-    if (claim_name(im, simple, err))
-        return err->code;
-    struct source *s = source_create(im->fd, im->options);
-    struct buf table = {0};
-    int code = 0;
-    statement_put_name(&table, simple);
-    if (im->db)
-        code = source_sqlite_open(s, im->db, name, err);
-    else if (is_format(im, "parquet"))
-        code = source_parquet_open(s, err);
-    else if (is_format(im, "csv"))
-        code = source_csv_open(s, err);
-    else
-        source_json_open(s);
-    if (!code)
-        code = loader_run(im->conn, s, im->options->table ? im->options->table : buf_text(&table),
-                          im->rejects, &im->totals, err);
-    source_destroy(s);
-    buf_done(&table);
-    return code;
+    snprintf(p->table, sizeof p->table, "\"%s\"", simple);
+    for (const struct part *other = im->parts; other < p; other++)
+        if (strcmp(other->table, p->table) == 0) {
+            err_set(err, ERR_DUPLICATE_TABLE, "two tables would both be named %s", p->table);
+            return err_hint(err, "Rename one, or %s.",
+                            other->path == p->path ? "load each table with --from and --into"
+                                                   : "load all files into one table with --into");
+        }
+    return 0;
 }
 
-static int load_database(struct import *im, struct err *err)
-{
-    static const char sql[] = "SELECT name FROM sqlite_schema WHERE name IN (SELECT name FROM "
-                              "pragma_table_list WHERE type IN ('table', 'virtual')) AND type = "
-                              "'table' AND name NOT GLOB 'sqlite_*' ORDER BY rowid";
-    sqlite3_stmt *tables = NULL;
-    if (sqlite3_open_v2(*im->spool ? im->spool : im->path, &im->db, SQLITE_OPEN_READONLY, NULL) ||
-        sqlite3_busy_timeout(im->db, 5000) ||
-        sqlite3_exec(im->db, "PRAGMA trusted_schema = off; BEGIN", NULL, NULL, NULL) ||
-        sqlite3_prepare_v2(im->db, sql, -1, &tables, NULL))
-        return err_set(err, ERR_IO_ERROR, "could not open the SQLite database: %s",
-                       sqlite3_errmsg(im->db));
-    sqlite3_limit(im->db, SQLITE_LIMIT_LENGTH, INPUT_ROW_BYTES_MAX);
-    int code = im->options->from ? load_table(im, im->options->from, err) : 0;
-    while (!code && !im->options->from && sqlite3_step(tables) == SQLITE_ROW)
-        code = load_table(im, (const char *)sqlite3_column_text(tables, 0), err);
-    if (sqlite3_finalize(tables) && !code)
-        return err_set(err, ERR_IO_ERROR, "could not list the SQLite tables: %s",
-                       sqlite3_errmsg(im->db));
-    return code;
-}
-
-/* JSON Lines has no header, so the export of no rows is an empty file. It fits any existing table.
- * `err` has the error for an empty file. */
-static int accept_empty_file(struct import *im, const char *stem, struct err *err)
-{
-    const char *name = basename(im->path), *table = im->options->table;
-    char simple[64], quoted[sizeof simple + 2];
-    PGresult *found;
-    if (!*im->format && (strcasestr(name, ".jsonl") || strcasestr(name, ".ndjson")))
-        im->format = "jsonl";
-    destination_simplify_name(stem, simple);
-    snprintf(quoted, sizeof quoted, "\"%s\"", simple);
-    if (!is_format(im, "jsonl") || (!table && !*simple) || check_options(im, err) ||
-        statement_run(im->conn, "SELECT pg_catalog.to_regclass($1)", table ? table : quoted, &found,
-                      err))
-        return err->code;
-    bool is_missing = PQgetisnull(found, 0, 0);
-    PQclear(found);
-    return is_missing ? err->code : 0;
-}
-
-static int run(struct import *im, struct err *err)
+static int add_part(struct import *im, const char *member, bool is_only_member, struct err *err)
 {
     const struct import_options *o = im->options;
-    char stem[NAME_MAX + 1];
-    const char *name = basename(im->path);
-    snprintf(stem, sizeof stem, "%.*s", (int)strcspn(name, "."), name);
-    if (open_file(im, err))
-        return im->input.is_empty ? accept_empty_file(im, stem, err) : err->code;
-    if (check_options(im, err) || statement_begin(im->conn, err))
+    PGresult *found;
+    if (!is_only_member && (o->table || o->types || o->primary_key))
+        return err_set(err, ERR_INVALID_PARAMETER_VALUE,
+                       "with several sheets, --into, --types and --primary-key need --from, such "
+                       "as --from '%s'",
+                       member);
+    im->parts = mem_resize(im->parts, (im->part_count + 1) * sizeof *im->parts);
+    struct part *p = &im->parts[im->part_count++];
+    *p = (struct part){im->file.path, mem_strdup(member)};
+    if ((!o->table && name_table(im, p, is_only_member, err)) ||
+        statement_run(im->conn, "SELECT pg_catalog.to_regclass($1)::pg_catalog.oid",
+                      table_of(im, p), &found, err))
+        return err->code;
+    p->oid = strtoul(PQgetvalue(found, 0, 0), NULL, 10);
+    PQclear(found);
+    /* The export of no rows as JSON Lines is an empty file. It fits any table, but defines none. */
+    p->is_begun = p->is_loaded = im->file.is_empty;
+    if (im->file.is_empty && !p->oid && !(o->table && im->has_several_files))
+        return err_set(err, ERR_BAD_COPY_FILE_FORMAT, "the file is empty");
+    return 0;
+}
+
+static int list_parts(struct import *im, const char *const *paths, int count, struct err *err)
+{
+    struct buf members = {0};
+    int code = 0;
+    for (int i = 0; i < count; i++)
+        if (file_list_add(paths[i], im->options->format, im->options->notes, &im->paths, err))
+            return err->code;
+    const char *path = buf_text(&im->paths), *end = path + im->paths.len;
+    im->has_several_files = count > 1 || strcmp(path, paths[0]) != 0;
+    for (; !code && path < end; path += strlen(path) + 1, buf_reset(&members)) {
+        code = open_file(im, path, err) ? err->code : data_file_list(&im->file, &members, err);
+        const char *names = buf_text(&members);
+        for (size_t at = 0; !code && at < members.len; at += strlen(names + at) + 1)
+            code = add_part(im, names + at, strlen(names) + 1 == members.len, err);
+    }
+    buf_done(&members);
+    return code ? name_origin(im, "", err) : 0;
+}
+
+/* Loads a part, or only adds it to the plan. */
+static int read_part(struct import *im, const struct part *p, bool is_planning, struct err *err)
+{
+    struct import_options options = *im->options;
+    if (open_file(im, p->path, err))
+        return name_origin(im, "", err);
+    options.scans_all |= im->plan && strcmp(im->file.format, "parquet") != 0;
+    if (is_planning)
+        options.notes = NULL;
+    else if (im->loaded_count++ && options.table)
+        options.types = options.primary_key = NULL; /* The first file has created the table. */
+    struct source *s = source_create(im->file.fd, &options);
+    int code = data_file_read(&im->file, p->member, s, err);
+    if (!code)
+        code = is_planning ? table_plan_add(im->plan, s, err)
+                           : loader_run(im->conn, s, table_of(im, p), im->plan, im->rejects,
+                                        &im->totals, err);
+    source_destroy(s);
+    return code ? name_origin(im, p->member, err) : 0;
+}
+
+/* Loads the tables that a part's table references, and then the part. */
+static int load_part(struct import *im, struct part *p, struct err *err)
+{
+    static const char sql[] =
+        "SELECT confrelid FROM pg_catalog.pg_constraint WHERE contype OPERATOR(pg_catalog.=) 'f' "
+        "AND conrelid OPERATOR(pg_catalog.=) pg_catalog.to_regclass($1) AND NOT condeferred";
+    PGresult *parents = NULL;
+    p->is_begun = true;
+    int code =
+        p->oid && !im->options->table ? statement_run(im->conn, sql, p->table, &parents, err) : 0;
+    for (int i = 0; i < PQntuples(parents); i++) {
+        Oid oid = strtoul(PQgetvalue(parents, i, 0), NULL, 10);
+        for (struct part *parent = im->parts; !code && parent < im->parts + im->part_count;
+             parent++)
+            if (parent->oid == oid && parent != p && !parent->is_loaded)
+                /* No order satisfies a cycle. */
+                code = parent->is_begun ? statement_run(im->conn, "SET CONSTRAINTS ALL DEFERRED",
+                                                        NULL, NULL, err)
+                                        : load_part(im, parent, err);
+    }
+    PQclear(parents);
+    p->is_loaded = true;
+    return code ? code : read_part(im, p, false, err);
+}
+
+static int load_parts(struct import *im, struct err *err)
+{
+    if (im->options->table && im->part_count > 1 && !im->parts->oid)
+        im->plan = mem_zalloc(1, sizeof *im->plan);
+    for (int i = 0; im->plan && i < im->part_count; i++)
+        if (!im->parts[i].is_loaded && read_part(im, &im->parts[i], true, err))
+            return err->code;
+    for (int i = 0; i < im->part_count; i++)
+        if (!im->parts[i].is_loaded && load_part(im, &im->parts[i], err))
+            return err->code;
+    return 0;
+}
+
+static int run(struct import *im, const char *const *paths, int count, struct err *err)
+{
+    const struct import_options *o = im->options;
+    if (statement_begin(im->conn, err) || list_parts(im, paths, count, err))
         return err->code;
     /* The server reads the dates within composite values. */
     if (o->date_order &&
         statement_run(im->conn, "SELECT pg_catalog.set_config('DateStyle', $1, true)",
                       o->date_order, NULL, err))
         return err->code;
-    input_close(&im->input);
     if (o->rejects) {
         im->rejects = fopen(o->rejects, "wx");
         if (!im->rejects)
@@ -202,7 +215,7 @@ static int run(struct import *im, struct err *err)
         unfinished_set(UNFINISHED_REJECTS, o->rejects);
         fputs("table,line,error,row\n", im->rejects);
     }
-    if (is_format(im, "sqlite") ? load_database(im, err) : load_table(im, stem, err))
+    if (load_parts(im, err))
         return err->code;
     if (im->rejects && (fflush(im->rejects) || ferror(im->rejects)))
         return err_set(err, ERR_IO_ERROR, "could not write \"%s\": %s", o->rejects,
@@ -213,25 +226,22 @@ static int run(struct import *im, struct err *err)
     return code;
 }
 
-int import_file(PGconn *conn, const char *path, const struct import_options *options,
-                struct loader_totals *totals, struct err *err)
+int import_file(PGconn *conn, const char *const *paths, int count,
+                const struct import_options *options, struct loader_totals *totals, struct err *err)
 {
-    struct import im = {.conn = conn,
-                        .options = options,
-                        .path = path,
-                        .format = options->format ? options->format : ""};
-    int code = run(&im, err);
-    unfinished_set(UNFINISHED_SPOOL, NULL);
+    struct import im = {.conn = conn, .options = options};
+    int code = run(&im, paths, count, err);
     unfinished_set(UNFINISHED_REJECTS, NULL);
     if (!code)
         *totals = im.totals;
-    input_close(&im.input);
-    buf_done(&im.names);
-    sqlite3_close(im.db);
-    if (im.fd >= 0)
-        close(im.fd);
-    if (*im.spool)
-        unlink(im.spool);
+    if (im.file.path)
+        data_file_close(&im.file);
+    if (im.plan)
+        table_plan_destroy(im.plan);
+    for (int i = 0; i < im.part_count; i++)
+        free(im.parts[i].member);
+    free(im.parts);
+    buf_done(&im.paths);
     if (im.rejects) {
         fclose(im.rejects);
         if (code || !im.totals.rejected)

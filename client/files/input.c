@@ -4,6 +4,7 @@
 #include <archive.h>
 #include <archive_entry.h>
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <unicode/ucnv.h>
 #include <unistd.h>
@@ -123,9 +124,10 @@ int input_fill(struct input *in, struct err *err)
         if (len < 0 || status < 0)
             return fail_to_read(in, err);
         if (status == ARCHIVE_OK) {
-            err_set(err, ERR_FEATURE_NOT_SUPPORTED,
-                    "workbooks and archives of several files are not supported");
-            return err_hint(err, "Save the sheet as CSV, or unpack the archive.");
+            err_set(err, ERR_FEATURE_NOT_SUPPORTED, "archives of several files are not supported");
+            return err_hint(err,
+                            "Unpack the archive and import its folder. A workbook must be an .xlsx "
+                            "or .xls file that is neither compressed again nor read from a pipe.");
         }
         in->is_at_end = !len;
         to->len += len;
@@ -159,6 +161,12 @@ int input_decode(struct input *in, const char *encoding, struct err *err)
     while (strncmp(buf_text(&in->window) + in->at, "\xef\xbb\xbf", 3) == 0)
         in->at += 3;
     return 0;
+}
+
+void input_name_spool(char *path, size_t size)
+{
+    const char *directory = getenv("TMPDIR");
+    snprintf(path, size, "%s/cairn-import-XXXXXX", directory ? directory : "/tmp");
 }
 
 int input_spool(struct input *in, char *path, int *fd, struct err *err)

@@ -25,6 +25,8 @@ MUST_CHECK int input_open(struct input *in, int fd, struct err *err);
 MUST_CHECK int input_decode(struct input *in, const char *encoding, struct err *err);
 /* Drops the consumed bytes and reads more. Fails if the rest exceeds INPUT_ROW_BYTES_MAX. */
 MUST_CHECK int input_fill(struct input *in, struct err *err);
+/* Writes a template for mkstemp in the directory for temporary files. */
+void input_name_spool(char *path, size_t size);
 /* Copies the remaining content to a new file, which is named after the mkstemp template `path`. */
 MUST_CHECK int input_spool(struct input *in, char *path, int *fd, struct err *err);
 void input_close(struct input *in);

@@ -53,15 +53,19 @@ struct loader {
 
 static void write_reject(struct loader *l, uint64_t line, const char *why, struct field raw)
 {
-    struct buf out = {0};
+    struct buf out = {0}, error = {0};
+    if (l->source->label)
+        buf_printf(&error, "%s: ", l->source->label);
+    buf_put_text(&error, why);
     csv_field_put(&out, l->table, strlen(l->table), ',', true);
     buf_printf(&out, ",%" PRIu64 ",", line);
-    csv_field_put(&out, why, strlen(why), ',', true);
+    csv_field_put(&out, buf_text(&error), error.len, ',', true);
     buf_put_u8(&out, ',');
     csv_field_put(&out, raw.text, raw.len, ',', true);
     buf_put_u8(&out, '\n');
     fwrite(out.data, 1, out.len, l->rejects); /* The owner checks the stream before it commits. */
     buf_done(&out);
+    buf_done(&error);
     l->totals->rejected++;
 }
 
@@ -303,14 +307,15 @@ static int load(struct loader *l, struct err *err)
     return 0;
 }
 
-int loader_run(PGconn *conn, struct source *s, const char *table, FILE *rejects,
-               struct loader_totals *totals, struct err *err)
+int loader_run(PGconn *conn, struct source *s, const char *table, const struct table_plan *plan,
+               FILE *rejects, struct loader_totals *totals, struct err *err)
 {
     struct stat file;
     struct loader l = {
         .conn = conn, .source = s, .table = table, .rejects = rejects, .totals = totals};
     l.mapping = mem_zalloc(1, sizeof *l.mapping);
     l.mapping->source = s;
+    l.mapping->plan = plan;
     l.bar.total = s->row_count || fstat(s->fd, &file) ? s->row_count : (uint64_t)file.st_size;
     l.capacity = BATCH_ROWS;
     l.rows = mem_zalloc(l.capacity + 1, sizeof *l.rows);

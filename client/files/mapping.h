@@ -55,6 +55,7 @@ struct mapping_column {
     int target, attribute;   /* Its position among the table's columns, and its attnum. */
     int scale;               /* The decimal places that its type keeps, or -1. */
     bool is_declared;        /* --types gave its type. */
+    bool has_exported_type;  /* The file says that its values were printed from this type. */
     bool is_loaded;
     bool is_inferred; /* The sample chose its type, so a later value must not lose anything. */
     enum mapping_kind kind, element_kind;               /* The latter is for arrays and ranges. */
@@ -62,7 +63,8 @@ struct mapping_column {
     struct mapping_evidence number, date;
     uint64_t serials, measures; /* Values like 45306, and values like "$12" or "3 kg". */
     uint64_t grouped, lists, odd_signs, footnotes, spans, rising_spans; /* See enum spelling. */
-    int date_separator; /* That of the dates which decide or need an order. */
+    uint64_t late_years; /* The dates with a short year that cannot begin with their year. */
+    int date_separator;  /* That of the dates which decide or need an order. */
     bool has_comma, would_change;
     const char *null_word; /* A value of the sample that other programs write for NULL. */
     unsigned noted_changes, noted_losses; /* The spellings that have had a note. */
@@ -73,7 +75,8 @@ struct mapping_column {
 struct mapping {
     struct source *source;
     struct mapping_column columns[SOURCE_COLUMNS_MAX];
-    bool is_partial; /* The sample is not the whole file. */
+    const struct table_plan *plan; /* The columns of all files for a new table, or NULL. */
+    bool is_partial;               /* The sample is not the whole file. */
     struct buf decoded, scratch, amount;
 };
 

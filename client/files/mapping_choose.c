@@ -19,6 +19,8 @@ struct proofs {
 /* Returns true if a file of this kind usually has the decimal point (0) or comma (1). */
 static bool is_usual(const struct source *s, int reading)
 {
+    if (s->sheet)
+        return false;
     return reading ? s->delimiter == ';' : s->delimiter == ',' || s->has_decimal_points;
 }
 

@@ -195,9 +195,9 @@ static struct field strip_dollar(struct mapping *m, struct field f, const char *
 static int put_number(struct mapping *m, struct mapping_column *c, enum mapping_kind kind,
                       struct field f, struct buf *out, struct err *err)
 {
-    bool is_json_number = m->source->is_json && !f.is_quoted;
-    char mark = is_json_number ? '.' : c->number.choice;
-    enum mapping_certainty certainty = is_json_number ? MAPPING_CERTAIN : c->number.certainty;
+    bool is_typed_number = (m->source->is_json || m->source->sheet) && !f.is_quoted;
+    char mark = is_typed_number ? '.' : c->number.choice;
+    enum mapping_certainty certainty = is_typed_number ? MAPPING_CERTAIN : c->number.certainty;
     const char *dollar = kind == MAPPING_MONEY ? memchr(f.text, '$', f.len) : NULL;
     struct field number = dollar ? strip_dollar(m, f, dollar) : f;
     if (dollar && !m->source->options->decimal) {
@@ -221,7 +221,7 @@ static int put_number(struct mapping *m, struct mapping_column *c, enum mapping_
         return reject(m, c, f,
                       mark == ',' ? "is not a number with a decimal comma" : "is not a number");
     bool is_code =
-        flags & SPELLING_CODE || (flags & SPELLING_AMBIGUOUS && !is_json_number &&
+        flags & SPELLING_CODE || (flags & SPELLING_AMBIGUOUS && !is_typed_number &&
                                   !((c->number.flags[0] | c->number.flags[1]) & SPELLING_QUANTITY));
     if (is_code && c->is_inferred)
         return reject(m, c, f, "looks like a code, but the first rows have numbers");
@@ -264,8 +264,16 @@ static int put_date(struct mapping *m, struct mapping_column *c, struct field f,
         !has_other_reading(m, spelling_date, order == 'm' ? 'd' : 'm', f, out, start);
     if (!flags && !order)
         flags = spelling_date(f, 'm', out);
-    if (!is_clear || (flags & SPELLING_SHORT_YEAR && !m->source->options->date_order))
+    bool may_begin_with_year = flags & SPELLING_SHORT_YEAR && !m->source->options->date_order &&
+                               c->late_years < MAPPING_PROOFS_MIN &&
+                               has_other_reading(m, spelling_date, 'y', f, out, start);
+    if (!is_clear || may_begin_with_year)
         return refuse_ambiguous(m, c, f, "--date-order dmy, mdy or ymd", err);
+    /* Spreadsheets and PostgreSQL put the years 30 to 69 into different centuries. */
+    if (flags & SPELLING_SHORT_YEAR && !m->source->options->date_order &&
+        memcmp(out->data + start, "2030", 4) >= 0)
+        return refuse_ambiguous(m, c, f, "--date-order, which reads such years as 1970 to 2069",
+                                err);
     if (!flags)
         return reject(m, c, f,
                       digits == 5 ? "is not a date; format a spreadsheet's serial numbers as dates"
@@ -335,8 +343,8 @@ static int put_elements(struct mapping *m, struct mapping_column *c, struct fiel
     return 0;
 }
 
-static int put_value(struct mapping *m, struct mapping_column *c, struct field f, struct buf *out,
-                     struct err *err)
+static int put_value(struct mapping *m, struct mapping_column *c, struct field f, bool is_json,
+                     struct buf *out, struct err *err)
 {
     if (c->shape && !f.is_quoted) {
         buf_reset(&m->decoded);
@@ -344,8 +352,7 @@ static int put_value(struct mapping *m, struct mapping_column *c, struct field f
             return reject(m, c, f, "does not have the structure of the column's type");
         return put_text(m, c, (struct field){buf_text(&m->decoded), m->decoded.len}, out);
     }
-    if (m->source->is_json && c->kind != MAPPING_JSON &&
-        (f.is_quoted || c->kind == MAPPING_ARRAY)) {
+    if (is_json && c->kind != MAPPING_JSON && (f.is_quoted || c->kind == MAPPING_ARRAY)) {
         buf_reset(&m->decoded);
         bool is_valid = f.is_quoted ? source_json_unquote(f, &m->decoded)
                         : c->element_kind == MAPPING_JSON
@@ -379,14 +386,6 @@ static void put_typed(struct mapping *m, struct mapping_column *c, struct field 
         put_text(m, c, f, out);
 }
 
-/* Appends an array of floats in square brackets, which vector and halfvec expect. */
-static void put_vector(struct field array, struct buf *out)
-{
-    buf_put_u8(out, '[');
-    buf_put(out, array.text + 1, array.len - 2);
-    buf_put_u8(out, ']');
-}
-
 int mapping_convert(struct mapping *m, struct buf *out, struct err *err)
 {
     struct source *s = m->source;
@@ -401,15 +400,14 @@ int mapping_convert(struct mapping *m, struct buf *out, struct err *err)
         }
         if (!f->text)
             buf_put_text(out, "\\N");
-        else if (c->kind != MAPPING_ARRAY && s->columns[i].is_float_list)
-            put_vector(*f, out);
         else if (*s->columns[i].type && (c->kind == MAPPING_TEXT || c->kind == MAPPING_JSON) &&
                  strcmp(s->columns[i].type, "bytea") == 0)
             put_bytes_as_text(m, c, *f, out);
-        else if (*s->columns[i].type &&
-                 (c->kind == MAPPING_TEXT || strcmp(s->columns[i].type, "text") != 0))
+        else if (*s->columns[i].type && !s->columns[i].is_nested &&
+                 (c->kind == MAPPING_TEXT || strcmp(s->columns[i].type, "text") != 0 ||
+                  c->has_exported_type))
             put_typed(m, c, *f, out);
-        else if (put_value(m, c, *f, out, err))
+        else if (put_value(m, c, *f, s->is_json || s->columns[i].is_nested, out, err))
             return err->code;
         buf_put_u8(out, '\t');
     }

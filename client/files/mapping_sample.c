@@ -87,6 +87,7 @@ static void observe_date(struct mapping *m, struct mapping_column *c, struct fie
         c->date_separator = spelling_date_separator(f);
     record(&c->date, day_first, month_first, f, m->source->line);
     c->date.ambiguous += is_ambiguous;
+    c->late_years += (day_first | month_first) & SPELLING_SHORT_YEAR && !spelling_date(f, 'y', out);
     c->spans += (time & SPELLING_SPAN) != 0;
     c->rising_spans += (time & SPELLING_RISING) != 0;
 }
@@ -97,12 +98,12 @@ static void observe(struct mapping *m, struct mapping_column *c, struct field f)
     const char *mark = s->options->decimal;
     struct buf *out = &m->scratch;
     c->filled++;
-    c->nested += s->is_json && (*f.text == '{' || *f.text == '[');
+    c->nested += s->is_json && (*f.text == '{' || *f.text == '[' || spelling_is_one_of(f, "null|"));
     buf_reset(&m->decoded);
     if (s->is_json && f.is_quoted && source_json_unquote(f, &m->decoded)) {
         f = (struct field){buf_text(&m->decoded), m->decoded.len};
         c->strings++;
-    } else if (s->is_json) {
+    } else if (s->is_json || (s->sheet && !f.is_quoted)) {
         mark = ".";
     }
     f = spelling_trim(f);
@@ -113,6 +114,7 @@ static void observe(struct mapping *m, struct mapping_column *c, struct field f)
     if (spelling_is_missing(f))
         return;
     c->values++;
+    c->strings += s->sheet && f.is_quoted && !s->options->decimal;
     c->booleans += f.len <= 5 && spelling_is_one_of(f, "true|false|");
     c->has_comma |= memchr(f.text, ',', f.len) != NULL;
     buf_reset(out);
@@ -167,14 +169,15 @@ int mapping_sample(struct mapping *m, struct err *err)
     uint64_t bytes = 0, text_bytes = 0, rows = 0, wordy_line = 0, shown_us = 0;
     bool is_typed = !s->is_json, has_text = s->is_json;
     for (int i = 0; i < s->column_count; i++) {
-        is_typed &= *s->columns[i].type != 0;
+        is_typed &= *s->columns[i].type || s->columns[i].is_constant;
         has_text |= is_sampled(&s->columns[i]);
     }
     if (!has_text)
         return 0;
     if (s->rewind(s, err))
         return err->code;
-    for (; (is_typed ? text_bytes : bytes) < MAPPING_SAMPLE_BYTES || s->options->scans_all;
+    for (; (is_typed ? text_bytes : bytes) < MAPPING_SAMPLE_BYTES || s->options->scans_all ||
+           s->sheet;
          bytes += s->raw.len) {
         if (s->next(s, err))
             return err->code;
@@ -232,7 +235,8 @@ static const char *find_doubt(const struct mapping *m, const struct mapping_colu
         return "its heading is quoted, which marks text in an export. --types overrides this";
     if (has_dates && c->strings && !s->options->date_order &&
         (c->date.ambiguous || mapping_proofs(&c->date, 0) || mapping_proofs(&c->date, 1)))
-        return "it has JSON strings. --date-order reads them as dates";
+        return s->sheet ? "it has text cells. --date-order reads them as dates"
+                        : "it has JSON strings. --date-order reads them as dates";
     if (has_dates && c->spans)
         return "an ending such as 10:00-12:00 may be a span of time or a zone. --types overrides "
                "this";
@@ -271,8 +275,8 @@ const char *mapping_infer_type(const struct mapping *m, int column)
     if (c->booleans == c->values && !c->strings)
         return "boolean";
     const struct mapping_evidence *e = c->date.either > c->number.either ? &c->date : &c->number;
-    bool has_json_numbers = s->is_json && !c->strings && !(number & SPELLING_CODE);
-    if (e->either == c->values && !has_json_numbers && has_codes(e)) {
+    bool has_typed_numbers = (s->is_json || s->sheet) && !c->strings && !(number & SPELLING_CODE);
+    if (e->either == c->values && !has_typed_numbers && has_codes(e)) {
         source_note(
             s,
             "Column \"%s\" stays text, because \"%s\" may be a code. --types %s=%s overrides this.",
@@ -289,7 +293,8 @@ const char *mapping_infer_type(const struct mapping *m, int column)
     if (c->number.either == c->values && !c->strings)
         return number & SPELLING_FRACTION ? "numeric" : "bigint";
     if (e->either == c->values)
-        source_note(s, "Column \"%s\" stays text, because it has JSON strings.", c->name);
+        source_note(s, "Column \"%s\" stays text, because it has %s.", c->name,
+                    s->sheet ? "text cells. --decimal reads them as numbers" : "JSON strings");
     else if (c->measures == c->values)
         source_note(s, "Column \"%s\" stays text, because values such as \"%s\" have a unit.",
                     c->name, c->number.failed_text);

@@ -10,6 +10,7 @@ struct source *source_create(int fd, const struct import_options *options)
     struct source *s = mem_zalloc(1, sizeof *s);
     s->fd = fd;
     s->options = options;
+    s->encoding = options->encoding;
     return s;
 }
 
@@ -17,8 +18,12 @@ void source_destroy(struct source *s)
 {
     if (s->close)
         s->close(s);
-    for (int i = 0; i < s->column_count; i++)
+    for (int i = 0; i < s->column_count; i++) {
         free(s->columns[i].name);
+        free(s->columns[i].exported_type);
+    }
+    if (s->sheet)
+        fclose(s->sheet);
     input_close(&s->input);
     free(s->state);
     free(s);
@@ -42,7 +47,7 @@ int source_rewind_text(struct source *s, struct err *err)
     s->has_quotes = false;
     if (input_open(&s->input, s->fd, err))
         return err->code;
-    return input_decode(&s->input, s->options->encoding, err);
+    return input_decode(&s->input, s->encoding, err);
 }
 
 bool source_skips_line(const struct source *s)

@@ -26,15 +26,24 @@ struct field {
 struct source_column {
     char *name;
     char type[32]; /* If this is empty, the type is inferred. Otherwise values have its syntax. */
-    int key_position;    /* Its position in the primary key from 1, or 0. */
-    bool is_float_list;  /* Its values are arrays of floats with one dimension. */
-    bool is_marked_text; /* Its heading has needless quotation marks, unlike another heading. */
+    int key_position;      /* Its position in the primary key from 1, or 0. */
+    char *exported_type;   /* The type that it had in Cairn, according to the file, or NULL. */
+    int64_t next_identity; /* The next number that the source would generate for it, or 0. */
+    bool is_constant;      /* All rows have the same value. */
+    bool is_nested;        /* Its values are JSON that stands for lists, maps and structs. */
+    bool is_list;          /* Its values are arrays with one dimension. */
+    bool wants_json;       /* The destination needs those arrays as JSON. */
+    bool is_marked_text;   /* Its heading has needless quotation marks, unlike another heading. */
 };
 
 struct source {
     const struct import_options *options;
     int fd;
     struct input input;
+    const char *encoding; /* NULL for Unicode. */
+    const char *label;    /* The name of the file if it is one of several, or NULL. */
+    FILE *sheet; /* The temporary CSV of a sheet, which client/workbook/workbook.h describes. */
+    int sheet_width;
     struct source_column columns[SOURCE_COLUMNS_MAX];
     int column_count;
     bool is_json;            /* The fields are JSON values. */
@@ -43,6 +52,7 @@ struct source {
     char delimiter;          /* 0 unless the format is CSV. */
     uint64_t row_count;      /* 0 if it is unknown. */
     uint64_t empty_count, trimmed_count, noted_total_line;
+    bool has_bare_headings; /* The writer of the CSV file does not quote all text. */
     bool has_quotes;
 
     /* The current row is valid until the next call. */
@@ -62,7 +72,12 @@ void source_destroy(struct source *s);
 /* One of these functions gives a new source its format. */
 MUST_CHECK int source_csv_open(struct source *s, struct err *err);
 void source_json_open(struct source *s);
+/* Folders in `label` with names such as year=2024 become columns. */
 MUST_CHECK int source_parquet_open(struct source *s, struct err *err);
+struct workbook;
+struct workbook_sheet;
+MUST_CHECK int source_sheet_open(struct source *s, struct workbook *w, struct workbook_sheet *sheet,
+                                 struct err *err);
 struct sqlite3;
 MUST_CHECK int source_sqlite_open(struct source *s, struct sqlite3 *db, const char *table,
                                   struct err *err);

@@ -141,7 +141,9 @@ static int read_row(struct source *s, struct err *err)
         }
         s->raw = (struct field){start, at - start};
         in->at += s->raw.len + (at < end) + (*at == '\r' && at[1] == '\n');
-        c->next_line++;
+        c->next_line = (s->sheet ? s->line : c->next_line) + 1;
+        while (c->count < s->sheet_width)
+            s->fields[c->count++] = (struct field){0};
         s->has_quotes |= c->quoted > 0;
         if (c->has_doubled_quotes)
             undouble_quotes(s);
@@ -204,17 +206,43 @@ static int check_row(struct source *s, struct err *err)
     return 0;
 }
 
+static bool is_number_or_date(struct field f)
+{
+    struct buf scratch = {0};
+    bool is_data =
+        f.len && (spelling_number(f, '.', &scratch) || spelling_number(f, ',', &scratch) ||
+                  spelling_date(f, 'd', &scratch) || spelling_date(f, 'm', &scratch));
+    buf_done(&scratch);
+    return is_data;
+}
+
 static bool looks_like_data(const struct source *s)
 {
     const struct csv *c = s->state;
-    struct buf scratch = {0};
-    bool is_data = false;
-    for (const struct field *f = s->fields; !is_data && f < s->fields + c->count; f++)
-        is_data =
-            f->len && (spelling_number(*f, '.', &scratch) || spelling_number(*f, ',', &scratch) ||
-                       spelling_date(*f, 'd', &scratch) || spelling_date(*f, 'm', &scratch));
-    buf_done(&scratch);
-    return is_data;
+    for (int i = 0; i < c->count; i++)
+        if (is_number_or_date(s->fields[i]))
+            return true;
+    return false;
+}
+
+/* Returns true if the row's only numbers are three or more years at equal distances. */
+static bool has_year_headings(const struct source *s)
+{
+    const struct csv *c = s->state;
+    long count = 0, previous = 0, step = 0;
+    for (const struct field *f = s->fields; f < s->fields + c->count; f++) {
+        char digits[5] = "";
+        if (!is_number_or_date(*f))
+            continue;
+        memcpy(digits, f->text, f->len == 4 ? 4 : 0);
+        long year = strtol(digits, NULL, 10);
+        if (year < 1700 || year > 2200 || (count > 1 && year - previous != step))
+            return false;
+        step = year - previous;
+        previous = year;
+        count++;
+    }
+    return count >= 3 && step && labs(step) <= 10;
 }
 
 /* Remembers a row of totals until a row of data follows it. A footer has no numbers or dates. */
@@ -224,7 +252,7 @@ static void track_totals(const struct source *s)
     const struct field *label = s->fields;
     while (!label->len && label + 1 < s->fields + c->count)
         label++;
-    if (totals_is_label(*label)) {
+    if (totals_is_label(*label) && !totals_is_marked_as_data(s, *label)) {
         c->total_line = s->line;
         c->has_total_numbers = looks_like_data(s);
     } else if (c->total_line && (c->filled > 1 || s->column_count == 1) &&
@@ -249,8 +277,8 @@ static int next_csv(struct source *s, struct err *err)
     for (int i = 0; (null || is_all_quoted) && i < c->count; i++) {
         struct field *f = &s->fields[i];
         if (!f->len ? is_all_quoted
-                    : null && (is_all_quoted || !f->is_quoted) && f->len == strlen(null) &&
-                          !memcmp(f->text, null, f->len))
+                    : null && (is_all_quoted || s->sheet || !f->is_quoted) &&
+                          f->len == strlen(null) && !memcmp(f->text, null, f->len))
             *f = (struct field){0};
     }
     if (!*s->problem && (c->count > s->column_count || c->count < c->required))
@@ -298,6 +326,8 @@ static int probe(struct source *s, char delimiter, struct shape *out, struct err
 
 static int find_delimiter(struct source *s, struct shape *best, struct err *err)
 {
+    if (s->sheet)
+        return probe(s, ',', best, err);
     if (s->options->delimiter)
         return probe(s, *s->options->delimiter, best, err);
     if (source_rewind_text(s, err))
@@ -375,10 +405,11 @@ static int add_columns(struct source *s, bool has_names, struct err *err)
             return err->code;
         if (!has_names || f->len)
             c->required = i + 1;
+        s->has_bare_headings |= has_names && !s->sheet && f->len && !f->is_quoted;
         c->is_header_quoted |=
             c->quoted == c->count && !csv_field_needs_quotes(f->text, f->len, s->delimiter);
-        s->columns[i].is_marked_text = has_names && f->is_quoted && c->quoted < c->filled &&
-                                       csv_field_is_word(f->text, f->len);
+        s->columns[i].is_marked_text = has_names && !s->sheet && f->is_quoted &&
+                                       c->quoted < c->filled && csv_field_is_word(f->text, f->len);
     }
     return 0;
 }
@@ -407,7 +438,7 @@ static int read_header(struct source *s, const struct shape *shape, struct err *
     }
     if (*s->problem)
         return err_set(err, ERR_BAD_COPY_FILE_FORMAT, "line %" PRIu64 ": %s", s->line, s->problem);
-    if (!is_given && looks_like_data(s))
+    if (!is_given && looks_like_data(s) && !has_year_headings(s))
         return ask_for_header(s->line, err);
     bool has_names = !is_given || c->header_line;
     c->header_line = has_names ? s->line : 0;
@@ -433,6 +464,29 @@ static int read_header(struct source *s, const struct shape *shape, struct err *
     return is_given ? 0 : check_title(s, is_prose, empty_count, err);
 }
 
+/* In a header of two rows, a column that belongs to no group has its name in the upper row. */
+static int read_upper_header(struct source *s, struct err *err)
+{
+    const struct csv *c = s->state;
+    if (rewind_csv(s, err))
+        return err->code;
+    do {
+        if (read_row(s, err))
+            return err->code;
+    } while (s->has_row && s->line + 1 < c->header_line);
+    if (!s->has_row || s->line + 1 != c->header_line || c->filled < 2 || looks_like_data(s))
+        return 0;
+    for (int i = 0; i < s->column_count && i < c->count; i++) {
+        const struct field *f = &s->fields[i];
+        if (*s->columns[i].name || !f->len)
+            continue;
+        free(s->columns[i].name);
+        s->columns[i].name = memcpy(mem_zalloc(f->len + 1, 1), f->text, f->len);
+        source_note(s, "Column %d gets its name from line %" PRIu64 ".", i + 1, s->line);
+    }
+    return 0;
+}
+
 static void close_csv(struct source *s)
 {
     struct csv *c = s->state;
@@ -454,9 +508,10 @@ int source_csv_open(struct source *s, struct err *err)
     if (find_delimiter(s, &shape, err) || rewind_csv(s, err) || read_header(s, &shape, err))
         return err->code;
     char shown[] = {'"', s->delimiter, '"', 0};
-    source_note(s, "Reading CSV in %s. The delimiter is %s.", s->input.encoding,
-                s->delimiter == '\t' ? "a tab" : shown);
+    if (!s->sheet)
+        source_note(s, "Reading CSV in %s. The delimiter is %s.", s->input.encoding,
+                    s->delimiter == '\t' ? "a tab" : shown);
     if (c->header_line)
         source_note(s, "Line %" PRIu64 " has the column names.", c->header_line);
-    return 0;
+    return s->sheet ? read_upper_header(s, err) : 0;
 }

@@ -98,6 +98,37 @@ static int read_key(struct source *s, sqlite3 *db, const char *table, struct err
     return sqlite3_finalize(keys) ? fail(db, err) : 0;
 }
 
+static int64_t query_integer(sqlite3 *db, char *take_sql)
+{
+    sqlite3_stmt *query = NULL;
+    bool has_row =
+        !sqlite3_prepare_v2(db, take_sql, -1, &query, NULL) && sqlite3_step(query) == SQLITE_ROW;
+    int64_t value = has_row ? sqlite3_column_int64(query, 0) : 0;
+    sqlite3_finalize(query);
+    sqlite3_free(take_sql);
+    return value;
+}
+
+/* SQLite generates the values of a primary key that needs no index. With AUTOINCREMENT, it also
+ * remembers the highest one in sqlite_sequence, which does not exist otherwise. */
+static void read_identity(struct source *s, sqlite3 *db, const char *table)
+{
+    if (query_integer(
+            db, sqlite3_mprintf("SELECT 1 FROM pragma_index_list(%Q) WHERE origin = 'pk'", table)))
+        return;
+    for (struct source_column *c = s->columns; c < s->columns + s->column_count; c++) {
+        if (!c->key_position || strcmp(c->type, "bigint") != 0)
+            continue;
+        int64_t last = query_integer(
+            db, sqlite3_mprintf("SELECT max(max(\"%w\"), 0) FROM \"%w\"", c->name, table));
+        int64_t used = query_integer(
+            db, sqlite3_mprintf("SELECT seq FROM sqlite_sequence WHERE name = %Q COLLATE NOCASE",
+                                table));
+        last = used > last ? used : last;
+        c->next_identity = last < INT64_MAX ? last + 1 : 0;
+    }
+}
+
 int source_sqlite_open(struct source *s, sqlite3 *db, const char *table, struct err *err)
 {
     struct sqlite_table *t = s->state = mem_zalloc(1, sizeof *t);
@@ -132,5 +163,8 @@ int source_sqlite_open(struct source *s, sqlite3 *db, const char *table, struct 
         snprintf(s->columns[i].type, sizeof s->columns[i].type, "%s",
                  choose_type(declared ? declared : "", t->classes[i]));
     }
-    return read_key(s, db, table, err);
+    if (read_key(s, db, table, err))
+        return err->code;
+    read_identity(s, db, table);
+    return 0;
 }

@@ -5,6 +5,7 @@
 #include <math.h>
 #include <stdlib.h>
 
+#include "client/files/csv_field.h"
 #include "client/files/spelling.h"
 
 enum { FIELD_BYTES_MAX = 60 };
@@ -16,9 +17,16 @@ bool totals_is_label(struct field f)
            spelling_is_one_of(f, "total|totals|grand total|sum|summe|gesamt|");
 }
 
-/* Also accepts labels such as "North total", which are no evidence without a matching sum. */
-static bool mentions_total(struct field f)
+bool totals_is_marked_as_data(const struct source *s, struct field f)
 {
+    return s->has_bare_headings && f.is_quoted &&
+           !csv_field_needs_quotes(f.text, f.len, s->delimiter);
+}
+
+bool totals_is_mentioned(struct field f)
+{
+    if (f.len > FIELD_BYTES_MAX)
+        return false;
     for (size_t at = 0, end; at < f.len; at = end + 1) {
         for (end = at; end < f.len && !strchr(" -:(*", f.text[end]);)
             end++;
@@ -65,7 +73,7 @@ uint64_t totals_find(struct totals *t, const struct source *s, struct buf *scrat
             if (has_label && !t->labeled_line)
                 t->labeled[i][mark] = value;
         }
-        has_label |= !has_number && mentions_total(f);
+        has_label |= !has_number && totals_is_mentioned(f) && !totals_is_marked_as_data(s, f);
     }
     if (has_label && !t->labeled_line)
         t->labeled_line = s->line;

@@ -12,6 +12,10 @@ struct totals {
 
 /* Returns true if the field is a word such as "Total". */
 bool totals_is_label(struct field f);
+/* Also accepts labels such as "North total", which are no evidence without a matching sum. */
+bool totals_is_mentioned(struct field f);
+/* Returns true if needless quotation marks say that a label is data, as they do in an export. */
+bool totals_is_marked_as_data(const struct source *s, struct field f);
 /* Adds the current row, or finishes if the source has ended. Returns a line of totals, or 0. */
 uint64_t totals_find(struct totals *t, const struct source *s, struct buf *scratch);
 /* Fails because of a line of totals. If the user has listed lines to skip, it only notes the

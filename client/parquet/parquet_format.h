@@ -2,7 +2,7 @@
  *
  *     file  = "PAR1", the column chunks of each row group, FileMetaData, its length (le32), "PAR1"
  *     chunk = an optional dictionary page, then data pages
- *     page  = PageHeader, the definition levels (0 for null), the values
+ *     page  = PageHeader, the repetition levels, the definition levels, the values
  */
 #ifndef CAIRN_CLIENT_PARQUET_PARQUET_FORMAT_H
 #define CAIRN_CLIENT_PARQUET_PARQUET_FORMAT_H
@@ -12,6 +12,8 @@
 
 enum {
     PARQUET_COLUMNS_MAX = 1600,
+    PARQUET_NODES_MAX = 1 << 15,
+    PARQUET_DEPTH_MAX = 100,
     PARQUET_PAGE_BYTES_MAX = 256 << 20,
     PARQUET_PAGE_VALUES_MAX = 1 << 24
 };
@@ -29,7 +31,8 @@ enum {
 enum {
     LOGICAL_NONE,
     LOGICAL_STRING,
-    LOGICAL_LIST = 3,
+    LOGICAL_MAP,
+    LOGICAL_LIST,
     LOGICAL_ENUM,
     LOGICAL_DECIMAL,
     LOGICAL_DATE,
@@ -41,11 +44,14 @@ enum {
     LOGICAL_JSON,
     LOGICAL_BSON,
     LOGICAL_UUID,
-    LOGICAL_UNSUPPORTED
+    LOGICAL_FLOAT16,
+    LOGICAL_UNKNOWN
 };
 enum {
     CONVERTED_UTF8,
-    CONVERTED_LIST = 3,
+    CONVERTED_MAP,
+    CONVERTED_MAP_ENTRY,
+    CONVERTED_LIST,
     CONVERTED_ENUM,
     CONVERTED_DECIMAL,
     CONVERTED_DATE,
@@ -83,7 +89,8 @@ enum {
 enum { PAGE_DATA, PAGE_INDEX, PAGE_DICTIONARY, PAGE_DATA_V2 };
 
 /* The fields of each struct. */
-enum { FILE_VERSION = 1, FILE_SCHEMA, FILE_ROWS, FILE_GROUPS, FILE_CREATOR = 6 };
+enum { FILE_VERSION = 1, FILE_SCHEMA, FILE_ROWS, FILE_GROUPS, FILE_PROPERTIES, FILE_CREATOR };
+enum { PROPERTY_KEY = 1, PROPERTY_VALUE };
 enum {
     SCHEMA_TYPE = 1,
     SCHEMA_LENGTH,
@@ -123,15 +130,16 @@ enum {
 enum { DATA_VALUES = 1, DATA_ENCODING, DATA_DEFINITION_ENCODING, DATA_REPETITION_ENCODING };
 enum { V2_ENCODING = 4, V2_DEFINITION_BYTES, V2_REPETITION_BYTES, V2_IS_COMPRESSED };
 
+/* This property of a file has the SQL type of each column, with a newline after each. */
+#define PARQUET_TYPES_KEY "cairn.types"
+
 struct parquet_column {
     const char *name; /* It is borrowed. In a file that is being read, no NUL follows it. */
     int name_len;
     int physical, logical;
     int width; /* The bytes of a value, or 0 if that varies. A boolean has one in memory. */
     int precision, scale, unit;
-    /* For a list of such values, the definition level from which it has an element. Otherwise 0. */
-    int element_level;
-    bool is_optional, is_unsigned, is_utc;
+    bool is_unsigned, is_utc;
 };
 
 #endif

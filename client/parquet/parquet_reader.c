@@ -1,6 +1,7 @@
 /* parquet_reader.c: walks the footer, the row groups and the pages of a file. */
 #include "client/parquet/parquet_reader.h"
 
+#include <brotli/decode.h>
 #include <lz4.h>
 #include <snappy-c.h>
 #include <stdlib.h>
@@ -10,14 +11,14 @@
 
 #include "base/mem.h"
 #include "client/parquet/parquet_encoding.h"
-#include "client/parquet/parquet_schema.h"
+#include "client/parquet/parquet_reader_int.h"
 #include "client/parquet/parquet_value.h"
 
 static const uint64_t held_bytes_max = 2ULL << 30;
 /* A larger buffer is freed after its use, and not kept for the next page. */
 enum { KEPT_BYTES_MAX = 16 << 20 };
 
-static int damaged(const char *part, struct err *err)
+int parquet_reader_fail(const char *part, struct err *err)
 {
     return err_set(err, ERR_BAD_COPY_FILE_FORMAT,
                    "the Parquet file is damaged or incomplete: %s is invalid", part);
@@ -43,32 +44,73 @@ static struct buf_reader reader_of(struct buf *b)
     return buf_reader_of(buf_text(b), b->len);
 }
 
+static void create_fields(struct parquet_reader *r)
+{
+    const struct parquet_node *root = r->nodes, *n;
+    r->chunk_count = root->leaf_count;
+    r->chunks = mem_zalloc(r->chunk_count, sizeof *r->chunks);
+    r->fields = mem_zalloc(root->child_count, sizeof *r->fields);
+    for (n = root + 1; n < root + root->node_count; n++)
+        if (n->kind == PARQUET_LEAF)
+            r->chunks[n->first_leaf] =
+                (struct parquet_chunk){n->column, n->definition, n->repetition};
+    for (n = root + 1; n < root + root->node_count; n += n->node_count) {
+        const struct parquet_node *inner = n;
+        while (inner->kind == PARQUET_WRAPPER)
+            inner++;
+        bool is_json = inner->kind != PARQUET_LEAF || inner->repetition > 1;
+        r->fields[r->column_count++] =
+            (struct parquet_field){n, .is_list = !is_json && inner->repetition, .is_json = is_json};
+    }
+}
+
+const char *parquet_reader_property(struct parquet_reader *r, const char *key, int *len)
+{
+    struct thrift file = {THRIFT_STRUCT, reader_of(&r->footer)};
+    struct buf_reader items;
+    bool is_own = strncmp(thrift_text(file, FILE_CREATOR, len), "cairn ", strlen("cairn ")) == 0;
+    for (uint64_t left = thrift_list(file, FILE_PROPERTIES, &items); is_own && left && !items.bad;
+         left--) {
+        struct thrift item = thrift_take_struct(&items);
+        const char *name = thrift_text(item, PROPERTY_KEY, len);
+        if (*len == strlen(key) && memcmp(name, key, *len) == 0)
+            return thrift_text(item, PROPERTY_VALUE, len);
+    }
+    *len = 0;
+    return "";
+}
+
 int parquet_reader_open(struct parquet_reader *r, int fd, struct err *err)
 {
     r->fd = fd;
     r->size_bytes = lseek(fd, 0, SEEK_END);
     if (!read_at(r, r->size_bytes - 8, 8, &r->header))
-        return damaged("its end", err);
+        return parquet_reader_fail("its end", err);
     if (memcmp(r->header.data + 4, "PARE", 4) == 0)
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "encrypted Parquet files are not supported");
     uint32_t len = load_le32(r->header.data);
     if (memcmp(r->header.data + 4, "PAR1", 4) != 0 ||
         !read_at(r, r->size_bytes - 8 - len, len, &r->footer))
-        return damaged("its end", err);
-    struct buf_reader in = reader_of(&r->footer), schema;
+        return parquet_reader_fail("its end", err);
+    struct buf_reader in = reader_of(&r->footer), schema = {0};
     struct thrift file = thrift_take_struct(&in);
     uint64_t count = thrift_list(file, FILE_SCHEMA, &schema);
-    int64_t columns = thrift_integer(thrift_take_struct(&schema), SCHEMA_CHILDREN);
-    if (columns < 1 || (uint64_t)columns >= count)
-        return damaged("the schema", err);
+    int64_t columns = thrift_integer((struct thrift){THRIFT_STRUCT, schema}, SCHEMA_CHILDREN);
+    if (!count || columns < 1 || (uint64_t)columns >= count)
+        return parquet_reader_fail("the schema", err);
     if (columns > PARQUET_COLUMNS_MAX)
         return too_large("1600 columns", err);
-    r->column_count = columns;
-    r->chunks = mem_zalloc(r->column_count, sizeof *r->chunks);
+    if (count > PARQUET_NODES_MAX)
+        return too_large("32,768 nested fields", err);
+    r->nodes = mem_zalloc(count, sizeof *r->nodes);
+    if (parquet_schema_read(schema, r->nodes, count, err))
+        return err->code;
+    create_fields(r);
     r->row_count = thrift_integer(file, FILE_ROWS);
-    for (int i = 0; i < r->column_count; i++)
-        if (parquet_schema_read(&schema, &r->chunks[i].column, err))
-            return err->code;
+    /* Some writers leave the total at zero. */
+    if (!r->row_count)
+        for (parquet_reader_rewind(r); r->groups_left && !r->groups.bad; r->groups_left--)
+            r->row_count += thrift_integer(thrift_take_struct(&r->groups), GROUP_ROWS);
     parquet_reader_rewind(r);
     return 0;
 }
@@ -86,9 +128,9 @@ static int begin_group(struct parquet_reader *r, struct err *err)
     struct buf_reader chunks;
     r->groups_left--;
     r->group_rows_left = thrift_integer(group, GROUP_ROWS);
-    if (thrift_list(group, GROUP_CHUNKS, &chunks) != r->column_count)
-        return damaged("a row group", err);
-    for (struct parquet_chunk *c = r->chunks; c < r->chunks + r->column_count; c++) {
+    if (thrift_list(group, GROUP_CHUNKS, &chunks) != r->chunk_count)
+        return parquet_reader_fail("a row group", err);
+    for (struct parquet_chunk *c = r->chunks; c < r->chunks + r->chunk_count; c++) {
         struct thrift chunk = thrift_take_struct(&chunks), meta = thrift_field(chunk, CHUNK_META);
         if (thrift_field(chunk, CHUNK_CRYPTO).type)
             return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
@@ -98,17 +140,29 @@ static int begin_group(struct parquet_reader *r, struct err *err)
         c->end = c->offset + thrift_integer(meta, META_STORED_BYTES);
         c->codec = thrift_integer(meta, META_CODEC);
         c->level_at = c->levels.len = c->entries.len = 0;
-        if (c->codec >= CODEC_LZO && c->codec <= CODEC_LZ4) {
-            err_set(err, ERR_FEATURE_NOT_SUPPORTED, "the Parquet compression %s is not supported",
-                    c->codec == CODEC_LZO   ? "LZO"
-                    : c->codec == CODEC_LZ4 ? "LZ4"
-                                            : "BROTLI");
+        if (c->codec == CODEC_LZO) {
+            err_set(err, ERR_FEATURE_NOT_SUPPORTED, "the Parquet compression LZO is not supported");
             return err_hint(err, "Write the file with SNAPPY, ZSTD, GZIP or LZ4_RAW.");
         }
         if (c->end < c->offset || c->end > r->size_bytes)
-            return damaged("a column chunk", err);
+            return parquet_reader_fail("a column chunk", err);
     }
     return 0;
+}
+
+/* Hadoop puts the original and the stored size before each block of LZ4. */
+static bool decompress_hadoop(struct buf_reader in, char *to, size_t size)
+{
+    while (buf_reader_left(&in)) {
+        size_t original = buf_take_be32(&in), stored = buf_take_be32(&in);
+        const char *block = (const char *)buf_take(&in, stored);
+        if (in.bad || original > size ||
+            LZ4_decompress_safe(block, to, stored, original) != original)
+            return false;
+        to += original;
+        size -= original;
+    }
+    return !size;
 }
 
 static bool decompress(int64_t codec, struct buf_reader in, size_t size, struct buf *out)
@@ -123,7 +177,13 @@ static bool decompress(int64_t codec, struct buf_reader in, size_t size, struct 
         return snappy_uncompress((const char *)in.at, len, to, &got) == SNAPPY_OK && got == size;
     if (codec == CODEC_ZSTD)
         return ZSTD_decompress(to, size, in.at, len) == size;
-    if (codec == CODEC_LZ4_RAW)
+    if (codec == CODEC_BROTLI)
+        return BrotliDecoderDecompress(len, in.at, &got, out->data) ==
+                   BROTLI_DECODER_RESULT_SUCCESS &&
+               got == size;
+    if (codec == CODEC_LZ4 && decompress_hadoop(in, to, size))
+        return true;
+    if (codec == CODEC_LZ4 || codec == CODEC_LZ4_RAW)
         return LZ4_decompress_safe((const char *)in.at, to, len, size) == size;
     z_stream z = {
         .next_in = (Bytef *)in.at, .avail_in = len, .next_out = out->data, .avail_out = size};
@@ -158,10 +218,12 @@ static bool load_dictionary(struct parquet_reader *r, struct parquet_chunk *c, s
     return !in.bad;
 }
 
-/* Returns the definition level of a value that is not null. */
-static int value_level(const struct parquet_chunk *c)
+static bool decode_levels(struct buf_reader in, int level_max, size_t count, struct buf *out)
 {
-    return c->column.element_level + c->column.is_optional;
+    if (level_max)
+        return parquet_decode_hybrid(in, 32 - __builtin_clz(level_max), count, 1, out);
+    memset(buf_extend(out, count), 0, count);
+    return true;
 }
 
 static struct buf_reader take_levels(struct buf_reader *in, size_t size)
@@ -185,23 +247,20 @@ static bool load_data(struct parquet_reader *r, struct parquet_chunk *c, struct 
         !decompress(is_raw ? CODEC_NONE : c->codec, in, size - used, &r->page))
         return false;
     in = reader_of(&r->page);
-    if (!is_v2 && c->column.element_level)
+    if (!is_v2 && c->repetition_max)
         repetitions = take_levels(&in, buf_take_le32(&in));
-    if (!is_v2 && value_level(c)) {
+    if (!is_v2 && c->definition_max) {
         levels = take_levels(&in, buf_take_le32(&in));
         if (in.bad || thrift_integer(data, DATA_DEFINITION_ENCODING) != ENCODING_RLE)
             return false;
     }
     c->level_at = c->levels.len = c->repetitions.len = c->values.len = 0;
-    if (!value_level(c))
-        memset(buf_extend(&c->levels, count), 0, count);
-    else if (!parquet_decode_hybrid(levels, value_level(c) > 1 ? 2 : 1, count, 1, &c->levels))
-        return false;
-    if (c->column.element_level &&
-        !parquet_decode_hybrid(repetitions, 1, count, 1, &c->repetitions))
+    if (!decode_levels(levels, c->definition_max, count, &c->levels) ||
+        (c->repetition_max &&
+         !decode_levels(repetitions, c->repetition_max, count, &c->repetitions)))
         return false;
     for (size_t i = 0; i < count; i++)
-        present += c->levels.data[i] == value_level(c);
+        present += c->levels.data[i] == c->definition_max;
     int64_t encoding = thrift_integer(data, is_v2 ? V2_ENCODING : DATA_ENCODING);
     c->has_indexes = encoding == ENCODING_DICTIONARY || encoding == ENCODING_PLAIN_DICTIONARY;
     bool is_valid = parquet_decode_values(&c->column, encoding, in, present, &c->values);
@@ -227,11 +286,11 @@ static int read_page(struct parquet_reader *r, struct parquet_chunk *c, struct e
     /* The length of a header is known only after it has been parsed. */
     for (uint64_t len = 256, left = c->end - c->offset; !header.type; len *= 16) {
         if (!read_at(r, c->offset, len < left ? len : left, &r->header))
-            return damaged("a page header", err);
+            return parquet_reader_fail("a page header", err);
         in = reader_of(&r->header);
         header = thrift_take_struct(&in);
         if (!header.type && len >= left)
-            return damaged("a page header", err);
+            return parquet_reader_fail("a page header", err);
     }
     c->offset += in.at - r->header.data;
     int64_t type = thrift_integer(header, HEADER_TYPE);
@@ -244,23 +303,23 @@ static int read_page(struct parquet_reader *r, struct parquet_chunk *c, struct e
     if (size > PARQUET_PAGE_BYTES_MAX || count > PARQUET_PAGE_VALUES_MAX)
         return too_large("256 MB and 16,777,216 values in a page", err);
     if (stored > c->end - c->offset || !read_at(r, c->offset, stored, &r->stored))
-        return damaged("the size of a page", err);
+        return parquet_reader_fail("the size of a page", err);
     c->offset += stored;
     if (thrift_field(header, HEADER_CRC).type &&
         (uint32_t)thrift_integer(header, HEADER_CRC) != crc32(0, r->stored.data, stored))
-        return damaged("the checksum of a page", err);
+        return parquet_reader_fail("the checksum of a page", err);
     r->held_bytes -= held_by(c);
     if (count &&
         !(type == PAGE_DICTIONARY ? load_dictionary(r, c, size, count)
                                   : load_data(r, c, data, type == PAGE_DATA_V2, size, count)))
-        return damaged("the encoding of a page", err);
+        return parquet_reader_fail("the encoding of a page", err);
     r->held_bytes += held_by(c);
     release_if_large(&r->stored);
     release_if_large(&r->page);
     return r->held_bytes > held_bytes_max ? too_large("2 GB for one page of every column", err) : 0;
 }
 
-static bool append_value(struct parquet_chunk *c)
+bool parquet_reader_take(struct parquet_chunk *c, struct buf *out)
 {
     struct buf_reader entry, *in = &c->unread;
     size_t len;
@@ -273,41 +332,15 @@ static bool append_value(struct parquet_chunk *c)
         in = &entry;
     }
     const uint8_t *data = take_value(c, in, &len);
-    return !in->bad && parquet_value_format(&c->column, data, len, &c->text);
+    return !in->bad && parquet_value_format(&c->column, data, len, out);
 }
 
-/* Appends a list as an SQL array. The list can continue in the next pages. */
-static int append_list(struct parquet_reader *r, struct parquet_chunk *c, int level,
-                       struct err *err)
+int parquet_reader_fill(struct parquet_reader *r, struct parquet_chunk *c, struct err *err)
 {
-    buf_put_u8(&c->text, '{');
-    while (level >= c->column.element_level && c->text.len <= PARQUET_PAGE_BYTES_MAX) {
-        if (level != value_level(c))
-            buf_put_text(&c->text, "NULL");
-        else if (!append_value(c))
-            return damaged("a value", err);
-        while (c->level_at == c->levels.len && c->offset < c->end)
-            if (read_page(r, c, err))
-                return err->code;
-        if (c->level_at == c->levels.len || !c->repetitions.data[c->level_at])
-            break;
-        buf_put_u8(&c->text, ',');
-        level = c->levels.data[c->level_at++];
-    }
-    buf_put_u8(&c->text, '}');
+    while (c->level_at == c->levels.len && c->offset < c->end)
+        if (read_page(r, c, err))
+            return err->code;
     return 0;
-}
-
-static int read_value(struct parquet_reader *r, struct parquet_chunk *c, struct err *err)
-{
-    int level = c->levels.data[c->level_at++], element_level = c->column.element_level;
-    buf_reset(&c->text);
-    c->is_null = level < (element_level ? element_level - 1 : value_level(c));
-    if (c->is_null)
-        return 0;
-    if (element_level)
-        return append_list(r, c, level, err);
-    return append_value(c) ? 0 : damaged("a value", err);
 }
 
 int parquet_reader_next(struct parquet_reader *r, bool *has_row, struct err *err)
@@ -318,22 +351,20 @@ int parquet_reader_next(struct parquet_reader *r, bool *has_row, struct err *err
             return err->code;
     *has_row = r->group_rows_left > 0;
     if (!*has_row)
-        return r->rows_read == r->row_count ? 0 : damaged("the number of rows", err);
+        return r->rows_read == r->row_count ? 0 : parquet_reader_fail("the number of rows", err);
     r->group_rows_left--;
     r->rows_read++;
-    for (struct parquet_chunk *c = r->chunks; c < r->chunks + r->column_count; c++) {
-        release_if_large(&c->text);
-        while (c->level_at == c->levels.len)
-            if (read_page(r, c, err))
-                return err->code;
-        if (read_value(r, c, err))
+    for (struct parquet_field *f = r->fields; f < r->fields + r->column_count; f++) {
+        struct parquet_chunk *c = &r->chunks[f->node->first_leaf];
+        release_if_large(&f->text);
+        if (parquet_assemble(r, f, err))
             return err->code;
         if (c->level_at == c->levels.len) {
             r->held_bytes -= held_by(c);
             release_if_large(&c->values);
             r->held_bytes += held_by(c);
         }
-        row_bytes += c->text.len;
+        row_bytes += f->text.len;
         if (row_bytes > PARQUET_PAGE_BYTES_MAX)
             return too_large("256 MB in a row", err);
     }
@@ -342,9 +373,10 @@ int parquet_reader_next(struct parquet_reader *r, bool *has_row, struct err *err
 
 void parquet_reader_close(struct parquet_reader *r)
 {
-    for (int i = 0; i < r->column_count; i++) {
+    for (int i = 0; i < r->column_count; i++)
+        buf_done(&r->fields[i].text);
+    for (int i = 0; i < r->chunk_count; i++) {
         struct parquet_chunk *c = &r->chunks[i];
-        buf_done(&c->text);
         buf_done(&c->dictionary);
         buf_done(&c->entries);
         buf_done(&c->levels);
@@ -352,6 +384,9 @@ void parquet_reader_close(struct parquet_reader *r)
         buf_done(&c->values);
     }
     free(r->chunks);
+    free(r->fields);
+    free(r->nodes);
+    buf_done(&r->scalar);
     buf_done(&r->footer);
     buf_done(&r->header);
     buf_done(&r->stored);

@@ -7,6 +7,9 @@ static void read_converted(int64_t converted, struct parquet_column *c)
 {
     static const uint8_t logical[] = {
         [CONVERTED_UTF8] = LOGICAL_STRING,
+        [CONVERTED_MAP] = LOGICAL_MAP,
+        [CONVERTED_MAP_ENTRY] = LOGICAL_MAP,
+        [CONVERTED_LIST] = LOGICAL_LIST,
         [CONVERTED_ENUM] = LOGICAL_ENUM,
         [CONVERTED_DECIMAL] = LOGICAL_DECIMAL,
         [CONVERTED_DATE] = LOGICAL_DATE,
@@ -28,7 +31,7 @@ static void read_converted(int64_t converted, struct parquet_column *c)
 static void read_logical(struct thrift choice, struct parquet_column *c)
 {
     for (c->logical = LOGICAL_STRING;
-         c->logical < LOGICAL_UNSUPPORTED && !thrift_field(choice, c->logical).type;)
+         c->logical < LOGICAL_UNKNOWN && !thrift_field(choice, c->logical).type;)
         c->logical++;
     struct thrift type = thrift_field(choice, c->logical);
     if (c->logical == LOGICAL_DECIMAL) {
@@ -45,42 +48,12 @@ static void read_logical(struct thrift choice, struct parquet_column *c)
     }
 }
 
-/* Returns the innermost of the three elements of a list of floats, and otherwise `group`. */
-static struct thrift enter_list(struct thrift group, struct buf_reader *elements,
-                                struct parquet_column *c)
+static int read_column(struct thrift element, bool is_leaf, struct parquet_column *c,
+                       struct err *err)
 {
-    int64_t repetition = thrift_integer(group, SCHEMA_REPETITION);
-    if (thrift_integer(group, SCHEMA_CHILDREN) != 1 || repetition == REPETITION_REPEATED ||
-        (thrift_integer(group, SCHEMA_CONVERTED) != CONVERTED_LIST &&
-         !thrift_field(thrift_field(group, SCHEMA_LOGICAL), LOGICAL_LIST).type))
-        return group;
-    struct thrift middle = thrift_take_struct(elements), item = thrift_take_struct(elements);
-    int64_t physical = thrift_integer(item, SCHEMA_TYPE);
-    if (thrift_integer(middle, SCHEMA_CHILDREN) != 1 ||
-        thrift_integer(middle, SCHEMA_REPETITION) != REPETITION_REPEATED ||
-        (physical != PHYSICAL_FLOAT && physical != PHYSICAL_DOUBLE))
-        return group;
-    c->element_level = 1 + (repetition == REPETITION_OPTIONAL);
-    return item;
-}
-
-int parquet_schema_read(struct buf_reader *elements, struct parquet_column *c, struct err *err)
-{
-    struct thrift outer = thrift_take_struct(elements), element = enter_list(outer, elements, c);
     static const int widths[] = {1, 4, 8, 12, 4, 8, 0};
-    struct thrift name = thrift_field(outer, SCHEMA_NAME),
-                  logical = thrift_field(element, SCHEMA_LOGICAL);
-    size_t len = 0;
-    const uint8_t *text = name.type == THRIFT_BINARY ? buf_take_sized(&name.in, &len) : NULL;
-    c->name = text ? (const char *)text : "";
-    c->name_len = (int)strnlen(c->name, len);
-    int64_t repetition = thrift_integer(element, SCHEMA_REPETITION);
-    if (thrift_integer(element, SCHEMA_CHILDREN) > 0 || repetition == REPETITION_REPEATED) {
-        err_set(err, ERR_FEATURE_NOT_SUPPORTED,
-                "the nested Parquet column \"%.*s\" is not supported", c->name_len, c->name);
-        return err_hint(err, "Convert lists, maps and structs to JSON when you write the file.");
-    }
-    c->is_optional = repetition == REPETITION_OPTIONAL;
+    struct thrift logical = thrift_field(element, SCHEMA_LOGICAL);
+    c->name = thrift_text(element, SCHEMA_NAME, &c->name_len);
     c->physical = thrift_integer(element, SCHEMA_TYPE);
     c->width = (unsigned)c->physical < PHYSICAL_FIXED ? widths[c->physical]
                                                       : thrift_integer(element, SCHEMA_LENGTH);
@@ -91,14 +64,84 @@ int parquet_schema_read(struct buf_reader *elements, struct parquet_column *c, s
         read_logical(logical, c);
     if (c->logical != LOGICAL_DECIMAL || c->scale == -1)
         c->scale = 0;
+    if (!is_leaf)
+        return 0;
     if ((unsigned)c->physical > PHYSICAL_FIXED || (c->physical == PHYSICAL_FIXED && c->width < 1) ||
-        c->logical == LOGICAL_UNSUPPORTED || (unsigned)c->scale > 1000 ||
+        (c->logical == LOGICAL_FLOAT16 && c->width != 2) || (unsigned)c->scale > 1000 ||
         (c->logical == LOGICAL_INTERVAL && c->width != 12) ||
         (c->logical == LOGICAL_DATE && c->width != 4))
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                        "the type of the Parquet column \"%.*s\" is not supported", c->name_len,
                        c->name);
     return 0;
+}
+
+/* Older writers omit the middle level of a list, and then give its struct one of these names. */
+static bool is_list_element(const struct parquet_column *list, const struct parquet_column *child)
+{
+    return (child->name_len == 5 && memcmp(child->name, "array", 5) == 0) ||
+           (child->name_len == list->name_len + 6 &&
+            memcmp(child->name, list->name, list->name_len) == 0 &&
+            memcmp(child->name + list->name_len, "_tuple", 6) == 0);
+}
+
+/* Applies the rules for lists and maps of the specification to a group and its child. */
+static void classify_group(struct parquet_node *n)
+{
+    struct parquet_node *child = n + 1;
+    bool is_map = n->column.logical == LOGICAL_MAP;
+    n->kind = PARQUET_STRUCT;
+    if ((!is_map && n->column.logical != LOGICAL_LIST) || n->child_count != 1 ||
+        !child->is_repeated)
+        return;
+    n->kind = PARQUET_WRAPPER;
+    if (child->kind != PARQUET_STRUCT || child[1].is_repeated)
+        return;
+    if (child->child_count == 1 && !is_list_element(&n->column, &child->column))
+        child->kind = PARQUET_WRAPPER;
+    else if (is_map && child->child_count == 2 && child[1].kind == PARQUET_LEAF)
+        child->kind = PARQUET_ENTRY;
+}
+
+/* `n` has the levels of its parent. `room` is the number of nodes from `n` to the last. */
+static int read_node(struct buf_reader *elements, struct parquet_node *n, int room, int depth,
+                     struct err *err)
+{
+    struct thrift element = thrift_take_struct(elements);
+    int64_t repetition = depth ? thrift_integer(element, SCHEMA_REPETITION) : REPETITION_REQUIRED;
+    int64_t children = thrift_integer(element, SCHEMA_CHILDREN);
+    if (depth > PARQUET_DEPTH_MAX)
+        return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED,
+                       "the Parquet file exceeds the limit of 100 levels of nesting");
+    n->is_repeated = repetition == REPETITION_REPEATED;
+    n->repetition += n->is_repeated;
+    n->definition += n->is_repeated || repetition == REPETITION_OPTIONAL;
+    n->node_count = 1;
+    n->leaf_count = children < 1;
+    if (read_column(element, children < 1, &n->column, err))
+        return err->code;
+    for (; n->child_count < children; n->child_count++) {
+        if (n->node_count == room)
+            return err_set(err, ERR_BAD_COPY_FILE_FORMAT,
+                           "the Parquet file is damaged or incomplete: the schema is invalid");
+        struct parquet_node *child = n + n->node_count;
+        *child = (struct parquet_node){.first_leaf = n->first_leaf + n->leaf_count,
+                                       .definition = n->definition,
+                                       .repetition = n->repetition};
+        if (read_node(elements, child, room - n->node_count, depth + 1, err))
+            return err->code;
+        n->node_count += child->node_count;
+        n->leaf_count += child->leaf_count;
+    }
+    if (n->child_count)
+        classify_group(n);
+    return 0;
+}
+
+int parquet_schema_read(struct buf_reader elements, struct parquet_node *nodes, int count,
+                        struct err *err)
+{
+    return read_node(&elements, nodes, count, 0, err);
 }
 
 void parquet_schema_put(struct buf *out, const struct parquet_column *c)
@@ -111,9 +154,13 @@ void parquet_schema_put(struct buf *out, const struct parquet_column *c)
     if (c->logical == LOGICAL_STRING || c->logical == LOGICAL_JSON)
         thrift_put_i32(out, SCHEMA_CONVERTED,
                        c->logical == LOGICAL_JSON ? CONVERTED_JSON : CONVERTED_UTF8);
-    if (c->logical == LOGICAL_DATE || c->is_utc)
+    if (c->logical == LOGICAL_DATE)
+        thrift_put_i32(out, SCHEMA_CONVERTED, CONVERTED_DATE);
+    /* The specification requires these also for local times. */
+    if (c->logical == LOGICAL_TIME || c->logical == LOGICAL_TIMESTAMP)
         thrift_put_i32(out, SCHEMA_CONVERTED,
-                       c->is_utc ? CONVERTED_TIMESTAMP_MICROS : CONVERTED_DATE);
+                       c->logical == LOGICAL_TIME ? CONVERTED_TIME_MICROS
+                                                  : CONVERTED_TIMESTAMP_MICROS);
     if (c->logical == LOGICAL_DECIMAL) {
         thrift_put_i32(out, SCHEMA_CONVERTED, CONVERTED_DECIMAL);
         thrift_put_i32(out, SCHEMA_SCALE, c->scale);

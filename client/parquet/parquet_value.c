@@ -17,19 +17,20 @@ void parquet_sql_type(const struct parquet_column *c, char *out, size_t size)
 {
     static const char *const physical[] = {"boolean", "integer",          "bigint", "timestamp",
                                            "real",    "double precision", "bytea",  "bytea"};
-    static const char *const logical[LOGICAL_UNSUPPORTED] = {
+    static const char *const logical[LOGICAL_UNKNOWN + 1] = {
         [LOGICAL_STRING] = "text",         [LOGICAL_ENUM] = "text",
         [LOGICAL_DATE] = "date",           [LOGICAL_TIME] = "time",
         [LOGICAL_TIMESTAMP] = "timestamp", [LOGICAL_INTERVAL] = "interval",
-        [LOGICAL_JSON] = "jsonb",          [LOGICAL_UUID] = "uuid"};
+        [LOGICAL_JSON] = "jsonb",          [LOGICAL_UUID] = "uuid",
+        [LOGICAL_FLOAT16] = "real"};
     if (c->logical == LOGICAL_DECIMAL)
         snprintf(out, size, "numeric(%d,%d)", c->precision, c->scale);
     else if (c->is_unsigned)
         snprintf(out, size, "%s", c->width == 4 ? "bigint" : "numeric(20)");
     else
-        snprintf(out, size, "%s%s%s",
+        snprintf(out, size, "%s%s",
                  logical[c->logical] ? logical[c->logical] : physical[c->physical],
-                 c->is_utc ? "tz" : "", c->element_level ? "[]" : "");
+                 c->is_utc ? "tz" : "");
 }
 
 void parquet_put_hex(struct buf *out, const uint8_t *data, size_t len)
@@ -122,6 +123,15 @@ static bool put_integer(const struct parquet_column *c, const uint8_t *data, str
     return true;
 }
 
+static double widen_half(unsigned bits)
+{
+    int exponent = bits >> 10 & 31, fraction = bits & 1023;
+    double value = exponent ? ldexp(1024 + fraction, exponent - 25) : ldexp(fraction, -24);
+    if (exponent == 31)
+        value = fraction ? NAN : INFINITY;
+    return bits >> 15 ? -value : value;
+}
+
 union float_bits {
     uint32_t narrow_bits;
     uint64_t wide_bits;
@@ -135,7 +145,12 @@ bool parquet_value_format(const struct parquet_column *c, const uint8_t *data, s
     if (c->physical == PHYSICAL_INT32 || c->physical == PHYSICAL_INT64)
         return put_integer(c, data, out);
     if (c->physical == PHYSICAL_INT96) {
-        int64_t nanos = load_le64(data), days = (int64_t)load_le32(data + 8) - JULIAN_1970;
+        int64_t nanos = load_le64(data), days = (int64_t)(int32_t)load_le32(data + 8) - JULIAN_1970;
+        /* Spark counts Julian microseconds in 64 bits, which wrap around for its latest years. */
+        if (days < INT64_MIN / 1000000 / DAY_SECONDS) {
+            int64_t micros = (uint64_t)days * DAY_SECONDS * 1000000 + nanos / 1000;
+            return put_moment(c, micros / 1000000, micros % 1000000 * 1000, out);
+        }
         return put_moment(c, days * DAY_SECONDS + nanos / GIGA, nanos % GIGA, out);
     }
     if (c->physical == PHYSICAL_BOOLEAN) {
@@ -144,6 +159,8 @@ bool parquet_value_format(const struct parquet_column *c, const uint8_t *data, s
         parquet_put_float(out, (union float_bits){.narrow_bits = load_le32(data)}.narrow, true);
     } else if (c->physical == PHYSICAL_DOUBLE) {
         parquet_put_float(out, (union float_bits){.wide_bits = load_le64(data)}.wide, false);
+    } else if (c->logical == LOGICAL_FLOAT16) {
+        parquet_put_float(out, widen_half(load_le16(data)), true);
     } else if (c->logical == LOGICAL_DECIMAL) {
         return put_wide_decimal(data, len, c->scale, out);
     } else if (c->logical == LOGICAL_INTERVAL) {

@@ -20,7 +20,7 @@ struct pending_column {
 
 struct parquet_writer {
     struct buf *out;
-    struct buf groups, page, stored;
+    struct buf groups, page, stored, types;
     uint64_t offset, row_count, group_count, pending_rows;
     int column_count;
     struct pending_column columns[PARQUET_COLUMNS_MAX];
@@ -35,10 +35,12 @@ struct parquet_writer *parquet_writer_create(struct buf *out)
     return w;
 }
 
-void parquet_writer_add_column(struct parquet_writer *w, struct parquet_column column)
+void parquet_writer_add_column(struct parquet_writer *w, struct parquet_column column,
+                               const char *sql_type)
 {
     assert(w->column_count < PARQUET_COLUMNS_MAX);
     w->columns[w->column_count++].column = column;
+    buf_printf(&w->types, "%s\n", strchr(sql_type, '\n') ? "" : sql_type);
 }
 
 static void put_bits(struct buf *out, const struct buf *flags)
@@ -149,6 +151,10 @@ void parquet_writer_finish(struct parquet_writer *w)
     thrift_put_i64(out, FILE_ROWS, w->row_count);
     thrift_put_list(out, FILE_GROUPS, THRIFT_STRUCT, w->group_count);
     buf_put(out, w->groups.data, w->groups.len);
+    thrift_put_list(out, FILE_PROPERTIES, THRIFT_STRUCT, 1);
+    thrift_put_text(out, PROPERTY_KEY, PARQUET_TYPES_KEY);
+    thrift_put_text(out, PROPERTY_VALUE, buf_text(&w->types));
+    thrift_put_end(out);
     thrift_put_text(out, FILE_CREATOR, "cairn version " CAIRN_VERSION);
     thrift_put_end(out);
     buf_put_le32(out, out->len - start);
@@ -164,5 +170,6 @@ void parquet_writer_destroy(struct parquet_writer *w)
     buf_done(&w->groups);
     buf_done(&w->page);
     buf_done(&w->stored);
+    buf_done(&w->types);
     free(w);
 }

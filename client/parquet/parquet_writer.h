@@ -10,7 +10,8 @@
 
 struct parquet_writer *parquet_writer_create(struct buf *out);
 /* Adds a column before the first row, up to PARQUET_COLUMNS_MAX. */
-void parquet_writer_add_column(struct parquet_writer *w, struct parquet_column column);
+void parquet_writer_add_column(struct parquet_writer *w, struct parquet_column column,
+                               const char *sql_type);
 /* Each value is NULL, or text as the server prints it. */
 MUST_CHECK int parquet_writer_add_row(struct parquet_writer *w, const char *const *values,
                                       struct err *err);

@@ -61,6 +61,16 @@ int64_t thrift_integer(struct thrift parent, int id)
     return f.type >= THRIFT_I16 && f.type <= THRIFT_I64 ? buf_take_svarint(&f.in) : -1;
 }
 
+const char *thrift_text(struct thrift parent, int id, int *len)
+{
+    struct thrift field = thrift_field(parent, id);
+    size_t size = 0;
+    const char *text =
+        field.type == THRIFT_BINARY ? (const char *)buf_take_sized(&field.in, &size) : NULL;
+    *len = text ? (int)strnlen(text, size) : 0;
+    return text ? text : "";
+}
+
 uint64_t thrift_list(struct thrift parent, int id, struct buf_reader *items)
 {
     struct thrift f = thrift_field(parent, id);

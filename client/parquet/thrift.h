@@ -34,6 +34,8 @@ struct thrift thrift_take_struct(struct buf_reader *in);
 struct thrift thrift_field(struct thrift parent, int id);
 /* Returns the value of an integer field, or -1 if there is none. */
 int64_t thrift_integer(struct thrift parent, int id);
+/* Returns a string field, which is not terminated. A missing field is empty. */
+const char *thrift_text(struct thrift parent, int id, int *len);
 /* Returns the length of a list of structs, and sets *items to the first. */
 uint64_t thrift_list(struct thrift parent, int id, struct buf_reader *items);
 

@@ -110,7 +110,6 @@ for version in v1 v2; do
     check "Parquet $version" "$(rows "(SELECT i, nullif(i % 3, 0), 'n' || i, i / 4::float8, round(-i / 100.0, 2),
         date '1969-12-01' + i, i % 2 = 0 FROM generate_series(0, 99) i)")" "$(rows $version)"
 done
-gives 5 0A000 import "$FILES/nested.parquet" --json
 
 # ---- vectors ----
 ask 1 'CREATE EXTENSION vector'

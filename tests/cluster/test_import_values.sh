@@ -106,12 +106,97 @@ for extension in csv jsonl; do
     tool import "$DIR/part.$extension" --into "$extension"
     check "a new table from $extension" '1,2|25/03/2024|1.250' "$(ask "SELECT min(bins), min(day), min(kg) FROM $extension")"
 done
+ask "CREATE TABLE edge (label text, j jsonb, a int[], js jsonb[]);
+    INSERT INTO edge VALUES ('x', NULL, '{1}', '{{1},{2}}'), ('Total', 'null', '[0:1]={1,2}', ARRAY['null'::jsonb, NULL])"
+for extension in csv jsonl; do
+    next 'LIKE edge'
+    tool export edge "$DIR/edge.$extension"
+    tool import "$DIR/edge.$extension" --into "t$number"
+    check "labels, nulls and bounds through $extension" "$(rows edge)" "$(rows "t$number")"
+done
 stops 'a item' 'does not have the structure' '{"a": {"other": 1}}'
 loads 'a int' '' '' --format jsonl
 tool export --query "SELECT * FROM (VALUES (NULL), ('')) v (\"a,b\")" "$DIR/empty.csv"
 says --keep-empty-rows
 tool import "$DIR/empty.csv" --keep-empty-rows
 check 'NULL and the empty string' '2|1' "$(ask 'SELECT count(*), count(a_b) FROM empty')"
+
+# ---- names, years and encodings ----
+loads '' '(1,2)' 'xmin,ymin\n1,2\n'
+imports 0 'ymin,xmin\n4,3\n'
+check 'the name of a system column' 4 "$(ask "SELECT sum(xmin_) FROM t$number")"
+loads '' '(2018-07-15)' 'a\n7/15/18\n'
+stops '' '1970 to 2069' 'a\n7/15/54\n'
+stops '' ambiguous 'a\n15/07/18\n'
+loads '' '(x,1,2,3)' 'land,2019,2020,2021\nx,1,2,3\n'
+loads '' '(1,Müller)(2,Größe)' 'a,b\n1,M\0374ller\n2,Gr\0366\0337e\n'
+stops '' 'windows-1250  Espańa' 'a,b\n1,Espa\0361a\n'
+says 'windows-1252  España'
+loads '' '(1,não)' 'a,b\n1,n\0343o\n'
+stops '' 'does not settle' "$(printf 'a\nRío\nDévote\nMálaga\nKärnten\nLeón\nGenève\n' | iconv -f UTF-8 -t CP1252)"
+stops '' 'line 3' 'a,b\n1,Müller\n2,M\0374ller\n'
+
+# ---- workbooks, which openpyxl and xlwt wrote ----
+BOOKS=$(dirname "$0")/workbooks
+for extension in xlsx xls; do
+    tool import "$BOOKS/shop.$extension"
+    says 'Skipping the hidden sheet "Secret"'
+    check "the cells of $extension" '(1,Zoë Z
+Lee,1.234,2024-02-29,2024-01-02 03:04:05,t,00501,12)(2,東京😀,-0.5,1999-12-31,,f,10001,1,5)' "$(rows shop_orders)"
+    check 'a header of two rows' 3 "$(ask 'SELECT sum(id) FROM shop_orders')"
+    check 'long text' 2 "$(ask "SELECT count(*) FROM shop_long WHERE text = repeat(substr('éя', n::int, 1), 9000)")"
+    ask 'DROP TABLE shop_orders, shop_long'
+done
+tool import "$BOOKS/shop.xlsx" --from secret
+says 'line 3 looks like a row of totals'
+tool import "$BOOKS/shop.xlsx" --from other
+says 'Its sheets are "Orders", "Long"'
+tool import "$BOOKS/shop.xlsx" --into one
+says 'need --from'
+tool import "$BOOKS/formula.xlsx"
+says 'row 2, column 1 has no stored result'
+head -c 9000 "$BOOKS/shop.xls" >"$DIR/cut.xls"
+tool import "$DIR/cut.xls"
+says damaged
+
+# ---- nested Parquet ----
+NESTED=$(dirname "$0")/parquet/nested.parquet
+tool import "$NESTED"
+check 'nested values' '{}|[]|{"n": null, "tags": []}|{}
+{"a\"b",NULL,"NULL"}|[[1, 2], [3, null]]|{"n": 1, "tags": ["x"]}|{"k": 1.5}
+|||' "$(ask 'SELECT * FROM nested ORDER BY list')"
+ask 'CREATE TYPE tagged AS (n int, tags text[])'
+next 'list jsonb, matrix int[], item tagged, pairs hstore'
+tool import "$NESTED" --into "t$number"
+check 'nested values in other types' '["a\"b", null, "NULL"]|{{1,2},{3,NULL}}|(1,{x})|"k"=>"1.5"' \
+    "$(ask "SELECT * FROM t$number WHERE (item).n = 1")"
+tool import "$DIR/part.parquet" --into typed
+check 'the types of an export' 'numeric|money|item[]' "$(ask 'SELECT pg_typeof(kg), pg_typeof(price), pg_typeof(items) FROM typed LIMIT 1')"
+check 'the values of an export' "$(rows part)" "$(rows typed)"
+
+# ---- several files and tables ----
+mkdir -p "$DIR/months" "$DIR/lake/year=2024/city=a%20b"
+printf 'code,amount\n1,2\n' >"$DIR/months/april.csv"
+printf 'amount,code,note\n2.5,007,x\n' >"$DIR/months/may.csv"
+echo words >"$DIR/months/README"
+tool import "$DIR/months" --into months --primary-key code
+check 'all files choose the columns' '(007,2.5,x)(1,2,)' "$(rows months)"
+tool import "$DIR/months/april.csv" "$DIR/months/may.csv"
+check 'a table for each file' '(1,2)(2.5,007,x)' "$(rows april)$(rows may)"
+echo 1,2,3,4 >>"$DIR/months/may.csv"
+tool import "$DIR/months"
+says 'may.csv: line 3'
+check 'all files are one transaction' '(1,2)' "$(rows april)"
+cp "$NESTED" "$DIR/lake/year=2024/city=a%20b"
+tool import "$DIR/lake" --into lake
+check 'columns from folders' '6072|a b' "$(ask 'SELECT sum(year), min(city) FROM lake')"
+sqlite3 "$DIR/music.db" 'CREATE TABLE album (artist int); CREATE TABLE artist (id integer PRIMARY KEY AUTOINCREMENT);
+    INSERT INTO artist VALUES (1), (7); DELETE FROM artist WHERE id = 7; INSERT INTO album VALUES (1)'
+tool import "$DIR/music.db"
+check 'a generated key' 8 "$(ask 'INSERT INTO artist DEFAULT VALUES RETURNING id')"
+ask 'TRUNCATE album, artist; ALTER TABLE album ADD FOREIGN KEY (artist) REFERENCES artist'
+tool import "$DIR/music.db"
+check 'parents are loaded first' '(1)' "$(rows album)"
 
 # ---- rejected rows in a table that references itself ----
 next "id int PRIMARY KEY CHECK (id <> 8), boss int REFERENCES t$((number + 1)), mate int REFERENCES t$((number + 1))"

@@ -67,7 +67,7 @@ void fuzz_draw(struct prng *prng, struct buf *out)
     }
     struct parquet_writer *w = parquet_writer_create(out);
     for (int i = 0; i < SAMPLES; i++)
-        parquet_writer_add_column(w, column_of(i));
+        parquet_writer_add_column(w, column_of(i), "text");
     for (uint64_t rows = prng_below(prng, 12); rows--;) {
         const char *values[SAMPLES];
         struct err err;

@@ -1,0 +1,219 @@
+/* data_file.c: opens a file of any format. A pipe is first copied to a temporary file. */
+#include "client/files/data_file.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <sqlite3.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "client/files/legacy_encoding.h"
+#include "client/files/unfinished.h"
+#include "client/workbook/workbook.h"
+
+static bool is_format(const struct data_file *f, const char *name)
+{
+    return strcmp(f->format, name) == 0;
+}
+
+static int open_file(struct data_file *f, struct err *err)
+{
+    struct input *in = &f->input;
+    struct stat file;
+    bool is_stdin = strcmp(f->path, "-") == 0;
+    f->fd = is_stdin ? dup(STDIN_FILENO) : open(f->path, O_RDONLY);
+    if (f->fd < 0 || fstat(f->fd, &file))
+        return err_set(err, ERR_IO_ERROR, "could not open \"%s\": %s", f->path, strerror(errno));
+    if (f->is_one_of_several && !S_ISREG(file.st_mode))
+        return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                       "a pipe among several files is not supported");
+    if (workbook_recognize(f->fd)) {
+        if (*f->format)
+            return err_set(err, ERR_INVALID_PARAMETER_VALUE,
+                           "the file is a workbook, which needs no --format");
+        f->format = "workbook";
+        return 0;
+    }
+    if (input_open(in, f->fd, err))
+        return err->code;
+    snprintf(f->compression, sizeof f->compression, "%s", in->compression ? in->compression : "");
+    const char *text = buf_text(&in->window);
+    if (strncmp(text, "\xd0\xcf\x11\xe0", 4) == 0)
+        return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                       "a workbook that is compressed or read from a pipe is not supported");
+    if (!*f->format && strcmp(text, "SQLite format 3") == 0)
+        f->format = "sqlite";
+    if (!*f->format && (!strncmp(text, "PAR1\x15", 5) || strcasestr(basename(f->path), ".parquet")))
+        f->format = "parquet";
+    bool is_binary = is_format(f, "sqlite") || is_format(f, "parquet");
+    if (!S_ISREG(file.st_mode) || (is_binary && (in->compression || is_stdin))) {
+        input_name_spool(f->spool, sizeof f->spool);
+        unfinished_set(UNFINISHED_SPOOL, f->spool);
+        if (input_spool(in, f->spool, &f->fd, err))
+            return err->code;
+        close(in->fd);
+        input_close(in);
+        if (!is_format(f, "sqlite") && unlink(f->spool) == 0)
+            *f->spool = 0;
+        if (input_open(in, f->fd, err))
+            return err->code;
+    }
+    if (*f->format)
+        return 0;
+    if (input_decode(in, f->options->encoding, err))
+        return err->code;
+    text = buf_text(&in->window) + in->at;
+    bool is_json = text[strspn(text, "[ \t\r\n")] == '{' ||
+                   strcasestr(basename(f->path), ".json") ||
+                   strcasestr(basename(f->path), ".ndjson");
+    f->format = is_json ? "jsonl" : "csv";
+    return 0;
+}
+
+static int check_options(const struct data_file *f, struct err *err)
+{
+    const struct import_options *o = f->options;
+    const char *why = NULL;
+    bool has_cells = is_format(f, "csv") || is_format(f, "workbook");
+    if (!is_format(f, "csv") && (o->delimiter || o->quote || o->keeps_spaces))
+        why = "--delimiter, --quote and --keep-spaces apply only to CSV and TSV";
+    else if (!has_cells && (o->header || o->null || o->keeps_empty_rows))
+        why = "--header, --null and --keep-empty-rows apply only to CSV, TSV and workbooks";
+    else if (!is_format(f, "csv") && !is_format(f, "jsonl") && o->encoding)
+        why = "--encoding applies only to text files";
+    else if (!has_cells && !is_format(f, "jsonl") && o->skip_lines)
+        why = "--skip-lines applies only to text files and workbooks";
+    else if (!is_format(f, "sqlite") && !is_format(f, "workbook") && o->from)
+        why = "--from applies only to SQLite databases and workbooks";
+    else if (is_format(f, "sqlite") && !o->from && (o->table || o->types || o->primary_key))
+        why = "with a SQLite database, --into, --types and --primary-key need --from";
+    return why ? err_set(err, ERR_INVALID_PARAMETER_VALUE, "%s", why) : 0;
+}
+
+static int fail_in_database(const struct data_file *f, struct err *err)
+{
+    return err_set(err, ERR_IO_ERROR, "could not open the SQLite database: %s",
+                   sqlite3_errmsg(f->db));
+}
+
+int data_file_open(struct data_file *f, struct err *err)
+{
+    const char *name = basename(f->path);
+    f->format = f->options->format ? f->options->format : "";
+    if (open_file(f, err)) {
+        if (!*f->format && (strcasestr(name, ".jsonl") || strcasestr(name, ".ndjson")))
+            f->format = "jsonl";
+        f->is_empty = f->input.is_empty && is_format(f, "jsonl");
+        if (!f->is_empty)
+            return err->code;
+    }
+    input_close(&f->input);
+    if (check_options(f, err))
+        return err->code;
+    if (is_format(f, "workbook"))
+        return workbook_open(f->fd, &f->workbook, err);
+    if (!is_format(f, "sqlite"))
+        return 0;
+    if (sqlite3_open_v2(*f->spool ? f->spool : f->path, &f->db, SQLITE_OPEN_READONLY, NULL) ||
+        sqlite3_busy_timeout(f->db, 5000) ||
+        sqlite3_exec(f->db, "PRAGMA trusted_schema = off; BEGIN", NULL, NULL, NULL))
+        return fail_in_database(f, err);
+    sqlite3_limit(f->db, SQLITE_LIMIT_LENGTH, INPUT_ROW_BYTES_MAX);
+    return 0;
+}
+
+static int list_tables(const struct data_file *f, struct buf *out, struct err *err)
+{
+    static const char sql[] = "SELECT name FROM sqlite_schema WHERE name IN (SELECT name FROM "
+                              "pragma_table_list WHERE type IN ('table', 'virtual')) AND type = "
+                              "'table' AND name NOT GLOB 'sqlite_*' ORDER BY rowid";
+    sqlite3_stmt *tables;
+    if (sqlite3_prepare_v2(f->db, sql, -1, &tables, NULL))
+        return fail_in_database(f, err);
+    while (sqlite3_step(tables) == SQLITE_ROW) {
+        buf_put_text(out, (const char *)sqlite3_column_text(tables, 0));
+        buf_put_u8(out, 0);
+    }
+    return sqlite3_finalize(tables) ? fail_in_database(f, err) : 0;
+}
+
+static int list_sheets(const struct data_file *f, struct buf *out, struct err *err)
+{
+    struct workbook_sheet *sheet;
+    for (int i = 0; (sheet = workbook_sheet(f->workbook, i)); i++) {
+        if (!sheet->is_hidden && workbook_write_sheet(f->workbook, sheet, NULL, err))
+            return err->code;
+        if (sheet->width)
+            buf_put(out, sheet->name, strlen(sheet->name) + 1);
+        else if (f->options->notes)
+            fprintf(f->options->notes, "Skipping the %s sheet \"%s\".\n",
+                    sheet->is_hidden ? "hidden" : "empty", sheet->name);
+    }
+    return out->len ? 0
+                    : err_set(err, ERR_BAD_COPY_FILE_FORMAT, "the workbook has no visible values");
+}
+
+int data_file_list(struct data_file *f, struct buf *out, struct err *err)
+{
+    if (f->options->from)
+        buf_put_text(out, f->options->from);
+    else if (f->db)
+        return list_tables(f, out, err);
+    else if (f->workbook)
+        return list_sheets(f, out, err);
+    buf_put_u8(out, 0);
+    return 0;
+}
+
+static int read_sheet(struct workbook *w, const char *name, struct source *s, struct err *err)
+{
+    struct workbook_sheet *sheet;
+    struct buf names = {0};
+    for (int i = 0; (sheet = workbook_sheet(w, i)); i++)
+        if (strcasecmp(sheet->name, name) == 0)
+            return source_sheet_open(s, w, sheet, err);
+    for (int i = 0; (sheet = workbook_sheet(w, i)); i++)
+        buf_printf(&names, "%s\"%s\"", i ? ", " : "", sheet->name);
+    err_set(err, ERR_UNDEFINED_TABLE, "the workbook has no sheet \"%s\"", name);
+    err_hint(err, "Its sheets are %s.", buf_text(&names));
+    buf_done(&names);
+    return err->code;
+}
+
+int data_file_read(struct data_file *f, const char *member, struct source *s, struct err *err)
+{
+    if (f->is_one_of_several) {
+        s->label = f->path;
+        source_note(s, "\nFile %s", f->path);
+    }
+    if (*f->compression)
+        source_note(s, "Unpacking %s.", f->compression);
+    if (is_format(f, "parquet"))
+        return source_parquet_open(s, err);
+    if (s->label && strchr(strchrnul(s->label, '='), '/'))
+        source_note(s, "The values in the names of its folders are loaded only for Parquet files.");
+    if (f->db)
+        return source_sqlite_open(s, f->db, member, err);
+    if (f->workbook)
+        return read_sheet(f->workbook, member, s, err);
+    if (is_format(f, "jsonl")) {
+        source_json_open(s);
+        return 0;
+    }
+    if (!s->encoding && legacy_encoding_recognize(f->fd, &s->encoding, err))
+        return err->code;
+    return source_csv_open(s, err);
+}
+
+void data_file_close(struct data_file *f)
+{
+    unfinished_set(UNFINISHED_SPOOL, NULL);
+    input_close(&f->input);
+    sqlite3_close(f->db);
+    if (f->workbook)
+        workbook_close(f->workbook);
+    if (f->fd >= 0)
+        close(f->fd);
+    if (*f->spool)
+        unlink(f->spool);
+}

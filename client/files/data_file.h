@@ -1,0 +1,31 @@
+/* data_file.h: recognizes the format of a file, and opens its tables as sources. */
+#ifndef CAIRN_CLIENT_FILES_DATA_FILE_H
+#define CAIRN_CLIENT_FILES_DATA_FILE_H
+
+#include <limits.h>
+
+#include "client/files/source.h"
+
+struct data_file {
+    const struct import_options *options;
+    const char *path, *format;
+    bool is_one_of_several;
+    bool is_empty;        /* It is JSON Lines without a line, and therefore has no columns. */
+    char spool[PATH_MAX]; /* The name of the temporary copy while it has one. */
+    char compression[16];
+    int fd;
+    struct input input;
+    struct sqlite3 *db;
+    struct workbook *workbook;
+};
+
+/* The caller sets `options`, `path` and `is_one_of_several`, and closes it also after a failure. */
+MUST_CHECK int data_file_open(struct data_file *f, struct err *err);
+/* Appends the zero-terminated names of its tables or sheets. Other files have one empty name. */
+MUST_CHECK int data_file_list(struct data_file *f, struct buf *out, struct err *err);
+/* Gives a new source one of those members. */
+MUST_CHECK int data_file_read(struct data_file *f, const char *member, struct source *s,
+                              struct err *err);
+void data_file_close(struct data_file *f);
+
+#endif

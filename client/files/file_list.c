@@ -1,0 +1,71 @@
+/* file_list.c: walks a folder and its subfolders. */
+#include "client/files/file_list.h"
+
+#include <errno.h>
+#include <fts.h>
+#include <sys/stat.h>
+
+#include "client/files/output.h"
+#include "client/files/spelling.h"
+
+static int compare_names(const FTSENT **a, const FTSENT **b)
+{
+    return strverscmp((*a)->fts_name, (*b)->fts_name);
+}
+
+static bool has_data_extension(const char *name)
+{
+    size_t len = output_uncompressed_length(name);
+    const char *dot = memrchr(name, '.', len);
+    return dot && spelling_is_one_of(
+                      (struct field){dot + 1, name + len - dot - 1},
+                      "csv|tsv|json|jsonl|ndjson|parquet|xlsx|xlsm|xls|sqlite|sqlite3|zip|");
+}
+
+static int visit(FTS *walk, FTSENT *entry, bool takes_all, FILE *notes, struct buf *out,
+                 struct err *err)
+{
+    const char *name = entry->fts_name;
+    if (entry->fts_info == FTS_DP)
+        return 0;
+    /* Such a table also has the files of deleted rows, which only its log tells apart. */
+    if (strcmp(name, "_delta_log") == 0 || strcmp(name, ".hoodie") == 0 ||
+        strstr(name, ".metadata.json"))
+        return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                       "Delta Lake, Hudi and Iceberg tables are not supported: \"%s\"",
+                       entry->fts_path);
+    /* Programs give such names to their markers, locks and unfinished files. */
+    bool is_auxiliary = entry->fts_level && strchr("._~", *name) && !strchr(name, '=');
+    if (is_auxiliary)
+        fts_set(walk, entry, FTS_SKIP);
+    else if (entry->fts_errno)
+        return err_set(err, ERR_IO_ERROR, "could not read \"%s\": %s", entry->fts_path,
+                       strerror(entry->fts_errno));
+    if (!is_auxiliary && entry->fts_info == FTS_F && (takes_all || has_data_extension(name)))
+        buf_put(out, entry->fts_path, strlen(entry->fts_path) + 1);
+    else if (notes && *name != '.' && (is_auxiliary || entry->fts_info != FTS_D))
+        fprintf(notes, "Skipping %s.\n", entry->fts_path);
+    return 0;
+}
+
+int file_list_add(const char *path, bool takes_all, FILE *notes, struct buf *out, struct err *err)
+{
+    struct stat file;
+    size_t start = out->len;
+    int code = 0;
+    if (stat(path, &file) || !S_ISDIR(file.st_mode)) {
+        buf_put(out, path, strlen(path) + 1);
+        return 0;
+    }
+    FTS *walk = fts_open((char *[]){(char *)path, NULL}, FTS_LOGICAL | FTS_NOCHDIR, compare_names);
+    for (FTSENT *entry; walk && !code && (entry = fts_read(walk));)
+        code = visit(walk, entry, takes_all, notes, out, err);
+    if (!code && errno)
+        code = err_set(err, ERR_IO_ERROR, "could not read \"%s\": %s", path, strerror(errno));
+    if (walk)
+        fts_close(walk);
+    if (code || out->len > start)
+        return code;
+    err_set(err, ERR_INVALID_PARAMETER_VALUE, "the folder \"%s\" has no data files", path);
+    return err_hint(err, "Give --format to load files with any extension.");
+}

@@ -1,0 +1,37 @@
+/* source_sheet.c: presents a sheet through a temporary CSV file, whose lines are the sheet's rows.
+ * Titles, headers and totals are therefore found as in any other CSV file. */
+
+#include <errno.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "client/files/source.h"
+#include "client/workbook/workbook.h"
+
+static int fail_to_write(const char *path, struct err *err)
+{
+    err_set(err, ERR_IO_ERROR, "could not write \"%s\": %s", path, strerror(errno));
+    return err_hint(err, "Set TMPDIR to a directory with room for the sheet.");
+}
+
+int source_sheet_open(struct source *s, struct workbook *w, struct workbook_sheet *sheet,
+                      struct err *err)
+{
+    char path[PATH_MAX];
+    input_name_spool(path, sizeof path);
+    s->fd = mkstemp(path);
+    s->sheet = s->fd < 0 ? NULL : fdopen(s->fd, "w");
+    if (!s->sheet || unlink(path))
+        return fail_to_write(path, err);
+    source_note(s, "Reading the sheet \"%s\".", sheet->name);
+    if (workbook_write_sheet(w, sheet, s->sheet, err))
+        return err->code;
+    if (fflush(s->sheet) || ferror(s->sheet))
+        return fail_to_write(path, err);
+    if (sheet->has_merged_cells)
+        source_note(s, "Of merged cells, only the first has a value.");
+    s->sheet_width = sheet->width;
+    s->encoding = "UTF-8";
+    return source_csv_open(s, err);
+}

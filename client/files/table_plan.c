@@ -1,0 +1,77 @@
+/* table_plan.c: merges the types that each file would get alone. */
+#include "client/files/table_plan.h"
+
+#include <stdlib.h>
+
+#include "base/mem.h"
+#include "client/files/destination.h"
+#include "client/files/spelling.h"
+
+const struct table_plan_column *table_plan_find(const struct table_plan *plan, const char *name)
+{
+    for (int i = 0; i < plan->count; i++)
+        if (strcmp(plan->columns[i].name, name) == 0)
+            return &plan->columns[i];
+    return NULL;
+}
+
+/* Returns a type that holds the values of two different types. */
+static const char *widen(const char *a, const char *b)
+{
+    static const struct {
+        const char *members, *type;
+    } families[] = {
+        {"integer|bigint|", "bigint"},
+        {"integer|real|double precision|", "double precision"},
+        {"integer|bigint|real|double precision|numeric|", "numeric"},
+        {"date|timestamp|", "timestamp"},
+    };
+    for (size_t i = 0; !strchr(a, '[') && !strchr(b, '[') && i < sizeof families / sizeof *families;
+         i++)
+        if (spelling_is_one_of((struct field){a, strcspn(a, "(")}, families[i].members) &&
+            spelling_is_one_of((struct field){b, strcspn(b, "(")}, families[i].members))
+            return families[i].type;
+    return "text";
+}
+
+static int add_column(struct table_plan *plan, const struct mapping *m, int column, struct err *err)
+{
+    const struct source_column *from = &m->source->columns[column];
+    const struct table_plan_column *found = table_plan_find(plan, m->columns[column].name);
+    const char *type = mapping_infer_type(m, column);
+    bool has_values = *from->type || m->columns[column].values;
+    if (!found && plan->count == SOURCE_COLUMNS_MAX)
+        return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED, "the files have more than 1600 columns");
+    struct table_plan_column *c = &plan->columns[found ? found - plan->columns : plan->count++];
+    memcpy(c->name, m->columns[column].name, sizeof c->name);
+    if (!found && from->exported_type) {
+        c->exported_type = mem_strdup(from->exported_type);
+    } else if (c->exported_type &&
+               (!from->exported_type || strcmp(c->exported_type, from->exported_type) != 0)) {
+        free(c->exported_type);
+        c->exported_type = NULL;
+    }
+    if (!c->has_values || (has_values && strcmp(c->type, type) != 0))
+        snprintf(c->type, sizeof c->type, "%s", c->has_values ? widen(c->type, type) : type);
+    c->has_values |= has_values;
+    return 0;
+}
+
+int table_plan_add(struct table_plan *plan, struct source *s, struct err *err)
+{
+    struct mapping *m = mem_zalloc(1, sizeof *m);
+    m->source = s;
+    int code = mapping_sample(m, err) ? err->code : destination_name_columns(m, err);
+    for (int i = 0; !code && i < s->column_count; i++)
+        if (m->columns[i].is_loaded)
+            code = add_column(plan, m, i, err);
+    mapping_destroy(m);
+    return code;
+}
+
+void table_plan_destroy(struct table_plan *plan)
+{
+    for (int i = 0; i < plan->count; i++)
+        free(plan->columns[i].exported_type);
+    free(plan);
+}
