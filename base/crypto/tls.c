@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/crypto/cert_int.h"
+#include "base/crypto/tls_client.h"
 #include "base/crypto/tls_int.h"
 #include "base/lock.h"
 #include "base/mem.h"
@@ -286,6 +287,54 @@ int tls_connect(struct task *task, struct tls *tls, const struct token *token, s
     return tls_sock_handshake(task, s, NULL, 0, err);
 }
 
+static bool name_server(SSL *ssl, const struct tls_client *options)
+{
+    ASN1_OCTET_STRING *address = a2i_IPADDRESS(options->host);
+    bool is_named = address || SSL_set_tlsext_host_name(ssl, options->host);
+    ASN1_OCTET_STRING_free(address);
+    SSL_set_hostflags(ssl, X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS);
+    return is_named && (!options->is_host_checked || SSL_set1_host(ssl, options->host));
+}
+
+/* Parsing a bundle of certificate authorities can take a tenth of a second. */
+struct client_setup {
+    SSL_CTX *context;
+    const struct tls_client *options;
+    struct err err;
+};
+
+static void set_up_client(struct task *task, void *arg)
+{
+    struct client_setup *c = arg;
+    const struct tls_client *options = c->options;
+    if ((options->trusted.len && add_trusted(c->context, &options->trusted, &c->err)) ||
+        (options->own.cert.len && add_own(c->context, &options->own, &c->err)))
+        return;
+    if (!SSL_CTX_set1_groups_list(c->context, "X25519:P-256:P-384:P-521") ||
+        (options->has_system_roots && !SSL_CTX_set_default_verify_paths(c->context)))
+        (void)!cert_fail(&c->err, ERR_CONNECTION_FAILURE, "could not set up TLS");
+}
+
+int tls_client_connect(struct task *task, struct tls *tls, const struct tls_client *options,
+                       struct sock **sock, struct err *err)
+{
+    struct client_setup setup = {tls->context, options};
+    job_run(task, set_up_client, &setup);
+    if (setup.err.code) {
+        *err = setup.err;
+        return err->code;
+    }
+    struct tls_sock *s = wrap(task, tls, TLS_SQL, sock);
+    if (!s || !name_server(s->ssl, options))
+        return cert_fail(err, ERR_CONNECTION_FAILURE, "could not start a TLS session");
+    SSL_set_connect_state(s->ssl);
+    SSL_set_verify(s->ssl,
+                   options->trusted.len || options->has_system_roots ? SSL_VERIFY_PEER
+                                                                     : SSL_VERIFY_NONE,
+                   NULL);
+    return tls_sock_handshake(task, s, NULL, 0, err);
+}
+
 /* ---- properties of a connection ---- */
 
 static SSL *ssl_of(const struct sock *sock)
@@ -373,12 +422,13 @@ bool tls_peer_names(const struct sock *sock, const char *host)
 
 size_t tls_binding(const struct sock *sock, uint8_t out[TLS_BINDING_MAX])
 {
-    X509 *own = SSL_get_certificate(ssl_of(sock));
+    SSL *ssl = ssl_of(sock);
+    X509 *cert = SSL_is_server(ssl) ? SSL_get_certificate(ssl) : SSL_get0_peer_certificate(ssl);
     int hash = NID_undef;
     unsigned len = 0;
-    if (!own || !X509_get_signature_info(own, &hash, NULL, NULL, NULL))
+    if (!cert || !X509_get_signature_info(cert, &hash, NULL, NULL, NULL))
         return 0;
     const EVP_MD *digest =
         hash == NID_md5 || hash == NID_sha1 ? EVP_sha256() : EVP_get_digestbynid(hash);
-    return digest && X509_digest(own, digest, out, &len) ? len : 0;
+    return digest && X509_digest(cert, digest, out, &len) ? len : 0;
 }

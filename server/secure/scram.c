@@ -9,6 +9,7 @@
 
 #include "base/crypto/base64.h"
 #include "base/utf8.h"
+#include "server/secure/scram_int.h"
 
 static const char prefix[] = SCRAM_PLAIN "$";
 static const char binding_header[] = "p=tls-server-end-point,";
@@ -41,8 +42,8 @@ static bool decode_key(const char *text, size_t len, uint8_t out[SCRAM_KEY_BYTES
 
 /* ---- verifiers ---- */
 
-static void sign(const uint8_t *key, size_t key_len, const void *data, size_t len,
-                 uint8_t out[SCRAM_KEY_BYTES])
+void scram_sign(const uint8_t *key, size_t key_len, const void *data, size_t len,
+                uint8_t out[SCRAM_KEY_BYTES])
 {
     const uint8_t *made = HMAC(EVP_sha256(), key, (int)key_len, data, len, out, NULL);
     assert(made);
@@ -80,7 +81,7 @@ void scram_verifier_format(const struct scram_verifier *v, struct buf *out)
 void scram_verifier_mock(const uint8_t secret[16], const char *role, struct scram_verifier *out)
 {
     *out = (struct scram_verifier){.iterations = SCRAM_ITERATIONS, .salt_len = SCRAM_SALT_BYTES};
-    sign(secret, 16, role, strlen(role), out->salt);
+    scram_sign(secret, 16, role, strlen(role), out->salt);
 }
 
 /* Normalizes a password with SASLprep (RFC 4013). Returns NULL if SASLprep rejects it. The caller
@@ -98,18 +99,25 @@ static char *prepare(const char *password)
     return NULL;
 }
 
-static void derive_keys(const char *password, struct scram_verifier *v)
+void scram_derive_keys(const char *password, struct scram_verifier *v,
+                       uint8_t client_key[SCRAM_KEY_BYTES])
 {
-    uint8_t salted[SCRAM_KEY_BYTES], client_key[SCRAM_KEY_BYTES];
+    uint8_t salted[SCRAM_KEY_BYTES];
     char *prepared = prepare(password);
     int ok = PKCS5_PBKDF2_HMAC(prepared ? prepared : password, -1, v->salt, (int)v->salt_len,
                                v->iterations, EVP_sha256(), sizeof salted, salted);
     assert(ok);
     free(prepared);
-    sign(salted, sizeof salted, "Client Key", 10, client_key);
-    sign(salted, sizeof salted, "Server Key", 10, v->server_key);
-    SHA256(client_key, sizeof client_key, v->stored_key);
+    scram_sign(salted, sizeof salted, "Client Key", 10, client_key);
+    scram_sign(salted, sizeof salted, "Server Key", 10, v->server_key);
+    SHA256(client_key, SCRAM_KEY_BYTES, v->stored_key);
     OPENSSL_cleanse(salted, sizeof salted);
+}
+
+static void derive_keys(const char *password, struct scram_verifier *v)
+{
+    uint8_t client_key[SCRAM_KEY_BYTES];
+    scram_derive_keys(password, v, client_key);
     OPENSSL_cleanse(client_key, sizeof client_key);
 }
 
@@ -139,9 +147,7 @@ static int refuse(struct err *err, const char *detail)
     return err_detail(err, "%s", detail);
 }
 
-/* Reads the attribute "name=value," at *at, advances *at past it and returns the value. Returns
- * NULL if a different attribute is there. */
-static const char *take_attribute(const char **at, char name, size_t *len)
+const char *scram_take_attribute(const char **at, char name, size_t *len)
 {
     if ((*at)[0] != name || (*at)[1] != '=')
         return NULL;
@@ -206,7 +212,8 @@ int scram_first(struct scram *s, const char *mechanism, const char *message, siz
                        "client requires an unsupported SCRAM extension");
     buf_printf(&s->said, "%s,", at);
     size_t n;
-    const char *nonce = take_attribute(&at, 'n', &n) ? take_attribute(&at, 'r', &n) : NULL;
+    const char *nonce =
+        scram_take_attribute(&at, 'n', &n) ? scram_take_attribute(&at, 'r', &n) : NULL;
     if (!nonce || !n)
         return refuse(err, "Expected attributes \"n\" and \"r\".");
     for (size_t i = 0; i < n; i++)
@@ -226,7 +233,7 @@ int scram_first(struct scram *s, const char *mechanism, const char *message, siz
 static bool check_proof(const struct scram *s, const uint8_t proof[SCRAM_KEY_BYTES])
 {
     uint8_t key[SCRAM_KEY_BYTES], stored[SCRAM_KEY_BYTES];
-    sign(s->verifier.stored_key, SCRAM_KEY_BYTES, s->said.data, s->said.len, key);
+    scram_sign(s->verifier.stored_key, SCRAM_KEY_BYTES, s->said.data, s->said.len, key);
     for (size_t i = 0; i < sizeof key; i++)
         key[i] ^= proof[i];
     SHA256(key, sizeof key, stored);
@@ -243,13 +250,13 @@ int scram_final(struct scram *s, const char *message, size_t len, bool *proved, 
     size_t n, header_len;
     if (!s->nonces.len || !copy_message(message, len, text))
         return refuse(err, "The message is empty, is too long, or contains a zero byte.");
-    const char *value = take_attribute(&at, 'c', &n);
+    const char *value = scram_take_attribute(&at, 'c', &n);
     if (!value || !scram_decode(value, n, header, sizeof header, &header_len))
         return refuse(err, "Expected attribute \"c\".");
     if (header_len != s->header.len || memcmp(header, s->header.data, header_len) != 0)
         return err_set(err, ERR_INVALID_AUTHORIZATION_SPECIFICATION,
                        "SCRAM channel binding check failed");
-    value = take_attribute(&at, 'r', &n);
+    value = scram_take_attribute(&at, 'r', &n);
     if (!value || n != s->nonces.len || memcmp(value, s->nonces.data, n) != 0)
         return refuse(err, "Nonce does not match.");
     const char *last = strrchr(text, ',');
@@ -259,7 +266,7 @@ int scram_final(struct scram *s, const char *message, size_t len, bool *proved, 
     *proved = check_proof(s, proof);
     if (!*proved)
         return 0;
-    sign(s->verifier.server_key, SCRAM_KEY_BYTES, s->said.data, s->said.len, proof);
+    scram_sign(s->verifier.server_key, SCRAM_KEY_BYTES, s->said.data, s->said.len, proof);
     buf_put_text(answer, "v=");
     base64_put(answer, proof, sizeof proof);
     return 0;
