@@ -95,6 +95,7 @@ struct kv_client {
     /* Is called before a wait fails with a deadlock, and may wait itself. `report` is the error's
      * detail. The callback may be NULL. */
     void (*on_deadlock)(struct kv_client *client, const char *report);
+    const struct buf *first_record; /* If not NULL, each of its change sets starts with it. */
 };
 
 /* Returns whether the session is waiting for a lock that another transaction holds. A wait becomes

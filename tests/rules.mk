@@ -25,7 +25,7 @@ $(B)/tests/unit/support/%: $(B)/obj/tests/unit/support/%.o $(B)/lib/libsupport.a
 
 # The model checkers and benchmark programs are standalone. They link no library of the server.
 OBJ_explorer := $(patsubst %.c,$(B)/obj/%.o,tests/model/search.c tests/model/explorer.c)
-PROTOCOLS := txid journal archive retention clock follower floor restore txn snapshot stream schema roster recovery reuse lock_order removal overlap copy serial park keys lease sequence buffer forward fragment value job backfill rewrite stage validation vector
+PROTOCOLS := subscription txid journal archive retention clock follower floor restore txn snapshot stream schema roster recovery reuse lock_order removal overlap copy serial park keys lease sequence buffer forward fragment value job backfill rewrite stage validation vector
 EXPLORERS := $(PROTOCOLS:%=$(B)/tests/model/%_explorer)
 define EXPLORER_RULES
 $(B)/tests/model/$(1)_explorer: $(patsubst %.c,$(B)/obj/%.o,$(sort $(wildcard tests/model/$(1)_*.c))) $(OBJ_explorer)
@@ -305,7 +305,7 @@ $(B)/tests/fuzz/fuzz_raft_msg: $(B)/obj/tests/fuzz/fuzz_raft_msg.o $(B)/lib/libr
 
 # Fuzzers for client input, which an in-process node handles, for notifications from other nodes,
 # and for cost models.
-FUZZ_SERVER := restore_layout plan_memory http metric_history normalize statistics login pgwire notes cost_model fragment job journal rewrite_plan report_table vector_index
+FUZZ_SERVER := conninfo restore_layout plan_memory http metric_history normalize statistics login pgwire notes cost_model fragment job journal rewrite_plan report_table vector_index
 $(foreach f,$(FUZZ_SERVER),$(B)/obj/tests/fuzz/fuzz_$(f).o): CFLAGS_ALL += -DFUZZ_STANDALONE
 $(foreach f,$(FUZZ_SERVER),$(B)/obj/tests/fuzz/fuzz_$(f).o): | $(foreach n,server $(NEEDS_server),$(GEN_HDR_$(n)))
 $(foreach f,$(FUZZ_SERVER),$(B)/tests/fuzz/fuzz_$(f)): $(B)/tests/fuzz/%: $(B)/obj/tests/fuzz/%.o \

@@ -56,6 +56,7 @@ int triggers_open(struct target *t, struct err *err)
         const struct plan_trigger *p = g->plan =
             plan_at(bytes, plan_list_get(bytes, t->plan->triggers, i), struct plan_trigger);
         g->is_enabled = p->enabled == 'A' || (p->enabled == 'R') == x->env.triggers->is_replica;
+        g->is_enabled &= (p->type & TRIGGER_ROW) || !x->env.triggers->is_rows_only;
         if (!g->is_enabled)
             continue;
         uint32_t events = p->type & TRIGGER_EVENTS;

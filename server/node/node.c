@@ -20,6 +20,7 @@
 #include "server/node/node_security.h"
 #include "server/node/removal.h"
 #include "server/pgwire/pgwire.h"
+#include "server/sql/apply/apply_launcher.h"
 #include "server/sql/background/auto_reshard.h"
 #include "server/sql/background/temp_sweep.h"
 #include "server/sql/background/vector_watch.h"
@@ -725,6 +726,7 @@ static void stop_all(struct task *task, struct node *node)
     atomic_store(&node->sql.stopping, true);
     if (node->grower)
         task_cancel(node->grower, ERR_ADMIN_SHUTDOWN, "the server is shutting down");
+    apply_launcher_cancel(node->subscriptions);
     vector_watch_cancel(node->vector_watch);
     slot_watch_cancel(&node->sql);
     backup_scheduler_stop(task, node->backups);
@@ -756,6 +758,7 @@ static void stop_all(struct task *task, struct node *node)
     encryption_close(task, node->encryption);
     if (node->grower)
         task_join(task, node->grower);
+    apply_launcher_destroy(task, node->subscriptions);
     vector_watch_destroy(task, node->vector_watch);
     slot_watch_close(task, &node->sql);
     if (node->ddl_ready)
@@ -822,6 +825,7 @@ static void serve(struct task *task, struct node *node)
     bool troubles[TROUBLE_KINDS] = {false};
     struct idle_watch idle = {0};
     backup_scheduler_tick(task, node->backups);
+    node->subscriptions = apply_launcher_create(&node->sql);
     node->vector_watch = vector_watch_create(&node->sql);
     node->is_growing = true;
     node->grower = task_spawn_joinable(task_core(task), TASK_TXN, "grow_tables", run_grower, node);
@@ -846,6 +850,7 @@ static void serve(struct task *task, struct node *node)
         learning_tick(task, &node->sql);
         job_node_tick(task, &node->sql);
         slot_watch_tick(task, &node->sql);
+        apply_launcher_tick(task, node->subscriptions);
         vector_watch_tick(task, node->vector_watch);
         vector_cache_expire(node->vector_cache, env_mono_ns(task->env));
     }

@@ -93,6 +93,7 @@ struct node {
     struct store *store;
     struct vector_cache *vector_cache;
     struct vector_watch *vector_watch;
+    struct apply_launcher *subscriptions;
     struct task *grower; /* auto_reshard.h; on the main fiber's core */
     bool is_growing;     /* it has not ended yet */
     struct task *task; /* main fiber, while it sleeps */

@@ -41,6 +41,7 @@ RULE|RULE|N ON t|RULE N AS ON DELETE TO t DO INSTEAD NOTHING
 POLICY|POLICY|N ON t|POLICY N ON t USING (true)
 EVENT_TRIGGER|EVENT TRIGGER|N|EVENT TRIGGER N ON ddl_command_end EXECUTE FUNCTION watch()
 PUBLICATION|PUBLICATION|N|PUBLICATION N FOR TABLE t (a) WHERE (a > 1)
+SUBSCRIPTION|SUBSCRIPTION|N|SUBSCRIPTION N CONNECTION 'host=127.0.0.1' PUBLICATION p WITH (connect = false, slot_name = NONE)
 NAMESPACE|SCHEMA|N|SCHEMA N
 ROLE|ROLE|N|ROLE N
 DATABASE|DATABASE|N|DATABASE N
@@ -102,6 +103,7 @@ SQL
     statements change
 } >"$DIR/change.sql"
 statements drop >"$DIR/drop.sql"
+# PostgreSQL leaves the comment of a subscription behind after DROP, and in a copy of the database.
 cat >"$DIR/list.sql" <<'SQL'
 PREPARE list AS
 SELECT description, classoid, pg_describe_object(classoid, objoid, objsubid),
@@ -111,7 +113,9 @@ SELECT description, classoid, pg_describe_object(classoid, objoid, objsubid),
     (SELECT refobjid::regnamespace FROM pg_depend
         WHERE (classid, objid, refclassid) = (classoid, objoid, 'pg_namespace'::regclass))
 FROM (TABLE pg_description UNION ALL SELECT objoid, classoid, 0, description FROM pg_shdescription) d
-WHERE description LIKE 'on %' ORDER BY 1;
+WHERE description LIKE 'on %' AND (classoid <> 'pg_subscription'::regclass OR objoid IN
+    (SELECT s.oid FROM pg_subscription s JOIN pg_database b ON b.oid = subdbid AND datname = current_database()))
+ORDER BY 1;
 EXECUTE list;
 SET search_path = there;
 EXECUTE list;
@@ -143,7 +147,10 @@ pg_dump "$(in_database "$(node_url 3)" origin)" | sql -b "$(in_database "$(node_
 check 'the dump loads' 0 $?
 compare 'a dump' "$(in_database "$(node_url 2)" loaded)" list
 sql "$(node_url 1)" -c 'CREATE DATABASE twin TEMPLATE origin'
+sql "$SOURCE" -c 'CREATE DATABASE twin TEMPLATE origin'
+POSTGRES=$(in_database "$SOURCE" twin)
 compare 'a template' "$(in_database "$(node_url 3)" twin)" list
+POSTGRES=$(in_database "$SOURCE" origin)
 
 ends 0 'as of' backup create "$DIR/backup"
 stop_cluster

@@ -4,6 +4,7 @@
 #include "server/sql/monitor/reset.h"
 #include "server/sql/monitor/view_rows.h"
 #include "server/sql/session/activity.h"
+#include "server/sql/subscription/subscription_view.h"
 #include "storage/kv_cluster_version.h"
 #include "types/type/array.h"
 
@@ -168,6 +169,11 @@ static int run_reset(struct task *task, struct host_answer *a, enum host_func fu
     enum reset_scope scope = RESET_DATABASE;
     if (func == HOST_PG_STAT_RESET_SHARED || func == HOST_PG_STAT_RESET_ALL_SHARED)
         return reset_shared(task, a, err);
+    if (func == HOST_PG_STAT_RESET_SUBSCRIPTION_STATS) {
+        if (!a->args[0].null && !arg_oid(a, 0))
+            return err_set(err, ERR_INVALID_PARAMETER_VALUE, "invalid subscription OID 0");
+        return subscription_view_reset(task, s, a->args[0].null ? 0 : arg_oid(a, 0), err);
+    }
     if (func == HOST_PG_STAT_RESET_SINGLE_TABLE_COUNTERS) {
         uint32_t position, oid = arg_oid(a, 0);
         const struct cat_object *indexed = catalog_view_index_by_oid(a->view, oid, &position);

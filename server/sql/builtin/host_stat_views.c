@@ -4,6 +4,7 @@
 #include "server/sql/learn/view_plan_changes.h"
 #include "server/sql/monitor/view_rows.h"
 #include "server/sql/session/wait_name.h"
+#include "server/sql/subscription/subscription_view.h"
 
 static int add_wait_events(struct view *v, struct err *err)
 {
@@ -64,6 +65,11 @@ static const struct {
      1 << PROGRESS_CREATE_INDEX | 1 << PROGRESS_CREATE_INDEX_CONCURRENTLY | 1 << PROGRESS_REINDEX},
     {"cairn_stat_progress", view_progress, 0, UINT32_MAX},
     {"cairn_jobs", job_sql_view},
+    {"pg_subscription", subscription_view_definitions},
+    {"pg_subscription_rel", subscription_view_tables},
+    {"pg_stat_subscription", subscription_view_workers},
+    {"pg_stat_subscription_stats", subscription_view_errors},
+    {"cairn_stat_subscriptions", subscription_view_errors},
 };
 
 int host_stat_rows(struct session *s, uint32_t table_oid, struct system_rows *rows, struct err *err)

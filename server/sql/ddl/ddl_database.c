@@ -136,6 +136,20 @@ static int wait_unused(struct ddl *d, const struct cat_object *database, bool fo
                      : err_detail(err, "There are %u other sessions using the database.", used);
 }
 
+static int check_no_subscription(struct ddl *d, const struct cat_object *database, struct err *err)
+{
+    const struct cat_object *obj;
+    uint32_t count = 0;
+    for (uint64_t at = 0; (obj = catalog_next_of(d->view->catalog, CLASS_SUBSCRIPTION, &at));)
+        count += obj->db_oid == database->oid;
+    if (!count)
+        return 0;
+    err_set(err, ERR_OBJECT_IN_USE,
+            "database \"%s\" is being used by logical replication subscription", database->name);
+    return count == 1 ? err_detail(err, "There is 1 subscription.")
+                      : err_detail(err, "There are %u subscriptions.", count);
+}
+
 int ddl_drop_database(struct ddl *d, const struct ast_drop_database_stmt *stmt, struct err *err)
 {
     int rc = session_forbid_block(d->s, "DROP DATABASE", err);
@@ -155,6 +169,8 @@ int ddl_drop_database(struct ddl *d, const struct ast_drop_database_stmt *stmt, 
         return err_set(err, ERR_OBJECT_IN_USE, "cannot drop the currently open database");
     if (database_attributes_get(obj).is_template)
         return err_set(err, ERR_WRONG_OBJECT_TYPE, "cannot drop a template database");
+    if (check_no_subscription(d, obj, err))
+        return err->code;
     rc = wait_unused(d, obj, ast_count(stmt->options) > 0, err);
     if (!rc)
         rc = drop_contents(d, obj->oid, err);

@@ -105,7 +105,7 @@ static int gather(struct copying *c, uint32_t db_oid, struct err *err)
     uint32_t *oids = arena_array(d->arena, uint32_t, n + 1);
     c->pairs = arena_array(d->arena, struct pair, n + 1);
     for (uint64_t at = 0; (obj = next_of(d, db_oid, &at));) {
-        if (is_temporary(d, obj))
+        if (is_temporary(d, obj) || obj->class_oid == CLASS_SUBSCRIPTION)
             continue;
         oids[c->n] = obj->oid;
         c->pairs[c->n++].from = cat_object_ref(obj);

@@ -85,7 +85,8 @@ static int scan_span(struct job_txn *t, const struct kv_span *span, enum kv_lock
                                 .spans = span,
                                 .n_spans = 1,
                                 .ordered = !span->point,
-                                .lock = lock};
+                                .lock = lock,
+                                .wait = t->wait};
     struct kv_read read;
     struct kv_scan *scan;
     struct batch *batch;
@@ -122,8 +123,8 @@ static int copy_value(void *out, struct job_key key, struct buf_reader value, st
     return 0;
 }
 
-static int get_row(struct job_txn *t, struct job_key key, enum kv_lock_mode lock, struct buf *value,
-                   struct err *err)
+int job_store_fetch(struct job_txn *t, struct job_key key, enum kv_lock_mode lock,
+                    struct buf *value, struct err *err)
 {
     struct buf bytes = {0};
     struct kv_span span = {.start_len = encode_key(key, &bytes).len, .point = true};
@@ -136,12 +137,12 @@ static int get_row(struct job_txn *t, struct job_key key, enum kv_lock_mode lock
 
 int job_store_get(struct job_txn *t, struct job_key key, struct buf *value, struct err *err)
 {
-    return get_row(t, key, KV_LOCK_NONE, value, err);
+    return job_store_fetch(t, key, KV_LOCK_NONE, value, err);
 }
 
 int job_store_lock(struct job_txn *t, struct job_key key, struct buf *value, struct err *err)
 {
-    return get_row(t, key, KV_LOCK_UPDATE, value, err);
+    return job_store_fetch(t, key, KV_LOCK_UPDATE, value, err);
 }
 
 static int write_row(struct job_txn *t, enum kv_write_op op, struct job_key key,
@@ -267,7 +268,7 @@ int job_store_get_record(struct job_txn *t, uint64_t id, enum kv_lock_mode lock,
 {
     struct buf value = {0};
     memset(out, 0, sizeof *out);
-    int rc = get_row(t, (struct job_key){JOB_SECTION_UNFINISHED, id}, lock, &value, err);
+    int rc = job_store_fetch(t, (struct job_key){JOB_SECTION_UNFINISHED, id}, lock, &value, err);
     t->changes_job |= lock == KV_LOCK_UPDATE && value.len;
     if (!rc && !value.len)
         rc = job_store_get(t, (struct job_key){JOB_SECTION_FINISHED, id}, &value, err);
@@ -316,7 +317,7 @@ int job_store_next_id(struct job_txn *t, uint64_t *id, struct err *err)
 {
     struct job_key key = {JOB_SECTION_COUNTER};
     struct buf value = {0};
-    int rc = get_row(t, key, KV_LOCK_UPDATE, &value, err);
+    int rc = job_store_fetch(t, key, KV_LOCK_UPDATE, &value, err);
     if (!rc) {
         struct buf_reader in = buf_reader_of(value.data, value.len);
         *id = buf_take_varint(&in) + 1;

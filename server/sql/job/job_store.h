@@ -14,9 +14,10 @@ enum job_section {
     JOB_SECTION_PROGRESS,
     JOB_SECTION_RESULT, /* JSON text. */
     JOB_SECTION_ARGUMENTS,
-    JOB_SECTION_SETTINGS,   /* See job_session.c. */
-    JOB_SECTION_CHECKPOINT, /* The work as a varint, and then the kind's bytes. */
-    JOB_SECTION_REPLICATION, /* Replication slots, which belong to no job (slot_store.c). */
+    JOB_SECTION_SETTINGS,     /* See job_session.c. */
+    JOB_SECTION_CHECKPOINT,   /* The work as a varint, and then the kind's bytes. */
+    JOB_SECTION_REPLICATION,  /* Replication slots, which belong to no job (slot_store.c). */
+    JOB_SECTION_SUBSCRIPTION, /* See subscription_store.c. */
 };
 
 struct job_key {
@@ -31,6 +32,7 @@ struct job_txn {
     /* It changes the state or the runner of a job. That must work while a disk is full, because the
      * job's cleanup may be what frees the space. */
     bool changes_job;
+    enum kv_wait wait; /* For the locks of reads. */
 };
 
 /* Creates the table unless it exists. */
@@ -48,6 +50,9 @@ int job_store_get(struct job_txn *t, struct job_key key, struct buf *value,
 /* Reads a row, and locks it if it exists. */
 int job_store_lock(struct job_txn *t, struct job_key key, struct buf *value,
                    struct err *err) MUST_CHECK;
+/* Reads a row with any kind of lock. */
+int job_store_fetch(struct job_txn *t, struct job_key key, enum kv_lock_mode lock,
+                    struct buf *value, struct err *err) MUST_CHECK;
 /* Writes a row, or deletes it if `value` is NULL. */
 int job_store_put(struct job_txn *t, struct job_key key, const struct buf *value,
                   struct err *err) MUST_CHECK;

@@ -298,6 +298,8 @@ struct session {
     int64_t last_uuid_ticks;     /* The time of the session's last uuidv7(), in 1/4096 ms. */
     uint64_t slot_changes;       /* A statement that has changed a slot cannot be retried. */
     struct ddl_event *ddl_event; /* ddl_event.h; NULL unless event triggers watch a statement. */
+    /* A subscription's statement fires only row triggers, or fires them as each table's owner. */
+    bool is_applying_rows, is_truncating_as_owner;
 };
 
 /* ---- activity ---- */

@@ -55,8 +55,8 @@ static int store_tail(struct task *task, struct kv_txn *txn, struct err *err)
     return 0;
 }
 
-int kv_journal_append(struct task *task, struct kv_txn *txn, uint32_t scope, const void *record,
-                      uint32_t len, struct err *err)
+static int append(struct task *task, struct kv_txn *txn, uint32_t scope, const void *record,
+                  uint32_t len, struct err *err)
 {
     if (!txn->change_set)
         txn->change_set = arena_new(&txn->arena, struct kv_change_set);
@@ -80,6 +80,16 @@ int kv_journal_append(struct task *task, struct kv_txn *txn, uint32_t scope, con
         at += part;
     }
     return 0;
+}
+
+int kv_journal_append(struct task *task, struct kv_txn *txn, uint32_t scope, const void *record,
+                      uint32_t len, struct err *err)
+{
+    const struct buf *first = txn->options.client ? txn->options.client->first_record : NULL;
+    if (first && !(txn->change_set && txn->change_set->len) &&
+        append(task, txn, scope, first->data, (uint32_t)first->len, err))
+        return err->code;
+    return append(task, txn, scope, record, len, err);
 }
 
 int kv_journal_define(struct task *task, struct kv_txn *txn, uint32_t scope, uint32_t key,

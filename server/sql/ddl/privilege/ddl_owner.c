@@ -48,6 +48,11 @@ int ddl_change_owner_unchecked(struct ddl *d, const struct cat_object *obj, uint
                 "permission denied to change owner of event trigger \"%s\"", obj->name);
         return err_hint(err, "The owner of an event trigger must be a superuser.");
     }
+    if (obj->class_oid == CLASS_SUBSCRIPTION && !(role && role->role->superuser)) {
+        err_set(err, ERR_INSUFFICIENT_PRIVILEGE,
+                "permission denied to change owner of subscription \"%s\"", obj->name);
+        return err_hint(err, "The owner of a subscription must be a superuser.");
+    }
     if (part && part->owner != owner) {
         err_set(err, ERR_FEATURE_NOT_SUPPORTED, "cannot change owner of sequence \"%s\"",
                 obj->name);

@@ -149,11 +149,4 @@ int ddl_define_publication(struct ddl *d, const struct ast_publication_stmt *stm
     return stmt->action == AST_REPLICATION_CREATE ? create(d, stmt, err) : alter(d, stmt, err);
 }
 
-int ddl_define_subscription(struct ddl *d, const struct ast_subscription_stmt *stmt,
-                            struct err *err)
-{
-    return session_unsupported(err, stmt->action == AST_REPLICATION_CREATE ? "CREATE SUBSCRIPTION"
-                                                                           : "ALTER SUBSCRIPTION");
-}
-
 const struct ddl_class ddl_class_publication = {0};

@@ -90,6 +90,8 @@ static int plan_database(struct restore_plan *p, struct err *err)
     for (size_t at = 0; (obj = restore_plan_next(request->backup, &at));) {
         if (obj->db_oid != database->oid || restore_plan_is_temporary(p, obj))
             continue;
+        if (obj->class_oid == CLASS_SUBSCRIPTION)
+            restore_plan_note(p, "disabled and without a slot: subscription %s", obj->name);
         if (obj->class_oid == CLASS_PLAN_PIN)
             restore_plan_note(p, "left out: pinned plan %s", obj->name);
         else

@@ -7,6 +7,7 @@
 #include "planner/bind/variable.h"
 #include "planner/catalog/index_kind.h"
 #include "server/sql/ddl/common/ddl_access.h"
+#include "server/sql/session/run_as_owner.h"
 #include "storage/kv_cluster_version.h"
 
 static int refuse(struct err *err, enum err_code code, const char *message)
@@ -299,6 +300,10 @@ int ddl_fire_truncate(struct ddl *d, uint32_t table_oid, bool before, struct err
     const struct cat_object **all;
     struct trigger_host *host = session_triggers(d->s);
     uint32_t n = cat_triggers_of(d->view, table_oid, d->arena, &all);
+    bool is_for_owner = n && d->s->is_truncating_as_owner && !d->s->trigger_depth;
+    struct run_as_owner saved = {0};
+    if (is_for_owner)
+        run_as_owner_begin(d->s, catalog_view_object(d->view, table_oid)->owner, &saved);
     int rc = 0;
     for (uint32_t i = 0; i < n && !rc; i++) {
         const struct cat_trigger *t = all[i]->trigger;
@@ -308,7 +313,7 @@ int ddl_fire_truncate(struct ddl *d, uint32_t table_oid, bool before, struct err
             (t->enabled == 'A' || t->enabled == (host->is_replica ? 'R' : 'O')))
             rc = host->fire(host->ctx, d->task, &call, err);
     }
-    return rc;
+    return run_as_owner_end(d->s, &saved, rc, err);
 }
 
 /* ---- the object class, for DROP, RENAME and COMMENT ---- */

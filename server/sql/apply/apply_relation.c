@@ -1,0 +1,159 @@
+/* apply_relation.c: describes a local table for base/logical/apply_batch.h. */
+#include "server/sql/apply/apply_relation.h"
+
+#include <stdlib.h>
+
+#include "base/config/optimization.h"
+#include "base/mem.h"
+
+#define TARGET "logical replication target relation \"%s.%s\""
+
+enum { NAME, TYPE, INPUT_TYPE, IDENTITY, GENERATED, IS_KEY };
+
+struct apply_relation *apply_relation_create(struct apply_session *a, const char *schema,
+                                             const char *name, uint32_t column_count)
+{
+    struct apply_relation *r = mem_zalloc(1, sizeof *r);
+    arena_init(&r->arena, &a->s->account);
+    arena_init(&r->match_arena, &a->s->account);
+    r->schema = arena_strdup(&r->arena, schema);
+    r->name = arena_strdup(&r->arena, name);
+    r->table.name = subscription_quote_table(&r->arena, schema, name);
+    r->table.column_count = column_count;
+    r->table.columns = arena_zalloc(&r->arena, (column_count + 1) * sizeof *r->table.columns);
+    r->table.may_differ = true;
+    return r;
+}
+
+void apply_relation_destroy(struct apply_relation *r)
+{
+    if (!r)
+        return;
+    arena_done(&r->match_arena);
+    arena_done(&r->arena);
+    free(r);
+}
+
+int apply_relation_find(struct apply_session *a, struct apply_relation *r, struct err *err)
+{
+    const struct cat_object *table = catalog_view_relation(&a->s->view, r->schema, r->name);
+    if (!table)
+        return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, TARGET " does not exist",
+                       r->schema, r->name);
+    r->catalog_number = a->s->view_number;
+    r->oid = table->oid;
+    r->owner = table->owner;
+    r->table.is_partitioned = table->relation->partition_key.n > 0;
+    r->is_matched = false;
+    return 0;
+}
+
+static int check_triggers_and_rules(struct apply_session *a, struct apply_relation *r,
+                                    struct err *err)
+{
+    struct pgclient_rows found;
+    const char *sql = arena_printf(
+        &r->match_arena,
+        "SELECT EXISTS (SELECT FROM pg_trigger WHERE tgenabled IN ('R', 'A') AND tgrelid "
+        "%s(%u::oid)))::text,"
+        " EXISTS (SELECT FROM pg_rewrite WHERE ev_enabled IN ('R', 'A') AND ev_class = %u)::text",
+        r->table.is_partitioned ? "IN (SELECT relid FROM pg_partition_tree" : "= (", r->oid,
+        r->oid);
+    if (apply_session_query(a, sql, &r->match_arena, &found, err))
+        return err->code;
+    r->table.is_ordered = *found.values[0][0] == 't' || !OPTIMIZATION(subscription_folding);
+    return *found.values[0][1] == 't'
+               ? session_unsupported(err,
+                                     "a rule that is enabled for replicas on a subscribed table")
+               : 0;
+}
+
+/* Removes the published columns from `local`. */
+static int match_published(struct apply_relation *r, struct hashmap *local, struct buf *list,
+                           struct err *err)
+{
+    for (uint32_t i = 0; i < r->table.column_count; i++) {
+        struct apply_column *c = &r->table.columns[i];
+        const char **row = hashmap_remove(local, c->source.name, strlen(c->source.name));
+        if (!row || *row[GENERATED])
+            return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, TARGET " %s column: \"%s\"",
+                           r->schema, r->name,
+                           row ? "has incompatible generated" : "is missing replicated",
+                           c->source.name);
+        c->name = subscription_quote(&r->match_arena, '"', row[NAME]);
+        c->type = row[TYPE];
+        c->input_type = row[INPUT_TYPE];
+        c->is_fixed = *row[IDENTITY] == 'a';
+        c->is_key = *row[IS_KEY] == 't';
+        r->table.has_key &= !c->is_key || c->source.is_identity;
+        buf_printf(list, "%s%s%s", i ? ", " : "(", c->name,
+                   i + 1 == r->table.column_count ? ")" : "");
+    }
+    return 0;
+}
+
+static int match_columns(struct apply_relation *r, const struct pgclient_rows *rows,
+                         struct err *err)
+{
+    struct hashmap local;
+    struct buf list = {0};
+    hashmap_init(&local);
+    r->has_local_key = false;
+    for (uint32_t i = 0; i < rows->count; i++) {
+        const char **row = rows->values[i];
+        hashmap_put(&local, row[NAME], strlen(row[NAME]), row);
+        r->has_local_key |= *row[IS_KEY] == 't';
+    }
+    r->table.has_key = r->has_local_key;
+    int rc = match_published(r, &local, &list, err);
+    r->table.column_list = arena_strdup(&r->match_arena, buf_text(&list));
+    buf_reset(&list);
+    for (uint32_t i = 0; i < rows->count; i++) {
+        const char **row = rows->values[i];
+        if (!hashmap_get(&local, row[NAME], strlen(row[NAME])))
+            continue;
+        r->table.has_key &= *row[IS_KEY] != 't';
+        if (!*row[GENERATED])
+            buf_printf(&list, ", %s", subscription_quote(&r->match_arena, '"', row[NAME]));
+    }
+    r->table.other_columns = arena_strdup(&r->match_arena, buf_text(&list));
+    buf_done(&list);
+    hashmap_done(&local);
+    return rc;
+}
+
+int apply_relation_match(struct apply_session *a, struct apply_relation *r, struct err *err)
+{
+    struct pgclient_rows rows;
+    arena_reset(&r->match_arena);
+    /* A value for a domain is read as its base type, whose modifier the assignment then checks. */
+    const char *sql = arena_printf(
+        &r->match_arena,
+        "SELECT attname::text, format_type(atttypid, atttypmod), format_type(coalesce((SELECT "
+        "nullif(typbasetype, 0) FROM pg_type"
+        " WHERE oid = atttypid), atttypid), -1), attidentity::text, attgenerated::text,"
+        " (ARRAY[attnum] <@ (SELECT (indkey::int2[])[0:indnkeyatts - 1] FROM pg_index WHERE "
+        "indrelid = %u AND indisvalid AND indimmediate"
+        " AND (indisreplident OR indisprimary) ORDER BY indisreplident DESC LIMIT 1))::text"
+        " FROM pg_attribute WHERE attrelid = %u AND attnum > 0 AND NOT attisdropped",
+        r->oid, r->oid);
+    if (apply_session_query(a, sql, &r->match_arena, &rows, err) || match_columns(r, &rows, err) ||
+        check_triggers_and_rules(a, r, err))
+        return err->code;
+    r->is_matched = true;
+    return 0;
+}
+
+int apply_relation_check_identity(const struct apply_relation *r, struct err *err)
+{
+    if (r->table.has_key || r->has_full_identity)
+        return 0;
+    if (r->has_local_key)
+        return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                       "publisher did not send replica identity column expected by the " TARGET,
+                       r->schema, r->name);
+    return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                   TARGET " has neither REPLICA IDENTITY index nor PRIMARY KEY and published "
+                          "relation does not have REPLICA IDENTITY FULL",
+                   r->schema, r->name);
+}

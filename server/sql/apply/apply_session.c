@@ -1,0 +1,219 @@
+/* apply_session.c: stands in for the client of a subscription's session. */
+#include "server/sql/apply/apply_session.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "server/sql/catalog/node_catalog.h"
+#include "server/sql/dispatch/sql.h"
+#include "server/sql/session/run_as_owner.h"
+#include "types/change/change.h"
+
+static struct apply_session *get_session(struct session_client *c)
+{
+    return container_of(c, struct apply_session, client);
+}
+
+static void ignore_shape(struct session_client *c, const struct result_shape *shape)
+{
+}
+
+static void ignore_parameter(struct session_client *c, const char *name, const char *value)
+{
+}
+
+static int take_rows(struct task *task, struct session_client *c, const struct type_env *env,
+                     const struct result_shape *shape, struct batch *batch, struct err *err)
+{
+    struct apply_session *a = get_session(c);
+    if (bug_if(!a->rows, err))
+        return err->code;
+    for (uint32_t k = 0; k < batch->n_cols; k++)
+        vec_flatten(&batch->cols[k], batch->sel, batch->n_sel, batch->arena);
+    for (uint32_t i = 0; i < batch_count(batch); i++) {
+        const char **row = pgclient_add_row(a->rows, batch->n_cols, a->rows_arena);
+        for (uint32_t k = 0; k < batch->n_cols; k++) {
+            struct datum value = vec_datum(&batch->cols[k], batch_row(batch, i));
+            row[k] = value.null || value.kind != PHYS_BYTES
+                         ? ""
+                         : arena_strndup(a->rows_arena, (const char *)view_data(&value.u.bytes),
+                                         value.u.bytes.len);
+        }
+    }
+    return 0;
+}
+
+static void take_tag(struct session_client *c, const char *tag)
+{
+    const char *count = strrchr(tag, ' ');
+    get_session(c)->row_count = count ? strtoll(count, NULL, 10) : 0;
+}
+
+static void take_error(struct session_client *c, const struct err *err, const char *severity)
+{
+    if (strcmp(severity, "ERROR") == 0 || strcmp(severity, "FATAL") == 0)
+        get_session(c)->failure = *err;
+}
+
+static uint64_t mark_output(struct session_client *c)
+{
+    return get_session(c)->rows ? get_session(c)->rows->count : 0;
+}
+
+static bool rewind_output(struct session_client *c, uint64_t mark)
+{
+    struct apply_session *a = get_session(c);
+    if (a->rows)
+        a->rows->count = (uint32_t)mark;
+    return !a->has_copy_begun;
+}
+
+static int begin_copy(struct task *task, struct session_client *c, enum copy_format format,
+                      uint32_t column_count, struct err *err)
+{
+    if (bug_if(get_session(c)->has_copy_begun, err))
+        return err->code;
+    get_session(c)->has_copy_begun = true;
+    return 0;
+}
+
+static int read_copy(struct task *task, struct session_client *c, struct buf *out, bool *is_end,
+                     struct err *err)
+{
+    struct apply_session *a = get_session(c);
+    struct buf_reader data;
+    *is_end = a->has_copy_ended;
+    a->publisher.task = task;
+    while (!a->has_copy_ended) {
+        if (publisher_read(&a->publisher, &data, &a->has_copy_ended, err))
+            return err->code;
+        if (!a->has_copy_ended)
+            buf_put(out, data.at, buf_reader_left(&data));
+        if (!pgclient_has_message(&a->publisher.client))
+            break;
+    }
+    return 0;
+}
+
+static void terminate(struct session_client *c)
+{
+    get_session(c)->is_stopping = true;
+    task_cancel(get_session(c)->task, ERR_ADMIN_SHUTDOWN,
+                "terminating logical replication worker due to administrator command");
+}
+
+static const struct session_client_ops client_ops = {.needs_typed_rows = true,
+                                                     .describe = ignore_shape,
+                                                     .rows = take_rows,
+                                                     .complete = take_tag,
+                                                     .error = take_error,
+                                                     .parameter = ignore_parameter,
+                                                     .mark = mark_output,
+                                                     .rewind = rewind_output,
+                                                     .copy_in_begin = begin_copy,
+                                                     .copy_in = read_copy,
+                                                     .terminate = terminate};
+
+static int check_owner(struct apply_session *a, struct err *err)
+{
+    if (session_view_take(a->task, a->s, err))
+        return err->code;
+    const struct cat_object *owner = catalog_view_object(&a->s->view, a->subscription->owner);
+    if (owner && owner->role->superuser)
+        return 0;
+    return err_set(err, ERR_INSUFFICIENT_PRIVILEGE,
+                   "the owner of subscription \"%s\" is not a superuser", a->subscription->name);
+}
+
+int apply_session_open(struct task *task, struct sql_node *node,
+                       const struct cat_object *subscription, struct apply_session *a,
+                       struct err *err)
+{
+    static const char settings[] =
+        "SET session_replication_role = replica; SET search_path = ''; SET row_security = off;"
+        " SET standard_conforming_strings = on; SET array_nulls = on; SET xmloption = content; SET "
+        "extra_float_digits = 3;"
+        " SET transaction_timeout = 0; SET log_statement = none";
+    const char *const options[] = {"application_name", subscription->name};
+    uint64_t number;
+    struct catalog *catalog = node_catalog_get(node->catalog, &number);
+    const struct cat_object *role = catalog_find(catalog, subscription->owner),
+                            *database = catalog_find(catalog, subscription->db_oid);
+    struct session_start start = {
+        &a->client, role ? role->name : "", database ? database->name : "", "", 2,
+        options,    .is_internal = true};
+    a->client.ops = &client_ops;
+    a->task = task;
+    a->subscription = subscription;
+    int rc = session_create(task, node, &start, &a->s, err);
+    catalog_unref(catalog);
+    if (rc || check_owner(a, err) || apply_session_run(a, settings, err))
+        return err->code;
+    /* Users' triggers run here, and must not get the exemptions of the node's own sessions. */
+    a->s->is_background = false;
+    return 0;
+}
+
+void apply_session_close(struct apply_session *a)
+{
+    struct session *s = a->s;
+    publisher_close(&a->publisher);
+    a->s = NULL;
+    task_mask(a->task);
+    if (s)
+        session_destroy(a->task, s);
+    task_unmask(a->task);
+    buf_done(&a->origin);
+}
+
+int apply_session_run(struct apply_session *a, const char *sql, struct err *err)
+{
+    if (a->is_stopping)
+        return err_set(err, ERR_QUERY_CANCELED, "the subscription's worker is stopping");
+    a->failure.code = 0;
+    session_query(a->task, a->s, sql, strlen(sql));
+    if (a->failure.code)
+        *err = a->failure;
+    return a->failure.code;
+}
+
+int apply_session_begin(struct apply_session *a, uint64_t lsn, struct err *err)
+{
+    char name[16];
+    (void)snprintf(name, sizeof name, "pg_%u", a->subscription->oid);
+    buf_reset(&a->origin);
+    change_encode(&(struct change){.kind = CHANGE_ORIGIN, .origin = {name, lsn}}, &a->origin);
+    a->s->kv_client.first_record = &a->origin;
+    if (apply_session_run(a, "BEGIN ISOLATION LEVEL READ COMMITTED READ WRITE", err) ||
+        apply_session_run(a, "SET CONSTRAINTS ALL DEFERRED", err))
+        return err->code;
+    return check_owner(a, err);
+}
+
+int apply_session_fence(struct apply_session *a, uint64_t epoch, struct job_txn *t, struct err *err)
+{
+    struct kv_read read;
+    *t = (struct job_txn){a->task, a->s->node, session_kv(a->s)};
+    if (kv_stmt_begin(a->task, t->kv, NULL, 0, NULL, &read, err))
+        return err->code;
+    return subscription_store_fence(t, a->subscription->oid, epoch, err);
+}
+
+int apply_session_write(struct apply_session *a, uint32_t owner, const char *sql, struct err *err)
+{
+    struct run_as_owner saved;
+    run_as_owner_begin(
+        a->s, cat_attribute(a->subscription, "run_as_owner") ? a->s->role_oid : owner, &saved);
+    return run_as_owner_end(a->s, &saved, apply_session_run(a, sql, err), err);
+}
+
+int apply_session_query(struct apply_session *a, const char *sql, struct arena *arena,
+                        struct pgclient_rows *rows, struct err *err)
+{
+    *rows = (struct pgclient_rows){0};
+    a->rows = rows;
+    a->rows_arena = arena;
+    int rc = apply_session_run(a, sql, err);
+    a->rows = NULL;
+    return rc;
+}
