@@ -4,8 +4,10 @@
  * below 4,096 bytes use sectors of 64 bytes within the root's stream, which have their own table.
  */
 
+#include <stdlib.h>
 #include <unistd.h>
 
+#include "base/mem.h"
 #include "client/workbook/workbook_int.h"
 
 /* The offsets of the fields in the header and in a directory entry. */
@@ -73,23 +75,24 @@ static bool read_table(struct volume *v)
 /* Searches only the root's children, because an embedded object can be another workbook. */
 static const uint8_t *find_workbook(const struct buf *directory)
 {
-    struct buf queue = {0};
+    size_t entry_count = directory->len / ENTRY_BYTES, end = 0;
+    uint32_t *queue = mem_zalloc(2 * entry_count + 1, sizeof *queue);
     const uint8_t *found = NULL;
-    buf_put(&queue, directory->data + ENTRY_CHILD, 4);
-    for (size_t at = 0; !found && at < queue.len && at < directory->len; at += 4) {
-        size_t index = load_le32(queue.data + at);
+    queue[end++] = load_le32(directory->data + ENTRY_CHILD);
+    for (size_t at = 0; !found && at < end && end < 2 * entry_count; at++) {
+        size_t index = queue[at];
         char name[sizeof "workbook"];
-        if (index >= directory->len / ENTRY_BYTES)
+        if (index >= entry_count)
             continue;
         const uint8_t *entry = directory->data + index * ENTRY_BYTES;
         for (size_t i = 0; i < sizeof name; i++)
             name[i] = entry[2 * i];
         if (strncasecmp(name, "workbook", sizeof name) == 0)
             found = entry;
-        buf_put(&queue, entry + ENTRY_LEFT, 4);
-        buf_put(&queue, entry + ENTRY_RIGHT, 4);
+        queue[end++] = load_le32(entry + ENTRY_LEFT);
+        queue[end++] = load_le32(entry + ENTRY_RIGHT);
     }
-    buf_done(&queue);
+    free(queue);
     return found;
 }
 
@@ -121,8 +124,10 @@ int workbook_compound_read(struct workbook *w, struct err *err)
     struct volume file = {0};
     struct buf directory = {0};
     off_t size = lseek(w->fd, 0, SEEK_END);
-    bool is_read = size >= HEADER_BYTES && size <= WORKBOOK_BYTES_MAX &&
-                   pread(w->fd, buf_extend(&file.data, size), size, 0) == size;
+    if (size < HEADER_BYTES || size > WORKBOOK_BYTES_MAX)
+        return workbook_fail("its size", err);
+    file.data = (struct buf){.data = mem_alloc(size), .len = size, .cap = size};
+    bool is_read = pread(w->fd, file.data.data, size, 0) == size;
     int code =
         is_read ? extract(&file, &directory, &w->stream, err) : workbook_fail("its size", err);
     buf_done(&file.data);
