@@ -105,10 +105,13 @@ static bool put_marked_heading(struct exporter *e, int column)
 }
 
 /* Returns true if the text needs quotation marks only so that an import takes its row as data. */
-static bool looks_like_total(const char *text, size_t len, char delimiter)
+static bool needs_data_mark(const struct exporter *e, int column, struct field f)
 {
-    return strpbrk(text, "oOmM") && totals_is_mentioned((struct field){text, len}) &&
-           !csv_field_needs_quotes(text, len, delimiter);
+    bool repeats_header = !column && strcmp(f.text, PQfname(e->columns, 0)) == 0;
+    /* Every word for a total has one of these letters. */
+    bool is_total = strpbrk(f.text, "oOmM") && totals_is_mentioned(f);
+    return (repeats_header || is_total) &&
+           !csv_field_needs_quotes(f.text, f.len, e->options->delimiter);
 }
 
 static void put_csv_row(struct exporter *e, bool is_header)
@@ -132,7 +135,8 @@ static void put_csv_row(struct exporter *e, bool is_header)
             sample_text(e, i, (struct field){text, len});
         bool is_formula = csv_field_is_formula(text, len) && (!is_number || text[1] == 'I');
         e->formulas += is_formula;
-        if (!is_header && !is_number && !is_formula && looks_like_total(text, len, o->delimiter))
+        if (!is_header && !is_number && !is_formula &&
+            needs_data_mark(e, i, (struct field){text, len}))
             buf_printf(out, "\"%s\"", text);
         else
             csv_field_put(out, text, len, o->delimiter, is_formula && o->is_for_spreadsheet);

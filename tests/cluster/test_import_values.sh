@@ -114,6 +114,9 @@ for extension in csv jsonl; do
     tool import "$DIR/edge.$extension" --into "t$number"
     check "labels, nulls and bounds through $extension" "$(rows edge)" "$(rows "t$number")"
 done
+tool export --query "SELECT 'a' AS a, 'b' AS b" "$DIR/twice.csv"
+tool import "$DIR/twice.csv"
+check 'a row that equals the header' '(a,b)' "$(rows twice)"
 stops 'a item' 'does not have the structure' '{"a": {"other": 1}}'
 loads 'a int' '' '' --format jsonl
 tool export --query "SELECT * FROM (VALUES (NULL), ('')) v (\"a,b\")" "$DIR/empty.csv"
