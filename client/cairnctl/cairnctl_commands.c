@@ -275,7 +275,7 @@ const struct ctl_subcommand ctl_subcommands[] = {
      "  cairnctl import postgresql://postgres@old/shop --database shop\n"
      "  cairnctl import postgresql://postgres@old/shop --database shop --cutover\n",
      ctl_migrate_main},
-    {"import", "FILE", "Load a CSV, TSV, JSON Lines, SQLite or Parquet file.",
+    {"import", "FILE...", "Load CSV, Excel, JSON Lines, SQLite or Parquet files.",
      "--url --database --into --from --types --primary-key --scan-all --ignore-extra-columns "
      "--rejects --format --encoding --delimiter --quote --header --skip-lines --null "
      "--keep-spaces --keep-empty-rows --decimal --date-order --dry-run --json --quiet",
@@ -284,6 +284,9 @@ const struct ctl_subcommand ctl_subcommands[] = {
      "and - is standard input. If a row is bad, nothing is loaded and the exit status is 5.\n"
      "With --rejects, the other rows are loaded and the exit status is 3. To move a running\n"
      "database, see \"cairnctl help import postgresql://\".\n"
+     "\n"
+     "A folder stands for its files. Each file or sheet has its own table, unless you give\n"
+     "--into.\n"
      "\n"
      "Examples\n"
      "  cairnctl import orders.csv --primary-key id\n"
@@ -443,7 +446,7 @@ const struct ctl_option ctl_options[] = {
     {"--client-cert", "FILE", "A certificate to log in with."},
     {"--client-key", "FILE", "The private key of that certificate."},
     {"--into", "TABLE", "The table, written as in SQL. Default: the file's name"},
-    {"--from", "TABLE", "Load only this table or view of a SQLite database."},
+    {"--from", "NAME", "Load only this sheet of a workbook, or this SQLite table or view."},
     {"--types", "COLUMN=TYPE,...", "The types of some columns of the new table."},
     {"--primary-key", "COLUMN,...", "The primary key of the new table."},
     {"--scan-all", NULL, "Examine the whole file before loading it, not only the first 4 MB."},
