@@ -1,0 +1,151 @@
+/* cutover_explorer.c: the model checker for the cutover of an import and for its reversal
+ * (client/migrate/README.md).
+ *
+ * Clients write to any server that lets them. The command can be killed before each step, and the
+ * next run knows only what the servers have stored. A set of writes is a bit mask.
+ */
+#include "tests/model/explorer.h"
+
+enum { POSTGRESQL, CAIRN, SERVERS, WRITES = 3 };
+
+enum rule { GUARD, AWAIT, DRAIN, MARK, SWITCH_FIRST, STAY, ATOMIC, RULES };
+static const struct rule_words rules[RULES] = {
+    {"guard", "8", "the target refuses clients until the switch"},
+    {"await", "5", "the fence waits for running writers"},
+    {"drain", "5", "the switch follows the last change"},
+    {"mark", "9", "the way back starts after the last imported change"},
+    {"switch-first", "8", "the target opens after the switch is stored"},
+    {"stay", "4", "a run does not reopen a switched source"},
+    {"atomic", "3", "a batch commits with its position"},
+};
+
+enum violation { NONE, LOST, TWO_WRITERS, REPEATED, STUCK };
+static const char *const violations[] = {"none", "an open server lacks an acknowledged write",
+                                         "both servers accept writes", "a write is applied twice",
+                                         "stuck"};
+
+enum phase { OPEN, PAUSED, SWITCHED };
+enum step { RESUME, PAUSE, FENCE, CATCH_UP, MARK_START, SWITCH, OPEN_TARGET, CLEAN };
+
+struct server {
+    uint8_t phase, is_fenced, has_writer;
+    uint8_t rows, unsent; /* `unsent` is the log after the other server's stored position. */
+};
+
+struct state {
+    uint8_t violation, source, step, write_count;
+    struct server servers[SERVERS];
+};
+
+static bool accepts_writes(const bool *on, const struct state *s, int i)
+{
+    bool is_unguarded = !on[GUARD] && i == CAIRN && s->source == POSTGRESQL;
+    return !s->servers[i].is_fenced || s->servers[i].has_writer || is_unguarded;
+}
+
+static void take(const bool *on, struct state next, struct taker *taker, const char *what, int n)
+{
+    for (int i = 0; i < SERVERS; i++)
+        if (accepts_writes(on, &next, i) && next.servers[i].rows != (1 << next.write_count) - 1)
+            next.violation = LOST;
+    if (accepts_writes(on, &next, POSTGRESQL) && accepts_writes(on, &next, CAIRN))
+        next.violation = TWO_WRITERS;
+    taker_step(taker, &next, "%s %d", what, n);
+}
+
+static void move_client(const bool *on, struct state next, int i, struct taker *taker)
+{
+    struct server *server = &next.servers[i];
+    if (!accepts_writes(on, &next, i) || next.write_count == WRITES)
+        return;
+    server->has_writer = !server->has_writer;
+    take(on, next, taker, "a writer begins or aborts on server", i);
+    if (server->has_writer)
+        return;
+    server->rows |= (uint8_t)(1 << next.write_count);
+    server->unsent |= (uint8_t)(1 << next.write_count++);
+    take(on, next, taker, "a writer commits on server", i);
+}
+
+static void apply_change(const bool *on, struct state next, struct taker *taker)
+{
+    struct server *source = &next.servers[next.source], *target = &next.servers[!next.source];
+    uint8_t write = source->unsent & (uint8_t)-source->unsent;
+    if (!write || source->phase == SWITCHED)
+        return;
+    next.violation = target->rows & write ? REPEATED : NONE;
+    target->rows |= write;
+    if (next.source == POSTGRESQL)
+        target->unsent |= write;
+    if (!on[ATOMIC])
+        take(on, next, taker, "the position is lost after write", write);
+    source->unsent ^= write;
+    take(on, next, taker, "the command applies write", write);
+}
+
+static void run_step(const bool *on, struct state next, struct taker *taker)
+{
+    struct server *source = &next.servers[next.source], *target = &next.servers[!next.source];
+    enum step step = next.step++;
+    if ((step == FENCE && on[AWAIT] && source->has_writer) ||
+        (step == CATCH_UP && on[DRAIN] && source->unsent))
+        return;
+    if (step == RESUME && source->phase == SWITCHED && on[STAY]) {
+        next.step = OPEN_TARGET;
+    } else if (step == RESUME) {
+        source->phase = OPEN;
+        source->is_fenced = false;
+    } else if (step == PAUSE) {
+        source->phase = PAUSED;
+    } else if (step == FENCE) {
+        source->is_fenced = true;
+    } else if (step == MARK_START && on[MARK]) {
+        target->unsent = 0;
+    } else if (step == (on[SWITCH_FIRST] ? SWITCH : OPEN_TARGET)) {
+        source->phase = SWITCHED;
+    } else if (step == SWITCH || step == OPEN_TARGET) {
+        target->is_fenced = false;
+    } else if (step == CLEAN) {
+        next.source++;
+        next.step = RESUME;
+    }
+    take(on, next, taker, "the command runs step", (int)step);
+}
+
+static bool is_at_rest(const void *model, const void *state)
+{
+    return ((const struct state *)state)->source == SERVERS;
+}
+
+static void make_moves(const void *model, const void *from, struct taker *taker)
+{
+    struct state next = *(const struct state *)from;
+    for (int i = 0; i < SERVERS; i++)
+        move_client(model, next, i, taker);
+    if (is_at_rest(model, from))
+        return;
+    apply_change(model, next, taker);
+    run_step(model, next, taker);
+    next.step = RESUME;
+    take(model, next, taker, "the command is killed while it reads server", next.source);
+}
+
+static void start(const void *model, void *state)
+{
+    *(struct state *)state = (struct state){.servers[CAIRN].is_fenced = true};
+}
+
+static struct world world_at(int i)
+{
+    return (struct world){"return", "a cutover and its reversal, with kills", true, true, 394};
+}
+
+static const struct planted planted[] = {{"return", {"guard"}, TWO_WRITERS},
+                                         {"return", {"await"}, TWO_WRITERS},
+                                         {"return", {"drain"}, LOST},
+                                         {"return", {"mark"}, REPEATED},
+                                         {"return", {"switch-first"}, TWO_WRITERS},
+                                         {"return", {"stay"}, TWO_WRITERS},
+                                         {"return", {"atomic"}, REPEATED}};
+
+const struct protocol protocol = PROTOCOL("cutover_explorer", 1, start, NULL);
