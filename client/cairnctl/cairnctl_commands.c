@@ -264,8 +264,8 @@ const struct ctl_subcommand ctl_subcommands[] = {
      ctl_backup_main},
     {"import postgresql://...", "", "Move a running PostgreSQL database in.",
      "--url --database --dry-run --once --cutover --abandon --jobs --no-owner --skip-unsupported "
-     "--on-switch --max-pause",
-     "The command reports what is incompatible, copies the schema and the rows into an empty\n"
+     "--on-switch --max-pause --follow-back --revert",
+     "The command reports what is incompatible, copies the schema and the rows into a new\n"
      "database, compares checksums, and follows the source's changes until you stop it.\n"
      "Run it again to resume. The source keeps its log until --cutover or --abandon.\n"
      "Its password belongs in ~/.pgpass or the URL, because PGPASSWORD is for Cairn.\n"
@@ -273,7 +273,8 @@ const struct ctl_subcommand ctl_subcommands[] = {
      "Examples\n"
      "  cairnctl import postgresql://postgres@old/shop --database shop --dry-run\n"
      "  cairnctl import postgresql://postgres@old/shop --database shop\n"
-     "  cairnctl import postgresql://postgres@old/shop --database shop --cutover\n",
+     "  cairnctl import postgresql://postgres@old/shop --database shop --cutover --follow-back\n"
+     "  cairnctl import postgresql://postgres@old/shop --database shop --revert\n",
      ctl_migrate_main},
     {"import", "FILE...", "Load CSV, Excel, JSON Lines, SQLite or Parquet files.",
      "--url --database --into --from --types --primary-key --scan-all --ignore-extra-columns "
@@ -423,12 +424,14 @@ const struct ctl_option ctl_options[] = {
      "larger ones beyond 40 GB"},
     {"--once", NULL, "Exit after catching up and comparing checksums."},
     {"--cutover", NULL, "Make the source read-only, end its sessions, and finish."},
+    {"--follow-back", NULL, "After the cutover, keep applying Cairn's changes to PostgreSQL."},
+    {"--revert", NULL, "Move the database back to a PostgreSQL that follows Cairn."},
     {"--abandon", NULL, "Remove the import's slot and publication from the source."},
     {"--jobs", "N",
      "How many connections work at once. Default: 4, or for a restore one per node (2 to 8)"},
     {"--no-owner", NULL, "Do not copy owners and privileges."},
     {"--skip-unsupported", NULL, "Leave out what the report lists as unsupported."},
-    {"--on-switch", "COMMAND", "A shell command that points the application at Cairn."},
+    {"--on-switch", "COMMAND", "A shell command that points the application at its new server."},
     {"--max-pause", "SECONDS", "Reopen the source if the cutover takes longer. Default: 2"},
     {"--admin", NULL, "Create a superuser, without a database."},
     {"--monitor", NULL,

@@ -14,9 +14,8 @@
 static enum ctl_exit read_goal(const struct ctl_arguments *a, enum migrate_goal *goal)
 {
     static const char *const names[] = {
-        [MIGRATE_REPORT] = "--dry-run",
-        [MIGRATE_VERIFY] = "--once",
-        [MIGRATE_CUTOVER] = "--cutover",
+        [MIGRATE_REPORT] = "--dry-run",  [MIGRATE_VERIFY] = "--once",
+        [MIGRATE_CUTOVER] = "--cutover", [MIGRATE_REVERT] = "--revert",
         [MIGRATE_ABANDON] = "--abandon",
     };
     for (enum migrate_goal g = MIGRATE_REPORT; g <= MIGRATE_ABANDON; g++) {
@@ -72,8 +71,11 @@ static enum ctl_exit read_options(const struct ctl_arguments *a, struct migrate_
     o->omits_owners = ctl_argument(a, "--no-owner");
     o->skips_unsupported = ctl_argument(a, "--skip-unsupported");
     o->switch_command = ctl_argument(a, "--on-switch");
-    if ((pause || o->switch_command) && !ctl_argument(a, "--cutover"))
-        return ctl_arguments_refuse(a, "--max-pause and --on-switch need --cutover");
+    o->database = ctl_argument(a, "--database");
+    o->follows_back = ctl_argument(a, "--follow-back");
+    if ((pause || o->switch_command) && !ctl_argument(a, "--cutover") &&
+        !ctl_argument(a, "--revert"))
+        return ctl_arguments_refuse(a, "--max-pause and --on-switch need --cutover or --revert");
     return read_goal(a, &o->goal);
 }
 
@@ -88,7 +90,7 @@ int ctl_migrate_main(int argc, char **argv)
     char *url = mem_strdup(a.operands[0]);
     options.source_url = url;
     hide_url((char *)a.operands[0]);
-    enum ctl_exit status = ctl_target_connect(&a, &target);
+    enum ctl_exit status = ctl_target_connect_or_default(&a, &target);
     /* Removing the slot and reopening a paused source must work while Cairn is down. */
     bool may_run = !status || options.goal == MIGRATE_ABANDON || options.goal == MIGRATE_CUTOVER;
     int rc = may_run ? migrate_run(&options, target, &err) : 0;

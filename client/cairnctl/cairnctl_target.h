@@ -8,5 +8,7 @@
 
 /* Connects as --url and --database say, and checks the cluster ID. Prints the error on failure. */
 enum ctl_exit ctl_target_connect(const struct ctl_arguments *a, PGconn **out);
+/* Works as ctl_target_connect, but uses the default database if the named one does not exist. */
+enum ctl_exit ctl_target_connect_or_default(const struct ctl_arguments *a, PGconn **out);
 
 #endif

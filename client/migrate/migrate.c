@@ -4,8 +4,9 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "base/mem.h"
 #include "client/migrate/migrate_int.h"
+
+enum { PROBE_MS = 2000 };
 
 /* These variables describe the login to Cairn, and libpq must not offer them to the source. */
 static void hide_credentials(struct migrate *m)
@@ -28,14 +29,14 @@ static int await_earlier_run(struct migrate_sql *s, struct err *err)
         return err->code;
     if (migrate_sql_is_true(s, 0, 0))
         return 0;
-    migrate_print("wait", "Waiting for another import's session in Cairn to end.");
+    migrate_print("wait", "Waiting for another import's session in %s to end.", s->server);
     return migrate_sql_run(s, err, "SELECT pg_advisory_lock(%s)", key);
 }
 
 static int read_state(struct migrate *m, struct err *err)
 {
     struct migrate_sql *s = &m->target;
-    if (migrate_sql_open(s, m->target_conninfo, MIGRATE_TARGET, err))
+    if (migrate_sql_open(s, m, MIGRATE_TARGET, err))
         return err->code;
     if (m->options->goal != MIGRATE_REPORT && await_earlier_run(s, err))
         return err->code;
@@ -63,15 +64,35 @@ static bool is_same_import(const struct migrate *m)
     return m->source_id ? strcmp(m->id, m->source_id) == 0 : !m->applied_lsn || m->is_finished;
 }
 
-static int abandon(struct migrate *m, struct err *err)
+static int refuse(const char *message, const char *hint, struct err *err)
+{
+    err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "%s", message);
+    return err_hint(err, "%s", hint);
+}
+
+static int clean_source(struct migrate *m, struct err *err)
 {
     /* A failed cutover may have left triggers on tables that were in use. */
-    if (m->source_id && m->source_state == MIGRATE_OPEN && migrate_fence_drop(m, err))
+    if (m->source_id && m->source_state == MIGRATE_OPEN && migrate_fence_drop(&m->source, err))
         return err->code;
     if (migrate_cutover_undo(m, err) || migrate_source_clean(m, err))
         return err->code;
-    migrate_print("abandon", "The source has no slot or publication of an import now.");
-    if (m->target_conninfo && read_state(m, err))
+    migrate_print("abandon", "%s has no slot or publication of an import now.", m->source_name);
+    return 0;
+}
+
+static int abandon(struct migrate *m, struct err *err)
+{
+    if (m->has_way_back && m->source_state == MIGRATE_SWITCHED)
+        return refuse("this import has switched to Cairn",
+                      "Finish it with --cutover, or move back with --revert.", err);
+    bool had_way_back = m->has_way_back;
+    if (migrate_cutover_undo(m, err) || (had_way_back && m->target_conninfo && read_state(m, err)))
+        return err->code;
+    if (m->id && !is_same_import(m))
+        m->id = NULL;
+    if (migrate_reverse_remove(m, err) || clean_source(m, err) ||
+        (!had_way_back && m->target_conninfo && read_state(m, err)))
         return err->code;
     if (!m->id || !is_same_import(m))
         return 0;
@@ -80,104 +101,204 @@ static int abandon(struct migrate *m, struct err *err)
     return migrate_sql_run(&m->target, err, "DROP SCHEMA cairn_import CASCADE");
 }
 
+static bool wants_switch(const struct migrate *m)
+{
+    return m->options->goal == MIGRATE_REVERT ||
+           (!m->is_reverse && m->options->goal == MIGRATE_CUTOVER);
+}
+
+static int follow_forever(struct migrate *m, struct err *err)
+{
+    for (int64_t probed_ms = migrate_clock_ms();;) {
+        int64_t hash = 0;
+        if (migrate_follow(m, err))
+            return err->code;
+        if (migrate_clock_ms() - probed_ms < PROBE_MS)
+            continue;
+        if (migrate_dump_probe(m, &hash, err) ||
+            (hash != m->relations_hash && migrate_additions_take(m, err)))
+            return err->code;
+        probed_ms = migrate_clock_ms();
+    }
+}
+
 static int move_rows(struct migrate *m, bool is_resumed, struct err *err)
 {
     if (migrate_source_publish(m, err) || migrate_copy(m, is_resumed, err))
         return err->code;
-    migrate_print("follow", "Catching up with the source.");
+    migrate_print("follow", "Catching up with %s.", m->source.server);
     /* Tables from different snapshots satisfy their foreign keys only after catching up. */
     if (migrate_follow_until(m, 0, INT64_MAX, err) || migrate_schema_complete(m, err) ||
         migrate_follow_catch_up(m, err) || migrate_verify(m, err))
         return err->code;
-    if (m->options->goal == MIGRATE_CUTOVER)
+    if (wants_switch(m))
         return migrate_cutover(m, err);
+    const char *option = m->is_reverse ? "--revert" : "--cutover";
     if (m->options->goal == MIGRATE_VERIFY) {
-        migrate_print("note",
-                      "The source keeps its log for this import until --cutover or --abandon.");
+        migrate_print("note", "%s keeps its log for this import until %s or --abandon.",
+                      m->source_name, option);
         return 0;
     }
-    migrate_print("ready", "Following the source. Press Ctrl-C, then add --cutover or --abandon.");
-    for (;;)
-        if (migrate_follow(m, err))
-            return err->code;
+    migrate_print("ready", "Following %s. Press Ctrl-C, then use %s or --abandon.",
+                  m->source.server, option);
+    return follow_forever(m, err);
 }
 
 static int resume(struct migrate *m, struct err *err)
 {
-    if (!is_same_import(m)) {
-        err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
-                "Cairn's database has an import that was abandoned or has another source");
-        return err_hint(err, "Check the source's URL, or import into a new database.");
-    }
     if (m->options->goal == MIGRATE_REPORT) {
         migrate_print("check", "This import has begun already. Omit --dry-run to resume it.");
-        return migrate_dump_read(m, err);
+        return migrate_additions_create(m, err);
     }
-    migrate_print("resume", "Continuing the import into \"%s\".", PQdb(m->target.conn));
+    migrate_print("resume", "Continuing the import into %s's database \"%s\".", m->target.server,
+                  PQdb(m->target.conn));
     if (m->source_state != MIGRATE_SWITCHED && !m->is_finished)
-        return migrate_dump_read(m, err) || migrate_tables_read(m, err) ? err->code
-                                                                        : move_rows(m, true, err);
-    if (m->options->goal != MIGRATE_CUTOVER) {
-        err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "this import has switched to Cairn");
-        return err_hint(err, "Finish it with --cutover.");
-    }
-    return migrate_tables_read(m, err) ? err->code : migrate_cutover_finish(m, err);
+        return migrate_reverse_remove(m, err) || migrate_additions_create(m, err)
+                   ? err->code
+                   : move_rows(m, true, err);
+    if (!wants_switch(m) && !m->is_finished)
+        return refuse("this import has switched to Cairn", "Finish it with --cutover.", err);
+    return migrate_fence_open_target(m, err) || migrate_tables_read(m, err)
+               ? err->code
+               : migrate_cutover_finish(m, err);
+}
+
+/* A run that finds the source paused reopens it before it needs the target. */
+static int open_source(struct migrate *m, struct err *err)
+{
+    bool may_change = m->options->goal != MIGRATE_REPORT;
+    if (migrate_source_open(m, may_change, err))
+        return err->code;
+    return may_change && m->source_state == MIGRATE_PAUSED ? migrate_cutover_undo(m, err) : 0;
+}
+
+static int run_reverse_steps(struct migrate *back, struct err *err)
+{
+    struct migrate_sql *s = &back->target;
+    if (open_source(back, err) || read_state(back, err))
+        return err->code;
+    if (!back->id || !is_same_import(back))
+        return refuse("PostgreSQL follows another database of Cairn",
+                      "Check --database. If that database is gone, run DROP SCHEMA cairn_import "
+                      "CASCADE in PostgreSQL.",
+                      err);
+    if ((back->source_state == MIGRATE_SWITCHED || back->is_finished) && !wants_switch(back))
+        return refuse("the database has switched back to PostgreSQL", "Finish with --revert.", err);
+    if (back->options->goal != MIGRATE_ABANDON)
+        return back->applied_lsn
+                   ? resume(back, err)
+                   : refuse("the way back was abandoned", "Finish with --abandon.", err);
+    if (migrate_sql_run(s, err, "UPDATE cairn_import.state SET applied_lsn = 0") ||
+        clean_source(back, err))
+        return err->code;
+    migrate_print("abandon", "The database stays in Cairn, and PostgreSQL stays read-only.");
+    return migrate_sql_run(s, err, "DROP SCHEMA cairn_import CASCADE");
+}
+
+static int add_hint(const struct migrate *m, int rc, struct err *err)
+{
+    if (rc && m->source_state == MIGRATE_SWITCHED && !*err->hint)
+        err_hint(err, "%s stays closed. Run the command again to finish.", m->source_name);
+    else if (rc && m->id && !*err->hint)
+        err_hint(err,
+                 "Run the command again to resume. %s keeps its log until then, or until you use "
+                 "--abandon.",
+                 m->source_name);
+    return rc;
+}
+
+static int run_reverse(struct migrate *m, int (*steps)(struct migrate *, struct err *),
+                       struct err *err)
+{
+    migrate_sql_close(&m->source);
+    migrate_sql_close(&m->target);
+    struct migrate *back = migrate_create_reverse(m);
+    int rc = add_hint(back, steps(back, err), err);
+    migrate_destroy(back);
+    return rc;
+}
+
+static int start(struct migrate *m, struct err *err)
+{
+    struct err later;
+    int rc = migrate_report(m, err);
+    if (!rc && m->options->goal != MIGRATE_REPORT)
+        return migrate_schema_create(m, err) ? err->code : move_rows(m, false, err);
+    return m->first_conninfo && migrate_database_drop(m, rc ? &later : err) ? err->code : rc;
+}
+
+static int run_forward(struct migrate *m, struct err *err)
+{
+    const struct migrate_options *o = m->options;
+    if (read_state(m, err))
+        return err->code;
+    if (m->id && !is_same_import(m))
+        return refuse("Cairn's database has an import that was abandoned or has another source",
+                      "Check the source's URL, or import into a new database.", err);
+    if (o->follows_back && !m->has_way_back &&
+        (m->source_state == MIGRATE_SWITCHED || m->is_finished))
+        return refuse("this import has switched without a way back", "Omit --follow-back.", err);
+    if (m->id)
+        return resume(m, err);
+    return m->has_way_back && !m->source_id ? 0 : start(m, err);
 }
 
 static int run_steps(struct migrate *m, struct err *err)
 {
-    enum migrate_goal goal = m->options->goal;
-    if (migrate_source_open(m, err))
+    const struct migrate_options *o = m->options;
+    struct err later;
+    bool wants_reverse = o->follows_back || o->goal == MIGRATE_REVERT;
+    if (open_source(m, err)) {
+        /* A killed --revert must not leave Cairn closed while PostgreSQL is down. */
+        if (wants_reverse && m->target_conninfo && err->code == ERR_CONNECTION_FAILURE &&
+            run_reverse(m, open_source, &later))
+            err_detail(err, "%s", later.message);
         return err->code;
-    if (goal == MIGRATE_ABANDON)
+    }
+    if (migrate_reverse_find(m, err))
+        return err->code;
+    bool has_moved = m->has_way_back && !m->source_id;
+    bool may_go_back = has_moved || (m->has_way_back && m->source_state == MIGRATE_SWITCHED);
+    if (o->goal == MIGRATE_ABANDON && !has_moved)
         return abandon(m, err);
-    if (goal != MIGRATE_REPORT && m->source_state == MIGRATE_PAUSED && migrate_cutover_undo(m, err))
+    if (wants_reverse && !may_go_back && o->goal != MIGRATE_CUTOVER && o->goal != MIGRATE_REPORT)
+        return refuse("PostgreSQL does not follow Cairn",
+                      "The way back begins with --cutover --follow-back.", err);
+    if (o->follows_back && migrate_reverse_check(m, err))
+        return err->code;
+    if (m->first_conninfo && (has_moved || m->source_id))
+        return refuse("the source's import has another database in Cairn",
+                      "Check --database, or end that import with --abandon.", err);
+    if (m->first_conninfo && migrate_database_create(m, err))
         return err->code;
     if (!m->target_conninfo)
         return 0;
-    if (read_state(m, err))
+    if (add_hint(m, run_forward(m, err), err))
         return err->code;
-    if (m->id)
-        return resume(m, err);
-    if (migrate_report(m, err))
-        return err->code;
-    if (goal == MIGRATE_REPORT)
+    if (!m->has_way_back || (o->goal == MIGRATE_REPORT && !has_moved))
         return 0;
-    return migrate_schema_create(m, err) ? err->code : move_rows(m, false, err);
+    if (wants_reverse || o->goal == MIGRATE_ABANDON)
+        return run_reverse(m, run_reverse_steps, err);
+    if (!m->id)
+        return refuse("the database has moved to Cairn",
+                      "Use --follow-back, --revert or --abandon.", err);
+    migrate_print("note", "Cairn keeps its log for the way back until --revert or --abandon.");
+    return 0;
 }
 
 int migrate_run(const struct migrate_options *options, PGconn *take_target, struct err *err)
 {
-    struct migrate *m = mem_zalloc(1, sizeof *m);
-    m->options = options;
+    struct migrate *m = migrate_create(options);
     m->omits_owners = options->omits_owners;
-    pthread_mutex_init(&m->stream.mutex, NULL);
-    arena_init(&m->arena, NULL);
-    apply_batch_init(&m->batch, &migrate_batch_ops, NULL);
-    intmap_init(&m->objects);
-    intmap_init(&m->tables);
-    intmap_init(&m->skipped);
-    if (take_target)
+    m->source_name = "The source";
+    m->source_conninfo = options->source_url;
+    if (take_target && options->database && strcmp(options->database, PQdb(take_target)) != 0)
+        m->first_conninfo = migrate_sql_conninfo(take_target, true, &m->arena);
+    else if (take_target)
         m->target_conninfo = migrate_sql_conninfo(take_target, true, &m->arena);
     PQfinish(take_target);
     hide_credentials(m);
     int rc = run_steps(m, err);
-    if (rc && m->source_state == MIGRATE_SWITCHED && !*err->hint)
-        err_hint(err, "The source stays closed. Run the command again to finish.");
-    else if (rc && m->id && !*err->hint)
-        err_hint(err, "Run the command again to resume. The source keeps its log until then, or "
-                      "until you use --abandon.");
-    migrate_heartbeat_stop(&m->stream);
-    pthread_mutex_destroy(&m->stream.mutex);
-    migrate_sql_close(&m->stream.sender);
-    migrate_sql_close(&m->target);
-    migrate_sql_close(&m->source);
-    apply_batch_done(&m->batch);
-    intmap_done(&m->objects);
-    intmap_done(&m->tables);
-    intmap_done(&m->skipped);
-    buf_done(&m->role_statements);
-    arena_done(&m->arena);
-    free(m);
+    migrate_destroy(m);
     return rc;
 }

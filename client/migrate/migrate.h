@@ -13,14 +13,17 @@ enum migrate_goal {
     MIGRATE_REPORT,
     MIGRATE_VERIFY,
     MIGRATE_CUTOVER,
+    MIGRATE_REVERT,
     MIGRATE_ABANDON,
 };
 
 struct migrate_options {
     const char *source_url;
+    const char
+        *database; /* Cairn's database, or NULL. It is created unless it is the connected one. */
     enum migrate_goal goal;
     int jobs, pause_ms_max;
-    bool omits_owners, skips_unsupported;
+    bool omits_owners, skips_unsupported, follows_back;
     const char *switch_command; /* A shell command, or NULL. */
 };
 

@@ -7,7 +7,8 @@
 static int begin(struct migrate *m, struct err *err)
 {
     if (!m->is_batch_open &&
-        migrate_sql_run(&m->target, err, "BEGIN; SET CONSTRAINTS ALL DEFERRED"))
+        migrate_sql_run(&m->target, err, "BEGIN; %s SET CONSTRAINTS ALL DEFERRED",
+                        m->search_path_sql))
         return err->code;
     m->is_batch_open = true;
     return 0;
@@ -18,7 +19,12 @@ static int run_statement(struct apply_batch *batch, const struct apply_table *t,
 {
     struct migrate *m = container_of(batch, struct migrate, batch);
     if (begin(m, err) || migrate_sql_run(&m->target, err, "%s", buf_text(&batch->sql)))
-        return err->code;
+        return err->code != ERR_CHECK_VIOLATION
+                   ? err->code
+                   : err_hint(err,
+                              "If the constraint depends on the time, drop it in %s, repeat the "
+                              "command, and add it again after the switch.",
+                              m->target.server);
     *row_count = strtol(PQcmdTuples(m->target.result), NULL, 10);
     return 0;
 }
@@ -26,8 +32,8 @@ static int run_statement(struct apply_batch *batch, const struct apply_table *t,
 static int fail_missing_row(struct apply_batch *batch, const struct apply_table *t,
                             enum apply_action action, int64_t count, struct err *err)
 {
-    err_set(err, ERR_DATA_CORRUPTED, "the source changed a row of %s that is missing in Cairn",
-            t->name);
+    err_set(err, ERR_DATA_CORRUPTED, "the source changed a row of %s that is missing in %s",
+            t->name, container_of(batch, struct migrate, batch)->target.server);
     return err_hint(err, "Nothing else may write to the database during the import. Restore the "
                          "row, or use --abandon and start again.");
 }

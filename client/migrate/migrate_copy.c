@@ -45,30 +45,41 @@ static int relay_rows(struct migrate_worker *w, struct err *err)
     return finish_copy(&w->target, err);
 }
 
-static int copy_part(struct migrate_worker *w, size_t task, struct err *err)
+static int start_reading(struct migrate_worker *w, const struct part *part, struct err *err)
 {
-    const struct part *part = (const struct part *)w->pool->context + task;
-    struct migrate_table *t = part->table;
+    const struct migrate_table *t = part->table;
+    if (w->pool->import->is_reverse)
+        return migrate_sql_run(&w->source, err, "COPY (SELECT %s FROM ONLY %s) TO STDOUT",
+                               t->sent_columns, t->name);
     /* TRUNCATE and rewrites do not respect older snapshots. They give the table a new file. */
     if (migrate_sql_run(&w->source, err,
                         "LOCK ONLY %s IN ACCESS SHARE MODE; SELECT relfilenode = "
-                        "pg_relation_filenode(oid) FROM pg_class WHERE oid = %u",
+                        "pg_catalog.pg_relation_filenode(oid) FROM pg_class WHERE oid = '%u'",
                         t->name, t->oid))
         return err->code;
     if (!migrate_sql_is_true(&w->source, 0, 0))
         return err_set(err, ERR_SERIALIZATION_FAILURE,
                        "table %s was truncated or rewritten during the copy", t->name);
-    if (migrate_sql_run(&w->source, err,
-                        "COPY (SELECT %s FROM ONLY %s WHERE ctid >= '(%" PRId64
-                        ",0)' AND ctid < '(%" PRId64 ",0)') TO STDOUT",
-                        t->sent_columns, t->name, part->first_page, part->end_page) ||
-        migrate_sql_run(&w->target, err, "COPY %s %s FROM STDIN", t->name, t->apply.column_list) ||
+    return migrate_sql_run(&w->source, err,
+                           "COPY (SELECT %s FROM ONLY %s WHERE ctid >= '(%" PRId64
+                           ",0)' AND ctid < '(%" PRId64 ",0)') TO STDOUT",
+                           t->sent_columns, t->name, part->first_page, part->end_page);
+}
+
+static int copy_part(struct migrate_worker *w, size_t task, struct err *err)
+{
+    const struct part *part = (const struct part *)w->pool->context + task;
+    struct migrate_table *t = part->table;
+    if (start_reading(w, part, err) ||
+        migrate_sql_run(&w->target, err, "%s COPY %s %s FROM STDIN",
+                        w->pool->import->search_path_sql, t->name, t->apply.column_list) ||
         relay_rows(w, err))
         return err->code;
     if (--*part->unfinished_count)
         return 0;
     t->copied_lsn = w->pool->lsn;
-    if (t->pages && migrate_sql_run(&w->target, err, "ANALYZE %s", t->name))
+    if (t->pages && migrate_sql_run(&w->target, err, "%s ANALYZE %s",
+                                    w->pool->import->search_path_sql, t->name))
         return err->code;
     return migrate_sql_run(&w->target, err,
                            "INSERT INTO cairn_import.copied VALUES (%u, %" PRIu64 ")", t->oid,

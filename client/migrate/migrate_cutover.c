@@ -1,4 +1,4 @@
-/* migrate_cutover.c: stops the source's writers, and hands the database over to Cairn. */
+/* migrate_cutover.c: stops the source's writers, and hands the database over to the target. */
 #include <poll.h>
 #include <signal.h>
 
@@ -30,9 +30,9 @@ static int list_sequences(struct migrate *m, struct buf *queries, struct err *er
         else if (queries->len)
             buf_put_u8(queries, 0);
         buf_printf(queries,
-                   "SELECT format('SELECT setval(%%L, %%L, %%L);', tableoid::regclass, last_value, "
+                   "SELECT format('SELECT setval(%%L, %%L, %%L);', %s::regclass, last_value, "
                    "is_called) FROM %s",
-                   migrate_sql_text(s, i, 1));
+                   migrate_sql_text(s, i, 0), migrate_sql_text(s, i, 1));
     }
     return 0;
 }
@@ -91,11 +91,8 @@ static int reduce_lag(struct migrate *m, struct err *err)
     return err_hint(err, "Try again under less load, or raise --max-pause.");
 }
 
-/* Ends the sessions that began before the database's settings changed. If the deadline is 0, it
- * ends only those that it may end, and does not wait for their exit. */
-static int end_sessions(struct migrate *m, int64_t deadline_ms, struct err *err)
+int migrate_cutover_end_sessions(struct migrate_sql *s, int64_t deadline_ms, struct err *err)
 {
-    struct migrate_sql *s = &m->source;
     /* A starting session locks the database before it reads the settings, and appears in
      * pg_stat_activity before it releases that lock. The locks must therefore be read first. */
     if (migrate_sql_run(
@@ -130,9 +127,10 @@ int migrate_cutover_undo(struct migrate *m, struct err *err)
     if (m->source_state == MIGRATE_OPEN)
         return 0;
     /* Sessions that began during the pause would stay read-only. */
-    if (migrate_source_set_state(m, MIGRATE_OPEN, err) || end_sessions(m, 0, err))
+    if (migrate_source_set_state(m, MIGRATE_OPEN, err) ||
+        migrate_cutover_end_sessions(&m->source, 0, err))
         return err->code;
-    return migrate_fence_drop(m, err);
+    return migrate_fence_drop(&m->source, err);
 }
 
 static int check_prepared(struct migrate *m, struct err *err)
@@ -151,7 +149,7 @@ static int check_prepared(struct migrate *m, struct err *err)
 static int stop_writers(struct migrate *m, int64_t deadline_ms, struct err *err)
 {
     for (;;) {
-        if (end_sessions(m, deadline_ms, err) || check_prepared(m, err))
+        if (migrate_cutover_end_sessions(&m->source, deadline_ms, err) || check_prepared(m, err))
             return err->code;
         int rc = migrate_fence_create(m, deadline_ms, err);
         if (rc != ERR_LOCK_NOT_AVAILABLE && rc != ERR_DEADLOCK_DETECTED)
@@ -159,7 +157,7 @@ static int stop_writers(struct migrate *m, int64_t deadline_ms, struct err *err)
     }
 }
 
-/* The schema's hash misses a table that was created again, or that was created a moment ago. */
+/* The last dump misses a table that was created a moment ago. */
 static int check_published(struct migrate *m, struct err *err)
 {
     struct migrate_sql *s = &m->source;
@@ -173,11 +171,14 @@ static int check_published(struct migrate *m, struct err *err)
     for (int i = 0; i < PQntuples(s->result); i++) {
         if (intmap_get(&m->skipped, (uint64_t)migrate_sql_number(s, i, 0)))
             continue;
-        err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
-                "the table %s was created after the import began", migrate_sql_text(s, i, 1));
+        err_set(err,
+                m->source_state == MIGRATE_SWITCHED ? ERR_OBJECT_NOT_IN_PREREQUISITE_STATE
+                                                    : ERR_SERIALIZATION_FAILURE,
+                "the table %s was created during the cutover", migrate_sql_text(s, i, 1));
         if (m->source_state == MIGRATE_SWITCHED)
-            return err_hint(err, "Copy it to Cairn, drop it on the source, and repeat --cutover.");
-        return err_hint(err, "Its writes were not followed. Use --abandon and start again.");
+            return err_hint(err, "Copy it to %s, drop it in %s, and repeat the command.",
+                            m->target.server, s->server);
+        return err_hint(err, "Run the command again, which copies the table.");
     }
     return 0;
 }
@@ -216,19 +217,16 @@ static int check_obstacles(struct migrate *m, struct err *err)
 
 static int switch_over(struct migrate *m, struct sequences *sequences, struct err *err)
 {
-    int64_t started_ms = migrate_clock_ms();
-    int64_t deadline_ms = started_ms + m->options->pause_ms_max;
+    int64_t deadline_ms = migrate_clock_ms() + m->options->pause_ms_max;
     m->target.deadline_ms = deadline_ms;
     if (migrate_source_set_state(m, MIGRATE_PAUSED, err))
         return err->code;
-    migrate_print("pause", "The source is closed to writers.");
+    migrate_print("pause", "%s is closed to writers.", m->source_name);
     if (stop_writers(m, deadline_ms, err) || check_published(m, err) ||
         migrate_follow_until(m, 0, deadline_ms, err) || copy_sequences(m, sequences, err) ||
-        migrate_source_set_state(m, MIGRATE_SWITCHED, err))
+        migrate_reverse_mark(m, err) || migrate_source_set_state(m, MIGRATE_SWITCHED, err))
         return err->code;
     m->target.deadline_ms = 0;
-    migrate_print("switch", "Cairn has every write, after a pause of %" PRId64 " ms.",
-                  migrate_clock_ms() - started_ms);
     return 0;
 }
 
@@ -240,11 +238,18 @@ static int switch_or_reopen(struct migrate *m, struct sequences *sequences, stru
     struct err failure;
     sigfillset(&all);
     pthread_sigmask(SIG_BLOCK, &all, &before);
+    int64_t started_ms = migrate_clock_ms();
     int rc = switch_over(m, sequences, err);
     if (rc && migrate_cutover_undo(m, &failure))
-        err_hint(err, "The source may still be read-only. Run the command again at once.");
+        err_hint(err, "%s may still be read-only. Run the command again at once.", m->source_name);
     else if (rc == ERR_QUERY_CANCELED)
-        err_hint(err, "The application stays on the source. Try again, or raise --max-pause.");
+        err_hint(err, "The application stays on %s. Try again, or raise --max-pause.",
+                 m->source.server);
+    if (!rc)
+        rc = migrate_fence_open_target(m, err);
+    if (!rc)
+        migrate_print("switch", "%s has every write, after a pause of %" PRId64 " ms.",
+                      m->target.server, migrate_clock_ms() - started_ms);
     pthread_sigmask(SIG_SETMASK, &before, NULL);
     return rc;
 }
@@ -254,10 +259,13 @@ int migrate_cutover(struct migrate *m, struct err *err)
     struct sequences sequences = {0};
     hashmap_init(&sequences.sent);
     migrate_print("cutover", "Refreshing materialized views and setting sequences.");
-    bool has_failed = migrate_follow_until(m, 0, INT64_MAX, err) || refresh_views(m, err) ||
-                      migrate_dump_read(m, err) || list_sequences(m, &sequences.queries, err) ||
-                      copy_sequences(m, &sequences, err) || reduce_lag(m, err) ||
-                      check_obstacles(m, err) || switch_or_reopen(m, &sequences, err);
+    bool has_failed =
+        migrate_additions_take(m, err) || refresh_views(m, err) ||
+        migrate_sql_run(&m->target, err, "BEGIN") ||
+        migrate_roles_copy(m, MIGRATE_ROLES_CUTOVER, err) ||
+        migrate_sql_run(&m->target, err, "COMMIT") || migrate_reverse_prepare(m, err) ||
+        list_sequences(m, &sequences.queries, err) || copy_sequences(m, &sequences, err) ||
+        reduce_lag(m, err) || check_obstacles(m, err) || switch_or_reopen(m, &sequences, err);
     hashmap_done(&sequences.sent);
     buf_done(&sequences.queries);
     return has_failed ? err->code : migrate_cutover_finish(m, err);
@@ -281,19 +289,27 @@ int migrate_cutover_finish(struct migrate *m, struct err *err)
 {
     if (!m->is_finished) {
         const char *command[] = {"sh", "-c", m->options->switch_command, NULL};
-        if (command[2] && migrate_spawn(command, m->environment, (int[]){0, 1, 2}, err)) {
-            err_detail(err, "The --on-switch command failed. The source stays closed, because some "
-                            "clients may be using Cairn already.");
-            return err_hint(err,
-                            "Repeat --cutover to finish, or reopen the source with --abandon.");
+        /* With --revert, the command is meant for the switch back. */
+        bool has_command = command[2] && m->is_reverse == (m->options->goal == MIGRATE_REVERT);
+        if (has_command && migrate_spawn(command, m->environment, (int[]){0, 1, 2}, err)) {
+            err_detail(err,
+                       "The --on-switch command failed. %s stays closed, because some clients may "
+                       "be using %s already.",
+                       m->source_name, m->target.server);
+            return err_hint(
+                err, "%s",
+                m->is_reverse || m->has_way_back
+                    ? "Repeat the command to finish."
+                    : "Repeat --cutover to finish, or reopen the source with --abandon.");
         }
         if (find_late_writes(m, err) ||
             migrate_sql_run(&m->target, err, "UPDATE cairn_import.state SET is_finished = true"))
             return err->code;
     }
-    if (migrate_source_clean(m, err) ||
+    if (migrate_source_clean(m, err) || (m->is_reverse && migrate_fence_drop(&m->target, err)) ||
         migrate_sql_run(&m->target, err, "DROP SCHEMA cairn_import CASCADE"))
         return err->code;
-    migrate_print("done", "The database has moved to Cairn. The source stays read-only.");
+    migrate_print("done", "The database has moved to %s. %s stays read-only.", m->target.server,
+                  m->source_name);
     return 0;
 }

@@ -32,7 +32,7 @@ static int run_tool(struct migrate *m, const char *const *argv, char **environme
         err_hint(err,
                  "PATH must have pg_dump and pg_restore of version %d or later, and the source's "
                  "user must be able to read all tables.",
-                 PQserverVersion(m->source.conn) / 10000);
+                 m->postgresql_version / 10000);
     }
     fclose(log);
     lseek(fileno(output), 0, SEEK_SET);
@@ -53,7 +53,7 @@ static int run_with_passwords(struct migrate *m, const char *const *argv, FILE *
         if (o->val && strcmp(o->keyword, "sslpassword") == 0)
             fprintf(service, "sslpassword=%s\n", o->val);
     PQconninfoFree(options);
-    const char *added[] = {arena_printf(&m->arena, "PGPASSWORD=%s", PQpass(m->source.conn)),
+    const char *added[] = {arena_printf(&m->dump_arena, "PGPASSWORD=%s", PQpass(m->source.conn)),
                            "PGSERVICEFILE=/dev/stdin", NULL};
     struct buf environment = {0};
     for (char **variable = environ; *variable; variable++)
@@ -73,14 +73,26 @@ static int write_script(struct migrate *m, FILE *archive, FILE *script, struct e
 {
     if (migrate_sql_run(&m->source, err, "SELECT current_user = session_user"))
         return err->code;
-    const char *conninfo = arena_printf(
-        &m->arena, "%s service=source options='%s%s'",
-        migrate_sql_conninfo(m->source.conn, false, &m->arena), migrate_sql_source_options,
-        migrate_sql_is_true(&m->source, 0, 0) ? " -c role=none" : "");
-    const char *dump[] = {
-        "pg_dump",           "--format=custom",    "--schema-only",    "--encoding=UTF8",
-        "--no-publications", "--no-subscriptions", "--exclude-schema", MIGRATE_FENCE,
-        "--no-password",     "--dbname",           conninfo,           NULL};
+    const char *options = migrate_sql_source_options;
+    if (m->is_reverse)
+        options = m->postgresql_version >= 180000 ? "-c postgresql_version=18"
+                                                  : "-c postgresql_version=15";
+    const char *conninfo =
+        arena_printf(&m->dump_arena, "%s service=source options='%s%s'",
+                     migrate_sql_conninfo(m->source.conn, false, &m->dump_arena), options,
+                     migrate_sql_is_true(&m->source, 0, 0) ? " -c role=none" : "");
+    const char *dump[] = {"pg_dump",
+                          "--format=custom",
+                          "--schema-only",
+                          "--encoding=UTF8",
+                          "--no-publications",
+                          "--no-subscriptions",
+                          "--exclude-schema",
+                          "cairn_(cutover|import|late)",
+                          "--no-password",
+                          "--dbname",
+                          conninfo,
+                          NULL};
     const char *restore[] = {
         "pg_restore", "--verbose", "--file=-", "--no-tablespaces", m->omits_owners ? "-Ox" : NULL,
         NULL};
@@ -93,7 +105,7 @@ static const char *find_field(struct migrate *m, const char *line, const char *l
 {
     const char *at = strstr(line, label);
     at = at ? at + strlen(label) : "";
-    return arena_strndup(&m->arena, at, strcspn(at, ";"));
+    return arena_strndup(&m->dump_arena, at, strcspn(at, ";"));
 }
 
 /* Reads a comment between statements, and returns the object that the next statement belongs to. */
@@ -101,7 +113,7 @@ static struct migrate_object *read_comment(struct migrate *m, struct migrate_obj
                                            const char *line)
 {
     if (starts_with(line, "-- TOC entry ")) {
-        o = arena_new(&m->arena, struct migrate_object);
+        o = arena_new(&m->dump_arena, struct migrate_object);
         o->kind = o->name = o->sql = o->dependencies = "";
         o->id = (uint32_t)strtoul(find_field(m, line, "entry "), NULL, 10);
         if (strtoul(find_field(m, line, "class "), NULL, 10) == PG_CLASS_OID)
@@ -112,12 +124,36 @@ static struct migrate_object *read_comment(struct migrate *m, struct migrate_obj
         o->kind = find_field(m, line, "; Type: ");
         o->name = find_field(m, line, "Name: ");
         if (strcmp(schema, "-") != 0)
-            o->name = arena_printf(&m->arena, "%s.%s", schema, o->name);
+            o->name = arena_printf(&m->dump_arena, "%s.%s", schema, o->name);
         /* The triggers of an earlier cutover are not part of the user's schema. */
         if (strstr(line, " " MIGRATE_FENCE "; Type: TRIGGER;"))
             return NULL;
     }
     return o;
+}
+
+/* Removes the options for sharding, which PostgreSQL lacks, from a CREATE statement of Cairn. */
+static void remove_sharding(struct buf *statement)
+{
+    const char *text = buf_text(statement);
+    const char *list = strstr(text, "\nWITH (");
+    if (!list)
+        return;
+    struct buf kept = {0};
+    const char *at = list + strlen("\nWITH (");
+    while (*at && *at != ')') {
+        const char *option = at;
+        for (bool is_quoted = false; *at && (is_quoted || !strchr(",)", *at)); at++)
+            is_quoted ^= *at == '\'';
+        if (!starts_with(option, "tablets=") && !starts_with(option, "distribute_by=") &&
+            !starts_with(option, "colocate_with="))
+            buf_printf(&kept, "%s%.*s", kept.len ? ", " : "\nWITH (", (int)(at - option), option);
+        at += strspn(at, ", ");
+    }
+    buf_put_text(&kept, at + (*at && !kept.len));
+    statement->len = (size_t)(list - text);
+    buf_put(statement, kept.data, kept.len);
+    buf_done(&kept);
 }
 
 /* Returns a hash of the statements that does not depend on their order, or -1 if the last one is
@@ -143,7 +179,9 @@ static int64_t read_script(struct migrate *m, FILE *script)
         while (cairnsql_split_line(&split, &no_variables, line, &at, &statement) ==
                SPLIT_SEMICOLON) {
             if (o && !starts_with(buf_text(&statement), "SET default_table")) {
-                o->sql = arena_printf(&m->arena, "%s%s\n", o->sql, buf_text(&statement));
+                if (m->is_reverse && o->relation)
+                    remove_sharding(&statement);
+                o->sql = arena_printf(&m->dump_arena, "%s%s\n", o->sql, buf_text(&statement));
                 hash += hash_bytes(statement.data, statement.len, 0);
             }
             buf_reset(&statement);
@@ -171,25 +209,30 @@ static void read_dependencies(struct migrate *m, FILE *contents)
     free(line);
 }
 
+int migrate_dump_probe(struct migrate *m, int64_t *hash, struct err *err)
+{
+    if (migrate_sql_run(&m->source, err,
+                        "SELECT sum(hashtext(concat(oid, relispartition)))" MIGRATE_USER_RELATIONS
+                        "AND relname !~ '^pg_toast' AND oid NOT IN (SELECT indexrelid FROM "
+                        "pg_index WHERE NOT indisvalid)"))
+        return err->code;
+    *hash = migrate_sql_number(&m->source, 0, 0);
+    return 0;
+}
+
 static int read_archive(struct migrate *m, FILE *archive, FILE *script, FILE *contents,
                         struct err *err)
 {
     const char *list[] = {"pg_restore", "--list", "--verbose", NULL};
-    if (write_script(m, archive, script, err))
-        return err->code;
     intmap_clear(&m->objects);
+    arena_reset(&m->dump_arena);
+    if (migrate_dump_probe(m, &m->relations_hash, err) || write_script(m, archive, script, err))
+        return err->code;
     int64_t hash = read_script(m, script);
     if (hash < 0) {
         err_set(err, ERR_SYNTAX_ERROR, "the source's schema could not be split into statements");
         return err_hint(err, "Move this database with pg_dump and pg_restore.");
     }
-    if (m->id && hash != m->schema_hash) {
-        err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
-                "the source's schema has changed since the import began");
-        return err_hint(err, "Undo the change, or use --abandon and start again.");
-    }
-    if (m->id)
-        return 0;
     m->schema_hash = hash;
     lseek(fileno(archive), 0, SEEK_SET);
     if (run_tool(m, list, environ, fileno(archive), contents, err))

@@ -1,13 +1,15 @@
-/* migrate_fence.c: makes the source's tables refuse writes, whichever role sends them.
+/* migrate_fence.c: makes tables refuse writes, whichever role sends them.
  *
  * A client can override default_transaction_read_only, and some drivers always do. The fence is a
  * statement trigger on every table. It refuses writes while the database itself has that setting,
  * so reopening the source needs no table lock. Each table has a transaction of its own, which
- * cannot deadlock with the application.
+ * cannot deadlock with the application. The import's own sessions pass, to apply Cairn's changes.
+ *
+ * Before the cutover, Cairn's tables have an ordinary trigger of that name, which always refuses.
  */
 #include "client/migrate/migrate_int.h"
 
-enum { LOCK_WAIT_MS = 100 };
+enum { LOCK_WAIT_MS = 100, OPEN_ROUNDS_MAX = 20 };
 
 #define IS_CLOSED                                                                                  \
     "EXISTS (SELECT FROM pg_db_role_setting JOIN pg_database d ON d.oid = setdatabase"             \
@@ -18,12 +20,22 @@ enum { LOCK_WAIT_MS = 100 };
     "SELECT oid" MIGRATE_USER_RELATIONS "AND relkind IN ('r', 'p') AND NOT EXISTS (SELECT FROM"    \
     " pg_trigger WHERE tgrelid = c.oid AND tgname = '" MIGRATE_FENCE "' AND tgenabled = 'A')"
 
-static const char function_sql[] =
-    "CREATE SCHEMA IF NOT EXISTS " MIGRATE_FENCE ";"
-    "CREATE OR REPLACE FUNCTION " MIGRATE_FENCE ".refuse() RETURNS trigger LANGUAGE plpgsql"
-    " SET search_path = pg_catalog, pg_temp AS $$ BEGIN IF " IS_CLOSED " THEN"
-    " RAISE read_only_sql_transaction USING MESSAGE = format('cannot execute %s, because the"
-    " database is read-only after its move to Cairn', TG_OP); END IF; RETURN NULL; END $$";
+#define EVENTS " BEFORE INSERT OR UPDATE OR DELETE OR TRUNCATE ON "
+
+static int create_function(struct migrate *m, struct err *err)
+{
+    return migrate_sql_run(
+        &m->source, err,
+        "CREATE SCHEMA IF NOT EXISTS " MIGRATE_FENCE ";"
+        "CREATE OR REPLACE FUNCTION " MIGRATE_FENCE ".refuse() RETURNS trigger LANGUAGE plpgsql"
+        " SET search_path = pg_catalog, pg_temp AS $$ BEGIN IF "
+        "(current_setting('application_name'),"
+        " current_setting('session_replication_role')) <> ('cairnctl import', 'replica') "
+        "AND " IS_CLOSED " THEN"
+        " RAISE read_only_sql_transaction USING MESSAGE = format('cannot execute %%s, because the"
+        " database is read-only after its move to %s', TG_OP); END IF; RETURN NULL; END $$",
+        m->target.server);
+}
 
 /* Autovacuum gives up its lock only for a session that has waited for deadlock_timeout. */
 static const char vacuum_wait_sql[] =
@@ -34,7 +46,7 @@ static const char vacuum_wait_sql[] =
 int migrate_fence_create(struct migrate *m, int64_t deadline_ms, struct err *err)
 {
     struct migrate_sql *s = &m->source;
-    if (migrate_sql_run(s, err, "%s; %s", function_sql, vacuum_wait_sql))
+    if (create_function(m, err) || migrate_sql_run(s, err, "%s", vacuum_wait_sql))
         return err->code;
     int64_t left_ms = deadline_ms - migrate_clock_ms();
     /* The marker that follows the fence flushes these commits. */
@@ -47,8 +59,8 @@ int migrate_fence_create(struct migrate *m, int64_t deadline_ms, struct err *err
         " format('the table %%s could not be closed to writers in time', t); END IF;"
         " PERFORM set_config('lock_timeout', least(left_ms, %" PRId64 ")::text, true);"
         " SET LOCAL synchronous_commit = off;"
-        " EXECUTE format('CREATE OR REPLACE TRIGGER " MIGRATE_FENCE " BEFORE INSERT OR UPDATE OR"
-        " DELETE OR TRUNCATE ON %%s EXECUTE FUNCTION " MIGRATE_FENCE ".refuse();"
+        " EXECUTE format('CREATE OR REPLACE TRIGGER " MIGRATE_FENCE EVENTS
+        "%%s EXECUTE FUNCTION " MIGRATE_FENCE ".refuse();"
         " ALTER TABLE ONLY %%s ENABLE ALWAYS TRIGGER " MIGRATE_FENCE "', t, t);"
         " COMMIT; END LOOP; END $$",
         left_ms, LOCK_WAIT_MS + migrate_sql_number(s, 0, 0));
@@ -63,10 +75,10 @@ int migrate_fence_check(struct migrate *m, bool *is_intact, struct err *err)
     return 0;
 }
 
-int migrate_fence_drop(struct migrate *m, struct err *err)
+int migrate_fence_drop(struct migrate_sql *s, struct err *err)
 {
     int rc = migrate_sql_run(
-        &m->source, err,
+        s, err,
         "DO $$ DECLARE t regclass; BEGIN"
         " IF to_regnamespace('" MIGRATE_FENCE "') IS NULL THEN RETURN; END IF;"
         " FOR t IN SELECT tgrelid FROM pg_trigger WHERE tgname = '" MIGRATE_FENCE "' LOOP"
@@ -77,7 +89,42 @@ int migrate_fence_drop(struct migrate *m, struct err *err)
         LOCK_WAIT_MS);
     if (rc != ERR_LOCK_NOT_AVAILABLE && rc != ERR_DEADLOCK_DETECTED)
         return rc;
-    migrate_print("note", "Tables that are in use keep the cutover's trigger. To remove it, run on "
-                          "the source: DROP SCHEMA " MIGRATE_FENCE " CASCADE;");
+    migrate_print("note",
+                  "Tables that are in use keep the cutover's trigger. To remove it, run in "
+                  "%s: DROP SCHEMA " MIGRATE_FENCE " CASCADE;",
+                  s->server);
     return 0;
+}
+
+int migrate_fence_close_target(struct migrate *m, struct err *err)
+{
+    return migrate_sql_run(
+        &m->target, err,
+        "CREATE OR REPLACE FUNCTION cairn_import.refuse() RETURNS trigger LANGUAGE plpgsql AS $$"
+        " BEGIN RAISE read_only_sql_transaction USING MESSAGE = 'cannot execute ' || TG_OP ||"
+        " ', because the database is read-only while it is being imported'; END $$;"
+        "DO $$ DECLARE t regclass; BEGIN FOR t IN SELECT oid" MIGRATE_USER_RELATIONS
+        "AND relkind IN ('r', 'p') EXCEPT SELECT tgrelid FROM pg_trigger WHERE tgname = "
+        "'" MIGRATE_FENCE "' LOOP"
+        " EXECUTE format('CREATE TRIGGER " MIGRATE_FENCE EVENTS
+        "%%s EXECUTE FUNCTION %s.refuse()', t);"
+        " END LOOP; END $$",
+        m->is_reverse ? MIGRATE_FENCE : "cairn_import");
+}
+
+int migrate_fence_open_target(struct migrate *m, struct err *err)
+{
+    if (m->is_reverse)
+        return migrate_reverse_reopen(m, err);
+    for (int round = 1;; round++) {
+        int rc = migrate_sql_run(
+            &m->target, err,
+            "SET LOCAL lock_timeout = %d; DROP FUNCTION IF EXISTS cairn_import.refuse() CASCADE",
+            round * LOCK_WAIT_MS);
+        if ((rc != ERR_LOCK_NOT_AVAILABLE && rc != ERR_DEADLOCK_DETECTED) ||
+            round == OPEN_ROUNDS_MAX)
+            return rc;
+        if (migrate_cutover_end_sessions(&m->target, 0, err))
+            return err->code;
+    }
 }

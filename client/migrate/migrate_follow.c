@@ -14,7 +14,7 @@ static int start_stream(struct migrate *m, struct err *err)
     s->reported_ms = migrate_clock_ms();
     s->clock_offset_ms = s->reported_ms - migrate_sql_number(&m->source, 0, 0);
     s->received_lsn = m->applied_lsn;
-    if (migrate_sql_open(&s->sender, m->options->source_url, MIGRATE_REPLICATION, err))
+    if (migrate_sql_open(&s->sender, m, MIGRATE_REPLICATION, err))
         return err->code;
     int rc = migrate_sql_run(&s->sender, err,
                              "START_REPLICATION SLOT %s LOGICAL %X/%X (proto_version '1', "
@@ -22,7 +22,8 @@ static int start_stream(struct migrate *m, struct err *err)
                              m->slot, (uint32_t)(m->applied_lsn >> 32), (uint32_t)m->applied_lsn,
                              m->slot);
     if (rc == ERR_UNDEFINED_OBJECT || rc == ERR_OBJECT_NOT_IN_PREREQUISITE_STATE)
-        err_hint(err, "The source no longer has the changes. Use --abandon and start again.");
+        err_hint(err, "The source no longer has the changes. Use --abandon and %s.",
+                 m->is_reverse ? "stay on Cairn" : "start again");
     return rc ? rc : migrate_heartbeat_start(m, err);
 }
 
@@ -30,6 +31,8 @@ static int start_stream(struct migrate *m, struct err *err)
 static int check_standby_names(struct migrate *m, struct err *err)
 {
     m->stream.checked_ms = migrate_clock_ms();
+    if (m->is_reverse)
+        return 0;
     if (migrate_sql_run(&m->source, err, MIGRATE_STANDBY_CHECK))
         return err->code;
     if (!PQntuples(m->source.result))
@@ -76,10 +79,10 @@ static int truncate_tables(struct migrate *m, const struct pgoutput *message, st
     struct buf names = {0};
     int rc = 0;
     for (size_t i = 0; i < message->truncated_count; i++) {
-        const struct migrate_table *t =
-            intmap_get(&m->tables, load_be32(message->truncated + 4 * i));
+        struct migrate_table *t = intmap_get(&m->tables, load_be32(message->truncated + 4 * i));
         if (!t || m->stream.transaction_lsn < t->copied_lsn)
             continue;
+        t->truncated_lsn = m->stream.transaction_lsn;
         buf_printf(&names, "%sONLY %s", names.len ? ", " : "", t->name);
         count_change(&m->stream);
     }
@@ -114,11 +117,14 @@ static int handle_table_message(struct migrate *m, struct pgoutput *message, str
     }
     if (message->kind == PGOUTPUT_TRUNCATE)
         return truncate_tables(m, message, err);
+    if (intmap_get(&m->skipped, message->relation))
+        return 0;
     struct migrate_table *t = intmap_get(&m->tables, message->relation);
     if (!t || !has_same_columns(t, message)) {
         err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
                 "the definition of %s has changed on the source", t ? t->name : "the publication");
-        return err_hint(err, "Schema changes cannot be followed. Use --abandon and start again.");
+        return err_hint(err, "Schema changes cannot be followed. Use --abandon and %s.",
+                        m->is_reverse ? "stay on Cairn" : "start again");
     }
     if (message->kind == PGOUTPUT_RELATION || m->stream.transaction_lsn < t->copied_lsn)
         return 0;
@@ -221,12 +227,15 @@ int migrate_follow(struct migrate *m, struct err *err)
 int migrate_follow_until(struct migrate *m, uint64_t lsn, int64_t deadline_ms, struct err *err)
 {
     /* The marker ensures that a later transaction arrives. Its commit also flushes the log of
-     * transactions that committed asynchronously. */
-    if (migrate_sql_run(&m->source, err,
-                        "SELECT pg_logical_emit_message(true, 'cairn_import', '') - '0/0'"))
+     * transactions that committed asynchronously. In Cairn, it has no position until it commits. */
+    const char *marker = "pg_logical_emit_message(true, 'cairn_import', '')";
+    if (migrate_sql_run(&m->source, err, "SELECT %s - '0/0'",
+                        m->is_reverse ? "pg_current_wal_lsn()" : marker))
         return err->code;
     if (!lsn)
         lsn = (uint64_t)migrate_sql_number(&m->source, 0, 0);
+    if (m->is_reverse && migrate_sql_run(&m->source, err, "SELECT %s", marker))
+        return err->code;
     while (m->stream.transaction_lsn < lsn) {
         if (migrate_clock_ms() > deadline_ms)
             return err_set(err, ERR_QUERY_CANCELED, "the last changes did not arrive in time");

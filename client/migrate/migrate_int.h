@@ -13,7 +13,8 @@
 /* Selects, as c, the source's relations that belong neither to the system nor to an extension. */
 #define MIGRATE_USER_RELATIONS                                                                     \
     " FROM pg_class c WHERE c.oid >= 16384 AND relpersistence <> 't'"                              \
-    " AND relnamespace <> 'information_schema'::regnamespace AND NOT EXISTS (SELECT FROM"          \
+    " AND relnamespace NOT IN (SELECT oid FROM pg_namespace WHERE nspname IN ('pg_catalog',"       \
+    " 'information_schema', 'cairn_import', 'cairn_late')) AND NOT EXISTS (SELECT FROM"            \
     " pg_depend WHERE classid = c.tableoid AND objid = c.oid AND deptype = 'e') "
 
 /* The name of the triggers that close the source's tables, and of their function's schema. */
@@ -26,12 +27,23 @@
     " current_setting('synchronous_standby_names') ~*"                                             \
     " '(^|[\\s,(])(\\*|\"\\*\"|\"cairnctl import\")($|[\\s,)])'"
 
+/* Selects, as k, PostgreSQL's CHECK constraints that may depend on other rows or on the time. */
+#define MIGRATE_UNSTABLE_CHECKS                                                                    \
+    " FROM pg_constraint k WHERE contype = 'c' AND (conbin::text ~ 'SQLVALUEFUNCTION' OR EXISTS (" \
+    "SELECT FROM regexp_matches(conbin::text, 'funcid (\\d+)', 'g') f, pg_proc p"                  \
+    " WHERE p.oid = f[1]::oid AND provolatile <> 'i')) "
+
+/* When an object is created. A new partition is attached after it has its rows and indexes. */
+enum migrate_stage { MIGRATE_BEFORE_COPY, MIGRATE_INDEXES, MIGRATE_ATTACH, MIGRATE_LAST };
+
 /* An entry of pg_dump's table of contents. */
 struct migrate_object {
     uint32_t id, relation; /* `relation` is the source's OID if the object is in pg_class. */
     const char *kind, *name, *sql;
-    const char *dependencies;     /* IDs, separated by spaces. */
-    bool is_deferred;             /* The object is created after the rows have been copied. */
+    const char *dependencies; /* IDs, separated by spaces. */
+    const char *tables;       /* The OIDs of the tables that it is part of, each after a space. */
+    enum migrate_stage stage;
+    bool is_known;                /* An earlier dump had it. */
     const char *failure;          /* Why Cairn refused it, or NULL. */
     struct migrate_object *cause; /* The refused object that it needs, itself, or NULL. */
     int dependent_count;
@@ -42,7 +54,8 @@ struct migrate_table {
     const char *name;                             /* Qualified and quoted. */
     struct apply_table apply;                     /* It lacks the generated columns. */
     const char *sent_columns, *generated_columns; /* Select lists, which may be empty. */
-    bool has_replica_identity;
+    const char *identity_advice; /* The REPLICA IDENTITY that it needs, or NULL if it has one. */
+    uint64_t truncated_lsn;      /* The last TRUNCATE that this run applied. */
     int64_t pages, size_bytes;
     uint64_t copied_lsn; /* The copy has the commits before this position. 0 means no copy. */
 };
@@ -72,7 +85,15 @@ struct migrate {
     const struct migrate_options *options;
     struct arena arena;
     struct migrate_sql source, target;
-    const char *target_conninfo;
+    const char *source_conninfo, *target_conninfo;
+    const char *first_conninfo; /* Another database of Cairn if the target's is missing, or NULL. */
+    bool is_reverse;            /* Cairn is the source, and PostgreSQL is the target. */
+    bool has_way_back;          /* The source has the state of the reverse import. */
+    const char *source_name;    /* For the start of a sentence. */
+    int postgresql_version;     /* As in server_version_num. */
+    /* Gives a transaction the source's default search path, which functions in indexes and
+     * constraints may need. Queries on the source must then qualify their functions. */
+    const char *search_path_sql;
     char **environment; /* The environment with which the program started. */
 
     const char *slot;     /* The name of both the replication slot and the publication. */
@@ -90,12 +111,59 @@ struct migrate {
     bool omits_owners, is_finished;
 
     struct intmap objects, tables; /* By ID in the dump's order, and by OID. */
-    struct intmap skipped;         /* The OIDs of the relations that are left out. */
-    struct buf role_statements;
+    struct intmap skipped;         /* The OIDs of the relations that are left out or dropped. */
+    struct arena dump_arena;       /* Holds the objects until the next dump. */
+    int64_t relations_hash;        /* The result of migrate_dump_probe before that dump. */
     struct apply_batch batch;
     bool is_batch_open; /* The target has an open transaction. */
     struct migrate_stream stream;
 };
+
+/* migrate_state.c */
+
+struct migrate *migrate_create(const struct migrate_options *options);
+/* Returns an unconnected import in the opposite direction, which must not outlive `m`. */
+struct migrate *migrate_create_reverse(const struct migrate *m);
+void migrate_destroy(struct migrate *m);
+
+/* migrate_database.c */
+
+/* These close the target's connection. */
+int migrate_database_create(struct migrate *m, struct err *err) MUST_CHECK;
+int migrate_database_drop(struct migrate *m, struct err *err) MUST_CHECK;
+/* Prints the report's findings about locales, and adds to the count. */
+int migrate_database_check(struct migrate *m, int *unsupported_count, struct err *err) MUST_CHECK;
+
+/* migrate_roles.c */
+
+enum migrate_roles_step { MIGRATE_ROLES_REPORT, MIGRATE_ROLES_SCHEMA, MIGRATE_ROLES_CUTOVER };
+/* Works in the target's open transaction, and prints a note for what Cairn refuses. */
+int migrate_roles_copy(struct migrate *m, enum migrate_roles_step step, struct err *err) MUST_CHECK;
+
+/* migrate_additions.c */
+
+/* Stores the dump's objects as known. */
+int migrate_additions_record(struct migrate *m, struct err *err) MUST_CHECK;
+/* Reads the schema and the tables, and creates or defers the new objects. Fails with 55000 if a
+ * known object has changed, unless it is an index or its table was dropped. */
+int migrate_additions_create(struct migrate *m, struct err *err) MUST_CHECK;
+/* Creates, publishes, copies and indexes what is new while the import is following. */
+int migrate_additions_take(struct migrate *m, struct err *err) MUST_CHECK;
+
+/* migrate_reverse.c */
+
+/* Sets m->has_way_back. */
+int migrate_reverse_find(struct migrate *m, struct err *err) MUST_CHECK;
+/* Fails unless the source's user may apply Cairn's changes. */
+int migrate_reverse_check(struct migrate *m, struct err *err) MUST_CHECK;
+/* Creates the state, the publication and the slot of the way back, if the user asked for it. */
+int migrate_reverse_prepare(struct migrate *m, struct err *err) MUST_CHECK;
+/* Makes the way back start at Cairn's current position. Both servers must be closed. */
+int migrate_reverse_mark(struct migrate *m, struct err *err) MUST_CHECK;
+/* Removes a way back whose cutover has not switched. It cleans Cairn only if m->id is set. */
+int migrate_reverse_remove(struct migrate *m, struct err *err) MUST_CHECK;
+/* Gives PostgreSQL's database the settings that it had before the cutover. */
+int migrate_reverse_reopen(struct migrate *back, struct err *err) MUST_CHECK;
 
 /* migrate_process.c */
 
@@ -108,12 +176,14 @@ int migrate_spawn(const char *const *argv, char **environment, const int fds[3],
 
 /* migrate_dump.c */
 
-/* Reads the source's schema into m->objects. Fails if it has changed since the import began. */
+/* Computes a number that changes when the source gains or loses a relation or a valid index. */
+int migrate_dump_probe(struct migrate *m, int64_t *hash, struct err *err) MUST_CHECK;
+/* Reads the source's schema into m->objects. */
 int migrate_dump_read(struct migrate *m, struct err *err) MUST_CHECK;
 
 /* migrate_tables.c */
 
-/* Describes the source's tables, except those in m->skipped. */
+/* Adds the source's tables to m->tables, except those that are skipped or newer than the dump. */
 int migrate_tables_read(struct migrate *m, struct err *err) MUST_CHECK;
 
 /* migrate_report.c */
@@ -125,6 +195,10 @@ int migrate_report(struct migrate *m, struct err *err) MUST_CHECK;
 
 /* Tries all objects in a transaction that is rolled back, and notes the failures in them. */
 int migrate_schema_try(struct migrate *m, struct err *err) MUST_CHECK;
+/* Begins a transaction and creates the import's state. The target's result has the new ID. */
+int migrate_schema_begin(struct migrate *m, struct err *err) MUST_CHECK;
+/* Creates or defers the objects that are not known, in the target's open transaction. */
+int migrate_schema_add(struct migrate *m, struct err *err) MUST_CHECK;
 /* Creates the import's state and the objects that are not deferred, in one transaction. */
 int migrate_schema_create(struct migrate *m, struct err *err) MUST_CHECK;
 /* Creates the remaining deferred objects. */
@@ -132,13 +206,16 @@ int migrate_schema_complete(struct migrate *m, struct err *err) MUST_CHECK;
 
 /* migrate_source.c */
 
-/* Connects, excludes other runs, and reads the publication's comment. */
-int migrate_source_open(struct migrate *m, struct err *err) MUST_CHECK;
-/* Creates the publication and the slot, unless the target has a position in them already. */
+/* Connects, excludes other runs if asked to, and reads the publication's comment. */
+int migrate_source_open(struct migrate *m, bool is_exclusive, struct err *err) MUST_CHECK;
+/* Creates the publication and the slot, or adds new tables if the target has a position. */
 int migrate_source_publish(struct migrate *m, struct err *err) MUST_CHECK;
 /* Stores the state, and atomically opens the database to new writers or closes it. */
 int migrate_source_set_state(struct migrate *m, enum migrate_source_state state,
                              struct err *err) MUST_CHECK;
+/* Returns the statements that restore the settings of the connected database. */
+const char *migrate_source_reopening(const struct migrate_sql *s, int connection_limit,
+                                     bool was_read_only, struct arena *arena);
 /* Drops the slot and the publication if they exist. */
 int migrate_source_clean(struct migrate *m, struct err *err) MUST_CHECK;
 
@@ -184,7 +261,11 @@ int migrate_fence_create(struct migrate *m, int64_t deadline_ms, struct err *err
 /* Finds out whether every table of the source refuses writes. */
 int migrate_fence_check(struct migrate *m, bool *is_intact, struct err *err) MUST_CHECK;
 /* Removes the triggers. If that would block the application, it prints a note instead. */
-int migrate_fence_drop(struct migrate *m, struct err *err) MUST_CHECK;
+int migrate_fence_drop(struct migrate_sql *s, struct err *err) MUST_CHECK;
+/* Closes the target's new tables to its clients, in its open transaction. */
+int migrate_fence_close_target(struct migrate *m, struct err *err) MUST_CHECK;
+/* Lets the target's clients write. In Cairn, it ends their sessions if tables stay locked. */
+int migrate_fence_open_target(struct migrate *m, struct err *err) MUST_CHECK;
 
 /* migrate_late.c */
 
@@ -196,6 +277,10 @@ int migrate_late_check(struct migrate *m, struct err *err) MUST_CHECK;
 
 /* migrate_cutover.c */
 
+/* Ends the sessions that began before the database's settings changed. If the deadline is 0, it
+ * ends only those that it may end, and does not wait for their exit. */
+int migrate_cutover_end_sessions(struct migrate_sql *s, int64_t deadline_ms,
+                                 struct err *err) MUST_CHECK;
 /* Closes the source and makes the target complete. Reopens the source if that fails. */
 int migrate_cutover(struct migrate *m, struct err *err) MUST_CHECK;
 /* Reopens the source if a cutover has closed it. */

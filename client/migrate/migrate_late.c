@@ -99,8 +99,8 @@ int migrate_late_check(struct migrate *m, struct err *err)
         return migrate_sql_run(s, err, "DROP TABLE cairn_late.writes; DROP SCHEMA cairn_late");
     err_set(err, ERR_DATA_CORRUPTED, "a client wrote to %s on the source after the switch",
             migrate_sql_text(s, 0, 1));
-    err_detail(err, "Changes saved in Cairn's table cairn_late.writes, but not applied: %s.",
-               migrate_sql_text(s, 0, 0));
+    err_detail(err, "Changes saved in %s's table cairn_late.writes, but not applied: %s.",
+               s->server, migrate_sql_text(s, 0, 0));
     return err_hint(err,
-                    "Apply the changes that you need, empty that table, and repeat --cutover.");
+                    "Apply the changes that you need, empty that table, and repeat the command.");
 }

@@ -8,7 +8,7 @@ enum { PROGRESS_MS = 2000, POLL_MS = 10 };
 static int share_snapshot(struct migrate_pool *pool, struct migrate *m, struct migrate_sql *sender,
                           struct err *err)
 {
-    if (migrate_sql_open(sender, m->options->source_url, MIGRATE_REPLICATION, err) ||
+    if (migrate_sql_open(sender, m, MIGRATE_REPLICATION, err) ||
         migrate_sql_run(
             sender, err,
             "CREATE_REPLICATION_SLOT %s_snapshot TEMPORARY LOGICAL pgoutput EXPORT_SNAPSHOT",
@@ -18,10 +18,10 @@ static int share_snapshot(struct migrate_pool *pool, struct migrate *m, struct m
         return err->code;
     pool->lsn = (uint64_t)migrate_sql_number(&m->source, 0, 0);
     for (size_t i = 0; i < pool->worker_count; i++)
-        if (migrate_sql_run(
-                &pool->workers[i].source, err,
-                "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SET TRANSACTION SNAPSHOT '%s'",
-                migrate_sql_text(sender, 0, 2)))
+        if (migrate_sql_run(&pool->workers[i].source, err,
+                            "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SET TRANSACTION "
+                            "SNAPSHOT '%s'; %s",
+                            migrate_sql_text(sender, 0, 2), m->search_path_sql))
             return err->code;
     return migrate_sql_run(sender, err, "DROP_REPLICATION_SLOT %s_snapshot", m->slot);
 }
@@ -29,13 +29,14 @@ static int share_snapshot(struct migrate_pool *pool, struct migrate *m, struct m
 int migrate_pool_open(struct migrate_pool *pool, struct migrate *m, struct err *err)
 {
     size_t jobs = (size_t)m->options->jobs;
+    pool->import = m;
     pool->worker_count = jobs < pool->task_count ? jobs : pool->task_count;
     pool->workers = arena_array(&m->arena, struct migrate_worker, jobs);
     for (size_t i = 0; i < pool->worker_count; i++) {
         struct migrate_worker *w = &pool->workers[i];
         w->pool = pool;
-        if (migrate_sql_open(&w->source, m->options->source_url, MIGRATE_SOURCE, err) ||
-            migrate_sql_open(&w->target, m->target_conninfo, MIGRATE_TARGET, err))
+        if (migrate_sql_open(&w->source, m, MIGRATE_SOURCE, err) ||
+            migrate_sql_open(&w->target, m, MIGRATE_TARGET, err))
             return err->code;
     }
     struct migrate_sql sender = {0};

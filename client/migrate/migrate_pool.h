@@ -21,6 +21,7 @@ struct migrate_pool {
     size_t task_count;
 
     uint64_t lsn; /* The snapshot has exactly the commits before this position. */
+    const struct migrate *import;
     struct migrate_worker *workers;
     size_t worker_count, started_count;
     atomic_size_t next_task, finished_count, running_count, row_count;

@@ -64,16 +64,11 @@ static const struct {
      " evtenabled::text IN ('A', upper(left(current_setting('session_replication_role'), 1)))"},
     {NOTE, "SELECT format('Publication %I stays on the source.', pubname) FROM pg_publication"
            " WHERE pubname !~ '^cairn_import_'"},
-    {NOTE,
-     "SELECT format('The source sorts text by the locale %s. Cairn sorts by bytes unless the"
-     " target database was created with a locale.', datcollate)"
-     " FROM pg_database WHERE datname = current_database() AND datcollate !~ '^(C|POSIX)\\M'"},
     {NOTE, "SELECT format('The source''s time zone %s is not copied. Use ALTER DATABASE ... SET"
            " TimeZone in Cairn.', reset_val) FROM pg_settings WHERE name = 'TimeZone'"
-           " AND reset_val !~ '^(Etc/)?(UTC|GMT)$'"},
-    {NOTE, "SELECT format('The database''s setting %s is not copied.', split_part(s, '=', 1)) FROM"
-           " pg_db_role_setting JOIN pg_database d ON d.oid = setdatabase, unnest(setconfig) s"
-           " WHERE datname = current_database()"},
+           " AND reset_val !~ '^(Etc/)?(UTC|GMT)$' AND source <> 'database'"},
+    {NOTE, "SELECT 'Cairn''s database will report PostgreSQL 18.'"
+           " WHERE current_setting('server_version_num')::int >= 160000"},
 };
 
 static int check_source(struct migrate *m, int *counts, struct err *err)
@@ -87,7 +82,7 @@ static int check_source(struct migrate *m, int *counts, struct err *err)
     }
     struct migrate_sql sender = {0};
     struct err refusal;
-    if (migrate_sql_open(&sender, m->options->source_url, MIGRATE_REPLICATION, &refusal)) {
+    if (migrate_sql_open(&sender, m, MIGRATE_REPLICATION, &refusal)) {
         counts[BLOCKER]++;
         migrate_print(labels[BLOCKER], "A replication connection failed. %s", refusal.message);
     }
@@ -98,45 +93,6 @@ static int check_source(struct migrate *m, int *counts, struct err *err)
                                        "that import, or end it with --abandon.");
     }
     return 0;
-}
-
-/* Selects the roles that the database mentions, and the roles that these are members of. Views and
- * functions run with their owner's rights, so those rights must move too. */
-static int select_roles(struct migrate *m, struct err *err)
-{
-    /* pg_shdepend omits the first superuser, whose OID is 10. */
-    return migrate_sql_run(
-        &m->source, err,
-        "WITH RECURSIVE used (oid) AS (SELECT 10::oid WHERE %s UNION SELECT refobjid"
-        " FROM pg_shdepend JOIN pg_database d ON d.oid = dbid WHERE datname = current_database() %s"
-        " UNION SELECT roleid FROM pg_auth_members JOIN used ON member = used.oid)"
-        " SELECT concat(oid::regrole, CASE WHEN rolsuper THEN ' SUPERUSER' WHEN rolbypassrls"
-        " THEN ' BYPASSRLS' END, CASE WHEN NOT rolinherit THEN ' NOINHERIT' END),"
-        " quote_literal(rolname), (SELECT string_agg(format('GRANT %%s TO %%s;', roleid::regrole,"
-        " member::regrole), '') FROM pg_auth_members a WHERE member = used.oid"
-        " AND (roleid >= 16384 OR roleid::regrole::text ~ '^pg_(read|write)_all_data')"
-        " AND (to_jsonb(a)->'inherit_option')::boolean IS NOT FALSE)"
-        " FROM used JOIN pg_roles USING (oid) WHERE rolname !~ '^pg_' ORDER BY 1",
-        m->omits_owners ? "false" : "true", m->omits_owners ? "AND deptype = 'r'" : "");
-}
-
-static int find_missing_roles(struct migrate *m, struct err *err)
-{
-    struct buf grants = {0};
-    int rc = select_roles(m, err);
-    for (int i = 0; !rc && i < PQntuples(m->source.result); i++) {
-        const char *role = migrate_sql_text(&m->source, i, 0);
-        rc = migrate_sql_run(&m->target, err, "SELECT 1 FROM pg_roles WHERE rolname = %s",
-                             migrate_sql_text(&m->source, i, 1));
-        if (rc || PQntuples(m->target.result))
-            continue;
-        buf_printf(&m->role_statements, "CREATE ROLE %s;", role);
-        buf_put_text(&grants, migrate_sql_text(&m->source, i, 2));
-        migrate_print(labels[NOTE], "A missing role will be created: %s NOLOGIN", role);
-    }
-    buf_put(&m->role_statements, grants.data, grants.len);
-    buf_done(&grants);
-    return rc;
 }
 
 static void print_dependent_tables(struct migrate *m, const struct migrate_object *cause)
@@ -180,10 +136,9 @@ int migrate_report(struct migrate *m, struct err *err)
 {
     int counts[SEVERITY_COUNT] = {0};
     int64_t size_bytes = 0;
-    if (migrate_sql_run(
-            &m->target, err,
-            "SELECT oid::regclass" MIGRATE_USER_RELATIONS
-            "AND relnamespace <> 'pg_catalog'::regnamespace AND relkind IN ('r', 'p') LIMIT 1"))
+    if (migrate_sql_run(&m->target, err,
+                        "SELECT oid::regclass" MIGRATE_USER_RELATIONS
+                        "AND relkind IN ('r', 'p') LIMIT 1"))
         return err->code;
     if (PQntuples(m->target.result)) {
         err_set(err, ERR_DUPLICATE_TABLE,
@@ -193,19 +148,19 @@ int migrate_report(struct migrate *m, struct err *err)
     }
     migrate_print("check", "Trying the schema of \"%s\" in Cairn's database \"%s\".",
                   PQdb(m->source.conn), PQdb(m->target.conn));
-    if (check_source(m, counts, err) || find_missing_roles(m, err) || migrate_dump_read(m, err) ||
-        migrate_schema_try(m, err) || migrate_tables_read(m, err))
+    if (check_source(m, counts, err) || migrate_database_check(m, &counts[UNSUPPORTED], err) ||
+        migrate_dump_read(m, err) || migrate_schema_try(m, err) || migrate_tables_read(m, err))
         return err->code;
     counts[UNSUPPORTED] += print_causes(m);
     for (size_t i = 0; i < m->tables.count; i++) {
         const struct migrate_table *t = m->tables.entries[i].value;
         size_bytes += t->size_bytes;
-        counts[BLOCKER] += !t->has_replica_identity;
-        if (!t->has_replica_identity)
+        counts[BLOCKER] += t->identity_advice != NULL;
+        if (t->identity_advice)
             migrate_print(labels[BLOCKER],
                           "A table has no usable key. Add a primary key, or run: ALTER TABLE %s "
-                          "REPLICA IDENTITY FULL;",
-                          t->name);
+                          "REPLICA IDENTITY %s;",
+                          t->name, t->identity_advice);
     }
     migrate_print("check", "Tables: %zu (%.1f MB). Blockers: %d. Unsupported: %d.", m->tables.count,
                   (double)size_bytes / (1 << 20), counts[BLOCKER], counts[UNSUPPORTED]);

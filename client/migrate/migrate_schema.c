@@ -11,33 +11,36 @@ enum {
     TABLETS_MAX = 1024
 };
 
+/* The IDs in cairn_import.deferred are ordered by stage, and each stage has this many. */
+enum { STAGE_IDS = 100000000 };
+
 /* Primary keys are not deferred, because adding one rewrites the table. */
-static bool is_built_after_copy(const struct migrate_object *o)
+static enum migrate_stage get_stage(const struct migrate *m, const struct migrate_object *o)
 {
     if (strcmp(o->kind, "CONSTRAINT") == 0)
-        return !strstr(o->sql, " PRIMARY KEY (");
-    return strstr(o->kind, "INDEX") || strstr(o->kind, " CONSTRAINT");
+        return strstr(o->sql, " PRIMARY KEY (") ? MIGRATE_BEFORE_COPY : MIGRATE_INDEXES;
+    if (strcmp(o->kind, "INDEX") == 0)
+        return MIGRATE_INDEXES;
+    if (m->id && strcmp(o->kind, "TABLE ATTACH") == 0)
+        return MIGRATE_ATTACH;
+    return strstr(o->kind, "INDEX") || strstr(o->kind, " CONSTRAINT") ? MIGRATE_LAST
+                                                                      : MIGRATE_BEFORE_COPY;
 }
 
 static void inherit_from_dependencies(struct migrate *m, struct migrate_object *o)
 {
     char *end;
     uint64_t id;
+    o->stage = get_stage(m, o);
     for (const char *at = o->dependencies; (id = strtoul(at, &end, 10)); at = end) {
         const struct migrate_object *needed = intmap_get(&m->objects, id);
         if (!needed)
             continue;
-        o->is_deferred |= needed->is_deferred;
+        if (needed->stage > o->stage)
+            o->stage = needed->stage;
         if (!o->cause)
             o->cause = needed->cause;
     }
-}
-
-/* Returns true for errors of the connection, the transaction, resources or the system. */
-static bool is_transient(int code)
-{
-    const char *state = err_sqlstate(code);
-    return strstr("08 40 53 57 58", (char[]){state[0], state[1], 0}) != NULL;
 }
 
 static int try_object(struct migrate *m, struct migrate_object *o, struct err *err)
@@ -45,7 +48,7 @@ static int try_object(struct migrate *m, struct migrate_object *o, struct err *e
     if (o->cause) {
         o->cause->dependent_count++;
     } else if (migrate_sql_run(&m->target, err, "%s RELEASE trial; SAVEPOINT trial", o->sql)) {
-        if (is_transient(err->code))
+        if (migrate_sql_is_transient(err->code))
             return err->code;
         o->cause = o;
         o->failure = arena_strdup(&m->arena, err->message);
@@ -59,27 +62,62 @@ static int try_object(struct migrate *m, struct migrate_object *o, struct err *e
 
 int migrate_schema_try(struct migrate *m, struct err *err)
 {
-    if (migrate_sql_run(&m->target, err, "BEGIN; %s SAVEPOINT trial",
-                        buf_text(&m->role_statements)))
+    if (migrate_sql_run(&m->target, err, "BEGIN") ||
+        migrate_roles_copy(m, MIGRATE_ROLES_REPORT, err) ||
+        migrate_sql_run(&m->target, err, "SAVEPOINT trial"))
         return err->code;
-    /* The two passes create the objects in the same order as the import. */
-    for (int pass = 0; pass < 2; pass++) {
+    for (enum migrate_stage stage = MIGRATE_BEFORE_COPY; stage <= MIGRATE_LAST; stage++) {
         for (size_t i = 0; i < m->objects.count; i++) {
             struct migrate_object *o = m->objects.entries[i].value;
-            if (pass == 1 && !o->is_deferred)
+            if (o->stage < stage)
                 continue;
-            o->is_deferred |= is_built_after_copy(o);
             inherit_from_dependencies(m, o);
-            if (o->is_deferred == (pass == 1) && try_object(m, o, err))
+            if (o->stage == stage && try_object(m, o, err))
                 return err->code;
         }
     }
     return migrate_sql_run(&m->target, err, "ROLLBACK");
 }
 
-static int create_object(struct migrate *m, size_t position, struct err *err)
+static int defer(struct migrate *m, enum migrate_stage stage, const char *name, const char *sql,
+                 struct err *err)
 {
-    const struct migrate_object *o = m->objects.entries[position].value;
+    int first = (int)stage * STAGE_IDS;
+    return migrate_sql_run(
+        &m->target, err,
+        "INSERT INTO cairn_import.deferred SELECT greatest(max(id) + 1, %d), %s, %s"
+        " FROM cairn_import.deferred WHERE id < %d",
+        first, migrate_sql_quote(name, '\'', &m->dump_arena),
+        migrate_sql_quote(sql, '\'', &m->dump_arena), first + STAGE_IDS);
+}
+
+/* The source checked these constraints when each row was written, and they may not hold for the
+ * rows now. They are added after the copy, and stay NOT VALID in that case. */
+static int defer_unstable_checks(struct migrate *m, struct err *err)
+{
+    struct migrate_sql *s = &m->source;
+    if (migrate_sql_run(
+            s, err,
+            "SELECT t::oid, conname, format('ALTER TABLE %%s DROP CONSTRAINT %%I', t, conname),"
+            " format('DO %%L; COMMENT ON CONSTRAINT %%I ON %%s IS %%L;', format('BEGIN %%1$s;"
+            " EXCEPTION WHEN check_violation THEN %%1$s NOT VALID; END',"
+            " format('ALTER TABLE %%s ADD CONSTRAINT %%I %%s', t, conname, "
+            "pg_get_constraintdef(oid))),"
+            " conname, t, obj_description(oid, 'pg_constraint'))"
+            " FROM (SELECT oid, conname, conrelid::regclass t" MIGRATE_UNSTABLE_CHECKS
+            "AND convalidated AND coninhcount = 0 AND conrelid IN (SELECT "
+            "oid" MIGRATE_USER_RELATIONS ")) k"))
+        return err->code;
+    for (int i = 0; i < PQntuples(s->result); i++)
+        if (!intmap_get(&m->skipped, (uint64_t)migrate_sql_number(s, i, 0)) &&
+            (migrate_sql_run(&m->target, err, "%s", migrate_sql_text(s, i, 2)) ||
+             defer(m, MIGRATE_LAST, migrate_sql_text(s, i, 1), migrate_sql_text(s, i, 3), err)))
+            return err->code;
+    return 0;
+}
+
+static int create_object(struct migrate *m, const struct migrate_object *o, struct err *err)
+{
     struct migrate_sql *s = &m->target;
     if (o->cause) {
         migrate_print("skipped", "%s %s", o->kind, o->name);
@@ -87,36 +125,53 @@ static int create_object(struct migrate *m, size_t position, struct err *err)
                                              o->relation)
                            : 0;
     }
-    if (!o->is_deferred)
-        return migrate_sql_run(s, err, "%s", o->sql);
-    const char *values[] = {arena_printf(&m->arena, "%zu", position), o->name, o->sql};
-    return migrate_sql_accept(s,
-                              PQexecParams(s->conn,
-                                           "INSERT INTO cairn_import.deferred VALUES ($1, $2, $3)",
-                                           3, NULL, values, NULL, NULL, 0),
-                              err);
+    return o->stage == MIGRATE_BEFORE_COPY ? migrate_sql_run(s, err, "%s", o->sql)
+                                           : defer(m, o->stage, o->name, o->sql, err);
+}
+
+int migrate_schema_add(struct migrate *m, struct err *err)
+{
+    if (migrate_roles_copy(m, MIGRATE_ROLES_SCHEMA, err))
+        return err->code;
+    for (size_t i = 0; i < m->objects.count; i++) {
+        struct migrate_object *o = m->objects.entries[i].value;
+        if (o->is_known)
+            continue;
+        inherit_from_dependencies(m, o);
+        if (create_object(m, o, err))
+            return err_detail(err, "%s %s could not be created.", o->kind, o->name);
+    }
+    return migrate_additions_record(m, err) ? err->code : migrate_fence_close_target(m, err);
+}
+
+int migrate_schema_begin(struct migrate *m, struct err *err)
+{
+    return migrate_sql_run(
+        &m->target, err,
+        "BEGIN; CREATE SCHEMA cairn_import;"
+        "CREATE TABLE cairn_import.state (id uuid PRIMARY KEY, schema_hash bigint,"
+        " applied_lsn bigint, omits_owners boolean, is_finished boolean);"
+        "CREATE TABLE cairn_import.copied (relation bigint PRIMARY KEY, lsn bigint);"
+        "CREATE TABLE cairn_import.skipped (relation bigint);"
+        "CREATE TABLE cairn_import.deferred (id int PRIMARY KEY, name text, statements text);"
+        "INSERT INTO cairn_import.state VALUES (gen_random_uuid(), %" PRId64
+        ", 0, '%d', false) RETURNING id",
+        m->schema_hash, m->omits_owners);
 }
 
 int migrate_schema_create(struct migrate *m, struct err *err)
 {
     struct migrate_sql *s = &m->target;
     migrate_print("schema", "Creating the tables and other objects.");
-    if (migrate_sql_run(
-            s, err,
-            "BEGIN; %s CREATE SCHEMA cairn_import;"
-            "CREATE TABLE cairn_import.state (id uuid PRIMARY KEY, schema_hash bigint,"
-            " applied_lsn bigint, omits_owners boolean, is_finished boolean);"
-            "CREATE TABLE cairn_import.copied (relation bigint PRIMARY KEY, lsn bigint);"
-            "CREATE TABLE cairn_import.skipped (relation bigint);"
-            "CREATE TABLE cairn_import.deferred (id int PRIMARY KEY, name text, statements text);"
-            "INSERT INTO cairn_import.state VALUES (gen_random_uuid(), %" PRId64
-            ", 0, '%d', false) RETURNING id",
-            buf_text(&m->role_statements), m->schema_hash, m->omits_owners))
+    if (migrate_schema_begin(m, err))
         return err->code;
     const char *id = arena_strdup(&m->arena, migrate_sql_text(s, 0, 0));
-    for (size_t i = 0; i < m->objects.count; i++)
-        if (create_object(m, i, err))
-            return err->code;
+    if (m->postgresql_version >= 160000 &&
+        migrate_sql_run(s, err, "ALTER DATABASE %s SET cairn.postgresql_version = 18",
+                        migrate_sql_quote(PQdb(s->conn), '"', &m->arena)))
+        return err->code;
+    if (migrate_schema_add(m, err) || defer_unstable_checks(m, err))
+        return err->code;
     for (size_t i = 0; i < m->tables.count; i++) {
         const struct migrate_table *t = m->tables.entries[i].value;
         int tablets = TABLETS_MIN;
@@ -141,10 +196,13 @@ int migrate_schema_complete(struct migrate *m, struct err *err)
                          "cairn_import.deferred) FROM cairn_import.deferred ORDER BY id LIMIT 1")) {
         if (!PQntuples(s->result))
             return 0;
-        migrate_print("index", "Creating %s (%s left).", migrate_sql_text(s, 0, 1),
-                      migrate_sql_text(s, 0, 3));
-        if (migrate_sql_run(s, err, "%s DELETE FROM cairn_import.deferred WHERE id = %s",
-                            migrate_sql_text(s, 0, 2), migrate_sql_text(s, 0, 0)))
+        migrate_print("index", "%s %s (%s left).",
+                      strstr(migrate_sql_text(s, 0, 2), " ATTACH PARTITION ") ? "Attaching"
+                                                                              : "Creating",
+                      migrate_sql_text(s, 0, 1), migrate_sql_text(s, 0, 3));
+        if (migrate_sql_run(s, err, "%s %s DELETE FROM cairn_import.deferred WHERE id = %s",
+                            m->search_path_sql, migrate_sql_text(s, 0, 2),
+                            migrate_sql_text(s, 0, 0)))
             break;
     }
     return err->code;

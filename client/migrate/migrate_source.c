@@ -12,12 +12,14 @@ static int end_own_sessions(struct migrate *m, struct err *err)
         " AND pid IN (SELECT active_pid FROM pg_replication_slots)");
 }
 
-int migrate_source_open(struct migrate *m, struct err *err)
+int migrate_source_open(struct migrate *m, bool is_exclusive, struct err *err)
 {
     struct migrate_sql *s = &m->source;
-    if (migrate_sql_open(s, m->options->source_url, MIGRATE_SOURCE, err))
+    if (migrate_sql_open(s, m, MIGRATE_SOURCE, err))
         return err->code;
-    if (m->options->goal != MIGRATE_REPORT &&
+    if (!m->is_reverse)
+        m->postgresql_version = PQserverVersion(s->conn);
+    if (is_exclusive &&
         (migrate_sql_run(s, err,
                          "SET LOCAL lock_timeout = '9s';"
                          "SELECT pg_advisory_lock(hashtextextended('cairnctl import', 0))") ||
@@ -42,6 +44,14 @@ int migrate_source_open(struct migrate *m, struct err *err)
     m->source_state = (enum migrate_source_state)migrate_sql_number(s, 0, 4);
     m->connection_limit = (int)migrate_sql_number(s, 0, 5);
     m->was_read_only = migrate_sql_number(s, 0, 6) != 0;
+    if (migrate_sql_run(
+            s, err,
+            "SELECT quote_literal(concat_ws(', ', 'pg_catalog', nullif(replace(reset_val, "
+            "'\"$user\"',"
+            " quote_ident(session_user)), ''))) FROM pg_settings WHERE name = 'search_path'"))
+        return err->code;
+    m->search_path_sql = arena_printf(&m->arena, "SELECT set_config('search_path', %s, true);",
+                                      migrate_sql_text(s, 0, 0));
     return 0;
 }
 
@@ -59,6 +69,16 @@ static int store_state(struct migrate *m, struct buf *take_sql, enum migrate_sou
     if (!rc)
         m->source_state = state;
     return rc;
+}
+
+const char *migrate_source_reopening(const struct migrate_sql *s, int connection_limit,
+                                     bool was_read_only, struct arena *arena)
+{
+    const char *name = migrate_sql_quote(PQdb(s->conn), '"', arena);
+    return arena_printf(arena,
+                        "ALTER DATABASE %s SET default_transaction_read_only = %s;"
+                        " ALTER DATABASE %s CONNECTION LIMIT %d",
+                        name, was_read_only ? "on" : "DEFAULT", name, connection_limit);
 }
 
 int migrate_source_set_state(struct migrate *m, enum migrate_source_state state, struct err *err)
@@ -80,18 +100,15 @@ int migrate_source_set_state(struct migrate *m, enum migrate_source_state state,
         if (migrate_sql_is_true(s, 0, 2))
             buf_printf(&sql, "ALTER DATABASE %s CONNECTION LIMIT 0;", m->database);
     } else if (state == MIGRATE_OPEN) {
-        buf_printf(&sql,
-                   "ALTER DATABASE %s SET default_transaction_read_only = %s; ALTER DATABASE %s "
-                   "CONNECTION LIMIT %d",
-                   m->database, m->was_read_only ? "on" : "DEFAULT", m->database,
-                   m->connection_limit);
+        buf_put_text(&sql,
+                     migrate_source_reopening(s, m->connection_limit, m->was_read_only, &m->arena));
     }
     if (state != MIGRATE_OPEN)
         buf_printf(&sql, "ALTER DATABASE %s SET default_transaction_read_only = on", m->database);
     if (store_state(m, &sql, state, err))
         return err->code;
     if (state == MIGRATE_OPEN)
-        migrate_print("reopen", "The source accepts writes again.");
+        migrate_print("reopen", "%s accepts writes again.", m->source_name);
     return 0;
 }
 
@@ -108,12 +125,33 @@ int migrate_source_clean(struct migrate *m, struct err *err)
                            m->slot, m->slot);
 }
 
+static int publish_additions(struct migrate *m, struct err *err)
+{
+    struct migrate_sql *s = &m->source;
+    struct buf names = {0};
+    if (migrate_sql_run(s, err,
+                        "SELECT oid FROM pg_class EXCEPT SELECT prrelid FROM pg_publication_rel"
+                        " JOIN pg_publication p ON p.oid = prpubid WHERE pubname = '%s'",
+                        m->slot))
+        return err->code;
+    for (int i = 0; i < PQntuples(s->result); i++) {
+        const struct migrate_table *t =
+            intmap_get(&m->tables, (uint64_t)migrate_sql_number(s, i, 0));
+        if (t)
+            buf_printf(&names, "%sONLY %s", names.len ? ", " : "", t->name);
+    }
+    int rc = names.len ? migrate_sql_run(s, err, "ALTER PUBLICATION %s ADD TABLE %s", m->slot,
+                                         buf_text(&names))
+                       : 0;
+    buf_done(&names);
+    return rc;
+}
+
 int migrate_source_publish(struct migrate *m, struct err *err)
 {
     if (m->applied_lsn)
-        return 0;
-    migrate_print("publish",
-                  "Creating the slot %s, which waits for the source's open transactions.", m->slot);
+        return publish_additions(m, err);
+    migrate_print("publish", "Creating the slot %s, which waits for open transactions.", m->slot);
     if (migrate_source_clean(m, err))
         return err->code;
     struct buf sql = {0};
@@ -129,6 +167,8 @@ int migrate_source_publish(struct migrate *m, struct err *err)
             "SELECT lsn - '0/0' FROM pg_create_logical_replication_slot('%s', 'pgoutput')",
             m->slot))
         return err->code;
+    if (m->is_reverse) /* The cutover sets the position. */
+        return 0;
     m->applied_lsn = (uint64_t)migrate_sql_number(&m->source, 0, 0);
     return migrate_sql_run(&m->target, err, "UPDATE cairn_import.state SET applied_lsn = %" PRIu64,
                            m->applied_lsn);

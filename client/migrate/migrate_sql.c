@@ -43,7 +43,9 @@ static const char *const own_settings[] = {
     [MIGRATE_REPLICATION] =
         "SELECT set_config(name, greatest(5000, least(nullif(setting::int, 0),"
         " 60000))::text, false) FROM pg_settings WHERE name = 'wal_sender_timeout';",
-    [MIGRATE_TARGET] = "SET session_replication_role = replica; SET check_function_bodies = off;",
+    /* A batch must be durable before its position is confirmed. */
+    [MIGRATE_TARGET] = "SET session_replication_role = replica; SET check_function_bodies = off;"
+                       "SET synchronous_commit = on;",
 };
 
 /* Appends the user's own options, which an "options" keyword would otherwise replace. */
@@ -58,11 +60,13 @@ static void put_given_options(struct buf *out, const char *conninfo)
     PQconninfoFree(options);
 }
 
-int migrate_sql_open(struct migrate_sql *s, const char *conninfo, enum migrate_sql_kind kind,
+int migrate_sql_open(struct migrate_sql *s, const struct migrate *m, enum migrate_sql_kind kind,
                      struct err *err)
 {
+    const char *conninfo = kind == MIGRATE_TARGET ? m->target_conninfo : m->source_conninfo;
+    bool is_cairn = (kind == MIGRATE_TARGET) != m->is_reverse;
     struct buf options = {0};
-    if (kind != MIGRATE_TARGET) {
+    if (!is_cairn) {
         put_given_options(&options, conninfo);
         buf_printf(&options, " %s", migrate_sql_source_options);
     }
@@ -76,7 +80,7 @@ int migrate_sql_open(struct migrate_sql *s, const char *conninfo, enum migrate_s
                             kind == MIGRATE_REPLICATION ? "database" : NULL,
                             buf_text(&options),
                             NULL};
-    s->server = kind == MIGRATE_TARGET ? "Cairn" : "PostgreSQL";
+    s->server = is_cairn ? "Cairn" : "PostgreSQL";
     s->conn = PQconnectdbParams(keys, values, true);
     buf_done(&options);
     if (PQstatus(s->conn) != CONNECTION_OK)
@@ -86,12 +90,18 @@ int migrate_sql_open(struct migrate_sql *s, const char *conninfo, enum migrate_s
         err_set(err, ERR_FEATURE_NOT_SUPPORTED, "the source must be PostgreSQL 14 or later");
         return err_hint(err, "Move an older database with pg_dump.");
     }
+    const char *server_settings = is_cairn ? "" : source_settings;
+    if (is_cairn && m->postgresql_version >= 160000)
+        server_settings = "SET cairn.postgresql_version = 18;";
     if (!migrate_sql_run(s, err, "%s%s%s%s",
                          version >= 170000 ? "SET transaction_timeout = 0;" : "", common_settings,
-                         kind == MIGRATE_TARGET ? "" : source_settings, own_settings[kind]))
+                         server_settings, own_settings[is_cairn ? MIGRATE_TARGET : kind]))
         return 0;
     if (kind == MIGRATE_TARGET && err->code == ERR_INSUFFICIENT_PRIVILEGE)
-        err_hint(err, "Log in to Cairn as a superuser.");
+        err_hint(err, "%s",
+                 is_cairn ? "Log in to Cairn as a superuser."
+                          : "The way back needs GRANT SET ON PARAMETER session_replication_role, "
+                            "or the service's administrator role.");
     return err->code;
 }
 
@@ -102,6 +112,34 @@ void migrate_sql_close(struct migrate_sql *s)
     *s = (struct migrate_sql){0};
 }
 
+void migrate_sql_put_option(struct buf *out, const char *keyword, const char *value)
+{
+    buf_printf(out, "%s='", keyword);
+    for (const char *at = value; *at; at++)
+        buf_printf(out, "%s%c", *at == '\'' || *at == '\\' ? "\\" : "", *at);
+    buf_put_text(out, "' ");
+}
+
+const char *migrate_sql_quote(const char *text, char mark, struct arena *arena)
+{
+    char *quoted = arena_zalloc(arena, 2 * strlen(text) + 3);
+    char *out = quoted;
+    *out++ = mark;
+    for (; *text; text++) {
+        if (*text == mark)
+            *out++ = mark;
+        *out++ = *text;
+    }
+    *out = mark;
+    return quoted;
+}
+
+bool migrate_sql_is_transient(int code)
+{
+    const char *state = err_sqlstate(code);
+    return strstr("08 40 53 57 58", (char[]){state[0], state[1], 0}) != NULL;
+}
+
 const char *migrate_sql_conninfo(PGconn *conn, bool has_password, struct arena *arena)
 {
     struct buf text = {0};
@@ -109,10 +147,7 @@ const char *migrate_sql_conninfo(PGconn *conn, bool has_password, struct arena *
     for (const PQconninfoOption *o = options; o && o->keyword; o++) {
         if (!o->val || !*o->val || (!has_password && strstr(o->keyword, "password")))
             continue;
-        buf_printf(&text, "%s='", o->keyword);
-        for (const char *at = o->val; *at; at++)
-            buf_printf(&text, "%s%c", *at == '\'' || *at == '\\' ? "\\" : "", *at);
-        buf_put_text(&text, "' ");
+        migrate_sql_put_option(&text, o->keyword, o->val);
     }
     const char *conninfo = arena_strdup(arena, buf_text(&text));
     PQconninfoFree(options);

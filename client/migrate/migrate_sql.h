@@ -7,6 +7,8 @@
 #include "base/arena.h"
 #include "base/buf.h"
 
+struct migrate;
+
 struct migrate_sql {
     PGconn *conn;
     const char *server; /* "PostgreSQL" or "Cairn", for messages. */
@@ -21,11 +23,17 @@ enum migrate_sql_kind { MIGRATE_SOURCE, MIGRATE_REPLICATION, MIGRATE_TARGET };
 extern const char migrate_sql_source_options[];
 
 /* The caller closes *s even after a failure. */
-int migrate_sql_open(struct migrate_sql *s, const char *conninfo, enum migrate_sql_kind kind,
+int migrate_sql_open(struct migrate_sql *s, const struct migrate *m, enum migrate_sql_kind kind,
                      struct err *err) MUST_CHECK;
 void migrate_sql_close(struct migrate_sql *s);
 /* Returns a connection string that leads to the same server as `conn`. */
 const char *migrate_sql_conninfo(PGconn *conn, bool has_password, struct arena *arena);
+/* Appends a keyword and its value to a connection string. */
+void migrate_sql_put_option(struct buf *out, const char *keyword, const char *value);
+/* Returns a literal or an identifier, depending on the quotation mark. */
+const char *migrate_sql_quote(const char *text, char mark, struct arena *arena);
+/* Returns true for errors of the connection, the transaction, resources or the system. */
+bool migrate_sql_is_transient(int code);
 /* Runs one or more statements. The caller must have quoted the arguments. */
 int migrate_sql_run(struct migrate_sql *s, struct err *err, const char *fmt, ...)
     PRINTF_LIKE(3, 4) MUST_CHECK;

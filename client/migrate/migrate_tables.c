@@ -1,13 +1,18 @@
 /* migrate_tables.c: reads the columns, keys and sizes of the source's tables. */
 #include "client/migrate/migrate_int.h"
 
-/* The key is the replica identity. Under REPLICA IDENTITY FULL, it is the primary key. An index
- * with a generated column cannot serve, because the source does not send such columns. */
+/* Selects the indexes of c that can identify a row. The source sends no generated columns. */
+#define USABLE_INDEXES                                                                             \
+    " FROM pg_index WHERE indrelid = c.oid AND indisvalid AND indimmediate AND indisunique"        \
+    " AND indpred IS NULL AND indexprs IS NULL AND NOT EXISTS (SELECT FROM pg_attribute"           \
+    " WHERE attrelid = c.oid AND attnum = ANY ((indkey::int2[])[0:indnkeyatts - 1])"               \
+    " AND (attgenerated <> '' OR NOT attnotnull))"
+
+/* The key is the replica identity. Under REPLICA IDENTITY FULL, any usable index serves. */
 static const char key_query[] =
-    "SELECT (indkey::int2[])[0:indnkeyatts - 1] FROM pg_index WHERE indrelid = c.oid AND indisvalid"
-    " AND indimmediate AND CASE relreplident WHEN 'i' THEN indisreplident"
-    " WHEN 'n' THEN false ELSE indisprimary END AND NOT EXISTS (SELECT FROM pg_attribute"
-    " WHERE attrelid = c.oid AND attnum = ANY (indkey) AND attgenerated <> '')";
+    "SELECT (indkey::int2[])[0:indnkeyatts - 1]" USABLE_INDEXES
+    " AND CASE relreplident WHEN 'i' THEN indisreplident WHEN 'd' THEN indisprimary"
+    " ELSE relreplident = 'f' END ORDER BY NOT indisprimary, indexrelid LIMIT 1";
 
 static int read_columns(struct migrate *m, struct migrate_table *t, struct err *err)
 {
@@ -40,7 +45,8 @@ static int read_columns(struct migrate *m, struct migrate_table *t, struct err *
         buf_printf(&sent, "%s%s", sent.len ? ", " : "", c->name);
     }
     t->apply.name = t->name;
-    t->has_replica_identity |= t->apply.has_key;
+    if (t->apply.has_key)
+        t->identity_advice = NULL;
     t->sent_columns = arena_strdup(&m->arena, buf_text(&sent));
     t->apply.column_list = sent.len ? arena_printf(&m->arena, "(%s)", t->sent_columns) : "";
     t->generated_columns = arena_strdup(&m->arena, buf_text(&generated));
@@ -49,27 +55,83 @@ static int read_columns(struct migrate *m, struct migrate_table *t, struct err *
     return 0;
 }
 
-int migrate_tables_read(struct migrate *m, struct err *err)
+/* Folding reorders changes. A CHECK may notice that, and so may a second unique index in
+ * PostgreSQL, which checks each row at once. Fixed columns turn updates into deletes followed by
+ * inserts. */
+static int restrict_folding(struct migrate *m, struct err *err)
 {
-    struct migrate_sql *s = &m->source;
+    struct migrate_sql *s = m->is_reverse ? &m->target : &m->source;
     if (migrate_sql_run(
             s, err,
-            "SELECT oid, oid::regclass, relreplident = 'f', pg_table_size(oid),"
-            " pg_relation_size(oid) / current_setting('block_size')::int" MIGRATE_USER_RELATIONS
-            "AND relkind = 'r' AND relpersistence = 'p' ORDER BY 4 DESC, 1"))
+            "SELECT DISTINCT conrelid::regclass" MIGRATE_UNSTABLE_CHECKS
+            "AND EXISTS (SELECT FROM pg_depend WHERE classid = k.tableoid AND objid = k.oid"
+            " AND refclassid = 'pg_proc'::regclass)"))
         return err->code;
+    for (size_t i = 0; i < m->tables.count; i++) {
+        struct migrate_table *t = m->tables.entries[i].value;
+        for (int row = 0; row < PQntuples(s->result); row++)
+            t->apply.is_ordered |= strcmp(t->name, migrate_sql_text(s, row, 0)) == 0;
+    }
+    if (!m->is_reverse)
+        return 0;
+    if (migrate_sql_run(&m->source, err,
+                        "SELECT indrelid FROM pg_index WHERE indisunique OR indisexclusion"
+                        " GROUP BY 1 HAVING count(*) > 1"))
+        return err->code;
+    for (int row = 0; row < PQntuples(m->source.result); row++) {
+        struct migrate_table *t =
+            intmap_get(&m->tables, (uint64_t)migrate_sql_number(&m->source, row, 0));
+        for (uint32_t i = 0; t && i < t->apply.column_count; i++)
+            t->apply.columns[i].is_fixed = true;
+    }
+    return 0;
+}
+
+static void add_tables(struct migrate *m)
+{
+    const struct migrate_sql *s = &m->source;
+    struct intmap dumped;
+    intmap_init(&dumped);
+    for (size_t i = 0; i < m->objects.count; i++) {
+        struct migrate_object *o = m->objects.entries[i].value;
+        intmap_put(&dumped, o->relation, o);
+    }
     for (int i = 0; i < PQntuples(s->result); i++) {
+        uint32_t oid = (uint32_t)migrate_sql_number(s, i, 0);
+        if (intmap_get(&m->skipped, oid) || intmap_get(&m->tables, oid) ||
+            (m->source_state != MIGRATE_SWITCHED && !intmap_get(&dumped, oid)))
+            continue;
         struct migrate_table *t = arena_new(&m->arena, struct migrate_table);
-        t->oid = (uint32_t)migrate_sql_number(s, i, 0);
+        t->oid = oid;
         t->name = arena_strdup(&m->arena, migrate_sql_text(s, i, 1));
-        t->has_replica_identity = migrate_sql_is_true(s, i, 2);
+        if (!migrate_sql_is_true(s, i, 2))
+            t->identity_advice = arena_strdup(&m->arena, migrate_sql_text(s, i, 5));
         t->size_bytes = migrate_sql_number(s, i, 3);
         t->pages = migrate_sql_number(s, i, 4);
-        if (!intmap_get(&m->skipped, t->oid))
-            intmap_put(&m->tables, t->oid, t);
+        intmap_put(&m->tables, oid, t);
     }
-    for (size_t i = 0; i < m->tables.count; i++)
+    intmap_done(&dumped);
+}
+
+int migrate_tables_read(struct migrate *m, struct err *err)
+{
+    size_t known_count = m->tables.count;
+    /* Cairn's tables have no pages to divide them by. */
+    const char *sizes =
+        m->is_reverse
+            ? "0, 0"
+            : "pg_table_size(oid), pg_relation_size(oid) / current_setting('block_size')::int";
+    if (migrate_sql_run(
+            &m->source, err,
+            "SELECT oid, oid::regclass, relreplident = 'f', %s, coalesce((SELECT 'USING INDEX ' ||"
+            " quote_ident(min(i.relname)) FROM pg_class i WHERE i.oid IN (SELECT "
+            "indexrelid" USABLE_INDEXES ")), 'FULL')" MIGRATE_USER_RELATIONS
+            "AND relkind = 'r' AND relpersistence = 'p' ORDER BY 4 DESC, 1",
+            sizes))
+        return err->code;
+    add_tables(m);
+    for (size_t i = known_count; i < m->tables.count; i++)
         if (read_columns(m, m->tables.entries[i].value, err))
             return err->code;
-    return 0;
+    return restrict_folding(m, err);
 }

@@ -6,11 +6,13 @@
 #include "client/migrate/migrate_pool.h"
 
 enum { DIRECT_COLUMNS_MAX = 64 }; /* This limits the depth of the expression. */
+enum { ROUNDS_MAX = 3 };
 enum { INT8 = 20, INT2 = 21, INT4 = 23, TEXT = 25, BPCHAR = 1042, VARCHAR = 1043 }; /* Type OIDs. */
 
 struct comparison {
-    const struct intmap *tables;
-    atomic_int different_count;
+    const struct migrate_table *table;
+    int64_t expected_count, found_count;
+    bool is_equal;
 };
 
 /* Appends a hash of the column and its position, or returns false if the value must be printed
@@ -23,9 +25,9 @@ static bool put_direct_hash(struct buf *sql, const struct apply_column *c, uint3
     /* The hash ignores trailing spaces, which matter in a bpchar without a length. */
     bool is_padded = type == BPCHAR && c->source.modifier != UINT32_MAX;
     if (type == INT2 || type == INT4 || type == INT8)
-        buf_printf(sql, "coalesce(hashint4extended(%u, %s), 0) # ", position, c->name);
+        buf_printf(sql, "coalesce(pg_catalog.hashint4extended(%u, %s), 0) # ", position, c->name);
     else if (type == TEXT || type == VARCHAR || is_padded)
-        buf_printf(sql, "coalesce(%s(%s COLLATE \"C\", %u), 0) # ",
+        buf_printf(sql, "coalesce(pg_catalog.%s(%s COLLATE \"C\", %u), 0) # ",
                    is_padded ? "hashbpcharextended" : "hashtextextended", c->name, position);
     else
         return false;
@@ -38,7 +40,7 @@ static void put_row_hash(struct buf *sql, const struct migrate_table *t, bool is
 {
     struct buf printed = {0};
     buf_put_text(&printed, t->generated_columns);
-    buf_put_text(sql, "hashint4extended(0, ");
+    buf_put_text(sql, "pg_catalog.hashint4extended(0, ");
     for (uint32_t i = 0; i < t->apply.column_count; i++)
         if (!is_utf8 || !put_direct_hash(sql, &t->apply.columns[i], i + 1))
             buf_printf(&printed, "%s%s", printed.len ? ", " : "", t->apply.columns[i].name);
@@ -46,20 +48,24 @@ static void put_row_hash(struct buf *sql, const struct migrate_table *t, bool is
     if (!printed.len)
         buf_put_text(sql, "0)");
     else if (is_utf8)
-        buf_printf(sql, "hashtextextended(ROW(%s)::text COLLATE \"C\", 0))", buf_text(&printed));
-    else
-        buf_printf(sql, "('x' || md5(convert_to(ROW(%s)::text, 'UTF8')))::bit(64)::int8)",
+        buf_printf(sql, "pg_catalog.hashtextextended(ROW(%s)::text COLLATE \"C\", 0))",
                    buf_text(&printed));
+    else
+        buf_printf(
+            sql,
+            "('x' || pg_catalog.md5(pg_catalog.convert_to(ROW(%s)::text, 'UTF8')))::bit(64)::int8)",
+            buf_text(&printed));
     buf_done(&printed);
 }
 
 static int compare_table(struct migrate_worker *w, size_t task, struct err *err)
 {
-    struct comparison *comparison = w->pool->context;
-    const struct migrate_table *t = comparison->tables->entries[task].value;
-    const char *encoding = PQparameterStatus(w->source.conn, "server_encoding");
+    struct comparison *c = (struct comparison *)w->pool->context + task;
+    const struct migrate_table *t = c->table;
+    PGconn *postgresql = w->pool->import->is_reverse ? w->target.conn : w->source.conn;
+    const char *encoding = PQparameterStatus(postgresql, "server_encoding");
     struct buf query = {0};
-    buf_put_text(&query, "SELECT count(*), sum(");
+    buf_put_text(&query, "SELECT count(*), pg_catalog.sum(");
     put_row_hash(&query, t, encoding && strcmp(encoding, "UTF8") == 0);
     buf_printf(&query, ") FROM ONLY %s", t->name);
     /* The source's writers slow down while the snapshot is open, so its scan may be parallel. */
@@ -69,17 +75,12 @@ static int compare_table(struct migrate_worker *w, size_t task, struct err *err)
     buf_done(&query);
     if (has_failed)
         return err->code;
-    int64_t expected_count = migrate_sql_number(&w->source, 0, 0);
-    int64_t found_count = migrate_sql_number(&w->target, 0, 0);
-    w->pool->row_count += (size_t)found_count;
-    if (expected_count != found_count ||
-        strcmp(migrate_sql_text(&w->source, 0, 1), migrate_sql_text(&w->target, 0, 1)) != 0) {
-        comparison->different_count++;
-        migrate_print("verify",
-                      "The checksum of %s differs (rows: %" PRId64 " in PostgreSQL, %" PRId64
-                      " in Cairn).",
-                      t->name, expected_count, found_count);
-    }
+    c->expected_count = migrate_sql_number(&w->source, 0, 0);
+    c->found_count = migrate_sql_number(&w->target, 0, 0);
+    c->is_equal =
+        c->expected_count == c->found_count &&
+        strcmp(migrate_sql_text(&w->source, 0, 1), migrate_sql_text(&w->target, 0, 1)) == 0;
+    w->pool->row_count += (size_t)c->found_count;
     return 0;
 }
 
@@ -91,28 +92,60 @@ static int compare_tables(struct migrate *m, struct migrate_pool *pool, struct e
     for (size_t i = 0; i < pool->worker_count; i++)
         if (migrate_sql_run(
                 &pool->workers[i].target, err,
-                "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SELECT pg_export_snapshot()"))
+                "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SELECT pg_export_snapshot(); %s",
+                m->search_path_sql))
             return err->code;
     return migrate_pool_run(pool, m, "verify", true, err);
 }
 
-int migrate_verify(struct migrate *m, struct err *err)
+/* TRUNCATE does not respect older snapshots. The tables that it may have hit remain in the list. */
+static int run_round(struct migrate *m, struct comparison *list, size_t *count, int64_t *row_count,
+                     struct err *err)
 {
-    struct comparison comparison = {.tables = &m->tables};
-    struct migrate_pool pool = {
-        .run = compare_table, .context = &comparison, .task_count = m->tables.count};
-    migrate_print("verify", "Comparing the checksums of all tables.");
+    struct migrate_pool pool = {.run = compare_table, .context = list, .task_count = *count};
     int rc = compare_tables(m, &pool, err);
     migrate_pool_close(&pool);
-    if (rc)
-        return rc;
-    migrate_follow_report(&m->stream);
-    if (comparison.different_count) {
-        err_set(err, ERR_DATA_CORRUPTED, "the copy differs from the source");
-        return err_hint(err,
-                        "If a table was truncated during the comparison, try again. Otherwise use "
-                        "--abandon, and start again with no other writer in Cairn's database.");
+    if (rc || migrate_follow_until(m, 0, INT64_MAX, err))
+        return err->code;
+    *count = 0;
+    for (size_t i = 0; i < pool.task_count; i++) {
+        struct comparison c = list[i];
+        if (c.table->truncated_lsn >= pool.lsn) {
+            migrate_print("verify", "%s was truncated during the comparison.", c.table->name);
+            list[(*count)++] = c;
+        } else if (c.is_equal) {
+            *row_count += c.found_count;
+        } else {
+            migrate_print(
+                "verify",
+                "The checksum of %s differs (rows: %" PRId64 " in %s, %" PRId64 " in %s).",
+                c.table->name, c.expected_count, m->source.server, c.found_count, m->target.server);
+            err_set(err, ERR_DATA_CORRUPTED, "the copy differs from the source");
+            rc = err_hint(err,
+                          "Use --abandon, and start again with no other writer in %s's database.",
+                          m->target.server);
+        }
     }
-    migrate_print("verify", "All tables are equal (%zu rows).", atomic_load(&pool.row_count));
+    return rc;
+}
+
+int migrate_verify(struct migrate *m, struct err *err)
+{
+    size_t count = m->tables.count;
+    int64_t row_count = 0;
+    struct comparison *list = arena_array(&m->arena, struct comparison, count);
+    for (size_t i = 0; i < count; i++)
+        list[i].table = m->tables.entries[i].value;
+    migrate_print("verify", "Comparing the checksums of all tables.");
+    for (int round = 0; count && round < ROUNDS_MAX; round++)
+        if (run_round(m, list, &count, &row_count, err))
+            return err->code;
+    for (size_t i = 0; i < count; i++)
+        migrate_print("note",
+                      "%s was not compared, because all its rows are newer than each attempt.",
+                      list[i].table->name);
+    migrate_follow_report(&m->stream);
+    migrate_print("verify", "All %stables are equal (%" PRId64 " rows).", count ? "other " : "",
+                  row_count);
     return 0;
 }

@@ -74,7 +74,7 @@ done
 start_import --database second
 await_step ready
 check 'the settings have no effect' 'are equal' "$(grep -o 'are equal' "$DIR/said" || cat "$DIR/said")"
-check 'the triggers are not copied' 0 "$(new 'SELECT count(*) FROM pg_trigger' second)"
+check 'the triggers are not copied' 0 "$(new "SELECT count(*) FROM pg_trigger WHERE tgfoid <> 'cairn_import.refuse'::regproc" second)"
 mv "$DIR/said" "$DIR/followed" # eventually overwrites the former.
 server 'ALTER DATABASE shop RESET ALL'
 set_standbys '*'

@@ -6,7 +6,7 @@
 NODES=1 start_cluster "$1"
 start_postgres 'fsync = off' "DateStyle = 'German'" "TimeZone = 'Asia/Tokyo'"
 old() { sql "$SOURCE" -c "$1" 2>&1; }
-new() { sql "$(node_url 1)" -c "$1" 2>&1; }
+new() { sql "$(node_url 1)" -c 'SET session_replication_role = replica' -c "$1" 2>&1; }
 change() { old 'CALL change()' || exit 1; }
 imports() { # STATUS TEXT OPTION...
     expected=$1 text=$2
@@ -88,8 +88,10 @@ new 'UPDATE account SET code = 100 WHERE id = 100; DELETE FROM account WHERE id 
 change
 imports 3 'row of public.account that is missing' --once
 new 'INSERT INTO account (id, code) VALUES (200, 200)'
-old 'CREATE TABLE added ()'
+old 'ALTER TABLE hashed ALTER a SET DEFAULT 1'
 imports 5 'schema has changed' --cutover
+old 'ALTER TABLE hashed ALTER a DROP DEFAULT; CREATE TABLE added ()'
+imports 5 'new table public.added has no usable key' --cutover
 old 'DROP TABLE added'
 
 # A stopped backend cannot exit, so the pause lasts until the kill or the deadline.
@@ -151,16 +153,17 @@ kill "$(old "SELECT pid FROM pg_stat_activity WHERE datname = 'second' AND usena
 eventually has_superusers 0
 new 'CREATE DATABASE replaced'
 imports 0 'are equal' --database replaced --once
-# The table is replaced when the cutover reads the schema, which is after the verification.
+# The table is replaced after the cutover has read the schema.
 cat >"$DIR/pg_dump" <<END
 #!/bin/sh
-grep -q '^cutover' "$DIR/said" && psql -Xq '$SOURCE' -c 'DROP TABLE t; CREATE TABLE t (v text PRIMARY KEY)' >&2
-exec "$PGBIN/pg_dump" "\$@"
+"$PGBIN/pg_dump" "\$@" || exit
+! grep -q '^cutover' "$DIR/said" || psql -Xq '$SOURCE' -c 'DROP TABLE t; CREATE TABLE t (v text PRIMARY KEY)' >&2
 END
 PATH=$DIR:$PATH
-imports 5 'public.t was created after the import began' --database replaced --cutover --max-pause 600
+imports 6 'public.t was created during the cutover' --database replaced --cutover --max-pause 600
 rm "$DIR/pg_dump"
 check 'the source stays open' off "$(old 'SHOW transaction_read_only')"
+imports 0 'CONSTRAINT public.t t_pkey' --database replaced --once
 imports 0 'no slot or publication' --database replaced --abandon
 
 new 'CREATE DATABASE third'

@@ -1,0 +1,211 @@
+/* migrate_additions.c: takes in the objects that the source gains during an import.
+ *
+ * The target's table cairn_import.objects has a hash of each known object. An object of a later
+ * dump with another hash is new. A hash that the dump lacks means a change or a drop.
+ */
+#include <stdlib.h>
+
+#include "base/hash.h"
+#include "client/migrate/migrate_int.h"
+
+/* A table that was dropped and created again is another table. */
+static uint64_t hash_object(const struct migrate_object *o)
+{
+    return hash_bytes(o->sql, strlen(o->sql), strcmp(o->kind, "TABLE") == 0 ? o->relation : 0) >> 1;
+}
+
+/* A child table is not part of its parent, and a view is not part of the tables that it reads. */
+static void find_tables(struct migrate *m, struct migrate_object *o)
+{
+    bool is_table = strcmp(o->kind, "TABLE") == 0;
+    o->tables = is_table ? arena_printf(&m->dump_arena, " %u", o->relation) : "";
+    if (is_table || strstr(o->kind, "VIEW") || strstr("FUNCTION PROCEDURE TYPE DOMAIN", o->kind))
+        return;
+    char *end;
+    uint64_t id;
+    for (const char *at = o->dependencies; (id = strtoul(at, &end, 10)); at = end) {
+        const struct migrate_object *needed = intmap_get(&m->objects, id);
+        if (needed && needed->tables)
+            o->tables = arena_printf(&m->dump_arena, "%s%s", o->tables, needed->tables);
+    }
+}
+
+int migrate_additions_record(struct migrate *m, struct err *err)
+{
+    struct buf rows = {0};
+    for (size_t i = 0; i < m->objects.count; i++) {
+        struct migrate_object *o = m->objects.entries[i].value;
+        find_tables(m, o);
+        if (o->is_known || !*o->sql)
+            continue;
+        buf_printf(&rows, "%s (%" PRIu64 ", %s, %s, '%s')",
+                   rows.len ? "," : "INSERT INTO cairn_import.objects VALUES", hash_object(o),
+                   migrate_sql_quote(o->kind, '\'', &m->dump_arena),
+                   migrate_sql_quote(o->name, '\'', &m->dump_arena), o->tables);
+    }
+    int rc = migrate_sql_run(&m->target, err,
+                             "CREATE TABLE IF NOT EXISTS cairn_import.objects"
+                             " (hash bigint PRIMARY KEY, kind text, name text, tables text); %s %s",
+                             buf_text(&rows), rows.len ? "ON CONFLICT DO NOTHING" : "");
+    buf_done(&rows);
+    return rc;
+}
+
+static int refuse_change(const struct migrate *m, const char *name, struct err *err)
+{
+    err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+            "the source's schema has changed since the import began");
+    err_detail(err, "The definition of %s has changed, or it was dropped.", name);
+    return err_hint(err, "Undo the change, or use --abandon and %s.",
+                    m->is_reverse ? "stay on Cairn" : "start again");
+}
+
+/* Release 0.12 stored only a hash of the whole schema. */
+static int read_known(struct migrate *m, struct err *err)
+{
+    struct migrate_sql *s = &m->target;
+    if (migrate_sql_run(s, err,
+                        "SELECT to_regclass('cairn_import.objects') IS NULL, schema_hash"
+                        " FROM cairn_import.state"))
+        return err->code;
+    if (migrate_sql_is_true(s, 0, 0) &&
+        (migrate_sql_number(s, 0, 1) == m->schema_hash ? migrate_additions_record(m, err)
+                                                       : refuse_change(m, "an object", err)))
+        return err->code;
+    return migrate_sql_run(
+        s, err,
+        "SELECT hash, name, kind, tables, quoted FROM cairn_import.objects LEFT JOIN"
+        " (SELECT nspname || '.' || relname, c.oid::regclass::text FROM pg_class c JOIN "
+        "pg_namespace n"
+        " ON n.oid = relnamespace WHERE relkind IN ('r', 'p') OR relkind IN ('i', 'I')"
+        " AND NOT relispartition) r (name, quoted) USING (name) ORDER BY kind <> 'TABLE'");
+}
+
+static bool has_dropped_table(const struct intmap *relations, const char *tables)
+{
+    char *end;
+    for (uint64_t oid; (oid = strtoul(tables, &end, 10)); tables = end)
+        if (!intmap_get(relations, oid))
+            return true;
+    return false;
+}
+
+/* Forgets the object in a row of read_known. All tables are dropped by one statement, because they
+ * may refer to each other. */
+static void forget(struct migrate *m, int row, struct buf *sql, struct buf *table_names)
+{
+    const struct migrate_sql *s = &m->target;
+    const char *name = migrate_sql_text(s, row, 1), *kind = migrate_sql_text(s, row, 2);
+    const char *quoted = migrate_sql_text(s, row, 4);
+    migrate_print("dropped", "%s %s", kind, name);
+    buf_printf(sql,
+               "DELETE FROM cairn_import.objects WHERE hash = %s;"
+               "DELETE FROM cairn_import.deferred WHERE name = %s;",
+               migrate_sql_text(s, row, 0), migrate_sql_quote(name, '\'', &m->dump_arena));
+    if (*quoted && strcmp(kind, "INDEX") == 0)
+        buf_printf(sql, "DROP INDEX IF EXISTS %s;", quoted);
+    if (strcmp(kind, "TABLE") != 0)
+        return;
+    uint32_t oid = (uint32_t)migrate_sql_number(s, row, 3);
+    intmap_remove(&m->tables, oid);
+    intmap_put(&m->skipped, oid, m);
+    buf_printf(sql,
+               "DELETE FROM cairn_import.copied WHERE relation = %u;"
+               "INSERT INTO cairn_import.skipped VALUES (%u);",
+               oid, oid);
+    if (*quoted)
+        buf_printf(table_names, "%s%s", table_names->len ? ", " : "", quoted);
+}
+
+/* Marks the known objects, and appends the statements that drop what is gone. */
+static int compare(struct migrate *m, struct buf *drops, struct err *err)
+{
+    struct migrate_sql *s = &m->target;
+    struct intmap dumped, relations;
+    struct buf table_names = {0};
+    intmap_init(&dumped);
+    intmap_init(&relations);
+    int rc = read_known(m, err);
+    for (size_t i = 0; i < m->objects.count; i++) {
+        struct migrate_object *o = m->objects.entries[i].value;
+        intmap_put(&relations, o->relation, o);
+        o->is_known = !*o->sql || intmap_get(&dumped, hash_object(o));
+        if (!o->is_known)
+            intmap_put(&dumped, hash_object(o), o);
+    }
+    for (int i = 0; !rc && i < PQntuples(s->result); i++) {
+        struct migrate_object *o = intmap_get(&dumped, (uint64_t)migrate_sql_number(s, i, 0));
+        if (has_dropped_table(&relations, migrate_sql_text(s, i, 3)) ||
+            (!o && strstr(migrate_sql_text(s, i, 2), "INDEX")))
+            forget(m, i, drops, &table_names);
+        else if (o)
+            o->is_known = true;
+        else
+            rc = refuse_change(m, migrate_sql_text(s, i, 1), err);
+    }
+    if (table_names.len)
+        buf_printf(drops, "DROP TABLE %s", buf_text(&table_names));
+    buf_done(&table_names);
+    intmap_done(&relations);
+    intmap_done(&dumped);
+    return rc;
+}
+
+/* Publishing a table without a replica identity would make its updates fail on the source. */
+static int check_addition(struct migrate *m, const struct migrate_object *o, struct err *err)
+{
+    const struct migrate_table *t = intmap_get(&m->tables, o->relation);
+    if (t && t->identity_advice) {
+        err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "the new table %s has no usable key",
+                t->name);
+        return err_hint(err, "Run ALTER TABLE %s REPLICA IDENTITY %s, and repeat the command.",
+                        t->name, t->identity_advice);
+    }
+    if (strstr(o->sql, "CREATE UNLOGGED TABLE") == o->sql && !m->options->skips_unsupported) {
+        err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                "the rows of the unlogged table %s cannot be followed", o->name);
+        return err_hint(err, "Use ALTER TABLE ... SET LOGGED, or --skip-unsupported.");
+    }
+    migrate_print("new", "%s %s", o->kind, o->name);
+    return 0;
+}
+
+static int create_additions(struct migrate *m, const char *drops, struct err *err)
+{
+    bool has_work = *drops;
+    for (size_t i = 0; i < m->objects.count; i++) {
+        const struct migrate_object *o = m->objects.entries[i].value;
+        if (!o->is_known && check_addition(m, o, err))
+            return err->code;
+        has_work |= !o->is_known;
+    }
+    if (!has_work || m->options->goal == MIGRATE_REPORT)
+        return migrate_sql_run(&m->target, err, "ROLLBACK");
+    if (migrate_sql_run(&m->target, err, "%s", drops))
+        return err->code != ERR_DEPENDENT_OBJECTS_STILL_EXIST
+                   ? err->code
+                   : err_hint(err, "Drop it in %s as you did in %s, and repeat the command.",
+                              m->target.server, m->source.server);
+    if (migrate_schema_add(m, err))
+        return err->code;
+    return migrate_sql_run(&m->target, err, "COMMIT");
+}
+
+int migrate_additions_create(struct migrate *m, struct err *err)
+{
+    struct buf drops = {0};
+    bool has_failed = migrate_dump_read(m, err) || migrate_sql_run(&m->target, err, "BEGIN") ||
+                      compare(m, &drops, err) || migrate_tables_read(m, err) ||
+                      create_additions(m, buf_text(&drops), err);
+    buf_done(&drops);
+    return has_failed ? err->code : 0;
+}
+
+int migrate_additions_take(struct migrate *m, struct err *err)
+{
+    if (migrate_follow_until(m, 0, INT64_MAX, err) || migrate_additions_create(m, err) ||
+        migrate_source_publish(m, err) || migrate_copy(m, false, err) ||
+        migrate_follow_until(m, 0, INT64_MAX, err))
+        return err->code;
+    return migrate_schema_complete(m, err);
+}
