@@ -73,6 +73,10 @@ void make_cairn_colocated_tables(struct system_rows *rows);
 /* Sets pg_class.reloptions of the current row to the stored options of `table`, followed by
  * distribute_by and colocate_with if they were declared. */
 void add_table_options(struct system_rows *rows, const struct cat_object *table);
+/* Sets the reloptions of an index's row in pg_class. */
+void add_index_options(struct system_rows *rows, const struct cat_index *x);
+/* Adds the pg_class rows that carry TOAST options. No storage exists behind them. */
+void add_toast_classes(struct system_rows *rows);
 /* Returns the table that the option colocate_with of `obj` names, so that pg_dump can be told to
  * create it first. Returns NULL if there is none, or if that table itself depends on `obj`. */
 const struct cat_object *find_root_to_dump_first(const struct catalog_view *view,

@@ -25,10 +25,10 @@
 #include "planner/catalog/relkind.h"
 #include "planner/catalog/role_predefined.h"
 #include "planner/catalog/routine.h"
+#include "planner/catalog/scoped_option.h"
 #include "planner/catalog/system/object_address.h"
 #include "planner/catalog/system/system_rows_access.h"
 #include "planner/catalog/system/system_rows_int.h"
-#include "planner/catalog/system/system_rows_option.h"
 #include "planner/catalog/system_layout.h"
 #include "types/func/func.h"
 #include "types/stored/stored_text.h"
@@ -225,7 +225,7 @@ static void add_class(struct system_rows *rows, const struct cat_object *obj)
     }
     add_partitioning(rows, obj);
     add_table_options(rows, obj);
-    system_row_int(rows, "reltoastrelid", find_toast_oid(obj));
+    system_row_int(rows, "reltoastrelid", scoped_option_toast_oid(obj));
     for (uint32_t i = 0; i < r->n_indexes; i++)
         if (system_rows_want_oid(rows, r->indexes[i].oid) &&
             system_rows_want_name(rows, r->indexes[i].name))
@@ -303,7 +303,7 @@ static void add_index_attributes(struct system_rows *rows, const struct cat_obje
         int32_t attnum = i < x->n_keys ? x->keys[i].attnum : x->include[i - x->n_keys];
         const struct cat_column *of = attnum ? cat_column_at(obj->relation, attnum) : NULL;
         c.name = names[i];
-        c.statistics_target = find_index_target(x, c.attnum) + 1;
+        c.statistics_target = scoped_option_index_target(x, c.attnum) + 1;
         c.type_oid = of ? of->type_oid : x->keys[i].type_oid;
         c.typmod = of ? of->typmod : x->keys[i].typmod;
         c.domain_oid = of ? of->domain_oid : 0;

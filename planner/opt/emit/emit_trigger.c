@@ -113,11 +113,10 @@ int emit_triggers(struct planner *p, const struct cat_object *table, uint8_t com
 }
 
 int emit_merge_update_triggers(struct planner *p, const struct cat_object *table,
-                               const struct query *merge, struct plan_list *out,
-                               struct err *err)
+                               const struct query *merge, struct plan_list *out, struct err *err)
 {
-    uint32_t others = (merge->merge->deletes ? TRIGGER_DELETE : 0) |
-                      (merge->merge->inserts ? TRIGGER_INSERT : 0);
+    uint32_t others =
+        (merge->merge->deletes ? TRIGGER_DELETE : 0) | (merge->merge->inserts ? TRIGGER_INSERT : 0);
     return emit_chosen(p, table, PLAN_UPDATE, others, merge->set_exprs, FIRE_STATEMENT, out, err);
 }
 
