@@ -1,15 +1,16 @@
-// Long-running work: jobs, commands with their progress, replica moves, and backups.
+// Long-running work: jobs, commands with their progress, slots, replica moves, and backups.
 import { query } from "../base/api";
 import { type Child, h } from "../base/dom";
 import { capitalize, compact, dateTime, duration } from "../base/format";
 import { Source } from "../base/source";
 import type { BackupEvent, Cluster } from "../model/cluster";
-import { live } from "../ui/live";
+import { live, optional } from "../ui/live";
 import { Card, Empty, Facts, Meter, Notice, Page } from "../ui/parts";
 import { type Column, numberColumn, Table } from "../ui/table";
 import type { Context } from "./context";
 import { finishedJobs, loadJobs, unfinishedJobs } from "./job_list";
 import { groupTable } from "./nodes";
+import { loadSlots, slotCard } from "./slot_list";
 import { StopButton } from "./stop_session";
 
 const REFRESH_MS = 2_000;
@@ -124,6 +125,7 @@ export function jobsPage({ signal, cluster }: Context): JSX.Element {
       <Card title="Other commands">
         {live(signal, commands, (rows) => commandTable(rows, () => commands.refresh()))}
       </Card>
+      {optional(signal, new Source(signal, REFRESH_MS, loadSlots), slotCard)}
       {live(signal, cluster, (value) => [
         <Card title="Replica moves">{moves(value)}</Card>,
         <Card title="Backups">{backups(value)}</Card>,
