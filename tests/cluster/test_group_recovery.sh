@@ -24,6 +24,7 @@ count() { eventually sql "$1" -c "SELECT count(*) FROM $2"; cat "$DIR/said"; }
 sql "$URL" -c 'CREATE TABLE small (k int PRIMARY KEY)' -c 'INSERT INTO small VALUES (1)' \
     -c 'CREATE TABLE spread (k int PRIMARY KEY) WITH (tablets = 3)' \
     -c 'INSERT INTO spread SELECT generate_series(1, 300)' || exit 1
+sql "$URL" -c "SELECT FROM pg_create_logical_replication_slot('feed', 'test_decoding')" || exit 1
 eventually survives
 ends 0 'whole as of' backup create "$BACKUP" --pace 100
 ends 5 'group 3 needs no recovery' group recover 3
@@ -61,6 +62,7 @@ restore
 check 'a plain restore' '5 1' "$? $(grep -c 'is partial' "$DIR/said")"
 restore --allow-partial
 check 'a partial restore' '0 left empty: cairn.public.spread' "$? $(tail -n 1 "$DIR/said")"
+check 'a backup has no slots' 0 "$(count "$OTHER" pg_replication_slots)"
 check 'its rows' '2 0' "$(count "$OTHER" small) $(count "$OTHER" spread)"
 
 # ---- the recovery ----
@@ -71,6 +73,7 @@ ends 5 'not that of the current recovery plan' group recover --empty --confirm "
 ends 0 'every group has a quorum' group recover --empty --confirm "$(plan_of --empty)" --wait
 advises_replacement() { status status | grep 'run: cairnctl node replace 4'; }
 eventually advises_replacement
+check 'the slot is lost' 1 "$(count "$URL" "pg_replication_slots WHERE wal_status = 'lost'")"
 check 'the surviving rows' "$surviving" "$(count "$URL" spread)"
 eventually sql "$URL" -c 'INSERT INTO spread SELECT generate_series(1001, 1100) ON CONFLICT DO NOTHING'
 
