@@ -19,6 +19,7 @@ enum wait_event {
     WAIT_EVENT_JOB_DELAY,
     WAIT_EVENT_JOB_FINISH,
     WAIT_EVENT_NEXT_REQUEST, /* A statement that serves requests has none, so it counts as idle. */
+    WAIT_EVENT_SENDER,       /* The session is a replication stream. */
 };
 
 /* Returns the value to pass to wait_event_end. */

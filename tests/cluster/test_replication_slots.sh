@@ -68,6 +68,7 @@ eventually shows 'SELECT slot_name FROM pg_replication_slots' first
 check 'another node continues' 4 "$(receive 3 first)"
 
 follow
+check 'the activity of a sender' 'active|' "$(on 1 "SELECT state, xact_start FROM pg_stat_activity WHERE backend_type = 'walsender'")"
 check 'a second owner' 'ERROR:  55006' "$(on 1 "SELECT pg_drop_replication_slot('first')")"
 on 1 'SELECT pg_cancel_backend(pid) FROM pg_stat_replication' >/dev/null
 wait "$follower"

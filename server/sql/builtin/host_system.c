@@ -21,6 +21,7 @@
 #include "server/sql/session/pg_setting.h"
 #include "server/sql/session/prepared_txn.h"
 #include "server/sql/session/session_forward.h"
+#include "server/sql/session/wait_name.h"
 #include "types/type/array.h"
 
 enum {
@@ -216,6 +217,7 @@ static void add_backend(struct system_rows *rows, const struct session_info *i, 
     char host[64];
     int port;
     bool active = strcmp(i->state, "active") == 0;
+    bool is_sender = strcmp(i->wait_event, wait_name_of(WAIT_EVENT_SENDER)->name) == 0;
     system_row_begin(rows);
     system_row_int(rows, "datid", i->db_oid);
     system_row_text(rows, "datname", i->database);
@@ -237,9 +239,9 @@ static void add_backend(struct system_rows *rows, const struct session_info *i, 
     }
     add_time(rows, "backend_start", i->connected_us);
     add_time(rows, "xact_start",
-             i->transaction_us ? i->transaction_us
-             : active          ? i->statement_us
-                               : 0);
+             i->transaction_us      ? i->transaction_us
+             : active && !is_sender ? i->statement_us
+                                    : 0);
     add_time(rows, "query_start", i->statement_us);
     add_time(rows, "state_change", i->activity_us ? i->activity_us : i->connected_us);
     system_row_text(rows, "wait_event_type", i->wait_type[0] ? i->wait_type : NULL);
@@ -248,7 +250,7 @@ static void add_backend(struct system_rows *rows, const struct session_info *i, 
     if (query_id)
         system_row_int(rows, "query_id", (int64_t)*query_id);
     system_row_text(rows, "query", i->query);
-    system_row_text(rows, "backend_type", "client backend");
+    system_row_text(rows, "backend_type", is_sender ? "walsender" : "client backend");
 }
 
 /* ---- pg_locks ---- */

@@ -383,12 +383,6 @@ static int check_operator_change(struct option_check *c, const struct ast_list *
     return 0;
 }
 
-static void add_role_options(struct option_check *c, const struct ast_list *options)
-{
-    if (option_is_on(options, "isreplication"))
-        add_keyword(c, "REPLICATION");
-}
-
 static int check_node(struct ast_node *node, void *context)
 {
     struct option_check *c = context;
@@ -406,10 +400,6 @@ static int check_node(struct ast_node *node, void *context)
         rc = check_operator_change(c, ast_to(alter_function_stmt, node)->actions);
     else if (ast_is(alter_function_stmt, node))
         add_function_options(c, ast_to(alter_function_stmt, node)->actions);
-    else if (ast_is(create_role_stmt, node))
-        add_role_options(c, ast_to(create_role_stmt, node)->options);
-    else if (ast_is(alter_role_stmt, node))
-        add_role_options(c, ast_to(alter_role_stmt, node)->options);
     else if (ast_is(create_range_stmt, node))
         add_other_attributes(c, ast_to(create_range_stmt, node)->params,
                              " subtype subtype_opclass collation multirange_type_name ");

@@ -1,6 +1,7 @@
 #include "server/sql/history/wait_sampler.h"
 
 #include "base/metric.h"
+#include "base/runtime/wait_event.h"
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/history/session_fields.h"
 #include "server/sql/monitor/gather.h"
@@ -36,7 +37,8 @@ static void list_running(struct task *task, void *arg)
     struct sample *sample = arg;
     list_each(struct session, s, &sql_core_of(task->core)->sessions, link)
     {
-        if (!activity_is_running(s) || s->monitor.is_forwarded)
+        if (!activity_is_running(s) || s->monitor.is_forwarded ||
+            (s->task && s->task->wait_event == WAIT_EVENT_SENDER))
             continue;
         struct running *r = arena_new(&sample->arena, struct running);
         activity_describe(s, &r->info);

@@ -83,7 +83,7 @@ static int open_plugin(struct plugin_context *c, const struct plugin_option *opt
     unsigned needed = p->allows_parallel ? VERSION_PARALLEL : VERSION_STREAMING;
     if ((p->allows_streaming || p->allows_parallel) && p->version < needed)
         return err_set(
-            err, ERR_FEATURE_NOT_SUPPORTED,
+            err, ERR_INVALID_PARAMETER_VALUE,
             "requested proto_version=%lu does not support %sstreaming, need %u or higher",
             p->version, p->allows_parallel ? "parallel " : "", needed);
     return p->wants_two_phase ? session_unsupported(err, "two-phase decoding") : 0;

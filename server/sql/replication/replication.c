@@ -214,6 +214,8 @@ void replication_query(struct task *task, struct replication_client *client, str
     } else {
         s->client->ops->complete(s->client, command.tag);
     }
+    if (command.kind == COMMAND_START) /* A stream is not a slow statement. */
+        s->activity = SESSION_IDLE;
     session_activity_end(s);
     s->task = NULL;
 }

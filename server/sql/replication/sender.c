@@ -282,7 +282,7 @@ static int stream(struct task *task, struct sender *x, uint64_t start_lsn, struc
     task_group_spawn(&x->fibers, TASK_TXN, "sender", send_changes, x);
     task_group_spawn(&x->fibers, TASK_TXN, "sender_feedback", read_feedback, x);
     task_group_spawn(&x->fibers, TASK_TXN, "sender_keepalive", keep_alive, x);
-    uint8_t outer = wait_event_begin(task, WAIT_EVENT_NEXT_REQUEST);
+    uint8_t outer = wait_event_begin(task, WAIT_EVENT_SENDER);
     int rc = task_group_wait(task, &x->fibers, err);
     wait_event_end(task, outer);
     if (rc == ERR_CONNECTION_FAILURE || rc == ERR_PROTOCOL_VIOLATION)

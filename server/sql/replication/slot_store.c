@@ -54,7 +54,7 @@ static void encode(const struct slot *slot, struct buf *out)
         buf_put_varint(out, *(const uint64_t *)((const char *)slot + numbers[i]));
 }
 
-static int decode(struct buf_reader in, struct slot *slot, struct err *err)
+int slot_store_decode(struct buf_reader in, struct slot *slot, struct err *err)
 {
     uint8_t version = buf_take_u8(&in);
     const uint8_t *name = buf_take(&in, SLOT_NAME_BYTES), *plugin = buf_take(&in, SLOT_NAME_BYTES);
@@ -82,7 +82,7 @@ static int get_slot(struct job_txn *t, const char *name, bool locks, struct slot
     *out = (struct slot){0};
     int rc = (locks ? job_store_lock : job_store_get)(t, key_of(name), &value, err);
     if (!rc && value.len)
-        rc = decode(buf_reader_of(value.data, value.len), out, err);
+        rc = slot_store_decode(buf_reader_of(value.data, value.len), out, err);
     if (strcmp(out->name, name) != 0)
         *out = (struct slot){0};
     buf_done(&value);
@@ -105,7 +105,7 @@ static int add_to_list(void *arg, struct job_key key, struct buf_reader value, s
     if (!key.id)
         return 0;
     list->items = mem_resize(list->items, (list->count + 1) * sizeof *list->items);
-    return decode(value, &list->items[list->count++], err);
+    return slot_store_decode(value, &list->items[list->count++], err);
 }
 
 static int read_list(struct job_txn *t, void *arg, struct err *err)

@@ -55,6 +55,8 @@ static inline uint32_t slot_xid(const struct kv_journal_position *position)
     return (uint32_t)(FIRST_XID + position->count % (UINT32_MAX - FIRST_XID + 1));
 }
 
+/* Decodes a stored slot, or fails with data_corrupted (XX001). */
+int slot_store_decode(struct buf_reader in, struct slot *slot, struct err *err) MUST_CHECK;
 /* Reads all slots at one timestamp. */
 int slot_store_list(struct task *task, struct sql_node *node, struct slot_list *out,
                     struct err *err) MUST_CHECK;

@@ -2,6 +2,7 @@
 #include "server/sql/session/wait_name.h"
 
 static const struct wait_name names[] = {
+    {WAIT_EVENT_SENDER, "Activity", "WalSenderMain", "Streaming the changes of a replication slot"},
     {WAIT_EVENT_NONE, "Admission", "CPU", "Waiting for a turn to run an expensive statement"},
     {WAIT_EVENT_NONE, "Admission", "Memory", "Waiting for other statements to free memory"},
     {WAIT_EVENT_CLIENT_READ, "Client", "ClientRead", "Waiting to read data from the client"},
