@@ -1,6 +1,8 @@
 /* apply_batch.c: folds changes, and writes the statements that apply them. */
 #include "base/logical/apply_batch.h"
 
+#include "base/runtime/task.h"
+
 enum { UNSENT_ROWS_MAX = 10000, UNSENT_BYTES_MAX = 4 << 20 };
 
 /* In a table without a key, the whole row serves as the key, and the counts can exceed 1. */
@@ -29,6 +31,7 @@ static int run_counting(struct apply_batch *b, const struct apply_table *t,
 {
     int rc = b->ops->run(b, t, action, count, err);
     buf_reset(&b->sql);
+    buf_reset(&b->parameters);
     return rc;
 }
 
@@ -46,16 +49,27 @@ static const char *get_only(const struct apply_table *t)
     return t->is_partitioned ? "" : "ONLY ";
 }
 
-static void put_value(struct buf *sql, const struct pgoutput_value *value, const char *type)
+static bool is_parameter(const struct apply_batch *b, const struct pgoutput_value *value)
 {
-    apply_batch_put_literal(sql, value->text, value->len);
-    buf_printf(sql, "::%s", type);
+    return b->parameter_bytes_min && value->len >= b->parameter_bytes_min;
+}
+
+static void put_value(struct apply_batch *b, const struct pgoutput_value *value, const char *type)
+{
+    if (is_parameter(b, value)) {
+        buf_put(&b->parameters, value, sizeof *value);
+        buf_printf(&b->sql, "$%zu", b->parameters.len / sizeof *value);
+    } else {
+        apply_batch_put_literal(&b->sql, value->text, value->len);
+    }
+    buf_printf(&b->sql, "::%s", type);
 }
 
 /* Appends a WHERE clause that finds one row, or `count` of its duplicates. */
-static void put_lookup(struct buf *sql, const struct apply_table *t,
+static void put_lookup(struct apply_batch *b, const struct apply_table *t,
                        const struct pgoutput_value *row, int count)
 {
+    struct buf *sql = &b->sql;
     const char *address = t->is_partitioned ? "tableoid, ctid" : "ctid";
     if (!t->has_key)
         buf_printf(sql, " WHERE (%s) IN (SELECT %s FROM %s%s", address, address, get_only(t),
@@ -68,7 +82,7 @@ static void put_lookup(struct buf *sql, const struct apply_table *t,
         /* Some types have no equality, and others treat different values as equal. */
         buf_printf(sql, t->has_key ? " AND %s = " : " AND ROW(%s)::text COLLATE \"C\" = ROW(",
                    c->name);
-        put_value(sql, &row[i], c->type);
+        put_value(b, &row[i], c->type);
         buf_put_text(sql, t->has_key ? "" : ")::text");
     }
     if (!t->has_key)
@@ -77,6 +91,8 @@ static void put_lookup(struct buf *sql, const struct apply_table *t,
 
 static void put_element(struct buf *sql, const struct pgoutput_value *value)
 {
+    if (sql->task)
+        task_tick(sql->task, 1 + value->len / 32);
     if (!value->text) {
         buf_put_text(sql, "NULL");
         return;
@@ -165,7 +181,7 @@ static int delete_without_key(struct apply_batch *b, const struct apply_table *t
         if (!change->counts[APPLY_DELETE])
             continue;
         buf_printf(&b->sql, "DELETE FROM %s%s", get_only(t), t->name);
-        put_lookup(&b->sql, t, change->row, change->counts[APPLY_DELETE]);
+        put_lookup(b, t, change->row, change->counts[APPLY_DELETE]);
         if (run_statement(b, t, APPLY_DELETE, change->counts[APPLY_DELETE], err))
             return err->code;
     }
@@ -276,7 +292,7 @@ static int replace_row(struct apply_batch *b, const struct apply_table *t,
     struct buf *sql = &b->sql;
     const char *others = t->other_columns ? t->other_columns : "";
     buf_printf(sql, "WITH d AS (DELETE FROM %s%s", get_only(t), t->name);
-    put_lookup(sql, t, old, 1);
+    put_lookup(b, t, old, 1);
     buf_printf(sql, " RETURNING *) INSERT INTO %s %.*s%s) OVERRIDING SYSTEM VALUE SELECT ", t->name,
                (int)strlen(t->column_list) - 1, t->column_list, others);
     for (uint32_t i = 0; i < t->column_count; i++) {
@@ -284,7 +300,7 @@ static int replace_row(struct apply_batch *b, const struct apply_table *t,
         if (row[i].is_unchanged)
             buf_put_text(sql, t->columns[i].name);
         else
-            put_value(sql, &row[i], t->columns[i].input_type);
+            put_value(b, &row[i], t->columns[i].input_type);
     }
     buf_printf(sql, "%s FROM d", others);
     return run_statement(b, t, APPLY_UPDATE, 1, err);
@@ -305,21 +321,43 @@ static int update_row(struct apply_batch *b, const struct apply_table *t,
         if (row[i].is_unchanged)
             buf_put_text(sql, t->columns[i].name);
         else
-            put_value(sql, &row[i], t->columns[i].input_type);
+            put_value(b, &row[i], t->columns[i].input_type);
     }
-    put_lookup(sql, t, old, 1);
+    put_lookup(b, t, old, 1);
     if (assigned == t->column_count)
         return run_statement(b, t, APPLY_UPDATE, 1, err);
     for (uint32_t i = 0; i < t->column_count; i++) {
         if (!t->columns[i].is_fixed)
             continue;
         buf_printf(sql, " AND %s = ", t->columns[i].name);
-        put_value(sql, &row[i], t->columns[i].type);
+        put_value(b, &row[i], t->columns[i].type);
     }
     if (assigned && run_counting(b, t, APPLY_UPDATE, &count, err))
         return err->code;
     buf_reset(sql);
+    buf_reset(&b->parameters);
     return count ? 0 : replace_row(b, t, old, row, err);
+}
+
+static int insert_row(struct apply_batch *b, const struct apply_table *t,
+                      const struct pgoutput_value *row, struct err *err)
+{
+    buf_printf(&b->sql, "INSERT INTO %s %s OVERRIDING SYSTEM VALUE VALUES (", t->name,
+               t->column_list);
+    for (uint32_t i = 0; i < t->column_count; i++) {
+        put_value(b, &row[i], t->columns[i].input_type);
+        buf_put_text(&b->sql, i + 1 < t->column_count ? ", " : ")");
+    }
+    return run_statement(b, t, APPLY_INSERT, 1, err);
+}
+
+static bool has_parameter(const struct apply_batch *b, const struct apply_table *t,
+                          const struct pgoutput_value *row)
+{
+    for (uint32_t i = 0; i < t->column_count; i++)
+        if (is_parameter(b, &row[i]))
+            return true;
+    return false;
 }
 
 static int add_update(struct apply_batch *b, struct apply_table *t, struct pgoutput *change,
@@ -341,7 +379,7 @@ static int add_update(struct apply_batch *b, struct apply_table *t, struct pgout
             is_in_place &= !t->columns[i].is_fixed;
         has_assignment |= !t->columns[i].is_key;
     }
-    if (is_in_place && has_assignment) {
+    if (is_in_place && has_assignment && !has_parameter(b, t, row)) {
         fold(b, t, APPLY_UPDATE, row);
         return 0;
     }
@@ -367,6 +405,8 @@ int apply_batch_add(struct apply_batch *b, struct apply_table *t, struct pgoutpu
 {
     if ((t->is_ordered || may_hide_conflict(b, t, change)) && apply_batch_send(b, err))
         return err->code;
+    if (change->kind == PGOUTPUT_INSERT && has_parameter(b, t, change->new_row))
+        return apply_batch_send(b, err) ? err->code : insert_row(b, t, change->new_row, err);
     if (change->kind == PGOUTPUT_INSERT)
         fold(b, t, APPLY_INSERT, change->new_row);
     else if (change->kind == PGOUTPUT_DELETE)
@@ -390,5 +430,6 @@ void apply_batch_done(struct apply_batch *b)
     buf_done(&b->tables);
     buf_done(&b->key);
     buf_done(&b->sql);
+    buf_done(&b->parameters);
     arena_done(&b->arena);
 }

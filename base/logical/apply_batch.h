@@ -48,9 +48,13 @@ struct apply_batch_ops {
 struct apply_batch {
     const struct apply_batch_ops *ops;
     struct arena arena;
-    struct buf key, sql;
-    struct buf tables; /* Pointers to the tables with unsent changes, which must stay valid. */
+    struct buf key, sql; /* The batch yields if the caller sets sql.task. */
+    struct buf tables;   /* Pointers to the tables with unsent changes, which must stay valid. */
     size_t unsent_count;
+    /* If the caller sets a size, values from that size on are neither copied nor quoted. They
+     * become the statement's parameters, which are an array of struct pgoutput_value. */
+    uint64_t parameter_bytes_min;
+    struct buf parameters;
 };
 
 /* `account` may be NULL. */

@@ -120,6 +120,7 @@ UPDATE plain SET id = id + 20 WHERE id IN (2, 8);
 DELETE FROM plain WHERE id IN (3, 9);
 BEGIN; UPDATE plain SET u = 0 WHERE id = 4; UPDATE plain SET u = 4 WHERE id = 5; UPDATE plain SET u = 5 WHERE id = 4; END;
 INSERT INTO plain (id, big, b) VALUES (3, E'"\\\'', '01'), (30, 'NULL', NULL); DELETE FROM plain WHERE id = 30;
+INSERT INTO plain (id, big) VALUES (31, repeat('''', 300000)); UPDATE plain SET big = repeat('é', 200000) WHERE id = 6;
 DELETE FROM keyless WHERE ctid = '(0,1)'; UPDATE keyless SET a = 2 WHERE ctid = '(0,2)' OR a IS NULL;
 UPDATE "Odd ""one" SET v = 1; UPDATE "Odd ""one" SET n = DEFAULT WHERE n = 1;
 UPDATE filtered SET id = 0 WHERE id = 5; UPDATE filtered SET id = 5 WHERE id = 9;

@@ -24,7 +24,7 @@ static int copy_rows(struct apply_session *a, const char *schema, const char *na
             : apply_session_write(a, r->owner,
                                   arena_printf(&r->arena, "COPY %s %s FROM STDIN", r->table.name,
                                                r->table.column_list),
-                                  err);
+                                  NULL, err);
     apply_relation_destroy(r);
     return rc;
 }

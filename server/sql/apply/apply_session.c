@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/logical/pgoutput.h"
+#include "base/mem.h"
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/dispatch/sql.h"
 #include "server/sql/session/run_as_owner.h"
@@ -22,22 +24,26 @@ static void ignore_parameter(struct session_client *c, const char *name, const c
 {
 }
 
+static const char *copy_text(const struct datum *value, struct arena *arena)
+{
+    const struct bytes_view *text = &value->u.bytes;
+    return value->null ? "" : arena_strndup(arena, (const char *)view_data(text), text->len);
+}
+
 static int take_rows(struct task *task, struct session_client *c, const struct type_env *env,
                      const struct result_shape *shape, struct batch *batch, struct err *err)
 {
     struct apply_session *a = get_session(c);
     if (bug_if(!a->rows, err))
         return err->code;
+    struct datum *values = arena_array(batch->arena, struct datum, batch->n_cols);
     for (uint32_t k = 0; k < batch->n_cols; k++)
         vec_flatten(&batch->cols[k], batch->sel, batch->n_sel, batch->arena);
     for (uint32_t i = 0; i < batch_count(batch); i++) {
         const char **row = pgclient_add_row(a->rows, batch->n_cols, a->rows_arena);
         for (uint32_t k = 0; k < batch->n_cols; k++) {
-            struct datum value = vec_datum(&batch->cols[k], batch_row(batch, i));
-            row[k] = value.null || value.kind != PHYS_BYTES
-                         ? ""
-                         : arena_strndup(a->rows_arena, (const char *)view_data(&value.u.bytes),
-                                         value.u.bytes.len);
+            values[k] = vec_datum(&batch->cols[k], batch_row(batch, i));
+            row[k] = copy_text(&values[k], a->rows_arena);
         }
     }
     return 0;
@@ -199,12 +205,33 @@ int apply_session_fence(struct apply_session *a, uint64_t epoch, struct job_txn 
     return subscription_store_fence(t, a->subscription->oid, epoch, err);
 }
 
-int apply_session_write(struct apply_session *a, uint32_t owner, const char *sql, struct err *err)
+static int run_with_parameters(struct apply_session *a, const char *sql,
+                               const struct buf *parameters, struct err *err)
+{
+    const struct pgoutput_value *given = (const void *)parameters->data;
+    uint32_t count = (uint32_t)(parameters->len / sizeof *given);
+    struct bind_value *values = mem_zalloc(count, sizeof *values);
+    struct session_bind bind = {"", "", .n_values = count, .values = values};
+    for (uint32_t i = 0; i < count; i++)
+        values[i] = (struct bind_value){(const uint8_t *)given[i].text, given[i].len};
+    int rc = session_parse(a->task, a->s, "", sql, strlen(sql), NULL, 0, err);
+    rc = rc ? rc : session_bind(a->task, a->s, &bind, err);
+    rc = rc ? rc : session_execute(a->task, a->s, "", 0, true, err);
+    session_close_portal(a->task, a->s, "");
+    free(values);
+    return rc ? rc : session_sync(a->task, a->s, err);
+}
+
+int apply_session_write(struct apply_session *a, uint32_t owner, const char *sql,
+                        const struct buf *parameters, struct err *err)
 {
     struct run_as_owner saved;
     run_as_owner_begin(
         a->s, cat_attribute(a->subscription, "run_as_owner") ? a->s->role_oid : owner, &saved);
-    return run_as_owner_end(a->s, &saved, apply_session_run(a, sql, err), err);
+    int rc = parameters && parameters->len && !a->is_stopping
+                 ? run_with_parameters(a, sql, parameters, err)
+                 : apply_session_run(a, sql, err);
+    return run_as_owner_end(a->s, &saved, rc, err);
 }
 
 int apply_session_query(struct apply_session *a, const char *sql, struct arena *arena,

@@ -35,9 +35,9 @@ int apply_session_begin(struct apply_session *a, uint64_t lsn, struct err *err) 
 int apply_session_fence(struct apply_session *a, uint64_t epoch, struct job_txn *t,
                         struct err *err) MUST_CHECK;
 /* Runs a statement that can call the code of a table's owner, and so has only that role's
- * rights. */
+ * rights. `parameters` is NULL or an array of struct pgoutput_value. */
 int apply_session_write(struct apply_session *a, uint32_t owner, const char *sql,
-                        struct err *err) MUST_CHECK;
+                        const struct buf *parameters, struct err *err) MUST_CHECK;
 /* Runs a query whose columns all have the type text. */
 int apply_session_query(struct apply_session *a, const char *sql, struct arena *arena,
                         struct pgclient_rows *rows, struct err *err) MUST_CHECK;

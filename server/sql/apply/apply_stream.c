@@ -33,7 +33,7 @@ static int run_statement(struct apply_batch *batch, const struct apply_table *t,
     struct stream *s = container_of(batch, struct stream, batch);
     const struct apply_relation *r = container_of(t, struct apply_relation, table);
     s->a->s->is_applying_rows = true;
-    int rc = apply_session_write(s->a, r->owner, buf_text(&batch->sql), err);
+    int rc = apply_session_write(s->a, r->owner, buf_text(&batch->sql), &batch->parameters, err);
     s->a->s->is_applying_rows = false;
     s->failed = rc ? r : NULL;
     s->failed_action = action;
@@ -241,7 +241,7 @@ static int receive(struct stream *s, struct err *err)
         return err->code;
     if (is_end)
         return err_set(err, ERR_CONNECTION_FAILURE, "data stream from publisher has ended");
-    /* A change is copied into the batch and into its statement, where quoting can double it. */
+    /* The batch may copy a change, both as a row and as a key. */
     if (buf_reader_left(&data) > BUF_LONG &&
         !mem_has_room(&s->a->s->account, 3 * buf_reader_left(&data)))
         return err_set(err, ERR_OUT_OF_MEMORY, "out of memory for a change of %zu bytes",
@@ -311,6 +311,8 @@ int apply_stream_run(struct apply_worker *w, struct err *err)
     s->w = w;
     s->a = &w->applier.session;
     apply_batch_init(&s->batch, &ops, &s->a->s->account);
+    s->batch.sql.task = s->a->task;
+    s->batch.parameter_bytes_min = (uint64_t)OPTIMIZATION(subscription_parameter_bytes);
     int rc = start(s, err);
     w->is_streaming = !rc;
     apply_stream_confirm(w, true);
