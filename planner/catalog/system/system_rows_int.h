@@ -12,6 +12,7 @@
 
 /* Nothing is ever frozen, so the horizons of all tables and databases stay at these values. */
 enum { FIRST_XID = 3, FIRST_MULTIXACT_ID = 1 };
+enum { SYSTEM_ROW_UNITS = 20 }; /* The cost of a row for compute.h. Each column adds one. */
 
 /* What the OID in a key column is to the object that generates the row. */
 enum system_link {
@@ -83,7 +84,7 @@ const struct cat_object *find_root_to_dump_first(const struct catalog_view *view
                                                  const struct cat_object *obj);
 
 /* system_rows_publication.c */
-system_rows_maker make_pg_publication_tables;
+void make_pg_publication_tables(struct system_rows *rows);
 /* system_rows_relation.c */
 system_rows_maker make_pg_attribute, make_pg_index, make_pg_sequence, make_pg_depend,
     make_pg_description, make_pg_shdescription;
