@@ -1,4 +1,4 @@
-/* capture.c: evaluates row filters, orders changes of unique keys, and passes rows to the journal. */
+/* capture.c: evaluates row filters, orders changes of unique keys, and appends the rows. */
 #include "executor/write/capture.h"
 
 #include "base/hash.h"
@@ -20,13 +20,15 @@ struct capture {
     uint64_t announced_count, captured_count;
 };
 
-static int check_identity(const struct plan *bytes, const struct plan_target *target,
+static int check_identity(const struct plan *bytes, const struct plan_target *target, bool is_open,
                           struct err *err)
 {
     if (!target->identity_error)
         return 0;
     const struct plan_identity_error *error =
         plan_at(bytes, target->identity_error, struct plan_identity_error);
+    if (!is_open && !error->is_surely_read)
+        return 0;
     err_set(err, (enum err_code)error->code, "%s", plan_str(bytes, error->message));
     err_detail(err, "%s", plan_str(bytes, error->detail));
     return err_hint(err, "%s", plan_str(bytes, error->hint));
@@ -39,7 +41,7 @@ int capture_check_writer(const struct plan *bytes, plan_off writer, struct err *
         if (op->kind == PLAN_OP_MODIFY)
             return check_identity(
                 bytes, plan_at(bytes, ((const struct plan_modify *)op)->target, struct plan_target),
-                err);
+                false, err);
         for (uint32_t i = 0;
              op->kind == PLAN_OP_ROUTE && i < ((const struct plan_route *)op)->n_ways; i++) {
             plan_off ways = ((const struct plan_route *)op)->ways;
@@ -56,7 +58,7 @@ int capture_open(struct target *t, struct err *err)
 {
     struct exec *x = t->x;
     const struct plan *bytes = &x->plan->plan;
-    if (check_identity(bytes, t->plan, err))
+    if (check_identity(bytes, t->plan, true, err))
         return err->code;
     if (!t->plan->capture)
         return 0;
@@ -189,8 +191,10 @@ int capture_announce_updates(struct target *t, struct batch *old, struct batch *
     if (!c || !(c->actions & PUBLISH_UPDATE))
         return 0;
     bool *is_split = arena_array(old->arena, bool, old->n_rows + 1);
+    /* The expressions of an incomplete index may fail for an old row. */
     for (uint32_t i = t->plan->hidden_rowid; i < t->n_indexes; i++)
-        if (t->indexes[i].plan->unique && find_taken_keys(t, i, old, new_rows, is_split, err))
+        if (t->indexes[i].plan->unique && !t->indexes[i].plan->partial &&
+            find_taken_keys(t, i, old, new_rows, is_split, err))
             return err->code;
     c->writer.is_split_update = true;
     for (uint32_t i = 0; i < old->n_rows; i++, c->announced_count++) {

@@ -114,6 +114,12 @@ int bind_partition_key(struct binder *b, const struct rel *rel, const struct cat
     return rc;
 }
 
+int bind_partition_stored(struct binder *b, const struct rel *rel, const struct cat_object *table,
+                          const char *bound, struct expr **out, struct err *err)
+{
+    return bind_over(b, bind_partition_rel(b, rel, table), bound, out, err);
+}
+
 int bind_partition_condition(struct binder *b, const struct rel *rel,
                              const struct cat_object *partition, struct expr **out, struct err *err)
 {

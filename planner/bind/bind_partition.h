@@ -20,6 +20,9 @@ struct rel *bind_partition_rel(struct binder *b, const struct rel *rel,
  * columns are added to `rel`. */
 void bind_partition_target(struct binder *b, struct rel *rel, bool inserts);
 
+/* Binds a stored expression of `table` over the columns of `rel`, one of its partitions. */
+int bind_partition_stored(struct binder *b, const struct rel *rel, const struct cat_object *table,
+                          const char *bound, struct expr **out, struct err *err) MUST_CHECK;
 /* Binds the partition key expressions of `table` over the columns of `rel`, which must belong to
  * the same partition tree. */
 int bind_partition_key(struct binder *b, const struct rel *rel, const struct cat_object *table,

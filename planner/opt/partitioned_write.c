@@ -24,6 +24,7 @@ struct writing {
     bool fires;       /* Whether the table has statement-level triggers. */
     struct err *err;
     int rc; /* The first error, or 0. Nodes that are built after an error are discarded. */
+    bool reads_nothing; /* The WHERE clause is a constant that no row passes. */
 };
 
 static void add_column(struct columns *c, struct expr *e)
@@ -260,6 +261,7 @@ static void make_branch(struct writing *w, const struct query *q, const struct p
     struct rel *part = way->target.rel = arena_memdup(p->arena, w->rel, sizeof *w->rel);
     bind_table_columns(p->b, part, way->table, true);
     part->routed = true;
+    part->read = w->reads_nothing ? NULL : part->read;
     part->left_within = q->leaves && q->command == PLAN_DELETE ? w->rel->object : NULL;
     part->whole = w->fires ? w->rel->object : NULL;
     struct translation t = {w, part, UINT32_MAX};
@@ -646,6 +648,8 @@ static struct pnode *modify_rows(struct writing *w, struct query *q, struct pnod
     struct planner *p = w->p;
     struct columns input = {.p = p};
     struct partition_node *tables = NULL;
+    w->reads_nothing =
+        q->where && q->where->op == EXPR_CONST && (q->where->value.null || !q->where->value.u.b);
     for (uint32_t i = 0; i < w->rel->n_columns; i++)
         add_column(&input, rel_column_expr(p->b, w->rel, i));
     add_columns_of(&input, q->where);

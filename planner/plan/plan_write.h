@@ -127,6 +127,7 @@ struct plan_capture {
 struct plan_identity_error {
     int32_t code;
     plan_off message, detail, hint;
+    uint32_t is_surely_read; /* No pruning removes this partition, so it fails without rows. */
 };
 
 struct plan_target {

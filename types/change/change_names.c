@@ -1,6 +1,6 @@
 /* change_names.c: records and replays the answers of the catalog.
  *
- * An answer is a type and a key, as varints, followed by a length and bytes. For an enum, the key is
+ * An answer has a type and a key, as varints, and then a length and bytes. For an enum, the key is
  * the place of a label. For a reg* type, it is an OID. For a composite type, it is 0, and the bytes
  * are the type and the domain of each field, as varints.
  */
@@ -39,7 +39,7 @@ struct recorder {
     struct buf *names;
 };
 
-/* Only the first answers are searched for a duplicate, which keeps the cost of a long array linear. */
+/* Only the first answers are searched for a duplicate, which keeps the cost linear. */
 static void add_answer(struct recorder *r, uint32_t type, uint64_t key, const struct buf *text,
                        size_t start)
 {

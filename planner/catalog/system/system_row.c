@@ -1,10 +1,9 @@
 /* system_row.c: adds a row to the scan of a system table, and sets its columns. */
-#include "planner/catalog/system/system_rows_int.h"
-
 #include <string.h>
 
 #include "base/runtime/compute.h"
 #include "base/runtime/task.h"
+#include "planner/catalog/system/system_rows_int.h"
 #include "planner/catalog/system_layout.h"
 #include "types/type/array.h"
 #include "types/type/numeric/numeric.h"
@@ -35,7 +34,7 @@ void system_row_begin(struct system_rows *rows)
         uint32_t capacity = rows->capacity ? rows->capacity * 2 : 64;
         struct datum **grown = arena_array(rows->arena, struct datum *, capacity);
         if (rows->n)
-            memcpy(grown, rows->rows, rows->n * sizeof *grown);
+            memcpy(grown, rows->rows, rows->n * sizeof(struct datum *));
         rows->rows = grown;
         rows->capacity = capacity;
     }

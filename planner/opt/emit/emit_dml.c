@@ -515,6 +515,23 @@ static int emit_storages(struct planner *p, const struct rel *rel, const struct 
     return r->schema && !rel->partitioned ? emit_indexes(p, rel, row, &out->indexes, err) : 0;
 }
 
+static int emit_publishing(struct planner *p, const struct rel *rel, const struct pnode *row,
+                           plan_off *out, struct err *err)
+{
+    struct capture_spec spec = capture_spec_make(p->b->view, rel->object, p->arena);
+    if (!spec.actions)
+        return 0;
+    plan_off *filters = arena_array(p->arena, plan_off, spec.filter_count + 1);
+    for (uint32_t i = 0; i < spec.filter_count; i++) {
+        struct expr *e;
+        if (emit_capture_bind_filter(p, rel, &spec.filters[i], &e, err) ||
+            emit_program(p, row, NULL, &e, 1, false, &filters[i], err))
+            return err->code;
+    }
+    *out = emit_capture(p, &spec, filters);
+    return 0;
+}
+
 /* Where a table's full row has the columns of one above it. */
 static struct plan_list emit_places(struct planner *p, const struct cat_relation *whole,
                                     const struct cat_relation *r)
@@ -545,7 +562,8 @@ static int emit_target(struct planner *p, const struct rel *rel, uint8_t command
         rc = emit_triggers(p, obj, command, set, rel->routed ? FIRE_ROWS : FIRE_ALL, &t.triggers,
                            err);
     if (rc == 0)
-        rc = emit_capture(p, rel, row, command, set != NULL, &t, err);
+        rc = emit_publishing(p, rel, row, &t.capture, err);
+    t.identity_error = emit_identity_error(p, rel, command, set != NULL);
     t.has_whole = rel->whole != NULL;
     if (rel->whole)
         t.whole = emit_places(p, rel->whole->relation, obj->relation);

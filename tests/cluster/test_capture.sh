@@ -1,0 +1,63 @@
+#!/bin/sh
+# Every way of changing rows must give the changes that PostgreSQL gives. A PostgreSQL subscriber
+# must also follow row filters, partition roots and statements that swap unique keys.
+. "$(dirname "$0")/common.sh"
+. "$(dirname "$0")/postgres_source.sh"
+use_ram_disk
+start_cluster "$1"
+PGBIN=${PGBIN:-/usr/lib/postgresql/15/bin}
+[ -x "$PGBIN/initdb" ] || skip 'PostgreSQL 15 is not installed'
+start_postgres 'fsync = off' 'wal_retrieve_retry_interval = 50ms'
+CAIRN=$(node_url 2)
+
+# The order of rows within a statement is undefined, so the lines of each transaction are sorted.
+decode() {
+    sql "$1" -c "SELECT FROM pg_create_logical_replication_slot('everything', 'test_decoding')"
+    PGOPTIONS='-c client_min_messages=error' psql -X -q -v VERBOSITY=sqlstate "$1" <"$(dirname "$0")/capture.sql" 2>&1
+    sql "$1" -c "SET search_path = ''; SET TimeZone = UTC" -c "SELECT data FROM
+        pg_logical_slot_get_changes('everything', NULL, NULL, 'include-xids', '0', 'skip-empty-xacts', '1')" |
+        awk '/^BEGIN/ { count++ } { print count, $0 }' | sort
+    sql "$1" -c "SELECT FROM pg_drop_replication_slot('everything')"
+}
+decode "$SOURCE" >"$DIR/expected"
+check 'the changes' '' "$(decode "$CAIRN" | diff "$DIR/expected" - | cut -c 1-250 | head -n 30)"
+check 'the bulk load is among them' 3001 "$(grep -c 'public.bulk: INSERT' "$DIR/expected")"
+
+TABLES='CREATE TABLE seat (id int PRIMARY KEY, place int UNIQUE); CREATE TABLE late (id int PRIMARY KEY)'
+sql "$CAIRN" -c "$TABLES" -c 'TRUNCATE tree' -c 'ALTER TABLE tree ADD secret text' \
+    -c 'CREATE PUBLICATION feed FOR TABLE seat, late, tree (id, note) WHERE (id % 2 = 0) WITH (publish_via_partition_root)' || exit 1
+sql "$CAIRN" -c "CREATE ROLE reader LOGIN REPLICATION PASSWORD 'reader'" || exit 1
+READER="postgresql://reader:reader@${CAIRN#*@}?sslcert=none&sslrootcert=none"
+sql "$SOURCE" -c "$TABLES" -c 'DROP TABLE tree' -c 'CREATE TABLE tree (id int PRIMARY KEY, note text)' \
+    -c "CREATE SUBSCRIPTION follower CONNECTION '$READER' PUBLICATION feed WITH (copy_data = false)" || exit 1
+sql "$CAIRN" <<SQL || exit 1
+INSERT INTO seat SELECT g, g FROM generate_series(1, 5000) g;
+UPDATE seat SET place = 3 - place WHERE id < 3;
+UPDATE seat SET place = 5001 - place;
+UPDATE seat SET id = id + 1;
+INSERT INTO tree SELECT g, g, 'hidden' FROM generate_series(0, 30, 3) g;
+UPDATE tree SET id = id + 1;
+DELETE FROM tree WHERE id > 24;
+PREPARE add AS INSERT INTO late VALUES (\$1);
+BEGIN;
+EXECUTE add(1);
+\\! psql -X -q "$(node_url 3)" -c 'ALTER PUBLICATION feed DROP TABLE late'
+EXECUTE add(2);
+\\! psql -X -q "$(node_url 1)" -c 'ALTER PUBLICATION feed ADD TABLE late'
+EXECUTE add(3);
+COMMIT;
+SQL
+has_caught_up() { [ "$(sql "$SOURCE" -c 'SELECT max(id) FROM late')" = 3 ]; }
+eventually has_caught_up
+check 'an open transaction follows ALTER PUBLICATION' '{1,3}' "$(sql "$SOURCE" -c 'SELECT array_agg(id ORDER BY id) FROM late')"
+SEATS="SELECT md5(string_agg(seat::text, '' ORDER BY id)) FROM seat"
+check 'swapped keys' "$(sql "$CAIRN" -c "$SEATS")" "$(sql "$SOURCE" -c "$SEATS")"
+check 'a filter on the root' "$(sql "$CAIRN" -c 'SELECT id, note FROM tree WHERE id % 2 = 0 ORDER BY id')" \
+    "$(sql "$SOURCE" -c 'TABLE tree ORDER BY id')"
+
+sql "$CAIRN" -c "SELECT FROM pg_create_logical_replication_slot('restores', 'test_decoding')"
+ends 0 'as of' backup create "$DIR/backup"
+ends 0 'restored' restore "$DIR/backup" --table seat --as earlier --complete
+check 'a restored table' 5000 "$(sql "$CAIRN" -c "SELECT count(DISTINCT data) FROM
+    pg_logical_slot_get_changes('restores', NULL, NULL) WHERE data LIKE '%earlier: INSERT%'")"
+end_rounds
