@@ -216,7 +216,7 @@ int migrate_follow(struct migrate *m, struct err *err)
     int64_t now_ms = migrate_clock_ms();
     if (now_ms - s->checked_ms >= CHECK_MS && check_standby_names(m, err))
         return err->code;
-    bool is_due = m->is_batch_open || now_ms - s->batch_started_ms >= BATCH_MS;
+    bool is_due = now_ms - s->batch_started_ms >= BATCH_MS;
     if (!s->is_in_transaction && is_due && commit_batch(m, err))
         return err->code;
     if (now_ms - s->reported_ms >= REPORT_MS)
