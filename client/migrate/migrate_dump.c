@@ -32,7 +32,8 @@ static int run_tool(struct migrate *m, const char *const *argv, char **environme
         err_hint(err,
                  "PATH must have pg_dump and pg_restore of version %d or later, and the source's "
                  "user must be able to read all tables.",
-                 m->postgresql_version / 10000);
+                 m->is_reverse && m->postgresql_version < 150000 ? 15
+                                                                 : m->postgresql_version / 10000);
     }
     fclose(log);
     lseek(fileno(output), 0, SEEK_SET);
