@@ -6,6 +6,7 @@
 #
 # --programs takes the programs from DIR and their libraries from this machine instead of compiling them.
 # --save writes an archive for `docker load`.
+# CLIENT_VERSION sets the build argument of that name, which the Dockerfile describes.
 set -eu
 . "$(dirname "$0")/container.sh"
 programs='' archive=''
@@ -31,10 +32,12 @@ else
     set -- -f "$context/deploy/Dockerfile" --build-arg "BASE=$BASE" \
         --build-arg "COMMIT=$(git -C "$ROOT" rev-parse --short=12 HEAD)"
     if [ -n "${CONTAINER_OFFLINE:-}" ]; then
+        CLIENT_VERSION=
         set -- "$@" --network=none
     elif [ "$ENGINE" = podman ]; then
         set -- "$@" --network=host
     fi
+    [ -z "${CLIENT_VERSION+given}" ] || set -- "$@" --build-arg "CLIENT_VERSION=$CLIENT_VERSION"
 fi
 note "building $IMAGE with $ENGINE"
 [ "$ENGINE" = docker ] || set -- "$@" --pull-never --format docker # Only this format keeps health checks.

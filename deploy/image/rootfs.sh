@@ -44,6 +44,24 @@ copy_programs() {
     ln -s psql "$ROOT/usr/local/bin/cairnsql"
 }
 
+# "make deps" installs a newer PostgreSQL than the system has. Its programs find their own libraries in ../lib.
+copy_newer_dump_programs() {
+    local name prefix into=$ROOT/opt/postgresql
+    if [ -x "$BUILD/postgresql-18/bin/pg_dump" ]; then
+        prefix=$(realpath "$BUILD/postgresql-18")
+        install -D -s -t "$into/bin" "$prefix"/bin/{pg_dump,pg_restore}
+        ln -sf ../../opt/postgresql/bin/{pg_dump,pg_restore} "$ROOT/usr/bin"
+        ldd "$prefix"/bin/{pg_dump,pg_restore} | awk '$2 == "=>" { print $3 }' | sort -u | while read -r name; do
+            case $name in
+            "$prefix"/*) install -D -t "$into/lib" "$name" ;;
+            *) install -D "$name" "$ROOT/usr${name#/usr}" ;;
+            esac
+        done
+    elif [ "$(basename "${CLIENTS%/bin}")" -lt 18 ]; then
+        echo "rootfs.sh: the image cannot import a server that is newer than $("$CLIENTS/pg_dump" --version)" >&2
+    fi
+}
+
 copy_data() {
     tar -C / --exclude=zoneinfo/right -cf - usr/share/zoneinfo usr/lib/locale/C.utf8 usr/lib/terminfo |
         tar -C "$ROOT" -xf -
@@ -83,6 +101,7 @@ record_packages() {
 
 make_directories
 copy_programs
+copy_newer_dump_programs
 copy_data
 trim_icu_data
 record_packages
