@@ -54,6 +54,9 @@ int kv_journal_position_at(struct task *task, struct kv *kv, hlc_time ts,
 int kv_journal_trim(struct task *task, struct kv *kv, hlc_time floor, uint64_t *kept_bytes,
                     struct err *err) MUST_CHECK;
 
+/* Returns whether a physical table is a segment of a journal. */
+bool kv_journal_is_segment(storage_id storage);
+
 /* ---- reading ---- */
 
 struct kv_journal_reader;

@@ -101,6 +101,7 @@ check 'a slot is dropped with its database, and is not copied' first "$(on 3 'SE
 
 on 1 "ALTER SYSTEM SET max_slot_wal_keep_size = '1MB'"
 on 1 "INSERT INTO t SELECT g, repeat('x', 1000) FROM generate_series(10, 2000) g"
+check 'segments are named' 'change journal' "$(status tablet ls | grep -o -m 1 'change journal')"
 check 'cairnctl check beside journal segments' 0 "$(ctl check | cut -d ' ' -f 1)"
 eventually slot_has first "wal_status = 'lost'"
 check 'a lost slot' 'ERROR:  55000' "$(replicate -c 'START_REPLICATION SLOT first LOGICAL 0/0')"

@@ -75,7 +75,14 @@ static bool was_missing(uint32_t func)
 
 static bool is_about_slots(uint32_t func)
 {
-    enum { DROP = 3780, CREATE = 3786, ADVANCE = 3878, COPY = 4222, LAST_COPY = 4224, RESET = 6170 };
+    enum {
+        DROP = 3780,
+        CREATE = 3786,
+        ADVANCE = 3878,
+        COPY = 4222,
+        LAST_COPY = 4224,
+        RESET = 6170
+    };
     return (func >= DROP && func <= CREATE) || func == ADVANCE ||
            (func >= COPY && func <= LAST_COPY) || func == RESET;
 }
@@ -109,12 +116,11 @@ bool builtin_is_after_15(uint32_t func)
     };
     if (is_new_in_extension(func))
         return true;
-    return was_missing(func) || is_about_slots(func) ||
-           func == XMLTEXT || func == UNICODE_VERSION ||
-           func == ICU_UNICODE_VERSION || func == UNICODE_ASSIGNED ||
+    return was_missing(func) || is_about_slots(func) || func == XMLTEXT ||
+           func == UNICODE_VERSION || func == ICU_UNICODE_VERSION || func == UNICODE_ASSIGNED ||
            func == JSON_STRIP_IN_ARRAYS || func == JSONB_STRIP_IN_ARRAYS ||
-           func == PUBLICATION_TABLES_OF_ARRAY ||
-           (func >= 6208 && func <= 6223) || (func >= 6273 && func <= 6430);
+           func == PUBLICATION_TABLES_OF_ARRAY || (func >= 6208 && func <= 6223) ||
+           (func >= 6273 && func <= 6430);
 }
 
 bool builtin_name_is_after_15(const char *name)

@@ -1,4 +1,5 @@
-/* command_parse.c: scans and parses replication commands. As in PostgreSQL, keywords must be in uppercase. */
+/* command_parse.c: scans and parses replication commands. As in PostgreSQL, keywords must be in
+ * uppercase. */
 #include "server/sql/replication/command_parse.h"
 
 #include <stdlib.h>

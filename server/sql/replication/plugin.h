@@ -72,7 +72,8 @@ static inline bool plugin_option_is(const struct plugin_option *option, const ch
 }
 /* Reads a Boolean option. One without a value is true. */
 int plugin_option_bool(const struct plugin_option *option, bool *out, struct err *err) MUST_CHECK;
-/* Reads the option into flags[i] if it is names[i], and fails if it is none of the `count` names. */
+/* Reads the option into flags[i] if it is names[i], and fails if it is none of the `count`
+ * names. */
 int plugin_option_flag(const struct plugin_option *option, const char *const *names, bool *flags,
                        size_t count, struct err *err) MUST_CHECK;
 int plugin_refuse_value(const struct plugin_option *option, struct err *err) MUST_CHECK;

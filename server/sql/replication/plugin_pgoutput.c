@@ -172,7 +172,8 @@ static int combine_publications(struct plugin_context *c, struct plugin_relation
                                                                    : check_publications(c, r, err);
 }
 
-/* Returns the kind that the row filters make of a change, 0 if it is not sent, or CHANGE_FILTER_FAILED. */
+/* Returns the kind that the row filters make of a change, 0 if it is not sent, or
+ * CHANGE_FILTER_FAILED. */
 static uint8_t apply_filters(const struct published *all, const struct change *change)
 {
     uint8_t action = change->kind == CHANGE_INSERT ? PUBLISH_INSERT : PUBLISH_UPDATE, passes = 0;

@@ -2,7 +2,8 @@
 #include "planner/catalog/deparse/system_def.h"
 #include "server/sql/replication/plugin.h"
 
-/* The last two ask for events that never occur: transactions are whole, and rewrites change no row. */
+/* The last two ask for events that never occur: transactions are whole, and rewrites change no
+ * row. */
 enum flag { XIDS, TIMESTAMP, FORCE_BINARY, SKIP_EMPTY, ONLY_LOCAL, STREAM, REWRITES, FLAGS };
 static const char *const flag_names[FLAGS] = {
     "include-xids", "include-timestamp", "force-binary",    "skip-empty-xacts",

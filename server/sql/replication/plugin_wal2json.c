@@ -1,4 +1,5 @@
-/* plugin_wal2json.c: the two JSON formats of wal2json. Version 1 has an object for each transaction, and version 2 one for each change. */
+/* plugin_wal2json.c: the two JSON formats of wal2json. Version 1 has an object for each
+ * transaction, and version 2 one for each change. */
 #include "server/sql/replication/wal2json_options.h"
 #include "server/sql/session/session_admission.h"
 #include "types/type/json.h"

@@ -1,4 +1,5 @@
-/* slot_create.c: reserves a slot, turns on capture, waits for earlier writers, and picks the start. */
+/* slot_create.c: reserves a slot, turns on capture, waits for earlier writers, and picks the
+ * start. */
 #include "server/sql/replication/slot_create.h"
 
 #include <stdio.h>

@@ -7,7 +7,8 @@
 struct slot_request {
     const char *name, *plugin;
     uint64_t flags; /* SLOT_TEMPORARY and SLOT_FAILOVER. */
-    /* A REPEATABLE READ transaction without a snapshot, which gets that of the slot's start, or NULL. */
+    /* A REPEATABLE READ transaction without a snapshot, which gets that of the slot's start, or
+     * NULL. */
     struct kv_txn *snapshot;
     const struct slot *source; /* The slot to copy, or NULL. */
 };

@@ -1,4 +1,5 @@
-/* slot_function.c: pg_create_logical_replication_slot, pg_logical_slot_get_changes and related functions. As in PostgreSQL, a rollback does not undo them. */
+/* slot_function.c: pg_create_logical_replication_slot, pg_logical_slot_get_changes and related
+ * functions. As in PostgreSQL, a rollback does not undo them. */
 #include "server/sql/replication/slot_function.h"
 
 #include <stdlib.h>
@@ -88,7 +89,8 @@ struct reading {
     uint32_t rows_max; /* It is checked between transactions. */
 };
 
-/* Passes the transactions that commit below `upto_lsn`, and sets the positions of `progress` after them. They are decoded unless `reading` is NULL. */
+/* Passes the transactions that commit below `upto_lsn`, and sets the positions of `progress` after
+ * them. They are decoded unless `reading` is NULL. */
 static int pass_changes(struct task *task, struct session *s, struct kv_journal_reader *reader,
                         uint64_t upto_lsn, struct reading *reading, struct slot_progress *progress,
                         struct err *err)

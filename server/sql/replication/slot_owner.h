@@ -23,20 +23,25 @@ int slot_list_live(struct task *task, struct sql_node *node, struct slot_list *o
 /* Reads a slot, or fails with undefined_object (42704). */
 int slot_find(struct task *task, struct sql_node *node, const char *name, struct slot *out,
               struct err *err) MUST_CHECK;
-/* Returns true if the slot is marked as lost, or a disaster recovery has happened since its start. */
+/* Returns true if the slot is marked as lost, or a disaster recovery has happened since its
+ * start. */
 bool slot_is_lost(const struct sql_node *node, const struct slot *slot);
-/* Fails with object_not_in_prerequisite_state (55000) if the slot is lost or of another database. */
+/* Fails with object_not_in_prerequisite_state (55000) if the slot is lost or of another
+ * database. */
 int slot_check_readable(const struct session *s, const struct slot *slot,
                         struct err *err) MUST_CHECK;
 
-/* Makes the session the owner of a readable slot. Fails with object_in_use (55006) if there is another. */
+/* Makes the session the owner of a readable slot. Fails with object_in_use (55006) if there is
+ * another. */
 int slot_acquire(struct task *task, struct session *s, const char *name, struct slot *out,
                  struct err *err) MUST_CHECK;
-/* Fails if the slot is lost or has another owner. With `writes`, stores its progress and SLOT_READY. */
+/* Fails if the slot is lost or has another owner. With `writes`, stores its progress and
+ * SLOT_READY. */
 int slot_save(struct task *task, struct session *s, const struct slot *slot, bool writes,
               struct err *err) MUST_CHECK;
-/* Saves a slot, even in a canceled task, and gives it up unless it is temporary. A slot that is not ready is dropped.
- * Returns `rc`, the outcome of the owner's work, unless that is 0 and saving fails. */
+/* Saves a slot, even in a canceled task, and gives it up unless it is temporary. A slot that is not
+ * ready is dropped. Returns `rc`, the outcome of the owner's work, unless that is 0 and saving
+ * fails. */
 int slot_give_up(struct task *task, struct session *s, const struct slot *slot, int rc,
                  struct err *err) MUST_CHECK;
 /* Drops a slot. With `waits`, another owner delays this instead of failing it. */

@@ -1,5 +1,5 @@
-/* slot_store.h: replication slots as rows of the system group (journal.md, J7 to J9). They share the
- * physical table of jobs, which backups and templates do not copy. */
+/* slot_store.h: replication slots as rows of the system group (journal.md, J7 to J9). They share
+ * the physical table of jobs, which backups and templates do not copy. */
 #ifndef CAIRN_SERVER_SQL_REPLICATION_SLOT_STORE_H
 #define CAIRN_SERVER_SQL_REPLICATION_SLOT_STORE_H
 
@@ -66,8 +66,8 @@ int slot_store_insert(struct task *task, struct sql_node *node, struct slot *slo
                       const char *source, struct err *err) MUST_CHECK;
 /* Changes a slot, or deletes it by clearing its ID. It may be called again after its own commit. */
 typedef int slot_update_fn(struct slot *slot, const void *arg, struct err *err);
-/* Locks a slot, and applies `update` if the slot exists. Without `update`, it only reads. The result
- * goes to *out. This works while a disk is full. */
+/* Locks a slot, and applies `update` if the slot exists. Without `update`, it only reads. The
+ * result goes to *out. This works while a disk is full. */
 int slot_store_update(struct task *task, struct sql_node *node, const char *name,
                       slot_update_fn *update, const void *arg, struct slot *out,
                       struct err *err) MUST_CHECK;

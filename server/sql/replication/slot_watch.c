@@ -13,7 +13,8 @@
 enum {
     STEP_TIMEOUT_MS = 10000,
     TRIM_INTERVAL_MS = 10000,
-    /* The floor stays this far in the past, so that the LSN of a recent snapshot can be computed. */
+    /* The floor stays this far in the past, so that the LSN of a recent snapshot can be
+     * computed. */
     FLOOR_AGE_US = 15000000,
     DISK_SHARE = 10,
     /* Giving up a slot that is less far behind would not help a full disk. */
@@ -73,6 +74,22 @@ static int invalidate(struct task *task, struct sql_node *node, struct slot *slo
     return 0;
 }
 
+/* A consumer that left right after the last commit would keep the floor at that commit. */
+static bool can_catch_up(const struct slot *slot, const struct kv_journal_position *end)
+{
+    hlc_time restart_ts = kv_journal_position_ts(&slot->progress.restart);
+    return !slot->owner_pid && slot->progress.restart.lsn == end->lsn &&
+           restart_ts < kv_journal_position_ts(end) && hlc_micros(restart_ts) <= slot->released_us;
+}
+
+static int catch_up(struct slot *slot, const void *arg, struct err *err)
+{
+    const struct kv_journal_position *end = arg;
+    if (can_catch_up(slot, end))
+        slot->progress.restart = *end;
+    return 0;
+}
+
 static void begin_step(struct task *task)
 {
     task_deadline_set(task, env_mono_ns(task->env) + STEP_TIMEOUT_MS * SLOT_MS, ERR_QUERY_CANCELED,
@@ -103,6 +120,8 @@ static int check_slots(struct task *task, struct slot_watch *w, struct slot_list
             rc = invalidate(task, node, slot, "max_slot_wal_keep_size", err);
         else if (is_full ? !is_known || lag > FULL_DISK_LAG_BYTES : lag > free_bytes)
             rc = invalidate(task, node, slot, "the disk is nearly full", err);
+        else if (is_known && can_catch_up(slot, &end))
+            rc = slot_store_update(task, node, slot->name, catch_up, &end, &(struct slot){0}, err);
         else if (lag > lag_max)
             lag_max = lag;
     }

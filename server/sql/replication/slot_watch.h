@@ -17,7 +17,8 @@ void slot_watch_close(struct task *task, struct sql_node *node);
 
 /* Tells the watch, from any core, that a slot has been created. */
 void slot_watch_wake(struct sql_node *node);
-/* Returns, on any core, how many more bytes this node would let a slot fall behind, as of its last check. */
+/* Returns, on any core, how many more bytes this node would let a slot fall behind, as of its last
+ * check. */
 int slot_watch_room(struct task *task, const struct sql_node *node, const struct slot *slot,
                     int64_t *bytes, struct err *err) MUST_CHECK;
 void slot_watch_put_metrics(const struct sql_node *node, struct buf *out);

@@ -1,4 +1,5 @@
-/* wal2json_options.c: parses the options of wal2json. In its lists, a backslash escapes a character. */
+/* wal2json_options.c: parses the options of wal2json. In its lists, a backslash escapes a
+ * character. */
 #include "server/sql/replication/wal2json_options.h"
 
 #include "base/runtime/compute.h"

@@ -11,6 +11,7 @@
 #include "server/sql/status/group_tables.h"
 #include "server/sql/status/storage_status.h"
 #include "server/sql/status/trouble.h"
+#include "storage/kv_journal.h"
 #include "storage/placement/placement.h"
 #include "storage/tablet/store.h"
 #include "storage/tablet/store_stall.h"
@@ -121,6 +122,8 @@ static void put_owner(const struct owners *owners, uint64_t storage, struct buf 
     const struct owner *owner = find_owner(owners, storage);
     if (storage >= CATALOG_OBJECT && storage <= JOB_STORAGE) {
         json_put_member(out, "table", fixed[storage]);
+    } else if (kv_journal_is_segment(storage)) {
+        json_put_member(out, "table", "change journal");
     } else if (owner) {
         json_put_member(out, "database", object_name(owners->catalog, owner->table->db_oid));
         json_put_member(out, "schema", object_name(owners->catalog, owner->table->namespace_oid));

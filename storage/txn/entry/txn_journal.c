@@ -32,6 +32,11 @@ void txn_journal_key_after(uint8_t *key, hlc_time ts)
     store_be64(key, ts);
 }
 
+bool kv_journal_is_segment(storage_id storage)
+{
+    return storage >> SEGMENT_STORAGE_BIT == 1;
+}
+
 storage_id txn_segment_storage(const struct group *group, uint32_t number)
 {
     return UINT64_C(1) << SEGMENT_STORAGE_BIT | (uint64_t)group_id(group) << SEGMENT_GROUP_SHIFT |
