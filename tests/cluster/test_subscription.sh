@@ -174,6 +174,23 @@ sub 'INSERT INTO gate DEFAULT VALUES'
 catch_up "$CAIRN"
 check 'each change arrives once' '3|1' "$(sub 'SELECT sum(n), (SELECT count(*) FROM keyless WHERE a = 77) FROM late')"
 
+# ---- from Cairn ----
+SECOND=${CAIRN%/*}/second
+sub 'CREATE DATABASE second'
+sub "ALTER DATABASE second SET postgresql_version = 18; ALTER DATABASE second SET TimeZone = 'Asia/Tokyo'"
+sub 'SET postgresql_version = 18; CREATE PUBLICATION onward FOR TABLE plain (id, twice)'
+sql "$SECOND" -c "CREATE TABLE plain (id int PRIMARY KEY, twice int,
+    settings text DEFAULT current_setting('postgresql_version') || current_setting('TimeZone'))" \
+    -c "CREATE SUBSCRIPTION onward CONNECTION '$CAIRN' PUBLICATION onward WITH (origin = none)"
+eventually holds "$READY" "$SECOND"
+pub 'INSERT INTO plain VALUES (50)'
+catch_up "$CAIRN"
+sub 'INSERT INTO plain VALUES (51)'
+eventually holds 'max(id) = 51 FROM plain' "$SECOND"
+check "the database's settings apply" 18Asia/Tokyo "$(sql "$SECOND" -c 'SELECT DISTINCT settings FROM plain')"
+check 'applied changes have an origin' '{86,102}' \
+    "$(sql "$SECOND" -c 'SELECT array_agg(twice ORDER BY id) FROM plain WHERE id > 42' -c 'DROP SUBSCRIPTION onward')"
+
 # ---- dumps, backups and secrets ----
 check '\dRs' "s|cairn|t|{main,o'ther,late}" "$(sub '\dRs')"
 check 'pg_dump' 1 "$(pg_dump -s "$CAIRN" | grep -c "^CREATE SUBSCRIPTION s .*hush.*connect = false, slot_name = 's'")"

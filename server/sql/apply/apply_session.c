@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/config/tool_session.h"
 #include "base/logical/pgoutput.h"
 #include "base/mem.h"
 #include "server/sql/catalog/node_catalog.h"
@@ -139,15 +140,24 @@ int apply_session_open(struct task *task, struct sql_node *node,
         "SET session_replication_role = replica; SET search_path = ''; SET row_security = off;"
         " SET standard_conforming_strings = on; SET array_nulls = on; SET xmloption = content; SET "
         "extra_float_digits = 3;"
+        " SET statement_timeout = 0; SET lock_timeout = 0;"
         " SET transaction_timeout = 0; SET log_statement = none";
-    const char *const options[] = {"application_name", subscription->name};
     uint64_t number;
     struct catalog *catalog = node_catalog_get(node->catalog, &number);
     const struct cat_object *role = catalog_find(catalog, subscription->owner),
                             *database = catalog_find(catalog, subscription->db_oid);
-    struct session_start start = {
-        &a->client, role ? role->name : "", database ? database->name : "", "", 2,
-        options,    .is_internal = true};
+    /* Defaults and triggers see the database's time zone and version, but no role that it sets. */
+    const char *version = database ? cat_attribute(database, "postgresql_version") : NULL;
+    const char *const options[] = {"application_name",   subscription->name,
+                                   TOOL_SESSION_SETTING, "data",
+                                   "postgresql_version", version};
+    struct session_start start = {.client = &a->client,
+                                  .user = role ? role->name : "",
+                                  .database = database ? database->name : "",
+                                  .client_address = "",
+                                  .n_options = version ? 6 : 4,
+                                  .options = options,
+                                  .is_internal = true};
     a->client.ops = &client_ops;
     a->task = task;
     a->subscription = subscription;
@@ -202,7 +212,9 @@ int apply_session_fence(struct apply_session *a, uint64_t epoch, struct job_txn 
     *t = (struct job_txn){a->task, a->s->node, session_kv(a->s)};
     if (kv_stmt_begin(a->task, t->kv, NULL, 0, NULL, &read, err))
         return err->code;
-    return subscription_store_fence(t, a->subscription->oid, epoch, err);
+    int rc = subscription_store_fence(t, a->subscription->oid, epoch, err);
+    a->is_stopping |= rc == ERR_QUERY_CANCELED;
+    return rc;
 }
 
 static int run_with_parameters(struct apply_session *a, const char *sql,

@@ -268,8 +268,10 @@ static int read_progress(struct job_txn *t, void *arg, struct err *err)
 static int start(struct stream *s, struct err *err)
 {
     struct apply_session *a = s->a;
-    if (job_store_run(a->task, s->w->node, read_progress, s, err))
+    if (job_store_run(a->task, s->w->node, read_progress, s, err)) {
+        a->is_stopping |= err->code == ERR_QUERY_CANCELED;
         return err->code;
+    }
     s->w->applied_lsn = s->progress.lsn;
     /* The publisher takes a moment to release the slot of the previous connection. */
     for (uint64_t attempt = 1;; attempt++) {

@@ -50,7 +50,7 @@ static bool run_session(struct task *task, struct apply_worker *w, struct apply_
         rc = table_oid ? apply_copy_run(w, table_oid, &err) : apply_stream_run(w, &err);
     }
     *pid = 0;
-    if (rc && rc != ERR_QUERY_CANCELED && !child->session.is_stopping)
+    if (rc && !child->session.is_stopping)
         note_failure(w, table_oid ? SUBSCRIPTION_SYNC_ERRORS : SUBSCRIPTION_APPLY_ERRORS, &err);
     apply_session_close(&child->session);
     task_cancel_clear(task);

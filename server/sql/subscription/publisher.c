@@ -164,7 +164,13 @@ int publisher_start_copy(struct publisher *p, const char *schema, const char *na
 {
     static const char action[] = "start the initial copy";
     struct arena *arena = &p->arena;
-    struct pgclient_rows table;
+    struct pgclient_rows table, cairn;
+    /* Cairn can publish generated columns whichever version it reports. */
+    if (run(p, action,
+            "SELECT set_config(name, '18', false) FROM pg_settings WHERE name = "
+            "'postgresql_version'",
+            1, &cairn, err))
+        return err->code;
     const char *with =
         select_published(p, arena_printf(arena, " AND schemaname = %s AND tablename = %s",
                                          subscription_quote(arena, '\'', schema),
@@ -175,12 +181,12 @@ int publisher_start_copy(struct publisher *p, const char *schema, const char *na
                      "OR '), count(DISTINCT attnames) > 1 FROM t GROUP BY 1",
                      with);
     /* Before version 18, attnames can have generated columns although they are not published. */
-    const char *columns_sql =
-        arena_printf(arena,
-                     "%s SELECT DISTINCT attname, attnum FROM t JOIN pg_attribute ON attrelid = "
-                     "t.oid WHERE attnum > 0 AND NOT attisdropped"
-                     " AND (attnames IS NULL OR attname = ANY (attnames))%s ORDER BY 2",
-                     with, p->client.server_version < 18 ? " AND attgenerated = ''" : "");
+    const char *columns_sql = arena_printf(
+        arena,
+        "%s SELECT DISTINCT attname, attnum FROM t JOIN pg_attribute ON attrelid = "
+        "t.oid WHERE attnum > 0 AND NOT attisdropped"
+        " AND (attnames IS NULL OR attname = ANY (attnames))%s ORDER BY 2",
+        with, p->client.server_version < 18 && !cairn.count ? " AND attgenerated = ''" : "");
     if (take_snapshot(p, lsn, err) || run(p, action, table_sql, 3, &table, err) ||
         run(p, action, columns_sql, 1, columns, err))
         return err->code;
