@@ -66,6 +66,8 @@ END
 )"
 eventually shows 'SELECT slot_name FROM pg_replication_slots' first
 check 'another node continues' 4 "$(receive 3 first)"
+on 1 'CREATE TABLE computed (a int, b int GENERATED ALWAYS AS (a) VIRTUAL); INSERT INTO computed VALUES (1)'
+check 'a virtual column, as in PostgreSQL 18' 'table public.computed: INSERT: a[integer]:1 b[integer]:null' "$(receive 1 first)"
 
 follow
 check 'the activity of a sender' 'active|' "$(on 1 "SELECT state, xact_start FROM pg_stat_activity WHERE backend_type = 'walsender'")"

@@ -77,7 +77,7 @@ static int put_row(struct plugin_context *c, const struct change_table *table,
     for (uint32_t i = 0; i < table->column_count; i++) {
         const struct change_column *column = &table->columns[i];
         bool is_null = row->values[column->position].null;
-        if (column->is_virtual || (is_null && skips_nulls))
+        if (is_null && skips_nulls)
             continue;
         buf_put_u8(&c->out, ' ');
         system_def_name(&c->out, column->name);
