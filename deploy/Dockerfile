@@ -10,7 +10,7 @@ COPY deploy/deps.sh deploy/packages.txt deploy/
 RUN deploy/deps.sh build rootfs
 # "cairnctl import" needs a pg_dump that is as new as its source. This version comes from the
 # PostgreSQL project's apt repository. If it is empty, the image gets the base system's clients.
-ARG CLIENT_VERSION=18
+ARG CLIENT_VERSION=
 RUN [ -z "$CLIENT_VERSION" ] || { export DEBIAN_FRONTEND=noninteractive && apt-get update -q && \
     apt-get install -y -q --no-install-recommends postgresql-common gnupg && \
     /usr/share/postgresql-common/pgdg/apt.postgresql.org.sh -y && \

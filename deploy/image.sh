@@ -32,7 +32,6 @@ else
     set -- -f "$context/deploy/Dockerfile" --build-arg "BASE=$BASE" \
         --build-arg "COMMIT=$(git -C "$ROOT" rev-parse --short=12 HEAD)"
     if [ -n "${CONTAINER_OFFLINE:-}" ]; then
-        CLIENT_VERSION=
         set -- "$@" --network=none
     elif [ "$ENGINE" = podman ]; then
         set -- "$@" --network=host
