@@ -93,7 +93,11 @@ static void add_definition(struct view *v, struct entry *e)
     view_set_text(v, "subname", obj->name);
     view_set_int(v, "subowner", obj->owner);
     view_set_int(v, "subenabled", e->control.is_enabled != 0);
-    system_row_parsed(v->rows, "substream", "f");
+    /* Version 15's column is a boolean, which does not take "p" and then stays true. */
+    const char *streaming = cat_attribute(obj, "streaming");
+    system_row_parsed(v->rows, "substream", streaming ? "t" : "f");
+    if (streaming)
+        system_row_parsed(v->rows, "substream", streaming);
     system_row_parsed(v->rows, "subtwophasestate", "d");
     view_set_int(v, "subdisableonerr", cat_attribute(obj, "disable_on_error") != NULL);
     view_set_int(v, "subpasswordrequired", cat_attribute(obj, "password_required") != NULL);

@@ -12,6 +12,7 @@ enum kind {
     COMMAND_FLAG,
     STORED_FLAG,
     UNSUPPORTED_FLAG,
+    STREAMING,
     SLOT_NAME,
     SYNCHRONOUS_COMMIT,
     ORIGIN,
@@ -32,7 +33,7 @@ static const struct {
     {"password_required", CREATE | SET, STORED_FLAG},
     {"run_as_owner", CREATE | SET, STORED_FLAG},
     {"binary", CREATE | SET, UNSUPPORTED_FLAG},
-    {"streaming", CREATE | SET, UNSUPPORTED_FLAG},
+    {"streaming", CREATE | SET, STREAMING},
     {"two_phase", CREATE | SET, UNSUPPORTED_FLAG},
     {"failover", CREATE | SET, UNSUPPORTED_FLAG},
     {"slot_name", CREATE | SET, SLOT_NAME},
@@ -112,6 +113,21 @@ static int set_text(struct subscription_draft *draft, enum kind kind, const char
     return err_hint(err, "Available values: local, remote_write, remote_apply, on, off.");
 }
 
+/* The parameter changes no result, and the pg_dump of PostgreSQL 18 always writes it. */
+static int set_streaming(struct subscription_draft *draft, const struct ast_def_elem *option,
+                         const char *value, struct err *err)
+{
+    bool is_parallel = value && strcasecmp(value, "parallel") == 0, is_on = is_parallel;
+    if (!is_parallel && option_read_bool(option, &is_on, err))
+        return err->code;
+    cat_set_attribute(draft->obj, "streaming", is_parallel ? "p" : is_on ? "t" : NULL);
+    if (is_on)
+        session_notice(draft->d->s, "WARNING", ERR_WARNING,
+                       "parameter \"streaming\" has no effect here: each transaction is received "
+                       "after it has committed");
+    return 0;
+}
+
 static int set_parameter(struct subscription_draft *draft, int statement,
                          const struct ast_def_elem *option, struct err *err)
 {
@@ -120,10 +136,12 @@ static int set_parameter(struct subscription_draft *draft, int statement,
         enum kind kind = parameters[i].kind;
         if (strcmp(parameters[i].name, name) != 0 || !(parameters[i].statements & statement))
             continue;
+        if (kind == STREAMING)
+            return set_streaming(draft, option, value, err);
         if (kind > UNSUPPORTED_FLAG)
             return set_text(draft, kind, name, value, err);
-        bool is_on = value && strcmp(name, "streaming") == 0 && strcasecmp(value, "parallel") == 0;
-        if (!is_on && option_read_bool(option, &is_on, err))
+        bool is_on = false;
+        if (option_read_bool(option, &is_on, err))
             return err->code;
         if (kind == UNSUPPORTED_FLAG && is_on)
             return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
