@@ -284,15 +284,34 @@ static void fold(struct apply_batch *b, struct apply_table *t, enum apply_action
     b->unsent_count++;
 }
 
-/* Changes a fixed column in the only possible way, by deleting the row and inserting it again. */
+/* Appends the condition that all fixed columns already have their new values. */
+static void put_fixed_match(struct apply_batch *b, const struct apply_table *t,
+                            const struct pgoutput_value *row)
+{
+    buf_put_text(&b->sql, "(true");
+    for (uint32_t i = 0; i < t->column_count; i++) {
+        if (!t->columns[i].is_fixed)
+            continue;
+        buf_printf(&b->sql, " AND %s = ", t->columns[i].name);
+        put_value(b, &row[i], t->columns[i].type);
+    }
+    buf_put_text(&b->sql, ") IS TRUE");
+}
+
+/* Changes a fixed column in the only possible way, by deleting the row and inserting it again. It
+ * leaves out a row that an earlier UPDATE has matched, whose change a trigger has refused. */
 static int replace_row(struct apply_batch *b, const struct apply_table *t,
                        const struct pgoutput_value *old, const struct pgoutput_value *row,
-                       struct err *err)
+                       bool is_after_update, struct err *err)
 {
     struct buf *sql = &b->sql;
     const char *others = t->other_columns ? t->other_columns : "";
     buf_printf(sql, "WITH d AS (DELETE FROM %s%s", get_only(t), t->name);
     put_lookup(b, t, old, 1);
+    if (is_after_update) {
+        buf_put_text(sql, " AND NOT ");
+        put_fixed_match(b, t, row);
+    }
     buf_printf(sql, " RETURNING *) INSERT INTO %s %.*s%s) OVERRIDING SYSTEM VALUE SELECT ", t->name,
                (int)strlen(t->column_list) - 1, t->column_list, others);
     for (uint32_t i = 0; i < t->column_count; i++) {
@@ -326,17 +345,13 @@ static int update_row(struct apply_batch *b, const struct apply_table *t,
     put_lookup(b, t, old, 1);
     if (assigned == t->column_count)
         return run_statement(b, t, APPLY_UPDATE, 1, err);
-    for (uint32_t i = 0; i < t->column_count; i++) {
-        if (!t->columns[i].is_fixed)
-            continue;
-        buf_printf(sql, " AND %s = ", t->columns[i].name);
-        put_value(b, &row[i], t->columns[i].type);
-    }
+    buf_put_text(sql, " AND ");
+    put_fixed_match(b, t, row);
     if (assigned && run_counting(b, t, APPLY_UPDATE, &count, err))
         return err->code;
     buf_reset(sql);
     buf_reset(&b->parameters);
-    return count ? 0 : replace_row(b, t, old, row, err);
+    return count ? 0 : replace_row(b, t, old, row, assigned > 0, err);
 }
 
 static int insert_row(struct apply_batch *b, const struct apply_table *t,

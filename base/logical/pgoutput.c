@@ -42,7 +42,11 @@ static void take_change(struct buf_reader *in, struct pgoutput *out)
         return;
     }
     require(in, (out->has_old_row ? buf_take_u8(in) : tag) == 'N');
-    uint32_t count = take_row(in, out->new_row, out->kind == PGOUTPUT_UPDATE);
+    uint32_t count = take_row(in, out->new_row, true);
+    /* A row filter can turn an UPDATE into an INSERT, which then lacks the unchanged TOAST values.
+     * PostgreSQL's subscribers read them as NULL. */
+    for (uint32_t i = 0; out->kind == PGOUTPUT_INSERT && !in->bad && i < count; i++)
+        out->new_row[i].is_unchanged = false;
     require(in, !out->has_old_row || count == out->column_count);
     out->column_count = count;
 }

@@ -26,7 +26,7 @@ catch_up() { # URL...
 }
 compare() {
     catch_up "$CAIRN" "$TWIN"
-    for table in plain keyless '"Odd ""one"' filtered low high watched child fired nothing; do
+    for table in plain keyless '"Odd ""one"' filtered low high watched child fired nothing guarded narrow; do
         echo "SELECT '$table', left(t::text, 50), md5(t::text) FROM $table t ORDER BY 2, 3;"
     done >"$DIR/rows.sql"
     sql "$TWIN" -f "$DIR/rows.sql" >"$DIR/expected"
@@ -103,7 +103,10 @@ ALTER SUBSCRIPTION off ENABLE
 DROP SUBSCRIPTION off
 SET ROLE pg_monitor; $CREATE a WITH (connect = false)
 END
-for option in binary streaming=parallel two_phase failover; do
+check 'streaming is stored' 't p f' "$(sub "BEGIN; $CREATE a WITH (connect = false, streaming = parallel);
+    SELECT substream FROM pg_subscription; SET postgresql_version = 18; SELECT substream FROM pg_subscription;
+    ALTER SUBSCRIPTION off SET (streaming = off); SELECT substream FROM pg_subscription" | xargs)"
+for option in binary two_phase failover; do
     check "$option" 'ERROR:  0A000' "$(state "$CAIRN" "$CREATE main WITH ($option)")"
 done
 
@@ -124,6 +127,7 @@ INSERT INTO plain (id, big) VALUES (31, repeat('''', 300000)); UPDATE plain SET 
 DELETE FROM keyless WHERE ctid = '(0,1)'; UPDATE keyless SET a = 2 WHERE ctid = '(0,2)' OR a IS NULL;
 UPDATE "Odd ""one" SET v = 1; UPDATE "Odd ""one" SET n = DEFAULT WHERE n = 1;
 UPDATE filtered SET id = 0 WHERE id = 5; UPDATE filtered SET id = 5 WHERE id = 9;
+UPDATE filtered SET id = 16 WHERE id = 6; UPDATE narrow SET v = 'b';
 UPDATE parted SET id = 12 WHERE id = 1; UPDATE parted SET v = 'z'; DELETE FROM parted WHERE id = 11;
 INSERT INTO watched VALUES (2, 2), (3, 3); UPDATE watched SET v = 0; UPDATE watched SET id = 4 WHERE id = 3;
 DELETE FROM watched WHERE id = 2; INSERT INTO child VALUES (1); INSERT INTO nothing DEFAULT VALUES;
@@ -132,9 +136,11 @@ compare 'changes'
 both 'ALTER TABLE keyless ADD added int'
 pub "ALTER TABLE keyless ADD added int; INSERT INTO keyless VALUES (5, '5', 5); TRUNCATE watched, parted CASCADE; INSERT INTO parted VALUES (3)"
 compare 'TRUNCATE and a new column'
-sql "$TWIN" -c 'DROP SUBSCRIPTION twin'
 check 'the missing rows are counted' 0 "$(eventually sql "$CAIRN" -c 'SET postgresql_version = 18' \
     -c 'SELECT 1 / ((confl_update_missing, confl_delete_missing) = (2, 1))::int FROM pg_stat_subscription_stats'; echo $?)"
+pub 'INSERT INTO guarded (v) VALUES (2); UPDATE guarded SET v = 3 WHERE id = 1'
+compare 'a deferrable trigger, and one that refuses a change'
+sql "$TWIN" -c 'DROP SUBSCRIPTION twin'
 
 sub "CREATE ROLE keeper; ALTER TABLE watched OWNER TO keeper; GRANT ALL ON fired, fired_n_seq TO keeper;
     TRUNCATE fired; ALTER TABLE fired ADD who name DEFAULT current_user"
@@ -159,6 +165,12 @@ eventually holds "sqlstate = '22001' FROM cairn_stat_subscriptions"
 sub 'ALTER TABLE filtered ALTER shown TYPE text'
 catch_up "$CAIRN"
 check 'SKIP' '0/0|{40,42,43}' "$(sub 'SELECT subskiplsn, ARRAY(SELECT id FROM plain WHERE id >= 40 ORDER BY 1) FROM pg_subscription')"
+pub "SELECT pg_replication_origin_session_setup('o'); INSERT INTO narrow VALUES ('éééé')" >/dev/null
+pub "DELETE FROM narrow WHERE k = 'éééé'"
+eventually holds "sqlstate = '22001' AND context !~ 'filtered' FROM cairn_stat_subscriptions"
+sub 'ALTER TABLE narrow ALTER k TYPE text'
+catch_up "$CAIRN"
+check 'a key that is too long finds no other row' 'ééé|b' "$(sub 'TABLE narrow')"
 check 'the reset' 0 "$(sub 'SELECT pg_stat_reset_subscription_stats(NULL); SELECT apply_error_count FROM pg_stat_subscription_stats' | tail -n 1)"
 
 # ---- a copy during which the stream moves on ----

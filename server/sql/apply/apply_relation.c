@@ -5,10 +5,18 @@
 
 #include "base/config/optimization.h"
 #include "base/mem.h"
+#include "base/utf8.h"
 
 #define TARGET "logical replication target relation \"%s.%s\""
 
-enum { NAME, TYPE, INPUT_TYPE, IDENTITY, GENERATED, IS_KEY };
+/* A user's cast from text (25) would take the place of a type's input function. For each such type,
+ * this query returns a step through a string type that has no cast. */
+#define DETOURS                                                                                    \
+    "SELECT casttarget, CASE WHEN bool_or(castsource = 1043) THEN 'bpchar::' ELSE 'varchar::' END" \
+    " FROM pg_cast WHERE oid >= 16384 AND castmethod = 'f' GROUP BY 1"                             \
+    " HAVING bool_or(castsource = 25)"
+
+enum { NAME, TYPE, INPUT_TYPE, IDENTITY, GENERATED, IS_KEY, LENGTH };
 
 struct apply_relation *apply_relation_create(struct apply_session *a, const char *schema,
                                              const char *name, uint32_t column_count)
@@ -21,6 +29,7 @@ struct apply_relation *apply_relation_create(struct apply_session *a, const char
     r->table.name = subscription_quote_table(&r->arena, schema, name);
     r->table.column_count = column_count;
     r->table.columns = arena_zalloc(&r->arena, (column_count + 1) * sizeof *r->table.columns);
+    r->lengths_max = arena_zalloc(&r->arena, (column_count + 1) * sizeof *r->lengths_max);
     r->table.may_differ = true;
     return r;
 }
@@ -83,6 +92,7 @@ static int match_published(struct apply_relation *r, struct hashmap *local, stru
         c->name = subscription_quote(&r->match_arena, '"', row[NAME]);
         c->type = row[TYPE];
         c->input_type = row[INPUT_TYPE];
+        r->lengths_max[i] = strtoul(row[LENGTH], NULL, 10);
         c->is_fixed = *row[IDENTITY] == 'a';
         c->is_key = *row[IS_KEY] == 't';
         r->table.has_key &= !c->is_key || c->source.is_identity;
@@ -126,16 +136,23 @@ int apply_relation_match(struct apply_session *a, struct apply_relation *r, stru
 {
     struct pgclient_rows rows;
     arena_reset(&r->match_arena);
-    /* A value for a domain is read as its base type, whose modifier the assignment then checks. */
+    /* A value for a domain is read as its base type, whose modifier the assignment then checks.
+     * The modifier of character (1042) and character varying (1043) is the length plus 4. */
     const char *sql = arena_printf(
         &r->match_arena,
-        "SELECT attname::text, format_type(atttypid, atttypmod), format_type(coalesce((SELECT "
-        "nullif(typbasetype, 0) FROM pg_type"
-        " WHERE oid = atttypid), atttypid), -1), attidentity::text, attgenerated::text,"
+        "WITH RECURSIVE c AS (SELECT attnum, attname, atttypid, atttypmod, attidentity,"
+        " attgenerated, atttypid base, atttypmod modifier FROM pg_attribute WHERE attrelid = %u"
+        " AND attnum > 0 AND NOT attisdropped UNION ALL SELECT attnum, attname, atttypid,"
+        " atttypmod, attidentity, attgenerated, typbasetype, typtypmod FROM c, LATERAL (SELECT"
+        " typbasetype, typtypmod FROM pg_type WHERE oid = base AND typtype = 'd') d)"
+        " SELECT attname::text, concat(via, format_type(atttypid, atttypmod)),"
+        " concat(via, format_type(base, -1)), attidentity::text, attgenerated::text,"
         " (ARRAY[attnum] <@ (SELECT (indkey::int2[])[0:indnkeyatts - 1] FROM pg_index WHERE "
         "indrelid = %u AND indisvalid AND indimmediate"
         " AND (indisreplident OR indisprimary) ORDER BY indisreplident DESC LIMIT 1))::text"
-        " FROM pg_attribute WHERE attrelid = %u AND attnum > 0 AND NOT attisdropped",
+        ", (CASE WHEN base IN (1042, 1043) AND modifier > 4 THEN modifier - 4 END)::text"
+        " FROM c LEFT JOIN (" DETOURS ") d (base, via) USING (base)"
+        " WHERE (SELECT typtype FROM pg_type WHERE oid = base) <> 'd'",
         r->oid, r->oid);
     if (apply_session_query(a, sql, &r->match_arena, &rows, err) || match_columns(r, &rows, err) ||
         check_triggers_and_rules(a, r, err))
@@ -144,10 +161,26 @@ int apply_relation_match(struct apply_session *a, struct apply_relation *r, stru
     return 0;
 }
 
-int apply_relation_check_identity(const struct apply_relation *r, struct err *err)
+/* The cast in a lookup would shorten a value that is too long, and could then find another row. */
+static int check_lengths(const struct apply_relation *r, const struct pgoutput_value *row,
+                         struct err *err)
+{
+    for (uint32_t i = 0; i < r->table.column_count; i++) {
+        size_t len = row[i].len, most = r->lengths_max[i];
+        while (most && len > most && row[i].text[len - 1] == ' ')
+            len--;
+        if (most && len > most && utf8_count(row[i].text, len) > most)
+            return err_set(err, ERR_STRING_DATA_RIGHT_TRUNCATION, "value too long for type %s",
+                           r->table.columns[i].type);
+    }
+    return 0;
+}
+
+int apply_relation_check_identity(const struct apply_relation *r, const struct pgoutput *change,
+                                  struct err *err)
 {
     if (r->table.has_key || r->has_full_identity)
-        return 0;
+        return check_lengths(r, change->has_old_row ? change->old_row : change->new_row, err);
     if (r->has_local_key)
         return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
                        "publisher did not send replica identity column expected by the " TARGET,

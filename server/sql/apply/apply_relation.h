@@ -16,6 +16,7 @@ struct apply_relation {
     uint64_t catalog_number;
     uint32_t oid, owner;
     bool is_matched, has_local_key;
+    size_t *lengths_max; /* The characters that each published column can hold, or 0. */
     struct arena match_arena;
 };
 
@@ -29,7 +30,9 @@ int apply_relation_find(struct apply_session *a, struct apply_relation *r,
 /* Matches the columns by name, and chooses the key. */
 int apply_relation_match(struct apply_session *a, struct apply_relation *r,
                          struct err *err) MUST_CHECK;
-/* Fails with 55000 if the publisher sends too little to find a row. */
-int apply_relation_check_identity(const struct apply_relation *r, struct err *err) MUST_CHECK;
+/* Fails with 55000 if the publisher sends too little to find a row, and with 22001 if it sends
+ * a string that is too long. */
+int apply_relation_check_identity(const struct apply_relation *r, const struct pgoutput *change,
+                                  struct err *err) MUST_CHECK;
 
 #endif

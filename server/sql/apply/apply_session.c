@@ -200,8 +200,7 @@ int apply_session_begin(struct apply_session *a, uint64_t lsn, struct err *err)
     buf_reset(&a->origin);
     change_encode(&(struct change){.kind = CHANGE_ORIGIN, .origin = {name, lsn}}, &a->origin);
     a->s->kv_client.first_record = &a->origin;
-    if (apply_session_run(a, "BEGIN ISOLATION LEVEL READ COMMITTED READ WRITE", err) ||
-        apply_session_run(a, "SET CONSTRAINTS ALL DEFERRED", err))
+    if (apply_session_run(a, "BEGIN ISOLATION LEVEL READ COMMITTED READ WRITE", err))
         return err->code;
     return check_owner(a, err);
 }

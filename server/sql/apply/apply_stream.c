@@ -66,7 +66,9 @@ static int begin(struct stream *s, struct err *err)
         return 0;
     s->is_open = true;
     s->opened_at = env_mono_ns(s->a->task->env);
-    return apply_session_begin(s->a, s->final_lsn, err);
+    if (apply_session_begin(s->a, s->final_lsn, err))
+        return err->code;
+    return apply_session_run(s->a, "SET CONSTRAINTS ALL DEFERRED", err);
 }
 
 static int commit(struct stream *s, struct err *err)
@@ -157,7 +159,7 @@ static int change_row(struct stream *s, struct pgoutput *m, struct err *err)
         return rc;
     if (m->column_count != r->table.column_count)
         return pgclient_reject(m->kind, err);
-    if (m->kind != PGOUTPUT_INSERT && apply_relation_check_identity(r, err))
+    if (m->kind != PGOUTPUT_INSERT && apply_relation_check_identity(r, m, err))
         return err->code;
     return apply_batch_add(&s->batch, &r->table, m, err);
 }

@@ -235,7 +235,9 @@ static struct datum *keep_row(struct arena *arena, const struct datum *row, uint
 
 static bool is_deferred(const struct session *s, const struct cat_object *trigger)
 {
+    /* A subscription defers all constraints, but means only the keys. */
     return trigger && trigger->trigger->deferrable &&
+           (!s->is_applying_rows || trigger->trigger->initially_deferred) &&
            constraint_is_deferred(s, trigger->oid, trigger->trigger->initially_deferred);
 }
 
