@@ -275,9 +275,6 @@ static int check_alteration(struct option_check *c, const struct ast_alter_table
         return check_storage(c, NULL, NULL, cmd->name);
     case AST_AT_SET_TABLESPACE:
         return check_storage(c, NULL, cmd->name, NULL);
-    case AST_AT_SET_UNLOGGED:
-        add_keyword(c, "UNLOGGED");
-        return 0;
     case AST_AT_SET_IDENTITY:
         return check_sequence(c, cmd->options);
     default:
@@ -288,10 +285,6 @@ static int check_alteration(struct option_check *c, const struct ast_alter_table
 static int check_table_part(struct option_check *c, const struct ast_node *node)
 {
     switch (ast_tag_of(node)) {
-    case AST_range_var:
-        if (ast_to(range_var, node)->persistence == AST_UNLOGGED)
-            add_keyword(c, "UNLOGGED");
-        return 0;
     case AST_create_stmt: {
         const struct ast_create_stmt *table = ast_to(create_stmt, node);
         return check_storage(c, table->options, table->tablespace, table->access_method);
@@ -383,10 +376,26 @@ static int check_operator_change(struct option_check *c, const struct ast_list *
     return 0;
 }
 
+/* UNLOGGED keeps a table out of logical replication, but has no effect on a sequence. */
+static bool makes_sequence_unlogged(const struct ast_node *node)
+{
+    if (ast_is(create_seq_stmt, node))
+        return ast_to(create_seq_stmt, node)->relation->persistence == AST_UNLOGGED;
+    if (!ast_is(alter_table_stmt, node) || ast_to(alter_table_stmt, node)->kind != AST_OBJ_SEQUENCE)
+        return false;
+    const struct ast_list *cmds = ast_to(alter_table_stmt, node)->cmds;
+    for (uint32_t i = 0; i < ast_count(cmds); i++)
+        if (ast_to(alter_table_cmd, cmds->items[i])->kind == AST_AT_SET_UNLOGGED)
+            return true;
+    return false;
+}
+
 static int check_node(struct ast_node *node, void *context)
 {
     struct option_check *c = context;
     int rc = 0;
+    if (makes_sequence_unlogged(node))
+        add_keyword(c, "UNLOGGED");
     if (ast_is(create_seq_stmt, node))
         rc = check_sequence(c, ast_to(create_seq_stmt, node)->options);
     else if (ast_is(alter_seq_stmt, node))
