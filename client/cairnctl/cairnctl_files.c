@@ -153,7 +153,9 @@ static int import_paths(int argc, char **argv, const char **paths)
     if (totals.rejected)
         fprintf(o.notes, "Rejected rows: %" PRIu64 ". They are in %s.\n", totals.rejected,
                 o.rejects);
-    return totals.rejected ? CTL_NOT_HEALTHY : CTL_DONE;
+    if (totals.skipped_sheets)
+        fprintf(o.notes, "Unclear sheets skipped: %d.\n", totals.skipped_sheets);
+    return totals.rejected || totals.skipped_sheets ? CTL_NOT_HEALTHY : CTL_DONE;
 }
 
 int ctl_import_file_main(int argc, char **argv)

@@ -45,8 +45,11 @@ struct exporter {
     uint64_t rows, formulas, empty_rows;
     /* The header of a CSV file is written after the rows that an import would sample are known. */
     bool is_sampling;
+    bool has_marked_heading; /* An import takes every row of such a file as data. */
     struct {
         bool has_words, has_values, would_change;
+        bool has_unit, has_numbers; /* The first row has a word, and only numbers follow it. */
+        bool has_quoted_start;
     } samples[PARQUET_COLUMNS_MAX];
 };
 
@@ -68,6 +71,13 @@ static void split_row(struct exporter *e, char *at)
 
 static void sample_text(struct exporter *e, int column, struct field f)
 {
+    if ((e->rows == 1 || e->samples[column].has_unit) && !spelling_is_missing(spelling_trim(f))) {
+        buf_reset(&e->scratch);
+        bool is_number = spelling_number(spelling_trim(f), '.', &e->scratch) ||
+                         spelling_number(spelling_trim(f), ',', &e->scratch);
+        e->samples[column].has_unit = is_number == (e->rows > 1);
+        e->samples[column].has_numbers = is_number;
+    }
     if (e->samples[column].has_words)
         return;
     enum spelling_fate fate = spelling_predict(f, &e->scratch);
@@ -87,16 +97,19 @@ static bool would_change(const struct exporter *e, int column)
 static bool put_marked_heading(struct exporter *e, int column)
 {
     const char *name = PQfname(e->columns, column);
-    if (!would_change(e, column))
+    if (!would_change(e, column) && !e->samples[column].has_quoted_start)
         return false;
     for (int i = 0; i < e->count && csv_field_is_word(name, strlen(name)); i++) {
         const char *other = PQfname(e->columns, i);
-        if (!would_change(e, i) &&
+        if (i != column && !would_change(e, i) &&
             !csv_field_needs_quotes(other, strlen(other), e->options->delimiter)) {
             buf_printf(&e->output.pending, "\"%s\"", name);
+            e->has_marked_heading = true;
             return true;
         }
     }
+    if (!would_change(e, column))
+        return false;
     fprintf(stderr,
             "cairnctl: the text in column \"%s\" looks like numbers or dates; import it into a new "
             "table with --types '%s=text'\n",
@@ -145,11 +158,45 @@ static void put_csv_row(struct exporter *e, bool is_header)
     e->empty_rows += is_empty;
 }
 
+/* Returns true if an import would doubt a sampled row, and no heading is marked for its type. */
+static bool needs_marked_heading(const struct exporter *e)
+{
+    bool has_doubtful_rows = e->empty_rows;
+    for (int i = 0; i < e->count; i++) {
+        if (would_change(e, i))
+            return false;
+        has_doubtful_rows |= e->samples[i].has_unit && e->samples[i].has_numbers;
+    }
+    return has_doubtful_rows && e->count > 1;
+}
+
+/* Quotes the first value of the rows. The heading of its column can then be marked without
+ * declaring the column text. */
+static void quote_first_value(struct exporter *e, struct buf *rows)
+{
+    const char separators[] = {e->options->delimiter, '\r', '\n', 0}, *text = buf_text(rows);
+    size_t start = strspn(text, separators), len = strcspn(text + start, separators);
+    int column = 0;
+    for (size_t at = start; at && text[at - 1] == *separators; at--)
+        column++;
+    e->samples[column].has_quoted_start = true;
+    if (!len || text[start] == '"')
+        return;
+    struct buf quoted = {0};
+    buf_put(&quoted, text, start);
+    buf_printf(&quoted, "\"%.*s\"", (int)len, text + start);
+    buf_put_text(&quoted, text + start + len);
+    buf_done(rows);
+    *rows = quoted;
+}
+
 /* Inserts the header before the pending rows. */
 static void finish_sample(struct exporter *e)
 {
     struct buf rows = e->output.pending;
     e->is_sampling = false;
+    if (needs_marked_heading(e))
+        quote_first_value(e, &rows);
     buf_init(&e->output.pending);
     buf_put_text(&e->output.pending, e->options->is_for_spreadsheet ? "\xef\xbb\xbf" : "");
     put_csv_row(e, true);
@@ -308,7 +355,7 @@ static int run(struct exporter *e, struct err *err)
         parquet_writer_finish(e->parquet);
     if (e->is_sampling)
         finish_sample(e);
-    if (e->empty_rows)
+    if (e->empty_rows && !e->has_marked_heading)
         fputs("cairnctl: some rows have only null values; import them with --keep-empty-rows\n",
               stderr);
     if (e->formulas && !o->is_for_spreadsheet)

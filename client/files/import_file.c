@@ -138,6 +138,27 @@ static int list_parts(struct import *im, const char *const *paths, int count, st
     return code ? name_origin(im, "", err) : 0;
 }
 
+/* Returns true if the import can go on without a sheet. Existing tables get all sheets or none, so
+ * that the command can be repeated. */
+static bool may_skip(const struct import *im)
+{
+    for (int i = 0; i < im->part_count; i++)
+        if (im->parts[i].oid)
+            return false;
+    return im->file.workbook && !im->options->table && !im->options->from &&
+           im->totals.skipped_sheets + 1 < im->part_count;
+}
+
+static void skip_sheet(struct import *im, const struct part *p, struct err *err)
+{
+    struct buf text = {0};
+    name_origin(im, p->member, err);
+    fprintf(stderr, "cairnctl: skipping %s\n", err_text_get(err, ERR_FIELD_MESSAGE, &text));
+    fprintf(stderr, "%s\n", err_text_get(err, ERR_FIELD_HINT, &text));
+    buf_done(&text);
+    im->totals.skipped_sheets++;
+}
+
 /* Loads a part, or only adds it to the plan. */
 static int read_part(struct import *im, const struct part *p, bool is_planning, struct err *err)
 {
@@ -155,6 +176,10 @@ static int read_part(struct import *im, const struct part *p, bool is_planning, 
         code = is_planning ? table_plan_add(im->plan, s, err)
                            : loader_run(im->conn, s, table_of(im, p), im->plan, im->rejects,
                                         &im->totals, err);
+    if (code && s->is_unclear && !s->is_loading && may_skip(im)) {
+        skip_sheet(im, p, err);
+        code = 0;
+    }
     source_destroy(s);
     return code ? name_origin(im, p->member, err) : 0;
 }

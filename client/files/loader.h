@@ -9,6 +9,7 @@ struct table_plan;
 
 struct loader_totals {
     uint64_t loaded, rejected;
+    int skipped_sheets;
 };
 
 /* Adds to *totals. Bad rows are written to `rejects`, or fail the load if that is NULL. */

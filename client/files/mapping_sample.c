@@ -129,6 +129,7 @@ static int check_units(const struct mapping *m, uint64_t line, struct err *err)
 {
     for (const struct mapping_column *c = m->columns; c < m->columns + m->source->column_count; c++)
         if (c->number.failed_line == line && c->values > 2 && c->number.either == c->values - 1) {
+            m->source->is_unclear = true;
             err_set(err, ERR_BAD_COPY_FILE_FORMAT,
                     "line %" PRIu64 " looks like a row of units or a second header: \"%s\"", line,
                     c->number.failed_text);
@@ -154,6 +155,10 @@ static bool observe_row(struct mapping *m, uint64_t *text_bytes)
         if (f.len && is_sampled(&s->columns[i]) &&
             (!*s->columns[i].type || *text_bytes < MAPPING_SAMPLE_BYTES || s->options->scans_all))
             observe(m, c, f);
+        /* An export quotes a column's first value if the mark does not stand for text. */
+        if (s->columns[i].is_marked_text && c->filled == 1 && f.len &&
+            totals_is_marked_as_data(s, f))
+            m->source->columns[i].is_marked_text = false;
         if (f.text && s->columns[i].is_marked_text)
             c->would_change |= spelling_predict(f, &m->scratch) == SPELLING_CHANGES;
         has_data |= c->number.either || c->date.either;
@@ -187,7 +192,7 @@ int mapping_sample(struct mapping *m, struct err *err)
         if (!s->has_row)
             break;
         bool has_data = observe_row(m, &text_bytes);
-        if (!rows++ && !has_data && s->delimiter && !s->options->skip_lines)
+        if (!rows++ && !has_data && s->delimiter && !s->is_export && !s->options->skip_lines)
             wordy_line = s->line;
         if (rows % 100000 == 0 && !s->options->is_quiet)
             backup_progress(&shown_us, "examined %" PRIu64 " rows", rows);

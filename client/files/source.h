@@ -54,6 +54,8 @@ struct source {
     uint64_t empty_count, trimmed_count, noted_total_line;
     bool has_bare_headings; /* The writer of the CSV file does not quote all text. */
     bool has_quotes;
+    bool is_export;  /* A heading is marked, so no row is a gap or a row of units. */
+    bool is_unclear; /* Reading has failed because an option must say which rows are data. */
 
     /* The current row is valid until the next call. */
     bool has_row;

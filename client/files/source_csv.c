@@ -9,7 +9,7 @@
 #include "client/files/spelling.h"
 #include "client/files/totals.h"
 
-enum { PROBED_ROWS = 100, TITLE_ROWS_MAX = 4 };
+enum { PROBED_ROWS = 100, TITLE_ROWS_MAX = 4, YEAR_STEP_MAX = 20, PERIOD_VALUES_MIN = 4 };
 enum byte_class { PLAIN = 0, SPECIAL = 1, STOP = 2 };
 
 struct csv {
@@ -148,7 +148,7 @@ static int read_row(struct source *s, struct err *err)
         if (c->has_doubled_quotes)
             undouble_quotes(s);
         if (!c->filled && !c->quoted &&
-            !(s->options->keeps_empty_rows && c->count == s->column_count))
+            !((s->options->keeps_empty_rows || s->is_export) && c->count == s->column_count))
             s->empty_count++;
         else if (!source_skips_line(s))
             return 0;
@@ -225,17 +225,25 @@ static bool looks_like_data(const struct source *s)
     return false;
 }
 
+/* Returns the year from 1000 to 2999 that a field consists of, or 0. */
+static long year_of(struct field f)
+{
+    char digits[5] = "";
+    if (f.len == 4)
+        memcpy(digits, f.text, 4);
+    long year = strtol(digits, NULL, 10);
+    return year >= 1000 && year <= 2999 ? year : 0;
+}
+
 /* Returns true if the row's only numbers are three or more years at equal distances. */
 static bool has_year_headings(const struct source *s)
 {
     const struct csv *c = s->state;
     long count = 0, previous = 0, step = 0;
     for (const struct field *f = s->fields; f < s->fields + c->count; f++) {
-        char digits[5] = "";
         if (!is_number_or_date(*f))
             continue;
-        memcpy(digits, f->text, f->len == 4 ? 4 : 0);
-        long year = strtol(digits, NULL, 10);
+        long year = year_of(*f);
         if (year < 1700 || year > 2200 || (count > 1 && year - previous != step))
             return false;
         step = year - previous;
@@ -243,6 +251,34 @@ static bool has_year_headings(const struct source *s)
         count++;
     }
     return count >= 3 && step && labs(step) <= 10;
+}
+
+static bool is_date(struct field f)
+{
+    struct buf scratch = {0};
+    bool is_valid = f.len && (spelling_date(f, 'd', &scratch) || spelling_date(f, 'm', &scratch));
+    buf_done(&scratch);
+    return is_valid;
+}
+
+/* Returns true if the row's only numbers and dates are several dates or rising years, which it
+ * flags in `is_period`. */
+static bool find_periods(const struct source *s, bool *is_period)
+{
+    const struct csv *c = s->state;
+    long count = 0, previous = 0;
+    for (int i = 0; i < c->count; i++) {
+        is_period[i] = is_number_or_date(s->fields[i]);
+        count += is_period[i];
+        if (!is_period[i] || is_date(s->fields[i]))
+            continue;
+        long year = year_of(s->fields[i]);
+        if (year < 1900 || year > 2100 || year <= previous ||
+            (previous && year - previous > YEAR_STEP_MAX))
+            return false;
+        previous = year;
+    }
+    return count > 1;
 }
 
 /* Remembers a row of totals until a row of data follows it. A footer has no numbers or dates. */
@@ -357,12 +393,41 @@ static int find_delimiter(struct source *s, struct shape *best, struct err *err)
     return err_hint(err, "Give --delimiter '%c' or --delimiter '%c'.", chosen, rival);
 }
 
-static int ask_for_header(uint64_t line, struct err *err)
+static int ask_for_header(struct source *s, uint64_t line, struct err *err)
 {
+    s->is_unclear = true;
     err_set(err, ERR_BAD_COPY_FILE_FORMAT,
             "it is unclear whether line %" PRIu64 " has the column names", line);
     return err_hint(err,
                     "Give --header with the number of the line that has them, or --header none.");
+}
+
+/* Accepts the current row as the header if it names periods, and the rows below have other numbers
+ * in those columns. The row is current again afterward. */
+static int check_period_headings(struct source *s, struct err *err)
+{
+    const struct csv *c = s->state;
+    bool is_period[SOURCE_COLUMNS_MAX] = {0};
+    uint64_t line = s->line;
+    int number_count = 0;
+    if (!find_periods(s, is_period))
+        return ask_for_header(s, line, err);
+    for (int row = 0; row < PROBED_ROWS && s->has_row; row++) {
+        if (read_row(s, err))
+            return err->code;
+        for (int i = 0; s->has_row && i < c->count; i++) {
+            struct field f = s->fields[i];
+            if (is_period[i] && (year_of(f) || is_date(f)))
+                return ask_for_header(s, line, err);
+            number_count += is_period[i] && is_number_or_date(f);
+        }
+    }
+    if (number_count < PERIOD_VALUES_MIN)
+        return ask_for_header(s, line, err);
+    int code = rewind_csv(s, err);
+    for (s->line = 0, s->has_row = true; !code && s->has_row && s->line < line;)
+        code = read_row(s, err);
+    return code;
 }
 
 /* Returns true if the row has no quoting and a space follows a delimiter, as in a sentence. */
@@ -383,7 +448,7 @@ static int check_title(struct source *s, bool is_prose, uint64_t empty_count, st
         bool could_be_header = c->filled >= c->required - 1;
         if (could_be_header && is_prose && !looks_like_prose(s) &&
             (has_gap || (!is_data && !c->quoted)))
-            return ask_for_header(c->header_line, err);
+            return ask_for_header(s, c->header_line, err);
         if (is_data)
             break;
         empty_count = s->empty_count;
@@ -391,7 +456,7 @@ static int check_title(struct source *s, bool is_prose, uint64_t empty_count, st
             return err->code;
         /* Some files have an empty line after every row. */
         if (could_be_header && has_gap && s->has_row && s->empty_count == empty_count)
-            return ask_for_header(c->header_line, err);
+            return ask_for_header(s, c->header_line, err);
     }
     return 0;
 }
@@ -410,6 +475,7 @@ static int add_columns(struct source *s, bool has_names, struct err *err)
             c->quoted == c->count && !csv_field_needs_quotes(f->text, f->len, s->delimiter);
         s->columns[i].is_marked_text = has_names && !s->sheet && f->is_quoted &&
                                        c->quoted < c->filled && csv_field_is_word(f->text, f->len);
+        s->is_export |= s->columns[i].is_marked_text && s->line == 1;
     }
     return 0;
 }
@@ -438,8 +504,8 @@ static int read_header(struct source *s, const struct shape *shape, struct err *
     }
     if (*s->problem)
         return err_set(err, ERR_BAD_COPY_FILE_FORMAT, "line %" PRIu64 ": %s", s->line, s->problem);
-    if (!is_given && looks_like_data(s) && !has_year_headings(s))
-        return ask_for_header(s->line, err);
+    if (!is_given && looks_like_data(s) && !has_year_headings(s) && check_period_headings(s, err))
+        return err->code;
     bool has_names = !is_given || c->header_line;
     c->header_line = has_names ? s->line : 0;
     buf_put(&c->header, s->raw.text, has_names ? s->raw.len : 0);
@@ -453,10 +519,10 @@ static int read_header(struct source *s, const struct shape *shape, struct err *
     if (add_columns(s, has_names, err) || read_row(s, err))
         return err->code;
     if (!is_given && s->has_row && c->filled > filled && !looks_like_data(s))
-        return ask_for_header(c->header_line, err);
+        return ask_for_header(s, c->header_line, err);
     if (!is_given && title_line && title_line + 1 == c->header_line &&
         !(s->has_row && looks_like_data(s)))
-        return ask_for_header(title_line, err);
+        return ask_for_header(s, title_line, err);
     /* Some programs end each row with a delimiter, but not the header. */
     if (s->has_row && shape->width == s->column_count + 1 && shape->filled_max < shape->width &&
         !s->fields[c->count - 1].len && source_add_column(s, "", 0, err))

@@ -84,6 +84,7 @@ uint64_t totals_find(struct totals *t, const struct source *s, struct buf *scrat
 int totals_report(struct source *s, uint64_t line, struct err *err)
 {
     if (!s->options->skip_lines) {
+        s->is_unclear = true;
         err_set(err, ERR_BAD_COPY_FILE_FORMAT, "line %" PRIu64 " looks like a row of totals", line);
         return err_hint(err, "Give --skip-lines %" PRIu64 ", or --skip-lines none to load it.",
                         line);

@@ -117,6 +117,18 @@ done
 tool export --query "SELECT 'a' AS a, 'b' AS b" "$DIR/twice.csv"
 tool import "$DIR/twice.csv"
 check 'a row that equals the header' '(a,b)' "$(rows twice)"
+for values in '(NULL, NULL), (NULL, 1), (true, 2), (NULL, NULL)' "(NULL, NULL), ('x,y', ''), ('z', 'w')" \
+    "('kg', 'm'), ('1', '2'), ('3', '4')" "(NULL, NULL), ('25/03/2024', 2)"; do
+    for extension in csv tsv; do
+        next
+        query="(SELECT * FROM (VALUES $values) v (a, b))"
+        tool export --query "$query" "$DIR/t$number.$extension"
+        tool import "$DIR/t$number.$extension"
+        check "$values through $extension" "$(rows "$query")" "$(rows "t$number")"
+        check "the types of t$number" '' "$(ask "$query EXCEPT TABLE t$number")"
+    done
+done
+loads 'a int, b int' '(1,2)' 'a,b\n1,2\n,\n'
 stops 'a item' 'does not have the structure' '{"a": {"other": 1}}'
 loads 'a int' '' '' --format jsonl
 tool export --query "SELECT * FROM (VALUES (NULL), ('')) v (\"a,b\")" "$DIR/empty.csv"
@@ -132,6 +144,10 @@ loads '' '(2018-07-15)' 'a\n7/15/18\n'
 stops '' '1970 to 2069' 'a\n7/15/54\n'
 stops '' ambiguous 'a\n15/07/18\n'
 loads '' '(x,1,2,3)' 'land,2019,2020,2021\nx,1,2,3\n'
+loads '' '(x,1,2)(y,3,4)' 'land,2010,2019\nx,1,2\ny,3,4\n'
+loads '' '(x,1,2)(y,3,4)' 'land,2024-01-01,2024-02-01\nx,1,2\ny,3,4\n'
+stops '' 'whether line 1 has' 'Ash,2010,2019\nElm,1820,1830\nOak,1700,1710\n'
+stops '' 'whether line 1 has' 'Ash,2024-01-01,2024-02-01\nElm,,\nOak,2024-03-01,\n'
 loads '' '(1,Müller)(2,Größe)' 'a,b\n1,M\0374ller\n2,Gr\0366\0337e\n'
 stops '' 'windows-1250  Espańa' 'a,b\n1,Espa\0361a\n'
 says 'windows-1252  España'
@@ -156,6 +172,13 @@ tool import "$BOOKS/shop.xlsx" --from other
 says 'Its sheets are "Orders", "Long"'
 tool import "$BOOKS/shop.xlsx" --into one
 says 'need --from'
+tool import "$BOOKS/unclear.xlsx"
+check 'unclear sheets are left out' '3(x,1)' "$?$(rows unclear_plain)"
+says 'skipping sheet "Totals": line 3'
+tool import "$BOOKS/unclear.xlsx"
+check 'existing tables get all sheets or none' '5(x,1)' "$?$(rows unclear_plain)"
+tool import "$BOOKS/unclear.xlsx" --from Numbers --header none
+check 'a sheet that was left out' '(1,2)(3,4)' "$(rows unclear_numbers)"
 tool import "$BOOKS/formula.xlsx"
 says 'row 2, column 1 has no stored result'
 head -c 9000 "$BOOKS/shop.xls" >"$DIR/cut.xls"
