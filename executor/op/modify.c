@@ -261,6 +261,7 @@ static int write_locked(struct modify_op *m, struct batch *old, struct batch *ne
                                                      : capture_written(m, old, new_rows, err);
     if (target_replace_old(t, old, new_rows, err) ||
         capture_announce_updates(t, old, new_rows, err) ||
+        (m->op.by_row && capture_allow_interleaving(t, old, err)) ||
         batch_queue_push(m->op.x, &m->postponed, old, "UPDATE", err))
         return err->code;
     return batch_queue_push(m->op.x, &m->postponed, new_rows, "UPDATE", err);

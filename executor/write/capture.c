@@ -3,7 +3,9 @@
 
 #include "base/hash.h"
 #include "base/hashmap.h"
+#include "executor/batch_queue.h"
 #include "executor/write/change_writer.h"
+#include "executor/write/writers.h"
 #include "storage/kv_journal.h"
 
 enum { TAKEN_KEYS_MAX = 1 << 19 }; /* They take 12 MiB. */
@@ -18,7 +20,26 @@ struct capture {
     struct buf split;
     bool has_split;
     uint64_t announced_count, captured_count;
+    bool has_freed_key; /* Whether a row of the last announcement gives up a key. */
+    /* The rows of capture_allow_interleaving, and their positions in `split` as varints. While there
+     * are any, this capture is in the list of writers_waiting_captures. */
+    struct batch_queue waiting;
+    struct buf waiting_positions;
+    struct capture *next_waiting;
+    struct target *target;
 };
+
+static void clear_waiting(struct capture *c)
+{
+    if (!c->waiting_positions.len)
+        return;
+    struct capture **at = writers_waiting_captures(c->target->x);
+    while (*at != c)
+        at = &(*at)->next_waiting;
+    *at = c->next_waiting;
+    batch_queue_clear(&c->waiting);
+    buf_done(&c->waiting_positions);
+}
 
 static int check_identity(const struct plan *bytes, const struct plan_target *target, bool is_open,
                           struct err *err)
@@ -64,6 +85,7 @@ int capture_open(struct target *t, struct err *err)
         return 0;
     const struct plan_capture *plan = plan_at(bytes, t->plan->capture, struct plan_capture);
     struct capture *c = t->capture = op_alloc(x, sizeof *c);
+    c->target = t;
     c->actions = plan->actions;
     c->writer =
         (struct change_writer){.txn = x->env.txn,
@@ -92,6 +114,7 @@ void capture_close(struct target *t)
 {
     if (!t->capture)
         return;
+    clear_waiting(t->capture);
     intmap_done(&t->capture->taken);
     buf_done(&t->capture->split);
     t->capture = NULL;
@@ -166,6 +189,7 @@ static int find_taken_keys(struct target *t, uint32_t index, struct batch *old,
     for (uint32_t i = 0; i < old->n_rows; i++) {
         if (view_equal(&from[i], &to[i]))
             continue;
+        t->capture->has_freed_key |= from[i].len > 0;
         bool is_full = taken->count >= TAKEN_KEYS_MAX;
         is_split[i] |=
             from[i].len &&
@@ -191,6 +215,7 @@ int capture_announce_updates(struct target *t, struct batch *old, struct batch *
     if (!c || !(c->actions & PUBLISH_UPDATE))
         return 0;
     bool *is_split = arena_array(old->arena, bool, old->n_rows + 1);
+    c->has_freed_key = false;
     /* The expressions of an incomplete index may fail for an old row. */
     for (uint32_t i = t->plan->hidden_rowid; i < t->n_indexes; i++)
         if (t->indexes[i].plan->unique && !t->indexes[i].plan->partial &&
@@ -207,6 +232,52 @@ int capture_announce_updates(struct target *t, struct batch *old, struct batch *
         if (is_split[i] && append(t, &one, NULL, err))
             return err->code;
     }
+    return 0;
+}
+
+int capture_allow_interleaving(struct target *t, const struct batch *old, struct err *err)
+{
+    struct capture *c = t->capture, **first = writers_waiting_captures(t->x);
+    if (!c || !c->has_freed_key)
+        return 0;
+    uint64_t at = c->announced_count - 1;
+    if (bug_if(old->n_rows != 1, err))
+        return err->code;
+    if (c->split.data[at / 8] >> at % 8 & 1)
+        return 0;
+    if (!c->waiting_positions.len) {
+        c->next_waiting = *first;
+        *first = c;
+    }
+    buf_put_varint(&c->waiting_positions, at);
+    return batch_queue_push(t->x, &c->waiting, old, "UPDATE", err);
+}
+
+static int split_waiting(struct capture *c, struct err *err)
+{
+    struct buf_reader positions =
+        buf_reader_of(c->waiting_positions.data, c->waiting_positions.len);
+    struct batch *old = NULL;
+    int rc = 0;
+    c->has_split = true;
+    while (!rc && !(rc = batch_queue_pop(c->target->x, &c->waiting, &old, err)) && old) {
+        for (uint32_t i = 0; i < old->n_rows; i++) {
+            uint64_t at = buf_take_varint(&positions);
+            c->split.data[at / 8] |= (uint8_t)(1 << at % 8);
+        }
+        rc = append(c->target, old, NULL, err);
+        batch_destroy(old);
+    }
+    clear_waiting(c);
+    return rc;
+}
+
+/* The new rows of `t` may have keys that the statement's other writers have freed. */
+static int split_other_writers(struct target *t, struct err *err)
+{
+    for (struct capture *c = *writers_waiting_captures(t->x); c; c = c->next_waiting)
+        if (c != t->capture && c->writer.table_oid == t->plan->table_oid && split_waiting(c, err))
+            return err->code;
     return 0;
 }
 
@@ -228,6 +299,7 @@ static int append_announced(struct target *t, const struct batch *old, const str
     if (c->captured_count == c->announced_count) {
         c->captured_count = c->announced_count = 0;
         c->has_split = false;
+        clear_waiting(c);
         buf_reset(&c->split);
         intmap_clear(&c->taken);
     }
@@ -242,6 +314,8 @@ int capture_rows(struct target *t, const struct batch *old, const struct batch *
     kv_journal_account_for(t->x->env.txn, t->indexes[0].schema->id);
     if (!c || !(c->actions & action))
         return 0;
+    if (new_rows && split_other_writers(t, err))
+        return err->code;
     return c->announced_count && old && new_rows ? append_announced(t, old, new_rows, err)
                                                  : append(t, old, new_rows, err);
 }

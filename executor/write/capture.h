@@ -23,6 +23,10 @@ int capture_rows(struct target *t, const struct batch *old, const struct batch *
  * could not replay them. That row is therefore captured as a delete now, and as an insert later. */
 int capture_announce_updates(struct target *t, struct batch *old, struct batch *new_rows,
                              struct err *err) MUST_CHECK;
+/* Notes that other writers may run before the single row just announced is captured. If the row
+ * gives up a key, and one of them writes a row of this table, it is split in the same way. */
+int capture_allow_interleaving(struct target *t, const struct batch *old,
+                               struct err *err) MUST_CHECK;
 void capture_close(struct target *t);
 
 #endif

@@ -4,6 +4,17 @@
 #include "base/runtime/task.h"
 #include "storage/kv_journal.h"
 #include "types/change/change_names.h"
+#include "types/type/numeric/numeric.h"
+
+static int32_t find_scale(const struct datum *value)
+{
+    struct arena arena;
+    struct numeric number;
+    arena_init(&arena, NULL);
+    numeric_open(value, &arena, &number);
+    arena_done(&arena);
+    return number.scale;
+}
 
 /* Returns whether two values are stored alike, which is stricter than SQL's equality. */
 static bool are_identical(const struct datum *a, const struct datum *b)
@@ -12,7 +23,7 @@ static bool are_identical(const struct datum *a, const struct datum *b)
         return a->null == b->null;
     /* Only a numeric has several forms in memory. */
     if (a->kind != b->kind || a->dec_scale != b->dec_scale)
-        return type_compare(TYPE_NUMERIC, a, b) == 0;
+        return numeric_compare(a, b) == 0 && find_scale(a) == find_scale(b);
     return a->kind == PHYS_BYTES ? view_equal(&a->u.bytes, &b->u.bytes)
                                  : memcmp(&a->u, &b->u, phys_width[a->kind]) == 0;
 }

@@ -19,6 +19,7 @@ struct writers {
     struct written *tables;
     struct pending_check *first, **last;
     struct target *whole;
+    struct capture *waiting;
     bool is_known, are_disjoint;
 };
 
@@ -34,6 +35,11 @@ static struct writers *writers_of(struct exec *x)
 struct target **writers_whole(struct exec *x)
 {
     return &writers_of(x)->whole;
+}
+
+struct capture **writers_waiting_captures(struct exec *x)
+{
+    return &writers_of(x)->waiting;
 }
 
 bool writers_are_disjoint(struct exec *x)

@@ -13,6 +13,7 @@
 
 #include "executor/exec_int.h"
 
+struct capture;
 struct target;
 
 /* Sets up the execution's shared writer state. Every writing operator calls this function when it
@@ -36,5 +37,7 @@ bool writers_interleave(const struct target *t, struct plan_role role);
 /* Returns the location of a pointer to the target of the table that the statement names. The
  * pointer is set while an operator writes that table's partitions or child tables. */
 struct target **writers_whole(struct exec *x);
+/* Returns the head of the list of UPDATEs that have freed a key but not yet captured its row. */
+struct capture **writers_waiting_captures(struct exec *x);
 
 #endif

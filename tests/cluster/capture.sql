@@ -53,6 +53,8 @@ CREATE FUNCTION follow() RETURNS trigger LANGUAGE plpgsql AS
 CREATE TRIGGER early BEFORE INSERT ON item FOR EACH ROW EXECUTE FUNCTION follow();
 CREATE TRIGGER late AFTER INSERT ON item FOR EACH ROW EXECUTE FUNCTION follow();
 INSERT INTO item VALUES (90), (91);
+CREATE TRIGGER moved AFTER UPDATE ON item FOR EACH ROW EXECUTE FUNCTION follow();
+WITH moved AS (UPDATE item SET id = id + 2 WHERE id IN (90, 91) RETURNING id) INSERT INTO child SELECT id FROM moved;
 TRUNCATE item RESTART IDENTITY CASCADE;
 
 CREATE TABLE bulk AS SELECT g AS id, -g AS other FROM generate_series(1, 3000) g;
@@ -81,6 +83,11 @@ CREATE TABLE unfinished (id int PRIMARY KEY, size text);
 INSERT INTO unfinished VALUES (1, '1'), (2, 'two');
 CREATE UNIQUE INDEX CONCURRENTLY ON unfinished ((size::int));
 UPDATE unfinished SET size = id * 100;
+
+CREATE TABLE scaled (id numeric PRIMARY KEY);
+INSERT INTO scaled VALUES (1.0);
+UPDATE scaled SET id = 1.0;
+UPDATE scaled SET id = 1.00;
 
 CREATE TEMP TABLE private AS SELECT 1;
 CREATE UNLOGGED TABLE unlogged AS SELECT 1;

@@ -35,6 +35,12 @@ INSERT INTO seat SELECT g, g FROM generate_series(1, 5000) g;
 UPDATE seat SET place = 3 - place WHERE id < 3;
 UPDATE seat SET place = 5001 - place;
 UPDATE seat SET id = id + 1;
+CREATE FUNCTION ignore_row() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NULL; END';
+CREATE TRIGGER interleave AFTER UPDATE ON seat FOR EACH ROW EXECUTE FUNCTION ignore_row();
+WITH moved AS (UPDATE seat SET id = -id, place = -place WHERE id < 30 RETURNING *)
+    INSERT INTO seat SELECT -id, -place FROM moved LIMIT 20;
+WITH moved AS (UPDATE seat SET place = -place WHERE id BETWEEN 40 AND 50 RETURNING *)
+    UPDATE seat SET place = -(SELECT place FROM moved LIMIT 1) WHERE id = 60;
 INSERT INTO tree SELECT g, g, 'hidden' FROM generate_series(0, 30, 3) g;
 UPDATE tree SET id = id + 1;
 DELETE FROM tree WHERE id > 24;
@@ -58,6 +64,6 @@ check 'a filter on the root' "$(sql "$CAIRN" -c 'SELECT id, note FROM tree WHERE
 sql "$CAIRN" -c "SELECT FROM pg_create_logical_replication_slot('restores', 'test_decoding')"
 ends 0 'as of' backup create "$DIR/backup"
 ends 0 'restored' restore "$DIR/backup" --table seat --as earlier --complete
-check 'a restored table' 5000 "$(sql "$CAIRN" -c "SELECT count(DISTINCT data) FROM
+check 'a restored table' 5020 "$(sql "$CAIRN" -c "SELECT count(DISTINCT data) FROM
     pg_logical_slot_get_changes('restores', NULL, NULL) WHERE data LIKE '%earlier: INSERT%'")"
 end_rounds
