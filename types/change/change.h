@@ -33,7 +33,7 @@ struct change_column {
     uint32_t position;      /* The index of its value in change_row.values. */
     uint32_t type;          /* The type of its values, which is never a domain. */
     uint32_t declared_type; /* As pg_attribute.atttypid. */
-    int32_t typmod;         /* As pg_attribute.atttypmod. */
+    int32_t typmod;         /* The modifier of `type`. */
     /* These four are NULL if initdb would have created the declared type. The first two name that
      * type, and the others its base type, which differs for a domain. */
     const char *type_schema, *type_name, *base_schema, *base_name;
@@ -41,6 +41,12 @@ struct change_column {
     bool is_primary, is_not_null, is_generated;
     bool is_virtual; /* Its value is always null. */
 };
+
+/* Returns the column's pg_attribute.atttypmod. A domain has no modifier of its own. */
+static inline int32_t change_declared_typmod(const struct change_column *column)
+{
+    return column->declared_type == column->type ? column->typmod : -1;
+}
 
 struct change_table {
     uint32_t oid;

@@ -3,8 +3,10 @@
 
 #include "base/runtime/compute.h"
 #include "base/sqlstate.h"
+#include "planner/catalog/catalog_type.h"
 #include "planner/catalog/deparse/system_def.h"
 #include "types/type/array.h"
+#include "types/type/extension.h"
 
 const struct plugin *plugin_find(const char *name, struct err *err)
 {
@@ -109,7 +111,10 @@ void plugin_put_type(const struct plugin_context *c, const struct change_column 
         type_format(column->declared_type, typmod, out);
         return;
     }
-    if (!is_in_search_path(&c->s->view, column->type_schema)) {
+    const struct type_info *built_in = type_by_name(name, strlen(name));
+    bool is_hidden =
+        built_in && !extension_has(built_in->oid) && !catalog_type_ahead(&c->s->view, name);
+    if (is_hidden || !is_in_search_path(&c->s->view, column->type_schema)) {
         system_def_name(out, column->type_schema);
         buf_put_u8(out, '.');
     }

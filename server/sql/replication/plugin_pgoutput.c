@@ -287,7 +287,7 @@ static int put_relation(struct plugin_context *c, const struct published *all, s
         buf_put_u8(&c->out, table->columns[i].is_identity);
         rc = put_string(c, table->columns[i].name, err);
         buf_put_be32(&c->out, table->columns[i].declared_type);
-        buf_put_be32(&c->out, (uint32_t)table->columns[i].typmod);
+        buf_put_be32(&c->out, (uint32_t)change_declared_typmod(&table->columns[i]));
     }
     return rc;
 }

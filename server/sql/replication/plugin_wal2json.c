@@ -69,7 +69,8 @@ static void put_lsn(struct plugin_context *c, const char *syntax, uint64_t lsn)
 
 static void put_type(struct plugin_context *c, struct change_column column)
 {
-    bool is_domain = column.type_name && strcmp(column.type_name, column.base_name) != 0;
+    bool is_domain = column.type_name && (strcmp(column.type_name, column.base_name) != 0 ||
+                                          strcmp(column.type_schema, column.base_schema) != 0);
     if (is_domain && is_set(c, WAL2JSON_BASE_TYPES)) {
         column.declared_type = column.type;
         column.type_schema = column.base_schema;
@@ -77,7 +78,7 @@ static void put_type(struct plugin_context *c, struct change_column column)
     }
     buf_reset(&c->scratch);
     if (is_set(c, WAL2JSON_TYPMOD) || !is_version_1(c))
-        plugin_put_type(c, &column, column.typmod, &c->scratch);
+        plugin_put_type(c, &column, change_declared_typmod(&column), &c->scratch);
     else
         buf_put_text(&c->scratch,
                      column.type_name ? column.type_name : type_info(column.declared_type)->name);
