@@ -30,6 +30,37 @@ static void find_tables(struct migrate *m, struct migrate_object *o)
     }
 }
 
+/* Returns the length of the text before the first character of `ends` outside a quoted name. */
+static int measure_name(const char *text, const char *ends)
+{
+    int len = 0;
+    for (bool is_quoted = false; text[len] && (is_quoted || !strchr(ends, text[len])); len++)
+        is_quoted ^= text[len] == '"';
+    return len;
+}
+
+static const char *skip_past(const char *text, const char *word)
+{
+    const char *found = strstr(text, word);
+    return found ? found + strlen(word) : "";
+}
+
+/* Returns the SQL name of a table or an index, and otherwise "". It comes from its definition,
+ * because the names in a dump's comments are not quoted and can fit several relations. */
+static const char *find_quoted_name(struct migrate *m, const struct migrate_object *o)
+{
+    bool is_table = strcmp(o->kind, "TABLE") == 0;
+    if (!is_table && strcmp(o->kind, "INDEX") != 0)
+        return "";
+    const char *name = skip_past(o->sql, is_table ? " TABLE " : " INDEX ");
+    int len = measure_name(name, " \n");
+    if (is_table)
+        return arena_printf(&m->dump_arena, "%.*s", len, name);
+    const char *rest = name + len;
+    const char *schema = skip_past(rest, strstr(rest, " ON ONLY ") == rest ? " ON ONLY " : " ON ");
+    return arena_printf(&m->dump_arena, "%.*s.%.*s", measure_name(schema, "."), schema, len, name);
+}
+
 int migrate_additions_record(struct migrate *m, struct err *err)
 {
     struct buf rows = {0};
@@ -38,14 +69,16 @@ int migrate_additions_record(struct migrate *m, struct err *err)
         find_tables(m, o);
         if (o->is_known || !*o->sql)
             continue;
-        buf_printf(&rows, "%s (%" PRIu64 ", %s, %s, '%s')",
+        buf_printf(&rows, "%s (%" PRIu64 ", %s, %s, '%s', %s)",
                    rows.len ? "," : "INSERT INTO cairn_import.objects VALUES", hash_object(o),
                    migrate_sql_quote(o->kind, '\'', &m->dump_arena),
-                   migrate_sql_quote(o->name, '\'', &m->dump_arena), o->tables);
+                   migrate_sql_quote(o->name, '\'', &m->dump_arena), o->tables,
+                   migrate_sql_quote(find_quoted_name(m, o), '\'', &m->dump_arena));
     }
     int rc = migrate_sql_run(&m->target, err,
                              "CREATE TABLE IF NOT EXISTS cairn_import.objects"
-                             " (hash bigint PRIMARY KEY, kind text, name text, tables text); %s %s",
+                             " (hash bigint PRIMARY KEY, kind text, name text, tables text,"
+                             " quoted text); %s %s",
                              buf_text(&rows), rows.len ? "ON CONFLICT DO NOTHING" : "");
     buf_done(&rows);
     return rc;
@@ -74,11 +107,9 @@ static int read_known(struct migrate *m, struct err *err)
         return err->code;
     return migrate_sql_run(
         s, err,
-        "SELECT hash, name, kind, tables, quoted FROM cairn_import.objects LEFT JOIN"
-        " (SELECT nspname || '.' || relname, c.oid::regclass::text FROM pg_class c JOIN "
-        "pg_namespace n"
-        " ON n.oid = relnamespace WHERE relkind IN ('r', 'p') OR relkind IN ('i', 'I')"
-        " AND NOT relispartition) r (name, quoted) USING (name) ORDER BY kind <> 'TABLE'");
+        "SELECT hash, name, kind, tables, c.oid::regclass FROM cairn_import.objects"
+        " LEFT JOIN pg_class c ON c.oid = to_regclass(nullif(quoted, ''))"
+        " AND (kind = 'TABLE' OR NOT relispartition) ORDER BY kind <> 'TABLE'");
 }
 
 static bool has_dropped_table(const struct intmap *relations, const char *tables)

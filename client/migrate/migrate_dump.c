@@ -109,6 +109,16 @@ static const char *find_field(struct migrate *m, const char *line, const char *l
     return arena_strndup(&m->dump_arena, at, strcspn(at, ";"));
 }
 
+/* Returns the text between two labels, which can contain semicolons, or "". */
+static const char *find_name(struct migrate *m, const char *line, const char *label,
+                             const char *next_label)
+{
+    const char *at = strstr(line, label);
+    at = at ? at + strlen(label) : "";
+    const char *end = strstr(at, next_label);
+    return arena_strndup(&m->dump_arena, at, end ? (size_t)(end - at) : 0);
+}
+
 /* Reads a comment between statements, and returns the object that the next statement belongs to. */
 static struct migrate_object *read_comment(struct migrate *m, struct migrate_object *o,
                                            const char *line)
@@ -121,9 +131,9 @@ static struct migrate_object *read_comment(struct migrate *m, struct migrate_obj
             o->relation = (uint32_t)strtoul(find_field(m, line, "OID "), NULL, 10);
         intmap_put(&m->objects, o->id, o);
     } else if (o && starts_with(line, "-- Name: ")) {
-        const char *schema = find_field(m, line, "; Schema: ");
+        const char *schema = find_name(m, line, "; Schema: ", "; Owner: ");
         o->kind = find_field(m, line, "; Type: ");
-        o->name = find_field(m, line, "Name: ");
+        o->name = find_name(m, line, "Name: ", "; Type: ");
         if (strcmp(schema, "-") != 0)
             o->name = arena_printf(&m->dump_arena, "%s.%s", schema, o->name);
         /* The triggers of an earlier cutover are not part of the user's schema. */

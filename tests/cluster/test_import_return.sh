@@ -36,6 +36,9 @@ old "REVOKE ALL ON DATABASE shop FROM PUBLIC; GRANT CONNECT ON DATABASE shop TO 
     CREATE EXTENSION unaccent; CREATE FUNCTION plain(text) RETURNS text IMMUTABLE LANGUAGE sql AS 'SELECT unaccent(\$1)';
     CREATE INDEX ON plan (plain(name));
     CREATE INDEX ON event (plan); CREATE MATERIALIZED VIEW total AS SELECT count(*) FROM event" || exit 1
+# Without quotation marks, these tables can be mistaken for others when they are dropped.
+old 'CREATE TABLE "plan;old" (id int PRIMARY KEY); CREATE SCHEMA "public.a";
+    CREATE TABLE "public.a".b (id int PRIMARY KEY); CREATE TABLE "a.b" (id int PRIMARY KEY)'
 add_partition old 0
 add_partition old 1
 
@@ -51,6 +54,7 @@ eventually has_events new 3
 kill_import
 refuses new event_2 cairn
 add_partition old 3
+old 'DROP TABLE "plan;old", "public.a".b'
 old 'CREATE INDEX added ON event (plan, day); DROP INDEX dropped; UPDATE event_0 SET plan = 2; DROP TABLE event_0;
     INSERT INTO member VALUES (1); INSERT INTO plan (code) VALUES (4); INSERT INTO member VALUES (4)'
 
