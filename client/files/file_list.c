@@ -41,7 +41,9 @@ static int visit(FTS *walk, FTSENT *entry, bool takes_all, FILE *notes, struct b
     else if (entry->fts_errno)
         return err_set(err, ERR_IO_ERROR, "could not read \"%s\": %s", entry->fts_path,
                        strerror(entry->fts_errno));
-    if (!is_auxiliary && entry->fts_info == FTS_F && (takes_all || has_data_extension(name)))
+    /* A broken link is listed, so that its missing rows fail the import. */
+    bool is_file = entry->fts_info == FTS_F || entry->fts_info == FTS_SLNONE;
+    if (!is_auxiliary && is_file && (takes_all || has_data_extension(name)))
         buf_put(out, entry->fts_path, strlen(entry->fts_path) + 1);
     else if (notes && *name != '.' && (is_auxiliary || entry->fts_info != FTS_D))
         fprintf(notes, "Skipping %s.\n", entry->fts_path);

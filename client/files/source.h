@@ -30,6 +30,7 @@ struct source_column {
     char *exported_type;   /* The type that it had in Cairn, according to the file, or NULL. */
     int64_t next_identity; /* The next number that the source would generate for it, or 0. */
     bool is_constant;      /* All rows have the same value. */
+    bool is_untyped;       /* Its writer saw only NULLs or empty lists, so `type` is arbitrary. */
     bool is_nested;        /* Its values are JSON that stands for lists, maps and structs. */
     bool is_list;          /* Its values are arrays with one dimension. */
     bool wants_json;       /* The destination needs those arrays as JSON. */

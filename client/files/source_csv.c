@@ -235,8 +235,9 @@ static long year_of(struct field f)
     return year >= 1000 && year <= 2999 ? year : 0;
 }
 
-/* Returns true if the row's only numbers are three or more years at equal distances. */
-static bool has_year_headings(const struct source *s)
+/* Returns true if the row's only numbers are three or more years. Those of a series must also be at
+ * equal distances. */
+static bool has_only_years(const struct source *s, bool is_series)
 {
     const struct csv *c = s->state;
     long count = 0, previous = 0, step = 0;
@@ -244,13 +245,13 @@ static bool has_year_headings(const struct source *s)
         if (!is_number_or_date(*f))
             continue;
         long year = year_of(*f);
-        if (year < 1700 || year > 2200 || (count > 1 && year - previous != step))
+        if (year < 1700 || year > 2200 || (is_series && count > 1 && year - previous != step))
             return false;
         step = year - previous;
         previous = year;
         count++;
     }
-    return count >= 3 && step && labs(step) <= 10;
+    return count >= 3 && (!is_series || (step && labs(step) <= 10));
 }
 
 static bool is_date(struct field f)
@@ -504,7 +505,8 @@ static int read_header(struct source *s, const struct shape *shape, struct err *
     }
     if (*s->problem)
         return err_set(err, ERR_BAD_COPY_FILE_FORMAT, "line %" PRIu64 ": %s", s->line, s->problem);
-    if (!is_given && looks_like_data(s) && !has_year_headings(s) && check_period_headings(s, err))
+    bool has_numbers = !is_given && looks_like_data(s);
+    if (has_numbers && !has_only_years(s, true) && check_period_headings(s, err))
         return err->code;
     bool has_names = !is_given || c->header_line;
     c->header_line = has_names ? s->line : 0;
@@ -518,7 +520,8 @@ static int read_header(struct source *s, const struct shape *shape, struct err *
     uint64_t empty_count = s->empty_count;
     if (add_columns(s, has_names, err) || read_row(s, err))
         return err->code;
-    if (!is_given && s->has_row && c->filled > filled && !looks_like_data(s))
+    if (!is_given && s->has_row &&
+        ((c->filled > filled && !looks_like_data(s)) || (has_numbers && has_only_years(s, false))))
         return ask_for_header(s, c->header_line, err);
     if (!is_given && title_line && title_line + 1 == c->header_line &&
         !(s->has_row && looks_like_data(s)))

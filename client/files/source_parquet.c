@@ -110,6 +110,8 @@ int source_parquet_open(struct source *s, struct err *err)
         if (source_add_column(s, f->node->column.name, (size_t)f->node->column.name_len, err))
             return err->code;
         c->is_list = f->is_list;
+        c->is_untyped =
+            !f->is_json && r->chunks[f->node->first_leaf].column.logical == LOGICAL_NULL;
         c->is_nested = f->is_json;
         parquet_sql_type(&r->chunks[f->node->first_leaf].column, type, sizeof type);
         snprintf(c->type, sizeof c->type, "%s%s", f->is_json ? "jsonb" : type,

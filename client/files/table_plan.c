@@ -15,8 +15,8 @@ const struct table_plan_column *table_plan_find(const struct table_plan *plan, c
     return NULL;
 }
 
-/* Returns a type that holds the values of two different types. */
-static const char *widen(const char *a, const char *b)
+/* Returns a type that holds the values or elements of two different types. */
+static const char *widen_elements(const char *a, const char *b)
 {
     static const struct {
         const char *members, *type;
@@ -26,12 +26,19 @@ static const char *widen(const char *a, const char *b)
         {"integer|bigint|real|double precision|numeric|", "numeric"},
         {"date|timestamp|", "timestamp"},
     };
-    for (size_t i = 0; !strchr(a, '[') && !strchr(b, '[') && i < sizeof families / sizeof *families;
-         i++)
-        if (spelling_is_one_of((struct field){a, strcspn(a, "(")}, families[i].members) &&
-            spelling_is_one_of((struct field){b, strcspn(b, "(")}, families[i].members))
+    for (size_t i = 0; i < sizeof families / sizeof *families; i++)
+        if (spelling_is_one_of((struct field){a, strcspn(a, "([")}, families[i].members) &&
+            spelling_is_one_of((struct field){b, strcspn(b, "([")}, families[i].members))
             return families[i].type;
     return "text";
+}
+
+static void widen(struct table_plan_column *c, const char *type)
+{
+    int array_count = (strchr(c->type, '[') != NULL) + (strchr(type, '[') != NULL);
+    snprintf(c->type, sizeof c->type, "%s%s",
+             array_count == 1 ? "text" : widen_elements(c->type, type),
+             array_count == 2 ? "[]" : "");
 }
 
 static int add_column(struct table_plan *plan, const struct mapping *m, int column, struct err *err)
@@ -39,7 +46,7 @@ static int add_column(struct table_plan *plan, const struct mapping *m, int colu
     const struct source_column *from = &m->source->columns[column];
     const struct table_plan_column *found = table_plan_find(plan, m->columns[column].name);
     const char *type = mapping_infer_type(m, column);
-    bool has_values = *from->type || m->columns[column].values;
+    bool has_values = (*from->type && !from->is_untyped) || m->columns[column].values;
     if (!found && plan->count == SOURCE_COLUMNS_MAX)
         return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED, "the files have more than 1600 columns");
     struct table_plan_column *c = &plan->columns[found ? found - plan->columns : plan->count++];
@@ -51,8 +58,10 @@ static int add_column(struct table_plan *plan, const struct mapping *m, int colu
         free(c->exported_type);
         c->exported_type = NULL;
     }
-    if (!c->has_values || (has_values && strcmp(c->type, type) != 0))
-        snprintf(c->type, sizeof c->type, "%s", c->has_values ? widen(c->type, type) : type);
+    if (!c->has_values && (has_values || !strchr(c->type, '[')))
+        snprintf(c->type, sizeof c->type, "%s", type);
+    else if (has_values && strcmp(c->type, type) != 0)
+        widen(c, type);
     c->has_values |= has_values;
     return 0;
 }

@@ -118,7 +118,8 @@ static void put_clock(struct buf *out, int64_t ms)
 static void put_moment(struct workbook *w, double value, int meaning)
 {
     int64_t ms = llround(fabs(value) * DAY_MS), day = ms / DAY_MS;
-    if (meaning == MEANS_DURATION || (!day && (meaning == MEANS_TIME || !w->is_1904))) {
+    if (meaning == MEANS_DURATION || (meaning == MEANS_TIME && ms <= DAY_MS) ||
+        (!day && !w->is_1904)) {
         buf_put(&w->text, "-", value < 0);
         put_clock(&w->text, ms);
         return;

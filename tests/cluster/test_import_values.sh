@@ -148,6 +148,7 @@ loads '' '(x,1,2)(y,3,4)' 'land,2010,2019\nx,1,2\ny,3,4\n'
 loads '' '(x,1,2)(y,3,4)' 'land,2024-01-01,2024-02-01\nx,1,2\ny,3,4\n'
 stops '' 'whether line 1 has' 'Ash,2010,2019\nElm,1820,1830\nOak,1700,1710\n'
 stops '' 'whether line 1 has' 'Ash,2024-01-01,2024-02-01\nElm,,\nOak,2024-03-01,\n'
+stops '' 'unclear whether line 1' 'ann,2000,2001,2002\nbob,1990,1995,2011\n'
 loads '' '(1,Müller)(2,Größe)' 'a,b\n1,M\0374ller\n2,Gr\0366\0337e\n'
 stops '' 'windows-1250  Espańa' 'a,b\n1,Espa\0361a\n'
 says 'windows-1252  España'
@@ -179,6 +180,8 @@ tool import "$BOOKS/unclear.xlsx"
 check 'existing tables get all sheets or none' '5(x,1)' "$?$(rows unclear_plain)"
 tool import "$BOOKS/unclear.xlsx" --from Numbers --header none
 check 'a sheet that was left out' '(1,2)(3,4)' "$(rows unclear_numbers)"
+tool import "$BOOKS/midnight.xlsx"
+check 'the end of a day' '(1,12:00:00)(2,24:00:00)' "$(rows midnight)"
 tool import "$BOOKS/formula.xlsx"
 says 'row 2, column 1 has no stored result'
 head -c 9000 "$BOOKS/shop.xls" >"$DIR/cut.xls"
@@ -216,6 +219,12 @@ check 'all files are one transaction' '(1,2)' "$(rows april)"
 cp "$NESTED" "$DIR/lake/year=2024/city=a%20b"
 tool import "$DIR/lake" --into lake
 check 'columns from folders' '6072|a b' "$(ask 'SELECT sum(year), min(city) FROM lake')"
+ln -s missing "$DIR/lake/link.parquet"
+tool import "$DIR/lake" --into lake
+says 'link.parquet: could not open'
+tool import "${NESTED%/*}/untyped.parquet" "${NESTED%/*}/typed.parquet" --into merged
+check 'a file without values leaves the type open' 'date|text[]|bigint[]|2' \
+    "$(ask 'SELECT pg_typeof(day), pg_typeof(tags), pg_typeof(sizes), count(*) FROM merged GROUP BY 1, 2, 3')"
 sqlite3 "$DIR/music.db" 'CREATE TABLE album (artist int); CREATE TABLE artist (id integer PRIMARY KEY AUTOINCREMENT);
     INSERT INTO artist VALUES (1), (7); DELETE FROM artist WHERE id = 7; INSERT INTO album VALUES (1)'
 tool import "$DIR/music.db"
