@@ -366,6 +366,8 @@ static int replace_existing(struct insert_op *ins, struct batch *old, const stru
         rc = target_replace(t, old, new_row, err);
     if (rc == 0)
         rc = capture_rows(t, old, new_row, err);
+    if (rc == 0 && !ins->plan->role.shares)
+        rc = capture_check_single_update(t, err);
     if (rc == 0 && (ins->lock == KV_LOCK_UPDATE || t->triggers)) /* It may have a new key. */
         rc = touch_rows(ins, new_row, err);
     if (rc == 0)

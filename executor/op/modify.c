@@ -156,7 +156,7 @@ static bool may_write_at_once(const struct modify_op *m, const struct batch *row
 {
     const struct exec *x = m->op.x;
     return rows->n_rows >= OPTIMIZATION(write_unlocked_rows) && !m->target.triggers &&
-           !m->writes_each && !m->plan->role.shares && !m->plan->role.leaves &&
+           !m->writes_each && !m->postpones && !m->plan->role.shares && !m->plan->role.leaves &&
            !m->plan->key_changes && !(m->update && m->target.plan->generated.n) &&
            !rows->cols[m->target.n_row].valid && kv_may_write_unchanged(x->env.txn, &x->read);
 }
@@ -185,6 +185,9 @@ static int capture_written(struct modify_op *m, struct batch *old, struct batch 
                            struct err *err)
 {
     if (new_rows && old->n_rows > 1 && capture_announce_updates(&m->target, old, new_rows, err))
+        return err->code;
+    if (new_rows && m->writes_each && !m->plan->role.shares &&
+        capture_check_single_update(&m->target, err))
         return err->code;
     return capture_rows(&m->target, old, new_rows, err);
 }
@@ -435,8 +438,8 @@ static int read_input(struct modify_op *m, struct err *err)
     const bool *unused = find_unused(m);
     rc = unused ? keep_used(m, unused, err)
                 : batch_queue_fill(&m->in, m->op.child[0], "UPDATE", err);
-    m->postpones =
-        m->plan->key_changes && !m->writes_each && (m->op.by_row || m->in.pushed_count > 1);
+    bool trades_keys = m->plan->key_changes || (m->update && capture_needs_all_updates(&m->target));
+    m->postpones = trades_keys && !m->writes_each && (m->op.by_row || m->in.pushed_count > 1);
     return rc;
 }
 

@@ -5,8 +5,11 @@
 #include "base/hashmap.h"
 #include "executor/batch_queue.h"
 #include "executor/write/change_writer.h"
+#include "executor/write/exclusion.h"
+#include "executor/write/exclusion_order.h"
 #include "executor/write/writers.h"
 #include "storage/kv_journal.h"
+#include "types/func/input_error.h"
 
 enum { TAKEN_KEYS_MAX = 1 << 19 }; /* They take 12 MiB. */
 
@@ -16,13 +19,15 @@ struct capture {
     struct program *filters;
     /* The hashes of the unique keys that announced rows take. */
     struct intmap taken;
+    /* One for each index, or NULL if no index has an immediate exclusion constraint. */
+    struct exclusion_order *orders;
     /* A bit for each announced row, which is set if the row was captured as a delete. */
     struct buf split;
     bool has_split;
     uint64_t announced_count, captured_count;
     bool has_freed_key; /* Whether a row of the last announcement gives up a key. */
-    /* The rows of capture_allow_interleaving, and their positions in `split` as varints. While there
-     * are any, this capture is in the list of writers_waiting_captures. */
+    /* The rows of capture_allow_interleaving, and their positions in `split` as varints. While
+     * there are any, this capture is in the list of writers_waiting_captures. */
     struct batch_queue waiting;
     struct buf waiting_positions;
     struct capture *next_waiting;
@@ -75,6 +80,17 @@ int capture_check_writer(const struct plan *bytes, plan_off writer, struct err *
     return 0;
 }
 
+static bool has_immediate_exclusion(const struct target_index *index)
+{
+    return index->exclusion && !index->exclusion->plan->deferrable && !index->plan->partial;
+}
+
+static void reset_orders(struct target *t)
+{
+    for (uint32_t i = 0; t->capture->orders && i < t->n_indexes; i++)
+        exclusion_order_reset(&t->capture->orders[i]);
+}
+
 int capture_open(struct target *t, struct err *err)
 {
     struct exec *x = t->x;
@@ -102,6 +118,9 @@ int capture_open(struct target *t, struct err *err)
                                .has_full_identity = plan->has_full_identity,
                                .values = op_alloc(x, sizeof(struct datum) * 2 * t->n_row)};
     intmap_init(&c->taken);
+    for (uint32_t i = 0; !c->orders && i < t->n_indexes; i++)
+        if (has_immediate_exclusion(&t->indexes[i]))
+            c->orders = op_alloc(x, sizeof *c->orders * t->n_indexes);
     kv_journal_watch(x->env.txn, t->indexes[0].schema->id);
     c->filters = plan->filters.n ? op_alloc(x, sizeof *c->filters * plan->filters.n) : NULL;
     for (uint32_t i = 0; i < plan->filters.n; i++)
@@ -116,6 +135,7 @@ void capture_close(struct target *t)
         return;
     clear_waiting(t->capture);
     intmap_done(&t->capture->taken);
+    reset_orders(t);
     buf_done(&t->capture->split);
     t->capture = NULL;
 }
@@ -125,10 +145,24 @@ bool capture_needs_old_rows(const struct target *t)
     return t->capture && t->capture->writer.has_full_identity;
 }
 
+bool capture_needs_all_updates(const struct target *t)
+{
+    return t->capture && t->capture->orders && (t->capture->actions & PUBLISH_UPDATE);
+}
+
+int capture_check_single_update(struct target *t, struct err *err)
+{
+    for (uint32_t i = 0; capture_needs_all_updates(t) && i < t->n_indexes; i++)
+        if (has_immediate_exclusion(&t->indexes[i]) &&
+            exclusion_check_index(t, i, EXCLUSION_STATEMENT, err))
+            return err->code;
+    return 0;
+}
+
 /* ---- row filters ---- */
 
-/* Sets `passes` in the results of `count` rows from `first` on. As in PostgreSQL, a data exception
- * fails the consumer and not the writer. */
+/* Sets `passes` in the results of `count` rows from `first` on. As in PostgreSQL, an error that a
+ * row's values cause fails the consumer and not the writer. */
 static int run_filter(struct target *t, uint32_t filter, const struct batch *all, uint32_t first,
                       uint32_t count, uint8_t passes, uint8_t *results, struct err *err)
 {
@@ -143,7 +177,7 @@ static int run_filter(struct target *t, uint32_t filter, const struct batch *all
         results[(first + i) * stride + filter] |= !verdict.null && verdict.u.b ? passes : 0;
     }
     batch_destroy(rows);
-    if (!rc || strncmp(err_sqlstate(err->code), "22", 2) != 0)
+    if (!rc || !(input_error_is_soft(err) || err->code == ERR_FEATURE_NOT_SUPPORTED))
         return rc;
     err_clear(err);
     if (count == 1)
@@ -159,7 +193,7 @@ static int append(struct target *t, const struct batch *old, const struct batch 
 {
     struct change_writer *writer = &t->capture->writer;
     const struct batch *rows = old ? old : new_rows;
-    uint32_t count = batch_count(rows);
+    uint32_t count = rows ? batch_count(rows) : 0;
     uint8_t *results = NULL;
     if (!count)
         return 0;
@@ -221,6 +255,12 @@ int capture_announce_updates(struct target *t, struct batch *old, struct batch *
         if (t->indexes[i].plan->unique && !t->indexes[i].plan->partial &&
             find_taken_keys(t, i, old, new_rows, is_split, err))
             return err->code;
+    for (uint32_t i = 0; c->orders && i < t->n_indexes; i++) {
+        if (has_immediate_exclusion(&t->indexes[i]) &&
+            exclusion_order_flag(&c->orders[i], t, i, old, new_rows, is_split, err))
+            return err->code;
+        c->has_freed_key |= c->orders[i].has_freed_key;
+    }
     c->writer.is_split_update = true;
     for (uint32_t i = 0; i < old->n_rows; i++, c->announced_count++) {
         uint16_t row = (uint16_t)i;
@@ -302,6 +342,7 @@ static int append_announced(struct target *t, const struct batch *old, const str
         clear_waiting(c);
         buf_reset(&c->split);
         intmap_clear(&c->taken);
+        reset_orders(t);
     }
     return 0;
 }
@@ -314,7 +355,7 @@ int capture_rows(struct target *t, const struct batch *old, const struct batch *
     kv_journal_account_for(t->x->env.txn, t->indexes[0].schema->id);
     if (!c || !(c->actions & action))
         return 0;
-    if (new_rows && split_other_writers(t, err))
+    if (action != PUBLISH_DELETE && split_other_writers(t, err))
         return err->code;
     return c->announced_count && old && new_rows ? append_announced(t, old, new_rows, err)
                                                  : append(t, old, new_rows, err);

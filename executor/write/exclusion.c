@@ -535,19 +535,27 @@ static int defer(struct target *t, struct exclusion *e, bool *deferred, struct e
     return rc;
 }
 
+int exclusion_check_index(struct target *t, uint32_t index, enum exclusion_phase phase,
+                          struct err *err)
+{
+    struct exclusion *e = t->indexes[index].exclusion;
+    bool deferred = false;
+    int rc = phase == EXCLUSION_STATEMENT && e->plan->deferrable ? defer(t, e, &deferred, err) : 0;
+    for (uint32_t at = 0, n = e->written.n; !rc && !deferred && at < n; at += BATCH_ROWS)
+        rc = check_written(t, index, phase, e->written.items + at,
+                           n - at < BATCH_ROWS ? n - at : BATCH_ROWS, err);
+    e->written.n = 0;
+    return rc;
+}
+
 int exclusion_check_written(struct target *t, enum exclusion_phase phase, struct err *err)
 {
     int rc = 0;
     for (uint32_t index = 1; index < t->n_indexes && !rc; index++) {
         struct exclusion *e = t->indexes[index].exclusion;
-        bool deferred = false;
         if (!e)
             continue;
-        if (phase == EXCLUSION_STATEMENT && e->plan->deferrable)
-            rc = defer(t, e, &deferred, err);
-        for (uint32_t at = 0, n = e->written.n; !rc && !deferred && at < n; at += BATCH_ROWS)
-            rc = check_written(t, index, phase, e->written.items + at,
-                               n - at < BATCH_ROWS ? n - at : BATCH_ROWS, err);
+        rc = exclusion_check_index(t, index, phase, err);
         e->written = (struct item_list){.arena = e->written.arena};
     }
     return rc;

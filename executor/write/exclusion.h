@@ -27,6 +27,9 @@ enum exclusion_phase {
  * deferrable keys. Fails with exclusion_violation (23P01) or unique_violation (23505). */
 int exclusion_check_written(struct target *t, enum exclusion_phase phase,
                             struct err *err) MUST_CHECK;
+/* Makes that check for one index, which must have such a constraint. */
+int exclusion_check_index(struct target *t, uint32_t index, enum exclusion_phase phase,
+                          struct err *err) MUST_CHECK;
 int exclusion_end_statement(struct target *t, struct err *err) MUST_CHECK;
 /* Sets *conflicts if the single row in `row`, which has not been written yet, would conflict with
  * an existing row in the given index. ON CONFLICT uses this function. */

@@ -56,5 +56,9 @@ extern index_try_fn index_try_ordered, index_try_inverted;
 extern index_build_fn index_build_ordered, index_build_inverted, index_build_vector;
 extern index_verify_fn index_verify_ordered, index_verify_inverted, index_verify_vector;
 int index_verify_vector_metadata(struct verifier *v, struct err *err) MUST_CHECK;
+/* Flags the rows in which an input of the index's expressions or predicate has changed. Returns
+ * NULL, which stands for all rows, if the index has neither. */
+const bool *index_pick_changed(struct target *t, uint32_t x, const struct batch *old,
+                               const struct batch *new_rows, struct arena *arena);
 
 #endif

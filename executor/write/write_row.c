@@ -199,8 +199,8 @@ int target_own_entries(struct target *t, uint32_t index, struct batch *rows, con
 /* ---- replacing and removing ---- */
 
 /* Rows whose entries are worth computing: something that they are made of has changed. */
-static const bool *pick_changed(struct target *t, uint32_t x, const struct batch *old,
-                                const struct batch *new_rows, struct arena *arena)
+const bool *index_pick_changed(struct target *t, uint32_t x, const struct batch *old,
+                               const struct batch *new_rows, struct arena *arena)
 {
     struct plan_list inputs = t->indexes[x].plan->inputs;
     bool *pick = inputs.n ? arena_array(arena, bool, old->n_rows + 1) : NULL;
@@ -271,7 +271,7 @@ static int compare_all(struct target *t, struct batch *old, struct batch *new_ro
         c->new_keys = arena_array(arena, struct bytes_view, n + 1);
         c->old = old;
         c->new_rows = new_rows;
-        c->pick = c->old_pick = pick_changed(t, x, old, new_rows, arena);
+        c->pick = c->old_pick = index_pick_changed(t, x, old, new_rows, arena);
         rc = target_pick_indexable(t, x, old, &c->old_pick, arena, err);
         if (rc == 0)
             rc = t->indexes[x].ops->compare(t, x, c, arena, err);
@@ -332,7 +332,8 @@ static int replace_rows(struct target *t, struct batch *old, struct batch *new_r
     int rc = compare_all(t, old, new_rows, &changes, &arena, err);
     for (uint32_t x = t->first_index; rc == 0 && (halves & REPLACE_NEW) && x < t->n_indexes; x++)
         if (t->indexes[x].exclusion)
-            rc = target_note_rows(t, x, new_rows, pick_changed(t, x, old, new_rows, &arena), err);
+            rc = target_note_rows(t, x, new_rows, index_pick_changed(t, x, old, new_rows, &arena),
+                                  err);
     struct index_write *writes = arena_array(&arena, struct index_write, (size_t)3 * t->n_indexes);
     struct index_write *end = writes;
     if (rc == 0 && (halves & REPLACE_OLD))

@@ -79,6 +79,18 @@ ALTER TABLE tree ATTACH PARTITION high DEFAULT;
 INSERT INTO tree VALUES (1, 'a'), (8, 'b'), (20, 'c');
 UPDATE tree SET id = id + 5;
 
+-- Ranges that are in the way of no earlier row arrive as updates.
+CREATE TABLE shift (id int PRIMARY KEY, during int4range, EXCLUDE USING gist (during WITH &&) WHERE (id > 1));
+INSERT INTO shift VALUES (1, '[0,99)'), (2, '[10,12)'), (3, '[20,22)'), (4, NULL), (5, '[30,32)');
+UPDATE shift SET during = during + int4range(upper(during), upper(during) + 1);
+-- Rows that are written one at a time cannot swap their ranges.
+INSERT INTO shift VALUES (2, '[20,22)'), (3, '[10,12)') ON CONFLICT (id) DO UPDATE SET during = excluded.during;
+INSERT INTO shift VALUES (2, '[40,42)'), (3, '[10,12)') ON CONFLICT (id) DO UPDATE SET during = excluded.during;
+CREATE FUNCTION look() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN PERFORM FROM shift; RETURN NEW; END $$;
+CREATE TRIGGER look BEFORE UPDATE ON shift FOR EACH ROW EXECUTE FUNCTION look();
+UPDATE shift SET during = int4range(50 - lower(during), 52 - lower(during)) WHERE id IN (2, 3);
+UPDATE shift SET during = int4range(id * 100, id * 100 + 1);
+
 CREATE TABLE unfinished (id int PRIMARY KEY, size text);
 INSERT INTO unfinished VALUES (1, '1'), (2, 'two');
 CREATE UNIQUE INDEX CONCURRENTLY ON unfinished ((size::int));

@@ -23,9 +23,10 @@ decode "$SOURCE" >"$DIR/expected"
 check 'the changes' '' "$(decode "$CAIRN" | diff "$DIR/expected" - | cut -c 1-250 | head -n 30)"
 check 'the bulk load is among them' 3001 "$(grep -c 'public.bulk: INSERT' "$DIR/expected")"
 
-TABLES='CREATE TABLE seat (id int PRIMARY KEY, place int UNIQUE); CREATE TABLE late (id int PRIMARY KEY)'
+TABLES='CREATE TABLE seat (id int PRIMARY KEY, place int UNIQUE); CREATE TABLE late (id int PRIMARY KEY);
+    CREATE TABLE booking (id int PRIMARY KEY, during int4range, EXCLUDE USING gist (during WITH &&))'
 sql "$CAIRN" -c "$TABLES" -c 'TRUNCATE tree' -c 'ALTER TABLE tree ADD secret text' \
-    -c 'CREATE PUBLICATION feed FOR TABLE seat, late, tree (id, note) WHERE (id % 2 = 0) WITH (publish_via_partition_root)' || exit 1
+    -c 'CREATE PUBLICATION feed FOR TABLE seat, late, booking, tree (id, note) WHERE (id % 2 = 0) WITH (publish_via_partition_root)' || exit 1
 sql "$CAIRN" -c "CREATE ROLE reader LOGIN REPLICATION PASSWORD 'reader'" || exit 1
 READER="postgresql://reader:reader@${CAIRN#*@}?sslcert=none&sslrootcert=none"
 sql "$SOURCE" -c "$TABLES" -c 'DROP TABLE tree' -c 'CREATE TABLE tree (id int PRIMARY KEY, note text)' \
@@ -35,6 +36,13 @@ INSERT INTO seat SELECT g, g FROM generate_series(1, 5000) g;
 UPDATE seat SET place = 3 - place WHERE id < 3;
 UPDATE seat SET place = 5001 - place;
 UPDATE seat SET id = id + 1;
+INSERT INTO booking SELECT g, int4range(g, g + 1) FROM generate_series(1, 4500) g;
+UPDATE booking SET during = int4range(3 - id, 4 - id) WHERE id < 3;
+UPDATE booking SET during = int4range(4501 - id, 4502 - id);
+WITH moved AS (UPDATE booking SET during = int4range(-id, 1 - id) WHERE id < 4 RETURNING id)
+    INSERT INTO booking SELECT -id, int4range(4501 - id, 4502 - id) FROM moved;
+CREATE PUBLICATION failing FOR TABLE booking WHERE (repeat('ab', id) <> '');
+INSERT INTO booking VALUES (2000000000);
 CREATE FUNCTION ignore_row() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NULL; END';
 CREATE TRIGGER interleave AFTER UPDATE ON seat FOR EACH ROW EXECUTE FUNCTION ignore_row();
 WITH moved AS (UPDATE seat SET id = -id, place = -place WHERE id < 30 RETURNING *)
@@ -58,6 +66,9 @@ eventually has_caught_up
 check 'an open transaction follows ALTER PUBLICATION' '{1,3}' "$(sql "$SOURCE" -c 'SELECT array_agg(id ORDER BY id) FROM late')"
 SEATS="SELECT md5(string_agg(seat::text, '' ORDER BY id)) FROM seat"
 check 'swapped keys' "$(sql "$CAIRN" -c "$SEATS")" "$(sql "$SOURCE" -c "$SEATS")"
+BOOKINGS="SELECT md5(string_agg(booking::text, '' ORDER BY id)) FROM booking"
+check 'swapped ranges' "$(sql "$CAIRN" -c "$BOOKINGS")" "$(sql "$SOURCE" -c "$BOOKINGS")"
+check 'the failing filter of another publication' 4504 "$(sql "$SOURCE" -c 'SELECT count(*) FROM booking')"
 check 'a filter on the root' "$(sql "$CAIRN" -c 'SELECT id, note FROM tree WHERE id % 2 = 0 ORDER BY id')" \
     "$(sql "$SOURCE" -c 'TABLE tree ORDER BY id')"
 
