@@ -58,36 +58,36 @@ uint32_t builtin_version_of_name(const char *name)
 /* PostgreSQL 15 has these, but Cairn lacked them, so users may have written their own. */
 static bool was_missing(uint32_t func)
 {
-    enum {
-        TABLE_TO_XML = 2923,
-        QUERY_TO_XML = 2924,
-        IDENTIFY_AS_ADDRESS = 3382,
-        TS_REWRITE = 3684,
-        TS_REWRITE_QUERY = 3685,
-        TS_STAT = 3689,
-        TS_STAT_WEIGHTS = 3690,
-        GET_OBJECT_ADDRESS = 3954
+    static const struct {
+        uint16_t first, last;
+    } ranges[] = {
+        {2034, 2034}, /* pg_conf_load_time */
+        {2923, 2924}, /* table_to_xml, query_to_xml */
+        {2944, 2944}, /* txid_current_snapshot */
+        {3037, 3043}, /* pg_stat_get_xact_... */
+        {3086, 3086}, /* pg_extension_config_dump */
+        {3318, 3318}, /* pg_stat_get_progress_info */
+        {3382, 3382}, /* pg_identify_object_as_address */
+        {3441, 3441}, /* pg_control_system */
+        {3566, 3566}, /* pg_event_trigger_dropped_objects */
+        {3577, 3578}, /* pg_logical_emit_message */
+        {3684, 3685}, /* ts_rewrite */
+        {3689, 3690}, /* ts_stat */
+        {3780, 3786}, /* The functions that create, read and drop replication slots. */
+        {3878, 3878}, /* pg_replication_slot_advance */
+        {3954, 3954}, /* pg_get_object_address */
+        {4222, 4224}, /* pg_copy_logical_replication_slot */
+        {4568, 4568}, /* pg_event_trigger_ddl_commands */
+        {5061, 5061}, /* pg_current_snapshot */
+        {6119, 6119}, /* pg_get_publication_tables */
+        {6170, 6170}, /* pg_stat_reset_replication_slot */
     };
-    return func == TABLE_TO_XML || func == QUERY_TO_XML || func == IDENTIFY_AS_ADDRESS ||
-           func == TS_REWRITE || func == TS_REWRITE_QUERY || func == TS_STAT ||
-           func == TS_STAT_WEIGHTS || func == GET_OBJECT_ADDRESS;
+    for (size_t i = 0; i < sizeof ranges / sizeof *ranges && ranges[i].first <= func; i++)
+        if (func <= ranges[i].last)
+            return true;
+    return false;
 }
 
-static bool is_about_slots(uint32_t func)
-{
-    enum {
-        DROP = 3780,
-        CREATE = 3786,
-        ADVANCE = 3878,
-        COPY = 4222,
-        LAST_COPY = 4224,
-        RESET = 6170
-    };
-    return (func >= DROP && func <= CREATE) || func == ADVANCE ||
-           (func >= COPY && func <= LAST_COPY) || func == RESET;
-}
-
-/* PostgreSQL assigned these two ranges of OIDs in versions 16 to 18, and a few unused ones. */
 /* Returns whether the function was added to an extension that the last release already had. */
 static bool is_new_in_extension(uint32_t func)
 {
@@ -103,6 +103,7 @@ static bool is_new_in_extension(uint32_t func)
            func == HASH_LTREE || func == HASH_LTREE_EXTENDED || func == STATEMENTS_RESET_MINMAX;
 }
 
+/* PostgreSQL assigned two ranges of OIDs in versions 16 to 18, and a few unused ones. */
 bool builtin_is_after_15(uint32_t func)
 {
     enum {
@@ -116,8 +117,8 @@ bool builtin_is_after_15(uint32_t func)
     };
     if (is_new_in_extension(func))
         return true;
-    return was_missing(func) || is_about_slots(func) || func == XMLTEXT ||
-           func == UNICODE_VERSION || func == ICU_UNICODE_VERSION || func == UNICODE_ASSIGNED ||
+    return was_missing(func) || func == XMLTEXT || func == UNICODE_VERSION ||
+           func == ICU_UNICODE_VERSION || func == UNICODE_ASSIGNED ||
            func == JSON_STRIP_IN_ARRAYS || func == JSONB_STRIP_IN_ARRAYS ||
            func == PUBLICATION_TABLES_OF_ARRAY || (func >= 6208 && func <= 6223) ||
            (func >= 6273 && func <= 6430);
