@@ -137,13 +137,42 @@ static int list_tables(const struct data_file *f, struct buf *out, struct err *e
     return sqlite3_finalize(tables) ? fail_in_database(f, err) : 0;
 }
 
+/* Reads a sheet to find its tables, unless options describe it as one table. */
+static int survey_sheet(const struct data_file *f, struct workbook_sheet *sheet, struct err *err)
+{
+    if (f->options->header || f->options->skip_lines)
+        return workbook_write_sheet(f->workbook, sheet, NULL, err);
+    FILE *sink = fopen("/dev/null", "w");
+    if (!sink)
+        return err_set(err, ERR_IO_ERROR, "could not open /dev/null: %s", strerror(errno));
+    int code = workbook_write_sheet(f->workbook, sheet, sink, err);
+    fclose(sink);
+    return code;
+}
+
+static void list_ranges(const struct data_file *f, const struct workbook_sheet *sheet,
+                        struct buf *out)
+{
+    if (f->options->notes)
+        fprintf(f->options->notes,
+                "The sheet \"%s\" has %d tables. --from with its name loads it as one.\n",
+                sheet->name, sheet->table_count);
+    for (int i = 0; i < sheet->table_count; i++) {
+        buf_put_text(out, sheet->name);
+        workbook_range_put(sheet->tables[i], out);
+        buf_put_u8(out, 0);
+    }
+}
+
 static int list_sheets(const struct data_file *f, struct buf *out, struct err *err)
 {
     struct workbook_sheet *sheet;
     for (int i = 0; (sheet = workbook_sheet(f->workbook, i)); i++) {
-        if (!sheet->is_hidden && workbook_write_sheet(f->workbook, sheet, NULL, err))
+        if (!sheet->is_hidden && survey_sheet(f, sheet, err))
             return err->code;
-        if (sheet->width)
+        if (sheet->table_count > 1)
+            list_ranges(f, sheet, out);
+        else if (sheet->width)
             buf_put(out, sheet->name, strlen(sheet->name) + 1);
         else if (f->options->notes)
             fprintf(f->options->notes, "Skipping the %s sheet \"%s\".\n",
@@ -170,7 +199,8 @@ static int read_sheet(struct workbook *w, const char *name, struct source *s, st
     struct workbook_sheet *sheet;
     struct buf names = {0};
     for (int i = 0; (sheet = workbook_sheet(w, i)); i++)
-        if (strcasecmp(sheet->name, name) == 0)
+        if (strncasecmp(sheet->name, name, strlen(sheet->name)) == 0 &&
+            workbook_range_parse(name + strlen(sheet->name), &sheet->range))
             return source_sheet_open(s, w, sheet, err);
     for (int i = 0; (sheet = workbook_sheet(w, i)); i++)
         buf_printf(&names, "%s\"%s\"", i ? ", " : "", sheet->name);

@@ -17,10 +17,8 @@ enum {
     BOOL_OID = 16,
     INT8_OID = 20,
     INT2_OID = 21,
-    INT2VECTOR_OID = 22,
     INT4_OID = 23,
     TEXT_OID = 25,
-    OIDVECTOR_OID = 30,
     JSON_OID = 114,
     JSON_ARRAY_OID = 199,
     FLOAT4_OID = 700,
@@ -283,19 +281,17 @@ static int begin_parquet(struct exporter *e, struct err *err)
 }
 
 /* Appends a column in a form that row_to_json does not change. An array that JSON cannot express
- * becomes a string, and a tab follows JSON's own null to tell it from NULL. */
+ * becomes a string, and spacing follows JSON's own null to tell it from NULL. */
 static void put_json_column(struct buf *sql, const char *name, Oid type, bool is_array)
 {
     const char *pattern = is_array ? "^[[]" : NULL;
     if (type == JSON_ARRAY_OID || type == JSONB_ARRAY_OID)
         pattern = "^([[]|[{][{])|[{,]\"null\"";
-    if (type == INT2VECTOR_OID || type == OIDVECTOR_OID)
-        pattern = "^";
     if (type == JSON_OID || type == JSONB_OID)
         buf_printf(sql,
-                   "CASE WHEN pg_catalog.%s_typeof(%s) OPERATOR(pg_catalog.=) 'null' THEN 'null\t' "
+                   "CASE WHEN pg_catalog.%s_typeof(%s) OPERATOR(pg_catalog.=) 'null' THEN '%s' "
                    "ELSE %s::pg_catalog.json END AS ",
-                   type == JSON_OID ? "json" : "jsonb", name, name);
+                   type == JSON_OID ? "json" : "jsonb", name, SOURCE_JSON_NULL, name);
     else if (pattern)
         buf_printf(
             sql,

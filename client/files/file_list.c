@@ -3,8 +3,10 @@
 
 #include <errno.h>
 #include <fts.h>
+#include <stdlib.h>
 #include <sys/stat.h>
 
+#include "base/mem.h"
 #include "client/files/output.h"
 #include "client/files/spelling.h"
 
@@ -70,4 +72,53 @@ int file_list_add(const char *path, bool takes_all, FILE *notes, struct buf *out
         return code;
     err_set(err, ERR_INVALID_PARAMETER_VALUE, "the folder \"%s\" has no data files", path);
     return err_hint(err, "Give --format to load files with any extension.");
+}
+
+struct listed {
+    const char *path;
+    char *real;
+    size_t shared; /* The length of the ending that both have. It is shorter for a link. */
+};
+
+static int compare_listed(const void *left, const void *right)
+{
+    const struct listed *a = left, *b = right;
+    int order = strcmp(a->real, b->real);
+    if (!order && a->shared != b->shared)
+        return a->shared > b->shared ? -1 : 1;
+    return order ? order : strcmp(a->path, b->path);
+}
+
+void file_list_drop_links(struct buf *paths, FILE *notes)
+{
+    struct buf list = {0}, kept = {0};
+    const char *start = buf_text(paths), *end = start + paths->len;
+    for (const char *at = start; at < end; at += strlen(at) + 1) {
+        struct listed file = {at, realpath(at, NULL)};
+        if (!file.real)
+            continue;
+        for (size_t a = strlen(at), b = strlen(file.real); a && b && at[a - 1] == file.real[b - 1];
+             a--, b--)
+            file.shared++;
+        buf_put(&list, &file, sizeof file);
+    }
+    struct listed *files = (struct listed *)list.data;
+    size_t count = list.len / sizeof *files;
+    bool *is_dropped = mem_zalloc(paths->len + 1, sizeof *is_dropped);
+    if (count)
+        qsort(files, count, sizeof *files, compare_listed);
+    for (size_t i = 0; i < count; i++) {
+        if (i + 1 < count && strcmp(files[i].real, files[i + 1].real) == 0)
+            is_dropped[files[i + 1].path - start] = true;
+        free(files[i].real);
+    }
+    for (const char *at = start; at < end; at += strlen(at) + 1)
+        if (!is_dropped[at - start])
+            buf_put(&kept, at, strlen(at) + 1);
+        else if (notes)
+            fprintf(notes, "Skipping %s, which is the same file as another.\n", at);
+    free(is_dropped);
+    buf_done(&list);
+    buf_done(paths);
+    *paths = kept;
 }

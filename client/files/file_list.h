@@ -10,5 +10,7 @@
  * Unless `takes_all` is set, files with unknown extensions are skipped with a note. */
 MUST_CHECK int file_list_add(const char *path, bool takes_all, FILE *notes, struct buf *out,
                              struct err *err);
+/* Removes the paths that lead through symbolic links to another listed file. */
+void file_list_drop_links(struct buf *paths, FILE *notes);
 
 #endif

@@ -72,11 +72,16 @@ static int open_file(struct import *im, const char *path, struct err *err)
 
 static int name_table(const struct import *im, struct part *p, bool is_only_member, struct err *err)
 {
-    enum { STEM_BYTES_MAX = 31 }; /* This leaves room for the name of a sheet. */
+    enum { STEM_BYTES_MAX = 31, RANGE_BYTES = 10 }; /* This leaves room for the name of a sheet. */
     const char *file = basename(p->path);
     int len = im->file.db ? 0 : (int)strcspn(file, ".");
     char name[NAME_MAX + 1], simple[64];
     bool has_member = im->file.db || !is_only_member || im->options->from;
+    /* A range must survive the shortening of the name. No name of a sheet has a colon. */
+    const char *range =
+        im->file.workbook && strchr(p->member, ':') ? strrchr(p->member, '!') : NULL;
+    if (range && len > STEM_BYTES_MAX - RANGE_BYTES)
+        len = STEM_BYTES_MAX - RANGE_BYTES;
     snprintf(name, sizeof name, "%.*s %s",
              has_member && len > STEM_BYTES_MAX ? STEM_BYTES_MAX : len, file,
              has_member ? p->member : "");
@@ -126,6 +131,7 @@ static int list_parts(struct import *im, const char *const *paths, int count, st
     for (int i = 0; i < count; i++)
         if (file_list_add(paths[i], im->options->format, im->options->notes, &im->paths, err))
             return err->code;
+    file_list_drop_links(&im->paths, im->options->notes);
     const char *path = buf_text(&im->paths), *end = path + im->paths.len;
     im->has_several_files = count > 1 || strcmp(path, paths[0]) != 0;
     for (; !code && path < end; path += strlen(path) + 1, buf_reset(&members)) {

@@ -9,7 +9,7 @@
 #include "client/files/statement.h"
 
 enum { DEPTH_MAX = 16 };
-enum form { SCALAR, JSON, BOX, ARRAY, COMPOSITE, HSTORE };
+enum form { SCALAR, JSON, BOX, VECTOR, ARRAY, COMPOSITE, HSTORE };
 
 struct json_shape {
     enum form form;
@@ -28,6 +28,7 @@ static enum form form_of(const char *output_function)
 {
     static const char *const names[] = {[JSON] = "json_out|jsonb_out|",
                                         [BOX] = "box_out|",
+                                        [VECTOR] = "int2vectorout|oidvectorout|",
                                         [ARRAY] = "array_out|",
                                         [COMPOSITE] = "record_out|",
                                         [HSTORE] = "hstore_out|"};
@@ -140,12 +141,22 @@ static bool put_array(const struct json_shape *element, struct field rest, int d
     for (struct field value; rest.len; buf_put(out, delimiter, rest.len > 0)) {
         if (depth > DEPTH_MAX || !take_value(&rest, ',', &value))
             return false;
-        bool is_dimension = *value.text == '[' && element->form != JSON && element->form != ARRAY;
+        bool is_dimension = *value.text == '[' && element->form != JSON && element->form != ARRAY &&
+                            element->form != VECTOR;
         if (!(is_dimension ? put_array(element, inside(value), depth + 1, out)
                            : put_part(element, value, "NULL", out)))
             return false;
     }
     buf_put_u8(out, '}');
+    return true;
+}
+
+static bool put_vector(struct field rest, struct buf *out)
+{
+    static const struct json_shape number = {SCALAR};
+    for (struct field value; rest.len; buf_put(out, " ", rest.len > 0))
+        if (!take_value(&rest, ',', &value) || !json_shape_convert(&number, value, out))
+            return false;
     return true;
 }
 
@@ -204,6 +215,8 @@ bool json_shape_convert(const struct json_shape *shape, struct field value, stru
         return source_json_unquote(value, out);
     if (shape->form == ARRAY)
         return *value.text == '[' && put_array(shape->parts, inside(value), 0, out);
+    if (shape->form == VECTOR && *value.text == '[')
+        return put_vector(inside(value), out);
     if (shape->form == COMPOSITE)
         return *value.text == '{' && put_composite(shape, inside(value), out);
     if (shape->form == HSTORE)

@@ -63,8 +63,9 @@ struct mapping_column {
     struct mapping_evidence number, date;
     uint64_t serials, measures; /* Values like 45306, and values like "$12" or "3 kg". */
     uint64_t grouped, lists, odd_signs, footnotes, spans, rising_spans; /* See enum spelling. */
-    uint64_t late_years; /* The dates with a short year that cannot begin with their year. */
-    int date_separator;  /* That of the dates which decide or need an order. */
+    uint64_t clocks, durations; /* The time cells of a sheet, and those of them beyond a day. */
+    uint64_t late_years;        /* The dates with a short year that cannot begin with their year. */
+    int date_separator;         /* That of the dates which decide or need an order. */
     bool has_comma, would_change;
     const char *null_word; /* A value of the sample that other programs write for NULL. */
     unsigned noted_changes, noted_losses; /* The spellings that have had a note. */

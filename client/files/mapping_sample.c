@@ -92,6 +92,17 @@ static void observe_date(struct mapping *m, struct mapping_column *c, struct fie
     c->rising_spans += (time & SPELLING_RISING) != 0;
 }
 
+static void observe_clock(struct mapping_column *c, struct field f)
+{
+    static const char day_end[] = "24:00:00";
+    const char *colon = memchr(f.text, ':', f.len);
+    if (!colon || f.len < strlen(day_end) || memchr(f.text + 1, '-', f.len - 1))
+        return;
+    int order = strncmp(f.text, day_end, strlen(day_end));
+    c->clocks++;
+    c->durations += colon != f.text + 2 || order > 0 || (!order && f.len > strlen(day_end));
+}
+
 static void observe(struct mapping *m, struct mapping_column *c, struct field f)
 {
     const struct source *s = m->source;
@@ -114,6 +125,8 @@ static void observe(struct mapping *m, struct mapping_column *c, struct field f)
     if (spelling_is_missing(f))
         return;
     c->values++;
+    if (s->sheet && !f.is_quoted)
+        observe_clock(c, f);
     c->strings += s->sheet && f.is_quoted && !s->options->decimal;
     c->booleans += f.len <= 5 && spelling_is_one_of(f, "true|false|");
     c->has_comma |= memchr(f.text, ',', f.len) != NULL;
@@ -187,7 +200,7 @@ int mapping_sample(struct mapping *m, struct err *err)
         if (s->next(s, err))
             return err->code;
         uint64_t total_line = s->delimiter ? totals_find(&totals, s, &m->scratch) : 0;
-        if (total_line && totals_report(s, total_line, err))
+        if (total_line && totals_report(s, totals.first_line, total_line, err))
             return err->code;
         if (!s->has_row)
             break;
@@ -272,6 +285,8 @@ const char *mapping_infer_type(const struct mapping *m, int column)
         return s->columns[column].type;
     if (c->nested || !c->values)
         return c->nested ? "jsonb" : "text";
+    if (c->clocks == c->values)
+        return c->durations ? "interval" : "time";
     const char *doubt = find_doubt(m, c);
     if (doubt) {
         source_note(s, "Column \"%s\" stays text, because %s.", c->name, doubt);

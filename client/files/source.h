@@ -8,6 +8,9 @@
 
 enum { SOURCE_COLUMNS_MAX = 1600 };
 
+/* An export writes JSON's own null with spacing that no formatter produces. */
+#define SOURCE_JSON_NULL "null\t \t "
+
 /* The values of the options of "cairnctl import", or NULL. */
 struct import_options {
     const char *table, *from, *format, *encoding, *delimiter, *header, *skip_lines, *null;
@@ -45,6 +48,8 @@ struct source {
     const char *label;    /* The name of the file if it is one of several, or NULL. */
     FILE *sheet; /* The temporary CSV of a sheet, which client/workbook/workbook.h describes. */
     int sheet_width;
+    bool is_range;        /* It is only a part of its sheet. */
+    uint64_t footer_line; /* The rows end before this line, unless it is 0. */
     struct source_column columns[SOURCE_COLUMNS_MAX];
     int column_count;
     bool is_json;            /* The fields are JSON values. */

@@ -16,6 +16,7 @@ struct csv {
     uint8_t classes[256];
     char quote; /* 0 if no character quotes a field. */
     uint64_t next_line, header_line, total_line;
+    uint64_t title_line;       /* The line above the data if there is no header. */
     int count, filled, quoted; /* The fields of the current row. */
     int required;              /* The columns up to the last that has a name. */
     bool is_header_quoted, has_doubled_quotes, has_total_numbers;
@@ -203,6 +204,10 @@ static int check_row(struct source *s, struct err *err)
                  "the header is repeated; give --skip-lines %" PRIu64
                  ", or --skip-lines none to load it",
                  s->line);
+    if (*s->problem && s->sheet && !s->options->rejects) {
+        s->is_unclear = true;
+        return err_set(err, ERR_BAD_COPY_FILE_FORMAT, "line %" PRIu64 ": %s", s->line, s->problem);
+    }
     return 0;
 }
 
@@ -304,9 +309,10 @@ static int next_csv(struct source *s, struct err *err)
     do {
         if (read_row(s, err))
             return err->code;
-    } while (s->has_row && s->line <= c->header_line);
+    } while (s->has_row && (s->line <= c->header_line || s->line <= c->title_line));
+    s->has_row &= !s->footer_line || s->line < s->footer_line;
     if (!s->has_row)
-        return c->total_line ? totals_report(s, c->total_line, err) : 0;
+        return c->total_line ? totals_report(s, c->total_line, c->total_line, err) : 0;
     track_totals(s);
     /* A program that quotes every field cannot write a null value in any other way. */
     bool is_all_quoted = c->is_header_quoted && c->quoted == c->count;
@@ -481,6 +487,19 @@ static int add_columns(struct source *s, bool has_names, struct err *err)
     return 0;
 }
 
+/* Returns true if the row begins a list of labeled numbers, as people put beside a table. */
+static bool is_labeled_number(const struct source *s, const struct shape *shape)
+{
+    const struct csv *c = s->state;
+    if (!s->is_range || shape->filled_max > 3 || c->filled < 2 || c->quoted != c->filled - 1)
+        return false;
+    const struct field *label = s->fields;
+    while (!label->len)
+        label++;
+    return !label[1].is_quoted && is_number_or_date(label[1]) && !year_of(label[1]) &&
+           !is_date(label[1]);
+}
+
 static int read_header(struct source *s, const struct shape *shape, struct err *err)
 {
     struct csv *c = s->state;
@@ -496,6 +515,9 @@ static int read_header(struct source *s, const struct shape *shape, struct err *
         filled = c->filled + (c->count > 1 && !s->fields[0].len && s->fields[1].len);
         bool is_title =
             filled * 2 <= shape->filled_max || (*s->raw.text == '#' && c->count != shape->width);
+        /* Excel puts this caption above the header of a pivot table. */
+        for (int i = 1; s->sheet && c->filled <= 2 && i < c->count; i++)
+            is_title |= s->fields[i].len && spelling_is_one_of(s->fields[i], "column labels|");
         if (is_given ? s->line >= c->header_line : !is_title)
             break;
         if (*s->raw.text != '#' && strncmp(s->raw.text, "sep=", 4) != 0)
@@ -505,6 +527,12 @@ static int read_header(struct source *s, const struct shape *shape, struct err *
     }
     if (*s->problem)
         return err_set(err, ERR_BAD_COPY_FILE_FORMAT, "line %" PRIu64 ": %s", s->line, s->problem);
+    if (!is_given && is_labeled_number(s, shape)) {
+        source_note(s, "No line has column names, because line %" PRIu64 " is a labeled number.",
+                    s->line);
+        c->title_line = s->line - 1;
+        return add_columns(s, false, err);
+    }
     bool has_numbers = !is_given && looks_like_data(s);
     if (has_numbers && !has_only_years(s, true) && check_period_headings(s, err))
         return err->code;

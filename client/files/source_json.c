@@ -153,9 +153,9 @@ static int store_member(struct source *s, struct field value, int *column, struc
     *column = tries == count ? count : (*column + tries) % count;
     if (s->fields[*column].text)
         snprintf(s->problem, sizeof s->problem, "the key \"%.100s\" occurs twice", key);
-    /* An export marks JSON's own null with a tab. */
     if (!spelling_is_one_of(value, "null|") ||
-        (value.text[-1] == ':' && value.text[value.len] == '\t'))
+        (value.text[-1] == ':' &&
+         strncmp(value.text, SOURCE_JSON_NULL, strlen(SOURCE_JSON_NULL)) == 0))
         s->fields[*column] = value;
     ++*column;
     return 0;

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "client/files/footer.h"
 #include "client/files/source.h"
 #include "client/workbook/workbook.h"
 
@@ -24,14 +25,33 @@ int source_sheet_open(struct source *s, struct workbook *w, struct workbook_shee
     s->sheet = s->fd < 0 ? NULL : fdopen(s->fd, "w");
     if (!s->sheet || unlink(path))
         return fail_to_write(path, err);
-    source_note(s, "Reading the sheet \"%s\".", sheet->name);
+    struct buf range = {0};
+    s->is_range = sheet->range.top;
+    if (s->is_range)
+        workbook_range_put(sheet->range, &range);
+    source_note(s, "Reading the sheet \"%s%s\".", sheet->name, buf_text(&range));
+    buf_done(&range);
     if (workbook_write_sheet(w, sheet, s->sheet, err))
         return err->code;
     if (fflush(s->sheet) || ferror(s->sheet))
         return fail_to_write(path, err);
     if (sheet->has_merged_cells)
         source_note(s, "Of merged cells, only the first has a value.");
+    if (sheet->table_count > 1 && !s->options->from && !s->options->header &&
+        !s->options->skip_lines) {
+        s->is_unclear = true;
+        err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED, "the sheet has more than %d tables",
+                WORKBOOK_TABLES_MAX);
+        return err_hint(err, "Select each with a range, as in --from '%s!A1:C9'.", sheet->name);
+    }
+    if (sheet->table_count > 1 || sheet->has_empty_column)
+        source_note(s,
+                    "It is read as one table despite empty rows or columns. --from '%s!A1:C9' "
+                    "selects a part.",
+                    sheet->name);
     s->sheet_width = sheet->width;
     s->encoding = "UTF-8";
-    return source_csv_open(s, err);
+    if (source_csv_open(s, err))
+        return err->code;
+    return s->options->skip_lines ? 0 : footer_find(s, err);
 }

@@ -1,6 +1,7 @@
 /* table_plan.c: merges the types that each file would get alone. */
 #include "client/files/table_plan.h"
 
+#include <ctype.h>
 #include <stdlib.h>
 
 #include "base/mem.h"
@@ -25,6 +26,7 @@ static const char *widen_elements(const char *a, const char *b)
         {"integer|real|double precision|", "double precision"},
         {"integer|bigint|real|double precision|numeric|", "numeric"},
         {"date|timestamp|", "timestamp"},
+        {"time|interval|", "interval"},
     };
     for (size_t i = 0; i < sizeof families / sizeof *families; i++)
         if (spelling_is_one_of((struct field){a, strcspn(a, "([")}, families[i].members) &&
@@ -41,6 +43,33 @@ static void widen(struct table_plan_column *c, const char *type)
              array_count == 2 ? "[]" : "");
 }
 
+/* Compares headings without case and punctuation, but with symbols such as $ and %. */
+static bool is_same_heading(const char *a, const char *b)
+{
+    static const char punctuation[] = " \t\r\n_-.,:/?'()[]";
+    for (;; a++, b++) {
+        a += strspn(a, punctuation);
+        b += strspn(b, punctuation);
+        if (!*a || tolower((uint8_t)*a) != tolower((uint8_t)*b))
+            return !*a && !*b;
+    }
+}
+
+static int check_heading(const struct table_plan *plan, const struct table_plan_column *c,
+                         const char *heading, struct err *err)
+{
+    if (is_same_heading(c->heading, heading))
+        return 0;
+    /* Similar headings of one file may come in another order in the next. */
+    for (int i = 0; i < plan->count; i++)
+        if (is_same_heading(plan->columns[i].heading, heading))
+            return 0;
+    err_set(err, ERR_AMBIGUOUS_COLUMN,
+            "it is unclear whether the heading \"%s\" means the same as \"%s\" in an earlier file",
+            heading, c->heading);
+    return err_hint(err, "Give both the same heading for one column, or different words for two.");
+}
+
 static int add_column(struct table_plan *plan, const struct mapping *m, int column, struct err *err)
 {
     const struct source_column *from = &m->source->columns[column];
@@ -49,7 +78,11 @@ static int add_column(struct table_plan *plan, const struct mapping *m, int colu
     bool has_values = (*from->type && !from->is_untyped) || m->columns[column].values;
     if (!found && plan->count == SOURCE_COLUMNS_MAX)
         return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED, "the files have more than 1600 columns");
+    if (found && check_heading(plan, found, from->name, err))
+        return err->code;
     struct table_plan_column *c = &plan->columns[found ? found - plan->columns : plan->count++];
+    if (!found)
+        c->heading = mem_strdup(from->name);
     memcpy(c->name, m->columns[column].name, sizeof c->name);
     if (!found && from->exported_type) {
         c->exported_type = mem_strdup(from->exported_type);
@@ -80,7 +113,9 @@ int table_plan_add(struct table_plan *plan, struct source *s, struct err *err)
 
 void table_plan_destroy(struct table_plan *plan)
 {
-    for (int i = 0; i < plan->count; i++)
+    for (int i = 0; i < plan->count; i++) {
         free(plan->columns[i].exported_type);
+        free(plan->columns[i].heading);
+    }
     free(plan);
 }

@@ -7,6 +7,7 @@
 struct table_plan_column {
     char name[64], type[32];
     char *exported_type; /* NULL unless all files agree on it. */
+    char *heading;       /* As the first file with the column has it. */
     bool has_values;
 };
 

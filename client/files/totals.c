@@ -43,6 +43,13 @@ static bool is_sum(double value, double sum)
     return value != 0 && fabs(value - sum) < fabs(value) * 1e-9;
 }
 
+bool totals_has_sum(const struct totals *t, const struct source *s, int column, struct buf *scratch)
+{
+    buf_reset(scratch);
+    return t->row_count > 1 && spelling_number(s->fields[column], '.', scratch) &&
+           is_sum(strtod(buf_text(scratch), NULL), t->sums[column][0]);
+}
+
 /* Finds a total that precedes its rows. */
 static uint64_t finish(const struct totals *t, int column_count)
 {
@@ -56,8 +63,11 @@ static uint64_t finish(const struct totals *t, int column_count)
 uint64_t totals_find(struct totals *t, const struct source *s, struct buf *scratch)
 {
     bool has_label = false, has_number = false, has_sum = false;
+    t->first_line = s->has_row ? s->line : t->labeled_line;
     if (!s->has_row)
         return finish(t, s->column_count);
+    if (!t->run_line)
+        memcpy(t->before_run, t->sums, s->column_count * sizeof *t->sums);
     for (int i = 0; !*s->problem && i < s->column_count; i++) {
         struct field f = s->fields[i];
         if (!f.len || f.len > FIELD_BYTES_MAX)
@@ -70,6 +80,12 @@ uint64_t totals_find(struct totals *t, const struct source *s, struct buf *scrat
             has_number = true;
             has_sum |= has_label && t->row_count > 1 && is_sum(value, t->sums[i][mark]);
             t->sums[i][mark] += value;
+            double before = t->before_run[i][mark];
+            if (has_label && t->run_line && t->row_count > 2 &&
+                is_sum(t->sums[i][mark] - before, before)) {
+                has_sum = true;
+                t->first_line = t->run_line;
+            }
             if (has_label && !t->labeled_line)
                 t->labeled[i][mark] = value;
         }
@@ -77,15 +93,22 @@ uint64_t totals_find(struct totals *t, const struct source *s, struct buf *scrat
     }
     if (has_label && !t->labeled_line)
         t->labeled_line = s->line;
+    if (!has_label || !t->run_line)
+        t->run_line = has_label ? s->line : 0;
     t->row_count++;
     return has_sum ? s->line : 0;
 }
 
-int totals_report(struct source *s, uint64_t line, struct err *err)
+int totals_report(struct source *s, uint64_t first, uint64_t line, struct err *err)
 {
     if (!s->options->skip_lines) {
         s->is_unclear = true;
         err_set(err, ERR_BAD_COPY_FILE_FORMAT, "line %" PRIu64 " looks like a row of totals", line);
+        if (first < line)
+            return err_hint(err,
+                            "Give --skip-lines %" PRIu64 "-%" PRIu64
+                            ", or --skip-lines none to load those lines.",
+                            first, line);
         return err_hint(err, "Give --skip-lines %" PRIu64 ", or --skip-lines none to load it.",
                         line);
     }

@@ -8,6 +8,10 @@ struct totals {
     uint64_t row_count, labeled_line;
     /* For each column and decimal mark, the sum so far and the value in the first labeled row. */
     double sums[SOURCE_COLUMNS_MAX][2], labeled[SOURCE_COLUMNS_MAX][2];
+    /* Adjacent labeled rows can share the total. This is their start, and the sums before it. */
+    uint64_t run_line;
+    double before_run[SOURCE_COLUMNS_MAX][2];
+    uint64_t first_line; /* Where the totals begin that totals_find has returned. */
 };
 
 /* Returns true if the field is a word such as "Total". */
@@ -16,10 +20,13 @@ bool totals_is_label(struct field f);
 bool totals_is_mentioned(struct field f);
 /* Returns true if needless quotation marks say that a label is data, as they do in an export. */
 bool totals_is_marked_as_data(const struct source *s, struct field f);
+/* Returns true if a field of the current row, which is not yet added, is the sum of its column. */
+bool totals_has_sum(const struct totals *t, const struct source *s, int column,
+                    struct buf *scratch);
 /* Adds the current row, or finishes if the source has ended. Returns a line of totals, or 0. */
 uint64_t totals_find(struct totals *t, const struct source *s, struct buf *scratch);
-/* Fails because of a line of totals. If the user has listed lines to skip, it only notes the
+/* Fails because of the totals from `first` to `line`. With --skip-lines, it only notes the
  * line. */
-MUST_CHECK int totals_report(struct source *s, uint64_t line, struct err *err);
+MUST_CHECK int totals_report(struct source *s, uint64_t first, uint64_t line, struct err *err);
 
 #endif

@@ -68,8 +68,11 @@ int workbook_write_sheet(struct workbook *w, struct workbook_sheet *sheet, FILE 
     sheet->width = 0;
     w->row = w->column = w->written_column = 0;
     w->written_row = 1;
-    return w->format == WORKBOOK_XLS ? workbook_xls_read_sheet(w, err)
-                                     : workbook_xlsx_read_sheet(w, err);
+    buf_reset(&w->runs);
+    int code = w->format == WORKBOOK_XLS ? workbook_xls_read_sheet(w, err)
+                                         : workbook_xlsx_read_sheet(w, err);
+    workbook_layout_find(sheet, &w->runs);
+    return code;
 }
 
 void workbook_close(struct workbook *w)
@@ -86,5 +89,6 @@ void workbook_close(struct workbook *w)
     buf_done(&w->styles);
     buf_done(&w->stream);
     buf_done(&w->text);
+    buf_done(&w->runs);
     free(w);
 }

@@ -12,14 +12,24 @@
 
 enum workbook_format { WORKBOOK_NONE, WORKBOOK_XLSX, WORKBOOK_XLS };
 
+enum { WORKBOOK_TABLES_MAX = 16 };
+
+/* Rows and columns count from 1. Zeros stand for the whole sheet. */
+struct workbook_range {
+    int top, bottom, left, right;
+};
+
 struct workbook_sheet {
     char *name;
     bool is_hidden;
-    char *relation, *part; /* Where an .xlsx file has it. `part` is NULL for a chart. */
-    uint32_t offset;       /* Where an .xls file has it. */
+    char *relation, *part;       /* Where an .xlsx file has it. `part` is NULL for a chart. */
+    uint32_t offset;             /* Where an .xls file has it. */
+    struct workbook_range range; /* The cells to write. */
     /* workbook_write_sheet sets these. The width of an empty sheet is 0. */
     int width;
-    bool has_merged_cells;
+    bool has_merged_cells, has_empty_column;
+    int table_count;
+    struct workbook_range tables[WORKBOOK_TABLES_MAX];
 };
 
 struct workbook;
@@ -34,5 +44,8 @@ struct workbook_sheet *workbook_sheet(struct workbook *w, int index);
 MUST_CHECK int workbook_write_sheet(struct workbook *w, struct workbook_sheet *sheet, FILE *out,
                                     struct err *err);
 void workbook_close(struct workbook *w);
+/* A range is written as in "!A1:C9". The empty text stands for the whole sheet. */
+bool workbook_range_parse(const char *text, struct workbook_range *out);
+void workbook_range_put(struct workbook_range r, struct buf *out);
 
 #endif

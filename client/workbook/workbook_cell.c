@@ -62,6 +62,8 @@ void workbook_cell_define_format(struct workbook *w, uint64_t id, const char *co
 
 int workbook_cell_put_bare(struct workbook *w, const char *text, struct err *err)
 {
+    if (!workbook_range_has(w->sheet->range, w->row, w->column))
+        return 0;
     if (w->column > COLUMNS_MAX)
         return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED, "the sheet has more than 1600 columns");
     if (w->row > ROWS_MAX || w->row < w->written_row ||
@@ -71,6 +73,7 @@ int workbook_cell_put_bare(struct workbook *w, const char *text, struct err *err
         w->sheet->width = w->column;
     if (!w->out)
         return 0;
+    workbook_layout_add_cell(&w->runs, w->row, w->column, *text != '"');
     for (; w->written_row < w->row; w->written_row++, w->written_column = 0)
         putc_unlocked('\n', w->out);
     for (; w->written_column < w->column; w->written_column++)
@@ -82,7 +85,7 @@ int workbook_cell_put_bare(struct workbook *w, const char *text, struct err *err
 
 int workbook_cell_put_text(struct workbook *w, const char *text, size_t len, struct err *err)
 {
-    if (!len)
+    if (!len || !workbook_range_has(w->sheet->range, w->row, w->column))
         return 0;
     if (workbook_cell_put_bare(w, "\"", err))
         return err->code;

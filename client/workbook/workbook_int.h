@@ -7,6 +7,7 @@
 enum { WORKBOOK_FORMATS_MAX = 1 << 16, WORKBOOK_BYTES_MAX = 1 << 30 };
 
 struct workbook {
+    struct buf runs; /* The positions of the written cells. */
     int fd;
     enum workbook_format format;
     struct buf sheets;                      /* An array of struct workbook_sheet. */
@@ -50,5 +51,11 @@ MUST_CHECK int workbook_xls_open(struct workbook *w, struct err *err);
 MUST_CHECK int workbook_xls_read_sheet(struct workbook *w, struct err *err);
 /* Fills `stream` from the compound file that contains it. */
 MUST_CHECK int workbook_compound_read(struct workbook *w, struct err *err);
+
+bool workbook_range_has(struct workbook_range r, int64_t row, int64_t column);
+/* Cells must be added in reading order. */
+void workbook_layout_add_cell(struct buf *runs, int row, int column, bool is_number);
+/* Sets the tables of a sheet. Each cell belongs to exactly one of them. */
+void workbook_layout_find(struct workbook_sheet *sheet, const struct buf *runs);
 
 #endif

@@ -182,6 +182,22 @@ tool import "$BOOKS/unclear.xlsx" --from Numbers --header none
 check 'a sheet that was left out' '(1,2)(3,4)' "$(rows unclear_numbers)"
 tool import "$BOOKS/midnight.xlsx"
 check 'the end of a day' '(1,12:00:00)(2,24:00:00)' "$(rows midnight)"
+tool import "$BOOKS/layout.xlsx"
+check 'a repeated header stops only its sheet' 3 "$?"
+says 'skipping sheet "Twice": line 3'
+says 'Skipping lines 12 to 13, which have the totals'
+check 'totals in two rows' 55 "$(ask 'SELECT sum(n) FROM layout_pivot')"
+check 'notes' '(x,1)(y,2)(z,)' "$(rows layout_notes)"
+check 'tables side by side' '(x,1)(y,2) (rate,0.5)' "$(rows layout_side_a1_b3) $(rows layout_side_d1_e1)"
+check 'stacked tables' '(x,1)(y,2) (z,3)' "$(rows layout_stack_a1_b3) $(rows layout_stack_a5_b6)"
+check 'an empty column as spacing' '(x,1,2,3)' "$(rows layout_spaced)"
+check 'a total without a label' 55 "$(ask 'SELECT sum(n) FROM layout_bare')"
+check 'a summary below a table' '(max,6)(min,2)' "$(rows layout_stats_a6_b7)"
+check 'the caption of a pivot table, and a detached note' '(x,1,2)(y,2,3)' "$(rows layout_cross)"
+check 'times' 'time without time zone|interval|36:00:00' "$(ask 'SELECT pg_typeof(a), pg_typeof(b), b FROM layout_times')"
+tool import "$BOOKS/layout.xlsx" --from 'Twice!A3:B4' --into ranged
+check 'a range' '(y,2)' "$(rows ranged)"
+stops '' '--skip-lines 5-6' 'a,n\nx,1\ny,2\nx,4\nTotal x,5\nTotal y,2\n'
 tool import "$BOOKS/formula.xlsx"
 says 'row 2, column 1 has no stored result'
 head -c 9000 "$BOOKS/shop.xls" >"$DIR/cut.xls"
@@ -207,6 +223,7 @@ check 'the values of an export' "$(rows part)" "$(rows typed)"
 mkdir -p "$DIR/months" "$DIR/lake/year=2024/city=a%20b"
 printf 'code,amount\n1,2\n' >"$DIR/months/april.csv"
 printf 'amount,code,note\n2.5,007,x\n' >"$DIR/months/may.csv"
+ln -s may.csv "$DIR/months/latest.csv"
 echo words >"$DIR/months/README"
 tool import "$DIR/months" --into months --primary-key code
 check 'all files choose the columns' '(007,2.5,x)(1,2,)' "$(rows months)"
@@ -232,6 +249,17 @@ check 'a generated key' 8 "$(ask 'INSERT INTO artist DEFAULT VALUES RETURNING id
 ask 'TRUNCATE album, artist; ALTER TABLE album ADD FOREIGN KEY (artist) REFERENCES artist'
 tool import "$DIR/music.db"
 check 'parents are loaded first' '(1)' "$(rows album)"
+
+printf 'id,Price $\n1,2\n' >"$DIR/dollars.csv"
+printf 'id,Price %%\n1,2\n' >"$DIR/percent.csv"
+tool import "$DIR/dollars.csv" "$DIR/percent.csv" --into prices
+says '"Price %" means the same as "Price $"'
+
+# ---- the forms of JSON Lines ----
+loads 'a jsonb, b int' '(,1)' '{"a":null\t,"b":1}\n'
+tool export --query "SELECT '1 2'::int2vector a, '3 4'::oidvector b" "$DIR/vectors.jsonl"
+check 'vectors are arrays' '{"a":[1,2],"b":["3","4"]}' "$(cat "$DIR/vectors.jsonl")"
+loads 'a int2vector, b oidvector' '(1 2,3 4)' "$(cat "$DIR/vectors.jsonl")"
 
 # ---- rejected rows in a table that references itself ----
 next "id int PRIMARY KEY CHECK (id <> 8), boss int REFERENCES t$((number + 1)), mate int REFERENCES t$((number + 1))"
