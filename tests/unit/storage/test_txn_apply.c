@@ -65,6 +65,10 @@ void group_tablet_create(struct group_apply *a, const struct kv_schema *s, uint1
 void group_tablet_alter(struct group_apply *a, const struct kv_schema *s, uint16_t shard)
 {
 }
+struct lsm *group_tablet(const struct group *g, uint64_t storage, uint16_t shard)
+{
+    return NULL;
+}
 const struct kv_schema *group_tablet_schema(const struct group *g, uint64_t storage, uint16_t shard)
 {
     return NULL;
