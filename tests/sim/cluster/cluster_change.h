@@ -76,7 +76,7 @@ void change_work(struct client *cl);
 void change_thing_name(const struct changes *ch, uint32_t i, char *out, size_t size);
 /* Checks the rows, indexes, columns and constraints that `node` returns against the recorded
  * history, and checks that no table is still locked. */
-void change_check(struct task *task, struct cluster_work *w, struct sql_client *c, uint32_t node);
+void change_judge(struct task *task, struct cluster_work *w, struct sql_client *c, uint32_t node);
 
 /* Old snapshots of a resharded table (cluster_reshard.c), for runs with no other kind of change. */
 void reshard_prepare(struct task *task, struct cluster_work *w, struct sql_client *c);

@@ -166,7 +166,7 @@ static void check_usable(struct task *task, struct cluster_work *w, struct sql_c
     }
 }
 
-void change_check(struct task *task, struct cluster_work *w, struct sql_client *c, uint32_t node)
+void change_judge(struct task *task, struct cluster_work *w, struct sql_client *c, uint32_t node)
 {
     for (uint32_t t = 0; t < CHANGE_TABLES; t++) {
         check_rows(task, w, c, node, t);

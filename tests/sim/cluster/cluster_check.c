@@ -153,7 +153,7 @@ static uint64_t check_node(struct task *task, struct cluster_work *w, uint32_t n
     if (w->lists)
         hash ^= lists_check(task, w, &c, node);
     if (w->changed)
-        change_check(task, w, &c, node);
+        change_judge(task, w, &c, node);
     sql_done(&c);
     return hash;
 }
