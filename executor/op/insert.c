@@ -23,6 +23,7 @@ struct insert_op {
     struct op op;
     const struct plan_insert *plan;
     struct target target;
+    bool is_checked_early; /* Whether capture_check_exclusions follows each batch. */
     struct program *set;
     struct program where;
     struct batch_queue out; /* RETURNING: rows as stored */
@@ -366,8 +367,8 @@ static int replace_existing(struct insert_op *ins, struct batch *old, const stru
         rc = target_replace(t, old, new_row, err);
     if (rc == 0)
         rc = capture_rows(t, old, new_row, err);
-    if (rc == 0 && !ins->plan->role.shares)
-        rc = capture_check_single_update(t, err);
+    if (rc == 0)
+        rc = capture_check_exclusions(t, err);
     if (rc == 0 && (ins->lock == KV_LOCK_UPDATE || t->triggers)) /* It may have a new key. */
         rc = touch_rows(ins, new_row, err);
     if (rc == 0)
@@ -522,6 +523,8 @@ static int take_batch(struct insert_op *ins, struct batch *in, bool *again, stru
         rc = capture_rows(t, NULL, &written, err);
         if (rc == 0)
             rc = check_written(ins, rows, &written, err);
+        if (rc == 0 && ins->is_checked_early)
+            rc = capture_check_exclusions(t, err);
         if (rc == 0 && (ins->plan->on_conflict == PLAN_CONFLICT_UPDATE ||
                         (ins->plan->role.shares && !writers_are_disjoint(x))))
             rc = touch_rows(ins, &written, err);
@@ -638,7 +641,10 @@ static int run_insert(struct insert_op *ins, struct err *err)
     bool looks = false; /* a trigger may look for the rows before its own */
     if (ins->target.triggers && triggers_begin(&ins->target, &looks, err))
         return err->code;
-    ins->bulk &= !ins->target.triggers && !x->sees_writes;
+    ins->is_checked_early = capture_orders_exclusions(&ins->target) &&
+                            (looks || x->sees_writes || ins->plan->role.shares ||
+                             ins->plan->on_conflict == PLAN_CONFLICT_UPDATE);
+    ins->bulk &= !ins->target.triggers && !x->sees_writes && !ins->is_checked_early;
     looks |= x->sees_writes || has_excluding_arbiter(ins);
     /* A COPY may go on in another execution, with other indexes. */
     ins->target.gathers = !looks && !ins->op.by_row && !ins->plan->role.shares && !x->env.source &&

@@ -186,8 +186,7 @@ static int capture_written(struct modify_op *m, struct batch *old, struct batch 
 {
     if (new_rows && old->n_rows > 1 && capture_announce_updates(&m->target, old, new_rows, err))
         return err->code;
-    if (new_rows && m->writes_each && !m->plan->role.shares &&
-        capture_check_single_update(&m->target, err))
+    if (new_rows && m->writes_each && capture_check_exclusions(&m->target, err))
         return err->code;
     return capture_rows(&m->target, old, new_rows, err);
 }
@@ -198,8 +197,8 @@ static int follow_table(struct modify_op *m, struct batch *old, struct batch *ne
 {
     struct target *t = &m->target;
     t->first_index = 1;
-    bool is_few = OPTIMIZATION(combined_requests) && !m->op.actual.deleted &&
-                  old->n_rows <= KV_ORDERED_ROWS;
+    bool is_few =
+        OPTIMIZATION(combined_requests) && !m->op.actual.deleted && old->n_rows <= KV_ORDERED_ROWS;
     int rc = new_rows ? target_replace(t, old, new_rows, err)
              : is_few ? target_remove(t, old, NULL, err)
                       : index_delete_batch_add(&m->removals, t, old, err);
@@ -365,6 +364,8 @@ static int finish_modify(struct modify_op *m, struct err *err)
         batch_destroy(new_rows);
         batch_destroy(old);
     }
+    if (rc == 0 && m->plan->role.shares)
+        rc = capture_check_exclusions(&m->target, err);
     m->done = true;
     return rc ? rc : writers_finish_target(&m->target, m->plan->role, err);
 }
@@ -438,7 +439,7 @@ static int read_input(struct modify_op *m, struct err *err)
     const bool *unused = find_unused(m);
     rc = unused ? keep_used(m, unused, err)
                 : batch_queue_fill(&m->in, m->op.child[0], "UPDATE", err);
-    bool trades_keys = m->plan->key_changes || (m->update && capture_needs_all_updates(&m->target));
+    bool trades_keys = m->plan->key_changes || (m->update && capture_orders_exclusions(&m->target));
     m->postpones = trades_keys && !m->writes_each && (m->op.by_row || m->in.pushed_count > 1);
     return rc;
 }

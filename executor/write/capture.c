@@ -145,14 +145,15 @@ bool capture_needs_old_rows(const struct target *t)
     return t->capture && t->capture->writer.has_full_identity;
 }
 
-bool capture_needs_all_updates(const struct target *t)
+bool capture_orders_exclusions(const struct target *t)
 {
-    return t->capture && t->capture->orders && (t->capture->actions & PUBLISH_UPDATE);
+    return t->capture && t->capture->orders &&
+           (t->capture->actions & (PUBLISH_UPDATE | PUBLISH_DELETE));
 }
 
-int capture_check_single_update(struct target *t, struct err *err)
+int capture_check_exclusions(struct target *t, struct err *err)
 {
-    for (uint32_t i = 0; capture_needs_all_updates(t) && i < t->n_indexes; i++)
+    for (uint32_t i = 0; capture_orders_exclusions(t) && i < t->n_indexes; i++)
         if (has_immediate_exclusion(&t->indexes[i]) &&
             exclusion_check_index(t, i, EXCLUSION_STATEMENT, err))
             return err->code;

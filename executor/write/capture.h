@@ -15,12 +15,12 @@ int capture_open(struct target *t, struct err *err) MUST_CHECK;
 int capture_check_writer(const struct plan *bytes, plan_off writer, struct err *err) MUST_CHECK;
 /* Returns whether a DELETE must keep the columns that are in no index. */
 bool capture_needs_old_rows(const struct target *t);
-/* Returns whether an UPDATE must announce all its rows before it captures any, because of an
- * exclusion constraint. */
-bool capture_needs_all_updates(const struct target *t);
+/* Returns whether an exclusion constraint makes the order of the changes matter. An UPDATE must
+ * then announce all its rows before it captures any. */
+bool capture_orders_exclusions(const struct target *t);
 /* Checks the exclusion constraints of a captured table now, as PostgreSQL does after each row. A
- * writer that cannot announce all its rows calls this, so that a subscriber can replay them. */
-int capture_check_single_update(struct target *t, struct err *err) MUST_CHECK;
+ * writer calls this if a later write could remove a conflict that a subscriber would meet. */
+int capture_check_exclusions(struct target *t, struct err *err) MUST_CHECK;
 /* Captures the selected rows. `old` is NULL for an insert, and `new_rows` for a delete. */
 int capture_rows(struct target *t, const struct batch *old, const struct batch *new_rows,
                  struct err *err) MUST_CHECK;

@@ -91,6 +91,26 @@ CREATE TRIGGER look BEFORE UPDATE ON shift FOR EACH ROW EXECUTE FUNCTION look();
 UPDATE shift SET during = int4range(50 - lower(during), 52 - lower(during)) WHERE id IN (2, 3);
 UPDATE shift SET during = int4range(id * 100, id * 100 + 1);
 
+-- A range must be free before another part of the statement takes it.
+CREATE TABLE stay (id int PRIMARY KEY, during int4range, EXCLUDE USING gist (during WITH &&));
+INSERT INTO stay VALUES (1, '[1,2)'), (2, '[2,3)'), (3, '[3,4)');
+WITH d AS (DELETE FROM stay WHERE id = 1) INSERT INTO stay VALUES (4, '[1,2)');
+WITH d AS (DELETE FROM stay WHERE id = 1) UPDATE stay SET during = '[1,2)' WHERE id = 2;
+WITH u AS (UPDATE stay SET during = NULL WHERE id = 1) INSERT INTO stay VALUES (4, '[1,2)');
+WITH d AS (DELETE FROM stay WHERE id = 1)
+    INSERT INTO stay VALUES (2, '[1,2)') ON CONFLICT (id) DO UPDATE SET during = excluded.during;
+INSERT INTO stay VALUES (4, '[1,2)'), (1, NULL) ON CONFLICT (id) DO UPDATE SET during = excluded.during;
+WITH d AS (DELETE FROM stay WHERE id = 1 RETURNING during) INSERT INTO stay SELECT 4, during FROM d;
+WITH i AS (INSERT INTO stay VALUES (5, '[2,3)')) DELETE FROM stay WHERE id = 2;
+MERGE INTO stay USING (VALUES (3), (6)) v (n) ON id = n
+    WHEN NOT MATCHED THEN INSERT VALUES (n, '[3,4)') WHEN MATCHED THEN DELETE;
+MERGE INTO stay USING (VALUES (6), (7)) v (n) ON id = n
+    WHEN NOT MATCHED THEN INSERT VALUES (n, '[3,4)') WHEN MATCHED THEN UPDATE SET during = NULL;
+CREATE TABLE stays (LIKE stay) PARTITION BY RANGE (id);
+ALTER TABLE stays ATTACH PARTITION stay DEFAULT;
+WITH d AS (DELETE FROM stays WHERE id = 4) INSERT INTO stays VALUES (8, '[1,2)');
+WITH d AS (DELETE FROM stays WHERE id = 4 RETURNING during) INSERT INTO stays SELECT 8, during FROM d;
+
 CREATE TABLE unfinished (id int PRIMARY KEY, size text);
 INSERT INTO unfinished VALUES (1, '1'), (2, 'two');
 CREATE UNIQUE INDEX CONCURRENTLY ON unfinished ((size::int));

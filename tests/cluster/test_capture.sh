@@ -41,6 +41,9 @@ UPDATE booking SET during = int4range(3 - id, 4 - id) WHERE id < 3;
 UPDATE booking SET during = int4range(4501 - id, 4502 - id);
 WITH moved AS (UPDATE booking SET during = int4range(-id, 1 - id) WHERE id < 4 RETURNING id)
     INSERT INTO booking SELECT -id, int4range(4501 - id, 4502 - id) FROM moved;
+-- The order of a MERGE is undefined. Cairn deletes first, so the range is free.
+MERGE INTO booking USING (VALUES (0), (4500)) v (n) ON id = n
+    WHEN MATCHED THEN DELETE WHEN NOT MATCHED THEN INSERT VALUES (n, '[1,2)');
 CREATE PUBLICATION failing FOR TABLE booking WHERE (repeat('ab', id) <> '');
 INSERT INTO booking VALUES (2000000000);
 CREATE FUNCTION ignore_row() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NULL; END';
