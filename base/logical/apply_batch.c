@@ -1,9 +1,8 @@
 /* apply_batch.c: folds changes, and writes the statements that apply them. */
 #include "base/logical/apply_batch.h"
 
+#include "base/config/optimization.h"
 #include "base/runtime/task.h"
-
-enum { UNSENT_ROWS_MAX = 10000, UNSENT_BYTES_MAX = 4 << 20 };
 
 /* In a table without a key, the whole row serves as the key, and the counts can exceed 1. */
 struct net_change {
@@ -428,7 +427,8 @@ int apply_batch_add(struct apply_batch *b, struct apply_table *t, struct pgoutpu
         fold(b, t, APPLY_DELETE, change->old_row);
     else if (add_update(b, t, change, err))
         return err->code;
-    bool is_full = b->unsent_count >= UNSENT_ROWS_MAX || b->arena.total_bytes >= UNSENT_BYTES_MAX;
+    bool is_full = b->unsent_count >= (size_t)OPTIMIZATION(apply_batch_rows) ||
+                   b->arena.total_bytes >= (size_t)OPTIMIZATION(apply_batch_bytes);
     return is_full || t->is_ordered ? apply_batch_send(b, err) : 0;
 }
 

@@ -1,6 +1,7 @@
 /* capture.c: evaluates row filters, orders changes of unique keys, and appends the rows. */
 #include "executor/write/capture.h"
 
+#include "base/config/optimization.h"
 #include "base/hash.h"
 #include "base/hashmap.h"
 #include "executor/batch_queue.h"
@@ -10,8 +11,6 @@
 #include "executor/write/writers.h"
 #include "storage/kv_journal.h"
 #include "types/func/input_error.h"
-
-enum { TAKEN_KEYS_MAX = 1 << 19 }; /* They take 12 MiB. */
 
 struct capture {
     struct change_writer writer;
@@ -225,7 +224,7 @@ static int find_taken_keys(struct target *t, uint32_t index, struct batch *old,
         if (view_equal(&from[i], &to[i]))
             continue;
         t->capture->has_freed_key |= from[i].len > 0;
-        bool is_full = taken->count >= TAKEN_KEYS_MAX;
+        bool is_full = taken->count >= (size_t)OPTIMIZATION(capture_taken_keys);
         is_split[i] |=
             from[i].len &&
             (is_full || intmap_get(taken, hash_bytes(view_data(&from[i]), from[i].len, index)));

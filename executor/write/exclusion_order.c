@@ -1,10 +1,11 @@
 /* exclusion_order.c: compares the old keys of updated rows with the new keys of earlier rows. */
 #include "executor/write/exclusion_order.h"
 
+#include "base/config/optimization.h"
 #include "base/runtime/compute.h"
 #include "executor/write/index_ops.h"
 
-enum { COST_MAX = 1 << 23, BATCH_COST = 32 };
+enum { BATCH_COST = 32 };
 
 /* Sets *conflicts if one row of `from` conflicts with any of the first `count` rows of `taken`. */
 static int compare_keys(struct target *t, uint32_t index, const struct index_input *from,
@@ -33,7 +34,7 @@ int exclusion_order_flag(struct exclusion_order *order, struct target *t, uint32
     const bool *pick = index_pick_changed(t, index, old, new_rows, old->arena);
     struct batch_list *taken = &order->taken;
     uint32_t former_count = taken->n, earlier_count = 0;
-    uint64_t former_bytes = taken->bytes;
+    uint64_t former_bytes = taken->bytes, cost_max = OPTIMIZATION(capture_exclusion_cost);
     struct index_input from, to;
     if (target_compute(t, index, old, pick, &from, old->arena, err) ||
         target_compute(t, index, new_rows, pick, &to, old->arena, err))
@@ -44,7 +45,7 @@ int exclusion_order_flag(struct exclusion_order *order, struct target *t, uint32
                          .sel = to.rows,
                          .n_sel = to.n,
                          .arena = old->arena};
-    if (to.n && order->cost < COST_MAX && batch_list_add(t->x, taken, &keys, "UPDATE", err))
+    if (to.n && order->cost < cost_max && batch_list_add(t->x, taken, &keys, "UPDATE", err))
         return err->code;
     order->cost += taken->bytes - former_bytes;
     order->has_freed_key = from.n > 0;
@@ -52,7 +53,7 @@ int exclusion_order_flag(struct exclusion_order *order, struct target *t, uint32
         uint32_t row = from.rows[i];
         while (earlier_count < to.n && to.rows[earlier_count] < row)
             earlier_count++;
-        is_in_way[row] |= order->cost >= COST_MAX;
+        is_in_way[row] |= order->cost >= cost_max;
         for (uint32_t b = 0; !is_in_way[row] && b < taken->n; b++) {
             uint32_t count = b < former_count ? taken->batches[b]->n_rows : earlier_count;
             order->cost += BATCH_COST + count;

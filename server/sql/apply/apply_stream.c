@@ -8,7 +8,7 @@
 #include "server/sql/apply/apply_int.h"
 #include "server/sql/apply/apply_relation.h"
 
-enum { IDLE_SAVE_MS = 200, SLOT_ATTEMPTS = 10, SLOT_RETRY_MS = 50 };
+enum { SLOT_ATTEMPTS = 10, SLOT_RETRY_MS = 50 };
 
 struct stream {
     struct apply_worker *w;
@@ -107,7 +107,7 @@ static bool is_commit_due(const struct stream *s)
     mono_ns now = env_mono_ns(s->a->task->env);
     if (!s->transaction_count)
         return s->progress.lsn != s->w->applied_lsn &&
-               now - s->committed_at >= IDLE_SAVE_MS * APPLY_MS;
+               now - s->committed_at >= OPTIMIZATION(subscription_idle_save_ms) * APPLY_MS;
     return !pgclient_has_message(&s->a->publisher.client) ||
            s->final_lsn <= s->w->single_until_lsn ||
            now - s->opened_at >= (uint64_t)OPTIMIZATION(subscription_batch_ms) * APPLY_MS;
@@ -280,7 +280,9 @@ static int start(struct stream *s, struct err *err)
         int rc = publisher_open(a->task, a->s, a->subscription, &a->publisher, err);
         rc = rc ? rc
                 : publisher_start_stream(&a->publisher, s->w->control.slot, s->progress.lsn, err);
-        if (!rc || a->publisher.remote_code != ERR_OBJECT_IN_USE || attempt == SLOT_ATTEMPTS)
+        bool is_in_use = rc ? a->publisher.remote_code == ERR_OBJECT_IN_USE
+                            : attempt == 1 && OPTIMIZATION(subscription_slot_retry);
+        if (!is_in_use || attempt == SLOT_ATTEMPTS)
             return rc;
         publisher_close(&a->publisher);
         if (task_sleep(a->task, attempt * SLOT_RETRY_MS * APPLY_MS, err))
@@ -320,8 +322,12 @@ int apply_stream_run(struct apply_worker *w, struct err *err)
     int rc = start(s, err);
     w->is_streaming = !rc;
     apply_stream_confirm(w, true);
-    while (!rc && !s->a->is_stopping && (w->is_busy || !w->is_claim_due))
+    while (!rc && !s->a->is_stopping && (w->is_busy || !w->is_claim_due)) {
         rc = receive(s, err);
+        if (!rc && OPTIMIZATION(subscription_batch_retry) && s->transaction_count > 1 &&
+            !w->single_until_lsn)
+            rc = err_set(err, ERR_UNIQUE_VIOLATION, "a retry was forced");
+    }
     w->is_streaming = w->is_busy = false;
     if (rc && s->transaction_count > 1 && !apply_is_transient(rc) && rc != ERR_CONNECTION_FAILURE) {
         w->single_until_lsn = s->final_lsn;

@@ -2,17 +2,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/config/optimization.h"
 #include "base/mem.h"
 #include "server/sql/apply/apply_int.h"
 
-enum {
-    TICK_MS = 500,
-    STOP_MS = 20,
-    RETRY_MS = 250,
-    RETRY_MS_MAX = 5000,
-    PING_MS = 10000,
-    SILENCE_MS_MAX = 60000
-};
+enum { TICK_MS = 500, STOP_MS = 20, RETRY_MS = 250, PING_MS = 10000, SILENCE_MS_MAX = 60000 };
 
 /* ---- the children ---- */
 
@@ -65,10 +59,11 @@ static bool may_continue(const struct apply_worker *w)
 static void back_off(struct task *task, struct apply_worker *w, struct apply_child *child)
 {
     uint64_t ms = (uint64_t)RETRY_MS << child->failure_count;
+    uint64_t ms_max = OPTIMIZATION(subscription_backoff_ms);
     struct err ignored;
-    child->failure_count += ms < RETRY_MS_MAX;
+    child->failure_count += ms < ms_max;
     if (may_continue(w))
-        (void)!task_sleep(task, (ms < RETRY_MS_MAX ? ms : RETRY_MS_MAX) * APPLY_MS, &ignored);
+        (void)!task_sleep(task, (ms < ms_max ? ms : ms_max) * APPLY_MS, &ignored);
 }
 
 static void run_applier(struct task *task, void *arg)

@@ -3,12 +3,11 @@
 
 #include <stdlib.h>
 
+#include "base/config/optimization.h"
 #include "base/mem.h"
 #include "base/runtime/compute.h"
 
 enum { RECORD_WORK_UNITS = 10 };
-/* Between transactions, a decoder keeps no more than this. */
-enum { KEPT_RELATIONS = 1024, KEPT_BUFFER_BYTES = 1 << 20 };
 
 int decoder_open(struct task *task, struct session *s, struct slot *slot,
                  const struct plugin_option *options, struct decoder *out, struct err *err)
@@ -148,7 +147,8 @@ int decoder_run(struct task *task, struct decoder *d, struct err *err)
     if (!rc && d->has_begun)
         rc = d->plugin->commit(c, err);
     d->slot->progress.txn_count += d->has_begun;
-    if (c->relations.count > KEPT_RELATIONS || c->out.cap + c->scratch.cap > KEPT_BUFFER_BYTES)
+    if (c->relations.count > (size_t)OPTIMIZATION(decoder_kept_relations) ||
+        c->out.cap + c->scratch.cap > (size_t)OPTIMIZATION(decoder_kept_bytes))
         free_caches(c);
     return rc;
 }

@@ -4,12 +4,12 @@
 
 #include <stdlib.h>
 
+#include "base/config/optimization.h"
 #include "base/mem.h"
 #include "base/runtime/wait_event.h"
 #include "server/sql/replication/decoder.h"
 
-enum { SAVE_MS = 200, IDLE_SAVES_PER_CHECK = 5, KEEPALIVE_MS = 10000, PASSED_MAX = 1024 };
-enum { KEEPALIVE_BYTES = 18, KEPT_FRAME_BYTES = 1 << 20 };
+enum { IDLE_SAVES_PER_CHECK = 5, KEEPALIVE_MS = 10000, KEEPALIVE_BYTES = 18 };
 
 struct sender {
     struct decoder decoder;
@@ -23,8 +23,8 @@ struct sender {
     uint64_t settled_lsn;   /* The restart point has moved on in time at this LSN of the journal. */
     /* Unconfirmed positions in ascending order, from which the next restart point is taken. All but
      * the last are at least `spacing` bytes apart. */
-    struct kv_journal_position passed[PASSED_MAX];
-    size_t passed_count;
+    struct kv_journal_position *passed;
+    size_t passed_count, passed_count_max;
     uint64_t spacing;
 };
 
@@ -53,15 +53,16 @@ static void confirm(struct sender *x)
     p->restart = x->passed[count - 1];
     x->passed_count -= count;
     memmove(x->passed, x->passed + count, x->passed_count * sizeof *x->passed);
-    if (x->passed_count < PASSED_MAX / 4)
+    if (x->passed_count < x->passed_count_max / 4)
         x->spacing = 0;
 }
 
 static void thin_out(struct sender *x)
 {
     size_t kept = 1;
-    x->spacing = (x->passed[PASSED_MAX - 1].lsn - x->passed[0].lsn) / (PASSED_MAX / 2) + 1;
-    for (size_t i = 1; i < PASSED_MAX; i++)
+    x->spacing =
+        (x->passed[x->passed_count_max - 1].lsn - x->passed[0].lsn) / (x->passed_count_max / 2) + 1;
+    for (size_t i = 1; i < x->passed_count_max; i++)
         if (x->passed[i].lsn - x->passed[kept - 1].lsn >= x->spacing)
             x->passed[kept++] = x->passed[i];
     x->passed_count = kept;
@@ -83,7 +84,7 @@ static void note_passed(struct sender *x)
     }
     if (count >= 2 && x->passed[count - 1].lsn - x->passed[count - 2].lsn < x->spacing)
         x->passed_count--;
-    else if (count == PASSED_MAX)
+    else if (count == x->passed_count_max)
         thin_out(x);
     x->passed[x->passed_count++] = reached;
     p->sender.sent_lsn = slot_lsn(&reached);
@@ -118,7 +119,7 @@ static int send_data(struct plugin_context *c, bool is_preamble, struct err *err
     buf_put_be64(&x->frame, (uint64_t)session_clock(x->s));
     buf_put(&x->frame, c->out.data, c->out.len);
     int rc = x->s->client->ops->copy_out(c->task, x->s->client, x->frame.data, x->frame.len, err);
-    if (x->frame.cap > KEPT_FRAME_BYTES)
+    if (x->frame.cap > (size_t)OPTIMIZATION(decoder_kept_bytes))
         buf_done(&x->frame);
     return rc;
 }
@@ -216,7 +217,8 @@ static void save_regularly(struct task *task, void *arg)
     struct sender *x = arg;
     struct slot saved = x->slot;
     struct err err;
-    for (uint64_t round = 1; !task_sleep(task, SAVE_MS * SLOT_MS, &err); round++) {
+    for (uint64_t round = 1; !task_sleep(task, OPTIMIZATION(sender_save_ms) * SLOT_MS, &err);
+         round++) {
         bool has_changed = memcmp(&saved.progress, &x->slot.progress, sizeof saved.progress) != 0;
         saved = x->slot;
         if ((has_changed || round % IDLE_SAVES_PER_CHECK == 0) &&
@@ -298,6 +300,8 @@ int sender_run(struct task *task, struct session *s, const struct command *comma
     struct sender *x = mem_zalloc(1, sizeof *x);
     x->s = s;
     x->slot = slot;
+    x->passed_count_max = OPTIMIZATION(sender_positions);
+    x->passed = mem_zalloc(x->passed_count_max, sizeof *x->passed);
     int rc = decoder_open(task, s, &x->slot, command->options, &x->decoder, err);
     if (!rc)
         rc = register_sender(task, x, err);
@@ -306,6 +310,7 @@ int sender_run(struct task *task, struct session *s, const struct command *comma
     decoder_close(&x->decoder);
     rc = slot_give_up(task, s, &x->slot, rc, err);
     buf_done(&x->frame);
+    free(x->passed);
     free(x);
     if (rc)
         return rc;

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "base/config/optimization.h"
 #include "server/sql/ddl/ddl_database_option.h"
 #include "server/sql/dispatch/internal_session.h"
 #include "server/sql/dispatch/statement.h"
@@ -70,6 +71,8 @@ int slot_capture_update(struct task *task, struct sql_node *node, uint32_t db_oi
     for (uint64_t attempt = 1;; attempt++) {
         struct err failure;
         int rc = internal_session_call(task, node, db_oid, transact, &uses_reserve, &failure, err);
+        if (!rc && !failure.code && attempt == 1 && OPTIMIZATION(slot_capture_retry))
+            err_set(&failure, ERR_STATEMENT_COMPLETION_UNKNOWN, "a retry was forced");
         if (rc || !failure.code)
             return rc;
         bool may_retry = failure.code == ERR_SERIALIZATION_FAILURE ||

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "base/config/optimization.h"
 #include "planner/catalog/role.h"
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/session/activity.h"
@@ -172,7 +173,8 @@ static int await_free(struct task *task, struct session *s, const char *name, bo
                       struct slot *out, struct err *err)
 {
     for (uint64_t polls = 0; !slot_find(task, s->node, name, out, err); polls++) {
-        if (!out->owner_pid || is_owned_by(out, s))
+        bool is_forced = !polls && OPTIMIZATION(slot_owner_retry);
+        if (!is_forced && (!out->owner_pid || is_owned_by(out, s)))
             return 0;
         if (!waits && polls == OWNER_POLLS)
             return err_set(err, ERR_OBJECT_IN_USE, "replication slot \"%s\" is active for PID %u",

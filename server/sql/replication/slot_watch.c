@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "base/config/optimization.h"
 #include "base/mem.h"
 #include "base/metric.h"
 #include "server/sql/catalog/node_catalog.h"
@@ -12,7 +13,6 @@
 
 enum {
     STEP_TIMEOUT_MS = 10000,
-    TRIM_INTERVAL_MS = 10000,
     /* The floor stays this far in the past, so that the LSN of a recent snapshot can be
      * computed. */
     FLOOR_AGE_US = 15000000,
@@ -163,7 +163,7 @@ static int trim(struct task *task, struct slot_watch *w, const struct slot_list 
             floor = restart;
     }
     if (now >= w->trim_at && (!slots->count || store_leads_roster(w->node->store))) {
-        w->trim_at = now + TRIM_INTERVAL_MS * SLOT_MS;
+        w->trim_at = now + OPTIMIZATION(journal_trim_ms) * SLOT_MS;
         rc = kv_journal_trim(task, w->node->kv, floor, &kept_bytes, err);
     }
     if (kept_bytes || slots->count || w->capturing.len)
