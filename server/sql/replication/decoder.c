@@ -38,6 +38,7 @@ static void free_caches(struct plugin_context *c)
     intmap_clear(&c->relations);
     buf_done(&c->out);
     buf_done(&c->scratch);
+    plugin_charge_buffers(c);
 }
 
 void decoder_close(struct decoder *d)
@@ -135,7 +136,12 @@ int decoder_run(struct task *task, struct decoder *d, struct err *err)
         return rc;
     while (!rc && !(rc = kv_journal_take(task, d->reader, &record, err)) && record.len) {
         bool computes = compute_open(task);
-        rc = pass_record(d, &record, err);
+        mem_charge_always(&c->s->account, record.len); /* The reader holds it. */
+        rc = plugin_check_memory(c, err);
+        if (!rc)
+            rc = pass_record(d, &record, err);
+        plugin_charge_buffers(c);
+        mem_release(&c->s->account, record.len);
         if (!rc)
             rc = compute_check(RECORD_WORK_UNITS + TASK_BYTES(record.len), err);
         compute_close(task, computes);

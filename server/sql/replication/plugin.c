@@ -1,6 +1,7 @@
 /* plugin.c: the list of output plugins, and the functions that they share. */
 #include "server/sql/replication/plugin.h"
 
+#include "base/mem.h"
 #include "base/runtime/compute.h"
 #include "base/sqlstate.h"
 #include "planner/catalog/catalog_type.h"
@@ -28,8 +29,25 @@ enum capture_level plugin_capture_level(const char *name)
     return plugin ? plugin->capture : CAPTURE_ALL;
 }
 
+void plugin_charge_buffers(struct plugin_context *c)
+{
+    uint64_t bytes = c->out.cap + c->scratch.cap;
+    if (bytes == c->charged_bytes)
+        return;
+    mem_release(&c->s->account, c->charged_bytes);
+    mem_charge_always(&c->s->account, bytes);
+    c->charged_bytes = bytes;
+}
+
+int plugin_check_memory(const struct plugin_context *c, struct err *err)
+{
+    const struct mem_account *own = &c->s->account, *node = own->parent;
+    return mem_used(node) > own->used_bytes + node->limit_bytes / 2 ? mem_check(own, err) : 0;
+}
+
 static int emit(struct plugin_context *c, bool is_preamble, struct err *err)
 {
+    plugin_charge_buffers(c);
     int rc = compute_check(1, err); /* A cancellation may have cut a value short. */
     if (!rc)
         rc = c->deliver(c, is_preamble, err);

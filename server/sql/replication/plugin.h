@@ -38,6 +38,7 @@ struct plugin_context {
     uint64_t lsn;      /* That of the event for which the plugin is called. */
     struct buf out;    /* The message that is being written. */
     struct buf scratch;
+    uint64_t charged_bytes; /* What the session's account holds for these two buffers. */
     /* Delivers `out`. A preamble only prepares the consumer for the next message. */
     int (*deliver)(struct plugin_context *c, bool is_preamble, struct err *err);
 };
@@ -60,6 +61,13 @@ extern const struct plugin plugin_pgoutput, plugin_test_decoding, plugin_wal2jso
 /* Returns a plugin, or NULL with undefined_file (58P01). */
 const struct plugin *plugin_find(const char *name, struct err *err);
 enum capture_level plugin_capture_level(const char *name);
+
+/* Charges the session for the present size of c->out and c->scratch. */
+void plugin_charge_buffers(struct plugin_context *c);
+
+/* Fails with out_of_memory (53200) if the node is over its limit and other sessions hold half of
+ * it. A stream cannot skip a committed row, so the size of a row alone must not fail it. */
+int plugin_check_memory(const struct plugin_context *c, struct err *err) MUST_CHECK;
 
 /* ---- for plugins ---- */
 

@@ -108,7 +108,7 @@ static void send_keepalive(struct sender *x, bool wants_reply)
     x->owes_reply |= wants_reply;
 }
 
-static int send_data(struct plugin_context *c, bool is_preamble, struct err *err)
+static int send_frame(struct plugin_context *c, bool is_preamble, struct err *err)
 {
     struct sender *x = container_of(c, struct sender, decoder.context);
     buf_reset(&x->frame);
@@ -121,6 +121,18 @@ static int send_data(struct plugin_context *c, bool is_preamble, struct err *err
     int rc = x->s->client->ops->copy_out(c->task, x->s->client, x->frame.data, x->frame.len, err);
     if (x->frame.cap > (size_t)OPTIMIZATION(decoder_kept_bytes))
         buf_done(&x->frame);
+    return rc;
+}
+
+/* The frame and the connection's buffer each hold a copy until the socket has taken it. */
+static int send_data(struct plugin_context *c, bool is_preamble, struct err *err)
+{
+    uint64_t bytes = 2 * c->out.len;
+    mem_charge_always(&c->s->account, bytes);
+    int rc = plugin_check_memory(c, err);
+    if (!rc)
+        rc = send_frame(c, is_preamble, err);
+    mem_release(&c->s->account, bytes);
     return rc;
 }
 

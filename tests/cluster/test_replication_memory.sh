@@ -1,0 +1,23 @@
+#!/bin/sh
+# The buffers of a sender count toward the node's memory, but no committed row blocks a slot for good.
+. "$(dirname "$0")/common.sh"
+use_ram_disk
+NODES=1 SETTINGS='node_mem_limit = 64MB' start_cluster "$1"
+PATH=$(printf '%s\n' /usr/lib/postgresql/*/bin | sort -V | tail -n 1):$PATH
+ask() { sql "$(node_url 1)" -v VERBOSITY=sqlstate -c "$1" 2>&1; }
+shows() { [ "$(ask "$1")" = "$2" ]; }
+receive() { pg_recvlogical -d "$(node_url 1)" -S "$1" --start -n -f - -E "$END" 2>&1; }
+ask 'CREATE TABLE t (v bytea)'
+for slot in stalled whole; do ask "SELECT FROM pg_create_logical_replication_slot('$slot', 'test_decoding')"; done
+ROW="INSERT INTO t VALUES (repeat('x', 8000000)::bytea);"
+check 'long rows are written' '' "$(ask "$ROW $ROW $ROW $ROW")"
+END=$(ask 'SELECT pg_current_wal_lsn()')
+LARGE="SELECT length(repeat('x', 3000000 + (random() * 0)::int))"
+check 'a statement has room' 3000000 "$(ask "$LARGE")"
+receive stalled | until [ -e "$DIR/go" ] || [ ! -d "$DIR" ]; do sleep 0.05; done &
+eventually shows "$LARGE" 'ERROR:  53200'
+touch "$DIR/go"
+eventually shows 'SELECT count(*) FROM pg_replication_slots WHERE active' 0
+check 'a single sender may exceed the limit' 4 "$(receive whole | grep -c INSERT)"
+eventually shows "$LARGE" 3000000
+end_rounds
