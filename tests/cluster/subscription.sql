@@ -16,6 +16,8 @@ CREATE TABLE nothing ();
 CREATE TABLE guarded (id int GENERATED ALWAYS AS IDENTITY PRIMARY KEY, v int);
 CREATE TABLE narrow (k text PRIMARY KEY, v text);
 \if :publisher
+CREATE TABLE divided (id int, zone int, v text, PRIMARY KEY (id, zone));
+INSERT INTO divided SELECT i / 2, i % 2 FROM generate_series(0, 7) i;
 ALTER TABLE plain ALTER big SET STORAGE EXTERNAL;
 ALTER TABLE filtered ALTER shown SET STORAGE EXTERNAL;
 ALTER TABLE keyless REPLICA IDENTITY FULL;
@@ -23,7 +25,7 @@ ALTER TABLE parted REPLICA IDENTITY FULL;
 ALTER TABLE low REPLICA IDENTITY FULL;
 ALTER TABLE high REPLICA IDENTITY FULL;
 CREATE PUBLICATION main FOR TABLE plain, keyless, "Odd ""one", parted, watched, child, mark, nothing, guarded, narrow,
-    filtered (id, shown) WHERE (id < 3) WITH (publish_via_partition_root);
+    divided, filtered (id, shown) WHERE (id < 3) WITH (publish_via_partition_root);
 CREATE PUBLICATION "o'ther" FOR TABLE filtered (id, shown) WHERE (id > 8);
 CREATE PUBLICATION late FOR TABLE late;
 INSERT INTO plain SELECT i, i, repeat(E'é"\\\'\n', 900), 'fine', '2020-03-04', 'ab', '10', '{NULL,"a,b"}' FROM generate_series(1, 9) i;
@@ -37,6 +39,10 @@ INSERT INTO parted VALUES (1, 'a'), (2, 'b'), (11, 'c');
 INSERT INTO watched VALUES (1, 1);
 INSERT INTO nothing DEFAULT VALUES;
 \else
+CREATE TABLE divided (id int, zone int, v text) PARTITION BY LIST (zone);
+CREATE TABLE east PARTITION OF divided (PRIMARY KEY (id)) FOR VALUES IN (0);
+CREATE TABLE west (v text, zone int, id int PRIMARY KEY);
+ALTER TABLE divided ATTACH PARTITION west FOR VALUES IN (1);
 ALTER TABLE plain ADD own text DEFAULT 'default';
 ALTER TABLE "Odd ""one" ADD own text DEFAULT 'default';
 CREATE DOMAIN short varchar(3);

@@ -26,7 +26,7 @@ catch_up() { # URL...
 }
 compare() {
     catch_up "$CAIRN" "$TWIN"
-    for table in plain keyless '"Odd ""one"' filtered low high watched child fired nothing guarded narrow; do
+    for table in plain keyless '"Odd ""one"' filtered low high watched child fired nothing guarded narrow east west; do
         echo "SELECT '$table', left(t::text, 50), md5(t::text) FROM $table t ORDER BY 2, 3;"
     done >"$DIR/rows.sql"
     sql "$TWIN" -f "$DIR/rows.sql" >"$DIR/expected"
@@ -129,6 +129,7 @@ UPDATE "Odd ""one" SET v = 1; UPDATE "Odd ""one" SET n = DEFAULT WHERE n = 1;
 UPDATE filtered SET id = 0 WHERE id = 5; UPDATE filtered SET id = 5 WHERE id = 9;
 UPDATE filtered SET id = 16 WHERE id = 6; UPDATE narrow SET v = 'b';
 UPDATE parted SET id = 12 WHERE id = 1; UPDATE parted SET v = 'z'; DELETE FROM parted WHERE id = 11;
+UPDATE divided SET v = 'z' WHERE zone = 0; DELETE FROM divided WHERE id = zone; UPDATE divided SET zone = 1 WHERE id = 1;
 INSERT INTO watched VALUES (2, 2), (3, 3); UPDATE watched SET v = 0; UPDATE watched SET id = 4 WHERE id = 3;
 DELETE FROM watched WHERE id = 2; INSERT INTO child VALUES (1); INSERT INTO nothing DEFAULT VALUES;
 END

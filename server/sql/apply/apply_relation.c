@@ -16,6 +16,12 @@
     " FROM pg_cast WHERE oid >= 16384 AND castmethod = 'f' GROUP BY 1"                             \
     " HAVING bool_or(castsource = 25)"
 
+/* With a table's OID between them, these select the column numbers of its key. */
+#define KEY_OF_TABLE "SELECT (indkey::int2[])[0:indnkeyatts - 1] FROM pg_index WHERE indrelid = "
+#define BEST_KEY                                                                                   \
+    " AND indisvalid AND indimmediate AND (indisreplident OR indisprimary)"                        \
+    " ORDER BY indisreplident DESC LIMIT 1"
+
 enum { NAME, TYPE, INPUT_TYPE, IDENTITY, GENERATED, IS_KEY, LENGTH };
 
 struct apply_relation *apply_relation_create(struct apply_session *a, const char *schema,
@@ -132,6 +138,33 @@ static int match_columns(struct apply_relation *r, const struct pgclient_rows *r
     return rc;
 }
 
+/* If every partition has a key, the columns of these keys and of the partition keys together
+ * identify a row of the whole table. Marks them in `columns`, unless the table has its own key. */
+static int adopt_partition_keys(struct apply_session *a, struct apply_relation *r,
+                                struct pgclient_rows *columns, struct err *err)
+{
+    struct pgclient_rows keys;
+    for (uint32_t i = 0; i < columns->count; i++)
+        if (*columns->values[i][IS_KEY] == 't')
+            return 0;
+    const char *sql = arena_printf(
+        &r->match_arena,
+        "WITH k AS (SELECT relid, CASE WHEN isleaf THEN (" KEY_OF_TABLE "relid" BEST_KEY ")"
+        " ELSE (SELECT partattrs::int2[] FROM pg_partitioned_table WHERE partrelid = relid)"
+        " END numbers FROM pg_partition_tree(%u::oid))"
+        " SELECT DISTINCT attname::text FROM k JOIN pg_attribute ON attrelid = relid"
+        " WHERE attnum = ANY (numbers)"
+        " AND NOT EXISTS (SELECT FROM k WHERE numbers IS NULL OR 0 = ANY (numbers))",
+        r->oid);
+    if (apply_session_query(a, sql, &r->match_arena, &keys, err))
+        return err->code;
+    for (uint32_t k = 0; k < keys.count; k++)
+        for (uint32_t i = 0; i < columns->count; i++)
+            if (strcmp(columns->values[i][NAME], keys.values[k][0]) == 0)
+                columns->values[i][IS_KEY] = "true";
+    return 0;
+}
+
 int apply_relation_match(struct apply_session *a, struct apply_relation *r, struct err *err)
 {
     struct pgclient_rows rows;
@@ -147,15 +180,15 @@ int apply_relation_match(struct apply_session *a, struct apply_relation *r, stru
         " typbasetype, typtypmod FROM pg_type WHERE oid = base AND typtype = 'd') d)"
         " SELECT attname::text, concat(via, format_type(atttypid, atttypmod)),"
         " concat(via, format_type(base, -1)), attidentity::text, attgenerated::text,"
-        " (ARRAY[attnum] <@ (SELECT (indkey::int2[])[0:indnkeyatts - 1] FROM pg_index WHERE "
-        "indrelid = %u AND indisvalid AND indimmediate"
-        " AND (indisreplident OR indisprimary) ORDER BY indisreplident DESC LIMIT 1))::text"
+        " (ARRAY[attnum] <@ (" KEY_OF_TABLE "%u" BEST_KEY "))::text"
         ", (CASE WHEN base IN (1042, 1043) AND modifier > 4 THEN modifier - 4 END)::text"
         " FROM c LEFT JOIN (" DETOURS ") d (base, via) USING (base)"
         " WHERE (SELECT typtype FROM pg_type WHERE oid = base) <> 'd'",
         r->oid, r->oid);
-    if (apply_session_query(a, sql, &r->match_arena, &rows, err) || match_columns(r, &rows, err) ||
-        check_triggers_and_rules(a, r, err))
+    if (apply_session_query(a, sql, &r->match_arena, &rows, err) ||
+        (r->table.is_partitioned && !r->has_full_identity &&
+         adopt_partition_keys(a, r, &rows, err)) ||
+        match_columns(r, &rows, err) || check_triggers_and_rules(a, r, err))
         return err->code;
     r->is_matched = true;
     return 0;
