@@ -201,6 +201,19 @@ static int check_addition(struct migrate *m, const struct migrate_object *o, str
     return 0;
 }
 
+/* Roles do not move back, so a new object can name one that PostgreSQL's user cannot use. */
+static int advise_on_roles(const struct migrate *m, struct err *err)
+{
+    if (!m->is_reverse ||
+        (err->code != ERR_UNDEFINED_OBJECT && err->code != ERR_INSUFFICIENT_PRIVILEGE))
+        return err->code;
+    return err_hint(err,
+                    "The roles that new objects name must exist in PostgreSQL, and \"%s\" must be "
+                    "a member of their owners. Use CREATE ROLE and GRANT there, or ALTER ... OWNER "
+                    "TO in Cairn, and repeat the command.",
+                    PQuser(m->target.conn));
+}
+
 static int create_additions(struct migrate *m, const char *drops, struct err *err)
 {
     bool has_work = *drops;
@@ -218,7 +231,7 @@ static int create_additions(struct migrate *m, const char *drops, struct err *er
                    : err_hint(err, "Drop it in %s as you did in %s, and repeat the command.",
                               m->target.server, m->source.server);
     if (migrate_schema_add(m, err))
-        return err->code;
+        return advise_on_roles(m, err);
     return migrate_sql_run(&m->target, err, "COMMIT");
 }
 

@@ -93,12 +93,15 @@ await_step ready
 check 'PostgreSQL follows' 'are equal' "$(grep -o 'are equal' "$DIR/said" || cat "$DIR/said")"
 kill_import
 refuses old event_4
+new 'CREATE TABLE memo (id int PRIMARY KEY); INSERT INTO memo VALUES (1)' cairn
+imports 5 'OWNER TO in Cairn, and repeat the command.' --revert
+new 'ALTER TABLE memo OWNER TO keeper' cairn
 new 'INSERT INTO plan (code) VALUES (6); UPDATE event SET plan = 2; DROP TABLE event_1; ALTER TABLE plan SET (tablets = 4)'
 imports 5 'on-switch command failed' --revert --max-pause 600 --on-switch false
 imports 5 'has switched back' --abandon
 refuses new plan cairn
 imports 0 'has moved to PostgreSQL' --revert
-for query in 'TABLE plan ORDER BY 1' 'TABLE event ORDER BY 1' "$indexes"; do agrees "$query" keeper cairn; done
+for query in 'TABLE memo' 'TABLE plan ORDER BY 1' 'TABLE event ORDER BY 1' "$indexes"; do agrees "$query" keeper cairn; done
 check 'sequences and views have moved back' 't|3' "$(old 'INSERT INTO plan DEFAULT VALUES RETURNING id > 6, (TABLE total)')"
 traces='SELECT slot_name FROM pg_replication_slots UNION ALL SELECT pubname FROM pg_publication'
 check 'nothing remains' '' "$(new "$traces" cairn; old "$traces; SELECT nspname FROM pg_namespace WHERE nspname ~ '^cairn'")"
