@@ -584,6 +584,37 @@ static int read_upper_header(struct source *s, struct err *err)
     return 0;
 }
 
+/* Only numbers or dates below it set a header apart from a first entry, as that of a legend. Lists
+ * of text below one another cannot be told apart either. */
+static int note_guessed_header(struct source *s, struct err *err)
+{
+    const struct csv *c = s->state;
+    int row_count = 0, data_count = 0;
+    uint64_t last_line = 0, gap_line = 0;
+    int code = rewind_csv(s, err);
+    while (!code && row_count < PROBED_ROWS && !(code = read_row(s, err)) && s->has_row) {
+        if (s->line <= c->header_line)
+            continue;
+        if (!gap_line && last_line && s->line > last_line + 1)
+            gap_line = last_line + 1;
+        last_line = s->line;
+        row_count++;
+        data_count += looks_like_data(s);
+    }
+    if (code || data_count * 4 > row_count)
+        return code;
+    source_note(s,
+                "That is a guess, because the rows below it are text too. If line %" PRIu64
+                " is data, import this sheet with --from and --header none.",
+                c->header_line);
+    if (gap_line)
+        source_note(s,
+                    "Another list may begin below the empty line %" PRIu64
+                    ". --from with a range loads one list alone.",
+                    gap_line);
+    return 0;
+}
+
 static void close_csv(struct source *s)
 {
     struct csv *c = s->state;
@@ -610,5 +641,7 @@ int source_csv_open(struct source *s, struct err *err)
                     s->delimiter == '\t' ? "a tab" : shown);
     if (c->header_line)
         source_note(s, "Line %" PRIu64 " has the column names.", c->header_line);
+    if (s->sheet && c->header_line && !s->options->header && note_guessed_header(s, err))
+        return err->code;
     return s->sheet ? read_upper_header(s, err) : 0;
 }

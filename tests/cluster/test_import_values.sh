@@ -197,6 +197,9 @@ check 'the caption of a pivot table, and a detached note' '(x,1,2)(y,2,3)' "$(ro
 check 'times' 'time without time zone|interval|36:00:00' "$(ask 'SELECT pg_typeof(a), pg_typeof(b), b FROM layout_times')"
 tool import "$BOOKS/layout.xlsx" --from 'Twice!A3:B4' --into ranged
 check 'a range' '(y,2)' "$(rows ranged)"
+tool import "$BOOKS/layout.xlsx" --from 'Stack!A2:A6' --into legend
+says 'If line 2 is data'
+says 'below the empty line 4'
 stops '' '--skip-lines 5-6' 'a,n\nx,1\ny,2\nx,4\nTotal x,5\nTotal y,2\n'
 tool import "$BOOKS/formula.xlsx"
 says 'row 2, column 1 has no stored result'
