@@ -99,8 +99,8 @@ check 'a variable and a dollar quote in cairnsql' 'a;b' \
     "$(printf '%s\n' "SELECT \$$LONG\$a;b\$$LONG\$ AS v \\gset $LONG" "SELECT :'${LONG}v';" | "$BUILD/cairnsql" -At "$URL" 2>&1 | cut -c 1-80)"
 printf 'id,body\n901,%s\n902,%s\n' "$LONG" "$LONG" >"$DIR/item.csv"
 check 'an error in cairnctl' 1 "$("$BUILD/cairnctl" import "$DIR/item.csv" --into item --url "$(node_http 2)" 2>&1 | count_long)"
-# This file has only a schema, with one nested column.
-printf 'PAR1\051\054\125\002\000\110\270\027%s\025\002\000\000\304\013\000\000PAR1' "$LONG" >"$DIR/named.parquet"
+# This file has only a schema, with one column of an unknown type.
+printf 'PAR1\051\054\125\002\000\025\050\070\270\027%s\000\000\304\013\000\000PAR1' "$LONG" >"$DIR/named.parquet"
 check 'a Parquet name' 1 "$("$BUILD/cairnctl" import "$DIR/named.parquet" --url "$(node_http 2)" 2>&1 | count_long)"
 check 'the detail of an XML error' 1 "$(sql "$URL" -c "SELECT '<$LONG></b>'::xml" 2>&1 | grep ^DETAIL | count_long)"
 
