@@ -21,7 +21,7 @@ has_stored() { [ "$(stored_tablets)" = "$1" ]; }
 on_both 'CREATE TABLE @ (id int PRIMARY KEY, n int, pad text) WITH (tablets = 1)'
 on_both "INSERT INTO @ SELECT i, i % 1000, repeat(md5(i::text), 6) FROM generate_series(1, $ROWS) i"
 job_sql 'CREATE INDEX ON item (n); ANALYZE item'
-eventually job_sql "SELECT 1 / (pg_relation_size('item_n_idx') > 100000)::int"
+eventually job_sql "SELECT 1 / (pg_relation_size('item_n_idx') > $ROWS)::int"
 
 reshard 2
 change_rows 1
