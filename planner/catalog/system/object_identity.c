@@ -29,8 +29,8 @@ struct named {
     const struct cat_object *parent; /* The table or domain that the object is a part of. */
     const struct cat_column *column;
     const char *publication; /* The publication that the object is a member of. */
-    const char *method; /* The access method of an operator class or family. */
-    uint32_t n_types;   /* The types of a routine's arguments, of operands, or of a cast. */
+    const char *method;      /* The access method of an operator class or family. */
+    uint32_t n_types;        /* The types of a routine's arguments, of operands, or of a cast. */
     const uint32_t *types;
 };
 

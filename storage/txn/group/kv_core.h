@@ -315,7 +315,7 @@ struct kv_txn {
     uint16_t n_holds;
     const struct kv_hold *holds;
     struct kv_follower_state follower;
-    struct kv_exported *exported; /* The most recently exported snapshot (kv_export.c). */
+    struct kv_exported *exported;     /* The most recently exported snapshot (kv_export.c). */
     struct kv_change_set *change_set; /* The records for the change journal, or NULL. */
     struct kv_private *privates;
     struct temp_storage *temps; /* The list of temporary tables that the transaction has changed. */
