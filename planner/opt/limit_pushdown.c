@@ -28,6 +28,13 @@ struct limited {
     struct expr *taken; /* LIMIT + OFFSET, or NULL if all rows must be assumed to be needed. */
 };
 
+/* Returns ROW_ABOVE, or more if each row needs a vector distance as its sort key. */
+static double sorted_row_cost(const struct limited *l)
+{
+    enum { DISTANCE_FACTOR = 10 };
+    return l->q->n_sort && nearest_distance(l->order) ? DISTANCE_FACTOR * ROW_ABOVE : ROW_ABOVE;
+}
+
 static struct expr *int8_const(struct planner *p, int64_t value)
 {
     struct datum d = datum_i64(value);
@@ -621,8 +628,8 @@ static int try_prefix(struct limited *l, struct join_node *from, uint32_t n_keys
         return err->code;
     n->sort = arena_memdup(p->arena, l->order, n_keys * sizeof *l->order);
     n->n_sort = n_keys;
-    if (OPTIMIZATION_CHOOSES(limit_prefix, n->cost + n->rows * ROW_ABOVE <
-                                               (*best)->cost + (*best)->rows * ROW_ABOVE))
+    if (OPTIMIZATION_CHOOSES(limit_prefix, n->cost + n->rows * sorted_row_cost(l) <
+                                               (*best)->cost + (*best)->rows * sorted_row_cost(l)))
         *best = n;
     return 0;
 }
@@ -751,8 +758,8 @@ static int try_prefixes(struct limited *l, struct join_node *from, struct pnode 
     double all_rows = (*rows)->rows;
     uint32_t n_tables = 0, most = q->n_sort - (is_plain(q) && q->n_sort && !q->with_ties);
     if ((*rows)->n_order ||
-        (*rows)->cost + all_rows * ROW_ABOVE < OPTIMIZATION(limit_prefix_cost) || q->n_sets ||
-        !may_plan_again(l->p, from, &n_tables))
+        (*rows)->cost + all_rows * sorted_row_cost(l) < OPTIMIZATION(limit_prefix_cost) ||
+        q->n_sets || !may_plan_again(l->p, from, &n_tables))
         return 0;
     if (q->having)
         return try_streaming(l, from, rows, err);
