@@ -140,15 +140,26 @@ static int check_row_triggers(struct ddl *d, const struct cat_object *old,
     return 0;
 }
 
-/* Released versions accept a deferrable key that lacks the partition key, so such a key is refused
- * only if it is new. */
-static bool needs_partition_key(const struct ddl *d, const struct cat_object *old,
-                                const struct cat_relation *r, const struct cat_index *x)
+/* Checks that an index which enforces a constraint includes the partition key. Released versions
+ * accept a deferrable key without it, and their dumps must restore. Under version 15, such a key
+ * therefore gets only a warning. */
+static int check_key(struct ddl *d, const struct cat_object *old, const struct cat_object *new,
+                     const struct cat_index *x, struct err *err)
 {
-    const struct cat_constraint *c = index_constraint(r, x);
+    const struct cat_constraint *c = index_constraint(new->relation, x);
     if (x->unique || x->primary || (c && (c->kind == 'x' || c->has_period)))
-        return true;
-    return c && !d->restores_all && !(is_partitioned(old) && index_constraint(old->relation, x));
+        return check_unique(new, x, err);
+    if (!c || d->restores_all || (is_partitioned(old) && index_constraint(old->relation, x)))
+        return 0;
+    int rc = check_unique(new, x, err);
+    if (!rc || d->view->pg_version >= PG_18)
+        return rc;
+    err_clear(err);
+    session_notice(d->s, "WARNING", ERR_WARNING,
+                   "constraint \"%s\" is enforced only within each partition, because it lacks a "
+                   "partitioning column",
+                   c->name);
+    return 0;
 }
 
 int ddl_partition_admit(struct ddl *d, const struct cat_object *old, const struct cat_object *new,
@@ -177,7 +188,6 @@ int ddl_partition_admit(struct ddl *d, const struct cat_object *old, const struc
     if (!rc && r->n_referenced_by)
         rc = check_referenced(d, old, new, err);
     for (uint32_t i = 0; !rc && i < r->n_indexes; i++)
-        if (needs_partition_key(d, old, r, &r->indexes[i]))
-            rc = check_unique(new, &r->indexes[i], err);
+        rc = check_key(d, old, new, &r->indexes[i], err);
     return rc;
 }
