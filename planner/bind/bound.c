@@ -377,6 +377,34 @@ static int check_whole_row(const struct binder *b, enum clause clause, struct er
     return 0;
 }
 
+static bool find_datetime_path(const struct expr *e, void *is_found, bool *stop)
+{
+    static const char method[] = ".datetime()";
+    const struct func_info *func = e->op == EXPR_FUNC ? func_info(e->func) : NULL;
+    if (!func || strncmp(func->name, "jsonb_path_", strlen("jsonb_path_")) != 0)
+        return true;
+    const struct datum *path = &e->args[1]->value;
+    if (e->args[1]->op == EXPR_CONST && !path->null &&
+        memmem(view_data(&path->u.bytes), path->u.bytes.len, method, strlen(method)))
+        *(bool *)is_found = *stop = true;
+    return true;
+}
+
+/* Under version 18, .datetime() reads zone abbreviations. A path can suppress the error that
+ * version 15 gives for them, so the two versions would compute different index entries. */
+static int check_datetime_paths(const struct binder *b, const struct expr *e, struct err *err)
+{
+    bool is_found = false;
+    if (b->view->pg_version >= PG_18)
+        expr_walk(e, find_datetime_path, &is_found);
+    if (!is_found)
+        return 0;
+    err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+            ".datetime() without a template is not supported in an index or a partition key");
+    err_detail(err, "Its result depends on the setting postgresql_version.");
+    return err_hint(err, "Give a template, or use a method such as .timestamp_tz().");
+}
+
 int bind_table_expr(const struct planner_options *options, const struct ast_node *expr,
                     const struct cat_object *table, uint32_t type, const char *what,
                     struct arena *arena, const char **bound, struct expr **tree, struct err *err)
@@ -416,6 +444,8 @@ int bind_table_expr(const struct planner_options *options, const struct ast_node
                     : "functions in index expression must be marked IMMUTABLE");
         return bind_error(&b, expr, err);
     }
+    if (must_be_immutable && s.clause != CLAUSE_GENERATED && check_datetime_paths(&b, e, err))
+        return err->code;
     *tree = e;
     if (bind_make_bound(&b, expr, table, bound, err))
         return err->code;

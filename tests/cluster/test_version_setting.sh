@@ -22,6 +22,28 @@ for version in 15 18; do
         "$(q $version "SELECT sum(parse(t)), current_setting('postgresql_version') FROM unnest('{1_0,0x1}'::text[]) t")"
 done
 
+zoned="'\"2020-01-01T10:00:00Z\"'::jsonb"
+check 'a zone abbreviation in .datetime()' 'ERROR:  22031 "2020-01-01T10:00:00+00:00"' \
+    "$(q 15 "SELECT jsonb_path_query($zoned, '\$.datetime()')") $(q 18 "SELECT jsonb_path_query($zoned, '\$.datetime()')")"
+filter="'\$ ? (@.datetime() == @.datetime())'"
+check 'a filter that suppresses the error' 'f t' "$(q 15 "SELECT $zoned @? $filter") $(q 18 "SELECT $zoned @? $filter")"
+check 'an index with that filter' ' ERROR:  0A000' "$(q 15 "CREATE TABLE doc (j jsonb);
+    CREATE INDEX ON doc (j) WHERE j @? $filter") $(q 18 "CREATE INDEX ON doc (j) WHERE j @? $filter")"
+check 'an index with a newer method' 1 "$(q 18 "CREATE INDEX dated ON doc (jsonb_path_query_first(j, '\$.timestamp_tz()'));
+    SELECT count(*) FROM pg_indexes WHERE indexname = 'dated'")"
+
+key='(a int, b int UNIQUE DEFERRABLE) PARTITION BY LIST (a)'
+check 'a deferrable key without the partition key' 'WARNING:  01000 ERROR:  0A000' \
+    "$(q 15 "CREATE TABLE loose $key") $(q 18 "CREATE TABLE strict $key")"
+for kind in UNIQUE 'PRIMARY KEY'; do
+    check "adding a deferrable $kind without it" 'ERROR:  0A000' "$(q 18 "ALTER TABLE loose ADD $kind (b) DEFERRABLE")"
+done
+q 15 'CREATE TABLE loose_1 PARTITION OF loose DEFAULT'
+q 15 'CREATE DATABASE again'
+pg_dump -t 'loose*' "$URLS" | psql -Xq -o /dev/null "${URLS%/*}/again" 2>"$DIR/restored"
+check 'its dump restores' '0 2' "$(grep -c ERROR "$DIR/restored") $(sql "${URLS%/*}/again" \
+    -c "SELECT count(*) FROM pg_constraint WHERE conname ~ '^loose'")"
+
 q 15 "CREATE TABLE log (n int); CREATE FUNCTION log_read(OUT result int) STABLE LANGUAGE plpgsql AS
     'BEGIN WITH added AS (INSERT INTO log VALUES (1) RETURNING n) SELECT n INTO result FROM added; END'"
 check 'a stable routine that writes through WITH' '1 ERROR:  0A000' "$(q 15 'SELECT log_read()') $(q 18 'SELECT log_read()')"

@@ -4,6 +4,7 @@
 #include "types/func/datetime/date_format.h"
 #include "types/func/json/json_path.h"
 #include "types/type/datetime/datetime.h"
+#include "types/type/scalar/input_rules.h"
 
 enum { DATETIME_BYTES_MAX = 4096 };
 
@@ -37,8 +38,9 @@ static struct path_item make_item(const struct date_reading *t, struct arena *ar
     return (struct path_item){{string.at, string.len}, type_of(t)};
 }
 
-/* Returns the template of the only ISO format that `text` can have. */
-static const char *choose_template(const char *text, struct arena *arena)
+/* Returns the template of the only ISO format that `text` can have. The zone is an offset or, if
+ * `may_name_zone`, an abbreviation such as Z. */
+static const char *choose_template(const char *text, bool may_name_zone, struct arena *arena)
 {
     const char *colon = strchr(text, ':');
     if (!colon)
@@ -51,7 +53,8 @@ static const char *choose_template(const char *text, struct arena *arena)
     return arena_printf(arena, "%sHH24:MI:SS%s%s", date, strchr(colon, '.') ? ".US" : "",
                         !*zone            ? ""
                         : zone[-1] == ' ' ? " OF"
-                                          : "TZ");
+                        : may_name_zone   ? "TZ"
+                                          : "OF");
 }
 
 int path_check_zone_use(struct path_search *s, uint32_t from, uint32_t to)
@@ -127,7 +130,8 @@ int path_convert_time(struct path_search *s, const struct path_node *node, struc
     if (text.len > DATETIME_BYTES_MAX)
         return refuse_format(s, kind, &text);
     const char *copy = arena_strndup(s->arena, (const char *)view_data(&text), text.len);
-    const char *chosen = node->text ? node->text : choose_template(copy, s->arena);
+    bool may_name_zone = kind != PATH_DATETIME || input_rules_accept_new_forms(s->env);
+    const char *chosen = node->text ? node->text : choose_template(copy, may_name_zone, s->arena);
     struct bytes_view template = view_of(chosen, (uint32_t)strlen(chosen));
     struct date_reading from;
     int rc = date_format_read_exact(s->env, &text, &template, s->arena, &from, s->err);
