@@ -196,4 +196,18 @@ nearest="SELECT id FROM place ORDER BY at <-> '[10.3,10,0]' LIMIT 3"
 check 'its vector index is used' 1 "$(in_shop "SET enable_seqscan = off; EXPLAIN $nearest" | grep -c place_at_idx)"
 check 'its nearest rows' '2001 510 511' "$(in_shop "SET enable_seqscan = off; $nearest" | paste -sd ' ')"
 check 'its indexes match' 0 "$("$BUILD/cairnctl" check --database shop --url "$(node_http 1)" >/dev/null 2>&1; echo $?)"
+stop_cluster
+
+rm -rf "$DIR/nodes"
+mkdir -m 700 "$DIR/nodes"
+tar -xzSf "$stores/journal.tar.gz" -C "$DIR/nodes" || exit 1
+NODES=1 start_cluster "$1"
+sql "$URLS" -c "COMMIT PREPARED 'late'" -c "INSERT INTO item VALUES (-1, 'new')"
+check 'the unread changes of a slot in format 9' 'INSERT 1000, DELETE 1, UPDATE 1, INSERT 1' "$(sql "$URLS" \
+    -c "SELECT split_part(data, ': ', 2) FROM pg_logical_slot_get_changes('plain', NULL, NULL) WHERE data ~ '^table'" |
+    uniq -c | awk '{ printf "%s%s %s", NR == 1 ? "" : ", ", $2, $1 }')"
+check 'the changes of its publication' IIIDUI "$(sql "$URLS" -c "SELECT string_agg(chr(get_byte(data, 0)), '')
+    FROM pg_logical_slot_get_binary_changes('filtered', NULL, NULL, 'proto_version', '1', 'publication_names', 'few')
+    WHERE chr(get_byte(data, 0)) IN ('I', 'U', 'D')")"
+check 'its subscription' 'feed|f|{shop}' "$(sql "$URLS" -c 'SELECT subname, subenabled, subpublications FROM pg_subscription')"
 end_rounds

@@ -1,0 +1,11 @@
+CREATE TABLE item (id int PRIMARY KEY, body text) WITH (tablets = 3);
+CREATE PUBLICATION few FOR TABLE item (id) WHERE (id < 3);
+SELECT FROM pg_create_logical_replication_slot('plain', 'test_decoding');
+SELECT FROM pg_create_logical_replication_slot('filtered', 'pgoutput');
+INSERT INTO item VALUES (0, 'already read');
+SELECT count(*) FROM pg_logical_slot_get_changes('plain', NULL, NULL);
+INSERT INTO item SELECT g, repeat('text ', 200) FROM generate_series(1, 1000) g;
+BEGIN;
+UPDATE item SET body = 'prepared' WHERE id = 1;
+PREPARE TRANSACTION 'late';
+CREATE SUBSCRIPTION feed CONNECTION 'host=127.0.0.1 dbname=shop' PUBLICATION shop WITH (connect = false);
