@@ -1,8 +1,6 @@
 /* csv_field.c: quotes fields and disarms formulas. */
 #include "client/files/csv_field.h"
 
-#include <ctype.h>
-
 static bool is_among(char byte, const char *set)
 {
     return byte && strchr(set, byte);
@@ -24,14 +22,6 @@ bool csv_field_needs_quotes(const char *text, size_t len, char delimiter)
     for (size_t i = 0; i < len && !is_quoted; i++)
         is_quoted = text[i] == delimiter || is_among(text[i], "\",;|\t\r\n");
     return is_quoted;
-}
-
-bool csv_field_is_word(const char *text, size_t len)
-{
-    for (size_t i = 0; i < len; i++)
-        if (!isalnum((uint8_t)text[i]) && text[i] != '_')
-            return false;
-    return len > 0;
 }
 
 void csv_field_put(struct buf *out, const char *text, size_t len, char delimiter, bool is_guarded)

@@ -8,9 +8,6 @@
 bool csv_field_is_formula(const char *text, size_t len);
 /* Returns true if the text must be quoted in a file with this delimiter. */
 bool csv_field_needs_quotes(const char *text, size_t len, char delimiter);
-/* Returns true if the text has only ASCII letters, digits and underscores, which no dialect
- * quotes. */
-bool csv_field_is_word(const char *text, size_t len);
 /* Appends nothing if `text` is NULL. With `is_guarded`, an apostrophe precedes a formula. */
 void csv_field_put(struct buf *out, const char *text, size_t len, char delimiter, bool is_guarded);
 

@@ -78,6 +78,33 @@ int json_shape_create(PGconn *conn, const char *type, struct json_shape **out, s
     return 0;
 }
 
+static bool has_part(const struct json_shape *shape, enum form form)
+{
+    bool is_found = shape->form == form;
+    for (int i = 0; !is_found && i < shape->part_count; i++)
+        is_found = has_part(&shape->parts[i], form);
+    return is_found;
+}
+
+int json_shape_find_losses(PGconn *conn, unsigned type, const char **pattern, struct err *err)
+{
+#define BOUNDS "[[]-?[0-9]+:-?[0-9]+[]]=[{]"
+    struct json_shape *shape = mem_zalloc(1, sizeof *shape);
+    char number[16];
+    snprintf(number, sizeof number, "%u", type);
+    int code = read_type(conn, number, 0, shape, err);
+    if (code || (shape->form != ARRAY && shape->form != COMPOSITE))
+        *pattern = NULL;
+    else if (shape->form == ARRAY && !shape->parts->part_count)
+        *pattern = shape->parts->form == JSON ? "^([[]|[{][{])|[{,]\"null\"" : "^[[]";
+    else if (has_part(shape, JSON))
+        *pattern = BOUNDS "|[(,]null[,)]|\"null[\\\\\"]";
+    else
+        *pattern = BOUNDS;
+    json_shape_destroy(shape);
+    return code;
+}
+
 static void free_parts(struct json_shape *shape)
 {
     for (int i = 0; i < shape->part_count; i++)

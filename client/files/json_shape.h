@@ -14,6 +14,10 @@ MUST_CHECK int json_shape_create(struct pg_conn *conn, const char *type, struct 
                                  struct err *err);
 /* Appends a JSON value in the type's syntax. Returns false if it does not fit the type. */
 bool json_shape_convert(const struct json_shape *shape, struct field value, struct buf *out);
+/* Sets *pattern to a regular expression for the text of those values of a type that JSON cannot
+ * express, such as an array with bounds. It is NULL if there are none. */
+MUST_CHECK int json_shape_find_losses(struct pg_conn *conn, unsigned type, const char **pattern,
+                                      struct err *err);
 /* Accepts NULL. */
 void json_shape_destroy(struct json_shape *shape);
 

@@ -21,6 +21,8 @@ static bool is_usual(const struct source *s, int reading)
 {
     if (s->sheet)
         return false;
+    if (s->is_export)
+        return !reading;
     return reading ? s->delimiter == ';' : s->delimiter == ',' || s->has_decimal_points;
 }
 

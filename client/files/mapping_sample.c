@@ -157,6 +157,14 @@ static bool is_sampled(const struct source_column *c)
     return !*c->type || strcmp(c->type, "text") == 0;
 }
 
+static void predict_change(struct mapping *m, struct mapping_column *c, struct field f)
+{
+    /* A date among timestamps would get a time. */
+    c->has_short_value |= f.len <= strlen("2024-01-31");
+    c->would_change = c->would_change || (c->has_short_value && c->date.flags[0] & SPELLING_TIME) ||
+                      spelling_predict(f, &m->scratch) == SPELLING_CHANGES;
+}
+
 /* Returns true if a number or a date has occurred so far. */
 static bool observe_row(struct mapping *m, uint64_t *text_bytes)
 {
@@ -168,12 +176,8 @@ static bool observe_row(struct mapping *m, uint64_t *text_bytes)
         if (f.len && is_sampled(&s->columns[i]) &&
             (!*s->columns[i].type || *text_bytes < MAPPING_SAMPLE_BYTES || s->options->scans_all))
             observe(m, c, f);
-        /* An export quotes a column's first value if the mark does not stand for text. */
-        if (s->columns[i].is_marked_text && c->filled == 1 && f.len &&
-            totals_is_marked_as_data(s, f))
-            m->source->columns[i].is_marked_text = false;
-        if (f.text && s->columns[i].is_marked_text)
-            c->would_change |= spelling_predict(f, &m->scratch) == SPELLING_CHANGES;
+        if (f.text && (s->columns[i].is_marked_text || m->predicts_changes))
+            predict_change(m, c, f);
         has_data |= c->number.either || c->date.either;
         *text_bytes += f.len + 1;
     }
@@ -195,11 +199,11 @@ int mapping_sample(struct mapping *m, struct err *err)
     if (s->rewind(s, err))
         return err->code;
     for (; (is_typed ? text_bytes : bytes) < MAPPING_SAMPLE_BYTES || s->options->scans_all ||
-           s->sheet;
+           s->sheet || s->is_export;
          bytes += s->raw.len) {
         if (s->next(s, err))
             return err->code;
-        uint64_t total_line = s->delimiter ? totals_find(&totals, s, &m->scratch) : 0;
+        uint64_t total_line = s->delimiter && !s->is_export ? totals_find(&totals, s, &m->scratch) : 0;
         if (total_line && totals_report(s, totals.first_line, total_line, err))
             return err->code;
         if (!s->has_row)
@@ -249,7 +253,7 @@ static const char *find_doubt(const struct mapping *m, const struct mapping_colu
     const struct source *s = m->source;
     const struct mapping_evidence *e = &c->number;
     bool has_numbers = e->either == c->values, has_dates = c->date.either == c->values;
-    if (c->would_change && (has_numbers || has_dates || c->booleans == c->values))
+    if (c->would_change && s->columns[c - m->columns].is_marked_text && (has_numbers || has_dates || c->booleans == c->values))
         return "its heading is quoted, which marks text in an export. --types overrides this";
     if (has_dates && c->strings && !s->options->date_order &&
         (c->date.ambiguous || mapping_proofs(&c->date, 0) || mapping_proofs(&c->date, 1)))
@@ -268,7 +272,7 @@ static const char *find_doubt(const struct mapping *m, const struct mapping_colu
     uint64_t commas = 0;
     for (const struct mapping_column *other = m->columns; other < m->columns + s->column_count;
          other++)
-        if (other->number.either == other->values && !other->would_change)
+        if (other->number.either == other->values && !s->columns[other - m->columns].is_marked_text)
             commas += mapping_proofs(&other->number, 1);
     if (s->delimiter == ',' && mapping_proofs(e, 1) && commas < MAPPING_PROOFS_MIN &&
         !(e->proof_flags[1] & SPELLING_GROUPED))

@@ -58,9 +58,8 @@ struct source {
     char delimiter;          /* 0 unless the format is CSV. */
     uint64_t row_count;      /* 0 if it is unknown. */
     uint64_t empty_count, trimmed_count, noted_total_line;
-    bool has_bare_headings; /* The writer of the CSV file does not quote all text. */
     bool has_quotes;
-    bool is_export;  /* A heading is marked, so no row is a gap or a row of units. */
+    bool is_export;  /* The header has the mark that csv_mark.h describes. */
     bool is_unclear; /* Reading has failed because an option must say which rows are data. */
 
     /* The current row is valid until the next call. */

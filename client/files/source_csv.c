@@ -5,6 +5,7 @@
 
 #include "base/mem.h"
 #include "client/files/csv_field.h"
+#include "client/files/csv_mark.h"
 #include "client/files/source.h"
 #include "client/files/spelling.h"
 #include "client/files/totals.h"
@@ -211,21 +212,11 @@ static int check_row(struct source *s, struct err *err)
     return 0;
 }
 
-static bool is_number_or_date(struct field f)
-{
-    struct buf scratch = {0};
-    bool is_data =
-        f.len && (spelling_number(f, '.', &scratch) || spelling_number(f, ',', &scratch) ||
-                  spelling_date(f, 'd', &scratch) || spelling_date(f, 'm', &scratch));
-    buf_done(&scratch);
-    return is_data;
-}
-
 static bool looks_like_data(const struct source *s)
 {
     const struct csv *c = s->state;
     for (int i = 0; i < c->count; i++)
-        if (is_number_or_date(s->fields[i]))
+        if (spelling_is_number_or_date(s->fields[i]))
             return true;
     return false;
 }
@@ -247,7 +238,7 @@ static bool has_only_years(const struct source *s, bool is_series)
     const struct csv *c = s->state;
     long count = 0, previous = 0, step = 0;
     for (const struct field *f = s->fields; f < s->fields + c->count; f++) {
-        if (!is_number_or_date(*f))
+        if (!spelling_is_number_or_date(*f))
             continue;
         long year = year_of(*f);
         if (year < 1700 || year > 2200 || (is_series && count > 1 && year - previous != step))
@@ -274,7 +265,7 @@ static bool find_periods(const struct source *s, bool *is_period)
     const struct csv *c = s->state;
     long count = 0, previous = 0;
     for (int i = 0; i < c->count; i++) {
-        is_period[i] = is_number_or_date(s->fields[i]);
+        is_period[i] = spelling_is_number_or_date(s->fields[i]);
         count += is_period[i];
         if (!is_period[i] || is_date(s->fields[i]))
             continue;
@@ -294,7 +285,7 @@ static void track_totals(const struct source *s)
     const struct field *label = s->fields;
     while (!label->len && label + 1 < s->fields + c->count)
         label++;
-    if (totals_is_label(*label) && !totals_is_marked_as_data(s, *label)) {
+    if (totals_is_label(*label)) {
         c->total_line = s->line;
         c->has_total_numbers = looks_like_data(s);
     } else if (c->total_line && (c->filled > 1 || s->column_count == 1) &&
@@ -313,7 +304,8 @@ static int next_csv(struct source *s, struct err *err)
     s->has_row &= !s->footer_line || s->line < s->footer_line;
     if (!s->has_row)
         return c->total_line ? totals_report(s, c->total_line, c->total_line, err) : 0;
-    track_totals(s);
+    if (!s->is_export)
+        track_totals(s);
     /* A program that quotes every field cannot write a null value in any other way. */
     bool is_all_quoted = c->is_header_quoted && c->quoted == c->count;
     const char *null = s->options->null;
@@ -329,7 +321,7 @@ static int next_csv(struct source *s, struct err *err)
                  s->column_count, c->count, s->raw.len < 60 ? (int)s->raw.len : 60, s->raw.text);
     for (int i = c->count; i < s->column_count; i++)
         s->fields[i] = (struct field){0};
-    return check_row(s, err);
+    return s->is_export ? 0 : check_row(s, err);
 }
 
 /* How the first rows look with one delimiter. */
@@ -426,7 +418,7 @@ static int check_period_headings(struct source *s, struct err *err)
             struct field f = s->fields[i];
             if (is_period[i] && (year_of(f) || is_date(f)))
                 return ask_for_header(s, line, err);
-            number_count += is_period[i] && is_number_or_date(f);
+            number_count += is_period[i] && spelling_is_number_or_date(f);
         }
     }
     if (number_count < PERIOD_VALUES_MIN)
@@ -477,12 +469,9 @@ static int add_columns(struct source *s, bool has_names, struct err *err)
             return err->code;
         if (!has_names || f->len)
             c->required = i + 1;
-        s->has_bare_headings |= has_names && !s->sheet && f->len && !f->is_quoted;
-        c->is_header_quoted |=
-            c->quoted == c->count && !csv_field_needs_quotes(f->text, f->len, s->delimiter);
-        s->columns[i].is_marked_text = has_names && !s->sheet && f->is_quoted &&
-                                       c->quoted < c->filled && csv_field_is_word(f->text, f->len);
-        s->is_export |= s->columns[i].is_marked_text && s->line == 1;
+        bool is_needless = f->is_quoted && !csv_field_needs_quotes(f->text, f->len, s->delimiter);
+        c->is_header_quoted |= !s->is_export && c->quoted == c->count && is_needless;
+        s->columns[i].is_marked_text = s->is_export && is_needless && c->count > 1;
     }
     return 0;
 }
@@ -496,7 +485,7 @@ static bool is_labeled_number(const struct source *s, const struct shape *shape)
     const struct field *label = s->fields;
     while (!label->len)
         label++;
-    return !label[1].is_quoted && is_number_or_date(label[1]) && !year_of(label[1]) &&
+    return !label[1].is_quoted && spelling_is_number_or_date(label[1]) && !year_of(label[1]) &&
            !is_date(label[1]);
 }
 
@@ -615,6 +604,58 @@ static int note_guessed_header(struct source *s, struct err *err)
     return 0;
 }
 
+/* Returns true if the file has one column, and an empty line or a value without quotation marks. */
+static bool is_bare_column(struct source *s)
+{
+    const struct csv *c = s->state;
+    struct err ignored; /* It recurs when the rows are read. */
+    bool has_bare = false;
+    for (int row = 0; row < PROBED_ROWS && !read_row(s, &ignored) && s->has_row; row++) {
+        if (*s->raw.text == '"' ? *s->problem || c->count > 1
+                   : csv_field_needs_quotes(s->raw.text, s->raw.len, s->delimiter))
+            return false;
+        has_bare |= !c->quoted;
+    }
+    return has_bare || s->empty_count;
+}
+
+/* Sets `is_export` and the delimiter if the first line has the mark of an export. */
+static int find_mark(struct source *s, struct err *err)
+{
+    const struct csv *c = s->state;
+    const char *given = s->options->delimiter;
+    struct err ignored; /* It is due to the wrong delimiter, or recurs when the rows are read. */
+    if (s->sheet || (s->options->header && c->header_line != 1))
+        return 0;
+    for (const char *d = given ? (char[]){*given, 0} : ",\t;|"; *d; d++) {
+        s->delimiter = *d;
+        if (rewind_csv(s, err))
+            return err->code;
+        if (s->is_export || read_row(s, &ignored) || !s->has_row || s->line != 1 ||
+            !memchr(s->raw.text, '"', s->raw.len))
+            break;
+        s->is_export = !*s->problem && !s->trimmed_count &&
+                       csv_mark_is_present(s->fields, c->count, *d) &&
+                       (c->count > 1 || is_bare_column(s));
+        if (s->is_export)
+            break;
+    }
+    return 0;
+}
+
+static int find_header(struct source *s, struct err *err)
+{
+    struct csv *c = s->state;
+    struct shape shape = {0};
+    if (find_mark(s, err) || (!s->is_export && find_delimiter(s, &shape, err)) ||
+        rewind_csv(s, err))
+        return err->code;
+    if (!s->is_export)
+        return read_header(s, &shape, err);
+    c->header_line = 1;
+    return read_row(s, err) ? err->code : add_columns(s, true, err);
+}
+
 static void close_csv(struct source *s)
 {
     struct csv *c = s->state;
@@ -625,7 +666,6 @@ static void close_csv(struct source *s)
 int source_csv_open(struct source *s, struct err *err)
 {
     struct csv *c = s->state = mem_zalloc(1, sizeof *c);
-    struct shape shape = {0};
     s->rewind = rewind_csv;
     s->next = next_csv;
     s->close = close_csv;
@@ -633,7 +673,7 @@ int source_csv_open(struct source *s, struct err *err)
     if (s->options->delimiter && *s->options->delimiter == c->quote)
         return err_set(err, ERR_INVALID_PARAMETER_VALUE, "--delimiter and --quote must differ");
     c->header_line = s->options->header ? strtoull(s->options->header, NULL, 10) : 0;
-    if (find_delimiter(s, &shape, err) || rewind_csv(s, err) || read_header(s, &shape, err))
+    if (find_header(s, err))
         return err->code;
     char shown[] = {'"', s->delimiter, '"', 0};
     if (!s->sheet)

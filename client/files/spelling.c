@@ -255,6 +255,16 @@ int spelling_date_separator(struct field f)
     return take(&f, "/") ? 1 : take(&f, ".") ? 2 : take(&f, "-") ? 3 : 0;
 }
 
+bool spelling_is_number_or_date(struct field f)
+{
+    struct buf scratch = {0};
+    bool is_data =
+        f.len && (spelling_number(f, '.', &scratch) || spelling_number(f, ',', &scratch) ||
+                  spelling_date(f, 'd', &scratch) || spelling_date(f, 'm', &scratch));
+    buf_done(&scratch);
+    return is_data;
+}
+
 enum spelling_fate spelling_predict(struct field f, struct buf *scratch)
 {
     struct field value = spelling_trim(f);
@@ -268,7 +278,10 @@ enum spelling_fate spelling_predict(struct field f, struct buf *scratch)
     if (!is_number && !spelling_date(value, 'd', scratch) && !spelling_date(value, 'm', scratch))
         return SPELLING_STAYS_TEXT;
     const char *text = buf_text(scratch);
-    bool is_standard = is_number ? !strchr(text, 'e') && *text != '.'
+    const char *digits = text + (*text == '-');
+    bool is_negative_zero = digits > text && !digits[strspn(digits, "0.")];
+    bool is_standard = is_number ? !digits[strspn(digits, "0123456789.")] && *digits != '.' &&
+                                       text[scratch->len - 1] != '.' && !is_negative_zero
                                  : f.len == 10 || (f.len == 19 && f.text[16] == ':');
     return is_standard && scratch->len == f.len && !memcmp(text, f.text, f.len)
                ? SPELLING_STAYS_EQUAL

@@ -39,6 +39,7 @@ unsigned spelling_date(struct field f, char order, struct buf *out);
 unsigned spelling_time(struct field f);
 /* Returns a number below SPELLING_SEPARATORS for the mark after the first part of a date. */
 int spelling_date_separator(struct field f);
+bool spelling_is_number_or_date(struct field f);
 enum spelling_fate spelling_predict(struct field f, struct buf *scratch);
 /* Compares without case with each word of a list in which "|" ends every word. */
 bool spelling_is_one_of(struct field f, const char *words);

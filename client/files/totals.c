@@ -5,7 +5,6 @@
 #include <math.h>
 #include <stdlib.h>
 
-#include "client/files/csv_field.h"
 #include "client/files/spelling.h"
 
 enum { FIELD_BYTES_MAX = 60 };
@@ -15,12 +14,6 @@ bool totals_is_label(struct field f)
     f.len -= f.len && f.text[f.len - 1] == ':';
     return f.len && *f.text > '9' &&
            spelling_is_one_of(f, "total|totals|grand total|sum|summe|gesamt|");
-}
-
-bool totals_is_marked_as_data(const struct source *s, struct field f)
-{
-    return s->has_bare_headings && f.is_quoted &&
-           !csv_field_needs_quotes(f.text, f.len, s->delimiter);
 }
 
 bool totals_is_mentioned(struct field f)
@@ -89,7 +82,7 @@ uint64_t totals_find(struct totals *t, const struct source *s, struct buf *scrat
             if (has_label && !t->labeled_line)
                 t->labeled[i][mark] = value;
         }
-        has_label |= !has_number && totals_is_mentioned(f) && !totals_is_marked_as_data(s, f);
+        has_label |= !has_number && totals_is_mentioned(f);
     }
     if (has_label && !t->labeled_line)
         t->labeled_line = s->line;

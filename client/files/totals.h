@@ -18,8 +18,6 @@ struct totals {
 bool totals_is_label(struct field f);
 /* Also accepts labels such as "North total", which are no evidence without a matching sum. */
 bool totals_is_mentioned(struct field f);
-/* Returns true if needless quotation marks say that a label is data, as they do in an export. */
-bool totals_is_marked_as_data(const struct source *s, struct field f);
 /* Returns true if a field of the current row, which is not yet added, is the sum of its column. */
 bool totals_has_sum(const struct totals *t, const struct source *s, int column,
                     struct buf *scratch);

@@ -135,6 +135,9 @@ tool export --query "SELECT * FROM (VALUES (NULL), ('')) v (\"a,b\")" "$DIR/empt
 says --keep-empty-rows
 tool import "$DIR/empty.csv" --keep-empty-rows
 check 'NULL and the empty string' '2|1' "$(ask 'SELECT count(*), count(a_b) FROM empty')"
+loads '' '()(1)' '"a"\n1\nNA\n'
+stops '' 'whether line 1 has' '"Ash",1,2\n"Elm",3,4\n'
+stops '' 'row of totals' 'id,"unit price"\nx,1\nTotal,1\n'
 
 # ---- names, years and encodings ----
 loads '' '(1,2)' 'xmin,ymin\n1,2\n'
