@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "client/files/header_choice.h"
 #include "client/files/legacy_encoding.h"
 #include "client/files/unfinished.h"
 #include "client/workbook/workbook.h"
@@ -232,7 +233,7 @@ int data_file_read(struct data_file *f, const char *member, struct source *s, st
     }
     if (!s->encoding && legacy_encoding_recognize(f->fd, &s->encoding, err))
         return err->code;
-    return source_csv_open(s, err);
+    return header_choice_make(s, NULL, err) ? err->code : source_csv_open(s, err);
 }
 
 void data_file_close(struct data_file *f)

@@ -7,7 +7,7 @@
 #include "client/files/totals.h"
 
 /* With fewer rows, a name such as "Total Recall" could have their sum by chance. */
-enum { PROVING_ROWS = 10, SENTENCE_BYTES_MIN = 30 };
+enum { PROVING_ROWS = 10, SENTENCE_BYTES_MIN = 30, WIDE_CELLS_MIN = 4 };
 
 struct footer {
     struct totals totals;
@@ -16,7 +16,8 @@ struct footer {
     uint64_t last_line, wide_count;
     int indent_max; /* The most empty cells that a row has begun with. */
     uint64_t doubtful_line;
-    bool has_lone_data;
+    int filled_max;
+    bool has_lone_data, has_data_with_colon;
 };
 
 static bool begins_note(struct field f)
@@ -24,6 +25,21 @@ static bool begins_note(struct field f)
     const char *colon = memchr(f.text, ':', f.len);
     return colon && spelling_is_one_of((struct field){f.text, colon - f.text},
                                        "note|notes|footnotes|source|sources|data source|quelle|");
+}
+
+static bool has_colon(struct field f)
+{
+    return memchr(f.text, ':', f.len) || memmem(f.text, f.len, "\uff1a", strlen("\uff1a"));
+}
+
+/* Returns true for a row such as "Last update:", "2024-01-31" below a wide table. */
+static bool is_labeled_note(const struct footer *f, const struct source *s, int indent, int filled)
+{
+    struct field label = s->fields[indent];
+    return filled == 2 && f->filled_max >= WIDE_CELLS_MIN && f->wide_count > 1 && label.is_quoted &&
+           !totals_is_mentioned(label) && s->fields[indent + 1].len &&
+           (f->notes_line ? s->fields[indent + 1].is_quoted || has_colon(label)
+                          : label.text[label.len - 1] == ':' && !f->has_data_with_colon);
 }
 
 static void add_row(struct footer *f, const struct source *s, struct buf *scratch)
@@ -39,8 +55,11 @@ static void add_row(struct footer *f, const struct source *s, struct buf *scratc
                                 first.len >= SENTENCE_BYTES_MIN &&
                                 memchr(first.text, ' ', first.len);
     f->last_line = s->line;
-    if (filled == 1 && first.is_quoted) {
-        if (!f->notes_line && f->wide_count > 1 && (begins_note(first) || is_detached_sentence))
+    bool is_marked = f->filled_max >= WIDE_CELLS_MIN && !f->has_data_with_colon &&
+                     (has_colon(first) || *first.text == '*');
+    if ((filled == 1 && first.is_quoted) || is_labeled_note(f, s, indent, filled)) {
+        if (!f->notes_line && f->wide_count > 1 &&
+            (begins_note(first) || is_detached_sentence || is_marked))
             f->notes_line = s->line;
         if (!f->notes_line && !f->lone_line)
             f->lone_line = s->line;
@@ -55,6 +74,8 @@ static void add_row(struct footer *f, const struct source *s, struct buf *scratc
     f->has_lone_data |= f->lone_line != 0;
     f->notes_line = f->lone_line = 0;
     f->wide_count += filled > 1;
+    f->filled_max = filled > f->filled_max ? filled : f->filled_max;
+    f->has_data_with_colon |= first.is_quoted && (has_colon(first) || *first.text == '*');
 }
 
 int footer_find(struct source *s, struct err *err)

@@ -19,6 +19,7 @@ struct part {
     char *member;
     char table[66]; /* The quoted name that it gets without --into. */
     Oid oid;        /* The table, if it existed before the import. */
+    bool has_names; /* That table has columns with other names than column1, column2 and so on. */
     bool is_begun, is_loaded;
 };
 
@@ -101,6 +102,10 @@ static int name_table(const struct import *im, struct part *p, bool is_only_memb
 
 static int add_part(struct import *im, const char *member, bool is_only_member, struct err *err)
 {
+    static const char sql[] =
+        "SELECT pg_catalog.to_regclass($1)::pg_catalog.oid, EXISTS (SELECT FROM "
+        "pg_catalog.pg_attribute WHERE attrelid OPERATOR(pg_catalog.=) pg_catalog.to_regclass($1) "
+        "AND attnum OPERATOR(pg_catalog.>) 0 AND attname OPERATOR(pg_catalog.!~) '^column[0-9]+$')";
     const struct import_options *o = im->options;
     PGresult *found;
     if (!is_only_member && (o->table || o->types || o->primary_key))
@@ -112,10 +117,10 @@ static int add_part(struct import *im, const char *member, bool is_only_member, 
     struct part *p = &im->parts[im->part_count++];
     *p = (struct part){im->file.path, mem_strdup(member)};
     if ((!o->table && name_table(im, p, is_only_member, err)) ||
-        statement_run(im->conn, "SELECT pg_catalog.to_regclass($1)::pg_catalog.oid",
-                      table_of(im, p), &found, err))
+        statement_run(im->conn, sql, table_of(im, p), &found, err))
         return err->code;
     p->oid = strtoul(PQgetvalue(found, 0, 0), NULL, 10);
+    p->has_names = *PQgetvalue(found, 0, 1) == 't';
     PQclear(found);
     /* The export of no rows as JSON Lines is an empty file. It fits any table, but defines none. */
     p->is_begun = p->is_loaded = im->file.is_empty;
@@ -177,6 +182,7 @@ static int read_part(struct import *im, const struct part *p, bool is_planning, 
     else if (im->loaded_count++ && options.table)
         options.types = options.primary_key = NULL; /* The first file has created the table. */
     struct source *s = source_create(im->file.fd, &options);
+    s->has_named_table = p->has_names;
     int code = data_file_read(&im->file, p->member, s, err);
     if (!code)
         code = is_planning ? table_plan_add(im->plan, s, err)

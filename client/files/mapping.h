@@ -78,7 +78,7 @@ struct mapping {
     struct mapping_column columns[SOURCE_COLUMNS_MAX];
     const struct table_plan *plan; /* The columns of all files for a new table, or NULL. */
     bool is_partial;               /* The sample is not the whole file. */
-    bool predicts_changes; /* All columns get `would_change`, not only the marked ones. */
+    bool predicts_changes;         /* All columns get `would_change`, not only the marked ones. */
     struct buf decoded, scratch, amount;
 };
 

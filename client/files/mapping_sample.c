@@ -203,7 +203,8 @@ int mapping_sample(struct mapping *m, struct err *err)
          bytes += s->raw.len) {
         if (s->next(s, err))
             return err->code;
-        uint64_t total_line = s->delimiter && !s->is_export ? totals_find(&totals, s, &m->scratch) : 0;
+        uint64_t total_line =
+            s->delimiter && !s->is_export ? totals_find(&totals, s, &m->scratch) : 0;
         if (total_line && totals_report(s, totals.first_line, total_line, err))
             return err->code;
         if (!s->has_row)
@@ -253,7 +254,8 @@ static const char *find_doubt(const struct mapping *m, const struct mapping_colu
     const struct source *s = m->source;
     const struct mapping_evidence *e = &c->number;
     bool has_numbers = e->either == c->values, has_dates = c->date.either == c->values;
-    if (c->would_change && s->columns[c - m->columns].is_marked_text && (has_numbers || has_dates || c->booleans == c->values))
+    if (c->would_change && s->columns[c - m->columns].is_marked_text &&
+        (has_numbers || has_dates || c->booleans == c->values))
         return "its heading is quoted, which marks text in an export. --types overrides this";
     if (has_dates && c->strings && !s->options->date_order &&
         (c->date.ambiguous || mapping_proofs(&c->date, 0) || mapping_proofs(&c->date, 1)))
@@ -264,6 +266,8 @@ static const char *find_doubt(const struct mapping *m, const struct mapping_colu
                "this";
     if (!has_numbers || c->strings || s->options->decimal || has_codes(e))
         return NULL;
+    if (e->valid[0] < c->values && e->valid[1] < c->values && !s->options->rejects)
+        return "no decimal mark fits all of its values. --decimal chooses one";
     if (c->footnotes && mapping_may_have_footnotes(m, c))
         return "a value such as \"(1)\" may be a footnote. --decimal reads it as a negative number";
     if (e->proof_flags[0] & SPELLING_LIST && c->lists == c->grouped &&

@@ -11,7 +11,19 @@ struct source *source_create(int fd, const struct import_options *options)
     s->fd = fd;
     s->options = options;
     s->encoding = options->encoding;
+    s->header = options->header;
     return s;
+}
+
+struct source *source_create_trial(const struct source *s, const struct import_options *options)
+{
+    struct source *trial = source_create(s->fd, options);
+    trial->is_trial = true;
+    trial->encoding = s->encoding;
+    trial->sheet = s->sheet;
+    trial->sheet_width = s->sheet_width;
+    trial->is_range = s->is_range;
+    return trial;
 }
 
 void source_destroy(struct source *s)
@@ -22,7 +34,7 @@ void source_destroy(struct source *s)
         free(s->columns[i].name);
         free(s->columns[i].exported_type);
     }
-    if (s->sheet)
+    if (s->sheet && !s->is_trial)
         fclose(s->sheet);
     input_close(&s->input);
     free(s->state);

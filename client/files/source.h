@@ -46,8 +46,13 @@ struct source {
     struct input input;
     const char *encoding; /* NULL for Unicode. */
     const char *label;    /* The name of the file if it is one of several, or NULL. */
-    FILE *sheet; /* The temporary CSV of a sheet, which client/workbook/workbook.h describes. */
+    FILE *sheet;   /* The temporary CSV of a sheet, which client/workbook/workbook.h describes. */
+    bool is_trial; /* It has borrowed `fd` and `sheet` from another source. */
     int sheet_width;
+    const char *header;   /* The value of --header, or what other evidence has chosen, or NULL. */
+    uint64_t header_line; /* The line with the column names, or the one that is unclear, or 0. */
+    char chosen_header[24];
+    bool has_named_table; /* The table exists, so a row of data cannot pass as its headings. */
     bool is_range;        /* It is only a part of its sheet. */
     uint64_t footer_line; /* The rows end before this line, unless it is 0. */
     struct source_column columns[SOURCE_COLUMNS_MAX];
@@ -75,6 +80,9 @@ struct source {
 };
 
 struct source *source_create(int fd, const struct import_options *options);
+/* Creates a source that reads the same text with other options. The original must be rewound
+ * afterward. */
+struct source *source_create_trial(const struct source *s, const struct import_options *options);
 void source_destroy(struct source *s);
 /* One of these functions gives a new source its format. */
 MUST_CHECK int source_csv_open(struct source *s, struct err *err);

@@ -11,6 +11,7 @@
 #include "client/files/totals.h"
 
 enum { PROBED_ROWS = 100, TITLE_ROWS_MAX = 4, YEAR_STEP_MAX = 20, PERIOD_VALUES_MIN = 4 };
+enum { SHORT_ROWS_MIN = 3 };
 enum byte_class { PLAIN = 0, SPECIAL = 1, STOP = 2 };
 
 struct csv {
@@ -21,6 +22,7 @@ struct csv {
     int count, filled, quoted; /* The fields of the current row. */
     int required;              /* The columns up to the last that has a name. */
     bool is_header_quoted, has_doubled_quotes, has_total_numbers;
+    bool has_row_name; /* The first row begins with a quoted field. */
     struct buf unquoted, header;
 };
 
@@ -327,6 +329,7 @@ static int next_csv(struct source *s, struct err *err)
 /* How the first rows look with one delimiter. */
 struct shape {
     int rows, agreeing, width, filled_max;
+    int shorter; /* The rows that have several fields, but fewer than the first row. */
     bool splits_first_row;
 };
 
@@ -340,11 +343,14 @@ static int probe(struct source *s, char delimiter, struct shape *out, struct err
     if (rewind_csv(s, err))
         return err->code;
     *out = (struct shape){.width = 1};
+    int first_width = 0;
     while (out->rows < PROBED_ROWS && !read_row(s, &ignored) && s->has_row) {
         if (s->line < c->header_line || (c->count == 1 && *s->raw.text == '#'))
             continue;
         if (!out->rows++)
-            out->splits_first_row = c->count > 1;
+            first_width = c->count;
+        out->splits_first_row = first_width > 1;
+        out->shorter += c->count < first_width && c->count > 1 && !*s->problem;
         if (c->filled > filled[c->count])
             filled[c->count] = c->filled;
         if (c->count > 1 && (!*s->problem || c->count == SOURCE_COLUMNS_MAX) &&
@@ -395,6 +401,7 @@ static int find_delimiter(struct source *s, struct shape *best, struct err *err)
 static int ask_for_header(struct source *s, uint64_t line, struct err *err)
 {
     s->is_unclear = true;
+    s->header_line = line;
     err_set(err, ERR_BAD_COPY_FILE_FORMAT,
             "it is unclear whether line %" PRIu64 " has the column names", line);
     return err_hint(err,
@@ -486,13 +493,13 @@ static bool is_labeled_number(const struct source *s, const struct shape *shape)
     while (!label->len)
         label++;
     return !label[1].is_quoted && spelling_is_number_or_date(label[1]) && !year_of(label[1]) &&
-           !is_date(label[1]);
+           (shape->filled_max == 2 || !is_date(label[1]));
 }
 
 static int read_header(struct source *s, const struct shape *shape, struct err *err)
 {
     struct csv *c = s->state;
-    bool is_given = s->options->header;
+    bool is_given = s->header;
     int filled;
     uint64_t title_line = 0; /* A title that could be a header with few names. */
     for (;;) {
@@ -537,6 +544,7 @@ static int read_header(struct source *s, const struct shape *shape, struct err *
     uint64_t empty_count = s->empty_count;
     if (add_columns(s, has_names, err) || read_row(s, err))
         return err->code;
+    c->has_row_name = s->has_row && s->fields[0].is_quoted;
     if (!is_given && s->has_row &&
         ((c->filled > filled && !looks_like_data(s)) || (has_numbers && has_only_years(s, false))))
         return ask_for_header(s, c->header_line, err);
@@ -550,7 +558,16 @@ static int read_header(struct source *s, const struct shape *shape, struct err *
     return is_given ? 0 : check_title(s, is_prose, empty_count, err);
 }
 
-/* In a header of two rows, a column that belongs to no group has its name in the upper row. */
+static bool is_repeated_name(const struct source *s, int column)
+{
+    for (int i = 0; i < s->column_count; i++)
+        if (i != column && strcmp(s->columns[i].name, s->columns[column].name) == 0)
+            return *s->columns[column].name;
+    return false;
+}
+
+/* In a header of two rows, a column that belongs to no group has its name in the upper row. A name
+ * that several groups have gets that of its group before it. */
 static int read_upper_header(struct source *s, struct err *err)
 {
     const struct csv *c = s->state;
@@ -560,47 +577,25 @@ static int read_upper_header(struct source *s, struct err *err)
         if (read_row(s, err))
             return err->code;
     } while (s->has_row && s->line + 1 < c->header_line);
-    if (!s->has_row || s->line + 1 != c->header_line || c->filled < 2 || looks_like_data(s))
+    if (!s->has_row || s->line + 1 != c->header_line || c->filled < 2)
         return 0;
+    bool is_repeated[SOURCE_COLUMNS_MAX], has_words = !looks_like_data(s);
+    for (int i = 0; i < s->column_count; i++)
+        is_repeated[i] = is_repeated_name(s, i);
+    struct field group = {0};
     for (int i = 0; i < s->column_count && i < c->count; i++) {
-        const struct field *f = &s->fields[i];
-        if (*s->columns[i].name || !f->len)
+        const char *own = s->columns[i].name;
+        group = s->fields[i].len ? s->fields[i] : group;
+        if (is_repeated[i] ? !group.len : *own || !s->fields[i].len || !has_words)
             continue;
+        struct buf name = {0};
+        buf_printf(&name, "%.*s%s%s", (int)group.len, group.text, *own ? " " : "", own);
         free(s->columns[i].name);
-        s->columns[i].name = memcpy(mem_zalloc(f->len + 1, 1), f->text, f->len);
-        source_note(s, "Column %d gets its name from line %" PRIu64 ".", i + 1, s->line);
+        s->columns[i].name = mem_strdup(buf_text(&name));
+        buf_done(&name);
+        if (!is_repeated[i])
+            source_note(s, "Column %d gets its name from line %" PRIu64 ".", i + 1, s->line);
     }
-    return 0;
-}
-
-/* Only numbers or dates below it set a header apart from a first entry, as that of a legend. Lists
- * of text below one another cannot be told apart either. */
-static int note_guessed_header(struct source *s, struct err *err)
-{
-    const struct csv *c = s->state;
-    int row_count = 0, data_count = 0;
-    uint64_t last_line = 0, gap_line = 0;
-    int code = rewind_csv(s, err);
-    while (!code && row_count < PROBED_ROWS && !(code = read_row(s, err)) && s->has_row) {
-        if (s->line <= c->header_line)
-            continue;
-        if (!gap_line && last_line && s->line > last_line + 1)
-            gap_line = last_line + 1;
-        last_line = s->line;
-        row_count++;
-        data_count += looks_like_data(s);
-    }
-    if (code || data_count * 4 > row_count)
-        return code;
-    source_note(s,
-                "That is a guess, because the rows below it are text too. If line %" PRIu64
-                " is data, import this sheet with --from and --header none.",
-                c->header_line);
-    if (gap_line)
-        source_note(s,
-                    "Another list may begin below the empty line %" PRIu64
-                    ". --from with a range loads one list alone.",
-                    gap_line);
     return 0;
 }
 
@@ -612,7 +607,7 @@ static bool is_bare_column(struct source *s)
     bool has_bare = false;
     for (int row = 0; row < PROBED_ROWS && !read_row(s, &ignored) && s->has_row; row++) {
         if (*s->raw.text == '"' ? *s->problem || c->count > 1
-                   : csv_field_needs_quotes(s->raw.text, s->raw.len, s->delimiter))
+                                : csv_field_needs_quotes(s->raw.text, s->raw.len, s->delimiter))
             return false;
         has_bare |= !c->quoted;
     }
@@ -625,7 +620,7 @@ static int find_mark(struct source *s, struct err *err)
     const struct csv *c = s->state;
     const char *given = s->options->delimiter;
     struct err ignored; /* It is due to the wrong delimiter, or recurs when the rows are read. */
-    if (s->sheet || (s->options->header && c->header_line != 1))
+    if (s->sheet || (s->header && c->header_line != 1))
         return 0;
     for (const char *d = given ? (char[]){*given, 0} : ",\t;|"; *d; d++) {
         s->delimiter = *d;
@@ -643,6 +638,30 @@ static int find_mark(struct source *s, struct err *err)
     return 0;
 }
 
+/* Allows for programs whose rows have other lengths than their header. One that omits empty fields
+ * at the end does so in many rows. R writes no heading for the names of rows. */
+static int fit_header(struct source *s, const struct shape *shape, struct err *err)
+{
+    struct csv *c = s->state;
+    if (s->sheet || c->header_line != 1 || s->options->rejects)
+        return 0;
+    if (shape->shorter >= SHORT_ROWS_MIN && shape->shorter * 4 >= shape->rows) {
+        c->required = 2;
+        source_note(s, "Many rows have fewer fields than the header. Their last columns are NULL.");
+    }
+    if (!c->is_header_quoted || shape->width != s->column_count + 1 ||
+        shape->agreeing != shape->rows - 1 || !c->has_row_name)
+        return 0;
+    if (source_add_column(s, "", 0, err))
+        return err->code;
+    struct source_column unnamed = s->columns[s->column_count - 1];
+    memmove(s->columns + 1, s->columns, (s->column_count - 1) * sizeof *s->columns);
+    s->columns[0] = unnamed;
+    c->required++;
+    source_note(s, "The header has no name for the first column.");
+    return 0;
+}
+
 static int find_header(struct source *s, struct err *err)
 {
     struct csv *c = s->state;
@@ -651,7 +670,7 @@ static int find_header(struct source *s, struct err *err)
         rewind_csv(s, err))
         return err->code;
     if (!s->is_export)
-        return read_header(s, &shape, err);
+        return read_header(s, &shape, err) ? err->code : fit_header(s, &shape, err);
     c->header_line = 1;
     return read_row(s, err) ? err->code : add_columns(s, true, err);
 }
@@ -672,16 +691,15 @@ int source_csv_open(struct source *s, struct err *err)
     c->quote = s->options->quote ? *s->options->quote : '"';
     if (s->options->delimiter && *s->options->delimiter == c->quote)
         return err_set(err, ERR_INVALID_PARAMETER_VALUE, "--delimiter and --quote must differ");
-    c->header_line = s->options->header ? strtoull(s->options->header, NULL, 10) : 0;
+    c->header_line = s->header ? strtoull(s->header, NULL, 10) : 0;
     if (find_header(s, err))
         return err->code;
+    s->header_line = c->header_line;
     char shown[] = {'"', s->delimiter, '"', 0};
     if (!s->sheet)
         source_note(s, "Reading CSV in %s. The delimiter is %s.", s->input.encoding,
                     s->delimiter == '\t' ? "a tab" : shown);
     if (c->header_line)
         source_note(s, "Line %" PRIu64 " has the column names.", c->header_line);
-    if (s->sheet && c->header_line && !s->options->header && note_guessed_header(s, err))
-        return err->code;
     return s->sheet ? read_upper_header(s, err) : 0;
 }

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "client/files/footer.h"
+#include "client/files/header_choice.h"
 #include "client/files/source.h"
 #include "client/workbook/workbook.h"
 
@@ -51,7 +52,7 @@ int source_sheet_open(struct source *s, struct workbook *w, struct workbook_shee
                     sheet->name);
     s->sheet_width = sheet->width;
     s->encoding = "UTF-8";
-    if (source_csv_open(s, err))
+    if (header_choice_make(s, sheet, err) || source_csv_open(s, err))
         return err->code;
     return s->options->skip_lines ? 0 : footer_find(s, err);
 }

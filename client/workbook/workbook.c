@@ -65,7 +65,7 @@ int workbook_write_sheet(struct workbook *w, struct workbook_sheet *sheet, FILE 
 {
     w->sheet = sheet;
     w->out = out;
-    sheet->width = 0;
+    sheet->width = sheet->row_count = 0;
     w->row = w->column = w->written_column = 0;
     w->written_row = 1;
     buf_reset(&w->runs);
@@ -87,6 +87,8 @@ void workbook_close(struct workbook *w)
     buf_done(&w->strings);
     buf_done(&w->string_ends);
     buf_done(&w->styles);
+    buf_done(&w->fonts);
+    buf_done(&w->looks);
     buf_done(&w->stream);
     buf_done(&w->text);
     buf_done(&w->runs);

@@ -12,17 +12,25 @@
 
 enum workbook_format { WORKBOOK_NONE, WORKBOOK_XLSX, WORKBOOK_XLS };
 
-enum { WORKBOOK_TABLES_MAX = 16 };
+enum { WORKBOOK_TABLES_MAX = 16, WORKBOOK_FIRST_ROWS = 32 };
 
 /* Rows and columns count from 1. Zeros stand for the whole sheet. */
 struct workbook_range {
     int top, bottom, left, right;
 };
 
+/* A row that has values. */
+struct workbook_row {
+    int number, filled;
+    int emphasized; /* Those of its values that are bold or have a background. */
+    uint64_t looks; /* A bit for each such style. */
+};
+
 struct workbook_sheet {
     char *name;
     bool is_hidden;
     char *relation, *part;       /* Where an .xlsx file has it. `part` is NULL for a chart. */
+    int position;                /* Its place among all sheets of an .xls file, from 1. */
     uint32_t offset;             /* Where an .xls file has it. */
     struct workbook_range range; /* The cells to write. */
     /* workbook_write_sheet sets these. The width of an empty sheet is 0. */
@@ -30,6 +38,10 @@ struct workbook_sheet {
     bool has_merged_cells, has_empty_column;
     int table_count;
     struct workbook_range tables[WORKBOOK_TABLES_MAX];
+    /* The headers of defined tables and filters, and the last frozen or repeatedly printed row. */
+    int declared_rows[WORKBOOK_TABLES_MAX], declared_count;
+    struct workbook_row rows[WORKBOOK_FIRST_ROWS];
+    int row_count;
 };
 
 struct workbook;
@@ -44,6 +56,9 @@ struct workbook_sheet *workbook_sheet(struct workbook *w, int index);
 MUST_CHECK int workbook_write_sheet(struct workbook *w, struct workbook_sheet *sheet, FILE *out,
                                     struct err *err);
 void workbook_close(struct workbook *w);
+bool workbook_header_is_declared(const struct workbook_sheet *sheet, uint64_t row);
+/* Returns true if one of the first rows is bold or has a background, unlike the rows below it. */
+bool workbook_header_stands_out(const struct workbook_sheet *sheet, uint64_t number);
 /* A range is written as in "!A1:C9". The empty text stands for the whole sheet. */
 bool workbook_range_parse(const char *text, struct workbook_range *out);
 void workbook_range_put(struct workbook_range r, struct buf *out);

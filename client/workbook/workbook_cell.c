@@ -73,6 +73,7 @@ int workbook_cell_put_bare(struct workbook *w, const char *text, struct err *err
         w->sheet->width = w->column;
     if (!w->out)
         return 0;
+    workbook_header_add_cell(w);
     workbook_layout_add_cell(&w->runs, w->row, w->column, *text != '"');
     for (; w->written_row < w->row; w->written_row++, w->written_column = 0)
         putc_unlocked('\n', w->out);

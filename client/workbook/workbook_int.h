@@ -10,9 +10,11 @@ struct workbook {
     struct buf runs; /* The positions of the written cells. */
     int fd;
     enum workbook_format format;
-    struct buf sheets;                      /* An array of struct workbook_sheet. */
-    struct buf strings, string_ends;        /* The shared strings, and the end of each as le32. */
-    struct buf styles;                      /* The number format of each cell style, as le16. */
+    struct buf sheets;               /* An array of struct workbook_sheet. */
+    struct buf strings, string_ends; /* The shared strings, and the end of each as le32. */
+    struct buf styles;               /* The number format of each cell style, as le16. */
+    struct buf fonts;                /* A byte for each font, which is 1 if it is bold. */
+    struct buf looks; /* For each cell style as le32: 0, or a number for its emphasis. */
     uint8_t meanings[WORKBOOK_FORMATS_MAX]; /* What each number format makes of a number. */
     bool is_1904;                           /* Dates count from 1904 instead of 1900. */
     struct buf stream;                      /* The records of an .xls file. */
@@ -43,6 +45,12 @@ MUST_CHECK int workbook_cell_put_text(struct workbook *w, const char *text, size
                                       struct err *err);
 MUST_CHECK int workbook_cell_put_shared(struct workbook *w, uint64_t index, struct err *err);
 MUST_CHECK int workbook_cell_put_number(struct workbook *w, double value, struct err *err);
+
+/* Accepts NULL for the sheet. */
+void workbook_header_declare(struct workbook_sheet *sheet, uint64_t row);
+/* Describes the next cell style. `fill` identifies its background, and is 0 for none. */
+void workbook_header_add_style(struct workbook *w, uint64_t font, uint64_t fill);
+void workbook_header_add_cell(struct workbook *w);
 
 bool workbook_xlsx_recognize(int fd);
 MUST_CHECK int workbook_xlsx_open(struct workbook *w, struct err *err);

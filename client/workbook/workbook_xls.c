@@ -10,9 +10,12 @@
 enum {
     RECORD_FORMULA = 0x06,
     RECORD_END = 0x0a,
+    RECORD_NAME = 0x18,
     RECORD_1904 = 0x22,
     RECORD_PASSWORD = 0x2f,
+    RECORD_FONT = 0x31,
     RECORD_CONTINUE = 0x3c,
+    RECORD_PANE = 0x41,
     RECORD_SHEET = 0x85,
     RECORD_PACKED_NUMBERS = 0xbd,
     RECORD_RICH_LABEL = 0xd6,
@@ -24,17 +27,21 @@ enum {
     RECORD_LABEL = 0x204,
     RECORD_BOOLEAN = 0x205,
     RECORD_FORMULA_TEXT = 0x207,
+    RECORD_WINDOW = 0x23e,
     RECORD_PACKED_NUMBER = 0x27e,
     RECORD_FORMAT = 0x41e,
     RECORD_BEGIN = 0x809,
 };
 enum { STRING_IS_WIDE = 1, STRING_HAS_PHONETIC = 4, STRING_HAS_RUNS = 8 };
 enum { RESULT_BOOLEAN = 1, RESULT_ERROR };
-enum { BIFF8 = 0x600 };
+enum { BIFF8 = 0x600, WINDOW_IS_FROZEN = 8, WEIGHT_BOLD = 600 };
+enum { NAME_IS_BUILT_IN = 0x20, NAME_PRINT_TITLES = 7, NAME_FILTER = 13, TOKEN_AREA = 0x3b };
 
 struct records {
     struct buf_reader rest, body;
     unsigned type;
+    int sheet_count;
+    bool is_frozen;
 };
 
 /* Returns false if the previous record was too short, or if no record follows. */
@@ -100,12 +107,51 @@ static void read_sheet_name(struct workbook *w, struct records *r)
 {
     uint32_t offset = buf_take_le32(&r->body);
     bool is_hidden = buf_take_u8(&r->body) & 3, has_cells = buf_take_u8(&r->body) == 0;
+    r->sheet_count++;
     if (!has_cells)
         return;
     struct workbook_sheet *sheet =
         workbook_add_sheet(w, take_string(r, buf_take_u8(&r->body), &w->text));
+    sheet->position = r->sheet_count;
     sheet->offset = offset;
     sheet->is_hidden = is_hidden;
+}
+
+/* A short record only lacks the evidence for a header, so these functions read copies of it. */
+static void read_font(struct workbook *w, struct buf_reader body)
+{
+    enum { UNUSED_FONT = 4 };
+    if (w->fonts.len == UNUSED_FONT)
+        buf_put_u8(&w->fonts, 0);
+    buf_take(&body, 6);
+    buf_put_u8(&w->fonts, buf_take_le16(&body) >= WEIGHT_BOLD);
+}
+
+static void read_look(struct workbook *w, struct buf_reader body)
+{
+    unsigned font = buf_take_le16(&body);
+    buf_take(&body, 12);
+    bool has_pattern = buf_take_le32(&body) >> 26;
+    workbook_header_add_style(w, font, has_pattern ? 1 + (buf_take_le16(&body) & 0x7f) : 0);
+}
+
+/* Built-in names stand for the area of a filter, and for the rows that every printed page has. */
+static void read_name(struct workbook *w, struct buf_reader body)
+{
+    bool is_built_in = buf_take_le16(&body) & NAME_IS_BUILT_IN;
+    buf_take(&body, 6);
+    int position = buf_take_le16(&body);
+    buf_take(&body, 5);
+    unsigned name = buf_take_u8(&body), token = buf_take_u8(&body);
+    buf_take(&body, 2);
+    unsigned top = buf_take_le16(&body), bottom = buf_take_le16(&body);
+    if (body.bad || !is_built_in || token != TOKEN_AREA ||
+        (name != NAME_FILTER && name != NAME_PRINT_TITLES))
+        return;
+    struct workbook_sheet *sheet;
+    for (int i = 0; (sheet = workbook_sheet(w, i)); i++)
+        if (sheet->position == position)
+            workbook_header_declare(sheet, 1 + (name == NAME_FILTER ? top : bottom));
 }
 
 int workbook_xls_open(struct workbook *w, struct err *err)
@@ -122,7 +168,12 @@ int workbook_xls_open(struct workbook *w, struct err *err)
                            "encrypted workbooks and those of Excel 95 are not supported");
         if (r.type == RECORD_1904) {
             w->is_1904 = buf_take_le16(&r.body);
+        } else if (r.type == RECORD_FONT) {
+            read_font(w, r.body);
+        } else if (r.type == RECORD_NAME) {
+            read_name(w, r.body);
         } else if (r.type == RECORD_STYLE) {
+            read_look(w, r.body);
             buf_put_le16(&w->styles, buf_take_le32(&r.body) >> 16);
         } else if (r.type == RECORD_FORMAT) {
             unsigned id = buf_take_le16(&r.body);
@@ -213,6 +264,12 @@ static int read_cells(struct workbook *w, struct records *r, struct err *err)
         return put_label(w, r, err);
     case RECORD_FORMULA_TEXT:
         return put_label(w, r, err);
+    case RECORD_WINDOW:
+        r->is_frozen = buf_take_le16(&r->body) & WINDOW_IS_FROZEN;
+        return 0;
+    case RECORD_PANE:
+        workbook_header_declare(w->sheet, r->is_frozen ? buf_take_le32(&r->body) >> 16 : 0);
+        return 0;
     default:
         w->sheet->has_merged_cells |= r->type == RECORD_MERGED;
         return 0;

@@ -20,7 +20,10 @@ struct xlsx {
     const char *element; /* The local name of the element that begins or ends. */
     char strings_part[PATH_BYTES], styles_part[PATH_BYTES], cell_type[16];
     bool is_in_text, is_in_phonetic, is_in_styles, is_in_formats, has_formula;
+    bool is_in_fonts, has_tables;
+    struct workbook_sheet *titled_sheet; /* The sheet whose print titles are being read. */
     struct buf attribute;
+    struct buf table_parts; /* Each name is zero-terminated. */
 };
 
 /* Is called at the beginning and at the end of each element. */
@@ -159,9 +162,22 @@ static int visit_workbook(struct xlsx *x, bool is_end, struct err *err)
         x->book->is_1904 |= strspn(attribute(x, "date1904"), "1t") > 0;
     if (!is_end && is_element(x, "sheet")) {
         struct workbook_sheet *sheet = workbook_add_sheet(x->book, attribute(x, "name"));
+        x->titled_sheet = NULL; /* The sheets may have moved. */
         sheet->is_hidden = strcasestr(attribute(x, "state"), "hidden");
         sheet->relation = mem_strdup(attribute(x, "id"));
     }
+    if (!is_element(x, "definedName"))
+        return 0;
+    if (is_end) {
+        /* The text ends as in "Orders!$1:$2", unless only columns are repeated. */
+        const char *last = strrchr(buf_text(&x->book->text), ':');
+        workbook_header_declare(x->titled_sheet,
+                                last ? strtoull(last + 1 + (last[1] == '$'), NULL, 10) : 0);
+        return 0;
+    }
+    x->is_in_text = strcmp(attribute(x, "name"), "_xlnm.Print_Titles") == 0;
+    x->titled_sheet = workbook_sheet(x->book, strtol(attribute(x, "localSheetId"), NULL, 10));
+    buf_reset(&x->book->text);
     return 0;
 }
 
@@ -193,13 +209,23 @@ static int visit_styles(struct xlsx *x, bool is_end, struct err *err)
         x->is_in_styles = !is_end;
     if (is_element(x, "numFmts"))
         x->is_in_formats = !is_end;
+    if (is_element(x, "fonts"))
+        x->is_in_fonts = !is_end;
     if (is_end)
         return 0;
+    struct buf *fonts = &x->book->fonts;
+    if (x->is_in_fonts && is_element(x, "font"))
+        buf_put_u8(fonts, 0);
+    if (x->is_in_fonts && is_element(x, "b") && fonts->len)
+        fonts->data[fonts->len - 1] = !strspn(attribute(x, "val"), "0f");
     uint64_t id = strtoull(attribute(x, "numFmtId"), NULL, 10);
     if (x->is_in_formats && is_element(x, "numFmt"))
         workbook_cell_define_format(x->book, id, attribute(x, "formatCode"));
-    if (x->is_in_styles && is_element(x, "xf"))
+    if (x->is_in_styles && is_element(x, "xf")) {
+        uint64_t font = strtoull(attribute(x, "fontId"), NULL, 10);
+        workbook_header_add_style(x->book, font, strtoull(attribute(x, "fillId"), NULL, 10));
         buf_put_le16(&x->book->styles, id);
+    }
     return 0;
 }
 
@@ -263,6 +289,14 @@ static int end_cell(struct xlsx *x, struct err *err)
     return workbook_cell_put_number(w, value, err);
 }
 
+/* Declares the first row of the element's range, such as "A3:C9", a header. */
+static void declare_top_row(struct xlsx *x)
+{
+    const char *range = attribute(x, "ref");
+    workbook_header_declare(x->book->sheet,
+                            strtoull(range + strcspn(range, "123456789"), NULL, 10));
+}
+
 static int visit_sheet(struct xlsx *x, bool is_end, struct err *err)
 {
     struct workbook *w = x->book;
@@ -276,14 +310,55 @@ static int visit_sheet(struct xlsx *x, bool is_end, struct err *err)
         w->column = 0;
     } else if (is_element(x, "is")) {
         buf_reset(&w->text);
+    } else if (is_element(x, "autoFilter")) {
+        declare_top_row(x);
+    } else if (is_element(x, "pane") && strstr(attribute(x, "state"), "frozen")) {
+        workbook_header_declare(w->sheet, strtoull(attribute(x, "ySplit"), NULL, 10));
+    } else if (is_element(x, "tablePart")) {
+        x->has_tables = true;
     }
     x->has_formula |= is_element(x, "f");
     w->sheet->has_merged_cells |= is_element(x, "mergeCell");
     return 0;
 }
 
+static int visit_sheet_relations(struct xlsx *x, bool is_end, struct err *err)
+{
+    if (is_end || !is_element(x, "Relationship") ||
+        strcmp(basename(attribute(x, "Type")), "table") != 0)
+        return 0;
+    buf_printf(&x->table_parts, "xl/tables/%s", basename(attribute(x, "Target")));
+    buf_put_u8(&x->table_parts, 0);
+    return 0;
+}
+
+static int visit_table(struct xlsx *x, bool is_end, struct err *err)
+{
+    if (!is_end && is_element(x, "table") && *attribute(x, "headerRowCount") != '0')
+        declare_top_row(x);
+    return 0;
+}
+
+static int read_tables(struct xlsx *x, struct err *err)
+{
+    const char *part = x->book->sheet->part, *name = basename(part);
+    char relations[2 * PATH_BYTES];
+    snprintf(relations, sizeof relations, "%.*s_rels/%s.rels", (int)(name - part), part, name);
+    int code =
+        has_part(x->book->fd, relations) ? read_part(x, relations, visit_sheet_relations, err) : 0;
+    const char *table = buf_text(&x->table_parts), *end = table + x->table_parts.len;
+    for (int i = 0; !code && table < end && i < WORKBOOK_TABLES_MAX; i++) {
+        code = has_part(x->book->fd, table) ? read_part(x, table, visit_table, err) : 0;
+        table += strlen(table) + 1;
+    }
+    buf_done(&x->table_parts);
+    return code;
+}
+
 int workbook_xlsx_read_sheet(struct workbook *w, struct err *err)
 {
     struct xlsx x = {.book = w};
-    return w->sheet->part ? read_part(&x, w->sheet->part, visit_sheet, err) : 0;
+    if (w->sheet->part && read_part(&x, w->sheet->part, visit_sheet, err))
+        return err->code;
+    return x.has_tables ? read_tables(&x, err) : 0;
 }

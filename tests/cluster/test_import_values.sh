@@ -201,9 +201,31 @@ check 'times' 'time without time zone|interval|36:00:00' "$(ask 'SELECT pg_typeo
 tool import "$BOOKS/layout.xlsx" --from 'Twice!A3:B4' --into ranged
 check 'a range' '(y,2)' "$(rows ranged)"
 tool import "$BOOKS/layout.xlsx" --from 'Stack!A2:A6' --into legend
-says 'If line 2 is data'
+says 'If line 2 has the column names'
 says 'below the empty line 4'
 stops '' '--skip-lines 5-6' 'a,n\nx,1\ny,2\nx,4\nTotal x,5\nTotal y,2\n'
+for extension in xlsx xls; do
+    tool import "$BOOKS/legends.$extension"
+    check "the rows of the sheets of text in $extension" '4 4 4 3 3 3 3 3' "$(for sheet in plain striped keys bold filled frozen words shapes; do
+        ask "SELECT count(*) FROM legends_$sheet; DROP TABLE legends_$sheet"
+    done | xargs)"
+done
+check 'print titles, a filter and a defined table' '3|3|3' "$(ask 'SELECT (SELECT count(age) FROM legends_printed),
+    (SELECT count(age) FROM legends_filter), (SELECT count(age) FROM legends_table)')"
+check 'a bold header with numbers' '(x,1,2)' "$(rows legends_numbers)"
+next 'age text, years_since_birth text'
+tool import "$BOOKS/legends.xlsx" --from Plain --into "t$number"
+check 'the names of an existing table' 3 "$(ask "SELECT count(age) FROM t$number")"
+loads '' '(w,0.1234)(x,1.5)(y,2)(z,3)' 'w,0.1234\nx,1.5\ny,2\nz,3\n'
+loads '' '(A,100)(B,150)(C,200)(D,250)' 'A,100\nB,150\nC,200\nD,250\n'
+stops '' 'whether line 1 has' '0,1,2\n0,1,1\n1,0,2\n2,2,0\n'
+loads '' '(1,2,)(3,4,)(5,6,)(7,8,9)' 'a,b,c\n1,2\n3,4\n5,6\n7,8,9\n'
+stops '' 'expected 3 fields' 'a,b,c\n1,2,3\n4,5,6\n7,8,9\n1,2\n'
+loads '' '(x,1,2)(y,3,4)' '"a"\t"b"\n"x"\t1\t2\n"y"\t3\t4\n'
+check 'the names of rows' 4 "$(ask "SELECT sum(a) FROM t$number")"
+loads '' '(1,1.5)(2,50.256.625)' 'a;b\n1;1.5\n2;50.256.625\n'
+check 'groups of columns, and labeled notes' '2|4|8' "$(ask 'SELECT count(*), sum(north_min), sum(south_min) FROM legends_groups')"
+stops '' 'whether line 1 has' 'nm,400.25\n1,1.5\n2,2\n3,3\n'
 tool import "$BOOKS/formula.xlsx"
 says 'row 2, column 1 has no stored result'
 head -c 9000 "$BOOKS/shop.xls" >"$DIR/cut.xls"

@@ -1,0 +1,79 @@
+/* header_choice.c: reads the header on trial, and then consults the workbook and the values. */
+#include "client/files/header_choice.h"
+
+#include <inttypes.h>
+
+#include "client/files/header_evidence.h"
+#include "client/workbook/workbook.h"
+
+static bool is_shown_as_header(const struct workbook_sheet *sheet, uint64_t line)
+{
+    return workbook_header_is_declared(sheet, line) || workbook_header_stands_out(sheet, line);
+}
+
+/* Returns a full row that the workbook shows as a header, at most one row below `line`, or 0. */
+static uint64_t find_shown_header(const struct workbook_sheet *sheet, uint64_t line)
+{
+    const struct workbook_row *end = sheet->rows + sheet->row_count;
+    int filled_max = 0;
+    for (const struct workbook_row *row = sheet->rows; row < end; row++)
+        filled_max = row->filled > filled_max ? row->filled : filled_max;
+    for (const struct workbook_row *row = sheet->rows; row < end; row++) {
+        if (row->number >= line && row->filled * 4 >= filled_max * 3 &&
+            is_shown_as_header(sheet, row->number))
+            return row->number;
+        if (row->number > line)
+            break;
+    }
+    return 0;
+}
+
+static void choose_none(struct source *s, uint64_t line, const char *why)
+{
+    s->header = "none";
+    source_note(s,
+                "All rows are loaded as data, because %s. If line %" PRIu64
+                " has the column names, give %s--header %" PRIu64 ".",
+                why, line, s->sheet ? "--from and " : "", line);
+}
+
+static int choose(struct source *s, const struct workbook_sheet *sheet, const struct source *trial,
+                  struct err *err)
+{
+    uint64_t line = trial->header_line;
+    uint64_t shown = sheet && trial->is_unclear ? find_shown_header(sheet, line) : 0;
+    struct header_evidence e;
+    if (shown) {
+        snprintf(s->chosen_header, sizeof s->chosen_header, "%" PRIu64, shown);
+        s->header = s->chosen_header;
+        return 0;
+    }
+    if (s->has_named_table || !(sheet || trial->is_unclear))
+        return 0;
+    if (header_evidence_weigh(trial, line, &e, err))
+        return err->code;
+    if (trial->is_unclear && e.has_values && line == (sheet ? sheet->rows->number : 1))
+        choose_none(s, line, "the first row is like the others");
+    else if (sheet && e.is_text && !e.has_names && !is_shown_as_header(sheet, line))
+        choose_none(s, line, "nothing sets a header apart");
+    if (sheet && e.is_text && e.gap_line)
+        source_note(s,
+                    "Another list may begin below the empty line %" PRIu64
+                    ". --from with a range loads one list alone.",
+                    e.gap_line);
+    return 0;
+}
+
+int header_choice_make(struct source *s, const struct workbook_sheet *sheet, struct err *err)
+{
+    if (s->header)
+        return 0;
+    struct import_options options = *s->options;
+    struct err ignored; /* It recurs unless a header is chosen. */
+    options.notes = NULL;
+    struct source *trial = source_create_trial(s, &options);
+    bool has_line = (!source_csv_open(trial, &ignored) || trial->is_unclear) && trial->header_line;
+    int code = has_line ? choose(s, sheet, trial, err) : 0;
+    source_destroy(trial);
+    return code;
+}
