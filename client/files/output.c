@@ -51,13 +51,17 @@ int output_open(struct output *o, const char *path, bool may_replace, struct err
             return fail(o, err);
         unfinished_set(UNFINISHED_EXPORT, buf_text(&o->partial_path));
     }
-    if (isatty(o->fd))
-        return 0;
+    o->is_terminal = isatty(o->fd);
+    return 0;
+}
+
+static int open_archive(struct output *o, struct err *err)
+{
     struct archive_entry *entry = archive_entry_new();
     o->archive = archive_write_new();
     archive_entry_set_filetype(entry, AE_IFREG);
     bool has_failed = archive_write_set_format_raw(o->archive) ||
-                      archive_write_add_filter(o->archive, filter_of(path)) ||
+                      archive_write_add_filter(o->archive, filter_of(o->path)) ||
                       archive_write_set_bytes_per_block(o->archive, 0) ||
                       archive_write_open_fd(o->archive, o->fd) ||
                       archive_write_header(o->archive, entry);
@@ -69,6 +73,8 @@ int output_flush(struct output *o, struct err *err)
 {
     size_t len = o->pending.len;
     buf_reset(&o->pending);
+    if (len && !o->archive && !o->is_terminal && open_archive(o, err))
+        return err->code;
     /* A terminal gets the data through stdout, which escapes control characters. */
     if (len && len != (o->archive ? archive_write_data(o->archive, o->pending.data, len)
                                   : fwrite(o->pending.data, 1, len, stdout)))
@@ -76,9 +82,19 @@ int output_flush(struct output *o, struct err *err)
     return 0;
 }
 
+/* libarchive 3.6 crashes when it closes an LZ4 stream without data, so this writes that frame. */
+static int write_empty(struct output *o, struct err *err)
+{
+    static const uint8_t frame[] = {4, 0x22, 0x4d, 0x18, 0x64, 0x40, 0xa7, 0,
+                                    0, 0,    0,    5,    0x5d, 0xcc, 2};
+    if (filter_of(o->path) != ARCHIVE_FILTER_LZ4)
+        return open_archive(o, err);
+    return write(o->fd, frame, sizeof frame) == sizeof frame ? 0 : fail(o, err);
+}
+
 int output_finish(struct output *o, struct err *err)
 {
-    if (output_flush(o, err))
+    if (output_flush(o, err) || (!o->archive && !o->is_terminal && write_empty(o, err)))
         return err->code;
     if (o->archive && archive_write_close(o->archive))
         return fail(o, err);

@@ -6,7 +6,7 @@
 
 struct output {
     const char *path; /* "-" is standard output. */
-    bool may_replace;
+    bool may_replace, is_terminal;
     int fd;
     struct archive *archive;
     struct buf partial_path, pending;

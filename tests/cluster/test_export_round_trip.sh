@@ -25,6 +25,11 @@ writes "('x', 1), ('Total', 1)" '"a",b\nx,1\nTotal,1'
 writes "(1, NULL), (NULL, '25/03/2024')" 'a,"b"\n1,\n,25/03/2024'
 writes "(now(), 1), (NULL, NULL) OFFSET 1" '"a",b\n,'
 
+ask 'CREATE TABLE empty (a int); CREATE TABLE empty_lz4 (a int)'
+returns empty empty_lz4 jsonl.lz4
+tool export missing "$DIR/missing.csv.lz4"
+check 'a failure before the first byte' 5 $?
+
 # ---- rows after the first 4 MB ----
 number=0
 for last in "NULL, NULL, NULL, NULL" "'Total', 1, '1', 'x'" "'x', 1.5, '1', 'x'" "'x', 1, 'NA', 'x'"; do
@@ -143,8 +148,8 @@ while read -r statement <&3; do
     done
     returns "t$number" "t${number}_semicolons" csv --delimiter ';'
     returns "t$number" "t${number}_typed" parquet
-    # CSV has no types, so a new table prints floats and booleans in other ways.
-    case $statement in *' real'* | *' double'* | *' boolean'*) ;; *) returns "t$number" "t${number}_new" csv ;; esac
+    # CSV has no types, so a new table prints floats and the text "false" in other ways.
+    case $statement in *' real'* | *' double'* | *' varchar'*) ;; *) returns "t$number" "t${number}_new" csv ;; esac
 done 3<"$DIR/tables"
 check 'the copies that differ' '' "$(sql "$(node_url 1)" -f "$DIR/comparisons" 2>&1)"
 end_rounds
