@@ -1,4 +1,4 @@
-/* export_header.c: imports the first rows of an export on trial, and chooses the headings to quote. */
+/* export_header.c: imports the first rows on trial, and chooses the headings to quote. */
 #include "client/files/export_header.h"
 
 #include <errno.h>

@@ -28,6 +28,15 @@ static uint64_t find_shown_header(const struct workbook_sheet *sheet, uint64_t l
     return 0;
 }
 
+static bool has_fuller_row_below(const struct workbook_sheet *sheet, uint64_t line)
+{
+    for (const struct workbook_row *row = sheet->rows; row + 1 < sheet->rows + sheet->row_count;
+         row++)
+        if (row->number == line)
+            return row[1].number == line + 1 && row[1].filled > row->filled;
+    return false;
+}
+
 static void choose_none(struct source *s, uint64_t line, const char *why)
 {
     s->header = "none";
@@ -43,6 +52,12 @@ static int choose(struct source *s, const struct workbook_sheet *sheet, const st
     uint64_t line = trial->header_line;
     uint64_t shown = sheet && trial->is_unclear ? find_shown_header(sheet, line) : 0;
     struct header_evidence e;
+    /* The upper row of two names groups of columns. */
+    if (sheet && trial->is_unclear && !shown && has_fuller_row_below(sheet, line)) {
+        if (header_evidence_weigh(trial, line + 1, &e, err))
+            return err->code;
+        shown = e.is_words && e.has_names && !e.is_text ? line + 1 : 0;
+    }
     if (shown) {
         snprintf(s->chosen_header, sizeof s->chosen_header, "%" PRIu64, shown);
         s->header = s->chosen_header;

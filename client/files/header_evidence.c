@@ -150,6 +150,7 @@ static void conclude(const struct column *columns, int count, struct header_evid
     for (const struct column *c = columns; c < columns + count; c++) {
         bool has_data = c->data_count * 2 > c->count, is_data = c->heading_shape & IS_DATA;
         e->is_text &= !has_data && !is_data;
+        e->is_words &= !is_data;
         if (!c->heading_len)
             continue;
         filled++;
@@ -190,7 +191,7 @@ int header_evidence_weigh(const struct source *s, uint64_t line, struct header_e
                                      .skip_lines = skipped};
     struct source *rows = source_create_trial(s, &options);
     struct column *columns = mem_zalloc(SOURCE_COLUMNS_MAX, sizeof *columns);
-    struct header_evidence e = {.is_text = true};
+    struct header_evidence e = {.is_text = true, .is_words = true};
     struct err ignored; /* It recurs when the rows are loaded. */
     int code = source_csv_open(rows, err) ? err->code : rows->rewind(rows, err);
     uint64_t last_line = line;

@@ -12,10 +12,12 @@ struct header_evidence {
     bool has_names;  /* The row is unlike the rows below it. */
     bool has_values; /* It has numbers or dates that no heading would have, as the rows below do. */
     bool is_text;    /* Neither it nor most rows below have numbers or dates. */
+    bool is_words;   /* The row itself has no numbers or dates. */
     uint64_t gap_line; /* The first empty line among the rows, or 0. */
 };
 
-/* Examines a line of a CSV file or a sheet whose delimiter is known. The source must be rewound afterward. */
+/* Examines a line of a CSV file or a sheet whose delimiter is known. The source must be rewound
+ * afterward. */
 MUST_CHECK int header_evidence_weigh(const struct source *s, uint64_t line,
                                      struct header_evidence *out, struct err *err);
 

@@ -415,7 +415,7 @@ static int check_period_headings(struct source *s, struct err *err)
     const struct csv *c = s->state;
     bool is_period[SOURCE_COLUMNS_MAX] = {0};
     uint64_t line = s->line;
-    int number_count = 0;
+    int number_count = 0, period_count = 0;
     if (!find_periods(s, is_period))
         return ask_for_header(s, line, err);
     for (int row = 0; row < PROBED_ROWS && s->has_row; row++) {
@@ -423,12 +423,12 @@ static int check_period_headings(struct source *s, struct err *err)
             return err->code;
         for (int i = 0; s->has_row && i < c->count; i++) {
             struct field f = s->fields[i];
-            if (is_period[i] && (year_of(f) || is_date(f)))
-                return ask_for_header(s, line, err);
+            period_count += is_period[i] && (year_of(f) || is_date(f));
             number_count += is_period[i] && spelling_is_number_or_date(f);
         }
     }
-    if (number_count < PERIOD_VALUES_MIN)
+    /* Some counts fall among the years by chance. */
+    if (number_count < PERIOD_VALUES_MIN || period_count * 4 >= number_count)
         return ask_for_header(s, line, err);
     int code = rewind_csv(s, err);
     for (s->line = 0, s->has_row = true; !code && s->has_row && s->line < line;)
