@@ -24,13 +24,12 @@ static void hide_credentials(struct migrate *m)
 /* The session of a killed run may still be building an index or committing. */
 static int await_earlier_run(struct migrate_sql *s, struct err *err)
 {
-    const char *key = "hashtextextended('cairnctl import', 0)";
-    if (migrate_sql_run(s, err, "SELECT pg_try_advisory_lock(%s)", key))
+    if (migrate_sql_run(s, err, "SELECT pg_try_advisory_lock(" MIGRATE_LOCK ")"))
         return err->code;
     if (migrate_sql_is_true(s, 0, 0))
         return 0;
     migrate_print("wait", "Waiting for another import's session in %s to end.", s->server);
-    return migrate_sql_run(s, err, "SELECT pg_advisory_lock(%s)", key);
+    return migrate_sql_run(s, err, "SELECT pg_advisory_lock(" MIGRATE_LOCK ")");
 }
 
 static int read_state(struct migrate *m, struct err *err)
@@ -126,7 +125,7 @@ static int move_rows(struct migrate *m, bool is_resumed, struct err *err)
 {
     if (migrate_source_publish(m, err) || migrate_copy(m, is_resumed, err))
         return err->code;
-    migrate_print("follow", "Catching up with %s.", m->source.server);
+    migrate_print("follow", "Catching up with %s.", m->source_noun);
     /* Tables from different snapshots satisfy their foreign keys only after catching up. */
     if (migrate_follow_until(m, 0, INT64_MAX, err) || migrate_schema_complete(m, err) ||
         migrate_follow_catch_up(m, err) || migrate_verify(m, err))
@@ -139,8 +138,8 @@ static int move_rows(struct migrate *m, bool is_resumed, struct err *err)
                       m->source_name, option);
         return 0;
     }
-    migrate_print("ready", "Following %s. Press Ctrl-C, then use %s or --abandon.",
-                  m->source.server, option);
+    migrate_print("ready", "Following %s. Press Ctrl-C, then %s %s or --abandon.", m->source_noun,
+                  m->is_reverse ? "use" : "add", option);
     return follow_forever(m, err);
 }
 
@@ -150,10 +149,11 @@ static int resume(struct migrate *m, struct err *err)
         migrate_print("check", "This import has begun already. Omit --dry-run to resume it.");
         return migrate_additions_create(m, err);
     }
-    migrate_print("resume", "Continuing the import into %s's database \"%s\".", m->target.server,
-                  PQdb(m->target.conn));
+    migrate_print("resume", "Continuing the import into %s\"%s\".",
+                  m->is_reverse ? "PostgreSQL's database " : "", PQdb(m->target.conn));
     if (m->source_state != MIGRATE_SWITCHED && !m->is_finished)
-        return migrate_reverse_remove(m, err) || migrate_additions_create(m, err)
+        return migrate_reverse_remove(m, err) || migrate_additions_create(m, err) ||
+                       migrate_fence_close_target(m, err)
                    ? err->code
                    : move_rows(m, true, err);
     if (!wants_switch(m) && !m->is_finished)
@@ -291,6 +291,7 @@ int migrate_run(const struct migrate_options *options, PGconn *take_target, stru
     struct migrate *m = migrate_create(options);
     m->omits_owners = options->omits_owners;
     m->source_name = "The source";
+    m->source_noun = "the source";
     m->source_conninfo = options->source_url;
     if (take_target && options->database && strcmp(options->database, PQdb(take_target)) != 0)
         m->first_conninfo = migrate_sql_conninfo(take_target, true, &m->arena);

@@ -244,7 +244,7 @@ static int switch_or_reopen(struct migrate *m, struct sequences *sequences, stru
         err_hint(err, "%s may still be read-only. Run the command again at once.", m->source_name);
     else if (rc == ERR_QUERY_CANCELED)
         err_hint(err, "The application stays on %s. Try again, or raise --max-pause.",
-                 m->source.server);
+                 m->source_noun);
     if (!rc)
         rc = migrate_fence_open_target(m, err);
     if (!rc)

@@ -5,7 +5,9 @@
  * so reopening the source needs no table lock. Each table has a transaction of its own, which
  * cannot deadlock with the application. The import's own sessions pass, to apply Cairn's changes.
  *
- * Before the cutover, Cairn's tables have an ordinary trigger of that name, which always refuses.
+ * A run that follows or cuts over gives Cairn's tables an ordinary trigger of that name. It refuses
+ * while a run holds MIGRATE_LOCK, and otherwise makes the next run wait for the writer. That run's
+ * comparison then finds the write.
  */
 #include "client/migrate/migrate_int.h"
 
@@ -98,10 +100,14 @@ int migrate_fence_drop(struct migrate_sql *s, struct err *err)
 
 int migrate_fence_close_target(struct migrate *m, struct err *err)
 {
+    if (!m->is_reverse && m->options->goal == MIGRATE_VERIFY)
+        return 0;
     return migrate_sql_run(
         &m->target, err,
-        "CREATE OR REPLACE FUNCTION cairn_import.refuse() RETURNS trigger LANGUAGE plpgsql AS $$"
-        " BEGIN RAISE read_only_sql_transaction USING MESSAGE = 'cannot execute ' || TG_OP ||"
+        "CREATE OR REPLACE FUNCTION cairn_import.refuse() RETURNS trigger LANGUAGE plpgsql"
+        " SET search_path = pg_catalog, pg_temp AS $$ BEGIN"
+        " IF pg_try_advisory_xact_lock_shared(" MIGRATE_LOCK ") THEN RETURN NULL; END IF;"
+        " RAISE read_only_sql_transaction USING MESSAGE = 'cannot execute ' || TG_OP ||"
         " ', because the database is read-only while it is being imported'; END $$;"
         "DO $$ DECLARE t regclass; BEGIN FOR t IN SELECT oid" MIGRATE_USER_RELATIONS
         "AND relkind IN ('r', 'p') EXCEPT SELECT tgrelid FROM pg_trigger WHERE tgname = "

@@ -17,6 +17,9 @@
     " 'information_schema', 'cairn_import', 'cairn_late')) AND NOT EXISTS (SELECT FROM"            \
     " pg_depend WHERE classid = c.tableoid AND objid = c.oid AND deptype = 'e') "
 
+/* The key of the advisory lock that a run holds on both servers. */
+#define MIGRATE_LOCK "hashtextextended('cairnctl import', 0)"
+
 /* The name of the triggers that close the source's tables, and of their function's schema. */
 #define MIGRATE_FENCE "cairn_cutover"
 
@@ -90,6 +93,7 @@ struct migrate {
     bool is_reverse;            /* Cairn is the source, and PostgreSQL is the target. */
     bool has_way_back;          /* The source has the state of the reverse import. */
     const char *source_name;    /* For the start of a sentence. */
+    const char *source_noun;    /* For the middle of a sentence. */
     int postgresql_version;     /* As in server_version_num. */
     /* Gives a transaction the source's default search path, which functions in indexes and
      * constraints may need. Queries on the source must then qualify their functions. */
@@ -262,7 +266,7 @@ int migrate_fence_create(struct migrate *m, int64_t deadline_ms, struct err *err
 int migrate_fence_check(struct migrate *m, bool *is_intact, struct err *err) MUST_CHECK;
 /* Removes the triggers. If that would block the application, it prints a note instead. */
 int migrate_fence_drop(struct migrate_sql *s, struct err *err) MUST_CHECK;
-/* Closes the target's new tables to its clients, in its open transaction. */
+/* Closes the target's tables to its clients, unless the run ends after the comparison. */
 int migrate_fence_close_target(struct migrate *m, struct err *err) MUST_CHECK;
 /* Lets the target's clients write. In Cairn, it ends their sessions if tables stay locked. */
 int migrate_fence_open_target(struct migrate *m, struct err *err) MUST_CHECK;

@@ -19,11 +19,10 @@ int migrate_source_open(struct migrate *m, bool is_exclusive, struct err *err)
         return err->code;
     if (!m->is_reverse)
         m->postgresql_version = PQserverVersion(s->conn);
-    if (is_exclusive &&
-        (migrate_sql_run(s, err,
-                         "SET LOCAL lock_timeout = '9s';"
-                         "SELECT pg_advisory_lock(hashtextextended('cairnctl import', 0))") ||
-         end_own_sessions(m, err))) {
+    if (is_exclusive && (migrate_sql_run(s, err,
+                                         "SET LOCAL lock_timeout = '9s';"
+                                         "SELECT pg_advisory_lock(" MIGRATE_LOCK ")") ||
+                         end_own_sessions(m, err))) {
         if (err->code != ERR_LOCK_NOT_AVAILABLE)
             return err->code;
         err_set(err, ERR_OBJECT_IN_USE, "another cairnctl import is connected to the source");
@@ -151,7 +150,8 @@ int migrate_source_publish(struct migrate *m, struct err *err)
 {
     if (m->applied_lsn)
         return publish_additions(m, err);
-    migrate_print("publish", "Creating the slot %s, which waits for open transactions.", m->slot);
+    migrate_print("publish", "Creating the slot %s, which waits for %s's open transactions.",
+                  m->slot, m->source_noun);
     if (migrate_source_clean(m, err))
         return err->code;
     struct buf sql = {0};

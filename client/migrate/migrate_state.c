@@ -22,7 +22,7 @@ struct migrate *migrate_create_reverse(const struct migrate *m)
 {
     struct migrate *back = migrate_create(m->options);
     back->is_reverse = true;
-    back->source_name = "Cairn";
+    back->source_name = back->source_noun = "Cairn";
     back->source_conninfo = m->target_conninfo;
     back->target_conninfo = m->source_conninfo;
     back->environment = m->environment;

@@ -6,7 +6,7 @@
 NODES=1 start_cluster "$1"
 start_postgres 'fsync = off' "DateStyle = 'German'" "TimeZone = 'Asia/Tokyo'"
 old() { sql "$SOURCE" -c "$1" 2>&1; }
-new() { sql "$(node_url 1)" -c 'SET session_replication_role = replica' -c "$1" 2>&1; }
+new() { sql "$(node_url 1)" -c "$1" 2>&1; }
 change() { old 'CALL change()' || exit 1; }
 imports() { # STATUS TEXT OPTION...
     expected=$1 text=$2
@@ -70,9 +70,12 @@ await_step follow
 yes 'CALL change(); SELECT pg_sleep(0.005);' | head -n 40 | sql "$SOURCE" >/dev/null
 await_step ready
 check 'checksums agree under load' 'are equal' "$(grep -o 'are equal' "$DIR/said" || cat "$DIR/said")"
+check 'the lines that scripts wait for' 3 "$(grep -c 'import into "cairn"\|Catching up with the source\|Following the source' "$DIR/said")"
 change
 eventually has_caught_up
+check 'the copy refuses writes while the command follows' 1 "$(new 'DELETE FROM entry' | grep -c read-only)"
 kill_import
+eventually sql "$(node_url 1)" -c 'DELETE FROM entry WHERE false'
 
 new 'UPDATE account SET code = -1 WHERE id = 100'
 # Running these statements twice restores the rows.
@@ -153,6 +156,8 @@ kill "$(old "SELECT pid FROM pg_stat_activity WHERE datname = 'second' AND usena
 eventually has_superusers 0
 new 'CREATE DATABASE replaced'
 imports 0 'are equal' --database replaced --once
+check 'the copy is usable after --once' 0 "$(sql "$(node_url 1)" -c '\c replaced' \
+    -c 'UPDATE t SET v = v; SELECT count(*) FROM pg_trigger' 2>&1)"
 # The table is replaced after the cutover has read the schema.
 cat >"$DIR/pg_dump" <<END
 #!/bin/sh

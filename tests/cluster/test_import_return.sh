@@ -51,8 +51,8 @@ check 'the copy' 'are equal' "$(grep -o 'are equal' "$DIR/said" || cat "$DIR/sai
 kill -0 "$IMPORT_PID" || exit 1
 add_partition old 2
 eventually has_events new 3
-kill_import
 refuses new event_2 cairn
+kill_import
 add_partition old 3
 old 'DROP TABLE "plan;old", "public.a".b'
 old 'CREATE INDEX added ON event (plan, day); DROP INDEX dropped; UPDATE event_0 SET plan = 2; DROP TABLE event_0;

@@ -2,15 +2,17 @@
  * (client/migrate/README.md).
  *
  * Clients write to any server that lets them. The command can be killed before each step, and the
- * next run knows only what the servers have stored. A set of writes is a bit mask.
+ * next run knows only what the servers have stored. A set of writes is a bit mask. Between runs, a
+ * user may also change Cairn's copy, and undoes that when a comparison reports it.
  */
 #include "tests/model/explorer.h"
 
 enum { POSTGRESQL, CAIRN, SERVERS, WRITES = 3 };
 
-enum rule { GUARD, AWAIT, DRAIN, MARK, SWITCH_FIRST, STAY, ATOMIC, RULES };
+enum rule { GUARD, COMPARE, AWAIT, DRAIN, MARK, SWITCH_FIRST, STAY, ATOMIC, RULES };
 static const struct rule_words rules[RULES] = {
-    {"guard", "8", "the target refuses clients until the switch"},
+    {"guard", "8", "the target refuses clients during a run"},
+    {"compare", "8", "the run that cuts over compares the tables"},
     {"await", "5", "the fence waits for running writers"},
     {"drain", "5", "the switch follows the last change"},
     {"mark", "9", "the way back starts after the last imported change"},
@@ -19,13 +21,16 @@ static const struct rule_words rules[RULES] = {
     {"atomic", "3", "a batch commits with its position"},
 };
 
-enum violation { NONE, LOST, TWO_WRITERS, REPEATED, STUCK };
-static const char *const violations[] = {"none", "an open server lacks an acknowledged write",
-                                         "both servers accept writes", "a write is applied twice",
+enum violation { NONE, LOST, TWO_WRITERS, REPEATED, DIVERGED, STUCK };
+static const char *const violations[] = {"none",
+                                         "an open server lacks an acknowledged write",
+                                         "both servers accept writes",
+                                         "a write is applied twice",
+                                         "the switch is to a changed copy",
                                          "stuck"};
 
 enum phase { OPEN, PAUSED, SWITCHED };
-enum step { RESUME, PAUSE, FENCE, CATCH_UP, MARK_START, SWITCH, OPEN_TARGET, CLEAN };
+enum step { RESUME, VERIFY, PAUSE, FENCE, CATCH_UP, MARK_START, SWITCH, OPEN_TARGET, CLEAN };
 
 struct server {
     uint8_t phase, is_fenced, has_writer;
@@ -33,14 +38,20 @@ struct server {
 };
 
 struct state {
-    uint8_t violation, source, step, write_count;
+    uint8_t violation, source, step, write_count, is_copy_changed;
     struct server servers[SERVERS];
 };
 
+static bool is_copy_open(const bool *on, const struct state *s)
+{
+    return s->source == POSTGRESQL && (s->step == RESUME || !on[GUARD]);
+}
+
+/* Returns whether the application can write there. It uses the copy only after the switch. */
 static bool accepts_writes(const bool *on, const struct state *s, int i)
 {
-    bool is_unguarded = !on[GUARD] && i == CAIRN && s->source == POSTGRESQL;
-    return !s->servers[i].is_fenced || s->servers[i].has_writer || is_unguarded;
+    return !s->servers[i].is_fenced || s->servers[i].has_writer ||
+           (i == CAIRN && is_copy_open(on, s) && s->servers[POSTGRESQL].phase == SWITCHED);
 }
 
 static void take(const bool *on, struct state next, struct taker *taker, const char *what, int n)
@@ -50,6 +61,8 @@ static void take(const bool *on, struct state next, struct taker *taker, const c
             next.violation = LOST;
     if (accepts_writes(on, &next, POSTGRESQL) && accepts_writes(on, &next, CAIRN))
         next.violation = TWO_WRITERS;
+    if (next.is_copy_changed && next.servers[POSTGRESQL].phase == SWITCHED)
+        next.violation = DIVERGED;
     taker_step(taker, &next, "%s %d", what, n);
 }
 
@@ -65,6 +78,14 @@ static void move_client(const bool *on, struct state next, int i, struct taker *
     server->rows |= (uint8_t)(1 << next.write_count);
     server->unsent |= (uint8_t)(1 << next.write_count++);
     take(on, next, taker, "a writer commits on server", i);
+}
+
+static void change_copy(const bool *on, struct state next, struct taker *taker)
+{
+    if (!is_copy_open(on, &next) || next.servers[POSTGRESQL].phase == SWITCHED)
+        return;
+    next.is_copy_changed = true;
+    take(on, next, taker, "a user changes the copy on server", CAIRN);
 }
 
 static void apply_change(const bool *on, struct state next, struct taker *taker)
@@ -95,6 +116,9 @@ static void run_step(const bool *on, struct state next, struct taker *taker)
     } else if (step == RESUME) {
         source->phase = OPEN;
         source->is_fenced = false;
+    } else if (step == VERIFY && on[COMPARE] && next.is_copy_changed) {
+        next.is_copy_changed = false;
+        next.step = RESUME;
     } else if (step == PAUSE) {
         source->phase = PAUSED;
     } else if (step == FENCE) {
@@ -126,6 +150,7 @@ static void make_moves(const void *model, const void *from, struct taker *taker)
         return;
     apply_change(model, next, taker);
     run_step(model, next, taker);
+    change_copy(model, next, taker);
     next.step = RESUME;
     take(model, next, taker, "the command is killed while it reads server", next.source);
 }
@@ -137,15 +162,13 @@ static void start(const void *model, void *state)
 
 static struct world world_at(int i)
 {
-    return (struct world){"return", "a cutover and its reversal, with kills", true, true, 394};
+    return (struct world){"return", "a cutover and its reversal, with kills", true, true, 574};
 }
 
-static const struct planted planted[] = {{"return", {"guard"}, TWO_WRITERS},
-                                         {"return", {"await"}, TWO_WRITERS},
-                                         {"return", {"drain"}, LOST},
-                                         {"return", {"mark"}, REPEATED},
-                                         {"return", {"switch-first"}, TWO_WRITERS},
-                                         {"return", {"stay"}, TWO_WRITERS},
-                                         {"return", {"atomic"}, REPEATED}};
+static const struct planted planted[] = {
+    {"return", {"guard"}, DIVERGED},    {"return", {"compare"}, DIVERGED},
+    {"return", {"await"}, TWO_WRITERS}, {"return", {"drain"}, LOST},
+    {"return", {"mark"}, REPEATED},     {"return", {"switch-first"}, TWO_WRITERS},
+    {"return", {"stay"}, TWO_WRITERS},  {"return", {"atomic"}, REPEATED}};
 
 const struct protocol protocol = PROTOCOL("cutover_explorer", 1, start, NULL);
