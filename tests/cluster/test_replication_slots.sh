@@ -109,11 +109,17 @@ eventually slot_has first "wal_status = 'lost'"
 check 'a lost slot' 'ERROR:  55000' "$(replicate -c 'START_REPLICATION SLOT first LOGICAL 0/0')"
 captures_nothing() {
     lsn=$(on 1 'SELECT pg_current_wal_lsn()')
-    on 1 "UPDATE t SET v = 'y' WHERE id = 1"
-    shows 'SELECT pg_current_wal_lsn()' "$lsn"
+    on 1 "UPDATE t SET v = repeat('y', 1000) WHERE id = 1"
+    shows "SELECT pg_current_wal_lsn() - '$lsn' < 1000" t
 }
 eventually captures_nothing
 counts_lost() { curl -s "$(node_http 1)/metrics" | grep -q '^cairn_replication_slots_lost 1'; }
 eventually counts_lost
 check 'a lost slot can be dropped' '' "$(replicate -c 'DROP_REPLICATION_SLOT first')"
+for write in '2 UPDATE t SET v = id WHERE id = 1' '1 CREATE VIEW later AS TABLE t' '3 DELETE FROM t'; do
+    lsn=$(on 1 'SELECT pg_current_wal_lsn()')
+    on "${write%% *}" "${write#* }"
+    check "the LSN advances without a slot: $write" t "$(on 1 "SELECT pg_current_wal_lsn() > '$lsn'")"
+done
+eventually shows 'SELECT pg_current_wal_lsn() = pg_current_wal_lsn()' t
 end_rounds

@@ -1,9 +1,10 @@
-/* slot_capture.c: changes the capture level of a database in an internal session. */
+/* slot_capture.c: sets the capture level of a database, and accounts for uncaptured writes. */
 #include "server/sql/replication/slot_capture.h"
 
 #include <stdlib.h>
 
 #include "base/config/optimization.h"
+#include "server/sql/catalog/node_catalog.h"
 #include "server/sql/ddl/ddl_database_option.h"
 #include "server/sql/dispatch/internal_session.h"
 #include "server/sql/dispatch/statement.h"
@@ -65,25 +66,46 @@ static int transact(struct task *task, struct session *s, void *uses_reserve, st
     return rc;
 }
 
+/* Judges the outcome of an attempt to commit, and waits if another one is due. Otherwise the result
+ * is in `failure`. */
+static bool await_retry(struct task *task, uint64_t attempt, bool *uses_reserve,
+                        struct err *failure)
+{
+    if (!failure->code && attempt == 1 && OPTIMIZATION(slot_capture_retry))
+        err_set(failure, ERR_STATEMENT_COMPLETION_UNKNOWN, "a retry was forced");
+    bool may_retry = failure->code == ERR_SERIALIZATION_FAILURE ||
+                     failure->code == ERR_STATEMENT_COMPLETION_UNKNOWN ||
+                     (failure->code == ERR_DISK_FULL && !*uses_reserve);
+    *uses_reserve |= failure->code == ERR_DISK_FULL;
+    return may_retry && attempt < ATTEMPTS_MAX &&
+           !task_sleep(task, attempt * RETRY_MS * SLOT_MS, failure);
+}
+
 int slot_capture_update(struct task *task, struct sql_node *node, uint32_t db_oid, struct err *err)
 {
     bool uses_reserve = false;
-    for (uint64_t attempt = 1;; attempt++) {
-        struct err failure;
-        int rc = internal_session_call(task, node, db_oid, transact, &uses_reserve, &failure, err);
-        if (!rc && !failure.code && attempt == 1 && OPTIMIZATION(slot_capture_retry))
-            err_set(&failure, ERR_STATEMENT_COMPLETION_UNKNOWN, "a retry was forced");
-        if (rc || !failure.code)
-            return rc;
-        bool may_retry = failure.code == ERR_SERIALIZATION_FAILURE ||
-                         failure.code == ERR_STATEMENT_COMPLETION_UNKNOWN ||
-                         (failure.code == ERR_DISK_FULL && !uses_reserve);
-        uses_reserve |= failure.code == ERR_DISK_FULL;
-        if (!may_retry || attempt == ATTEMPTS_MAX) {
-            *err = failure;
+    struct err failure;
+    uint64_t attempt = 0;
+    do {
+        if (internal_session_call(task, node, db_oid, transact, &uses_reserve, &failure, err))
             return err->code;
-        }
-        if (task_sleep(task, attempt * RETRY_MS * SLOT_MS, err))
-            return err->code;
-    }
+    } while (await_retry(task, ++attempt, &uses_reserve, &failure));
+    if (failure.code)
+        *err = failure;
+    return failure.code;
+}
+
+int slot_capture_count_others(struct task *task, struct sql_node *node, struct err *err)
+{
+    uint64_t number;
+    struct catalog *catalog = node_catalog_get(node->catalog, &number);
+    hlc_time ddl_ts = catalog_version(catalog);
+    catalog_unref(catalog);
+    bool uses_reserve = false;
+    uint64_t attempt = 0;
+    do {
+        if (!kv_journal_catch_up(task, node->kv, ddl_ts, uses_reserve, err))
+            err_clear(err);
+    } while (await_retry(task, ++attempt, &uses_reserve, err));
+    return err->code;
 }

@@ -9,5 +9,7 @@ enum capture_level slot_capture_needed(const struct slot_list *slots, uint32_t d
 /* Stores the needed level in a transaction of its own, and returns when all nodes follow it. */
 int slot_capture_update(struct task *task, struct sql_node *node, uint32_t db_oid,
                         struct err *err) MUST_CHECK;
+/* Makes the journal advance if it has not captured the latest write (journal.md, J6). */
+int slot_capture_count_others(struct task *task, struct sql_node *node, struct err *err) MUST_CHECK;
 
 #endif

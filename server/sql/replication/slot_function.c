@@ -6,7 +6,9 @@
 
 #include "base/runtime/compute.h"
 #include "server/sql/replication/decoder.h"
+#include "server/sql/replication/slot_capture.h"
 #include "server/sql/replication/slot_create.h"
+#include "server/sql/replication/slot_watch.h"
 #include "server/sql/session/audit.h"
 #include "server/sql/session/session_admission.h"
 #include "server/sql/session/session_role.h"
@@ -24,8 +26,11 @@ int slot_function_current_lsn(struct task *task, struct sql_node *node, uint64_t
     struct kv_journal_position end = {0};
     int rc = slot_store_list(task, node, &slots, err);
     free(slots.items);
-    if (!rc && slots.was_used)
-        rc = slot_current_position(task, node, &end, err);
+    if (!rc && slots.was_used) {
+        rc = slot_capture_count_others(task, node, err);
+        slot_watch_wake(node); /* Without slots, nothing else would trim the journal. */
+        rc = rc ? rc : slot_current_position(task, node, &end, err);
+    }
     *lsn = slots.was_used ? slot_lsn(&end) : 0;
     return rc;
 }

@@ -42,6 +42,8 @@ enum txn_journal_request {
     /* timestamp (u64). Response: the size and count up to there (u64 each), if it is closed. */
     JOURNAL_TOTAL,
     JOURNAL_TRIM, /* floor (u64). Response: the bytes in all segments (u64). */
+    /* An unused timestamp (u64). Response: a timestamp at or above all commits (u64). */
+    JOURNAL_LAST_COMMIT,
 };
 
 struct txn_journal {

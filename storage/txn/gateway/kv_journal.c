@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "base/runtime/fan_out.h"
 #include "storage/kv_commit_ticket.h"
+#include "storage/kv_full_disk.h"
 #include "storage/txn/entry/txn_journal.h"
 #include "storage/txn/route/txn_route.h"
 
@@ -20,6 +21,7 @@ enum {
     PAUSE_ROUNDS_MAX = 32,
     FULL_PAGES_MAX = 32, /* With more groups, the pages become smaller. */
     SKIP_WORK_UNITS = 4,
+    FILLER_SCOPE = 0,
 };
 
 /* ---- requests ---- */
@@ -67,8 +69,24 @@ struct sum {
     hlc_time ts;
     uint32_t asked_count, group_count;
     uint64_t bytes, count;
+    hlc_time filed_ts, written_ts; /* The last change set, and the last commit of a data group. */
     struct err failure;
 };
+
+static void add_response(struct sum *sum, uint32_t group, struct response *response)
+{
+    uint64_t value = buf_take_le64(&response->rest);
+    if (sum->request != JOURNAL_LAST_COMMIT)
+        sum->bytes += value;
+    else if (group != PLACE_SYSTEM_GROUP && value > sum->written_ts)
+        sum->written_ts = value;
+    if (sum->request == JOURNAL_TOTAL)
+        sum->count += buf_take_le64(&response->rest);
+    if (response->newest_ts > sum->filed_ts)
+        sum->filed_ts = response->newest_ts;
+    if (response->group_count > sum->group_count)
+        sum->group_count = response->group_count;
+}
 
 static int add_group(struct task *task, void *arg, uint32_t index, struct err *err)
 {
@@ -85,14 +103,10 @@ static int add_group(struct task *task, void *arg, uint32_t index, struct err *e
             break;
         code = task_sleep(task, tries * TXN_MS, err);
     }
-    if (code) { /* The other groups continue. */
+    if (code) /* The other groups continue. */
         sum->failure = *err;
-    } else {
-        sum->bytes += buf_take_le64(&response.rest);
-        sum->count += sum->request == JOURNAL_TOTAL ? buf_take_le64(&response.rest) : 0;
-        if (response.group_count > sum->group_count)
-            sum->group_count = response.group_count;
-    }
+    else
+        add_response(sum, group, &response);
     buf_done(&response.result.body);
     return 0;
 }
@@ -122,6 +136,23 @@ int kv_journal_position_at(struct task *task, struct kv *kv, hlc_time ts,
     *out = (struct kv_journal_position){.lsn = sum.bytes, .count = sum.count};
     txn_journal_key_after(out->key, ts);
     return code;
+}
+
+int kv_journal_catch_up(struct task *task, struct kv *kv, hlc_time written_ts, bool uses_reserve,
+                        struct err *err)
+{
+    struct sum sum = {.kv = kv, .request = JOURNAL_LAST_COMMIT, .written_ts = written_ts};
+    int code = add_all_groups(task, &sum, err);
+    if (code || sum.filed_ts >= sum.written_ts)
+        return code;
+    struct kv_txn_options options = {.isolation = KV_READ_COMMITTED, .class_ = TASK_TXN};
+    struct kv_txn *txn = kv_txn_begin(kv, &options);
+    if (uses_reserve)
+        kv_full_disk_use_reserve(txn);
+    if (!kv_journal_append(task, txn, FILLER_SCOPE, "", 1, err))
+        return kv_commit(task, txn, NULL, err);
+    kv_abort(task, txn);
+    return err->code;
 }
 
 int kv_journal_trim(struct task *task, struct kv *kv, hlc_time floor, uint64_t *kept_bytes,

@@ -224,7 +224,7 @@ int txn_eval_journal(struct task *task, struct txn_group *g, const struct txn_ca
     struct walk w = {g, txn_journal_get(g->group), close_journal(g), {'S'}};
     raft_term term = g->term;
     uint8_t request = buf_take_u8(&in);
-    int code;
+    int code = 0;
     if (!txn_is_serving(g, result)) /* The leader may have been paused before it closed (R5). */
         return 0;
     buf_put_le64(&result->body, w.closed_ts);
@@ -239,6 +239,8 @@ int txn_eval_journal(struct task *task, struct txn_group *g, const struct txn_ca
         code = read_total(task, &w, buf_take_le64(&in), &result->body, err);
     } else if (request == JOURNAL_TRIM) {
         code = trim(task, g, buf_take_le64(&in), result, err);
+    } else if (request == JOURNAL_LAST_COMMIT) {
+        buf_put_le64(&result->body, g->newest_ts > g->start_clock ? g->newest_ts : g->start_clock);
     } else {
         code = fail_malformed(err);
     }
