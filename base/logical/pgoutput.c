@@ -12,17 +12,18 @@ static const char *take_string(struct buf_reader *in)
     return (const char *)buf_take(in, strnlen((const char *)in->at, buf_reader_left(in)) + 1);
 }
 
-static uint32_t take_row(struct buf_reader *in, struct pgoutput_value *row, bool may_omit)
+static uint32_t take_row(struct buf_reader *in, struct pgoutput_value *row, bool may_omit,
+                         bool allows_binary)
 {
     uint32_t count = buf_take_be16(in);
     require(in, count <= PGOUTPUT_COLUMNS_MAX);
     for (uint32_t i = 0; i < count && !in->bad; i++) {
         uint8_t form = buf_take_u8(in);
-        row[i] = (struct pgoutput_value){.is_unchanged = form == 'u'};
-        if (form == 't') {
+        row[i] = (struct pgoutput_value){.is_unchanged = form == 'u', .is_binary = form == 'b'};
+        if (form == 't' || (form == 'b' && allows_binary)) {
             row[i].len = buf_take_be32(in);
             row[i].text = (const char *)buf_take(in, row[i].len);
-            require(in, row[i].text && !memchr(row[i].text, 0, row[i].len));
+            require(in, row[i].text && (form == 'b' || !memchr(row[i].text, 0, row[i].len)));
         } else {
             require(in, form == 'n' || (form == 'u' && may_omit));
         }
@@ -36,13 +37,13 @@ static void take_change(struct buf_reader *in, struct pgoutput *out)
     uint8_t tag = buf_take_u8(in);
     out->has_old_row = out->kind != PGOUTPUT_INSERT && (tag == 'K' || tag == 'O');
     if (out->has_old_row)
-        out->column_count = take_row(in, out->old_row, false);
+        out->column_count = take_row(in, out->old_row, false, out->allows_binary);
     if (out->kind == PGOUTPUT_DELETE) {
         require(in, out->has_old_row);
         return;
     }
     require(in, (out->has_old_row ? buf_take_u8(in) : tag) == 'N');
-    uint32_t count = take_row(in, out->new_row, true);
+    uint32_t count = take_row(in, out->new_row, true, out->allows_binary);
     /* A row filter can turn an UPDATE into an INSERT, which then lacks the unchanged TOAST values.
      * PostgreSQL's subscribers read them as NULL. */
     for (uint32_t i = 0; out->kind == PGOUTPUT_INSERT && !in->bad && i < count; i++)

@@ -1,4 +1,4 @@
-/* pgoutput.h: decodes version 1 of PostgreSQL's logical replication protocol, with text values.
+/* pgoutput.h: decodes version 1 of PostgreSQL's logical replication protocol.
  *
  * PostgreSQL's manual defines the format in "Streaming Replication Protocol" and "Logical
  * Replication Message Formats". A decoded message points into its input.
@@ -28,6 +28,7 @@ struct pgoutput_value {
     const char *text; /* NULL for a null or unchanged value. It has no terminator. */
     uint32_t len;
     bool is_unchanged; /* An UPDATE kept this TOAST value, so the source did not send it. */
+    bool is_binary;    /* `text` has the type's binary format. */
 };
 
 struct pgoutput_column {
@@ -37,6 +38,7 @@ struct pgoutput_column {
 };
 
 struct pgoutput {
+    bool allows_binary; /* The caller sets this if it has asked for binary values. */
     enum pgoutput_kind kind;
     /* The start of the commit record (BEGIN), its end (COMMIT), or the sender's position. */
     uint64_t lsn;

@@ -106,7 +106,7 @@ END
 check 'streaming is stored' 't p f' "$(sub "BEGIN; $CREATE a WITH (connect = false, streaming = parallel);
     SELECT substream FROM pg_subscription; SET postgresql_version = 18; SELECT substream FROM pg_subscription;
     ALTER SUBSCRIPTION off SET (streaming = off); SELECT substream FROM pg_subscription" | xargs)"
-for option in binary two_phase failover; do
+for option in two_phase failover; do
     check "$option" 'ERROR:  0A000' "$(state "$CAIRN" "$CREATE main WITH ($option)")"
 done
 
@@ -203,6 +203,28 @@ eventually holds 'max(id) = 51 FROM plain' "$SECOND"
 check "the database's settings apply" 18Asia/Tokyo "$(sql "$SECOND" -c 'SELECT DISTINCT settings FROM plain')"
 check 'applied changes have an origin' '{86,102}' \
     "$(sql "$SECOND" -c 'SELECT array_agg(twice ORDER BY id) FROM plain WHERE id > 42' -c 'DROP SUBSCRIPTION onward')"
+
+# ---- binary values ----
+TYPED="CREATE DOMAIN small AS int CHECK (VALUE < 9); CREATE TYPE shade AS ENUM ('dark'); CREATE TYPE pair AS (s small, t shade);
+    CREATE TABLE typed (id int PRIMARY KEY, f float8, n numeric(5, 2), t text, b bytea, at timestamptz, i interval,
+        j jsonb, r tstzrange, d small, e shade[], p pair, ds small[])"
+ROW="0.1::float8 + 0.2, 1.5, 'é''', '\\x00ff', '2020-03-04 05:06+07', '-1 day 02:00', '{\"a\": [1]}', '[2020-03-04 0:00Z,)',
+    1, '{dark,NULL}', '(2,dark)', '{3}'"
+sql "$TWIN" -c "$TYPED; INSERT INTO typed VALUES (1, $ROW); CREATE PUBLICATION typed FOR TABLE typed"
+sql "$SECOND" -c "$TYPED; ALTER DATABASE second SET DateStyle = 'SQL, DMY'; ALTER DATABASE second SET IntervalStyle = sql_standard" \
+    -c "CREATE SUBSCRIPTION typed CONNECTION '$ADDRESS dbname=twin user=postgres' PUBLICATION typed WITH (binary)"
+eventually holds "$READY" "$SECOND"
+sql "$TWIN" -c "INSERT INTO typed VALUES (2, $ROW), (3, $ROW); INSERT INTO typed (id, t) VALUES (4, '');
+    DELETE FROM typed WHERE id = 2; UPDATE typed SET id = 5 WHERE id = 3"
+eventually holds 'max(id) = 5 AND (SELECT bool_or(subbinary) FROM pg_subscription) FROM typed' "$SECOND"
+typed() { sql "$1" -c 'SET TimeZone = UTC; SET IntervalStyle = postgres; TABLE typed ORDER BY 1'; }
+check 'binary values' "$(typed "$TWIN")" "$(typed "$SECOND")"
+sql "$SECOND" -c 'ALTER TABLE typed ALTER id TYPE bigint'
+sql "$TWIN" -c 'INSERT INTO typed VALUES (6)'
+eventually holds "bool_or(detail ~ 'column .id. .* binary value') FROM cairn_stat_subscriptions" "$SECOND"
+sql "$SECOND" -c 'ALTER SUBSCRIPTION typed SET (binary = off)'
+eventually holds 'max(id) = 6 FROM typed' "$SECOND"
+sql "$SECOND" -c 'DROP SUBSCRIPTION typed'
 
 # ---- dumps, backups and secrets ----
 check '\dRs' "s|cairn|t|{main,o'ther,late}" "$(sub '\dRs')"

@@ -5,7 +5,7 @@
 #include "base/logical/pgoutput.h"
 #include "tests/fuzz/fuzz_main.h"
 
-static struct pgoutput message;
+static struct pgoutput message = {.allows_binary = true};
 
 static void check_inside(const uint8_t *data, size_t size, const void *start, size_t len)
 {
@@ -44,7 +44,7 @@ static void put_row(struct prng *prng, struct buf *out, uint16_t count, const ch
         uint8_t form = (uint8_t)forms[prng_below(prng, strlen(forms))];
         uint32_t len = (uint32_t)prng_below(prng, 12);
         buf_put_u8(out, form);
-        if (form == 't') {
+        if (form == 't' || form == 'b') {
             buf_put_be32(out, len);
             put_letters(prng, out, len);
         }
@@ -65,7 +65,7 @@ void fuzz_draw(struct prng *prng, struct buf *out)
         if (*at >= '1' && *at <= '8')
             put_letters(prng, out, (size_t)(*at - '0'));
         else if (*at == '=' || *at == '~')
-            put_row(prng, out, count, *at == '=' ? "ttn" : "ttnu");
+            put_row(prng, out, count, *at == '=' ? "ttbn" : "ttbnu");
         else
             buf_put_u8(out, *at == '.' ? 0 : (uint8_t)*at);
     }

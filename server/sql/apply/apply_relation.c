@@ -36,6 +36,7 @@ struct apply_relation *apply_relation_create(struct apply_session *a, const char
     r->table.column_count = column_count;
     r->table.columns = arena_zalloc(&r->arena, (column_count + 1) * sizeof *r->table.columns);
     r->lengths_max = arena_zalloc(&r->arena, (column_count + 1) * sizeof *r->lengths_max);
+    r->types = arena_zalloc(&r->arena, (column_count + 1) * sizeof *r->types);
     r->table.may_differ = true;
     return r;
 }
@@ -165,6 +166,20 @@ static int adopt_partition_keys(struct apply_session *a, struct apply_relation *
     return 0;
 }
 
+static int find_types(struct apply_session *a, struct apply_relation *r, struct err *err)
+{
+    const struct cat_object *table = catalog_view_object(&a->s->view, r->oid);
+    for (uint32_t i = 0; i < r->table.column_count; i++) {
+        const struct cat_column *column =
+            table ? cat_column_named(table->relation, r->table.columns[i].source.name) : NULL;
+        if (!column)
+            return err_set(err, ERR_SERIALIZATION_FAILURE, TARGET " has changed", r->schema,
+                           r->name);
+        r->types[i] = column->type_oid;
+    }
+    return 0;
+}
+
 int apply_relation_match(struct apply_session *a, struct apply_relation *r, struct err *err)
 {
     struct pgclient_rows rows;
@@ -188,7 +203,8 @@ int apply_relation_match(struct apply_session *a, struct apply_relation *r, stru
     if (apply_session_query(a, sql, &r->match_arena, &rows, err) ||
         (r->table.is_partitioned && !r->has_full_identity &&
          adopt_partition_keys(a, r, &rows, err)) ||
-        match_columns(r, &rows, err) || check_triggers_and_rules(a, r, err))
+        match_columns(r, &rows, err) || find_types(a, r, err) ||
+        check_triggers_and_rules(a, r, err))
         return err->code;
     r->is_matched = true;
     return 0;

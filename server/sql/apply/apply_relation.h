@@ -17,6 +17,7 @@ struct apply_relation {
     uint32_t oid, owner;
     bool is_matched, has_local_key;
     size_t *lengths_max; /* The characters that each published column can hold, or 0. */
+    uint32_t *types;     /* The local type of each published column's values. */
     struct arena match_arena;
 };
 

@@ -5,6 +5,7 @@
 #include "base/config/optimization.h"
 #include "base/err_text.h"
 #include "base/mem.h"
+#include "server/sql/apply/apply_binary.h"
 #include "server/sql/apply/apply_int.h"
 #include "server/sql/apply/apply_relation.h"
 
@@ -25,6 +26,7 @@ struct stream {
     const struct apply_relation *failed; /* The table of the statement that failed, if any. */
     enum apply_action failed_action;
     struct pgoutput message;
+    struct arena texts; /* Those of the message's binary values. */
 };
 
 static int run_statement(struct apply_batch *batch, const struct apply_table *t,
@@ -159,9 +161,13 @@ static int change_row(struct stream *s, struct pgoutput *m, struct err *err)
         return rc;
     if (m->column_count != r->table.column_count)
         return pgclient_reject(m->kind, err);
-    if (m->kind != PGOUTPUT_INSERT && apply_relation_check_identity(r, m, err))
-        return err->code;
-    return apply_batch_add(&s->batch, &r->table, m, err);
+    if (m->allows_binary)
+        rc = apply_binary_convert(s->a, r, m, &s->texts, err);
+    if (!rc && m->kind != PGOUTPUT_INSERT)
+        rc = apply_relation_check_identity(r, m, err);
+    rc = rc ? rc : apply_batch_add(&s->batch, &r->table, m, err);
+    arena_reset(&s->texts);
+    return rc;
 }
 
 /* One statement truncates all tables, because foreign keys may connect them. */
@@ -279,7 +285,8 @@ static int start(struct stream *s, struct err *err)
     for (uint64_t attempt = 1;; attempt++) {
         int rc = publisher_open(a->task, a->s, a->subscription, &a->publisher, err);
         rc = rc ? rc
-                : publisher_start_stream(&a->publisher, s->w->control.slot, s->progress.lsn, err);
+                : publisher_start_stream(&a->publisher, s->w->control.slot, s->progress.lsn,
+                                         s->message.allows_binary, err);
         bool is_in_use = rc ? a->publisher.remote_code == ERR_OBJECT_IN_USE
                             : attempt == 1 && OPTIMIZATION(subscription_slot_retry);
         if (!is_in_use || attempt == SLOT_ATTEMPTS)
@@ -316,6 +323,8 @@ int apply_stream_run(struct apply_worker *w, struct err *err)
     struct stream *s = mem_zalloc(1, sizeof *s);
     s->w = w;
     s->a = &w->applier.session;
+    s->message.allows_binary = cat_attribute(w->subscription, "binary") != NULL;
+    arena_init(&s->texts, &s->a->s->account);
     apply_batch_init(&s->batch, &ops, &s->a->s->account);
     s->batch.sql.task = s->a->task;
     s->batch.parameter_bytes_min = (uint64_t)OPTIMIZATION(subscription_parameter_bytes);
@@ -336,6 +345,7 @@ int apply_stream_run(struct apply_worker *w, struct err *err)
         describe_failure(s, err);
     }
     apply_batch_done(&s->batch);
+    arena_done(&s->texts);
     for (size_t i = 0; i < s->relations.count; i++)
         apply_relation_destroy(s->relations.entries[i].value);
     intmap_done(&s->relations);

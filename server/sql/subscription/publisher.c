@@ -207,12 +207,14 @@ int publisher_start_copy(struct publisher *p, const char *schema, const char *na
     return rc;
 }
 
-int publisher_start_stream(struct publisher *p, const char *slot, uint64_t lsn, struct err *err)
+int publisher_start_stream(struct publisher *p, const char *slot, uint64_t lsn, bool is_binary,
+                           struct err *err)
 {
     const char *sql = arena_printf(&p->arena,
                                    "START_REPLICATION SLOT %s LOGICAL " LSN_FORMAT
-                                   " (proto_version '1', publication_names %s)",
+                                   " (proto_version '1', %spublication_names %s)",
                                    subscription_quote(&p->arena, '"', slot), LSN_PARTS(lsn),
+                                   is_binary ? "binary 'true', " : "",
                                    subscription_quote(&p->arena, '\'', list_publications(p, '"')));
     return run(p, "start WAL streaming", sql, 0, NULL, err);
 }

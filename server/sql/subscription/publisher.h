@@ -31,7 +31,7 @@ int publisher_drop_slot(struct publisher *p, const char *slot, struct err *err) 
 /* Starts a COPY of the published rows and columns, as of a new snapshot at *lsn. */
 int publisher_start_copy(struct publisher *p, const char *schema, const char *name,
                          struct pgclient_rows *columns, uint64_t *lsn, struct err *err) MUST_CHECK;
-int publisher_start_stream(struct publisher *p, const char *slot, uint64_t lsn,
+int publisher_start_stream(struct publisher *p, const char *slot, uint64_t lsn, bool is_binary,
                            struct err *err) MUST_CHECK;
 /* Acts as pgclient_read_copy. */
 int publisher_read(struct publisher *p, struct buf_reader *data, bool *is_end,

@@ -93,6 +93,7 @@ static void add_definition(struct view *v, struct entry *e)
     view_set_text(v, "subname", obj->name);
     view_set_int(v, "subowner", obj->owner);
     view_set_int(v, "subenabled", e->control.is_enabled != 0);
+    view_set_int(v, "subbinary", cat_attribute(obj, "binary") != NULL);
     /* Version 15's column is a boolean, which does not take "p" and then stays true. */
     const char *streaming = cat_attribute(obj, "streaming");
     system_row_parsed(v->rows, "substream", streaming ? "t" : "f");

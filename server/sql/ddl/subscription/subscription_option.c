@@ -32,7 +32,7 @@ static const struct {
     {"disable_on_error", CREATE | SET, STORED_FLAG},
     {"password_required", CREATE | SET, STORED_FLAG},
     {"run_as_owner", CREATE | SET, STORED_FLAG},
-    {"binary", CREATE | SET, UNSUPPORTED_FLAG},
+    {"binary", CREATE | SET, STORED_FLAG},
     {"streaming", CREATE | SET, STREAMING},
     {"two_phase", CREATE | SET, UNSUPPORTED_FLAG},
     {"failover", CREATE | SET, UNSUPPORTED_FLAG},
