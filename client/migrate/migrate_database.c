@@ -15,12 +15,25 @@ static const char locale_sql[] =
     " to_jsonb(d) FROM pg_database d WHERE datname = current_database()) d (j))"
     " l (provider, name, ctype, rules)";
 
-/* Lists the tables whose rows are valid only in some sort orders. 100 is the default collation. */
+/* Lists the tables whose rows are valid only in some sort orders. 100 is the default collation.
+ * Each has a query that finds whether all its rows are valid in byte order, unless that query would
+ * run anything but immutable built-in functions. */
 static const char ordered_tables_sql[] =
-    "SELECT partrelid::regclass FROM pg_partitioned_table WHERE partstrat = 'r'"
-    " AND 100 = ANY (partcollation) UNION SELECT conrelid FROM pg_constraint,"
+    "WITH rule (root, t, condition, tree) AS (SELECT partrelid, relid::oid,"
+    " pg_get_partition_constraintdef(relid), (SELECT string_agg(partexprs::text, '') FROM"
+    " pg_partitioned_table WHERE partrelid IN (SELECT pg_partition_ancestors(p.relid)))"
+    " FROM pg_partitioned_table, pg_partition_tree(partrelid) p WHERE partstrat = 'r'"
+    " AND 100 = ANY (partcollation) UNION SELECT conrelid, conrelid, pg_get_expr(conbin, conrelid),"
+    " conbin::text FROM pg_constraint,"
     " regexp_matches(conbin::text, ':opno (\\d+) [^{]*:inputcollid 100 ', 'g') found, pg_operator o"
-    " WHERE conrelid <> 0 AND o.oid = found[1]::oid AND oprname IN ('<', '<=', '>', '>=')";
+    " WHERE conrelid <> 0 AND o.oid = found[1]::oid AND oprname IN ('<', '<=', '>', '>='))"
+    " SELECT root::regclass, CASE WHEN NOT bool_or(coalesce(tree, '') ~ 'COERCETODOMAIN' OR EXISTS"
+    " (SELECT FROM regexp_matches(tree, 'funcid (\\d+)', 'g') f, pg_proc p WHERE p.oid = f[1]::oid"
+    " AND (p.oid >= 16384 OR provolatile <> 'i'))) THEN 'SELECT ' || string_agg(format("
+    " 'NOT EXISTS (SELECT FROM (SELECT %s FROM ONLY %s) t WHERE NOT (%s))', (SELECT string_agg("
+    " format('%I %s AS %1$I', attname, CASE attcollation WHEN 100 THEN 'COLLATE \"C\"' END), ', ')"
+    " FROM pg_attribute WHERE attrelid = t AND NOT attisdropped), t::regclass,"
+    " coalesce(condition, 'true')), ' AND ') END FROM rule GROUP BY root";
 
 /* Runs CREATE DATABASE or DROP DATABASE from the database of the first connection. */
 static int run_outside(struct migrate *m, const char *verb, const char *options, struct err *err)
@@ -58,6 +71,31 @@ int migrate_database_drop(struct migrate *m, struct err *err)
     return run_outside(m, "DROP", "", err);
 }
 
+/* The target's result must be that of locale_sql. */
+static int report_tables(struct migrate *m, bool is_different, int *unsupported_count,
+                         struct err *err)
+{
+    struct migrate_sql *s = &m->source;
+    bool sorts_bytes = strcmp(migrate_sql_text(&m->target, 0, 1), "C") == 0;
+    if (migrate_sql_run(s, err, "%s", ordered_tables_sql))
+        return err->code;
+    PGresult *tables = PQcopyResult(s->result, PG_COPYRES_ATTRS | PG_COPYRES_TUPLES);
+    int rc = 0;
+    for (int i = 0; !rc && i < PQntuples(tables); i++) {
+        bool may_fail = is_different;
+        if (is_different && sorts_bytes && !PQgetisnull(tables, i, 1)) {
+            rc = migrate_sql_run(s, err, "%s %s", m->search_path_sql, PQgetvalue(tables, i, 1));
+            may_fail = rc || !migrate_sql_is_true(s, 0, 0);
+        }
+        migrate_print(may_fail ? "unsupported" : "note",
+                      "A constraint or the partitions of %s may reject rows in that order.",
+                      PQgetvalue(tables, i, 0));
+        *unsupported_count += may_fail;
+    }
+    PQclear(tables);
+    return rc;
+}
+
 int migrate_database_check(struct migrate *m, int *unsupported_count, struct err *err)
 {
     struct migrate_sql *s = &m->source;
@@ -78,12 +116,5 @@ int migrate_database_check(struct migrate *m, int *unsupported_count, struct err
                       order);
     else
         return 0;
-    if (migrate_sql_run(s, err, "%s", ordered_tables_sql))
-        return err->code;
-    for (int i = 0; i < PQntuples(s->result); i++)
-        migrate_print(is_different ? "unsupported" : "note",
-                      "A constraint or the partitions of %s may reject rows in that order.",
-                      migrate_sql_text(s, i, 0));
-    *unsupported_count += is_different ? PQntuples(s->result) : 0;
-    return 0;
+    return report_tables(m, is_different, unsupported_count, err);
 }

@@ -44,7 +44,13 @@ add_partition old 1
 
 imports 5 'REPLICA IDENTITY USING INDEX member_id_key' --once
 check 'a failed report leaves no database' 1 "$(new '' cairn | grep -c 'does not exist')"
-old 'ALTER TABLE member REPLICA IDENTITY FULL'
+old "CREATE TABLE word (w text PRIMARY KEY) PARTITION BY RANGE (w);
+    CREATE TABLE early PARTITION OF word FOR VALUES FROM ('a') TO ('n'); INSERT INTO word VALUES ('fig')"
+imports 5 'note         A constraint or the partitions of public.word' --dry-run --database cairn
+check "a CHECK that fails in byte order" 1 "$(grep -c '^unsupported.* public.plan may reject' "$DIR/said")"
+old "INSERT INTO word VALUES ('Lime')"
+imports 5 'unsupported  A constraint or the partitions of public.word' --dry-run --database cairn
+old 'DROP TABLE word; ALTER TABLE member REPLICA IDENTITY FULL'
 start_import --database shop
 await_step ready
 check 'the copy' 'are equal' "$(grep -o 'are equal' "$DIR/said" || cat "$DIR/said")"
