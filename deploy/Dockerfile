@@ -8,13 +8,7 @@ FROM $BASE AS build
 WORKDIR /src
 COPY deploy/deps.sh deploy/packages.txt deploy/
 RUN deploy/deps.sh build rootfs
-# "cairnctl import" needs a pg_dump that is as new as its source. This version comes from the
-# PostgreSQL project's apt repository. If it is empty, the image gets the base system's clients.
-ARG CLIENT_VERSION=
-RUN [ -z "$CLIENT_VERSION" ] || { export DEBIAN_FRONTEND=noninteractive && apt-get update -q && \
-    apt-get install -y -q --no-install-recommends postgresql-common gnupg && \
-    /usr/share/postgresql-common/pgdg/apt.postgresql.org.sh -y && \
-    apt-get install -y -q --no-install-recommends "postgresql-client-$CLIENT_VERSION"; }
+# This includes build/postgresql-18, if "deploy/deps.sh pg-dump" has installed it.
 COPY . .
 ARG COMMIT
 RUN make -j"$(nproc)" ${COMMIT:+COMMIT=$COMMIT} DEBUG_INFO= build/cairnd build/cairnsql build/cairnctl

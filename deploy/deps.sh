@@ -112,13 +112,13 @@ END
 
 # ---- with micromamba ----
 
-# The tests that need these programs report their absence, so it is not an error here.
+# The tests and scripts that need these programs report their absence, so it is not an error here.
 install_into() { # PREFIX SPECIFICATION...
     into=$1 && shift
     if [ -d "$into/conda-meta" ]; then verb=install; else verb=create; fi
     command -v micromamba >/dev/null &&
         micromamba $verb -q -y -p "$into" --override-channels -c conda-forge "$@" ||
-        echo "deps: some tests need these conda-forge packages, and micromamba is missing or failed: $*" >&2
+        echo "deps: micromamba is missing or failed, so these conda-forge packages are not installed: $*" >&2
 }
 
 install_with_micromamba() {
@@ -134,7 +134,9 @@ install_with_micromamba() {
     [ -z "$missing" ] || install_into "$build/conda" $missing
 }
 
-if command -v apt-get >/dev/null && command -v dpkg-query >/dev/null; then
+if [ -z "$entries" ]; then
+    :
+elif command -v apt-get >/dev/null && command -v dpkg-query >/dev/null; then
     install_with_apt
 else
     check_without_apt

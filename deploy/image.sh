@@ -6,7 +6,7 @@
 #
 # --programs takes the programs from DIR and their libraries from this machine instead of compiling them.
 # --save writes an archive for `docker load`.
-# CLIENT_VERSION sets the build argument of that name, which the Dockerfile describes.
+# The image's pg_dump and pg_restore come from build/postgresql-18, which deps.sh installs with micromamba.
 set -eu
 . "$(dirname "$0")/container.sh"
 programs='' archive=''
@@ -19,6 +19,7 @@ while [ $# -gt 0 ]; do
     shift 2
 done
 choose_engine
+[ -n "${CONTAINER_OFFLINE:-}" ] || [ "$(uname -s)" != Linux ] || "$ROOT/deploy/deps.sh" pg-dump
 context=$(mktemp -d)
 trap 'rm -rf "$context"' EXIT
 if [ -n "$programs" ]; then
@@ -29,6 +30,9 @@ else
     fetch_base
     (cd "$ROOT" && git ls-files -z | xargs -0 sh -c 'for f; do [ -f "$f" ] && printf "%s\0" "$f"; done' sh |
         tar --null -T - -cf -) | tar -xf - -C "$context"
+    if [ -d "$ROOT/build/postgresql-18" ]; then
+        mkdir "$context/build" && cp -RH "$ROOT/build/postgresql-18" "$context/build"
+    fi
     set -- -f "$context/deploy/Dockerfile" --build-arg "BASE=$BASE" \
         --build-arg "COMMIT=$(git -C "$ROOT" rev-parse --short=12 HEAD)"
     if [ -n "${CONTAINER_OFFLINE:-}" ]; then
@@ -36,12 +40,13 @@ else
     elif [ "$ENGINE" = podman ]; then
         set -- "$@" --network=host
     fi
-    [ -z "${CLIENT_VERSION+given}" ] || set -- "$@" --build-arg "CLIENT_VERSION=$CLIENT_VERSION"
 fi
 note "building $IMAGE with $ENGINE"
 [ "$ENGINE" = docker ] || set -- "$@" --pull-never --format docker # Only this format keeps health checks.
 engine build "$@" -t "$IMAGE" "$context"
 engine image inspect --format '{{.Id}} {{.Size}} bytes, user {{.Config.User}}' "$IMAGE"
+[ -d "$ROOT/build/postgresql-18" ] ||
+    note "warning: the image has only Debian's pg_dump. To import from PostgreSQL 18, install micromamba and build it again."
 if [ -n "$archive" ]; then
     engine save "$IMAGE" >"$archive"
 fi

@@ -69,6 +69,9 @@ test_single_node() {
     check 'the health check passes' inside cairn-health
     check 'psql works inside' prints postgres inside psql -U postgres -Atc 'SELECT current_user'
     check 'cairnsql works inside' prints cairn inside cairnsql -Atc 'SELECT current_user'
+    if [ -d "$ROOT/build/postgresql-18" ]; then
+        check 'pg_dump can read PostgreSQL 18' inside sh -c 'pg_dump --version | grep -F ") 18."'
+    fi
     check 'cairnctl works inside' inside cairnctl check
     remove_node
     check 'a user without a password is an error' fails_with 'needs a password' \

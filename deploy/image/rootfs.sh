@@ -44,11 +44,12 @@ copy_programs() {
     ln -s psql "$ROOT/usr/local/bin/cairnsql"
 }
 
-# "make deps" installs a newer PostgreSQL than the system has. Its programs find their own libraries in ../lib.
+# "deps.sh pg-dump" installs a newer PostgreSQL than the system has. Its programs find their own libraries
+# in ../lib, and conda-meta has the version and license of each package that these come from.
 copy_newer_dump_programs() {
-    local name prefix into=$ROOT/opt/postgresql
-    if [ -x "$BUILD/postgresql-18/bin/pg_dump" ]; then
-        prefix=$(realpath "$BUILD/postgresql-18")
+    local name prefix=$HERE/../../build/postgresql-18 into=$ROOT/opt/postgresql
+    if [ -x "$prefix/bin/pg_dump" ]; then
+        prefix=$(realpath "$prefix")
         install -D -s -t "$into/bin" "$prefix"/bin/{pg_dump,pg_restore}
         ln -sf ../../opt/postgresql/bin/{pg_dump,pg_restore} "$ROOT/usr/bin"
         ldd "$prefix"/bin/{pg_dump,pg_restore} | awk '$2 == "=>" { print $3 }' | sort -u | while read -r name; do
@@ -57,6 +58,8 @@ copy_newer_dump_programs() {
             *) install -D "$name" "$ROOT/usr${name#/usr}" ;;
             esac
         done
+        grep -lF "$(cd "$into" && printf '"%s"\n' bin/* lib/*)" "$prefix"/conda-meta/*.json |
+            xargs install -D -m 644 -t "$into/conda-meta"
     elif [ "$(basename "${CLIENTS%/bin}")" -lt 18 ]; then
         echo "rootfs.sh: the image cannot import a server that is newer than $("$CLIENTS/pg_dump" --version)" >&2
     fi
