@@ -204,23 +204,6 @@ static int adopt_index(struct ddl *d, struct cat_object *table, const struct ast
     return add_key_constraint(d, table, &r->indexes[at], c, err);
 }
 
-/* CREATE TABLE makes one index of `a int UNIQUE, PRIMARY KEY (a)`. */
-static bool is_said_before(const struct cat_relation *r, const struct ast_constraint *c,
-                           const int32_t *columns)
-{
-    if (r->schema || c->name || c->deferrable || c->has_period || ast_count(c->including))
-        return false;
-    for (const struct cat_index *x = r->indexes; x < r->indexes + r->n_indexes; x++) {
-        uint32_t k = 0;
-        while (k < x->n_keys && k < ast_count(c->keys) && x->keys[k].attnum == columns[k])
-            k++;
-        if (k == x->n_keys && k == ast_count(c->keys) && x->unique && !x->n_include &&
-            x->nulls_not_distinct == c->nulls_not_distinct)
-            return true;
-    }
-    return false;
-}
-
 static int add_key(struct ddl *d, struct cat_object *table, const struct ast_constraint *c,
                    struct err *err)
 {
@@ -239,8 +222,6 @@ static int add_key(struct ddl *d, struct cat_object *table, const struct ast_con
         rc = key_columns(d, table, c->including, table->arena, false, &include, err);
     if (rc)
         return ddl_position(d, &c->node, err);
-    if (!primary && is_said_before(table->relation, c, columns))
-        return 0;
     uint32_t n_all = n + ast_count(c->including);
     int32_t *all = arena_array(d->arena, int32_t, n_all + 1);
     memcpy(all, columns, n * sizeof *all);

@@ -395,15 +395,56 @@ static int add_elements(struct ddl *d, struct cat_object *table, const struct as
     return 0;
 }
 
+static bool are_same_names(const struct ast_list *a, const struct ast_list *b)
+{
+    bool are_same = ast_count(a) == ast_count(b);
+    for (uint32_t i = 0; are_same && i < ast_count(a); i++)
+        are_same = strcmp(ast_string_at(a, i), ast_string_at(b, i)) == 0;
+    return are_same;
+}
+
+/* Returns true if `c` is a UNIQUE constraint that demands the same as the key `key`. */
+static bool repeats_key(const struct ast_constraint *c, const struct ast_constraint *key)
+{
+    return c->kind == AST_CONSTR_UNIQUE &&
+           (key->kind == AST_CONSTR_UNIQUE || key->kind == AST_CONSTR_PRIMARY) &&
+           are_same_names(c->keys, key->keys) && are_same_names(c->including, key->including) &&
+           c->nulls_not_distinct == key->nulls_not_distinct && c->has_period == key->has_period &&
+           c->deferrable == key->deferrable && c->initially_deferred == key->initially_deferred;
+}
+
+/* Removes the constraints that repeat `key` from `pending`, and returns the key with the first name
+ * that any of them has. As in PostgreSQL, `a int UNIQUE, PRIMARY KEY (a)` makes one index. */
+static const struct ast_constraint *absorb_repeats(struct ddl *d, const struct ast_constraint *key,
+                                                   struct ast_node **pending, uint32_t n)
+{
+    struct ast_constraint *merged = arena_memdup(d->arena, key, sizeof *key);
+    for (uint32_t i = 0; i < n; i++) {
+        if (!pending[i] || !repeats_key(ast_to(constraint, pending[i]), key))
+            continue;
+        merged->name = merged->name ? merged->name : ast_to(constraint, pending[i])->name;
+        pending[i] = NULL;
+    }
+    return merged;
+}
+
 /* Keys first: a foreign key to the table itself looks for them. */
 static int add_constraints(struct ddl *d, struct cat_object *table, const struct ast_list *later,
                            struct err *err)
 {
+    uint32_t n = ast_count(later);
+    struct ast_node **pending =
+        n ? arena_memdup(d->arena, later->items, n * sizeof(struct ast_node *)) : NULL;
     for (int pass = 0; pass < 3; pass++) {
-        for (uint32_t i = 0; i < ast_count(later); i++) {
-            const struct ast_constraint *c = ast_to(constraint, later->items[i]);
+        for (uint32_t i = 0; i < n; i++) {
+            if (!pending[i])
+                continue;
+            const struct ast_constraint *c = ast_to(constraint, pending[i]);
             int at = c->kind == AST_CONSTR_PRIMARY ? 0 : c->kind == AST_CONSTR_FOREIGN ? 2 : 1;
-            int rc = at == pass ? ddl_add_constraint(d, table, c, err) : 0;
+            if (at != pass)
+                continue;
+            pending[i] = NULL;
+            int rc = ddl_add_constraint(d, table, absorb_repeats(d, c, pending, n), err);
             if (rc)
                 return rc;
         }
