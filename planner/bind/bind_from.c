@@ -42,12 +42,30 @@ static int cast_view_columns(struct binder *b, struct rel *rel, struct err *err)
     return 0;
 }
 
+/* Returns true if `rel` is a view whose query is being bound. */
+static bool is_expanding(const struct rel *rel)
+{
+    return rel->object && rel->object->relation->kind == 'v' && rel->kind != REL_SUBQUERY;
+}
+
+/* Fails because views are nested too deeply, and names the first one that contains itself. */
+static int refuse_depth(const struct binder *b, struct err *err)
+{
+    for (uint32_t i = 0; i < b->n_rels; i++)
+        for (uint32_t k = 0; is_expanding(b->rels[i]) && k < i; k++)
+            if (b->rels[k]->object == b->rels[i]->object && is_expanding(b->rels[k]))
+                return err_set(err, ERR_INVALID_OBJECT_DEFINITION,
+                               "infinite recursion detected in rules for relation \"%s\"",
+                               b->rels[i]->object->name);
+    return err_set(err, ERR_STATEMENT_TOO_COMPLEX, "views are nested more than %d levels deep",
+                   VIEW_DEPTH_MAX);
+}
+
 static int expand_view(struct binder *b, struct rel *rel, struct err *err)
 {
     const struct cat_object *obj = rel->object;
     if (b->view_depth >= VIEW_DEPTH_MAX)
-        return err_set(err, ERR_STATEMENT_TOO_COMPLEX, "views are nested more than %d levels deep",
-                       VIEW_DEPTH_MAX);
+        return refuse_depth(b, err);
     struct parse_result parsed;
     const char *text = obj->relation->view_query;
     int rc = parse_sql(text, strlen(text), b->arena, NULL, &parsed, err);

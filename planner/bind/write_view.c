@@ -154,6 +154,13 @@ int write_view_examine(const struct planner_options *options, const struct cat_o
     bind_init(&b, options, arena);
     int rc =
         bind_view(&b, name, command, with_triggers ? TAKER_RULE_OR_TRIGGER : TAKER_RULE, &top, err);
+    /* Tools ask about all views at once, so one that contains itself must not fail the query. */
+    if (rc == ERR_INVALID_OBJECT_DEFINITION) {
+        *out = (struct view_updatable){.why_not = format_obstacle(&b, "that contain themselves"),
+                                       .columns =
+                                           arena_array(arena, bool, view->relation->n_columns + 1)};
+        return 0;
+    }
     if (rc)
         return rc;
     *out = (struct view_updatable){.columns = arena_array(arena, bool, top->n_visible + 1)};
