@@ -72,7 +72,9 @@ static const char *choose_name(const struct cat_object *obj, const struct cat_co
     for (uint32_t i = 0;; i++) {
         const char *label = i ? arena_printf(obj->arena, "not_null%u", i) : "not_null";
         const char *name = object_name_make(obj->arena, obj->name, c->name, label);
-        if (!is_used_in_schema(view, obj, name) && reserve_name(names, name))
+        if (is_used_in_schema(view, obj, name))
+            continue;
+        if (reserve_name(names, name))
             return name;
         if (i == 9) /* Many long column names can share a prefix. This keeps the search short. */
             i += (uint32_t)c->attnum;
