@@ -18,6 +18,7 @@
 #include "server/sql/builtin/host_snapshot.h"
 #include "server/sql/builtin/host_stat.h"
 #include "server/sql/builtin/newer_keywords.h"
+#include "server/sql/builtin/resolved_setting.h"
 #include "server/sql/job/job_sql.h"
 #include "server/sql/notify/notify.h"
 #include "server/sql/sequence/sequence.h"
@@ -104,8 +105,8 @@ static int answer_set_config(struct host_answer *a, struct err *err)
     if (a->args[0].null)
         return err_set(err, ERR_NULL_VALUE_NOT_ALLOWED, "SET requires parameter name");
     const char *name = arg_text(a, 0);
-    int rc = setting_set(s, name, a->args[1].null ? NULL : arg_text(a, 1),
-                         !a->args[2].null && a->args[2].u.b, err);
+    int rc = resolved_setting_set(s, name, a->args[1].null ? NULL : arg_text(a, 1),
+                                  !a->args[2].null && a->args[2].u.b, err);
     if (rc)
         return rc;
     refresh_formats(&a->host->host.env, &s->type_env);

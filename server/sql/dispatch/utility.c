@@ -6,6 +6,7 @@
 #include <strings.h>
 
 #include "server/sql/backup/backup_call.h"
+#include "server/sql/builtin/resolved_setting.h"
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/command/cost_model.h"
 #include "server/sql/command/statement_options.h"
@@ -207,8 +208,9 @@ static int set_value(struct session *s, const struct ast_variable_set_stmt *stmt
     struct buf value = {0};
     int rc = stmt->kind == AST_SET_VALUE ? utility_setting_text(s, stmt, &value, err) : 0;
     if (!rc)
-        rc = setting_set(s, stmt->name, stmt->kind == AST_SET_VALUE ? buf_text(&value) : NULL,
-                         stmt->is_local, err);
+        rc = resolved_setting_set(s, stmt->name,
+                                  stmt->kind == AST_SET_VALUE ? buf_text(&value) : NULL,
+                                  stmt->is_local, err);
     buf_done(&value);
     return rc;
 }
