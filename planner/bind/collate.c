@@ -258,7 +258,8 @@ struct expr *collate_bare(struct expr *text)
  * planner can find an index that is sorted by it. */
 static int wrap(struct binder *b, struct expr **e, uint32_t collation, struct err *err)
 {
-    bool is_nested = collation == COLLATION_DATABASE && collator_nested_takes((*e)->type);
+    bool is_nested = collation == COLLATION_DATABASE ? collator_nested_takes((*e)->type)
+                                                     : collator_nested_is_string_array((*e)->type);
     struct expr *text = is_nested ? *e : collate_bare(*e);
     if (!is_nested && !collator_takes(text->type)) {
         err_set(err, ERR_FEATURE_NOT_SUPPORTED,
@@ -266,6 +267,8 @@ static int wrap(struct binder *b, struct expr **e, uint32_t collation, struct er
                 type_name(text->type, b->arena), name_of(b, collation));
         return bind_expr_error(b, *e, err);
     }
+    if (is_nested && collation != COLLATION_DATABASE)
+        require_version_13(b, collation);
     *e = make_call(b, FUNC_COLLATED, TYPE_COLLATED, text, collation, 2);
     (*e)->index = collation;
     return 0;
@@ -277,7 +280,7 @@ static bool matters(const struct binder *b, uint32_t collation, bool equality_on
                          : collation_is_icu(collation);
 }
 
-/* Returns true if `wrap` would refuse one of the operands, and their collation is waived. */
+/* Returns true if one of the operands is not a string, and their collation is waived. */
 static bool stay_unwrapped(struct binder *b, struct expr *const *operands, uint32_t n,
                            uint32_t collation)
 {
@@ -354,7 +357,8 @@ struct expr *collate_text_of(struct binder *b, struct expr *value, const struct 
     e->derivation = COLLATE_NONE;
     if (collation_is_nondeterministic(b->view, like->collation))
         e->collation = like->collation; /* The planner reads it, also below a relabeling. */
-    if (b->has_locale && collator_nested_takes(like->type)) {
+    if (b->has_locale ? collator_nested_takes(like->type)
+                      : collator_nested_is_string_array(like->type)) {
         e->type = like->type;
         e->typmod = like->typmod;
     } else if (like->type != TYPE_TEXT || like->typmod != -1) {
@@ -411,8 +415,8 @@ static int pick_collated(struct binder *b, struct expr *e, uint32_t collation, s
     if (e->agg ? wrap(b, inner->args, collation, err) : wrap_args(b, inner, collation, err))
         return err->code;
     /* The keys of these types lack the original value, so an index must not supply them. */
-    for (uint32_t i = 0; collation == COLLATION_DATABASE && i < (e->agg ? 1 : e->n_args); i++)
-        if (e->type == TYPE_BPCHAR || !collator_takes(e->type))
+    for (uint32_t i = 0; i < (e->agg ? 1 : e->n_args); i++)
+        if ((e->type == TYPE_BPCHAR && collation == COLLATION_DATABASE) || !collator_takes(e->type))
             inner->args[i]->index = 0;
     *e = *collate_text_of(b, inner, e);
     return 0;
@@ -734,23 +738,49 @@ static int apply_locale(struct binder *b, struct expr *e, const struct func_info
 
 /* ---- rewriting one node ---- */
 
+/* Makes `e` return the strings of the TYPE_COLLATED elements that `call` returns. */
+static void take_originals(struct binder *b, struct expr *e, struct expr *call)
+{
+    enum { FUNC_COLLATED_ORIGINALS = 12780 };
+    call->type = TYPE_COLLATED_ARRAY;
+    set_state(call, (struct collate_state){0});
+    e->func = FUNC_COLLATED_ORIGINALS;
+    e->n_args = 1;
+    e->args = arena_memdup(b->arena, &call, sizeof(struct expr *));
+}
+
+/* Converts the arrays and elements that `e` searches, so that it finds the elements that are equal
+ * under a nondeterministic collation. */
+static int search_items(struct binder *b, struct expr *e, const char *name, uint32_t collation,
+                        struct err *err)
+{
+    struct expr *call = expr_clone(b->arena, e);
+    for (struct expr **arg = call->args; arg < call->args + call->n_args; arg++) {
+        if (array_element_type((*arg)->type))
+            *arg = make_call(b, FUNC_COLLATED_ITEMS, TYPE_COLLATED_ARRAY, *arg, collation, 2);
+        else if (own_collation((*arg)->type) && wrap(b, arg, collation, err))
+            return err->code;
+    }
+    require_version_13(b, collation);
+    if (is_among(name, "array_remove array_replace"))
+        take_originals(b, e, call);
+    else
+        *e = *call;
+    return 0;
+}
+
 /* Makes array_sort order TYPE_COLLATED values, and converts its result back. */
 static int sort_collated(struct binder *b, struct expr *e, struct collate_state in, struct err *err)
 {
-    enum { FUNC_COLLATED_ORIGINALS = 12780 };
     if (in.derivation > COLLATE_NONE && !in.oid)
         return report_undecided(b, e, err);
     uint32_t collation = order_of(b, e->args, 1, in.derivation > COLLATE_NONE ? in.oid : 0);
     if (!collation_is_icu(collation))
         return 0;
     struct expr *sorted = expr_clone(b->arena, e);
-    sorted->type = TYPE_COLLATED_ARRAY;
     sorted->args[0] =
         make_call(b, FUNC_COLLATED_ITEMS, TYPE_COLLATED_ARRAY, e->args[0], collation, 2);
-    set_state(sorted, (struct collate_state){0});
-    e->func = FUNC_COLLATED_ORIGINALS;
-    e->n_args = 1;
-    e->args = arena_memdup(b->arena, &sorted, sizeof(struct expr *));
+    take_originals(b, e, sorted);
     return 0;
 }
 
@@ -769,6 +799,12 @@ static int apply(struct binder *b, struct expr *e, struct collate_state in, stru
         collate_tag_arguments(b, e, f, in.derivation > COLLATE_NONE ? in.oid : COLLATION_DEFAULT);
     if (f && strcmp(f->name, "array_sort") == 0)
         return sort_collated(b, e, in, err);
+    if (f && e->op == EXPR_FUNC && matters(b, in.oid, true) &&
+        is_among(f->name, "arraycontains arraycontained arrayoverlap array_position "
+                          "array_positions array_remove array_replace") &&
+        collator_nested_is_string_array(e->args[0]->type) &&
+        !stay_unwrapped(b, e->args, e->n_args, in.oid))
+        return search_items(b, e, f->name, in.oid, err);
     /* mode must count the strings that are equal under the collation together. */
     if (e->agg && f && strcmp(f->name, "cairn_sorted_value") == 0 && matters(b, in.oid, true) &&
         !stay_unwrapped(b, e->args, 1, in.oid))

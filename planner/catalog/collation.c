@@ -382,9 +382,10 @@ uint32_t collation_of_key(const struct cat_key_part *key)
     return type_info(key->type_oid)->collation ? COLLATION_DEFAULT : 0;
 }
 
+/* An array with a named collation has sort keys only if it was stamped (ddl_collation_use.c). */
 bool collation_orders_key(const struct cat_key_part *key)
 {
     return key->collation == COLLATION_DATABASE ||
-           (collation_is_icu(key->collation) && collator_takes(key->type_oid) &&
-            !has_pattern_class(key));
+           (collation_is_icu(key->collation) &&
+            (collator_takes(key->type_oid) || key->sort_version) && !has_pattern_class(key));
 }

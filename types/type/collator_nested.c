@@ -35,6 +35,11 @@ bool collator_nested_takes(uint32_t type)
            type_is_record(type) || has_string_bounds(type);
 }
 
+bool collator_nested_is_string_array(uint32_t type)
+{
+    return collator_takes(array_element_type(type));
+}
+
 const char *collator_nested_skip_field(const char *field)
 {
     for (int depth = 0; *field;) {

@@ -1,5 +1,5 @@
 /* collator_nested.h: the collation keys of citext, arrays, rows, ranges and jsonb under a
- * database's locale.
+ * database's locale, and those of arrays of strings under a named collation.
  *
  * The key of a citext is that of its text in lower case. The key of any other value is its
  * ordinary key (type_key_append), in which each string is replaced by its collation key and a
@@ -20,6 +20,8 @@
 /* Returns true for citext, jsonb, rows and ranges of strings, and for arrays of these types and of
  * strings. */
 bool collator_nested_takes(uint32_t type);
+/* Returns true for arrays of strings, which a named collation can order too. */
+bool collator_nested_is_string_array(uint32_t type);
 /* Returns the end of the description of one field, or the end of the string if it is malformed. */
 const char *collator_nested_skip_field(const char *field);
 /* Appends the key of a value of such a type. Fails as collator_put_key does. */

@@ -11,6 +11,7 @@
 #include "server/sql/ddl/common/ddl_deferral.h"
 #include "types/func/func.h"
 #include "types/stored/stored_text.h"
+#include "types/type/collator_nested.h"
 #include "types/type/datetime/tz.h"
 #include "types/type/numeric/numeric.h"
 
@@ -110,13 +111,20 @@ static bool is_stored_alike(struct type_storage a, struct type_storage b)
     return a.kind == b.kind && a.dec_scale == b.dec_scale;
 }
 
+/* An array gets sort keys only when its index is built, so its collation must decide here. */
+static bool may_have_sort_keys(const struct cat_key_part *key)
+{
+    return collation_orders_key(key) ||
+           (collation_is_icu(key->collation) && collator_nested_is_string_array(key->type_oid));
+}
+
 static bool is_same_key(const struct cat_key_part *a, const struct cat_key_part *b)
 {
     return (type_compares_alike(a->type_oid, b->type_oid) ||
             are_timestamps(a->type_oid, b->type_oid)) &&
            is_stored_alike(type_storage(a->type_oid, a->typmod),
                            type_storage(b->type_oid, b->typmod)) &&
-           (a->collation == b->collation || !(collation_orders_key(a) || collation_orders_key(b)));
+           (a->collation == b->collation || !(may_have_sort_keys(a) || may_have_sort_keys(b)));
 }
 
 static struct cat_key_part key_of(const struct cat_column *c)

@@ -6,12 +6,24 @@
 
 #include "planner/catalog/catalog_type.h"
 #include "storage/kv_cluster_version.h"
+#include "types/type/collator_nested.h"
+
+/* Returns true if a key is an array that needs sort keys, because its equality is not that of its
+ * bytes. Its stamp then tells it from the arrays of other named collations, which stay bytewise. A
+ * primary key cannot have it, because a table may be distributed by the bytes of an array. */
+static bool is_sorted_array(struct ddl *d, const struct cat_index *index,
+                            const struct cat_key_part *key)
+{
+    return !index->primary && collator_nested_is_string_array(key->type_oid) &&
+           collation_is_nondeterministic(d->view, key->collation);
+}
 
 void ddl_stamp_keys(struct ddl *d, const struct cat_index *index)
 {
     for (uint32_t k = 0; index && k < index->n_keys; k++) {
         char rules[COLLATOR_RULES_MAX];
-        if (!collation_orders_key(&index->keys[k]))
+        index->keys[k].sort_version = 0;
+        if (!collation_orders_key(&index->keys[k]) && !is_sorted_array(d, index, &index->keys[k]))
             continue;
         collation_rules(d->view, index->keys[k].collation, rules);
         index->keys[k].sort_version = collator_key_version(rules);
@@ -73,16 +85,26 @@ static bool has_recent(const struct cat_relation *r)
     return any;
 }
 
-/* Rejects a nondeterministic collation in an index that does not store sort keys for it. Only sort
- * keys reproduce the equality of such a collation. */
+/* Rejects a nondeterministic collation in an index that would need its equality but does not store
+ * sort keys. Only sort keys reproduce that equality. A GIN, GiST or BRIN index on a string needs
+ * none, because it serves only the operators that ignore collations, such as those of pg_trgm. */
 static int check_nondeterministic_keys(struct ddl *d, const struct cat_index *x, struct err *err)
 {
-    for (const struct cat_key_part *key = x->keys; key < x->keys + x->n_keys; key++)
-        if (collation_is_nondeterministic(d->view, key->collation) &&
-            (!collation_orders_key(key) || x->form != INDEX_ORDERED || key->oper))
+    for (const struct cat_key_part *key = x->keys; key < x->keys + x->n_keys; key++) {
+        if (!collation_is_nondeterministic(d->view, key->collation))
+            continue;
+        bool is_array = collator_nested_is_string_array(key->type_oid);
+        bool is_ordered = x->form == INDEX_ORDERED;
+        if (key->oper ||
+            !(is_array ? is_ordered && is_sorted_array(d, x, key) : collation_orders_key(key)))
             return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                            "nondeterministic collations are not supported for an index like \"%s\"",
                            x->name);
+        if ((is_array || !is_ordered) &&
+            kv_level_known(d->task, d->s->node->kv, KV_LEVEL_LIVE_DATA,
+                           "use a nondeterministic collation in this kind of index", err))
+            return err->code;
+    }
     return 0;
 }
 

@@ -10,6 +10,7 @@
 #include "server/sql/ddl/common/ddl_column_name.h"
 #include "server/sql/ddl/partition/ddl_partition.h"
 #include "types/func/partition_hash.h"
+#include "types/type/collator_nested.h"
 
 enum { AM_BTREE = 403 };
 
@@ -234,7 +235,8 @@ static int compare_values(const struct bounding *b, uint32_t part, const char *x
         type_in_stored(&b->env, type, -1, y + 1, strlen(y + 1), b->d->arena, &second, &unread))
         return strcmp(x, y);
     uint32_t collation = collation_of_order(b->d->view, type, b->key[part]->collation);
-    if (collation != COLLATION_DATABASE && (!collation_is_icu(collation) || !collator_takes(type)))
+    bool has_strings = collator_takes(type) || collator_nested_is_string_array(type);
+    if (collation != COLLATION_DATABASE && !(collation_is_icu(collation) && has_strings))
         return type_compare(type, &first, &second);
     if (make_key(b, b->key[part], &first, &unread) || make_key(b, b->key[part], &second, &unread))
         return strcmp(x, y);
