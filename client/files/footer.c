@@ -23,7 +23,7 @@ struct footer {
 static bool begins_note(struct field f)
 {
     const char *colon = memchr(f.text, ':', f.len);
-    return colon && spelling_is_one_of((struct field){f.text, colon - f.text},
+    return colon && spelling_is_one_of(spelling_trim((struct field){f.text, colon - f.text}),
                                        "note|notes|footnotes|source|sources|data source|quelle|");
 }
 
@@ -55,8 +55,8 @@ static void add_row(struct footer *f, const struct source *s, struct buf *scratc
                                 first.len >= SENTENCE_BYTES_MIN &&
                                 memchr(first.text, ' ', first.len);
     f->last_line = s->line;
-    bool is_marked = f->filled_max >= WIDE_CELLS_MIN && !f->has_data_with_colon &&
-                     (has_colon(first) || *first.text == '*');
+    bool is_marked =
+        f->filled_max > 2 && !f->has_data_with_colon && (has_colon(first) || *first.text == '*');
     if ((filled == 1 && first.is_quoted) || is_labeled_note(f, s, indent, filled)) {
         if (!f->notes_line && f->wide_count > 1 &&
             (begins_note(first) || is_detached_sentence || is_marked))

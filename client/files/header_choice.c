@@ -37,6 +37,34 @@ static bool has_fuller_row_below(const struct workbook_sheet *sheet, uint64_t li
     return false;
 }
 
+static void choose_line(struct source *s, uint64_t line)
+{
+    snprintf(s->chosen_header, sizeof s->chosen_header, "%" PRIu64, line);
+    s->header = s->chosen_header;
+}
+
+/* Looks for a second row of headings, such as units, below the clear header of a sheet. */
+static int find_units(struct source *s, const struct workbook_sheet *sheet,
+                      const struct source *trial, struct err *err)
+{
+    uint64_t line = trial->header_line + 1;
+    struct header_evidence e;
+    bool has_row = false;
+    for (int i = 0; i + 1 < sheet->row_count; i++)
+        has_row |= sheet->rows[i].number == line;
+    if (!has_row || s->options->skip_lines)
+        return 0;
+    if (header_evidence_weigh(trial, line, &e, err))
+        return err->code;
+    s->units_line = e.has_units ? line : 0;
+    if (e.has_units)
+        source_note(s,
+                    "Skipping line %" PRIu64 ", which has units or a second header. "
+                    "--skip-lines none loads it.",
+                    line);
+    return 0;
+}
+
 static void choose_none(struct source *s, uint64_t line, const char *why)
 {
     s->header = "none";
@@ -59,15 +87,20 @@ static int choose(struct source *s, const struct workbook_sheet *sheet, const st
         shown = e.is_words && e.has_names && !e.is_text ? line + 1 : 0;
     }
     if (shown) {
-        snprintf(s->chosen_header, sizeof s->chosen_header, "%" PRIu64, shown);
-        s->header = s->chosen_header;
+        choose_line(s, shown);
         return 0;
     }
-    if (s->has_named_table || !(sheet || trial->is_unclear))
+    if (!sheet && !trial->is_unclear)
         return 0;
     if (header_evidence_weigh(trial, line, &e, err))
         return err->code;
-    if (trial->is_unclear && e.has_values && line == (sheet ? sheet->rows->number : 1))
+    if (sheet && !trial->is_unclear && !e.is_text)
+        return find_units(s, sheet, trial, err);
+    if (trial->is_unclear && e.has_numbered_names)
+        choose_line(s, line);
+    else if (s->has_named_table)
+        return 0;
+    else if (trial->is_unclear && e.has_values && line == (sheet ? sheet->rows->number : 1))
         choose_none(s, line, "the first row is like the others");
     else if (sheet && e.is_text && !e.has_names && !is_shown_as_header(sheet, line))
         choose_none(s, line, "nothing sets a header apart");

@@ -32,7 +32,7 @@ struct column {
     char *heading;
     size_t heading_len, value_len; /* The latter is 0 if the values have different lengths. */
     unsigned heading_shape, common_shape;
-    int count, data_count, category_count;
+    int count, data_count, integer_count, year_count, category_count;
     uint64_t categories[CATEGORIES_MAX + 1]; /* The hashes of the first distinct values. */
     bool repeats_heading;
     double number, min, max; /* Those of the heading and of the values, or NaN. */
@@ -45,6 +45,11 @@ static double number_of(struct field f)
     double value = is_number ? strtod(buf_text(&text), NULL) : NAN;
     buf_done(&text);
     return value;
+}
+
+static bool is_year(double number)
+{
+    return number >= YEAR_MIN && number <= YEAR_MAX && number == floor(number);
 }
 
 static unsigned shape_of(const struct source *s, struct field f)
@@ -67,8 +72,11 @@ static void add_value(struct column *c, struct field f, unsigned shape)
     uint64_t hash = 0;
     c->common_shape = c->count ? c->common_shape & shape : shape;
     c->value_len = !c->count || c->value_len == f.len ? f.len : 0;
-    c->min = fmin(c->count ? c->min : NAN, number_of(f));
-    c->max = fmax(c->count ? c->max : NAN, number_of(f));
+    double number = number_of(f);
+    c->min = fmin(c->count ? c->min : NAN, number);
+    c->max = fmax(c->count ? c->max : NAN, number);
+    c->integer_count += number == floor(number);
+    c->year_count += is_year(number);
     c->count++;
     c->data_count += (shape & IS_DATA) != 0;
     c->repeats_heading |= f.len == c->heading_len && memcmp(f.text, c->heading, f.len) == 0;
@@ -115,11 +123,6 @@ static bool fits_values(const struct column *c)
     return c->number >= c->min - range && c->number <= c->max + range;
 }
 
-static bool is_year(double number)
-{
-    return number >= YEAR_MIN && number <= YEAR_MAX && number == floor(number);
-}
-
 /* Headings that are numbers are years, or count the columns at equal distances. */
 static bool has_values(const struct column *columns, int count)
 {
@@ -144,6 +147,38 @@ static bool has_values(const struct column *columns, int count)
     return others && !is_series && fitting * 4 >= number_count * 3;
 }
 
+static bool has_numbered_names(const struct column *columns, int count)
+{
+    int number_count = 0, year_count = 0, word_count = 0, unlike = 0;
+    bool is_counting = true;
+    for (const struct column *c = columns; c < columns + count; c++) {
+        if (!(c->heading_shape & IS_DATA)) {
+            word_count += c->heading_len && c->data_count * 2 > c->count;
+            continue;
+        }
+        is_counting &= c->number == number_count++;
+        year_count += is_year(c->number) && c->year_count * 4 < c->count;
+        unlike += c->integer_count * 2 < c->count;
+    }
+    if (is_counting && number_count >= SHAPED_VALUES_MIN && unlike)
+        return true;
+    return number_count && year_count == number_count &&
+           (year_count >= SHAPED_VALUES_MIN || word_count);
+}
+
+static bool has_units(const struct column *columns, int count)
+{
+    const char *first = NULL;
+    for (const struct column *c = columns; c < columns + count; c++) {
+        if (c->heading_len < 2 || c->count < SHAPED_VALUES_MIN || c->data_count < c->count)
+            continue;
+        if (strchr("([", *c->heading) || (first && strcmp(first, c->heading) != 0))
+            return true;
+        first = c->heading;
+    }
+    return false;
+}
+
 static void conclude(const struct column *columns, int count, struct header_evidence *e)
 {
     int filled = 0, distinct = 0, compounds = 0;
@@ -159,6 +194,8 @@ static void conclude(const struct column *columns, int count, struct header_evid
         compounds += ends_with_usual_heading(c);
     }
     e->has_names |= distinct > 1 || (distinct && filled == 1) || compounds >= COMPOUNDS_MIN;
+    e->has_numbered_names = has_numbered_names(columns, count);
+    e->has_units = e->is_words && has_units(columns, count);
     e->has_values = !e->has_names && !(distinct && compounds) && has_values(columns, count);
 }
 

@@ -13,6 +13,8 @@ struct header_evidence {
     bool has_values; /* It has numbers or dates that no heading would have, as the rows below do. */
     bool is_text;    /* Neither it nor most rows below have numbers or dates. */
     bool is_words;   /* The row itself has no numbers or dates. */
+    bool has_numbered_names; /* Its numbers are years or count the columns, unlike those below. */
+    bool has_units;    /* It has words in parentheses, or different words, above only numbers. */
     uint64_t gap_line; /* The first empty line among the rows, or 0. */
 };
 

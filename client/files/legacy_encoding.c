@@ -24,6 +24,7 @@ enum { SAMPLE_BYTES = 32 << 10, WORD_BYTES_MAX = 4096, UTF8_WORDS_MIN = 100 };
 enum {
     ALPHABET_LETTERS_MIN = 6,
     STATISTICS_LETTERS_MIN = 15,
+    HANGUL_LETTERS_MIN = 20,
     CONFIDENCE_MIN = 20,
     SHOWN_WORDS = 3
 };
@@ -57,14 +58,15 @@ static const struct candidate {
     {"Big5", "zh_Hant "},
     {"windows-949", "ko "},
 };
-enum { CANDIDATES = sizeof candidates / sizeof *candidates };
+enum { CANDIDATES = sizeof candidates / sizeof *candidates, KOREAN = CANDIDATES - 1 };
 
 /* Frequent words and endings whose bytes make no word in another candidate. */
 static const UChar *const common_words[] = {
-    u" für ", u" über ", u"traße ",  u" très ", u" après ", u" être ", u" même ", u" déjà ",
-    u"ière ", u" año ",  u" años ",  u"ción ",  u" não ",   u" São ",  u"ção ",   u"ções ",
-    u" più ", u" può ",  u" città ", u" på ",   u" från ",  u" się ",  u"ość ",   u" może ",
-    u" při ", u" před",  u" může ",  u" değil", u"ları",    u"n’t ",   u"’ll ",
+    u" für ",  u" über ", u"traße ", u" très ", u" après ", u" être ", u" même ",
+    u" déjà ", u"ière ",  u" año ",  u" años ", u"ción ",   u" não ",  u" São ",
+    u"ção ",   u"ções ",  u" più ",  u" può ",  u" città ", u" på ",   u" från ",
+    u" się ",  u"ość ",   u" może ", u" při ",  u" před",   u" může ", u" değil",
+    u"ları",   u"n’t ",   u"’ll ",   u" Côte ", u" Åland ",
 };
 
 struct sample {
@@ -78,7 +80,8 @@ struct reading {
     UChar *text; /* NULL if the bytes are invalid in this encoding. */
     int len, oddities, letter_count;
     uint64_t common; /* A bit for each of the common words that it has. */
-    bool is_possible, fits_alphabet, is_latin;
+    bool is_possible, fits_alphabet, is_latin, has_controls;
+    bool is_hangul; /* All its letters are Korean syllables, and in the range of EUC-KR. */
 };
 
 /* No candidate uses a byte below "0" or one of ":;<=>?" within a character. */
@@ -232,12 +235,15 @@ static struct reading read_sample(const struct sample *s, const struct candidate
     r.text = decode(s, candidate->name, &r.len);
     if (!r.text)
         return r;
+    r.is_hangul = memchr(s->has_byte + 0x80, true, 0x21) == NULL;
     USet *letters = uset_openEmpty();
     for (const UChar *at = r.text + 1; at < r.text + r.len; at++) {
+        r.has_controls |= *at > 127 && *at < 0xa0;
         r.oddities += *at > 127 && is_odd(at);
         if (*at > 127 && is_letter(*at)) {
             uset_add(letters, u_tolower(*at));
             r.is_latin |= is_latin(*at);
+            r.is_hangul &= uscript_hasScript(*at, USCRIPT_HANGUL) && *at >= 0xac00;
         }
     }
     for (size_t i = 0; i < sizeof common_words / sizeof *common_words; i++)
@@ -256,7 +262,9 @@ static int mark_possible(struct reading *readings, int word_count)
         if (r->text && r->oddities < fewest)
             fewest = r->oddities;
     for (struct reading *r = readings; r < readings + CANDIDATES; r++) {
-        r->is_possible = r->text && r->oddities <= 2 * (int64_t)fewest + (word_count >= 50);
+        r->is_possible =
+            r->text &&
+            r->oddities <= (r->has_controls ? fewest : 2 * (int64_t)fewest + (word_count >= 50));
         for (struct reading *first = readings; r->is_possible && first < r; first++)
             if (first->is_possible && u_strcmp(first->text, r->text) == 0) {
                 first->fits_alphabet |= r->fits_alphabet;
@@ -334,6 +342,10 @@ static int choose(const struct sample *s, struct reading *readings)
     if (possible_count == 1 && (!possible || readings[possible].common & ~readings->common ||
                                 readings->oddities >= readings[possible].oddities + 3))
         return possible;
+    /* Chinese and Japanese text would also have the Chinese characters of the Korean encoding. */
+    const struct reading *korean = &readings[KOREAN];
+    if (korean->is_possible && korean->is_hangul && korean->letter_count >= HANGUL_LETTERS_MIN)
+        return KOREAN;
     bool has_alphabet = fitting_count == 1 && readings[fitting].is_latin &&
                         readings[fitting].letter_count >= ALPHABET_LETTERS_MIN;
     int best = has_alphabet ? fitting : ask_statistics(s, readings);

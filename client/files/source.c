@@ -64,6 +64,8 @@ int source_rewind_text(struct source *s, struct err *err)
 
 bool source_skips_line(const struct source *s)
 {
+    if (s->line == s->units_line)
+        return true;
     for (const char *at = s->options->skip_lines; at;) {
         char *end;
         uint64_t first = strtoull(at, &end, 10);

@@ -54,6 +54,7 @@ struct source {
     char chosen_header[24];
     bool has_named_table; /* The table exists, so a row of data cannot pass as its headings. */
     bool is_range;        /* It is only a part of its sheet. */
+    uint64_t units_line;  /* A second line of headings, which is skipped, or 0. */
     uint64_t footer_line; /* The rows end before this line, unless it is 0. */
     struct source_column columns[SOURCE_COLUMNS_MAX];
     int column_count;
@@ -99,7 +100,7 @@ MUST_CHECK int source_sqlite_open(struct source *s, struct sqlite3 *db, const ch
 
 MUST_CHECK int source_add_column(struct source *s, const char *name, size_t len, struct err *err);
 MUST_CHECK int source_rewind_text(struct source *s, struct err *err);
-/* Returns true if --skip-lines lists the current line. */
+/* Returns true if the current line has units, or if --skip-lines lists it. */
 bool source_skips_line(const struct source *s);
 void source_note(const struct source *s, const char *fmt, ...) PRINTF_LIKE(2, 3);
 /* Returns the end of the JSON value at `at`, or NULL if it is incomplete. */

@@ -157,6 +157,8 @@ stops '' 'windows-1250  Espańa' 'a,b\n1,Espa\0361a\n'
 says 'windows-1252  España'
 loads '' '(1,não)' 'a,b\n1,n\0343o\n'
 stops '' 'does not settle' "$(printf 'a\nRío\nDévote\nMálaga\nKärnten\nLeón\nGenève\n' | iconv -f UTF-8 -t CP1252)"
+loads '' '(종로구 용산구 성동구 광진구 동대문구 중랑구 노원구 은평구 마포구 양천구)' \
+    "$(printf 'a\n종로구 용산구 성동구 광진구 동대문구 중랑구 노원구 은평구 마포구 양천구\n' | iconv -f UTF-8 -t EUC-KR)"
 stops '' 'line 3' 'a,b\n1,Müller\n2,M\0374ller\n'
 
 # ---- workbooks, which openpyxl and xlwt wrote ----
@@ -225,6 +227,9 @@ loads '' '(x,1,2)(y,3,4)' '"a"\t"b"\n"x"\t1\t2\n"y"\t3\t4\n'
 check 'the names of rows' 4 "$(ask "SELECT sum(a) FROM t$number")"
 loads '' '(1,1.5)(2,50.256.625)' 'a;b\n1;1.5\n2;50.256.625\n'
 check 'groups of columns, and labeled notes' '2|4|8' "$(ask 'SELECT count(*), sum(north_min), sum(south_min) FROM legends_groups')"
+loads '' '(0.5,1.5,2)' '0,1,2\n0.5,1.5,2\n'
+loads '' '(x,1,0.5)' 'land,2019 (r),2020\nx,1,0.5\n'
+check 'a row of units' 6 "$(ask 'SELECT sum(depth) FROM legends_units')"
 stops '' 'whether line 1 has' 'nm,400.25\n1,1.5\n2,2\n3,3\n'
 tool import "$BOOKS/formula.xlsx"
 says 'row 2, column 1 has no stored result'
