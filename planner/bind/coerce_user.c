@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "planner/catalog/public_type.h"
 #include "types/type/array.h"
 
 /* ---- tracking the domain of a value ---- */
@@ -31,9 +32,11 @@ struct expr *bind_as_base(struct binder *b, struct expr *e)
 struct expr *bind_domain_typeof(struct binder *b, struct expr *call)
 {
     enum { FUNC_PG_TYPEOF = 1619 };
-    bool asks = call->op == EXPR_FUNC && call->func == FUNC_PG_TYPEOF;
-    struct datum domain = datum_i64(asks ? bind_domain_of(b, call->args[0]) : 0);
-    return domain.u.i64 ? expr_const(b->arena, TYPE_REGTYPE, -1, &domain) : call;
+    if (call->op != EXPR_FUNC || call->func != FUNC_PG_TYPEOF)
+        return call;
+    uint32_t domain = bind_domain_of(b, call->args[0]), type = call->args[0]->type;
+    struct datum shown = datum_i64(domain ? domain : public_type_oid(b->view, type));
+    return shown.u.i64 != type ? expr_const(b->arena, TYPE_REGTYPE, -1, &shown) : call;
 }
 
 /* ---- domains ---- */

@@ -5,6 +5,7 @@
 
 #include "base/err_text.h"
 #include "base/metric.h"
+#include "planner/catalog/public_type.h"
 #include "server/pgwire/pgwire_int.h"
 #include "server/sql/notify/notify.h"
 #include "server/sql/session/statement_log.h"
@@ -391,7 +392,7 @@ static int do_parse(struct task *task, struct pg_conn *c, struct buf_reader *r, 
     arena_reset(&c->session->message_arena);
     uint32_t *oids = arena_array(&c->session->message_arena, uint32_t, (size_t)n + 1);
     for (uint16_t i = 0; i < n; i++)
-        oids[i] = load_be32(types + (size_t)i * 4);
+        oids[i] = public_type_resolve(load_be32(types + (size_t)i * 4));
     int rc = encoding_take(c, &name, err);
     if (!rc)
         rc = encoding_take(c, &text, err);
@@ -465,7 +466,7 @@ static int do_describe(struct task *task, struct pg_conn *c, struct buf_reader *
         size_t at = message_begin(c, 't');
         buf_put_be16(&c->out, (uint16_t)n);
         for (uint32_t i = 0; i < n; i++)
-            buf_put_be32(&c->out, types[i]);
+            buf_put_be32(&c->out, public_type_oid(&c->session->view, types[i]));
         message_end(c, at);
     } else {
         rc = session_describe_portal(task, c->session, name, &shape, err);

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "base/runtime/compute.h"
+#include "planner/catalog/public_type.h"
 #include "server/pgwire/pgwire_int.h"
 
 void rows_describe(struct session_client *client, const struct result_shape *shape)
@@ -16,7 +17,7 @@ void rows_describe(struct session_client *client, const struct result_shape *sha
         encoding_put(c, col->name);
         buf_put_be32(&c->out, col->table_oid);
         buf_put_be16(&c->out, (uint16_t)col->attnum);
-        buf_put_be32(&c->out, col->type_oid);
+        buf_put_be32(&c->out, public_type_oid(&c->session->view, col->type_oid));
         buf_put_be16(&c->out, (uint16_t)(type ? type->len : -1));
         buf_put_be32(&c->out, (uint32_t)col->typmod);
         buf_put_be16(&c->out, (uint16_t)col->format);

@@ -202,7 +202,10 @@ int record_send_named(const struct type_env *env, uint32_t type, const struct by
     uint32_t n = names->fields_of(env->names_ctx, type, &arena, &fields);
     for (uint32_t i = 0; i < n && at < out->len; i++) {
         uint8_t *field = out->data + at;
-        uint32_t domain = load_be32(field) == fields[i].type ? fields[i].domain : 0;
+        bool is_declared =
+            load_be32(field) == fields[i].type ||
+            load_be32(field) == (array_element_type(fields[i].type) | USER_TYPE_ARRAY);
+        uint32_t domain = is_declared ? fields[i].domain : 0;
         uint32_t len = load_be32(field + sizeof domain);
         if (domain)
             store_be32(field, domain);

@@ -119,6 +119,8 @@ struct user_type_names {
     /* Returns the rules that order the bounds of a range or multirange type, or NULL if their bytes
      * do. This callback may be NULL. */
     const char *(*range_rules_of)(void *ctx, uint32_t type);
+    /* Returns the OID that clients see for a type of an extension. This callback may be NULL. */
+    uint32_t (*public_oid_of)(void *ctx, uint32_t type);
 };
 
 /* Equal to type_env_default, except that enum labels are written as markers. */

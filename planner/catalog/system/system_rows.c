@@ -6,6 +6,7 @@
 
 #include "base/runtime/compute.h"
 #include "base/runtime/task.h"
+#include "planner/catalog/public_type.h"
 #include "planner/catalog/system/system_rows_access.h"
 #include "planner/catalog/system_layout.h"
 #include "types/type/type.h"
@@ -77,7 +78,7 @@ static int make_rows(struct system_rows *rows, struct err *err)
 
 /* Removes the rows from position `first` on that lack the current key, so that two keys which lead
  * to the same object do not return a row twice. */
-static void keep_matches(struct system_rows *rows, uint32_t first)
+static void keep_matches(struct system_rows *rows, uint32_t first, uint32_t key)
 {
     size_t len = rows->name ? strlen(rows->name) : 0;
     uint32_t kept = first;
@@ -85,7 +86,7 @@ static void keep_matches(struct system_rows *rows, uint32_t first)
         const struct datum *d = rows->rows[i];
         if (rows->name
                 ? d->u.bytes.len == len && memcmp(view_data(&d->u.bytes), rows->name, len) == 0
-                : d->u.i64 == rows->object)
+                : d->u.i64 == key)
             rows->rows[kept++] = rows->rows[i];
     }
     rows->n = kept;
@@ -105,11 +106,11 @@ static int look_up_rows(struct system_rows *rows, uint32_t table_oid,
         uint32_t first = rows->n;
         if (!keys->objects)
             rows->name = keys->names[i];
-        else if (!(rows->object = keys->objects[i]) && !column->may_be_zero)
+        else if (!(rows->object = public_type_resolve(keys->objects[i])) && !column->may_be_zero)
             continue;
         if (compute_check(SYSTEM_ROW_UNITS, err) || make_rows(rows, err))
             return err->code;
-        keep_matches(rows, first);
+        keep_matches(rows, first, keys->objects ? keys->objects[i] : 0);
     }
     return 0;
 }

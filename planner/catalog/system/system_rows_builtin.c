@@ -8,6 +8,7 @@
 #include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/collation.h"
+#include "planner/catalog/public_type.h"
 #include "planner/catalog/routine.h"
 #include "planner/catalog/system/system_rows_access.h"
 #include "planner/catalog/system/system_rows_int.h"
@@ -24,7 +25,7 @@ static void add_proc(struct system_rows *rows, const struct func_info *f)
 {
     int64_t *args = arena_array(rows->arena, int64_t, f->n_args + 1);
     for (uint32_t k = 0; k < f->n_args; k++)
-        args[k] = f->args[k];
+        args[k] = public_type_oid(rows->view, f->args[k]);
     if (!catalog_builtin_schema(rows->view, f->oid))
         return;
     system_row_begin(rows);
@@ -47,7 +48,7 @@ static void add_proc(struct system_rows *rows, const struct func_info *f)
     system_row_char(rows, "proparallel", f->volatility == 'v' ? 'u' : 's');
     system_row_int(rows, "pronargs", f->n_args);
     system_row_int(rows, "pronargdefaults", f->n_defaults);
-    system_row_int(rows, "prorettype", f->result);
+    system_row_int(rows, "prorettype", public_type_oid(rows->view, f->result));
     system_row_ints(rows, "proargtypes", TYPE_OIDVECTOR, args, f->n_args);
     system_row_text(rows, "prosrc", f->src ? f->src : f->name);
 }
@@ -84,9 +85,9 @@ void make_pg_operator(struct system_rows *rows)
         system_row_char(rows, "oprkind", o->left ? 'b' : 'l');
         system_row_bool(rows, "oprcanmerge", o->can_merge);
         system_row_bool(rows, "oprcanhash", o->can_hash);
-        system_row_int(rows, "oprleft", o->left);
-        system_row_int(rows, "oprright", o->right);
-        system_row_int(rows, "oprresult", o->result);
+        system_row_int(rows, "oprleft", public_type_oid(rows->view, o->left));
+        system_row_int(rows, "oprright", public_type_oid(rows->view, o->right));
+        system_row_int(rows, "oprresult", public_type_oid(rows->view, o->result));
         system_row_int(rows, "oprcom", o->commutator);
         system_row_int(rows, "oprnegate", o->negator);
         system_row_int(rows, "oprcode", o->func);
@@ -99,8 +100,8 @@ static void add_cast(struct system_rows *rows, const struct cast_info *c)
 {
     system_row_begin(rows);
     system_row_int(rows, "oid", c->oid);
-    system_row_int(rows, "castsource", c->from);
-    system_row_int(rows, "casttarget", c->to);
+    system_row_int(rows, "castsource", public_type_oid(rows->view, c->from));
+    system_row_int(rows, "casttarget", public_type_oid(rows->view, c->to));
     system_row_int(rows, "castfunc", c->func);
     system_row_char(rows, "castcontext", c->context);
     system_row_char(rows, "castmethod", c->method);
@@ -140,7 +141,7 @@ void make_pg_range(struct system_rows *rows)
         const struct opclass_info *class = opclass_default(INDEX_BTREE, base->type_oid);
         system_row_begin(rows);
         system_row_int(rows, "rngtypid", obj->oid);
-        system_row_int(rows, "rngsubtype", cat_column_declared(base));
+        system_row_int(rows, "rngsubtype", public_type_oid(rows->view, cat_column_declared(base)));
         system_row_int(rows, "rngmultitypid", obj->oid | USER_TYPE_MULTIRANGE);
         system_row_int(rows, "rngcollation", base->collation);
         system_row_int(rows, "rngsubopc", class ? class->oid : 0);

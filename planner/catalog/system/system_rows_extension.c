@@ -7,6 +7,7 @@
 #include "planner/catalog/extension_bundled.h"
 #include "planner/catalog/extension_file.h"
 #include "planner/catalog/extension_member.h"
+#include "planner/catalog/public_type.h"
 #include "planner/catalog/system/system_rows_int.h"
 #include "planner/catalog/text_search.h"
 #include "types/func/func.h"
@@ -196,7 +197,7 @@ static void add_member(struct system_rows *rows, uint32_t class_oid, uint32_t oi
         return;
     system_row_begin(rows);
     system_row_int(rows, "classid", class_oid);
-    system_row_int(rows, "objid", oid);
+    system_row_int(rows, "objid", class_oid == CLASS_TYPE ? public_type_oid(rows->view, oid) : oid);
     system_row_int(rows, "refclassid", CLASS_EXTENSION);
     system_row_int(rows, "refobjid", obj->oid);
     system_row_char(rows, "deptype", 'e');

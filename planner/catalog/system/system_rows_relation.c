@@ -21,6 +21,7 @@
 #include "planner/catalog/index_kind.h"
 #include "planner/catalog/not_null.h"
 #include "planner/catalog/privilege/acl.h"
+#include "planner/catalog/public_type.h"
 #include "planner/catalog/publication/publication.h"
 #include "planner/catalog/relkind.h"
 #include "planner/catalog/role_predefined.h"
@@ -256,7 +257,8 @@ static void add_attribute(struct system_rows *rows, const struct cat_object *obj
     system_row_begin(rows);
     system_row_int(rows, "attrelid", obj->oid);
     system_row_text(rows, "attname", c->name);
-    system_row_int(rows, "atttypid", c->dropped ? 0 : cat_column_declared(c));
+    system_row_int(rows, "atttypid",
+                   c->dropped ? 0 : public_type_oid(rows->view, cat_column_declared(c)));
     if (c->attnum > 0)
         system_row_default_target(rows, "attstattarget");
     system_row_int(rows, "attnum", c->attnum);
@@ -586,7 +588,9 @@ static void add_dependency(struct system_rows *rows, const struct dependency *d)
     system_row_int(rows, "objid", d->oid);
     system_row_int(rows, "objsubid", d->column);
     system_row_int(rows, "refclassid", d->ref_class);
-    system_row_int(rows, "refobjid", d->ref_oid);
+    system_row_int(rows, "refobjid",
+                   d->ref_class == CLASS_TYPE ? public_type_oid(rows->view, d->ref_oid)
+                                              : d->ref_oid);
     system_row_int(rows, "refobjsubid", d->ref_column);
     system_row_char(rows, "deptype", d->kind);
 }

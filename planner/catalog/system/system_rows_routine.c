@@ -9,6 +9,7 @@
 #include "planner/catalog/deparse/partition.h"
 #include "planner/catalog/deparse/routine_def.h"
 #include "planner/catalog/operator_hint.h"
+#include "planner/catalog/public_type.h"
 #include "planner/catalog/routine_alias.h"
 #include "planner/catalog/system/system_rows_access.h"
 #include "planner/catalog/system/system_rows_int.h"
@@ -22,7 +23,7 @@ static void add_modes(struct system_rows *rows, const struct cat_function *f)
     for (uint32_t i = 0; i < f->n_params; i++) {
         struct datum mode = datum_bytes(&f->params[i].mode, 1);
         array_add(&modes, &mode);
-        types[i] = f->params[i].type;
+        types[i] = public_type_oid(rows->view, f->params[i].type);
     }
     struct datum all = array_end(&modes, rows->arena);
     system_row_ints(rows, "proallargtypes", TYPE_OID_ARRAY, types, f->n_params);
@@ -42,7 +43,7 @@ static void add_params(struct system_rows *rows, const struct cat_function *f)
         named |= p->name != NULL;
         plain &= p->mode == 'i';
         if (cat_param_is_input(p))
-            inputs[n_inputs++] = p->type;
+            inputs[n_inputs++] = public_type_oid(rows->view, p->type);
         if (p->mode == 'v')
             system_row_int(rows, "provariadic", routine_variadic_element(p->type));
         const char *own = bound_typed_default(rows->arena, p->default_expr, p->type);
@@ -85,7 +86,7 @@ void add_stored_procs(struct system_rows *rows)
         system_row_bool(rows, "proretset", f->returns_set);
         system_row_char(rows, "provolatile", f->volatility);
         system_row_char(rows, "proparallel", f->parallel);
-        system_row_int(rows, "prorettype", f->result);
+        system_row_int(rows, "prorettype", public_type_oid(rows->view, f->result));
         add_params(rows, f);
         system_row_text(rows, "prosrc",
                         f->kind == 'a' ? "aggregate_dummy"
@@ -112,7 +113,7 @@ void add_stored_aggregates(struct system_rows *rows)
         system_row_int(rows, "aggfinalfn", f->final);
         system_row_char(rows, "aggfinalmodify", 'r');
         system_row_char(rows, "aggmfinalmodify", 'r');
-        system_row_int(rows, "aggtranstype", f->state_type);
+        system_row_int(rows, "aggtranstype", public_type_oid(rows->view, f->state_type));
         system_row_text(rows, "agginitval", f->initial);
     }
 }
@@ -130,9 +131,11 @@ void add_stored_operators(struct system_rows *rows)
         system_row_int(rows, "oprnamespace", obj->namespace_oid);
         system_row_int(rows, "oprowner", obj->owner);
         system_row_char(rows, "oprkind", f->n_params > 1 ? 'b' : 'l');
-        system_row_int(rows, "oprleft", f->n_params > 1 ? f->params[0].type : 0);
-        system_row_int(rows, "oprright", f->params[f->n_params - 1].type);
-        system_row_int(rows, "oprresult", f->result);
+        system_row_int(rows, "oprleft",
+                       public_type_oid(rows->view, f->n_params > 1 ? f->params[0].type : 0));
+        system_row_int(rows, "oprright",
+                       public_type_oid(rows->view, f->params[f->n_params - 1].type));
+        system_row_int(rows, "oprresult", public_type_oid(rows->view, f->result));
         system_row_int(rows, "oprcode", f->calls);
         system_row_int(rows, "oprcom",
                        operator_hint_find(rows->view, obj, "commutator", rows->arena));

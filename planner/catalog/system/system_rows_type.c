@@ -8,6 +8,7 @@
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/deparse/bound_sql.h"
 #include "planner/catalog/deparse/system_def.h"
+#include "planner/catalog/public_type.h"
 #include "planner/catalog/system/system_rows_access.h"
 #include "planner/catalog/system/system_rows_int.h"
 #include "planner/catalog/system_layout.h"
@@ -19,7 +20,7 @@ static void add_type(struct system_rows *rows, const struct type_info *t,
                      const struct cat_object *obj)
 {
     system_row_begin(rows);
-    system_row_int(rows, "oid", t->oid);
+    system_row_int(rows, "oid", public_type_oid(rows->view, t->oid));
     system_row_text(rows, "typname", t->name);
     system_row_int(rows, "typnamespace",
                    obj ? obj->namespace_oid : catalog_builtin_schema(rows->view, t->oid));
@@ -35,7 +36,7 @@ static void add_type(struct system_rows *rows, const struct type_info *t,
     system_row_int(rows, "typrelid", t->relid);
     system_row_int(rows, "typsubscript", t->subscript);
     system_row_int(rows, "typelem", t->elem);
-    system_row_int(rows, "typarray", t->array);
+    system_row_int(rows, "typarray", public_type_oid(rows->view, t->array));
     system_row_int(rows, "typinput", t->in);
     system_row_int(rows, "typoutput", t->out);
     system_row_int(rows, "typreceive", t->recv);
@@ -84,7 +85,7 @@ static void add_stored(struct system_rows *rows, const struct cat_object *obj, u
     add_type(rows, &t, obj);
     if (base) {
         system_row_bool(rows, "typnotnull", base->not_null);
-        system_row_int(rows, "typbasetype", cat_column_declared(base));
+        system_row_int(rows, "typbasetype", public_type_oid(rows->view, cat_column_declared(base)));
         system_row_int(rows, "typtypmod", base->domain_oid ? -1 : base->typmod);
         system_row_int(rows, "typndims", base->ndims);
         const char *bound = bound_typed_default(rows->arena, base->default_expr, base->type_oid);

@@ -14,6 +14,7 @@
 #include "planner/catalog/not_null.h"
 #include "planner/catalog/privilege/acl.h"
 #include "planner/catalog/privilege/policy.h"
+#include "planner/catalog/public_type.h"
 #include "planner/catalog/text_search.h"
 #include "server/sql/builtin/host_index.h"
 #include "server/sql/builtin/host_int.h"
@@ -273,7 +274,8 @@ static void answer_collation(struct host_answer *a, enum host_func func)
 
 static void answer_builtin_visible(struct host_answer *a, enum host_func func)
 {
-    uint32_t oid = arg_oid(a, 0);
+    uint32_t oid =
+        func == HOST_PG_TYPE_IS_VISIBLE ? public_type_resolve(arg_oid(a, 0)) : arg_oid(a, 0);
     bool there = false;
     if (func == HOST_PG_TYPE_IS_VISIBLE && catalog_type_object(a->view, oid)) {
         answer_bool(a, catalog_type_is_visible(a->view, oid));
@@ -397,7 +399,7 @@ static void answer_format_type(struct host_answer *a)
         answer_null(a);
         return;
     }
-    uint32_t oid = arg_oid(a, 0);
+    uint32_t oid = public_type_resolve(arg_oid(a, 0));
     bool no_mod = a->n_args < 2 || a->args[1].null;
     if (oid == 0)
         buf_put_text(&out, "-");
@@ -431,11 +433,13 @@ static int answer_reg(struct host_answer *a, uint32_t reg, struct err *err)
 
 static int answer_base_type(struct host_answer *a)
 {
-    uint32_t type = arg_oid(a, 0);
+    uint32_t type = public_type_resolve(arg_oid(a, 0));
     if (type >= USER_TYPE_FIRST ? !catalog_type_object(a->view, type) : !type_info(type))
         answer_null(a);
     else
-        answer_int(a, array_element_type(type) ? type : catalog_type_base(a->view, type, NULL));
+        answer_int(a, public_type_oid(a->view, array_element_type(type)
+                                                   ? type
+                                                   : catalog_type_base(a->view, type, NULL)));
     return 0;
 }
 

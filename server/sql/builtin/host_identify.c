@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "planner/catalog/public_type.h"
 #include "planner/catalog/system/object_identity.h"
 #include "types/type/array.h"
 #include "types/type/record.h"
@@ -15,9 +16,16 @@ uint32_t host_identify_class(const struct host_answer *a)
                : oid;
 }
 
+static struct object_address read_address(struct host_answer *a)
+{
+    uint32_t class_oid = host_identify_class(a), oid = arg_oid(a, 1);
+    return (struct object_address){
+        class_oid, class_oid == CLASS_TYPE ? public_type_resolve(oid) : oid, a->args[2].u.i32};
+}
+
 static int identify(struct host_answer *a, struct object_identity *id, struct err *err)
 {
-    struct object_address address = {host_identify_class(a), arg_oid(a, 1), a->args[2].u.i32};
+    struct object_address address = read_address(a);
     if (object_identify(a->view, address, a->arena, id, err))
         return err->code;
     if (address.class_oid != CLASS_LARGE_OBJECT)
@@ -73,7 +81,7 @@ static void add_list(struct host_answer *a, struct buf *row, const char *name,
 
 int host_identify_as_address(struct host_answer *a, struct err *err)
 {
-    struct object_address address = {host_identify_class(a), arg_oid(a, 1), a->args[2].u.i32};
+    struct object_address address = read_address(a);
     struct object_identity id;
     struct object_names names = {0};
     struct buf row = {0};

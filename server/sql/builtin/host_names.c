@@ -6,6 +6,7 @@
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/collation.h"
 #include "planner/catalog/deparse/system_def.h"
+#include "planner/catalog/public_type.h"
 #include "planner/catalog/routine.h"
 #include "planner/catalog/text_search.h"
 #include "server/sql/builtin/host_int.h"
@@ -119,8 +120,12 @@ static int find_in(struct session_host *h, uint32_t reg, const char *text, struc
                    uint32_t *oid, struct err *err)
 {
     struct host_name name;
-    if (reg == TYPE_REGTYPE)
-        return host_type_of(h, text, arena, oid, err);
+    if (reg == TYPE_REGTYPE) {
+        if (host_type_of(h, text, arena, oid, err))
+            return err->code;
+        *oid = public_type_oid(h->view, *oid);
+        return 0;
+    }
     if (reg == TYPE_REGPROCEDURE || reg == TYPE_REGOPER || reg == TYPE_REGOPERATOR)
         return host_oper_of(h, reg, text, arena, oid, err);
     int rc = host_name_split(text, arena, &name, err);
@@ -221,7 +226,7 @@ static bool name_of(void *ctx, uint32_t reg, uint32_t oid, struct buf *out)
     case TYPE_REGCLASS:
         return put_relation(&view, oid, out);
     case TYPE_REGTYPE:
-        return catalog_type_format(&view, oid, TYPMOD_UNASKED, out);
+        return catalog_type_format(&view, public_type_resolve(oid), TYPMOD_UNASKED, out);
     case TYPE_REGNAMESPACE:
         return put_name(out, catalog_view_namespace_name(&view, oid));
     case TYPE_REGROLE:

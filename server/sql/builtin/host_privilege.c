@@ -8,6 +8,7 @@
 
 #include "planner/catalog/privilege/acl.h"
 #include "planner/catalog/privilege/policy.h"
+#include "planner/catalog/public_type.h"
 #include "server/sql/builtin/host_identify.h"
 #include "server/sql/builtin/host_int.h"
 #include "server/sql/session/session_role.h"
@@ -124,6 +125,7 @@ static int read_subject(struct host_answer *a, const struct func_info *f, uint32
     }
     if (f->args[at] != TYPE_OID && find_named(a, kind, arg_text(a, at), &oid, err))
         return err->code;
+    oid = kind == ACL_OF_TYPE ? public_type_resolve(oid) : oid;
     bool is_relation = kind == ACL_OF_TABLE || kind == ACL_OF_COLUMN || kind == ACL_OF_SEQUENCE;
     const struct cat_object *table =
         is_relation ? catalog_view_index_by_oid(a->view, oid, &index_at) : NULL;

@@ -4,6 +4,7 @@
 #include "base/runtime/task.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/collation.h"
+#include "planner/catalog/public_type.h"
 #include "server/sql/builtin/host_int.h"
 #include "server/sql/catalog/node_catalog.h"
 #include "types/expr/expr.h"
@@ -128,8 +129,14 @@ static const char *range_rules_of(void *ctx, uint32_t type)
     return collation_range_rules(((struct session_host *)ctx)->view, type);
 }
 
+static uint32_t public_oid_of(void *ctx, uint32_t type)
+{
+    return public_type_oid(((const struct session_host *)ctx)->view, type);
+}
+
 const struct user_type_names host_user_types = {.labels_of = labels_of,
                                                 .put_late_label = put_late_label,
                                                 .fields_of = fields_of,
                                                 .check_domain = check_domain,
-                                                .range_rules_of = range_rules_of};
+                                                .range_rules_of = range_rules_of,
+                                                .public_oid_of = public_oid_of};

@@ -1,4 +1,5 @@
 /* portal_rows.c: produces the rows of pg_prepared_statements and pg_cursors. */
+#include "planner/catalog/public_type.h"
 #include "planner/catalog/system_table.h"
 #include "server/sql/portal/portal.h"
 #include "types/type/array.h"
@@ -9,14 +10,16 @@ static void add_time(struct system_rows *rows, const char *column, uint64_t wall
         system_row_int(rows, column, (int64_t)(wall_us - SQL_EPOCH_US));
 }
 
-static void add_types(struct system_rows *rows, const struct prepared *p, bool of_result)
+static void add_types(struct system_rows *rows, const struct session *s, const struct prepared *p,
+                      bool of_result)
 {
     struct arena arena;
     struct array_builder b;
     arena_init(&arena, NULL);
     array_begin(&b, TYPE_REGTYPE);
     for (uint32_t i = 0; i < (of_result ? p->shape.n : p->n_types); i++) {
-        struct datum type = datum_i64(of_result ? p->shape.columns[i].type_oid : p->types[i]);
+        struct datum type = datum_i64(
+            public_type_oid(&s->view, of_result ? p->shape.columns[i].type_oid : p->types[i]));
         array_add(&b, &type);
     }
     struct datum types = array_end(&b, &arena);
@@ -34,9 +37,9 @@ static void add_prepared(struct system_rows *rows, const struct session *s)
         system_row_text(rows, "name", p->name);
         system_row_text(rows, "statement", p->source ? p->source : p->whole);
         add_time(rows, "prepare_time", p->prepared_us);
-        add_types(rows, p, false);
+        add_types(rows, s, p, false);
         if (p->shape.has_rows)
-            add_types(rows, p, true);
+            add_types(rows, s, p, true);
         system_row_int(rows, "from_sql", p->from_sql);
     }
 }

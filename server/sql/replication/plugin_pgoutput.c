@@ -4,6 +4,7 @@
 #include <strings.h>
 
 #include "base/hash.h"
+#include "planner/catalog/public_type.h"
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/replication/command_parse.h"
 #include "types/charset/charset.h"
@@ -286,7 +287,7 @@ static int put_relation(struct plugin_context *c, const struct published *all, s
             continue;
         buf_put_u8(&c->out, table->columns[i].is_identity);
         rc = put_string(c, table->columns[i].name, err);
-        buf_put_be32(&c->out, table->columns[i].declared_type);
+        buf_put_be32(&c->out, public_type_oid(&c->s->view, table->columns[i].declared_type));
         buf_put_be32(&c->out, (uint32_t)change_declared_typmod(&table->columns[i]));
     }
     return rc;
@@ -312,8 +313,8 @@ static int ensure_described(struct plugin_context *c, struct published *all, str
     for (uint32_t i = 0; i < all->table->column_count; i++) {
         const struct change_column *column = &all->table->columns[i];
         if (all->columns[i] && column->base_name &&
-            (put_object(c, 'Y', column->declared_type, column->base_schema, column->base_name,
-                        err) ||
+            (put_object(c, 'Y', public_type_oid(&c->s->view, column->declared_type),
+                        column->base_schema, column->base_name, err) ||
              plugin_emit_preamble(c, err)))
             return err->code;
     }

@@ -1,5 +1,6 @@
 /* plugin_wal2json.c: the two JSON formats of wal2json. Version 1 has an object for each
  * transaction, and version 2 one for each change. */
+#include "planner/catalog/public_type.h"
 #include "server/sql/replication/wal2json_options.h"
 #include "server/sql/session/session_admission.h"
 #include "types/type/json.h"
@@ -139,7 +140,9 @@ static int put_property(struct plugin_context *c, const struct change_row *row,
     else if (property == OPTIONAL)
         put(c, column->is_not_null ? "false" : "true");
     else
-        buf_printf(&c->out, "%u", property == POSITION ? column->attnum : column->declared_type);
+        buf_printf(&c->out, "%u",
+                   property == POSITION ? column->attnum
+                                        : public_type_oid(&c->s->view, column->declared_type));
     return 0;
 }
 

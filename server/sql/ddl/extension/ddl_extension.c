@@ -4,9 +4,11 @@
 
 #include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/extension_bundled.h"
+#include "planner/catalog/public_type.h"
 #include "server/sql/ddl/common/ddl_builtin.h"
 #include "server/sql/ddl/extension/extension_int.h"
 #include "storage/kv_cluster_version.h"
+#include "storage/tablet/store.h"
 #include "types/func/builtin_version.h"
 
 enum { CASCADE_DEPTH_MAX = 32 };
@@ -178,7 +180,11 @@ static int create_built_in(struct ddl *d, const struct request *r, const struct 
         return err->code;
     if (ddl_oid(d, &oid, err))
         return err->code;
-    return ddl_put(d, NULL, make_extension(d, oid, namespace_oid, x->name, x->comment), err);
+    struct cat_object *obj = make_extension(d, oid, namespace_oid, x->name, x->comment);
+    const struct store *store = d->s->node->store;
+    if (!store || store_level(store) >= KV_LEVEL_LIVE_DATA) /* All nodes must show the same OIDs. */
+        public_type_enable(obj);
+    return ddl_put(d, NULL, obj, err);
 }
 
 static int create_schema(struct ddl *d, const char *name, struct err *err)
