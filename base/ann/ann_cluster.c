@@ -40,8 +40,8 @@ struct ann_router *ann_router_create(const struct ann_space *space, const float 
     if (!is_bulk || wanted < 3 * GROUPS_SCANNED)
         wanted = 1;
     struct ann_router *router = mem_zalloc(1, sizeof *router);
-    router->space = ann_space_make(ANN_L2, space->dimensions, space->seed);
-    size_t width = space->width, code_bytes = ann_code_bytes(&router->space);
+    router->space = ann_space_make(ANN_L2, space->width, space->seed);
+    size_t width = space->width, code_bytes = ann_code_bytes_max(&router->space);
     router->centroids = centroids;
     router->count = count;
     router->group_centers = mem_zalloc(wanted * width, sizeof(float));
@@ -81,7 +81,7 @@ void ann_router_destroy(struct ann_router *router)
 static void scan_group(const struct ann_router *router, uint32_t group, const float *point,
                        void *scratch, struct neighbor *best)
 {
-    size_t width = router->space.width, code_bytes = ann_code_bytes(&router->space);
+    size_t width = router->space.width, code_bytes = ann_code_bytes_max(&router->space);
     struct ann_probe probe;
     ann_probe_init(&probe, &router->space, point, router->group_centers + group * width, scratch);
     for (uint32_t at = router->group_starts[group]; at < router->group_starts[group + 1]; at++) {

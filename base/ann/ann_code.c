@@ -1,179 +1,73 @@
-/* ann_code.c: encodes points and estimates their scores. */
+/* ann_code.c: chooses the kind of code for a space. */
 #include "base/ann/ann_code.h"
 
-#include <math.h>
-#include <string.h>
-
+#include "base/ann/coder_int.h"
 #include "base/ann/kernels_int.h"
 #include "base/buf.h"
 
-enum { FACTOR_AT = 0, TERM_AT = 4, LEVELS_AT = 8 };
-
-/* For a normal distribution, 16 even levels are best this many standard deviations apart. */
-#define LEVEL_STEP 0.3352f
-/* The standard deviation of a coordinate's error, in levels. It includes the clipped values. */
-#define LEVEL_ERROR 0.33f
-/* A vector with a smaller squared length counts as zero, so that no division overflows. */
-#define SQUARED_LENGTH_MIN 1e-32f
-/* Rounding changes a score by less than this share of the squared lengths that it comes from. */
-#define ROUNDING_SHARE 1e-4f
-/* Outside these squared lengths, a residual may have counted as zero, or a point was clamped. */
-#define BOUNDED_SQUARES_MIN 1e-22f
-#define BOUNDED_SQUARES_MAX 1e29f
-
-static float load_float(const uint8_t *at)
+static const struct ann_coder *coder_of(const struct ann_space *space)
 {
-    uint32_t bits = load_le32(at);
-    float value;
-    memcpy(&value, &bits, sizeof value);
-    return value;
+    return space->is_sparse            ? &ann_coder_sparse
+           : ann_space_has_bits(space) ? &ann_coder_bits
+           : space->metric == ANN_L1   ? &ann_coder_taxicab
+                                       : &ann_coder_levels;
 }
 
-static void store_float(uint8_t *at, float value)
+static size_t count_sparse_bytes(const uint8_t *copy)
 {
-    uint32_t bits;
-    memcpy(&bits, &value, sizeof bits);
-    store_le32(at, bits);
+    return ANN_COPY_HEADER_BYTES + (size_t)load_le32(copy) * ANN_SPARSE_ELEMENT_BYTES;
 }
 
-static void pack_bits(const float *point, size_t width, uint8_t *bits)
+size_t ann_code_bytes_max(const struct ann_space *space)
 {
-    for (size_t i = 0; i < width / 8; i++) {
-        unsigned byte = 0;
-        for (size_t bit = 0; bit < 8; bit++)
-            byte = byte << 1 | (point[8 * i + bit] > 0.5f);
-        bits[i] = (uint8_t)byte;
-    }
+    return coder_of(space)->count_bytes(space);
 }
 
-size_t ann_code_bytes(const struct ann_space *space)
+size_t ann_code_bytes(const struct ann_space *space, const float *point)
 {
-    return space->metric == ANN_HAMMING ? space->width / 8 : LEVELS_AT + space->width / 2;
+    return space->is_sparse ? count_sparse_bytes(ann_space_copy(space, point))
+                            : ann_code_bytes_max(space);
+}
+
+bool ann_code_has_size(const struct ann_space *space, const uint8_t *code, size_t size)
+{
+    if (!space->is_sparse)
+        return size == ann_code_bytes_max(space);
+    return size >= ANN_COPY_HEADER_BYTES && size <= ann_code_bytes_max(space) &&
+           size == count_sparse_bytes(code);
 }
 
 void ann_code_encode(const struct ann_space *space, const float *point, const float *centroid,
                      uint8_t *code)
 {
-    const struct ann_kernels *kernels = ann_kernels();
-    size_t width = space->width;
-    if (space->metric == ANN_HAMMING) {
-        pack_bits(point, width, code);
-        return;
-    }
-    float squares = kernels->l2_squared(point, centroid, width), term = squares;
-    if (squares < SQUARED_LENGTH_MIN) {
-        memset(code, 0, ann_code_bytes(space));
-        return;
-    }
-    float step = LEVEL_STEP * sqrtf(squares / (float)width);
-    float product = kernels->quantize(point, centroid, 1 / step, width, code + LEVELS_AT);
-    if (space->metric == ANN_INNER_PRODUCT)
-        term = kernels->dot(point, centroid, width) - kernels->dot(centroid, centroid, width);
-    store_float(code + FACTOR_AT, squares / product);
-    store_float(code + TERM_AT, term);
+    coder_of(space)->encode(space, point, centroid, code);
 }
 
 bool ann_code_decode(const struct ann_space *space, const uint8_t *code, const float *centroid,
                      float *point)
 {
-    if (space->metric == ANN_HAMMING)
-        return ann_space_point(space, code, point);
-    float factor = load_float(code + FACTOR_AT);
-    for (size_t block = 0; block < space->width; block += ANN_BLOCK) {
-        const uint8_t *levels = code + LEVELS_AT + block / 2;
-        for (size_t i = 0; i < ANN_BLOCK_BYTES; i++) {
-            size_t low = block + i, high = low + ANN_BLOCK_BYTES;
-            point[low] = centroid[low] + factor * ((float)(levels[i] & 15) - ANN_MIDDLE_LEVEL);
-            point[high] = centroid[high] + factor * ((float)(levels[i] >> 4) - ANN_MIDDLE_LEVEL);
-        }
-    }
-    return ann_space_contains(space, point);
+    return coder_of(space)->decode(space, code, centroid, point);
 }
 
-/* For a query q, a centroid c and a residual r, the scores are
- *
- *     |q - c|^2 + |r|^2 - 2 <q - c, r>     and     -<q, c> - s <c, r> - <q - s c, r>.
- *
- * Only the last product is estimated. Its error grows with the length of q - s c, so the share s is
- * the one that minimizes that length. */
+size_t ann_probe_scratch_bytes(const struct ann_space *space)
+{
+    return coder_of(space)->count_scratch_bytes(space);
+}
+
 void ann_probe_init(struct ann_probe *probe, const struct ann_space *space, const float *query,
                     const float *centroid, void *scratch)
 {
-    const struct ann_kernels *kernels = ann_kernels();
-    *probe = (struct ann_probe){.kernels = kernels,
-                                .weights = scratch,
+    const struct ann_coder *coder = coder_of(space);
+    *probe = (struct ann_probe){.estimate = coder->estimate,
+                                .kernels = ann_kernels(),
+                                .query = scratch,
                                 .width = space->width,
-                                .is_exact = space->metric == ANN_HAMMING,
-                                .centroid_score = ann_space_score(space, query, centroid),
-                                .term_scale = 1,
-                                .product_scale = 2};
-    if (probe->is_exact) {
-        pack_bits(query, space->width, scratch);
-        return;
-    }
-    float share = 1;
-    if (space->metric == ANN_INNER_PRODUCT) {
-        float squares = kernels->dot(centroid, centroid, space->width);
-        share = squares < SQUARED_LENGTH_MIN ? 0 : -probe->centroid_score / squares;
-        probe->term_scale = -share;
-        probe->product_scale = 1;
-    }
-    int32_t sum, sum_of_squares;
-    probe->product_scale *= kernels->round_weights(query, centroid, share, space->width, scratch,
-                                                   &sum, &sum_of_squares);
-    probe->product_offset = ANN_MIDDLE_LEVEL * (float)sum;
-    probe->error_scale = LEVEL_ERROR * probe->product_scale * sqrtf((float)sum_of_squares);
+                                .metric = space->metric};
+    coder->prepare(probe, space, query, centroid, scratch);
 }
 
-struct ann_estimate ann_probe_estimate(const struct ann_probe *probe, const uint8_t *code)
-{
-    const struct ann_kernels *kernels = probe->kernels;
-    if (probe->is_exact) {
-        const uint8_t *bits = (const uint8_t *)probe->weights;
-        return (struct ann_estimate){
-            .score = (float)kernels->count_different_bits(code, bits, probe->width)};
-    }
-    float product = (float)kernels->weigh(code + LEVELS_AT, probe->weights, probe->width) -
-                    probe->product_offset;
-    float factor = load_float(code + FACTOR_AT), term = load_float(code + TERM_AT);
-    return (struct ann_estimate){.score = probe->centroid_score + probe->term_scale * term -
-                                          factor * probe->product_scale * product,
-                                 .error = factor * probe->error_scale};
-}
-
-/* Returns the squared length of a code's levels, each counted from the middle level. */
-static float sum_level_squares(const uint8_t *levels, size_t width)
-{
-    int32_t sum = 0;
-    for (size_t block = 0; block < width / 2; block += ANN_BLOCK_BYTES) {
-        for (size_t i = 0; i < ANN_BLOCK_BYTES; i++) {
-            int low = 2 * (levels[block + i] & 15) - 15, high = 2 * (levels[block + i] >> 4) - 15;
-            sum += low * low + high * high;
-        }
-    }
-    return (float)sum / 4;
-}
-
-/* The factor makes the decoded residual d satisfy <d, r> = |r|^2. The true residual r is therefore
- * at the distance sqrt(|d|^2 - |r|^2) from d. If |r| is not stored, r is still known to be at the
- * distance |d| / 2 from d / 2. The Cauchy-Schwarz inequality turns either fact into a bound. */
 float ann_probe_bound(const struct ann_probe *probe, const struct ann_space *space,
                       const uint8_t *code, float lengths)
 {
-    float score = ann_probe_estimate(probe, code).score;
-    if (probe->is_exact)
-        return score;
-    float term = load_float(code + TERM_AT), weights = probe->error_scale / LEVEL_ERROR;
-    float decoded =
-        load_float(code + FACTOR_AT) * sqrtf(sum_level_squares(code + LEVELS_AT, probe->width));
-    float squares = (lengths + decoded) * (lengths + decoded);
-    if (!(squares > BOUNDED_SQUARES_MIN && squares < BOUNDED_SQUARES_MAX))
-        return -INFINITY;
-    if (space->metric == ANN_INNER_PRODUCT)
-        score = (score + probe->centroid_score + probe->term_scale * term - weights * decoded) / 2;
-    else
-        score -= weights * sqrtf(fabsf(decoded * decoded * (1 + ROUNDING_SHARE) - term));
-    /* Each weight has been rounded by at most one half. */
-    return score - probe->product_scale * sqrtf((float)probe->width) / 2 * decoded -
-           ROUNDING_SHARE * squares;
+    return coder_of(space)->bound(probe, space, code, lengths);
 }

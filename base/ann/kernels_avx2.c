@@ -6,6 +6,7 @@
 
 #define TABLE ann_kernels_avx2
 #define TARGET __attribute__((target("avx2,popcnt")))
+#define WIDEN(bytes) _mm256_cvtepi8_epi32(_mm_loadl_epi64((const void *)(bytes)))
 
 static TARGET int32_t weigh(const uint8_t *levels, const int8_t *weights, size_t n)
 {

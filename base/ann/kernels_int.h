@@ -34,6 +34,8 @@ struct ann_kernels {
                            int8_t *weights, int32_t *sum, int32_t *sum_of_squares);
     /* Returns the dot product of packed levels with weights. */
     int32_t (*weigh)(const uint8_t *levels, const int8_t *weights, size_t n);
+    /* Returns the taxicab distance between x and levels * factor. */
+    float (*l1_levels)(const float *x, const int8_t *levels, float factor, size_t n);
     uint32_t (*count_different_bits)(const uint8_t *a, const uint8_t *b, size_t n);
 };
 

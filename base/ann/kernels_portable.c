@@ -6,6 +6,9 @@
 
 #define TABLE ann_kernels_portable
 #define TARGET
+#define WIDEN(bytes) __builtin_convertvector(*(const byte_lanes *)(bytes), integer_lanes)
+
+typedef int8_t byte_lanes __attribute__((vector_size(8), aligned(1)));
 
 static int32_t weigh(const uint8_t *levels, const int8_t *weights, size_t n)
 {

@@ -1,7 +1,8 @@
 /* kernels_tmpl.h: the kernels of kernels_int.h, written once for all instruction sets.
  *
- * The including file defines TABLE, TARGET and the function `weigh`. The compiler may not reorder
- * floating-point operations, so each sum is written as ANN_BLOCK independent sums.
+ * The including file defines TABLE, TARGET, the function `weigh`, and WIDEN, which loads eight
+ * signed bytes as 32-bit integers. The compiler may not reorder floating-point operations, so each
+ * sum is written as several independent sums.
  */
 #include <math.h>
 #include <string.h>
@@ -160,6 +161,19 @@ KERNEL float round_weights(const float *x, const float *origin, float share, siz
     return magnitude.value / 127;
 }
 
+KERNEL float l1_levels(const float *x, const int8_t *levels, float factor, size_t n)
+{
+    lanes first = {0}, second = {0};
+    for (size_t i = 0; i < n; i += 2 * (size_t)LANES) {
+        lanes a = __builtin_convertvector((integer_lanes)WIDEN(levels + i), lanes) * factor;
+        lanes b = __builtin_convertvector((integer_lanes)WIDEN(levels + i + LANES), lanes) * factor;
+        add_terms(ABSOLUTE_DIFFERENCE, x + i, &a, &first);
+        add_terms(ABSOLUTE_DIFFERENCE, x + i + LANES, &b, &second);
+    }
+    lanes s = first + second;
+    return ((s[0] + s[4]) + (s[2] + s[6])) + ((s[1] + s[5]) + (s[3] + s[7]));
+}
+
 KERNEL uint32_t count_different_bits(const uint8_t *a, const uint8_t *b, size_t n)
 {
     uint32_t count = 0;
@@ -183,6 +197,7 @@ const struct ann_kernels TABLE = {
     .quantize = quantize,
     .round_weights = round_weights,
     .weigh = weigh,
+    .l1_levels = l1_levels,
     .count_different_bits = count_different_bits,
 };
 

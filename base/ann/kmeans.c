@@ -32,11 +32,12 @@ struct splitter {
     uint32_t sizes[BRANCHES];
 };
 
-/* Cosine centroids get length 1. Otherwise the widest clusters would be nearest to all points. */
+/* The centroids of normalized points get length 1. Otherwise the widest clusters would be nearest
+ * to all points. */
 static void set_mean(const struct ann_space *space, const float *sum, uint32_t count, float *mean)
 {
     float divisor = (float)count;
-    if (space->metric == ANN_COSINE)
+    if (ann_space_is_normalized(space))
         divisor = fmaxf(sqrtf(ann_kernels()->dot(sum, sum, space->width)), 1e-6f);
     for (size_t i = 0; i < space->width; i++)
         mean[i] = sum[i] / divisor;

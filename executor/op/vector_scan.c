@@ -410,12 +410,12 @@ static int check_query(const struct plan_vector_scan *plan, const struct datum *
 static int find_point(struct vector_scan_op *v, struct err *err)
 {
     const struct ann_space *space = &v->search.index.space;
-    float *point = arena_alloc(&v->arena, 2 * sizeof *point * space->width);
+    float *point = arena_alloc(&v->arena, sizeof *point * (space->stride + space->width));
     struct datum value;
     bool has_point = false;
     if (program_scalar(v->op.x, &v->query, &v->arena, &value, err) ||
         check_query(v->plan, &value, err) ||
-        vector_class_point(space, v->plan->type, &value, point + space->width, point, &has_point,
+        vector_class_point(space, v->plan->type, &value, point + space->stride, point, &has_point,
                            err))
         return err->code;
     if (has_point)

@@ -279,10 +279,11 @@ void vector_rows_add_entry(struct vector_rows *rows, const struct ann_space *spa
                            const struct bytes_view *row_key, const float *point)
 {
     struct arena *arena = rows->keys.arena;
-    uint8_t *code = arena_alloc(arena, ann_code_bytes(space));
+    uint32_t size = (uint32_t)ann_code_bytes(space, point);
+    uint8_t *code = arena_alloc(arena, size);
     ann_code_encode(space, point, centroid, code);
     item_list_push(&rows->keys, vector_layout_key(VECTOR_ENTRY, partition, row_key, arena));
-    item_list_push(&rows->payloads, view_of(code, (uint32_t)ann_code_bytes(space)));
+    item_list_push(&rows->payloads, view_of(code, size));
 }
 
 void vector_rows_add_locator(struct vector_rows *rows, uint32_t partition,

@@ -86,7 +86,7 @@ static bool may_be_misplaced(struct walk *w, const struct bytes_view *code)
     const struct vector_directory *d = w->step->directory;
     uint32_t position = (uint32_t)(w->partition - d->partitions);
     size_t width = d->space.width;
-    if (code->len != ann_code_bytes(&d->space) ||
+    if (!ann_code_has_size(&d->space, view_data(code), code->len) ||
         !ann_code_decode(&d->space, view_data(code), vector_directory_centroid(d, position),
                          w->decoded))
         return true;
@@ -162,7 +162,7 @@ static int walk_step(struct vector_step *step, void *arg, struct err *err)
     struct walk *w = arg;
     w->step = step;
     w->row_keys = (struct item_list){.arena = step->arena};
-    w->decoded = arena_array(step->arena, float, step->index.space.width);
+    w->decoded = arena_array(step->arena, float, step->index.space.stride);
     w->scanned_count = w->moved_count = 0;
     hashmap_clear(&w->partition_of);
     int rc = choose_entries(w, err);

@@ -136,13 +136,16 @@ static uint32_t count_useful_partitions(const struct vector_search *s, uint32_t 
 uint32_t vector_search_lacks(struct vector_search *s)
 {
     /* The shortcut divides the default patience by 8, and fades as the patience grows. */
-    enum { SHORTCUT_END = 320, SHORT_PATIENCE_MIN = 3, STEP_SHARE = 4 };
+    enum { SHORTCUT_END = 320, SHORT_PATIENCE_MIN = 3, STEP_SHARE = 4, SCATTERED_FROM = 20 };
     const struct vector_directory *d = s->directory;
     double read = d->count - s->unread_count;
     /* A centroid says less about inner products than about distances. */
     double patience = s->patience * (d->space.metric == ANN_INNER_PRODUCT ? 1.5 : 1);
     sort_stable(s->best, s->kept_count, sizeof *s->best, compare_descending, NULL, compute_over);
-    double wanted = count_useful_partitions(s, s->aim) + patience;
+    double useful = count_useful_partitions(s, s->aim);
+    /* Sets that share only a rare element can be in any partition. */
+    bool is_scattered = d->space.is_sparse || d->space.metric == ANN_JACCARD;
+    double wanted = useful + patience * (is_scattered ? fmax(useful / SCATTERED_FROM, 1) : 1);
     if (s->kept_max == KEPT_PER_AIM * s->aim) {
         double soon = count_useful_partitions(s, s->kept_max) +
                       fmax(patience * patience / SHORTCUT_END, SHORT_PATIENCE_MIN);
@@ -185,8 +188,11 @@ static struct scanned_partition *take_partitions(struct vector_search *s,
         if (sweep)
             out[i].lengths = measure_length(s, s->query) + measure_length(s, centroid);
         out[i].number = d->partitions[position].number;
-        ann_probe_init(&out[i].probe, &d->space, s->query, centroid,
-                       arena_alloc(arena, d->space.width));
+        if (i && d->space.is_sparse)
+            out[i].probe = out[0].probe;
+        else
+            ann_probe_init(&out[i].probe, &d->space, s->query, centroid,
+                           arena_alloc(arena, ann_probe_scratch_bytes(&d->space)));
         compute_tick(d->space.width / 128);
     }
     sort_stable(out, count, sizeof *out, compare_numbers, NULL, NULL);
@@ -231,7 +237,8 @@ static int score_batch(struct vector_search *s, const struct vector_sweep *sweep
                        const struct scanned_partition *partitions, struct batch *b, struct err *err)
 {
     uint32_t count = batch_count(b);
-    size_t code_bytes = ann_code_bytes(&s->index.space);
+    const struct ann_space *space = &s->index.space;
+    size_t code_bytes = ann_code_bytes_max(space), total_bytes = 0;
     bool is_one_partition = b->cols[2].form == VEC_CONST;
     for (uint32_t c = 0; c < b->n_cols - is_one_partition; c++)
         vec_flatten(&b->cols[c], b->sel, b->n_sel, b->arena);
@@ -239,13 +246,16 @@ static int score_batch(struct vector_search *s, const struct vector_sweep *sweep
     const int32_t *positions = b->cols[2].data;
     for (uint32_t i = 0; i < count; i++) {
         uint32_t row = batch_row(b, i);
-        if (vec_is_null(&b->cols[1], row) || codes[row].len != code_bytes)
+        if (vec_is_null(&b->cols[1], row) ||
+            (space->is_sparse ? !ann_code_has_size(space, view_data(&codes[row]), codes[row].len)
+                              : codes[row].len != code_bytes))
             return vector_layout_fail(&s->index, "entry", err);
         const struct scanned_partition *partition =
             &partitions[positions[is_one_partition ? 0 : row]];
-        prefetch_after(view_data(&codes[row]), code_bytes);
+        prefetch_after(view_data(&codes[row]), codes[row].len);
+        total_bytes += codes[row].len;
         if (sweep) {
-            if (!(ann_probe_bound(&partition->probe, &s->index.space, view_data(&codes[row]),
+            if (!(ann_probe_bound(&partition->probe, space, view_data(&codes[row]),
                                   partition->lengths) > sweep->score))
                 take_key(s, &keys[row], sweep->spans);
             continue;
@@ -255,7 +265,7 @@ static int score_batch(struct vector_search *s, const struct vector_sweep *sweep
             keep_entry(s, &keys[row], e, partition->rank);
     }
     s->entries_read += count;
-    return compute_check(COMPUTE_BYTES(count * code_bytes / 4), err);
+    return compute_check(COMPUTE_BYTES(total_bytes / 4), err);
 }
 
 /* `sweep` may be NULL. */

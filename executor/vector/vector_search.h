@@ -3,8 +3,9 @@
  * A search for the best n entries reads partitions in the order of their centroids, and keeps the
  * 8n entries with the best estimated scores. It has read enough when its last `patience` partitions
  * have contributed at most 2.5 % of the best n. If they have contributed as few to the best 8n,
- * fewer partitions prove that. The caller takes the row keys, computes the exact distances, and may
- * then continue with a larger n.
+ * fewer partitions prove that. For sparse vectors and Jaccard distances, the patience grows with
+ * the number of partitions that have contributed. The caller takes the row keys, computes the exact
+ * distances, and may then continue with a larger n.
  *
  * A sweep relies on no estimate. It reads all partitions, and takes every entry that can be within
  * a given score.

@@ -34,7 +34,7 @@ int vector_verify(const struct vector_index *index, const struct kv_read *read,
         uint32_t at = vector_directory_find(d, numbers[i]);
         if (at != VECTOR_NO_PARTITION)
             vector_rows_add_entry(&e.rows, &d->space, numbers[i], vector_directory_centroid(d, at),
-                                  &row_keys->items[i], points + i * d->space.width);
+                                  &row_keys->items[i], points + i * d->space.stride);
         compute_tick(d->space.width / 32);
     }
     vector_directory_unref(d);

@@ -58,7 +58,7 @@ static int pin_partitions(struct inserting *in, const struct item_list *keys, ui
 
 static const float *point_of(const struct inserting *in, uint32_t row)
 {
-    return in->write->points + (size_t)row * in->write->index.space.width;
+    return in->write->points + (size_t)row * in->write->index.space.stride;
 }
 
 static void place_row(struct inserting *in, uint32_t row, uint32_t position)

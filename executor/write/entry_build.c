@@ -96,9 +96,9 @@ static int pass_points(void *arg, const struct item_list *row_keys, const float 
                        struct err *err)
 {
     const struct builder *b = arg;
-    size_t width = write_vector_index(b->target, b->index).space.width;
+    size_t stride = write_vector_index(b->target, b->index).space.stride;
     for (uint32_t i = 0; i < row_keys->n; i++)
-        if (b->sink->add_point(b->sink->ctx, b->index, &row_keys->items[i], points + i * width,
+        if (b->sink->add_point(b->sink->ctx, b->index, &row_keys->items[i], points + i * stride,
                                err))
             return err->code;
     return 0;

@@ -28,7 +28,7 @@ static const struct index_ops vector = {
     .verify_metadata = index_verify_vector_metadata,
 };
 
-/* A vector index whose searches are exact has no entries, and only checks its keys. */
+/* Earlier versions created some hnsw indexes without entries. Those only check their keys. */
 static const struct index_ops exact_vector = {
     .reads_index = true,
     .write = index_write_exact_vector,

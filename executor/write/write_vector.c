@@ -52,17 +52,19 @@ int write_vector_points(struct target *t, uint32_t index, struct batch *rows, co
     struct bytes_view *keys = arena_array(&arena, struct bytes_view, rows->n_rows + 1);
     int rc = target_keys(t, 0, rows, pick, keys, &arena, err);
     rc = rc ? rc : target_compute(t, index, rows, pick, &in, &arena, err);
-    size_t width = space.width, count_max = POINTS_BYTES_MAX / sizeof(float) / width;
+    size_t stride = space.stride, count_max = POINTS_BYTES_MAX / sizeof(float) / stride;
     float *scratch =
-        arena_alloc(&arena, (1 + (in.n < count_max ? in.n : count_max)) * width * sizeof(float));
-    float *points = scratch + width;
+        arena_alloc(&arena, (1 + (in.n < count_max ? in.n : count_max)) * stride * sizeof(float));
+    float *points = scratch + stride;
     for (uint32_t i = 0; !rc && i < in.n; arena_reset(&part_arena)) {
         struct item_list row_keys = {.arena = &part_arena};
         for (; !rc && i < in.n && row_keys.n < count_max; i++) {
             struct datum value = vec_datum(&in.exprs[0], in.rows[i]);
-            bool has_point;
-            rc = vector_class_point(&space, type, &value, scratch, points + row_keys.n * width,
-                                    &has_point, err);
+            bool has_point = false;
+            rc = vector_class_check_value(type, &value, err);
+            rc = rc ? rc
+                    : vector_class_point(&space, type, &value, scratch,
+                                         points + row_keys.n * stride, &has_point, err);
             if (has_point)
                 item_list_push(&row_keys, keys[in.rows[i]]);
         }

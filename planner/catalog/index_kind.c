@@ -56,11 +56,16 @@ uint8_t index_choose_form(const struct cat_index *x)
     for (uint32_t k = 0; k < x->n_keys; k++) {
         const struct item_class *class = item_class_by_oid(index_item_class(x, k));
         if (class)
-            return class->way ? INDEX_INVERTED : class->is_approximate ? INDEX_VECTOR : INDEX_EMPTY;
+            return class->way ? INDEX_INVERTED : class->distance ? INDEX_VECTOR : INDEX_EMPTY;
     }
     return x->method == INDEX_BRIN  ? INDEX_EMPTY
            : x->method == INDEX_GIN ? INDEX_INVERTED
                                     : INDEX_ORDERED;
+}
+
+uint8_t index_choose_rebuilt_form(const struct cat_index *x)
+{
+    return x->form == INDEX_EMPTY && x->method == INDEX_HNSW ? INDEX_VECTOR : x->form;
 }
 
 int64_t index_option_int(const struct cat_index *x, const char *name)

@@ -22,6 +22,9 @@ uint32_t index_extension(const struct cat_index *x, uint32_t k);
 
 /* Returns the enum index_form that the access method and the operator classes call for. */
 uint8_t index_choose_form(const struct cat_index *x);
+/* Returns the form that REINDEX gives an index. It differs only for an hnsw index that an earlier
+ * version created without entries. */
+uint8_t index_choose_rebuilt_form(const struct cat_index *x);
 /* Returns the value of a numeric option of the index, or else its default. Returns 0 if the access
  * method has no such option. */
 int64_t index_option_int(const struct cat_index *x, const char *name);

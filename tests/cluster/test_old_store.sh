@@ -210,4 +210,22 @@ check 'the changes of its publication' IIIDUI "$(sql "$URLS" -c "SELECT string_a
     FROM pg_logical_slot_get_binary_changes('filtered', NULL, NULL, 'proto_version', '1', 'publication_names', 'few')
     WHERE chr(get_byte(data, 0)) IN ('I', 'U', 'D')")"
 check 'its subscription' 'feed|f|{shop}' "$(sql "$URLS" -c 'SELECT subname, subenabled, subpublications FROM pg_subscription')"
+stop_cluster
+
+rm -rf "$DIR/nodes"
+mkdir -m 700 "$DIR/nodes"
+tar -xzSf "$stores/unfilled.tar.gz" -C "$DIR/nodes" || exit 1
+NODES=1 start_cluster "$1"
+nearest="SELECT ARRAY(SELECT id FROM item ORDER BY v <+> '[7.1,1]' LIMIT 2),
+    ARRAY(SELECT id FROM item ORDER BY s <-> '{1:7.1}/2' LIMIT 2), (SELECT id FROM item ORDER BY b <%> 7::bit(16) LIMIT 1)"
+check_nearest() {
+    check "$1: the nearest rows" '{0,8}|{0,8}|0' "$(sql "$URLS" -c "$nearest")"
+    check "$1: the searches that use an index" "$2" "$(sql "$URLS" -c "EXPLAIN $nearest" | grep -c 'Vector Scan')"
+    check "$1: the indexes match" 0 "$("$BUILD/cairnctl" check --url "$(node_http 1)" >/dev/null 2>&1; echo $?)"
+}
+sql "$URLS" -c 'UPDATE item SET id = 0 WHERE id = 7' -c 'ANALYZE item'
+check_nearest 'indexes without entries' 0
+sql "$URLS" -c 'REINDEX INDEX item_v' -c 'REINDEX INDEX CONCURRENTLY item_b' -c 'ALTER TABLE item ALTER s TYPE sparsevec'
+check_nearest 'rebuilt indexes' 3
+check 'its array type keeps its OID' '9502|t' "$(sql "$URLS" -c "SELECT kind::oid, kind = 'vector[]'::regtype FROM item WHERE id = 1")"
 end_rounds

@@ -9,6 +9,8 @@ CREATE INDEX ON plain USING hnsw (v vector_l2_ops);
 CREATE INDEX ON plain USING ivfflat ((v::halfvec(4)) halfvec_cosine_ops) WHERE u % 2 = 0;
 CREATE INDEX CONCURRENTLY ON plain USING hnsw ((binary_quantize(v)::bit(4)) bit_hamming_ops);
 CREATE INDEX ON plain USING hnsw (v vector_l1_ops);
+CREATE INDEX CONCURRENTLY ON plain USING hnsw ((v::sparsevec(4)) sparsevec_ip_ops);
+CREATE INDEX ON plain USING hnsw ((binary_quantize(v)::bit(4)) bit_jaccard_ops);
 INSERT INTO plain VALUES (301, 301, NULL), (302, 302, '[0,0,0,0]');
 COPY plain FROM STDIN;
 303	303	[1,2,3,4]

@@ -1,8 +1,8 @@
 /* Fuzzes the decoders of a vector index's rows. An accepted row must be safe to use, and one that
  * has an exact encoding must survive a round trip.
  *
- * An input has one byte each for the row's kind, the metric, the dimensions minus 1 and the row's
- * number. The payload follows.
+ * An input has one byte each for the row's kind, the kind of space, the dimensions minus 1 and the
+ * row's number. The payload follows.
  */
 #include <assert.h>
 #include <math.h>
@@ -12,32 +12,62 @@
 
 enum {
     KINDS = VECTOR_LOCATOR + 1,
-    METRICS = ANN_HAMMING + 1,
+    METRICS = ANN_JACCARD + 1,
+    SPARSE_KINDS = 4,
     PREFIX_BYTES = 4,
-    WIDTH_MAX = 256,
+    DIMENSIONS_MAX = 256,
+    SPARSE_SPREAD = 8, /* A sparse space has this many times as many dimensions. */
+    STRIDE_MAX = 4096,
+    SCRATCH_BYTES_MAX = 1 << 17,
     NEXT_NUMBER = 5
 };
 
-static const float origin[WIDTH_MAX];
+static const float origin[STRIDE_MAX];
 
 static struct ann_space make_space(const uint8_t *prefix)
 {
-    return ann_space_make((enum ann_metric)(prefix[1] % METRICS), prefix[2] + 1U, 1);
+    static const enum ann_metric sparse[SPARSE_KINDS] = {ANN_L2, ANN_COSINE, ANN_INNER_PRODUCT,
+                                                         ANN_L1};
+    unsigned kind = prefix[1] % (METRICS + SPARSE_KINDS), dimensions = prefix[2] + 1U;
+    return kind < METRICS
+               ? ann_space_make((enum ann_metric)kind, dimensions, 1)
+               : ann_space_make_sparse(sparse[kind - METRICS], dimensions * SPARSE_SPREAD, 1);
+}
+
+/* `vector` has DIMENSIONS_MAX floats. */
+static void make_point(const struct ann_space *space, const float *vector, float *point)
+{
+    struct {
+        uint32_t position;
+        float value;
+    } elements[DIMENSIONS_MAX];
+    uint32_t count = space->dimensions / SPARSE_SPREAD;
+    for (uint32_t i = 0; i < count; i++) {
+        elements[i].position = i * SPARSE_SPREAD;
+        elements[i].value = vector[i];
+    }
+    (void)(space->is_sparse ? ann_space_sparse_point(space, (const uint8_t *)elements, count, point)
+                            : ann_space_point(space, vector, point));
 }
 
 static float estimate(const struct ann_space *space, const float *centroid, const uint8_t *code)
 {
-    static const float query[WIDTH_MAX] = {1, 0, 1};
-    int8_t scratch[WIDTH_MAX];
+    static const float vector[DIMENSIONS_MAX] = {1, 0, 1};
+    static double scratch[SCRATCH_BYTES_MAX / sizeof(double)];
+    float query[STRIDE_MAX];
     struct ann_probe probe;
+    make_point(space, vector, query);
     ann_probe_init(&probe, space, query, centroid, scratch);
     return ann_probe_estimate(&probe, code).score;
 }
 
 static void check_centroid(const struct ann_space *space, const float *centroid)
 {
-    uint8_t code[WIDTH_MAX];
-    ann_code_encode(space, origin, centroid, code);
+    static const float vector[DIMENSIONS_MAX] = {1};
+    uint8_t code[STRIDE_MAX];
+    float point[STRIDE_MAX];
+    make_point(space, vector, point);
+    ann_code_encode(space, point, centroid, code);
     assert(isfinite(estimate(space, centroid, code)));
 }
 
@@ -47,7 +77,7 @@ static bool decode(int kind, const struct ann_space *space, const struct vector_
 {
     struct vector_header header;
     struct vector_partition partition;
-    float point[WIDTH_MAX];
+    float point[STRIDE_MAX];
     uint32_t number;
     switch (kind) {
     case VECTOR_HEADER:
@@ -68,7 +98,7 @@ static bool decode(int kind, const struct ann_space *space, const struct vector_
         vector_rows_add_centroid(again, space, row->number, point);
         return true;
     case VECTOR_ENTRY:
-        if (row->payload.len != ann_code_bytes(space))
+        if (!ann_code_has_size(space, view_data(&row->payload), row->payload.len))
             return false;
         (void)estimate(space, origin, view_data(&row->payload)); /* A search scores any bytes. */
         if (!ann_code_decode(space, view_data(&row->payload), origin, point))
@@ -112,11 +142,11 @@ void fuzz_draw(struct prng *prng, struct buf *out)
     store_le32(prefix, (uint32_t)prng_next(prng));
     uint8_t number = prefix[3] = (uint8_t)(1 + prng_below(prng, NEXT_NUMBER - 1));
     struct ann_space space = make_space(prefix);
-    float vector[WIDTH_MAX], point[WIDTH_MAX];
+    float vector[DIMENSIONS_MAX], point[STRIDE_MAX];
     int exponent = (int)prng_below(prng, 270) - 150;
-    for (size_t i = 0; i < WIDTH_MAX; i++)
+    for (size_t i = 0; i < DIMENSIONS_MAX; i++)
         vector[i] = ldexpf((float)prng_below(prng, 201) - 100, exponent);
-    (void)ann_space_point(&space, vector, point);
+    make_point(&space, vector, point);
 
     struct arena arena;
     arena_init(&arena, NULL);

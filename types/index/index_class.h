@@ -51,9 +51,8 @@ struct item_class {
     const struct item_support *way;
     uint32_t version; /* The cluster version that added the class. */
     /* A class of a method that orders by distance has these members instead of `way`. */
-    uint32_t distance;   /* The OID of its operator. */
-    bool is_approximate; /* Otherwise its indexes have no entries, and searches are exact. */
-    uint8_t metric;      /* enum ann_metric */
+    uint32_t distance; /* The OID of its operator. */
+    uint8_t metric;    /* enum ann_metric */
 };
 const struct item_class *item_class_table(uint32_t *count);
 /* Returns NULL if no operator class has this OID. */

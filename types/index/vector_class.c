@@ -20,8 +20,10 @@ bool vector_class_is_distance(uint32_t oper)
 
 struct ann_space vector_class_space(uint32_t class_oid, uint32_t dimensions)
 {
-    return ann_space_make((enum ann_metric)item_class_by_oid(class_oid)->metric, dimensions,
-                          ROTATION_SEED);
+    const struct item_class *class = item_class_by_oid(class_oid);
+    enum ann_metric metric = (enum ann_metric) class->metric;
+    return class->type == TYPE_SPARSEVEC ? ann_space_make_sparse(metric, dimensions, ROTATION_SEED)
+                                         : ann_space_make(metric, dimensions, ROTATION_SEED);
 }
 
 int vector_class_point(const struct ann_space *space, uint32_t type, const struct datum *value,
@@ -30,7 +32,7 @@ int vector_class_point(const struct ann_space *space, uint32_t type, const struc
     *has_point = false;
     if (value->null)
         return 0;
-    bool is_bits = space->metric == ANN_HAMMING;
+    bool is_bits = ann_space_has_bits(space);
     struct bits bits = is_bits ? bits_of(&value->u.bytes) : (struct bits){0};
     struct vector vector = is_bits ? (struct vector){0} : vector_of(type, &value->u.bytes);
     size_t dimensions = is_bits ? bits.n : vector.dimensions;
@@ -42,17 +44,19 @@ int vector_class_point(const struct ann_space *space, uint32_t type, const struc
         vector_to_floats(&vector, scratch);
         elements = scratch;
     }
-    *has_point = ann_space_point(space, elements, point);
+    if (!space->is_sparse)
+        *has_point = ann_space_point(space, elements, point);
+    else if (vector.count <= ANN_SPARSE_ELEMENTS_MAX)
+        *has_point = ann_space_sparse_point(space, elements, vector.count, point);
     return compute_check(space->width / 16, err);
 }
 
 int vector_class_check_value(uint32_t type, const struct datum *value, struct err *err)
 {
-    enum { NONZERO_MAX = 1000 };
     if (type != TYPE_SPARSEVEC || value->null ||
-        vector_of(type, &value->u.bytes).count <= NONZERO_MAX)
+        vector_of(type, &value->u.bytes).count <= ANN_SPARSE_ELEMENTS_MAX)
         return 0;
     return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED,
                    "sparsevec cannot have more than %d non-zero elements for hnsw index",
-                   NONZERO_MAX);
+                   ANN_SPARSE_ELEMENTS_MAX);
 }

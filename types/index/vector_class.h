@@ -8,13 +8,14 @@
 /* Returns whether some operator class orders by this operator, which may be 0. */
 bool vector_class_is_distance(uint32_t oper);
 
-/* Returns the space of an index with this operator class, which must be approximate. The
+/* Returns the space of an index with this operator class. The
  * dimensions are the type modifier of the index's key. */
 struct ann_space vector_class_space(uint32_t class_oid, uint32_t dimensions);
 
-/* Computes the point of a value of `type`. `point` and `scratch` have space->width floats. A null
- * has no point, and neither has a zero vector under the cosine distance. Fails with data_exception
- * (22000) if the value has other dimensions than the space. */
+/* Computes the point of a value of `type`. `point` has space->stride floats, and `scratch` has
+ * space->width. A null has no point, and neither has a zero vector under the cosine distance or a
+ * value that vector_class_check_value rejects. Fails with data_exception (22000) if the value has
+ * other dimensions than the space. */
 int vector_class_point(const struct ann_space *space, uint32_t type, const struct datum *value,
                        float *scratch, float *point, bool *has_point, struct err *err) MUST_CHECK;
 

@@ -147,6 +147,17 @@ static int plan_exact(struct planner *p, const struct search *s, const struct di
 
 /* ---- the scan ---- */
 
+/* Returns the number of dense dimensions that take as long to compare as one key. */
+static double count_words(struct planner *p, const struct pnearest *search)
+{
+    enum { WORDS_PER_SPARSE_BYTE = 3, SPARSE_BYTES_MIN = 256 };
+    if (search->query->type != TYPE_SPARSEVEC)
+        return search->query->type == TYPE_BIT ? search->dimensions / 8.0 : search->dimensions;
+    struct expr *const *args = search->distance->args;
+    double bytes = fmax(expr_width(p, args[0]), expr_width(p, args[1]));
+    return WORDS_PER_SPARSE_BYTE * fmax(bytes, SPARSE_BYTES_MIN);
+}
+
 /* The cost is linear in the rows taken. The share of entries whose rows pass the filter decides how
  * many are fetched, and more candidates come from more partitions. */
 static void price_scan(struct planner *p, struct pnode *n, struct pnearest *search)
@@ -154,7 +165,7 @@ static void price_scan(struct planner *p, struct pnode *n, struct pnearest *sear
     enum { ENTRIES_PER_CANDIDATE = 100 };
     double all = rel_known(p, n->rel)->rows;
     double entries = fmax(all * index_share(p, n->rel, n->index, NULL, 0), 1);
-    double words = search->query->type == TYPE_BIT ? search->dimensions / 8.0 : search->dimensions;
+    double words = count_words(p, search);
     double compare_us = distance_us + words * distance_dimension_us;
     n->rows = fmax(fmin(all * terms_selectivity(p, n->terms, n->n_terms), entries), 1);
     n->scanned = fmin(entries, PLAN_VECTOR_PATIENCE * PARTITION_ENTRIES);

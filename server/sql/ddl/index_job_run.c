@@ -4,6 +4,7 @@
  *
  * A step saves the checkpoint in its own transaction, so it takes effect exactly once.
  */
+#include "planner/catalog/index_kind.h"
 #include "server/sql/ddl/index/ddl_index_drop.h"
 #include "server/sql/ddl/index/index_job.h"
 #include "server/sql/ddl/index_fill.h"
@@ -122,6 +123,7 @@ static int add_spare(struct ddl *d, void *arg, struct err *err)
     x->name = arena_strdup(copy->arena, name);
     x->keys = arena_memdup(copy->arena, x->keys, x->n_keys * sizeof *x->keys);
     x->constraint_oid = 0;
+    x->form = index_choose_rebuilt_form(x);
     x->valid = x->clustered = x->identifies = x->retired = false;
     int rc = ddl_oid(d, &x->oid, err);
     if (!rc)
@@ -148,11 +150,13 @@ static int exchange(struct ddl *d, void *arg, struct err *err)
     x->storage = spare->storage;
     x->schema = spare->schema;
     x->keys = spare->keys;
+    x->form = spare->form;
     x->valid = true;
     x->retired = false;
     spare->storage = old.storage;
     spare->schema = old.schema;
     spare->keys = old.keys;
+    spare->form = old.form;
     spare->retired = old.retired;
     return ddl_put_unless(open_to_readers(d, j, x, err), d, table, copy, err);
 }

@@ -83,6 +83,8 @@ static void test_rotation_keeps_distances(void **state)
         run_trial(&space, &random, 1, &t);
         float expected = distance_l2_squared(t.vectors[0], t.vectors[1], dimensions[i]);
         assert_true(fabsf(ann_space_score(&space, t.query, t.point) - expected) < expected * 1e-4f);
+        ann_space_unrotate(&space, t.query);
+        assert_true(distance_l2_squared(t.query, t.vectors[0], space.width) < 1e-9f);
     }
 }
 
@@ -158,6 +160,118 @@ static void test_all_kernels_give_the_stored_bits(void **state)
     assert_int_equal(hash_trials(""), checksum);
 }
 
+/* ---- the spaces whose scores do not follow from the coordinates ---- */
+
+enum { SPARSE_STEP = 4096, STRIDE_MAX = 3072, CODE_BYTES_MAX = 8192 };
+
+/* Spreads a sparse vector, so that its positions share slots in the table of a query. */
+static bool make_point(const struct ann_space *space, const float *vector, size_t n, float *point)
+{
+    struct {
+        uint32_t position;
+        float value;
+    } elements[WIDTH_MAX];
+    uint8_t bits[WIDTH_MAX / 8] = {0};
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < n; i++) {
+        bits[i / 8] |= (uint8_t)((vector[i] != 0) << (7 - i % 8));
+        elements[count].position = space->dimensions > n && i % 2 ? i * SPARSE_STEP : i;
+        elements[count].value = vector[i];
+        count += vector[i] != 0 && (space->dimensions == n || i % 2);
+    }
+    if (space->is_sparse)
+        return ann_space_sparse_point(space, (const uint8_t *)elements, count, point);
+    return ann_space_point(space, ann_space_has_bits(space) ? (const void *)bits : vector, point);
+}
+
+/* Computes a score as the SQL operators do. */
+static float score_vectors(enum ann_metric metric, const float *a, const float *b, size_t n)
+{
+    double common = 0, all = 0, product = distance_dot(a, b, n);
+    for (size_t i = 0; i < n; i++) {
+        common += a[i] != 0 && b[i] != 0;
+        all += a[i] != 0 || b[i] != 0;
+    }
+    double lengths = sqrt((double)distance_dot(a, a, n) * distance_dot(b, b, n));
+    return metric == ANN_L1              ? distance_l1(a, b, n)
+           : metric == ANN_L2            ? distance_l2_squared(a, b, n)
+           : metric == ANN_INNER_PRODUCT ? (float)-product
+           : metric == ANN_COSINE        ? (float)(2 - 2 * fmax(fmin(product / lengths, 1), -1))
+                                         : (float)(common ? 1 - common / all : 1);
+}
+
+/* Checks the estimate and the bound for random vectors, and adds the stored bytes to the hash. */
+static uint64_t check_code(const struct ann_space *space, size_t n, float scale,
+                           struct prng *random, uint64_t hash)
+{
+    float vectors[3][WIDTH_MAX] = {{0}}, points[3][STRIDE_MAX], decoded[STRIDE_MAX];
+    const float *query = points[0], *point = points[1], *centroid = points[2];
+    uint8_t code[CODE_BYTES_MAX];
+    for (int v = 0; v < 3; v++) {
+        fill(random, scale, n, vectors[v]);
+        for (size_t i = 0; i < n; i++)
+            if ((space->dimensions > n && i % 2 == 0) || prng_chance(random, 0.3))
+                vectors[v][i] = 0;
+        if (!make_point(space, vectors[v], n, points[v]))
+            return hash;
+        assert_true(ann_space_contains(space, points[v]));
+    }
+    size_t size = ann_code_bytes(space, point);
+    ann_code_encode(space, point, centroid, code);
+    assert_true(ann_code_has_size(space, code, size) && !ann_code_has_size(space, code, size - 1));
+    assert_true(ann_code_decode(space, code, centroid, decoded));
+
+    struct ann_probe probe;
+    void *scratch = mem_alloc(ann_probe_scratch_bytes(space));
+    ann_probe_init(&probe, space, query, centroid, scratch);
+    struct ann_estimate e = ann_probe_estimate(&probe, code);
+    float score = score_vectors(space->metric, vectors[0], vectors[1], n);
+    float lengths = sqrtf(distance_dot(query, query, space->width)) +
+                    sqrtf(distance_dot(centroid, centroid, space->width));
+    float bound = ann_probe_bound(&probe, space, code, lengths);
+    free(scratch);
+    assert_true(isfinite(e.score) && isfinite(e.error));
+    assert_false(bound > score);
+    if (scale == 1) {
+        assert_true(fabsf(e.score - score) <= 2 * e.error + 1e-4f * (1 + fabsf(score)));
+        assert_true(bound >= score - 0.02f * (1 + fabsf(score)));
+        assert_true(distance_l2_squared(decoded, point, space->width) <=
+                    1e-3f * distance_l2_squared(centroid, point, space->width));
+    }
+    return hash_bytes(code, size, hash_bytes(point, space->width * sizeof *point, hash));
+}
+
+static uint64_t check_codes(const char *optimizations)
+{
+    static const float scales[] = {0, 1e-44f, 1e-22f, 1e-17f, 1, 1, 1, 1e15f, 1e19f, 3e38f};
+    static const enum ann_metric sparse[] = {ANN_L2, ANN_COSINE, ANN_INNER_PRODUCT, ANN_L1};
+    struct err err;
+    assert_int_equal(optimization_configure(optimizations, &err), 0);
+    struct prng random;
+    prng_init(&random, 6);
+    uint64_t hash = 0;
+    for (size_t i = 0; i < DIMENSION_COUNT * (sizeof scales / sizeof *scales); i++) {
+        uint32_t n = dimensions[i % DIMENSION_COUNT];
+        struct ann_space spaces[10] = {ann_space_make(ANN_L1, n, i),
+                                       ann_space_make(ANN_JACCARD, n, i)};
+        for (size_t k = 0; k < 8; k++)
+            spaces[2 + k] = ann_space_make_sparse(sparse[k / 2], k % 2 ? n * SPARSE_STEP : n, i);
+        for (size_t k = 0; k < sizeof spaces / sizeof *spaces; k++)
+            hash = check_code(&spaces[k], n, scales[i / DIMENSION_COUNT], &random, hash);
+    }
+    return hash;
+}
+
+/* As above, the checksum must never change. */
+static void test_taxicab_jaccard_and_sparse_codes(void **state)
+{
+    const uint64_t checksum = 0x19521fb8ff07e942;
+    assert_int_equal(check_codes("off"), checksum);
+    assert_int_equal(check_codes(""), checksum);
+}
+
+/* ---- clusters ---- */
+
 static bool stop_at_once(uint32_t units)
 {
     return true;
@@ -220,6 +334,7 @@ int main(void)
         cmocka_unit_test(test_estimates_are_within_their_error),
         cmocka_unit_test(test_bounds_hold_for_the_worst_query),
         cmocka_unit_test(test_all_kernels_give_the_stored_bits),
+        cmocka_unit_test(test_taxicab_jaccard_and_sparse_codes),
         cmocka_unit_test(test_clusters),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -139,7 +139,7 @@ static bool is_doubtful(const struct ddl *d, const struct cat_index *x, bool con
     enum key_stamp stamp = ddl_compare_stamps(d->view, x);
     if (concurrently)
         return x->valid && stamp == KEY_STAMP_OTHER;
-    if (x->form == INDEX_VECTOR) /* It gets new centroids. */
+    if (index_choose_rebuilt_form(x) == INDEX_VECTOR) /* It gets new centroids. */
         return true;
     return !x->valid || x->predicate || index_has_expressions(x) || stamp != KEY_STAMP_CURRENT;
 }
@@ -212,6 +212,7 @@ static int rebuild_secondary(struct ddl *d, const struct cat_object *old, struct
         if (!b->chosen[i])
             continue;
         x->valid = true;
+        x->form = index_choose_rebuilt_form(x);
         rc = rebuild_index(d, copy, x, err);
     }
     return rc;
