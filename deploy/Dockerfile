@@ -8,7 +8,7 @@ FROM $BASE AS build
 WORKDIR /src
 COPY deploy/deps.sh deploy/packages.txt deploy/
 RUN deploy/deps.sh build rootfs
-# This includes build/postgresql-18, if "deploy/deps.sh pg-dump" has installed it.
+# This includes the pg_dump of build/postgresql-18, if "deploy/deps.sh pg-dump" has installed it.
 COPY . .
 ARG COMMIT
 RUN make -j"$(nproc)" ${COMMIT:+COMMIT=$COMMIT} DEBUG_INFO= build/cairnd build/cairnsql build/cairnctl

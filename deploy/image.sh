@@ -31,7 +31,8 @@ else
     (cd "$ROOT" && git ls-files -z | xargs -0 sh -c 'for f; do [ -f "$f" ] && printf "%s\0" "$f"; done' sh |
         tar --null -T - -cf -) | tar -xf - -C "$context"
     if [ -d "$ROOT/build/postgresql-18" ]; then
-        mkdir "$context/build" && cp -RH "$ROOT/build/postgresql-18" "$context/build"
+        (cd "$ROOT" && cp --parents build/postgresql-18/bin/pg_dump build/postgresql-18/bin/pg_restore \
+            build/postgresql-18/conda-meta/postgresql-*.json "$context")
     fi
     set -- -f "$context/deploy/Dockerfile" --build-arg "BASE=$BASE" \
         --build-arg "COMMIT=$(git -C "$ROOT" rev-parse --short=12 HEAD)"

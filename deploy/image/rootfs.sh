@@ -23,12 +23,25 @@ make_directories() {
     echo 'hosts: files dns' >"$ROOT/etc/nsswitch.conf"
 }
 
+# "cairnctl import" needs a pg_dump and a pg_restore that are as new as its source. Those that "deps.sh pg-dump"
+# installs use the system's libraries here, because their own would add 10 MB.
+copy_dump_programs() {
+    local newer=$HERE/../../build/postgresql-18
+    if [ -x "$newer/bin/pg_dump" ]; then
+        install -s -t "$ROOT/usr/bin" "$newer"/bin/{pg_dump,pg_restore}
+        install -D -m 644 -t "$ROOT/usr/share/doc/conda-meta" "$newer"/conda-meta/postgresql-*.json
+    else
+        install -t "$ROOT/usr/bin" "$CLIENTS"/{pg_dump,pg_restore}
+    fi
+    LD_BIND_NOW=1 "$ROOT/usr/bin/pg_dump" --version
+    LD_BIND_NOW=1 "$ROOT/usr/bin/pg_restore" --version
+}
+
 copy_programs() {
     local name
     install -s -t "$ROOT/usr/local/bin" "$BUILD"/{cairnd,cairnctl}
     install -t "$ROOT/usr/bin" /bin/bash /bin/busybox /usr/bin/curl /usr/bin/zstd
-    # "cairnctl import" reads the schema of a PostgreSQL database with these.
-    install -t "$ROOT/usr/bin" "$CLIENTS"/{pg_dump,pg_restore}
+    copy_dump_programs
     install -s -t "$ROOT/usr/libexec" "$CLIENTS"/{psql,pg_isready} "$BUILD/cairnsql"
     ldd "$ROOT"/usr/{local/bin,bin,libexec}/* | awk '/^\t/' | grep -o '/[^ ]*' | sort -u >"$WORK/libraries"
     while read -r name; do install -D "$name" "$ROOT/usr${name#/usr}"; done <"$WORK/libraries"
@@ -42,27 +55,6 @@ copy_programs() {
     install "$HERE/client.sh" "$ROOT/usr/local/bin/psql"
     ln -s psql "$ROOT/usr/local/bin/pg_isready"
     ln -s psql "$ROOT/usr/local/bin/cairnsql"
-}
-
-# "deps.sh pg-dump" installs a newer PostgreSQL than the system has. Its programs find their own libraries
-# in ../lib, and conda-meta has the version and license of each package that these come from.
-copy_newer_dump_programs() {
-    local name prefix=$HERE/../../build/postgresql-18 into=$ROOT/opt/postgresql
-    if [ -x "$prefix/bin/pg_dump" ]; then
-        prefix=$(realpath "$prefix")
-        install -D -s -t "$into/bin" "$prefix"/bin/{pg_dump,pg_restore}
-        ln -sf ../../opt/postgresql/bin/{pg_dump,pg_restore} "$ROOT/usr/bin"
-        ldd "$prefix"/bin/{pg_dump,pg_restore} | awk '$2 == "=>" { print $3 }' | sort -u | while read -r name; do
-            case $name in
-            "$prefix"/*) install -D -t "$into/lib" "$name" ;;
-            *) install -D "$name" "$ROOT/usr${name#/usr}" ;;
-            esac
-        done
-        grep -lF "$(cd "$into" && printf '"%s"\n' bin/* lib/*)" "$prefix"/conda-meta/*.json |
-            xargs install -D -m 644 -t "$into/conda-meta"
-    elif [ "$(basename "${CLIENTS%/bin}")" -lt 18 ]; then
-        echo "rootfs.sh: the image cannot import a server that is newer than $("$CLIENTS/pg_dump" --version)" >&2
-    fi
 }
 
 copy_data() {
@@ -104,7 +96,6 @@ record_packages() {
 
 make_directories
 copy_programs
-copy_newer_dump_programs
 copy_data
 trim_icu_data
 record_packages
