@@ -14,6 +14,21 @@ static const char key_query[] =
     " AND CASE relreplident WHEN 'i' THEN indisreplident WHEN 'd' THEN indisprimary"
     " ELSE relreplident = 'f' END ORDER BY NOT indisprimary, indexrelid LIMIT 1";
 
+/* An index is better advice than FULL. */
+static int advise_index(struct migrate *m, struct migrate_table *t, struct err *err)
+{
+    if (migrate_sql_run(
+            &m->source, err,
+            "SELECT 'USING INDEX ' || quote_ident(i.relname) FROM pg_class c, pg_class i"
+            " WHERE c.oid = %u AND i.oid IN (SELECT indexrelid" USABLE_INDEXES ")"
+            " ORDER BY i.relname LIMIT 1",
+            t->oid))
+        return err->code;
+    if (PQntuples(m->source.result))
+        t->identity_advice = arena_strdup(&m->arena, migrate_sql_text(&m->source, 0, 0));
+    return 0;
+}
+
 static int read_columns(struct migrate *m, struct migrate_table *t, struct err *err)
 {
     struct migrate_sql *s = &m->source;
@@ -52,7 +67,7 @@ static int read_columns(struct migrate *m, struct migrate_table *t, struct err *
     t->generated_columns = arena_strdup(&m->arena, buf_text(&generated));
     buf_done(&sent);
     buf_done(&generated);
-    return 0;
+    return t->identity_advice ? advise_index(m, t, err) : 0;
 }
 
 /* Folding reorders changes. A CHECK may notice that, and so may a second unique index in
@@ -104,8 +119,7 @@ static void add_tables(struct migrate *m)
         struct migrate_table *t = arena_new(&m->arena, struct migrate_table);
         t->oid = oid;
         t->name = arena_strdup(&m->arena, migrate_sql_text(s, i, 1));
-        if (!migrate_sql_is_true(s, i, 2))
-            t->identity_advice = arena_strdup(&m->arena, migrate_sql_text(s, i, 5));
+        t->identity_advice = migrate_sql_is_true(s, i, 2) ? NULL : "FULL";
         t->size_bytes = migrate_sql_number(s, i, 3);
         t->pages = migrate_sql_number(s, i, 4);
         intmap_put(&m->tables, oid, t);
@@ -121,13 +135,10 @@ int migrate_tables_read(struct migrate *m, struct err *err)
         m->is_reverse
             ? "0, 0"
             : "pg_table_size(oid), pg_relation_size(oid) / current_setting('block_size')::int";
-    if (migrate_sql_run(
-            &m->source, err,
-            "SELECT oid, oid::regclass, relreplident = 'f', %s, coalesce((SELECT 'USING INDEX ' ||"
-            " quote_ident(min(i.relname)) FROM pg_class i WHERE i.oid IN (SELECT "
-            "indexrelid" USABLE_INDEXES ")), 'FULL')" MIGRATE_USER_RELATIONS
-            "AND relkind = 'r' AND relpersistence = 'p' ORDER BY 4 DESC, 1",
-            sizes))
+    if (migrate_sql_run(&m->source, err,
+                        "SELECT oid, oid::regclass, relreplident = 'f', %s" MIGRATE_USER_RELATIONS
+                        "AND relkind = 'r' AND relpersistence = 'p' ORDER BY 4 DESC, 1",
+                        sizes))
         return err->code;
     add_tables(m);
     for (size_t i = known_count; i < m->tables.count; i++)
