@@ -37,6 +37,12 @@ static int run_tool(struct migrate *m, const char *const *argv, char **environme
     }
     fclose(log);
     lseek(fileno(output), 0, SEEK_SET);
+    /* If the source has gone away, that is the cause, and it has another exit status. */
+    struct err cause;
+    if (rc && migrate_sql_run(&m->source, &cause, "SELECT")) {
+        *err = cause;
+        return err->code;
+    }
     return rc;
 }
 

@@ -41,6 +41,13 @@ chmod +x "$DIR/pg_dump"
 PATH=$DIR:$PATH "$BUILD/cairnctl" import "$SOURCE?password=hidden&sslpassword=hidden" --url "$(node_http 1)" --dry-run >"$DIR/said" 2>&1
 check 'the list of processes has no password' 0 "$(grep -ac hidden "$DIR/arguments")"
 check 'the time zone is reported' 1 "$(grep -c 'time zone Asia/Tokyo' "$DIR/said")"
+cat >"$DIR/pg_dump" <<END
+#!/bin/sh
+psql -Xq '$SOURCE' -c "SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE application_name = 'cairnctl import'" >&2
+exit 1
+END
+PATH=$DIR:$PATH "$BUILD/cairnctl" import "$SOURCE" --url "$(node_http 1)" --dry-run >"$DIR/said" 2>&1
+check 'the source goes away during pg_dump' 1 $?
 imports 5 'ALTER TABLE public.keyless REPLICA IDENTITY FULL' --dry-run
 check 'only the root cause is reported' 'in EXTENSION seg' "$(grep -o 'in [A-Z ]* [a-z._]*' "$DIR/said")"
 old 'ALTER TABLE keyless REPLICA IDENTITY FULL'
