@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "client/files/footer.h"
 #include "client/files/header_choice.h"
 #include "client/files/legacy_encoding.h"
 #include "client/files/unfinished.h"
@@ -233,7 +234,9 @@ int data_file_read(struct data_file *f, const char *member, struct source *s, st
     }
     if (!s->encoding && legacy_encoding_recognize(f->fd, &s->encoding, err))
         return err->code;
-    return header_choice_make(s, NULL, err) ? err->code : source_csv_open(s, err);
+    if (header_choice_make(s, NULL, err) || source_csv_open(s, err))
+        return err->code;
+    return footer_find_notes(s, err);
 }
 
 void data_file_close(struct data_file *f)

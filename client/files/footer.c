@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 
+#include "client/files/mapping.h"
 #include "client/files/spelling.h"
 #include "client/files/totals.h"
 
@@ -108,5 +109,36 @@ int footer_find(struct source *s, struct err *err)
                     "From line %" PRIu64 ", rows with a single text are loaded as data. If they "
                     "are notes, give --skip-lines %" PRIu64 "-%" PRIu64 ".",
                     f.lone_line, f.lone_line, f.last_line);
+    return 0;
+}
+
+int footer_find_notes(struct source *s, struct err *err)
+{
+    struct err ignored; /* It recurs when the rows are loaded. */
+    uint64_t notes_line = 0, last_line = 0, empty_count = 0, row_count = 0, bytes = 0;
+    if (s->is_export || s->column_count < 2 || s->options->skip_lines || s->options->rejects)
+        return 0;
+    if (s->rewind(s, err))
+        return err->code;
+    for (; !s->next(s, &ignored) && s->has_row; empty_count = s->empty_count) {
+        struct field first = s->fields[0];
+        bool is_lone = first.len;
+        for (int i = 1; i < s->column_count; i++)
+            is_lone &= !s->fields[i].len;
+        bool may_begin = row_count++ > 1 && s->empty_count > empty_count && is_lone &&
+                         has_colon(first) && memchr(first.text, ' ', first.len);
+        bytes += s->raw.len;
+        if (bytes > MAPPING_SAMPLE_BYTES || (is_lone && !notes_line && !may_begin))
+            return 0;
+        notes_line = !is_lone ? 0 : notes_line ? notes_line : s->line;
+        last_line = s->line;
+    }
+    s->is_unclear = false;
+    s->footer_line = s->has_row ? 0 : notes_line;
+    if (s->footer_line)
+        source_note(s,
+                    "Skipping lines %" PRIu64 " to %" PRIu64 ", which have notes. "
+                    "--skip-lines none loads them.",
+                    notes_line, last_line);
     return 0;
 }

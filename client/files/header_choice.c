@@ -74,36 +74,70 @@ static void choose_none(struct source *s, uint64_t line, const char *why)
                 why, line, s->sheet ? "--from and " : "", line);
 }
 
+/* Returns true for the names that Excel gives the columns of a table without a header. */
+static bool has_placeholders(const struct source *s)
+{
+    for (int i = 0; i < s->column_count; i++) {
+        char name[32];
+        snprintf(name, sizeof name, "Column%d", i + 1);
+        if (strcmp(s->columns[i].name, name) != 0)
+            return false;
+    }
+    return true;
+}
+
+/* Chooses the next row if it has words above numbers, and the supposed header is a title, names
+ * groups of columns or has placeholders. */
+static int try_next_row(struct source *s, const struct workbook_sheet *sheet,
+                        const struct source *trial, uint64_t next_line, struct err *err)
+{
+    uint64_t line = trial->header_line;
+    bool is_doubtful = trial->is_unclear
+                           ? next_line > line + 1 || (sheet && has_fuller_row_below(sheet, line))
+                           : sheet && has_placeholders(trial);
+    struct header_evidence e;
+    if (!is_doubtful || !next_line)
+        return 0;
+    if (header_evidence_weigh(trial, next_line, &e, err))
+        return err->code;
+    if (e.is_words && e.has_names && !e.is_text)
+        choose_line(s, next_line);
+    return 0;
+}
+
+static void weigh_first_row(struct source *s, const struct workbook_sheet *sheet,
+                            const struct source *trial, const struct header_evidence *e)
+{
+    uint64_t line = trial->header_line;
+    bool is_first = line == (sheet ? sheet->rows->number : 1);
+    if (trial->is_unclear && e->has_numbered_names)
+        choose_line(s, line);
+    else if (s->has_named_table)
+        return;
+    else if (is_first &&
+             (trial->is_unclear ? e->has_values : !sheet && e->has_code && !e->has_names))
+        choose_none(s, line, "the first row is like the others");
+    else if (sheet && e->is_text && !e->has_names && !is_shown_as_header(sheet, line))
+        choose_none(s, line, "nothing sets a header apart");
+}
+
 static int choose(struct source *s, const struct workbook_sheet *sheet, const struct source *trial,
                   struct err *err)
 {
-    uint64_t line = trial->header_line;
-    uint64_t shown = sheet && trial->is_unclear ? find_shown_header(sheet, line) : 0;
+    uint64_t shown = sheet && trial->is_unclear ? find_shown_header(sheet, trial->header_line) : 0;
     struct header_evidence e;
-    /* The upper row of two names groups of columns. */
-    if (sheet && trial->is_unclear && !shown && has_fuller_row_below(sheet, line)) {
-        if (header_evidence_weigh(trial, line + 1, &e, err))
-            return err->code;
-        shown = e.is_words && e.has_names && !e.is_text ? line + 1 : 0;
-    }
     if (shown) {
         choose_line(s, shown);
         return 0;
     }
-    if (!sheet && !trial->is_unclear)
-        return 0;
-    if (header_evidence_weigh(trial, line, &e, err))
+    if (header_evidence_weigh(trial, trial->header_line, &e, err) ||
+        try_next_row(s, sheet, trial, e.next_line, err))
         return err->code;
+    if (s->header)
+        return 0;
     if (sheet && !trial->is_unclear && !e.is_text)
         return find_units(s, sheet, trial, err);
-    if (trial->is_unclear && e.has_numbered_names)
-        choose_line(s, line);
-    else if (s->has_named_table)
-        return 0;
-    else if (trial->is_unclear && e.has_values && line == (sheet ? sheet->rows->number : 1))
-        choose_none(s, line, "the first row is like the others");
-    else if (sheet && e.is_text && !e.has_names && !is_shown_as_header(sheet, line))
-        choose_none(s, line, "nothing sets a header apart");
+    weigh_first_row(s, sheet, trial, &e);
     if (sheet && e.is_text && e.gap_line)
         source_note(s,
                     "Another list may begin below the empty line %" PRIu64
@@ -121,7 +155,7 @@ int header_choice_make(struct source *s, const struct workbook_sheet *sheet, str
     options.notes = NULL;
     struct source *trial = source_create_trial(s, &options);
     bool has_line = (!source_csv_open(trial, &ignored) || trial->is_unclear) && trial->header_line;
-    int code = has_line ? choose(s, sheet, trial, err) : 0;
+    int code = has_line && !trial->is_export ? choose(s, sheet, trial, err) : 0;
     source_destroy(trial);
     return code;
 }

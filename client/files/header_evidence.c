@@ -11,6 +11,7 @@
 
 enum { ROWS_MAX = 100, SHAPED_VALUES_MIN = 3, CATEGORY_VALUES_MIN = 10, CATEGORIES_MAX = 8 };
 enum { HEADING_BYTES_MAX = 40, COMPOUNDS_MIN = 3, YEAR_MIN = 1700, YEAR_MAX = 2200 };
+enum { CODE_DIGITS_MIN = 3 };
 enum shape { HAS_DIGIT = 1, IS_ADDRESS = 2, IS_UPPER_CASE = 4, IS_DATA = 8, IS_DATE = 16 };
 
 /* The usual headings of lists and legends, as simplified names. */
@@ -34,7 +35,7 @@ struct column {
     unsigned heading_shape, common_shape;
     int count, data_count, integer_count, year_count, category_count;
     uint64_t categories[CATEGORIES_MAX + 1]; /* The hashes of the first distinct values. */
-    bool repeats_heading;
+    bool repeats_heading, has_other_pattern;
     double number, min, max; /* Those of the heading and of the values, or NaN. */
 };
 
@@ -67,6 +68,18 @@ static unsigned shape_of(const struct source *s, struct field f)
     return shape;
 }
 
+static bool has_pattern_of_heading(const struct column *c, struct field f)
+{
+    int digit_count = 0;
+    for (size_t i = 0; f.len == c->heading_len && i < f.len; i++) {
+        uint8_t own = f.text[i], other = c->heading[i];
+        if (own != other && !(isdigit(own) && isdigit(other)) && !(isupper(own) && isupper(other)))
+            return false;
+        digit_count += isdigit(own) != 0;
+    }
+    return digit_count >= CODE_DIGITS_MIN;
+}
+
 static void add_value(struct column *c, struct field f, unsigned shape)
 {
     uint64_t hash = 0;
@@ -77,6 +90,7 @@ static void add_value(struct column *c, struct field f, unsigned shape)
     c->max = fmax(c->count ? c->max : NAN, number);
     c->integer_count += number == floor(number);
     c->year_count += is_year(number);
+    c->has_other_pattern |= !has_pattern_of_heading(c, f);
     c->count++;
     c->data_count += (shape & IS_DATA) != 0;
     c->repeats_heading |= f.len == c->heading_len && memcmp(f.text, c->heading, f.len) == 0;
@@ -143,7 +157,11 @@ static bool has_values(const struct column *columns, int count)
         fitting += fits_values(c);
         others += !is_year(c->number);
     }
-    is_series &= number_count > 2 ? step != 0 : step == (number_count - 1);
+    /* A data frame names its only column of values 0. */
+    const struct column *last = &columns[count - 1];
+    is_series &= number_count > 2   ? step != 0
+                 : number_count > 1 ? step == 1
+                                    : last->heading_len == 1 && *last->heading == '0';
     return others && !is_series && fitting * 4 >= number_count * 3;
 }
 
@@ -189,6 +207,7 @@ static void conclude(const struct column *columns, int count, struct header_evid
         if (!c->heading_len)
             continue;
         filled++;
+        e->has_code |= c->count >= CATEGORY_VALUES_MIN && !c->has_other_pattern;
         e->has_names |= has_data && !is_data;
         distinct += !is_data && has_distinct_heading(c);
         compounds += ends_with_usual_heading(c);
@@ -234,13 +253,15 @@ int header_evidence_weigh(const struct source *s, uint64_t line, struct header_e
     uint64_t last_line = line;
     for (int i = 0; !code && i <= ROWS_MAX && !rows->next(rows, &ignored) && rows->has_row; i++) {
         add_row(columns, rows, line);
+        e.next_line = i == 1 ? rows->line : e.next_line;
         if (!e.gap_line && i > 1 && rows->line > last_line + 1)
             e.gap_line = last_line + 1;
         last_line = rows->line;
     }
-    conclude(columns, rows->column_count, &e);
-    if (!code)
+    if (!code) {
+        conclude(columns, rows->column_count, &e);
         *out = e;
+    }
     for (int i = 0; i < rows->column_count; i++)
         free(columns[i].heading);
     free(columns);

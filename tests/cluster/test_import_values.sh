@@ -230,6 +230,10 @@ check 'groups of columns, and labeled notes' '2|4|8' "$(ask 'SELECT count(*), su
 loads '' '(0.5,1.5,2)' '0,1,2\n0.5,1.5,2\n'
 loads '' '(x,1,0.5)' 'land,2019 (r),2020\nx,1,0.5\n'
 check 'a row of units' 6 "$(ask 'SELECT sum(depth) FROM legends_units')"
+loads '' '(x,1)(y,2)' 'Bonds by region, in 2018\n\nland,usd\nx,1\ny,2\n,\nSource: a survey\n'
+loads '' '(0,w)(1,x)(2,y)(3,z)' '0,w\n1,x\n2,y\n3,z\n'
+loads '' "$(seq -f '(x,A%g)' 100 110 | tr -d '\n')" "$(seq -f 'x,A%g' 100 110)"
+check 'placeholders above a header' 3 "$(ask 'SELECT sum(n) FROM legends_placeholders')"
 stops '' 'whether line 1 has' 'nm,400.25\n1,1.5\n2,2\n3,3\n'
 tool import "$BOOKS/formula.xlsx"
 says 'row 2, column 1 has no stored result'
