@@ -66,7 +66,7 @@ struct mapping_column {
     uint64_t clocks, durations; /* The time cells of a sheet, and those of them beyond a day. */
     uint64_t late_years;        /* The dates with a short year that cannot begin with their year. */
     int date_separator;         /* That of the dates which decide or need an order. */
-    bool has_comma, has_short_value, would_change;
+    bool has_comma, has_cents, has_short_value, would_change;
     const char *null_word; /* A value of the sample that other programs write for NULL. */
     unsigned noted_changes, noted_losses; /* The spellings that have had a note. */
     struct json_shape *shape; /* NULL unless JSON objects become composite or hstore values. */

@@ -68,6 +68,8 @@ static void observe_number(struct mapping *m, struct mapping_column *c, struct f
     unsigned comma = spelling_number(f, mark ? *mark : ',', out);
     record(&c->number, point, comma, f, m->source->line);
     c->number.ambiguous += has_two_readings(out, middle);
+    /* No list has an item such as the "02" of "1,02". */
+    c->has_cents |= comma && f.len > 3 && memcmp(f.text + f.len - 3, ",0", 2) == 0;
     c->grouped += (point & SPELLING_GROUPED) != 0;
     c->lists += (point & SPELLING_LIST) != 0;
     c->odd_signs += ((point | comma) & SPELLING_ODD_SIGN) != 0;
@@ -279,7 +281,7 @@ static const char *find_doubt(const struct mapping *m, const struct mapping_colu
         if (other->number.either == other->values && !s->columns[other - m->columns].is_marked_text)
             commas += mapping_proofs(&other->number, 1);
     if (s->delimiter == ',' && mapping_proofs(e, 1) && commas < MAPPING_PROOFS_MIN &&
-        !(e->proof_flags[1] & SPELLING_GROUPED))
+        !c->has_cents && !(e->proof_flags[1] & SPELLING_GROUPED))
         return "too few values have a decimal comma. --decimal comma reads them as numbers";
     return NULL;
 }

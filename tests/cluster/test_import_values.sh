@@ -36,6 +36,7 @@ stops() { # COLUMNS MESSAGE CONTENT OPTION...
 
 # ---- decimal marks and date orders ----
 loads '' '(1.250,3)(2.500,4,5)' 'a,b\n1.250,3\n2.500,"4,5"\n'
+loads '' '(0.02,x)(1.14,y)' 'a,b\n"0,02",x\n"1,14",y\n'
 next 'a numeric, b int'
 imports 3 'a,b\n1.250,3\n2.500,"4,5"\n' --rejects "$DIR/rejects"
 check 'a rejected cell decides nothing' '(1.250,3)' "$(rows "t$number")"
