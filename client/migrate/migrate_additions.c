@@ -121,6 +121,19 @@ static bool has_dropped_table(const struct intmap *relations, const char *tables
     return false;
 }
 
+/* The steps use m->tables as an array, in which intmap_remove would leave a hole. */
+static void remove_table(struct migrate *m, uint32_t oid)
+{
+    struct intmap old = m->tables;
+    if (!intmap_get(&old, oid))
+        return;
+    intmap_init(&m->tables);
+    for (size_t i = 0; i < old.count; i++)
+        if (old.entries[i].key != oid)
+            intmap_put(&m->tables, old.entries[i].key, old.entries[i].value);
+    intmap_done(&old);
+}
+
 /* Forgets the object in a row of read_known. All tables are dropped by one statement, because they
  * may refer to each other. */
 static void forget(struct migrate *m, int row, struct buf *sql, struct buf *table_names)
@@ -138,7 +151,7 @@ static void forget(struct migrate *m, int row, struct buf *sql, struct buf *tabl
     if (strcmp(kind, "TABLE") != 0)
         return;
     uint32_t oid = (uint32_t)migrate_sql_number(s, row, 3);
-    intmap_remove(&m->tables, oid);
+    remove_table(m, oid);
     intmap_put(&m->skipped, oid, m);
     buf_printf(sql,
                "DELETE FROM cairn_import.copied WHERE relation = %u;"

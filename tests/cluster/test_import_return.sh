@@ -39,6 +39,7 @@ old "REVOKE ALL ON DATABASE shop FROM PUBLIC; GRANT CONNECT ON DATABASE shop TO 
 # Without quotation marks, these tables can be mistaken for others when they are dropped.
 old 'CREATE TABLE "plan;old" (id int PRIMARY KEY); CREATE SCHEMA "public.a";
     CREATE TABLE "public.a".b (id int PRIMARY KEY); CREATE TABLE "a.b" (id int PRIMARY KEY)'
+old 'CREATE TABLE passing (id int PRIMARY KEY); INSERT INTO passing VALUES (1)'
 add_partition old 0
 add_partition old 1
 
@@ -55,8 +56,10 @@ start_import --database shop
 await_step ready
 check 'the copy' 'are equal' "$(grep -o 'are equal' "$DIR/said" || cat "$DIR/said")"
 kill -0 "$IMPORT_PID" || exit 1
+old 'DROP TABLE passing'
 add_partition old 2
 eventually has_events new 3
+check 'a table is dropped while the command follows' '' "$(new "SELECT to_regclass('passing')")"
 refuses new event_2 cairn
 kill_import
 add_partition old 3
