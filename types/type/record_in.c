@@ -3,6 +3,7 @@
 
 #include "base/runtime/compute.h"
 #include "base/runtime/stack.h"
+#include "types/type/array.h"
 #include "types/type/record.h"
 #include "types/type/scalar/scalar_io.h"
 #include "types/type/type_module.h"
