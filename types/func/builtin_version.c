@@ -81,6 +81,8 @@ static bool was_missing(uint32_t func)
         {5061, 5061}, /* pg_current_snapshot */
         {6119, 6119}, /* pg_get_publication_tables */
         {6170, 6170}, /* pg_stat_reset_replication_slot */
+        {8305, 8305}, /* metaphone */
+        {8309, 8310}, /* dmetaphone, dmetaphone_alt */
     };
     for (size_t i = 0; i < sizeof ranges / sizeof *ranges && ranges[i].first <= func; i++)
         if (func <= ranges[i].last)
