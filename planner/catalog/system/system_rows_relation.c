@@ -26,6 +26,7 @@
 #include "planner/catalog/relkind.h"
 #include "planner/catalog/role_predefined.h"
 #include "planner/catalog/routine.h"
+#include "planner/catalog/row_type_comment.h"
 #include "planner/catalog/scoped_option.h"
 #include "planner/catalog/system/object_address.h"
 #include "planner/catalog/system/system_rows_access.h"
@@ -923,6 +924,8 @@ static void add_part_description(struct system_rows *rows, const struct cat_obje
         return;
     if (c && !c->dropped)
         add_description(rows, obj->oid, obj->class_oid, (int32_t)part, eq + 1);
+    else if (part == ROW_TYPE_COMMENT_PART)
+        add_description(rows, cat_object_type(obj), CLASS_TYPE, 0, eq + 1);
     else if (catalog_view_index_by_oid(rows->view, part, &at))
         add_description(rows, part, CLASS_RELATION, 0, eq + 1);
     else if (catalog_view_constraint(rows->view, part, &con) ||

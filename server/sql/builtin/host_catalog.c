@@ -15,6 +15,7 @@
 #include "planner/catalog/privilege/acl.h"
 #include "planner/catalog/privilege/policy.h"
 #include "planner/catalog/public_type.h"
+#include "planner/catalog/row_type_comment.h"
 #include "planner/catalog/text_search.h"
 #include "server/sql/builtin/host_index.h"
 #include "server/sql/builtin/host_int.h"
@@ -365,7 +366,8 @@ static void answer_comment(struct host_answer *a)
         text = obj->relation && obj->relation->kind == 'c' ? NULL : obj->comment;
     } else if (type_is_named_row(oid) && (obj = catalog_type_object(a->view, oid))) {
         class_oid = CLASS_TYPE;
-        text = obj->relation->kind == 'c' ? obj->comment : NULL;
+        text = obj->relation->kind == 'c' ? obj->comment
+                                          : cat_part_comment(obj, ROW_TYPE_COMMENT_PART);
     } else if ((obj = catalog_view_index_by_oid(a->view, oid, &at))) {
         text = cat_part_comment(obj, oid);
     } else if (not_null_find(a->view, oid, &column)) {

@@ -3,11 +3,15 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "planner/bind/bind_type.h"
+#include "planner/catalog/catalog_type.h"
 #include "planner/catalog/role.h"
+#include "planner/catalog/row_type_comment.h"
 #include "server/sql/ddl/common/ddl_builtin.h"
 #include "server/sql/ddl/table/ddl_not_null.h"
 #include "server/sql/ddl/type/ddl_type.h"
 #include "server/sql/session/session_role.h"
+#include "storage/kv_cluster_version.h"
 
 static int comment_part(struct ddl *d, const struct cat_object *table, uint32_t part,
                         const char *text, struct err *err)
@@ -82,6 +86,36 @@ static int comment_relation(struct ddl *d, const struct ast_comment_stmt *stmt, 
     return ddl_find(d, rv, kinds, KV_SHARE_UPDATE_EXCLUSIVE, false, obj, err);
 }
 
+/* Returns the table or view whose row type the statement names, or NULL. */
+static const struct cat_object *find_row_type(struct ddl *d, const struct ast_comment_stmt *stmt)
+{
+    uint32_t type;
+    int32_t typmod;
+    struct err reported_later;
+    if (stmt->kind != AST_OBJ_TYPE || !ast_is(type_name, stmt->object) ||
+        bind_declared_type(&d->po, ast_to(type_name, stmt->object), d->arena, &type, &typmod,
+                           &reported_later))
+        return NULL;
+    const struct cat_object *obj = catalog_type_object(d->view, type);
+    return obj && cat_object_type(obj) == type && obj->relation && obj->relation->kind != 'c'
+               ? obj
+               : NULL;
+}
+
+static int comment_row_type(struct ddl *d, const struct cat_object *table, const char *text,
+                            struct err *err)
+{
+    struct ast_range_var rv = {.name = arena_strdup(d->arena, table->name),
+                               .schema =
+                                   catalog_view_namespace_name(d->view, table->namespace_oid)};
+    rv.schema = arena_strdup(d->arena, rv.schema);
+    if (ddl_find(d, &rv, "rvm", KV_SHARE_UPDATE_EXCLUSIVE, false, &table, err) ||
+        kv_level_known(d->task, d->s->node->kv, KV_LEVEL_LIVE_DATA,
+                       "comment on the row type of a table", err))
+        return err->code;
+    return comment_part(d, table, ROW_TYPE_COMMENT_PART, text, err);
+}
+
 /* Dumps of PostgreSQL 10 and earlier give the extension plpgsql the comment that it already has. */
 static bool repeats_built_in_comment(const struct ast_comment_stmt *stmt)
 {
@@ -99,6 +133,9 @@ int ddl_comment(struct ddl *d, const struct ast_comment_stmt *stmt, struct err *
     if (repeats_built_in_comment(stmt))
         return session_require(d->s, role_is_superuser(d->view, d->s->role_oid), err,
                                "must be owner of extension plpgsql");
+    obj = find_row_type(d, stmt);
+    if (obj)
+        return comment_row_type(d, obj, stmt->text, err);
     switch (stmt->kind) {
     case AST_OBJ_TABLE:
         rc = comment_relation(d, stmt, "r", &obj, err);

@@ -11,6 +11,7 @@
 #include "planner/catalog/object_name.h"
 #include "planner/catalog/publication/publication.h"
 #include "planner/catalog/relkind.h"
+#include "planner/catalog/row_type_comment.h"
 #include "server/sql/catalog/catalog_lease.h"
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/catalog/session_catalog.h"
@@ -560,7 +561,7 @@ static bool has_part(const struct cat_object *obj, uint32_t part)
     for (uint32_t i = 0; i < r->n_constraints; i++)
         if (r->constraints[i].oid == part)
             return true;
-    return c && !c->dropped;
+    return part == ROW_TYPE_COMMENT_PART || (c && !c->dropped);
 }
 
 void ddl_put_part_comment(struct cat_object *table, uint32_t part, const char *text)
