@@ -10,6 +10,7 @@
 #include "base/sqlstate.h"
 #include "executor/trigger_host.h"
 #include "executor/write/foreign_lock.h"
+#include "types/type/collator.h"
 #include "types/type/type.h"
 
 static int report_foreign(struct target *t, const struct plan_foreign_key *f,
@@ -112,6 +113,17 @@ static uint32_t own_type(const struct target *t, const struct plan_foreign_key *
     return t->cols[plan_list_get(&t->x->plan->plan, f->columns, k)]->type_oid;
 }
 
+/* Compares two values of key column `k` that are not null and have this side's type. */
+static bool are_equal(const struct target *t, const struct plan_foreign_key *f, uint32_t k,
+                      const struct datum *a, const struct datum *b)
+{
+    const struct plan *bytes = &t->x->plan->plan;
+    plan_off rules = plan_list_get(bytes, f->collations, k);
+    uint32_t type = own_type(t, f, k);
+    return type_compare(type, a, b) == 0 ||
+           (rules && collator_compare(plan_str(bytes, rules), type, &a->u.bytes, &b->u.bytes) == 0);
+}
+
 /* A column of a fixed scale would round another number to one of its keys. */
 static bool fits_numeric(int32_t typmod, const struct datum *value, struct arena *arena)
 {
@@ -155,6 +167,7 @@ static int search_all(struct target *t, struct search *s, struct arena *arena, s
         uint32_t own = own_type(t, f, k);
         struct datum value = s->own[k];
         if (!type_is_equal_alike(own, type) || !type_is_tested(type, typmod, false) ||
+            plan_list_get(bytes, f->collations, k) ||
             (own != type && !convert_key(t->x, own, &s->own[k], type, arena, &value))) {
             ids[s->n_compared] = id;
             compared[s->n_compared++] = k;
@@ -211,7 +224,7 @@ static bool is_match(struct target *t, const struct search *s, struct batch *b, 
         struct datum there = vec_datum(&b->cols[i], row), here = there;
         if (there.null ||
             (other != own && !convert_key(t->x, other, &there, own, b->arena, &here)) ||
-            type_compare(own, &s->own[k], &here) != 0)
+            !are_equal(t, s->f, k, &s->own[k], &here))
             return false;
     }
     return true;
@@ -357,8 +370,7 @@ static bool is_equal_key(const struct target *t, const struct plan_foreign_key *
                          const struct datum *a, const struct datum *b)
 {
     for (uint32_t k = 0; k < f->columns.n; k++)
-        if (a[k].null != b[k].null ||
-            (!a[k].null && type_compare(own_type(t, f, k), &a[k], &b[k]) != 0))
+        if (a[k].null != b[k].null || (!a[k].null && !are_equal(t, f, k, &a[k], &b[k])))
             return false;
     return true;
 }

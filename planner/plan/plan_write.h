@@ -85,6 +85,7 @@ struct plan_foreign_key {
     struct plan_list other_columns; /* stable column ids on the other side, pairwise with columns */
     struct plan_list other_types;   /* and their types: an int8 may point at an int4 */
     struct plan_list other_typmods;
+    struct plan_list collations; /* The rules of each nondeterministic collation, or else 0. */
     /* A partitioned parent: a program over the full row that gives the OID of the partition to
      * search, and the same key for each, by OID. A key without one is searched in the parent's own
      * storage, which is empty. */

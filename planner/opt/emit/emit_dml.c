@@ -8,6 +8,7 @@
 #include "planner/bind/bind_virtual.h"
 #include "planner/bind/coerce_user.h"
 #include "planner/bind/write_view.h"
+#include "planner/catalog/collation.h"
 #include "planner/catalog/deparse/inherit.h"
 #include "planner/catalog/index_kind.h"
 #include "planner/catalog/not_null.h"
@@ -50,9 +51,28 @@ static int emit_stored(struct planner *p, const struct rel *rel, const struct pn
 
 /* ---- foreign keys ---- */
 
+/* Returns whether an index key treats the same values as equal as its column does. */
+static bool has_column_equality(const struct catalog_view *view, const struct cat_relation *r,
+                                const struct cat_key_part *key)
+{
+    uint32_t collation = cat_column_at(r, key->attnum)->collation;
+    return key->collation == collation || (!collation_is_nondeterministic(view, key->collation) &&
+                                           !collation_is_nondeterministic(view, collation));
+}
+
+static plan_off emit_equality_rules(struct planner *p, const struct cat_column *column)
+{
+    char rules[COLLATOR_RULES_MAX];
+    if (!collation_is_nondeterministic(p->b->view, column->collation))
+        return 0;
+    collation_rules(p->b->view, column->collation, rules);
+    return plan_put_str(&p->pb, rules);
+}
+
 /* An index of `r` whose leading keys are exactly these columns, in any order; gives for each key
  * part the position in columns. With `is_key`, it must be unique and have no further keys. */
-static const struct cat_index *find_index_on(const struct cat_relation *r, const int32_t *columns,
+static const struct cat_index *find_index_on(const struct catalog_view *view,
+                                             const struct cat_relation *r, const int32_t *columns,
                                              uint32_t n, bool is_key, uint32_t *order)
 {
     for (uint32_t i = 0; i < r->n_indexes; i++) {
@@ -64,7 +84,8 @@ static const struct cat_index *find_index_on(const struct cat_relation *r, const
         for (uint32_t k = 0; k < n && all; k++) {
             all = false;
             for (uint32_t c = 0; c < n && !all; c++) {
-                if (x->keys[k].attnum == columns[c] && !(matched >> c & 1)) {
+                if (x->keys[k].attnum == columns[c] && !(matched >> c & 1) &&
+                    has_column_equality(view, r, &x->keys[k])) {
                     matched |= (uint64_t)1 << c;
                     order[k] = c;
                     all = true;
@@ -113,18 +134,21 @@ static int emit_foreign_key(struct planner *p, const struct cat_object *self,
              *others = arena_array(p->arena, uint32_t, n + 1),
              *places = arena_array(p->arena, uint32_t, n + 1),
              *types = arena_array(p->arena, uint32_t, n + 1),
-             *typmods = arena_array(p->arena, uint32_t, n + 1);
+             *typmods = arena_array(p->arena, uint32_t, n + 1),
+             *collations = arena_array(p->arena, uint32_t, n + 1);
     const struct cat_relation *o = other->relation;
     bool searches = !c->has_period && (!reverse || are_alike(self->relation, here, o, there, n));
     bool needs_index = !reverse && !c->has_period;
-    const struct cat_index *x = !needs_index ? NULL : find_index_on(o, there, n, true, order);
+    const struct cat_index *x =
+        !needs_index ? NULL : find_index_on(p->b->view, o, there, n, true, order);
     if (!x && searches)
-        x = find_index_on(o, there, n, false, order);
-    if (!x && needs_index)
+        x = find_index_on(p->b->view, o, there, n, false, order);
+    /* The referenced table is scanned if its unique index has another equality than its columns. */
+    if (!x && needs_index && !index_find_referenced(o, there, n, false))
         return err_set(err, ERR_INTERNAL_ERROR, "foreign key \"%s\" has no unique index to check",
                        c->name);
     /* A parent is looked for in the snapshot too, which may be older than the index. */
-    if (needs_index && !x->primary && p->opt->tables_only &&
+    if (needs_index && x && !x->primary && p->opt->tables_only &&
         are_alike(self->relation, here, o, there, n))
         x = NULL;
     struct plan_foreign_key f = {.oid = c->oid,
@@ -142,6 +166,7 @@ static int emit_foreign_key(struct planner *p, const struct cat_object *self,
         others[k] = (uint32_t)there[at];
         types[k] = cat_column_at(o, there[at])->type_oid;
         typmods[k] = (uint32_t)cat_column_at(o, there[at])->typmod;
+        collations[k] = emit_equality_rules(p, cat_column_at(o, there[at]));
     }
     bool table = !x || x->primary;
     f.name = plan_put_str(&p->pb, c->name);
@@ -157,6 +182,7 @@ static int emit_foreign_key(struct planner *p, const struct cat_object *self,
     f.other_columns = plan_put_list(&p->pb, others, n);
     f.other_types = plan_put_list(&p->pb, types, n);
     f.other_typmods = plan_put_list(&p->pb, typmods, n);
+    f.collations = plan_put_list(&p->pb, collations, n);
     bind_use(p->b, other->oid, KV_ROW_SHARE);
     p->uses_session |= (f.reverse && f.action) || f.has_period;
     *out = f;
