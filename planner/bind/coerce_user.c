@@ -31,12 +31,22 @@ struct expr *bind_as_base(struct binder *b, struct expr *e)
 
 struct expr *bind_domain_typeof(struct binder *b, struct expr *call)
 {
-    enum { FUNC_PG_TYPEOF = 1619 };
+    enum { FUNC_OIDEQ = 184, FUNC_PG_TYPEOF = 1619 };
     if (call->op != EXPR_FUNC || call->func != FUNC_PG_TYPEOF)
         return call;
     uint32_t domain = bind_domain_of(b, call->args[0]), type = call->args[0]->type;
     struct datum shown = datum_i64(domain ? domain : public_type_oid(b->view, type));
-    return shown.u.i64 != type ? expr_const(b->arena, TYPE_REGTYPE, -1, &shown) : call;
+    if (shown.u.i64 == type)
+        return call;
+    struct expr *result = expr_const(b->arena, TYPE_REGTYPE, -1, &shown);
+    if (!(expr_traits(call) & (EXPR_HAS_VOLATILE | EXPR_HAS_SRF)))
+        return result;
+    /* The two OIDs differ, so NULLIF only has the argument evaluated. */
+    struct expr *both = expr_new(b->arena, EXPR_NULLIF, TYPE_REGTYPE, -1, 2);
+    both->func = FUNC_OIDEQ;
+    both->args[0] = result;
+    both->args[1] = call;
+    return both;
 }
 
 /* ---- domains ---- */
