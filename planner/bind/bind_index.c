@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "planner/bind/datetime_path.h"
 #include "planner/bind/resolve_int.h"
 #include "planner/catalog/index_kind.h"
 #include "types/expr/imply.h"
@@ -11,6 +12,8 @@ static int bind_folded(struct binder *b, const struct rel *rel, const char *boun
                        struct expr **out, struct err *err)
 {
     int rc = bind_stored(b, rel->object, rel->number, bound, out, err);
+    if (!rc)
+        rc = datetime_path_check(b, *out, err);
     if (!rc)
         rc = condition ? coerce_bool(b, *out, "WHERE", out, err)
                        : coerce_unknown_text(b, *out, out, err);

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "planner/bind/binder.h"
+#include "planner/bind/datetime_path.h"
 #include "planner/catalog/deparse/inherit.h"
 
 static bool is_alike(const struct rel_column *a, const struct cat_column *c)
@@ -100,6 +101,8 @@ static int bind_over(struct binder *b, struct rel *as, const char *bound, struct
     b->rels[as->number] = as;
     int rc = bind_stored(b, as->object, as->number, bound, out, err);
     b->rels[as->number] = before;
+    if (!rc)
+        rc = datetime_path_check(b, *out, err);
     return rc ? rc : expr_fold(b->arena, *out, b->opt->env, false, out, err);
 }
 

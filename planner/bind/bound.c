@@ -21,6 +21,7 @@
 #include "planner/bind/bound_write.h"
 #include "planner/bind/coerce_user.h"
 #include "planner/bind/collate.h"
+#include "planner/bind/datetime_path.h"
 #include "planner/bind/stored_context.h"
 #include "planner/bind/system_user.h"
 #include "planner/catalog/collation.h"
@@ -377,32 +378,27 @@ static int check_whole_row(const struct binder *b, enum clause clause, struct er
     return 0;
 }
 
-static bool find_datetime_path(const struct expr *e, void *is_found, bool *stop)
+/* Finds a search of an array under a nondeterministic collation (collate.c). */
+static bool find_collated_search(const struct expr *e, void *is_found, bool *stop)
 {
-    static const char method[] = ".datetime()";
-    const struct func_info *func = e->op == EXPR_FUNC ? func_info(e->func) : NULL;
-    if (!func || strncmp(func->name, "jsonb_path_", strlen("jsonb_path_")) != 0)
-        return true;
-    const struct datum *path = &e->args[1]->value;
-    if (e->args[1]->op == EXPR_CONST && !path->null &&
-        memmem(view_data(&path->u.bytes), path->u.bytes.len, method, strlen(method)))
+    const struct func_info *func = e->op == EXPR_FUNC && e->n_args > 1 ? func_info(e->func) : NULL;
+    if (func && e->args[0]->type == TYPE_COLLATED_ARRAY && strcmp(func->name, "array_sort") != 0)
         *(bool *)is_found = *stop = true;
     return true;
 }
 
-/* Under version 18, .datetime() reads zone abbreviations. A path can suppress the error that
- * version 15 gives for them, so the two versions would compute different index entries. */
-static int check_datetime_paths(const struct binder *b, const struct expr *e, struct err *err)
+/* The expressions of a table search arrays bytewise, as in the releases whose indexes and checks
+ * must stay valid. Version 18 refuses a new one for which that is not PostgreSQL's answer. */
+static int check_collated_searches(const struct binder *b, const struct expr *e, struct err *err)
 {
     bool is_found = false;
     if (b->view->pg_version >= PG_18)
-        expr_walk(e, find_datetime_path, &is_found);
+        expr_walk(e, find_collated_search, &is_found);
     if (!is_found)
         return 0;
-    err_set(err, ERR_FEATURE_NOT_SUPPORTED,
-            ".datetime() without a template is not supported in an index or a partition key");
-    err_detail(err, "Its result depends on the setting postgresql_version.");
-    return err_hint(err, "Give a template, or use a method such as .timestamp_tz().");
+    return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                   "a search of an array under a nondeterministic collation is not supported in "
+                   "the definition of a table or an index");
 }
 
 int bind_table_expr(const struct planner_options *options, const struct ast_node *expr,
@@ -444,7 +440,8 @@ int bind_table_expr(const struct planner_options *options, const struct ast_node
                     : "functions in index expression must be marked IMMUTABLE");
         return bind_error(&b, expr, err);
     }
-    if (must_be_immutable && s.clause != CLAUSE_GENERATED && check_datetime_paths(&b, e, err))
+    if (check_collated_searches(&b, e, err) ||
+        (must_be_immutable && s.clause != CLAUSE_GENERATED && datetime_path_check(&b, e, err)))
         return err->code;
     *tree = e;
     if (bind_make_bound(&b, expr, table, bound, err))

@@ -799,7 +799,8 @@ static int apply(struct binder *b, struct expr *e, struct collate_state in, stru
         collate_tag_arguments(b, e, f, in.derivation > COLLATE_NONE ? in.oid : COLLATION_DEFAULT);
     if (f && strcmp(f->name, "array_sort") == 0)
         return sort_collated(b, e, in, err);
-    if (f && e->op == EXPR_FUNC && matters(b, in.oid, true) &&
+    /* The stored expressions of a table search bytewise (check_collated_searches in bound.c). */
+    if (f && e->op == EXPR_FUNC && !b->bound_table && matters(b, in.oid, true) &&
         is_among(f->name, "arraycontains arraycontained arrayoverlap array_position "
                           "array_positions array_remove array_replace") &&
         collator_nested_is_string_array(e->args[0]->type) &&
