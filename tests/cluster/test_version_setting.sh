@@ -28,8 +28,10 @@ check 'a zone abbreviation in .datetime()' 'ERROR:  22031 "2020-01-01T10:00:00+0
 filter="'\$ ? (@.datetime() == @.datetime())'"
 check 'a filter that suppresses the error' 'f t' "$(q 15 "SELECT $zoned @? $filter") $(q 18 "SELECT $zoned @? $filter")"
 check 'an index with that filter' ' ERROR:  0A000' "$(q 15 "CREATE TABLE doc (j jsonb);
-    CREATE INDEX ON doc (j) WHERE j @? $filter") $(q 18 "CREATE INDEX ON doc (j) WHERE j @? $filter")"
-check 'an index with a newer method' 1 "$(q 18 "CREATE INDEX dated ON doc (jsonb_path_query_first(j, '\$.timestamp_tz()'));
+    CREATE INDEX ON doc (j) WHERE j @? $filter") $(q 18 "CREATE TABLE new (j jsonb); CREATE INDEX ON new (j) WHERE j @? $filter")"
+check 'an index with a cast path' 'ERROR:  0A000' "$(q 18 "CREATE TABLE new (j jsonb); CREATE INDEX ON new ((j @? $filter::text::jsonpath))")"
+check 'a write to the older index' 'ERROR:  0A000' "$(q 18 "INSERT INTO doc VALUES ($zoned)")"
+check 'an index with a newer method' 1 "$(q 18 "DROP INDEX doc_j_idx; CREATE INDEX dated ON doc (jsonb_path_query_first(j, '\$.timestamp_tz()'));
     SELECT count(*) FROM pg_indexes WHERE indexname = 'dated'")"
 
 key='(a int, b int UNIQUE DEFERRABLE) PARTITION BY LIST (a)'
@@ -43,6 +45,18 @@ q 15 'CREATE DATABASE again'
 pg_dump -t 'loose*' "$URLS" | psql -Xq -o /dev/null "${URLS%/*}/again" 2>"$DIR/restored"
 check 'its dump restores' '0 2' "$(grep -c ERROR "$DIR/restored") $(sql "${URLS%/*}/again" \
     -c "SELECT count(*) FROM pg_constraint WHERE conname ~ '^loose'")"
+
+check 'a repeated key under version 15' 'twice_pkey' "$(q 15 "CREATE TABLE twice (a int PRIMARY KEY, CONSTRAINT again UNIQUE (a));
+    ALTER TABLE twice DROP CONSTRAINT again; SELECT conname FROM pg_constraint WHERE conrelid = 'twice'::regclass")"
+check 'a search configuration that is created later' later "$(q 15 'SET default_text_search_config = later; SHOW default_text_search_config')"
+check 'the OIDs of arrays in a released and a new extension' '8202|t' "$(q 15 "CREATE EXTENSION citext; CREATE EXTENSION vector;
+    SELECT 'citext[]'::regtype::oid, 'vector[]'::regtype::oid >= 16384")"
+q 15 "CREATE COLLATION any_case (provider = icu, locale = 'und-u-ks-level2', deterministic = false);
+    CREATE TABLE post (id int, tags text[] COLLATE any_case CHECK (NOT tags && '{x}'));
+    CREATE INDEX ON post (id) WHERE tags @> '{a}'"
+check 'stored searches of arrays compare bytes, and queries do not use them' 1 \
+    "$(q 15 "INSERT INTO post VALUES (1, '{A,X}'); SELECT id FROM post WHERE id = 1 AND tags @> '{a}'")"
+check 'a new one under version 18' 'ERROR:  0A000' "$(q 18 "ALTER TABLE post ADD CHECK (tags @> '{a}')")"
 
 q 15 "CREATE TABLE log (n int); CREATE FUNCTION log_read(OUT result int) STABLE LANGUAGE plpgsql AS
     'BEGIN WITH added AS (INSERT INTO log VALUES (1) RETURNING n) SELECT n INTO result FROM added; END'"

@@ -44,9 +44,10 @@ int resolved_setting_set(struct session *s, const char *name, const char *text, 
     if (!text || strcasecmp(name, "default_text_search_config") != 0)
         return setting_set(s, name, text, local, err);
     struct buf qualified = {0};
+    bool is_found = qualify_search_config(s, text, &qualified);
     int rc =
-        qualify_search_config(s, text, &qualified)
-            ? setting_set(s, name, buf_text(&qualified), local, err)
+        is_found || s->view.pg_version < PG_18
+            ? setting_set(s, name, is_found ? buf_text(&qualified) : text, local, err)
             : err_set(err, ERR_INVALID_PARAMETER_VALUE,
                       "invalid value for parameter \"default_text_search_config\": \"%s\"", text);
     buf_done(&qualified);

@@ -182,7 +182,10 @@ static int create_built_in(struct ddl *d, const struct request *r, const struct 
         return err->code;
     struct cat_object *obj = make_extension(d, oid, namespace_oid, x->name, x->comment);
     const struct store *store = d->s->node->store;
-    if (!store || store_level(store) >= KV_LEVEL_LIVE_DATA) /* All nodes must show the same OIDs. */
+    /* All nodes must show the same OIDs, and version 15 keeps those of released extensions. */
+    if ((!store || store_level(store) >= KV_LEVEL_LIVE_DATA) &&
+        (d->view->pg_version >= PG_18 ||
+         builtin_version(BUILTIN_EXTENSION, x->number) >= KV_LEVEL_LIVE_DATA))
         public_type_enable(obj);
     return ddl_put(d, NULL, obj, err);
 }

@@ -413,6 +413,14 @@ static bool repeats_key(const struct ast_constraint *c, const struct ast_constra
            c->deferrable == key->deferrable && c->initially_deferred == key->initially_deferred;
 }
 
+/* Programs that were written for released versions may rely on the other repeats being separate
+ * constraints, so only version 18 merges those. */
+static bool may_merge(const struct ddl *d, const struct ast_constraint *c)
+{
+    return d->view->pg_version >= PG_18 ||
+           !(c->name || c->deferrable || c->has_period || ast_count(c->including));
+}
+
 /* Removes the constraints that repeat `key` from `pending`, and returns the key with the first name
  * that any of them has. As in PostgreSQL, `a int UNIQUE, PRIMARY KEY (a)` makes one index. */
 static const struct ast_constraint *absorb_repeats(struct ddl *d, const struct ast_constraint *key,
@@ -420,9 +428,10 @@ static const struct ast_constraint *absorb_repeats(struct ddl *d, const struct a
 {
     struct ast_constraint *merged = arena_memdup(d->arena, key, sizeof *key);
     for (uint32_t i = 0; i < n; i++) {
-        if (!pending[i] || !repeats_key(ast_to(constraint, pending[i]), key))
+        const struct ast_constraint *c = pending[i] ? ast_to(constraint, pending[i]) : NULL;
+        if (!c || !repeats_key(c, key) || !may_merge(d, c))
             continue;
-        merged->name = merged->name ? merged->name : ast_to(constraint, pending[i])->name;
+        merged->name = merged->name ? merged->name : c->name;
         pending[i] = NULL;
     }
     return merged;
