@@ -4,6 +4,7 @@
 
 #include "base/encoding/key.h"
 #include "base/runtime/compute.h"
+#include "types/type/extension.h"
 #include "types/type/numeric/numeric.h"
 #include "types/type/scalar/input_rules.h"
 #include "types/type/scalar/scalar_io.h"
@@ -612,7 +613,8 @@ int array_recv(const struct type_env *env, uint32_t array_type, int32_t typmod, 
     if (flags > 1)
         return bad_wire("invalid array flags", err);
     uint32_t want = array_element_type(array_type);
-    if (elem != want && elem < USER_TYPE_FIRST) /* else a domain, or another database's OID */
+    /* As in PostgreSQL, the OIDs of other types than its own may come from another database. */
+    if (elem != want && elem < USER_TYPE_FIRST && !extension_has(elem) && !extension_has(want))
         return err_set(err, ERR_DATATYPE_MISMATCH,
                        "binary data has array element type %u instead of expected %u", elem, want);
     uint64_t n = n_dims ? 1 : 0;

@@ -4,6 +4,7 @@
 #include "base/runtime/compute.h"
 #include "base/runtime/stack.h"
 #include "types/type/array.h"
+#include "types/type/extension.h"
 #include "types/type/record.h"
 #include "types/type/scalar/scalar_io.h"
 #include "types/type/type_module.h"
@@ -159,9 +160,10 @@ static int receive_field(struct row_reader *r, const struct user_field *f, struc
     const uint8_t *data = buf_take(in, len == UINT32_MAX ? 0 : len);
     if (in->bad)
         return err_set(err, ERR_INVALID_BINARY_REPRESENTATION, "insufficient data left in message");
-    /* As in PostgreSQL, OIDs of user-defined types are not checked, because they may come from
-     * another database. */
-    if (type != f->type && type_info(type) && !type_is_user(type) && !type_is_user(f->type))
+    /* As in PostgreSQL, OIDs of user-defined types and of extensions are not checked, because they
+     * may come from another database. */
+    if (type != f->type && type_info(type) && !type_is_user(type) && !type_is_user(f->type) &&
+        !extension_has(type) && !extension_has(f->type))
         return err_set(err, ERR_DATATYPE_MISMATCH,
                        "binary data has type %u instead of expected %u in record column %u", type,
                        f->type, (uint32_t)(f - r->fields) + 1);
