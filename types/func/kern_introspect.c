@@ -57,3 +57,11 @@ ROW_KERNEL(pg_column_size)
         return err->code;
     return give_i32(r, (int32_t)r->text->len - NUMERIC_WIRE_HEADER_BYTES + NUMERIC_HEADER_BYTES);
 }
+
+/* Cairn loads no shared libraries, so there are no rows. */
+ROW_KERNEL(pg_get_loaded_modules)
+{
+    struct array_builder rows;
+    array_begin(&rows, TYPE_RECORD);
+    return give_array(r, &rows, 0);
+}
