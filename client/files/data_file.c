@@ -234,9 +234,7 @@ int data_file_read(struct data_file *f, const char *member, struct source *s, st
     }
     if (!s->encoding && legacy_encoding_recognize(f->fd, &s->encoding, err))
         return err->code;
-    if (header_choice_make(s, NULL, err) || source_csv_open(s, err))
-        return err->code;
-    return footer_find_notes(s, err);
+    return header_choice_open(s, NULL, err) ? err->code : footer_find(s, err);
 }
 
 void data_file_close(struct data_file *f)

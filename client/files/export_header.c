@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "client/files/csv_field.h"
 #include "client/files/csv_mark.h"
+#include "client/files/footer.h"
 #include "client/files/header_choice.h"
 #include "client/files/spelling.h"
 #include "client/files/totals.h"
@@ -92,8 +93,8 @@ static void read_sample(struct export_header *h, int fd, struct trial *t)
     struct source *s = m->source = source_create(fd, &options);
     s->is_export = t->assumes_mark;
     m->predicts_changes = true;
-    t->has_rows = (s->is_export || !header_choice_make(s, NULL, &ignored)) &&
-                  !source_csv_open(s, &ignored) && s->column_count == h->count &&
+    int code = s->is_export ? source_csv_open(s, &ignored) : header_choice_open(s, NULL, &ignored);
+    t->has_rows = !code && !footer_find(s, &ignored) && s->column_count == h->count &&
                   (h->count == 1 || s->delimiter == *delimiter) && !mapping_sample(m, &ignored);
     t->keeps_text = t->has_rows && infer_kinds(h, m, t);
     t->has_rows = t->has_rows && converts_all_rows(h, m, t->row_count);

@@ -1,46 +1,149 @@
 /* footer.c: a footer consists of totals that the rows above add up to, and then of notes. */
 #include "client/files/footer.h"
 
+#include <ctype.h>
 #include <inttypes.h>
+#include <stdlib.h>
 
+#include "base/mem.h"
 #include "client/files/mapping.h"
 #include "client/files/spelling.h"
 #include "client/files/totals.h"
 
 /* With fewer rows, a name such as "Total Recall" could have their sum by chance. */
-enum { PROVING_ROWS = 10, SENTENCE_BYTES_MIN = 30, WIDE_CELLS_MIN = 4 };
+enum { PROVING_ROWS = 10, WIDE_CELLS_MIN = 4 };
+enum { PHRASE_BYTES_MIN = 15, SENTENCE_BYTES_MIN = 30, PARAGRAPH_BYTES_MIN = 60 };
 
 struct footer {
     struct totals totals;
     uint64_t totals_line, notes_line; /* Where they begin, or 0 if data has followed them. */
     uint64_t lone_line;               /* The first of the last rows that have only one text. */
-    uint64_t last_line, wide_count;
+    uint64_t phrase_line;             /* The first of those that are adjacent phrases. */
+    uint64_t first_line, last_line, empty_count, wide_count, label_count;
     int indent_max; /* The most empty cells that a row has begun with. */
     uint64_t doubtful_line;
     int filled_max;
-    bool has_lone_data, has_data_with_colon;
+    bool has_lone_data, has_lone_phrases, has_data_with_colon, has_gaps;
+    size_t longest[SOURCE_COLUMNS_MAX];
+    bool has_words[SOURCE_COLUMNS_MAX];
 };
 
 static bool begins_note(struct field f)
 {
     const char *colon = memchr(f.text, ':', f.len);
-    return colon && spelling_is_one_of(spelling_trim((struct field){f.text, colon - f.text}),
-                                       "note|notes|footnotes|source|sources|data source|quelle|");
+    colon = colon ? colon : memmem(f.text, f.len, "：", strlen("："));
+    return colon &&
+           spelling_is_one_of(spelling_trim((struct field){f.text, colon - f.text}),
+                              "note|notes|footnotes|source|sources|data source|quelle|"
+                              "fuente|fonte|nota|notas|bron|kaynak|källa|Źródło|Источник|"
+                              "Примечание|注|註|说明|說明|资料来源|資料來源|数据来源|출처|");
 }
 
 static bool has_colon(struct field f)
 {
-    return memchr(f.text, ':', f.len) || memmem(f.text, f.len, "\uff1a", strlen("\uff1a"));
+    return memchr(f.text, ':', f.len) || memmem(f.text, f.len, "：", strlen("："));
 }
 
-/* Returns true for a row such as "Last update:", "2024-01-31" below a wide table. */
-static bool is_labeled_note(const struct footer *f, const struct source *s, int indent, int filled)
+/* Returns true for "Source: a survey", "* estimated", "(r) revised" and "1) estimated". */
+static bool has_mark(struct field f)
 {
-    struct field label = s->fields[indent];
-    return filled == 2 && f->filled_max >= WIDE_CELLS_MIN && f->wide_count > 1 && label.is_quoted &&
-           !totals_is_mentioned(label) && s->fields[indent + 1].len &&
-           (f->notes_line ? s->fields[indent + 1].is_quoted || has_colon(label)
-                          : label.text[label.len - 1] == ':' && !f->has_data_with_colon);
+    return has_colon(f) || *f.text == '*' || memmem(f.text, f.len < 5 ? f.len : 5, ") ", 2);
+}
+
+static bool is_text(const struct source *s, struct field f)
+{
+    return s->sheet ? f.is_quoted : !spelling_is_number_or_date(f);
+}
+
+/* A sign such as "-" or "..." stands for a missing number. */
+static bool is_word(const struct source *s, struct field f)
+{
+    return !spelling_is_missing(f) && (f.len > 3 || isalnum((uint8_t)*f.text)) && is_text(s, f);
+}
+
+/* Some scripts have no spaces between words. */
+static bool has_phrase(struct field f, size_t len_min)
+{
+    return f.len >= len_min && (memchr(f.text, ' ', f.len) || (uint8_t)*f.text >= 0xe3);
+}
+
+/* Returns true for a row with one text, or with two cells such as "Last update:", "2024-01-31"
+ * below a wide table. */
+static bool could_be_note(const struct footer *f, const struct source *s, int indent, int filled)
+{
+    struct field first = s->fields[indent];
+    if (filled > 2 || !is_text(s, first))
+        return false;
+    if (filled == 1)
+        return true;
+    if (f->filled_max < WIDE_CELLS_MIN || f->wide_count < 2 || totals_is_mentioned(first))
+        return false;
+    const struct field *second = &s->fields[indent + 1];
+    while (!second->len)
+        second++;
+    if (f->notes_line)
+        return is_text(s, *second) || has_colon(first);
+    return begins_note(first) || (first.text[first.len - 1] == ':' && !f->has_data_with_colon);
+}
+
+/* Returns true if a text is unlike the data above it. Programs write most CSV files, so there a
+ * text among other texts also needs an empty row above it. */
+static bool is_note(const struct footer *f, const struct source *s, int column, bool is_detached)
+{
+    struct field text = s->fields[column];
+    if (begins_note(text) || (f->wide_count > 2 && !f->has_words[column] && f->longest[column] &&
+                              has_phrase(text, PHRASE_BYTES_MIN) && text.len > f->longest[column]))
+        return true;
+    if (!s->sheet && !is_detached)
+        return false;
+    if (is_detached && !f->has_lone_data &&
+        has_phrase(text, has_colon(text) ? 0 : SENTENCE_BYTES_MIN))
+        return true;
+    return f->filled_max > 2 &&
+           ((has_mark(text) && !f->has_data_with_colon) ||
+            (has_phrase(text, PARAGRAPH_BYTES_MIN) && text.len * 2 > f->longest[column] * 3));
+}
+
+static void add_text(struct footer *f, const struct source *s, int column, bool is_detached)
+{
+    if (f->notes_line)
+        return;
+    bool is_phrase = s->sheet && has_phrase(s->fields[column], SENTENCE_BYTES_MIN);
+    bool is_paragraph = is_phrase && f->phrase_line && !f->has_lone_phrases && f->filled_max > 2;
+    if (f->wide_count > 1 && (is_paragraph || is_note(f, s, column, is_detached)))
+        f->notes_line = f->phrase_line && !is_detached ? f->phrase_line : s->line;
+    else if (!f->lone_line)
+        f->lone_line = s->line;
+    if (!is_phrase || is_detached || !f->phrase_line)
+        f->phrase_line = is_phrase ? s->line : 0;
+}
+
+static void add_values(struct footer *f, const struct source *s, int indent, int filled,
+                       struct buf *scratch)
+{
+    struct field first = s->fields[indent];
+    bool has_label =
+        totals_is_label(first) && !totals_label_is_category(++f->label_count, f->wide_count);
+    bool is_proven = f->wide_count >= PROVING_ROWS;
+    bool is_bare_sum = indent > f->indent_max && totals_has_sum(&f->totals, s, indent, scratch);
+    bool has_sums =
+        is_proven && totals_match(&f->totals, s, has_label, scratch) && is_text(s, first);
+    bool has_labeled_sum = totals_find(&f->totals, s, scratch);
+    bool is_total = has_sums || ((has_labeled_sum || is_bare_sum) && (has_label || is_proven));
+    f->totals_line = is_total ? f->totals.first_line : 0;
+    f->doubtful_line = s->sheet && is_bare_sum && !is_total ? s->line : 0;
+    f->indent_max = indent > f->indent_max ? indent : f->indent_max;
+    f->has_lone_data |= f->lone_line != 0;
+    f->has_lone_phrases |= f->phrase_line != 0;
+    f->notes_line = f->lone_line = f->phrase_line = 0;
+    f->wide_count += filled > 1;
+    f->filled_max = filled > f->filled_max ? filled : f->filled_max;
+    f->has_data_with_colon |= has_mark(first) && is_text(s, first);
+    for (int i = 0; !is_total && i < s->column_count; i++) {
+        struct field value = s->fields[i];
+        f->longest[i] = value.len > f->longest[i] ? value.len : f->longest[i];
+        f->has_words[i] = f->has_words[i] || is_word(s, value);
+    }
 }
 
 static void add_row(struct footer *f, const struct source *s, struct buf *scratch)
@@ -51,94 +154,66 @@ static void add_row(struct footer *f, const struct source *s, struct buf *scratc
             indent = i;
     if (!filled)
         return;
-    struct field first = s->fields[indent];
-    bool is_detached_sentence = s->line > f->last_line + 1 && !f->has_lone_data &&
-                                first.len >= SENTENCE_BYTES_MIN &&
-                                memchr(first.text, ' ', first.len);
-    f->last_line = s->line;
-    bool is_marked =
-        f->filled_max > 2 && !f->has_data_with_colon && (has_colon(first) || *first.text == '*');
-    if ((filled == 1 && first.is_quoted) || is_labeled_note(f, s, indent, filled)) {
-        if (!f->notes_line && f->wide_count > 1 &&
-            (begins_note(first) || is_detached_sentence || is_marked))
-            f->notes_line = s->line;
-        if (!f->notes_line && !f->lone_line)
-            f->lone_line = s->line;
-        return;
+    /* Some CSV files have an empty line after every row. */
+    bool has_gap = s->sheet ? s->line > f->last_line + 1 : s->empty_count > f->empty_count;
+    if (could_be_note(f, s, indent, filled)) {
+        add_text(f, s, indent, has_gap && !f->has_gaps);
+    } else {
+        add_values(f, s, indent, filled, scratch);
+        f->has_gaps = !s->sheet && has_gap && !f->totals_line;
     }
-    bool is_bare_sum = indent > f->indent_max && totals_has_sum(&f->totals, s, indent, scratch);
-    bool is_total = (totals_find(&f->totals, s, scratch) || is_bare_sum) &&
-                    (totals_is_label(first) || f->wide_count >= PROVING_ROWS);
-    f->totals_line = is_total ? f->totals.first_line : 0;
-    f->doubtful_line = is_bare_sum && !is_total ? s->line : 0;
-    f->indent_max = indent > f->indent_max ? indent : f->indent_max;
-    f->has_lone_data |= f->lone_line != 0;
-    f->notes_line = f->lone_line = 0;
-    f->wide_count += filled > 1;
-    f->filled_max = filled > f->filled_max ? filled : f->filled_max;
-    f->has_data_with_colon |= first.is_quoted && (has_colon(first) || *first.text == '*');
+    f->first_line = f->first_line ? f->first_line : s->line;
+    f->last_line = s->line;
+    f->empty_count = s->empty_count;
 }
 
-int footer_find(struct source *s, struct err *err)
+static void skip_rows(struct footer *f, struct source *s, struct buf *scratch)
 {
-    struct footer f = {0};
-    struct buf scratch = {0};
-    int code = s->rewind(s, err);
-    while (!code) {
-        code = s->next(s, err);
-        if (code || !s->has_row)
-            break;
-        add_row(&f, s, &scratch);
+    s->footer_line = f->totals_line ? f->totals_line : f->notes_line;
+    if (!f->totals_line && f->wide_count > PROVING_ROWS &&
+        totals_find(&f->totals, s, scratch) == f->first_line) {
+        s->total_line = f->first_line;
+        source_note(s,
+                    "Skipping line %" PRIu64 ", which has the totals of the rows below. "
+                    "--skip-lines none loads it.",
+                    s->total_line);
     }
-    buf_done(&scratch);
-    /* The reader's doubt about a last row of totals recurs unless the footer has that row. */
-    if (code && (s->has_row || !s->is_unclear))
-        return code;
-    if (f.doubtful_line)
-        return totals_report(s, f.doubtful_line, f.doubtful_line, err);
-    s->is_unclear = false;
-    s->footer_line = f.totals_line ? f.totals_line : f.notes_line;
     if (s->footer_line)
         source_note(s,
                     "Skipping lines %" PRIu64 " to %" PRIu64
                     ", which have %s. --skip-lines none loads them.",
-                    s->footer_line, f.last_line,
-                    f.totals_line ? "the totals of the rows above and any notes" : "notes");
-    if (f.lone_line && !f.totals_line && !f.has_lone_data && f.wide_count > 1)
+                    s->footer_line, f->last_line,
+                    f->totals_line ? "the totals of the rows above and any notes" : "notes");
+    if (s->sheet && f->lone_line && f->lone_line != f->notes_line && !f->totals_line &&
+        !f->has_lone_data && f->wide_count > 1)
         source_note(s,
                     "From line %" PRIu64 ", rows with a single text are loaded as data. If they "
                     "are notes, give --skip-lines %" PRIu64 "-%" PRIu64 ".",
-                    f.lone_line, f.lone_line, f.last_line);
-    return 0;
+                    f->lone_line, f->lone_line, f->last_line);
 }
 
-int footer_find_notes(struct source *s, struct err *err)
+int footer_find(struct source *s, struct err *err)
 {
-    struct err ignored; /* It recurs when the rows are loaded. */
-    uint64_t notes_line = 0, last_line = 0, empty_count = 0, row_count = 0, bytes = 0;
-    if (s->is_export || s->column_count < 2 || s->options->skip_lines || s->options->rejects)
+    if (s->options->skip_lines ||
+        (!s->sheet && (s->is_export || s->column_count < 2 || s->options->rejects)))
         return 0;
     if (s->rewind(s, err))
         return err->code;
-    for (; !s->next(s, &ignored) && s->has_row; empty_count = s->empty_count) {
-        struct field first = s->fields[0];
-        bool is_lone = first.len;
-        for (int i = 1; i < s->column_count; i++)
-            is_lone &= !s->fields[i].len;
-        bool may_begin = row_count++ > 1 && s->empty_count > empty_count && is_lone &&
-                         has_colon(first) && memchr(first.text, ' ', first.len);
-        bytes += s->raw.len;
-        if (bytes > MAPPING_SAMPLE_BYTES || (is_lone && !notes_line && !may_begin))
-            return 0;
-        notes_line = !is_lone ? 0 : notes_line ? notes_line : s->line;
-        last_line = s->line;
+    struct footer *f = mem_zalloc(1, sizeof *f);
+    struct buf scratch = {0};
+    struct err ignored; /* It recurs when the rows are loaded, unless the footer has its cause. */
+    for (uint64_t bytes = 0; !s->next(s, &ignored) && s->has_row; bytes += s->raw.len) {
+        if (!s->sheet && bytes > MAPPING_SAMPLE_BYTES)
+            break;
+        add_row(f, s, &scratch);
     }
     s->is_unclear = false;
-    s->footer_line = s->has_row ? 0 : notes_line;
-    if (s->footer_line)
-        source_note(s,
-                    "Skipping lines %" PRIu64 " to %" PRIu64 ", which have notes. "
-                    "--skip-lines none loads them.",
-                    notes_line, last_line);
-    return 0;
+    int code = 0;
+    if (!s->has_row && f->doubtful_line)
+        code = totals_report(s, f->doubtful_line, f->doubtful_line, err);
+    else if (!s->has_row)
+        skip_rows(f, s, &scratch);
+    buf_done(&scratch);
+    free(f);
+    return code;
 }

@@ -2,8 +2,10 @@
 #include "client/files/header_choice.h"
 
 #include <inttypes.h>
+#include <stdlib.h>
 
 #include "client/files/header_evidence.h"
+#include "client/files/header_rows.h"
 #include "client/workbook/workbook.h"
 
 static bool is_shown_as_header(const struct workbook_sheet *sheet, uint64_t line)
@@ -41,28 +43,6 @@ static void choose_line(struct source *s, uint64_t line)
 {
     snprintf(s->chosen_header, sizeof s->chosen_header, "%" PRIu64, line);
     s->header = s->chosen_header;
-}
-
-/* Looks for a second row of headings, such as units, below the clear header of a sheet. */
-static int find_units(struct source *s, const struct workbook_sheet *sheet,
-                      const struct source *trial, struct err *err)
-{
-    uint64_t line = trial->header_line + 1;
-    struct header_evidence e;
-    bool has_row = false;
-    for (int i = 0; i + 1 < sheet->row_count; i++)
-        has_row |= sheet->rows[i].number == line;
-    if (!has_row || s->options->skip_lines)
-        return 0;
-    if (header_evidence_weigh(trial, line, &e, err))
-        return err->code;
-    s->units_line = e.has_units ? line : 0;
-    if (e.has_units)
-        source_note(s,
-                    "Skipping line %" PRIu64 ", which has units or a second header. "
-                    "--skip-lines none loads it.",
-                    line);
-    return 0;
 }
 
 static void choose_none(struct source *s, uint64_t line, const char *why)
@@ -136,7 +116,7 @@ static int choose(struct source *s, const struct workbook_sheet *sheet, const st
     if (s->header)
         return 0;
     if (sheet && !trial->is_unclear && !e.is_text)
-        return find_units(s, sheet, trial, err);
+        return 0;
     weigh_first_row(s, sheet, trial, &e);
     if (sheet && e.is_text && e.gap_line)
         source_note(s,
@@ -146,7 +126,21 @@ static int choose(struct source *s, const struct workbook_sheet *sheet, const st
     return 0;
 }
 
-int header_choice_make(struct source *s, const struct workbook_sheet *sheet, struct err *err)
+/* Extends the header to further rows, or settles a doubtful one by the columns of numbers. */
+static void choose_rows(struct source *s, const struct source *trial)
+{
+    uint64_t line = s->header ? strtoull(s->header, NULL, 10) : trial->header_line;
+    bool is_settled = s->header || !trial->is_unclear;
+    if (!line || s->options->skip_lines)
+        return;
+    struct header_rows rows = header_rows_find(trial, line, is_settled);
+    if (!rows.first || (is_settled && rows.last == line))
+        return;
+    choose_line(s, rows.first);
+    s->header_end = rows.last > rows.first ? rows.last : 0;
+}
+
+static int make_choice(struct source *s, const struct workbook_sheet *sheet, struct err *err)
 {
     if (s->header)
         return 0;
@@ -155,7 +149,19 @@ int header_choice_make(struct source *s, const struct workbook_sheet *sheet, str
     options.notes = NULL;
     struct source *trial = source_create_trial(s, &options);
     bool has_line = (!source_csv_open(trial, &ignored) || trial->is_unclear) && trial->header_line;
-    int code = has_line && !trial->is_export ? choose(s, sheet, trial, err) : 0;
+    has_line &= !trial->is_export;
+    int code = has_line ? choose(s, sheet, trial, err) : 0;
+    if (has_line && !code)
+        choose_rows(s, trial);
     source_destroy(trial);
     return code;
+}
+
+int header_choice_open(struct source *s, const struct workbook_sheet *sheet, struct err *err)
+{
+    if (make_choice(s, sheet, err) || source_csv_open(s, err))
+        return err->code;
+    if (s->header_line && (sheet || s->header == s->chosen_header))
+        header_rows_name(s);
+    return 0;
 }

@@ -4,9 +4,9 @@
 
 #include "client/files/source.h"
 
-/* May set the `header` of a source that source_csv_open has yet to open. `sheet` is NULL for a CSV
- * file, whose first line of words is its header by convention. */
-MUST_CHECK int header_choice_make(struct source *s, const struct workbook_sheet *sheet,
+/* Chooses the header, and calls source_csv_open. `sheet` is NULL for a CSV file, whose first line
+ * of words is its header by convention. */
+MUST_CHECK int header_choice_open(struct source *s, const struct workbook_sheet *sheet,
                                   struct err *err);
 
 #endif

@@ -184,19 +184,6 @@ static bool has_numbered_names(const struct column *columns, int count)
            (year_count >= SHAPED_VALUES_MIN || word_count);
 }
 
-static bool has_units(const struct column *columns, int count)
-{
-    const char *first = NULL;
-    for (const struct column *c = columns; c < columns + count; c++) {
-        if (c->heading_len < 2 || c->count < SHAPED_VALUES_MIN || c->data_count < c->count)
-            continue;
-        if (strchr("([", *c->heading) || (first && strcmp(first, c->heading) != 0))
-            return true;
-        first = c->heading;
-    }
-    return false;
-}
-
 static void conclude(const struct column *columns, int count, struct header_evidence *e)
 {
     int filled = 0, distinct = 0, compounds = 0;
@@ -214,7 +201,6 @@ static void conclude(const struct column *columns, int count, struct header_evid
     }
     e->has_names |= distinct > 1 || (distinct && filled == 1) || compounds >= COMPOUNDS_MIN;
     e->has_numbered_names = has_numbered_names(columns, count);
-    e->has_units = e->is_words && has_units(columns, count);
     e->has_values = !e->has_names && !(distinct && compounds) && has_values(columns, count);
 }
 

@@ -2,12 +2,13 @@
  *
  * A reading is implausible if its words are misshapen, as in "M³ller", "cafÈ" or "cafй", or if
  * it garbles a common word. The text settles the encoding if all plausible readings are equal.
- * With enough different letters, it also does if only one reading keeps to the alphabet of a
+ * With enough different letters, it also does if only one reading keeps to the usual letters of a
  * language, or if ICU's statistics for a script other than Latin clearly favor one.
  */
 #include "client/files/legacy_encoding.h"
 
 #include <ctype.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <unicode/uchar.h>
 #include <unicode/ucnv.h>
@@ -25,6 +26,7 @@ enum {
     ALPHABET_LETTERS_MIN = 6,
     STATISTICS_LETTERS_MIN = 15,
     HANGUL_LETTERS_MIN = 20,
+    EAST_ASIAN_LETTERS_MIN = 6,
     CONFIDENCE_MIN = 20,
     SHOWN_WORDS = 3
 };
@@ -59,6 +61,7 @@ static const struct candidate {
     {"windows-949", "ko "},
 };
 enum { CANDIDATES = sizeof candidates / sizeof *candidates, KOREAN = CANDIDATES - 1 };
+enum { FIRST_EAST_ASIAN = CANDIDATES - 5 };
 
 /* Frequent words and endings whose bytes make no word in another candidate. */
 static const UChar *const common_words[] = {
@@ -71,15 +74,18 @@ static const UChar *const common_words[] = {
 
 struct sample {
     struct buf words; /* The distinct words that are not ASCII, each between spaces. */
+    struct buf start; /* The first bytes of the file. */
     int word_count;
     uint64_t valid_count, invalid_count; /* The occurrences of words that are UTF-8 or are not. */
     bool has_byte[256];
 };
 
 struct reading {
-    UChar *text; /* NULL if the bytes are invalid in this encoding. */
+    UChar *text;   /* NULL if the bytes are invalid in this encoding. */
+    USet *letters; /* Those that are not ASCII, in lower case. */
     int len, oddities, letter_count;
-    uint64_t common; /* A bit for each of the common words that it has. */
+    int foreign_count; /* The fewest of its letters that one of its languages rarely uses. */
+    uint64_t common;   /* A bit for each of the common words that it has. */
     bool is_possible, fits_alphabet, is_latin, has_controls;
     bool is_hangul; /* All its letters are Korean syllables, and in the range of EUC-KR. */
 };
@@ -150,6 +156,9 @@ static int collect(int fd, struct sample *s, struct err *err)
     bool is_known = in.converter || in.at;
     buf_put_u8(&s->words, ' ');
     while (!code && !is_known) {
+        if (!s->start.len)
+            buf_put(&s->start, in.window.data,
+                    in.window.len < SAMPLE_BYTES ? in.window.len : SAMPLE_BYTES);
         add_words(s, &in);
         is_known = in.is_at_end || (s->valid_count >= UTF8_WORDS_MIN && is_utf8(s));
         code = input_fill(&in, err);
@@ -197,21 +206,25 @@ static bool is_odd(const UChar *at)
     return run == 5 || (before == ' ' && (u_isdigit(after) || (run == 4 && at[run] == ' ')));
 }
 
-static bool fits_alphabet(const USet *letters, const char *languages)
+static int count_foreign(const USet *letters, const char *languages)
 {
-    bool is_fit = false;
-    for (; !is_fit && *languages; languages += strcspn(languages, " ") + 1) {
+    int fewest = uset_size(letters);
+    for (; fewest && *languages; languages += strcspn(languages, " ") + 1) {
         UErrorCode status = U_ZERO_ERROR;
         char name[16] = "";
         memcpy(name, languages, strcspn(languages, " "));
         ULocaleData *data = ulocdata_open(name, &status);
         USet *alphabet = ulocdata_getExemplarSet(data, NULL, USET_CASE_INSENSITIVE,
                                                  ULOCDATA_ES_STANDARD, &status);
-        is_fit = U_SUCCESS(status) && uset_containsAll(alphabet, letters);
+        USet *foreign = uset_cloneAsThawed(letters);
+        if (U_SUCCESS(status))
+            uset_removeAll(foreign, alphabet);
+        fewest = uset_size(foreign) < fewest ? uset_size(foreign) : fewest;
+        uset_close(foreign);
         uset_close(alphabet);
         ulocdata_close(data);
     }
-    return is_fit;
+    return fewest;
 }
 
 static UChar *decode(const struct sample *s, const char *encoding, int *len)
@@ -236,7 +249,7 @@ static struct reading read_sample(const struct sample *s, const struct candidate
     if (!r.text)
         return r;
     r.is_hangul = memchr(s->has_byte + 0x80, true, 0x21) == NULL;
-    USet *letters = uset_openEmpty();
+    USet *letters = r.letters = uset_openEmpty();
     for (const UChar *at = r.text + 1; at < r.text + r.len; at++) {
         r.has_controls |= *at > 127 && *at < 0xa0;
         r.oddities += *at > 127 && is_odd(at);
@@ -249,8 +262,8 @@ static struct reading read_sample(const struct sample *s, const struct candidate
     for (size_t i = 0; i < sizeof common_words / sizeof *common_words; i++)
         r.common |= (uint64_t)(u_strstr(r.text, common_words[i]) != NULL) << i;
     r.letter_count = uset_size(letters);
-    r.fits_alphabet = fits_alphabet(letters, candidate->languages);
-    uset_close(letters);
+    r.foreign_count = count_foreign(letters, candidate->languages);
+    r.fits_alphabet = !r.foreign_count;
     return r;
 }
 
@@ -306,6 +319,31 @@ static int ask_statistics(const struct sample *s, const struct reading *readings
                : -1;
 }
 
+/* Returns true if ICU clearly finds a Western language in the file, and only the first reading
+ * keeps to its alphabet. English says nothing about the names in a text, and lists of names are too
+ * weak evidence for a rarer encoding. */
+static bool has_western_language(const struct sample *s, const struct reading *readings)
+{
+    UErrorCode status = U_ZERO_ERROR;
+    UCharsetDetector *detector = ucsdet_open(&status);
+    int count = 0;
+    char language[16] = "";
+    ucsdet_setText(detector, (const char *)s->start.data, s->start.len, &status);
+    const UCharsetMatch **matches = ucsdet_detectAll(detector, &count, &status);
+    if (U_SUCCESS(status) && count > 1) {
+        int confidence = ucsdet_getConfidence(matches[0], &status);
+        if (confidence >= CONFIDENCE_MIN &&
+            confidence * 4 >= ucsdet_getConfidence(matches[1], &status) * 5)
+            snprintf(language, sizeof language, "%s ", ucsdet_getLanguage(matches[0], &status));
+    }
+    ucsdet_close(detector);
+    bool is_western = strlen(language) > 1 && strstr(WESTERN, language) && readings->is_possible &&
+                      !count_foreign(readings->letters, language);
+    for (const struct reading *r = readings + 1; is_western && r < readings + CANDIDATES; r++)
+        is_western = !r->is_possible || !r->is_latin || count_foreign(r->letters, language);
+    return is_western;
+}
+
 /* Returns true if another reading is as well-formed, and lacks only one or two of the characters.
  * A single foreign name could then decide between them. */
 static bool has_close_rival(const struct reading *readings, const struct reading *best)
@@ -322,6 +360,24 @@ static bool has_close_rival(const struct reading *readings, const struct reading
         is_close |= count < 3;
     }
     return is_close;
+}
+
+/* Returns the only East Asian reading that keeps to the common characters of its language, or -1.
+ * In a wrong one, about half of the characters are rare. */
+static int find_common_characters(const struct reading *readings)
+{
+    int best = -1;
+    for (int i = FIRST_EAST_ASIAN; i < CANDIDATES; i++) {
+        const struct reading *r = &readings[i];
+        if (!r->is_possible || r->foreign_count * 5 > r->letter_count ||
+            (i == KOREAN && !r->is_hangul))
+            continue;
+        if (best >= 0 || r->letter_count < EAST_ASIAN_LETTERS_MIN ||
+            r->foreign_count * 10 > r->letter_count)
+            return -1;
+        best = i;
+    }
+    return best;
 }
 
 /* Returns the reading that the text settles, or -1. */
@@ -346,10 +402,15 @@ static int choose(const struct sample *s, struct reading *readings)
     const struct reading *korean = &readings[KOREAN];
     if (korean->is_possible && korean->is_hangul && korean->letter_count >= HANGUL_LETTERS_MIN)
         return KOREAN;
+    int east_asian = find_common_characters(readings);
+    if (east_asian >= 0)
+        return east_asian;
     bool has_alphabet = fitting_count == 1 && readings[fitting].is_latin &&
                         readings[fitting].letter_count >= ALPHABET_LETTERS_MIN;
     int best = has_alphabet ? fitting : ask_statistics(s, readings);
-    return best < 0 || has_close_rival(readings, &readings[best]) ? -1 : best;
+    if (best >= 0 && !has_close_rival(readings, &readings[best]))
+        return best;
+    return has_western_language(s, readings) ? 0 : -1;
 }
 
 /* Returns a bit for each other possible reading that lacks a word, given with its two spaces. */
@@ -408,11 +469,15 @@ int legacy_encoding_recognize(int fd, const char **out, struct err *err)
             readings[i] = read_sample(&s, &candidates[i]);
         chosen = choose(&s, readings);
         code = chosen < 0 ? show_readings(readings, err) : 0;
-        for (int i = 0; i < CANDIDATES; i++)
+        for (int i = 0; i < CANDIDATES; i++) {
             free(readings[i].text);
+            if (readings[i].letters)
+                uset_close(readings[i].letters);
+        }
     }
     if (!code)
         *out = chosen < 0 ? NULL : candidates[chosen].name;
     buf_done(&s.words);
+    buf_done(&s.start);
     return code;
 }

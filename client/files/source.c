@@ -64,7 +64,7 @@ int source_rewind_text(struct source *s, struct err *err)
 
 bool source_skips_line(const struct source *s)
 {
-    if (s->line == s->units_line)
+    if (s->line == s->total_line)
         return true;
     for (const char *at = s->options->skip_lines; at;) {
         char *end;

@@ -49,12 +49,14 @@ struct source {
     FILE *sheet;   /* The temporary CSV of a sheet, which client/workbook/workbook.h describes. */
     bool is_trial; /* It has borrowed `fd` and `sheet` from another source. */
     int sheet_width;
+    int usual_width;      /* The number of fields that most of the first rows have. */
     const char *header;   /* The value of --header, or what other evidence has chosen, or NULL. */
     uint64_t header_line; /* The line with the column names, or the one that is unclear, or 0. */
     char chosen_header[24];
     bool has_named_table; /* The table exists, so a row of data cannot pass as its headings. */
     bool is_range;        /* It is only a part of its sheet. */
-    uint64_t units_line;  /* A second line of headings, which is skipped, or 0. */
+    uint64_t header_end;  /* The last line of a header of several rows, or 0. */
+    uint64_t total_line;  /* A first row of totals, which is skipped, or 0. */
     uint64_t footer_line; /* The rows end before this line, unless it is 0. */
     struct source_column columns[SOURCE_COLUMNS_MAX];
     int column_count;
@@ -100,7 +102,7 @@ MUST_CHECK int source_sqlite_open(struct source *s, struct sqlite3 *db, const ch
 
 MUST_CHECK int source_add_column(struct source *s, const char *name, size_t len, struct err *err);
 MUST_CHECK int source_rewind_text(struct source *s, struct err *err);
-/* Returns true if the current line has units, or if --skip-lines lists it. */
+/* Returns true if the current line has totals, or if --skip-lines lists it. */
 bool source_skips_line(const struct source *s);
 void source_note(const struct source *s, const char *fmt, ...) PRINTF_LIKE(2, 3);
 /* Returns the end of the JSON value at `at`, or NULL if it is incomplete. */

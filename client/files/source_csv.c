@@ -18,9 +18,11 @@ struct csv {
     uint8_t classes[256];
     char quote; /* 0 if no character quotes a field. */
     uint64_t next_line, header_line, total_line;
-    uint64_t title_line;       /* The line above the data if there is no header. */
-    int count, filled, quoted; /* The fields of the current row. */
-    int required;              /* The columns up to the last that has a name. */
+    uint64_t row_count, label_count; /* The rows so far, and those that are labeled as totals. */
+    uint64_t title_line;             /* The line above the data if there is no header. */
+    int count, filled, quoted;       /* The fields of the current row. */
+    int required;                    /* The columns up to the last that has a name. */
+    int value_end; /* The column after which all of the first rows are empty, or 0 if it varies. */
     bool is_header_quoted, has_doubled_quotes, has_total_numbers;
     bool has_row_name; /* The first row begins with a quoted field. */
     struct buf unquoted, header;
@@ -167,7 +169,7 @@ static int rewind_csv(struct source *s, struct err *err)
     c->classes['\n'] = c->classes['\r'] = SPECIAL | STOP;
     c->classes[(uint8_t)s->delimiter] |= STOP;
     c->next_line = 1;
-    c->total_line = 0;
+    c->total_line = c->row_count = c->label_count = 0;
     return source_rewind_text(s, err);
 }
 
@@ -287,13 +289,24 @@ static void track_totals(const struct source *s)
     const struct field *label = s->fields;
     while (!label->len && label + 1 < s->fields + c->count)
         label++;
+    c->row_count++;
     if (totals_is_label(*label)) {
-        c->total_line = s->line;
+        c->total_line = totals_label_is_category(++c->label_count, c->row_count) ? 0 : s->line;
         c->has_total_numbers = looks_like_data(s);
     } else if (c->total_line && (c->filled > 1 || s->column_count == 1) &&
                (!c->has_total_numbers || looks_like_data(s))) {
         c->total_line = 0;
     }
+}
+
+/* Returns the number of fields up to the last that is not empty. */
+static int find_value_end(const struct source *s)
+{
+    const struct csv *c = s->state;
+    int end = c->count;
+    while (end && !s->fields[end - 1].len)
+        end--;
+    return end;
 }
 
 static int next_csv(struct source *s, struct err *err)
@@ -302,7 +315,8 @@ static int next_csv(struct source *s, struct err *err)
     do {
         if (read_row(s, err))
             return err->code;
-    } while (s->has_row && (s->line <= c->header_line || s->line <= c->title_line));
+    } while (s->has_row &&
+             (s->line <= c->header_line || s->line <= c->title_line || s->line <= s->header_end));
     s->has_row &= !s->footer_line || s->line < s->footer_line;
     if (!s->has_row)
         return c->total_line ? totals_report(s, c->total_line, c->total_line, err) : 0;
@@ -318,7 +332,10 @@ static int next_csv(struct source *s, struct err *err)
                           f->len == strlen(null) && !memcmp(f->text, null, f->len))
             *f = (struct field){0};
     }
-    if (!*s->problem && (c->count > s->column_count || c->count < c->required))
+    /* A stray or missing delimiter among the values would have moved the last of them. */
+    bool has_all_values = c->count != s->column_count && c->value_end &&
+                          c->value_end <= s->column_count && find_value_end(s) == c->value_end;
+    if (!*s->problem && !has_all_values && (c->count > s->column_count || c->count < c->required))
         snprintf(s->problem, sizeof s->problem, "expected %d fields, but found %d in \"%.*s\"",
                  s->column_count, c->count, s->raw.len < 60 ? (int)s->raw.len : 60, s->raw.text);
     for (int i = c->count; i < s->column_count; i++)
@@ -329,7 +346,8 @@ static int next_csv(struct source *s, struct err *err)
 /* How the first rows look with one delimiter. */
 struct shape {
     int rows, agreeing, width, filled_max;
-    int shorter; /* The rows that have several fields, but fewer than the first row. */
+    int shorter;   /* The rows that have several fields, but fewer than the first row. */
+    int value_end; /* Where the values of all rows after the first end, or 0. */
     bool splits_first_row;
 };
 
@@ -349,6 +367,8 @@ static int probe(struct source *s, char delimiter, struct shape *out, struct err
             continue;
         if (!out->rows++)
             first_width = c->count;
+        int end = find_value_end(s);
+        out->value_end = out->rows <= 2 || out->value_end == end ? end : 0;
         out->splits_first_row = first_width > 1;
         out->shorter += c->count < first_width && c->count > 1 && !*s->problem;
         if (c->filled > filled[c->count])
@@ -558,47 +578,6 @@ static int read_header(struct source *s, const struct shape *shape, struct err *
     return is_given ? 0 : check_title(s, is_prose, empty_count, err);
 }
 
-static bool is_repeated_name(const struct source *s, int column)
-{
-    for (int i = 0; i < s->column_count; i++)
-        if (i != column && strcmp(s->columns[i].name, s->columns[column].name) == 0)
-            return *s->columns[column].name;
-    return false;
-}
-
-/* In a header of two rows, a column that belongs to no group has its name in the upper row. A name
- * that several groups have gets that of its group before it. */
-static int read_upper_header(struct source *s, struct err *err)
-{
-    const struct csv *c = s->state;
-    if (rewind_csv(s, err))
-        return err->code;
-    do {
-        if (read_row(s, err))
-            return err->code;
-    } while (s->has_row && s->line + 1 < c->header_line);
-    if (!s->has_row || s->line + 1 != c->header_line || c->filled < 2)
-        return 0;
-    bool is_repeated[SOURCE_COLUMNS_MAX], has_words = !looks_like_data(s);
-    for (int i = 0; i < s->column_count; i++)
-        is_repeated[i] = is_repeated_name(s, i);
-    struct field group = {0};
-    for (int i = 0; i < s->column_count && i < c->count; i++) {
-        const char *own = s->columns[i].name;
-        group = s->fields[i].len ? s->fields[i] : group;
-        if (is_repeated[i] ? !group.len : *own || !s->fields[i].len || !has_words)
-            continue;
-        struct buf name = {0};
-        buf_printf(&name, "%.*s%s%s", (int)group.len, group.text, *own ? " " : "", own);
-        free(s->columns[i].name);
-        s->columns[i].name = mem_strdup(buf_text(&name));
-        buf_done(&name);
-        if (!is_repeated[i])
-            source_note(s, "Column %d gets its name from line %" PRIu64 ".", i + 1, s->line);
-    }
-    return 0;
-}
-
 /* Returns true if the file has one column, and an empty line or a value without quotation marks. */
 static bool is_bare_column(struct source *s)
 {
@@ -643,6 +622,8 @@ static int find_mark(struct source *s, struct err *err)
 static int fit_header(struct source *s, const struct shape *shape, struct err *err)
 {
     struct csv *c = s->state;
+    if (!s->options->rejects && shape->agreeing > SHORT_ROWS_MIN)
+        c->value_end = shape->value_end;
     if (s->sheet || c->header_line != 1 || s->options->rejects)
         return 0;
     if (shape->shorter >= SHORT_ROWS_MIN && shape->shorter * 4 >= shape->rows) {
@@ -669,6 +650,7 @@ static int find_header(struct source *s, struct err *err)
     if (find_mark(s, err) || (!s->is_export && find_delimiter(s, &shape, err)) ||
         rewind_csv(s, err))
         return err->code;
+    s->usual_width = shape.width;
     if (!s->is_export)
         return read_header(s, &shape, err) ? err->code : fit_header(s, &shape, err);
     c->header_line = 1;
@@ -699,7 +681,12 @@ int source_csv_open(struct source *s, struct err *err)
     if (!s->sheet)
         source_note(s, "Reading CSV in %s. The delimiter is %s.", s->input.encoding,
                     s->delimiter == '\t' ? "a tab" : shown);
-    if (c->header_line)
+    if (s->header_end)
+        source_note(s,
+                    "Lines %" PRIu64 " to %" PRIu64 " have the column names. --header %" PRIu64
+                    " takes only the first.",
+                    c->header_line, s->header_end, c->header_line);
+    else if (c->header_line)
         source_note(s, "Line %" PRIu64 " has the column names.", c->header_line);
-    return s->sheet ? read_upper_header(s, err) : 0;
+    return 0;
 }

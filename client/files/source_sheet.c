@@ -52,7 +52,5 @@ int source_sheet_open(struct source *s, struct workbook *w, struct workbook_shee
                     sheet->name);
     s->sheet_width = sheet->width;
     s->encoding = "UTF-8";
-    if (header_choice_make(s, sheet, err) || source_csv_open(s, err))
-        return err->code;
-    return s->options->skip_lines ? 0 : footer_find(s, err);
+    return header_choice_open(s, sheet, err) ? err->code : footer_find(s, err);
 }

@@ -12,8 +12,11 @@ enum { FIELD_BYTES_MAX = 60 };
 bool totals_is_label(struct field f)
 {
     f.len -= f.len && f.text[f.len - 1] == ':';
-    return f.len && *f.text > '9' &&
-           spelling_is_one_of(f, "total|totals|grand total|sum|summe|gesamt|");
+    return f.len && (uint8_t)*f.text > '9' &&
+           spelling_is_one_of(f,
+                              "total|totals|grand total|sum|summe|gesamt|insgesamt|totale|totaal|"
+                              "totalt|totales|total general|total geral|razem|ogółem|celkem|toplam|"
+                              "Итого|Всего|合计|合計|总计|總計|総計|합계|");
 }
 
 bool totals_is_mentioned(struct field f)
@@ -24,11 +27,16 @@ bool totals_is_mentioned(struct field f)
         for (end = at; end < f.len && !strchr(" -:(*", f.text[end]);)
             end++;
         struct field word = {f.text + at, end - at};
-        if (totals_is_label(word) ||
-            spelling_is_one_of(word, "subtotal|totale|totaal|gesamtsumme|zwischensumme|insgesamt|"))
+        if (spelling_is_one_of(word, "total|totals|sum|summe|gesamt|subtotal|totale|totaal|"
+                                     "gesamtsumme|zwischensumme|insgesamt|"))
             return true;
     }
     return false;
+}
+
+bool totals_label_is_category(uint64_t label_count, uint64_t row_count)
+{
+    return label_count > 2 && label_count * 5 > row_count;
 }
 
 static bool is_sum(double value, double sum)
@@ -39,8 +47,41 @@ static bool is_sum(double value, double sum)
 bool totals_has_sum(const struct totals *t, const struct source *s, int column, struct buf *scratch)
 {
     buf_reset(scratch);
-    return t->row_count > 1 && spelling_number(s->fields[column], '.', scratch) &&
-           is_sum(strtod(buf_text(scratch), NULL), t->sums[column][0]);
+    if (t->row_count < 2 || !spelling_number(s->fields[column], '.', scratch))
+        return false;
+    double value = strtod(buf_text(scratch), NULL);
+    return is_sum(value, t->sums[column][0]) && value != t->largest[column][0];
+}
+
+/* Allows for rounded values, and for one or two levels of subtotals among them. */
+static bool is_about_sum(double value, double sum)
+{
+    double levels = round(sum / value);
+    return levels >= 1 && levels <= 3 && fabs(sum / levels - value) < value * 0.005;
+}
+
+bool totals_match(const struct totals *t, const struct source *s, bool has_label,
+                  struct buf *scratch)
+{
+    int number_count = 0, sum_count = 0, large_count = 0;
+    for (int i = 0; i < s->column_count; i++) {
+        bool has_number = false, has_sum = false, is_large = false;
+        for (int mark = 0; s->fields[i].len && mark < 2; mark++) {
+            buf_reset(scratch);
+            if (!spelling_number(s->fields[i], ".,"[mark], scratch))
+                continue;
+            double value = strtod(buf_text(scratch), NULL), sum = t->sums[i][mark];
+            has_number = true;
+            is_large |= value > 3 * t->largest[i][mark] && value <= sum;
+            has_sum |= value > t->largest[i][mark] &&
+                       (has_label ? is_about_sum(value, sum) : is_sum(value, sum));
+        }
+        number_count += has_number;
+        sum_count += has_sum;
+        large_count += is_large;
+    }
+    return has_label ? sum_count > 0 || large_count > 1
+                     : sum_count > 1 && sum_count * 2 > number_count;
 }
 
 /* Finds a total that precedes its rows. */
@@ -73,6 +114,7 @@ uint64_t totals_find(struct totals *t, const struct source *s, struct buf *scrat
             has_number = true;
             has_sum |= has_label && t->row_count > 1 && is_sum(value, t->sums[i][mark]);
             t->sums[i][mark] += value;
+            t->largest[i][mark] = fmax(t->largest[i][mark], value);
             double before = t->before_run[i][mark];
             if (has_label && t->run_line && t->row_count > 2 &&
                 is_sum(t->sums[i][mark] - before, before)) {
@@ -82,7 +124,7 @@ uint64_t totals_find(struct totals *t, const struct source *s, struct buf *scrat
             if (has_label && !t->labeled_line)
                 t->labeled[i][mark] = value;
         }
-        has_label |= !has_number && totals_is_mentioned(f);
+        has_label |= !has_number && (totals_is_mentioned(f) || (s->sheet && totals_is_label(f)));
     }
     if (has_label && !t->labeled_line)
         t->labeled_line = s->line;

@@ -8,6 +8,7 @@ struct totals {
     uint64_t row_count, labeled_line;
     /* For each column and decimal mark, the sum so far and the value in the first labeled row. */
     double sums[SOURCE_COLUMNS_MAX][2], labeled[SOURCE_COLUMNS_MAX][2];
+    double largest[SOURCE_COLUMNS_MAX][2];
     /* Adjacent labeled rows can share the total. This is their start, and the sums before it. */
     uint64_t run_line;
     double before_run[SOURCE_COLUMNS_MAX][2];
@@ -18,9 +19,15 @@ struct totals {
 bool totals_is_label(struct field f);
 /* Also accepts labels such as "North total", which are no evidence without a matching sum. */
 bool totals_is_mentioned(struct field f);
+/* Returns true if so many rows have such a label that it is a value, like "men" and "women". */
+bool totals_label_is_category(uint64_t label_count, uint64_t row_count);
 /* Returns true if a field of the current row, which is not yet added, is the sum of its column. */
 bool totals_has_sum(const struct totals *t, const struct source *s, int column,
                     struct buf *scratch);
+/* Returns true if most numbers of that row are the sums of their columns. With a label such as
+ * "Total", one approximate sum is enough, and so are two numbers far above all others. */
+bool totals_match(const struct totals *t, const struct source *s, bool has_label,
+                  struct buf *scratch);
 /* Adds the current row, or finishes if the source has ended. Returns a line of totals, or 0. */
 uint64_t totals_find(struct totals *t, const struct source *s, struct buf *scratch);
 /* Fails because of the totals from `first` to `line`. With --skip-lines, it only notes the

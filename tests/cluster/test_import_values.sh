@@ -162,6 +162,52 @@ loads '' '(종로구 용산구 성동구 광진구 동대문구 중랑구 노원
     "$(printf 'a\n종로구 용산구 성동구 광진구 동대문구 중랑구 노원구 은평구 마포구 양천구\n' | iconv -f UTF-8 -t EUC-KR)"
 stops '' 'line 3' 'a,b\n1,Müller\n2,M\0374ller\n'
 
+recoded() { printf '%b' "$2" | iconv -f UTF-8 -t "$1"; }
+loads '' '(节点编号,坐标数量)' "$(recoded GB18030 'a,b\n节点编号,坐标数量')"
+loads '' '(臺北市人口,出生數)' "$(recoded BIG5 'a,b\n臺北市人口,出生數')"
+loads '' '(행정동코드,총생활인구수)' "$(recoded EUC-KR 'a,b\n행정동코드,총생활인구수')"
+stops '' 'does not settle' "$(recoded GB18030 'a,b\n节点,1')"
+words='el número de los alumnos que estudian en las escuelas de España es el mayor de la historia'
+loads '' "($words)" "$(recoded CP1252 "a\n$words")"
+stops '' 'does not settle' "$(recoded CP1250 'a\nthe list of the names of the people in the town has Kovač in it')"
+
+# ---- headers of several rows, totals, notes and uneven rows ----
+columns() { ask "SELECT string_agg(attname, ' ' ORDER BY attnum) FROM pg_attribute WHERE attrelid = 't$number'::regclass AND attnum > 0"; }
+body='x,1,2,3\ny,4,5,6\nz,7,8,9\n' loaded='(x,1,2,3)(y,4,5,6)(z,7,8,9)'
+joins() { # NAMES HEADER
+    loads '' "$loaded" "$2\n$body"
+    check "the names of t$number" "$1" "$(columns)"
+}
+joins 'land born_boys born_girls died' 'land,born,,died\n,boys,girls,'
+says 'Lines 1 to 2 have the column names'
+imports 0 "land,born,,died\n,boys,girls,\n$body"
+joins 'land people_2010 people_2020 area' 'land,people,,area\n,2010,2020,'
+joins 'site depth mass n' 'site,depth,mass,n\n(name),(m),(kg),'
+loads '' '(1,2,3,4)(2,3,4,5)(3,4,5,6)' 'year,5-9,1-4,0\n1,2,3,4\n2,3,4,5\n3,4,5,6\n'
+loads '' "(w,absent,,)$loaded(zz,absent,,)" "a,b,c,d\nw,absent,,\n${body}zz,absent,,"
+stops '' 'line 2 looks like a row of units' "a,b,c,d\nw,absent,ill,\n$body"
+body=$(seq 11 22 | sed 's/.*/r&,&,2/') loaded=$(echo "$body" | sed 's/.*/(&)/' | tr -d '\n')
+for footer in 'Total,198,24' '合计,198,' 'Toplam,198.4,' 'All of them,198,24' ',198,' 'Total,198,24\nSource: a survey' \
+    'Fuente: INE' '\nThe figures of the last year are provisional,,' ',,figures are provisional'; do
+    loads '' "$loaded" "a,b,c\n$body\n$footer\n"
+    says 'Skipping lines 1'
+done
+loads '' "$loaded" "a,b,c\nTotal,198,24\n$body"
+says 'Skipping line 2, which has the totals'
+loads '' "$loaded(s,198,24)" "a,b,c\n$body\ns,198,24" --skip-lines none
+loads '' "$loaded(s,198,3)" "a,b,c\n$body\ns,198,3"
+loads '' "(s: a title that is much longer than the others,,)$loaded" "a,b,c\n$body\ns: a title that is much longer than the others,,"
+stops '' 'line 14 looks like a row of totals' "a,b,c\n$body\nTotal,30,2"
+loads '' '(Toplam,x,1)(Toplam,y,2)(Toplam,z,3)' 'a,b,c\nToplam,x,1\nToplam,y,2\nToplam,z,3'
+loads '' "$loaded(s,1,2)" "a,b,c\n$body\ns,1,2,,"
+stops '' 'expected 3 fields, but found 4' "a,b,c\n$body\ns,1,,2"
+stops '' 'expected 3 fields, but found 4' "a,b,c\n$body\nr,1,\nDoe, J,1,"
+next
+query="(SELECT 'r' || i AS a, i AS b, 2 AS c FROM generate_series(11, 22) i UNION ALL SELECT 'all', 198, 24 ORDER BY 2)"
+tool export --query "$query" "$DIR/t$number.csv"
+tool import "$DIR/t$number.csv"
+check 'an exported row that has the sums' "$(rows "$query")" "$(rows "t$number")"
+
 # ---- workbooks, which openpyxl and xlwt wrote ----
 BOOKS=$(dirname "$0")/workbooks
 for extension in xlsx xls; do
