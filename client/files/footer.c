@@ -11,7 +11,7 @@
 #include "client/files/totals.h"
 
 /* With fewer rows, a name such as "Total Recall" could have their sum by chance. */
-enum { PROVING_ROWS = 10, WIDE_CELLS_MIN = 4 };
+enum { PROVING_ROWS = 10, LABELED_TERMS_MIN = 3, WIDE_CELLS_MIN = 4 };
 enum { PHRASE_BYTES_MIN = 15, SENTENCE_BYTES_MIN = 30, PARAGRAPH_BYTES_MIN = 60 };
 
 struct footer {
@@ -20,8 +20,8 @@ struct footer {
     uint64_t lone_line;               /* The first of the last rows that have only one text. */
     uint64_t phrase_line;             /* The first of those that are adjacent phrases. */
     uint64_t first_line, last_line, empty_count, wide_count, label_count;
-    int indent_max; /* The most empty cells that a row has begun with. */
-    uint64_t doubtful_line;
+    int indent_max;         /* The most empty cells that a row has begun with. */
+    uint64_t doubtful_line; /* A last row that has sums, and may be data. */
     int filled_max;
     bool has_lone_data, has_lone_phrases, has_data_with_colon, has_gaps;
     size_t longest[SOURCE_COLUMNS_MAX];
@@ -87,14 +87,16 @@ static bool could_be_note(const struct footer *f, const struct source *s, int in
 }
 
 /* Returns true if a text is unlike the data above it. Programs write most CSV files, so there a
- * text among other texts also needs an empty row above it. */
+ * complete row needs an empty row above it, unless it has a phrase in a first column of numbers. */
 static bool is_note(const struct footer *f, const struct source *s, int column, bool is_detached)
 {
     struct field text = s->fields[column];
-    if (begins_note(text) || (f->wide_count > 2 && !f->has_words[column] && f->longest[column] &&
-                              has_phrase(text, PHRASE_BYTES_MIN) && text.len > f->longest[column]))
+    bool is_among_numbers = f->wide_count > 2 && !f->has_words[column] && f->longest[column];
+    bool is_apart = s->sheet || is_detached || *s->problem || (is_among_numbers && !column);
+    if (is_apart && (begins_note(text) || (is_among_numbers && has_phrase(text, PHRASE_BYTES_MIN) &&
+                                           text.len > f->longest[column])))
         return true;
-    if (!s->sheet && !is_detached)
+    if (!s->sheet && (!is_detached || text.len < PHRASE_BYTES_MIN))
         return false;
     if (is_detached && !f->has_lone_data &&
         has_phrase(text, has_colon(text) ? 0 : SENTENCE_BYTES_MIN))
@@ -129,9 +131,15 @@ static void add_values(struct footer *f, const struct source *s, int indent, int
     bool has_sums =
         is_proven && totals_match(&f->totals, s, has_label, scratch) && is_text(s, first);
     bool has_labeled_sum = totals_find(&f->totals, s, scratch);
-    bool is_total = has_sums || ((has_labeled_sum || is_bare_sum) && (has_label || is_proven));
+    int terms = is_bare_sum ? f->totals.terms[indent][0] - 1 : f->totals.found_terms;
+    /* In a CSV file, a row with a name such as "World" or "annual plan" is data. */
+    bool is_named = !s->sheet && !has_label && !totals_is_mentioned(first) && is_text(s, first);
+    bool is_total =
+        (has_sums && !is_named) ||
+        ((has_labeled_sum || is_bare_sum) && (has_label ? s->sheet || terms >= LABELED_TERMS_MIN
+                                                        : is_proven && terms >= TOTALS_TERMS_MIN));
     f->totals_line = is_total ? f->totals.first_line : 0;
-    f->doubtful_line = s->sheet && is_bare_sum && !is_total ? s->line : 0;
+    f->doubtful_line = !is_total && (s->sheet ? is_bare_sum : has_sums) ? s->line : 0;
     f->indent_max = indent > f->indent_max ? indent : f->indent_max;
     f->has_lone_data |= f->lone_line != 0;
     f->has_lone_phrases |= f->phrase_line != 0;
@@ -171,7 +179,8 @@ static void skip_rows(struct footer *f, struct source *s, struct buf *scratch)
 {
     s->footer_line = f->totals_line ? f->totals_line : f->notes_line;
     if (!f->totals_line && f->wide_count > PROVING_ROWS &&
-        totals_find(&f->totals, s, scratch) == f->first_line) {
+        totals_find(&f->totals, s, scratch) == f->first_line &&
+        f->totals.found_terms >= TOTALS_TERMS_MIN) {
         s->total_line = f->first_line;
         source_note(s,
                     "Skipping line %" PRIu64 ", which has the totals of the rows below. "
@@ -184,6 +193,11 @@ static void skip_rows(struct footer *f, struct source *s, struct buf *scratch)
                     ", which have %s. --skip-lines none loads them.",
                     s->footer_line, f->last_line,
                     f->totals_line ? "the totals of the rows above and any notes" : "notes");
+    if (f->doubtful_line)
+        source_note(s,
+                    "Line %" PRIu64 " is loaded as data, although it has the sums of the rows "
+                    "above. --skip-lines %" PRIu64 " skips it.",
+                    f->doubtful_line, f->doubtful_line);
     if (s->sheet && f->lone_line && f->lone_line != f->notes_line && !f->totals_line &&
         !f->has_lone_data && f->wide_count > 1)
         source_note(s,
@@ -202,14 +216,16 @@ int footer_find(struct source *s, struct err *err)
     struct footer *f = mem_zalloc(1, sizeof *f);
     struct buf scratch = {0};
     struct err ignored; /* It recurs when the rows are loaded, unless the footer has its cause. */
-    for (uint64_t bytes = 0; !s->next(s, &ignored) && s->has_row; bytes += s->raw.len) {
-        if (!s->sheet && bytes > MAPPING_SAMPLE_BYTES)
+    for (uint64_t bytes = 0; !s->next(s, &ignored) && s->has_row;) {
+        /* Line ends count, because an export must have tried all rows of such a file. */
+        if (!s->sheet && bytes >= MAPPING_SAMPLE_BYTES)
             break;
+        bytes += s->raw.len + (s->raw.text[s->raw.len] == '\r' ? 2 : 1);
         add_row(f, s, &scratch);
     }
     s->is_unclear = false;
     int code = 0;
-    if (!s->has_row && f->doubtful_line)
+    if (!s->has_row && s->sheet && f->doubtful_line)
         code = totals_report(s, f->doubtful_line, f->doubtful_line, err);
     else if (!s->has_row)
         skip_rows(f, s, &scratch);

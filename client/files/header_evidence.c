@@ -200,6 +200,7 @@ static void conclude(const struct column *columns, int count, struct header_evid
         compounds += ends_with_usual_heading(c);
     }
     e->has_names |= distinct > 1 || (distinct && filled == 1) || compounds >= COMPOUNDS_MIN;
+    e->has_code &= !distinct;
     e->has_numbered_names = has_numbered_names(columns, count);
     e->has_values = !e->has_names && !(distinct && compounds) && has_values(columns, count);
 }

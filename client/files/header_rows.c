@@ -124,6 +124,14 @@ static bool is_unit(const char *text)
     return (strchr("([", *text) && strchr(")]", text[len - 1])) || !strncmp(text, "（", 3);
 }
 
+static bool has_text(const struct grid *g, int first, int last, int column)
+{
+    for (int at = first; at <= last; at++)
+        if (g->rows[at].cells[column].text)
+            return true;
+    return false;
+}
+
 static bool recurs_below(const struct grid *g, int at, int column)
 {
     for (const struct row *r = g->rows + at + 1; r < g->rows + g->row_count; r++)
@@ -167,6 +175,24 @@ static bool continues_header(const struct grid *g, int at, int different_min)
            (!has_key || t.units || t.different_words >= different_min);
 }
 
+/* Returns true if the rows from `first` already name each cell of the row `at`, and that row has
+ * too little evidence to be anything but data with a word such as "(none)" or "12b". */
+static bool may_be_data(const struct grid *g, int first, int at, int different_min, bool is_sheet)
+{
+    const struct cell *top = g->rows[first].cells, *cells = g->rows[at].cells;
+    bool has_name = false;
+    for (int i = 0; i < g->width; i++) {
+        if (!cells[i].text)
+            continue;
+        if (!has_text(g, first, at - 1, i) ||
+            (i && top[i].text && top[i - 1].text && !strcmp(top[i].text, top[i - 1].text)))
+            return false;
+        has_name |= !g->has_numbers[i] && cells[i].kind == WORD && !is_unit(cells[i].text);
+    }
+    struct tally t = tally_row(g, at);
+    return (has_name || (!is_sheet && !t.units)) && t.different_words - t.units < different_min;
+}
+
 static bool has_words_above_numbers(const struct grid *g, int at)
 {
     struct tally t = tally_row(g, at);
@@ -190,11 +216,12 @@ static struct header_rows find(struct grid *g, int first, bool is_settled, bool 
             return (struct header_rows){0};
         first--;
     }
-    int last = first;
+    int last = first, different_min = is_sheet || !is_settled ? 2 : 3;
     for (int at = first + 1; at < g->row_count && at < first + HEADER_ROWS_MAX; at++) {
         const struct row *r = &g->rows[at];
         bool is_adjacent = at == last + 1, has_gap = r->line - g->rows[last].line > at - last;
-        if (!continues_header(g, at, is_sheet || !is_settled ? 2 : 3)) {
+        if (!continues_header(g, at, different_min) ||
+            (is_settled && may_be_data(g, first, at, different_min, is_sheet))) {
             if (r->filled > 1 || has_data(g, at))
                 break;
             continue;
@@ -223,14 +250,6 @@ struct header_rows header_rows_find(const struct source *s, uint64_t line, bool 
         found = find(g, at, is_settled, s->sheet);
     free_grid(g);
     return found;
-}
-
-static bool has_text(const struct grid *g, int first, int last, int column)
-{
-    for (int at = first; at <= last; at++)
-        if (g->rows[at].cells[column].text)
-            return true;
-    return false;
 }
 
 /* Returns a cell, or the heading of its group, or NULL. The columns of a group have headings of

@@ -309,6 +309,13 @@ static int find_value_end(const struct source *s)
     return end;
 }
 
+/* Returns true if the row has no quoting and a space follows a delimiter, as in a sentence. */
+static bool looks_like_prose(const struct source *s)
+{
+    const struct csv *c = s->state;
+    return !c->quoted && memmem(s->raw.text, s->raw.len, (char[]){s->delimiter, ' '}, 2);
+}
+
 static int next_csv(struct source *s, struct err *err)
 {
     struct csv *c = s->state;
@@ -332,9 +339,11 @@ static int next_csv(struct source *s, struct err *err)
                           f->len == strlen(null) && !memcmp(f->text, null, f->len))
             *f = (struct field){0};
     }
-    /* A stray or missing delimiter among the values would have moved the last of them. */
+    /* A stray or missing delimiter among the values would have moved the last of them, unless
+     * that is empty, as in "Doe, Jane,". */
     bool has_all_values = c->count != s->column_count && c->value_end &&
-                          c->value_end <= s->column_count && find_value_end(s) == c->value_end;
+                          c->value_end <= s->column_count && find_value_end(s) == c->value_end &&
+                          !(c->count > s->column_count && looks_like_prose(s));
     if (!*s->problem && !has_all_values && (c->count > s->column_count || c->count < c->required))
         snprintf(s->problem, sizeof s->problem, "expected %d fields, but found %d in \"%.*s\"",
                  s->column_count, c->count, s->raw.len < 60 ? (int)s->raw.len : 60, s->raw.text);
@@ -456,13 +465,6 @@ static int check_period_headings(struct source *s, struct err *err)
     return code;
 }
 
-/* Returns true if the row has no quoting and a space follows a delimiter, as in a sentence. */
-static bool looks_like_prose(const struct source *s)
-{
-    const struct csv *c = s->state;
-    return !c->quoted && memmem(s->raw.text, s->raw.len, (char[]){s->delimiter, ' '}, 2);
-}
-
 /* A title that contains the delimiter can be as wide as the table. It shows by its spacing, or by
  * an empty line above a row of words. The current row is the one after the supposed header. */
 static int check_title(struct source *s, bool is_prose, uint64_t empty_count, struct err *err)
@@ -578,15 +580,17 @@ static int read_header(struct source *s, const struct shape *shape, struct err *
     return is_given ? 0 : check_title(s, is_prose, empty_count, err);
 }
 
-/* Returns true if the file has one column, and an empty line or a value without quotation marks. */
+/* Returns true if the file has one column, quotes only the values that need it, and has an empty
+ * line or a value without quotation marks. */
 static bool is_bare_column(struct source *s)
 {
     const struct csv *c = s->state;
     struct err ignored; /* It recurs when the rows are read. */
     bool has_bare = false;
     for (int row = 0; row < PROBED_ROWS && !read_row(s, &ignored) && s->has_row; row++) {
-        if (*s->raw.text == '"' ? *s->problem || c->count > 1
-                                : csv_field_needs_quotes(s->raw.text, s->raw.len, s->delimiter))
+        struct field f = c->quoted ? s->fields[0] : s->raw;
+        if (*s->problem || c->count > 1 ||
+            csv_field_needs_quotes(f.text, f.len, s->delimiter) != (c->quoted > 0))
             return false;
         has_bare |= !c->quoted;
     }

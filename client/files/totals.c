@@ -47,7 +47,7 @@ static bool is_sum(double value, double sum)
 bool totals_has_sum(const struct totals *t, const struct source *s, int column, struct buf *scratch)
 {
     buf_reset(scratch);
-    if (t->row_count < 2 || !spelling_number(s->fields[column], '.', scratch))
+    if (t->terms[column][0] < 2 || !spelling_number(s->fields[column], '.', scratch))
         return false;
     double value = strtod(buf_text(scratch), NULL);
     return is_sum(value, t->sums[column][0]) && value != t->largest[column][0];
@@ -63,40 +63,46 @@ static bool is_about_sum(double value, double sum)
 bool totals_match(const struct totals *t, const struct source *s, bool has_label,
                   struct buf *scratch)
 {
-    int number_count = 0, sum_count = 0, large_count = 0;
+    int number_count = 0, sum_count = 0;
     for (int i = 0; i < s->column_count; i++) {
-        bool has_number = false, has_sum = false, is_large = false;
+        bool has_number = false, has_sum = false;
         for (int mark = 0; s->fields[i].len && mark < 2; mark++) {
             buf_reset(scratch);
             if (!spelling_number(s->fields[i], ".,"[mark], scratch))
                 continue;
             double value = strtod(buf_text(scratch), NULL), sum = t->sums[i][mark];
             has_number = true;
-            is_large |= value > 3 * t->largest[i][mark] && value <= sum;
-            has_sum |= value > t->largest[i][mark] &&
+            has_sum |= t->terms[i][mark] >= TOTALS_TERMS_MIN && value > t->largest[i][mark] &&
                        (has_label ? is_about_sum(value, sum) : is_sum(value, sum));
         }
         number_count += has_number;
         sum_count += has_sum;
-        large_count += is_large;
     }
-    return has_label ? sum_count > 0 || large_count > 1
+    return has_label ? sum_count > 0 && (s->sheet || sum_count * 2 >= number_count)
                      : sum_count > 1 && sum_count * 2 > number_count;
 }
 
-/* Finds a total that precedes its rows. */
-static uint64_t finish(const struct totals *t, int column_count)
+/* A value that equals the only other one is no sum. */
+static void note_sum(struct totals *t, int terms)
 {
-    for (int i = 0; t->row_count > 2 && i < column_count; i++)
+    if (terms > 1 && terms > t->found_terms)
+        t->found_terms = terms;
+}
+
+/* Finds a total that precedes its rows. */
+static uint64_t finish(struct totals *t, int column_count)
+{
+    for (int i = 0; i < column_count; i++)
         for (int mark = 0; mark < 2; mark++)
             if (is_sum(t->labeled[i][mark], t->sums[i][mark] - t->labeled[i][mark]))
-                return t->labeled_line;
-    return 0;
+                note_sum(t, t->terms[i][mark] - 1);
+    return t->found_terms ? t->labeled_line : 0;
 }
 
 uint64_t totals_find(struct totals *t, const struct source *s, struct buf *scratch)
 {
-    bool has_label = false, has_number = false, has_sum = false;
+    bool has_label = false, has_number = false;
+    t->found_terms = 0;
     t->first_line = s->has_row ? s->line : t->labeled_line;
     if (!s->has_row)
         return finish(t, s->column_count);
@@ -112,13 +118,16 @@ uint64_t totals_find(struct totals *t, const struct source *s, struct buf *scrat
                 continue;
             double value = strtod(buf_text(scratch), NULL);
             has_number = true;
-            has_sum |= has_label && t->row_count > 1 && is_sum(value, t->sums[i][mark]);
+            int terms = t->terms[i][mark];
+            if (has_label && is_sum(value, t->sums[i][mark]))
+                note_sum(t, terms);
+            t->terms[i][mark] += value != 0 && terms < UINT8_MAX;
             t->sums[i][mark] += value;
             t->largest[i][mark] = fmax(t->largest[i][mark], value);
             double before = t->before_run[i][mark];
-            if (has_label && t->run_line && t->row_count > 2 &&
+            if (has_label && t->run_line && terms > 2 &&
                 is_sum(t->sums[i][mark] - before, before)) {
-                has_sum = true;
+                note_sum(t, terms);
                 t->first_line = t->run_line;
             }
             if (has_label && !t->labeled_line)
@@ -131,7 +140,7 @@ uint64_t totals_find(struct totals *t, const struct source *s, struct buf *scrat
     if (!has_label || !t->run_line)
         t->run_line = has_label ? s->line : 0;
     t->row_count++;
-    return has_sum ? s->line : 0;
+    return t->found_terms ? s->line : 0;
 }
 
 int totals_report(struct source *s, uint64_t first, uint64_t line, struct err *err)

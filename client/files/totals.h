@@ -4,11 +4,16 @@
 
 #include "client/files/source.h"
 
+/* A row of data often has the sum of fewer values by chance. Zeros do not count. */
+enum { TOTALS_TERMS_MIN = 5 };
+
 struct totals {
     uint64_t row_count, labeled_line;
     /* For each column and decimal mark, the sum so far and the value in the first labeled row. */
     double sums[SOURCE_COLUMNS_MAX][2], labeled[SOURCE_COLUMNS_MAX][2];
     double largest[SOURCE_COLUMNS_MAX][2];
+    uint8_t terms[SOURCE_COLUMNS_MAX][2]; /* The values other than zero, up to 255. */
+    int found_terms; /* Those of the longest sum in the line that totals_find has returned. */
     /* Adjacent labeled rows can share the total. This is their start, and the sums before it. */
     uint64_t run_line;
     double before_run[SOURCE_COLUMNS_MAX][2];
@@ -25,7 +30,7 @@ bool totals_label_is_category(uint64_t label_count, uint64_t row_count);
 bool totals_has_sum(const struct totals *t, const struct source *s, int column,
                     struct buf *scratch);
 /* Returns true if most numbers of that row are the sums of their columns. With a label such as
- * "Total", one approximate sum is enough, and so are two numbers far above all others. */
+ * "Total", they may be approximate, and in a sheet one is enough. */
 bool totals_match(const struct totals *t, const struct source *s, bool has_label,
                   struct buf *scratch);
 /* Adds the current row, or finishes if the source has ended. Returns a line of totals, or 0. */

@@ -187,14 +187,38 @@ loads '' '(1,2,3,4)(2,3,4,5)(3,4,5,6)' 'year,5-9,1-4,0\n1,2,3,4\n2,3,4,5\n3,4,5,
 loads '' "(w,absent,,)$loaded(zz,absent,,)" "a,b,c,d\nw,absent,,\n${body}zz,absent,,"
 stops '' 'line 2 looks like a row of units' "a,b,c,d\nw,absent,ill,\n$body"
 body=$(seq 11 22 | sed 's/.*/r&,&,2/') loaded=$(echo "$body" | sed 's/.*/(&)/' | tr -d '\n')
-for footer in 'Total,198,24' '合计,198,' 'Toplam,198.4,' 'All of them,198,24' ',198,' 'Total,198,24\nSource: a survey' \
-    'Fuente: INE' '\nThe figures of the last year are provisional,,' ',,figures are provisional'; do
+for footer in 'Total,198,24' '合计,198,' 'Toplam,198.4,' 'North total,198,24' ',198,' 'Total,198,24\nSource: a survey' \
+    'Fuente: INE' '\nThe figures of the last year are provisional,,' '\n,,figures are provisional'; do
     loads '' "$loaded" "a,b,c\n$body\n$footer\n"
     says 'Skipping lines 1'
 done
 loads '' "$loaded" "a,b,c\nTotal,198,24\n$body"
 says 'Skipping line 2, which has the totals'
 loads '' "$loaded(s,198,24)" "a,b,c\n$body\ns,198,24" --skip-lines none
+keeps() { loads '' "($1)$loaded" "a,b,c\n$body\n$1"; }
+keeps 'the annual plan,198,24'
+says 'Line 14 is loaded as data'
+keeps 'source: mail,,'
+loads '' "(,,a value that is text)$loaded" "a,b,c\n$body\n,,a value that is text"
+loads '' "(re: lunch,,)$loaded" "a,b,c\n$body\n,,\nre: lunch,,"
+flags=$(seq 11 22 | awk '{ print "r" $1 "," ($1 < 13) "," ($1 > 20) "," ($1 == 15) }')
+for row in 's,2,2,0' ',2,0,0' 'total recall,0,0,1'; do
+    for content in "$flags\n$row" "$row\n$flags"; do
+        next
+        imports 0 "a,b,c,d\n$content"
+        check "a chance sum in t$number" 13 "$(ask "SELECT count(*) FROM t$number")"
+    done
+done
+stops '' 'line 4 looks like a row of totals' 'name,id\nShell,1\nEni,2\nTotal,3'
+stops '' 'line 14 looks like a row of totals' "a,b,c\n$body\nTotal,70,7"
+for row in 'Ann,(none),(none)' 'Alaska,(D),(S)' ',12b,'; do
+    stops '' 'line 2 looks like a row of units' "a,b,c\n$row\n$body"
+done
+loads '' "(,2000,1950)$loaded" "a,b,c\n,2000,1950\n$body"
+loads '' "$(seq -f '(ABC%g,x)' 100 110 | tr -d '\n')" "SHA256,name\n$(seq -f 'ABC%g,x' 100 110)"
+stops '' 'expected 3 fields, but found 4' "a,b,c\n$body\nDoe, J,1,"
+loads '' '(a)(b)' '"name"\n"a"\n"b"\n\n'
+loads '' '(1,2024-01-02 10:00:00)' 'id,"geändert"\n1,2024-01-02T10:00:00\n'
 loads '' "$loaded(s,198,3)" "a,b,c\n$body\ns,198,3"
 loads '' "(s: a title that is much longer than the others,,)$loaded" "a,b,c\n$body\ns: a title that is much longer than the others,,"
 stops '' 'line 14 looks like a row of totals' "a,b,c\n$body\nTotal,30,2"
@@ -282,6 +306,16 @@ loads '' '(0,w)(1,x)(2,y)(3,z)' '0,w\n1,x\n2,y\n3,z\n'
 loads '' "$(seq -f '(x,A%g)' 100 110 | tr -d '\n')" "$(seq -f 'x,A%g' 100 110)"
 check 'placeholders above a header' 3 "$(ask 'SELECT sum(n) FROM legends_placeholders')"
 stops '' 'whether line 1 has' 'nm,400.25\n1,1.5\n2,2\n3,3\n'
+tool import "$BOOKS/footers.xlsx"
+check 'sheets whose first or last row is unclear' 3 $?
+says 'skipping sheet "Customer": line 14'
+says 'skipping sheet "Bare": line 4'
+says 'skipping sheet "Withheld": line 2'
+says 'From line 14, rows with a single text are loaded as data'
+for expected in named:12 rounded:12 label:2 mark:12 long:12 sentences:12 lone:13 goals:13 film:13 words:12; do
+    check "the rows of a sheet" "$expected" "$(ask "SELECT '${expected%:*}:' || count(*) FROM footers_${expected%:*}")"
+done
+check 'two words continue the header of a sheet' 198 "$(ask 'SELECT sum(b_depth) FROM footers_words')"
 tool import "$BOOKS/formula.xlsx"
 says 'row 2, column 1 has no stored result'
 head -c 9000 "$BOOKS/shop.xls" >"$DIR/cut.xls"
