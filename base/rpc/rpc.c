@@ -169,14 +169,20 @@ struct peer_msg {
     char host[RPC_HOST_MAX];
 };
 
-static void break_peer(struct rpc_peer *peer, const char *why)
+static void end_backoff(struct rpc_peer *peer)
 {
     for (int c = 0; c < RPC_CLASS_COUNT; c++) {
-        if (peer->conns[c])
-            rpc_conn_break(peer->conns[c], why);
         peer->backoff_ns[c] = 0;
         peer->dial_after[c] = 0;
     }
+}
+
+static void break_peer(struct rpc_peer *peer, const char *why)
+{
+    for (int c = 0; c < RPC_CLASS_COUNT; c++)
+        if (peer->conns[c])
+            rpc_conn_break(peer->conns[c], why);
+    end_backoff(peer);
 }
 
 static void set_peer(struct rpc_core *rc, const struct peer_msg *m)
@@ -217,8 +223,11 @@ static void probe_streams(struct rpc_core *rc, node_id id)
 
 static void apply_peer(struct rpc_core *rc, const struct peer_msg *m)
 {
+    struct rpc_peer *peer = intmap_get(&rc->peers, m->id);
     if (m->op == PEER_PROBE) {
         probe_streams(rc, m->id);
+        if (peer)
+            end_backoff(peer);
         return;
     }
     if (m->op == PEER_SET) {
@@ -229,7 +238,6 @@ static void apply_peer(struct rpc_core *rc, const struct peer_msg *m)
         break_accepted(rc, m->id);
         return;
     }
-    struct rpc_peer *peer = intmap_get(&rc->peers, m->id);
     if (!peer)
         return;
     if (m->op == PEER_UP) {

@@ -293,7 +293,8 @@ void rpc_in_fill(struct rpc_in *in, const struct rpc_header *header, const uint8
                  node_id from, struct core *core);
 
 /* Writes to each connection with a node that has open streams. If the node has lost power and
- * restarted, it resets those connections, and the streams end instead of waiting forever. */
+ * restarted, it resets those connections, and the streams end instead of waiting forever. The node
+ * has just connected to this one, so the backoff of attempts to connect to it ends too. */
 void rpc_peer_probe(struct rpc *rpc, node_id id);
 
 #endif

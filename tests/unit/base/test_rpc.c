@@ -419,6 +419,30 @@ static void test_lost(void **state)
     rt_test_run(lost_body, NULL);
 }
 
+static void return_body(struct task *task, void *arg)
+{
+    struct node n[2];
+    make_pair(task, n);
+    struct rpc_peer *peer = intmap_get(&rpc_core_of(n[0].rpc, task->core)->peers, 2);
+    struct rpc_call call = {.to = 2, .method = ECHO, .cls = RPC_LIVENESS};
+    struct rpc_call ping = {.to = 1, .method = ECHO, .cls = RPC_LIVENESS};
+    struct rpc_reply reply;
+    peer->dial_after[RPC_LIVENESS] = peer->dial_after[RPC_STATEMENT] = TASK_FOREVER;
+    rt_check(rpc_call(task, n[0].rpc, &call, &reply, &err) == ERR_CONNECTION_DOES_NOT_EXIST);
+
+    rt_ok(rpc_call(task, n[1].rpc, &ping, &reply, &err), &err);
+    rpc_reply_done(&reply);
+    rt_ok(rpc_call(task, n[0].rpc, &call, &reply, &err), &err);
+    rpc_reply_done(&reply);
+    check_echo(task, &n[0], 2, 10, 10);
+    end_pair(task, n);
+}
+
+static void test_returning_peer_ends_backoff(void **state)
+{
+    rt_test_run(return_body, NULL);
+}
+
 /* ---- one-way ---- */
 
 static void oneway_body(struct task *task, void *arg)
@@ -753,6 +777,7 @@ int main(void)
         cmocka_unit_test(test_fault),    cmocka_unit_test(test_cores),
         cmocka_unit_test(test_speed),    cmocka_unit_test(test_hostile),
         cmocka_unit_test(test_nonsense), cmocka_unit_test(test_err_codec),
+        cmocka_unit_test(test_returning_peer_ends_backoff),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
