@@ -196,8 +196,8 @@ static struct buf encode_request(const struct reset *reset)
     return request;
 }
 
-/* Calls to a node that has just come back fail until the connection's backoff of up to a second
- * has passed. */
+/* A node that has just come back can serve clients before this one has heard its heartbeat, so a
+ * node that seems dead gets the same patience. */
 static bool send_reset(struct task *task, struct sql_node *node, uint32_t id,
                        const struct buf *request)
 {
@@ -206,8 +206,7 @@ static bool send_reset(struct task *task, struct sql_node *node, uint32_t id,
     struct rpc_reply reply;
     struct err canceled;
     while (!gather_ask(task, node, id, METHOD_RESET, request, &reply))
-        if (!gather_may_ask(node, id) || env_mono_ns(task->env) > deadline ||
-            task_sleep(task, pause_ns, &canceled))
+        if (env_mono_ns(task->env) > deadline || task_sleep(task, pause_ns, &canceled))
             return false;
     rpc_reply_done(&reply);
     return true;
