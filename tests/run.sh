@@ -105,6 +105,11 @@ count() {
     [ "$1" -eq 0 ] || [ "$bad" -gt 0 ] || bad=1
 }
 
+# cpu_seconds FILE prints the processor time of the children that ended between two calls of `times`.
+cpu_seconds() {
+    awk -F '[ms ]+' 'NR % 2 == 0 { used = 60 * ($1 + $3) + $2 + $4 - used } END { printf "%.0f", used }' "$1"
+}
+
 # run_test NUMBER COMMAND_PREFIX... runs one test, prints its result and writes $TMP/NUMBER.result.
 run_test() {
     files=$TMP/$1
@@ -115,12 +120,14 @@ run_test() {
         while IFS= read -r word; do set -- "$@" "$word"; done
     } <"$files.test"
     began=$(date +%s)
+    times >"$files.times"
     "$@" >"$files.out" 2>&1 </dev/null &
     children=$!
     wait "$children" 2>>"$files.out"
     status=$?
     children=
-    seconds=$(($(date +%s) - began))
+    times >>"$files.times"
+    cost="$(($(date +%s) - began)) s, CPU $(cpu_seconds "$files.times") s"
     count "$status" "$files.out"
     {
         sed -n 's/^\[  SKIPPED \] \([a-z]\)/SKIPPED: \1/p' "$files.out" | sort -u
@@ -129,11 +136,11 @@ run_test() {
     skips=$(grep -ac '^skipped: ' "$files.notes")
     [ "${CI:-}" != true ] || bad=$((bad + skips))
     if [ "$bad" -eq 0 ] && [ "$skips" -gt 0 ]; then
-        echo "skip  $name ($ok, $seconds s)"
+        echo "skip  $name ($ok, $cost)"
     elif [ "$bad" -eq 0 ]; then
-        echo "ok    $name ($ok, $seconds s)"
+        echo "ok    $name ($ok, $cost)"
     else
-        echo "FAIL  $name (exit status $status, $seconds s)"
+        echo "FAIL  $name (exit status $status, $cost)"
         grep -a -m 5 '^FAILED: ' "$files.out"
         tail -c 6000 "$files.out" | awk '{ print "      " $0 }'
     fi >"$files.report"
