@@ -14,7 +14,9 @@ sanitized() {
 list_sanitizers() {
     for sanitizer in tsan asan; do
         suite "SQL files, repeated under $sanitizer"
-        sanitized shared postgres TABLETS=3 NODES=1 CORES=2
+        # ThreadSanitizer makes these files eight times as slow, and they run one statement at a time.
+        [ "$sanitizer" = tsan ] && every=${EVERY:-3} || every=1
+        sanitized shared postgres TABLETS=3 NODES=1 CORES=2 EVERY="$every"
         sanitized alone isolation CORES=2
         sanitized alone drivers
 
