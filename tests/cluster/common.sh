@@ -36,6 +36,11 @@ set -u
 export TSAN_OPTIONS="suppressions=$PWD/tests/tsan.supp ${TSAN_OPTIONS:-}"
 # Some scripts preload clock.so, which AddressSanitizer refuses by default.
 export ASAN_OPTIONS="verify_asan_link_order=0 ${ASAN_OPTIONS:-}"
+# Debian's psql and pg_dump are a Perl script that takes five times as long to start as the programs
+# that it selects, and the tests start thousands of them.
+for postgres_programs in /usr/lib/postgresql/*/bin; do
+    [ ! -d "$postgres_programs" ] || PATH=$postgres_programs:$PATH
+done
 DIR=
 DEMO_PID=
 LOAD_PID=

@@ -1,7 +1,6 @@
 #!/bin/sh
 # Restoring the output of pg_dump must reproduce the database.
 . "$(dirname "$0")/common.sh"
-PATH=$PATH:/usr/lib/postgresql/15/bin
 command -v pg_dump >/dev/null || skip 'pg_dump is missing'
 start_cluster "$1"
 ask() { psql -X -q -v ON_ERROR_STOP=1 -d "$(node_url "$1" | sed "s|/cairn\$|/$2|")" "$3" "$4" >>"$DIR/psql.log" 2>&1; }

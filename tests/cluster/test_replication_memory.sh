@@ -3,7 +3,6 @@
 . "$(dirname "$0")/common.sh"
 use_ram_disk
 NODES=1 SETTINGS='node_mem_limit = 64MB' start_cluster "$1"
-PATH=$(printf '%s\n' /usr/lib/postgresql/*/bin | sort -V | tail -n 1):$PATH
 ask() { sql "$(node_url 1)" -v VERBOSITY=sqlstate -c "$1" 2>&1; }
 shows() { [ "$(ask "$1")" = "$2" ]; }
 receive() { pg_recvlogical -d "$(node_url 1)" -S "$1" --start -n -f - -E "$END" 2>&1; }

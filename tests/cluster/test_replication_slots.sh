@@ -4,7 +4,6 @@
 . "$(dirname "$0")/common.sh"
 use_ram_disk
 start_cluster "$1"
-PATH=$(printf '%s\n' /usr/lib/postgresql/*/bin | sort -V | tail -n 1):$PATH
 on() { sql "$(node_url "$1")" -v VERBOSITY=sqlstate -c "$2" 2>&1; }
 replicate() { sql "$(node_url 2)?replication=database" -v VERBOSITY=sqlstate "$@" 2>&1; }
 shows() { [ "$(on 3 "$1")" = "$2" ]; }

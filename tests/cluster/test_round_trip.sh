@@ -11,7 +11,6 @@ BROKEN_INDEX='large_grant privileges_indirect text_search_config'
 # A reload of these fails for lack of a privilege or of a search path, orders inherited columns
 # differently, or prints an equivalent definition differently.
 NOT_RELOADED='access_matrix function inherit privileges_rivals shown_expressions view_columns view_join_alias'
-PATH=$PATH:/usr/lib/postgresql/15/bin
 
 database_url() { node_url 1 | sed "s|/cairn\$|/$1|"; }
 
