@@ -12,9 +12,10 @@
 #include "tests/sim/env_sim_int.h"
 
 /* Read by jemalloc when it starts: a simulation frees and takes the same pages all the time, giving
- * them back to the system in between would cost more than the simulation. */
+ * them back to the system in between would cost more than the simulation. Huge pages save most of
+ * the remaining page faults. */
 extern const char *malloc_conf;
-const char *malloc_conf = "dirty_decay_ms:-1,muzzy_decay_ms:-1";
+const char *malloc_conf = "dirty_decay_ms:-1,muzzy_decay_ms:-1,thp:always";
 
 #if defined(__SANITIZE_ADDRESS__)
 /* A crashed node's memory is leaked on purpose (env_sim.h). */
