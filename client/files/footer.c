@@ -11,7 +11,7 @@
 #include "client/files/totals.h"
 
 /* With fewer rows, a name such as "Total Recall" could have their sum by chance. */
-enum { PROVING_ROWS = 10, LABELED_TERMS_MIN = 3, WIDE_CELLS_MIN = 4 };
+enum { PROVING_ROWS = 10, LABELED_TERMS_MIN = 3, WIDE_CELLS_MIN = 4, SIGN_BYTES_MAX = 2 };
 enum { PHRASE_BYTES_MIN = 15, SENTENCE_BYTES_MIN = 30, PARAGRAPH_BYTES_MIN = 60 };
 
 struct footer {
@@ -22,7 +22,9 @@ struct footer {
     uint64_t first_line, last_line, empty_count, wide_count, label_count;
     int indent_max;         /* The most empty cells that a row has begun with. */
     uint64_t doubtful_line; /* A last row that has sums, and may be data. */
+    uint64_t data_line;     /* A last row whose numbers refute its label of totals. */
     int filled_max;
+    bool has_data_like_notes; /* Data has followed a row that passed as a note. */
     bool has_lone_data, has_lone_phrases, has_data_with_colon, has_gaps;
     size_t longest[SOURCE_COLUMNS_MAX];
     bool has_words[SOURCE_COLUMNS_MAX];
@@ -81,8 +83,12 @@ static bool could_be_note(const struct footer *f, const struct source *s, int in
     const struct field *second = &s->fields[indent + 1];
     while (!second->len)
         second++;
+    /* A legend explains a sign or has a phrase, unlike a sparse row such as "Ann,Leeds,,". */
+    bool is_legend = s->sheet || *s->problem || first.len <= SIGN_BYTES_MAX ||
+                     ispunct((uint8_t)*first.text) || has_phrase(first, SENTENCE_BYTES_MIN) ||
+                     has_phrase(*second, PHRASE_BYTES_MIN);
     if (f->notes_line)
-        return is_text(s, *second) || has_colon(first);
+        return (is_legend && is_text(s, *second)) || has_colon(first);
     return begins_note(first) || (first.text[first.len - 1] == ':' && !f->has_data_with_colon);
 }
 
@@ -91,6 +97,8 @@ static bool could_be_note(const struct footer *f, const struct source *s, int in
 static bool is_note(const struct footer *f, const struct source *s, int column, bool is_detached)
 {
     struct field text = s->fields[column];
+    if (!s->sheet && f->has_data_like_notes && !*s->problem && !begins_note(text))
+        return false;
     bool is_among_numbers = f->wide_count > 2 && !f->has_words[column] && f->longest[column];
     bool is_apart = s->sheet || is_detached || *s->problem || (is_among_numbers && !column);
     if (is_apart && (begins_note(text) || (is_among_numbers && has_phrase(text, PHRASE_BYTES_MIN) &&
@@ -130,6 +138,8 @@ static void add_values(struct footer *f, const struct source *s, int indent, int
     bool is_bare_sum = indent > f->indent_max && totals_has_sum(&f->totals, s, indent, scratch);
     bool has_sums =
         is_proven && totals_match(&f->totals, s, has_label, scratch) && is_text(s, first);
+    bool is_refuted =
+        has_label && !s->sheet && totals_label_is_refuted(&f->totals, s, first, scratch);
     bool has_labeled_sum = totals_find(&f->totals, s, scratch);
     int terms = is_bare_sum ? f->totals.terms[indent][0] - 1 : f->totals.found_terms;
     /* In a CSV file, a row with a name such as "World" or "annual plan" is data. */
@@ -140,6 +150,8 @@ static void add_values(struct footer *f, const struct source *s, int indent, int
                                                         : is_proven && terms >= TOTALS_TERMS_MIN));
     f->totals_line = is_total ? f->totals.first_line : 0;
     f->doubtful_line = !is_total && (s->sheet ? is_bare_sum : has_sums) ? s->line : 0;
+    f->data_line = is_refuted && !is_total ? s->line : 0;
+    f->has_data_like_notes |= f->notes_line != 0;
     f->indent_max = indent > f->indent_max ? indent : f->indent_max;
     f->has_lone_data |= f->lone_line != 0;
     f->has_lone_phrases |= f->phrase_line != 0;
@@ -193,6 +205,12 @@ static void skip_rows(struct footer *f, struct source *s, struct buf *scratch)
                     ", which have %s. --skip-lines none loads them.",
                     s->footer_line, f->last_line,
                     f->totals_line ? "the totals of the rows above and any notes" : "notes");
+    s->data_line = f->data_line;
+    if (s->data_line)
+        source_note(s,
+                    "Line %" PRIu64 " is loaded as data, although its label could mean totals. "
+                    "--skip-lines %" PRIu64 " skips it.",
+                    s->data_line, s->data_line);
     if (f->doubtful_line)
         source_note(s,
                     "Line %" PRIu64 " is loaded as data, although it has the sums of the rows "

@@ -110,8 +110,12 @@ static int choose(struct source *s, const struct workbook_sheet *sheet, const st
         choose_line(s, shown);
         return 0;
     }
-    if (header_evidence_weigh(trial, trial->header_line, &e, err) ||
-        try_next_row(s, sheet, trial, e.next_line, err))
+    if (header_evidence_weigh(trial, trial->header_line, &e, err))
+        return err->code;
+    if (!sheet && trial->is_unclear && e.has_usual_names && e.is_text &&
+        trial->column_count == trial->usual_width)
+        choose_line(s, trial->header_line);
+    else if (try_next_row(s, sheet, trial, e.next_line, err))
         return err->code;
     if (s->header)
         return 0;

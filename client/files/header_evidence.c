@@ -201,6 +201,7 @@ static void conclude(const struct column *columns, int count, struct header_evid
     }
     e->has_names |= distinct > 1 || (distinct && filled == 1) || compounds >= COMPOUNDS_MIN;
     e->has_code &= !distinct;
+    e->has_usual_names = count > 1 && compounds == count;
     e->has_numbered_names = has_numbered_names(columns, count);
     e->has_values = !e->has_names && !(distinct && compounds) && has_values(columns, count);
 }

@@ -9,7 +9,8 @@
 #include "client/files/source.h"
 
 struct header_evidence {
-    bool has_names;  /* The row is unlike the rows below it. */
+    bool has_names;       /* The row is unlike the rows below it. */
+    bool has_usual_names; /* The row has several headings, and all end in a word such as "name". */
     bool has_values; /* It has numbers or dates that no heading would have, as the rows below do. */
     bool is_text;    /* Neither it nor most rows below have numbers or dates. */
     bool is_words;   /* The row itself has no numbers or dates. */

@@ -5,10 +5,11 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "base/utf8.h"
 #include "client/files/spelling.h"
 
 enum { ROWS_MAX = 130, HEADER_ROWS_MAX = 8, UPPER_ROWS_MAX = 3, NUMBERS_MIN = 3 };
-enum { YEAR_MIN = 1900, YEAR_MAX = 2100 };
+enum { YEAR_MIN = 1900, YEAR_MAX = 2100, CELL_BYTES_MAX = 1024 };
 enum kind { EMPTY = 0, PLACEHOLDER, WORD, NUMBER, YEAR };
 
 struct cell {
@@ -67,8 +68,9 @@ static struct grid *read_grid(const struct source *s)
             struct field f = spelling_trim(rows->fields[i]);
             if (!f.len)
                 continue;
-            r->cells[i] = (struct cell){kind_of(f), mem_zalloc(f.len + 1, 1)};
-            memcpy(r->cells[i].text, f.text, f.len);
+            size_t len = utf8_cut(f.text, f.len, CELL_BYTES_MAX);
+            r->cells[i] = (struct cell){kind_of(f), mem_zalloc(len + 1, 1)};
+            memcpy(r->cells[i].text, f.text, len);
             r->has_fraction |= r->cells[i].kind == NUMBER && strpbrk(r->cells[i].text, ".,");
             r->filled++;
         }
@@ -121,7 +123,7 @@ static void classify_columns(struct grid *g, int top)
 static bool is_unit(const char *text)
 {
     size_t len = strlen(text);
-    return (strchr("([", *text) && strchr(")]", text[len - 1])) || !strncmp(text, "（", 3);
+    return (len && strchr("([", *text) && strchr(")]", text[len - 1])) || !strncmp(text, "（", 3);
 }
 
 static bool has_text(const struct grid *g, int first, int last, int column)
@@ -175,17 +177,42 @@ static bool continues_header(const struct grid *g, int at, int different_min)
            (!has_key || t.units || t.different_words >= different_min);
 }
 
+/* Returns true if the rows from `first` to `last` name a column, unlike the column before it. */
+static bool has_own_heading(const struct grid *g, int first, int last, int column)
+{
+    for (const struct row *r = g->rows + first; r <= g->rows + last; r++) {
+        const char *own = r->cells[column].text, *left = column ? r->cells[column - 1].text : NULL;
+        if (own && (!left || strcmp(own, left) != 0))
+            return true;
+    }
+    return false;
+}
+
+/* Returns true if the columns of numbers need no further headings, and the row `at` has a number, a
+ * date, or a name without units. Its words could then be values, as in "Ann,absent,ill,excused". */
+static bool resembles_record(const struct grid *g, int first, int at)
+{
+    bool has_number = false, has_name = false;
+    for (int i = 0; i < g->width; i++) {
+        struct cell c = g->rows[at].cells[i];
+        if (c.text && g->has_numbers[i] && !has_own_heading(g, first, at - 1, i))
+            return false;
+        has_number |= c.kind >= NUMBER;
+        has_name |= c.kind == WORD && (i == g->key || !g->has_numbers[i]);
+    }
+    return has_number || (has_name && !tally_row(g, at).units);
+}
+
 /* Returns true if the rows from `first` already name each cell of the row `at`, and that row has
  * too little evidence to be anything but data with a word such as "(none)" or "12b". */
 static bool may_be_data(const struct grid *g, int first, int at, int different_min, bool is_sheet)
 {
-    const struct cell *top = g->rows[first].cells, *cells = g->rows[at].cells;
+    const struct cell *cells = g->rows[at].cells;
     bool has_name = false;
     for (int i = 0; i < g->width; i++) {
         if (!cells[i].text)
             continue;
-        if (!has_text(g, first, at - 1, i) ||
-            (i && top[i].text && top[i - 1].text && !strcmp(top[i].text, top[i - 1].text)))
+        if (!has_own_heading(g, first, at - 1, i))
             return false;
         has_name |= !g->has_numbers[i] && cells[i].kind == WORD && !is_unit(cells[i].text);
     }
@@ -220,7 +247,9 @@ static struct header_rows find(struct grid *g, int first, bool is_settled, bool 
     for (int at = first + 1; at < g->row_count && at < first + HEADER_ROWS_MAX; at++) {
         const struct row *r = &g->rows[at];
         bool is_adjacent = at == last + 1, has_gap = r->line - g->rows[last].line > at - last;
+        bool may_follow_title = !is_settled && (has_gap || r->filled <= g->rows[first].filled);
         if (!continues_header(g, at, different_min) ||
+            (!is_sheet && !may_follow_title && resembles_record(g, first, at)) ||
             (is_settled && may_be_data(g, first, at, different_min, is_sheet))) {
             if (r->filled > 1 || has_data(g, at))
                 break;

@@ -57,6 +57,7 @@ struct source {
     bool is_range;        /* It is only a part of its sheet. */
     uint64_t header_end;  /* The last line of a header of several rows, or 0. */
     uint64_t total_line;  /* A first row of totals, which is skipped, or 0. */
+    uint64_t data_line;   /* A last row that is data despite a label of totals, or 0. */
     uint64_t footer_line; /* The rows end before this line, unless it is 0. */
     struct source_column columns[SOURCE_COLUMNS_MAX];
     int column_count;

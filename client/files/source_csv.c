@@ -290,7 +290,7 @@ static void track_totals(const struct source *s)
     while (!label->len && label + 1 < s->fields + c->count)
         label++;
     c->row_count++;
-    if (totals_is_label(*label)) {
+    if (totals_is_label(*label) && s->line != s->data_line) {
         c->total_line = totals_label_is_category(++c->label_count, c->row_count) ? 0 : s->line;
         c->has_total_numbers = looks_like_data(s);
     } else if (c->total_line && (c->filled > 1 || s->column_count == 1) &&
@@ -580,21 +580,24 @@ static int read_header(struct source *s, const struct shape *shape, struct err *
     return is_given ? 0 : check_title(s, is_prose, empty_count, err);
 }
 
-/* Returns true if the file has one column, quotes only the values that need it, and has an empty
- * line or a value without quotation marks. */
-static bool is_bare_column(struct source *s)
+/* Returns true if the first rows have `width` fields and quote exactly the values that need it. A
+ * single column must also have an empty line or a value without quotation marks. */
+static bool has_exported_rows(struct source *s, int width)
 {
     const struct csv *c = s->state;
     struct err ignored; /* It recurs when the rows are read. */
     bool has_bare = false;
     for (int row = 0; row < PROBED_ROWS && !read_row(s, &ignored) && s->has_row; row++) {
-        struct field f = c->quoted ? s->fields[0] : s->raw;
-        if (*s->problem || c->count > 1 ||
-            csv_field_needs_quotes(f.text, f.len, s->delimiter) != (c->quoted > 0))
+        if (*s->problem || c->count != width || s->trimmed_count)
             return false;
+        /* --spreadsheet adds its apostrophe after it has decided on quotation marks. */
+        for (const struct field *f = s->fields; f < s->fields + width; f++)
+            if (f->len && *f->text != '\'' &&
+                csv_field_needs_quotes(f->text, f->len, s->delimiter) != f->is_quoted)
+                return false;
         has_bare |= !c->quoted;
     }
-    return has_bare || s->empty_count;
+    return width > 1 || has_bare || s->empty_count;
 }
 
 /* Sets `is_export` and the delimiter if the first line has the mark of an export. */
@@ -614,7 +617,7 @@ static int find_mark(struct source *s, struct err *err)
             break;
         s->is_export = !*s->problem && !s->trimmed_count &&
                        csv_mark_is_present(s->fields, c->count, *d) &&
-                       (c->count > 1 || is_bare_column(s));
+                       has_exported_rows(s, c->count);
         if (s->is_export)
             break;
     }

@@ -232,6 +232,44 @@ tool export --query "$query" "$DIR/t$number.csv"
 tool import "$DIR/t$number.csv"
 check 'an exported row that has the sums' "$(rows "$query")" "$(rows "t$number")"
 
+# ---- data that resembles headings, totals, notes or an export ----
+counts() { # COUNT CONTENT
+    next
+    imports 0 "$2"
+    check "the row count of t$number" "$1" "$(ask "SELECT count(*) FROM t$number")"
+}
+three='x,1,2,3\ny,4,5,6\nz,7,8,9'
+for top in 'a,b,c,d\nAnn,absent,ill,excused' ',b,c,d\nw,<0.5,<0.1,<2' 'a,born,born,d\n,boys,girls,\nAnn,(none),(none),'; do
+    stops '' 'looks like a row of units' "$top\n$three"
+done
+counts 3 "a,b,c,d\n,m,kg,s\n$three"
+counts 4 'a,zip,b,c,d\nAnn,12345,none,ill,away\nx,A1,1,2,3\ny,B2,4,5,6\nz,C3,7,8,9'
+counts 4 'a,b,c,d,e,f\n,5,low,high,mid,off\nx,6,1,2,3,4\ny,7,4,5,6,4\nz,8,7,8,9,4'
+stops '' 'whether line 1 has' 'a,b,c,\nAnn,ill,away,note\nx,1,2,\ny,4,5,\nz,7,8,'
+counts 2 'name,city\n\nAnn,Leeds\nBob,York'
+counts 2 'name,city, state\nAnn,Leeds,WY\nBob,York,NY'
+stops '' 'line 2' 'a,b\nx,\0z\ny,1\nz,2\nw,3'
+for content in 'x,1\ny,2\nTotal Recall,3' 'Total Recall,3\nx,1\ny,2' 'x,1\ny,2\nDim sum,3' \
+    'PiS,194\nKO,157\nRazem,7' 'uno,one\ndue,two\ntotale,total'; do
+    counts 3 "a,b\n$content"
+    says 'is loaded as data'
+done
+for content in 'a,b,c\nx,1,4\ny,2,5\nTotal sales,3,9' 'a,b\nx,1\ny,2\nz,4\nTotal sales,7' \
+    'a,b\nx,1\ny,2\nRazem,3' 'a,b\nx,9\ny,-2\nRazem,7' 'a,b\nx,1 kg\ny,2 kg\nRazem,3 kg'; do
+    stops '' 'row of totals' "$content"
+done
+wide='a,b,c,d\nx,Bath,1,2\ny,Hull,3,4\n\nNote: new members,,,'
+counts 5 "$wide\nAnn,Leeds,,\nBob,York,,"
+counts 2 "$wide\np,provisional,,"
+counts 6 'a,b\n1,x\n2,y\n3,z\nnot yet assigned,\n4,w\nnot yet assigned,'
+loads '' '(1,1234.50)(2,3.00)' 'id,"price"\n1,"1,234.50"\n2,"3.00"\n'
+loads '' '(1,2024-03-25)' 'id,"day"\n1,"25/03/2024"\n'
+loads '' '(1,t)' 'id,"ok"\n1, TRUE\n'
+loads '' '(1,a)(2,b)' 'id,"name"\n1,a,\n2,b,\n'
+tool export --query "SELECT * FROM (VALUES (' =1'), (NULL)) v (a)" "$DIR/guarded.csv" --spreadsheet
+tool import "$DIR/guarded.csv"
+check 'the mark of an export with a formula' 2 "$(ask 'SELECT count(*) FROM guarded')"
+
 # ---- workbooks, which openpyxl and xlwt wrote ----
 BOOKS=$(dirname "$0")/workbooks
 for extension in xlsx xls; do
@@ -392,5 +430,8 @@ if ! grep -qaE '__[at]san_init' "$BUILD/cairnctl"; then
     prlimit --data=30000000 "$BUILD/cairnctl" import "$DIR/long.csv" --rejects "$DIR/none" --url "$(node_http 1)" >"$DIR/said" 2>&1
     check 'a lack of memory leaves no file' 5 "$?$(find "$DIR" -maxdepth 1 -name none)"
     says 'out of memory'
+    { echo a,b && head -c 40000000 /dev/zero | tr '\0' x | fold -b -w 400000 | sed 's/^/1,/'; } >"$DIR/long.csv"
+    prlimit --data=30000000 "$BUILD/cairnctl" import "$DIR/long.csv" --dry-run --url "$(node_http 1)" >"$DIR/said" 2>&1
+    check 'long rows are not held together' 0 $?
 fi
 end_rounds
