@@ -42,7 +42,24 @@ static enum mapping_certainty weigh_own_marks(const struct source *s,
                                                                           : MAPPING_UNDECIDED;
 }
 
-static void choose_mark(const struct source *s, struct mapping_column *c, const uint64_t all[2])
+/* A program that prints the fraction 7.850 with its final zero would print 594 as 594.000. A file
+ * with both forms in the same columns may therefore have points between thousands. */
+static bool may_have_thousands(const struct mapping *m)
+{
+    const struct source *s = m->source;
+    bool has_zero = false, has_wholes = false;
+    for (const struct mapping_column *c = m->columns; c < m->columns + s->column_count; c++) {
+        if (c->kind != MAPPING_NUMBER || !c->is_inferred || c->has_long_whole ||
+            !c->short_whole_count || c->number.ambiguous < MAPPING_PROOFS_MIN)
+            continue;
+        has_zero |= c->has_final_zero;
+        has_wholes |= c->short_whole_count >= MAPPING_PROOFS_MIN;
+    }
+    return has_zero && has_wholes && s->delimiter && !s->is_export;
+}
+
+static void choose_mark(const struct source *s, struct mapping_column *c, const uint64_t all[2],
+                        bool doubts_points)
 {
     struct mapping_evidence *e = &c->number;
     int reading = e->valid[1] > e->valid[0];
@@ -66,7 +83,7 @@ static void choose_mark(const struct source *s, struct mapping_column *c, const 
         /* The declared type can show that the column has fractions. */
         bool has_fractions = c->kind == MAPPING_NUMBER && !c->is_inferred &&
                              (c->scale == 3 || (c->scale < 0 && !is_usual(s, 1)));
-        if (is_usual(s, 0) || has_fractions) {
+        if ((is_usual(s, 0) && !doubts_points) || has_fractions) {
             e->choice = '.';
             e->certainty = MAPPING_LIKELY;
         }
@@ -127,8 +144,9 @@ void mapping_choose(struct mapping *m)
             if (mapping_has_dates(c))
                 all.orders[c->date_separator][reading] += mapping_proofs(&c->date, reading);
         }
+    bool doubts_points = may_have_thousands(m);
     for (struct mapping_column *c = m->columns; c < end; c++) {
-        choose_mark(s, c, all.marks);
+        choose_mark(s, c, all.marks, doubts_points);
         choose_order(s, c, &all);
         note_choices(s, c);
     }

@@ -58,6 +58,21 @@ static bool has_two_readings(const struct buf *out, size_t middle)
            (out->len != 2 * middle || memcmp(out->data, out->data + middle, middle) != 0);
 }
 
+static void observe_whole(struct mapping_column *c, struct field f)
+{
+    uint64_t value = 0;
+    for (size_t i = 0; i < f.len; i++) {
+        if (!isdigit((uint8_t)f.text[i]))
+            return;
+        value = value * 10 + (f.text[i] - '0');
+    }
+    c->has_long_whole |= f.len > 3;
+    if (f.len == 2 || f.len == 3) {
+        c->short_whole_count += value != c->last_short_whole;
+        c->last_short_whole = value;
+    }
+}
+
 static void observe_number(struct mapping *m, struct mapping_column *c, struct field f,
                            const char *mark)
 {
@@ -67,7 +82,10 @@ static void observe_number(struct mapping *m, struct mapping_column *c, struct f
     size_t middle = out->len;
     unsigned comma = spelling_number(f, mark ? *mark : ',', out);
     record(&c->number, point, comma, f, m->source->line);
-    c->number.ambiguous += has_two_readings(out, middle);
+    bool is_ambiguous = has_two_readings(out, middle);
+    c->number.ambiguous += is_ambiguous;
+    c->has_final_zero |= is_ambiguous && f.text[f.len - 1] == '0';
+    observe_whole(c, f);
     /* No list has an item such as the "02" of "1,02". */
     c->has_cents |= comma && f.len > 3 && memcmp(f.text + f.len - 3, ",0", 2) == 0;
     c->grouped += (point & SPELLING_GROUPED) != 0;

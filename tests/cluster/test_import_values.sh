@@ -35,6 +35,12 @@ stops() { # COLUMNS MESSAGE CONTENT OPTION...
 }
 
 # ---- decimal marks and date orders ----
+counts='a,b\nu,7.850\nv,2.131\nw,1.863\nx,594\ny,833\nz,22\n'
+stops '' '"7.850" in column "b" is ambiguous' "$counts"
+loads '' '(u,7850)(v,2131)(w,1863)(x,594)(y,833)(z,22)' "$counts" --decimal comma
+stops '' ambiguous 'a,b\n3.098,8.170\n3.557,9.315\n2.441,9.156\n785,8.094\n204,3.945\n36,110\n'
+loads '' '(u,7.850)(v,2.131)(w,1.863)(x,999)(y,999)(z,999)' 'a,b\nu,7.850\nv,2.131\nw,1.863\nx,999\ny,999\nz,999\n'
+loads '' '(u,7.333)(v,2.667)(w,1.333)(x,10)(y,11)(z,12)' 'a,b\nu,7.333\nv,2.667\nw,1.333\nx,10\ny,11\nz,12\n'
 loads '' '(1.250,3)(2.500,4,5)' 'a,b\n1.250,3\n2.500,"4,5"\n'
 loads '' '(0.02,x)(1.14,y)' 'a,b\n"0,02",x\n"1,14",y\n'
 next 'a numeric, b int'
