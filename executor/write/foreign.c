@@ -101,7 +101,8 @@ static bool convert_key(struct exec *x, uint32_t from, const struct datum *value
 
 struct search {
     const struct plan_foreign_key *f;
-    const struct datum *own; /* the key as this side has it */
+    const struct datum *key;      /* For a table scan, it has the referenced columns' types. */
+    const struct search *locator; /* The search of plan_foreign_key.locator, or NULL. */
     struct kv_scan_spec spec;
     /* Without an index: the parts of the key that the scan gives out, to be compared here. */
     const uint32_t *compared;
@@ -113,13 +114,18 @@ static uint32_t own_type(const struct target *t, const struct plan_foreign_key *
     return t->cols[plan_list_get(&t->x->plan->plan, f->columns, k)]->type_oid;
 }
 
-/* Compares two values of key column `k` that are not null and have this side's type. */
+static uint32_t referenced_type(const struct target *t, const struct plan_foreign_key *f,
+                                uint32_t k)
+{
+    return f->reverse ? own_type(t, f, k) : plan_list_get(&t->x->plan->plan, f->other_types, k);
+}
+
+/* Compares two values of key column `k` that are not null. */
 static bool are_equal(const struct target *t, const struct plan_foreign_key *f, uint32_t k,
-                      const struct datum *a, const struct datum *b)
+                      uint32_t type, const struct datum *a, const struct datum *b)
 {
     const struct plan *bytes = &t->x->plan->plan;
     plan_off rules = plan_list_get(bytes, f->collations, k);
-    uint32_t type = own_type(t, f, k);
     return type_compare(type, a, b) == 0 ||
            (rules && collator_compare(plan_str(bytes, rules), type, &a->u.bytes, &b->u.bytes) == 0);
 }
@@ -164,11 +170,11 @@ static int search_all(struct target *t, struct search *s, struct arena *arena, s
         uint32_t type = plan_list_get(bytes, f->other_types, k),
                  id = plan_list_get(bytes, f->other_columns, k);
         int32_t typmod = (int32_t)plan_list_get(bytes, f->other_typmods, k);
-        uint32_t own = own_type(t, f, k);
-        struct datum value = s->own[k];
+        uint32_t own = referenced_type(t, f, k);
+        struct datum value = s->key[k];
         if (!type_is_equal_alike(own, type) || !type_is_tested(type, typmod, false) ||
             plan_list_get(bytes, f->collations, k) ||
-            (own != type && !convert_key(t->x, own, &s->own[k], type, arena, &value))) {
+            (own != type && !convert_key(t->x, own, &s->key[k], type, arena, &value))) {
             ids[s->n_compared] = id;
             compared[s->n_compared++] = k;
             continue;
@@ -215,16 +221,16 @@ static int search_key(struct target *t, struct search *s, const struct datum *va
     return rc;
 }
 
-/* In the type of this side, the parent's: PostgreSQL compares so. */
+/* Compares in the types of the referenced columns, as PostgreSQL does. */
 static bool is_match(struct target *t, const struct search *s, struct batch *b, uint32_t row)
 {
     for (uint32_t i = 0; i < s->n_compared; i++) {
-        uint32_t k = s->compared[i], own = own_type(t, s->f, k),
+        uint32_t k = s->compared[i], own = referenced_type(t, s->f, k),
                  other = plan_list_get(&t->x->plan->plan, s->f->other_types, k);
         struct datum there = vec_datum(&b->cols[i], row), here = there;
         if (there.null ||
             (other != own && !convert_key(t->x, other, &there, own, b->arena, &here)) ||
-            !are_equal(t, s->f, k, &s->own[k], &here))
+            !are_equal(t, s->f, k, own, &s->key[k], &here))
             return false;
     }
     return true;
@@ -261,9 +267,8 @@ static void count_searches(const struct exec *x, const struct plan_foreign_key *
                               f->full_scan ? 0 : x->plan->schemas[f->schema]->id, searches, rows);
 }
 
-/* Looks for a row with the key at `read`, without a lock. */
-static int see_row(struct target *t, const struct search *s, const struct kv_read *read,
-                   struct arena *arena, struct foreign_match *match, bool *found, struct err *err)
+static int scan_row(struct target *t, const struct search *s, const struct kv_read *read,
+                    struct arena *arena, struct foreign_match *match, bool *found, struct err *err)
 {
     struct exec *x = t->x;
     struct kv_scan *scan;
@@ -275,10 +280,39 @@ static int see_row(struct target *t, const struct search *s, const struct kv_rea
     rc = next_match(t, s, scan, &b, &row, err);
     kv_scan_close(x->env.task, scan);
     *found = b != NULL;
-    count_searches(x, s->f, 1, *found);
+    if (!s->locator) /* The search of the locator has been counted instead. */
+        count_searches(x, s->f, 1, *found);
     if (!rc && b)
         rc = foreign_read_match(x, s->f, &s->spec, b, row, arena, match, err);
     batch_destroy(b);
+    return rc;
+}
+
+/* Looks for a row with the key at `read`, without a lock. */
+static int see_row(struct target *t, const struct search *s, const struct kv_read *read,
+                   struct arena *arena, struct foreign_match *match, bool *found, struct err *err)
+{
+    int rc = scan_row(t, s->locator ? s->locator : s, read, arena, match, found, err);
+    if (rc || !*found || !s->locator)
+        return rc;
+    struct bytes_view key = match->row_key;
+    struct kv_span span = {.start = view_data(&key), .start_len = key.len, .point = true};
+    struct search located = *s;
+    located.spec.spans = &span;
+    located.spec.n_spans = 1;
+    return scan_row(t, &located, read, arena, match, found, err);
+}
+
+static int prepare_search(struct target *t, const struct plan_foreign_key *f,
+                          const struct datum *key, struct arena *arena, struct search *s,
+                          struct err *err)
+{
+    *s = (struct search){
+        .f = f,
+        .key = key,
+        .spec = {.schema = t->x->plan->schemas[f->schema], .with_key = true, .limit_hint = 1}};
+    int rc = f->full_scan ? search_all(t, s, arena, err) : search_key(t, s, key, arena, err);
+    foreign_request_row_key(t->x, f, &s->spec, arena);
     return rc;
 }
 
@@ -329,19 +363,21 @@ static int find_row(struct target *t, const struct plan_foreign_key *f, struct k
                     const struct datum *own, bool only_look, bool *seen, bool *found,
                     struct err *err)
 {
-    struct search s = {
-        .f = f,
-        .own = own,
-        .spec = {.schema = t->x->plan->schemas[f->schema], .with_key = true, .limit_hint = 1}};
+    struct search s, locator;
     struct datum values[FOREIGN_COLUMNS_MAX];
     struct arena arena;
     int rc = 0;
     *seen = *found = false;
     arena_init(&arena, NULL);
-    if (f->full_scan || convert_keys(t, f, own, &arena, values)) {
-        rc = f->full_scan ? search_all(t, &s, &arena, err) : search_key(t, &s, values, &arena, err);
+    bool scans_children = f->full_scan && f->reverse;
+    if (scans_children || convert_keys(t, f, own, &arena, values)) {
+        rc = prepare_search(t, f, scans_children ? own : values, &arena, &s, err);
+        if (rc == 0 && f->locator) {
+            s.locator = &locator;
+            rc = prepare_search(t, plan_at(&t->x->plan->plan, f->locator, struct plan_foreign_key),
+                                values, &arena, &locator, err);
+        }
         struct foreign_match match;
-        foreign_request_row_key(t->x, f, &s.spec, &arena);
         if (rc == 0 && only_look)
             rc = see_row(t, &s, read, &arena, &match, found, err);
         else if (rc == 0 && !f->reverse && t->x->read.isolation != KV_READ_COMMITTED)
@@ -370,7 +406,8 @@ static bool is_equal_key(const struct target *t, const struct plan_foreign_key *
                          const struct datum *a, const struct datum *b)
 {
     for (uint32_t k = 0; k < f->columns.n; k++)
-        if (a[k].null != b[k].null || (!a[k].null && !are_equal(t, f, k, &a[k], &b[k])))
+        if (a[k].null != b[k].null ||
+            (!a[k].null && !are_equal(t, f, k, own_type(t, f, k), &a[k], &b[k])))
             return false;
     return true;
 }

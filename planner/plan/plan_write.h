@@ -86,6 +86,9 @@ struct plan_foreign_key {
     struct plan_list other_types;   /* and their types: an int8 may point at an int4 */
     struct plan_list other_typmods;
     struct plan_list collations; /* The rules of each nondeterministic collation, or else 0. */
+    /* With full_scan, this can be the same key over a unique index that treats more values as equal
+     * than its columns do. Only the row to which that index leads is then scanned. */
+    plan_off locator;
     /* A partitioned parent: a program over the full row that gives the OID of the partition to
      * search, and the same key for each, by OID. A key without one is searched in the parent's own
      * storage, which is empty. */

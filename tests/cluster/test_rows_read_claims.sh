@@ -73,4 +73,14 @@ skip_scan='WITH RECURSIVE t (d) AS (SELECT 0 UNION ALL SELECT (SELECT min(due) F
 reads 400 '300|45141' "$skip_scan"
 reads $ALL '300|45130' 'UPDATE job SET due = 9 WHERE due = 20' "$skip_scan"
 reads 500 '7 13' 'SELECT min(id) FROM job WHERE id > 4 AND id % 7 = 0' 'SELECT min(due) FROM job WHERE due >= 8 AND due % 13 = 0'
+
+# ---- A foreign key whose only unique index has a nondeterministic collation ----
+
+sql "$url" -c "CREATE COLLATION ci (provider = icu, locale = 'und-u-ks-level2', deterministic = false);
+    CREATE TABLE login (id int PRIMARY KEY, name text) $sharded; CREATE UNIQUE INDEX ON login (name COLLATE ci);
+    CREATE TABLE visit (name text REFERENCES login (name));
+    INSERT INTO login SELECT g, 'user' || g FROM generate_series(1, 3000) g" || exit 1
+sql "$url" -c "INSERT INTO visit SELECT 'user' || g FROM generate_series(1, 100) g" || exit 1
+[ -n "${OPTIMIZATIONS:-}${REFERENCE:-}" ] || check 'each check searches the index' '100|t' \
+    "$(sql "$url" -c "SELECT idx_scan, seq_scan < 10 FROM pg_stat_user_tables WHERE relname = 'login'")"
 end_rounds

@@ -4,6 +4,7 @@
 
 #include <stdlib.h>
 
+#include "base/config/optimization.h"
 #include "planner/bind/bind_returning.h"
 #include "planner/bind/bind_virtual.h"
 #include "planner/bind/coerce_user.h"
@@ -51,13 +52,19 @@ static int emit_stored(struct planner *p, const struct rel *rel, const struct pn
 
 /* ---- foreign keys ---- */
 
-/* Returns whether an index key treats the same values as equal as its column does. */
-static bool has_column_equality(const struct catalog_view *view, const struct cat_relation *r,
-                                const struct cat_key_part *key)
+enum index_need {
+    NEED_PREFIX, /* The index begins with the columns. */
+    NEED_KEY,    /* It is also unique and has no further keys. */
+    NEED_LOCATOR /* Like NEED_KEY, but it may treat more values as equal than the columns do. */
+};
+
+static bool has_needed_equality(const struct catalog_view *view, const struct cat_relation *r,
+                                const struct cat_key_part *key, enum index_need need)
 {
     uint32_t collation = cat_column_at(r, key->attnum)->collation;
-    return key->collation == collation || (!collation_is_nondeterministic(view, key->collation) &&
-                                           !collation_is_nondeterministic(view, collation));
+    return key->collation == collation ||
+           (!collation_is_nondeterministic(view, collation) &&
+            (need == NEED_LOCATOR || !collation_is_nondeterministic(view, key->collation)));
 }
 
 static plan_off emit_equality_rules(struct planner *p, const struct cat_column *column)
@@ -70,22 +77,22 @@ static plan_off emit_equality_rules(struct planner *p, const struct cat_column *
 }
 
 /* An index of `r` whose leading keys are exactly these columns, in any order; gives for each key
- * part the position in columns. With `is_key`, it must be unique and have no further keys. */
+ * part the position in columns. */
 static const struct cat_index *find_index_on(const struct catalog_view *view,
                                              const struct cat_relation *r, const int32_t *columns,
-                                             uint32_t n, bool is_key, uint32_t *order)
+                                             uint32_t n, enum index_need need, uint32_t *order)
 {
     for (uint32_t i = 0; i < r->n_indexes; i++) {
         const struct cat_index *x = &r->indexes[i];
         if (x->n_keys < n || x->predicate || !x->valid || !index_paths_of(x)->has_key_order)
             continue;
-        bool all = !is_key || (x->unique && x->n_keys == n);
+        bool all = need == NEED_PREFIX || (x->unique && x->n_keys == n);
         uint64_t matched = 0; /* Both the index and the foreign key may name a column twice. */
         for (uint32_t k = 0; k < n && all; k++) {
             all = false;
             for (uint32_t c = 0; c < n && !all; c++) {
                 if (x->keys[k].attnum == columns[c] && !(matched >> c & 1) &&
-                    has_column_equality(view, r, &x->keys[k])) {
+                    has_needed_equality(view, r, &x->keys[k], need)) {
                     matched |= (uint64_t)1 << c;
                     order[k] = c;
                     all = true;
@@ -121,6 +128,19 @@ static void emit_table_key(struct planner *p, const struct cat_relation *r,
     f->table_key_columns = plan_put_list(&p->pb, ids, n);
 }
 
+/* Describes the storage that is searched, which is the table if `x` is NULL. */
+static void emit_searched(struct planner *p, const struct cat_relation *r,
+                          const struct cat_index *x, struct plan_foreign_key *f)
+{
+    bool is_table = !x || x->primary;
+    f->full_scan = !x;
+    f->schema = (uint16_t)emit_schema(p, is_table ? r->schema : x->schema);
+    f->key = emit_key_parts(p, r, is_table ? NULL : x);
+    f->table_schema = (uint16_t)emit_schema(p, r->schema);
+    if (!is_table)
+        emit_table_key(p, r, f);
+}
+
 /* here: columns of the table written; there: of the table searched. */
 static int emit_foreign_key(struct planner *p, const struct cat_object *self,
                             const struct cat_object *other, const struct cat_constraint *c,
@@ -140,9 +160,9 @@ static int emit_foreign_key(struct planner *p, const struct cat_object *self,
     bool searches = !c->has_period && (!reverse || are_alike(self->relation, here, o, there, n));
     bool needs_index = !reverse && !c->has_period;
     const struct cat_index *x =
-        !needs_index ? NULL : find_index_on(p->b->view, o, there, n, true, order);
+        !needs_index ? NULL : find_index_on(p->b->view, o, there, n, NEED_KEY, order);
     if (!x && searches)
-        x = find_index_on(p->b->view, o, there, n, false, order);
+        x = find_index_on(p->b->view, o, there, n, NEED_PREFIX, order);
     /* The referenced table is scanned if its unique index has another equality than its columns. */
     if (!x && needs_index && !index_find_referenced(o, there, n, false))
         return err_set(err, ERR_INTERNAL_ERROR, "foreign key \"%s\" has no unique index to check",
@@ -151,6 +171,9 @@ static int emit_foreign_key(struct planner *p, const struct cat_object *self,
     if (needs_index && x && !x->primary && p->opt->tables_only &&
         are_alike(self->relation, here, o, there, n))
         x = NULL;
+    const struct cat_index *locator = NULL;
+    if (needs_index && !x && !p->opt->tables_only && OPTIMIZATION(foreign_key_locator))
+        locator = find_index_on(p->b->view, o, there, n, NEED_LOCATOR, order);
     struct plan_foreign_key f = {.oid = c->oid,
                                  .other_oid = other->oid,
                                  .reverse = reverse,
@@ -158,31 +181,30 @@ static int emit_foreign_key(struct planner *p, const struct cat_object *self,
                                  .action = action == 'r' || action == 'a' ? 0 : action,
                                  .restricts = action == 'r',
                                  .match_full = c->match == 'f',
-                                 .has_period = c->has_period,
-                                 .full_scan = !x};
+                                 .has_period = c->has_period};
     for (uint32_t k = 0; k < n; k++) {
-        uint32_t at = places[k] = x ? order[k] : k;
+        uint32_t at = places[k] = x || locator ? order[k] : k;
         columns[k] = (uint32_t)row_position(self->relation, here[at]);
         others[k] = (uint32_t)there[at];
         types[k] = cat_column_at(o, there[at])->type_oid;
         typmods[k] = (uint32_t)cat_column_at(o, there[at])->typmod;
         collations[k] = emit_equality_rules(p, cat_column_at(o, there[at]));
     }
-    bool table = !x || x->primary;
     f.name = plan_put_str(&p->pb, c->name);
     f.table = plan_put_str(&p->pb, self->name);
     f.other_table = plan_put_str(&p->pb, other->name);
-    f.schema = (uint16_t)emit_schema(p, table ? o->schema : x->schema);
-    f.key = emit_key_parts(p, o, table ? NULL : x);
-    f.table_schema = (uint16_t)emit_schema(p, o->schema);
-    if (!table)
-        emit_table_key(p, o, &f);
     f.columns = plan_put_list(&p->pb, columns, n);
     f.places = plan_put_list(&p->pb, places, n);
     f.other_columns = plan_put_list(&p->pb, others, n);
     f.other_types = plan_put_list(&p->pb, types, n);
     f.other_typmods = plan_put_list(&p->pb, typmods, n);
     f.collations = plan_put_list(&p->pb, collations, n);
+    if (locator) {
+        struct plan_foreign_key through = f;
+        emit_searched(p, o, locator, &through);
+        f.locator = plan_put(&p->pb, &through, sizeof through);
+    }
+    emit_searched(p, o, x, &f);
     bind_use(p->b, other->oid, KV_ROW_SHARE);
     p->uses_session |= (f.reverse && f.action) || f.has_period;
     *out = f;
