@@ -390,7 +390,7 @@ static void answer_column_comment(struct host_answer *a)
 {
     const struct cat_object *obj = catalog_view_object(a->view, arg_oid(a, 0));
     int32_t attnum = a->args[1].u.i32;
-    bool may_be = obj && attnum > 0 && attnum < CATALOG_OID_FIRST;
+    bool may_be = obj && attnum > 0 && attnum < ROW_TYPE_COMMENT_PART;
     answer_text(a, may_be ? cat_part_comment(obj, (uint32_t)attnum) : NULL);
 }
 
