@@ -79,8 +79,10 @@ static int bind_part(struct binder *b, struct rel *target, const struct ast_node
     struct query q = {0};
     struct scope s = {.query = &q, .clause = clause};
     int rc = scope_add_rel(b, &s, target, true, err);
+    b->infers_index = true;
     if (!rc)
         rc = bind_expr(b, &s, node, out, err);
+    b->infers_index = false;
     if (!rc)
         rc = clause == CLAUSE_PREDICATE ? coerce_bool(b, *out, "WHERE", out, err)
                                         : coerce_unknown_text(b, *out, out, err);

@@ -3,8 +3,7 @@
  * A struct binder is one statement's binding; a struct scope is one query level: the names its FROM
  * offers, a link to the enclosing level, and what the clause being bound allows (aggregates,
  * windows). Recursion over the tree goes through bind_deeper, which continues on a new stack
- * segment when the present one runs low.
- */
+ * segment when the present one runs low. */
 #ifndef CAIRN_PLANNER_BIND_BINDER_H
 #define CAIRN_PLANNER_BIND_BINDER_H
 
@@ -53,6 +52,7 @@ struct binder {
     bool sets_generated; /* The statement sets a generated column to DEFAULT. */
     bool shows_snapshot;                  /* The statement calls pg_current_snapshot. */
     bool has_locale;                      /* The database has rules for order or case. */
+    bool infers_index;                    /* The target of ON CONFLICT is being bound. */
     struct rel *inserted;                 /* binding RETURNING of an INSERT: its target */
     const struct cat_object *bound_table; /* numbered columns belong to it */
     uint32_t bound_rel;

@@ -749,6 +749,14 @@ static void take_originals(struct binder *b, struct expr *e, struct expr *call)
     e->args = arena_memdup(b->arena, &call, sizeof(struct expr *));
 }
 
+/* The expressions of a table search arrays bytewise (check_collated_searches in bound.c). So does
+ * any text that must agree with them, and any older routine, because an index may depend on it. */
+static bool searches_bytewise(const struct binder *b)
+{
+    return b->bound_table || b->infers_index || (b->opt->validates_rows && !b->opt->variables) ||
+           variables_are_older(b->opt->variables, b->view_depth);
+}
+
 /* Converts the arrays and elements that `e` searches, so that it finds the elements that are equal
  * under a nondeterministic collation. */
 static int search_items(struct binder *b, struct expr *e, const char *name, uint32_t collation,
@@ -799,8 +807,7 @@ static int apply(struct binder *b, struct expr *e, struct collate_state in, stru
         collate_tag_arguments(b, e, f, in.derivation > COLLATE_NONE ? in.oid : COLLATION_DEFAULT);
     if (f && strcmp(f->name, "array_sort") == 0)
         return sort_collated(b, e, in, err);
-    /* The stored expressions of a table search bytewise (check_collated_searches in bound.c). */
-    if (f && e->op == EXPR_FUNC && !b->bound_table && matters(b, in.oid, true) &&
+    if (f && e->op == EXPR_FUNC && matters(b, in.oid, true) && !searches_bytewise(b) &&
         is_among(f->name, "arraycontains arraycontained arrayoverlap array_position "
                           "array_positions array_remove array_replace") &&
         collator_nested_is_string_array(e->args[0]->type) &&

@@ -58,6 +58,8 @@ struct planner_options {
     /* True if session_replication_role is "replica", which determines the rules that fire. */
     bool is_replica;
     bool tables_only; /* Forbids secondary indexes, because they may be newer than the snapshot. */
+    /* The statement tests rows against the text of a table's check or partition bound. */
+    bool validates_rows;
     /* True under SERIALIZABLE, where every key range that a scan covers can cause other
      * transactions to abort. */
     bool serializable;

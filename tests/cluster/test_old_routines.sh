@@ -26,7 +26,22 @@ is_unchanged() {
 
 is_unchanged 'after the upgrade'
 check 'a routine that an older node might run' t "$(create_and_call unfinalized)"
+q "CREATE COLLATION caseless (provider = icu, locale = 'und-u-ks-level2', deterministic = false);
+    CREATE FUNCTION has_a(t text[]) RETURNS bool LANGUAGE plpgsql IMMUTABLE
+        AS 'BEGIN RETURN t COLLATE caseless @> ''{a}''; END'"
 check 'finalizing' 0 "$(ctl upgrade finalize --wait | cut -c 1)"
+check 'an older routine searches arrays bytewise' 'f|t' "$(q "SELECT has_a('{A}'), has_a('{a}')")"
+tagged="CREATE TABLE tagged (id int, t text[] COLLATE caseless); INSERT INTO tagged VALUES (1, '{A}')"
+listed="CREATE TABLE listed (LIKE tagged) PARTITION BY LIST (array_position(t, 'a'))"
+check 'so does a conflict target' 2 "$(try "$tagged; CREATE UNIQUE INDEX ON tagged (id) WHERE t @> '{a}';
+    INSERT INTO tagged VALUES (2, '{a}'), (2, '{a}') ON CONFLICT (id) WHERE t @> '{a}' DO NOTHING RETURNING id")"
+check 'and the validation of a check' 1 \
+    "$(try "$tagged; ALTER TABLE tagged ADD CHECK (t @> '{a}')" | grep -c 'violated by some row')"
+check 'and that of a partition' 1 \
+    "$(try "$tagged; $listed; ALTER TABLE listed ATTACH PARTITION tagged FOR VALUES IN (1)" | grep -c 'violated by some row')"
+check 'and the consistency check' '' "$(q "$tagged; $listed; CREATE TABLE listed_a PARTITION OF listed FOR VALUES IN (1);
+    ALTER TABLE listed ATTACH PARTITION tagged DEFAULT" && findings)"
+check 'but not a query' t "$(q "SELECT t @> '{a}' FROM tagged")"
 check 'a new routine' f "$(create_and_call finalized)"
 check 'replacing and altering' '' "$(replace fold; q 'ALTER FUNCTION early STRICT')"
 check 'a copy of a table' 4 "$(try 'CREATE TABLE copy (LIKE game INCLUDING ALL); INSERT INTO copy VALUES (2) RETURNING twice')"

@@ -188,6 +188,7 @@ struct session_txn {
     struct txid_snapshot *txid_snapshot;        /* The last one computed, on the heap, or NULL. */
     bool reads_latest;  /* statements see all that is committed, under any isolation */
     bool tables_only;   /* an index is younger than its snapshot: plans do without */
+    bool validates_rows; /* See planner_options.validates_rows. */
     struct arena arena; /* lives as long as the transaction */
 };
 
