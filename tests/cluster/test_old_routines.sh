@@ -41,7 +41,13 @@ check 'and that of a partition' 1 \
     "$(try "$tagged; $listed; ALTER TABLE listed ATTACH PARTITION tagged FOR VALUES IN (1)" | grep -c 'violated by some row')"
 check 'and the consistency check' '' "$(q "$tagged; $listed; CREATE TABLE listed_a PARTITION OF listed FOR VALUES IN (1);
     ALTER TABLE listed ATTACH PARTITION tagged DEFAULT" && findings)"
-check 'but not a query' t "$(q "SELECT t @> '{a}' FROM tagged")"
+check 'and a validation inside a routine' 1 \
+    "$(try "DO 'BEGIN ALTER TABLE tagged ADD CHECK (t @> ''{a}''); END'" | grep -c 'violated by some row')"
+q "CREATE FUNCTION has_dynamically(t text[], u text[], OUT r bool) LANGUAGE plpgsql
+    AS 'BEGIN EXECUTE ''SELECT \$1 COLLATE caseless @> \$2'' INTO r USING t, u; END'"
+check 'but not the dynamic SQL that a validation runs' 1 \
+    "$(try "ALTER TABLE tagged ADD CHECK (has_dynamically(t, '{a}')); UPDATE tagged SET t = t RETURNING id")"
+check 'or a query' t "$(q "SELECT t @> '{a}' FROM tagged")"
 check 'a new routine' f "$(create_and_call finalized)"
 check 'replacing and altering' '' "$(replace fold; q 'ALTER FUNCTION early STRICT')"
 check 'a copy of a table' 4 "$(try 'CREATE TABLE copy (LIKE game INCLUDING ALL); INSERT INTO copy VALUES (2) RETURNING twice')"

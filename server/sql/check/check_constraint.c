@@ -48,7 +48,7 @@ int check_count_rows(struct check *c, const char *condition, uint64_t *count, st
     struct run_as_owner saved;
     /* Do not use secondary indexes, because a corrupt index would hide rows. */
     s->txn.tables_only = true;
-    s->txn.validates_rows = true;
+    s->txn.validation_depth = s->routine_depth + 1;
     s->view_stamp++;
     run_as_owner_begin(s, c->table->owner, &saved);
     int rc = c->ctids ? statement_run_text(c->d.task, s, sql, &(uint32_t){TYPE_TID_ARRAY}, c->ctids,
@@ -56,7 +56,7 @@ int check_count_rows(struct check *c, const char *condition, uint64_t *count, st
                       : ddl_run_latest(&c->d, sql, take_count, count, err);
     rc = run_as_owner_end(s, &saved, rc, err);
     s->txn.tables_only = was_tables_only;
-    s->txn.validates_rows = false;
+    s->txn.validation_depth = 0;
     s->view_stamp++;
     return rc;
 }

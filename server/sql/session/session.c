@@ -61,7 +61,8 @@ void session_planner_options(struct session *s, const struct type_env *env, cons
                                     .node_count = exec_remote_node_count(s->node->remote),
                                     .is_replica = session_triggers(s)->is_replica,
                                     .tables_only = s->txn.tables_only,
-                                    .validates_rows = s->txn.validates_rows,
+                                    .validates_rows =
+                                        s->txn.validation_depth == s->routine_depth + 1,
                                     .kept_partitions = object_locks_kept(s->txn.locks),
                                     .serializable = s->txn.isolation == KV_SERIALIZABLE,
                                     .has_older_nodes =

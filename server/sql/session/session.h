@@ -188,7 +188,9 @@ struct session_txn {
     struct txid_snapshot *txid_snapshot;        /* The last one computed, on the heap, or NULL. */
     bool reads_latest;  /* statements see all that is committed, under any isolation */
     bool tables_only;   /* an index is younger than its snapshot: plans do without */
-    bool validates_rows; /* See planner_options.validates_rows. */
+    /* One more than the routine_depth of the statement that validates rows, or 0. The routines that
+     * it calls do not get planner_options.validates_rows. */
+    uint32_t validation_depth;
     struct arena arena; /* lives as long as the transaction */
 };
 

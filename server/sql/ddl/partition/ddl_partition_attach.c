@@ -130,9 +130,9 @@ static int find_violation(struct ddl *d, const struct cat_object *table, const c
     buf_put_text(&sql, "SELECT 1 FROM ");
     system_def_name(&sql, ddl_bound_name(d, table));
     buf_printf(&sql, " WHERE NOT (%s) LIMIT 1", condition);
-    d->s->txn.validates_rows = true;
+    d->s->txn.validation_depth = d->s->routine_depth + 1;
     int rc = ddl_run_latest(d, buf_text(&sql), note_row, found, err);
-    d->s->txn.validates_rows = false;
+    d->s->txn.validation_depth = 0;
     buf_done(&sql);
     return rc;
 }

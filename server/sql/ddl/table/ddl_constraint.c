@@ -660,9 +660,9 @@ static int count_batch(void *ctx, struct batch *batch, struct err *err)
 static int any_row(struct ddl *d, const char *sql, bool *any, struct err *err)
 {
     uint64_t n = 0;
-    d->s->txn.validates_rows = true;
+    d->s->txn.validation_depth = d->s->routine_depth + 1;
     int rc = ddl_run_latest(d, sql, count_batch, &n, err);
-    d->s->txn.validates_rows = false;
+    d->s->txn.validation_depth = 0;
     *any = n > 0;
     return rc;
 }
