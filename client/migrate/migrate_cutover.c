@@ -198,11 +198,15 @@ static int check_obstacles(struct migrate *m, struct err *err)
                         "SELECT subname FROM pg_subscription JOIN pg_database d"
                         " ON d.oid = subdbid WHERE datname = current_database() AND subenabled"))
         return err->code;
-    if (PQntuples(s->result)) {
+    if (PQntuples(s->result) && (m->is_reverse || !m->options->skips_unsupported)) {
         err_set(err, ERR_OBJECT_IN_USE, "the subscription \"%s\" would keep writing to the source",
                 migrate_sql_text(s, 0, 0));
         return err_hint(err, "Disable it with ALTER SUBSCRIPTION, and try again.");
     }
+    for (int i = 0; i < PQntuples(s->result); i++)
+        migrate_print("note",
+                      "The subscription %s stays behind. Cairn will not get its later rows.",
+                      migrate_sql_text(s, i, 0));
     if (migrate_sql_run(
             s, err,
             "SELECT rolname, pid" PROTECTED_SESSIONS

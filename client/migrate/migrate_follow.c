@@ -5,6 +5,7 @@
 #include "client/migrate/migrate_int.h"
 
 enum { BATCH_MS = 100, CAUGHT_UP_MS = 200, POLL_MS = 20, REPORT_MS = 2000, CHECK_MS = 1000 };
+enum { ADVANCE_MS = 60000, ADVANCE_COST_FACTOR = 50 };
 
 static int start_stream(struct migrate *m, struct err *err)
 {
@@ -27,19 +28,43 @@ static int start_stream(struct migrate *m, struct err *err)
     return rc ? rc : migrate_heartbeat_start(m, err);
 }
 
-/* The setting can change after the report. */
+/* If synchronous_standby_names matches the import, the source would accept its confirmations in
+ * place of a standby's. PostgreSQL never counts a stream that reports no flushed position. */
 static int check_standby_names(struct migrate *m, struct err *err)
 {
-    m->stream.checked_ms = migrate_clock_ms();
+    struct migrate_stream *s = &m->stream;
+    s->checked_ms = migrate_clock_ms();
     if (m->is_reverse)
         return 0;
-    if (migrate_sql_run(&m->source, err, MIGRATE_STANDBY_CHECK))
+    if (migrate_sql_run(&m->source, err,
+                        "SELECT current_setting('synchronous_standby_names') ~*"
+                        " '(^|[\\s,(])(\\*|\"\\*\"|\"cairnctl import\")($|[\\s,)])'"))
         return err->code;
-    if (!PQntuples(m->source.result))
+    pthread_mutex_lock(&s->mutex);
+    s->hides_flush = migrate_sql_is_true(&m->source, 0, 0);
+    pthread_mutex_unlock(&s->mutex);
+    return 0;
+}
+
+/* Without a flushed position, only SQL can advance the slot, and only while no stream uses it. The
+ * next stream decodes the source's open transactions again, so a slow advance is repeated later. */
+static int advance_slot_if_due(struct migrate *m, struct err *err)
+{
+    struct migrate_stream *s = &m->stream;
+    int64_t started_ms = migrate_clock_ms();
+    if (!s->hides_flush || m->source_state != MIGRATE_OPEN || s->is_in_transaction ||
+        s->batch_started_ms || s->received_lsn <= s->advanced_lsn || started_ms < s->advance_due_ms)
         return 0;
-    err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
-            "the import could become a synchronous standby");
-    return err_detail(err, "%s", migrate_sql_text(&m->source, 0, 0));
+    if (migrate_source_close_stream(m, err) ||
+        migrate_sql_run(&m->source, err,
+                        "SELECT pg_replication_slot_advance(slot_name, greatest('%X/%X',"
+                        " confirmed_flush_lsn)) FROM pg_replication_slots WHERE slot_name = '%s'",
+                        (uint32_t)(s->received_lsn >> 32), (uint32_t)s->received_lsn, m->slot))
+        return err->code;
+    s->advanced_lsn = s->received_lsn;
+    s->advance_due_ms =
+        started_ms + ADVANCE_MS + ADVANCE_COST_FACTOR * (migrate_clock_ms() - started_ms);
+    return start_stream(m, err);
 }
 
 static int commit_batch(struct migrate *m, struct err *err)
@@ -221,7 +246,7 @@ int migrate_follow(struct migrate *m, struct err *err)
         return err->code;
     if (now_ms - s->reported_ms >= REPORT_MS)
         migrate_follow_report(s);
-    return 0;
+    return advance_slot_if_due(m, err);
 }
 
 int migrate_follow_until(struct migrate *m, uint64_t lsn, int64_t deadline_ms, struct err *err)

@@ -20,7 +20,7 @@ static bool send_status(struct migrate_stream *s)
 {
     char status[1 + 3 * 8 + 8 + 1] = {'r'};
     for (size_t i = 0; i < 3; i++) /* The written, flushed and applied positions. */
-        store_be64(status + 1 + 8 * i, s->confirmed_lsn);
+        store_be64(status + 1 + 8 * i, i > 0 && s->hides_flush ? 0 : s->confirmed_lsn);
     store_be64(status + 25, (uint64_t)(migrate_clock_ms() - s->clock_offset_ms) * 1000);
     return PQputCopyData(s->sender.conn, status, sizeof status) == 1 && !PQflush(s->sender.conn);
 }

@@ -23,13 +23,6 @@
 /* The name of the triggers that close the source's tables, and of their function's schema. */
 #define MIGRATE_FENCE "cairn_cutover"
 
-/* Returns a message if the source could count the import's stream as a synchronous standby. */
-#define MIGRATE_STANDBY_CHECK                                                                      \
-    "SELECT 'The source''s synchronous_standby_names matches the import, which would acknowledge"  \
-    " commits in place of a standby. List the standbys by name.' WHERE"                            \
-    " current_setting('synchronous_standby_names') ~*"                                             \
-    " '(^|[\\s,(])(\\*|\"\\*\"|\"cairnctl import\")($|[\\s,)])'"
-
 /* Selects, as k, PostgreSQL's CHECK constraints that may depend on other rows or on the time. */
 #define MIGRATE_UNSTABLE_CHECKS                                                                    \
     " FROM pg_constraint k WHERE contype = 'c' AND (conbin::text ~ 'SQLVALUEFUNCTION' OR EXISTS (" \
@@ -73,10 +66,13 @@ struct migrate_stream {
     int64_t batch_started_ms, batch_commit_ms; /* The former is 0 if the batch is empty. */
     int64_t lag_ms, reported_ms;               /* The highest lag since the last report. */
     uint64_t change_count;
-    int64_t checked_ms; /* When MIGRATE_STANDBY_CHECK last ran. */
+    int64_t checked_ms;     /* When the source's synchronous_standby_names was last read. */
+    uint64_t advanced_lsn;  /* Where SQL has moved the slot, because of `hides_flush`. */
+    int64_t advance_due_ms; /* When that may happen again. */
 
-    pthread_mutex_t mutex; /* Protects `sender` and `confirmed_lsn` while the heartbeat runs. */
+    pthread_mutex_t mutex; /* Protects `sender` and the next two fields while the heartbeat runs. */
     uint64_t confirmed_lsn;
+    bool hides_flush; /* The stream reports no flushed position. */
     bool has_heartbeat;
     pthread_t heartbeat;
     int stop_fd, session_fd;
@@ -222,6 +218,8 @@ const char *migrate_source_reopening(const struct migrate_sql *s, int connection
                                      bool was_read_only, struct arena *arena);
 /* Drops the slot and the publication if they exist. */
 int migrate_source_clean(struct migrate *m, struct err *err) MUST_CHECK;
+/* Closes the stream, and waits until its sender has released the slot. */
+int migrate_source_close_stream(struct migrate *m, struct err *err) MUST_CHECK;
 
 /* migrate_copy.c and migrate_verify.c */
 

@@ -13,7 +13,6 @@ static const struct {
      "SELECT 'The source is a standby. Import from its primary.' WHERE pg_is_in_recovery()"},
     {BLOCKER, "SELECT 'Run ALTER SYSTEM SET wal_level = logical on the source, and restart it.'"
               " WHERE current_setting('wal_level') <> 'logical'"},
-    {BLOCKER, MIGRATE_STANDBY_CHECK},
     {BLOCKER, "SELECT format('Raise %s on the source to at least %s.', name, used + 2) FROM (VALUES"
               " ('max_replication_slots', (SELECT count(*) FROM pg_replication_slots)),"
               " ('max_wal_senders', (SELECT count(*) FROM pg_stat_replication))) v (name, used)"

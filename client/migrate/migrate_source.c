@@ -111,11 +111,16 @@ int migrate_source_set_state(struct migrate *m, enum migrate_source_state state,
     return 0;
 }
 
-int migrate_source_clean(struct migrate *m, struct err *err)
+int migrate_source_close_stream(struct migrate *m, struct err *err)
 {
     migrate_heartbeat_stop(&m->stream);
     migrate_sql_close(&m->stream.sender);
-    if (end_own_sessions(m, err))
+    return end_own_sessions(m, err);
+}
+
+int migrate_source_clean(struct migrate *m, struct err *err)
+{
+    if (migrate_source_close_stream(m, err))
         return err->code;
     return migrate_sql_run(&m->source, err,
                            "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots "

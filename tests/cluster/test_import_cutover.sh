@@ -29,11 +29,7 @@ old 'CREATE TABLE orders (id serial PRIMARY KEY); CREATE TABLE notes (id int PRI
 for database in first second; do new "CREATE DATABASE $database" cairn; done
 SOURCE="$SHOP?user=keeper"
 
-for names in '*' 'ANY 1 (a,"Cairnctl Import")'; do
-    set_standbys "$names"
-    imports 5 synchronous_standby_names --database first --dry-run
-done
-set_standbys 'a, "b*"'
+set_standbys '*'
 
 # ---- a cutover beside a client that reconnects and overrides the read-only setting ----
 while [ -d "$DIR" ] && [ ! -e "$DIR/stop" ]; do
@@ -68,6 +64,7 @@ check 'the source can be reopened' '' "$(old 'INSERT INTO part VALUES (1)' web)"
 
 # ---- a superuser imports the same database, whose owner has chosen awkward settings ----
 SOURCE=$SHOP
+set_standbys 'a, "b*"'
 for setting in role=web statement_timeout=1 idle_session_timeout=1 quote_all_identifiers=on wal_sender_timeout=1; do
     server "ALTER DATABASE shop SET $setting"
 done
@@ -77,10 +74,27 @@ check 'the settings have no effect' 'are equal' "$(grep -o 'are equal' "$DIR/sai
 check 'the triggers are not copied' 0 "$(new "SELECT count(*) FROM pg_trigger WHERE tgfoid <> 'cairn_import.refuse'::regproc" second)"
 mv "$DIR/said" "$DIR/followed" # eventually overwrites the former.
 server 'ALTER DATABASE shop RESET ALL'
-set_standbys '*'
-eventually grep -q '^cairnctl' "$DIR/followed"
-check 'a changed setting stops the import' 'synchronous standby' "$(grep -o 'synchronous standby' "$DIR/followed" || cat "$DIR/followed")"
+
+# ---- the setting for synchronous standbys begins to match the import ----
+comes_true() {
+    eventually shows "$2" t
+    check "$1" t "$(server "$2")"
+}
+has_note() { [ "$(new "SELECT count(*) FROM notes WHERE id = $1" second)" = 1 ]; }
+comes_true 'an import that does not match confirms its position' 'SELECT flush_lsn IS NOT NULL FROM pg_stat_replication'
+set_standbys 'ANY 1 (a,"Cairnctl Import")'
+comes_true 'one that matches does not' 'SELECT write_lsn IS NOT NULL AND flush_lsn IS NULL FROM pg_stat_replication'
+written=$(server 'SELECT pg_current_wal_insert_lsn()')
+old 'SET synchronous_commit = on; INSERT INTO notes VALUES (6)' >/dev/null &
+waiter=$!
+eventually has_note 6
+comes_true 'the import receives a commit' "SELECT write_lsn > '$written' FROM pg_stat_replication"
+check 'the commit still waits for a standby' t \
+    "$(server "SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE wait_event = 'SyncRep'")"
+wait "$waiter"
 kill_import
+imports 0 'are equal' --database second --once
+check 'the slot still advances' t "$(server "SELECT confirmed_flush_lsn > '$written' FROM pg_replication_slots")"
 set_standbys ''
 
 # ---- the source restarts while the import waits for a lock in Cairn ----
@@ -100,4 +114,11 @@ IMPORT_PID=
 imports 0 'are equal' --database second --once
 imports 0 'no slot' --database second --abandon
 check 'an abandoned source has no triggers' '0|' "$(old "SELECT count(*), to_regnamespace('cairn_cutover') FROM pg_trigger")"
+
+# ---- a subscription stays behind on request ----
+new 'CREATE DATABASE third' cairn
+old "CREATE SUBSCRIPTION feed CONNECTION 'host=$DIR' PUBLICATION p WITH (connect = false);
+    ALTER SUBSCRIPTION feed ENABLE" postgres >/dev/null
+imports 5 'Subscription feed' --database third --cutover
+imports 0 'feed stays behind' --database third --cutover --max-pause 600 --skip-unsupported
 end_rounds
