@@ -268,7 +268,8 @@ $(B)/tests/cluster/crowd: $(B)/obj/tests/cluster/crowd.o
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"
 	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $<
-$(B)/tests/cluster/clock.so $(B)/tests/cluster/kill_at.so $(B)/tests/cluster/other_icu.so $(B)/tests/bench/relay_connect.so: $(B)/%.so: %.c
+$(B)/tests/cluster/clock.so $(B)/tests/cluster/jitter.so $(B)/tests/cluster/kill_at.so $(B)/tests/cluster/other_icu.so \
+		$(B)/tests/bench/relay_connect.so: $(B)/%.so: %.c
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"
 	@$(CC) -std=gnu17 -O2 -Wall -Werror -fPIC -shared -o $@ $<
