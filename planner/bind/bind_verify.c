@@ -70,3 +70,15 @@ int bind_verify(const struct planner_options *options, const struct cat_object *
                ? rc
                : verify_query(&b, obj->relation, err);
 }
+
+int bind_verify_list_uses(const struct planner_options *options, const struct cat_relation *view,
+                          struct arena *arena, uint32_t **oids, uint32_t *count, struct err *err)
+{
+    struct binder b;
+    bind_init(&b, options, arena);
+    if (verify_query(&b, view, err))
+        return err->code;
+    *oids = b.depends;
+    *count = b.n_depends;
+    return 0;
+}

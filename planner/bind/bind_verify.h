@@ -13,5 +13,9 @@
  * them no longer binds. Also fails if a column of a view would change its type. */
 int bind_verify(const struct planner_options *options, const struct cat_object *obj,
                 struct arena *arena, struct err *err) MUST_CHECK;
+/* Binds the query of a view in the same way, and lists the objects that it uses at any depth. */
+int bind_verify_list_uses(const struct planner_options *options, const struct cat_relation *view,
+                          struct arena *arena, uint32_t **oids, uint32_t *count,
+                          struct err *err) MUST_CHECK;
 
 #endif

@@ -2,7 +2,7 @@
  *
  * This one list drives RESTRICT and CASCADE, the locks taken when an object is stored, and
  * pg_depend. The catalog index holds the reverse mapping (catalog_view_next_dependant). The list is
- * computed from the object itself, so it cannot become stale. It consists of:
+ * computed from the object itself, and consists of:
  *
  * - the types of the object's columns
  * - every object that its stored expressions refer to (types/stored/stored_text.h)

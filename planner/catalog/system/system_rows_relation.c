@@ -702,6 +702,10 @@ static bool is_used_indirectly(const struct catalog_view *view, const struct cat
 {
     if (names_object(r->view_query, use->named))
         return false;
+    /* The inner view may have been replaced since. A composite type can be used without a name. */
+    const struct cat_object *used = catalog_view_object(view, use->named);
+    if (used && used->relation && used->relation->kind != 'c')
+        return true;
     for (uint32_t i = 0; i < r->n_depends; i++) {
         const struct cat_object *inner = catalog_view_object(view, r->depends[i]);
         if (inner && inner->relation && inner->relation->kind == 'v' &&

@@ -12,6 +12,7 @@
 #include "server/sql/ddl/common/ddl_access.h"
 #include "server/sql/ddl/common/ddl_class.h"
 #include "server/sql/ddl/common/ddl_membership.h"
+#include "server/sql/ddl/ddl_view_prune.h"
 #include "server/sql/ddl/index/ddl_index_drop.h"
 #include "server/sql/ddl/publication/ddl_capture.h"
 #include "server/sql/ddl/routine/ddl_routine.h"
@@ -467,6 +468,7 @@ static void find_dependants(struct ddl *d, struct drop_plan *p)
     p->drop.n = p->asked.n = p->n_named;
     p->loses.n = p->n_in_the_way = 0;
     p->parts = NULL;
+    p->required = NULL;
     buf_reset(&p->detail);
     for (uint32_t i = 0; i < p->drop.n; i++) {
         const struct cat_object *obj = catalog_view_object(d->view, p->drop.oids[i]);
@@ -547,7 +549,11 @@ static int finish_plan(struct ddl *d, struct drop_plan *p, struct err *err)
         if (check_members(d, p, err))
             return err->code;
         n_locks = object_lock_count(d->s);
-        find_dependants(d, p);
+        for (bool is_outdated = true; is_outdated;) {
+            find_dependants(d, p);
+            if (ddl_view_prune(d, p->drop.oids, p->drop.n, &is_outdated, err))
+                return err->code;
+        }
         if (p->required)
             return err_set(err, ERR_DEPENDENT_OBJECTS_STILL_EXIST,
                            "cannot drop %s because the partitioned table requires it", p->required);

@@ -13,6 +13,7 @@
 #include "server/sql/ddl/common/ddl_class.h"
 #include "types/stored/stored_name.h"
 #include "types/stored/stored_text.h"
+#include "types/type/user_type.h"
 
 struct column_name {
     struct column_name *next;
@@ -24,6 +25,7 @@ struct use {
     struct arena *arena;
     uint32_t oid;
     int32_t attnum;
+    const char *name;          /* The column's name in its table. */
     struct column_name *names; /* the column's in each FROM of the query */
     bool found;
 };
@@ -94,6 +96,50 @@ static int find_use(struct ast_node *node, void *arg)
     return u->found ? -1 : 0;
 }
 
+/* Stops at what could select the column from a row: (row).name or (row).*. */
+static int find_field(struct ast_node *node, void *arg)
+{
+    const struct ast_list *names =
+        ast_is(a_indirection, node) ? ast_to(a_indirection, node)->indirection : NULL;
+    for (uint32_t i = 0; i < ast_count(names); i++)
+        if (ast_is(star, names->items[i]) ||
+            (ast_is(string, names->items[i]) && strcmp(ast_string_at(names, i), arg) == 0))
+            return -1;
+    return 0;
+}
+
+/* Replaces *operand with a constant if it is a whole row, perhaps cast to its own type or text. */
+static void hide_row(const struct use *u, struct ast_node **operand)
+{
+    const struct ast_node *node = *operand;
+    for (; ast_is(type_cast, node); node = ast_to(type_cast, node)->arg) {
+        uint32_t type = stored_name_oid(ast_string_at(ast_to(type_cast, node)->type->names, 0));
+        if (type && user_type_object(type) != u->oid)
+            return;
+    }
+    if (!ast_is(column_ref, node))
+        return;
+    const struct ast_list *fields = ast_to(column_ref, node)->fields;
+    bool is_row = ast_is(star, fields->items[fields->count - 1]);
+    if (!is_row && fields->count > 1)
+        return;
+    for (const struct column_name *name = u->names; name && !is_row; name = name->next)
+        if (strcmp(ast_string_at(fields, 0), name->column) == 0)
+            return;
+    *operand = &ast_new(u->arena, a_const)->node;
+}
+
+/* A function or a test for null takes a whole row with whatever columns it has at the time. */
+static int hide_passed_rows(struct ast_node *node, void *use)
+{
+    struct ast_list *args = ast_is(func_call, node) ? ast_to(func_call, node)->args : NULL;
+    for (uint32_t i = 0; i < ast_count(args); i++)
+        hide_row(use, &args->items[i]);
+    if (ast_is(null_test, node))
+        hide_row(use, &ast_to(null_test, node)->arg);
+    return 0;
+}
+
 static bool is_badly_grouped(struct ddl *d, const char *query, uint32_t keyless_table)
 {
     struct planner_options options = d->po;
@@ -125,6 +171,8 @@ static void search_text(void *use, const struct cat_text *text)
         if (!u->names)
             continue;
         ast_walk(parsed.statements[i].node, u->arena, note_join_names, u);
+        if (!ast_walk(parsed.statements[i].node, u->arena, find_field, (void *)u->name))
+            ast_walk(parsed.statements[i].node, u->arena, hide_passed_rows, u);
         ast_walk(parsed.statements[i].node, u->arena, find_use, u);
     }
 }
@@ -144,10 +192,12 @@ static bool uses_key(struct ddl *d, const struct cat_object *user, uint32_t key_
 }
 
 /* Rules and the table's own policies are checked separately. */
-static bool uses_column(struct ddl *d, const struct cat_object *user, uint32_t oid, int32_t attnum)
+static bool uses_column(struct ddl *d, const struct cat_object *user,
+                        const struct cat_object *table, int32_t attnum)
 {
-    struct use u = {.view = d->view, .arena = d->arena, .oid = oid, .attnum = attnum};
-    if (user->parent_oid != oid && !user->rule)
+    struct use u = {.view = d->view, .arena = d->arena, .oid = table->oid, .attnum = attnum};
+    u.name = cat_column_at(table->relation, attnum)->name;
+    if (user->parent_oid != table->oid && !user->rule)
         cat_texts_visit(user, search_text, &u);
     return u.found;
 }
@@ -159,7 +209,7 @@ static const struct cat_object *find_view(struct ddl *d, const struct cat_object
     const struct cat_object *view;
     while ((view = catalog_view_next_dependant(d->view, table->oid, &at)))
         if ((uint32_t)part >= CATALOG_OID_FIRST ? uses_key(d, view, (uint32_t)part)
-                                                : uses_column(d, view, table->oid, part))
+                                                : uses_column(d, view, table, part))
             return view;
     return NULL;
 }
