@@ -275,6 +275,8 @@ static int bind_op_array(struct binder *b, struct scope *s, const struct ast_a_e
         return rc;
     if (array->type == TYPE_UNKNOWN) {
         uint32_t elem = resolve_right_type(b, e->name, left->type);
+        if (elem == TYPE_VARCHAR && array->op == EXPR_PARAM) /* It uses the operators of text. */
+            elem = TYPE_TEXT;
         rc = coerce_to(b, array, array_type_of(elem) ? array_type_of(elem) : TYPE_TEXT_ARRAY, -1,
                        COERCE_IMPLICIT, &array, err);
         if (rc)

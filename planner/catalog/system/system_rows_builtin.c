@@ -51,6 +51,9 @@ static void add_proc(struct system_rows *rows, const struct func_info *f)
     system_row_int(rows, "prorettype", public_type_oid(rows->view, f->result));
     system_row_ints(rows, "proargtypes", TYPE_OIDVECTOR, args, f->n_args);
     system_row_text(rows, "prosrc", f->src ? f->src : f->name);
+    if (extension_has(f->oid))
+        system_row_text(rows, "probin",
+                        arena_printf(rows->arena, "$libdir/%s", extension_of(f->oid)->name));
 }
 
 void make_pg_proc(struct system_rows *rows)
