@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "parser/parser.h"
+#include "planner/bind/schema_helper.h"
 #include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/catalog_type.h"
 #include "types/type/array.h"
@@ -70,6 +71,8 @@ static int find_type(const struct planner_options *options, const struct ast_typ
     *type = t && !extension_has(t->oid) ? t->oid : catalog_type_named(options->view, schema, text);
     uint32_t ahead = t && !schema ? catalog_type_ahead(options->view, text) : 0;
     *type = ahead ? ahead : *type;
+    if (!*type)
+        *type = schema_helper_find_type(name->names);
     if (*type)
         return 0;
     if (built_in && refuse_absent(text, err))

@@ -22,6 +22,7 @@
 #include "planner/bind/coerce_user.h"
 #include "planner/bind/collate.h"
 #include "planner/bind/datetime_path.h"
+#include "planner/bind/schema_helper.h"
 #include "planner/bind/stored_context.h"
 #include "planner/bind/system_user.h"
 #include "planner/catalog/collation.h"
@@ -69,6 +70,9 @@ static void pin_type(struct mark_args *a, struct ast_type_name *name)
     if (!bind_declared_type(a->opt, &item, a->arena, &type, &typmod, &none) &&
         (type >= USER_TYPE_FIRST || extension_has(type)))
         name->names = ast_name_list(a->arena, NULL, stored_name_of_object(a->arena, type));
+    type = schema_helper_find_type(name->names);
+    if (type) /* Older nodes do not know these names. */
+        name->names = bound_type_name(a->arena, type)->names;
 }
 
 static void pin_collation(struct mark_args *a, struct ast_collate_clause *c)

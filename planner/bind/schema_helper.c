@@ -68,3 +68,21 @@ int schema_helper_expand(struct binder *b, const struct ast_func_call *call, str
     }
     return 0;
 }
+
+uint32_t schema_helper_find_type(const struct ast_list *name)
+{
+    static const struct {
+        const char *name;
+        uint32_t base;
+    } domains[] = {{"cardinal_number", TYPE_INT4},
+                   {"character_data", TYPE_VARCHAR},
+                   {"sql_identifier", TYPE_NAME},
+                   {"time_stamp", TYPE_TIMESTAMPTZ},
+                   {"yes_or_no", TYPE_VARCHAR}};
+    if (name->count < 2 || strcmp(ast_string_at(name, name->count - 2), "information_schema") != 0)
+        return 0;
+    for (size_t i = 0; i < sizeof domains / sizeof *domains; i++)
+        if (strcmp(ast_string_at(name, name->count - 1), domains[i].name) == 0)
+            return domains[i].base;
+    return 0;
+}

@@ -1,5 +1,6 @@
 /* schema_helper.h: the helper functions of information_schema, such as _pg_truetypid. Each is an
- * SQL expression that takes the place of its call. */
+ * SQL expression that takes the place of its call. Its domains are likewise replaced by their base
+ * types. */
 #ifndef CAIRN_PLANNER_BIND_SCHEMA_HELPER_H
 #define CAIRN_PLANNER_BIND_SCHEMA_HELPER_H
 
@@ -8,5 +9,7 @@
 /* Sets *out to the expression that stands for `call`, or to NULL if it calls no helper. */
 int schema_helper_expand(struct binder *b, const struct ast_func_call *call, struct ast_node **out,
                          struct err *err) MUST_CHECK;
+/* Returns the base type if the name is that of a domain qualified with the schema, or else 0. */
+uint32_t schema_helper_find_type(const struct ast_list *name);
 
 #endif
