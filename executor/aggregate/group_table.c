@@ -11,8 +11,8 @@
 
 enum {
     FEW_GROUPS = 32,
-    /* A batch of results ends once its groups have this many bytes of sorted arguments. */
-    SORTED_RESULT_BYTES = 512 * 1024,
+    /* A batch of results ends once its groups have this many bytes of collected arguments. */
+    RESULT_BYTES = 512 * 1024,
 };
 
 /* The live rows of a batch with their groups. */
@@ -64,6 +64,12 @@ uint64_t group_table_growth(const struct group_table *table)
     return row_store_growth(&table->originals) +
            (count > table->keys.cap ? table->keys.charged_bytes : 0) +
            (count > table->capacity ? states_bytes(table, table->capacity) : 0);
+}
+
+uint32_t group_table_batch_groups(const struct group_table *table)
+{
+    uint64_t count = 1 + (uint64_t)table->count * RESULT_BYTES / (1 + table->arena.total_bytes);
+    return count < BATCH_ROWS ? (uint32_t)count : BATCH_ROWS;
 }
 
 /* ---- creating groups ---- */
@@ -434,7 +440,7 @@ static uint32_t count_sorted_results(const struct group_table *table, uint32_t f
 {
     const struct agg_functions *functions = table->spec->functions;
     uint32_t count = 0;
-    for (uint64_t bytes = 0; count < count_max && bytes < SORTED_RESULT_BYTES; count++) {
+    for (uint64_t bytes = 0; count < count_max && bytes < RESULT_BYTES; count++) {
         const uint8_t *states = table->states + states_bytes(table, first + count);
         for (uint32_t i = 0; i < functions->count; i++) {
             const void *state = states + functions->items[i].offset;
@@ -464,6 +470,8 @@ int group_table_results(struct group_table *table, uint32_t first, uint32_t coun
                         struct batch **out, struct err *err)
 {
     uint32_t count = table->count - first < count_max ? table->count - first : count_max;
+    if (count > group_table_batch_groups(table))
+        count = group_table_batch_groups(table);
     if (table->spec->functions->has_order)
         count = count_sorted_results(table, first, count);
     return finish_results(table, read_range(table, first, count, true), out, err);

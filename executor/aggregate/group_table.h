@@ -35,6 +35,8 @@ void group_table_clear(struct group_table *table);
 uint64_t group_table_bytes(const struct group_table *table);
 /* Returns how much the arrays of the table may grow with the next batch. */
 uint64_t group_table_growth(const struct group_table *table);
+/* Returns how many groups a batch should have, judging by the average size of their values. */
+uint32_t group_table_batch_groups(const struct group_table *table);
 /* Makes room for a total of `count` groups. */
 void group_table_reserve(struct group_table *table, uint32_t count);
 /* Creates the only group of an aggregation without keys, unless it exists. */

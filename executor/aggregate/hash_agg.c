@@ -89,7 +89,8 @@ static struct batch tag_batch(uint32_t input, const struct batch *batch)
     return tagged;
 }
 
-/* Writes `count` rows to the files. `rows` has their positions among the live rows. */
+/* Writes `count` rows to the files. `rows` has their positions among the live rows, or is NULL
+ * for all of them. */
 static int spill_rows(struct hash_agg *agg, uint32_t input, const struct batch *batch,
                       const uint64_t *hashes, const uint16_t *rows, uint32_t count, struct err *err)
 {
@@ -240,6 +241,34 @@ static int flush_workers(struct hash_agg *agg, struct err *err)
     return 0;
 }
 
+/* Returns true if much of the table consists of collected values, and its groups may move to the
+ * files. The rows of a function with ORDER BY are in a sorter, and cannot follow them. */
+static bool should_evict(const struct hash_agg *agg)
+{
+    const struct agg_functions *functions = agg->spec.functions;
+    const struct group_table *table = &agg->local.table;
+    return !functions->may_combine && !functions->has_order && !agg->spec.keeps_order &&
+           table->count > 1 && table->arena.total_bytes > group_table_bytes(table) / 4;
+}
+
+/* Empties a frozen table. Each state is later merged into a new one, which restores it exactly. */
+static int evict_groups(struct hash_agg *agg, struct err *err)
+{
+    struct group_table *table = &agg->local.table;
+    uint32_t step = group_table_batch_groups(table);
+    for (uint32_t first = 0; first < table->count; first += step) {
+        uint32_t count = table->count - first < step ? table->count - first : step;
+        struct batch *batch = group_table_serialize(table, first, count);
+        struct key_rows keys = key_table_rows(&table->keys, first, count, batch->arena);
+        int rc = spill_rows(agg, AGG_INPUT_SERIALIZED, batch, keys.hashes, NULL, count, err);
+        batch_destroy(batch);
+        if (rc)
+            return rc;
+    }
+    clear_worker(agg, &agg->local);
+    return 0;
+}
+
 /* When debug_optimizations forces spilling, dividing every file again would make a file for almost
  * every group. Among small tables, only the last file of each level is divided. */
 static bool skips_forced_spill(const struct hash_agg *agg, uint64_t bytes)
@@ -264,7 +293,7 @@ int hash_agg_limit_memory(struct hash_agg *agg, struct err *err)
     if (may_divide_groups(agg))
         return flush_workers(agg, err);
     agg->is_frozen = agg->files.now.level < SPILL_LEVEL_MAX;
-    return 0;
+    return agg->is_frozen && should_evict(agg) ? evict_groups(agg, err) : 0;
 }
 
 /* ---- results ---- */

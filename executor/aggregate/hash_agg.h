@@ -6,11 +6,12 @@
  * - If states can be combined, all groups and buffered rows move to files by hash, and the workers
  *   continue with empty tables.
  * - Otherwise the table is frozen. It accepts no new groups, and their rows go to the files. All
- *   rows of a group thus reach one state in their original order.
+ *   rows of a group thus reach one state in their original order. States that collect their
+ *   input would keep growing, so they move to the files too, ahead of their groups' later rows.
  *
  * Each file is later aggregated on its own, in the first case on any core (agg_files.h). If it is
- * too large, its table is frozen too, so every pass completes some groups. A batch in a file has
- * its input number as an additional column.
+ * too large, its table is frozen too, and the rest is divided by further bits of the hash. A batch
+ * in a file has its input number as an additional column.
  */
 #ifndef CAIRN_EXECUTOR_AGGREGATE_HASH_AGG_H
 #define CAIRN_EXECUTOR_AGGREGATE_HASH_AGG_H

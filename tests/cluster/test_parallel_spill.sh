@@ -72,6 +72,12 @@ spills groups "$(groups "SELECT repeat(s, 12), sum(k) FROM t GROUP BY 1")"
 spills groups "$(groups "SELECT s, b, sum(k) FROM t GROUP BY ROLLUP (1, 2)")"
 spills groups "$(groups "SELECT k / 2, count(DISTINCT s || b), sum(a) FROM t GROUP BY 1")"
 alike "SELECT count(*) FROM (SELECT s, b, count(*) FROM t GROUP BY 1, 2 LIMIT 9) g"
+# All groups begin early and keep growing. Their values must stay in the order of the input.
+for count in 40 9000; do
+    spills groups "$(groups "SELECT string_agg(s, ','), json_agg(s), array_agg(s) FILTER (WHERE i % 3 > 0),
+        sum(1 / i::float8), stddev(i::float8), avg(i), max(s)
+        FROM generate_series(1, 200000) i, LATERAL (SELECT md5(i::text) s) s GROUP BY i % $count")"
+done
 
 alike "$(groups "SELECT k % 999, count(DISTINCT a / 2), count(DISTINCT b), sum(a) FROM t GROUP BY 1")"
 alike "SELECT md5(string_agg(a::text, '')) FROM (SELECT a FROM t ORDER BY s, a, b) g"
