@@ -393,18 +393,28 @@ int op_next(struct op *op, uint32_t rows_max, struct batch **out, struct err *er
     return rc;
 }
 
-void op_rewind(struct op *op)
+static void reset_tree(struct op *op, bool counts_loop)
 {
     batch_destroy(op->pending);
     op->pending = NULL;
     parallel_close(op);
     op->ended = op->failed = op->started = op->lanes_tried = false;
-    op->actual.loops++;
+    op->actual.loops += counts_loop;
     if (op->vt->rewind)
         op->vt->rewind(op);
     for (int i = 0; i < 2; i++)
         if (op->child[i] && !(i == 0 && op->keeps_first))
-            op_rewind(op->child[i]);
+            reset_tree(op->child[i], counts_loop);
+}
+
+void op_rewind(struct op *op)
+{
+    reset_tree(op, true);
+}
+
+void op_release(struct op *op)
+{
+    reset_tree(op, false);
 }
 
 void op_close(struct op *op)

@@ -162,6 +162,8 @@ struct exec_plan {
 /* ---- pulling ---- */
 int op_next(struct op *op, uint32_t rows_max, struct batch **out, struct err *err);
 void op_rewind(struct op *op);
+/* Frees what op_rewind would, when no more rows are needed. It does not count as a loop. */
+void op_release(struct op *op);
 void op_close(struct op *op);
 /* Keeps an error until the rows already produced were taken. If the error calls for a retry of the
  * statement, exec_next raises it instead of returning those rows. */

@@ -363,6 +363,9 @@ static int next_limit(struct op *op, uint32_t rows_max, struct batch **out, stru
         if (l->in_ties)
             return next_ties(l, out, err);
         if (!l->endless && l->left == 0) {
+            /* Each partition has its own search, and their candidates must not add up. */
+            if (op->child[0]->plan->kind == PLAN_OP_VECTOR_SCAN)
+                op_release(op->child[0]);
             op->ended = true;
             return 0;
         }

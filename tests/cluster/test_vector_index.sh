@@ -67,6 +67,20 @@ status check >"$DIR/found" 2>&1
 grep -q wrong_codes "$DIR/found"
 check 'wrong codes are found' 0 $?
 
+sql "$V" <<'SQL'
+CREATE TABLE padded (id int PRIMARY KEY, v vector(4), pad text) PARTITION BY HASH (id);
+SELECT format('CREATE TABLE padded_%s PARTITION OF padded FOR VALUES WITH (MODULUS 32, REMAINDER %1$s)', i)
+    FROM generate_series(0, 31) i \gexec
+INSERT INTO padded SELECT i, point_of(i), repeat('x', 6000) FROM generate_series(1, 6400) i;
+CREATE INDEX ON padded USING hnsw (v vector_l2_ops);
+ANALYZE padded;
+SQL
+NEAREST="SELECT sum(length(pad)) FROM (SELECT pad FROM padded ORDER BY v <-> '[0,0,0,0]' LIMIT 40) s"
+SMALL="SET enable_seqscan = off; SET statement_mem_limit = '8MB'"
+check 'each partition is searched' 32 "$(sql "$V" -c "$SMALL; EXPLAIN $NEAREST" | grep -c 'Vector Scan')"
+check 'a finished search frees its memory' 240000 "$(sql "$V" -c "$SMALL; $NEAREST" 2>&1)"
+sql "$V" -c 'DROP TABLE padded'
+
 # The predicate fails under any role but the owner, and blocks in maintenance.
 sql "$V" <<'SQL'
 CREATE ROLE sleeper;
