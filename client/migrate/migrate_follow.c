@@ -136,6 +136,10 @@ static bool has_same_columns(const struct migrate_table *t, const struct pgoutpu
 static int handle_table_message(struct migrate *m, struct pgoutput *message, struct err *err)
 {
     if (m->source_state == MIGRATE_SWITCHED) {
+        /* The user has chosen to leave subscriptions behind, so their writes are expected. */
+        bool is_expected = m->stream.has_origin && m->options->skips_unsupported && !m->is_reverse;
+        if (message->kind != PGOUTPUT_RELATION && is_expected)
+            return 0;
         if (message->kind != PGOUTPUT_RELATION)
             count_change(&m->stream);
         return migrate_late_save(m, message, err);
@@ -167,6 +171,7 @@ static int handle_message(struct migrate *m, struct pgoutput *message, struct er
         return s->batch_started_ms ? 0 : migrate_heartbeat_confirm(s, err);
     case PGOUTPUT_BEGIN:
         s->is_in_transaction = true;
+        s->has_origin = false;
         s->transaction_lsn = message->lsn;
         s->commit_ms = (int64_t)(message->commit_time_us / 1000) + s->clock_offset_ms;
         return 0;
@@ -174,8 +179,10 @@ static int handle_message(struct migrate *m, struct pgoutput *message, struct er
         s->is_in_transaction = false;
         s->received_lsn = message->lsn;
         return 0;
-    case PGOUTPUT_TYPE:
     case PGOUTPUT_ORIGIN:
+        s->has_origin = true;
+        return 0;
+    case PGOUTPUT_TYPE:
     case PGOUTPUT_MESSAGE:
         return 0;
     default:

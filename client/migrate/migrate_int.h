@@ -60,6 +60,7 @@ struct migrate_stream {
     struct migrate_sql sender;
     struct pgoutput message;
     bool is_in_transaction;
+    bool has_origin; /* The source received the transaction through replication. */
     uint64_t transaction_lsn, received_lsn;
     int64_t clock_offset_ms; /* Converts the source's time to that of migrate_clock_ms. */
     int64_t commit_ms;       /* When the current source transaction committed. */

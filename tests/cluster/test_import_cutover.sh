@@ -120,5 +120,12 @@ new 'CREATE DATABASE third' cairn
 old "CREATE SUBSCRIPTION feed CONNECTION 'host=$DIR' PUBLICATION p WITH (connect = false);
     ALTER SUBSCRIPTION feed ENABLE" postgres >/dev/null
 imports 5 'Subscription feed' --database third --cutover
-imports 0 'feed stays behind' --database third --cutover --max-pause 600 --skip-unsupported
+# This script writes as its worker would: with an origin, and without statement triggers.
+cat >"$DIR/late.sql" <<'END'
+SET default_transaction_read_only = off;
+SELECT pg_replication_origin_create('worker'); SELECT pg_replication_origin_session_setup('worker');
+ALTER TABLE notes DISABLE TRIGGER USER; INSERT INTO notes VALUES (8);
+END
+imports 0 'feed stays behind' --database third --cutover --max-pause 600 --skip-unsupported \
+    --on-switch "psql -Xq -v ON_ERROR_STOP=1 '$SOURCE' -f '$DIR/late.sql'"
 end_rounds
