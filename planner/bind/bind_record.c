@@ -93,11 +93,14 @@ static struct expr *is_absent(struct binder *b, struct rel *rel)
     return expr_and(b->arena, terms, n);
 }
 
-/* The columns of a relation's row. A table's are those it has today, by its own names: a stored
- * view's FROM knows only those of its day. */
+/* The columns of a relation's row. A table or view has its current columns under their own names,
+ * although a stored query lists only those that existed when it was stored. */
 static uint32_t row_columns(struct binder *b, struct rel *rel, struct target **out)
 {
-    const struct cat_relation *table = rel->kind == REL_TABLE ? rel->object->relation : NULL;
+    bool is_view = rel->kind == REL_SUBQUERY && rel->object && rel->object->relation &&
+                   rel->object->relation->kind == 'v' && b->view_depth;
+    const struct cat_relation *table =
+        rel->kind == REL_TABLE || is_view ? rel->object->relation : NULL;
     uint32_t n = 0, all = table ? table->n_columns : rel->n_visible;
     *out = arena_array(b->arena, struct target, all + 1);
     for (uint32_t i = 0; i < all; i++) {

@@ -25,7 +25,6 @@ struct use {
     struct arena *arena;
     uint32_t oid;
     int32_t attnum;
-    const char *name;          /* The column's name in its table. */
     struct column_name *names; /* the column's in each FROM of the query */
     bool found;
 };
@@ -96,16 +95,29 @@ static int find_use(struct ast_node *node, void *arg)
     return u->found ? -1 : 0;
 }
 
-/* Stops at what could select the column from a row: (row).name or (row).*. */
-static int find_field(struct ast_node *node, void *arg)
+/* Stops at a value that is cast to the table's row type, which must keep its number of fields. */
+static int find_made_row(struct ast_node *node, void *arg)
 {
-    const struct ast_list *names =
-        ast_is(a_indirection, node) ? ast_to(a_indirection, node)->indirection : NULL;
-    for (uint32_t i = 0; i < ast_count(names); i++)
-        if (ast_is(star, names->items[i]) ||
-            (ast_is(string, names->items[i]) && strcmp(ast_string_at(names, i), arg) == 0))
-            return -1;
-    return 0;
+    const struct use *u = arg;
+    const struct ast_type_cast *cast = ast_is(type_cast, node) ? ast_to(type_cast, node) : NULL;
+    if (!cast || ast_is(column_ref, cast->arg))
+        return 0;
+    return user_type_object(stored_name_oid(ast_string_at(cast->type->names, 0))) == u->oid ? -1
+                                                                                            : 0;
+}
+
+static bool makes_json(const struct ast_node *node)
+{
+    static const char *const names[] = {
+        "to_json",          "to_jsonb",          "row_to_json",
+        "json_agg",         "jsonb_agg",         "json_object_agg",
+        "jsonb_object_agg", "json_build_object", "jsonb_build_object",
+        "json_build_array", "jsonb_build_array"};
+    const struct ast_func_call *call = ast_is(func_call, node) ? ast_to(func_call, node) : NULL;
+    for (size_t i = 0; call && !call->distinct && i < sizeof names / sizeof *names; i++)
+        if (strcmp(ast_string_at(call->name, call->name->count - 1), names[i]) == 0)
+            return true;
+    return false;
 }
 
 /* Replaces *operand with a constant if it is a whole row, perhaps cast to its own type or text. */
@@ -129,10 +141,11 @@ static void hide_row(const struct use *u, struct ast_node **operand)
     *operand = &ast_new(u->arena, a_const)->node;
 }
 
-/* A function or a test for null takes a whole row with whatever columns it has at the time. */
+/* A conversion to JSON and a test for null accept whatever columns a row has at the time. Other
+ * functions may return the row, and the query may then refer to its fields by position. */
 static int hide_passed_rows(struct ast_node *node, void *use)
 {
-    struct ast_list *args = ast_is(func_call, node) ? ast_to(func_call, node)->args : NULL;
+    struct ast_list *args = makes_json(node) ? ast_to(func_call, node)->args : NULL;
     for (uint32_t i = 0; i < ast_count(args); i++)
         hide_row(use, &args->items[i]);
     if (ast_is(null_test, node))
@@ -171,7 +184,7 @@ static void search_text(void *use, const struct cat_text *text)
         if (!u->names)
             continue;
         ast_walk(parsed.statements[i].node, u->arena, note_join_names, u);
-        if (!ast_walk(parsed.statements[i].node, u->arena, find_field, (void *)u->name))
+        if (!ast_walk(parsed.statements[i].node, u->arena, find_made_row, u))
             ast_walk(parsed.statements[i].node, u->arena, hide_passed_rows, u);
         ast_walk(parsed.statements[i].node, u->arena, find_use, u);
     }
@@ -192,12 +205,10 @@ static bool uses_key(struct ddl *d, const struct cat_object *user, uint32_t key_
 }
 
 /* Rules and the table's own policies are checked separately. */
-static bool uses_column(struct ddl *d, const struct cat_object *user,
-                        const struct cat_object *table, int32_t attnum)
+static bool uses_column(struct ddl *d, const struct cat_object *user, uint32_t oid, int32_t attnum)
 {
-    struct use u = {.view = d->view, .arena = d->arena, .oid = table->oid, .attnum = attnum};
-    u.name = cat_column_at(table->relation, attnum)->name;
-    if (user->parent_oid != table->oid && !user->rule)
+    struct use u = {.view = d->view, .arena = d->arena, .oid = oid, .attnum = attnum};
+    if (user->parent_oid != oid && !user->rule)
         cat_texts_visit(user, search_text, &u);
     return u.found;
 }
@@ -209,7 +220,7 @@ static const struct cat_object *find_view(struct ddl *d, const struct cat_object
     const struct cat_object *view;
     while ((view = catalog_view_next_dependant(d->view, table->oid, &at)))
         if ((uint32_t)part >= CATALOG_OID_FIRST ? uses_key(d, view, (uint32_t)part)
-                                                : uses_column(d, view, table, part))
+                                                : uses_column(d, view, table->oid, part))
             return view;
     return NULL;
 }
