@@ -76,7 +76,7 @@ int bind_verify_list_uses(const struct planner_options *options, const struct ca
 {
     struct binder b;
     bind_init(&b, options, arena);
-    if (verify_query(&b, view, err))
+    if (bug_if(!view->view_query, err) || verify_query(&b, view, err))
         return err->code;
     *oids = b.depends;
     *count = b.n_depends;

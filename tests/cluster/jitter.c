@@ -1,5 +1,5 @@
 /* jitter.so: preloaded into a node, it delays a quarter of the wake-ups of each event loop by up to
- * $JITTER_US microseconds. Cores and nodes then finish their parts of a statement in unusual orders,
+ * $JITTER_US microseconds. Cores and nodes then finish their work in unusual orders,
  * which exposes races, and tests that depend on an order that SQL leaves open. */
 #include <stdlib.h>
 #include <sys/epoll.h>

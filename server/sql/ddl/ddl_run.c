@@ -140,7 +140,8 @@ static uint32_t add_read(struct ddl *d, const struct cat_object *view, uint32_t 
     memcpy(all, *oids, n * sizeof *all);
     for (uint32_t i = 0; i < r->n_depends && r->kind == 'v'; i++) {
         const struct cat_object *obj = catalog_view_object(d->view, r->depends[i]);
-        bool known = !obj || !obj->relation || obj->relation->system || obj->relation->kind == 'S' ||
+        bool known = !obj || !obj->relation || obj->relation->system ||
+                     obj->relation->kind == 'S' ||
                      !stored_text_has(r->view_query, STORED_OBJECT, obj->oid, 0);
         for (uint32_t k = 0; k < n && !known; k++)
             known = all[k] == obj->oid;
