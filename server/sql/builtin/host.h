@@ -17,6 +17,8 @@ struct session_host {
     const struct catalog_view *view;
     const struct kv_read *read;  /* NULL while planning */
     struct system_source system; /* what CATALOG_SCAN gets */
+    /* The table that CREATE TABLE is defining, or NULL. Its expressions may name it. */
+    const struct cat_object *new_table;
 };
 
 /* Cheap: it runs for every statement. view and read outlive the host. */

@@ -30,6 +30,19 @@ static int check_relation_name(struct session_host *h, const struct host_name *n
     return host_name_schema(h, name, &schema, err);
 }
 
+static bool names_new_table(const struct session_host *h, const char *schema, const char *name)
+{
+    const struct cat_object *table = h->new_table;
+    if (!table || strcmp(table->name, name) != 0)
+        return false;
+    if (schema)
+        return catalog_view_namespace(h->view, schema) == table->namespace_oid;
+    for (uint32_t i = 0; i < h->view->n_search_path; i++)
+        if (h->view->search_path[i] == table->namespace_oid)
+            return true;
+    return h->view->temp_oid == table->namespace_oid;
+}
+
 static int find_relation(struct session_host *h, const struct host_name *name, struct arena *arena,
                          uint32_t *oid, struct err *err)
 {
@@ -47,6 +60,10 @@ static int find_relation(struct session_host *h, const struct host_name *name, s
     obj = catalog_view_index(h->view, schema, last, &at);
     if (obj) {
         *oid = obj->relation->indexes[at].oid;
+        return 0;
+    }
+    if (names_new_table(h, schema, last)) {
+        *oid = h->new_table->oid;
         return 0;
     }
     return err_set(err, ERR_UNDEFINED_TABLE, "relation \"%s%s%s\" does not exist",

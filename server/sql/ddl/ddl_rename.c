@@ -114,6 +114,8 @@ static int rename_constraint(struct ddl *d, const struct ast_rename_stmt *stmt, 
     if (!rc && !found)
         rc = err_set(err, ERR_UNDEFINED_OBJECT, "constraint \"%s\" for table \"%s\" does not exist",
                      stmt->sub_name, obj->name);
+    if (rc == ERR_UNDEFINED_OBJECT && not_null_named(obj, stmt->sub_name))
+        err_hint(err, "Set postgresql_version to 18 to use generated NOT NULL names.");
     if (rc) {
         cat_object_unref(copy);
         return rc;

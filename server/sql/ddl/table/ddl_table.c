@@ -510,6 +510,7 @@ int ddl_create_table(struct ddl *d, const struct ast_create_stmt *stmt, struct e
     struct cat_object *table = ddl_new_relation(d, 'r', oid, ns, stmt->relation->name);
     table->relation->unlogged = stmt->relation->persistence == AST_UNLOGGED;
     struct ast_list *later = NULL;
+    d->host.new_table = table;
     rc = ddl_set_options(d, table, stmt->options, false, err);
     if (!rc)
         rc = ddl_temp_on_commit(d, table, stmt->on_commit, err);
@@ -520,6 +521,7 @@ int ddl_create_table(struct ddl *d, const struct ast_create_stmt *stmt, struct e
     for (uint32_t i = 0; i < ast_count(stmt->elements) && !rc; i++)
         if (ast_is(table_like, stmt->elements->items[i]))
             rc = ddl_like_rest(d, ast_to(table_like, stmt->elements->items[i]), table, err);
+    d->host.new_table = NULL;
     if (rc) {
         cat_object_unref(table);
         return rc;
