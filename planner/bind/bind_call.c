@@ -10,7 +10,9 @@
 #include "planner/bind/schema_helper.h"
 #include "planner/bind/sort_by.h"
 #include "planner/catalog/catalog_type.h"
+#include "types/stored/stored_name.h"
 #include "types/type/array.h"
+#include "types/type/extension.h"
 
 static const char *clause_name(enum clause c)
 {
@@ -894,6 +896,24 @@ static int bind_as_field(struct binder *b, const struct ast_func_call *call,
         call_name(call), err);
 }
 
+/* Binds type(value). For an extension's type it is stored as a cast, which needs no search path.
+ * An unqualified call in a table's expression stays, because partitions are matched by texts. */
+static int bind_cast_call(struct binder *b, const struct scope *s, const struct ast_func_call *call,
+                          struct expr *value, uint32_t type, struct expr **out, struct err *err)
+{
+    bool is_matched = s->clause == CLAUSE_CHECK || s->clause == CLAUSE_INDEX ||
+                      s->clause == CLAUSE_PREDICATE || s->clause == CLAUSE_GENERATED;
+    if (bind_stores(b) && extension_has(type) && (call->name->count > 1 || !is_matched)) {
+        struct ast_type_cast *cast = ast_new(b->arena, type_cast);
+        cast->arg = call->args->items[0];
+        cast->type = ast_new(b->arena, type_name);
+        cast->type->names = ast_name_list(b->arena, NULL, stored_name_of_object(b->arena, type));
+        b->replaced = ast_list_add(b->arena, b->replaced, (void *)call);
+        b->replaced = ast_list_add(b->arena, b->replaced, cast);
+    }
+    return coerce_to(b, value, type, -1, COERCE_EXPLICIT, out, err);
+}
+
 int bind_call(struct binder *b, struct scope *s, const struct ast_func_call *call,
               struct expr **out, struct err *err)
 {
@@ -934,7 +954,7 @@ int bind_call(struct binder *b, struct scope *s, const struct ast_func_call *cal
     if (rc)
         return rc == ERR_UNDEFINED_FUNCTION ? bind_as_field(b, call, &args, out, err) : rc;
     if (!func)
-        return coerce_to(b, args.items[0], result, -1, COERCE_EXPLICIT, out, err);
+        return bind_cast_call(b, s, call, args.items[0], result, out, err);
     if (func->kind == 'a' && args.n == 0 && !call->star) {
         err_set(err, ERR_WRONG_OBJECT_TYPE,
                 "%s(*) must be used to call a parameterless aggregate function", call_name(call));

@@ -1,8 +1,11 @@
 /* bind_group.c: GROUP BY: what it groups by, its grouping sets, and what may stand beside them. */
 #include <string.h>
 
+#include "base/cluster_version.h"
+#include "planner/bind/bind_version.h"
 #include "planner/bind/coerce_user.h"
 #include "planner/bind/collate.h"
+#include "planner/catalog/system_primary_key.h"
 
 static uint32_t add_group(struct binder *b, struct query *q, struct expr *e)
 {
@@ -280,8 +283,12 @@ static bool in_all_sets(const struct query *q, uint32_t group)
 }
 
 /* Returns the primary key unless it is deferrable. It need not be the table's first index. */
-static const struct cat_constraint *find_primary_key(const struct cat_relation *r)
+static const struct cat_constraint *find_primary_key(struct binder *b,
+                                                     const struct cat_object *table)
 {
+    const struct cat_relation *r = table->relation;
+    if (r->system)
+        return system_primary_key_of(table, b->arena);
     for (uint32_t i = 0; i < r->n_constraints; i++)
         if (r->constraints[i].kind == 'p' && !r->constraints[i].deferrable)
             return &r->constraints[i];
@@ -294,7 +301,7 @@ static bool is_determined(struct binder *b, struct query *q, const struct expr *
 {
     const struct rel *rel = bind_rel(b, column->rel);
     const struct cat_constraint *pk =
-        rel && rel->kind == REL_TABLE ? find_primary_key(rel->object->relation) : NULL;
+        rel && rel->kind == REL_TABLE ? find_primary_key(b, rel->object) : NULL;
     if (!pk || (rel->object->oid == b->opt->keyless_table && !b->view_depth))
         return false;
     for (uint32_t k = 0; k < pk->n_columns; k++) {
@@ -306,8 +313,11 @@ static bool is_determined(struct binder *b, struct query *q, const struct expr *
         if (!found)
             return false;
     }
-    if (bind_stores(b)) /* pg_dump makes the view after the key */
-        bind_use(b, pk->oid, 0);
+    if (bind_stores(b) && !rel->object->relation->system)
+        bind_use(b, pk->oid, 0); /* pg_dump makes the view after the key */
+    else if (bind_stores(b) && b->opt->newest)
+        bind_version_raise(b->opt->newest, KV_LEVEL_LIVE_DATA, "grouping by the key of",
+                           rel->object->name);
     return true;
 }
 

@@ -6,7 +6,9 @@
  */
 #include <string.h>
 
+#include "base/cluster_version.h"
 #include "planner/bind/bind_type.h"
+#include "planner/bind/bind_version.h"
 #include "planner/bind/binder.h"
 #include "planner/catalog/catalog_type.h"
 #include "types/type/array.h"
@@ -147,10 +149,13 @@ static int read_call(struct binder *b, const struct ast_range_function *f, struc
                  {"to_recordset", true, false},
                  {"populate_record", false, true},
                  {"populate_recordset", true, true}};
-    const struct ast_node *func = ast_to(range_function_item, f->functions->items[0])->func;
-    if (ast_count(f->functions) != 1 || f->ordinality || !ast_is(func_call, func))
+    const struct ast_range_function_item *item =
+        ast_to(range_function_item, f->functions->items[0]);
+    const struct ast_list *definitions = f->column_defs ? f->column_defs : item->column_defs;
+    if (ast_count(f->functions) != 1 || !ast_is(func_call, item->func) ||
+        (f->ordinality && (f->column_defs || !definitions)))
         return 0;
-    const struct ast_func_call *call = ast_to(func_call, func);
+    const struct ast_func_call *call = ast_to(func_call, item->func);
     const char *name = ast_string_at(call->name, ast_count(call->name) - 1);
     out->prefix = strncmp(name, "jsonb_", 6) == 0 ? "jsonb" : "json";
     size_t skip = strlen(out->prefix) + 1;
@@ -162,11 +167,13 @@ static int read_call(struct binder *b, const struct ast_range_function *f, struc
             continue;
         out->set = known[i].set;
         out->arg = call->args->items[known[i].populate];
-        if (ast_count(f->column_defs) && known[i].populate && !is_null(call->args->items[0]))
+        if (item->column_defs && bind_stores(b) && b->opt->newest)
+            bind_version_raise(b->opt->newest, KV_LEVEL_LIVE_DATA, "ROWS FROM with", name);
+        if (ast_count(definitions) && known[i].populate && !is_null(call->args->items[0]))
             return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                            "%s of a row with a column definition list is not supported", name);
-        if (ast_count(f->column_defs))
-            return take_definitions(b, f->column_defs, out, err);
+        if (ast_count(definitions))
+            return take_definitions(b, definitions, out, err);
         if (known[i].populate && known[i].set)
             out->row_type = find_row_type(b, call->args->items[0]);
     }
@@ -193,11 +200,14 @@ int json_record_query(struct binder *b, const struct ast_range_function *f, stru
     buf_put_text(sql, "SELECT ");
     for (uint32_t i = 0; i < r.n; i++) {
         buf_put_text(sql, i ? ", " : "");
-        put_member(b, &r.members[i], "o", r.prefix, sql);
+        put_member(b, &r.members[i], f->ordinality ? "o.value" : "o", r.prefix, sql);
     }
+    if (f->ordinality)
+        buf_put_text(sql, ", o.ordinality");
     if (r.set)
-        buf_printf(sql, " FROM pg_catalog.%s_array_elements($1) AS o", r.prefix);
+        buf_printf(sql, " FROM pg_catalog.%s_array_elements($1)", r.prefix);
     else
-        buf_printf(sql, " FROM pg_catalog.unnest(ARRAY[($1)::%s]) AS o", r.prefix);
+        buf_printf(sql, " FROM pg_catalog.unnest(ARRAY[($1)::%s])", r.prefix);
+    buf_put_text(sql, f->ordinality ? " WITH ORDINALITY AS o (value)" : " AS o");
     return 0;
 }

@@ -331,12 +331,12 @@ static int arrange(struct binder *b, const struct candidate *c, struct call_args
 }
 
 /* A type's name used as a function, text(x) or int4(x), is a cast where that needs no function. */
-static bool is_cast_call(struct binder *b, const char *name, const struct call_args *call,
-                         uint32_t *type)
+static bool is_cast_call(struct binder *b, const char *schema, const char *name,
+                         const struct call_args *call, uint32_t *type)
 {
     const struct type_info *t =
         call->n == 1 && !call->names && !call->variadic ? type_by_name(name, strlen(name)) : NULL;
-    if (!t || (t->flags & TYPE_PSEUDO) || !catalog_builtin_is_in(b->view, t->oid, NULL))
+    if (!t || (t->flags & TYPE_PSEUDO) || !catalog_builtin_is_in(b->view, t->oid, schema))
         return false;
     *type = t->oid;
     uint32_t from = call->items[0]->type;
@@ -457,7 +457,7 @@ static int choose_among(struct binder *b, const char *text, const char *schema, 
         else if (!c->expanded && bind_stored_func(c->func)) /* f(a) and f(a, b DEFAULT ...) */
             return report_no_func(b, full, call, 2, at, err);
     }
-    if (chosen->func || (!foreign && is_cast_call(b, text, call, result)))
+    if (chosen->func || (!foreign && is_cast_call(b, NULL, text, call, result)))
         return 0;
     resolve_select(b, choice, types, call->n);
     if (choice->n > 1) { /* one without variadic expansion or defaults wins over one with */
@@ -471,6 +471,8 @@ static int choose_among(struct binder *b, const char *text, const char *schema, 
         err_set(err, ERR_FEATURE_NOT_SUPPORTED, "function %s is not supported", text);
         return bind_error(b, at, err);
     }
+    if (choice->n != 1 && foreign && is_cast_call(b, schema, text, call, result))
+        return 0;
     if (choice->n != 1)
         return report_no_func(b, full, call, choice->n, at, err);
     *chosen = choice->items[0];
