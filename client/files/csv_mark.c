@@ -1,10 +1,42 @@
-/* csv_mark.c: compares the characters of quoted and bare headings. */
+/* csv_mark.c: compares the characters of quoted and bare headings, and finds the marked value. */
 #include "client/files/csv_mark.h"
 
 #include <ctype.h>
 
 #include "client/files/csv_field.h"
 #include "client/files/spelling.h"
+
+bool csv_mark_selects(struct csv_mark *mark, int column, struct field value)
+{
+    /* --spreadsheet adds its apostrophe after it has decided on quotation marks. */
+    if (mark->is_found || !value.len || *value.text == '\'')
+        return false;
+    mark->is_found = mark->has_passed_value || !mark->is_heading_quoted[column];
+    mark->has_passed_value = true;
+    return mark->is_found;
+}
+
+void csv_mark_quote_value(struct csv_mark *mark, struct buf *rows, char delimiter)
+{
+    const char *text = buf_text(rows);
+    bool is_in_quotes = false;
+    int column = 0;
+    for (size_t start = 0, end = 0; end < rows->len; end++) {
+        is_in_quotes ^= text[end] == '"';
+        if (is_in_quotes || (text[end] != delimiter && text[end] != '\r' && text[end] != '\n'))
+            continue;
+        if (text[start] != '"' && column < SOURCE_COLUMNS_MAX &&
+            csv_mark_selects(mark, column, (struct field){text + start, end - start})) {
+            buf_put_text(rows, "\"\"");
+            memmove(rows->data + end + 2, rows->data + end, rows->len - 2 - end);
+            memmove(rows->data + start + 1, rows->data + start, end - start);
+            rows->data[start] = rows->data[end + 1] = '"';
+            return;
+        }
+        column = text[end] == delimiter ? column + 1 : 0;
+        start = end + 1;
+    }
+}
 
 bool csv_mark_is_present(const struct field *headings, int count, char delimiter)
 {

@@ -161,6 +161,14 @@ static void choose_quotes(struct export_header *h)
         c->is_quoted = false;
 }
 
+static void mark_rows(const struct export_header *h, struct buf *rows)
+{
+    struct csv_mark mark = {0};
+    for (int i = 0; i < h->count; i++)
+        mark.is_heading_quoted[i] = !is_bare(h, &h->columns[i]);
+    csv_mark_quote_value(&mark, rows, h->options->delimiter);
+}
+
 int export_header_put(struct export_header *h, struct buf *rows, uint64_t row_count,
                       struct buf *out, struct err *err)
 {
@@ -178,6 +186,8 @@ int export_header_put(struct export_header *h, struct buf *rows, uint64_t row_co
         /* A single quoted heading does not stand for text. */
         if (!needs_only_text || h->count > 1)
             choose_quotes(h);
+        if (has_mark(h))
+            mark_rows(h, rows);
         t.assumes_mark = false;
         if (run_trial(h, &t, err))
             return err->code;

@@ -1,7 +1,7 @@
 /* export_header.h: writes the header of an exported CSV file so that the file imports unchanged.
  *
- * The import's own reader tries the first rows. Only if it stops or changes a value does the header
- * get the mark that csv_mark.h describes. The rows are written in the same way in either case.
+ * The import's own reader tries the first rows. Only if it stops or changes a value does the file
+ * get the mark that csv_mark.h describes.
  */
 #ifndef CAIRN_CLIENT_FILES_EXPORT_HEADER_H
 #define CAIRN_CLIENT_FILES_EXPORT_HEADER_H
@@ -28,7 +28,8 @@ struct export_header {
     struct buf scratch;
 };
 
-/* Appends the header for the first rows of the file, and respects what an earlier pass found. */
+/* Appends the header for the first rows of the file, and respects what an earlier pass found.
+ * A mark also quotes one value in `rows`. */
 MUST_CHECK int export_header_put(struct export_header *h, struct buf *rows, uint64_t row_count,
                                  struct buf *out, struct err *err);
 /* Examines a row after those first rows. `values` is NULL after the last row. */

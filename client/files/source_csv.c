@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "client/files/csv_field.h"
 #include "client/files/csv_mark.h"
+#include "client/files/mapping.h"
 #include "client/files/source.h"
 #include "client/files/spelling.h"
 #include "client/files/totals.h"
@@ -24,7 +25,8 @@ struct csv {
     int required;                    /* The columns up to the last that has a name. */
     int value_end; /* The column after which all of the first rows are empty, or 0 if it varies. */
     bool is_header_quoted, has_doubled_quotes, has_total_numbers;
-    bool has_row_name; /* The first row begins with a quoted field. */
+    bool is_checking_mark; /* Skipped rows are read too, because one may have the marked value. */
+    bool has_row_name;     /* The first row begins with a quoted field. */
     struct buf unquoted, header;
 };
 
@@ -156,7 +158,7 @@ static int read_row(struct source *s, struct err *err)
         if (!c->filled && !c->quoted &&
             !((s->options->keeps_empty_rows || s->is_export) && c->count == s->column_count))
             s->empty_count++;
-        else if (!source_skips_line(s))
+        else if ((c->is_checking_mark && s->line > 1) || !source_skips_line(s))
             return 0;
     }
 }
@@ -334,6 +336,9 @@ static int next_csv(struct source *s, struct err *err)
     const char *null = s->options->null;
     for (int i = 0; (null || is_all_quoted) && i < c->count; i++) {
         struct field *f = &s->fields[i];
+        /* --null also applies to the marked value. */
+        if (s->is_export && f->is_quoted)
+            f->is_quoted = csv_field_needs_quotes(f->text, f->len, s->delimiter);
         if (!f->len ? is_all_quoted
                     : null && (is_all_quoted || s->sheet || !f->is_quoted) &&
                           f->len == strlen(null) && !memcmp(f->text, null, f->len))
@@ -580,21 +585,30 @@ static int read_header(struct source *s, const struct shape *shape, struct err *
     return is_given ? 0 : check_title(s, is_prose, empty_count, err);
 }
 
-/* Returns true if the first rows have `width` fields and quote exactly the values that need it. A
- * single column must also have an empty line or a value without quotation marks. */
+/* Returns true if the rows below the current one have `width` fields, and quote exactly the marked
+ * value and the values that need it. A single column must also have an empty line or a bare
+ * value. */
 static bool has_exported_rows(struct source *s, int width)
 {
     const struct csv *c = s->state;
     struct err ignored; /* It recurs when the rows are read. */
+    struct csv_mark mark = {0};
     bool has_bare = false;
-    for (int row = 0; row < PROBED_ROWS && !read_row(s, &ignored) && s->has_row; row++) {
+    for (int i = 0; i < width; i++)
+        mark.is_heading_quoted[i] = s->fields[i].is_quoted;
+    /* An export looks for the marked value only in its sample, which includes line ends. */
+    for (uint64_t bytes = 0;
+         !read_row(s, &ignored) && s->has_row && bytes + 2 * s->line < MAPPING_SAMPLE_BYTES;
+         bytes += s->raw.len) {
         if (*s->problem || c->count != width || s->trimmed_count)
             return false;
-        /* --spreadsheet adds its apostrophe after it has decided on quotation marks. */
-        for (const struct field *f = s->fields; f < s->fields + width; f++)
-            if (f->len && *f->text != '\'' &&
-                csv_field_needs_quotes(f->text, f->len, s->delimiter) != f->is_quoted)
+        for (int i = 0; i < width; i++) {
+            struct field f = s->fields[i];
+            if (f.len && *f.text != '\'' &&
+                f.is_quoted != (csv_field_needs_quotes(f.text, f.len, s->delimiter) ||
+                                csv_mark_selects(&mark, i, f)))
                 return false;
+        }
         has_bare |= !c->quoted;
     }
     return width > 1 || has_bare || s->empty_count;
@@ -654,8 +668,10 @@ static int find_header(struct source *s, struct err *err)
 {
     struct csv *c = s->state;
     struct shape shape = {0};
-    if (find_mark(s, err) || (!s->is_export && find_delimiter(s, &shape, err)) ||
-        rewind_csv(s, err))
+    c->is_checking_mark = true;
+    int code = find_mark(s, err);
+    c->is_checking_mark = false;
+    if (code || (!s->is_export && find_delimiter(s, &shape, err)) || rewind_csv(s, err))
         return err->code;
     s->usual_width = shape.width;
     if (!s->is_export)

@@ -21,8 +21,8 @@ returns() { # TABLE COPY EXTENSION [OPTION...]; the comparisons run together at 
 writes() { check "the export of $1" "$(printf '%b' "$2")" "$(tool export --query "SELECT * FROM (VALUES $1) v (a, b)" -)"; }
 writes "('Total', 5), ('a', 1), ('North total', 2)" 'a,b\nTotal,5\na,1\nNorth total,2'
 writes "('007', '12'), ('1', '3')" 'a,b\n007,12\n1,3'
-writes "('x', 1), ('Total', 1)" '"a",b\nx,1\nTotal,1'
-writes "(1, NULL), (NULL, '25/03/2024')" 'a,"b"\n1,\n,25/03/2024'
+writes "('x', 1), ('Total', 1)" '"a",b\nx,"1"\nTotal,1'
+writes "(1, NULL), (NULL, '25/03/2024')" 'a,"b"\n"1",\n,25/03/2024'
 writes "(now(), 1), (NULL, NULL) OFFSET 1" '"a",b\n,'
 
 ask 'CREATE TABLE empty (a int); CREATE TABLE empty_lz4 (a int)'

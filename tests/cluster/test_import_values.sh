@@ -270,6 +270,13 @@ counts 2 "$wide\np,provisional,,"
 counts 6 'a,b\n1,x\n2,y\n3,z\nnot yet assigned,\n4,w\nnot yet assigned,'
 loads '' '(1,1234.50)(2,3.00)' 'id,"price"\n1,"1,234.50"\n2,"3.00"\n'
 loads '' '(1,2024-03-25)' 'id,"day"\n1,"25/03/2024"\n'
+loads '' '(1,1234.50)(2,3.00)(3,)' 'id,"price"\n1,"1,234.50"\n2,3.00\n3,NA\n,\n'
+loads '' '(1,2024-03-25)' 'id,"order"\n1,25/03/2024\n'
+loads '' '(x,t)(y,f)' 'id,"order"\n"x",TRUE\n"y",FALSE\n'
+loads '' '(1)(2)' '"x"\n1\n2\n\n'
+marked='id,"order"\n"x",TRUE\ny,FALSE\n'
+loads '' '(,TRUE)(y,FALSE)' "$marked" --null x
+loads '' '(y,FALSE)' "$marked" --skip-lines 2
 loads '' '(1,t)' 'id,"ok"\n1, TRUE\n'
 loads '' '(1,a)(2,b)' 'id,"name"\n1,a,\n2,b,\n'
 tool export --query "SELECT * FROM (VALUES (' =1'), (NULL)) v (a)" "$DIR/guarded.csv" --spreadsheet
