@@ -217,18 +217,17 @@ void export_header_watch(struct export_header *h, const char *const *values)
         return;
     }
     int filled = 0;
-    bool repeats_header = h->count > 1, is_total = false, has_numbers = false;
+    bool repeats_header = h->count > 1, is_total = false;
     for (int i = 0; i < h->count; i++) {
         repeats_header = repeats_header && values[i] && strcmp(values[i], h->columns[i].name) == 0;
         if (!values[i])
             continue;
         struct field f = {values[i], strlen(values[i])};
-        is_total |= !filled++ && !h->columns[i].is_typed && totals_is_label(f);
-        has_numbers = has_numbers || (h->has_open_total && spelling_is_number_or_date(f));
+        is_total |= !filled++ && !h->columns[i].is_typed && totals_is_common_label(f);
         watch_value(h, &h->columns[i], f);
     }
     h->needs_mark |= !filled || repeats_header;
-    h->has_open_total = is_total || (h->has_open_total && !(has_numbers && filled > 1));
+    h->has_open_total = is_total;
 }
 
 void export_header_advise(const struct export_header *h)

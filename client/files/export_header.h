@@ -24,7 +24,7 @@ struct export_header {
     int count;
     bool needs_mark, is_marked;
     bool is_outdated;    /* A later row needs a header other than the one that was written. */
-    bool has_open_total; /* No row of data has followed a later row that looks like totals. */
+    bool has_open_total; /* The latest row has a label of totals. */
     struct buf scratch;
 };
 

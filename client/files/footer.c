@@ -22,7 +22,8 @@ struct footer {
     uint64_t first_line, last_line, empty_count, wide_count, label_count;
     int indent_max;         /* The most empty cells that a row has begun with. */
     uint64_t doubtful_line; /* A last row that has sums, and may be data. */
-    uint64_t data_line;     /* A last row whose numbers refute its label of totals. */
+    uint64_t certain_line;  /* The rows from here cannot be data of a CSV file, or 0. */
+    bool begins_with_label; /* The first row has a label such as "Total". */
     int filled_max;
     bool has_data_like_notes; /* Data has followed a row that passed as a note. */
     bool has_lone_data, has_lone_phrases, has_data_with_colon, has_gaps;
@@ -46,10 +47,15 @@ static bool has_colon(struct field f)
     return memchr(f.text, ':', f.len) || memmem(f.text, f.len, "：", strlen("："));
 }
 
-/* Returns true for "Source: a survey", "* estimated", "(r) revised" and "1) estimated". */
+/* Returns true for "* estimated", "(r) revised" and "1) estimated". */
+static bool is_footnote(struct field f)
+{
+    return *f.text == '*' || memmem(f.text, f.len < 5 ? f.len : 5, ") ", 2);
+}
+
 static bool has_mark(struct field f)
 {
-    return has_colon(f) || *f.text == '*' || memmem(f.text, f.len < 5 ? f.len : 5, ") ", 2);
+    return has_colon(f) || is_footnote(f);
 }
 
 static bool is_text(const struct source *s, struct field f)
@@ -114,6 +120,20 @@ static bool is_note(const struct footer *f, const struct source *s, int column, 
             (has_phrase(text, PARAGRAPH_BYTES_MIN) && text.len * 2 > f->longest[column] * 3));
 }
 
+/* Returns true if a possible note in a CSV file cannot be a sparse row of data. */
+static bool is_certain_note(const struct footer *f, const struct source *s, int indent, int filled)
+{
+    struct field text = s->fields[indent];
+    if (*s->problem && f->notes_line)
+        return true;
+    if (indent || f->has_data_with_colon || (filled > 1 && text.text[text.len - 1] != ':'))
+        return false;
+    if (!f->certain_line)
+        return f->notes_line && begins_note(text);
+    return begins_note(text) || is_footnote(text) ||
+           (has_phrase(text, SENTENCE_BYTES_MIN) && text.len > f->longest[0] * 2);
+}
+
 static void add_text(struct footer *f, const struct source *s, int column, bool is_detached)
 {
     if (f->notes_line)
@@ -136,21 +156,19 @@ static void add_values(struct footer *f, const struct source *s, int indent, int
         totals_is_label(first) && !totals_label_is_category(++f->label_count, f->wide_count);
     bool is_proven = f->wide_count >= PROVING_ROWS;
     bool is_bare_sum = indent > f->indent_max && totals_has_sum(&f->totals, s, indent, scratch);
-    bool has_sums =
-        is_proven && totals_match(&f->totals, s, has_label, scratch) && is_text(s, first);
-    bool is_refuted =
-        has_label && !s->sheet && totals_label_is_refuted(&f->totals, s, first, scratch);
+    bool is_match = totals_match(&f->totals, s, has_label, scratch);
+    bool has_sums = is_proven && is_match && is_text(s, first);
     bool has_labeled_sum = totals_find(&f->totals, s, scratch);
     int terms = is_bare_sum ? f->totals.terms[indent][0] - 1 : f->totals.found_terms;
-    /* In a CSV file, a row with a name such as "World" or "annual plan" is data. */
-    bool is_named = !s->sheet && !has_label && !totals_is_mentioned(first) && is_text(s, first);
-    bool is_total =
-        (has_sums && !is_named) ||
-        ((has_labeled_sum || is_bare_sum) && (has_label ? s->sheet || terms >= LABELED_TERMS_MIN
-                                                        : is_proven && terms >= TOTALS_TERMS_MIN));
+    bool is_total = has_sums || ((has_labeled_sum || is_bare_sum) &&
+                                 (has_label ? s->sheet || terms >= LABELED_TERMS_MIN
+                                            : is_proven && terms >= TOTALS_TERMS_MIN));
     f->totals_line = is_total ? f->totals.first_line : 0;
-    f->doubtful_line = !is_total && (s->sheet ? is_bare_sum : has_sums) ? s->line : 0;
-    f->data_line = is_refuted && !is_total ? s->line : 0;
+    f->doubtful_line = !is_total && s->sheet && is_bare_sum ? s->line : 0;
+    bool is_certain = has_label && f->totals_line == s->line &&
+                      (totals_is_common_label(first) || (is_match && terms >= TOTALS_TERMS_MIN));
+    f->certain_line = is_certain ? s->line : 0;
+    f->begins_with_label |= has_label && !f->first_line;
     f->has_data_like_notes |= f->notes_line != 0;
     f->indent_max = indent > f->indent_max ? indent : f->indent_max;
     f->has_lone_data |= f->lone_line != 0;
@@ -158,7 +176,7 @@ static void add_values(struct footer *f, const struct source *s, int indent, int
     f->notes_line = f->lone_line = f->phrase_line = 0;
     f->wide_count += filled > 1;
     f->filled_max = filled > f->filled_max ? filled : f->filled_max;
-    f->has_data_with_colon |= has_mark(first) && is_text(s, first);
+    f->has_data_with_colon |= !is_total && has_mark(first) && is_text(s, first);
     for (int i = 0; !is_total && i < s->column_count; i++) {
         struct field value = s->fields[i];
         f->longest[i] = value.len > f->longest[i] ? value.len : f->longest[i];
@@ -178,6 +196,10 @@ static void add_row(struct footer *f, const struct source *s, struct buf *scratc
     bool has_gap = s->sheet ? s->line > f->last_line + 1 : s->empty_count > f->empty_count;
     if (could_be_note(f, s, indent, filled)) {
         add_text(f, s, indent, has_gap && !f->has_gaps);
+        if (!is_certain_note(f, s, indent, filled))
+            f->certain_line = 0;
+        else if (!f->certain_line)
+            f->certain_line = s->line;
     } else {
         add_values(f, s, indent, filled, scratch);
         f->has_gaps = !s->sheet && has_gap && !f->totals_line;
@@ -189,8 +211,9 @@ static void add_row(struct footer *f, const struct source *s, struct buf *scratc
 
 static void skip_rows(struct footer *f, struct source *s, struct buf *scratch)
 {
-    s->footer_line = f->totals_line ? f->totals_line : f->notes_line;
-    if (!f->totals_line && f->wide_count > PROVING_ROWS &&
+    uint64_t start = f->totals_line ? f->totals_line : f->notes_line;
+    s->footer_line = s->sheet ? start : f->certain_line;
+    if (!f->totals_line && f->wide_count > PROVING_ROWS && (s->sheet || f->begins_with_label) &&
         totals_find(&f->totals, s, scratch) == f->first_line &&
         f->totals.found_terms >= TOTALS_TERMS_MIN) {
         s->total_line = f->first_line;
@@ -204,18 +227,15 @@ static void skip_rows(struct footer *f, struct source *s, struct buf *scratch)
                     "Skipping lines %" PRIu64 " to %" PRIu64
                     ", which have %s. --skip-lines none loads them.",
                     s->footer_line, f->last_line,
-                    f->totals_line ? "the totals of the rows above and any notes" : "notes");
-    s->data_line = f->data_line;
-    if (s->data_line)
+                    f->totals_line == s->footer_line ? "the totals of the rows above and any notes"
+                                                     : "notes");
+    if (start != s->footer_line) {
+        s->doubtful_line = start;
         source_note(s,
-                    "Line %" PRIu64 " is loaded as data, although its label could mean totals. "
-                    "--skip-lines %" PRIu64 " skips it.",
-                    s->data_line, s->data_line);
-    if (f->doubtful_line)
-        source_note(s,
-                    "Line %" PRIu64 " is loaded as data, although it has the sums of the rows "
-                    "above. --skip-lines %" PRIu64 " skips it.",
-                    f->doubtful_line, f->doubtful_line);
+                    "Line %" PRIu64 " is loaded as data, although totals or notes may begin there. "
+                    "--skip-lines %" PRIu64 "-%" PRIu64 " skips them.",
+                    start, start, f->last_line);
+    }
     if (s->sheet && f->lone_line && f->lone_line != f->notes_line && !f->totals_line &&
         !f->has_lone_data && f->wide_count > 1)
         source_note(s,
@@ -243,7 +263,7 @@ int footer_find(struct source *s, struct err *err)
     }
     s->is_unclear = false;
     int code = 0;
-    if (!s->has_row && s->sheet && f->doubtful_line)
+    if (!s->has_row && f->doubtful_line)
         code = totals_report(s, f->doubtful_line, f->doubtful_line, err);
     else if (!s->has_row)
         skip_rows(f, s, &scratch);

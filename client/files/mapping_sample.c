@@ -225,7 +225,9 @@ int mapping_sample(struct mapping *m, struct err *err)
             return err->code;
         uint64_t total_line =
             s->delimiter && !s->is_export ? totals_find(&totals, s, &m->scratch) : 0;
-        if (total_line && totals_check(&totals, s, total_line, err))
+        if (total_line && !s->sheet)
+            totals_warn(s, total_line);
+        else if (total_line && totals_report(s, totals.first_line, total_line, err))
             return err->code;
         if (!s->has_row)
             break;

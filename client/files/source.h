@@ -53,12 +53,12 @@ struct source {
     const char *header;   /* The value of --header, or what other evidence has chosen, or NULL. */
     uint64_t header_line; /* The line with the column names, or the one that is unclear, or 0. */
     char chosen_header[24];
-    bool has_named_table; /* The table exists, so a row of data cannot pass as its headings. */
-    bool is_range;        /* It is only a part of its sheet. */
-    uint64_t header_end;  /* The last line of a header of several rows, or 0. */
-    uint64_t total_line;  /* A first row of totals, which is skipped, or 0. */
-    uint64_t data_line;   /* A last row that is data despite a label of totals, or 0. */
-    uint64_t footer_line; /* The rows end before this line, unless it is 0. */
+    bool has_named_table;   /* The table exists, so a row of data cannot pass as its headings. */
+    bool is_range;          /* It is only a part of its sheet. */
+    uint64_t header_end;    /* The last line of a header of several rows, or 0. */
+    uint64_t total_line;    /* A first row of totals, which is skipped, or 0. */
+    uint64_t doubtful_line; /* A note has said that the rows from here may be no data, or 0. */
+    uint64_t footer_line;   /* The rows end before this line, unless it is 0. */
     struct source_column columns[SOURCE_COLUMNS_MAX];
     int column_count;
     bool is_json;            /* The fields are JSON values. */

@@ -26,6 +26,7 @@ struct csv {
     int value_end; /* The column after which all of the first rows are empty, or 0 if it varies. */
     bool is_header_quoted, has_doubled_quotes, has_total_numbers;
     bool is_checking_mark; /* Skipped rows are read too, because one may have the marked value. */
+    bool has_common_label; /* The latest row begins with a label such as "Total". */
     bool has_row_name;     /* The first row begins with a quoted field. */
     struct buf unquoted, header;
 };
@@ -292,7 +293,9 @@ static void track_totals(const struct source *s)
     while (!label->len && label + 1 < s->fields + c->count)
         label++;
     c->row_count++;
-    if (totals_is_label(*label) && s->line != s->data_line) {
+    c->has_common_label = false;
+    if (totals_is_label(*label)) {
+        c->has_common_label = label - s->fields < 2 && totals_is_common_label(*label);
         c->total_line = totals_label_is_category(++c->label_count, c->row_count) ? 0 : s->line;
         c->has_total_numbers = looks_like_data(s);
     } else if (c->total_line && (c->filled > 1 || s->column_count == 1) &&
@@ -318,6 +321,17 @@ static bool looks_like_prose(const struct source *s)
     return !c->quoted && memmem(s->raw.text, s->raw.len, (char[]){s->delimiter, ' '}, 2);
 }
 
+/* Reports a row of totals that no data has followed. */
+static int finish_rows(struct source *s, struct err *err)
+{
+    const struct csv *c = s->state;
+    if (c->total_line && (s->sheet || (c->has_common_label && !s->footer_line)))
+        return totals_report(s, c->total_line, c->total_line, err);
+    if (c->total_line && s->is_loading)
+        totals_warn(s, c->total_line);
+    return 0;
+}
+
 static int next_csv(struct source *s, struct err *err)
 {
     struct csv *c = s->state;
@@ -328,7 +342,7 @@ static int next_csv(struct source *s, struct err *err)
              (s->line <= c->header_line || s->line <= c->title_line || s->line <= s->header_end));
     s->has_row &= !s->footer_line || s->line < s->footer_line;
     if (!s->has_row)
-        return c->total_line ? totals_report(s, c->total_line, c->total_line, err) : 0;
+        return finish_rows(s, err);
     if (!s->is_export)
         track_totals(s);
     /* A program that quotes every field cannot write a null value in any other way. */

@@ -1,7 +1,6 @@
 /* totals.c: compares labeled rows with the sums of their columns. */
 #include "client/files/totals.h"
 
-#include <ctype.h>
 #include <inttypes.h>
 #include <math.h>
 #include <stdlib.h>
@@ -10,17 +9,19 @@
 
 enum { FIELD_BYTES_MAX = 60 };
 
-/* A last row with one of these labels is never loaded without an option. */
-#define COMMON_LABELS "total|totals|grand total|sum|summe|gesamt|"
+bool totals_is_common_label(struct field f)
+{
+    return spelling_is_one_of(f, "total|total:|totals|grand total|sum|summe|gesamt|");
+}
 
 bool totals_is_label(struct field f)
 {
     f.len -= f.len && f.text[f.len - 1] == ':';
     return f.len && (uint8_t)*f.text > '9' &&
-           spelling_is_one_of(f, COMMON_LABELS
-                              "insgesamt|totale|totaal|"
-                              "totalt|totales|total general|total geral|razem|ogółem|celkem|toplam|"
-                              "Итого|Всего|合计|合計|总计|總計|総計|합계|");
+           (totals_is_common_label(f) ||
+            spelling_is_one_of(f, "insgesamt|totale|totaal|totalt|totales|total general|"
+                                  "total geral|razem|ogółem|celkem|toplam|"
+                                  "Итого|Всего|合计|合計|总计|總計|総計|합계|"));
 }
 
 bool totals_is_mentioned(struct field f)
@@ -36,17 +37,6 @@ bool totals_is_mentioned(struct field f)
             return true;
     }
     return false;
-}
-
-/* Returns true for "Total Recall" and "Dim sum", but not for "Subtotal" or "North total". */
-static bool may_be_name(struct field label)
-{
-    const char *space = memrchr(label.text, ' ', label.len);
-    if (!space || totals_is_label(label))
-        return false;
-    struct field last = {space + 1, label.text + label.len - space - 1};
-    return last.len && isalnum((uint8_t)*last.text) && last.text[last.len - 1] != ':' &&
-           (!totals_is_mentioned(last) || spelling_is_one_of(last, "sum|"));
 }
 
 bool totals_label_is_category(uint64_t label_count, uint64_t row_count)
@@ -97,38 +87,11 @@ bool totals_match(const struct totals *t, const struct source *s, bool has_label
                      : sum_count > 1 && sum_count * 2 > number_count;
 }
 
-bool totals_label_is_refuted(const struct totals *t, const struct source *s, struct field label,
-                             struct buf *scratch)
-{
-    if (*s->problem || label.text[label.len - 1] == ':' || spelling_is_one_of(label, COMMON_LABELS))
-        return false;
-    for (int i = 0; i < s->column_count; i++) {
-        struct field f = s->fields[i];
-        bool has_number = false;
-        for (int mark = 0; f.len && mark < 2; mark++) {
-            buf_reset(scratch);
-            if (!spelling_number(f, ".,"[mark], scratch))
-                continue;
-            double value = strtod(buf_text(scratch), NULL);
-            if (value <= 0 || value >= t->largest[i][mark] || is_about_sum(value, t->sums[i][mark]))
-                return false;
-            has_number = true;
-        }
-        /* An amount such as "30 kg" cannot be compared. */
-        for (size_t at = 0; !has_number && at < f.len; at++)
-            if (isdigit((uint8_t)f.text[at]))
-                return false;
-    }
-    return true;
-}
-
 /* A value that equals the only other one is no sum. */
-static void note_sum(struct totals *t, int column, int terms)
+static void note_sum(struct totals *t, int terms)
 {
-    if (terms < 2)
-        return;
-    t->found_column = !t->found_terms || t->found_column == column ? column : -1;
-    t->found_terms = terms > t->found_terms ? terms : t->found_terms;
+    if (terms > 1 && terms > t->found_terms)
+        t->found_terms = terms;
 }
 
 /* Finds a total that precedes its rows. */
@@ -137,8 +100,7 @@ static uint64_t finish(struct totals *t, int column_count)
     for (int i = 0; i < column_count; i++)
         for (int mark = 0; mark < 2; mark++)
             if (is_sum(t->labeled[i][mark], t->sums[i][mark] - t->labeled[i][mark]))
-                note_sum(t, i, t->terms[i][mark] - 1);
-    t->has_name = t->has_first_name;
+                note_sum(t, t->terms[i][mark] - 1);
     return t->found_terms ? t->labeled_line : 0;
 }
 
@@ -163,46 +125,44 @@ uint64_t totals_find(struct totals *t, const struct source *s, struct buf *scrat
             has_number = true;
             int terms = t->terms[i][mark];
             if (has_label && is_sum(value, t->sums[i][mark]))
-                note_sum(t, i, terms);
+                note_sum(t, terms);
             t->terms[i][mark] += value != 0 && terms < UINT8_MAX;
             t->sums[i][mark] += value;
             t->largest[i][mark] = fmax(t->largest[i][mark], value);
             double before = t->before_run[i][mark];
             if (has_label && t->run_line && terms > 2 &&
                 is_sum(t->sums[i][mark] - before, before)) {
-                note_sum(t, i, terms);
+                note_sum(t, terms);
                 t->first_line = t->run_line;
             }
             if (has_label && !t->labeled_line)
                 t->labeled[i][mark] = value;
         }
-        if (!has_number && (totals_is_mentioned(f) || (s->sheet && totals_is_label(f)))) {
-            t->has_name = (!has_label || t->has_name) && may_be_name(f);
-            has_label = true;
-        }
+        has_label |= !has_number && (totals_is_mentioned(f) || totals_is_label(f));
     }
-    if (has_label && !t->labeled_line) {
+    if (has_label && !t->labeled_line)
         t->labeled_line = s->line;
-        t->has_first_name = t->has_name;
-    }
     if (!has_label || !t->run_line)
         t->run_line = has_label ? s->line : 0;
     t->row_count++;
     return t->found_terms ? s->line : 0;
 }
 
-int totals_check(const struct totals *t, struct source *s, uint64_t line, struct err *err)
+void totals_warn(struct source *s, uint64_t line)
 {
-    if (s->sheet || s->options->skip_lines || !t->has_name || t->found_terms > 2 ||
-        t->found_column < 0)
-        return totals_report(s, t->first_line, line, err);
-    if (line != s->noted_total_line)
-        source_note(s,
-                    "Line %" PRIu64 " is loaded as data, although it has the sum of two other "
-                    "rows. --skip-lines %" PRIu64 " skips it.",
-                    line, line);
+    const char *skipped = s->options->skip_lines;
+    if (line == s->noted_total_line || (s->doubtful_line && line >= s->doubtful_line))
+        return;
     s->noted_total_line = line;
-    return 0;
+    if (!skipped)
+        source_note(s,
+                    "Line %" PRIu64 " is loaded as data, although it looks like a row of totals. "
+                    "--skip-lines %" PRIu64 " skips it.",
+                    line, line);
+    else if (strcmp(skipped, "none") != 0)
+        source_note(
+            s, "Line %" PRIu64 " looks like a row of totals, but --skip-lines does not list it.",
+            line);
 }
 
 int totals_report(struct source *s, uint64_t first, uint64_t line, struct err *err)
@@ -218,10 +178,6 @@ int totals_report(struct source *s, uint64_t first, uint64_t line, struct err *e
         return err_hint(err, "Give --skip-lines %" PRIu64 ", or --skip-lines none to load it.",
                         line);
     }
-    if (strcmp(s->options->skip_lines, "none") != 0 && line != s->noted_total_line)
-        source_note(
-            s, "Line %" PRIu64 " looks like a row of totals, but --skip-lines does not list it.",
-            line);
-    s->noted_total_line = line;
+    totals_warn(s, line);
     return 0;
 }

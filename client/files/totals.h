@@ -13,16 +13,16 @@ struct totals {
     double sums[SOURCE_COLUMNS_MAX][2], labeled[SOURCE_COLUMNS_MAX][2];
     double largest[SOURCE_COLUMNS_MAX][2];
     uint8_t terms[SOURCE_COLUMNS_MAX][2]; /* The values other than zero, up to 255. */
-    int found_terms;  /* Those of the longest sum in the line that totals_find has returned. */
-    int found_column; /* The column of that sum, or -1 if several columns have one. */
-    /* The label of that line, and that of the first labeled row, may be a name. */
-    bool has_name, has_first_name;
+    int found_terms; /* Those of the longest sum in the line that totals_find has returned. */
     /* Adjacent labeled rows can share the total. This is their start, and the sums before it. */
     uint64_t run_line;
     double before_run[SOURCE_COLUMNS_MAX][2];
     uint64_t first_line; /* Where the totals begin that totals_find has returned. */
 };
 
+/* Returns true for a label at which the last row of a CSV file stops the import. The list must not
+ * grow, because released versions load the rows with other labels. */
+bool totals_is_common_label(struct field f);
 /* Returns true if the field is a word such as "Total". */
 bool totals_is_label(struct field f);
 /* Also accepts labels such as "North total", which are no evidence without a matching sum. */
@@ -36,16 +36,10 @@ bool totals_has_sum(const struct totals *t, const struct source *s, int column,
  * "Total", they may be approximate, and in a sheet one is enough. */
 bool totals_match(const struct totals *t, const struct source *s, bool has_label,
                   struct buf *scratch);
-/* Returns true if that row's label is neither English nor German, and its numbers are too small for
- * totals, as for the party "Razem" in a list of seats. */
-bool totals_label_is_refuted(const struct totals *t, const struct source *s, struct field label,
-                             struct buf *scratch);
 /* Adds the current row, or finishes if the source has ended. Returns a line of totals, or 0. */
 uint64_t totals_find(struct totals *t, const struct source *s, struct buf *scratch);
-/* Reports the line that totals_find has returned. In a CSV file, a name such as "Total Recall" with
- * one sum of two values gets only a note. */
-MUST_CHECK int totals_check(const struct totals *t, struct source *s, uint64_t line,
-                            struct err *err);
+/* Notes that a line is loaded although it may have totals. */
+void totals_warn(struct source *s, uint64_t line);
 /* Fails because of the totals from `first` to `line`. With --skip-lines, it only notes the
  * line. */
 MUST_CHECK int totals_report(struct source *s, uint64_t first, uint64_t line, struct err *err);

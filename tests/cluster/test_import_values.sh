@@ -26,6 +26,15 @@ loads() { # COLUMNS ROWS CONTENT OPTION...
     imports 0 "$@"
     check "the rows of t$number" "$expected" "$(rows "t$number")"
 }
+counts() { # COUNT CONTENT
+    next
+    imports 0 "$2"
+    check "the row count of t$number" "$1" "$(ask "SELECT count(*) FROM t$number")"
+}
+warns() { # CONTENT; every line below the header is loaded.
+    counts "$(printf '%b' "$1" | sed 1d | grep -c .)" "$1"
+    says 'is loaded as data'
+}
 stops() { # COLUMNS MESSAGE CONTENT OPTION...
     next "$1"
     expected=$2
@@ -90,9 +99,9 @@ imports 5 'Price (£)\n8\n'
 check 'similar headings keep their columns' '(,9)(10,9)(10,9)' "$(rows "t$number")"
 stops 'price int, price_2 int' 'is similar' 'Price (€),Price ($)\n9,10\n'
 loads '"A+" int, "A-" int' '(1,2)' 'a-,a+\n2,1\n'
-stops '' 'line 4 looks like a row of totals' 'a,b\nx,1\ny,2\nTotal,4\nSource:,survey\n'
-stops '' 'line 4 looks like a row of totals' 'a,b\nx,1\ny,2\nNorth total,3\nz,7\n'
-stops '' 'line 2 looks like a row of totals' 'a,b\nTotal,3\nx,1\ny,2\n'
+warns 'a,b\nx,1\ny,2\nTotal,4\nSource:,survey\n'
+warns 'a,b\nx,1\ny,2\nNorth total,3\nz,7\n'
+warns 'a,b\nTotal,3\nx,1\ny,2\n'
 loads '' '(Total,5)(x,1)(y,2)' 'a,b\nx,1\nTotal,5\ny,2\n'
 stops '' 'whether line 1 has' 'Staff,spring\n\nname,city\nAsh,Leeds\n'
 stops '' 'whether line 1 has' 'Staff list, spring\nBy Ash, Elm\nname,city\nAsh,Leeds\n'
@@ -193,8 +202,14 @@ loads '' '(1,2,3,4)(2,3,4,5)(3,4,5,6)' 'year,5-9,1-4,0\n1,2,3,4\n2,3,4,5\n3,4,5,
 loads '' "(w,absent,,)$loaded(zz,absent,,)" "a,b,c,d\nw,absent,,\n${body}zz,absent,,"
 stops '' 'line 2 looks like a row of units' "a,b,c,d\nw,absent,ill,\n$body"
 body=$(seq 11 22 | sed 's/.*/r&,&,2/') loaded=$(echo "$body" | sed 's/.*/(&)/' | tr -d '\n')
-for footer in 'Total,198,24' '合计,198,' 'Toplam,198.4,' 'North total,198,24' ',198,' 'Total,198,24\nSource: a survey' \
-    'Fuente: INE' '\nThe figures of the last year are provisional,,' '\n,,figures are provisional'; do
+for footer in 'Toplam,198.4,' 'North total,198,24' ',198,' 'Total Recall,198,2' 'Razem,500,9' 'Total,198,24\nZoe,,' \
+    '\nThe Lord of the Rings and other stories,,' '\nMission: Impossible,,' '\n,,figures are provisional' '\nNote: new members,,\nZoe,,'; do
+    warns "a,b,c\n$body\n$footer\n"
+done
+warns "a,b,c\nTotal Recall,198,2\n$body"
+warns 'a,b\n1,x\n2,y\n3,z\nnot yet assigned,'
+for footer in 'Total,198,24' '合计,198,' 'Total,198.4,' 'Total,198,24\nSource: a survey' 'Fuente: INE' \
+    '\nSource: a survey,,\n* estimated,,'; do
     loads '' "$loaded" "a,b,c\n$body\n$footer\n"
     says 'Skipping lines 1'
 done
@@ -239,11 +254,6 @@ tool import "$DIR/t$number.csv"
 check 'an exported row that has the sums' "$(rows "$query")" "$(rows "t$number")"
 
 # ---- data that resembles headings, totals, notes or an export ----
-counts() { # COUNT CONTENT
-    next
-    imports 0 "$2"
-    check "the row count of t$number" "$1" "$(ask "SELECT count(*) FROM t$number")"
-}
 three='x,1,2,3\ny,4,5,6\nz,7,8,9'
 for top in 'a,b,c,d\nAnn,absent,ill,excused' ',b,c,d\nw,<0.5,<0.1,<2' 'a,born,born,d\n,boys,girls,\nAnn,(none),(none),'; do
     stops '' 'looks like a row of units' "$top\n$three"
@@ -262,11 +272,11 @@ for content in 'x,1\ny,2\nTotal Recall,3' 'Total Recall,3\nx,1\ny,2' 'x,1\ny,2\n
 done
 for content in 'a,b,c\nx,1,4\ny,2,5\nTotal sales,3,9' 'a,b\nx,1\ny,2\nz,4\nTotal sales,7' \
     'a,b\nx,1\ny,2\nRazem,3' 'a,b\nx,9\ny,-2\nRazem,7' 'a,b\nx,1 kg\ny,2 kg\nRazem,3 kg'; do
-    stops '' 'row of totals' "$content"
+    warns "$content"
 done
 wide='a,b,c,d\nx,Bath,1,2\ny,Hull,3,4\n\nNote: new members,,,'
 counts 5 "$wide\nAnn,Leeds,,\nBob,York,,"
-counts 2 "$wide\np,provisional,,"
+warns "$wide\nAl,Leeds,,"
 counts 6 'a,b\n1,x\n2,y\n3,z\nnot yet assigned,\n4,w\nnot yet assigned,'
 loads '' '(1,1234.50)(2,3.00)' 'id,"price"\n1,"1,234.50"\n2,"3.00"\n'
 loads '' '(1,2024-03-25)' 'id,"day"\n1,"25/03/2024"\n'
@@ -327,7 +337,7 @@ check 'a range' '(y,2)' "$(rows ranged)"
 tool import "$BOOKS/layout.xlsx" --from 'Stack!A2:A6' --into legend
 says 'If line 2 has the column names'
 says 'below the empty line 4'
-stops '' '--skip-lines 5-6' 'a,n\nx,1\ny,2\nx,4\nTotal x,5\nTotal y,2\n'
+warns 'a,n\nx,1\ny,2\nx,4\nTotal x,5\nTotal y,2\n'
 for extension in xlsx xls; do
     tool import "$BOOKS/legends.$extension"
     check "the rows of the sheets of text in $extension" '4 4 4 3 3 3 3 3' "$(for sheet in plain striped keys bold filled frozen words shapes; do
