@@ -209,6 +209,13 @@ static void add_row(struct footer *f, const struct source *s, struct buf *scratc
     f->empty_count = s->empty_count;
 }
 
+static void deduce_decimal_marks(const struct totals *t, struct source *s)
+{
+    for (int i = 0; i < s->column_count; i++)
+        if (t->is_found[i][0] != t->is_found[i][1])
+            s->columns[i].decimal_mark = t->is_found[i][0] ? '.' : ',';
+}
+
 static void skip_rows(struct footer *f, struct source *s, struct buf *scratch)
 {
     uint64_t start = f->totals_line ? f->totals_line : f->notes_line;
@@ -222,6 +229,8 @@ static void skip_rows(struct footer *f, struct source *s, struct buf *scratch)
                     "--skip-lines none loads it.",
                     s->total_line);
     }
+    if (!s->sheet && (s->total_line || (f->totals_line && f->totals_line == s->footer_line)))
+        deduce_decimal_marks(&f->totals, s);
     if (s->footer_line)
         source_note(s,
                     "Skipping lines %" PRIu64 " to %" PRIu64

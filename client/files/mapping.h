@@ -66,7 +66,7 @@ struct mapping_column {
     uint64_t clocks, durations; /* The time cells of a sheet, and those of them beyond a day. */
     uint64_t late_years;        /* The dates with a short year that cannot begin with their year. */
     int date_separator;         /* That of the dates which decide or need an order. */
-    /* The whole numbers of two or three digits that differ from the one before, and the last. */
+    /* The whole numbers of three digits that differ from the one before, and the last. */
     uint64_t short_whole_count, last_short_whole;
     bool has_long_whole, has_final_zero; /* A value is like 1250, and one is like 1.250. */
     bool has_comma, has_cents, has_short_value, would_change;

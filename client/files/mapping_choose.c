@@ -42,24 +42,33 @@ static enum mapping_certainty weigh_own_marks(const struct source *s,
                                                                           : MAPPING_UNDECIDED;
 }
 
-/* A program that prints the fraction 7.850 with its final zero would print 594 as 594.000. A file
- * with both forms in the same columns may therefore have points between thousands. */
-static bool may_have_thousands(const struct mapping *m)
+static bool is_mixed(const struct mapping_column *c)
+{
+    return c->kind == MAPPING_NUMBER && c->is_inferred && !c->has_long_whole &&
+           c->short_whole_count && c->number.ambiguous >= MAPPING_PROOFS_MIN;
+}
+
+/* A program that prints the fraction 7.850 with its final zero would print 594 as 594.000. Returns
+ * the number of columns that mix both forms, and may therefore have points between thousands. */
+static int count_mixed_columns(const struct mapping *m)
 {
     const struct source *s = m->source;
-    bool has_zero = false, has_wholes = false;
+    bool has_zero = false;
+    uint64_t whole_count = 0;
+    int count = 0;
     for (const struct mapping_column *c = m->columns; c < m->columns + s->column_count; c++) {
-        if (c->kind != MAPPING_NUMBER || !c->is_inferred || c->has_long_whole ||
-            !c->short_whole_count || c->number.ambiguous < MAPPING_PROOFS_MIN)
+        if (!is_mixed(c))
             continue;
+        count++;
         has_zero |= c->has_final_zero;
-        has_wholes |= c->short_whole_count >= MAPPING_PROOFS_MIN;
+        whole_count += c->short_whole_count;
     }
-    return has_zero && has_wholes && s->delimiter && !s->is_export;
+    return has_zero && whole_count >= MAPPING_PROOFS_MIN && s->delimiter && !s->is_export ? count
+                                                                                          : 0;
 }
 
 static void choose_mark(const struct source *s, struct mapping_column *c, const uint64_t all[2],
-                        bool doubts_points)
+                        char total_mark, int mixed_count)
 {
     struct mapping_evidence *e = &c->number;
     int reading = e->valid[1] > e->valid[0];
@@ -71,6 +80,9 @@ static void choose_mark(const struct source *s, struct mapping_column *c, const 
             return;
         e->choice = ".,"[reading];
         e->certainty = weigh_own_marks(s, e, reading);
+    } else if (total_mark) {
+        e->choice = total_mark;
+        e->certainty = MAPPING_CERTAIN;
     } else if (!all[0] != !all[1]) {
         reading = all[1] > 0;
         e->choice = ".,"[reading];
@@ -83,10 +95,15 @@ static void choose_mark(const struct source *s, struct mapping_column *c, const 
         /* The declared type can show that the column has fractions. */
         bool has_fractions = c->kind == MAPPING_NUMBER && !c->is_inferred &&
                              (c->scale == 3 || (c->scale < 0 && !is_usual(s, 1)));
-        if ((is_usual(s, 0) && !doubts_points) || has_fractions) {
+        if ((is_usual(s, 0) && mixed_count < 2) || has_fractions) {
             e->choice = '.';
             e->certainty = MAPPING_LIKELY;
         }
+        if (e->choice && mixed_count && is_mixed(c))
+            source_note(s,
+                        "Column \"%s\" is read with a decimal point. If its points separate "
+                        "thousands, give --decimal comma.",
+                        c->name);
     }
 }
 
@@ -144,9 +161,12 @@ void mapping_choose(struct mapping *m)
             if (mapping_has_dates(c))
                 all.orders[c->date_separator][reading] += mapping_proofs(&c->date, reading);
         }
-    bool doubts_points = may_have_thousands(m);
+    /* A total that shows points between thousands casts doubt on the points of other columns. */
+    for (int i = 0; i < s->column_count; i++)
+        all.marks[1] += s->columns[i].decimal_mark == ',' && !m->columns[i].has_comma;
+    int mixed_count = count_mixed_columns(m);
     for (struct mapping_column *c = m->columns; c < end; c++) {
-        choose_mark(s, c, all.marks, doubts_points);
+        choose_mark(s, c, all.marks, s->columns[c - m->columns].decimal_mark, mixed_count);
         choose_order(s, c, &all);
         note_choices(s, c);
     }

@@ -37,6 +37,7 @@ struct source_column {
     bool is_nested;        /* Its values are JSON that stands for lists, maps and structs. */
     bool is_list;          /* Its values are arrays with one dimension. */
     bool wants_json;       /* The destination needs those arrays as JSON. */
+    char decimal_mark;     /* The only mark with which it adds up to its skipped total, or 0. */
     bool is_marked_text;   /* Its heading has needless quotation marks, unlike another heading. */
 };
 

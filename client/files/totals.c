@@ -21,6 +21,8 @@ bool totals_is_label(struct field f)
            (totals_is_common_label(f) ||
             spelling_is_one_of(f, "insgesamt|totale|totaal|totalt|totales|total general|"
                                   "total geral|razem|ogółem|celkem|toplam|"
+                                  "total général|totale complessivo|gesamtergebnis|eindtotaal|"
+                                  "suma końcowa|genel toplam|Общий итог|"
                                   "Итого|Всего|合计|合計|总计|總計|総計|합계|"));
 }
 
@@ -88,8 +90,9 @@ bool totals_match(const struct totals *t, const struct source *s, bool has_label
 }
 
 /* A value that equals the only other one is no sum. */
-static void note_sum(struct totals *t, int terms)
+static void note_sum(struct totals *t, int column, int mark, int terms)
 {
+    t->is_found[column][mark] = terms > 1;
     if (terms > 1 && terms > t->found_terms)
         t->found_terms = terms;
 }
@@ -100,7 +103,7 @@ static uint64_t finish(struct totals *t, int column_count)
     for (int i = 0; i < column_count; i++)
         for (int mark = 0; mark < 2; mark++)
             if (is_sum(t->labeled[i][mark], t->sums[i][mark] - t->labeled[i][mark]))
-                note_sum(t, t->terms[i][mark] - 1);
+                note_sum(t, i, mark, t->terms[i][mark] - 1);
     return t->found_terms ? t->labeled_line : 0;
 }
 
@@ -108,6 +111,7 @@ uint64_t totals_find(struct totals *t, const struct source *s, struct buf *scrat
 {
     bool has_label = false, has_number = false;
     t->found_terms = 0;
+    memset(t->is_found, 0, s->column_count * sizeof *t->is_found);
     t->first_line = s->has_row ? s->line : t->labeled_line;
     if (!s->has_row)
         return finish(t, s->column_count);
@@ -125,14 +129,14 @@ uint64_t totals_find(struct totals *t, const struct source *s, struct buf *scrat
             has_number = true;
             int terms = t->terms[i][mark];
             if (has_label && is_sum(value, t->sums[i][mark]))
-                note_sum(t, terms);
+                note_sum(t, i, mark, terms);
             t->terms[i][mark] += value != 0 && terms < UINT8_MAX;
             t->sums[i][mark] += value;
             t->largest[i][mark] = fmax(t->largest[i][mark], value);
             double before = t->before_run[i][mark];
             if (has_label && t->run_line && terms > 2 &&
                 is_sum(t->sums[i][mark] - before, before)) {
-                note_sum(t, terms);
+                note_sum(t, i, mark, terms);
                 t->first_line = t->run_line;
             }
             if (has_label && !t->labeled_line)

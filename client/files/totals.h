@@ -14,6 +14,7 @@ struct totals {
     double largest[SOURCE_COLUMNS_MAX][2];
     uint8_t terms[SOURCE_COLUMNS_MAX][2]; /* The values other than zero, up to 255. */
     int found_terms; /* Those of the longest sum in the line that totals_find has returned. */
+    bool is_found[SOURCE_COLUMNS_MAX][2]; /* That line has the sum with this decimal mark. */
     /* Adjacent labeled rows can share the total. This is their start, and the sums before it. */
     uint64_t run_line;
     double before_run[SOURCE_COLUMNS_MAX][2];

@@ -45,7 +45,11 @@ stops() { # COLUMNS MESSAGE CONTENT OPTION...
 
 # ---- decimal marks and date orders ----
 counts='a,b\nu,7.850\nv,2.131\nw,1.863\nx,594\ny,833\nz,22\n'
-stops '' '"7.850" in column "b" is ambiguous' "$counts"
+loads '' '(u,7.850)(v,2.131)(w,1.863)(x,594)(y,833)(z,22)(zz,100)' "${counts}zz,100"
+says 'give --decimal comma'
+stops '' ambiguous "$(printf '%s' "$counts" | tr , ';')"
+counts 6 'gross,net\n7.850,7.125\n2.131,2.005\n1.863,1.500\n12,11\n15,14\n22,20\n'
+loads '' '(u,7850)(v,2131)(w,1863)(x,594)(y,833)(z,22)' "${counts}Gesamtergebnis,13.293"
 loads '' '(u,7850)(v,2131)(w,1863)(x,594)(y,833)(z,22)' "$counts" --decimal comma
 stops '' ambiguous 'a,b\n3.098,8.170\n3.557,9.315\n2.441,9.156\n785,8.094\n204,3.945\n36,110\n'
 loads '' '(u,7.850)(v,2.131)(w,1.863)(x,999)(y,999)(z,999)' 'a,b\nu,7.850\nv,2.131\nw,1.863\nx,999\ny,999\nz,999\n'
