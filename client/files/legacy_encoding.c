@@ -200,6 +200,9 @@ static bool is_odd(const UChar *at)
     if ((u_islower(before) && u_isupper(c)) || (u_islower(c) && c != u'ß' && u_isupper(after)) ||
         (u_isupper(before) && u_isupper(c) && u_islower(after)))
         return true;
+    /* Polish writes "ni" before a vowel, which is where Spanish has the "ñ" of the same byte. */
+    if (u_tolower(c) == u'ń' && u_strchr(u"aeiouáéíóú", u_tolower(after)))
+        return true;
     int run = 0;
     while (run < 5 && at[run] > 127 && is_latin(at[run]))
         run++;

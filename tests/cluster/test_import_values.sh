@@ -173,8 +173,11 @@ stops '' 'whether line 1 has' 'Ash,2010,2019\nElm,1820,1830\nOak,1700,1710\n'
 stops '' 'whether line 1 has' 'Ash,2024-01-01,2024-02-01\nElm,,\nOak,2024-03-01,\n'
 stops '' 'unclear whether line 1' 'ann,2000,2001,2002\nbob,1990,1995,2011\n'
 loads '' '(1,Müller)(2,Größe)' 'a,b\n1,M\0374ller\n2,Gr\0366\0337e\n'
-stops '' 'windows-1250  Espańa' 'a,b\n1,Espa\0361a\n'
-says 'windows-1252  España'
+loads '' '(1,España)' 'a,b\n1,Espa\0361a\n'
+stops '' 'windows-1250  Gdańsk' 'a,b\n1,Gda\0361sk\n'
+says 'windows-1252  Gdañsk'
+loads '' '(1,2,3)' 'in \0346g\na,b,c\n1,2,3\n'
+stops '' 'does not settle' 'a,b,\0346g\n1,2,3\n'
 loads '' '(1,não)' 'a,b\n1,n\0343o\n'
 stops '' 'does not settle' "$(printf 'a\nRío\nDévote\nMálaga\nKärnten\nLeón\nGenève\n' | iconv -f UTF-8 -t CP1252)"
 loads '' '(종로구 용산구 성동구 광진구 동대문구 중랑구 노원구 은평구 마포구 양천구)' \
