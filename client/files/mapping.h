@@ -65,7 +65,9 @@ struct mapping_column {
     uint64_t grouped, lists, odd_signs, footnotes, spans, rising_spans; /* See enum spelling. */
     uint64_t clocks, durations; /* The time cells of a sheet, and those of them beyond a day. */
     uint64_t late_years;        /* The dates with a short year that cannot begin with their year. */
-    int date_separator;         /* That of the dates which decide or need an order. */
+    /* With the day first, a bit for each day, month and year (modulo 64) of dates like 25/03/24. */
+    uint64_t days, months, years;
+    int date_separator; /* That of the dates which decide or need an order. */
     /* The whole numbers of three digits that differ from the one before, and the last. */
     uint64_t short_whole_count, last_short_whole;
     bool has_long_whole, has_final_zero; /* A value is like 1250, and one is like 1.250. */
@@ -99,6 +101,8 @@ static inline uint64_t mapping_proofs(const struct mapping_evidence *e, int read
 
 /* Returns true unless the sample or an option shows that "(1)" is a negative number. */
 bool mapping_may_have_footnotes(const struct mapping *m, const struct mapping_column *c);
+/* Returns true if the sample shows that dates such as 25/03/24 end with their year. */
+bool mapping_has_final_years(const struct mapping_column *c);
 MUST_CHECK int mapping_sample(struct mapping *m, struct err *err);
 /* Returns the SQL type for a new column. */
 const char *mapping_infer_type(const struct mapping *m, int column);

@@ -265,7 +265,7 @@ static int put_date(struct mapping *m, struct mapping_column *c, struct field f,
     if (!flags && !order)
         flags = spelling_date(f, 'm', out);
     bool may_begin_with_year = flags & SPELLING_SHORT_YEAR && !m->source->options->date_order &&
-                               c->late_years < MAPPING_PROOFS_MIN &&
+                               !mapping_has_final_years(c) &&
                                has_other_reading(m, spelling_date, 'y', f, out, start);
     if (!is_clear || may_begin_with_year)
         return refuse_ambiguous(m, c, f, "--date-order dmy, mdy or ymd", err);

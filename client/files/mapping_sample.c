@@ -94,6 +94,22 @@ static void observe_number(struct mapping *m, struct mapping_column *c, struct f
     c->footnotes += (point & SPELLING_FOOTNOTE) != 0;
 }
 
+bool mapping_has_final_years(const struct mapping_column *c)
+{
+    enum { DAYS_MIN = 25, YEARS_MAX = 3 };
+    /* With the year first, daily dates would span 2001 to 2030 on the same few days of a month.
+ * Such a series skips months, or has a value like 30/02/01 that cannot begin with a day. */
+    bool is_daily = c->date.valid[0] == c->values && __builtin_popcountll(c->days) >= DAYS_MIN &&
+                    c->days >> 30 && c->months & (c->months >> 1) &&
+                    __builtin_popcountll(c->years) <= YEARS_MAX;
+    return is_daily || c->late_years >= MAPPING_PROOFS_MIN;
+}
+
+static uint64_t bit_of(const char *digits)
+{
+    return (uint64_t)1 << strtoul(digits, NULL, 10) % 64;
+}
+
 static void observe_date(struct mapping *m, struct mapping_column *c, struct field f)
 {
     const char *order = m->source->options->date_order;
@@ -101,6 +117,11 @@ static void observe_date(struct mapping *m, struct mapping_column *c, struct fie
     buf_reset(out);
     unsigned day_first = spelling_date(f, order ? *order : 'd', out);
     size_t middle = out->len;
+    if (day_first & SPELLING_SHORT_YEAR) {
+        c->years |= bit_of(buf_text(out));
+        c->months |= bit_of(buf_text(out) + strlen("2024-"));
+        c->days |= bit_of(buf_text(out) + strlen("2024-03-"));
+    }
     unsigned month_first = spelling_date(f, order ? *order : 'm', out), time = spelling_time(f);
     bool is_ambiguous = has_two_readings(out, middle);
     if (!day_first != !month_first || (is_ambiguous && !c->date_separator))

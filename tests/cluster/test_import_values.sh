@@ -166,6 +166,11 @@ check 'the name of a system column' 4 "$(ask "SELECT sum(xmin_) FROM t$number")"
 loads '' '(2018-07-15)' 'a\n7/15/18\n'
 stops '' '1970 to 2069' 'a\n7/15/54\n'
 stops '' ambiguous 'a\n15/07/18\n'
+days=$(seq -f %02g/04/21 30)
+counts 31 "a\n$days\n01/05/21"
+check 'daily dates with short years' 2021-05-01 "$(ask "SELECT max(a) FROM t$number")"
+stops '' ambiguous "a\n$days"
+stops '' ambiguous "a\n$(seq -f %02g/04/01 26)\n$(seq -f %02g/05/01 26)"
 loads '' '(x,1,2,3)' 'land,2019,2020,2021\nx,1,2,3\n'
 loads '' '(x,1,2)(y,3,4)' 'land,2010,2019\nx,1,2\ny,3,4\n'
 loads '' '(x,1,2)(y,3,4)' 'land,2024-01-01,2024-02-01\nx,1,2\ny,3,4\n'
