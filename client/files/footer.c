@@ -110,6 +110,9 @@ static bool is_note(const struct footer *f, const struct source *s, int column, 
     if (is_apart && (begins_note(text) || (is_among_numbers && has_phrase(text, PHRASE_BYTES_MIN) &&
                                            text.len > f->longest[column])))
         return true;
+    if (s->sheet && is_detached && !f->has_lone_data &&
+        spelling_is_one_of(text, "notes|footnotes|sources|references|"))
+        return true;
     if (!s->sheet && (!is_detached || text.len < PHRASE_BYTES_MIN))
         return false;
     if (is_detached && !f->has_lone_data &&

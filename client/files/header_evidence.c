@@ -187,6 +187,7 @@ static bool has_numbered_names(const struct column *columns, int count)
 static void conclude(const struct column *columns, int count, struct header_evidence *e)
 {
     int filled = 0, distinct = 0, compounds = 0;
+    bool has_digits = false;
     for (const struct column *c = columns; c < columns + count; c++) {
         bool has_data = c->data_count * 2 > c->count, is_data = c->heading_shape & IS_DATA;
         e->is_text &= !has_data && !is_data;
@@ -194,6 +195,7 @@ static void conclude(const struct column *columns, int count, struct header_evid
         if (!c->heading_len)
             continue;
         filled++;
+        has_digits |= is_data && c->heading_shape & HAS_DIGIT;
         e->has_code |= c->count >= CATEGORY_VALUES_MIN && !c->has_other_pattern;
         e->has_names |= has_data && !is_data;
         distinct += !is_data && has_distinct_heading(c);
@@ -202,7 +204,9 @@ static void conclude(const struct column *columns, int count, struct header_evid
     e->has_names |= distinct > 1 || (distinct && filled == 1) || compounds >= COMPOUNDS_MIN;
     e->has_code &= !distinct;
     e->has_usual_names = count > 1 && compounds == count;
-    e->has_numbered_names = has_numbered_names(columns, count);
+    /* "Inf" and "Nan" are also words. */
+    bool has_number_words = !e->is_words && !has_digits && e->has_names;
+    e->has_numbered_names = has_number_words || has_numbered_names(columns, count);
     e->has_values = !e->has_names && !(distinct && compounds) && has_values(columns, count);
 }
 

@@ -14,7 +14,7 @@ struct header_evidence {
     bool has_values; /* It has numbers or dates that no heading would have, as the rows below do. */
     bool is_text;    /* Neither it nor most rows below have numbers or dates. */
     bool is_words;   /* The row itself has no numbers or dates. */
-    bool has_numbered_names; /* Its numbers are years or count the columns, unlike those below. */
+    bool has_numbered_names; /* Its numbers are words or years, or count the columns. */
     bool has_code;      /* It has a code such as A001 in a column of codes with that pattern. */
     uint64_t next_line; /* That of the next row. */
     uint64_t gap_line;  /* The first empty line among the rows, or 0. */

@@ -126,6 +126,13 @@ static bool is_unit(const char *text)
     return (len && strchr("([", *text) && strchr(")]", text[len - 1])) || !strncmp(text, "（", 3);
 }
 
+/* Returns true for a first cell that says what its row of the header has. */
+static bool is_row_label(const char *text, int column)
+{
+    return !column &&
+           spelling_is_one_of((struct field){text, strlen(text)}, "note|notes|unit|units|");
+}
+
 static bool has_text(const struct grid *g, int first, int last, int column)
 {
     for (int at = first; at <= last; at++)
@@ -214,7 +221,8 @@ static bool may_be_data(const struct grid *g, int first, int at, int different_m
             continue;
         if (!has_own_heading(g, first, at - 1, i))
             return false;
-        has_name |= !g->has_numbers[i] && cells[i].kind == WORD && !is_unit(cells[i].text);
+        has_name |= !g->has_numbers[i] && cells[i].kind == WORD && !is_unit(cells[i].text) &&
+                    !is_row_label(cells[i].text, i);
     }
     struct tally t = tally_row(g, at);
     return (has_name || (!is_sheet && !t.units)) && t.different_words - t.units < different_min;
@@ -335,7 +343,8 @@ static void name_columns(struct source *s, const struct grid *g, int first, int 
         rename_column(s, i, "", "");
         for (int at = first; at <= last; at++) {
             const char *text = spanning_text(g, first, at, last, i), *name = s->columns[i].name;
-            if (text && !(*name && is_unit(text)) && strcmp(name, text) != 0)
+            if (text && !(*name && (is_unit(text) || is_row_label(text, i))) &&
+                strcmp(name, text) != 0)
                 rename_column(s, i, name, text);
         }
     }

@@ -74,7 +74,8 @@ int workbook_cell_put_bare(struct workbook *w, const char *text, struct err *err
     if (!w->out)
         return 0;
     workbook_header_add_cell(w);
-    workbook_layout_add_cell(&w->runs, w->row, w->column, *text != '"');
+    workbook_layout_add_cell(&w->runs, w->row, w->column, *text != '"',
+                             workbook_header_is_cell_bold(w));
     for (; w->written_row < w->row; w->written_row++, w->written_column = 0)
         putc_unlocked('\n', w->out);
     for (; w->written_column < w->column; w->written_column++)

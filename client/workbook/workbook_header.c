@@ -23,6 +23,16 @@ void workbook_header_add_style(struct workbook *w, uint64_t font, uint64_t fill)
     buf_put_le32(&w->looks, fill * 2 + is_bold);
 }
 
+static uint32_t look_of_cell(const struct workbook *w)
+{
+    return w->style < w->looks.len / 4 ? load_le32(w->looks.data + 4 * w->style) : 0;
+}
+
+bool workbook_header_is_cell_bold(const struct workbook *w)
+{
+    return look_of_cell(w) % 2;
+}
+
 void workbook_header_add_cell(struct workbook *w)
 {
     struct workbook_sheet *sheet = w->sheet;
@@ -32,7 +42,7 @@ void workbook_header_add_cell(struct workbook *w)
         sheet->rows[sheet->row_count++] = (struct workbook_row){.number = w->row};
     }
     struct workbook_row *row = &sheet->rows[sheet->row_count - 1];
-    uint32_t look = w->style < w->looks.len / 4 ? load_le32(w->looks.data + 4 * w->style) : 0;
+    uint32_t look = look_of_cell(w);
     row->filled++;
     row->emphasized += look != 0;
     row->looks |= (uint64_t)1 << look % 61;

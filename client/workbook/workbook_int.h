@@ -51,6 +51,7 @@ void workbook_header_declare(struct workbook_sheet *sheet, uint64_t row);
 /* Describes the next cell style. `fill` identifies its background, and is 0 for none. */
 void workbook_header_add_style(struct workbook *w, uint64_t font, uint64_t fill);
 void workbook_header_add_cell(struct workbook *w);
+bool workbook_header_is_cell_bold(const struct workbook *w);
 
 bool workbook_xlsx_recognize(int fd);
 MUST_CHECK int workbook_xlsx_open(struct workbook *w, struct err *err);
@@ -62,7 +63,7 @@ MUST_CHECK int workbook_compound_read(struct workbook *w, struct err *err);
 
 bool workbook_range_has(struct workbook_range r, int64_t row, int64_t column);
 /* Cells must be added in reading order. */
-void workbook_layout_add_cell(struct buf *runs, int row, int column, bool is_number);
+void workbook_layout_add_cell(struct buf *runs, int row, int column, bool is_number, bool is_bold);
 /* Sets the tables of a sheet. Each cell belongs to exactly one of them. */
 void workbook_layout_find(struct workbook_sheet *sheet, const struct buf *runs);
 

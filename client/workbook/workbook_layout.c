@@ -1,4 +1,4 @@
-/* workbook_layout.c: divides a sheet into tables along empty rows and columns. */
+/* workbook_layout.c: divides a sheet into tables along empty rows and columns, and at headers. */
 
 #include <ctype.h>
 #include <stdlib.h>
@@ -12,6 +12,7 @@ struct run {
     int row;
     uint16_t left, right;
     bool has_numbers, begins_with_number;
+    bool has_regular_type; /* A cell is not bold. */
 };
 
 struct layout {
@@ -23,17 +24,19 @@ struct layout {
 struct row {
     int number, filled;
     bool has_numbers, begins_with_number;
+    bool has_regular_type; /* A cell is not bold. */
 };
 
-void workbook_layout_add_cell(struct buf *runs, int row, int column, bool is_number)
+void workbook_layout_add_cell(struct buf *runs, int row, int column, bool is_number, bool is_bold)
 {
     struct run *last = runs->len ? (struct run *)(runs->data + runs->len) - 1 : NULL;
     if (last && last->row == row && last->right + 1 == column) {
         last->right = column;
         last->has_numbers |= is_number;
+        last->has_regular_type |= !is_bold;
         return;
     }
-    struct run run = {row, column, column, is_number, is_number};
+    struct run run = {row, column, column, is_number, is_number, !is_bold};
     buf_put(runs, &run, sizeof run);
 }
 
@@ -107,6 +110,7 @@ static bool next_row(const struct layout *l, struct workbook_range r, const stru
             row->number = (*at)->row;
             row->filled += (*at)->right - (*at)->left + 1;
             row->has_numbers |= (*at)->has_numbers;
+            row->has_regular_type |= (*at)->has_regular_type;
         }
     return row->number;
 }
@@ -148,20 +152,44 @@ static int find_summary_cut(const struct layout *l, struct workbook_range r)
     return data_count > 2 && labeled_count > 1 ? end : 0;
 }
 
+/* Returns a row of bold words between rows of numbers in regular type, or 0. It must be as wide as
+ * a bold header above them. */
+static int find_header_cut(const struct layout *l, struct workbook_range r)
+{
+    const struct run *at = l->runs;
+    int width = 0, cut = 0;
+    bool follows_data = false;
+    for (struct row row; next_row(l, r, &at, &row);) {
+        bool is_data = row.has_numbers && row.has_regular_type;
+        bool is_header = !row.has_numbers && !row.has_regular_type && row.filled > 1;
+        if (cut && is_data && row.filled <= width)
+            return cut;
+        cut = is_header && follows_data && row.filled == width ? row.number : 0;
+        if (is_header && row.filled > width)
+            width = row.filled;
+        follows_data = is_data;
+    }
+    return 0;
+}
+
 static void divide(struct layout *l, struct workbook_range whole)
 {
     struct workbook_range first = trim(l, whole), second = first;
     int column = find_side_cut(l, first), row = column ? 0 : find_row_cut(l, first);
     if (!column && !row)
         row = find_summary_cut(l, first);
+    if (!column && !row)
+        row = find_header_cut(l, first);
     if ((!column && !row) || ++l->cut_count >= WORKBOOK_TABLES_MAX) {
         l->sheet->tables[l->sheet->table_count++] = first;
         return;
     }
-    if (column)
+    if (column) {
         first.right = second.left = column;
-    else
-        first.bottom = second.top = row;
+    } else {
+        first.bottom = row - 1;
+        second.top = row;
+    }
     divide(l, first);
     divide(l, second);
 }

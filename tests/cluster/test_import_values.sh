@@ -389,6 +389,14 @@ for expected in named:12 rounded:12 label:2 mark:12 long:12 sentences:12 lone:13
     check "the rows of a sheet" "$expected" "$(ask "SELECT '${expected%:*}:' || count(*) FROM footers_${expected%:*}")"
 done
 check 'two words continue the header of a sheet' 198 "$(ask 'SELECT sum(b_depth) FROM footers_words')"
+tool import "$BOOKS/headings.xlsx"
+check 'sheets with further headings' 0 $?
+check 'labeled rows of a header' '3|12' "$(ask 'SELECT count(site), sum(depth) FROM headings_labeled')"
+check 'the heading of notes' '(x,1,2)(y,4,5)(z,7,9)' "$(rows headings_cited)"
+check 'a second bold header' '(x,1,2)(y,4,5) (z,7,9)' "$(rows headings_bold_a1_c3) $(rows headings_bold_a4_c5)"
+check 'words in regular type' 4 "$(ask 'SELECT count(*) FROM headings_regular')"
+loads '' '(1,2.5)(2,3)' 'Year;Inf\n1;2.5\n2;3\n'
+stops '' 'whether line 1 has' 'x;Inf\ny;2.5\nz;3\n'
 tool import "$BOOKS/formula.xlsx"
 says 'row 2, column 1 has no stored result'
 head -c 9000 "$BOOKS/shop.xls" >"$DIR/cut.xls"
