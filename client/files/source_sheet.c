@@ -52,5 +52,16 @@ int source_sheet_open(struct source *s, struct workbook *w, struct workbook_shee
                     sheet->name);
     s->sheet_width = sheet->width;
     s->encoding = "UTF-8";
-    return header_choice_open(s, sheet, err) ? err->code : footer_find(s, err);
+    if (header_choice_open(s, sheet, err))
+        return err->code;
+    struct workbook_range totals = sheet->pivot_totals;
+    if (!totals.top || s->options->skip_lines || sheet->table_count != 1 ||
+        totals.left != sheet->tables->left)
+        return footer_find(s, err);
+    s->footer_line = totals.top;
+    source_note(s,
+                "Skipping lines %d to %d, which have the totals of a pivot table. "
+                "--skip-lines none loads them.",
+                totals.top, totals.bottom);
+    return 0;
 }

@@ -66,6 +66,7 @@ int workbook_write_sheet(struct workbook *w, struct workbook_sheet *sheet, FILE 
     w->sheet = sheet;
     w->out = out;
     sheet->width = sheet->row_count = 0;
+    sheet->pivot_totals = (struct workbook_range){0};
     w->row = w->column = w->written_column = 0;
     w->written_row = 1;
     buf_reset(&w->runs);

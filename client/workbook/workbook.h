@@ -38,6 +38,7 @@ struct workbook_sheet {
     bool has_merged_cells, has_empty_column;
     int table_count;
     struct workbook_range tables[WORKBOOK_TABLES_MAX];
+    struct workbook_range pivot_totals; /* The grand totals of a pivot table that ends the range. */
     /* The headers of defined tables and filters, and the last frozen or repeatedly printed row. */
     int declared_rows[WORKBOOK_TABLES_MAX], declared_count;
     struct workbook_row rows[WORKBOOK_FIRST_ROWS];

@@ -20,7 +20,8 @@ struct xlsx {
     const char *element; /* The local name of the element that begins or ends. */
     char strings_part[PATH_BYTES], styles_part[PATH_BYTES], cell_type[16];
     bool is_in_text, is_in_phonetic, is_in_styles, is_in_formats, has_formula;
-    bool is_in_fonts, has_tables;
+    bool is_in_fonts, is_in_row_items;
+    struct workbook_range pivot; /* The rows of a pivot table above its grand totals so far. */
     struct workbook_sheet *titled_sheet; /* The sheet whose print titles are being read. */
     struct buf attribute;
     struct buf table_parts; /* Each name is zero-terminated. */
@@ -314,8 +315,6 @@ static int visit_sheet(struct xlsx *x, bool is_end, struct err *err)
         declare_top_row(x);
     } else if (is_element(x, "pane") && strstr(attribute(x, "state"), "frozen")) {
         workbook_header_declare(w->sheet, strtoull(attribute(x, "ySplit"), NULL, 10));
-    } else if (is_element(x, "tablePart")) {
-        x->has_tables = true;
     }
     x->has_formula |= is_element(x, "f");
     w->sheet->has_merged_cells |= is_element(x, "mergeCell");
@@ -324,16 +323,41 @@ static int visit_sheet(struct xlsx *x, bool is_end, struct err *err)
 
 static int visit_sheet_relations(struct xlsx *x, bool is_end, struct err *err)
 {
-    if (is_end || !is_element(x, "Relationship") ||
-        strcmp(basename(attribute(x, "Type")), "table") != 0)
+    if (is_end || !is_element(x, "Relationship"))
         return 0;
-    buf_printf(&x->table_parts, "xl/tables/%s", basename(attribute(x, "Target")));
+    const char *type = basename(attribute(x, "Type"));
+    bool is_pivot = strcmp(type, "pivotTable") == 0;
+    if (!is_pivot && strcmp(type, "table") != 0)
+        return 0;
+    buf_printf(&x->table_parts, "xl/%s/%s", is_pivot ? "pivotTables" : "tables",
+               basename(attribute(x, "Target")));
     buf_put_u8(&x->table_parts, 0);
     return 0;
 }
 
+static void visit_pivot(struct xlsx *x, bool is_end)
+{
+    struct workbook *w = x->book;
+    struct workbook_range *r = &x->pivot;
+    if (is_element(x, "rowItems"))
+        x->is_in_row_items = !is_end;
+    if (is_end)
+        return;
+    if (is_element(x, "location")) {
+        char text[PATH_BYTES];
+        snprintf(text, sizeof text, "!%s", attribute(x, "ref"));
+        if (!workbook_range_parse(text, r) || r->bottom != w->written_row ||
+            !workbook_range_has(*r, r->bottom, w->written_column))
+            *r = (struct workbook_range){0};
+    }
+    if (x->is_in_row_items && r->bottom > r->top && strcmp(attribute(x, "t"), "grand") == 0)
+        w->sheet->pivot_totals =
+            (struct workbook_range){r->bottom--, w->written_row, r->left, r->right};
+}
+
 static int visit_table(struct xlsx *x, bool is_end, struct err *err)
 {
+    visit_pivot(x, is_end);
     if (!is_end && is_element(x, "table") && *attribute(x, "headerRowCount") != '0')
         declare_top_row(x);
     return 0;
@@ -360,5 +384,5 @@ int workbook_xlsx_read_sheet(struct workbook *w, struct err *err)
     struct xlsx x = {.book = w};
     if (w->sheet->part && read_part(&x, w->sheet->part, visit_sheet, err))
         return err->code;
-    return x.has_tables ? read_tables(&x, err) : 0;
+    return w->sheet->part && w->out ? read_tables(&x, err) : 0;
 }

@@ -397,6 +397,10 @@ check 'a second bold header' '(x,1,2)(y,4,5) (z,7,9)' "$(rows headings_bold_a1_c
 check 'words in regular type' 4 "$(ask 'SELECT count(*) FROM headings_regular')"
 loads '' '(1,2.5)(2,3)' 'Year;Inf\n1;2.5\n2;3\n'
 stops '' 'whether line 1 has' 'x;Inf\ny;2.5\nz;3\n'
+tool import "$BOOKS/pivot.xlsx"
+check 'pivot tables with and without totals' '(x,1)(y,3) (x,1)(y,3)(z,2)' "$(rows pivot_means) $(rows pivot_open)"
+tool import "$BOOKS/pivot.xlsx" --from Means --into all_means --skip-lines none
+check 'the totals of a pivot table on request' 3 "$(ask 'SELECT count(*) FROM all_means')"
 tool import "$BOOKS/formula.xlsx"
 says 'row 2, column 1 has no stored result'
 head -c 9000 "$BOOKS/shop.xls" >"$DIR/cut.xls"
