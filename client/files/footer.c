@@ -42,6 +42,14 @@ static bool begins_note(struct field f)
                               "Примечание|注|註|说明|說明|资料来源|資料來源|数据来源|출처|");
 }
 
+/* Returns true for "References" and "Notes on the method". */
+static bool heads_notes(struct field f)
+{
+    const char *space = memchr(f.text, ' ', f.len);
+    f.len = space ? (size_t)(space - f.text) : f.len;
+    return spelling_is_one_of(f, "notes|footnotes|sources|references|");
+}
+
 static bool has_colon(struct field f)
 {
     return memchr(f.text, ':', f.len) || memmem(f.text, f.len, "：", strlen("："));
@@ -110,8 +118,7 @@ static bool is_note(const struct footer *f, const struct source *s, int column, 
     if (is_apart && (begins_note(text) || (is_among_numbers && has_phrase(text, PHRASE_BYTES_MIN) &&
                                            text.len > f->longest[column])))
         return true;
-    if (s->sheet && is_detached && !f->has_lone_data &&
-        spelling_is_one_of(text, "notes|footnotes|sources|references|"))
+    if (s->sheet && is_detached && !f->has_lone_data && heads_notes(text))
         return true;
     if (!s->sheet && (!is_detached || text.len < PHRASE_BYTES_MIN))
         return false;
@@ -163,9 +170,10 @@ static void add_values(struct footer *f, const struct source *s, int indent, int
     bool has_sums = is_proven && is_match && is_text(s, first);
     bool has_labeled_sum = totals_find(&f->totals, s, scratch);
     int terms = is_bare_sum ? f->totals.terms[indent][0] - 1 : f->totals.found_terms;
-    bool is_total = has_sums || ((has_labeled_sum || is_bare_sum) &&
-                                 (has_label ? s->sheet || terms >= LABELED_TERMS_MIN
-                                            : is_proven && terms >= TOTALS_TERMS_MIN));
+    bool is_total =
+        has_sums || ((has_labeled_sum || is_bare_sum) &&
+                     (has_label ? s->sheet || terms >= LABELED_TERMS_MIN
+                                : (is_proven || is_match) && terms >= TOTALS_TERMS_MIN));
     f->totals_line = is_total ? f->totals.first_line : 0;
     f->doubtful_line = !is_total && s->sheet && is_bare_sum ? s->line : 0;
     bool is_certain = has_label && f->totals_line == s->line &&

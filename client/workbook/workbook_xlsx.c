@@ -346,7 +346,11 @@ static void visit_pivot(struct xlsx *x, bool is_end)
     if (is_element(x, "location")) {
         char text[PATH_BYTES];
         snprintf(text, sizeof text, "!%s", attribute(x, "ref"));
-        if (!workbook_range_parse(text, r) || r->bottom != w->written_row ||
+        bool is_valid = workbook_range_parse(text, r);
+        uint64_t header_rows = strtoull(attribute(x, "firstDataRow"), NULL, 10);
+        if (is_valid && header_rows)
+            workbook_header_declare(w->sheet, r->top + header_rows - 1);
+        if (!is_valid || r->bottom != w->written_row ||
             !workbook_range_has(*r, r->bottom, w->written_column))
             *r = (struct workbook_range){0};
     }

@@ -393,12 +393,15 @@ tool import "$BOOKS/headings.xlsx"
 check 'sheets with further headings' 0 $?
 check 'labeled rows of a header' '3|12' "$(ask 'SELECT count(site), sum(depth) FROM headings_labeled')"
 check 'the heading of notes' '(x,1,2)(y,4,5)(z,7,9)' "$(rows headings_cited)"
+check 'a longer heading of notes' 3 "$(ask 'SELECT count(*) FROM headings_noted')"
+check 'two sums of five rows' 15 "$(ask 'SELECT sum(depth) FROM headings_summed')"
 check 'a second bold header' '(x,1,2)(y,4,5) (z,7,9)' "$(rows headings_bold_a1_c3) $(rows headings_bold_a4_c5)"
 check 'words in regular type' 4 "$(ask 'SELECT count(*) FROM headings_regular')"
 loads '' '(1,2.5)(2,3)' 'Year;Inf\n1;2.5\n2;3\n'
 stops '' 'whether line 1 has' 'x;Inf\ny;2.5\nz;3\n'
 tool import "$BOOKS/pivot.xlsx"
 check 'pivot tables with and without totals' '(x,1)(y,3) (x,1)(y,3)(z,2)' "$(rows pivot_means) $(rows pivot_open)"
+check 'the header of a pivot table of text' '(x)(y)' "$(rows pivot_list)"
 tool import "$BOOKS/pivot.xlsx" --from Means --into all_means --skip-lines none
 check 'the totals of a pivot table on request' 3 "$(ask 'SELECT count(*) FROM all_means')"
 tool import "$BOOKS/formula.xlsx"
