@@ -62,6 +62,7 @@ void agg_functions_lay_out(struct agg_functions *functions, struct arena *arena)
     for (uint32_t i = 0; i < functions->count; i++) {
         const struct agg_function *function = &functions->items[i];
         functions->has_order |= function->order_count != 0;
+        functions->has_collector |= !function->order_count && function->call.agg->order_matters;
         functions->may_combine &= !function->order_count && agg_may_combine(&function->call);
         if (!function->order_count)
             agg_init(&function->call, (uint8_t *)functions->initial_states + function->offset);

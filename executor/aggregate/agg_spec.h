@@ -47,6 +47,7 @@ struct agg_functions {
     uint64_t *initial_states;
     bool may_combine; /* The results do not depend on the order or the division of the rows. */
     bool has_order;
+    bool has_collector; /* A function such as array_agg keeps its whole input in its state. */
 };
 
 /* Assigns the offsets of the states and computes the fields that follow `items`. */

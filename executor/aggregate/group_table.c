@@ -470,8 +470,6 @@ int group_table_results(struct group_table *table, uint32_t first, uint32_t coun
                         struct batch **out, struct err *err)
 {
     uint32_t count = table->count - first < count_max ? table->count - first : count_max;
-    if (count > group_table_batch_groups(table))
-        count = group_table_batch_groups(table);
     if (table->spec->functions->has_order)
         count = count_sorted_results(table, first, count);
     return finish_results(table, read_range(table, first, count, true), out, err);

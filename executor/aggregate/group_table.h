@@ -54,7 +54,8 @@ MUST_CHECK int group_table_merge(struct group_table *table, const struct group_t
                                  const uint32_t *groups, uint32_t count, struct err *err);
 
 /* Returns a batch with the keys and the results of at least one and at most `count_max` groups,
- * starting at group `first`. Groups must be read once and in ascending order. */
+ * starting at group `first`. Groups must be read once and in ascending order. Only the end of the
+ * table or a function with ORDER BY makes the batch smaller. */
 MUST_CHECK int group_table_results(struct group_table *table, uint32_t first, uint32_t count_max,
                                    struct batch **out, struct err *err);
 /* Takes up to BATCH_ROWS groups of `source`, starting at `first`. Those that the table has too are

@@ -247,7 +247,7 @@ static bool should_evict(const struct hash_agg *agg)
 {
     const struct agg_functions *functions = agg->spec.functions;
     const struct group_table *table = &agg->local.table;
-    return !functions->may_combine && !functions->has_order && !agg->spec.keeps_order &&
+    return functions->has_collector && !functions->has_order && !agg->spec.keeps_order &&
            table->count > 1 && table->arena.total_bytes > group_table_bytes(table) / 4;
 }
 
@@ -422,6 +422,9 @@ int hash_agg_next(struct hash_agg *agg, uint32_t rows_wanted, struct batch **out
         if (aggregate_file(agg, err))
             return err->code;
     }
+    uint32_t fitting = group_table_batch_groups(&agg->local.table);
+    if (agg->spec.functions->has_collector && rows_wanted > fitting)
+        rows_wanted = fitting;
     if (group_table_results(&agg->local.table, agg->next_group, rows_wanted, out, err))
         return err->code;
     agg->next_group += (*out)->n_rows;

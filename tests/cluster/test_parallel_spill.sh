@@ -72,6 +72,8 @@ spills groups "$(groups "SELECT repeat(s, 12), sum(k) FROM t GROUP BY 1")"
 spills groups "$(groups "SELECT s, b, sum(k) FROM t GROUP BY ROLLUP (1, 2)")"
 spills groups "$(groups "SELECT k / 2, count(DISTINCT s || b), sum(a) FROM t GROUP BY 1")"
 alike "SELECT count(*) FROM (SELECT s, b, count(*) FROM t GROUP BY 1, 2 LIMIT 9) g"
+check 'a merge by partition returns all groups with long states' 140000 "$(ask "SELECT count(m) FROM
+    (SELECT max(repeat('x', 1000) || i) m FROM generate_series(1, 140000) i GROUP BY i) g")"
 # All groups begin early and keep growing. Their values must stay in the order of the input.
 for count in 40 9000; do
     spills groups "$(groups "SELECT string_agg(s, ','), json_agg(s), array_agg(s) FILTER (WHERE i % 3 > 0),
