@@ -897,13 +897,15 @@ static int bind_as_field(struct binder *b, const struct ast_func_call *call,
 }
 
 /* Binds type(value). For an extension's type it is stored as a cast, which needs no search path.
- * An unqualified call in a table's expression stays, because partitions are matched by texts. */
+ * An unqualified call in a table's expression stays, because partitions are matched by texts.
+ * So does a call in FROM, which gives its name to the relation. */
 static int bind_cast_call(struct binder *b, const struct scope *s, const struct ast_func_call *call,
                           struct expr *value, uint32_t type, struct expr **out, struct err *err)
 {
     bool is_matched = s->clause == CLAUSE_CHECK || s->clause == CLAUSE_INDEX ||
                       s->clause == CLAUSE_PREDICATE || s->clause == CLAUSE_GENERATED;
-    if (bind_stores(b) && extension_has(type) && (call->name->count > 1 || !is_matched)) {
+    if (bind_stores(b) && extension_has(type) && s->clause != CLAUSE_FROM_FUNCTION &&
+        (call->name->count > 1 || !is_matched)) {
         struct ast_type_cast *cast = ast_new(b->arena, type_cast);
         cast->arg = call->args->items[0];
         cast->type = ast_new(b->arena, type_name);

@@ -10,6 +10,7 @@
 #include "planner/bind/bind_type.h"
 #include "planner/bind/bind_version.h"
 #include "planner/bind/binder.h"
+#include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/catalog_type.h"
 #include "types/type/array.h"
 #include "types/type/scalar/text.h"
@@ -34,7 +35,8 @@ struct json_record {
 
 /* Appends SQL that converts `text` to the type as the type's input function would. A string that is
  * too long raises an error, whereas an explicit cast would truncate it. */
-static void put_value(const char *text, uint32_t type, int32_t typmod, struct buf *sql)
+static void put_value(const struct binder *b, const char *text, uint32_t type, int32_t typmod,
+                      struct buf *sql)
 {
     const char *name = type == TYPE_VARCHAR ? "varchar" : "bpchar";
     if (typmod >= 0 && (type == TYPE_VARCHAR || type == TYPE_BPCHAR))
@@ -42,25 +44,32 @@ static void put_value(const char *text, uint32_t type, int32_t typmod, struct bu
     else
         buf_printf(sql, "(%s)", text);
     buf_put_text(sql, "::");
+    const struct cat_object *extension = catalog_extension(b->view, type);
+    const char *schema =
+        extension ? catalog_view_namespace_name(b->view, extension->namespace_oid) : NULL;
+    if (schema) {
+        text_quote_ident(schema, strlen(schema), sql);
+        buf_put_u8(sql, '.');
+    }
     type_format(type, typmod, sql);
 }
 
 /* Appends SQL that converts a JSON array with one or two dimensions to an SQL array. */
-static void put_array(const char *prefix, const char *value, uint32_t type, int32_t typmod,
-                      struct buf *sql)
+static void put_array(const struct binder *b, const char *prefix, const char *value, uint32_t type,
+                      int32_t typmod, struct buf *sql)
 {
     uint32_t item = array_element_type(type);
     const char *text = item == TYPE_JSON || item == TYPE_JSONB ? "" : "_text";
     buf_printf(sql,
                "CASE WHEN pg_catalog.%s_typeof(%s -> 0) = 'array' THEN ARRAY(SELECT ARRAY(SELECT ",
                prefix, value);
-    put_value("j", item, typmod, sql);
+    put_value(b, "j", item, typmod, sql);
     buf_printf(
         sql,
         " FROM pg_catalog.%s_array_elements%s(i) AS j) FROM pg_catalog.%s_array_elements(%s) "
         "AS i) ELSE ARRAY(SELECT ",
         prefix, text, prefix, value);
-    put_value("i", item, typmod, sql);
+    put_value(b, "i", item, typmod, sql);
     buf_printf(sql, " FROM pg_catalog.%s_array_elements%s(%s) AS i) END", prefix, text, value);
 }
 
@@ -74,21 +83,21 @@ static void put_member(struct binder *b, const struct member *m, const char *obj
                *text = arena_printf(b->arena, "%s ->> %s", object, key);
     if (type_info(m->type) && array_element_type(m->type)) {
         buf_printf(sql, "CASE WHEN pg_catalog.%s_typeof(%s) = 'array' THEN ", prefix, value);
-        put_array(prefix, value, m->type, m->typmod, sql);
+        put_array(b, prefix, value, m->type, m->typmod, sql);
         buf_put_text(sql, " ELSE ");
-        put_value(text, m->type, m->typmod, sql);
+        put_value(b, text, m->type, m->typmod, sql);
         buf_put_text(sql, " END");
     } else if (type_is_named_row(m->type)) {
         buf_printf(sql, "CASE WHEN pg_catalog.%s_typeof(%s) = 'object' THEN ", prefix, value);
         buf_printf(sql, "pg_catalog.%s_populate_record(NULL::%s, %s) ELSE ", prefix,
                    type_name(m->type, b->arena), value);
-        put_value(text, m->type, m->typmod, sql);
+        put_value(b, text, m->type, m->typmod, sql);
         buf_put_text(sql, " END");
     } else if (m->type == TYPE_JSON || m->type == TYPE_JSONB) {
         buf_printf(sql, "CASE WHEN (%s) IS NOT NULL THEN %s::%s END", text, value,
                    type_info(m->type)->name);
     } else {
-        put_value(text, m->type, m->typmod, sql);
+        put_value(b, text, m->type, m->typmod, sql);
     }
     if (m->domain)
         buf_printf(sql, "::%s", type_name(m->domain, b->arena));

@@ -430,6 +430,16 @@ static void use_extension(struct binder *b, const struct func_info *f, const str
             ast_name_list(b->arena, stored_name_of_object(b->arena, f->oid), f->name);
 }
 
+/* Stored text can call an extension's type without its schema, and so can a dump of that text,
+ * which runs with an empty search path. Returns the schema in these cases, and otherwise NULL. */
+static const char *find_type_schema(const struct binder *b, const char *name)
+{
+    bool is_stored = b->view_depth || b->bound_table || !b->view->n_search_path;
+    const struct type_info *t = is_stored ? type_by_name(name, strlen(name)) : NULL;
+    const struct cat_object *extension = t ? catalog_extension(b->view, t->oid) : NULL;
+    return extension ? catalog_view_namespace_name(b->view, extension->namespace_oid) : NULL;
+}
+
 /* One of the candidates, or a cast (chosen->func NULL and *result set). */
 static int choose_among(struct binder *b, const char *text, const char *schema, const char *full,
                         const struct call_args *call, const struct ast_node *at, bool with_newer,
@@ -471,7 +481,8 @@ static int choose_among(struct binder *b, const char *text, const char *schema, 
         err_set(err, ERR_FEATURE_NOT_SUPPORTED, "function %s is not supported", text);
         return bind_error(b, at, err);
     }
-    if (choice->n != 1 && foreign && is_cast_call(b, schema, text, call, result))
+    const char *home = schema || choice->n == 1 ? schema : find_type_schema(b, text);
+    if (choice->n != 1 && home && is_cast_call(b, home, text, call, result))
         return 0;
     if (choice->n != 1)
         return report_no_func(b, full, call, choice->n, at, err);
