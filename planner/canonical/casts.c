@@ -260,6 +260,25 @@ static enum detail find_detail(const struct canonical *c, const struct tree_plac
     }
 }
 
+/* Returns true if the context takes a domain's value as it is. A cast to the base type would change
+ * the type of the result. */
+static bool keeps_domain(const struct canonical *c, const struct tree_place *place)
+{
+    const struct ast_node *parent = tree_parent(place);
+    if (ast_is(func_call, parent)) {
+        const struct func_info *func = find_function(c, ast_to(func_call, parent));
+        uint32_t at = position_in(ast_to(func_call, parent)->args, place);
+        return func && at < func->n_args &&
+               (func->args[at] == TYPE_ANYELEMENT || func->args[at] == TYPE_ANYNONARRAY);
+    }
+    if (ast_is(case_when, parent) && place->parent)
+        parent = tree_parent(place->parent);
+    const struct bind_note *above = bind_trace_find(&c->binder, parent);
+    bool passes_value = ast_is(coalesce_expr, parent) || ast_is(min_max_expr, parent) ||
+                        ast_is(array_expr, parent) || ast_is(case_expr, parent);
+    return passes_value && above && bind_domain_of(&c->binder, above->expr);
+}
+
 static int write_implicit_cast(struct canonical *c, const struct tree_place *place,
                                const struct bind_note *note)
 {
@@ -273,7 +292,8 @@ static int write_implicit_cast(struct canonical *c, const struct tree_place *pla
         return 0;
     if (note->expr->type == TYPE_UNKNOWN)
         return convert(c, place->slot, note->expr, detail == SHOWS_CASTS ? to : base, -1);
-    if (detail != SHOWS_CASTS || (type_info(base)->flags & TYPE_PSEUDO))
+    if (detail != SHOWS_CASTS || (type_info(base)->flags & TYPE_PSEUDO) ||
+        (to == note->expr->type && !note->is_explicit && keeps_domain(c, place)))
         return 0;
     return convert(c, place->slot, note->expr, to, -1);
 }
