@@ -111,7 +111,7 @@ static int rename_constraint(struct ddl *d, const struct ast_rename_stmt *stmt, 
         if (strcmp(c->name, stmt->sub_name) == 0)
             found = c;
     }
-    if (!rc && !found)
+    if (!found)
         rc = err_set(err, ERR_UNDEFINED_OBJECT, "constraint \"%s\" for table \"%s\" does not exist",
                      stmt->sub_name, obj->name);
     if (rc == ERR_UNDEFINED_OBJECT && not_null_named(obj, stmt->sub_name))
