@@ -48,6 +48,8 @@ struct mapping_evidence {
     char code_text[MAPPING_EXAMPLE_BYTES]; /* The first value that may be a code. */
     char choice; /* The argument for spelling_number or spelling_date, or 0 if it is undecided. */
     enum mapping_certainty certainty;
+    /* Nothing contradicts `choice`, so it also decides beyond its certainty, with a message. */
+    bool may_guess, is_guess_noted;
 };
 
 struct mapping_column {
@@ -70,6 +72,7 @@ struct mapping_column {
     int date_separator; /* That of the dates which decide or need an order. */
     /* The whole numbers of three digits that differ from the one before, and the last. */
     uint64_t short_whole_count, last_short_whole;
+    bool has_dotted_month_first;         /* A date of the file is like 03.25.2024. */
     bool has_long_whole, has_final_zero; /* A value is like 1250, and one is like 1.250. */
     bool has_comma, has_cents, has_short_value, would_change;
     const char *null_word; /* A value of the sample that other programs write for NULL. */
@@ -97,6 +100,13 @@ static inline bool mapping_has_dates(const struct mapping_column *c)
 static inline uint64_t mapping_proofs(const struct mapping_evidence *e, int reading)
 {
     return e->either - e->valid[!reading];
+}
+
+/* Returns true if thin evidence may decide, which released versions allow. They read no sheets, and
+ * an export must not depend on a guess. */
+static inline bool mapping_may_guess(const struct mapping *m)
+{
+    return !m->source->sheet && !m->source->is_export && !m->predicts_changes;
 }
 
 /* Returns true unless the sample or an option shows that "(1)" is a negative number. */

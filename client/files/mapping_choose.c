@@ -1,8 +1,8 @@
 /* mapping_choose.c: weighs the evidence for decimal marks and date orders.
  *
  * A proof is a value that has only one reading, such as "4,5" or "25/03/2024". A single proof
- * may be a typing error, so it cannot multiply many values by 1,000 or decide for another
- * column.
+ * may be a typing error, so it is only a guess if it multiplies values by 1,000 or decides for
+ * another column.
  */
 
 #include "client/files/mapping.h"
@@ -127,6 +127,31 @@ static void choose_order(const struct source *s, struct mapping_column *c, const
     }
 }
 
+/* Lets the proofs of a column, or else those of the file, decide if they all agree. */
+static void allow_guess(struct mapping_evidence *e, const uint64_t all[2], const char *readings)
+{
+    uint64_t own[2] = {mapping_proofs(e, 0), mapping_proofs(e, 1)};
+    const uint64_t *proofs = own[0] || own[1] ? own : all;
+    e->may_guess = !proofs[0] != !proofs[1];
+    if (e->may_guess && !e->choice)
+        e->choice = readings[proofs[1] > 0];
+}
+
+static void allow_guesses(const struct mapping *m, struct mapping_column *c,
+                          const struct proofs *all)
+{
+    uint64_t orders[2] = {0};
+    for (int i = 0; i < SPELLING_SEPARATORS; i++) {
+        orders[0] += all->orders[i][0];
+        orders[1] += all->orders[i][1];
+    }
+    c->has_dotted_month_first = all->orders[SPELLING_DOT][1] > 0;
+    if (c->number.choice)
+        allow_guess(&c->number, all->marks, ".,");
+    if (c->date.ambiguous || m->is_partial)
+        allow_guess(&c->date, orders, "dm");
+}
+
 static bool has_numbers(const struct mapping_column *c)
 {
     return c->kind == MAPPING_INTEGER || c->kind == MAPPING_NUMBER || c->kind == MAPPING_MONEY;
@@ -162,12 +187,15 @@ void mapping_choose(struct mapping *m)
                 all.orders[c->date_separator][reading] += mapping_proofs(&c->date, reading);
         }
     /* A total that shows points between thousands casts doubt on the points of other columns. */
+    uint64_t marks[2] = {all.marks[0], all.marks[1]};
     for (int i = 0; i < s->column_count; i++)
-        all.marks[1] += s->columns[i].decimal_mark == ',' && !m->columns[i].has_comma;
+        marks[1] += s->columns[i].decimal_mark == ',' && !m->columns[i].has_comma;
     int mixed_count = count_mixed_columns(m);
     for (struct mapping_column *c = m->columns; c < end; c++) {
-        choose_mark(s, c, all.marks, s->columns[c - m->columns].decimal_mark, mixed_count);
+        choose_mark(s, c, marks, s->columns[c - m->columns].decimal_mark, mixed_count);
         choose_order(s, c, &all);
+        if (mapping_may_guess(m))
+            allow_guesses(m, c, &all);
         note_choices(s, c);
     }
 }

@@ -106,6 +106,25 @@ static void note_change(const struct mapping *m, struct mapping_column *c, unsig
                 f.text, err_shown(out->len - start), out->data + start);
 }
 
+/* Returns true if thin evidence decides an ambiguous value, and says so once for each column. */
+static bool accept_guess(const struct mapping *m, const struct mapping_column *c,
+                         struct mapping_evidence *e, struct field f)
+{
+    if (!e->may_guess || e->is_guess_noted)
+        return e->may_guess;
+    e->is_guess_noted = true;
+    const char *reading = e->choice == ',' ? "a decimal comma" : "a decimal point";
+    if (e == &c->date)
+        reading = e->choice == 'd' ? "the day first" : "the month first";
+    backup_progress_clear();
+    source_note(m->source,
+                "In column \"%s\", \"%.*s\" is read with %s, but the evidence is weak. "
+                "%s overrides this.",
+                c->name, err_shown(f.len), f.text, reading,
+                e == &c->date ? "--date-order" : "--decimal");
+    return true;
+}
+
 static bool is_first_loss(struct mapping_column *c, unsigned spelling)
 {
     if (!(spelling & ~c->noted_losses))
@@ -213,7 +232,8 @@ static int put_number(struct mapping *m, struct mapping_column *c, enum mapping_
                                     : flags & SPELLING_QUANTITY ? MAPPING_LIKELY
                                                                 : MAPPING_UNDECIDED;
     if (certainty < needed &&
-        has_other_reading(m, spelling_number, mark == ',' ? '.' : ',', number, out, start))
+        has_other_reading(m, spelling_number, mark == ',' ? '.' : ',', number, out, start) &&
+        !(mark && accept_guess(m, c, &c->number, f)))
         return refuse_ambiguous(m, c, f, "--decimal point or --decimal comma", err);
     if (!flags && !mark)
         flags = spelling_number(number, ',', out);
@@ -262,6 +282,10 @@ static int put_date(struct mapping *m, struct mapping_column *c, struct field f,
         !flags || is_iso || m->source->options->date_order ||
         (c->date.certainty == MAPPING_CERTAIN && spelling_date_separator(f) == c->date_separator) ||
         !has_other_reading(m, spelling_date, order == 'm' ? 'd' : 'm', f, out, start);
+    /* Dates with dots rarely begin with the month, whatever the order of other dates. */
+    if (!is_clear && !(flags & SPELLING_SHORT_YEAR) &&
+        (order == 'd' || c->has_dotted_month_first || spelling_date_separator(f) != SPELLING_DOT))
+        is_clear = accept_guess(m, c, &c->date, f);
     if (!flags && !order)
         flags = spelling_date(f, 'm', out);
     bool may_begin_with_year = flags & SPELLING_SHORT_YEAR && !m->source->options->date_order &&

@@ -98,7 +98,7 @@ bool mapping_has_final_years(const struct mapping_column *c)
 {
     enum { DAYS_MIN = 25, YEARS_MAX = 3 };
     /* With the year first, daily dates would span 2001 to 2030 on the same few days of a month.
- * Such a series skips months, or has a value like 30/02/01 that cannot begin with a day. */
+     * Such a series skips months, or has a value like 30/02/01 that cannot begin with a day. */
     bool is_daily = c->date.valid[0] == c->values && __builtin_popcountll(c->days) >= DAYS_MIN &&
                     c->days >> 30 && c->months & (c->months >> 1) &&
                     __builtin_popcountll(c->years) <= YEARS_MAX;
@@ -316,11 +316,19 @@ static const char *find_doubt(const struct mapping *m, const struct mapping_colu
     if (e->proof_flags[0] & SPELLING_LIST && c->lists == c->grouped &&
         !(e->flags[0] & SPELLING_QUANTITY))
         return "its values with commas may be lists. --decimal point reads them as numbers";
-    uint64_t commas = 0;
+    uint64_t commas = 0, points = 0;
+    bool has_open_commas = false;
     for (const struct mapping_column *other = m->columns; other < m->columns + s->column_count;
          other++)
-        if (other->number.either == other->values && !s->columns[other - m->columns].is_marked_text)
+        if (other->number.either == other->values &&
+            !s->columns[other - m->columns].is_marked_text) {
             commas += mapping_proofs(&other->number, 1);
+            points += mapping_proofs(&other->number, 0);
+            has_open_commas |= other->has_comma && other->number.ambiguous;
+        }
+    /* Values such as "1,250" have no other explanation then. */
+    if (has_open_commas && !points && mapping_may_guess(m))
+        return NULL;
     if (s->delimiter == ',' && mapping_proofs(e, 1) && commas < MAPPING_PROOFS_MIN &&
         !c->has_cents && !(e->proof_flags[1] & SPELLING_GROUPED))
         return "too few values have a decimal comma. --decimal comma reads them as numbers";

@@ -252,7 +252,7 @@ unsigned spelling_time(struct field f)
 int spelling_date_separator(struct field f)
 {
     take_range(&f, '0', '9', 0);
-    return take(&f, "/") ? 1 : take(&f, ".") ? 2 : take(&f, "-") ? 3 : 0;
+    return take(&f, "/") ? 1 : take(&f, ".") ? SPELLING_DOT : take(&f, "-") ? 3 : 0;
 }
 
 bool spelling_is_number_or_date(struct field f)

@@ -25,7 +25,7 @@ enum spelling {
     SPELLING_RISING = 1 << 14,   /* That end is later than the start, as in "10:00-12:00". */
 };
 
-enum { SPELLING_SEPARATORS = 4 };
+enum { SPELLING_DOT = 2, SPELLING_SEPARATORS = 4 };
 
 /* What a new table would make of a text, if the rest of its column were similar. */
 enum spelling_fate { SPELLING_STAYS_TEXT, SPELLING_STAYS_EQUAL, SPELLING_CHANGES };

@@ -1,5 +1,5 @@
 #!/bin/sh
-# A file import changes no value on thin evidence, rejects only bad rows, and reads its own exports.
+# A file import changes no value silently on thin evidence, rejects only bad rows, and reads its own exports.
 . "$(dirname "$0")/common.sh"
 NODES=1 start_cluster "$1"
 ask() { sql "$(node_url 1)" -c "$1" 2>&1; }
@@ -25,6 +25,10 @@ loads() { # COLUMNS ROWS CONTENT OPTION...
     shift 2
     imports 0 "$@"
     check "the rows of t$number" "$expected" "$(rows "t$number")"
+}
+guesses() { # COLUMNS ROWS CONTENT
+    loads "$@"
+    says 'the evidence is weak'
 }
 counts() { # COUNT CONTENT
     next
@@ -59,15 +63,23 @@ loads '' '(0.02,x)(1.14,y)' 'a,b\n"0,02",x\n"1,14",y\n'
 next 'a numeric, b int'
 imports 3 'a,b\n1.250,3\n2.500,"4,5"\n' --rejects "$DIR/rejects"
 check 'a rejected cell decides nothing' '(1.250,3)' "$(rows "t$number")"
-stops 'a numeric, b numeric' '"1.250" in column "a" is ambiguous' 'a,b\n1.250,3\n2.500,"4,5"\n'
-stops 'a numeric' ambiguous 'a\n1.250\n2.500\n"4,5"\n'
-stops '' ambiguous 'a;b\n1.250;3\n2.500;4,5\n'
-stops '' ambiguous 'a;b\n1,250;3\n2,500;4.5\n'
+guesses 'a numeric, b numeric' '(1250,3)(2500,4.5)' 'a,b\n1.250,3\n2.500,"4,5"\n'
+guesses 'a numeric' '(1250)(2500)(4.5)' 'a\n1.250\n2.500\n"4,5"\n'
+guesses '' '(1250,3)(2500,4.5)' 'a;b\n1.250;3\n2.500;4,5\n'
+guesses '' '(1.250,4.5)' 'a,b\n"1,250","4,5"\n'
+stops '' '"1.250" in column "a" is ambiguous' 'a;b;c\n1.250;4,5;4.5\n'
+stops '' ambiguous 'a,b,c\nu,7.850,1.125\nv,2.131,2.250\nw,594,3.125\nTotal,10.575,\n'
+guesses '' '(1250,3)(2500,4.5)' 'a;b\n1,250;3\n2,500;4.5\n'
 loads '' '(1250,3.5)(2,4.5)(3,0.5)' 'a;b\n1.250;3,5\n2;4,5\n3;0,5\n'
 loads '' '(101,102,103,1234500)(7,12300)' 'a,b\n"101,102,103","1,234,500"\n7,"12,300"\n'
 stops '' ambiguous 'a,b\n03/25/2024,01.02.2024\n03/26/2024,01.02.2024\n'
 stops '' ambiguous 'a\n03/25/2024\n01.02.2024\n'
-stops '' ambiguous 'a,b\n03/25/2024,01/02/2024\n'
+guesses '' '(2024-03-25,2024-01-02)' 'a,b\n03/25/2024,01/02/2024\n'
+guesses '' '(2024-03-25,2024-01-02)' 'a,b\n03.25.2024,01.02.2024\n'
+guesses '' '(2024-03-25,2024-02-01)' 'a,b\n25/03/2024,01.02.2024\n'
+counts 13 "a\n$(seq -f %02g/01/2024 13)"
+says 'the day first, but'
+stops '' ambiguous 'a,b,c\n03/25/2024,25/03/2024,01/02/2024\n'
 stops '' ambiguous 'a\n01/02/2024\n03/25/2024\n03/26/2024\n27/03/2024\n'
 loads '' '(2024-03-25,2024-01-02)(2024-03-26,)' 'a,b\n03/25/2024,01/02/2024\n03/26/2024,\n'
 
