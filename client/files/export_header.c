@@ -217,13 +217,16 @@ void export_header_watch(struct export_header *h, const char *const *values)
         return;
     }
     int filled = 0;
-    bool repeats_header = h->count > 1, is_total = false;
+    bool repeats_header = h->count > 1, is_total = false, has_text = false;
     for (int i = 0; i < h->count; i++) {
         repeats_header = repeats_header && values[i] && strcmp(values[i], h->columns[i].name) == 0;
         if (!values[i])
             continue;
         struct field f = {values[i], strlen(values[i])};
-        is_total |= !filled++ && !h->columns[i].is_typed && totals_is_common_label(f);
+        /* An import looks for the label after any empty strings. */
+        is_total |= !has_text && !h->columns[i].is_typed && totals_is_common_label(f);
+        has_text |= f.len > 0;
+        filled++;
         watch_value(h, &h->columns[i], f);
     }
     h->needs_mark |= !filled || repeats_header;

@@ -38,6 +38,9 @@ for last in "NULL, NULL, NULL, NULL" "'Total', 1, '1', 'x'" "'x', 1.5, '1', 'x'"
         FROM generate_series(1, 480) i UNION ALL SELECT $last"
     returns "long$number" "long${number}_csv" csv
 done
+ask "CREATE VIEW indented AS SELECT repeat('x', 9000) AS a, 'y' AS b FROM generate_series(1, 480)
+    UNION ALL SELECT '', 'Total'"
+returns indented indented_csv csv
 
 # ---- random tables ----
 ask "CREATE EXTENSION hstore; CREATE EXTENSION vector; CREATE TYPE mood AS ENUM ('NA', 'Total', '1');
