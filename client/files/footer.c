@@ -42,11 +42,16 @@ static bool begins_note(struct field f)
                               "Примечание|注|註|说明|說明|资料来源|資料來源|数据来源|출처|");
 }
 
-/* Returns true for "References" and "Notes on the method". */
+/* Returns true for "References" and "Notes on the method", but not for "Notes payable". */
 static bool heads_notes(struct field f)
 {
     const char *space = memchr(f.text, ' ', f.len);
-    f.len = space ? (size_t)(space - f.text) : f.len;
+    if (space) {
+        const char *word = space + 1, *end = memchr(word, ' ', f.text + f.len - word);
+        if (!end || !spelling_is_one_of((struct field){word, end - word}, "on|to|for|about|and|"))
+            return false;
+        f.len = space - f.text;
+    }
     return spelling_is_one_of(f, "notes|footnotes|sources|references|");
 }
 
@@ -118,7 +123,7 @@ static bool is_note(const struct footer *f, const struct source *s, int column, 
     if (is_apart && (begins_note(text) || (is_among_numbers && has_phrase(text, PHRASE_BYTES_MIN) &&
                                            text.len > f->longest[column])))
         return true;
-    if (s->sheet && is_detached && !f->has_lone_data && heads_notes(text))
+    if (s->sheet && is_detached && !f->has_lone_data && heads_notes(spelling_trim(text)))
         return true;
     if (!s->sheet && (!is_detached || text.len < PHRASE_BYTES_MIN))
         return false;

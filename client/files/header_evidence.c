@@ -184,10 +184,21 @@ static bool has_numbered_names(const struct column *columns, int count)
            (year_count >= SHAPED_VALUES_MIN || word_count);
 }
 
+/* Returns true if a heading could be a value in a row such as "x,failed,NaN". */
+static bool may_be_value(const struct column *c)
+{
+    if (ispunct((uint8_t)*c->heading))
+        return true;
+    if (c->heading_shape & IS_DATA)
+        return c->heading_shape & HAS_DIGIT || !strcmp(c->heading, "NaN") ||
+               !strcmp(c->heading, "nan");
+    return c->data_count * 2 <= c->count && !has_distinct_heading(c);
+}
+
 static void conclude(const struct column *columns, int count, struct header_evidence *e)
 {
     int filled = 0, distinct = 0, compounds = 0;
-    bool has_digits = false;
+    bool has_possible_value = false;
     for (const struct column *c = columns; c < columns + count; c++) {
         bool has_data = c->data_count * 2 > c->count, is_data = c->heading_shape & IS_DATA;
         e->is_text &= !has_data && !is_data;
@@ -195,7 +206,7 @@ static void conclude(const struct column *columns, int count, struct header_evid
         if (!c->heading_len)
             continue;
         filled++;
-        has_digits |= is_data && c->heading_shape & HAS_DIGIT;
+        has_possible_value |= may_be_value(c);
         e->has_code |= c->count >= CATEGORY_VALUES_MIN && !c->has_other_pattern;
         e->has_names |= has_data && !is_data;
         distinct += !is_data && has_distinct_heading(c);
@@ -205,7 +216,7 @@ static void conclude(const struct column *columns, int count, struct header_evid
     e->has_code &= !distinct;
     e->has_usual_names = count > 1 && compounds == count;
     /* "Inf" and "Nan" are also words. */
-    bool has_number_words = !e->is_words && !has_digits && e->has_names;
+    bool has_number_words = !e->is_words && !has_possible_value && e->has_names;
     e->has_numbered_names = has_number_words || has_numbered_names(columns, count);
     e->has_values = !e->has_names && !(distinct && compounds) && has_values(columns, count);
 }

@@ -33,7 +33,7 @@ struct grid {
 
 /* What a row has in the columns of numbers. */
 struct tally {
-    int words, different_words, units, numbers, unexpected_years;
+    int words, different_words, units, numbers, nans, unexpected_years;
 };
 
 static enum kind kind_of(struct field f)
@@ -158,6 +158,7 @@ static struct tally tally_row(const struct grid *g, int at)
         if (!g->has_numbers[i])
             continue;
         t.numbers += c.kind >= NUMBER;
+        t.nans += c.kind == PLACEHOLDER && strcasecmp(c.text, "nan") == 0;
         t.unexpected_years += c.kind == YEAR && !g->has_years[i];
         /* A word that recurs in its column is a value, such as "absent". */
         if (c.kind != WORD || recurs_below(g, at, i))
@@ -231,7 +232,7 @@ static bool may_be_data(const struct grid *g, int first, int at, int different_m
 static bool has_words_above_numbers(const struct grid *g, int at)
 {
     struct tally t = tally_row(g, at);
-    return g->rows[at].filled > 1 && !g->rows[at].has_fraction && t.words > t.numbers &&
+    return g->rows[at].filled > 1 && !g->rows[at].has_fraction && t.words > t.numbers + t.nans &&
            (!t.numbers || t.different_words > 2);
 }
 

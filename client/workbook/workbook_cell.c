@@ -60,7 +60,7 @@ void workbook_cell_define_format(struct workbook *w, uint64_t id, const char *co
         w->meanings[id] = meaning_of(code);
 }
 
-int workbook_cell_put_bare(struct workbook *w, const char *text, struct err *err)
+static int begin_cell(struct workbook *w, const char *text, bool may_be_heading, struct err *err)
 {
     if (!workbook_range_has(w->sheet->range, w->row, w->column))
         return 0;
@@ -75,7 +75,7 @@ int workbook_cell_put_bare(struct workbook *w, const char *text, struct err *err
         return 0;
     workbook_header_add_cell(w);
     workbook_layout_add_cell(&w->runs, w->row, w->column, *text != '"',
-                             workbook_header_is_cell_bold(w));
+                             may_be_heading && workbook_header_is_cell_bold(w));
     for (; w->written_row < w->row; w->written_row++, w->written_column = 0)
         putc_unlocked('\n', w->out);
     for (; w->written_column < w->column; w->written_column++)
@@ -85,11 +85,26 @@ int workbook_cell_put_bare(struct workbook *w, const char *text, struct err *err
     return 0;
 }
 
+int workbook_cell_put_bare(struct workbook *w, const char *text, struct err *err)
+{
+    return begin_cell(w, text, true, err);
+}
+
+/* Returns true for a text that stands for a missing number. "Na" is the heading for sodium. */
+static bool is_placeholder(const char *text, size_t len)
+{
+    static const char *const words[] = {"NA", "n/a", "N/A", "#N/A", "NULL", "-", "–", "..."};
+    for (size_t i = 0; i < sizeof words / sizeof *words; i++)
+        if (strlen(words[i]) == len && memcmp(words[i], text, len) == 0)
+            return true;
+    return false;
+}
+
 int workbook_cell_put_text(struct workbook *w, const char *text, size_t len, struct err *err)
 {
     if (!len || !workbook_range_has(w->sheet->range, w->row, w->column))
         return 0;
-    if (workbook_cell_put_bare(w, "\"", err))
+    if (begin_cell(w, "\"", !is_placeholder(text, len), err))
         return err->code;
     if (!w->out)
         return 0;

@@ -411,6 +411,13 @@ check 'a second bold header' '(x,1,2)(y,4,5) (z,7,9)' "$(rows headings_bold_a1_c
 check 'words in regular type' 4 "$(ask 'SELECT count(*) FROM headings_regular')"
 loads '' '(1,2.5)(2,3)' 'Year;Inf\n1;2.5\n2;3\n'
 stops '' 'whether line 1 has' 'x;Inf\ny;2.5\nz;3\n'
+for first in x,failed,Inf name,failed,NaN name,-,Inf; do
+    stops '' 'whether line 1 has' "$first\ny,1,2\nz,3,4\nw,5,6\n"
+done
+tool import "$BOOKS/sparse.xlsx"
+for sheet in payable funds bold; do
+    check "the rows without numbers in the sheet $sheet" 5 "$(ask "SELECT count(*) FROM sparse_$sheet")"
+done
 tool import "$BOOKS/pivot.xlsx"
 check 'pivot tables with and without totals' '(x,1)(y,3) (x,1)(y,3)(z,2)' "$(rows pivot_means) $(rows pivot_open)"
 check 'the header of a pivot table of text' '(x)(y)' "$(rows pivot_list)"
