@@ -92,7 +92,8 @@ int rpc_listen(struct task *task, struct rpc *rpc, const char *host, uint16_t po
         return rc;
     rpc->port = listener_port(rpc->listener);
     rpc_core_of(rpc, task->core)->fibers++;
-    rpc->acceptor = task_spawn(task->core, TASK_CONSENSUS, "rpc_accept", rpc_accept_loop, rpc);
+    rpc->listener_core = task->core;
+    task_spawn(task->core, TASK_CONSENSUS, "rpc_accept", rpc_accept_loop, rpc);
     return 0;
 }
 
@@ -136,7 +137,7 @@ static void stop_core(struct task *task, void *arg)
     struct rpc *rpc = arg;
     struct rpc_core *rc = rpc_core_of(rpc, task->core);
     rc->stopping = true;
-    if (rpc->acceptor && rpc->acceptor->core == task->core && rpc->listener) {
+    if (rpc->listener_core == task->core && rpc->listener) {
         listener_close(rpc->listener);
         rpc->listener = NULL;
     }

@@ -189,7 +189,7 @@ struct rpc {
     struct lock versions_lock;
     struct intmap versions; /* node id -> struct rpc_version */
     struct listener *listener;
-    struct task *acceptor;
+    struct core *listener_core; /* Only this core may touch the listener. */
     uint16_t port;
 };
 
