@@ -71,7 +71,11 @@ ask 1 'SELECT cairn_node_drain(1, true)' >/dev/null
 ask 1 'SELECT cairn_node_drain(1)' >/dev/null
 check 'changes of the cluster, but no dry runs' '1 1' "$(entries 'FINALIZE UPGRADE') $(entries 'ALTER NODE 1.*node_drain')"
 
-ask 1 'INSERT INTO vault SELECT generate_series(1, 40000)'
+# Only a table of 1 MB is rewritten by a job. These rows keep that size when they are compressed.
+ask 1 'ALTER TABLE vault ADD pad text'
+ask 1 "INSERT INTO vault SELECT i, encode(sha512(int4send(i)), 'hex') FROM generate_series(1, 40000) i"
+ask 1 'BEGIN; ALTER TABLE vault ALTER n TYPE int2; COMMIT' >/dev/null
+check 'a rewrite that fails in a transaction' 1 "$(entries '"public.vault".*TYPE int2","sqlstate":"22003"')"
 ask 1 'ALTER TABLE vault ALTER n TYPE smallint' >/dev/null
 check 'a rewrite that fails' '1 1' "$(entries 'TYPE smallint') $(entries 'public.vault.*smallint","job":[0-9]*,"sqlstate":"22003"')"
 ask 1 'ALTER TABLE vault ALTER n TYPE bigint'

@@ -16,6 +16,7 @@
 #include "planner/catalog/deparse/rebind.h"
 #include "planner/catalog/deparse/system_def.h"
 #include "server/sql/constraint/foreign.h"
+#include "server/sql/ddl/common/ddl_access.h"
 #include "server/sql/ddl/common/ddl_deferral.h"
 #include "server/sql/ddl/common/ddl_partition_validate.h"
 #include "server/sql/ddl/ddl_relabel.h"
@@ -62,6 +63,7 @@ static int make_twin(struct ddl *d, const struct cat_object *table, struct cat_o
         return rc;
     }
     *out = twin;
+    ddl_note_changed(d, table->oid); /* The audit log must name it even if the rewrite fails. */
     return ddl_put(d, NULL, twin, err);
 }
 
