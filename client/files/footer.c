@@ -232,7 +232,7 @@ static void deduce_decimal_marks(const struct totals *t, struct source *s)
             s->columns[i].decimal_mark = t->is_found[i][0] ? '.' : ',';
 }
 
-static void skip_rows(struct footer *f, struct source *s, struct buf *scratch)
+static void skip_rows(struct footer *f, struct source *s, bool has_stopped, struct buf *scratch)
 {
     uint64_t start = f->totals_line ? f->totals_line : f->notes_line;
     s->footer_line = s->sheet ? start : f->certain_line;
@@ -254,7 +254,7 @@ static void skip_rows(struct footer *f, struct source *s, struct buf *scratch)
                     s->footer_line, f->last_line,
                     f->totals_line == s->footer_line ? "the totals of the rows above and any notes"
                                                      : "notes");
-    if (start != s->footer_line) {
+    if (start != s->footer_line && !has_stopped) {
         s->doubtful_line = start;
         source_note(s,
                     "Line %" PRIu64 " is loaded as data, although totals or notes may begin there. "
@@ -286,12 +286,13 @@ int footer_find(struct source *s, struct err *err)
         bytes += s->raw.len + (s->raw.text[s->raw.len] == '\r' ? 2 : 1);
         add_row(f, s, &scratch);
     }
+    bool has_stopped = s->is_unclear;
     s->is_unclear = false;
     int code = 0;
     if (!s->has_row && f->doubtful_line)
         code = totals_report(s, f->doubtful_line, f->doubtful_line, err);
     else if (!s->has_row)
-        skip_rows(f, s, &scratch);
+        skip_rows(f, s, has_stopped, &scratch);
     buf_done(&scratch);
     free(f);
     return code;

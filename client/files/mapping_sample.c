@@ -230,6 +230,7 @@ int mapping_sample(struct mapping *m, struct err *err)
     struct source *s = m->source;
     struct totals totals = {0};
     uint64_t bytes = 0, text_bytes = 0, rows = 0, wordy_line = 0, shown_us = 0;
+    uint64_t last_total_line = 0; /* Its message waits, because it may yet stop the import. */
     bool is_typed = !s->is_json, has_text = s->is_json;
     for (int i = 0; i < s->column_count; i++) {
         is_typed &= *s->columns[i].type || s->columns[i].is_constant;
@@ -246,10 +247,12 @@ int mapping_sample(struct mapping *m, struct err *err)
             return err->code;
         uint64_t total_line =
             s->delimiter && !s->is_export ? totals_find(&totals, s, &m->scratch) : 0;
-        if (total_line && !s->sheet)
-            totals_warn(s, total_line);
-        else if (total_line && totals_report(s, totals.first_line, total_line, err))
+        if (total_line && s->sheet && totals_report(s, totals.first_line, total_line, err))
             return err->code;
+        if (total_line && !s->sheet) {
+            totals_warn(s, last_total_line);
+            last_total_line = total_line;
+        }
         if (!s->has_row)
             break;
         bool has_data = observe_row(m, &text_bytes);
@@ -259,6 +262,7 @@ int mapping_sample(struct mapping *m, struct err *err)
             backup_progress(&shown_us, "examined %" PRIu64 " rows", rows);
     }
     backup_progress_clear();
+    totals_warn(s, last_total_line);
     m->is_partial = s->has_row && !is_typed;
     if (!s->column_count)
         return err_set(err, ERR_BAD_COPY_FILE_FORMAT,

@@ -155,7 +155,7 @@ uint64_t totals_find(struct totals *t, const struct source *s, struct buf *scrat
 void totals_warn(struct source *s, uint64_t line)
 {
     const char *skipped = s->options->skip_lines;
-    if (line == s->noted_total_line || (s->doubtful_line && line >= s->doubtful_line))
+    if (!line || line == s->noted_total_line || (s->doubtful_line && line >= s->doubtful_line))
         return;
     s->noted_total_line = line;
     if (!skipped)

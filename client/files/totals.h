@@ -21,7 +21,7 @@ struct totals {
     uint64_t first_line; /* Where the totals begin that totals_find has returned. */
 };
 
-/* Returns true for a label at which the last row of a CSV file stops the import. The list must not
+/* Returns true for a label that stops a CSV import unless data follows it. The list must not
  * grow, because released versions load the rows with other labels. */
 bool totals_is_common_label(struct field f);
 /* Returns true if the field is a word such as "Total". */
@@ -39,7 +39,7 @@ bool totals_match(const struct totals *t, const struct source *s, bool has_label
                   struct buf *scratch);
 /* Adds the current row, or finishes if the source has ended. Returns a line of totals, or 0. */
 uint64_t totals_find(struct totals *t, const struct source *s, struct buf *scratch);
-/* Notes that a line is loaded although it may have totals. */
+/* Notes that a line is loaded although it may have totals. Line 0 stands for none. */
 void totals_warn(struct source *s, uint64_t line);
 /* Fails because of the totals from `first` to `line`. With --skip-lines, it only notes the
  * line. */

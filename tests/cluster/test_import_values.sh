@@ -115,7 +115,10 @@ imports 5 'Price (£)\n8\n'
 check 'similar headings keep their columns' '(,9)(10,9)(10,9)' "$(rows "t$number")"
 stops 'price int, price_2 int' 'is similar' 'Price (€),Price ($)\n9,10\n'
 loads '"A+" int, "A-" int' '(1,2)' 'a-,a+\n2,1\n'
-warns 'a,b\nx,1\ny,2\nTotal,4\nSource:,survey\n'
+for footer in 'Total,4\nSource:,survey' 'Total,3\nSource: survey,' 'Total,3\n\nSource: survey' 'Sum,3\nConfidential,\nDraft,'; do
+    stops '' 'line 4 looks like a row of totals' "a,b\nx,1\ny,2\n$footer\n"
+done
+warns 'a,b\nx,oil\nTotal,oil\ny,\n'
 warns 'a,b\nx,1\ny,2\nNorth total,3\nz,7\n'
 warns 'a,b\nTotal,3\nx,1\ny,2\n'
 loads '' '(Total,5)(x,1)(y,2)' 'a,b\nx,1\nTotal,5\ny,2\n'
@@ -226,10 +229,11 @@ loads '' '(1,2,3,4)(2,3,4,5)(3,4,5,6)' 'year,5-9,1-4,0\n1,2,3,4\n2,3,4,5\n3,4,5,
 loads '' "(w,absent,,)$loaded(zz,absent,,)" "a,b,c,d\nw,absent,,\n${body}zz,absent,,"
 stops '' 'line 2 looks like a row of units' "a,b,c,d\nw,absent,ill,\n$body"
 body=$(seq 11 22 | sed 's/.*/r&,&,2/') loaded=$(echo "$body" | sed 's/.*/(&)/' | tr -d '\n')
-for footer in 'Toplam,198.4,' 'North total,198,24' ',198,' 'Total Recall,198,2' 'Razem,500,9' 'Total,198,24\nZoe,,' \
+for footer in 'Toplam,198.4,' 'North total,198,24' ',198,' 'Total Recall,198,2' 'Razem,500,9' \
     '\nThe Lord of the Rings and other stories,,' '\nMission: Impossible,,' '\n,,figures are provisional' '\nNote: new members,,\nZoe,,'; do
     warns "a,b,c\n$body\n$footer\n"
 done
+stops '' 'line 14 looks like a row of totals' "a,b,c\n$body\nTotal,198,24\nZoe,,\n"
 warns "a,b,c\nTotal Recall,198,2\n$body"
 warns 'a,b\n1,x\n2,y\n3,z\nnot yet assigned,'
 for footer in 'Total,198,24' '合计,198,' 'Total,198.4,' 'Total,198,24\nSource: a survey' 'Fuente: INE' \
