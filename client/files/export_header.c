@@ -216,22 +216,22 @@ void export_header_watch(struct export_header *h, const char *const *values)
         h->is_outdated |= h->needs_mark && !h->is_marked;
         return;
     }
-    int filled = 0, text_count = 0;
-    bool repeats_header = h->count > 1, is_total = false, has_numbers = false;
+    int filled = 0;
+    bool repeats_header = h->count > 1, is_total = false, has_text = false;
     for (int i = 0; i < h->count; i++) {
         repeats_header = repeats_header && values[i] && strcmp(values[i], h->columns[i].name) == 0;
         if (!values[i])
             continue;
         struct field f = {values[i], strlen(values[i])};
         /* An import looks for the label after any empty strings. */
-        is_total |= !text_count && !h->columns[i].is_typed && totals_is_common_label(f);
-        has_numbers = has_numbers || (h->has_open_total && spelling_is_number_or_date(f));
-        text_count += f.len > 0;
+        is_total |= !has_text && !h->columns[i].is_typed && totals_is_common_label(f);
+        h->needs_mark |= !has_text && h->has_open_total && totals_may_begin_footer(f);
+        has_text |= f.len > 0;
         filled++;
         watch_value(h, &h->columns[i], f);
     }
     h->needs_mark |= !filled || repeats_header;
-    h->has_open_total = is_total || (h->has_open_total && !(has_numbers && text_count > 1));
+    h->has_open_total = is_total;
 }
 
 void export_header_advise(const struct export_header *h)

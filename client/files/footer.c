@@ -21,7 +21,7 @@ struct footer {
     uint64_t phrase_line;             /* The first of those that are adjacent phrases. */
     uint64_t first_line, last_line, empty_count, wide_count, label_count;
     int indent_max;         /* The most empty cells that a row has begun with. */
-    uint64_t doubtful_line; /* A last row that has sums, and may be data. */
+    uint64_t doubtful_line; /* The last row of values has sums, and may be data. */
     uint64_t certain_line;  /* The rows from here cannot be data of a CSV file, or 0. */
     bool begins_with_label; /* The first row has a label such as "Total". */
     int filled_max;
@@ -180,7 +180,9 @@ static void add_values(struct footer *f, const struct source *s, int indent, int
                      (has_label ? s->sheet || terms >= LABELED_TERMS_MIN
                                 : (is_proven || is_match) && terms >= TOTALS_TERMS_MIN));
     f->totals_line = is_total ? f->totals.first_line : 0;
-    f->doubtful_line = !is_total && s->sheet && is_bare_sum ? s->line : 0;
+    bool is_doubtful = s->sheet ? !is_total && is_bare_sum
+                                : has_label && has_labeled_sum && totals_is_common_label(first);
+    f->doubtful_line = is_doubtful ? s->line : 0;
     bool is_certain = has_label && f->totals_line == s->line &&
                       (totals_is_common_label(first) || (is_match && terms >= TOTALS_TERMS_MIN));
     f->certain_line = is_certain ? s->line : 0;
@@ -232,7 +234,7 @@ static void deduce_decimal_marks(const struct totals *t, struct source *s)
             s->columns[i].decimal_mark = t->is_found[i][0] ? '.' : ',';
 }
 
-static void skip_rows(struct footer *f, struct source *s, bool has_stopped, struct buf *scratch)
+static void skip_rows(struct footer *f, struct source *s, struct buf *scratch)
 {
     uint64_t start = f->totals_line ? f->totals_line : f->notes_line;
     s->footer_line = s->sheet ? start : f->certain_line;
@@ -254,7 +256,7 @@ static void skip_rows(struct footer *f, struct source *s, bool has_stopped, stru
                     s->footer_line, f->last_line,
                     f->totals_line == s->footer_line ? "the totals of the rows above and any notes"
                                                      : "notes");
-    if (start != s->footer_line && !has_stopped) {
+    if (start != s->footer_line) {
         s->doubtful_line = start;
         source_note(s,
                     "Line %" PRIu64 " is loaded as data, although totals or notes may begin there. "
@@ -286,13 +288,16 @@ int footer_find(struct source *s, struct err *err)
         bytes += s->raw.len + (s->raw.text[s->raw.len] == '\r' ? 2 : 1);
         add_row(f, s, &scratch);
     }
-    bool has_stopped = s->is_unclear;
+    /* Totals that have stopped the reading of a CSV file will stop its import too. */
+    bool skips_totals = !s->sheet && f->totals_line && f->totals_line == f->certain_line;
+    bool will_stop = !s->sheet && s->is_unclear && !skips_totals;
     s->is_unclear = false;
     int code = 0;
-    if (!s->has_row && f->doubtful_line)
-        code = totals_report(s, f->doubtful_line, f->doubtful_line, err);
-    else if (!s->has_row)
-        skip_rows(f, s, has_stopped, &scratch);
+    if (!s->has_row && f->doubtful_line && !skips_totals)
+        code = totals_report(s, f->doubtful_line, f->doubtful_line,
+                             s->sheet ? f->doubtful_line : f->last_line, err);
+    else if (!s->has_row && !will_stop)
+        skip_rows(f, s, &scratch);
     buf_done(&scratch);
     free(f);
     return code;

@@ -247,7 +247,8 @@ int mapping_sample(struct mapping *m, struct err *err)
             return err->code;
         uint64_t total_line =
             s->delimiter && !s->is_export ? totals_find(&totals, s, &m->scratch) : 0;
-        if (total_line && s->sheet && totals_report(s, totals.first_line, total_line, err))
+        if (total_line && s->sheet &&
+            totals_report(s, totals.first_line, total_line, total_line, err))
             return err->code;
         if (total_line && !s->sheet) {
             totals_warn(s, last_total_line);

@@ -28,6 +28,7 @@ struct csv {
     bool is_checking_mark; /* Skipped rows are read too, because one may have the marked value. */
     bool has_common_label; /* The row at total_line has a label that stops the import. */
     bool has_row_name;     /* The first row begins with a quoted field. */
+    uint64_t last_line;    /* That of the latest row. */
     struct buf unquoted, header;
 };
 
@@ -293,7 +294,9 @@ static void track_totals(const struct source *s)
     while (!label->len && label + 1 < s->fields + c->count)
         label++;
     c->row_count++;
-    c->has_common_label &= c->has_total_numbers;
+    if (c->last_line == c->total_line)
+        c->has_common_label &= c->has_total_numbers && totals_may_begin_footer(*label);
+    c->last_line = s->line;
     if (totals_is_label(*label)) {
         c->has_common_label = label - s->fields < 2 && totals_is_common_label(*label);
         c->total_line = totals_label_is_category(++c->label_count, c->row_count) ? 0 : s->line;
@@ -325,8 +328,9 @@ static bool looks_like_prose(const struct source *s)
 static int finish_rows(struct source *s, struct err *err)
 {
     const struct csv *c = s->state;
-    if (c->total_line && (s->sheet || c->has_common_label))
-        return totals_report(s, c->total_line, c->total_line, err);
+    if (c->total_line && (s->sheet || (c->has_common_label && !s->footer_line)))
+        return totals_report(s, c->total_line, c->total_line,
+                             s->sheet ? c->total_line : c->last_line, err);
     if (c->total_line && s->is_loading)
         totals_warn(s, c->total_line);
     return 0;

@@ -41,6 +41,11 @@ bool totals_is_mentioned(struct field f)
     return false;
 }
 
+bool totals_may_begin_footer(struct field f)
+{
+    return f.len && (f.text[f.len - 1] == ':' || memmem(f.text, f.len, ": ", 2));
+}
+
 bool totals_label_is_category(uint64_t label_count, uint64_t row_count)
 {
     return label_count > 2 && label_count * 5 > row_count;
@@ -169,16 +174,16 @@ void totals_warn(struct source *s, uint64_t line)
             line);
 }
 
-int totals_report(struct source *s, uint64_t first, uint64_t line, struct err *err)
+int totals_report(struct source *s, uint64_t first, uint64_t line, uint64_t last, struct err *err)
 {
     if (!s->options->skip_lines) {
         s->is_unclear = true;
         err_set(err, ERR_BAD_COPY_FILE_FORMAT, "line %" PRIu64 " looks like a row of totals", line);
-        if (first < line)
+        if (first < last)
             return err_hint(err,
                             "Give --skip-lines %" PRIu64 "-%" PRIu64
                             ", or --skip-lines none to load those lines.",
-                            first, line);
+                            first, last);
         return err_hint(err, "Give --skip-lines %" PRIu64 ", or --skip-lines none to load it.",
                         line);
     }

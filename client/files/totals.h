@@ -28,6 +28,8 @@ bool totals_is_common_label(struct field f);
 bool totals_is_label(struct field f);
 /* Also accepts labels such as "North total", which are no evidence without a matching sum. */
 bool totals_is_mentioned(struct field f);
+/* Returns true for a text such as "Source: survey", which shows a footer below totals. */
+bool totals_may_begin_footer(struct field f);
 /* Returns true if so many rows have such a label that it is a value, like "men" and "women". */
 bool totals_label_is_category(uint64_t label_count, uint64_t row_count);
 /* Returns true if a field of the current row, which is not yet added, is the sum of its column. */
@@ -41,8 +43,9 @@ bool totals_match(const struct totals *t, const struct source *s, bool has_label
 uint64_t totals_find(struct totals *t, const struct source *s, struct buf *scratch);
 /* Notes that a line is loaded although it may have totals. Line 0 stands for none. */
 void totals_warn(struct source *s, uint64_t line);
-/* Fails because of the totals from `first` to `line`. With --skip-lines, it only notes the
- * line. */
-MUST_CHECK int totals_report(struct source *s, uint64_t first, uint64_t line, struct err *err);
+/* Fails because of the totals at `line`, and advises skipping `first` to `last`. With --skip-lines,
+ * it only notes the line. */
+MUST_CHECK int totals_report(struct source *s, uint64_t first, uint64_t line, uint64_t last,
+                             struct err *err);
 
 #endif

@@ -44,6 +44,8 @@ returns indented indented_csv csv
 ask "CREATE VIEW footed AS SELECT repeat('x', 9000) AS a, i AS b FROM generate_series(1, 480) i
     UNION ALL SELECT 'Total', 7 UNION ALL SELECT 'Source: survey', NULL"
 returns footed footed_csv csv
+ask "CREATE VIEW summed (a, b) AS VALUES ('x', 1), ('y', 2), ('Total', 3), ('Draft', NULL)"
+returns summed summed_csv csv
 
 # ---- random tables ----
 ask "CREATE EXTENSION hstore; CREATE EXTENSION vector; CREATE TYPE mood AS ENUM ('NA', 'Total', '1');

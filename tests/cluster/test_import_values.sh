@@ -118,6 +118,13 @@ loads '"A+" int, "A-" int' '(1,2)' 'a-,a+\n2,1\n'
 for footer in 'Total,4\nSource:,survey' 'Total,3\nSource: survey,' 'Total,3\n\nSource: survey' 'Sum,3\nConfidential,\nDraft,'; do
     stops '' 'line 4 looks like a row of totals' "a,b\nx,1\ny,2\n$footer\n"
 done
+for total in 3 4; do
+    stops '' '--skip-lines 4-6' "a,b\nx,1\ny,2\nTotal,$total\n\nSource: survey\n"
+    loads '' '(x,1)(y,2)' "a,b\nx,1\ny,2\nTotal,$total\n\nSource: survey\n" --skip-lines 4-6
+done
+counts 4 'a,b\nx,1\ny,2\nz,4\nTotal,5\nGrand total,12\n'
+warns 'a,b\nShell,10\nTotal,7\nBP,\n'
+warns 'a,b,c\nShell,UK,10\nTotal,FR,7\nBP,UK,NA\nEni,IT,NA\n'
 warns 'a,b\nx,oil\nTotal,oil\ny,\n'
 warns 'a,b\nx,1\ny,2\nNorth total,3\nz,7\n'
 warns 'a,b\nTotal,3\nx,1\ny,2\n'
