@@ -14,7 +14,11 @@ endif
 # Compiles the code generators in tools/, which run during the build. Set it when cross-compiling.
 HOST_CC ?= $(CC) $(CFLAGS) $(LDFLAGS)
 OPT ?= -O2
-DEBUG_INFO ?= -g
+# The level for code that is off the path of queries and commits (tools/compile.mk).
+COLD_OPT ?= $(OPT:-O2=-O1)
+LEVEL = $(OPT)
+# Line tables are enough for backtraces and profiles. DEBUG_INFO=-g adds variables for a debugger.
+DEBUG_INFO ?= -g1
 # WERROR=1 makes warnings errors. The test targets set it; a user's build does not, because each new
 # compiler release brings new warnings.
 WERROR ?=
@@ -28,8 +32,8 @@ SEMANTICS := -ffp-contract=off -fno-strict-aliasing -fsigned-char
 # How the sources are read. The analyzer and the linters get these options from `make source-flags`.
 SOURCE_FLAGS := -std=gnu11 -D_GNU_SOURCE -I. -I$(B)/gen
 # This variable is expanded late, because the variants below change OPT and HARDEN.
-CFLAGS_ALL = $(SOURCE_FLAGS) $(DEBUG_INFO) $(OPT) $(WARN) $(HARDEN) $(SEMANTICS) \
-              -fno-omit-frame-pointer -MMD -MP $(CFLAGS)
+CFLAGS_ALL = $(SOURCE_FLAGS) $(DEBUG_INFO) $(LEVEL) $(WARN) $(HARDEN) $(SEMANTICS) \
+              -fno-omit-frame-pointer -pipe -MMD -MP $(CFLAGS)
 LDFLAGS_ALL := -pie -Wl,-z,relro,-z,now,--build-id=sha1 $(LDFLAGS)
 ALLOCATOR := -ljemalloc
 ifeq ($(VARIANT),asan)
@@ -53,10 +57,8 @@ HARDEN := -fPIE --coverage
 LDFLAGS_ALL += --coverage
 endif
 # Instrumentation causes false maybe-uninitialized warnings in gcc; the plain build checks for those.
-# Sanitizer reports need only line tables, which compile faster than full debug information.
 ifneq ($(filter asan tsan coverage,$(VARIANT)),)
 WARN += -Wno-maybe-uninitialized
-DEBUG_INFO := -g1
 endif
 LIBS_SYS := -luv -lssl -lcrypto -lprotobuf-c -llz4 -lzstd -lgmp -lm -lpthread -ldl $(ALLOCATOR)
 
@@ -93,23 +95,7 @@ $(foreach f,$(LAYERS),$(eval $(call LAYER_RULES,$(f))))
 
 libs_of = $(foreach n,$(1) $(NEEDS_$(1)),$(B)/lib/lib$(n).a)
 
-# The compiler's diagnostics are printed and also kept in NAME.o.warnings. With WERROR=1, an object that
-# has such a file is compiled again. So `make test` reuses the objects of `make demo` and still fails on
-# each warning in them.
-define COMPILE
-@mkdir -p $(@D)
-$(if $(V),,@echo "  CC    $<")
-$(if $(V),,@)$(CC) $(CFLAGS_ALL) -c -o $@ $< 2>$@.warnings; status=$$?; \
-	if [ -s $@.warnings ]; then cat $@.warnings >&2; else rm $@.warnings; fi; exit $$status
-endef
-$(B)/obj/%.o: %.c
-	$(COMPILE)
-$(B)/obj/gen/%.o: $(B)/gen/%.c
-	$(COMPILE)
-ifneq ($(WERROR),)
-.PHONY: recompile
-$(basename $(shell find $(B)/obj -name '*.o.warnings' 2>/dev/null)): recompile
-endif
+include tools/compile.mk
 
 # A unit test in tests/unit/LAYER/ links that layer, the layers it needs, and tests/support/.
 UNIT_SRC := $(shell find tests/unit -name 'test_*.c' 2>/dev/null | LC_ALL=C sort)
@@ -158,12 +144,12 @@ $(B)/tests/sql/access: $(B)/obj/tests/sql/access.o
 # A second make builds the programs, because some rules depend on what is installed when make starts.
 test test-long:
 	@deploy/deps.sh build test browser
-	@$(MAKE) --no-print-directory -j"$$(nproc)" WERROR=1 test-programs
+	@tools/build.sh WERROR=1 test-programs
 	@tests/run.sh $(if $(filter test,$@),--short,--long) $(B)
 test-programs: all $(UNIT_BIN) $(TEST_PROGRAMS)
 # Upgrades a cluster under load from the previous release, which is built from the history.
 # PREVIOUS_BUILD can name a directory that already has that release's cairnd and cairnctl.
-PREVIOUS_RELEASE := 989bf026a9e738531dd4ec94322e4e8b524fee08
+PREVIOUS_RELEASE := 11c9618368d8f42f07d125018f0e28a865a6e9a2
 PREVIOUS_BUILD ?= build/releases/$(PREVIOUS_RELEASE)
 .PHONY: upgrade-test previous-release source-flags
 upgrade-test:

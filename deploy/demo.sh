@@ -15,7 +15,7 @@ PORT=${CAIRN_DEMO_PORT:-7432}
 TOUR=
 [ -t 0 ] && [ -t 1 ] || TOUR=yes
 deploy/deps.sh build
-make -s --no-print-directory -j"$(nproc)" B="$B" all
+tools/build.sh B="$B" all
 
 mkdir -p build
 DIR=${CAIRN_DEMO_DIR:-$([ "$TOUR" ] && mktemp -d build/tour.XXXXXX || echo build/demo)}
