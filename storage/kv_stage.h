@@ -56,8 +56,8 @@ MUST_CHECK int kv_stage_drop(struct task *task, const struct kv_stage *stage,
 MUST_CHECK int kv_stage_close(struct task *task, struct kv *kv, uint64_t job,
                               struct kv_tables tables, struct err *err);
 
-/* Keeps the garbage collection threshold at or below `ts` in the groups of `sources`. The hold
- * replaces the job's previous one. It ends when the sources are dropped, or KV_STAGE_HOLD_HOURS
+/* Keeps the garbage collection threshold of `sources` at or below `ts`. The hold replaces the job's
+ * previous one on them. It ends when `ts` is 0, when they are dropped, or KV_STAGE_HOLD_HOURS
  * after the last call. A read of versions that were collected fails as usual. */
 MUST_CHECK int kv_stage_hold(struct task *task, const struct kv_stage *stage,
                              struct kv_tables sources, hlc_time ts, struct err *err);

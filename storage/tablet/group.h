@@ -105,6 +105,9 @@ struct group_machine_ops {
     /* Whether this or a later command may adopt files from a tablet of this storage, as far as the
      * state store tells. Required if `adopts` is set. */
     bool (*may_adopt_from)(void *machine, uint64_t storage);
+    /* Returns the garbage collection threshold of one storage, from the state store alone. It never
+     * falls, and is at most the group's. If this is NULL, all storages have the group's. */
+    hlc_time (*gc_threshold)(const struct group *group, uint64_t storage);
 };
 
 /* ---- inside apply ---- */

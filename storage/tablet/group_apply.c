@@ -381,8 +381,7 @@ void group_gc_threshold_set(struct group_apply *apply, hlc_time threshold)
     if (threshold <= group->gc_threshold)
         return;
     group->gc_threshold = threshold;
-    for (size_t i = 0; i < group->n_tablets; i++)
-        lsm_horizon_set(group->tablets[i]->lsm, threshold);
+    group_tablets_set_horizons(group);
 }
 
 hlc_time group_gc_threshold(const struct group *group)

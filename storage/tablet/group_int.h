@@ -286,6 +286,9 @@ void group_proposals_fail(struct group *group, enum group_outcome outcome);
 /* A snapshot at index, term takes the place of the log. */
 void group_proposals_overtaken(struct group *group, raft_index index, raft_term term);
 struct group_tablet *group_tablet_find(const struct group *group, struct tablet_id id);
+hlc_time group_storage_gc_threshold(const struct group *group, uint64_t storage);
+/* Passes each tablet's garbage collection threshold to its LSM tree. */
+void group_tablets_set_horizons(struct group *group);
 struct group_tablet *group_tablet_add(struct group *group, struct lsm *lsm, struct tablet_id id,
                                       uint32_t durable_version);
 /* A large command's fiber lets others go first after some writes; its tablets are not frozen

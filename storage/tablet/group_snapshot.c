@@ -479,8 +479,7 @@ void group_state_replace(struct group *group, const struct group_checkpoint_head
     group->applied_term = group->complete_term = group->checkpoint_term = head->term;
     group->marks_count = 0;
     group->log_cut = head->index;
-    for (size_t i = 0; i < group->n_tablets; i++)
-        lsm_horizon_set(group->tablets[i]->lsm, head->gc_threshold);
+    group_tablets_set_horizons(group);
     group->store->config.machine->state_loaded(group->machine);
 }
 

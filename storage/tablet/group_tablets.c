@@ -49,6 +49,19 @@ struct group_tablet *group_tablet_find(const struct group *group, struct tablet_
     return group->tablets[at];
 }
 
+hlc_time group_storage_gc_threshold(const struct group *group, uint64_t storage)
+{
+    const struct group_machine_ops *machine = group->store->config.machine;
+    return machine->gc_threshold ? machine->gc_threshold(group, storage) : group->gc_threshold;
+}
+
+void group_tablets_set_horizons(struct group *group)
+{
+    for (size_t i = 0; i < group->n_tablets; i++)
+        lsm_horizon_set(group->tablets[i]->lsm,
+                        group_storage_gc_threshold(group, group->tablets[i]->id.storage));
+}
+
 struct group_tablet *group_tablet_add(struct group *group, struct lsm *lsm, struct tablet_id id,
                                       uint32_t durable_version)
 {
@@ -66,7 +79,7 @@ struct group_tablet *group_tablet_add(struct group *group, struct lsm *lsm, stru
     group->tablets[at] = tablet;
     group->n_tablets++;
     if (group->gc_threshold)
-        lsm_horizon_set(lsm, group->gc_threshold);
+        lsm_horizon_set(lsm, group_storage_gc_threshold(group, id.storage));
     return tablet;
 }
 

@@ -6,6 +6,7 @@
 #include "base/config/optimization.h"
 #include "base/mem.h"
 #include "storage/txn/entry/txn_stage.h"
+#include "storage/txn/entry/txn_table_hold.h"
 #include "storage/txn/gateway/kv_counter_writer.h"
 #include "storage/txn/gateway/kv_txn.h"
 #include "storage/txn/group/journal_news.h"
@@ -129,6 +130,7 @@ const struct group_machine_ops kv_machine_ops = {
     .lull = lull,
     .adopts = needs_fiber,
     .may_adopt_from = may_adopt_from,
+    .gc_threshold = txn_table_gc_threshold,
 };
 
 /* ---- the node's life ------------------------------------------------------------------------ */

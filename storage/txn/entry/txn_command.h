@@ -34,6 +34,7 @@
  *     'Y' + storage: since when it is there (u64) and how it came (u8 enum txn_made)
  *     'V' + storage: the table from which resharding copied it (txn_copy.h)
  *     'J' + job: its fence and its garbage collection hold (txn_stage.h)
+ *     'U' + storage, job: a hold on one table (txn_table_hold.h)
  *     'W', 'X', 'Z': the change journal (txn_journal.h)
  *
  * Table locks (gates) are kept locks with TXN_GATES. All that a transaction has in a group lie in

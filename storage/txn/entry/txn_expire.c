@@ -2,8 +2,10 @@
 #include "storage/txn/entry/txn_expire.h"
 
 #include "storage/txn/entry/txn_stage.h"
+#include "storage/txn/entry/txn_table_hold.h"
 
-static bool is_expired(char letter, const struct group_state_item *item, hlc_time before)
+static bool is_expired(const struct group *group, char letter, const struct group_state_item *item,
+                       hlc_time before)
 {
     struct txn_record record;
     struct txn_forbid forbid;
@@ -22,9 +24,12 @@ static bool is_expired(char letter, const struct group_state_item *item, hlc_tim
                bulk.filling == TXN_BULK_DROPPED && bulk.stamp < before;
     case 'J':
         return txn_stage_is_expired(item, before);
+    case 'U':
+        return txn_table_hold_is_expired(item, before);
     case 'V':
     case 'Y':
-        return item->value_len >= 9 && load_le64(item->value) < before;
+        return item->value_len >= 9 && load_le64(item->value) < before &&
+               load_le64(item->value) < txn_table_gc_threshold(group, load_be64(item->key + 1));
     case 'F':
         return txn_forbid_decode(item->value, item->value_len, &forbid) && forbid.stamp < before;
     default:
@@ -39,7 +44,7 @@ static void expire_letter(struct group_apply *apply, char letter, hlc_time befor
     struct buf keys = {0};
     group_state_seek(group_apply_group(apply), &it, &letter, 1, NULL, 0);
     while (group_state_next(&it, &item))
-        if (is_expired(letter, &item, before))
+        if (is_expired(group_apply_group(apply), letter, &item, before))
             buf_put_sized(&keys, item.key, item.key_len);
     struct buf_reader in = buf_reader_of(keys.data, keys.len);
     while (buf_reader_left(&in)) {
@@ -54,6 +59,7 @@ void txn_expire(struct group_apply *apply, const struct txn_command *command)
 {
     for (const char *letter = "RFMSBJ"; *letter; letter++)
         expire_letter(apply, *letter, command->stamp);
+    expire_letter(apply, 'U', command->ts);
     expire_letter(apply, 'Y', command->ts);
     expire_letter(apply, 'V', command->ts);
 }

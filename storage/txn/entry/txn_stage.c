@@ -7,6 +7,7 @@
 #include "storage/sst/sst_compress.h"
 #include "storage/tablet/recovery_record.h"
 #include "storage/txn/entry/txn_copy.h"
+#include "storage/txn/entry/txn_table_hold.h"
 
 #define HOLD_US (KV_STAGE_HOLD_HOURS * UINT64_C(3600000000))
 
@@ -191,6 +192,7 @@ static void close_job(struct group_apply *apply, const struct txn_command *comma
     for (size_t at = 0; at < tables.len; at += sizeof(storage_id))
         drop_if_staged(apply, command->txn.number, load_le64(tables.data + at));
     buf_done(&tables);
+    txn_table_hold_release_all(apply, command->txn.number);
     store_job(apply, command->txn.number,
               &(struct job_state){.stamp = command->stamp, .is_closed = true});
 }
@@ -262,6 +264,11 @@ static bool apply_item(struct group_apply *apply, const struct txn_command *comm
         job->hold = command->ts;
         job->held_table = item->storage;
         job->stamp = command->stamp;
+        return true;
+    case TXN_STAGE_HOLD_TABLES:
+        job->hold = 0;
+        txn_table_hold_set(apply, id, item->storage, command->ts,
+                           hlc_make(hlc_micros(command->stamp) + HOLD_US, 0));
         return true;
     default:
         return exists;

@@ -30,7 +30,8 @@ enum txn_stage_op {
     TXN_STAGE_SEAL, /* It precedes the adoption. An item with data ends a copy (txn_copy.h). */
     TXN_STAGE_DROP,
     TXN_STAGE_CLOSE,
-    TXN_STAGE_HOLD, /* The entry's `ts` is the hold. */
+    TXN_STAGE_HOLD,        /* The entry's `ts` is a hold on the whole group. */
+    TXN_STAGE_HOLD_TABLES, /* It replaces TXN_STAGE_HOLD from TABLE_HOLD_LEVEL on. */
 };
 
 /* Begins an entry with one item. */
@@ -49,7 +50,7 @@ uint64_t txn_stage_apply(struct group_apply *apply, const struct txn_command *co
                          struct txn_answer *answer);
 /* Returns whether the value of a 'J' key belongs to a job that was closed before `before`. */
 bool txn_stage_is_expired(const struct group_state_item *item, hlc_time before);
-/* Returns the lowest hold that is in force at `now`, or HLC_MAX. */
+/* Returns the lowest hold on the whole group that is in force at `now`, or HLC_MAX. */
 hlc_time txn_stage_oldest_hold(struct group *group, hlc_time now);
 
 #endif

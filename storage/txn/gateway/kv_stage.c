@@ -246,6 +246,8 @@ int kv_stage_hold(struct task *task, const struct kv_stage *stage, struct kv_tab
                   hlc_time ts, struct err *err)
 {
     struct operation hold = {.op = TXN_STAGE_HOLD, .tables = sources, .ts = ts};
+    if (store_level(stage->kv->store) >= TABLE_HOLD_LEVEL)
+        hold.op = TXN_STAGE_HOLD_TABLES;
     return run(task, stage, hold, err);
 }
 

@@ -188,7 +188,7 @@ static int commit(struct txn_backfill *b, struct err *err)
     struct txn_group *g = b->g;
     struct txn_answer answer;
     struct kv_read read = {.txn = b->call->txn, .read_ts = b->call->read_ts};
-    if (txn_check_read(b->task, g, &read, b->result, err) ||
+    if (txn_check_read(b->task, g, &read, 0, b->result, err) ||
         read_leases_revoke_written(b->task, g, &b->call->txn, err))
         return err->code;
     struct lock_txn *txn = find_txn(b);

@@ -4,6 +4,7 @@
 #include "storage/lsm/lsm_history.h"
 #include "storage/tablet/group_retired.h"
 #include "storage/txn/entry/txn_hold.h"
+#include "storage/txn/entry/txn_table_hold.h"
 #include "storage/txn/leader/txn_leader.h"
 #include "storage/txn/route/txn_route.h"
 
@@ -100,7 +101,7 @@ static int close_timestamp(struct task *task, struct txn_group *g, const struct 
     for (;;) {
         bool ended;
         hlc_time outcome_ts;
-        int code = txn_check_read(task, g, &read, result, err);
+        int code = txn_check_read(task, g, &read, id.storage, result, err);
         if (code || result->status != TXN_OK)
             return code;
         txn_group_note_read(g, id.storage, id.shard, &(struct kv_span){0}, ts, &call->txn);
@@ -172,9 +173,12 @@ int txn_eval_history(struct task *task, struct txn_group *g, const struct txn_ca
     }
     flags |= has_columns(lsm_schema(lsm), in) ? 0 : HISTORY_NARROWED;
     bool is_copy = call->op == TXN_OP_COPY_READ;
+    /* No snapshot is older than the group's threshold, so a first round needs no older versions. */
+    hlc_time oldest = group_gc_threshold(g->group);
     if (is_copy && !range.known)
-        range.floor = group_gc_threshold(g->group);
-    if (range.floor < group_gc_threshold(g->group) || (is_held && range.known && !is_marked)) {
+        range.floor = oldest < range.ts ? oldest : range.ts;
+    if (range.floor < txn_table_gc_threshold(g->group, id.storage) ||
+        (is_held && range.known && !is_marked)) {
         range.floor = range.ts;
         flags |= HISTORY_COLLECTED;
     }

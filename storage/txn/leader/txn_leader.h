@@ -119,9 +119,9 @@ bool txn_has_locks(const struct txn_group *g, const struct kv_txn_id *id, uint64
 bool txn_is_serving(const struct txn_group *g, struct txn_result *result);
 /* Checks that this replica may serve a read at read->read_ts. It checks leadership, the leader
  * lease, the highest read timestamp that a majority has allowed, the garbage collection threshold
- * and the clock (transactions.md, R5). */
+ * and the clock (transactions.md, R5). `table` is the storage whose holds count, or 0. */
 int txn_check_read(struct task *task, struct txn_group *g, const struct kv_read *read,
-                   struct txn_result *result, struct err *err) MUST_CHECK;
+                   storage_id table, struct txn_result *result, struct err *err) MUST_CHECK;
 /* Merges a timestamp from the requesting node `gateway` into the local hybrid logical clock. If the
  * timestamp is too far ahead, the function retries for up to 500 ms and then fails. Retrying helps
  * because a node whose wall clock was wrong and has been corrected may still be far ahead, and its

@@ -7,6 +7,7 @@
 #include "base/encoding/row.h"
 #include "base/mem.h"
 #include "storage/txn/entry/txn_spill.h"
+#include "storage/txn/entry/txn_table_hold.h"
 #include "storage/txn/group/txn_spill_tablet.h"
 #include "storage/txn/leader/txn_copy_conflicts.h"
 #include "storage/txn/leader/txn_follower_check.h"
@@ -364,8 +365,14 @@ static int fail_too_old(struct err *err)
     return err_set(err, ERR_SNAPSHOT_TOO_OLD, "snapshot too old");
 }
 
+static bool is_too_old(const struct txn_group *g, const struct kv_read *read, storage_id table)
+{
+    return read->read_ts < group_gc_threshold(g->group) &&
+           read->read_ts < txn_table_gc_threshold(g->group, table);
+}
+
 int txn_check_read(struct task *task, struct txn_group *g, const struct kv_read *read,
-                      struct txn_result *result, struct err *err)
+                   storage_id table, struct txn_result *result, struct err *err)
 {
     for (;;) {
         int code = txn_merge_clock(task, g, read->txn.gateway, read->read_ts, err);
@@ -373,7 +380,7 @@ int txn_check_read(struct task *task, struct txn_group *g, const struct kv_read 
             return code;
         if (!txn_is_serving(g, result))
             return 0;
-        if (read->read_ts < group_gc_threshold(g->group))
+        if (is_too_old(g, read, table))
             return fail_too_old(err);
         if (read->read_ts <= group_read_limit(g->group) ||
             (g->kv->faults & TXN_FAULT_STALE_LEASE_READ))
@@ -577,7 +584,7 @@ int txn_scan_open(struct task *task, struct txn_group *g, const struct kv_read *
     result->retry = KV_RETRY_NONE;
     if (read->has_writes && !(g->kv->faults & TXN_FAULT_TRAIL_UNREAD))
         (void)txn_claim_await(task, g, &read->txn, read->read_seq);
-    int code = txn_check_read(task, g, read, result, err);
+    int code = txn_check_read(task, g, read, spec->schema->id, result, err);
     if (!code && result->status == TXN_OK && hold && !has_locks(g, read, hold))
         return txn_fail_locks_lost(result, err);
     struct txn_use use = {.txn = &read->txn,
@@ -601,7 +608,7 @@ int txn_scan_open(struct task *task, struct txn_group *g, const struct kv_read *
         return txn_fail_schema(spec->schema->id, result, err); /* dropped while it waited */
     if (hold && !has_locks(g, read, hold))
         return txn_fail_locks_lost(result, err);
-    if (read->read_ts < group_gc_threshold(g->group))
+    if (is_too_old(g, read, spec->schema->id))
         return fail_too_old(err); /* it moved on while somebody was waited for */
     if (txn_serial_misses_spilled(g, read, spec->schema->id, spec->shard))
         return txn_fail_restart(result, err);
@@ -609,7 +616,7 @@ int txn_scan_open(struct task *task, struct txn_group *g, const struct kv_read *
     code = check_age(g, read, spec->schema, limit, &lsm, result, err);
     if (code)
         return code;
-    assert(limit >= read->read_ts && read->read_ts >= group_gc_threshold(g->group)); /* R4, R5 */
+    assert(limit >= read->read_ts && !is_too_old(g, read, spec->schema->id)); /* R4, R5 */
     struct txn_scan *scan = create_scan(spec);
     pin_rows(scan, g, read, lsm);
     if (!txn_group_is_leading(g, term) || !txn_is_serving(g, result)) {

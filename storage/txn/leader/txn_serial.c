@@ -179,7 +179,7 @@ int txn_eval_certify(struct task *task, struct txn_group *g, const struct txn_ca
      * the highest timestamp at which its predecessor could have served reads, and that then covers
      * this transaction (transactions.md, V7). */
     if (!code)
-        code = txn_check_read(task, g, &read, result, err);
+        code = txn_check_read(task, g, &read, 0, result, err);
     while (!code && result->status == TXN_OK && verdict == SERIAL_WAIT) {
         struct serial_txn *txn = find_by_ticket(g, call, ticket);
         if (!txn || stamp < txn->stamp) {
@@ -219,7 +219,7 @@ int txn_eval_defer(struct task *task, struct txn_group *g, const struct txn_call
         return fail_malformed(err);
     /* After this check, any SERIALIZABLE transaction that registers with this leader or a later one
      * has a later snapshot. */
-    int code = txn_check_read(task, g, &read, result, err);
+    int code = txn_check_read(task, g, &read, 0, result, err);
     for (int turn = 0; !code && result->status == TXN_OK && verdict == SERIAL_WAIT && turn < 2;
          turn++) {
         verdict = find_by_ticket(g, call, ticket)

@@ -1,0 +1,52 @@
+/* txn_table_hold.c: stores the holds of jobs in a group's state. See txn_table_hold.h. */
+#include "storage/txn/entry/txn_table_hold.h"
+
+#include "storage/txn/entry/txn_command.h"
+
+enum { TABLE_AT = 1, JOB_AT = 9, KEY_BYTES = 17, EXPIRY_AT = 8, VALUE_BYTES = 16 };
+
+void txn_table_hold_set(struct group_apply *apply, uint64_t job, storage_id table, hlc_time ts,
+                        hlc_time expiry)
+{
+    uint8_t key[KEY_BYTES], value[VALUE_BYTES];
+    hlc_time threshold = txn_table_gc_threshold(group_apply_group(apply), table);
+    store_be64(key + txn_key_storage(key, 'U', table), job);
+    store_le64(value, ts > threshold ? ts : threshold);
+    store_le64(value + EXPIRY_AT, expiry);
+    if (ts)
+        group_state_put(apply, key, sizeof key, value, sizeof value);
+    else
+        group_state_del(apply, key, sizeof key);
+}
+
+void txn_table_hold_release_all(struct group_apply *apply, uint64_t job)
+{
+    struct group_state_iter it;
+    struct group_state_item item;
+    struct buf keys = {0};
+    group_state_seek(group_apply_group(apply), &it, "U", TABLE_AT, NULL, 0);
+    while (group_state_next(&it, &item))
+        if (load_be64(item.key + JOB_AT) == job)
+            buf_put(&keys, item.key, KEY_BYTES);
+    for (size_t at = 0; at < keys.len; at += KEY_BYTES)
+        group_state_del(apply, keys.data + at, KEY_BYTES);
+    buf_done(&keys);
+}
+
+bool txn_table_hold_is_expired(const struct group_state_item *item, hlc_time now)
+{
+    return load_le64(item->value + EXPIRY_AT) < now;
+}
+
+hlc_time txn_table_gc_threshold(const struct group *group, storage_id table)
+{
+    uint8_t prefix[TXN_KEY_MAX];
+    struct group_state_iter it;
+    struct group_state_item item;
+    hlc_time threshold = group_gc_threshold(group);
+    group_state_seek(group, &it, prefix, txn_key_storage(prefix, 'U', table), NULL, 0);
+    while (group_state_next(&it, &item))
+        if (load_le64(item.value) < threshold)
+            threshold = load_le64(item.value);
+    return threshold;
+}

@@ -1,0 +1,23 @@
+/* txn_table_hold.h: the holds with which jobs keep old row versions of single tables
+ * (resharding.md, T15). They need TABLE_HOLD_LEVEL.
+ *
+ * The garbage collection threshold of a table is the lowest of its group's threshold and its holds.
+ * It never falls, because a hold is never set below it. The state store has one key for each hold:
+ *
+ *     'U' + storage + job (big endian)     0  u64 timestamp of the hold     8  u64 its expiry
+ */
+#ifndef CAIRN_STORAGE_TXN_ENTRY_TXN_TABLE_HOLD_H
+#define CAIRN_STORAGE_TXN_ENTRY_TXN_TABLE_HOLD_H
+
+#include "storage/kv.h"
+#include "storage/tablet/group.h"
+
+/* Sets or replaces the job's hold on a table. A `ts` of 0 releases it. */
+void txn_table_hold_set(struct group_apply *apply, uint64_t job, storage_id table, hlc_time ts,
+                        hlc_time expiry);
+void txn_table_hold_release_all(struct group_apply *apply, uint64_t job);
+bool txn_table_hold_is_expired(const struct group_state_item *item, hlc_time now);
+/* Returns the oldest timestamp at which the group's tablets of a table can be read. */
+hlc_time txn_table_gc_threshold(const struct group *group, storage_id table);
+
+#endif
