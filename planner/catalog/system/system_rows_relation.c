@@ -89,6 +89,21 @@ static void visit_relations(struct system_rows *rows, bool with_system, relation
 
 /* ---- pg_class ---- */
 
+static uint64_t count_partition_rows(struct system_rows *rows, const struct cat_object *table)
+{
+    const struct cat_object *partition;
+    uint64_t total = 0;
+    for (uint64_t at = 0; (partition = partition_next(rows->view, table, &at));) {
+        uint64_t n = 0, bytes;
+        if (is_partitioned(partition))
+            n = count_partition_rows(rows, partition);
+        else
+            rows->source->size(rows->source->ctx, partition->relation->schema, &n, &bytes);
+        total += n;
+    }
+    return total;
+}
+
 static void add_size(struct system_rows *rows, const struct kv_schema *schema, bool table)
 {
     uint64_t n = 0, bytes = 0;
@@ -198,6 +213,8 @@ static void add_class(struct system_rows *rows, const struct cat_object *obj)
     system_row_int(rows, "relam", kind == 'r' || kind == 'm' ? AM_HEAP : 0);
     system_row_int(rows, "relfilenode", kind == 'v' || kind == 'c' || kind == 'p' ? 0 : obj->oid);
     add_size(rows, r->schema, kind == 'r' && r->system);
+    if (kind == 'p' && rows->source && rows->source->size && system_row_wants(rows, "reltuples"))
+        system_row_float(rows, "reltuples", (double)count_partition_rows(rows, obj));
     system_row_bool(rows, "relhasindex", r->n_indexes > 0);
     system_row_bool(rows, "relisshared", is_shared(obj->oid));
     system_row_char(rows, "relpersistence", persistence_of(rows, obj));
