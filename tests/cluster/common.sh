@@ -164,6 +164,8 @@ node_url() { of_node "$1" sql; }
 node_http() { of_node "$1" http; }
 node_store() { of_node "$1" store; }
 sql() { psql -X -q -A -t -v ON_ERROR_STOP=1 "$@"; }
+# Removes the notices that cairn_check() sends only on a slow machine.
+without_progress() { sed '/^NOTICE:  checking /d'; }
 
 kill_node() { kill -KILL "$(node_pid "$1")"; }
 stop_node() {

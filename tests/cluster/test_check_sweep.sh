@@ -6,7 +6,7 @@
 export OPTIMIZATIONS=job_checkpoint_ms=1,check_sweep_bytes=0,check_divided_query_bytes=0
 use_ram_disk
 start_cluster "$1"
-q() { sql "$(node_url 2)" -c "$1" 2>&1; }
+q() { sql "$(node_url 2)" -c "$1" 2>&1 | without_progress; }
 inline() { q "BEGIN; SELECT cairn_check($1); COMMIT"; }
 sql "$(node_url 1)" <<'SQL' || exit 1
 CREATE FUNCTION is_fine(int) RETURNS bool LANGUAGE sql IMMUTABLE RETURN true;

@@ -6,7 +6,7 @@
 export NODES=1 CORES=2 OPTIMIZATIONS=job_checkpoint_ms=1
 use_ram_disk
 start_cluster "$1"
-q() { sql "$(node_url 1)" -c "$1" 2>&1; }
+q() { sql "$(node_url 1)" -c "$1" 2>&1 | without_progress; }
 pause() {
     q "SELECT cairn_job_pause($JOB)" >/dev/null
     job_await_state "$JOB" paused

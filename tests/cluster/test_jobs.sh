@@ -30,7 +30,7 @@ SQL
 
 # ---- results ----
 # A slow check also reports its progress.
-findings() { sql "$(node_url 2)" -c "$1" 2>&1 | grep -v '^NOTICE:  checking '; }
+findings() { sql "$(node_url 2)" -c "$1" 2>&1 | without_progress; }
 inline=$(findings 'BEGIN; SELECT cairn_check(); COMMIT')
 check 'a job finds what a check in a transaction finds' "$inline" "$(findings 'SELECT cairn_check()')"
 check 'its findings are kept' 'check|succeeded|100|public.bad' \

@@ -5,7 +5,9 @@
 . "$(dirname "$0")/common.sh"
 ask() { sql -v VERBOSITY=sqlstate "$(node_url 1 | sed "s|/cairn\$|/$1|")" -c "$2" 2>&1; }
 invalid_in() { ask "$1" "SELECT string_agg(relname, ' ' ORDER BY relname) FROM pg_index JOIN pg_class c ON c.oid = indexrelid WHERE NOT indisvalid"; }
-problems_in() { ask "$1" "SELECT (r -> 'findings') || (r -> 'skipped') FROM to_jsonb(cairn_check()) AS r"; }
+# A check that takes more than two seconds reports its progress in notices.
+checked() { PGOPTIONS=--client_min_messages=warning ask "$1" "SELECT $2 FROM to_jsonb(cairn_check()) AS r"; }
+problems_in() { checked "$1" "(r -> 'findings') || (r -> 'skipped')"; }
 
 NODES=1 start_cluster "${WRITER:-$1}"
 sql "$(node_url 1)" -f tests/cluster/restore_functions.sql || exit 1
@@ -38,8 +40,8 @@ check 'the indexes of a single table' '' "$(invalid_in cairn)"
 # repair DATABASE CHANGE: the change damages one index, and the command that the check prints repairs it.
 repair() {
     ask "$1" "$2"
-    check "the damage in $1" '["index"]' "$(ask "$1" "SELECT jsonb_path_query_array(cairn_check()::jsonb, '\$.findings.kind')")"
-    check "the repair in $1" '[]' "$(ask "$1" "$(ask "$1" "SELECT cairn_check() #>> '{findings,0,repair}'")")$(problems_in "$1")"
+    check "the damage in $1" '["index"]' "$(checked "$1" "jsonb_path_query_array(r, '\$.findings.kind')")"
+    check "the repair in $1" '[]' "$(ask "$1" "$(checked "$1" "r #>> '{findings,0,repair}'")")$(problems_in "$1")"
 }
 repair cairn 'UPDATE app.bonus SET points = points + 1'
 repair shop "ALTER ROLE tenant SET shop.salt = 'that''s'"

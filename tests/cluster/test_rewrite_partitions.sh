@@ -7,7 +7,7 @@ export OPTIMIZATIONS=online_rewrite_bytes=0,switch_locks_together=normal,switch_
 PARTITIONS=${PARTITIONS:-150}
 use_ram_disk
 start_cluster "$1"
-q() { sql "$(node_url 1)" -c "$1" 2>&1; }
+q() { sql "$(node_url 1)" -c "$1" 2>&1 | without_progress; }
 syncs() {
     curl -s --noproxy '*' "http://$(node_http 1)/metrics" |
         awk '/^cairn_log_syncs_total/ { sum += $2 } END { print sum }'

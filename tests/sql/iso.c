@@ -212,6 +212,35 @@ static void record_late(struct runner *r, int but)
     }
 }
 
+/* Returns whether the server reports that the session's statement waits for something other than a
+ * processor, a disk or another node. */
+static bool is_blocked(const struct iso_server *s, int session)
+{
+    char sql[200];
+    snprintf(sql, sizeof sql,
+             "SELECT FROM pg_stat_activity WHERE pid = %d AND (wait_event_type IN "
+             "('Lock', 'Timeout') OR pg_blocking_pids(pid) <> '{}')",
+             PQbackendPID(s->sessions[session]));
+    PGconn *c = PQconnectdb(s->urls[session % s->n_urls]);
+    PGresult *res = PQexec(c, sql);
+    bool blocked = PQntuples(res) > 0;
+    PQclear(res);
+    PQfinish(c);
+    return blocked;
+}
+
+/* Returns the answer of a statement that should wait, or NULL. On a busy machine, silence alone does
+ * not show that it has reached its wait. Nodes that a transcript may have paused are not asked. */
+static char *await_block(struct runner *r, int session)
+{
+    enum { ROUNDS_MAX = 10 };
+    for (int round = 1;; round++) {
+        char *got = iso_answer(&r->server, session, ISO_WAITS_MS);
+        if (got || r->nodes || round == ROUNDS_MAX || is_blocked(&r->server, session))
+            return got;
+    }
+}
+
 static void run_step(struct runner *r, const char *line, const char *want)
 {
     int session = line[0] - 'a';
@@ -238,8 +267,8 @@ static void run_step(struct runner *r, const char *line, const char *want)
         compare(r, line, want, "(answered before)\n");
         return;
     }
-    char *got = iso_answer(&r->server, session,
-                           r->record || waits ? ISO_WAITS_MS : ISO_PATIENCE_MS);
+    char *got = r->record || waits ? await_block(r, session)
+                                   : iso_answer(&r->server, session, ISO_PATIENCE_MS);
     if (r->record) {
         fprintf(r->out, "%s\n%s", line, got ? got : "waits\n");
         record_late(r, got ? -1 : session);
