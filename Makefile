@@ -62,6 +62,7 @@ WARN += -Wno-maybe-uninitialized
 endif
 LIBS_SYS := -luv -lssl -lcrypto -lprotobuf-c -llz4 -lzstd -lgmp -lm -lpthread -ldl $(ALLOCATOR)
 
+MAKEFLAGS += --no-builtin-rules
 .DEFAULT_GOAL := all
 .SECONDARY:
 .DELETE_ON_ERROR:
@@ -214,8 +215,8 @@ help:
 	@echo 'make deb             build a Debian package in build/dist/'
 	@echo 'make dist            build a source archive and a relocatable binary archive in build/dist/'
 	@echo 'make package-test    install, use and upgrade the packages in containers with systemd'
-	@echo 'make test            build and run the tests of every feature; JOBS=1 runs one test at a time'
-	@echo 'make test-long       run the static analyzer, the linters and the slow tests'
+	@echo 'make test            build and run one test of every feature; JOBS=1 runs one test at a time'
+	@echo 'make test-long       run the static analyzer, the linters and all other tests'
 	@echo 'make upgrade-test    upgrade a cluster under load from the previous release, or from PREVIOUS_BUILD=DIR'
 	@echo 'make test-programs   build all tests, for use with tests/run.sh build PATTERN...'
 	@echo 'make check           run only the unit tests'

@@ -44,7 +44,8 @@ trap 'rm -rf "$TMP"' EXIT
 # A list calls `suite TITLE` and then, for each test of that suite, one of these with NAME COMMAND...:
 #
 #   shared       The test tolerates a busy machine. JOBS shared tests run at once. When the sensitive
-#                tests have ended, JOBS / 2 further shared tests take their place.
+#                tests have ended, JOBS / 2 further shared tests take their place. A list without
+#                sensitive tests runs 3 * JOBS at once, because most tests wait for timers.
 #   sensitive    The test mostly waits, but its nodes must get a processor promptly. JOBS sensitive
 #                tests run beside the shared ones, at a higher priority. With JOBS=1 they run first.
 #   alone        The test needs the whole machine or changes what others use. It runs after the
@@ -59,12 +60,22 @@ sensitive() { enqueue sensitive "$@"; }
 alone() { enqueue alone "$@"; }
 background() { enqueue background "$@"; }
 
+# filtered FILTER LIST keeps the tests of a list for which `FILTER NAME` succeeds. The filter may give a
+# test another kind by setting the variable queue.
+filter=true
+filtered() {
+    filter=$1
+    "$2"
+    filter=true
+}
+
 # Appends the test's number to its queue, and writes the file $TMP/NUMBER.test with the suite, the
 # name and the words of the command, one on each line.
 selected=0
 enqueue() {
     queue=$1
     shift
+    "$filter" "$1" || return 0
     echo "$1" | grep -Ff "$TMP/patterns" >>"$TMP/names" || return 0
     selected=$((selected + 1))
     printf '%s\n' "$suite_title" "$@" >"$TMP/$selected.test"
@@ -144,8 +155,12 @@ run_test() {
         grep -a -m 5 '^FAILED: ' "$files.out"
         tail -c 6000 "$files.out" | awk '{ print "      " $0 }'
     fi >"$files.report"
-    flock "$TMP" cat "$files.report"
-    echo "$ok $bad" >"$files.result"
+    {
+        flock 9
+        echo "$ok $bad" >"$files.result"
+        set -- "$TMP"/*.result
+        sed "1s|\$| [$#/$selected]|" "$files.report"
+    } 9<"$TMP"
 }
 
 # A signal is passed down to the tests, which stop their nodes before the runner exits.
@@ -200,7 +215,7 @@ first_workers=$started
 start_workers "$JOBS" sensitive timeout -k 60 "$TEST_TIMEOUT"
 # shellcheck disable=SC2086
 wait $started
-start_shared $((JOBS == 1 ? 1 : niceness ? JOBS / 2 : 0))
+start_shared $((JOBS == 1 ? 1 : niceness ? JOBS / 2 : 2 * JOBS))
 # shellcheck disable=SC2086
 wait $first_workers $started
 start_workers 1 alone timeout -k 60 "$TEST_TIMEOUT"

@@ -3,7 +3,7 @@
 # commands suite, shared, sensitive, alone and background.
 #
 # A new tests/unit/*/test_*.c or tests/cluster/test_*.sh needs no entry here. It becomes a shared
-# test of `make test`.
+# test, and short.txt decides which of the two targets runs it.
 
 SQL_SUITE='SQL files'
 REPEATED_SUITE='SQL files, repeated on other topologies'
@@ -24,7 +24,26 @@ simulation() {
 
 # ---- make test ----
 
-list_short() {
+SHORT_PATTERNS=$(grep '^[^#]' tests/short.txt)
+is_short() {
+    set -f
+    for pattern in $SHORT_PATTERNS '!*'; do
+        # shellcheck disable=SC2254
+        case $1 in ${pattern#!}) break ;; esac
+    done
+    set +f
+    [ "$pattern" = "${pattern#!}" ]
+}
+
+# No test of the short list gets a low priority, at which other programs could starve it.
+keep_short() { is_short "$1" && { [ "$queue" = alone ] || queue=shared; }; }
+keep_long() { ! is_short "$1"; }
+
+list_short() { filtered keep_short list_features; }
+
+# ---- The tests that short.txt divides between the two targets ----
+
+list_features() {
     list_sql_files
     list_cluster_scripts
     list_unit_tests
@@ -44,7 +63,7 @@ list_short() {
     background console/check tests/console/check.sh
     background tidy/words tests/tidy/words.sh
     background tidy/build tests/tidy/build_test.sh
-    shared tidy/runner tests/tidy/runner_test.sh
+    shared tidy/runner env BUILD="$B" tests/tidy/runner_test.sh
     shared kubernetes/chart tests/kubernetes/chart_test.sh "$B"
 }
 
@@ -195,6 +214,8 @@ list_slow() {
     for name in changing_tables flips no_room rebalance; do
         script alone "$name"
     done
+
+    filtered keep_long list_features
 }
 
 # ---- make upgrade-test ----
@@ -206,7 +227,7 @@ list_upgrade() {
 
 # ---- make coverage ----
 
-# These are the tests of `make test` that run Cairn's code, with fewer seeds for the simulators. To
+# These are the tests of list_features that run Cairn's code, with fewer seeds for the simulators. To
 # save time, no test runs alone, so a test that is sensitive to load may fail here.
 list_coverage() {
     alone() { shared "$@"; }

@@ -322,7 +322,7 @@ end_rounds() {
     exit
 }
 
-# Prints the first two statements of each section of a file such as greedy.txt, for `make test`.
+# Prints the first two statements of each section of a file such as greedy.txt, for a quick run.
 short_form() { awk '/^#/ { n = 2 } !/^#/ && NF && n-- > 0' "$1"; }
 
 # slt_everywhere BUILD_DIR FILE... runs SQL test files and sends consecutive statements to different

@@ -229,8 +229,8 @@ static bool is_blocked(const struct iso_server *s, int session)
     return blocked;
 }
 
-/* Returns the answer of a statement that should wait, or NULL. On a busy machine, silence alone does
- * not show that it has reached its wait. Nodes that a transcript may have paused are not asked. */
+/* Returns the answer of a statement that should wait, or NULL. On a busy machine, silence does not
+ * show that it has reached its wait. Nodes that a transcript may have paused are not asked. */
 static char *await_block(struct runner *r, int session)
 {
     enum { ROUNDS_MAX = 10 };

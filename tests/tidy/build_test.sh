@@ -37,6 +37,12 @@ expect 'the test build fails a second time' 2 'error: ' compile WERROR=1
 expect "a user's build compiles the corrected file" 0 'CC ' compile
 expect 'the test build reuses an object without warnings' 0 'is up to date' compile WERROR=1
 
+# ---- progress ----
+
+steps() { tools/build.sh B="$DIR/steps" OPT=-O0 "$@" "$DIR/steps/obj/base/os/mem_wrap.o" "$DIR/steps/obj/base/heap.o"; }
+expect 'a failed build keeps its status' 2 'error: ' steps CFLAGS=--no-such-option
+expect 'the steps are numbered' 0 '[2/2]  CC ' steps
+
 # ---- a system without apt ----
 
 mkdir "$DIR/bin"

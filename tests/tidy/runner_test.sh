@@ -39,6 +39,7 @@ summary() {
 check 'both lists' \
     '0|suite first 4 passed, 0 failed|suite second 5 passed, 0 failed|9 passed, 0 failed' \
     "$(summary build good/)"
+check 'the progress' '1/5 2/5 3/5 4/5 5/5' "$(sed -n 's/^ok .*\[\(.*\)\]$/\1/p' "$DIR/out" | xargs)"
 check 'one list' '0|suite first 1 passed, 0 failed|1 passed, 0 failed' "$(summary --long build good/)"
 names='failed: bad/counted|failed: bad/crash|failed: bad/missing'
 check 'failures' "1|suite second 3 passed, 5 failed|$names|3 passed, 5 failed" "$(summary build bad/)"
@@ -64,6 +65,12 @@ kill "$runner"
 wait "$runner"
 check 'a signal ends the runner and its test' '1 ended' \
     "$? $([ -e "/proc/$(cat "$DIR/pid")" ] || echo ended)"
+
+names() { TEST_LISTS='' DRY_RUN=1 tests/run.sh "$@" "${BUILD:-build}" | awk '{ print $2 }'; }
+names >"$DIR/names"
+check 'no test is in both targets' '' "$(sort "$DIR/names" | uniq -d)"
+check 'every script is in a target' '' "$(cd tests && printf '%s\n' cluster/test_*.sh | grep -vxFf "$DIR/names")"
+check 'short.txt names existing tests' '' "$(grep -v '^#\|^$\|\*' tests/short.txt | tr -d '!' | grep -vxFf "$DIR/names")"
 
 echo 'event=group_leads' >"$DIR/n1.log"
 note_leaders
