@@ -218,4 +218,14 @@ BEGIN RAISE INFO '%', (SELECT command FROM pg_event_trigger_ddl_commands()); END
 CREATE TABLE shown ();
 \set VERBOSITY terse
 DROP FUNCTION secure CASCADE;
+CREATE PUBLICATION feed FOR TABLE secured, seen, TABLES IN SCHEMA public WITH (publish = insert);
+ALTER PUBLICATION feed DROP TABLES IN SCHEMA public;
+ALTER PUBLICATION feed SET TABLE secured WHERE (a > 0);
+ALTER PUBLICATION feed SET TABLE secured WHERE (a > 0), seen;
+ALTER PUBLICATION feed DROP TABLE seen;
+CREATE TABLE listed (a int);
+CREATE TABLE unlisted (a int);
+ALTER PUBLICATION feed ADD TABLE listed (a), unlisted;
+DROP TABLE listed, unlisted;
+DROP PUBLICATION feed;
 SELECT tag, count(*) FROM seen GROUP BY 1 ORDER BY tag COLLATE "C";

@@ -8,6 +8,7 @@
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/dependency.h"
 #include "planner/catalog/not_null.h"
+#include "planner/catalog/publication/publication.h"
 #include "server/sql/ddl/event/event_collect.h"
 #include "server/sql/session/ddl_event.h"
 
@@ -167,11 +168,15 @@ static void add_whole(struct collector *c)
     const struct cat_relation *r = obj->relation;
     bool is_alter = ast_is(alter_table_stmt, c->stmt);
     bool is_named = (!is_alter && intmap_get(&c->event->named, obj->oid)) ||
-                    ast_is(alter_default_privileges_stmt, c->stmt);
+                    ast_is(alter_default_privileges_stmt, c->stmt) ||
+                    ast_is(publication_stmt, c->stmt);
     if (ast_is(drop_owned_stmt, c->stmt) && r && r->sequence && r->sequence->owner_table)
         is_named = intmap_get(&c->event->named, r->sequence->owner_table) != NULL;
     bool is_normal = (obj->namespace_oid != obj->parent_oid && is_gone(c, obj->namespace_oid)) ||
                      uses_dropped(c, CAT_WHOLE, 0);
+    if (publication_is_member(obj)) /* Only its dependencies on columns are normal. */
+        is_normal =
+            is_gone(c, obj->parent_oid) && (publication_filter(obj) || publication_columns(obj));
     if (is_alter) /* Only a column's sequences and statistics go without CASCADE. */
         is_normal = !(r && r->sequence) && obj->class_oid != CLASS_COLUMN_GROUP;
     add_row(c, object_address_of(obj), is_named, is_normal);

@@ -66,7 +66,8 @@ bool event_trigger_may_drop(const struct ast_node *stmt)
 {
     if (!ast_is(alter_table_stmt, stmt))
         return ast_is(drop_stmt, stmt) || ast_is(drop_owned_stmt, stmt) ||
-               ast_is(alter_domain_stmt, stmt) || ast_is(alter_default_privileges_stmt, stmt);
+               ast_is(publication_stmt, stmt) || ast_is(alter_domain_stmt, stmt) ||
+               ast_is(alter_default_privileges_stmt, stmt);
     const struct ast_list *commands = ast_to(alter_table_stmt, stmt)->cmds;
     for (uint32_t i = 0; i < ast_count(commands); i++) {
         enum ast_alter_table_kind kind = ast_to(alter_table_cmd, commands->items[i])->kind;
