@@ -2,10 +2,12 @@
 #include "server/sql/builtin/host_size.h"
 
 #include "server/sql/monitor/stat_snapshot.h"
+#include "storage/kv_temp.h"
 
 enum { DEFAULT_TABLESPACE = 1663, GLOBAL_TABLESPACE = 1664 };
 
 struct sizing {
+    struct task *task;
     struct host_answer *answer;
     const struct record_set *tablets;
 };
@@ -15,6 +17,43 @@ static int64_t sum_storage(const struct sizing *z, const struct kv_schema *schem
     double size[TABLET_VALUE_COUNT];
     stat_snapshot_size(z->answer->host->session, z->tablets, schema, size);
     return (int64_t)size[TABLET_BYTES];
+}
+
+/* Reads a table whose tablets are empty, and returns false if it surely has no committed row. */
+static bool may_have_rows(const struct sizing *z, const struct kv_schema *schema)
+{
+    struct kv *kv = z->answer->host->session->node->kv;
+    struct kv_txn_options options = {.isolation = KV_READ_COMMITTED, .class_ = TASK_TXN};
+    struct kv_scan_spec spec = {.schema = schema, .with_key = true, .limit_hint = 1};
+    struct kv_txn *txn = kv_txn_begin(kv, &options);
+    struct kv_scan *scan;
+    struct batch *row = NULL;
+    struct kv_read read;
+    struct err unknown;
+    int rc = kv_read_latest(z->task, txn, &schema, 1, &read, &unknown);
+    if (!rc && !(rc = kv_scan_open(z->task, kv, txn, &read, &spec, &scan, &unknown))) {
+        rc = kv_scan_next(z->task, scan, 1, &row, &unknown);
+        kv_scan_close(z->task, scan);
+    }
+    /* An exclusive lock has waited for the earlier writers, so the size was right. */
+    bool is_empty = rc ? kv_txn_retry(txn) == KV_RETRY_GATE : !row;
+    batch_destroy(row);
+    kv_abort(z->task, txn);
+    return !is_empty;
+}
+
+/* Clients that copy a table by its blocks skip one of size 0. The size of a tablet is no proof,
+ * because a commit is acknowledged before its rows are applied, and a leader may not have answered.
+ * Other sessions cannot see a temporary table, or one that this transaction has made. */
+static int64_t sum_table(const struct sizing *z, const struct cat_object *table)
+{
+    const struct kv_schema *schema = table->relation->schema;
+    double size[TABLET_VALUE_COUNT];
+    bool is_reported = stat_snapshot_size(z->answer->host->session, z->tablets, schema, size);
+    if (size[TABLET_BYTES] > 0 || !schema || kv_is_temp(schema->id) ||
+        catalog_find(z->answer->view->catalog, table->oid) != table)
+        return (int64_t)size[TABLET_BYTES];
+    return !is_reported || may_have_rows(z, schema) ? STAT_BLOCK_BYTES : 0;
 }
 
 /* The primary key has no storage beside the table's. */
@@ -57,8 +96,8 @@ static int answer_relation(const struct sizing *z, enum host_func func, struct e
     }
     int64_t sum = 0;
     if (is_main && func != HOST_PG_INDEXES_SIZE)
-        sum = sum_storage(z, indexed ? indexed->relation->indexes[position].schema
-                                     : table->relation->schema);
+        sum = indexed ? sum_storage(z, indexed->relation->indexes[position].schema)
+                      : sum_table(z, table);
     if (!indexed && (func == HOST_PG_INDEXES_SIZE || func == HOST_PG_TOTAL_RELATION_SIZE))
         sum += sum_indexes(z, table->relation);
     answer_int(a, sum);
@@ -104,7 +143,7 @@ static int answer_tablespace(const struct sizing *z, bool is_named, struct err *
 
 int host_size_call(struct task *task, struct host_answer *a, enum host_func func, struct err *err)
 {
-    struct sizing z = {.answer = a};
+    struct sizing z = {.task = task, .answer = a};
     if (stat_snapshot_get(task, a->host->session, GATHER(RECORD_TABLET), &z.tablets, err))
         return err->code;
     if (func == HOST_PG_DATABASE_SIZE_ID || func == HOST_PG_DATABASE_SIZE_NAME)

@@ -1,6 +1,7 @@
 /* stat_snapshot.c: caches collected records for one statement. */
 #include "server/sql/monitor/stat_snapshot.h"
 
+#include <math.h>
 #include <stdlib.h>
 
 #include "base/config/optimization.h"
@@ -97,7 +98,12 @@ int stat_snapshot_get(struct task *task, struct session *s, uint32_t parts,
     return 0;
 }
 
-void stat_snapshot_size(const struct session *s, const struct record_set *tablets,
+static double round_to_blocks(double bytes)
+{
+    return ceil(bytes / STAT_BLOCK_BYTES) * STAT_BLOCK_BYTES;
+}
+
+bool stat_snapshot_size(const struct session *s, const struct record_set *tablets,
                         const struct kv_schema *schema, double size[TABLET_VALUE_COUNT])
 {
     memset(size, 0, TABLET_VALUE_COUNT * sizeof *size);
@@ -107,11 +113,13 @@ void stat_snapshot_size(const struct session *s, const struct record_set *tablet
         if (!tablet) {
             uint64_t rows, bytes;
             kv_size_est(s->node->kv, schema, &rows, &bytes);
-            size[TABLET_BYTES] = (double)bytes;
+            size[TABLET_BYTES] = round_to_blocks((double)bytes);
             size[TABLET_LIVE_ROWS] = (double)rows;
-            return;
+            return false;
         }
         for (int i = 0; i < TABLET_VALUE_COUNT; i++)
             size[i] += tablet->values[i];
     }
+    size[TABLET_BYTES] = round_to_blocks(size[TABLET_BYTES]);
+    return true;
 }

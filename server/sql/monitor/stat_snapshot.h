@@ -16,9 +16,11 @@ void stat_snapshot_clear(struct session *s);
 /* Returns the nodes that have not answered the running statement. */
 struct node_set stat_snapshot_missing(const struct session *s);
 
-/* Adds up the tablets of a storage. If a leader's report is missing from `tablets`, the result is
- * this node's own estimate. `schema` may be NULL. */
-void stat_snapshot_size(const struct session *s, const struct record_set *tablets,
+enum { STAT_BLOCK_BYTES = 8192 };
+
+/* Adds up the tablets of a storage, in whole blocks. If a leader's report is not in `tablets`,
+ * it gives this node's own estimate and returns false. `schema` may be NULL. */
+bool stat_snapshot_size(const struct session *s, const struct record_set *tablets,
                         const struct kv_schema *schema, double size[TABLET_VALUE_COUNT]);
 
 #endif
