@@ -1,9 +1,7 @@
 /* capture.c: evaluates row filters, orders changes of unique keys, and appends the rows. */
 #include "executor/write/capture.h"
 
-#include "base/config/optimization.h"
-#include "base/hash.h"
-#include "base/hashmap.h"
+#include "base/runtime/compute.h"
 #include "executor/batch_queue.h"
 #include "executor/write/change_writer.h"
 #include "executor/write/exclusion.h"
@@ -16,16 +14,14 @@ struct capture {
     struct change_writer writer;
     uint32_t actions;
     struct program *filters;
-    /* The hashes of the unique keys that announced rows take. */
-    struct intmap taken;
+    struct update_order order; /* That of the announced rows. */
     /* One for each index, or NULL if no index has an immediate exclusion constraint. */
     struct exclusion_order *orders;
-    /* A bit for each announced row, which is set if the row was captured as a delete. */
-    struct buf split;
-    bool has_split;
-    uint64_t announced_count, captured_count;
+    /* If the order has changed, the rank, the old and the new columns of the rows so far. */
+    struct sorter *ranked;
+    uint64_t captured_count;
     bool has_freed_key; /* Whether a row of the last announcement gives up a key. */
-    /* The rows of capture_allow_interleaving, and their positions in `split` as varints. While
+    /* The rows of capture_allow_interleaving, and their numbers in `order` as varints. While
      * there are any, this capture is in the list of writers_waiting_captures. */
     struct batch_queue waiting;
     struct buf waiting_positions;
@@ -84,10 +80,16 @@ static bool has_immediate_exclusion(const struct target_index *index)
     return index->exclusion && !index->exclusion->plan->deferrable && !index->plan->partial;
 }
 
-static void reset_orders(struct target *t)
+static void forget_announced(struct target *t)
 {
-    for (uint32_t i = 0; t->capture->orders && i < t->n_indexes; i++)
-        exclusion_order_reset(&t->capture->orders[i]);
+    struct capture *c = t->capture;
+    c->captured_count = 0;
+    clear_waiting(c);
+    update_order_clear(&c->order);
+    if (c->ranked)
+        sorter_clear(c->ranked);
+    for (uint32_t i = 0; c->orders && i < t->n_indexes; i++)
+        exclusion_order_reset(&c->orders[i]);
 }
 
 int capture_open(struct target *t, struct err *err)
@@ -116,7 +118,7 @@ int capture_open(struct target *t, struct err *err)
                                .named_types = plan_at(bytes, plan->named_types.at, uint32_t),
                                .has_full_identity = plan->has_full_identity,
                                .values = op_alloc(x, sizeof(struct datum) * 2 * t->n_row)};
-    intmap_init(&c->taken);
+    update_order_init(&c->order, x);
     for (uint32_t i = 0; !c->orders && i < t->n_indexes; i++)
         if (has_immediate_exclusion(&t->indexes[i]))
             c->orders = op_alloc(x, sizeof *c->orders * t->n_indexes);
@@ -132,10 +134,7 @@ void capture_close(struct target *t)
 {
     if (!t->capture)
         return;
-    clear_waiting(t->capture);
-    intmap_done(&t->capture->taken);
-    reset_orders(t);
-    buf_done(&t->capture->split);
+    forget_announced(t);
     t->capture = NULL;
 }
 
@@ -209,37 +208,16 @@ static int append(struct target *t, const struct batch *old, const struct batch 
 
 /* ---- unique keys that change hands ---- */
 
-/* Flags the rows whose old key in one index is taken by an earlier row. Once the set of taken keys
- * is full, it flags every row whose key changes. */
-static int find_taken_keys(struct target *t, uint32_t index, struct batch *old,
-                           struct batch *new_rows, bool *is_split, struct err *err)
+static int add_keys(struct target *t, uint32_t index, struct batch *old, struct batch *new_rows,
+                    struct err *err)
 {
-    struct intmap *taken = &t->capture->taken;
+    struct capture *c = t->capture;
     struct bytes_view *from = arena_array(old->arena, struct bytes_view, old->n_rows + 1);
     struct bytes_view *to = arena_array(old->arena, struct bytes_view, old->n_rows + 1);
     if (target_keys(t, index, old, NULL, from, old->arena, err) ||
         target_keys(t, index, new_rows, NULL, to, old->arena, err))
         return err->code;
-    for (uint32_t i = 0; i < old->n_rows; i++) {
-        if (view_equal(&from[i], &to[i]))
-            continue;
-        t->capture->has_freed_key |= from[i].len > 0;
-        bool is_full = taken->count >= (size_t)OPTIMIZATION(capture_taken_keys);
-        is_split[i] |=
-            from[i].len &&
-            (is_full || intmap_get(taken, hash_bytes(view_data(&from[i]), from[i].len, index)));
-        if (to[i].len && !is_full)
-            intmap_put(taken, hash_bytes(view_data(&to[i]), to[i].len, index), taken);
-    }
-    return 0;
-}
-
-static struct batch select_row(const struct batch *rows, const uint16_t *row)
-{
-    struct batch one = *rows;
-    one.sel = row;
-    one.n_sel = 1;
-    return one;
+    return update_order_add_keys(&c->order, index, from, to, old->n_rows, &c->has_freed_key, err);
 }
 
 int capture_announce_updates(struct target *t, struct batch *old, struct batch *new_rows,
@@ -248,30 +226,20 @@ int capture_announce_updates(struct target *t, struct batch *old, struct batch *
     struct capture *c = t->capture;
     if (!c || !(c->actions & PUBLISH_UPDATE))
         return 0;
-    bool *is_split = arena_array(old->arena, bool, old->n_rows + 1);
     c->has_freed_key = false;
     /* The expressions of an incomplete index may fail for an old row. */
     for (uint32_t i = t->plan->hidden_rowid; i < t->n_indexes; i++)
         if (t->indexes[i].plan->unique && !t->indexes[i].plan->partial &&
-            find_taken_keys(t, i, old, new_rows, is_split, err))
+            add_keys(t, i, old, new_rows, err))
             return err->code;
     for (uint32_t i = 0; c->orders && i < t->n_indexes; i++) {
         if (has_immediate_exclusion(&t->indexes[i]) &&
-            exclusion_order_flag(&c->orders[i], t, i, old, new_rows, is_split, err))
+            exclusion_order_add(&c->orders[i], t, i, old, new_rows, &c->order, err))
             return err->code;
         c->has_freed_key |= c->orders[i].has_freed_key;
     }
     c->writer.is_split_update = true;
-    for (uint32_t i = 0; i < old->n_rows; i++, c->announced_count++) {
-        uint16_t row = (uint16_t)i;
-        struct batch one = select_row(old, &row);
-        if (c->announced_count % 8 == 0)
-            buf_put_u8(&c->split, 0);
-        c->split.data[c->announced_count / 8] |= (uint8_t)(is_split[i] << c->announced_count % 8);
-        c->has_split |= is_split[i];
-        if (is_split[i] && append(t, &one, NULL, err))
-            return err->code;
-    }
+    c->order.row_count += old->n_rows;
     return 0;
 }
 
@@ -280,11 +248,9 @@ int capture_allow_interleaving(struct target *t, const struct batch *old, struct
     struct capture *c = t->capture, **first = writers_waiting_captures(t->x);
     if (!c || !c->has_freed_key)
         return 0;
-    uint64_t at = c->announced_count - 1;
+    uint64_t at = c->order.row_count - 1;
     if (bug_if(old->n_rows != 1, err))
         return err->code;
-    if (c->split.data[at / 8] >> at % 8 & 1)
-        return 0;
     if (!c->waiting_positions.len) {
         c->next_waiting = *first;
         *first = c;
@@ -299,12 +265,9 @@ static int split_waiting(struct capture *c, struct err *err)
         buf_reader_of(c->waiting_positions.data, c->waiting_positions.len);
     struct batch *old = NULL;
     int rc = 0;
-    c->has_split = true;
     while (!rc && !(rc = batch_queue_pop(c->target->x, &c->waiting, &old, err)) && old) {
-        for (uint32_t i = 0; i < old->n_rows; i++) {
-            uint64_t at = buf_take_varint(&positions);
-            c->split.data[at / 8] |= (uint8_t)(1 << at % 8);
-        }
+        for (uint32_t i = 0; i < old->n_rows; i++)
+            update_order_split(&c->order, buf_take_varint(&positions), UPDATE_DELETED);
         rc = append(c->target, old, NULL, err);
         batch_destroy(old);
     }
@@ -321,30 +284,88 @@ static int split_other_writers(struct target *t, struct err *err)
     return 0;
 }
 
+static int choose_order(struct target *t, struct err *err)
+{
+    struct capture *c = t->capture;
+    for (uint32_t i = 0; c->orders && i < t->n_indexes; i++)
+        if (exclusion_order_finish(&c->orders[i], t, i, &c->order, err))
+            return err->code;
+    return update_order_finish(&c->order, err);
+}
+
+/* Appends the deletes of the split rows, and passes all rows to the sorter. */
+static int rank_rows(struct target *t, const struct batch *old, const struct batch *new_rows,
+                     struct err *err)
+{
+    static const struct plan_sort_key by_rank = {.type_oid = TYPE_INT8};
+    struct capture *c = t->capture;
+    struct batch *both = batch_for(t->x, 1 + 2 * t->n_row);
+    uint16_t *split = arena_array(both->arena, uint16_t, old->n_rows + 1);
+    uint32_t split_count = 0;
+    if (!c->ranked) {
+        c->ranked = op_alloc(t->x, sizeof *c->ranked);
+        sorter_init(c->ranked, t->x, both->n_cols, (struct sort_keys){&by_rank, 1});
+    }
+    both->n_rows = old->n_rows;
+    vec_alloc(both->cols, PHYS_INT64, old->n_rows, both->arena);
+    memcpy(both->cols + 1, old->cols, t->n_row * sizeof *old->cols);
+    memcpy(both->cols + 1 + t->n_row, new_rows->cols, t->n_row * sizeof *old->cols);
+    for (uint32_t i = 0; i < old->n_rows; i++) {
+        ((int64_t *)both->cols->data)[i] = update_order_rank(&c->order, c->captured_count + i);
+        if (update_order_state(&c->order, c->captured_count + i) == UPDATE_SPLIT)
+            split[split_count++] = (uint16_t)i;
+    }
+    struct batch deleted = batch_view(old, split, split_count);
+    int rc = append(t, &deleted, NULL, err);
+    rc = rc ? rc : sorter_add(c->ranked, both, err);
+    batch_destroy(both);
+    return rc;
+}
+
+/* Appends one batch of the sorter, in which the inserts of split rows follow the updates. */
+static int append_ranked(struct target *t, const struct batch *both, struct err *err)
+{
+    uint32_t count = batch_count(both), update_count = 0;
+    uint16_t *rows = arena_array(both->arena, uint16_t, count + 1);
+    for (uint32_t i = 0; i < count; i++) {
+        rows[i] = (uint16_t)batch_row(both, i);
+        update_count += vec_datum(both->cols, rows[i]).u.i64 != INT64_MAX;
+    }
+    struct batch old = batch_view(both, rows, update_count), new_rows = old;
+    old.n_cols = new_rows.n_cols = t->n_row;
+    old.cols += 1;
+    new_rows.cols += 1 + t->n_row;
+    struct batch inserted = batch_view(&new_rows, rows + update_count, count - update_count);
+    if (append(t, &old, &new_rows, err) || append(t, NULL, &inserted, err))
+        return err->code;
+    return compute_check(0, err);
+}
+
+static int append_sorted(struct target *t, struct err *err)
+{
+    struct batch *both = NULL;
+    int rc = sorter_finish(t->capture->ranked, err);
+    while (!rc && !(rc = sorter_next(t->capture->ranked, BATCH_ROWS, &both, err)) && both) {
+        rc = append_ranked(t, both, err);
+        batch_destroy(both);
+    }
+    return rc;
+}
+
 static int append_announced(struct target *t, const struct batch *old, const struct batch *new_rows,
                             struct err *err)
 {
     struct capture *c = t->capture;
-    if (bug_if(c->captured_count + old->n_rows > c->announced_count, err) ||
-        (!c->has_split && append(t, old, new_rows, err)))
+    if (bug_if(c->captured_count + old->n_rows > c->order.row_count, err) ||
+        (!c->captured_count && choose_order(t, err)) ||
+        (c->order.is_changed ? rank_rows : append)(t, old, new_rows, err))
         return err->code;
-    for (uint32_t i = 0; c->has_split && i < old->n_rows; i++) {
-        uint64_t at = c->captured_count + i;
-        uint16_t row = (uint16_t)i;
-        struct batch before = select_row(old, &row), after = select_row(new_rows, &row);
-        if (append(t, c->split.data[at / 8] >> at % 8 & 1 ? NULL : &before, &after, err))
-            return err->code;
-    }
     c->captured_count += old->n_rows;
-    if (c->captured_count == c->announced_count) {
-        c->captured_count = c->announced_count = 0;
-        c->has_split = false;
-        clear_waiting(c);
-        buf_reset(&c->split);
-        intmap_clear(&c->taken);
-        reset_orders(t);
-    }
-    return 0;
+    if (c->captured_count < c->order.row_count)
+        return 0;
+    int rc = c->order.is_changed ? append_sorted(t, err) : 0;
+    forget_announced(t);
+    return rc;
 }
 
 int capture_rows(struct target *t, const struct batch *old, const struct batch *new_rows,
@@ -357,6 +378,6 @@ int capture_rows(struct target *t, const struct batch *old, const struct batch *
         return 0;
     if (action != PUBLISH_DELETE && split_other_writers(t, err))
         return err->code;
-    return c->announced_count && old && new_rows ? append_announced(t, old, new_rows, err)
+    return c->order.row_count && old && new_rows ? append_announced(t, old, new_rows, err)
                                                  : append(t, old, new_rows, err);
 }

@@ -25,12 +25,12 @@ int capture_check_exclusions(struct target *t, struct err *err) MUST_CHECK;
 int capture_rows(struct target *t, const struct batch *old, const struct batch *new_rows,
                  struct err *err) MUST_CHECK;
 /* Announces dense rows that an UPDATE changes together, and that capture_rows will get later, in
- * the same order. If an earlier one of these takes a unique key that a row gives up, a subscriber
- * could not replay them. That row is therefore captured as a delete now, and as an insert later. */
+ * the same order and with no other write between them. They are captured in an order that a
+ * subscriber can replay (update_order.h). */
 int capture_announce_updates(struct target *t, struct batch *old, struct batch *new_rows,
                              struct err *err) MUST_CHECK;
 /* Notes that other writers may run before the single row just announced is captured. If the row
- * gives up a key, and one of them writes a row of this table, it is split in the same way. */
+ * gives up a key, and one of them writes a row of this table, the row is split. */
 int capture_allow_interleaving(struct target *t, const struct batch *old,
                                struct err *err) MUST_CHECK;
 void capture_close(struct target *t);

@@ -36,9 +36,13 @@ INSERT INTO seat SELECT g, g FROM generate_series(1, 5000) g;
 UPDATE seat SET place = 3 - place WHERE id < 3;
 UPDATE seat SET place = 5001 - place;
 UPDATE seat SET id = id + 1;
+UPDATE seat SET id = id + 2, place = place * 7 % 5000 + 1;
+UPDATE seat SET id = id - 2;
 INSERT INTO booking SELECT g, int4range(g, g + 1) FROM generate_series(1, 4500) g;
 UPDATE booking SET during = int4range(3 - id, 4 - id) WHERE id < 3;
 UPDATE booking SET during = int4range(4501 - id, 4502 - id);
+UPDATE booking SET during = int4range(4502 - id, 4503 - id) WHERE id < 100;
+UPDATE booking SET during = int4range(4501 - id, 4502 - id) WHERE id < 100;
 WITH moved AS (UPDATE booking SET during = int4range(-id, 1 - id) WHERE id < 4 RETURNING id)
     INSERT INTO booking SELECT -id, int4range(4501 - id, 4502 - id) FROM moved;
 -- The order of a MERGE is undefined. Cairn deletes first, so the range is free.
