@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "base/runtime/compute.h"
+#include "executor/op/srf_pages.h"
 #include "types/func/func_rows.h"
 #include "types/func/json/json_rows.h"
 #include "types/func/string/regex_matches.h"
@@ -40,7 +41,8 @@ enum {
 struct generator {
     uint32_t func;
     bool running;
-    bool from_kernel; /* all its rows are in `array` */
+    bool from_kernel; /* all its rows are in `pages` and `array` */
+    struct srf_pages *pages;
     int64_t i, stop, step;
     bool done_after; /* the next addition would overflow */
     struct numeric n, n_stop, n_step;
@@ -193,6 +195,23 @@ static void close_generator(struct generator *g)
 {
     json_rows_close(&g->json);
     regex_rows_close(&g->regex);
+    srf_pages_destroy(g->pages);
+}
+
+/* Returns true if a batch should take no more rows of a result that need not fit into memory. */
+static bool has_filled(const struct generator *g, const struct batch *b)
+{
+    enum { BATCH_BYTES = 512 << 10 };
+    return g->pages && b->arena->total_bytes >= BATCH_BYTES;
+}
+
+static int next_from_kernel(struct generator *g, struct arena *arena, struct datum *out, bool *more,
+                            struct err *err)
+{
+    if (g->pages && srf_pages_next(g->pages, arena, out, more, err))
+        return err->code;
+    *more = *more || func_rows_next(&g->array, arena, out);
+    return 0;
 }
 
 /* A null argument gives no rows, except to a kernel that is not strict. */
@@ -200,6 +219,8 @@ static int start_generator(struct exec *x, struct generator *g, uint32_t func,
                            const struct datum *args, uint32_t n, struct err *err)
 {
     json_rows_close(&g->json);
+    srf_pages_destroy(g->pages);
+    g->pages = NULL;
     arena_reset(&g->arena);
     g->func = func;
     g->running = g->done_after = false;
@@ -223,8 +244,7 @@ static int start_generator(struct exec *x, struct generator *g, uint32_t func,
     default:
         g->from_kernel = func_rows_is(func);
         if (g->from_kernel) {
-            int rc = func_rows_open(&g->array, func, x->expr_env.env, x->env.host, args, n,
-                                    &g->arena, err);
+            int rc = srf_pages_call(x, func, args, n, &g->arena, &g->pages, &g->array, err);
             g->running = rc == 0;
             return rc;
         }
@@ -312,10 +332,8 @@ static int next_value(struct exec *x, struct generator *g, struct arena *arena, 
         break;
     }
     default:
-        if (g->from_kernel) {
-            *more = func_rows_next(&g->array, arena, out);
-            return 0;
-        }
+        if (g->from_kernel)
+            return next_from_kernel(g, arena, out, more, err);
         if (regex_rows_is(g->func))
             return regex_rows_next(&g->regex, arena, out, more, err);
         return json_rows_is(g->func) ? json_rows_next(&g->json, arena, out, more, err)
@@ -383,6 +401,8 @@ int function_scan_append(struct op *op, struct batch *b, uint32_t rows_max, stru
     for (; b->n_rows < rows_max; b->n_rows++) {
         struct datum d[VALUES_MAX];
         bool more;
+        if (b->n_rows && has_filled(&f->generator, b))
+            return 0;
         if (next_value(op->x, &f->generator, b->arena, d, &more, err))
             return err->code;
         if (!more)
@@ -561,7 +581,7 @@ static int next_project_set(struct op *op, uint32_t rows_max, struct batch **out
     for (uint32_t c = 0; c < p->n; c++)
         vec_alloc(&b->cols[c], (enum phys_kind)cols[c].kind, rows_max, b->arena);
     uint32_t n = 0;
-    while (n < rows_max && p->in) {
+    for (bool is_full = false; n < rows_max && p->in && !(n && is_full);) {
         int rc = p->row_open ? 0 : open_row(p, err);
         bool any = false;
         for (uint32_t c = 0; rc == 0 && c < p->n; c++) {
@@ -578,6 +598,7 @@ static int next_project_set(struct op *op, uint32_t rows_max, struct batch **out
                 p->generators[c].running = false;
             }
             any |= more;
+            is_full |= has_filled(&p->generators[c], b);
             vec_put_value(&b->cols[c], n, cols[c].type_oid, &d, b->arena);
         }
         if (rc) {

@@ -27,6 +27,11 @@ enum host_func {
     HOST_FUNC_COUNT
 };
 
+/* Takes arrays with the first rows of a set-returning function whose result may be large. */
+struct host_pages {
+    int (*add)(struct host_pages *pages, const struct datum *page, struct err *err);
+};
+
 struct expr_host {
     struct type_env env; /* time zone, output styles, reg* names, now_us = transaction start */
     int64_t stmt_now_us; /* statement start, us since 2000-01-01 UTC */
@@ -46,6 +51,7 @@ struct expr_host {
     uint32_t
         rows_ahead; /* during wait_call: calls of this batch still to come, this one included */
     const uint32_t *arg_types; /* At the start of wait_call, the types of its arguments. */
+    struct host_pages *pages;  /* At the start of wait_call for a set-returning function. */
     bool is_seeded; /* The session has called setseed, so the order of random() calls shows. */
     void *ctx;      /* the implementer's */
 };
