@@ -20,6 +20,10 @@ int kv_journal_append(struct task *task, struct kv_txn *txn, uint32_t scope, con
  * definition of that key in the change set has the same hash, which must depend on the key. */
 int kv_journal_define(struct task *task, struct kv_txn *txn, uint32_t scope, uint32_t key,
                       uint64_t hash, const void *record, uint32_t len, struct err *err) MUST_CHECK;
+/* Gives a transaction without records a change set of scope 0 that occupies at least `lsn_count`
+ * LSNs, but no space. Nothing may be appended afterward. */
+int kv_journal_skip(struct task *task, struct kv_txn *txn, uint64_t lsn_count,
+                    struct err *err) MUST_CHECK;
 /* From now on, kv_journal_account_for must follow the transaction's writes to this physical table.
  * Otherwise its commit fails with internal_error (XX000). */
 void kv_journal_watch(struct kv_txn *txn, storage_id table);

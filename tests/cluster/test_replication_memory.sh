@@ -19,4 +19,13 @@ touch "$DIR/go"
 eventually shows 'SELECT count(*) FROM pg_replication_slots WHERE active' 0
 check 'a single sender may exceed the limit' 4 "$(receive whole | grep -c INSERT)"
 eventually shows "$LARGE" 3000000
+
+ask "SELECT FROM pg_create_logical_replication_slot('polled', 'test_decoding')"
+ask "INSERT INTO t SELECT repeat('x', 10000)::bytea FROM generate_series(1, 1000)"
+poll() { ask "SET statement_mem_limit = '16MB'; SET temp_file_limit = $1; SELECT count(*) FROM $2"; }
+GET="pg_logical_slot_get_changes('polled', NULL, 1)"
+check 'a result in a select list spills' 1002 "$(poll -1 "(SELECT pg_logical_slot_peek_changes('polled', NULL, 1)) s")"
+check 'a result that cannot spill' 'ERROR:  53400' "$(poll 100 "$GET")"
+check 'a result spills in order' 1002 "$(poll -1 "(SELECT lsn, lag(lsn, 1, lsn) OVER () FROM $GET) s WHERE lsn >= lag")"
+check 'it is consumed' 0 "$(poll -1 "$GET")"
 end_rounds

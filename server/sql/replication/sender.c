@@ -284,11 +284,30 @@ static int register_sender(struct task *task, struct sender *x, struct err *err)
                    (int)limit);
 }
 
-static int stream(struct task *task, struct sender *x, uint64_t start_lsn, struct err *err)
+/* A position that the journal has not reached comes from another history (journal.md, J11). */
+static int seek(struct task *task, struct sender *x, uint64_t lsn, struct err *err)
+{
+    /* Some clients add 1, or the length of the Commit message, to the last LSN that they got. */
+    enum { EXCESS_MAX = 32 };
+    struct kv_journal_position end;
+    if (lsn <= x->decoder.start_lsn)
+        return 0;
+    if (slot_current_position(task, x->s->node, &end, err))
+        return err->code;
+    x->decoder.start_lsn = lsn < slot_lsn(&end) ? lsn : slot_lsn(&end);
+    if (lsn <= slot_lsn(&end) + EXCESS_MAX)
+        return 0;
+    err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+            "requested starting point " LSN_FORMAT
+            " is ahead of the WAL flush position of this server " LSN_FORMAT,
+            LSN_PARTS(lsn), LSN_PARTS(slot_lsn(&end)));
+    err_detail(err, "The position belongs to another cluster, or to changes that were lost.");
+    return err_hint(err, "Reset the consumer's position, and copy the tables again.");
+}
+
+static int stream(struct task *task, struct sender *x, struct err *err)
 {
     x->decoder.context.deliver = send_data;
-    if (start_lsn > x->decoder.start_lsn)
-        x->decoder.start_lsn = start_lsn;
     x->heard_at = x->keepalive_at = env_mono_ns(task->env);
     x->s->client->ops->copy_both_begin(x->s->client);
     task_group_init(&x->fibers, task->core);
@@ -316,9 +335,11 @@ int sender_run(struct task *task, struct session *s, const struct command *comma
     x->passed = mem_zalloc(x->passed_count_max, sizeof *x->passed);
     int rc = decoder_open(task, s, &x->slot, command->options, &x->decoder, err);
     if (!rc)
+        rc = seek(task, x, command->lsn, err);
+    if (!rc)
         rc = register_sender(task, x, err);
     if (!rc)
-        rc = stream(task, x, command->lsn, err);
+        rc = stream(task, x, err);
     decoder_close(&x->decoder);
     rc = slot_give_up(task, s, &x->slot, rc, err);
     buf_done(&x->frame);

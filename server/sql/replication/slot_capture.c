@@ -4,7 +4,6 @@
 #include <stdlib.h>
 
 #include "base/config/optimization.h"
-#include "server/sql/catalog/node_catalog.h"
 #include "server/sql/ddl/ddl_database_option.h"
 #include "server/sql/dispatch/internal_session.h"
 #include "server/sql/dispatch/statement.h"
@@ -95,16 +94,13 @@ int slot_capture_update(struct task *task, struct sql_node *node, uint32_t db_oi
     return failure.code;
 }
 
-int slot_capture_count_others(struct task *task, struct sql_node *node, struct err *err)
+int slot_capture_advance(struct task *task, struct sql_node *node, hlc_time written_ts,
+                         struct err *err)
 {
-    uint64_t number;
-    struct catalog *catalog = node_catalog_get(node->catalog, &number);
-    hlc_time ddl_ts = catalog_version(catalog);
-    catalog_unref(catalog);
     bool uses_reserve = false;
     uint64_t attempt = 0;
     do {
-        if (!kv_journal_catch_up(task, node->kv, ddl_ts, uses_reserve, err))
+        if (!kv_journal_catch_up(task, node->kv, written_ts, uses_reserve, err))
             err_clear(err);
     } while (await_retry(task, ++attempt, &uses_reserve, err));
     return err->code;

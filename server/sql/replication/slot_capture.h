@@ -9,7 +9,9 @@ enum capture_level slot_capture_needed(const struct slot_list *slots, uint32_t d
 /* Stores the needed level in a transaction of its own, and returns when all nodes follow it. */
 int slot_capture_update(struct task *task, struct sql_node *node, uint32_t db_oid,
                         struct err *err) MUST_CHECK;
-/* Makes the journal advance if it has not captured the latest write (journal.md, J6). */
-int slot_capture_count_others(struct task *task, struct sql_node *node, struct err *err) MUST_CHECK;
+/* Makes the journal advance if its last change set is older than `written_ts` or than the latest
+ * write of a row (journal.md, J6 and J11). */
+int slot_capture_advance(struct task *task, struct sql_node *node, hlc_time written_ts,
+                         struct err *err) MUST_CHECK;
 
 #endif

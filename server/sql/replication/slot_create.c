@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "server/sql/job/job_store.h"
 #include "server/sql/lock/object_users.h"
 #include "server/sql/replication/plugin.h"
 #include "server/sql/replication/slot_capture.h"
@@ -15,6 +16,8 @@
 #include "storage/tablet/store.h"
 
 enum { PREPARED_POLL_MS = 100 };
+/* No journal grows at this rate for long. LSNs stay below 2^63 until the year 2285. */
+enum { LSNS_PER_US = 1024 };
 
 static int check_name(const char *name, struct err *err)
 {
@@ -81,12 +84,30 @@ static int await_prepared(struct task *task, struct session *s, struct err *err)
     return rc;
 }
 
+/* Holds the floor at the end of the journal. The only valid slot also moves that end (J10). */
+static int reserve(struct job_txn *t, const struct slot_list *slots, struct slot *slot,
+                   struct err *err)
+{
+    struct kv_journal_position *end = &slot->progress.restart;
+    int rc = slot_current_position(t->task, t->node, end, err);
+    if (rc || store_level(t->node->store) < STREAM_LEVEL)
+        return rc;
+    for (size_t i = 0; i < slots->count; i++)
+        if (!slot_watch_is_lost(t->node, &slots->items[i]))
+            return 0;
+    uint64_t now_us = hlc_micros(kv_journal_position_ts(end));
+    uint64_t target = now_us > SQL_EPOCH_US ? (now_us - SQL_EPOCH_US) * LSNS_PER_US : 0;
+    uint64_t gap = target > end->lsn ? target - end->lsn : 0;
+    end->lsn += gap;
+    return kv_journal_skip(t->task, t->kv, gap, err);
+}
+
 static int choose_start(struct task *task, struct session *s, struct kv_txn *snapshot,
                         struct kv_journal_position *start, struct err *err)
 {
     struct kv_read read;
     if (slot_capture_update(task, s->node, s->db_oid, err) || object_await_writers(task, s, err) ||
-        await_prepared(task, s, err))
+        await_prepared(task, s, err) || slot_capture_advance(task, s->node, HLC_MAX, err))
         return err->code;
     if (!snapshot)
         return slot_current_position(task, s->node, start, err);
@@ -114,10 +135,11 @@ int slot_create(struct task *task, struct session *s, const struct slot_request 
     slot.id |= 1;
     int rc = slot_list_live(task, node, &live, err); /* This frees the names of leftovers. */
     free(live.items);
-    if (rc || slot_current_position(task, node, &slot.progress.restart, err))
-        return err->code;
+    if (rc)
+        return rc;
     s->slot_changes++;
-    rc = slot_store_insert(task, node, &slot, request->source ? request->source->name : NULL, err);
+    rc = slot_store_insert(task, node, &slot, request->source ? request->source->name : NULL,
+                           reserve, err);
     slot_watch_wake(node);
     if (!rc && !request->source) {
         rc = choose_start(task, s, request->snapshot, &slot.progress.restart, err);

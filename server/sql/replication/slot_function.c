@@ -4,20 +4,18 @@
 
 #include <stdlib.h>
 
+#include "base/config/optimization.h"
 #include "base/runtime/compute.h"
+#include "server/sql/catalog/node_catalog.h"
 #include "server/sql/replication/decoder.h"
 #include "server/sql/replication/slot_capture.h"
 #include "server/sql/replication/slot_create.h"
 #include "server/sql/replication/slot_watch.h"
 #include "server/sql/session/audit.h"
-#include "server/sql/session/session_admission.h"
 #include "server/sql/session/session_role.h"
 #include "types/type/array.h"
 #include "types/type/record.h"
 #include "types/type/scalar/text.h"
-
-/* The rows of a result are collected in one value, of which several copies exist for a moment. */
-enum { RESULT_COPIES = 4, RESULT_BYTES_MAX = 1 << 29 };
 
 int slot_function_current_lsn(struct task *task, struct sql_node *node, uint64_t *lsn,
                               struct err *err)
@@ -27,7 +25,11 @@ int slot_function_current_lsn(struct task *task, struct sql_node *node, uint64_t
     int rc = slot_store_list(task, node, &slots, err);
     free(slots.items);
     if (!rc && slots.was_used) {
-        rc = slot_capture_count_others(task, node, err);
+        uint64_t number;
+        struct catalog *catalog = node_catalog_get(node->catalog, &number);
+        hlc_time ddl_ts = catalog_version(catalog);
+        catalog_unref(catalog);
+        rc = slot_capture_advance(task, node, ddl_ts, err);
         slot_watch_wake(node); /* Without slots, nothing else would trim the journal. */
         rc = rc ? rc : slot_current_position(task, node, &end, err);
     }
@@ -89,9 +91,11 @@ static int create_copy(struct task *task, struct host_answer *a, struct err *err
 
 struct reading {
     struct decoder decoder;
-    struct array_builder rows;
+    struct host_pages *pages;
+    struct array_builder rows; /* Those after the last page. */
     bool is_binary;
-    uint32_t rows_max; /* It is checked between transactions. */
+    uint64_t row_count;
+    uint64_t rows_max; /* It is checked between transactions. */
 };
 
 /* Passes the transactions that commit below `upto_lsn`, and sets the positions of `progress` after
@@ -117,7 +121,7 @@ static int pass_changes(struct task *task, struct session *s, struct kv_journal_
         if (found && reading && decoder_run(task, &reading->decoder, err))
             return err->code;
         at = next;
-        if (slot_lsn(&at) > upto_lsn || (reading && reading->rows.n >= reading->rows_max))
+        if (slot_lsn(&at) > upto_lsn || (reading && reading->row_count >= reading->rows_max))
             upto_lsn = slot_lsn(&at);
     }
     progress->restart = at.lsn == end.lsn && memcmp(end.key, at.key, sizeof at.key) > 0 ? end : at;
@@ -148,19 +152,24 @@ static int advance(struct task *task, struct host_answer *a, struct err *err)
     return slot_give_up(task, s, &slot, rc, err);
 }
 
+static int pass_page(struct reading *r, struct err *err)
+{
+    struct arena arena;
+    arena_init(&arena, &r->decoder.context.s->account);
+    struct datum page = array_end(&r->rows, &arena);
+    array_begin(&r->rows, TYPE_RECORD);
+    int rc = r->pages->add(r->pages, &page, err);
+    arena_done(&arena);
+    return rc;
+}
+
 static int add_row(struct plugin_context *c, bool is_preamble, struct err *err)
 {
     struct reading *r = container_of(c, struct reading, decoder.context);
-    uint64_t bytes = r->rows.bytes.len + c->out.len;
+    /* The row must fail here if it cannot be returned, because the slot moves before it is. */
+    enum { ROW_COPIES = 4 };
     struct buf row = {0};
-    if (bytes > RESULT_BYTES_MAX || bytes * RESULT_COPIES > session_statement_limit(c->s)) {
-        err_set(err, ERR_OUT_OF_MEMORY,
-                "the changes of replication slot \"%s\" do not fit into the memory of a statement",
-                r->decoder.slot->name);
-        return err_hint(err,
-                        "Set upto_nchanges, or read the slot through a replication connection.");
-    }
-    if (compute_reserve(bytes * RESULT_COPIES, err) ||
+    if (type_check_size(2 * c->out.len, err) || compute_reserve(c->out.len * ROW_COPIES, err) ||
         (!r->is_binary && text_check(c->out.data, c->out.len, err)))
         return err->code;
     record_begin(&row, 3);
@@ -171,7 +180,8 @@ static int add_row(struct plugin_context *c, bool is_preamble, struct err *err)
     struct datum record = datum_bytes(row.data, (uint32_t)row.len);
     array_add(&r->rows, &record);
     buf_done(&row);
-    return 0;
+    r->row_count++;
+    return r->rows.bytes.len < (size_t)OPTIMIZATION(slot_page_bytes) ? 0 : pass_page(r, err);
 }
 
 static int read_options(struct host_answer *a, struct plugin_option **tail, struct err *err)
@@ -204,7 +214,8 @@ static int read_changes(struct task *task, struct host_answer *a, enum host_func
     struct session *s = a->host->session;
     bool consumes = func == HOST_SLOT_GET || func == HOST_SLOT_GET_BINARY;
     struct reading r = {.is_binary = func == HOST_SLOT_GET_BINARY || func == HOST_SLOT_PEEK_BINARY,
-                        .rows_max = UINT32_MAX};
+                        .pages = a->host->host.pages,
+                        .rows_max = UINT64_MAX};
     uint64_t upto_lsn =
         a->args[1].null || !a->args[1].u.i64 ? UINT64_MAX : (uint64_t)a->args[1].u.i64;
     struct plugin_option *options = NULL;

@@ -137,24 +137,23 @@ struct request {
     struct slot *slot;
     slot_update_fn *update;
     const void *arg;
+    slot_place_fn *place;
 };
 
-static int check_room(struct job_txn *t, const struct slot *slot, struct err *err)
+static int check_room(const struct job_txn *t, const struct slot_list *list,
+                      const struct slot *slot, struct err *err)
 {
-    struct slot_list list = {0};
     int64_t others = 0;
-    int rc = read_list(t, &list, err);
-    for (size_t i = 0; !rc && i < list.count; i++) {
-        if (list.items[i].id == slot->id)
+    for (size_t i = 0; i < list->count; i++) {
+        if (list->items[i].id == slot->id)
             continue;
         others++;
-        if (key_of(list.items[i].name).slot == key_of(slot->name).slot)
-            rc = err_set(err, ERR_DUPLICATE_OBJECT, "replication slot \"%s\" already exists",
-                         list.items[i].name);
+        if (key_of(list->items[i].name).slot == key_of(slot->name).slot)
+            return err_set(err, ERR_DUPLICATE_OBJECT, "replication slot \"%s\" already exists",
+                           list->items[i].name);
     }
-    free(list.items);
-    if (rc || others < t->node->defaults->s.max_replication_slots)
-        return rc;
+    if (others < t->node->defaults->s.max_replication_slots)
+        return 0;
     err_set(err, ERR_CONFIGURATION_LIMIT_EXCEEDED, "all replication slots are in use");
     return err_hint(err, "Free one or increase max_replication_slots.");
 }
@@ -177,19 +176,24 @@ static int copy_position(struct job_txn *t, const char *name, struct slot *slot,
 static int insert_slot(struct job_txn *t, void *arg, struct err *err)
 {
     const struct request *r = arg;
+    struct slot_list list = {0};
     uint8_t version = FORMAT_VERSION;
-    if (job_store_put(t, (struct job_key){JOB_SECTION_REPLICATION}, &(struct buf){&version, 1},
-                      err) ||
-        check_room(t, r->slot, err) || (r->name && copy_position(t, r->name, r->slot, err)))
-        return err->code;
-    return put_slot(t, r->slot, err);
+    int rc = job_store_put(t, (struct job_key){JOB_SECTION_REPLICATION}, &(struct buf){&version, 1},
+                           err);
+    rc = rc ? rc : read_list(t, &list, err);
+    rc = rc ? rc : check_room(t, &list, r->slot, err);
+    if (!rc)
+        rc = r->name ? copy_position(t, r->name, r->slot, err) : r->place(t, &list, r->slot, err);
+    free(list.items);
+    return rc ? rc : put_slot(t, r->slot, err);
 }
 
 int slot_store_insert(struct task *task, struct sql_node *node, struct slot *slot,
-                      const char *source, struct err *err)
+                      const char *source, slot_place_fn *place, struct err *err)
 {
+    struct request request = {.name = source, .slot = slot, .place = place};
     int rc = job_store_prepare(task, node, err);
-    return rc ? rc : job_store_run(task, node, insert_slot, &(struct request){source, slot}, err);
+    return rc ? rc : job_store_run(task, node, insert_slot, &request, err);
 }
 
 static int update_slot(struct job_txn *t, void *arg, struct err *err)

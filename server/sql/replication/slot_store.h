@@ -6,6 +6,8 @@
 #include "server/sql/session/replication_hooks.h"
 #include "storage/kv_journal.h"
 
+struct job_txn;
+
 #define SLOT_MS UINT64_C(1000000)
 
 enum { SLOT_NAME_BYTES = 64 };
@@ -60,10 +62,14 @@ int slot_store_decode(struct buf_reader in, struct slot *slot, struct err *err) 
 /* Reads all slots at one timestamp. */
 int slot_store_list(struct task *task, struct sql_node *node, struct slot_list *out,
                     struct err *err) MUST_CHECK;
+/* Sets the position of a new slot, in the transaction that stores it. No other slot is stored
+ * meanwhile. It may be called again after its own commit, and `slots` then includes the slot. */
+typedef int slot_place_fn(struct job_txn *t, const struct slot_list *slots, struct slot *slot,
+                          struct err *err);
 /* Stores a new slot. Fails if the name is taken, or at max_replication_slots. If `source` names a
- * slot, the new one gets its position and history in the same transaction. */
+ * slot, the new one gets its position and history. Otherwise `place` is called. */
 int slot_store_insert(struct task *task, struct sql_node *node, struct slot *slot,
-                      const char *source, struct err *err) MUST_CHECK;
+                      const char *source, slot_place_fn *place, struct err *err) MUST_CHECK;
 /* Changes a slot, or deletes it by clearing its ID. It may be called again after its own commit. */
 typedef int slot_update_fn(struct slot *slot, const void *arg, struct err *err);
 /* Locks a slot, and applies `update` if the slot exists. Without `update`, it only reads. The

@@ -8,6 +8,7 @@
 #include "base/metric.h"
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/replication/slot_capture.h"
+#include "server/sql/replication/slot_space.h"
 #include "storage/kv_cluster_version.h"
 #include "storage/tablet/store.h"
 
@@ -16,9 +17,6 @@ enum {
     /* The floor stays this far in the past, so that the LSN of a recent snapshot can be
      * computed. */
     FLOOR_AGE_US = 15000000,
-    DISK_SHARE = 10,
-    /* Giving up a slot that is less far behind would not help a full disk. */
-    FULL_DISK_LAG_BYTES = 1 << 20,
 };
 
 struct slot_watch {
@@ -33,23 +31,36 @@ struct slot_watch {
     _Atomic uint64_t slot_count, lost_count, lag_bytes, end_lsn;
 };
 
-static int measure_disk(struct task *task, const struct sql_node *node, uint64_t *limit,
-                        uint64_t *free_bytes, struct err *err)
+bool slot_watch_is_lost(const struct sql_node *node, const struct slot *slot)
+{
+    return slot_is_lost(node, slot) ||
+           (node->slot_watch->has_lost_log && slot->created_us < node->boot_us);
+}
+
+static uint64_t find_lag(const struct slot *slot, uint64_t end_lsn)
+{
+    return end_lsn > slot->progress.restart.lsn ? end_lsn - slot->progress.restart.lsn : 0;
+}
+
+static uint64_t find_lag_max(const struct sql_node *node)
 {
     int64_t megabytes = node->defaults->s.max_slot_wal_keep_size;
-    uint64_t total_bytes = 0;
-    int rc = fs_free_space(task, node->store_path, free_bytes, &total_bytes, err);
-    *limit = megabytes < 0 ? total_bytes / DISK_SHARE : (uint64_t)megabytes << 20;
-    return rc;
+    return megabytes < 0 ? UINT64_MAX : (uint64_t)megabytes << 20;
 }
 
 int slot_watch_room(struct task *task, const struct sql_node *node, const struct slot *slot,
                     int64_t *bytes, struct err *err)
 {
-    uint64_t limit, free_bytes, end = node->slot_watch->end_lsn,
-                                restart = slot->progress.restart.lsn;
-    int rc = measure_disk(task, node, &limit, &free_bytes, err);
-    *bytes = (int64_t)limit - (int64_t)(end > restart ? end - restart : 0);
+    uint64_t lag = find_lag(slot, node->slot_watch->end_lsn), limit = find_lag_max(node);
+    struct slot_disk disk;
+    if (limit != UINT64_MAX) {
+        *bytes = (int64_t)limit - (int64_t)lag;
+        return 0;
+    }
+    int rc = slot_space_measure(task, node, false, &disk, err);
+    if (!rc && lag > disk.allowed_bytes / 2)
+        rc = slot_space_measure(task, node, true, &disk, err);
+    *bytes = (int64_t)(disk.allowed_bytes - (lag < disk.journal_bytes ? lag : disk.journal_bytes));
     return rc;
 }
 
@@ -96,35 +107,53 @@ static void begin_step(struct task *task)
                       "a Raft group did not answer in time");
 }
 
+/* Sets *reason if a slot must be given up. `end` is NULL if the end of the journal is unknown. */
+static int find_loss(struct task *task, struct slot_space *space, const struct slot *slot,
+                     const struct kv_journal_position *end, const char **reason, struct err *err)
+{
+    const struct sql_node *node = space->node;
+    uint64_t lag = end ? find_lag(slot, end->lsn) : UINT64_MAX;
+    enum slot_shortage shortage;
+    if (slot_space_check(task, space, lag, &shortage, err))
+        return err->code;
+    if (slot_watch_is_lost(node, slot))
+        *reason = "disaster recovery";
+    else if (end && (lag > find_lag_max(node) || shortage == SLOT_EXCEEDS_SHARE))
+        *reason = "max_slot_wal_keep_size";
+    else if (shortage == SLOT_FILLS_DISK && (end || store_is_disk_full(node->store)))
+        *reason = "the disk is nearly full";
+    return 0;
+}
+
 static int check_slots(struct task *task, struct slot_watch *w, struct slot_list *slots,
                        struct err *err)
 {
     struct sql_node *node = w->node;
     struct kv_journal_position end = {0};
-    uint64_t limit = 0, free_bytes = 0, lost_count = 0, lag_max = 0;
+    struct slot_space *space = mem_zalloc(1, sizeof *space);
+    uint64_t lost_count = 0, lag_max = 0;
     /* While a group is unavailable, the lag is unknown, but the other groups' journals grow. */
     bool is_known = slots->count && !kv_journal_position_at(
                                         task, node->kv, hlc_now(store_hlc(node->store)), &end, err);
-    bool is_full = store_is_disk_full(node->store);
+    int rc = 0;
+    space->node = node;
     begin_step(task);
-    int rc = slots->count ? measure_disk(task, node, &limit, &free_bytes, err) : 0;
     for (size_t i = 0; !rc && i < slots->count; i++) {
         struct slot *slot = &slots->items[i];
-        uint64_t restart = slot->progress.restart.lsn;
-        uint64_t lag = is_known && end.lsn > restart ? end.lsn - restart : 0;
+        uint64_t lag = is_known ? find_lag(slot, end.lsn) : 0;
+        const char *reason = NULL;
         if (slot->flags & SLOT_LOST)
             lost_count++;
-        else if (slot_is_lost(node, slot) || (w->has_lost_log && slot->created_us < node->boot_us))
-            rc = invalidate(task, node, slot, "disaster recovery", err);
-        else if (lag > limit)
-            rc = invalidate(task, node, slot, "max_slot_wal_keep_size", err);
-        else if (is_full ? !is_known || lag > FULL_DISK_LAG_BYTES : lag > free_bytes)
-            rc = invalidate(task, node, slot, "the disk is nearly full", err);
+        else if (find_loss(task, space, slot, is_known ? &end : NULL, &reason, err))
+            rc = err->code;
+        else if (reason)
+            rc = invalidate(task, node, slot, reason, err);
         else if (is_known && can_catch_up(slot, &end))
             rc = slot_store_update(task, node, slot->name, catch_up, &end, &(struct slot){0}, err);
         else if (lag > lag_max)
             lag_max = lag;
     }
+    free(space);
     w->slot_count = slots->count;
     w->lost_count = lost_count;
     if (is_known || !slots->count) {
@@ -229,6 +258,7 @@ void slot_watch_open(struct sql_node *node, bool has_lost_log)
     node->slot_watch = mem_zalloc(1, sizeof *node->slot_watch);
     node->slot_watch->node = node;
     node->slot_watch->has_lost_log = has_lost_log;
+    slot_space_serve(node);
     slot_watch_wake(node);
 }
 

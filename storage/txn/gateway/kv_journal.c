@@ -21,7 +21,6 @@ enum {
     PAUSE_ROUNDS_MAX = 32,
     FULL_PAGES_MAX = 32, /* With more groups, the pages become smaller. */
     SKIP_WORK_UNITS = 4,
-    FILLER_SCOPE = 0,
 };
 
 /* ---- requests ---- */
@@ -149,7 +148,7 @@ int kv_journal_catch_up(struct task *task, struct kv *kv, hlc_time written_ts, b
     struct kv_txn *txn = kv_txn_begin(kv, &options);
     if (uses_reserve)
         kv_full_disk_use_reserve(txn);
-    if (!kv_journal_append(task, txn, FILLER_SCOPE, "", 1, err))
+    if (!kv_journal_skip(task, txn, 0, err))
         return kv_commit(task, txn, NULL, err);
     kv_abort(task, txn);
     return err->code;

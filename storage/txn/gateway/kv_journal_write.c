@@ -104,6 +104,15 @@ int kv_journal_define(struct task *task, struct kv_txn *txn, uint32_t scope, uin
     return 0;
 }
 
+/* No reader has this scope, so none looks for the records that the length promises. */
+int kv_journal_skip(struct task *task, struct kv_txn *txn, uint64_t lsn_count, struct err *err)
+{
+    enum { FILLER_SCOPE = 0 };
+    int code = append(task, txn, FILLER_SCOPE, "", 1, err);
+    txn->change_set->len += code ? 0 : lsn_count;
+    return code;
+}
+
 int kv_change_set_seal(struct task *task, struct kv_txn *txn, size_t tail_max, struct err *err)
 {
     const struct kv_change_set *set = txn->change_set;
