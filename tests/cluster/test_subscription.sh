@@ -183,9 +183,17 @@ sub 'ALTER SUBSCRIPTION s ADD PUBLICATION late'
 eventually holds "count(*) = 1 FROM pg_stat_activity WHERE query LIKE 'COPY%'"
 pub 'INSERT INTO late VALUES (2); INSERT INTO keyless VALUES (77)'
 eventually holds 'max(a) = 77 FROM keyless'
+# The stream is then read again, with one name that is gone and one that means another table.
+pub 'INSERT INTO nothing DEFAULT VALUES'
+eventually holds 'count(*) = 3 FROM nothing'
+for side in pub sub; do $side 'ALTER TABLE nothing RENAME TO naught; ALTER TABLE keyless RENAME TO former'; done
+sub 'ALTER TABLE late RENAME TO keyless' &
+eventually holds "count(*) > 0 FROM pg_locks WHERE NOT granted"
 sub 'INSERT INTO gate DEFAULT VALUES'
+wait $!
 catch_up "$CAIRN"
-check 'each change arrives once' '3|1' "$(sub 'SELECT sum(n), (SELECT count(*) FROM keyless WHERE a = 77) FROM late')"
+sub 'ALTER TABLE keyless RENAME TO late'
+check 'each change arrives once' '3|1' "$(sub 'SELECT sum(n), (SELECT count(*) FROM former WHERE a = 77) FROM late')"
 
 # ---- from Cairn ----
 SECOND=${CAIRN%/*}/second

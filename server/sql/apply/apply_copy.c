@@ -7,15 +7,17 @@ static int copy_rows(struct apply_session *a, const char *schema, const char *na
                      struct subscription_table *table, struct err *err)
 {
     struct pgclient_rows columns;
-    if (publisher_start_copy(&a->publisher, schema, name, &columns, &table->lsn, err) ||
+    if (publisher_start_copy(&a->publisher, schema, name, &columns, &table->lsn, &table->remote_oid,
+                             err) ||
         apply_session_begin(a, table->lsn, err))
         return err->code;
     struct apply_relation *r = apply_relation_create(a, schema, name, columns.count);
+    table->name_hash = r->name_hash;
     for (uint32_t i = 0; i < columns.count; i++)
         r->table.columns[i].source.name = columns.values[i][0];
     int rc = apply_session_run(
         a, arena_printf(&r->arena, "LOCK ONLY %s IN ROW EXCLUSIVE MODE", r->table.name), err);
-    rc = rc ? rc : apply_relation_find(a, r, err);
+    rc = rc ? rc : apply_relation_find(a, r, 0, err);
     if (!rc && r->oid != table->oid)
         rc = err_set(err, ERR_SERIALIZATION_FAILURE,
                      "table \"%s.%s\" was replaced before its initial copy", schema, name);

@@ -23,13 +23,15 @@ struct apply_worker {
     /* A claim sets these fields. */
     struct subscription_control control;
     struct arena arena;
-    struct intmap tables; /* By OID, struct subscription_table. */
-    uint64_t hold_lsn;    /* Nothing beyond it is confirmed (subscriptions.md, U4). */
+    struct intmap tables;    /* By OID, struct subscription_table. */
+    uint64_t hold_lsn;       /* Nothing beyond it is confirmed (subscriptions.md, U4). */
+    uint64_t replay_end_lsn; /* The transactions before it arrive for the second time (U7). */
 
     bool is_stopping;
     bool is_claim_due; /* The applier should end between two transactions. */
     bool is_disable_due;
     bool is_streaming, is_busy; /* The applier is connected, and has work that is not committed. */
+    mono_ns connected_at;
     uint64_t applied_lsn;
     uint64_t single_until_lsn;         /* Up to here, each transaction commits alone (U6). */
     struct subscription_status status; /* Its counts and its error have not been stored yet. */

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/config/optimization.h"
+#include "base/hash.h"
 #include "base/mem.h"
 #include "base/utf8.h"
 
@@ -33,6 +34,7 @@ struct apply_relation *apply_relation_create(struct apply_session *a, const char
     r->schema = arena_strdup(&r->arena, schema);
     r->name = arena_strdup(&r->arena, name);
     r->table.name = subscription_quote_table(&r->arena, schema, name);
+    r->name_hash = hash_bytes(r->table.name, strlen(r->table.name), 0);
     r->table.column_count = column_count;
     r->table.columns = arena_zalloc(&r->arena, (column_count + 1) * sizeof *r->table.columns);
     r->lengths_max = arena_zalloc(&r->arena, (column_count + 1) * sizeof *r->lengths_max);
@@ -50,12 +52,19 @@ void apply_relation_destroy(struct apply_relation *r)
     free(r);
 }
 
-int apply_relation_find(struct apply_session *a, struct apply_relation *r, struct err *err)
+int apply_relation_find(struct apply_session *a, struct apply_relation *r, uint32_t oid,
+                        struct err *err)
 {
-    const struct cat_object *table = catalog_view_relation(&a->s->view, r->schema, r->name);
+    const struct catalog_view *view = &a->s->view;
+    const struct cat_object *table =
+        oid ? catalog_view_object(view, oid) : catalog_view_relation(view, r->schema, r->name);
     if (!table)
         return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, TARGET " does not exist",
                        r->schema, r->name);
+    if (oid || r->is_found_by_oid)
+        r->table.name = subscription_quote_table(
+            &r->arena, catalog_view_namespace_name(view, table->namespace_oid), table->name);
+    r->is_found_by_oid = oid != 0;
     r->catalog_number = a->s->view_number;
     r->oid = table->oid;
     r->owner = table->owner;

@@ -95,6 +95,8 @@ static int commit(struct stream *s, struct err *err)
     w->status.counts[SUBSCRIPTION_UPDATE_MISSING] += s->missing_counts[APPLY_UPDATE];
     w->status.counts[SUBSCRIPTION_DELETE_MISSING] += s->missing_counts[APPLY_DELETE];
     memset(s->missing_counts, 0, sizeof s->missing_counts);
+    if (s->transaction_count)
+        w->status.health.behind_since_us = 0;
     s->is_open = w->is_busy = false;
     s->transaction_count = 0;
     s->committed_at = env_mono_ns(s->a->task->env);
@@ -117,11 +119,30 @@ static bool is_commit_due(const struct stream *s)
 
 /* ---- messages ---- */
 
+/* Returns the OID of the table that has been copied from a published table, or 0. The name finds a
+ * table that the publisher has dropped and created again. */
+static uint32_t find_copy(const struct stream *s, uint32_t remote_oid, uint64_t name_hash)
+{
+    uint32_t oid = 0;
+    for (size_t i = 0; i < s->w->tables.count; i++) {
+        const struct subscription_table *table = s->w->tables.entries[i].value;
+        if (s->final_lsn >= table->replay_end_lsn)
+            continue;
+        if (table->remote_oid == remote_oid)
+            return table->oid;
+        if (table->name_hash == name_hash)
+            oid = table->oid;
+    }
+    return oid;
+}
+
 static int define_relation(struct stream *s, const struct pgoutput *m, struct err *err)
 {
     if (apply_batch_send(&s->batch, err) || mem_check(&s->a->s->account, err))
         return err->code;
     struct apply_relation *r = apply_relation_create(s->a, m->schema, m->name, m->column_count);
+    if (s->final_lsn < s->w->replay_end_lsn)
+        r->copy_oid = find_copy(s, m->relation, r->name_hash);
     r->has_full_identity = m->has_full_identity;
     for (uint32_t i = 0; i < m->column_count; i++) {
         r->table.columns[i].source = m->columns[i];
@@ -132,7 +153,7 @@ static int define_relation(struct stream *s, const struct pgoutput *m, struct er
 }
 
 /* Leaves *out alone if the current transaction does not apply to the table (subscriptions.md,
- * U3). */
+ * U3 and U7). */
 static int find_target(struct stream *s, uint32_t remote_oid, struct apply_relation **out,
                        struct err *err)
 {
@@ -143,8 +164,12 @@ static int find_target(struct stream *s, uint32_t remote_oid, struct apply_relat
         return 0;
     if (begin(s, err))
         return err->code;
-    if ((!r->oid || r->catalog_number != s->a->s->view_number) &&
-        (apply_batch_send(&s->batch, err) || apply_relation_find(s->a, r, err)))
+    bool is_replay = s->final_lsn < s->w->replay_end_lsn;
+    if (is_replay && (!r->copy_oid || !catalog_view_object(&s->a->s->view, r->copy_oid)))
+        return 0;
+    if ((!r->oid || r->catalog_number != s->a->s->view_number || r->is_found_by_oid != is_replay) &&
+        (apply_batch_send(&s->batch, err) ||
+         apply_relation_find(s->a, r, is_replay ? r->copy_oid : 0, err)))
         return err->code;
     const struct subscription_table *table = intmap_get(&s->w->tables, r->oid);
     if (!table || table->state != SUBSCRIPTION_READY || s->final_lsn < table->lsn)
@@ -200,7 +225,11 @@ static int handle_boundary(struct stream *s, const struct pgoutput *m, struct er
     if (s->is_in_transaction) {
         s->final_lsn = m->lsn;
         s->is_skipping = m->lsn == s->progress.skip_lsn;
-        s->transaction_count++;
+        /* The age comes from the publisher's clock alone, which may differ from this node's. */
+        uint64_t age_us =
+            m->send_time_us > m->commit_time_us ? m->send_time_us - m->commit_time_us : 0;
+        if (!s->transaction_count++)
+            s->w->status.health.behind_since_us = env_wall_us(s->a->task->env) - age_us;
         s->w->is_busy = true;
         return begin(s, err);
     }
@@ -330,6 +359,7 @@ int apply_stream_run(struct apply_worker *w, struct err *err)
     s->batch.parameter_bytes_min = (uint64_t)OPTIMIZATION(subscription_parameter_bytes);
     int rc = start(s, err);
     w->is_streaming = !rc;
+    w->connected_at = env_mono_ns(s->a->task->env);
     apply_stream_confirm(w, true);
     while (!rc && !s->a->is_stopping && (w->is_busy || !w->is_claim_due)) {
         rc = receive(s, err);
@@ -342,6 +372,7 @@ int apply_stream_run(struct apply_worker *w, struct err *err)
         w->single_until_lsn = s->final_lsn;
         rc = 0;
     } else if (rc && s->transaction_count == 1) {
+        w->status.health.failed_lsn = s->final_lsn;
         describe_failure(s, err);
     }
     apply_batch_done(&s->batch);

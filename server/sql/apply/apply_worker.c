@@ -7,6 +7,8 @@
 #include "server/sql/apply/apply_int.h"
 
 enum { TICK_MS = 500, STOP_MS = 20, RETRY_MS = 250, PING_MS = 10000, SILENCE_MS_MAX = 60000 };
+/* A publisher can accept a stream and fail only when it decodes a change. */
+enum { RECOVERY_MS = 2000 };
 
 /* ---- the children ---- */
 
@@ -14,10 +16,15 @@ static void note_failure(struct apply_worker *w, enum subscription_counter count
                          const struct err *err)
 {
     struct subscription_error *last = &w->status.error;
+    struct subscription_health *health = &w->status.health;
     w->status.counts[counter]++;
     w->is_disable_due |=
         cat_attribute(w->subscription, "disable_on_error") && !apply_is_transient(err->code);
     last->time_us = env_wall_us(w->node->env);
+    health->is_apply_failing |= counter == SUBSCRIPTION_APPLY_ERRORS;
+    health->is_copy_failing |= counter == SUBSCRIPTION_SYNC_ERRORS;
+    if (health->is_apply_failing && !health->behind_since_us)
+        health->behind_since_us = last->time_us;
     (void)snprintf(last->sqlstate, sizeof last->sqlstate, "%s", err_sqlstate(err->code));
     (void)snprintf(last->message, sizeof last->message, "%s", err->message);
     (void)snprintf(last->detail, sizeof last->detail, "%s", err->detail);
@@ -121,10 +128,12 @@ static int merge_copies(struct job_txn *t, struct apply_worker *w,
                         struct subscription_progress *progress, struct err *err)
 {
     uint64_t former_lsn = progress->lsn;
+    bool has_sources = true; /* A copy lacks its source before SUBSCRIPTION_HEALTH_LEVEL. */
     for (size_t i = 0; i < w->tables.count; i++) {
         const struct subscription_table *table = w->tables.entries[i].value;
         if (table->state == SUBSCRIPTION_COPIED && table->lsn < progress->lsn)
             progress->lsn = table->lsn;
+        has_sources &= table->state != SUBSCRIPTION_COPIED || table->remote_oid;
     }
     w->hold_lsn = UINT64_MAX;
     for (size_t i = 0; i < w->tables.count; i++) {
@@ -133,12 +142,14 @@ static int merge_copies(struct job_txn *t, struct apply_worker *w,
             w->hold_lsn = progress->lsn;
             continue;
         }
-        if (table->state == SUBSCRIPTION_COPIED)
+        if (table->state == SUBSCRIPTION_COPIED) {
             table->state = SUBSCRIPTION_READY;
-        else if (progress->lsn < former_lsn && table->lsn < former_lsn)
+            table->replay_end_lsn = has_sources ? former_lsn : 0;
+        } else if (progress->lsn < former_lsn && table->lsn < former_lsn) {
             table->lsn = former_lsn;
-        else
+        } else {
             continue;
+        }
         if (subscription_store_put_table(t, w->subscription->oid, table, err))
             return err->code;
     }
@@ -155,6 +166,7 @@ static int claim(struct job_txn *t, void *arg, struct err *err)
 {
     struct apply_worker *w = arg;
     struct subscription_progress progress;
+    struct subscription_status status;
     uint32_t oid = w->subscription->oid;
     int rc = subscription_store_get(t, oid, SUBSCRIPTION_CONTROL, KV_LOCK_UPDATE, &w->control, err);
     if (rc || !has_work(w))
@@ -164,9 +176,20 @@ static int claim(struct job_txn *t, void *arg, struct err *err)
     arena_reset(&w->arena);
     if (subscription_store_put(t, oid, SUBSCRIPTION_CONTROL, &w->control, err) ||
         subscription_store_get(t, oid, SUBSCRIPTION_PROGRESS, KV_LOCK_UPDATE, &progress, err) ||
-        subscription_store_get_tables(t, oid, &w->arena, &w->tables, err))
+        subscription_store_get(t, oid, SUBSCRIPTION_STATUS, KV_LOCK_NONE, &status, err) ||
+        subscription_store_get_tables(t, oid, &w->arena, &w->tables, err) ||
+        merge_copies(t, w, &progress, err))
         return err->code;
-    return merge_copies(t, w, &progress, err);
+    if (!w->status.activity.epoch)
+        w->status.health = status.health;
+    w->status.health.is_copy_failing &= w->hold_lsn != UINT64_MAX;
+    w->replay_end_lsn = 0;
+    for (size_t i = 0; i < w->tables.count; i++) {
+        const struct subscription_table *table = w->tables.entries[i].value;
+        if (table->replay_end_lsn > w->replay_end_lsn)
+            w->replay_end_lsn = table->replay_end_lsn;
+    }
+    return 0;
 }
 
 /* ---- supervising ---- */
@@ -191,6 +214,7 @@ static int store_report(struct job_txn *t, void *arg, struct err *err)
     if (subscription_store_get(t, r->oid, SUBSCRIPTION_STATUS, KV_LOCK_UPDATE, &status, err))
         return err->code;
     status.activity = r->news.activity;
+    status.health = r->news.health;
     for (int i = 0; i < SUBSCRIPTION_COUNTER_COUNT; i++)
         status.counts[i] += r->news.counts[i];
     if (r->news.error.time_us > status.error.time_us)
@@ -198,16 +222,18 @@ static int store_report(struct job_txn *t, void *arg, struct err *err)
     return subscription_store_put(t, r->oid, SUBSCRIPTION_STATUS, &status, err);
 }
 
-static int report(struct task *task, struct apply_worker *w, struct subscription_activity *stored,
+static int report(struct task *task, struct apply_worker *w, struct subscription_status *stored,
                   struct err *err)
 {
     struct report r = {w->subscription->oid, w->status,
-                       memcmp(stored, &w->status.activity, sizeof *stored) != 0};
+                       memcmp(&stored->activity, &w->status.activity, sizeof stored->activity) !=
+                               0 ||
+                           memcmp(&stored->health, &w->status.health, sizeof stored->health) != 0};
     for (int i = 0; i < SUBSCRIPTION_COUNTER_COUNT; i++)
         r.has_news |= r.news.counts[i] != 0;
     if (job_store_run(task, w->node, store_report, &r, err))
         return err->code;
-    *stored = r.news.activity;
+    *stored = r.news;
     for (int i = 0; i < SUBSCRIPTION_COUNTER_COUNT; i++)
         w->status.counts[i] -= r.news.counts[i];
     if (w->status.error.time_us == r.news.error.time_us)
@@ -228,9 +254,21 @@ static void watch_connection(struct apply_worker *w)
                     "terminating logical replication worker due to timeout");
 }
 
+static void watch_recovery(struct apply_worker *w)
+{
+    struct subscription_health *health = &w->status.health;
+    if (!w->is_streaming || env_mono_ns(w->node->env) - w->connected_at < RECOVERY_MS * APPLY_MS ||
+        (health->failed_lsn && w->applied_lsn <= health->failed_lsn))
+        return;
+    health->is_apply_failing = false;
+    health->failed_lsn = 0;
+    if (!w->is_busy)
+        health->behind_since_us = 0;
+}
+
 static int run_epoch(struct task *task, struct apply_worker *w, struct err *err)
 {
-    struct subscription_activity stored = {0};
+    struct subscription_status stored = {0};
     int rc = 0;
     w->is_stopping = w->is_claim_due = false;
     w->status.activity = (struct subscription_activity){.epoch = w->control.epoch};
@@ -240,6 +278,7 @@ static int run_epoch(struct task *task, struct apply_worker *w, struct err *err)
     while (!rc && !w->is_disable_due && (w->is_busy || !w->is_claim_due)) {
         task_park(task, env_mono_ns(task->env) + TICK_MS * APPLY_MS);
         watch_connection(w);
+        watch_recovery(w);
         rc = task_check(task, err) ? err->code : report(task, w, &stored, err);
     }
     stop_children(task, w);

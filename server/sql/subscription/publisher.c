@@ -160,7 +160,8 @@ static int take_snapshot(struct publisher *p, uint64_t *lsn, struct err *err)
 }
 
 int publisher_start_copy(struct publisher *p, const char *schema, const char *name,
-                         struct pgclient_rows *columns, uint64_t *lsn, struct err *err)
+                         struct pgclient_rows *columns, uint64_t *lsn, uint64_t *oid,
+                         struct err *err)
 {
     static const char action[] = "start the initial copy";
     struct arena *arena = &p->arena;
@@ -178,7 +179,7 @@ int publisher_start_copy(struct publisher *p, const char *schema, const char *na
     const char *table_sql =
         arena_printf(arena,
                      "%s SELECT relkind, string_agg('(' || coalesce(rowfilter, 'true') || ')', ' "
-                     "OR '), count(DISTINCT attnames) > 1 FROM t GROUP BY 1",
+                     "OR '), count(DISTINCT attnames) > 1, oid FROM t GROUP BY 1, 4",
                      with);
     /* Before version 18, attnames can have generated columns although they are not published. */
     const char *columns_sql = arena_printf(
@@ -187,7 +188,7 @@ int publisher_start_copy(struct publisher *p, const char *schema, const char *na
         "t.oid WHERE attnum > 0 AND NOT attisdropped"
         " AND (attnames IS NULL OR attname = ANY (attnames))%s ORDER BY 2",
         with, p->client.server_version < 18 && !cairn.count ? " AND attgenerated = ''" : "");
-    if (take_snapshot(p, lsn, err) || run(p, action, table_sql, 3, &table, err) ||
+    if (take_snapshot(p, lsn, err) || run(p, action, table_sql, 4, &table, err) ||
         run(p, action, columns_sql, 1, columns, err))
         return err->code;
     if (table.count != 1)
@@ -195,6 +196,7 @@ int publisher_start_copy(struct publisher *p, const char *schema, const char *na
                        name);
     if (*table.values[0][2] == 't')
         return refuse_column_lists(schema, name, err);
+    *oid = strtoull(table.values[0][3], NULL, 10);
     struct buf sql = {0};
     buf_put_text(&sql, "COPY (SELECT");
     for (uint32_t i = 0; i < columns->count; i++)

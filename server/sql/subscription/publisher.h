@@ -28,9 +28,11 @@ int publisher_list_tables(struct publisher *p, struct pgclient_rows *tables,
 int publisher_create_slot(struct publisher *p, const char *slot, struct err *err) MUST_CHECK;
 /* Waits until the slot is unused, and drops it. */
 int publisher_drop_slot(struct publisher *p, const char *slot, struct err *err) MUST_CHECK;
-/* Starts a COPY of the published rows and columns, as of a new snapshot at *lsn. */
+/* Starts a COPY of the published rows and columns, as of a new snapshot at *lsn. Sets *oid to the
+ * table's OID on the publisher. */
 int publisher_start_copy(struct publisher *p, const char *schema, const char *name,
-                         struct pgclient_rows *columns, uint64_t *lsn, struct err *err) MUST_CHECK;
+                         struct pgclient_rows *columns, uint64_t *lsn, uint64_t *oid,
+                         struct err *err) MUST_CHECK;
 int publisher_start_stream(struct publisher *p, const char *slot, uint64_t lsn, bool is_binary,
                            struct err *err) MUST_CHECK;
 /* Acts as pgclient_read_copy. */

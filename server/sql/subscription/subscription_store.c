@@ -2,22 +2,27 @@
  *
  * A row's key has the subscription's OID, and then an enum subscription_row or a table's OID. Its
  * value is the version (byte 0) and the fields in the order of the lists below. A number is a
- * varint, and a text has its length as a varint before it.
+ * varint, and a text has its length as a varint before it. Version 1 lacks the fields that are
+ * marked as added, which then read as zeros.
  */
 #include "server/sql/subscription/subscription_store.h"
 
-enum { FORMAT_VERSION = 1, FIRST_TABLE = 16 };
+#include "base/cluster_version.h"
+#include "storage/tablet/store.h"
+
+enum { FORMAT_VERSION = 2, FIRST_TABLE = 16 };
 
 /* A list ends with a size of 0. */
 struct field {
     size_t offset, size;
-    bool is_text; /* Otherwise the field consists of 64-bit numbers. */
+    bool is_text;  /* Otherwise the field consists of 64-bit numbers. */
+    bool is_added; /* It exists from version 2 on. */
 };
 
 #define FIELD(type, name)                                                                          \
     offsetof(struct subscription_##type, name), sizeof(((struct subscription_##type *)0)->name)
 
-static const struct field row_fields[][9] = {
+static const struct field row_fields[][10] = {
     [SUBSCRIPTION_CONTROL] = {{FIELD(control, epoch)},
                               {FIELD(control, revision)},
                               {FIELD(control, is_enabled)},
@@ -30,9 +35,15 @@ static const struct field row_fields[][9] = {
                              {FIELD(status, error.sqlstate), true},
                              {FIELD(status, error.message), true},
                              {FIELD(status, error.detail), true},
-                             {FIELD(status, error.context), true}},
+                             {FIELD(status, error.context), true},
+                             {FIELD(status, health), .is_added = true}},
 };
-static const struct field table_fields[] = {{FIELD(table, state)}, {FIELD(table, lsn)}, {0}};
+static const struct field table_fields[] = {{FIELD(table, state)},
+                                            {FIELD(table, lsn)},
+                                            {FIELD(table, remote_oid), .is_added = true},
+                                            {FIELD(table, name_hash), .is_added = true},
+                                            {FIELD(table, replay_end_lsn), .is_added = true},
+                                            {0}};
 
 static struct job_key make_key(uint32_t oid, uint64_t slot)
 {
@@ -41,11 +52,15 @@ static struct job_key make_key(uint32_t oid, uint64_t slot)
 
 static int decode(struct buf_reader in, const struct field *f, char *out, struct err *err)
 {
-    bool is_absent = !buf_reader_left(&in), is_valid = buf_take_u8(&in) == FORMAT_VERSION;
+    bool is_absent = !buf_reader_left(&in);
+    uint8_t version = buf_take_u8(&in);
+    bool is_valid = version >= 1 && version <= FORMAT_VERSION;
     for (; f->size; f++) {
+        memset(out + f->offset, 0, f->size);
+        if (f->is_added && version == 1)
+            continue;
         size_t len = 0;
         const uint8_t *text = f->is_text ? buf_take_sized(&in, &len) : NULL;
-        memset(out + f->offset, 0, f->size);
         is_valid &= len < f->size;
         if (text && is_valid)
             memcpy(out + f->offset, text, len);
@@ -61,7 +76,8 @@ static int put_row(struct job_txn *t, struct job_key key, const struct field *f,
                    struct err *err)
 {
     struct buf out = {0};
-    for (buf_put_u8(&out, FORMAT_VERSION); f->size; f++) {
+    uint8_t version = store_level(t->node->store) >= SUBSCRIPTION_HEALTH_LEVEL ? FORMAT_VERSION : 1;
+    for (buf_put_u8(&out, version); f->size && (version > 1 || !f->is_added); f++) {
         uint64_t number;
         if (f->is_text)
             buf_put_sized(&out, value + f->offset, strlen(value + f->offset));

@@ -24,7 +24,9 @@ enum { SUBSCRIPTION_PENDING = 'i', SUBSCRIPTION_COPIED = 'f', SUBSCRIPTION_READY
 struct subscription_table {
     uint32_t oid;
     uint64_t state;
-    uint64_t lsn; /* The table has the transactions that committed before it. */
+    uint64_t lsn;                   /* The table has the transactions that committed before it. */
+    uint64_t remote_oid, name_hash; /* These identify the source of its copy, or are 0. */
+    uint64_t replay_end_lsn; /* The position from which the stream moved back for it, or 0. */
 };
 
 enum subscription_counter {
@@ -48,10 +50,18 @@ struct subscription_error {
     char sqlstate[8], message[400], detail[400], context[512];
 };
 
+/* What is wrong at present. It outlives workers and resets of the statistics. */
+struct subscription_health {
+    uint64_t is_apply_failing, is_copy_failing;
+    uint64_t failed_lsn;      /* The applier has recovered once it has passed this position. */
+    uint64_t behind_since_us; /* When the oldest change that it lacks may have committed, or 0. */
+};
+
 struct subscription_status {
     struct subscription_activity activity;
     uint64_t counts[SUBSCRIPTION_COUNTER_COUNT], reset_us;
     struct subscription_error error; /* The last one. */
+    struct subscription_health health;
 };
 
 /* The rows of the three structs with these names. The numbers are stored. */

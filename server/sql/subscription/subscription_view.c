@@ -211,7 +211,8 @@ static int reset_status(struct job_txn *t, void *arg, struct err *err)
     struct subscription_status status;
     if (subscription_store_get(t, oid, SUBSCRIPTION_STATUS, KV_LOCK_UPDATE, &status, err))
         return err->code;
-    status = (struct subscription_status){status.activity, .reset_us = env_wall_us(t->node->env)};
+    status = (struct subscription_status){status.activity, .reset_us = env_wall_us(t->node->env),
+                                          .health = status.health};
     return subscription_store_put(t, oid, SUBSCRIPTION_STATUS, &status, err);
 }
 
