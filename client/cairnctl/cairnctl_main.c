@@ -306,7 +306,9 @@ static void print_troubles(const struct ctl_cluster *c)
             any = true;
         }
         for (const char *w = json_next(n->warnings, NULL); w; w = json_next(n->warnings, w)) {
-            if (n->id != c->first && strcmp(json_text(w, "kind", text, sizeof text), "backup") == 0)
+            const char *kind = json_text(w, "kind", text, sizeof text);
+            if (n->id != c->first &&
+                (strcmp(kind, "backup") == 0 || strcmp(kind, "replication") == 0))
                 continue; /* All nodes report the same. */
             printf("warning: node %u: %s\n", n->id, json_text(w, "text", text, sizeof text));
             any = true;

@@ -51,7 +51,7 @@ groups:
           summary: "Node {{ $labels.follower }} is more than 1,000 log entries behind."
           description: "Check that node's disk and network."
       - alert: CairnNodeProblem
-        expr: cairn_trouble > 0
+        expr: cairn_trouble{kind!="replication"} > 0
         for: 5m
         labels:
           severity: warning
@@ -128,3 +128,43 @@ groups:
         annotations:
           summary: "A snapshot has kept dead rows for more than an hour."
           description: "Look for an old transaction in pg_stat_activity, or for a running backup."
+      - alert: CairnSubscriptionFailing
+        expr: max by (namespace, job, subscription) (cairn_subscription_failing) > 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "An error has stopped the subscription {{ $labels.subscription }}."
+          description: "The view cairn_stat_subscriptions has the error."
+      - alert: CairnSubscriptionLagging
+        expr: max by (namespace, job, subscription) (cairn_subscription_lag_seconds) > 300
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The subscription {{ $labels.subscription }} is more than five minutes behind."
+          description: "Look for an error in cairn_stat_subscriptions, or for a lock wait in pg_stat_activity."
+      - alert: CairnSubscriptionDisabled
+        expr: max by (namespace, job, subscription) (cairn_subscription_enabled{subscription!=""}) == 0
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The subscription {{ $labels.subscription }} is disabled."
+          description: "Its publisher may be keeping its log. Enable the subscription or drop it."
+      - alert: CairnSlotStalled
+        expr: max by (namespace, job, slot) (cairn_replication_slot_stalled) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The consumer of the replication slot {{ $labels.slot }} has stopped or is far behind."
+          description: "Restart the consumer, raise max_slot_wal_keep_size, or drop the slot."
+      - alert: CairnSlotLost
+        expr: max by (namespace, job, slot) (cairn_replication_slot_lost) > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The replication slot {{ $labels.slot }} is lost."
+          description: "Drop it, and let its consumer copy the tables again."

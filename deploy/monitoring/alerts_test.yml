@@ -221,3 +221,78 @@ tests:
             exp_annotations:
               summary: "A snapshot has kept dead rows for more than an hour."
               description: "Look for an old transaction in pg_stat_activity, or for a running backup."
+  - interval: 1m
+    input_series:
+      - series: 'cairn_subscription_failing{job="cairn",instance="n1",subscription="shop.feed"}'
+        values: 0x29 1x60
+      - series: 'cairn_subscription_failing{job="cairn2",instance="n2"}'
+        values: 0x90
+    alert_rule_test:
+      - {alertname: CairnSubscriptionFailing, eval_time: 34m, exp_alerts: []}
+      - alertname: CairnSubscriptionFailing
+        eval_time: 38m
+        exp_alerts:
+          - exp_labels: {job: cairn, subscription: shop.feed, severity: critical}
+            exp_annotations:
+              summary: "An error has stopped the subscription shop.feed."
+              description: "The view cairn_stat_subscriptions has the error."
+  - interval: 1m
+    input_series:
+      - series: 'cairn_subscription_lag_seconds{job="cairn",instance="n1",subscription="shop.feed"}'
+        values: 0x29 301x60
+      - series: 'cairn_subscription_lag_seconds{job="cairn2",instance="n2"}'
+        values: 0x90
+    alert_rule_test:
+      - {alertname: CairnSubscriptionLagging, eval_time: 39m, exp_alerts: []}
+      - alertname: CairnSubscriptionLagging
+        eval_time: 43m
+        exp_alerts:
+          - exp_labels: {job: cairn, subscription: shop.feed, severity: warning}
+            exp_annotations:
+              summary: "The subscription shop.feed is more than five minutes behind."
+              description: "Look for an error in cairn_stat_subscriptions, or for a lock wait in pg_stat_activity."
+  - interval: 1m
+    input_series:
+      - series: 'cairn_subscription_enabled{job="cairn",instance="n1",subscription="shop.feed"}'
+        values: 1x29 0x60
+      - series: 'cairn_subscription_enabled{job="cairn2",instance="n2"}'
+        values: 0x90
+    alert_rule_test:
+      - {alertname: CairnSubscriptionDisabled, eval_time: 59m, exp_alerts: []}
+      - alertname: CairnSubscriptionDisabled
+        eval_time: 63m
+        exp_alerts:
+          - exp_labels: {job: cairn, subscription: shop.feed, severity: warning}
+            exp_annotations:
+              summary: "The subscription shop.feed is disabled."
+              description: "Its publisher may be keeping its log. Enable the subscription or drop it."
+  - interval: 1m
+    input_series:
+      - series: 'cairn_replication_slot_stalled{job="cairn",instance="n1",slot="feed"}'
+        values: 0x29 1x60
+      - series: 'cairn_replication_slot_stalled{job="cairn2",instance="n2"}'
+        values: 0x90
+    alert_rule_test:
+      - {alertname: CairnSlotStalled, eval_time: 34m, exp_alerts: []}
+      - alertname: CairnSlotStalled
+        eval_time: 38m
+        exp_alerts:
+          - exp_labels: {job: cairn, slot: feed, severity: warning}
+            exp_annotations:
+              summary: "The consumer of the replication slot feed has stopped or is far behind."
+              description: "Restart the consumer, raise max_slot_wal_keep_size, or drop the slot."
+  - interval: 1m
+    input_series:
+      - series: 'cairn_replication_slot_lost{job="cairn",instance="n1",slot="feed"}'
+        values: 0x29 1x60
+      - series: 'cairn_replication_slot_lost{job="cairn2",instance="n2"}'
+        values: 0x90
+    alert_rule_test:
+      - {alertname: CairnSlotLost, eval_time: 30m, exp_alerts: []}
+      - alertname: CairnSlotLost
+        eval_time: 34m
+        exp_alerts:
+          - exp_labels: {job: cairn, slot: feed, severity: critical}
+            exp_annotations:
+              summary: "The replication slot feed is lost."
+              description: "Drop it, and let its consumer copy the tables again."

@@ -10,6 +10,7 @@
 #include "server/sql/login/login.h"
 #include "server/sql/replication/slot_watch.h"
 #include "server/sql/status/backup_status.h"
+#include "server/sql/status/replication_status.h"
 #include "server/sql/status/storage_status.h"
 #include "server/sql/status/trouble.h"
 #include "storage/lsm/lsm.h"
@@ -226,6 +227,8 @@ void metrics_page(struct task *task, struct sql_node *node, struct buf *out)
         job_node_put_metrics(node, out);
     if (ready)
         slot_watch_put_metrics(node, out);
+    if (ready)
+        replication_status_put_metrics(node, out);
     metrics_print(node->runtime->metrics, out);
     if (ready)
         put_store(task, node, out);

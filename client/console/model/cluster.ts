@@ -52,6 +52,15 @@ export interface BackupEvent {
   text: string;
 }
 
+export interface Subscription {
+  id: number;
+  name: string;
+  database: string;
+  state: "streaming" | "copying" | "lagging" | "disabled" | "failing" | "failed";
+  errors: number;
+  lag_seconds: number;
+}
+
 export interface NodeStatus {
   node?: number;
   version: string;
@@ -79,6 +88,7 @@ export interface NodeStatus {
     "last_backup" | "last_verified" | "last_failure",
     BackupEvent | null
   >;
+  subscriptions?: Subscription[];
   nodes?: Member[];
   groups?: GroupStatus[];
   leaderless?: { id: number; replicas: number[] }[];

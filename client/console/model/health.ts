@@ -10,9 +10,15 @@ export interface State {
   tone: Tone;
 }
 
+/** The titles of the warnings that concern the whole cluster. Every node repeats them. */
+export const CLUSTER_WARNINGS: Record<string, string> = {
+  backup: "Backups",
+  replication: "Replication",
+};
+
 export function nodeState({ status, leaving }: ClusterNode): State {
   if (!status) return { label: "Not answering", tone: "critical" };
-  const problem = status.troubles[0] ?? status.warnings.find(({ kind }) => kind !== "backup");
+  const problem = status.troubles[0] ?? status.warnings.find(({ kind }) => !CLUSTER_WARNINGS[kind]);
   if (leaving) return { label: "Leaving", tone: "info" };
   if (problem) return { label: problem.kind.replace(/_/g, " "), tone: "warning" };
   return { label: "Live", tone: "good" };

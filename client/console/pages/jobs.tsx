@@ -1,4 +1,4 @@
-// Long-running work: jobs, commands with their progress, slots, replica moves, and backups.
+// Long-running work: jobs, commands with their progress, replication, replica moves, and backups.
 import { query } from "../base/api";
 import { type Child, h } from "../base/dom";
 import { capitalize, compact, dateTime, duration } from "../base/format";
@@ -12,6 +12,7 @@ import { finishedJobs, loadJobs, unfinishedJobs } from "./job_list";
 import { groupTable } from "./nodes";
 import { loadSlots, slotCard } from "./slot_list";
 import { StopButton } from "./stop_session";
+import { loadSubscriptionErrors, subscriptionCard } from "./subscription_list";
 
 const REFRESH_MS = 2_000;
 
@@ -125,6 +126,9 @@ export function jobsPage({ signal, cluster }: Context): JSX.Element {
       <Card title="Other commands">
         {live(signal, commands, (rows) => commandTable(rows, () => commands.refresh()))}
       </Card>
+      {optional(signal, new Source(signal, REFRESH_MS, loadSubscriptionErrors), (errors) =>
+        subscriptionCard(cluster.value?.local.subscriptions ?? [], errors),
+      )}
       {optional(signal, new Source(signal, REFRESH_MS, loadSlots), slotCard)}
       {live(signal, cluster, (value) => [
         <Card title="Replica moves">{moves(value)}</Card>,

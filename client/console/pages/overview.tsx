@@ -5,7 +5,7 @@ import { groupBy, sum } from "../base/lists";
 import { link } from "../base/route";
 import { Source } from "../base/source";
 import { type Cluster, diskShare } from "../model/cluster";
-import { describeSurvival, judge, type Tone } from "../model/health";
+import { CLUSTER_WARNINGS, describeSurvival, judge, type Tone } from "../model/health";
 import type { Insight } from "../model/insights";
 import { loadWaits, type Wait } from "../model/locks";
 import { Icon } from "../ui/icon";
@@ -31,17 +31,17 @@ function alert(tone: Tone, title: string, text: string, href: string): JSX.Eleme
 }
 
 function nodeAlerts({ nodes }: Cluster): Child {
-  // Every node repeats a warning about the cluster's backups.
   return nodes.map(({ id, status, why, self }) => {
     const href = link("node", { id });
     if (!status) return alert("critical", `Node ${id} is not answering`, why ?? "", href);
     return [
       status.troubles.map(({ text }) => alert("critical", `Node ${id}`, text, href)),
-      status.warnings.map(({ kind, text }) =>
-        kind === "backup"
-          ? self && alert("warning", "Backups", text, link("jobs"))
-          : alert("warning", `Node ${id}`, text, href),
-      ),
+      status.warnings.map(({ kind, text }) => {
+        const title = CLUSTER_WARNINGS[kind];
+        return title
+          ? self && alert("warning", title, text, link("jobs"))
+          : alert("warning", `Node ${id}`, text, href);
+      }),
     ];
   });
 }

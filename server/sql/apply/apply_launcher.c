@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "server/sql/apply/apply_int.h"
 #include "server/sql/catalog/node_catalog.h"
+#include "server/sql/status/replication_status.h"
 #include "storage/tablet/store.h"
 
 /* The entry of a disabled subscription stays, with a fiber that has ended, until it is altered. */
@@ -27,6 +28,7 @@ struct apply_launcher *apply_launcher_create(struct sql_node *node)
 {
     struct apply_launcher *launcher = mem_zalloc(1, sizeof *launcher);
     launcher->node = node;
+    replication_status_open(node);
     return launcher;
 }
 
@@ -82,6 +84,7 @@ void apply_launcher_tick(struct task *task, struct apply_launcher *launcher)
         e->fiber = task_spawn_joinable(task->core, TASK_TXN, "subscription", run_entry, e);
     }
     catalog_unref(catalog);
+    replication_status_tick(task, node);
 }
 
 void apply_launcher_cancel(struct apply_launcher *launcher)
@@ -96,6 +99,7 @@ void apply_launcher_destroy(struct task *task, struct apply_launcher *launcher)
         return;
     while (launcher->entries)
         remove_entry(task, &launcher->entries);
+    replication_status_close(task, launcher->node);
     intmap_done(&launcher->by_oid);
     free(launcher);
 }

@@ -1,5 +1,5 @@
-/* apply_launcher.h: keeps a worker for each subscription while the node leads the system group. All
- * calls are made on one core. */
+/* apply_launcher.h: keeps a worker for each subscription while the node leads the system group. On
+ * every node, it also keeps replication_status.h up to date. All calls are made on core 0. */
 #ifndef CAIRN_SERVER_SQL_APPLY_APPLY_LAUNCHER_H
 #define CAIRN_SERVER_SQL_APPLY_APPLY_LAUNCHER_H
 

@@ -9,6 +9,7 @@
 #include "server/sql/session/activity.h"
 #include "server/sql/status/backup_status.h"
 #include "server/sql/status/group_tables.h"
+#include "server/sql/status/replication_status.h"
 #include "server/sql/status/storage_status.h"
 #include "server/sql/status/trouble.h"
 #include "storage/kv_journal.h"
@@ -310,6 +311,7 @@ static void put_status(struct task *task, struct sql_node *node, bool is_summary
                     (unsigned long long)scrub.files, (unsigned long long)scrub.bytes,
                     (unsigned long long)scrub.damaged);
         backup_status_put_json(node, out);
+        replication_status_put_json(node, out);
         storage_status_put_json(task, node, out);
         put_nodes(task, node, &arena, out);
         put_groups(task, node, is_summary, &arena, out);

@@ -8,6 +8,7 @@
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/login/login.h"
 #include "server/sql/status/backup_status.h"
+#include "server/sql/status/replication_status.h"
 #include "storage/lsm/lsm.h"
 #include "storage/placement/placement.h"
 #include "storage/tablet/replica_damage.h"
@@ -24,7 +25,7 @@ const char *trouble_name(enum trouble_kind kind)
     static const char *const names[TROUBLE_KINDS] = {
         "waiting",  "starting", "majority",   "clock",    "disk_full",   "damage", "joining",
         "draining", "claimed",  "disk_stall", "disk_low", "clock_drift", "lag", "certificate",
-        "backup", "write_stall"};
+        "backup", "write_stall", "replication"};
     return names[kind];
 }
 
@@ -263,6 +264,13 @@ static void list_backups(struct sql_node *node, struct troubles *t)
         snprintf(add(t, TROUBLE_BACKUP)->text, sizeof text, "%s", text);
 }
 
+static void list_replication(struct sql_node *node, struct troubles *t)
+{
+    char text[sizeof t->list->text];
+    for (size_t at = 0; replication_status_next_problem(node, &at, text, sizeof text);)
+        snprintf(add(t, TROUBLE_REPLICATION)->text, sizeof text, "%s", text);
+}
+
 size_t trouble_list(struct task *task, struct sql_node *node, struct arena *arena,
                     struct trouble **out)
 {
@@ -287,6 +295,7 @@ size_t trouble_list(struct task *task, struct sql_node *node, struct arena *aren
         if (atomic_load(&node->accepting)) {
             list_replicas(task, node, &t);
             list_backups(node, &t);
+            list_replication(node, &t);
         }
     }
     *out = t.list;

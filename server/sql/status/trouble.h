@@ -22,6 +22,7 @@
  *     certificate the node's runs out within four weeks, and it cannot renew it itself
  *     backup      scheduled backups fail, are overdue or are corrupt
  *     write_stall flushes or compactions are behind, so writers are slowed down
+ *     replication a subscription or a replication slot has stopped or is far behind
  */
 #ifndef CAIRN_SERVER_SQL_STATUS_TROUBLE_H
 #define CAIRN_SERVER_SQL_STATUS_TROUBLE_H
@@ -45,6 +46,7 @@ enum trouble_kind {
     TROUBLE_CERTIFICATE,
     TROUBLE_BACKUP,
     TROUBLE_WRITE_STALL,
+    TROUBLE_REPLICATION,
     TROUBLE_KINDS
 };
 
