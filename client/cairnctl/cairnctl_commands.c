@@ -264,7 +264,7 @@ const struct ctl_subcommand ctl_subcommands[] = {
      ctl_backup_main},
     {"import postgresql://...", "", "Move a running PostgreSQL database in.",
      "--url --database --dry-run --once --cutover --abandon --jobs --no-owner --skip-unsupported "
-     "--on-switch --max-pause --follow-back --revert",
+     "--on-switch --max-pause --follow-back --revert --force",
      "The command reports what is incompatible, copies the schema and the rows into a new\n"
      "database, compares checksums, and follows the source's changes until you stop it.\n"
      "Run it again to resume. The source keeps its log until --cutover or --abandon.\n"
@@ -426,6 +426,7 @@ const struct ctl_option ctl_options[] = {
     {"--cutover", NULL, "Make the source read-only, end its sessions, and finish."},
     {"--follow-back", NULL, "After the cutover, keep applying Cairn's changes to PostgreSQL."},
     {"--revert", NULL, "Move the database back to a PostgreSQL that follows Cairn."},
+    {"--force", NULL, "With --revert, reopen PostgreSQL without Cairn and its last writes."},
     {"--abandon", NULL, "Remove the import's slot and publication from the source."},
     {"--jobs", "N",
      "How many connections work at once. Default: 4, or for a restore one per node (2 to 8)"},

@@ -73,6 +73,9 @@ static enum ctl_exit read_options(const struct ctl_arguments *a, struct migrate_
     o->switch_command = ctl_argument(a, "--on-switch");
     o->database = ctl_argument(a, "--database");
     o->follows_back = ctl_argument(a, "--follow-back");
+    o->is_forced = ctl_argument(a, "--force");
+    if (o->is_forced && (pause || !ctl_argument(a, "--revert")))
+        return ctl_arguments_refuse(a, "--force needs --revert, and cannot have --max-pause");
     if ((pause || o->switch_command) && !ctl_argument(a, "--cutover") &&
         !ctl_argument(a, "--revert"))
         return ctl_arguments_refuse(a, "--max-pause and --on-switch need --cutover or --revert");
@@ -90,7 +93,10 @@ int ctl_migrate_main(int argc, char **argv)
     char *url = mem_strdup(a.operands[0]);
     options.source_url = url;
     hide_url((char *)a.operands[0]);
-    enum ctl_exit status = ctl_target_connect_or_default(&a, &target);
+    enum ctl_exit status =
+        options.is_forced ? CTL_DONE : ctl_target_connect_or_default(&a, &target);
+    if (status && options.goal == MIGRATE_REVERT)
+        fputs("If Cairn is lost, --revert --force reopens PostgreSQL without it.\n", stderr);
     /* Removing the slot and reopening a paused source must work while Cairn is down. */
     bool may_run = !status || options.goal == MIGRATE_ABANDON || options.goal == MIGRATE_CUTOVER;
     int rc = may_run ? migrate_run(&options, target, &err) : 0;

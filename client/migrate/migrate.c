@@ -179,15 +179,13 @@ static int run_reverse_steps(struct migrate *back, struct err *err)
         return err->code;
     if (!back->id || !is_same_import(back))
         return refuse("PostgreSQL follows another database of Cairn",
-                      "Check --database. If that database is gone, run DROP SCHEMA cairn_import "
-                      "CASCADE in PostgreSQL.",
-                      err);
+                      "Check --database. If that database is gone, use --revert --force.", err);
     if ((back->source_state == MIGRATE_SWITCHED || back->is_finished) && !wants_switch(back))
         return refuse("the database has switched back to PostgreSQL", "Finish with --revert.", err);
     if (back->options->goal != MIGRATE_ABANDON)
-        return back->applied_lsn
-                   ? resume(back, err)
-                   : refuse("the way back was abandoned", "Finish with --abandon.", err);
+        return back->applied_lsn ? resume(back, err)
+                                 : refuse("the way back was abandoned",
+                                          "Finish with --abandon, or with --revert --force.", err);
     if (migrate_sql_run(s, err, "UPDATE cairn_import.state SET applied_lsn = 0") ||
         clean_source(back, err))
         return err->code;
@@ -264,6 +262,8 @@ static int run_steps(struct migrate *m, struct err *err)
     if (wants_reverse && !may_go_back && o->goal != MIGRATE_CUTOVER && o->goal != MIGRATE_REPORT)
         return refuse("PostgreSQL does not follow Cairn",
                       "The way back begins with --cutover --follow-back.", err);
+    if (o->is_forced)
+        return migrate_reverse_force(m, err);
     if (o->follows_back && migrate_reverse_check(m, err))
         return err->code;
     if (m->first_conninfo && (has_moved || m->source_id))

@@ -24,11 +24,13 @@ struct migrate_options {
     enum migrate_goal goal;
     int jobs, pause_ms_max;
     bool omits_owners, skips_unsupported, follows_back;
+    bool is_forced;             /* A revert does not involve Cairn. */
     const char *switch_command; /* A shell command, or NULL. */
 };
 
 /* Starts or resumes an import, and prints its progress. If the target is NULL, it only abandons the
- * import or reopens a paused source. Removes Cairn's credentials from the process's environment. */
+ * import, forces a revert or reopens a paused source. Removes Cairn's credentials from the
+ * process's environment. */
 int migrate_run(const struct migrate_options *options, PGconn *take_target,
                 struct err *err) MUST_CHECK;
 

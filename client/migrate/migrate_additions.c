@@ -84,7 +84,7 @@ int migrate_additions_record(struct migrate *m, struct err *err)
     return rc;
 }
 
-static int refuse_change(const struct migrate *m, const char *name, struct err *err)
+int migrate_additions_refuse(const struct migrate *m, const char *name, struct err *err)
 {
     err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
             "the source's schema has changed since the import began");
@@ -101,9 +101,9 @@ static int read_known(struct migrate *m, struct err *err)
                         "SELECT to_regclass('cairn_import.objects') IS NULL, schema_hash"
                         " FROM cairn_import.state"))
         return err->code;
-    if (migrate_sql_is_true(s, 0, 0) &&
-        (migrate_sql_number(s, 0, 1) == m->schema_hash ? migrate_additions_record(m, err)
-                                                       : refuse_change(m, "an object", err)))
+    if (migrate_sql_is_true(s, 0, 0) && (migrate_sql_number(s, 0, 1) == m->schema_hash
+                                             ? migrate_additions_record(m, err)
+                                             : migrate_additions_refuse(m, "an object", err)))
         return err->code;
     return migrate_sql_run(
         s, err,
@@ -161,6 +161,30 @@ static void forget(struct migrate *m, int row, struct buf *sql, struct buf *tabl
         buf_printf(table_names, "%s%s", table_names->len ? ", " : "", quoted);
 }
 
+/* Returns true if the changed object in a row of read_known is an enum type, whose labels
+ * migrate_enum_extend has matched. Appends the statements that store its hash and set its owner. */
+static bool accept_enum(struct migrate *m, int row, struct buf *sql)
+{
+    const struct migrate_sql *s = &m->target;
+    if (strcmp(migrate_sql_text(s, row, 2), "TYPE") != 0)
+        return false;
+    for (size_t i = 0; i < m->objects.count; i++) {
+        struct migrate_object *o = m->objects.entries[i].value;
+        if (strcmp(o->kind, "TYPE") != 0 || strcmp(o->name, migrate_sql_text(s, row, 1)) != 0)
+            continue;
+        const char *at = o->sql + measure_name(o->sql, "(");
+        if (at - o->sql < 5 || strncmp(at - 5, "ENUM (", 6) != 0)
+            return false;
+        for (bool is_quoted = false; *at && (is_quoted || *at != ';'); at++)
+            is_quoted ^= *at == '\'';
+        buf_printf(sql, "UPDATE cairn_import.objects SET hash = %" PRIu64 " WHERE hash = %s%s",
+                   hash_object(o), migrate_sql_text(s, row, 0), at);
+        o->is_known = true;
+        return true;
+    }
+    return false;
+}
+
 /* Marks the known objects, and appends the statements that drop what is gone. */
 static int compare(struct migrate *m, struct buf *drops, struct err *err)
 {
@@ -184,8 +208,8 @@ static int compare(struct migrate *m, struct buf *drops, struct err *err)
             forget(m, i, drops, &table_names);
         else if (o)
             o->is_known = true;
-        else
-            rc = refuse_change(m, migrate_sql_text(s, i, 1), err);
+        else if (!accept_enum(m, i, drops))
+            rc = migrate_additions_refuse(m, migrate_sql_text(s, i, 1), err);
     }
     if (table_names.len)
         buf_printf(drops, "DROP TABLE %s", buf_text(&table_names));
@@ -251,9 +275,9 @@ static int create_additions(struct migrate *m, const char *drops, struct err *er
 int migrate_additions_create(struct migrate *m, struct err *err)
 {
     struct buf drops = {0};
-    bool has_failed = migrate_dump_read(m, err) || migrate_sql_run(&m->target, err, "BEGIN") ||
-                      compare(m, &drops, err) || migrate_tables_read(m, err) ||
-                      create_additions(m, buf_text(&drops), err);
+    bool has_failed = migrate_dump_read(m, err) || migrate_enum_extend(m, &(bool){false}, err) ||
+                      migrate_sql_run(&m->target, err, "BEGIN") || compare(m, &drops, err) ||
+                      migrate_tables_read(m, err) || create_additions(m, buf_text(&drops), err);
     buf_done(&drops);
     return has_failed ? err->code : 0;
 }

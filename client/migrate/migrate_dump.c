@@ -229,7 +229,8 @@ static void read_dependencies(struct migrate *m, FILE *contents)
 int migrate_dump_probe(struct migrate *m, int64_t *hash, struct err *err)
 {
     if (migrate_sql_run(&m->source, err,
-                        "SELECT sum(hashtext(concat(oid, relispartition)))" MIGRATE_USER_RELATIONS
+                        "SELECT sum(hashtext(concat(oid, relispartition)))"
+                        " + (SELECT count(*) FROM pg_enum)" MIGRATE_USER_RELATIONS
                         "AND relname !~ '^pg_toast' AND oid NOT IN (SELECT indexrelid FROM "
                         "pg_index WHERE NOT indisvalid)"))
         return err->code;

@@ -5,7 +5,7 @@
 #include "client/migrate/migrate_int.h"
 
 enum { BATCH_MS = 100, CAUGHT_UP_MS = 200, POLL_MS = 20, REPORT_MS = 2000, CHECK_MS = 1000 };
-enum { ADVANCE_MS = 60000, ADVANCE_COST_FACTOR = 50 };
+enum { ADVANCE_MS = 60000, ADVANCE_COST_FACTOR = 50, SEQUENCES_COST_FACTOR = 4 };
 
 static int start_stream(struct migrate *m, struct err *err)
 {
@@ -72,7 +72,7 @@ static int commit_batch(struct migrate *m, struct err *err)
     struct migrate_stream *s = &m->stream;
     if (!s->batch_started_ms)
         return 0;
-    if (migrate_batch_send(m, err) ||
+    if (migrate_batch_send(m, err) || migrate_reverse_raise_sequences(m, err) ||
         migrate_sql_run(&m->target, err,
                         "UPDATE cairn_import.state SET applied_lsn = %" PRIu64
                         " WHERE applied_lsn = %" PRIu64 " RETURNING 1",
@@ -238,22 +238,46 @@ void migrate_follow_report(struct migrate_stream *s)
     s->lag_ms = 0;
 }
 
-int migrate_follow(struct migrate *m, struct err *err)
+/* A change can have a label that the target's enum type lacks, and the transaction that adds a
+ * label cannot use it. In that case, this function discards the batch, closes the stream and
+ * returns 0. Otherwise it returns `rc`. */
+static int recover_from_new_label(struct migrate *m, int rc, struct err *err)
+{
+    struct migrate_stream *s = &m->stream;
+    bool has_added = false;
+    if (rc != ERR_INVALID_TEXT_REPRESENTATION)
+        return rc;
+    if (migrate_sql_run(&m->target, err, "ROLLBACK") || migrate_enum_extend(m, &has_added, err) ||
+        !has_added)
+        return err->code;
+    m->is_batch_open = s->is_in_transaction = false;
+    s->batch_started_ms = 0;
+    s->transaction_lsn = 0;
+    return migrate_source_close_stream(m, err);
+}
+
+static int follow(struct migrate *m, struct err *err)
 {
     struct migrate_stream *s = &m->stream;
     if (!s->sender.conn && (check_standby_names(m, err) || start_stream(m, err)))
         return err->code;
     if (receive(m, err))
         return err->code;
-    int64_t now_ms = migrate_clock_ms();
-    if (now_ms - s->checked_ms >= CHECK_MS && check_standby_names(m, err))
+    int64_t now_ms = migrate_clock_ms(), pause_ms = SEQUENCES_COST_FACTOR * s->sequences_cost_ms;
+    if (now_ms - s->checked_ms >= CHECK_MS + pause_ms &&
+        (check_standby_names(m, err) || migrate_reverse_raise_sequences(m, err)))
         return err->code;
-    bool is_due = now_ms - s->batch_started_ms >= BATCH_MS;
+    bool is_due = now_ms - s->batch_started_ms >= BATCH_MS + pause_ms;
     if (!s->is_in_transaction && is_due && commit_batch(m, err))
         return err->code;
     if (now_ms - s->reported_ms >= REPORT_MS)
         migrate_follow_report(s);
     return advance_slot_if_due(m, err);
+}
+
+int migrate_follow(struct migrate *m, struct err *err)
+{
+    return recover_from_new_label(m, follow(m, err), err);
 }
 
 int migrate_follow_until(struct migrate *m, uint64_t lsn, int64_t deadline_ms, struct err *err)
@@ -268,14 +292,18 @@ int migrate_follow_until(struct migrate *m, uint64_t lsn, int64_t deadline_ms, s
         lsn = (uint64_t)migrate_sql_number(&m->source, 0, 0);
     if (m->is_reverse && migrate_sql_run(&m->source, err, "SELECT %s", marker))
         return err->code;
-    while (m->stream.transaction_lsn < lsn) {
-        if (migrate_clock_ms() > deadline_ms)
-            return err_set(err, ERR_QUERY_CANCELED, "the last changes did not arrive in time");
-        if (migrate_follow(m, err))
+    do {
+        while (m->stream.transaction_lsn < lsn) {
+            if (migrate_clock_ms() > deadline_ms)
+                return err_set(err, ERR_QUERY_CANCELED, "the last changes did not arrive in time");
+            if (migrate_follow(m, err))
+                return err->code;
+        }
+        /* Only the BEGIN of the later transaction has been read. */
+        if (recover_from_new_label(m, commit_batch(m, err), err))
             return err->code;
-    }
-    /* Only the BEGIN of the later transaction has been read. */
-    return commit_batch(m, err);
+    } while (m->stream.transaction_lsn < lsn);
+    return 0;
 }
 
 int migrate_follow_catch_up(struct migrate *m, struct err *err)

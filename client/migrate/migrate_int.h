@@ -67,9 +67,10 @@ struct migrate_stream {
     int64_t batch_started_ms, batch_commit_ms; /* The former is 0 if the batch is empty. */
     int64_t lag_ms, reported_ms;               /* The highest lag since the last report. */
     uint64_t change_count;
-    int64_t checked_ms;     /* When the source's synchronous_standby_names was last read. */
-    uint64_t advanced_lsn;  /* Where SQL has moved the slot, because of `hides_flush`. */
-    int64_t advance_due_ms; /* When that may happen again. */
+    int64_t sequences_cost_ms; /* How long it last took to raise the sequences. */
+    int64_t checked_ms;        /* When the source's synchronous_standby_names was last read. */
+    uint64_t advanced_lsn;     /* Where SQL has moved the slot, because of `hides_flush`. */
+    int64_t advance_due_ms;    /* When that may happen again. */
 
     pthread_mutex_t mutex; /* Protects `sender` and the next two fields while the heartbeat runs. */
     uint64_t confirmed_lsn;
@@ -145,11 +146,20 @@ int migrate_roles_copy(struct migrate *m, enum migrate_roles_step step, struct e
 
 /* Stores the dump's objects as known. */
 int migrate_additions_record(struct migrate *m, struct err *err) MUST_CHECK;
+/* Fails with 55000, because the source has changed the named object. */
+int migrate_additions_refuse(const struct migrate *m, const char *name, struct err *err) MUST_CHECK;
 /* Reads the schema and the tables, and creates or defers the new objects. Fails with 55000 if a
- * known object has changed, unless it is an index or its table was dropped. */
+ * known object has changed, unless it is an index, an enum type with more labels, or its table was
+ * dropped. */
 int migrate_additions_create(struct migrate *m, struct err *err) MUST_CHECK;
 /* Creates, publishes, copies and indexes what is new while the import is following. */
 int migrate_additions_take(struct migrate *m, struct err *err) MUST_CHECK;
+
+/* migrate_enum.c */
+
+/* Commits the labels that the target's enum types lack. Fails with 55000 if the source has renamed
+ * a label. */
+int migrate_enum_extend(struct migrate *m, bool *has_added, struct err *err) MUST_CHECK;
 
 /* migrate_reverse.c */
 
@@ -165,6 +175,10 @@ int migrate_reverse_mark(struct migrate *m, struct err *err) MUST_CHECK;
 int migrate_reverse_remove(struct migrate *m, struct err *err) MUST_CHECK;
 /* Gives PostgreSQL's database the settings that it had before the cutover. */
 int migrate_reverse_reopen(struct migrate *back, struct err *err) MUST_CHECK;
+/* Moves PostgreSQL's sequences beyond Cairn's, if `m` is a way back that has not switched. */
+int migrate_reverse_raise_sequences(struct migrate *m, struct err *err) MUST_CHECK;
+/* Ends the way back and reopens PostgreSQL without Cairn. */
+int migrate_reverse_force(struct migrate *m, struct err *err) MUST_CHECK;
 
 /* migrate_process.c */
 
@@ -177,7 +191,8 @@ int migrate_spawn(const char *const *argv, char **environment, const int fds[3],
 
 /* migrate_dump.c */
 
-/* Computes a number that changes when the source gains or loses a relation or a valid index. */
+/* Computes a number that changes when the source gains or loses a relation or a valid index, or
+ * gains a label of an enum type. */
 int migrate_dump_probe(struct migrate *m, int64_t *hash, struct err *err) MUST_CHECK;
 /* Reads the source's schema into m->objects. */
 int migrate_dump_read(struct migrate *m, struct err *err) MUST_CHECK;

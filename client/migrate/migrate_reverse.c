@@ -5,6 +5,10 @@
  */
 #include "client/migrate/migrate_int.h"
 
+/* The margin covers the values that Cairn gave to writes that never reached PostgreSQL. It takes at
+ * most a hundredth of the values that a sequence has left. */
+enum { SEQUENCE_MARGIN = 100000 };
+
 int migrate_reverse_find(struct migrate *m, struct err *err)
 {
     if (migrate_sql_run(&m->source, err,
@@ -83,9 +87,8 @@ int migrate_reverse_mark(struct migrate *m, struct err *err)
                            m->was_read_only);
 }
 
-int migrate_reverse_reopen(struct migrate *back, struct err *err)
+static int reopen(struct migrate_sql *s, struct arena *arena, struct err *err)
 {
-    struct migrate_sql *s = &back->target;
     if (migrate_sql_run(s, err,
                         "SELECT connection_limit, was_read_only FROM cairn_import.reopening"))
         return err->code;
@@ -93,8 +96,68 @@ int migrate_reverse_reopen(struct migrate *back, struct err *err)
         return 0;
     if (migrate_sql_run(s, err, "%s",
                         migrate_source_reopening(s, (int)migrate_sql_number(s, 0, 0),
-                                                 migrate_sql_is_true(s, 0, 1), &back->arena)) ||
+                                                 migrate_sql_is_true(s, 0, 1), arena)) ||
         migrate_cutover_end_sessions(s, 0, err))
         return err->code;
     return migrate_sql_run(s, err, "TRUNCATE cairn_import.reopening");
+}
+
+int migrate_reverse_reopen(struct migrate *back, struct err *err)
+{
+    return reopen(&back->target, &back->arena, err);
+}
+
+int migrate_reverse_raise_sequences(struct migrate *m, struct err *err)
+{
+    if (!m->is_reverse || m->source_state == MIGRATE_SWITCHED)
+        return 0;
+    int64_t started_ms = migrate_clock_ms();
+    if (migrate_sql_run(&m->source, err,
+                        "SELECT string_agg(format('(%%L, %%L, %%s.0)', schemaname, sequencename, "
+                        "last_value), ',')"
+                        " FROM pg_sequences WHERE last_value IS NOT NULL"))
+        return err->code;
+    /* A revert copies the exact values, which a margin must not overwrite. */
+    if (*migrate_sql_text(&m->source, 0, 0) &&
+        migrate_sql_run(
+            &m->target, err,
+            "SELECT setval(seqrelid::regclass, wanted) FROM (SELECT seqrelid,"
+            " least(seqmax, greatest(seqmin, used + seqincrement * least(%d, div(CASE WHEN"
+            " seqincrement > 0 THEN seqmax ELSE seqmin END - used, seqincrement * 100.0))))::int8"
+            " wanted FROM (VALUES %s) v (nspname, relname, used)"
+            " JOIN pg_namespace n USING (nspname) JOIN pg_class c USING (relname)"
+            " JOIN pg_sequence ON seqrelid = c.oid WHERE relnamespace = n.oid"
+            " AND relpersistence <> 't' OFFSET 0) s"
+            " WHERE wanted IS DISTINCT FROM pg_sequence_last_value(seqrelid::regclass)",
+            m->options->goal == MIGRATE_REVERT ? 0 : SEQUENCE_MARGIN,
+            migrate_sql_text(&m->source, 0, 0)))
+        return err->code;
+    m->stream.sequences_cost_ms = migrate_clock_ms() - started_ms;
+    return 0;
+}
+
+int migrate_reverse_force(struct migrate *m, struct err *err)
+{
+    const char *command[] = {"sh", "-c", m->options->switch_command, NULL};
+    struct migrate_sql *s = &m->source;
+    /* Without a position, no later run can apply Cairn's changes to the reopened database. */
+    if (migrate_sql_run(s, err,
+                        "UPDATE cairn_import.state SET applied_lsn = 0;"
+                        " SELECT name, statements FROM cairn_import.deferred ORDER BY id"))
+        return err->code;
+    for (int i = 0; i < PQntuples(s->result); i++)
+        migrate_print("note", "PostgreSQL still lacks %s. To add it, run: %s",
+                      migrate_sql_text(s, i, 0), migrate_sql_text(s, i, 1));
+    if (migrate_source_clean(m, err) || reopen(s, &m->arena, err))
+        return err->code;
+    migrate_print("reopen", "PostgreSQL accepts writes again. It may lack Cairn's last writes.");
+    if (command[2] && migrate_spawn(command, m->environment, (int[]){0, 1, 2}, err)) {
+        err_detail(err, "The --on-switch command failed.");
+        return err_hint(err, "Repeat the command to finish.");
+    }
+    if (migrate_fence_drop(s, err) || migrate_sql_run(s, err, "DROP SCHEMA cairn_import CASCADE"))
+        return err->code;
+    migrate_print("done", "The database has moved to PostgreSQL. Cairn's copy was not closed, so "
+                          "keep clients away from it.");
+    return 0;
 }
