@@ -57,6 +57,9 @@ struct planner_options {
     uint16_t node_count; /* The size of that cluster. */
     /* True if session_replication_role is "replica", which determines the rules that fire. */
     bool is_replica;
+    /* A subscription applies rows with this statement. An UPDATE may then set identity columns, and
+     * a row that changes its partition fires no UPDATE triggers, as on a PostgreSQL subscriber. */
+    bool applies_rows;
     bool tables_only; /* Forbids secondary indexes, because they may be newer than the snapshot. */
     /* The statement tests rows against the text of a table's check or partition bound. */
     bool validates_rows;

@@ -60,6 +60,7 @@ void session_planner_options(struct session *s, const struct type_env *env, cons
                                     .remote = s->node->remote != NULL,
                                     .node_count = exec_remote_node_count(s->node->remote),
                                     .is_replica = session_triggers(s)->is_replica,
+                                    .applies_rows = session_triggers(s)->is_rows_only,
                                     .tables_only = s->txn.tables_only,
                                     .validates_rows =
                                         s->txn.validation_depth == s->routine_depth + 1,
