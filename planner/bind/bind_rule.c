@@ -10,6 +10,7 @@
 #include "planner/bind/bind_returning.h"
 #include "planner/bind/stored_context.h"
 #include "planner/bind/write_view.h"
+#include "planner/catalog/dependency.h"
 #include "planner/catalog/stored_tree.h"
 #include "types/stored/stored_name.h"
 #include "types/stored/stored_text.h"
@@ -638,4 +639,15 @@ int bind_rule_verify(const struct planner_options *options, const struct cat_obj
             return err->code;
     }
     return 0;
+}
+
+int bind_rule_part(struct binder *b, const struct cat_object *rule, const struct cat_text *text,
+                   struct ast_node *tree, struct err *err)
+{
+    struct rule_state a = {.b = b, .action_text = text->text};
+    struct query *q = arena_new(b->arena, struct query);
+    struct expr *condition;
+    make_names(&a, catalog_view_object(b->view, rule->parent_oid), rule->rule->command);
+    *(text->is_query ? &a.action : &a.condition) = tree;
+    return text->is_query ? bind_action(&a, NULL, &q, err) : bind_condition(&a, q, &condition, err);
 }

@@ -48,4 +48,10 @@ int bind_rule_texts(const struct planner_options *options, const struct cat_obje
 int bind_rule_verify(const struct planner_options *options, const struct cat_object *rule,
                      struct arena *arena, struct err *err) MUST_CHECK;
 
+struct cat_text;
+
+/* Binds the tree of a stored rule's action, or of its condition. */
+int bind_rule_part(struct binder *b, const struct cat_object *rule, const struct cat_text *text,
+                   struct ast_node *tree, struct err *err) MUST_CHECK;
+
 #endif

@@ -561,6 +561,8 @@ int bind_spread_row(struct binder *b, struct scope *s, const struct ast_list *it
         if (!n)
             *out = ast_list_add(b->arena, *out, items->items[i]);
     }
+    if (bind_stores(b) && items && *out) /* A stored row must not gain fields. */
+        *(struct ast_list *)items = **out;
     return 0;
 }
 

@@ -7,6 +7,7 @@
 #include "planner/bind/bound_body.h"
 #include "planner/bind/coerce_user.h"
 #include "planner/bind/stored_context.h"
+#include "types/type/user_type.h"
 
 static int verify_query(struct binder *b, const struct cat_relation *r, struct err *err)
 {
@@ -81,4 +82,24 @@ int bind_verify_list_uses(const struct planner_options *options, const struct ca
     *oids = b.depends;
     *count = b.n_depends;
     return 0;
+}
+
+static int accept_values(void *ctx, uint32_t domain, uint32_t type, const struct datum *values,
+                         uint32_t n, struct err *err)
+{
+    return 0;
+}
+
+const struct type_env *bind_verify_omit_domain_checks(const struct type_env *env,
+                                                      struct arena *arena)
+{
+    if (!env || !env->names || !env->names->user)
+        return env;
+    struct type_env *copy = arena_memdup(arena, env, sizeof *env);
+    struct type_names *names = arena_memdup(arena, env->names, sizeof *names);
+    struct user_type_names *user = arena_memdup(arena, names->user, sizeof *user);
+    user->check_domain = accept_values;
+    names->user = user;
+    copy->names = names;
+    return copy;
 }

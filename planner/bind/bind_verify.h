@@ -18,4 +18,9 @@ int bind_verify_list_uses(const struct planner_options *options, const struct ca
                           struct arena *arena, uint32_t **oids, uint32_t *count,
                           struct err *err) MUST_CHECK;
 
+/* Returns an environment for reading stored text. A stored row literal has passed the constraints
+ * of its fields' domains, and checking them again would run their owner's functions. */
+const struct type_env *bind_verify_omit_domain_checks(const struct type_env *env,
+                                                      struct arena *arena);
+
 #endif

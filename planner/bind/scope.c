@@ -667,13 +667,16 @@ struct ast_list *scope_star_columns(struct binder *b, struct scope *s,
     uint32_t parts = ast_count(ref->fields);
     const char *table = parts > 1 ? ast_string_at(ref->fields, parts - 2) : NULL;
     const char *schema = parts > 2 ? ast_string_at(ref->fields, parts - 3) : NULL;
-    const struct scope_rel *r = table ? find_meant(b, s, schema, table) : NULL;
+    const struct scope_rel *r = NULL;
+    struct scope *owner = s;
+    while (table && !(r = find_meant(b, owner, schema, table)) && owner->parent)
+        owner = owner->parent;
     struct ast_list *columns = NULL;
     for (uint32_t i = 0; i < (r ? count_starred(r->rel) : table ? 0 : s->n_columns); i++) {
         const struct scope_column *c = r ? NULL : &s->columns[i];
         struct rel *rel = r ? r->rel : c->rel;
         const char *name = r ? rel->columns[i].name : c->name;
-        const char *alias = find_alias(b, s, s, rel);
+        const char *alias = find_alias(b, s, owner, rel);
         bool again;
         if (c && !is_starred(c))
             continue;
@@ -681,7 +684,7 @@ struct ast_list *scope_star_columns(struct binder *b, struct scope *s,
             return NULL;
         struct ast_column_ref *one = ast_new(b->arena, column_ref);
         one->fields = ast_name_list(b->arena, alias, name); /* merged by USING: of no table */
-        note_name(b, s, s, rel, &one->node);
+        note_name(b, s, owner, rel, &one->node);
         columns = ast_list_add(b->arena, columns, one);
     }
     return columns;

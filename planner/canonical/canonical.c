@@ -6,42 +6,20 @@
 #include "base/runtime/compute.h"
 #include "base/runtime/task.h"
 #include "parser/parser.h"
+#include "planner/bind/bind_verify.h"
 #include "planner/bind/bound_body.h"
 #include "planner/bind/coerce_user.h"
 #include "planner/canonical/canonical_int.h"
 #include "planner/catalog/catalog_type.h"
 #include "types/stored/stored_name.h"
 #include "types/stored/stored_text.h"
-#include "types/type/user_type.h"
-
-static int accept_values(void *ctx, uint32_t domain, uint32_t type, const struct datum *values,
-                         uint32_t n, struct err *err)
-{
-    return 0;
-}
-
-/* A stored row literal has passed the constraints of its fields' domains. Checking them again would
- * run their owner's functions with the reader's privileges. */
-static const struct catalog_view *omit_domain_checks(const struct catalog_view *reader,
-                                                     struct arena *arena)
-{
-    if (!reader->env->names || !reader->env->names->user)
-        return reader;
-    struct catalog_view *view = arena_memdup(arena, reader, sizeof *view);
-    struct type_env *env = arena_memdup(arena, view->env, sizeof *env);
-    struct type_names *names = arena_memdup(arena, env->names, sizeof *names);
-    struct user_type_names *user = arena_memdup(arena, names->user, sizeof *user);
-    user->check_domain = accept_values;
-    names->user = user;
-    env->names = names;
-    view->env = env;
-    return view;
-}
 
 static struct canonical *begin(const struct catalog_view *reader, struct arena *arena,
                                struct err *err)
 {
-    reader = omit_domain_checks(reader, arena);
+    struct catalog_view *lenient = arena_memdup(arena, reader, sizeof *reader);
+    lenient->env = bind_verify_omit_domain_checks(reader->env, arena);
+    reader = lenient;
     const struct cat_object *database = catalog_view_object(reader, reader->db_oid);
     struct canonical *c = arena_new(arena, struct canonical);
     *c = (struct canonical){.reader = reader, .arena = arena, .view = *reader, .err = err};
@@ -118,14 +96,18 @@ static int canonicalize(const struct catalog_view *view, const struct cat_object
 {
     struct canonical *c = begin(view, arena, err);
     c->casts = casts;
-    bool has_failed = tree_walk(c, tree, PARENTS_FIRST, query_form_name_outputs) ||
-                      tree_walk(c, tree, PARENTS_FIRST, query_form_separate_aliases) ||
-                      tree_walk(c, tree, CHILDREN_FIRST, shorthand_expand) ||
-                      bind_tree(c, owner, *tree) ||
-                      tree_walk(c, tree, CHILDREN_FIRST, shorthand_expand_typed) ||
-                      (c->needs_binding && bind_tree(c, owner, *tree)) ||
-                      tree_walk(c, tree, CHILDREN_FIRST, casts_write_out) ||
-                      tree_walk(c, tree, CHILDREN_FIRST, query_form_write_clauses);
+    bool is_policy =
+        ast_is(select_stmt, *tree) && owner && owner->relation && !owner->relation->view_query;
+    bool has_failed =
+        tree_walk(c, tree, PARENTS_FIRST, query_form_name_outputs) ||
+        (!is_policy && tree_walk(c, tree, PARENTS_FIRST, query_form_separate_aliases)) ||
+        tree_walk(c, tree, CHILDREN_FIRST, shorthand_expand) || bind_tree(c, owner, *tree) ||
+        tree_walk(c, tree, CHILDREN_FIRST, shorthand_expand_typed) ||
+        (c->needs_binding && bind_tree(c, owner, *tree)) ||
+        tree_walk(c, tree, CHILDREN_FIRST, casts_write_out) ||
+        (is_policy && (tree_walk(c, tree, CHILDREN_FIRST, query_form_mark_own_row) ||
+                       tree_walk(c, tree, PARENTS_FIRST, query_form_separate_aliases))) ||
+        tree_walk(c, tree, CHILDREN_FIRST, query_form_write_clauses);
     end(c);
     return has_failed ? (int)err->code : 0;
 }

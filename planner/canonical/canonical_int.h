@@ -44,6 +44,8 @@ int query_form_separate_aliases(struct canonical *c, const struct tree_place *pl
 int shorthand_expand(struct canonical *c, const struct tree_place *place);
 int shorthand_expand_typed(struct canonical *c, const struct tree_place *place);
 int casts_write_out(struct canonical *c, const struct tree_place *place);
+/* This pass is only for the condition of a policy, whose aliases are separated after it. */
+int query_form_mark_own_row(struct canonical *c, const struct tree_place *place);
 int query_form_write_clauses(struct canonical *c, const struct tree_place *place);
 
 #endif

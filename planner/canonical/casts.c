@@ -7,6 +7,7 @@
 #include "planner/bind/coerce_user.h"
 #include "planner/canonical/canonical_int.h"
 #include "planner/catalog/catalog_type.h"
+#include "planner/catalog/routine.h"
 #include "planner/catalog/text_search.h"
 #include "types/stored/stored_name.h"
 #include "types/type/array.h"
@@ -260,16 +261,37 @@ static enum detail find_detail(const struct canonical *c, const struct tree_plac
     }
 }
 
+/* Returns the declared type of the parameter that receives an argument, or 0 if it is not known. */
+static uint32_t find_parameter_type(const struct canonical *c, const struct ast_func_call *call,
+                                    const struct tree_place *place)
+{
+    const struct func_info *func = find_function(c, call);
+    const struct cat_object *routine =
+        catalog_view_object(c->reader, stored_name_oid(ast_string_at(call->name, 0)));
+    const struct cat_function *f = routine ? routine->function : NULL;
+    const char *name =
+        ast_is(named_arg, *place->slot) ? ast_to(named_arg, *place->slot)->name : NULL;
+    uint32_t at = position_in(call->args, place);
+    for (uint32_t i = 0, position = 0; f && i < f->n_params; i++) {
+        const struct cat_param *p = &f->params[i];
+        if (cat_param_is_input(p) &&
+            (name ? p->name && strcmp(p->name, name) == 0 : position++ == at))
+            return p->type;
+    }
+    return func && at < func->n_args ? func->args[at] : 0;
+}
+
 /* Returns true if the context takes a domain's value as it is. A cast to the base type would change
  * the type of the result. */
-static bool keeps_domain(const struct canonical *c, const struct tree_place *place)
+static bool keeps_domain(const struct canonical *c, const struct tree_place *place, uint32_t domain)
 {
+    if (ast_is(named_arg, tree_parent(place)) && place->parent)
+        place = place->parent;
     const struct ast_node *parent = tree_parent(place);
     if (ast_is(func_call, parent)) {
-        const struct func_info *func = find_function(c, ast_to(func_call, parent));
-        uint32_t at = position_in(ast_to(func_call, parent)->args, place);
-        return func && at < func->n_args &&
-               (func->args[at] == TYPE_ANYELEMENT || func->args[at] == TYPE_ANYNONARRAY);
+        uint32_t type = find_parameter_type(c, ast_to(func_call, parent), place);
+        return type == TYPE_ANYELEMENT || type == TYPE_ANYNONARRAY ||
+               (type == TYPE_ANYARRAY && domain & USER_TYPE_ARRAY);
     }
     if (ast_is(case_when, parent) && place->parent)
         parent = tree_parent(place->parent);
@@ -293,7 +315,8 @@ static int write_implicit_cast(struct canonical *c, const struct tree_place *pla
     if (note->expr->type == TYPE_UNKNOWN)
         return convert(c, place->slot, note->expr, detail == SHOWS_CASTS ? to : base, -1);
     if (detail != SHOWS_CASTS || (type_info(base)->flags & TYPE_PSEUDO) ||
-        (to == note->expr->type && !note->is_explicit && keeps_domain(c, place)))
+        (to == note->expr->type && !note->is_explicit &&
+         keeps_domain(c, place, declared_type(c, note->expr))))
         return 0;
     return convert(c, place->slot, note->expr, to, -1);
 }

@@ -3,6 +3,7 @@
 
 #include "parser/output_name.h"
 #include "planner/bind/bind_routine.h"
+#include "planner/bind/coerce_user.h"
 #include "planner/canonical/canonical_int.h"
 #include "planner/catalog/catalog_type.h"
 #include "types/stored/stored_name.h"
@@ -164,6 +165,57 @@ int query_form_separate_aliases(struct canonical *c, const struct tree_place *pl
     c->aliases = ast_list_add(c->arena, c->aliases, ast_new_string(c->arena, search.new_name));
     ast_list_add(c->arena, c->aliases, ast_new_string(c->arena, stem));
     ast_walk(*place->slot, c->arena, rename_alias, &search);
+    return 0;
+}
+
+/* ---- policies ---- */
+
+static const struct expr *skip_outer(const struct expr *e)
+{
+    while (e->op == EXPR_OUTER && e->extra)
+        e = e->extra;
+    return e;
+}
+
+static bool find_first_column(const struct expr *e, void *column, bool *stop)
+{
+    *stop = e->op == EXPR_COLUMN;
+    if (*stop)
+        *(const struct expr **)column = e;
+    return true;
+}
+
+/* CREATE POLICY cannot give its table an alias, so policy.c must rename the other relations. The
+ * references to the table get the qualifier stored_name_row and the current names of their columns.
+ * Every whole row is written as `name.*`, within COALESCE where the star would be expanded. */
+int query_form_mark_own_row(struct canonical *c, const struct tree_place *place)
+{
+    struct ast_column_ref *ref = ast_to(column_ref, *place->slot);
+    const struct bind_note *note =
+        ast_is(column_ref, ref) ? bind_trace_find(&c->binder, ref) : NULL;
+    const struct expr *e = note ? skip_outer(note->expr) : NULL, *column = NULL;
+    if (!e || !c->query->from || !c->query->from->is_leaf)
+        return 0;
+    const struct rel *own = bind_rel(&c->binder, c->query->from->rel);
+    expr_walk(e, find_first_column, (void *)&column);
+    bool is_own = column && column->rel == own->number && own->object;
+    const struct cat_column *named =
+        is_own && e == column ? cat_column_at(own->object->relation, own->columns[e->index].attnum)
+                              : NULL;
+    if (named)
+        ref->fields = ast_name_list(c->arena, stored_name_row, named->name);
+    bool is_bare = ref->fields->count == 1;
+    if (!bind_is_row_made(e->op == EXPR_CASE ? e->args[e->n_args - 1] : e) || !(is_own || is_bare))
+        return 0;
+    const char *name = is_own ? stored_name_row : ast_string_at(ref->fields, 0);
+    ref->fields =
+        ast_list_add(c->arena, ast_name_list(c->arena, NULL, name), ast_new(c->arena, star));
+    if (is_bare &&
+        (ast_is(res_target, tree_parent(place)) || ast_is(row_expr, tree_parent(place)))) {
+        struct ast_coalesce_expr *call = ast_new(c->arena, coalesce_expr);
+        call->args = ast_list_add(c->arena, NULL, ref);
+        *place->slot = &call->node;
+    }
     return 0;
 }
 

@@ -24,6 +24,11 @@ id IN (SELECT a FROM a x (a) FULL JOIN a y (a) USING (a))
 id IN (SELECT id AS a FROM a GROUP BY a ORDER BY a)
 id IN (SELECT DISTINCT ON (o) id + 0 AS o FROM a GROUP BY o)
 id IN (SELECT o FROM a x (o))
+EXISTS (SELECT FROM (SELECT o FROM a o) x WHERE o.id = 2)
+EXISTS (SELECT o FROM (SELECT o.id) o WHERE o.id = 2)
+EXISTS (SELECT FROM generate_series(o.id, o.id) o WHERE o = 2)
+EXISTS (SELECT FROM (SELECT 2 AS k) o WHERE k = id)
+EXISTS (SELECT FROM a NATURAL JOIN a w WHERE a::text = o::text ORDER BY o)
 SQL
 n=0
 while read -r condition; do

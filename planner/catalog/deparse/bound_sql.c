@@ -507,13 +507,57 @@ static void name_collation(struct unmark_args *a, struct ast_collate_clause *cla
                                      arena_strdup(a->arena, c.name));
 }
 
+static bool is_parameter(const struct ast_node *node)
+{
+    const struct ast_list *fields =
+        ast_is(column_ref, node) ? ast_to(column_ref, node)->fields : NULL;
+    return ast_count(fields) >= 2 && strcmp(ast_string_at(fields, 0), stored_name_routine) == 0;
+}
+
+static int find_relation_named(struct ast_node *node, void *name)
+{
+    const char *own = ast_is(alias, node)         ? ast_to(alias, node)->name
+                      : ast_is(on_conflict, node) ? "excluded"
+                                                  : "";
+    if (ast_is(range_var, node) && !ast_to(range_var, node)->alias)
+        own = ast_to(range_var, node)->name;
+    if (ast_is(range_function_item, node))
+        own = ast_output_name(
+            &(struct ast_res_target){.val = ast_to(range_function_item, node)->func});
+    return strcmp(own, name) == 0 ? -1 : 0;
+}
+
+/* Writes a parameter as $n, for a statement in which a relation has the name of the routine. */
+static struct ast_node *number_parameter(struct ast_node *node, void *arg)
+{
+    const struct unmark_args *a = arg;
+    const struct cat_function *f = a->table->function;
+    struct ast_res_target *target = ast_is(res_target, node) ? ast_to(res_target, node) : NULL;
+    if (target && target->val && is_parameter(target->val))
+        target->name = ast_output_name(target);
+    if (!is_parameter(node))
+        return node;
+    const struct ast_list *fields = ast_to(column_ref, node)->fields;
+    struct ast_param_ref *number = ast_new(a->arena, param_ref);
+    struct ast_a_indirection *field = ast_new(a->arena, a_indirection);
+    for (const struct cat_param *p = f->params; p < f->params + f->n_params; p++) {
+        number->number += cat_param_is_input(p);
+        if (cat_param_is_input(p) && p->name && strcmp(p->name, ast_string_at(fields, 1)) == 0)
+            break;
+    }
+    field->arg = &number->node;
+    for (uint32_t i = 2; i < fields->count; i++)
+        field->indirection = ast_list_add(a->arena, field->indirection, fields->items[i]);
+    return field->indirection ? &field->node : field->arg;
+}
+
 /* Gives a parameter its routine's current name as a qualifier, if a column could hide it. */
 static int name_parameter(struct ast_node *node, void *arg)
 {
     const struct unmark_args *a = arg;
-    struct ast_list *fields = ast_is(column_ref, node) ? ast_to(column_ref, node)->fields : NULL;
-    if (ast_count(fields) < 2 || strcmp(ast_string_at(fields, 0), stored_name_routine) != 0)
+    if (!is_parameter(node))
         return 0;
+    struct ast_list *fields = ast_to(column_ref, node)->fields;
     fields->items[0] = ast_new_string(a->arena, a->table->name);
     if (!a->has_relations)
         *fields = (struct ast_list){fields->count - 1, fields->count - 1, fields->items + 1};
@@ -738,9 +782,12 @@ int bound_to_tree(const struct catalog_view *view, const char *bound, uint32_t o
     ast_walk(tree.root, arena, unmark_node, &args);
     if (tree.is_canonical && view->doubles_backslashes)
         ast_walk(tree.root, arena, double_backslashes, arena);
-    if (args.table && args.table->function)
+    if (args.table && args.table->function &&
+        ast_walk(tree.root, arena, find_relation_named, (void *)args.table->name))
+        tree.root = stored_tree_replace(arena, tree.root, number_parameter, &args);
+    else if (args.table && args.table->function)
         ast_walk(tree.root, arena, name_parameter, &args);
-    if (is_query && args.table && args.table->relation) {
+    if (is_query && args.table && args.table->relation && args.table->relation->view_query) {
         tree.root = view_name_columns(arena, tree.root, args.table);
         if (tree.is_canonical && view->pg_version >= PG_18)
             bare_columns_apply(arena, tree.root);

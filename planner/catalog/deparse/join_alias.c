@@ -143,6 +143,13 @@ struct ast_alias *join_alias_current(const struct catalog_view *view, struct are
     return without_dropped(arena, join->alias, list_join(&(struct lister){view, arena}, join, 0));
 }
 
+uint32_t join_alias_count_known(const struct catalog_view *view, struct arena *arena,
+                                const struct ast_join_expr *join)
+{
+    struct columns known = list_join(&(struct lister){view, arena}, join, 0);
+    return known.is_complete ? UINT32_MAX : ast_count(known.names);
+}
+
 struct ast_alias *join_alias_of_table(const struct catalog_view *view, struct arena *arena,
                                       const struct ast_range_var *table)
 {
@@ -161,7 +168,5 @@ struct ast_list *join_alias_names_of(const struct catalog_view *view, struct are
     for (uint32_t i = 0; i < n && i < ast_count(without.names); i++)
         if (*ast_string_at(with.names, i) && !*ast_string_at(without.names, i))
             names = ast_list_add(arena, names, with.names->items[i]);
-    for (uint32_t i = n; !with.is_complete && i < ast_count(join->alias->columns); i++)
-        names = ast_list_add(arena, names, join->alias->columns->items[i]);
     return names;
 }

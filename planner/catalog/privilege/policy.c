@@ -9,6 +9,7 @@
 #include "planner/catalog/catalog_lookup.h"
 #include "planner/catalog/deparse/bound_sql.h"
 #include "planner/catalog/privilege/acl.h"
+#include "types/stored/stored_name.h"
 
 static int compare_names(const void *a, const void *b)
 {
@@ -130,62 +131,14 @@ static int rename_rival(struct ast_node *node, void *arg)
     return 0;
 }
 
-/* A canonical tree qualifies all columns except output names and those that a join merges. Any
- * other bare name is a whole row, which must be written as `name.*` to follow a renaming. */
-struct whole_rows {
-    struct arena *arena;
-    const char *name;
-};
-
-static bool is_bare_name(const struct ast_node *node, const char *name)
+/* A canonical tree marks the references to the policy's table (query_form_mark_own_row). */
+static int name_own_row(struct ast_node *node, void *arg)
 {
-    const struct ast_list *fields =
-        ast_is(column_ref, node) ? ast_to(column_ref, node)->fields : NULL;
-    return ast_count(fields) == 1 && ast_is(string, fields->items[0]) &&
-           strcmp(ast_string_at(fields, 0), name) == 0;
-}
-
-static int find_bare_column(struct ast_node *node, void *name)
-{
-    const struct ast_join_expr *join = ast_is(join_expr, node) ? ast_to(join_expr, node) : NULL;
-    for (uint32_t i = 0; join && i < ast_count(join->using_columns); i++)
-        if (strcmp(ast_string_at(join->using_columns, i), name) == 0)
-            return -1;
-    bool is_sort_key = ast_is(sort_by, node) && is_bare_name(ast_to(sort_by, node)->expr, name);
-    return is_sort_key || (join && join->natural) ? -1 : 0;
-}
-
-/* Wraps a whole row in COALESCE, for places where `name.*` would expand to its columns. */
-static void keep_whole(const struct whole_rows *w, struct ast_node **item)
-{
-    if (!is_bare_name(*item, w->name))
-        return;
-    struct ast_coalesce_expr *call = ast_new(w->arena, coalesce_expr);
-    call->args = ast_list_add(w->arena, NULL, *item);
-    *item = &call->node;
-}
-
-static int add_star(struct ast_node *node, void *arg)
-{
-    const struct whole_rows *w = arg;
-    struct ast_res_target *target = ast_is(res_target, node) ? ast_to(res_target, node) : NULL;
-    if (target && is_bare_name(target->val, w->name)) {
-        target->name = target->name ? target->name : w->name;
-        keep_whole(w, &target->val);
-    }
-    for (uint32_t i = 0; ast_is(row_expr, node) && i < ast_count(ast_to(row_expr, node)->args); i++)
-        keep_whole(w, &ast_to(row_expr, node)->args->items[i]);
-    if (is_bare_name(node, w->name)) {
-        struct ast_column_ref *ref = ast_to(column_ref, node);
-        ref->fields = ast_list_add(w->arena, ref->fields, ast_new(w->arena, star));
-    }
+    const struct renaming *r = arg;
+    struct ast_list *fields = fields_qualified_by(node, stored_name_row);
+    if (fields)
+        fields->items[0] = ast_new_string(r->arena, r->table->name);
     return 0;
-}
-
-static void qualify_whole_rows(struct shown_tree tree, const char *name, struct arena *arena)
-{
-    if (tree.is_canonical && !ast_walk(tree.root, arena, find_bare_column, (void *)name))
-        ast_walk(tree.root, arena, add_star, &(struct whole_rows){arena, name});
 }
 
 static void follow_renames(const struct cat_object *table, struct shown_tree tree,
@@ -193,27 +146,30 @@ static void follow_renames(const struct cat_object *table, struct shown_tree tre
 {
     const struct ast_select_stmt *select = ast_to(select_stmt, tree.root);
     struct renaming r = {arena, table, ast_to(range_var, select->from->items[0])->alias, NULL};
-    if (!table || !r.then)
+    if (!table)
         return;
-    if (strcmp(r.then->name, table->name) != 0) {
-        qualify_whole_rows(tree, r.then->name, arena);
-        qualify_whole_rows(tree, table->name, arena);
+    const char *old_name = r.then ? r.then->name : table->name;
+    if ((tree.is_canonical || strcmp(old_name, table->name) != 0) &&
+        ast_walk(select->where, arena, find_relation, (void *)table->name)) {
         uint32_t number = 0;
         do
             r.spare = arena_printf(arena, "other_%u", ++number);
-        while (strcmp(r.spare, table->name) == 0 || strcmp(r.spare, r.then->name) == 0 ||
+        while (strcmp(r.spare, table->name) == 0 || strcmp(r.spare, old_name) == 0 ||
                ast_walk(select->where, arena, find_relation, (void *)r.spare));
         ast_walk(select->where, arena, rename_rival, &r);
     }
-    ast_walk(select->where, arena, rename_column, &r);
+    if (r.then)
+        ast_walk(select->where, arena, rename_column, &r);
+    ast_walk(select->where, arena, name_own_row, &r);
 }
 
 int policy_condition_sql(const struct catalog_view *v, uint32_t table_oid, const char *bound,
                          bool is_pretty, struct arena *arena, const char **sql, struct err *err)
 {
     const struct cat_object *table = catalog_view_object(v, table_oid);
+    bool is_table = table && table->relation && !table->relation->view_query;
     struct shown_tree tree;
-    if (bound_to_tree(v, bound, 0, true, arena, &tree, err))
+    if (bound_to_tree(v, bound, is_table ? table_oid : 0, true, arena, &tree, err))
         return err->code;
     const struct ast_select_stmt *select = ast_to(select_stmt, tree.root);
     if (!ast_count(select->from)) /* pg_get_expr can be given the RETURN body of a function. */

@@ -10,6 +10,7 @@
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/collation.h"
 #include "planner/catalog/deparse/bound_sql.h"
+#include "planner/catalog/deparse/default_tree.h"
 #include "planner/catalog/deparse/inherit.h"
 #include "planner/catalog/deparse/partition_identity.h"
 #include "planner/catalog/deparse/rule.h"
@@ -557,7 +558,8 @@ static void add_defaults(struct system_rows *rows, const struct cat_object *obj)
         system_row_int(rows, "oid", cat_default_oid(obj, c));
         system_row_int(rows, "adrelid", obj->oid);
         system_row_int(rows, "adnum", c->attnum);
-        system_row_text(rows, "adbin", bound_typed_default(rows->arena, expr, c->type_oid));
+        expr = bound_typed_default(rows->arena, expr, c->type_oid);
+        system_row_text(rows, "adbin", default_tree_wrap(rows->arena, expr));
     }
 }
 

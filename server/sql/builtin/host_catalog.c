@@ -8,6 +8,7 @@
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/collation.h"
 #include "planner/catalog/database.h"
+#include "planner/catalog/deparse/default_tree.h"
 #include "planner/catalog/deparse/extended_statistics.h"
 #include "planner/catalog/deparse/rule.h"
 #include "planner/catalog/deparse/system_def.h"
@@ -69,7 +70,7 @@ static int answer_updatable(struct host_answer *a, bool of_column, struct err *e
 
 static int answer_expr(struct host_answer *a, struct err *err)
 {
-    const char *bound = arg_text(a, 0);
+    const char *bound = default_tree_unwrap(a->arena, arg_text(a, 0));
     uint32_t table = arg_oid(a, 1);
     struct buf out = {0};
     if (strncmp(bound, "FOR VALUES ", strlen("FOR VALUES ")) == 0 || !strcmp(bound, "DEFAULT")) {

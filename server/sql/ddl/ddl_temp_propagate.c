@@ -22,8 +22,10 @@
 #include "planner/catalog/routine.h"
 #include "server/sql/catalog/session_catalog.h"
 #include "server/sql/ddl/common/ddl_class.h"
+#include "server/sql/ddl/common/ddl_realign.h"
 #include "server/sql/ddl/common/ddl_temp.h"
 #include "server/sql/ddl/common/ddl_temp_dependency.h"
+#include "server/sql/ddl/ddl_view_prune.h"
 #include "server/sql/ddl/type/ddl_type.h"
 #include "server/sql/session/session_role.h"
 
@@ -187,6 +189,9 @@ static bool has_lost_a_column(const struct cat_object *obj, const struct cat_rel
 
 static int follow(struct ddl *d, const struct concern *c, struct err *err)
 {
+    if (ddl_realign_late(d, c->oid, c->altered, c->n_altered, err) ||
+        ddl_view_prune_one(d, c->oid, err))
+        return err->code;
     const struct cat_object *obj = catalog_view_object(d->view, c->oid), *now;
     int rc = obj ? follow_drops(d, obj, err) : 0;
     for (uint32_t i = 0; !rc && i < c->n_defaults; i++)

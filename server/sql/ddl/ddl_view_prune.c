@@ -17,7 +17,8 @@ static bool has_oid(const uint32_t *oids, uint32_t count, uint32_t oid)
 /* A primary key is no catalog object, and is listed only by a view that groups by it itself. */
 static bool may_be_inherited(const struct ddl *d, const struct cat_relation *view, uint32_t oid)
 {
-    return oid >= CATALOG_OID_FIRST && catalog_view_object(d->view, oid) &&
+    const struct cat_constraint *key;
+    return oid >= CATALOG_OID_FIRST && !catalog_view_constraint(d->view, oid, &key) &&
            !stored_text_has(view->view_query, STORED_OBJECT, oid, 0);
 }
 
@@ -87,4 +88,12 @@ int ddl_view_prune(struct ddl *d, const uint32_t *oids, uint32_t count, bool *is
         rc = prune_view(d, (uint32_t)views.entries[i].key, is_outdated, err);
     intmap_done(&views);
     return rc;
+}
+
+int ddl_view_prune_one(struct ddl *d, uint32_t oid, struct err *err)
+{
+    const struct cat_object *obj = catalog_view_object(d->view, oid);
+    bool is_outdated;
+    return obj && obj->relation && obj->relation->view_query ? prune_view(d, oid, &is_outdated, err)
+                                                             : 0;
 }

@@ -13,5 +13,7 @@
  * for dependent objects again. */
 int ddl_view_prune(struct ddl *d, const uint32_t *oids, uint32_t count, bool *is_outdated,
                    struct err *err) MUST_CHECK;
+/* Corrects the object if it is a view. Its outdated dependencies may have been dropped. */
+int ddl_view_prune_one(struct ddl *d, uint32_t oid, struct err *err) MUST_CHECK;
 
 #endif

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "parser/parser.h"
+#include "planner/bind/realign.h"
 #include "planner/catalog/deparse/join_alias.h"
 #include "planner/catalog/dependency.h"
 #include "planner/catalog/stored_tree.h"
@@ -210,7 +211,7 @@ static bool uses_column(struct ddl *d, const struct cat_object *user, uint32_t o
     struct use u = {.view = d->view, .arena = d->arena, .oid = oid, .attnum = attnum};
     if (user->parent_oid != oid && !user->rule)
         cat_texts_visit(user, search_text, &u);
-    return u.found;
+    return u.found || realign_uses_column(&d->po, user, oid, attnum, d->arena);
 }
 
 static const struct cat_object *find_view(struct ddl *d, const struct cat_object *table,

@@ -4,6 +4,7 @@
 
 #include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/catalog_type.h"
+#include "planner/catalog/routine.h"
 #include "server/sql/catalog/session_catalog.h"
 #include "server/sql/ddl/common/ddl_class.h"
 #include "types/type/user_type.h"
@@ -70,6 +71,8 @@ struct concern *temp_dependency_find_changes(const struct catalog_view *v,
         const struct cat_object *now = catalog_view_object(v, oid),
                                 *was = catalog_find(fitted, oid);
         has_lost |= i < n_used && temp_dependency_is_dropped(v, oid);
+        if (now && now->function)
+            reach_type(&reached, &(struct cat_column){.type_oid = now->function->result});
         if (now && now->type)
             reach_type(&reached, &now->type->base);
         for (uint32_t c = 0; now && now->relation && c < now->relation->n_columns; c++)

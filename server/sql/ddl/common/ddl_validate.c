@@ -5,6 +5,7 @@
 #include "planner/catalog/catalog_type.h"
 #include "server/sql/ddl/common/ddl_class.h"
 #include "server/sql/ddl/common/ddl_collation_use.h"
+#include "server/sql/ddl/common/ddl_realign.h"
 #include "server/sql/ddl/common/ddl_version_check.h"
 #include "server/sql/ddl/common/ddl_virtual.h"
 #include "storage/kv_cluster_version.h"
@@ -128,7 +129,7 @@ static int check_row_change(struct ddl *d, const struct cat_object *old,
                            ddl_kind_name(new->relation->kind), new->name, holders[i]->name, c->name,
                            new->relation->kind == 'c' ? "it" : "its row type");
     }
-    return 0;
+    return ddl_realign_users(d, new, holders, n, err);
 }
 
 static int check_row_type(struct ddl *d, const struct cat_object *old, const struct cat_object *new,

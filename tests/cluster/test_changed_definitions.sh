@@ -1,0 +1,68 @@
+#!/bin/sh
+# Stored definitions keep their meaning when what they use changes, and in a dump after that.
+# shellcheck source=tests/cluster/common.sh
+. "$(dirname "$0")/common.sh"
+use_ram_disk
+NODES=1 start_cluster "$1"
+URL=$(node_url 1)
+play() { psql -XAtq -v VERBOSITY=sqlstate "$1" 2>&1 | xargs; }
+sql "$URL" -c 'CREATE DATABASE restored' -c 'CREATE DOMAIN d AS int; CREATE TABLE ds AS SELECT 1::d e, ARRAY[1::d] l'
+TABLES="CREATE TABLE t AS SELECT 1 a, 2 b, 3 c; CREATE TABLE log (LIKE t); CREATE FUNCTION f() RETURNS SETOF t LANGUAGE sql AS 'TABLE t'"
+
+# A line has a definition, a change, a query, and PostgreSQL's output for the three.
+cat >"$DIR/cases" <<'SQL'
+CREATE VIEW v AS SELECT r FROM f() x(p,q,r) # ALTER TABLE t DROP a # TABLE v # 3
+CREATE VIEW v AS SELECT q FROM f() x(p,q) # ALTER TABLE t DROP a # TABLE v # 2
+CREATE VIEW v AS SELECT q FROM f() x(p,q) # ALTER TABLE t DROP b # TABLE v # ERROR: 2BP01 2
+CREATE VIEW v AS SELECT * FROM f() WITH ORDINALITY x(p,q,r,n) # ALTER TABLE t ADD d int # TABLE v # 1|2|3|1
+CREATE VIEW v AS SELECT q, n FROM ROWS FROM (f(), generate_series(7,7)) x(p,q,r,n) # ALTER TABLE t ADD d int # TABLE v # 2|7
+CREATE VIEW v AS SELECT q, n FROM unnest(ARRAY(SELECT f()), ARRAY[7]) x(p,q,r,n) # ALTER TABLE t DROP a # TABLE v # 2|7
+CREATE TYPE pair AS (x int, y int); CREATE VIEW v AS SELECT q FROM json_populate_record(NULL::pair, '{"x":1,"y":2}') x(p,q) # ALTER TYPE pair DROP ATTRIBUTE x # TABLE v # 2
+CREATE VIEW v AS SELECT q FROM (generate_series(7,7) g CROSS JOIN t) j(n,p,q) # ALTER TABLE t DROP a # TABLE v # 2
+CREATE VIEW v AS WITH g AS (SELECT 7 UNION SELECT 7) SELECT q FROM (g CROSS JOIN t) j(n,p,q) # ALTER TABLE t DROP a # TABLE v # 2
+CREATE VIEW v AS SELECT n FROM (f() CROSS JOIN generate_series(7,7)) j(p,q,r,n) # ALTER TABLE t ADD d int # TABLE v # 7
+CREATE VIEW v AS SELECT q FROM (f() CROSS JOIN generate_series(7,7)) j(p,q,r,n) # ALTER TABLE t DROP a # TABLE v # 2
+CREATE FUNCTION g() RETURNS int BEGIN ATOMIC SELECT q FROM f() x(p,q); END # ALTER TABLE t DROP a # SELECT g() # 2
+CREATE RULE r AS ON UPDATE TO t DO INSERT INTO log SELECT new.* # ALTER TABLE t ADD d int; ALTER TABLE t RENAME b TO z # UPDATE t SET c = 4; TABLE log # 1|2|4
+CREATE RULE r AS ON UPDATE TO t DO INSERT INTO log VALUES (new.*) # ALTER TABLE t DROP a # UPDATE t SET c = 4; TABLE log # ERROR: 2BP01 1|2|4
+INSERT INTO log VALUES (0); CREATE RULE r AS ON UPDATE TO t DO UPDATE log SET (a,b,c) = ROW(new.*) # ALTER TABLE t ADD d int # UPDATE t SET c = 4; TABLE log # 1|2|4
+CREATE RULE r AS ON UPDATE TO t DO INSERT INTO log SELECT q FROM f() x(p,q) # ALTER TABLE t DROP a # UPDATE t SET c = 4; TABLE log # 2||
+CREATE FUNCTION g(x t) RETURNS void BEGIN ATOMIC INSERT INTO log VALUES (x.*); INSERT INTO log SELECT x.*; END # ALTER TABLE t ADD d int # SELECT g(t) FROM t; TABLE log # 1|2|3 1|2|3
+CREATE FUNCTION g(a int) RETURNS int BEGIN ATOMIC SELECT g.a + t.a FROM t; END # ALTER FUNCTION g RENAME TO t # SELECT t(10) # 11
+CREATE FUNCTION g(a int) RETURNS int RETURN (SELECT g.a + x.a FROM t x) # ALTER FUNCTION g RENAME TO x # SELECT x(10) # 11
+CREATE FUNCTION t(d int) RETURNS int RETURN (SELECT d + a FROM t) # ALTER TABLE t ADD d int # SELECT t(10) # 11
+CREATE VIEW v AS SELECT unnest(l) u, x FROM public.ds, unnest(l) x # SELECT # SELECT pg_typeof(u), pg_typeof(x) FROM v # public.d|public.d
+CREATE VIEW v AS SELECT unnest(ARRAY[1::public.d]) u, x, y FROM unnest('{1}'::public.d[], ARRAY[1]::public.d[]) z(x,y) # SELECT # SELECT pg_typeof(u), pg_typeof(x), pg_typeof(y) FROM v # public.d|public.d|public.d
+CREATE FUNCTION h(k anyelement) RETURNS anyelement LANGUAGE sql AS 'SELECT $1'; CREATE VIEW v AS SELECT h(k => e) u, h(e) x FROM public.ds # SELECT # SELECT pg_typeof(u), pg_typeof(x) FROM v # public.d|public.d
+CREATE VIEW v AS SELECT r, n FROM f() WITH ORDINALITY x(p,q,r,n) # ALTER TABLE t DROP a, ADD n int, DROP b, ADD e float DEFAULT random(); ALTER TABLE t DROP n # TABLE v # 3|1
+CREATE MATERIALIZED VIEW v AS SELECT q, n FROM ROWS FROM (f(), f()) x(p,q,r,m,n) WITH NO DATA # ALTER TABLE t DROP a, ADD d int # REFRESH MATERIALIZED VIEW v; TABLE v # 2|2
+CREATE TYPE pair AS (x int, y int); CREATE VIEW v AS SELECT q FROM json_populate_recordset(NULL::pair, '[{"x":1,"y":2}]') x(p,q) # ALTER TYPE pair DROP ATTRIBUTE x # TABLE v # 2
+CREATE VIEW v AS SELECT q, y FROM (t CROSS JOIN generate_series(7,7) g CROSS JOIN t u) j(p,q,r,n,x,y,z) # ALTER TABLE t DROP a; ALTER TABLE t DROP c, ADD d int # TABLE v # 2|2
+CREATE VIEW v AS SELECT q FROM (generate_series(7,7) g CROSS JOIN t) j(n,p,q) # ALTER TABLE t ALTER b TYPE text # TABLE v # ERROR: 0A000 2
+CREATE VIEW v AS SELECT z FROM ((generate_series(7,7) g CROSS JOIN t) j(n,p,q) CROSS JOIN f() h(u,w)) k(x,y,z) # ALTER TABLE t DROP a # TABLE v # 2
+CREATE VIEW v AS SELECT q FROM (f() x(p,q) CROSS JOIN generate_series(7,7)) j # ALTER TABLE t DROP b # TABLE v # ERROR: 2BP01 2
+CREATE VIEW v AS SELECT q FROM ((generate_series(7,7) g CROSS JOIN t) j(n,p,q) CROSS JOIN generate_series(7,7)) k # ALTER TABLE t DROP b # TABLE v # ERROR: 2BP01 2
+CREATE FUNCTION g() RETURNS int RETURN (SELECT q FROM f() x(p,q)) # ALTER TABLE t DROP a # SELECT g() # 2
+CREATE UNIQUE INDEX ON log (a); CREATE FUNCTION g() RETURNS void BEGIN ATOMIC INSERT INTO log VALUES (1,2,3) ON CONFLICT (a) DO UPDATE SET (a,b,c) = ROW(excluded.*); END # ALTER TABLE log ADD d int # SELECT g(), g(); TABLE log # | 1|2|3|
+ALTER TABLE log ADD x timestamptz DEFAULT now(), ADD y date DEFAULT CURRENT_DATE, ADD z text DEFAULT 'now()', ADD n serial # SELECT # SELECT split_part(substring(adbin, 2), ' ', 1) IN ('SQLVALUEFUNCTION', 'FUNCEXPR') FROM pg_attrdef WHERE adrelid = 'log'::regclass ORDER BY adnum # t t f t
+SQL
+n=0
+while IFS='#' read -r definition change query expected; do
+    n=$((n + 1))
+    check "$definition;$change" "${expected# }" "$(echo "CREATE SCHEMA s$n; SET search_path = s$n; $TABLES; $definition; $change; BEGIN; $query; ROLLBACK" | play "$URL")"
+done <"$DIR/cases"
+check 'the dump loads' '' "$(pg_dump "$URL" | psql -Xq "${URL%/*}/restored" 2>&1 >/dev/null)"
+n=0
+while IFS='#' read -r definition change query expected; do
+    n=$((n + 1)) expected=${expected# ERROR: ?????}
+    check "the dump of $definition" "${expected# }" "$(echo "SET search_path = s$n; $query" | play "${URL%/*}/restored")"
+done <"$DIR/cases"
+
+check 'temporary views of another session' '7 2' "$(play "$URL" <<SQL
+$TABLES; CREATE VIEW middle AS SELECT a FROM log;
+CREATE TEMP VIEW top AS TABLE middle; CREATE TEMP VIEW fields AS SELECT q FROM f() x(p, q);
+\\! psql -Xq "$URL" -c 'CREATE OR REPLACE VIEW middle AS SELECT 7 AS a; DROP TABLE log; ALTER TABLE t DROP a'
+TABLE top; TABLE fields;
+SQL
+)"
+end_rounds
