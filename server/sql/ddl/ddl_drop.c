@@ -202,7 +202,8 @@ static void add_dependants_of(struct ddl *d, struct drop_plan *p, const struct c
                 note_dependant(d, p, ddl_describe(d, holder), obj);
                 add_oid(d, &p->drop, holder->oid);
             }
-        } else if (parent == obj->oid || obj->class_oid == CLASS_PUBLICATION) {
+        } else if (parent == obj->oid || obj->class_oid == CLASS_PUBLICATION ||
+                   (parent && has_oid(&p->asked, parent))) {
             add_oid(d, &p->drop, other->oid);
             add_oid(d, &p->asked, other->oid);
         } else if (!has_oid(&p->drop, other->oid) && (inside || needs_whole(d, other, used_as))) {
