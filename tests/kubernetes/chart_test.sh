@@ -50,6 +50,21 @@ check 'the certificate has the name that Prometheus expects' grep -xF \
     "$(query ServiceMonitor '.spec.endpoints[0].tlsConfig.serverName')" <(query Certificate '.spec.dnsNames[]?')
 check 'a load balancer can leave out the HTTP port' prints sql query Service 'select(.spec.type == "LoadBalancer").spec.ports[].name'
 check 'the schedule can be continuous' grep -xe --continuous <(query Job '.spec.template.spec.containers[0].command[]')
+job_pods() { query Job ".spec.template.metadata.$1 // \"none\"" | sort -u; }
+secret_key() { query Secret ".data[\"$1\"] // empty | @base64d" | sed 's/.*?//' | xargs; }
+app_job() { render --set app.username=shop -s templates/app-job.yaml "$@" | grep '^  name:'; }
+check 'Jobs with labels and annotations' is_valid -f tests/kubernetes/values.yaml --set backup.destination=/backups/a \
+    --set app.username=shop,podLabels.team=data,podAnnotations.a=all,podAnnotations.b=all,jobPodAnnotations.b=job
+check 'every Job has the labels' prints data job_pods labels.team
+check 'every Job has the annotations' prints all job_pods annotations.a
+check 'the annotations for Jobs take precedence' prints job job_pods annotations.b
+check 'one connection string verifies the server' prints 'sslmode=verify-full sslmode=verify-full' secret_key verified-uri
+check 'the other needs no file' prints 'sslmode=require sslmode=require' secret_key uri
+check 'a new password runs the Job again' test "$(app_job)" != "$(app_job)"
+existing=auth.existingSecret=auth,tls.existingSecret=tls,app.username=shop,app.existingSecret=app
+check 'with existing Secrets, two renderings are equal' prints "$(render --set $existing)" render --set $existing
+check 'a new version of the password runs the Job again' \
+    test "$(app_job --set $existing)" != "$(app_job --set $existing,app.passwordVersion=2)"
 check 'an upgrade can reuse values that lack the newer keys' is_valid \
     --set app=null,upgrade=null,service.publishHttp=null,backup.continuous=null
 check 'scaling restarts no pod' prints "$(pod_template --set replicas=3)" pod_template --set replicas=5

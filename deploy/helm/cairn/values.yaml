@@ -24,6 +24,7 @@ init:
 app:
   username: "" # Empty means no such role.
   existingSecret: "" # A Secret with the key password. Without it, the chart generates one.
+  passwordVersion: "" # A change gives the role the Secret's password again.
 
 # By default, the chart generates a certificate authority, with which the nodes sign their certificates.
 tls:
@@ -95,8 +96,9 @@ podSecurityContext:
   fsGroup: 7432
   fsGroupChangePolicy: OnRootMismatch
   seccompProfile: {type: RuntimeDefault}
-podAnnotations: {}
+podAnnotations: {} # These and the labels apply to the pods of nodes and of Jobs.
 podLabels: {}
+jobPodAnnotations: {} # These take precedence for Jobs, for example to turn off a sidecar that never exits.
 nodeSelector: {}
 tolerations: []
 priorityClassName: ""

@@ -57,6 +57,15 @@ is the same for three and more replicas, so that scaling restarts no pod.
 {{ .Values.app.existingSecret | default (print (include "cairn.name" .) "-app") }}
 {{- end }}
 
+{{/* The password in the chart's own Secret for the application. All calls of one rendering agree. */}}
+{{- define "cairn.appPassword" -}}
+{{- if not .Values.app.generatedPassword }}
+{{- $old := (lookup "v1" "Secret" .Release.Namespace (include "cairn.appSecret" .)).data | default dict }}
+{{- $_ := set .Values.app "generatedPassword" (get $old "password" | b64dec | default (randAlphaNum 32)) }}
+{{- end }}
+{{- .Values.app.generatedPassword }}
+{{- end }}
+
 {{- define "cairn.generatesCA" -}}
 {{ if not (or .Values.tls.existingSecret .Values.tls.certManager.enabled) }}true{{ end }}
 {{- end }}
@@ -98,8 +107,10 @@ securityContext:
 {{- $command := last . }}
 {{- with first . -}}
 metadata:
-  labels:
-    {{- include "cairn.labels" . | nindent 4 }}
+  labels: {{ merge (include "cairn.labels" . | fromYaml) (omit (.Values.podLabels | default dict) "app.kubernetes.io/component") | toJson }}
+  {{- with merge (dict) (.Values.jobPodAnnotations | default dict) (.Values.podAnnotations | default dict) }}
+  annotations: {{ toJson . }}
+  {{- end }}
 spec:
   {{- include "cairn.pod" . | nindent 2 }}
   restartPolicy: Never
@@ -151,10 +162,12 @@ annotations:
 {{- mulf (regexFind "^[0-9.]+" .) (get $units (regexFind "[a-zA-Z]*$" .)) | ceil | int64 }}
 {{- end }}
 
-{{/* A connection string. The arguments are the root context, the role, its password and the database. */}}
-{{- define "cairn.uri" -}}
-{{ printf "postgresql://%s:%s@%s:%d/%s?sslmode=require" (urlquery (index . 1)) (urlquery (index . 2))
-    (include "cairn.host" (first .)) (int (first .).Values.service.port) (urlquery (last .)) | replace "+" "%20" }}
+{{/* A Secret's connection strings. The arguments are the root context, the role, its password and the database. */}}
+{{- define "cairn.uris" -}}
+{{- $uri := printf "postgresql://%s:%s@%s:%d/%s" (urlquery (index . 1)) (urlquery (index . 2))
+    (include "cairn.host" (first .)) (int (first .).Values.service.port) (urlquery (last .)) | replace "+" "%20" -}}
+uri: {{ print $uri "?sslmode=require" | b64enc }}
+verified-uri: {{ print $uri "?sslmode=verify-full" | b64enc }}
 {{- end }}
 
 {{/* The settings file. toJson keeps large numbers out of scientific notation. */}}

@@ -25,7 +25,7 @@ metadata:
 data:
   username: {{ b64enc .Values.auth.username | quote }}
   password: {{ b64enc $password | quote }}
-  uri: {{ include "cairn.uri" (list . .Values.auth.username $password .Values.auth.database) | b64enc }}
+  {{- include "cairn.uris" (list . .Values.auth.username $password .Values.auth.database) | nindent 2 }}
   monitor-username: {{ b64enc "monitor" }}
   monitor-password: {{ get $old "monitor-password" | default (randAlphaNum 32 | b64enc) | quote }}
   {{- with get $ca "ca.crt" }}
@@ -33,8 +33,7 @@ data:
   {{- end }}
 {{- end }}
 {{- if and (.Values.app).username (not (.Values.app).existingSecret) }}
-{{- $old := (lookup "v1" "Secret" .Release.Namespace (include "cairn.appSecret" .)).data | default dict }}
-{{- $password := get $old "password" | b64dec | default (randAlphaNum 32) }}
+{{- $password := include "cairn.appPassword" . }}
 ---
 apiVersion: v1
 kind: Secret
@@ -44,7 +43,7 @@ metadata:
 data:
   username: {{ b64enc .Values.app.username | quote }}
   password: {{ b64enc $password | quote }}
-  uri: {{ include "cairn.uri" (list . .Values.app.username $password .Values.app.username) | b64enc }}
+  {{- include "cairn.uris" (list . .Values.app.username $password .Values.app.username) | nindent 2 }}
   {{- with get $ca "ca.crt" }}
   ca.crt: {{ . }}
   {{- end }}
