@@ -175,9 +175,11 @@ static void add_values(struct footer *f, const struct source *s, int indent, int
     bool has_sums = is_proven && is_match && is_text(s, first);
     bool has_labeled_sum = totals_find(&f->totals, s, scratch);
     int terms = is_bare_sum ? f->totals.terms[indent][0] - 1 : f->totals.found_terms;
+    bool has_enough_terms =
+        terms >= LABELED_TERMS_MIN && !totals_may_be_chance(&f->totals, s->column_count);
     bool is_total =
         has_sums || ((has_labeled_sum || is_bare_sum) &&
-                     (has_label ? s->sheet || terms >= LABELED_TERMS_MIN
+                     (has_label ? s->sheet || has_enough_terms
                                 : (is_proven || is_match) && terms >= TOTALS_TERMS_MIN));
     f->totals_line = is_total ? f->totals.first_line : 0;
     bool is_doubtful = s->sheet ? !is_total && is_bare_sum

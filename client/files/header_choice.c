@@ -144,6 +144,24 @@ static void choose_rows(struct source *s, const struct source *trial)
     s->header_end = rows.last > rows.first ? rows.last : 0;
 }
 
+/* Chooses the header of a defined table, unless it has only placeholders. Returns whether it did. */
+static bool choose_defined(struct source *s, const struct workbook_sheet *sheet,
+                           const struct import_options *quiet)
+{
+    const struct workbook_table *table = sheet ? workbook_defined_table(sheet) : NULL;
+    if (!table || !table->has_header)
+        return false;
+    struct err ignored; /* It recurs when the source is opened. */
+    struct source *trial = source_create_trial(s, quiet);
+    choose_line(trial, table->range.top);
+    if (!source_csv_open(trial, &ignored) && !has_placeholders(trial)) {
+        choose_line(s, table->range.top);
+        choose_rows(s, trial);
+    }
+    source_destroy(trial);
+    return s->header;
+}
+
 static int make_choice(struct source *s, const struct workbook_sheet *sheet, struct err *err)
 {
     if (s->header)
@@ -151,6 +169,8 @@ static int make_choice(struct source *s, const struct workbook_sheet *sheet, str
     struct import_options options = *s->options;
     struct err ignored; /* It recurs unless a header is chosen. */
     options.notes = NULL;
+    if (choose_defined(s, sheet, &options))
+        return 0;
     struct source *trial = source_create_trial(s, &options);
     bool has_line = (!source_csv_open(trial, &ignored) || trial->is_unclear) && trial->header_line;
     has_line &= !trial->is_export;

@@ -72,7 +72,6 @@ struct mapping_column {
     int date_separator; /* That of the dates which decide or need an order. */
     /* The whole numbers of three digits that differ from the one before, and the last. */
     uint64_t short_whole_count, last_short_whole;
-    bool has_dotted_month_first;         /* A date of the file is like 03.25.2024. */
     bool has_long_whole, has_final_zero; /* A value is like 1250, and one is like 1.250. */
     bool has_comma, has_cents, has_short_value, would_change;
     const char *null_word; /* A value of the sample that other programs write for NULL. */

@@ -49,26 +49,23 @@ static bool is_mixed(const struct mapping_column *c)
 }
 
 /* A program that prints the fraction 7.850 with its final zero would print 594 as 594.000. Returns
- * the number of columns that mix both forms, and may therefore have points between thousands. */
-static int count_mixed_columns(const struct mapping *m)
+ * true if columns mix both forms, and may therefore have points between thousands. */
+static bool has_mixed_columns(const struct mapping *m)
 {
     const struct source *s = m->source;
     bool has_zero = false;
     uint64_t whole_count = 0;
-    int count = 0;
     for (const struct mapping_column *c = m->columns; c < m->columns + s->column_count; c++) {
         if (!is_mixed(c))
             continue;
-        count++;
         has_zero |= c->has_final_zero;
         whole_count += c->short_whole_count;
     }
-    return has_zero && whole_count >= MAPPING_PROOFS_MIN && s->delimiter && !s->is_export ? count
-                                                                                          : 0;
+    return has_zero && whole_count >= MAPPING_PROOFS_MIN && s->delimiter && !s->is_export;
 }
 
 static void choose_mark(const struct source *s, struct mapping_column *c, const uint64_t all[2],
-                        char total_mark, int mixed_count)
+                        char total_mark, bool has_mixed)
 {
     struct mapping_evidence *e = &c->number;
     int reading = e->valid[1] > e->valid[0];
@@ -95,11 +92,11 @@ static void choose_mark(const struct source *s, struct mapping_column *c, const 
         /* The declared type can show that the column has fractions. */
         bool has_fractions = c->kind == MAPPING_NUMBER && !c->is_inferred &&
                              (c->scale == 3 || (c->scale < 0 && !is_usual(s, 1)));
-        if ((is_usual(s, 0) && mixed_count < 2) || has_fractions) {
+        if (is_usual(s, 0) || has_fractions) {
             e->choice = '.';
             e->certainty = MAPPING_LIKELY;
         }
-        if (e->choice && mixed_count && is_mixed(c))
+        if (e->choice && has_mixed && is_mixed(c))
             source_note(s,
                         "Column \"%s\" is read with a decimal point. If its points separate "
                         "thousands, give --decimal comma.",
@@ -145,7 +142,6 @@ static void allow_guesses(const struct mapping *m, struct mapping_column *c,
         orders[0] += all->orders[i][0];
         orders[1] += all->orders[i][1];
     }
-    c->has_dotted_month_first = all->orders[SPELLING_DOT][1] > 0;
     if (c->number.choice)
         allow_guess(&c->number, all->marks, ".,");
     if (c->date.ambiguous || m->is_partial)
@@ -190,9 +186,9 @@ void mapping_choose(struct mapping *m)
     uint64_t marks[2] = {all.marks[0], all.marks[1]};
     for (int i = 0; i < s->column_count; i++)
         marks[1] += s->columns[i].decimal_mark == ',' && !m->columns[i].has_comma;
-    int mixed_count = count_mixed_columns(m);
+    bool has_mixed = has_mixed_columns(m);
     for (struct mapping_column *c = m->columns; c < end; c++) {
-        choose_mark(s, c, marks, s->columns[c - m->columns].decimal_mark, mixed_count);
+        choose_mark(s, c, marks, s->columns[c - m->columns].decimal_mark, has_mixed);
         choose_order(s, c, &all);
         if (mapping_may_guess(m))
             allow_guesses(m, c, &all);

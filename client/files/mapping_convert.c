@@ -282,9 +282,7 @@ static int put_date(struct mapping *m, struct mapping_column *c, struct field f,
         !flags || is_iso || m->source->options->date_order ||
         (c->date.certainty == MAPPING_CERTAIN && spelling_date_separator(f) == c->date_separator) ||
         !has_other_reading(m, spelling_date, order == 'm' ? 'd' : 'm', f, out, start);
-    /* Dates with dots rarely begin with the month, whatever the order of other dates. */
-    if (!is_clear && !(flags & SPELLING_SHORT_YEAR) &&
-        (order == 'd' || c->has_dotted_month_first || spelling_date_separator(f) != SPELLING_DOT))
+    if (!is_clear && !(flags & SPELLING_SHORT_YEAR))
         is_clear = accept_guess(m, c, &c->date, f);
     if (!flags && !order)
         flags = spelling_date(f, 'm', out);

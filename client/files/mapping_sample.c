@@ -322,17 +322,21 @@ static const char *find_doubt(const struct mapping *m, const struct mapping_colu
         !(e->flags[0] & SPELLING_QUANTITY))
         return "its values with commas may be lists. --decimal point reads them as numbers";
     uint64_t commas = 0, points = 0;
-    bool has_open_commas = false;
+    bool has_open_commas = false, has_open_marks = false;
     for (const struct mapping_column *other = m->columns; other < m->columns + s->column_count;
          other++)
         if (other->number.either == other->values &&
             !s->columns[other - m->columns].is_marked_text) {
             commas += mapping_proofs(&other->number, 1);
             points += mapping_proofs(&other->number, 0);
+            has_open_marks |= other->number.ambiguous > 0;
             has_open_commas |= other->has_comma && other->number.ambiguous;
         }
     /* Values such as "1,250" have no other explanation then. */
     if (has_open_commas && !points && mapping_may_guess(m))
+        return NULL;
+    /* No value contradicts the decimal comma then, and none changes its scale because of it. */
+    if (!points && !has_open_marks && !s->is_export)
         return NULL;
     if (s->delimiter == ',' && mapping_proofs(e, 1) && commas < MAPPING_PROOFS_MIN &&
         !c->has_cents && !(e->proof_flags[1] & SPELLING_GROUPED))

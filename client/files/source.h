@@ -59,6 +59,7 @@ struct source {
     uint64_t header_end;    /* The last line of a header of several rows, or 0. */
     uint64_t total_line;    /* A first row of totals, which is skipped, or 0. */
     uint64_t doubtful_line; /* A note has said that the rows from here may be no data, or 0. */
+    uint64_t end_line;      /* The rows of a defined table end before this line, unless it is 0. */
     uint64_t footer_line;   /* The rows end before this line, unless it is 0. */
     struct source_column columns[SOURCE_COLUMNS_MAX];
     int column_count;

@@ -345,6 +345,7 @@ static int next_csv(struct source *s, struct err *err)
     } while (s->has_row &&
              (s->line <= c->header_line || s->line <= c->title_line || s->line <= s->header_end));
     s->has_row &= !s->footer_line || s->line < s->footer_line;
+    s->has_row &= !s->end_line || s->line < s->end_line;
     if (!s->has_row)
         return finish_rows(s, err);
     if (!s->is_export)
@@ -611,7 +612,10 @@ static bool has_exported_rows(struct source *s, int width)
     const struct csv *c = s->state;
     struct err ignored; /* It recurs when the rows are read. */
     struct csv_mark mark = {0};
-    bool has_bare = false;
+    bool has_bare = false, has_foreign_end = false;
+    uint64_t row_count = 0;
+    /* The header is still in the window, after any byte-order mark. */
+    char line_end = s->raw.text > (const char *)s->input.window.data ? '\r' : '\n';
     for (int i = 0; i < width; i++)
         mark.is_heading_quoted[i] = s->fields[i].is_quoted;
     /* An export looks for the marked value only in its sample, which includes line ends. */
@@ -628,7 +632,12 @@ static bool has_exported_rows(struct source *s, int width)
                 return false;
         }
         has_bare |= !c->quoted;
+        has_foreign_end = s->raw.text[s->raw.len] != line_end;
+        row_count++;
     }
+    /* One row can have that quoting by chance, so it must also end as an export's does. */
+    if (row_count == 1 && has_foreign_end)
+        return false;
     return width > 1 || has_bare || s->empty_count;
 }
 

@@ -2,6 +2,7 @@
  * Titles, headers and totals are therefore found as in any other CSV file. */
 
 #include <errno.h>
+#include <inttypes.h>
 #include <limits.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -15,6 +16,37 @@ static int fail_to_write(const char *path, struct err *err)
 {
     err_set(err, ERR_IO_ERROR, "could not write \"%s\": %s", path, strerror(errno));
     return err_hint(err, "Set TMPDIR to a directory with room for the sheet.");
+}
+
+static void warn_of_formulas(const struct workbook_sheet *sheet)
+{
+    struct buf range = {0};
+    if (!sheet->stale_count)
+        return;
+    workbook_range_put(sheet->stale_range, &range);
+    fprintf(stderr,
+            "cairnctl: the formulas in %s%s may never have been calculated, and %" PRIu64
+            " of their %" PRIu64 " stored results are 0 or empty; open the workbook in a "
+            "spreadsheet program, recalculate it and save it again\n",
+            sheet->name, buf_text(&range), sheet->stale_zero_count, sheet->stale_count);
+    buf_done(&range);
+}
+
+/* Ends the rows where a defined table ends, unless an option says which rows to read. */
+static void end_at_defined(struct source *s, const struct workbook_sheet *sheet)
+{
+    const struct workbook_table *table = workbook_defined_table(sheet);
+    if (!table || s->options->skip_lines)
+        return;
+    int end = table->range.bottom + !table->has_totals, last = sheet->tables->bottom;
+    bool is_chosen = s->options->header || (s->options->from && s->is_range);
+    if (end > last || (is_chosen && last > table->range.bottom))
+        return;
+    s->end_line = end;
+    source_note(s,
+                "Skipping lines %d to %d, which are below the data of the table that the workbook "
+                "defines. --skip-lines none loads them.",
+                end, last);
 }
 
 int source_sheet_open(struct source *s, struct workbook *w, struct workbook_sheet *sheet,
@@ -36,6 +68,7 @@ int source_sheet_open(struct source *s, struct workbook *w, struct workbook_shee
         return err->code;
     if (fflush(s->sheet) || ferror(s->sheet))
         return fail_to_write(path, err);
+    warn_of_formulas(sheet);
     if (sheet->has_merged_cells)
         source_note(s, "Of merged cells, only the first has a value.");
     if (sheet->table_count > 1 && !s->options->from && !s->options->header &&
@@ -54,6 +87,7 @@ int source_sheet_open(struct source *s, struct workbook *w, struct workbook_shee
     s->encoding = "UTF-8";
     if (header_choice_open(s, sheet, err))
         return err->code;
+    end_at_defined(s, sheet);
     struct workbook_range totals = sheet->pivot_totals;
     if (!totals.top || s->options->skip_lines || sheet->table_count != 1 ||
         totals.left != sheet->tables->left)

@@ -7,7 +7,7 @@
 
 #include "client/files/spelling.h"
 
-enum { FIELD_BYTES_MAX = 60 };
+enum { FIELD_BYTES_MAX = 60, SMALL_SUM_MAX = 99 };
 
 bool totals_is_common_label(struct field f)
 {
@@ -116,6 +116,7 @@ uint64_t totals_find(struct totals *t, const struct source *s, struct buf *scrat
 {
     bool has_label = false, has_number = false;
     t->found_terms = 0;
+    t->has_rare_sum = false;
     memset(t->is_found, 0, s->column_count * sizeof *t->is_found);
     t->first_line = s->has_row ? s->line : t->labeled_line;
     if (!s->has_row)
@@ -144,6 +145,9 @@ uint64_t totals_find(struct totals *t, const struct source *s, struct buf *scrat
                 note_sum(t, i, mark, terms);
                 t->first_line = t->run_line;
             }
+            t->has_rare_sum |=
+                t->is_found[i][mark] &&
+                (fabs(value) > SMALL_SUM_MAX || value != floor(value) || f.len > strlen("-99"));
             if (has_label && !t->labeled_line)
                 t->labeled[i][mark] = value;
         }
@@ -155,6 +159,14 @@ uint64_t totals_find(struct totals *t, const struct source *s, struct buf *scrat
         t->run_line = has_label ? s->line : 0;
     t->row_count++;
     return t->found_terms ? s->line : 0;
+}
+
+bool totals_may_be_chance(const struct totals *t, int column_count)
+{
+    int sum_count = 0;
+    for (int i = 0; i < column_count; i++)
+        sum_count += t->is_found[i][0] || t->is_found[i][1];
+    return sum_count == 1 && !t->has_rare_sum && t->found_terms < TOTALS_TERMS_MIN;
 }
 
 void totals_warn(struct source *s, uint64_t line)

@@ -13,7 +13,8 @@ struct totals {
     double sums[SOURCE_COLUMNS_MAX][2], labeled[SOURCE_COLUMNS_MAX][2];
     double largest[SOURCE_COLUMNS_MAX][2];
     uint8_t terms[SOURCE_COLUMNS_MAX][2]; /* The values other than zero, up to 255. */
-    int found_terms; /* Those of the longest sum in the line that totals_find has returned. */
+    int found_terms;   /* Those of the longest sum in the line that totals_find has returned. */
+    bool has_rare_sum; /* That line has a sum other than a small whole number. */
     bool is_found[SOURCE_COLUMNS_MAX][2]; /* That line has the sum with this decimal mark. */
     /* Adjacent labeled rows can share the total. This is their start, and the sums before it. */
     uint64_t run_line;
@@ -41,6 +42,9 @@ bool totals_match(const struct totals *t, const struct source *s, bool has_label
                   struct buf *scratch);
 /* Adds the current row, or finishes if the source has ended. Returns a line of totals, or 0. */
 uint64_t totals_find(struct totals *t, const struct source *s, struct buf *scratch);
+/* Returns true if the line that totals_find has returned has only one sum, which is a whole number
+ * below 100 and has fewer than TOTALS_TERMS_MIN terms. */
+bool totals_may_be_chance(const struct totals *t, int column_count);
 /* Notes that a line is loaded although it may have totals. Line 0 stands for none. */
 void totals_warn(struct source *s, uint64_t line);
 /* Fails because of the totals at `line`, and advises skipping `first` to `last`. With --skip-lines,

@@ -65,8 +65,9 @@ int workbook_write_sheet(struct workbook *w, struct workbook_sheet *sheet, FILE 
 {
     w->sheet = sheet;
     w->out = out;
-    sheet->width = sheet->row_count = 0;
-    sheet->pivot_totals = (struct workbook_range){0};
+    sheet->width = sheet->row_count = sheet->defined_count = 0;
+    sheet->stale_count = sheet->stale_zero_count = 0;
+    sheet->pivot_totals = sheet->stale_range = (struct workbook_range){0};
     w->row = w->column = w->written_column = 0;
     w->written_row = 1;
     buf_reset(&w->runs);
@@ -74,6 +75,15 @@ int workbook_write_sheet(struct workbook *w, struct workbook_sheet *sheet, FILE 
                                          : workbook_xlsx_read_sheet(w, err);
     workbook_layout_find(sheet, &w->runs);
     return code;
+}
+
+const struct workbook_table *workbook_defined_table(const struct workbook_sheet *sheet)
+{
+    bool is_alone = sheet->defined_count == 1 && sheet->table_count == 1;
+    return is_alone && sheet->defined->range.top >= sheet->tables->top &&
+                   sheet->defined->range.top <= sheet->tables->bottom
+               ? sheet->defined
+               : NULL;
 }
 
 void workbook_close(struct workbook *w)

@@ -19,6 +19,12 @@ struct workbook_range {
     int top, bottom, left, right;
 };
 
+/* A table that the workbook defines. Its range includes its header and its totals. */
+struct workbook_table {
+    struct workbook_range range;
+    bool has_header, has_totals;
+};
+
 /* A row that has values. */
 struct workbook_row {
     int number, filled;
@@ -38,6 +44,11 @@ struct workbook_sheet {
     bool has_merged_cells, has_empty_column;
     int table_count;
     struct workbook_range tables[WORKBOOK_TABLES_MAX];
+    int defined_count; /* The defined tables that overlap `range`. */
+    struct workbook_table defined[WORKBOOK_TABLES_MAX];
+    /* The formulas whose results the workbook does not vouch for, and a range that has them all. */
+    uint64_t stale_count, stale_zero_count;
+    struct workbook_range stale_range;
     struct workbook_range pivot_totals; /* The grand totals of a pivot table that ends the range. */
     /* The headers of defined tables and filters, and the last frozen or repeatedly printed row. */
     int declared_rows[WORKBOOK_TABLES_MAX], declared_count;
@@ -57,6 +68,8 @@ struct workbook_sheet *workbook_sheet(struct workbook *w, int index);
 MUST_CHECK int workbook_write_sheet(struct workbook *w, struct workbook_sheet *sheet, FILE *out,
                                     struct err *err);
 void workbook_close(struct workbook *w);
+/* Returns the definition of the one table that the written cells form, or NULL. */
+const struct workbook_table *workbook_defined_table(const struct workbook_sheet *sheet);
 bool workbook_header_is_declared(const struct workbook_sheet *sheet, uint64_t row);
 /* Returns true if one of the first rows is bold or has a background, unlike the rows below it. */
 bool workbook_header_stands_out(const struct workbook_sheet *sheet, uint64_t number);

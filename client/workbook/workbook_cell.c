@@ -14,6 +14,8 @@ enum { ROWS_MAX = 1 << 24, COLUMNS_MAX = 1600, CODE_DIGITS_MAX = 30 };
 enum { DAY_MS = 86400000, DAYS_TO_1970 = 25569, DAYS_TO_1904 = 1462, DAYS_TO_10000 = 2958466 };
 /* Excel counts February 29, 1900, which did not exist. */
 enum { FALSE_LEAP_DAY = 60 };
+/* In a format such as h:mm, a larger number is a timestamp whose date is hidden. */
+enum { DURATION_DAYS_MAX = 1000 };
 
 void workbook_cell_init_formats(struct workbook *w)
 {
@@ -27,12 +29,30 @@ void workbook_cell_init_formats(struct workbook *w)
                built_in[i].last - built_in[i].first + 1);
 }
 
+/* Returns the number of digits if the format's first section is a code such as 00000-0000, or 0. */
+static int count_code_digits(const char *code)
+{
+    int count = 0;
+    while (*code == '[' && strchr(code, ']'))
+        code = strchr(code, ']') + 1;
+    size_t len = strcspn(code, ";");
+    for (size_t i = 0; i < len; i++) {
+        bool is_literal = i && (code[i - 1] == '\\' || code[i - 1] == '"');
+        count += code[i] == '0';
+        /* After a single digit, as in "0 000", a space or a point separates thousands. */
+        if (!strchr(is_literal ? "0-() \\\"./" : "0-() \\\"", code[i]) ||
+            (count == 1 && strchr(" .", code[i])))
+            return 0;
+    }
+    return count > 1 && count <= CODE_DIGITS_MAX ? count : 0;
+}
+
 static int meaning_of(const char *code)
 {
     bool has_date = false, has_time = false, has_month = false;
-    size_t zeros = strspn(code, "0");
-    if (zeros > 1 && zeros <= CODE_DIGITS_MAX && !code[zeros])
-        return MEANS_CODE + zeros;
+    int digits = count_code_digits(code);
+    if (digits)
+        return MEANS_CODE + digits;
     for (const char *at = code; *at && *at != ';'; at++) {
         int letter = tolower((uint8_t)*at);
         if (letter == '[' && at[1] != ']' && at[1 + strspn(at + 1, "hHmMsS")] == ']')
@@ -56,8 +76,12 @@ static int meaning_of(const char *code)
 
 void workbook_cell_define_format(struct workbook *w, uint64_t id, const char *code)
 {
-    if (id < WORKBOOK_FORMATS_MAX)
-        w->meanings[id] = meaning_of(code);
+    if (id >= WORKBOOK_FORMATS_MAX)
+        return;
+    w->meanings[id] = meaning_of(code);
+    /* A code can have two forms, as in [<=99999]00000;00000-0000. */
+    const char *second = strncmp(code, "[<", 2) == 0 ? strchr(code, ';') : NULL;
+    w->long_digits[id] = second ? count_code_digits(second + 1) : 0;
 }
 
 static int begin_cell(struct workbook *w, const char *text, bool may_be_heading, struct err *err)
@@ -138,7 +162,7 @@ static void put_clock(struct buf *out, int64_t ms)
 static void put_moment(struct workbook *w, double value, int meaning)
 {
     int64_t ms = llround(fabs(value) * DAY_MS), day = ms / DAY_MS;
-    if (meaning == MEANS_DURATION || (meaning == MEANS_TIME && ms <= DAY_MS) ||
+    if (meaning == MEANS_DURATION || (meaning == MEANS_TIME && day <= DURATION_DAYS_MAX) ||
         (!day && !w->is_1904)) {
         buf_put(&w->text, "-", value < 0);
         put_clock(&w->text, ms);
@@ -159,9 +183,10 @@ static void put_moment(struct workbook *w, double value, int meaning)
 
 int workbook_cell_put_number(struct workbook *w, double value, struct err *err)
 {
-    int meaning = w->style < w->styles.len / 2
-                      ? w->meanings[load_le16(w->styles.data + 2 * w->style)]
-                      : MEANS_NUMBER;
+    int format = w->style < w->styles.len / 2 ? load_le16(w->styles.data + 2 * w->style) : 0;
+    int meaning = w->meanings[format];
+    if (meaning > MEANS_CODE && w->long_digits[format] && value >= pow(10, meaning - MEANS_CODE))
+        meaning = MEANS_CODE + w->long_digits[format];
     bool is_integer = fabs(value) < 0x1p53 && value == floor(value);
     buf_reset(&w->text);
     if (meaning != MEANS_NUMBER && meaning < MEANS_CODE && fabs(value) < DAYS_TO_10000)

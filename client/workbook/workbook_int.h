@@ -15,9 +15,11 @@ struct workbook {
     struct buf styles;               /* The number format of each cell style, as le16. */
     struct buf fonts;                /* A byte for each font, which is 1 if it is bold. */
     struct buf looks; /* For each cell style as le32: 0, or a number for its emphasis. */
-    uint8_t meanings[WORKBOOK_FORMATS_MAX]; /* What each number format makes of a number. */
-    bool is_1904;                           /* Dates count from 1904 instead of 1900. */
-    struct buf stream;                      /* The records of an .xls file. */
+    uint8_t meanings[WORKBOOK_FORMATS_MAX];    /* What each number format makes of a number. */
+    uint8_t long_digits[WORKBOOK_FORMATS_MAX]; /* The width of a code's longer form, or 0. */
+    bool has_stale_results;                    /* Its writer has not calculated the formulas. */
+    bool is_1904;                              /* Dates count from 1904 instead of 1900. */
+    struct buf stream;                         /* The records of an .xls file. */
 
     struct workbook_sheet *sheet;
     FILE *out;
@@ -62,6 +64,10 @@ MUST_CHECK int workbook_xls_read_sheet(struct workbook *w, struct err *err);
 MUST_CHECK int workbook_compound_read(struct workbook *w, struct err *err);
 
 bool workbook_range_has(struct workbook_range r, int64_t row, int64_t column);
+/* Returns the cells of `r` that are also in `by`. Its `top` is 0 if there are none. */
+struct workbook_range workbook_range_clip(struct workbook_range r, struct workbook_range by);
+/* Widens `r` to include `by`. Here, zeros stand for no cells. */
+void workbook_range_extend(struct workbook_range *r, struct workbook_range by);
 /* Cells must be added in reading order. */
 void workbook_layout_add_cell(struct buf *runs, int row, int column, bool is_number, bool is_bold);
 /* Sets the tables of a sheet. Each cell belongs to exactly one of them. */

@@ -45,7 +45,18 @@ bool workbook_range_has(struct workbook_range r, int64_t row, int64_t column)
     return !r.top || (row >= r.top && row <= r.bottom && column >= r.left && column <= r.right);
 }
 
-static void extend(struct workbook_range *r, struct workbook_range by)
+struct workbook_range workbook_range_clip(struct workbook_range r, struct workbook_range by)
+{
+    if (!by.top)
+        return r;
+    r.top = by.top > r.top ? by.top : r.top;
+    r.bottom = by.bottom < r.bottom ? by.bottom : r.bottom;
+    r.left = by.left > r.left ? by.left : r.left;
+    r.right = by.right < r.right ? by.right : r.right;
+    return r.top <= r.bottom && r.left <= r.right ? r : (struct workbook_range){0};
+}
+
+void workbook_range_extend(struct workbook_range *r, struct workbook_range by)
 {
     if (!by.top)
         return;
@@ -61,8 +72,9 @@ static struct workbook_range trim(const struct layout *l, struct workbook_range 
 {
     struct workbook_range used = {0};
     for (const struct run *at = l->runs; at < l->end; at++)
-        if (workbook_range_has(r, at->row, at->left))
-            extend(&used, (struct workbook_range){at->row, at->row, at->left, at->right});
+        workbook_range_extend(
+            &used,
+            workbook_range_clip((struct workbook_range){at->row, at->row, at->left, at->right}, r));
     return used;
 }
 
@@ -82,16 +94,16 @@ static int find_side_cut(const struct layout *l, struct workbook_range r)
             continue;
         memset(is_used + at->left, true, at->right - at->left + 1);
         struct workbook_range cells = {at->row, at->row, at->left, at->right};
-        extend(&all[at->left], cells);
+        workbook_range_extend(&all[at->left], cells);
         if (at->right > at->left || at->has_numbers)
-            extend(&starts[at->left], cells);
+            workbook_range_extend(&starts[at->left], cells);
     }
     for (int gap = r.right; gap > r.left; gap--) {
         struct workbook_range sides[2] = {0}, whole[2] = {0};
         l->sheet->has_empty_column |= !is_used[gap];
         for (int i = r.left; !is_used[gap] && i <= r.right; i++) {
-            extend(&sides[i > gap], starts[i]);
-            extend(&whole[i > gap], all[i]);
+            workbook_range_extend(&sides[i > gap], starts[i]);
+            workbook_range_extend(&whole[i > gap], all[i]);
         }
         if (sides[0].right > sides[0].left && sides[1].right > sides[1].left &&
             (height(whole[0]) * 2 <= height(sides[1]) || height(whole[1]) * 2 <= height(sides[0])))
@@ -172,26 +184,58 @@ static int find_header_cut(const struct layout *l, struct workbook_range r)
     return 0;
 }
 
+/* Divides `r` before a row or a column into `parts`. Returns false if both are 0, or if that would
+ * divide a defined table or leave a part without values. */
+static bool try_cut(const struct layout *l, struct workbook_range r, int row, int column,
+                    struct workbook_range parts[2])
+{
+    parts[0] = parts[1] = r;
+    if (column > r.left && column <= r.right) {
+        parts[0].right = column - 1;
+        parts[1].left = column;
+    } else if (row > r.top && row <= r.bottom) {
+        parts[0].bottom = row - 1;
+        parts[1].top = row;
+    } else {
+        return false;
+    }
+    for (int i = 0; i < l->sheet->defined_count; i++) {
+        struct workbook_range table = l->sheet->defined[i].range;
+        if (workbook_range_clip(table, parts[0]).top && workbook_range_clip(table, parts[1]).top)
+            return false;
+    }
+    return trim(l, parts[0]).top && trim(l, parts[1]).top;
+}
+
+/* Divides `r` between two defined tables, or returns false. */
+static bool cut_between_defined(const struct layout *l, struct workbook_range r,
+                                struct workbook_range parts[2])
+{
+    for (int i = 0; i < l->sheet->defined_count; i++)
+        for (int k = 0; k < l->sheet->defined_count; k++) {
+            struct workbook_range a = workbook_range_clip(l->sheet->defined[i].range, r);
+            struct workbook_range b = workbook_range_clip(l->sheet->defined[k].range, r);
+            if (a.top && ((a.bottom < b.top && try_cut(l, r, a.bottom + 1, 0, parts)) ||
+                          (a.right < b.left && try_cut(l, r, 0, b.left, parts))))
+                return true;
+        }
+    return false;
+}
+
 static void divide(struct layout *l, struct workbook_range whole)
 {
-    struct workbook_range first = trim(l, whole), second = first;
-    int column = find_side_cut(l, first), row = column ? 0 : find_row_cut(l, first);
-    if (!column && !row)
-        row = find_summary_cut(l, first);
-    if (!column && !row)
-        row = find_header_cut(l, first);
-    if ((!column && !row) || ++l->cut_count >= WORKBOOK_TABLES_MAX) {
-        l->sheet->tables[l->sheet->table_count++] = first;
+    struct workbook_range r = trim(l, whole), parts[2];
+    bool is_cut = try_cut(l, r, 0, find_side_cut(l, r), parts) ||
+                  try_cut(l, r, find_row_cut(l, r), 0, parts) ||
+                  try_cut(l, r, find_summary_cut(l, r), 0, parts) ||
+                  try_cut(l, r, find_header_cut(l, r), 0, parts) ||
+                  cut_between_defined(l, r, parts);
+    if (!is_cut || ++l->cut_count >= WORKBOOK_TABLES_MAX) {
+        l->sheet->tables[l->sheet->table_count++] = r;
         return;
     }
-    if (column) {
-        first.right = second.left = column;
-    } else {
-        first.bottom = row - 1;
-        second.top = row;
-    }
-    divide(l, first);
-    divide(l, second);
+    divide(l, parts[0]);
+    divide(l, parts[1]);
 }
 
 void workbook_layout_find(struct workbook_sheet *sheet, const struct buf *runs)

@@ -161,6 +161,11 @@ static int visit_workbook(struct xlsx *x, bool is_end, struct err *err)
 {
     if (!is_end && is_element(x, "workbookPr"))
         x->book->is_1904 |= strspn(attribute(x, "date1904"), "1t") > 0;
+    if (!is_end && is_element(x, "calcPr"))
+        x->book->has_stale_results = strspn(attribute(x, "fullCalcOnLoad"), "1t") ||
+                                     strspn(attribute(x, "calcCompleted"), "0f") ||
+                                     (strcmp(attribute(x, "calcMode"), "manual") == 0 &&
+                                      strspn(attribute(x, "calcOnSave"), "0f"));
     if (!is_end && is_element(x, "sheet")) {
         struct workbook_sheet *sheet = workbook_add_sheet(x->book, attribute(x, "name"));
         x->titled_sheet = NULL; /* The sheets may have moved. */
@@ -263,6 +268,18 @@ static void begin_cell(struct xlsx *x)
     buf_reset(&w->text);
 }
 
+static void count_stale_result(struct workbook *w)
+{
+    struct workbook_sheet *sheet = w->sheet;
+    if (w->row > INT32_MAX || w->column > INT32_MAX ||
+        !workbook_range_has(sheet->range, w->row, w->column))
+        return;
+    sheet->stale_count++;
+    sheet->stale_zero_count += !w->text.len || strcmp(buf_text(&w->text), "0") == 0;
+    workbook_range_extend(&sheet->stale_range,
+                          (struct workbook_range){w->row, w->row, w->column, w->column});
+}
+
 static int end_cell(struct xlsx *x, struct err *err)
 {
     struct workbook *w = x->book;
@@ -275,6 +292,8 @@ static int end_cell(struct xlsx *x, struct err *err)
                 w->column);
         return err_hint(err, "Open the workbook in a spreadsheet program, and save it again.");
     }
+    if (x->has_formula && w->has_stale_results)
+        count_stale_result(w);
     if (!w->text.len)
         return 0;
     if (strcmp(x->cell_type, "s") == 0)
@@ -335,6 +354,13 @@ static int visit_sheet_relations(struct xlsx *x, bool is_end, struct err *err)
     return 0;
 }
 
+static bool read_range(struct xlsx *x, struct workbook_range *out)
+{
+    char text[PATH_BYTES];
+    snprintf(text, sizeof text, "!%s", attribute(x, "ref"));
+    return workbook_range_parse(text, out);
+}
+
 static void visit_pivot(struct xlsx *x, bool is_end)
 {
     struct workbook *w = x->book;
@@ -344,9 +370,7 @@ static void visit_pivot(struct xlsx *x, bool is_end)
     if (is_end)
         return;
     if (is_element(x, "location")) {
-        char text[PATH_BYTES];
-        snprintf(text, sizeof text, "!%s", attribute(x, "ref"));
-        bool is_valid = workbook_range_parse(text, r);
+        bool is_valid = read_range(x, r);
         uint64_t header_rows = strtoull(attribute(x, "firstDataRow"), NULL, 10);
         if (is_valid && header_rows)
             workbook_header_declare(w->sheet, r->top + header_rows - 1);
@@ -362,8 +386,17 @@ static void visit_pivot(struct xlsx *x, bool is_end)
 static int visit_table(struct xlsx *x, bool is_end, struct err *err)
 {
     visit_pivot(x, is_end);
-    if (!is_end && is_element(x, "table") && *attribute(x, "headerRowCount") != '0')
+    if (is_end || !is_element(x, "table"))
+        return 0;
+    struct workbook_sheet *sheet = x->book->sheet;
+    struct workbook_table table = {.has_header = *attribute(x, "headerRowCount") != '0'};
+    table.has_totals = *attribute(x, "totalsRowCount") == '1';
+    if (table.has_header)
         declare_top_row(x);
+    if (read_range(x, &table.range) && table.range.top <= table.range.bottom &&
+        workbook_range_clip(table.range, sheet->range).top &&
+        sheet->defined_count < WORKBOOK_TABLES_MAX)
+        sheet->defined[sheet->defined_count++] = table;
     return 0;
 }
 

@@ -55,7 +55,12 @@ stops '' ambiguous "$(printf '%s' "$counts" | tr , ';')"
 counts 6 'gross,net\n7.850,7.125\n2.131,2.005\n1.863,1.500\n12,11\n15,14\n22,20\n'
 loads '' '(u,7850)(v,2131)(w,1863)(x,594)(y,833)(z,22)' "${counts}Gesamtergebnis,13.293"
 loads '' '(u,7850)(v,2131)(w,1863)(x,594)(y,833)(z,22)' "$counts" --decimal comma
-stops '' ambiguous 'a,b\n3.098,8.170\n3.557,9.315\n2.441,9.156\n785,8.094\n204,3.945\n36,110\n'
+loads '' '(2.441,9.156)(204,3.945)(3.098,8.170)(3.557,9.315)(36,110)(785,8.094)' \
+    'a,b\n3.098,8.170\n3.557,9.315\n2.441,9.156\n785,8.094\n204,3.945\n36,110\n'
+says 'give --decimal comma'
+loads '' '(x,4.5)(y,3)' 'a,b\nx,"4,5"\ny,3\n'
+says 'read with a decimal comma'
+loads '' '(1.5,4,5)' 'a,b\n1.5,"4,5"\n'
 loads '' '(u,7.850)(v,2.131)(w,1.863)(x,999)(y,999)(z,999)' 'a,b\nu,7.850\nv,2.131\nw,1.863\nx,999\ny,999\nz,999\n'
 loads '' '(u,7.333)(v,2.667)(w,1.333)(x,10)(y,11)(z,12)' 'a,b\nu,7.333\nv,2.667\nw,1.333\nx,10\ny,11\nz,12\n'
 loads '' '(1.250,3)(2.500,4,5)' 'a,b\n1.250,3\n2.500,"4,5"\n'
@@ -72,8 +77,8 @@ stops '' ambiguous 'a,b,c\nu,7.850,1.125\nv,2.131,2.250\nw,594,3.125\nTotal,10.5
 guesses '' '(1250,3)(2500,4.5)' 'a;b\n1,250;3\n2,500;4.5\n'
 loads '' '(1250,3.5)(2,4.5)(3,0.5)' 'a;b\n1.250;3,5\n2;4,5\n3;0,5\n'
 loads '' '(101,102,103,1234500)(7,12300)' 'a,b\n"101,102,103","1,234,500"\n7,"12,300"\n'
-stops '' ambiguous 'a,b\n03/25/2024,01.02.2024\n03/26/2024,01.02.2024\n'
-stops '' ambiguous 'a\n03/25/2024\n01.02.2024\n'
+guesses '' '(2024-03-25,2024-01-02)(2024-03-26,2024-01-02)' 'a,b\n03/25/2024,01.02.2024\n03/26/2024,01.02.2024\n'
+guesses '' '(2024-01-02)(2024-03-25)' 'a\n03/25/2024\n01.02.2024\n'
 guesses '' '(2024-03-25,2024-01-02)' 'a,b\n03/25/2024,01/02/2024\n'
 guesses '' '(2024-03-25,2024-01-02)' 'a,b\n03.25.2024,01.02.2024\n'
 guesses '' '(2024-03-25,2024-02-01)' 'a,b\n25/03/2024,01.02.2024\n'
@@ -122,7 +127,11 @@ for total in 3 4; do
     stops '' '--skip-lines 4-6' "a,b\nx,1\ny,2\nTotal,$total\n\nSource: survey\n"
     loads '' '(x,1)(y,2)' "a,b\nx,1\ny,2\nTotal,$total\n\nSource: survey\n" --skip-lines 4-6
 done
-counts 4 'a,b\nx,1\ny,2\nz,4\nTotal,5\nGrand total,12\n'
+counts 4 'a,b\nx,10\ny,20\nz,40\nTotal,50\nGrand total,120\n'
+stops '' '--skip-lines 5' 'brand,stations\nNorth,1\nRapid,2\nStar,3\nTotal,6\n'
+stops '' '--skip-lines 6' 'a,b,c\nw,10,1\nx,20,1\ny,5,1\nz,7,1\nSum,42,1\n'
+counts 3 'a,b,c\nx,1,2\ny,2,2\nz,3,1\nTotal,6,5\n'
+counts 3 'a,b\nx,1.50\ny,2.25\nz,3.25\nTotal,7.00\n'
 warns 'a,b\nShell,10\nTotal,7\nBP,\n'
 warns 'a,b,c\nShell,UK,10\nTotal,FR,7\nBP,UK,NA\nEni,IT,NA\n'
 warns 'a,b\nx,oil\nTotal,oil\ny,\n'
@@ -160,7 +169,7 @@ tool export --query "SELECT 'a' AS a, 'b' AS b" "$DIR/twice.csv"
 tool import "$DIR/twice.csv"
 check 'a row that equals the header' '(a,b)' "$(rows twice)"
 for values in '(NULL, NULL), (NULL, 1), (true, 2), (NULL, NULL)' "(NULL, NULL), ('x,y', ''), ('z', 'w')" \
-    "('kg', 'm'), ('1', '2'), ('3', '4')" "(NULL, NULL), ('25/03/2024', 2)"; do
+    "('kg', 'm'), ('1', '2'), ('3', '4')" "(NULL, NULL), ('25/03/2024', 2)" "('4,5', 1), ('3', 2)"; do
     for extension in csv tsv; do
         next
         query="(SELECT * FROM (VALUES $values) v (a, b))"
@@ -319,6 +328,10 @@ loads '' '(1,1234.50)(2,3.00)(3,)' 'id,"price"\n1,"1,234.50"\n2,3.00\n3,NA\n,\n'
 loads '' '(1,2024-03-25)' 'id,"order"\n1,25/03/2024\n'
 loads '' '(x,t)(y,f)' 'id,"order"\n"x",TRUE\n"y",FALSE\n'
 loads '' '(1)(2)' '"x"\n1\n2\n\n'
+loads '' '(x,t)' 'id,"order"\r\n"x",TRUE\r\n'
+loads '' '(x,t)' 'id,"order"\n"x",TRUE'
+loads '' '(x,TRUE)' 'id,"order"\n"x",TRUE\n'
+loads '' '(x,TRUE)' '\0357\0273\0277id,"order"\r\n"x",TRUE\r\n'
 marked='id,"order"\n"x",TRUE\ny,FALSE\n'
 loads '' '(,TRUE)(y,FALSE)' "$marked" --null x
 loads '' '(y,FALSE)' "$marked" --skip-lines 2
@@ -328,7 +341,7 @@ tool export --query "SELECT * FROM (VALUES (' =1'), (NULL)) v (a)" "$DIR/guarded
 tool import "$DIR/guarded.csv"
 check 'the mark of an export with a formula' 2 "$(ask 'SELECT count(*) FROM guarded')"
 
-# ---- workbooks, which openpyxl and xlwt wrote ----
+# ---- workbooks; openpyxl and xlwt wrote all but defined.xlsx, which has only the parts that are read ----
 BOOKS=$(dirname "$0")/workbooks
 for extension in xlsx xls; do
     tool import "$BOOKS/shop.$extension"
@@ -434,6 +447,18 @@ check 'pivot tables with and without totals' '(x,1)(y,3) (x,1)(y,3)(z,2)' "$(row
 check 'the header of a pivot table of text' '(x)(y)' "$(rows pivot_list)"
 tool import "$BOOKS/pivot.xlsx" --from Means --into all_means --skip-lines none
 check 'the totals of a pivot table on request' 3 "$(ask 'SELECT count(*) FROM all_means')"
+tool import "$BOOKS/defined.xlsx"
+check 'sheets with defined tables' 0 $?
+check 'details above and below a defined table' '2|3' "$(ask 'SELECT count(item), sum(n) FROM defined_report')"
+says 'Skipping lines 6 to 6, which are below the data'
+check 'the totals row of a defined table' '(x,1)(y,3)' "$(rows defined_mean)"
+check 'adjacent defined tables' '(x,1)(y,2) (z,3) (w,4)' "$(rows defined_three_a1_b3) $(rows defined_three_c1_d2) $(rows defined_three_a4_b5)"
+check 'an empty row in a defined table' 4 "$(ask 'SELECT count(*) FROM defined_gap')"
+check 'codes and hours' '(005011234,00501,30:00:00,2023-03-15 12:00:00,5)(100011234,021341234,06:00:00,2023-03-15 18:00:00,1200)' \
+    "$(rows defined_formats)"
+says 'the formulas in Formulas!B2:B3 may never have been calculated, and 2 of their 2'
+tool import "$BOOKS/defined.xlsx" --from Report --into whole_report --skip-lines none
+check 'the rows below a defined table on request' 3 "$(ask 'SELECT count(item) FROM whole_report')"
 tool import "$BOOKS/formula.xlsx"
 says 'row 2, column 1 has no stored result'
 head -c 9000 "$BOOKS/shop.xls" >"$DIR/cut.xls"
