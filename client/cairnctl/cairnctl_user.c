@@ -13,6 +13,7 @@
 #include "client/cairnctl/cairnctl_password.h"
 #include "client/cairnctl/cairnctl_security_int.h"
 #include "client/cairnctl/cairnctl_sql.h"
+#include "client/cairnctl/cairnctl_verifier.h"
 
 enum { NAME_BYTES_MAX = 63 };
 
@@ -67,14 +68,13 @@ static int run_on(const struct user *u, const char *command, const char *rest)
 /* The server receives only the password's SCRAM verifier. */
 static int run_with_password(const struct user *u, const char *command, const char *attributes)
 {
-    char *verifier = PQencryptPasswordConn(u->conn, u->password, u->name, "scram-sha-256");
     struct buf rest = {0};
-    if (!verifier)
-        return security_fail(CTL_REFUSED, u->name, PQerrorMessage(u->conn));
-    buf_printf(&rest, "%s PASSWORD '%s'", attributes, verifier);
-    int rc = run_on(u, command, buf_text(&rest));
+    buf_printf(&rest, "%s PASSWORD '", attributes);
+    bool has_verifier = ctl_verifier_put(u->conn, u->name, u->password, &rest);
+    buf_put_u8(&rest, '\'');
+    int rc = has_verifier ? run_on(u, command, buf_text(&rest))
+                          : security_fail(CTL_REFUSED, u->name, PQerrorMessage(u->conn));
     buf_done(&rest);
-    PQfreemem(verifier);
     return rc;
 }
 

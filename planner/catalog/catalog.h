@@ -214,6 +214,8 @@ struct cat_role {
     int64_t valid_until;       /* if it expires: of its password, as a timestamptz */
     uint32_t connection_limit; /* if is_limited */
     const char *password;      /* a verifier; NULL = none */
+    const char *former_keys;   /* Identifies earlier passwords (server/secure/scram.h), or NULL. */
+    uint64_t password_changes; /* Tells apart two assignments of the same password. */
     uint32_t n_memberships;
     struct cat_membership *memberships; /* role.h */
 };

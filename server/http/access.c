@@ -98,6 +98,7 @@ static bool is_grant_current(const struct bearer_grant *grant, uint32_t role_oid
         return false;
     return !login->wants_password ||
            (grant->has_password && login->verifier.is_real &&
+            grant->password_changes == login->password_changes &&
             memcmp(grant->stored_key, login->verifier.stored_key, SCRAM_KEY_BYTES) == 0);
 }
 
@@ -116,8 +117,9 @@ static int log_in(struct task *task, struct sql_node *node, struct http_client *
                              "the token does not prove the role's current password: log in again");
     if (login.wants_password && login_try_password(task, node, &login, client->password, err))
         return err->code;
-    client->grant =
-        (struct bearer_grant){.role_oid = role_oid, .has_password = login.wants_password};
+    client->grant = (struct bearer_grant){.role_oid = role_oid,
+                                          .has_password = login.wants_password,
+                                          .password_changes = login.password_changes};
     snprintf(client->grant.role, sizeof client->grant.role, "%.63s", client->role);
     snprintf(client->grant.database, sizeof client->grant.database, "%.63s", client->database);
     memcpy(client->grant.stored_key, login.verifier.stored_key, SCRAM_KEY_BYTES);

@@ -17,6 +17,7 @@ struct bearer_grant {
     uint32_t role_oid;
     bool has_password;
     uint8_t stored_key[SCRAM_KEY_BYTES]; /* Identifies the password that was proved. */
+    uint64_t password_changes;           /* Setting the same password again ends the token too. */
 };
 
 struct bearer_tokens {

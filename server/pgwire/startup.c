@@ -166,7 +166,7 @@ static int ask_password(struct task *task, struct pg_conn *c, const struct login
     if (!rc && !*over)
         rc = scram_final(&scram, (const char *)r.at, buf_reader_left(&r), &proved, &say, err);
     if (!rc && !*over)
-        rc = login_conclude(task, c->node, login, proved, err);
+        rc = login_conclude(task, c->node, login, scram.match, err);
     if (!rc && !*over)
         send_auth(c, AUTH_SASL_FINAL, &say);
     buf_done(&say);

@@ -86,20 +86,11 @@ mono_ns login_throttle_record(struct guesses *g, uint64_t key, bool is_right, mo
     return turn;
 }
 
-bool login_throttle_is_active(struct guesses *g, uint64_t key, mono_ns now)
+mono_ns login_throttle_peek(struct guesses *g, uint64_t key, mono_ns now)
 {
     lock_take(&g->lock);
     const struct entry *e = find_entry(g, key, now);
-    bool are_paced = e->key == key && e->wrong >= FREE_GUESSES;
+    mono_ns turn = e->key == key ? next_turn(e, now) : now;
     lock_give(&g->lock);
-    return are_paced;
-}
-
-void login_throttle_clear(struct guesses *g, uint64_t key, mono_ns now)
-{
-    lock_take(&g->lock);
-    struct entry *e = find_entry(g, key, now);
-    if (e->key == key)
-        e->wrong = 0;
-    lock_give(&g->lock);
+    return turn;
 }

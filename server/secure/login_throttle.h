@@ -7,6 +7,9 @@
  * attacker cannot lock a role out. A correct password, or 15 minutes without a failure, clears the
  * count.
  *
+ * A role's former or expired password is no guess. It takes no turn and is not counted, so outdated
+ * clients do not lock out others at their address. It waits like any other password.
+ *
  * Each node has one table, which any core may use. The table has a fixed size, and the entry with
  * the fewest failures is evicted to make room.
  */
@@ -26,11 +29,7 @@ uint64_t login_throttle_key(const struct guesses *g, const char *role, const uin
 /* Records a login attempt and returns the earliest time at which it may be answered. Returns
  * TASK_FOREVER if too many attempts are already waiting. */
 mono_ns login_throttle_record(struct guesses *g, uint64_t key, bool is_right, mono_ns now);
-/* Returns true if attempts for this key are being throttled. A caller for which checking a password
- * is expensive uses this to wait first. It records a throttled attempt as failed, and calls
- * login_throttle_clear if the password then proves correct. */
-bool login_throttle_is_active(struct guesses *g, uint64_t key, mono_ns now);
-/* Resets the count of failed logins for this key. */
-void login_throttle_clear(struct guesses *g, uint64_t key, mono_ns now);
+/* Returns what login_throttle_record would return, but records nothing. */
+mono_ns login_throttle_peek(struct guesses *g, uint64_t key, mono_ns now);
 
 #endif

@@ -78,6 +78,32 @@ void scram_verifier_format(const struct scram_verifier *v, struct buf *out)
     base64_put(out, v->server_key, sizeof v->server_key);
 }
 
+void scram_verifier_parse_former(const char *text, struct scram_verifier *v)
+{
+    size_t len = 0;
+    bool is_valid = text && scram_decode(text, strlen(text), (uint8_t *)v->former_keys,
+                                         sizeof v->former_keys, &len);
+    v->former_count = is_valid ? len / SCRAM_KEY_BYTES : 0;
+}
+
+void scram_verifier_format_former(const struct scram_verifier *old,
+                                  const struct scram_verifier *next, struct buf *out)
+{
+    uint8_t keys[SCRAM_FORMER_KEYS_MAX * SCRAM_KEY_BYTES] = {0};
+    size_t len = 0;
+    if (old->iterations != next->iterations || old->salt_len != next->salt_len ||
+        memcmp(old->salt, next->salt, old->salt_len) != 0)
+        return;
+    for (size_t i = 0; i <= old->former_count && len < sizeof keys; i++) {
+        const uint8_t *key = i ? old->former_keys[i - 1] : old->stored_key;
+        if (CRYPTO_memcmp(key, next->stored_key, SCRAM_KEY_BYTES) == 0)
+            continue;
+        memcpy(keys + len, key, SCRAM_KEY_BYTES);
+        len += SCRAM_KEY_BYTES;
+    }
+    base64_put(out, keys, len);
+}
+
 void scram_verifier_mock(const uint8_t secret[16], const char *role, struct scram_verifier *out)
 {
     *out = (struct scram_verifier){.iterations = SCRAM_ITERATIONS, .salt_len = SCRAM_SALT_BYTES};
@@ -130,13 +156,18 @@ void scram_verifier_make(const char *password, const uint8_t salt[SCRAM_SALT_BYT
     derive_keys(password, out);
 }
 
-bool scram_verifier_matches(const struct scram_verifier *v, const char *password)
+enum scram_match scram_verifier_match(const struct scram_verifier *v, const char *password)
 {
     struct scram_verifier tried = *v;
+    bool is_former = false;
     if (v->iterations > SCRAM_TRIED_ITERATIONS_MAX)
-        return false;
+        return SCRAM_WRONG;
     derive_keys(password, &tried);
-    return CRYPTO_memcmp(tried.stored_key, v->stored_key, SCRAM_KEY_BYTES) == 0 && v->is_real;
+    if (CRYPTO_memcmp(tried.stored_key, v->stored_key, SCRAM_KEY_BYTES) == 0)
+        return v->is_real ? SCRAM_RIGHT : SCRAM_FORMER;
+    for (size_t i = 0; i < v->former_count; i++)
+        is_former |= CRYPTO_memcmp(tried.stored_key, v->former_keys[i], SCRAM_KEY_BYTES) == 0;
+    return is_former ? SCRAM_FORMER : SCRAM_WRONG;
 }
 
 /* ---- the exchange ---- */
@@ -230,15 +261,28 @@ int scram_first(struct scram *s, const char *mechanism, const char *message, siz
     return 0;
 }
 
-static bool check_proof(const struct scram *s, const uint8_t proof[SCRAM_KEY_BYTES])
+static bool check_proof(const struct scram *s, const uint8_t stored_key[SCRAM_KEY_BYTES],
+                        const uint8_t proof[SCRAM_KEY_BYTES])
 {
     uint8_t key[SCRAM_KEY_BYTES], stored[SCRAM_KEY_BYTES];
-    scram_sign(s->verifier.stored_key, SCRAM_KEY_BYTES, s->said.data, s->said.len, key);
+    scram_sign(stored_key, SCRAM_KEY_BYTES, s->said.data, s->said.len, key);
     for (size_t i = 0; i < sizeof key; i++)
         key[i] ^= proof[i];
     SHA256(key, sizeof key, stored);
     OPENSSL_cleanse(key, sizeof key);
-    return CRYPTO_memcmp(stored, s->verifier.stored_key, sizeof stored) == 0 && s->verifier.is_real;
+    return CRYPTO_memcmp(stored, stored_key, sizeof stored) == 0;
+}
+
+static enum scram_match match_proof(const struct scram *s, const uint8_t proof[SCRAM_KEY_BYTES])
+{
+    const struct scram_verifier *v = &s->verifier;
+    bool is_former = false;
+    if (check_proof(s, v->stored_key, proof))
+        return v->is_real ? SCRAM_RIGHT : SCRAM_FORMER;
+    /* Unused keys are checked too, so that the time does not show whether the role exists. */
+    for (size_t i = 0; i < SCRAM_FORMER_KEYS_MAX; i++)
+        is_former |= check_proof(s, v->former_keys[i], proof) && i < v->former_count;
+    return is_former ? SCRAM_FORMER : SCRAM_WRONG;
 }
 
 int scram_final(struct scram *s, const char *message, size_t len, bool *proved, struct buf *answer,
@@ -263,7 +307,8 @@ int scram_final(struct scram *s, const char *message, size_t len, bool *proved, 
     if (!last || strncmp(last, ",p=", 3) != 0 || !decode_key(last + 3, strlen(last + 3), proof))
         return refuse(err, "Malformed proof in client-final-message.");
     buf_put(&s->said, text, (size_t)(last - text));
-    *proved = check_proof(s, proof);
+    s->match = match_proof(s, proof);
+    *proved = s->match == SCRAM_RIGHT;
     if (!*proved)
         return 0;
     scram_sign(s->verifier.server_key, SCRAM_KEY_BYTES, s->said.data, s->said.len, proof);

@@ -40,6 +40,7 @@ enum {
      * its own iteration count, and a worker thread cannot be interrupted while it computes them. */
     SCRAM_TRIED_ITERATIONS_MAX = 16 * SCRAM_ITERATIONS,
     SCRAM_MESSAGE_MAX = 1024,
+    SCRAM_FORMER_KEYS_MAX = 4,
 };
 
 struct scram_verifier {
@@ -47,10 +48,22 @@ struct scram_verifier {
     int iterations;
     size_t salt_len;
     uint8_t salt[SCRAM_SALT_MAX], stored_key[SCRAM_KEY_BYTES], server_key[SCRAM_KEY_BYTES];
+    /* The stored keys of earlier passwords with the same salt, latest first. They admit no client,
+     * but tell an outdated password from a guess. */
+    size_t former_count;
+    uint8_t former_keys[SCRAM_FORMER_KEYS_MAX][SCRAM_KEY_BYTES];
 };
+
+enum scram_match { SCRAM_WRONG, SCRAM_FORMER, SCRAM_RIGHT };
 
 bool scram_verifier_parse(const char *text, struct scram_verifier *out);
 void scram_verifier_format(const struct scram_verifier *v, struct buf *out);
+/* Sets the former keys from `text`, which is their concatenation in base64, or NULL. */
+void scram_verifier_parse_former(const char *text, struct scram_verifier *v);
+/* Appends the text of the former keys for `next`, which replaces `old`. It is empty unless both
+ * have the same salt and iterations. */
+void scram_verifier_format_former(const struct scram_verifier *old,
+                                  const struct scram_verifier *next, struct buf *out);
 /* Builds a mock verifier for a role that has no password. `secret` must be the same on all nodes of
  * the cluster. */
 void scram_verifier_mock(const uint8_t secret[16], const char *role, struct scram_verifier *out);
@@ -58,10 +71,10 @@ void scram_verifier_mock(const uint8_t secret[16], const char *role, struct scra
  * job. */
 void scram_verifier_make(const char *password, const uint8_t salt[SCRAM_SALT_BYTES],
                          struct scram_verifier *out);
-/* Returns true if `password` matches the verifier. Always returns false for a verifier with more
+/* Compares `password` with the verifier. Always returns SCRAM_WRONG for a verifier with more
  * than SCRAM_TRIED_ITERATIONS_MAX iterations. This takes a millisecond or more, so it must run as a
  * worker job. */
-bool scram_verifier_matches(const struct scram_verifier *v, const char *password);
+enum scram_match scram_verifier_match(const struct scram_verifier *v, const char *password);
 
 /* The state of one SCRAM exchange. The caller zeroes it and fills in the verifier, the nonce and
  * the channel binding. */
@@ -72,6 +85,7 @@ struct scram {
     /* The length of the channel binding data, or 0 if SCRAM-SHA-256-PLUS was not offered. */
     size_t binding_len;
 
+    enum scram_match match; /* What the client's final message has proved. */
     struct buf header; /* The GS2 header and channel binding data, which the client must repeat. */
     struct buf nonces;
     struct buf said; /* The part of the AuthMessage that has been exchanged so far. */

@@ -62,6 +62,16 @@ check 'HTTP: a wrong password; a role that is no monitor' '401 403' \
     "$(page /status -u ann:wrong) $(page /status -u dumped:pencil)"
 check 'HTTP: guesses take turns, and the right one gets its own' '401 401 401 401 401 200' \
     "$(for word in a b c d e opensesame; do page /status -u ann:$word && echo; done | xargs)"
+# Twenty guesses at once would overfill the throttle's queue, and some would fail with 28000.
+ask 1 "CREATE ROLE pool LOGIN PASSWORD 'first' IN ROLE pg_monitor; ALTER ROLE pool PASSWORD 'second'"
+for _ in 1 2 3 4 5; do echo third | at 1 user passwd pool --password-file /dev/stdin >/dev/null; done
+for word in first second; do
+    check "the $word password is refused, but is no guess" '20 401' "$(for _ in $(seq 20); do
+        { try "user=pool password=$word" >/dev/null; printf '%s\n' "$(page /status -u pool:$word)"; } &
+    done | uniq -c | xargs)"
+    check "the $word password in SQL" 28P01 "$(try "user=pool password=$word")"
+done
+check 'former passwords lock out no client' 'pool 0' "$(try 'user=pool password=third') $(grep -ac 'too many failed' "$DIR/n1.log")"
 ask 1 "CREATE ROLE slow LOGIN PASSWORD '$(ask 1 "SELECT replace(rolpassword, '4096:', '2000000000:') FROM pg_authid WHERE rolname = 'dumped'")'"
 check 'HTTP: a verifier of endless rounds is not tried' 401 "$(page /status -u slow:pencil --max-time 20)"
 check "HTTP: the own user, but not a foreign page in his browser" '200 401 403 403 200' \

@@ -71,6 +71,8 @@ static Cairn__CatRole *role_out(const struct cat_role *role, struct arena *arena
     out->replication = role->replication;
     out->bypass_rls = role->bypass_rls;
     out->password = text_out(role->password);
+    out->former_keys = text_out(role->former_keys);
+    out->password_changes = role->password_changes;
     out->expires = role->expires;
     out->valid_until = role->valid_until;
     out->is_limited = role->is_limited;
@@ -101,6 +103,8 @@ static struct cat_role *role_in(const Cairn__CatRole *stored, struct arena *aren
                               .replication = stored->replication,
                               .bypass_rls = stored->bypass_rls,
                               .password = text_in(arena, stored->password),
+                              .former_keys = text_in(arena, stored->former_keys),
+                              .password_changes = stored->password_changes,
                               .expires = stored->expires,
                               .valid_until = stored->valid_until,
                               .is_limited = stored->is_limited,

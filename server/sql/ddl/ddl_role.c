@@ -11,12 +11,11 @@
 static int set_password(struct ddl *d, struct cat_object *role, const char *password,
                         struct err *err)
 {
-    role->role->password = NULL;
+    if (password && !ddl_need_level(d, "store a password", err))
+        return login_set_password(d->task, d->s, role, password, err);
+    role->role->password = role->role->former_keys = NULL;
     if (!password)
         return 0;
-    if (!ddl_need_level(d, "store a password", err))
-        return login_make_verifier(d->task, d->s, password, role->arena, &role->role->password,
-                                   err);
     if (err->code != ERR_OBJECT_NOT_IN_PREREQUISITE_STATE)
         return err->code;
     session_notice(d->s, "WARNING", ERR_WARNING,

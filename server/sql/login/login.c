@@ -131,6 +131,8 @@ static bool find_verifier(const struct sql_node *node, const struct catalog_view
     int64_t now = (int64_t)(env_wall_us(node->env) - SQL_EPOCH_US);
     if (scram_verifier_parse(role->password, &login->verifier))
         login->verifier.is_real = !role->expires || now <= role->valid_until;
+    scram_verifier_parse_former(role->former_keys, &login->verifier);
+    login->password_changes = role->password_changes;
     return true;
 }
 
@@ -238,17 +240,14 @@ static uint64_t key_of(const struct sql_node *node, const struct login *login)
     return login_throttle_key(node->login->guesses, login->role, login->facts->address);
 }
 
-static int wait_turn(struct task *task, struct sql_node *node, const struct login *login,
-                     bool is_right, struct err *err)
+static int wait_turn(struct task *task, const struct login *login, mono_ns turn, struct err *err)
 {
-    mono_ns now = env_mono_ns(node->env);
-    mono_ns turn = login_throttle_record(node->login->guesses, key_of(node, login), is_right, now);
     if (turn == TASK_FOREVER)
         return err_set(
             err, ERR_INVALID_AUTHORIZATION_SPECIFICATION,
             "too many failed logins for user \"%.63s\" from this address; try again later",
             login->role);
-    return turn > now ? task_sleep_until(task, turn, err) : 0;
+    return turn > env_mono_ns(task->env) ? task_sleep_until(task, turn, err) : 0;
 }
 
 static int refuse_password(const struct login *login, struct err *err)
@@ -258,10 +257,16 @@ static int refuse_password(const struct login *login, struct err *err)
 }
 
 int login_conclude(struct task *task, struct sql_node *node, const struct login *login,
-                   bool is_right, struct err *err)
+                   enum scram_match match, struct err *err)
 {
-    int rc = wait_turn(task, node, login, is_right, err);
-    return rc || is_right ? rc : refuse_password(login, err);
+    struct guesses *guesses = node->login->guesses;
+    uint64_t key = key_of(node, login);
+    mono_ns now = env_mono_ns(node->env);
+    mono_ns turn = match == SCRAM_FORMER
+                       ? login_throttle_peek(guesses, key, now)
+                       : login_throttle_record(guesses, key, match == SCRAM_RIGHT, now);
+    int rc = wait_turn(task, login, turn, err);
+    return rc || match == SCRAM_RIGHT ? rc : refuse_password(login, err);
 }
 
 /* ---- passwords ---- */
@@ -270,7 +275,7 @@ struct verifier_job {
     const char *password;
     uint8_t salt[SCRAM_SALT_BYTES];
     struct scram_verifier verifier;
-    bool fits;
+    enum scram_match match;
 };
 
 static void make_verifier(struct task *task, void *arg)
@@ -282,7 +287,7 @@ static void make_verifier(struct task *task, void *arg)
 static void try_verifier(struct task *task, void *arg)
 {
     struct verifier_job *job = arg;
-    job->fits = scram_verifier_matches(&job->verifier, job->password);
+    job->match = scram_verifier_match(&job->verifier, job->password);
 }
 
 int login_try_password(struct task *task, struct sql_node *node, const struct login *login,
@@ -293,21 +298,12 @@ int login_try_password(struct task *task, struct sql_node *node, const struct lo
     uint64_t key = key_of(node, login);
     if (mutex_lock(task, &n->hashing, err))
         return err->code;
-    bool is_paced = login_throttle_is_active(n->guesses, key, env_mono_ns(node->env));
-    if (is_paced) {
-        mutex_unlock(task, &n->hashing);
-        if (wait_turn(task, node, login, false, err) || mutex_lock(task, &n->hashing, err))
-            return err->code;
-    }
-    if (password)
+    bool has_room = login_throttle_peek(n->guesses, key, env_mono_ns(node->env)) != TASK_FOREVER;
+    if (password && has_room)
         job_run(task, try_verifier, &job);
     mutex_unlock(task, &n->hashing);
-    if (!is_paced)
-        return login_conclude(task, node, login, job.fits, err);
-    if (!job.fits)
-        return refuse_password(login, err);
-    login_throttle_clear(n->guesses, key, env_mono_ns(node->env));
-    return 0;
+    return has_room ? login_conclude(task, node, login, job.match, err)
+                    : wait_turn(task, login, TASK_FOREVER, err);
 }
 
 /* Returns true if `text` is empty or is a verifier of the empty password. A verifier with so many
@@ -317,7 +313,7 @@ static bool is_empty_password(struct task *task, const char *text)
     struct verifier_job job = {.password = ""};
     if (scram_verifier_parse(text, &job.verifier))
         job_run(task, try_verifier, &job);
-    return !*text || job.fits;
+    return !*text || job.match == SCRAM_RIGHT;
 }
 
 static bool is_md5(const char *text)
@@ -328,8 +324,9 @@ static bool is_md5(const char *text)
 
 /* An MD5 hash from a dump is stored although it cannot be used to log in, so that the restore
  * continues and the next dump still has it. */
-int login_make_verifier(struct task *task, struct session *s, const char *text, struct arena *arena,
-                        const char **out, struct err *err)
+static int encode_password(struct task *task, struct session *s, const char *text,
+                           const struct scram_verifier *old, struct arena *arena, const char **out,
+                           struct err *err)
 {
     struct verifier_job job = {.password = text};
     *out = NULL;
@@ -350,10 +347,33 @@ int login_make_verifier(struct task *task, struct session *s, const char *text, 
         return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED, "password is longer than %d bytes",
                        SCRAM_MESSAGE_MAX);
     struct buf stored = {0};
-    env_random(task->env, job.salt, sizeof job.salt);
+    if (old->salt_len == sizeof job.salt)
+        memcpy(job.salt, old->salt, sizeof job.salt);
+    else
+        env_random(task->env, job.salt, sizeof job.salt);
     job_run(task, make_verifier, &job);
     scram_verifier_format(&job.verifier, &stored);
     *out = arena_strdup(arena, buf_text(&stored));
     buf_done(&stored);
+    return 0;
+}
+
+int login_set_password(struct task *task, struct session *s, struct cat_object *role,
+                       const char *text, struct err *err)
+{
+    struct cat_role *r = role->role;
+    struct scram_verifier old = {0}, next;
+    struct buf former = {0};
+    bool has_old = r->password && s->node->store &&
+                   store_level(s->node->store) >= FORMER_PASSWORD_LEVEL &&
+                   scram_verifier_parse(r->password, &old);
+    scram_verifier_parse_former(r->former_keys, &old);
+    if (encode_password(task, s, text, &old, role->arena, &r->password, err))
+        return err->code;
+    if (has_old && r->password && scram_verifier_parse(r->password, &next))
+        scram_verifier_format_former(&old, &next, &former);
+    r->former_keys = former.len ? arena_strdup(role->arena, buf_text(&former)) : NULL;
+    r->password_changes += has_old;
+    buf_done(&former);
     return 0;
 }

@@ -42,6 +42,7 @@ struct login {
     const char *role, *database;
     bool wants_password;
     struct scram_verifier verifier;
+    uint64_t password_changes; /* See struct cat_role. */
 };
 
 /* Fills *out with the connection's peer address, operating system user and TLS state. */
@@ -52,11 +53,11 @@ void login_facts_collect(const struct sql_node *node, const struct sock *sock,
 MUST_CHECK int login_begin(struct task *task, struct sql_node *node, struct login *login,
                            struct err *err);
 /* Records the result of a password check and waits if logins are being throttled. Fails unless
- * `is_right` is true. */
+ * the password is right. */
 MUST_CHECK int login_conclude(struct task *task, struct sql_node *node, const struct login *login,
-                              bool is_right, struct err *err);
+                              enum scram_match match, struct err *err);
 /* Replaces login_conclude when the client has sent a plaintext password. `password` is NULL if the
- * client sent none. Passwords are hashed one at a time, after any throttling delay. Must run on
+ * client sent none. Passwords are hashed one at a time, and only if the throttle has room. Must run on
  * core 0. */
 MUST_CHECK int login_try_password(struct task *task, struct sql_node *node,
                                   const struct login *login, const char *password, struct err *err);
@@ -73,9 +74,10 @@ MUST_CHECK int login_check_rules(struct session *s, const char *text, struct err
 /* Acts as login_check_rules, but also fails if the rules would newly ask this client for a
  * password. */
 int login_check_restored_rules(struct session *s, const char *text, struct err *err) MUST_CHECK;
-/* Computes the value to store for PASSWORD 'text', in the arena. Sets *out to NULL if the password
- * is empty. A text that already is a verifier is stored unchanged. */
-MUST_CHECK int login_make_verifier(struct task *task, struct session *s, const char *text,
-                                   struct arena *arena, const char **out, struct err *err);
+/* Applies PASSWORD 'text' to a role that is being built. An empty password removes the verifier,
+ * and a text that already is a verifier is stored unchanged. Otherwise the role keeps its salt,
+ * because only then can a SCRAM exchange recognize its former passwords. */
+MUST_CHECK int login_set_password(struct task *task, struct session *s, struct cat_object *role,
+                                  const char *text, struct err *err);
 
 #endif

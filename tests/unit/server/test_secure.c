@@ -168,8 +168,8 @@ static void test_guessers_take_turns(void **state)
     for (int i = 0; i < 1000; i++)
         answered += login_throttle_record(g, key, false, now) != TASK_FOREVER;
     assert_int_equal(answered, 8);
-    assert_true(login_throttle_is_active(g, key, now));
-    assert_false(login_throttle_is_active(g, key_of(g, "ann", "192.0.2.1"), now));
+    assert_int_equal(login_throttle_peek(g, key, now), TASK_FOREVER);
+    assert_int_equal(login_throttle_peek(g, key_of(g, "ann", "192.0.2.1"), now), now);
     now += 60 * SECOND;
     assert_int_equal(login_throttle_record(g, key, true, now), now + 5 * SECOND);
     assert_int_equal(login_throttle_record(g, key, false, now), now);
