@@ -3,6 +3,8 @@
 
 #include <string.h>
 
+#include "planner/bind/displacement.h"
+
 static struct expr *name_action(struct binder *b, const struct merge *merge)
 {
     static const char *const names[] = {"DELETE", "UPDATE", "INSERT"};
@@ -22,13 +24,15 @@ int bind_merge_action(struct binder *b, struct scope *s, const struct ast_func_c
 {
     if (call->args || call->star || call->over || call->filter || call->order_by)
         return b->bind_call(b, s, call, out, err);
+    struct scope *level = s;
+    while (level && (level->clause != CLAUSE_RETURNING || !level->query->merge))
+        level = level->parent;
     /* Stored text names a user's function by its OID. */
-    int rc = b->view_depth ? ERR_UNDEFINED_FUNCTION : b->bind_call(b, s, call, out, err);
+    bool is_built_in = b->view_depth || (level && displacement_is_refused(b, "merge_action"));
+    int rc = is_built_in ? ERR_UNDEFINED_FUNCTION : b->bind_call(b, s, call, out, err);
     if (rc != ERR_UNDEFINED_FUNCTION)
         return rc;
-    for (struct scope *level = s; level; level = level->parent) {
-        if (level->clause != CLAUSE_RETURNING || !level->query->merge)
-            continue;
+    if (level) {
         err_clear(err);
         *out = scope_outer(b, s, level, name_action(b, level->query->merge));
         return 0;

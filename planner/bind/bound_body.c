@@ -104,6 +104,7 @@ void bound_body_declare(struct planner_options *options, const struct cat_object
     *d.variables =
         (struct planner_variables){.items = arena_array(arena, struct planner_variable, capacity),
                                    .prefer_column = true,
+                                   .routine_owner = routine->owner,
                                    .is_of_older_routine = !f->has_full_types,
                                    .stored_casts = stored_tree_body_casts(f),
                                    .is_of_definition = true};

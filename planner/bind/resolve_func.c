@@ -5,10 +5,12 @@
 #include <string.h>
 
 #include "parser/parser.h"
+#include "parser/sql_json.h"
 #include "planner/bind/bind_access.h"
 #include "planner/bind/bind_routine.h"
 #include "planner/bind/bind_version.h"
 #include "planner/bind/coerce_user.h"
+#include "planner/bind/displacement.h"
 #include "planner/bind/resolve_int.h"
 #include "planner/bind/stored_context.h"
 #include "planner/bind/variable.h"
@@ -394,12 +396,13 @@ static uint32_t add_built_in(struct binder *b, struct choice *choice, const char
 /* Those of a user's range type are int4range's and int4multirange's, with other types. Returns how
  * many there are. */
 static uint32_t add_constructors(struct binder *b, struct choice *choice, const char *name,
-                                 const char *schema, const struct call_args *call)
+                                 const char *schema, const struct call_args *call, bool is_guarded)
 {
     bool marked = stored_name_is_marker(schema);
     uint32_t first;
     uint32_t type = catalog_type_named(b->view, marked ? NULL : schema, marked ? schema : name);
-    if (!type_is_user_range(type))
+    if (!type_is_user_range(type) ||
+        (is_guarded && !displacement_is_allowed(b, catalog_type_object(b->view, type))))
         return 0;
     struct range_type t = range_type_of(type);
     const char *model = type == t.range ? "int4range" : "int4multirange";
@@ -440,10 +443,17 @@ static const char *find_type_schema(const struct binder *b, const char *name)
     return extension ? catalog_view_namespace_name(b->view, extension->namespace_oid) : NULL;
 }
 
+enum candidates {
+    WITH_NEWER = 1,    /* The functions of PostgreSQL 16 and later take part. */
+    ONLY_BUILT_IN = 2, /* No user's function takes part. */
+    ONLY_ALLOWED = 4,  /* A user's function takes part only if displacement.h allows it. */
+};
+
 /* One of the candidates, or a cast (chosen->func NULL and *result set). */
 static int choose_among(struct binder *b, const char *text, const char *schema, const char *full,
-                        const struct call_args *call, const struct ast_node *at, bool with_newer,
-                        struct candidate *chosen, uint32_t *result, struct err *err)
+                        const struct call_args *call, const struct ast_node *at,
+                        unsigned candidates, struct candidate *chosen, uint32_t *result,
+                        struct err *err)
 {
     uint32_t types[ARGS_MAX];
     for (uint32_t i = 0; i < call->n; i++)
@@ -451,11 +461,14 @@ static int choose_among(struct binder *b, const char *text, const char *schema, 
     struct choice choice_here, *choice = &choice_here;
     choice->n = 0;
     bool foreign = schema && strcmp(schema, "pg_catalog") != 0;
-    uint32_t count = add_built_in(b, choice, text, schema, call, with_newer);
-    for (const struct stored_func *f = bind_find_routines(b, schema, text); f; f = f->next, count++)
-        add_func(b, choice, &f->info, call);
-    if (count == 0)
-        count = add_constructors(b, choice, text, schema, call);
+    uint32_t count = add_built_in(b, choice, text, schema, call, candidates & WITH_NEWER);
+    bool has_users = !(candidates & ONLY_BUILT_IN), is_guarded = candidates & ONLY_ALLOWED;
+    for (const struct stored_func *f = bind_find_routines(b, schema, text); has_users && f;
+         f = f->next, count++)
+        if (!is_guarded || displacement_is_allowed(b, f->object))
+            add_func(b, choice, &f->info, call);
+    if (count == 0 && has_users)
+        count = add_constructors(b, choice, text, schema, call, is_guarded);
     prefer_domains(b, choice, call);
     *chosen = (struct candidate){0};
     for (uint32_t i = 0; i < choice->n; i++) {
@@ -490,16 +503,36 @@ static int choose_among(struct binder *b, const char *text, const char *schema, 
     return 0;
 }
 
+/* Returns true if an unqualified call fits a newer built-in function, and a user's function that
+ * must not displace it has the same name. */
+static bool needs_guard(struct binder *b, const char *name, const struct call_args *call,
+                        const struct ast_node *at)
+{
+    bool is_sql_json = sql_json_named(name) && at && ast_is(func_call, at) &&
+                       !sql_json_find_misfit(ast_to(func_call, at));
+    if (call->of_procedure || !(is_sql_json || builtin_name_is_after_15(name)) ||
+        !displacement_is_refused(b, name))
+        return false;
+    struct candidate built_in;
+    struct err ignored;
+    uint32_t result;
+    return is_sql_json ||
+           (!choose_among(b, name, NULL, name, call, NULL, WITH_NEWER | ONLY_BUILT_IN, &built_in,
+                          &result, &ignored) &&
+            built_in.func && builtin_is_after_15(built_in.func->oid));
+}
+
 /* The functions of PostgreSQL 16 and later are candidates only if no other function fits. */
 static int choose(struct binder *b, const char *text, const char *schema, const char *full,
                   const struct call_args *call, const struct ast_node *at, struct candidate *chosen,
                   uint32_t *result, struct err *err)
 {
-    int rc = choose_among(b, text, schema, full, call, at, false, chosen, result, err);
+    unsigned guard = !schema && needs_guard(b, text, call, at) ? ONLY_ALLOWED : 0;
+    int rc = choose_among(b, text, schema, full, call, at, guard, chosen, result, err);
     if (rc != ERR_UNDEFINED_FUNCTION || !builtin_name_is_after_15(text))
         return rc;
     err_clear(err);
-    return choose_among(b, text, schema, full, call, at, true, chosen, result, err);
+    return choose_among(b, text, schema, full, call, at, guard | WITH_NEWER, chosen, result, err);
 }
 
 /* Stored text names users' routines by their OIDs, so a bare name in it meant a built-in one. It

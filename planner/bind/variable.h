@@ -35,6 +35,7 @@ struct planner_variables {
     /* These decide the meaning of a name that is both a variable and a column. If neither is set,
      * such a name fails with ambiguous_column (42702). */
     bool prefer_variable, prefer_column;
+    uint32_t routine_owner;   /* 0 for a DO block. */
     bool is_of_older_routine; /* True if the routine lacks cat_function.has_full_types. */
     bool is_of_standard_body; /* True for a body of the form BEGIN ATOMIC or RETURN. */
     /* For the body of an inlined function, the expression that replaces each parameter, in terms of

@@ -43,9 +43,14 @@ static bool has_routine(const struct catalog_view *v, uint32_t n_schemas, const 
     return false;
 }
 
+bool search_path_ranks_last(const char *name)
+{
+    return builtin_name_is_after_15(name) || sql_json_named(name);
+}
+
 bool search_path_hides_routine(const struct catalog_view *v, const char *name)
 {
-    bool ranks_last = v && (builtin_name_is_after_15(name) || sql_json_named(name));
+    bool ranks_last = v && search_path_ranks_last(name);
     return has_routine(v, ranks_last ? v->n_search_path : search_path_ahead(v), name);
 }
 
@@ -64,5 +69,5 @@ bool search_path_has_rival(const struct catalog_view *v, const struct cat_object
             if (other->owner != routine->owner)
                 return true;
     }
-    return false;
+    return search_path_ranks_last(routine->name);
 }

@@ -17,6 +17,8 @@ bool search_path_precedes(const struct catalog_view *v, uint32_t schema, uint32_
 uint32_t search_path_ahead(const struct catalog_view *v);
 /* Returns true if a schema that precedes pg_catalog has an object of that class and name. */
 bool search_path_hides(const struct catalog_view *v, uint32_t class_oid, const char *name);
+/* Returns true if a built-in function of this name can rank below users' functions. */
+bool search_path_ranks_last(const char *name);
 /* Returns true if a schema that precedes pg_catalog has a function or operator called `name`, with
  * any argument types. */
 bool search_path_hides_routine(const struct catalog_view *v, const char *name);
@@ -25,7 +27,7 @@ bool search_path_hides_routine(const struct catalog_view *v, const char *name);
  * position. */
 bool search_path_has_routine(const struct catalog_view *v, const char *name);
 /* Returns true if a routine with the same name but a different owner exists on the search path or
- * in the schema of `routine`. */
+ * in the schema of `routine`. A newer built-in function counts too, because some roles prefer it. */
 bool search_path_has_rival(const struct catalog_view *v, const struct cat_object *routine);
 
 #endif

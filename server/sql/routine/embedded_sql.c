@@ -169,6 +169,7 @@ static int find_variables(struct frame *f, const struct pl_sql *sql, struct site
     uint32_t most = variable_search.capacity + variable_search.highest + 3;
     variables->items = arena_array(&pr->arena, struct planner_variable, most);
     uint8_t conflict = f->routine->pl.conflict ? f->routine->pl.conflict : f->extra.conflict;
+    variables->routine_owner = f->routine->object ? f->routine->object->owner : 0;
     variables->is_of_older_routine = frame_is_older(f);
     variables->is_of_standard_body = f->routine->object && f->routine->object->function->sql_body;
     if (body_casts(f))
