@@ -60,7 +60,7 @@ check 'a new one under version 18' 'ERROR:  0A000' "$(q 18 "ALTER TABLE post ADD
 
 q 15 "CREATE TABLE log (n int); CREATE FUNCTION log_read(OUT result int) STABLE LANGUAGE plpgsql AS
     'BEGIN WITH added AS (INSERT INTO log VALUES (1) RETURNING n) SELECT n INTO result FROM added; END'"
-check 'a stable routine that writes through WITH' '1 ERROR:  0A000' "$(q 15 'SELECT log_read()') $(q 18 'SELECT log_read()')"
+check 'a stable routine that writes through WITH' 'ERROR:  0A000 ERROR:  0A000' "$(q 15 'SELECT log_read()') $(q 18 'SELECT log_read()')"
 
 check 'an estimator' 'ERROR:  0A000' "$(q 18 'CREATE OPERATOR === (function = int4eq, leftarg = int, rightarg = int);
     ALTER OPERATOR === (int, int) SET (restrict = eqsel)' | grep ERROR)"

@@ -189,6 +189,15 @@ static int end_delivery(struct delivery *d, const char *text, int rc, struct err
 
 /* ---- statements ---- */
 
+/* PostgreSQL inlines such a function in FROM, and then does not check its query for writes. */
+static bool may_write_in_with(const struct frame *f)
+{
+    const struct cat_function *function = f->routine->object->function;
+    return f->routine->in_sql && !f->routine->is_native && f->s->view.pg_version < PG_18 &&
+           function->returns_set && !function->strict && !function->security_definer &&
+           !function->n_settings;
+}
+
 static int check_read_only(struct frame *f, const struct ast_node *node, struct err *err)
 {
     if (!f->routine->read_only || ast_is(variable_show_stmt, node))
@@ -199,9 +208,8 @@ static int check_read_only(struct frame *f, const struct ast_node *node, struct 
         node = ast_to(explain_stmt, node)->query;
     }
     bool locks = ast_is(select_stmt, node) && ast_count(ast_to(select_stmt, node)->locking);
-    /* Released versions let a user's routine write through WITH. */
-    bool is_lenient = !f->routine->is_native && f->s->view.pg_version < PG_18;
-    if (ast_is(select_stmt, node) && !locks && (is_lenient || !bind_writes_in_with(node)))
+    if (ast_is(select_stmt, node) && !locks && !ast_to(select_stmt, node)->into &&
+        (!bind_writes_in_with(node) || may_write_in_with(f)))
         return 0;
     char tag[COMMAND_TAG_BYTES];
     return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "%s is not allowed in a non-volatile function",
@@ -482,10 +490,13 @@ static int prepare_dynamic(struct frame *f, const struct dynamic *d, uint32_t i,
     pr->plannable = statement_is_plannable(from->node);
     prepared_set_types(pr, d->types, d->n + 2);
     pr->n_types = d->n;
-    /* An index may depend on how an older function's statements are bound. */
-    bool keeps_meaning = frame_is_older(f) && f->routine->object->function->volatility == 'i';
+    /* An index may depend on how an immutable function's statements are bound. */
+    const struct cat_object *routine = f->routine->object;
+    bool keeps_meaning = routine && routine->function->volatility == 'i' &&
+                         (frame_is_older(f) || routine->owner != f->s->role_oid);
     if (f->tables[0].name || f->tables[1].name || keeps_meaning) {
         struct planner_variables *variables = arena_new(&pr->arena, struct planner_variables);
+        variables->routine_owner = keeps_meaning ? routine->owner : 0;
         variables->is_of_older_routine = frame_is_older(f);
         site_add_tables(f, pr, variables);
         for (int k = 0; k < 2; k++)
