@@ -22,6 +22,7 @@ struct trigger_call {
     struct datum *new_row;
     struct arena *arena; /* Holds the values of the returned row. */
     bool skips;          /* Set if a BEFORE ROW trigger returned null, which skips the row. */
+    bool is_of_action;   /* A referential action queued this AFTER event. */
     /* The transition tables, as arrays of rows. They are null if no trigger of the statement uses
      * them. */
     struct datum old_table, new_table;

@@ -430,8 +430,9 @@ static int batch_window(struct firing *firing, struct event *events, uint32_t co
 
 /* ---- firing ---- */
 
-static int fire_event(struct after_queue *queue, const struct event *event, struct err *err)
+static int fire_event(const struct firing *firing, const struct event *event, struct err *err)
 {
+    struct after_queue *queue = firing->queue;
     struct after_source *source = event->source;
     if (!(event->type & TRIGGER_ROW) && event->group->statement_event != event->offset)
         return 0;
@@ -445,6 +446,7 @@ static int fire_event(struct after_queue *queue, const struct event *event, stru
              close_group(queue, event->group, source, err)))
             return err->code;
         struct trigger_call call = decode_event(event);
+        call.is_of_action = source->number >= firing->root_count;
         call.old_table = has_tables ? event->group->old_table : datum_null(PHYS_BYTES);
         call.new_table = has_tables ? event->group->new_table : datum_null(PHYS_BYTES);
         queue->epoch += trigger != NULL;
@@ -470,7 +472,7 @@ static int fire_chunk(struct firing *firing, const struct buf *chunk, struct err
         if (task_check(queue->owner->env.task, err) || batch_window(firing, events, count, err))
             return err->code;
         for (uint32_t i = 0; i < count; i++)
-            if (fire_event(queue, &events[i], err))
+            if (fire_event(firing, &events[i], err))
                 return err->code;
     }
     queue->fired_to += chunk->len;

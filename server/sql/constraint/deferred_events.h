@@ -4,6 +4,10 @@
  * constraint immediate. An event that has fired leaves the queue. It is kept with a sequence number
  * of the transaction, and returns to the queue if a rollback to a savepoint voids that number.
  *
+ * An event fires as the role that queued it (deferred_events_choose_role), and in a security-restricted operation if it was queued
+ * in one (run_as_owner.h). If the current user has changed, it also gets its search path back, so
+ * that one role cannot choose what names mean in code that runs as another.
+ *
  * Invariant: the events that have fired form a stack, so those that were rolled back are on top.
  */
 #ifndef CAIRN_SERVER_SQL_CONSTRAINT_DEFERRED_EVENTS_H
@@ -16,6 +20,7 @@ enum { DEFERRED_EVENTS_AT_ONCE_MAX = 512 };
 /* The first member of every kind of event. Events are allocated in the transaction's arena. */
 struct deferred_event {
     const struct deferred_kind *kind;
+    const struct deferred_origin *origin;
     struct deferred_event *next;
     uint64_t number; /* The event's position in the order of the queue. */
     /* The transaction's sequence number when the event was queued. The event does not fire if that
@@ -35,6 +40,9 @@ struct deferred_kind {
                 uint32_t count, struct err *err);
 };
 
+/* Returns the role for a trigger or check that runs later than the write that caused it. That is
+ * `writer`. Under version 15, the current user stays if it has no more rights than `writer`. */
+uint32_t deferred_events_choose_role(struct session *s, uint32_t writer);
 /* Appends an event. Fails with out_of_memory (53200) if the session has exceeded its limit. */
 MUST_CHECK int deferred_events_add(struct session *s, struct deferred_event *event,
                                    const struct deferred_kind *kind, struct err *err);

@@ -97,6 +97,9 @@ int run_close(struct frame *f, const struct pl_stmt *stmt, struct err *err)
     struct portal *p = NULL;
     if (find_cursor(f, stmt->var, &p, err) || !p)
         return err->code;
+    if (p->number < f->s->who.first_own_portal) /* Another cursor could take its name. */
+        return err_set(err, ERR_INSUFFICIENT_PRIVILEGE,
+                       "cannot execute CLOSE within security-restricted operation");
     if (p->pinned)
         return err_set(err, ERR_INVALID_CURSOR_STATE, "cannot drop active portal \"%s\"", p->name);
     portal_drop(f->task, f->s, p);

@@ -13,6 +13,7 @@
 #include "server/sql/constraint/foreign.h"
 #include "server/sql/portal/rule_action.h"
 #include "server/sql/routine/routine_int.h"
+#include "server/sql/session/session_role.h"
 
 /* ---- the function ---- */
 
@@ -299,9 +300,9 @@ int routine_check_unused(struct session *s, const struct cat_object *table, cons
 
 /* ---- entry points ---- */
 
-static int fire(void *session, struct task *task, struct trigger_call *call, struct err *err)
+static int run_or_defer(struct task *task, struct session *s, struct trigger_call *call,
+                        struct err *err)
 {
-    struct session *s = session;
     if (is_deferred(s, catalog_view_object(&s->view, call->trigger_oid)))
         return defer(s, call, err);
     /* A foreign key action reads the latest row versions, but the statements of the triggers that
@@ -311,6 +312,23 @@ static int fire(void *session, struct task *task, struct trigger_call *call, str
     int rc = run_trigger(task, s, call, err);
     s->txn.reads_latest = reads_latest;
     return rc;
+}
+
+/* A referential action writes as the table's owner, but its AFTER triggers fire when it has ended. */
+static int fire(void *session, struct task *task, struct trigger_call *call, struct err *err)
+{
+    struct session *s = session;
+    const struct cat_object *trigger =
+        call->is_of_action ? catalog_view_object(&s->view, call->trigger_oid) : NULL;
+    const struct cat_object *table =
+        trigger ? catalog_view_object(&s->view, trigger->parent_oid) : NULL;
+    uint32_t role = table ? deferred_events_choose_role(s, table->owner) : s->role_oid;
+    if (role == s->role_oid)
+        return run_or_defer(task, s, call, err);
+    uint32_t acting = session_act_as(s, role);
+    int rc = run_or_defer(task, s, call, err);
+    session_act_as(s, acting);
+    return rc ? rc : session_view_refresh(task, s, err);
 }
 
 int routine_call_event_trigger(struct task *task, struct session *s, uint32_t function_oid,

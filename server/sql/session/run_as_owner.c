@@ -14,6 +14,8 @@ void run_as_owner_begin(struct session *s, uint32_t owner, struct run_as_owner *
     s->who.runs_as_owner = true;
     loan->acting = session_act_as(s, owner);
     loan->n_portals = s->portals.count;
+    loan->first_own_portal = s->who.first_own_portal;
+    s->who.first_own_portal = s->portal_count;
     loan->deferred = s->txn.deferred_trigger_count;
     loan->settings = session_settings_ref(s->settings);
     loan->settings_session = session_settings_ref(s->settings_session);
@@ -29,6 +31,7 @@ int run_as_owner_end(struct session *s, struct run_as_owner *loan, int rc, struc
     s->settings_session = loan->settings_session;
     s->type_env = s->settings->env;
     s->who.runs_as_owner = loan->ran_as_owner;
+    s->who.first_own_portal = loan->first_own_portal;
     session_act_as(s, loan->acting);
     if (rc ||
         (s->txn.deferred_trigger_count == loan->deferred && s->portals.count == loan->n_portals))

@@ -120,6 +120,12 @@ int ddl_temp_check_change(struct ddl *d, const struct cat_object *old, const str
                           struct err *err)
 {
     const struct catalog_view *v = d->view;
+    /* The caller's later statements would find a temporary table or type before their own. */
+    if (d->s->who.runs_as_owner && !old && new &&temp_is_schema(v, new->namespace_oid) &&
+        session_require(d->s, false, err,
+                        "cannot create temporary %s within security-restricted operation",
+                        new->relation ? "table" : "object"))
+        return err->code;
     if (old && old->class_oid == CLASS_NAMESPACE && temp_is_schema_name(old->name) &&
         (new || old->oid == v->temp_oid))
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "cannot change temporary schema \"%s\"",
