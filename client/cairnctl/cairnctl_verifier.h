@@ -6,9 +6,9 @@
 
 #include "base/buf.h"
 
-/* Appends the verifier, or returns false and leaves the error in the connection. It keeps the role's
- * salt, so that the server can tell the former password from a guess. That needs the right to read
- * pg_authid, and an ASCII password, which SCRAM does not normalize. */
+/* Appends the verifier, or returns false and leaves the error in the connection. It keeps the
+ * role's salt, so that the server can tell the former password from a guess. That needs the right
+ * to read pg_authid, and an ASCII password, which SCRAM does not normalize. */
 bool ctl_verifier_put(PGconn *conn, const char *role, const char *password, struct buf *out);
 
 #endif

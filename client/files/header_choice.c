@@ -144,7 +144,8 @@ static void choose_rows(struct source *s, const struct source *trial)
     s->header_end = rows.last > rows.first ? rows.last : 0;
 }
 
-/* Chooses the header of a defined table, unless it has only placeholders. Returns whether it did. */
+/* Chooses the header of a defined table, unless it has only placeholders. Returns whether it
+ * did. */
 static bool choose_defined(struct source *s, const struct workbook_sheet *sheet,
                            const struct import_options *quiet)
 {

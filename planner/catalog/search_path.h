@@ -27,7 +27,8 @@ bool search_path_hides_routine(const struct catalog_view *v, const char *name);
  * position. */
 bool search_path_has_routine(const struct catalog_view *v, const char *name);
 /* Returns true if a routine with the same name but a different owner exists on the search path or
- * in the schema of `routine`. A newer built-in function counts too, because some roles prefer it. */
+ * in the schema of `routine`. A newer built-in function counts too, because some roles prefer
+ * it. */
 bool search_path_has_rival(const struct catalog_view *v, const struct cat_object *routine);
 
 #endif

@@ -97,8 +97,8 @@ struct deferred_event *deferred_events_first(struct session *s)
     return queue->first;
 }
 
-/* Moves the event at *link, and the events of the same kind and origin that directly follow it, to the stack
- * of fired events. Stores them in `out` and returns their count. */
+/* Moves the event at *link, and the events of the same kind and origin that directly follow it, to
+ * the stack of fired events. Stores them in `out` and returns their count. */
 static uint32_t take_events(struct session *s, struct deferred_event **link, bool at_commit,
                             struct deferred_event **out)
 {

@@ -4,9 +4,10 @@
  * constraint immediate. An event that has fired leaves the queue. It is kept with a sequence number
  * of the transaction, and returns to the queue if a rollback to a savepoint voids that number.
  *
- * An event fires as the role that queued it (deferred_events_choose_role), and in a security-restricted operation if it was queued
- * in one (run_as_owner.h). If the current user has changed, it also gets its search path back, so
- * that one role cannot choose what names mean in code that runs as another.
+ * An event fires as the role that queued it (deferred_events_choose_role), and in a
+ * security-restricted operation if it was queued in one (run_as_owner.h). If the current user has
+ * changed, it also gets its search path back, so that one role cannot choose what names mean in
+ * code that runs as another.
  *
  * Invariant: the events that have fired form a stack, so those that were rolled back are on top.
  */

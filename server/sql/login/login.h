@@ -57,8 +57,8 @@ MUST_CHECK int login_begin(struct task *task, struct sql_node *node, struct logi
 MUST_CHECK int login_conclude(struct task *task, struct sql_node *node, const struct login *login,
                               enum scram_match match, struct err *err);
 /* Replaces login_conclude when the client has sent a plaintext password. `password` is NULL if the
- * client sent none. Passwords are hashed one at a time, and only if the throttle has room. Must run on
- * core 0. */
+ * client sent none. Passwords are hashed one at a time, and only if the throttle has room. Must run
+ * on core 0. */
 MUST_CHECK int login_try_password(struct task *task, struct sql_node *node,
                                   const struct login *login, const char *password, struct err *err);
 

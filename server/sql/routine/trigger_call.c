@@ -314,7 +314,8 @@ static int run_or_defer(struct task *task, struct session *s, struct trigger_cal
     return rc;
 }
 
-/* A referential action writes as the table's owner, but its AFTER triggers fire when it has ended. */
+/* A referential action writes as the table's owner, but its AFTER triggers fire when it has
+ * ended. */
 static int fire(void *session, struct task *task, struct trigger_call *call, struct err *err)
 {
     struct session *s = session;

@@ -4,8 +4,8 @@
  * Index expressions and the query of a materialized view are their owner's code. When a command
  * evaluates them, that code must not leave anything in the session that would later run with the
  * calling role's privileges. Examples are a deferred trigger, a cursor, a prepared statement or a
- * changed search path. Temporary objects are refused too. A deferred check of a constraint may stay,
- * because it runs as the role that queued it (deferred_events.h).
+ * changed search path. Temporary objects are refused too. A deferred check of a constraint may
+ * stay, because it runs as the role that queued it (deferred_events.h).
  */
 #ifndef CAIRN_SERVER_SQL_SESSION_RUN_AS_OWNER_H
 #define CAIRN_SERVER_SQL_SESSION_RUN_AS_OWNER_H
