@@ -1,9 +1,10 @@
-/* convert_plan.c: plans the conversion of rows for an online rewrite. See convert_plan.h. */
+/* convert_plan.c: plans the conversion of rows for a rewrite. See convert_plan.h. */
 #include "planner/convert_plan.h"
 
 #include <string.h>
 
 #include "base/encoding/row.h"
+#include "parser/ast_print.h"
 #include "parser/parser.h"
 #include "planner/bind/bind_virtual.h"
 #include "planner/bind/coerce_user.h"
@@ -12,6 +13,12 @@
 static const char *value_of(const struct conversion *c, const struct cat_column *column)
 {
     return c->values[column - c->target->relation->columns];
+}
+
+static bool is_generated_anew(const struct conversion *c, const struct cat_column *column)
+{
+    const char *sql = value_of(c, column);
+    return column->generated_expr && sql && !*sql;
 }
 
 bool conversion_keeps_column(const struct conversion *c, int32_t attnum)
@@ -75,7 +82,7 @@ static const struct cat_object *reduce_target(const struct conversion *c, struct
     for (uint32_t i = 0; i < r->n_columns; i++) {
         r->columns[i] = full->columns[i];
         r->columns[i].null_constraint.not_valid = false; /* Existing rows may be null. */
-        if (!c->values[i] && !r->columns[i].is_virtual)
+        if (!is_generated_anew(c, &full->columns[i]) && !r->columns[i].is_virtual)
             r->columns[i].generated_expr = NULL;
     }
     r->constraints = arena_array(arena, struct cat_constraint, r->n_constraints + 1);
@@ -108,6 +115,8 @@ static int bind_value(struct binder *b, struct scope *scope, const struct cat_co
     if (*sql && (parse_expression(sql, strlen(sql), b->arena, &node, err) ||
                  bind_expr(b, scope, node, value, err)))
         return err->code;
+    if (b->n_params)
+        return err_set(err, ERR_UNDEFINED_PARAMETER, "there is no parameter $%u", b->n_params);
     return assign(b, column, *sql, value, err);
 }
 
@@ -134,18 +143,88 @@ static int bind_row(struct binder *b, const struct conversion *c, struct rel *so
             continue;
         struct expr **value = row++;
         *value = expr_const_null(b->arena, column->type_oid, column->typmod);
-        if ((only_key && !is_in_key(to, column->attnum)) ||
-            (c->values[i] && column->generated_expr))
+        if ((only_key && !is_in_key(to, column->attnum)) || is_generated_anew(c, column))
             continue;
         if (cat_column_at(from, column->attnum))
             *value = old[row_position(from, column->attnum)];
         else if (column->absent_len && row_find(column->absent, column->absent_len,
                                                 (uint32_t)column->attnum, &absent) == 1)
             *value = expr_const(b->arena, column->type_oid, column->typmod, &absent);
-        if (c->values[i] && (bind_value(b, &scope, column, c->values[i], value, err) ||
-                             bind_virtual_expand(b, source, value, err)))
+        const char *sql = c->values[i];
+        if (!sql)
+            continue;
+        if ((c->is_bound && *sql
+                 ? bind_stored_value(b, c->source, source->number, sql, column, value, err)
+                 : bind_value(b, &scope, column, sql, value, err)) ||
+            bind_virtual_expand(b, source, value, err))
             return err->code;
     }
+    return 0;
+}
+
+/* A generated column whose values are converted must also accept those of its expression. */
+static int check_generated(struct binder *b, const struct conversion *c, struct err *err)
+{
+    const struct cat_relation *to = c->target->relation;
+    for (uint32_t i = 0; i < to->n_columns; i++) {
+        const struct cat_column *column = &to->columns[i];
+        struct expr *unused;
+        if (!column->generated_expr || !c->values[i] || !*c->values[i])
+            continue;
+        const struct rel *rel = bind_object_rel(b, copy_alone(c->target, b->arena));
+        int rc = bind_stored_value(b, c->target, rel->number, column->generated_expr, column,
+                                   &unused, err);
+        if (rc == ERR_DATATYPE_MISMATCH)
+            return err_set(err, rc,
+                           "generation expression for column \"%s\" cannot be cast automatically "
+                           "to type %s",
+                           column->name, type_name(column->type_oid, b->arena));
+        if (rc)
+            return rc;
+    }
+    return 0;
+}
+
+/* The values are no part of the client's text, and cannot use the variables of a routine. */
+static struct planner_options options_for_values(const struct planner_options *options)
+{
+    struct planner_options own = *options;
+    own.text = NULL;
+    own.variables = NULL;
+    own.n_param_types = 0;
+    return own;
+}
+
+static int make_bound(struct binder *b, const struct cat_object *source,
+                      const struct cat_column *column, const char **value, struct err *err)
+{
+    struct scope scope = {.query = arena_new(b->arena, struct query), .clause = CLAUSE_TRANSFORM};
+    const char *sql = **value ? *value : ast_print_name(b->arena, column->name);
+    struct ast_node *node;
+    struct expr *e;
+    b->records_refs = true;
+    if (scope_add_rel(b, &scope, bind_object_rel(b, source), true, err) ||
+        parse_expression(sql, strlen(sql), b->arena, &node, err) ||
+        bind_expr(b, &scope, node, &e, err) || assign(b, column, **value, &e, err))
+        return err->code;
+    /* A built-in cast always means the same. */
+    return **value || b->used_casts ? bind_make_bound(b, node, source, value, err) : 0;
+}
+
+int conversion_bind(struct conversion *c, const struct planner_options *options,
+                    struct arena *arena, struct err *err)
+{
+    const struct cat_relation *to = c->target->relation;
+    struct planner_options own = options_for_values(options);
+    for (uint32_t i = 0; i < to->n_columns; i++) {
+        struct binder b;
+        if (!c->values[i] || to->columns[i].dropped || is_generated_anew(c, &to->columns[i]))
+            continue;
+        bind_init(&b, &own, arena);
+        if (make_bound(&b, copy_alone(c->source, arena), &to->columns[i], &c->values[i], err))
+            return err->code;
+    }
+    c->is_bound = true;
     return 0;
 }
 
@@ -154,8 +233,7 @@ int plan_conversion(const struct conversion *c, bool only_key,
                     struct err *err)
 {
     struct binder b;
-    struct planner_options own = *options;
-    own.text = NULL; /* Positions in the values do not refer to the client's statement. */
+    struct planner_options own = options_for_values(options);
     bind_init(&b, &own, arena);
     struct planner p = {.b = &b, .opt = &own, .arena = arena, .writes = true};
     struct rel *from = bind_object_rel(&b, copy_alone(c->source, arena));
@@ -167,7 +245,7 @@ int plan_conversion(const struct conversion *c, bool only_key,
             expr_column(arena, from->number, i, from->columns[i].type, from->columns[i].typmod);
     uint32_t width = row_width(c->target->relation);
     struct expr **row = arena_array(arena, struct expr *, width + 1);
-    if (bind_row(&b, c, from, source->outs, only_key, row, err))
+    if (bind_row(&b, c, from, source->outs, only_key, row, err) || check_generated(&b, c, err))
         return err->code;
     if (c->target->relation->hidden_rowid && conversion_keeps_key(c))
         row[width++] = source->outs[row_width(c->source->relation)];

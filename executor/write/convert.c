@@ -1,4 +1,4 @@
-/* convert.c: applies one batch of rows to the new table of an online rewrite. See convert.h. */
+/* convert.c: applies one batch of rows to the new table of a rewrite. See convert.h. */
 #include "executor/write/convert.h"
 
 #include <string.h>
@@ -24,12 +24,14 @@ static int report_existing_row(struct target *t, struct err *err)
     return err->code;
 }
 
-static int write_rows(struct target *t, struct batch *rows, bool removes, struct err *err)
+static int write_rows(struct target *t, const struct convert_request *request, struct batch *rows,
+                      struct err *err)
 {
+    bool removes = request->action == CONVERT_REMOVE;
     uint8_t *results = arena_array(rows->arena, uint8_t, rows->n_rows + 1);
     for (uint32_t i = 0; i < t->n_indexes; i++) {
         uint8_t op = removes ? KV_DELETE : !i || t->indexes[i].plan->unique ? KV_INSERT : KV_PUT;
-        if (target_write(t, i, op, rows, NULL, results, false, NULL, rows->arena, err))
+        if (target_write(t, i, op, rows, NULL, results, request->is_bulk, NULL, rows->arena, err))
             return err->code;
         const uint8_t *duplicate = memchr(results, KV_ROW_EXISTS, rows->n_rows);
         if (duplicate)
@@ -40,19 +42,22 @@ static int write_rows(struct target *t, struct batch *rows, bool removes, struct
     return exclusion_check_written(t, EXCLUSION_BUILD, err);
 }
 
-static int apply(struct target *t, enum convert_action action, struct batch *rows, struct buf *keys,
+static int apply(struct target *t, const struct convert_request *request, struct batch *rows,
                  struct err *err)
 {
-    if (action == CONVERT_INSERT && target_propose(t, rows, err))
+    if (request->action == CONVERT_INSERT && target_propose(t, rows, err))
         return report_existing_row(t, err);
-    if (keys) {
+    if (request->keys) {
         struct bytes_view *views = arena_array(rows->arena, struct bytes_view, rows->n_rows + 1);
         if (target_keys(t, 0, rows, NULL, views, rows->arena, err))
             return err->code;
         for (uint32_t i = 0; i < rows->n_rows; i++)
-            buf_put_sized(keys, view_data(&views[i]), views[i].len);
+            buf_put_sized(request->keys, view_data(&views[i]), views[i].len);
     }
-    return action == CONVERT_LOCATE ? 0 : write_rows(t, rows, action == CONVERT_REMOVE, err);
+    if (request->action == CONVERT_LOCATE)
+        return 0;
+    request->enter_indexes(request->arg);
+    return request->leave_indexes(request->arg, write_rows(t, request, rows, err), err);
 }
 
 static int give_once(void *ctx, struct task *task, uint32_t rows_max, struct batch **out,
@@ -64,14 +69,9 @@ static int give_once(void *ctx, struct task *task, uint32_t rows_max, struct bat
     return 0;
 }
 
-struct request {
-    enum convert_action action;
-    struct buf *keys;
-};
-
 static int run(struct target *target, void *arg, struct err *err)
 {
-    const struct request *request = arg;
+    const struct convert_request *request = arg;
     struct exec *x = target->x;
     int rc = 0;
     while (!rc) {
@@ -83,19 +83,19 @@ static int run(struct target *target, void *arg, struct err *err)
             break;
         struct batch *rows = target_full_rows(target, in);
         batch_destroy(in);
-        rc = apply(target, request->action, rows, request->keys, err);
+        rc = apply(target, request, rows, err);
         batch_destroy(rows);
     }
     return rc;
 }
 
-int exec_convert(struct exec_plan *plan, const struct exec_env *env, enum convert_action action,
-                 struct batch *take_rows, struct buf *keys, struct err *err)
+int exec_convert(struct exec_plan *plan, const struct exec_env *env, struct convert_request request,
+                 struct batch *take_rows, struct err *err)
 {
     struct exec_env own = *env;
     own.source = give_once;
     own.source_ctx = &take_rows;
-    int rc = fill_target_run_loaded(plan, &own, run, &(struct request){action, keys}, err);
+    int rc = fill_target_run_loaded(plan, &own, run, &request, err);
     batch_destroy(take_rows);
     return rc;
 }

@@ -48,8 +48,10 @@ void message_error(struct pg_conn *c, const struct err *e, const char *severity)
     bool is_error = strcmp(severity, "ERROR") == 0 || strcmp(severity, "FATAL") == 0;
     /* The connection ends, and the statement with it: FATAL is about to say so, once. */
     if (c->ending && strcmp(e->message, c->end_error.message) == 0 &&
-        strcmp(severity, "ERROR") == 0)
+        strcmp(severity, "ERROR") == 0) {
+        memmove(c->end_error.hint, e->hint, sizeof e->hint); /* It may name a job that goes on. */
         return;
+    }
     if (is_error) {
         metric_add(c->core->metrics, METRIC_sql_errors, 1);
         statement_log_error(c->node, c->session, sock_peer(c->sock), e, severity[0] == 'F');

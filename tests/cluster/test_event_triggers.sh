@@ -47,13 +47,14 @@ sql "$(node_url 1)" -c 'ALTER SYSTEM SET privileges = report'
 fired() {
     printf '%s;\n' 'DELETE FROM seen' "$@" "SELECT string_agg(tag, ',' ORDER BY n) FROM seen" | play -q "$(at_node 3)" | grep -v '^INFO'
 }
-count_jobs() { sql "$(at_node 1)" -c 'SELECT count(*) FROM cairn_jobs'; }
+count_jobs() { sql "$(at_node 1)" -c "SELECT count(*) FROM cairn_jobs WHERE $1"; }
 check 'resharding' 'ALTER TABLE,end' "$(fired 'ALTER TABLE executed SET (tablets = 5)')"
-check 'an awaited statement is no job' 0 "$(count_jobs)"
+check 'an awaited statement is no job, unless it is a rewrite' 0 "$(count_jobs "kind <> 'rewrite'")"
+rewrite_count=$(count_jobs true)
 check 'jobs fire ddl_command_start once' 'ALTER TABLE,ALTER TABLE,CREATE INDEX' \
     "$(fired 'ALTER EVENT TRIGGER b_end DISABLE' 'ALTER TABLE selected SET (tablets = 5)' 'ALTER TABLE selected ALTER a TYPE text' \
         'CREATE INDEX CONCURRENTLY ON selected (a)' 'ALTER EVENT TRIGGER b_end ENABLE')"
-check 'they are jobs' 3 "$(count_jobs)"
+check 'they are jobs' 3 $(($(count_jobs true) - rewrite_count))
 
 sql "$(at_node 1)" >/dev/null <<'SQL'
 SELECT cairn_install_extension('guard', '{guard.control,guard--1.sql}', ARRAY['default_version = ''1''',

@@ -19,7 +19,7 @@ run "CREATE SEQUENCE copies;
     CREATE UNIQUE INDEX t_big ON t (big); CREATE UNIQUE INDEX t_n ON t (n);
     CREATE INDEX t_tally ON t (tally(n))" || exit 1
 for drop in 'CONSTRAINT t_pkey' 'COLUMN id'; do
-    check "rows copied with DROP $drop" 50 "$(run "BEGIN; ALTER SEQUENCE copies RESTART;
+    check "rows copied with DROP $drop" 50 "$(run "BEGIN; LOCK t; ALTER SEQUENCE copies RESTART;
         ALTER TABLE t DROP $drop, ADD PRIMARY KEY USING INDEX t_big;
         SELECT nextval('copies') - 1; ROLLBACK")"
 done

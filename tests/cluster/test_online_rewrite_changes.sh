@@ -85,6 +85,6 @@ check 'an older snapshot fails' 'ERROR:  40001' "$(tail -n 1 "$DIR/out")"
 
 q 'INSERT INTO t SELECT generate_series(1, 20000)'
 check 'a blocking rewrite says why' \
-    'NOTICE:  table "t" is locked while it is rewritten, because the statement is part of a larger transaction' \
-    "$(sql "$(node_url "$(leader_of t)")" -c 'BEGIN; ALTER TABLE t ALTER v TYPE int; COMMIT' 2>&1)"
+    'NOTICE:  table "t" is locked while it is rewritten, because the transaction has already written or locked it' \
+    "$(sql "$(node_url "$(leader_of t)")" -c 'BEGIN; LOCK t; ALTER TABLE t ALTER v TYPE int; COMMIT' 2>&1)"
 end_rounds

@@ -4,7 +4,7 @@
 : "${OPTIMIZATIONS:=online_rewrite_bytes=0,rewrite_step_rows=64,rewrite_suspect_keys=100}" "${TABLETS:=3}"
 use_ram_disk
 start_cluster "$1"
-slt_everywhere "$1" tests/sql/pg/alter_table.slt tests/sql/pg/alter_online.slt
+slt_everywhere "$1" tests/sql/pg/alter_table.slt tests/sql/pg/alter_online.slt tests/sql/pg/retype_using.slt
 round_is 'the answers are those of PostgreSQL' $?
 check 'the rewrites were jobs' t "$(sql "$(node_url 1)" -c "SELECT count(*) > 20 FROM cairn_jobs WHERE kind = 'rewrite'")"
 check 'USING can use ctid and temporary objects' 5 "$(sql "$(node_url 1)" \

@@ -53,14 +53,16 @@ void fuzz_draw(struct prng *prng, struct buf *out)
     struct ddl_oids some = {oids, (uint32_t)prng_below(prng, 3)};
     struct rewrite_table table = {
         .conversion = {make_table(TYPE_INT4, 1, 100),
-                       make_table(TYPE_INT8, 1 + (uint32_t)prng_below(prng, 3), 101), values},
+                       make_table(TYPE_INT8, 1 + (uint32_t)prng_below(prng, 3), 101), values,
+                       prng_below(prng, 2)},
         .key_map_id = 102 * prng_below(prng, 2),
         .uses = some};
     struct rewrite_plan plan = {.sql = "ALTER TABLE t",
                                 .table_count = 1,
                                 .tables = &table,
                                 .foreign_keys = some,
-                                .locks = {oids, 1}};
+                                .locks = {oids, 1},
+                                .reads = some};
     struct buf copy = {0};
     rewrite_plan_encode(&plan, out);
     rewrite_plan_done(&plan);

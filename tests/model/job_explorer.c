@@ -4,12 +4,15 @@
  * time. The model has no clock, so one can also adopt the job while the other is still working. An
  * operator pauses, resumes and cancels. A step reads its checkpoint, checks the record, and commits
  * in three separate moves, and the runner may not learn that its commit has succeeded.
+ *
+ * In the second scenario, the job belongs to a client's transaction, which only the first runner
+ * has. Its last step stays uncommitted for any time, and can be rolled back.
  */
 #include "tests/model/explorer.h"
 
 enum { RUNNERS = 2, UNITS = 2, TROUBLES_MAX = 3, COMMANDS_MAX = 3 };
 
-enum rule { EPOCH, STATE, LOCK, ATOMIC, FINAL, CLEAN_FIRST, ADOPT, RULES };
+enum rule { EPOCH, STATE, LOCK, ATOMIC, FINAL, CLEAN_FIRST, ADOPT, TIED, RULES };
 static const struct rule_words rules[RULES] = {
     {"epoch", "J1", "a step commits only in the job's current epoch"},
     {"state", "J1", "a step commits only while the job is running"},
@@ -18,15 +21,20 @@ static const struct rule_words rules[RULES] = {
     {"final", "J3", "an outcome never changes"},
     {"clean-first", "J4", "a job is finished only after its cleanup"},
     {"adopt", "J5", "a job whose runner is gone is adopted in any state"},
+    {"tied", "J6", "a later runner cancels the job of a client's transaction"},
 };
 
-enum violation { NONE, TWICE, DISOBEYED, WRONG_OUTCOME, LEAKED, STUCK };
+enum violation { NONE, TWICE, DISOBEYED, WRONG_OUTCOME, LEAKED, ORPHANED, STUCK };
 static const char *const violations[] = {"none",
                                          "work was committed twice",
                                          "work was committed after a pause or an outcome",
                                          "a job that has taken effect did not succeed",
                                          "a finished job still holds its resources",
+                                         "work was published without its transaction",
                                          "stuck"};
+
+/* The model consists of a flag for each rule, followed by this one. */
+enum { IS_TRANSACTIONAL = RULES };
 
 enum job_state { RUNNING, PAUSED, SUCCEEDED, ABORTED };
 enum step { IDLE, LOADING, WORKING, COMMITTING, SETTLING, CLEANING, FINISHING };
@@ -67,6 +75,8 @@ static void claim(const bool *on, struct state s, int i, struct taker *taker)
         (s.owner && s.job >= SUCCEEDED && !on[ADOPT]) ||
         (is_mistaken && ++s.troubles > TROUBLES_MAX))
         return;
+    if (on[IS_TRANSACTIONAL] && on[TIED] && s.epoch && s.job < SUCCEEDED)
+        s.job = ABORTED;
     s.owner = (uint8_t)(i + 1);
     s.runners[i] = (struct runner){s.job == RUNNING ? LOADING : SETTLING, ++s.epoch};
     take(taker, s, i, "claims the job");
@@ -79,6 +89,8 @@ static void commit(const bool *on, struct state s, int i, struct taker *taker)
     s.done = ++r->position;
     r->step = WORKING;
     if (s.done > UNITS) {
+        if (on[IS_TRANSACTIONAL] && r->epoch > 1)
+            s.violation = ORPHANED;
         s.job = on[ATOMIC] ? SUCCEEDED : s.job;
         *r = (struct runner){SETTLING, r->epoch, 0, SUCCEEDED};
     }
@@ -171,14 +183,26 @@ static bool is_at_rest(const void *model, const void *state)
 
 static struct world world_at(int i)
 {
-    return (struct world){"job", "two runners and an operator compete for one job", true, true,
-                          34982};
+    static const struct world worlds[] = {
+        {"job", "two runners and an operator compete for one job", true, true, 34982},
+        {"transaction", "the job belongs to a client's transaction", true, true, 12306}};
+    return worlds[i];
+}
+
+static const void *make_model(int i, const bool *on)
+{
+    static bool flags[RULES + 1];
+    for (int rule = 0; rule < RULES; rule++)
+        flags[rule] = on[rule];
+    flags[IS_TRANSACTIONAL] = i == 1;
+    return flags;
 }
 
 static const struct planted planted[] = {
-    {"job", {"epoch"}, TWICE},         {"job", {"state"}, DISOBEYED},
-    {"job", {"lock"}, DISOBEYED},      {"job", {"atomic"}, WRONG_OUTCOME},
-    {"job", {"final"}, WRONG_OUTCOME}, {"job", {"clean-first"}, LEAKED},
-    {"job", {"adopt"}, STUCK}};
+    {"job", {"epoch"}, TWICE},           {"job", {"state"}, DISOBEYED},
+    {"job", {"lock"}, DISOBEYED},        {"job", {"atomic"}, WRONG_OUTCOME},
+    {"job", {"final"}, WRONG_OUTCOME},   {"job", {"clean-first"}, LEAKED},
+    {"job", {"adopt"}, STUCK},           {"transaction", {"tied"}, ORPHANED},
+    {"transaction", {"lock"}, DISOBEYED}};
 
-const struct protocol protocol = PROTOCOL("job_explorer", 1, NULL, NULL);
+const struct protocol protocol = PROTOCOL("job_explorer", 2, NULL, make_model);

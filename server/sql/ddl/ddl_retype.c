@@ -1,12 +1,10 @@
 /* ddl_retype.c: ALTER COLUMN ... TYPE, and rewriting a table whose stored values change.
  *
- * The rows go by INSERT ... SELECT, with all its casts and checks, into a twin of the table with
- * the new columns and a passing name; then the table takes over the twin's storages and the twin's
- * name is forgotten. All of it is this transaction's alone until it commits.
+ * The rows are converted into new physical tables, which only this transaction sees until it
+ * commits. An online rewrite defers that work (ddl_deferral.h).
  */
 #include "server/sql/ddl/ddl_retype.h"
 
-#include <stdio.h>
 #include <string.h>
 
 #include "parser/ast_print.h"
@@ -14,7 +12,6 @@
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/deparse/bound_sql.h"
 #include "planner/catalog/deparse/rebind.h"
-#include "planner/catalog/deparse/system_def.h"
 #include "server/sql/constraint/foreign.h"
 #include "server/sql/ddl/common/ddl_access.h"
 #include "server/sql/ddl/common/ddl_deferral.h"
@@ -22,50 +19,15 @@
 #include "server/sql/ddl/ddl_relabel.h"
 #include "server/sql/ddl/index/ddl_index.h"
 #include "server/sql/ddl/publication/ddl_publication_member.h"
+#include "server/sql/ddl/rewrite/row_converter.h"
 #include "server/sql/ddl/routine/ddl_routine.h"
 #include "server/sql/ddl/table/ddl_column_group.h"
 #include "server/sql/ddl/table/ddl_policy.h"
 #include "server/sql/ddl/table/ddl_rule.h"
 #include "server/sql/ddl/type/ddl_type.h"
 #include "server/sql/portal/portal.h"
-#include "server/sql/session/run_as_owner.h"
 #include "types/func/func.h"
 #include "types/type/type.h"
-
-/* ---- the twin ---- */
-
-static int make_twin(struct ddl *d, const struct cat_object *table, struct cat_object **out,
-                     struct err *err)
-{
-    struct cat_object *twin = cat_object_copy(table);
-    struct cat_relation *r = twin->relation;
-    int rc = ddl_oid_in(d, table->namespace_oid, &twin->oid, err);
-    twin->owner = 0; /* it is gone before anybody could ask */
-    twin->name = arena_printf(twin->arena, "pg_retype_%u", table->oid);
-    for (uint32_t i = 0; i < r->n_indexes && !rc; i++) {
-        r->indexes[i].name = arena_printf(twin->arena, "pg_retype_%u_%u", table->oid, i);
-        r->indexes[i].constraint_oid = 0;
-        rc = ddl_oid_in(d, table->namespace_oid, &r->indexes[i].oid, err);
-    }
-    for (uint32_t i = 0; i < r->n_columns; i++) {
-        struct cat_column *c = &r->columns[i];
-        c->has_default = false;
-        c->default_expr = NULL;
-        c->identity = 0;
-        c->null_constraint = (struct cat_not_null){0};
-        c->sequence_oid = 0;
-    }
-    r->n_constraints = r->n_referenced_by = r->n_parents = r->of_type = 0;
-    if (!rc)
-        rc = ddl_create_storages(d, twin, true, err);
-    if (rc) {
-        cat_object_unref(twin);
-        return rc;
-    }
-    *out = twin;
-    ddl_note_changed(d, table->oid); /* The audit log must name it even if the rewrite fails. */
-    return ddl_put(d, NULL, twin, err);
-}
 
 static const struct ddl_value *value_of(const struct ddl_value *values, uint32_t n, int32_t attnum)
 {
@@ -73,120 +35,6 @@ static const struct ddl_value *value_of(const struct ddl_value *values, uint32_t
         if (values[i].attnum == attnum)
             return &values[i];
     return NULL;
-}
-
-static void put_columns(const struct cat_relation *r, const struct ddl_value *values, uint32_t n,
-                        struct buf *sql)
-{
-    bool any = false;
-    for (uint32_t i = 0; i < r->n_columns; i++) {
-        const struct cat_column *c = &r->columns[i];
-        if (c->dropped || c->generated_expr)
-            continue;
-        const struct ddl_value *v = value_of(values, n, c->attnum);
-        buf_put_text(sql, any ? ", " : "");
-        any = true;
-        if (v && v->sql)
-            buf_put_text(sql, v->sql);
-        else
-            system_def_name(sql, c->name);
-    }
-}
-
-/* Whose value could not be cast: the insertion's message names it. */
-static const struct cat_column *find_named(const struct cat_object *table,
-                                           const struct ddl_value *values, uint32_t n,
-                                           const struct err *err)
-{
-    const struct cat_column *c = NULL;
-    for (uint32_t i = 0; i < n; i++) {
-        char start[80];
-        c = cat_column_at(table->relation, values[i].attnum);
-        snprintf(start, sizeof start, "column \"%s\" ", c->name);
-        if (strncmp(err->message, start, strlen(start)) == 0)
-            break;
-    }
-    return c;
-}
-
-static int explain_mismatch(struct ddl *d, const struct cat_object *table,
-                            const struct ddl_value *values, uint32_t n, struct err *err)
-{
-    const struct cat_column *c = find_named(table, values, n, err);
-    const char *type = type_name(c->type_oid, d->arena);
-    if (value_of(values, n, c->attnum)->sql)
-        return err_set(err, ERR_DATATYPE_MISMATCH,
-                       "result of USING clause for column \"%s\" cannot be cast automatically to "
-                       "type %s",
-                       c->name, type);
-    err_set(err, ERR_DATATYPE_MISMATCH, "column \"%s\" cannot be cast automatically to type %s",
-            c->name, type);
-    return err_hint(err, "You might need to specify \"USING %s::%s\".", c->name, type);
-}
-
-static int explain_failure(struct ddl *d, const struct cat_object *table,
-                           const struct ddl_value *values, uint32_t n, struct err *err)
-{
-    if (err->code == ERR_DATATYPE_MISMATCH && n)
-        return explain_mismatch(d, table, values, n, err);
-    if (err->code == ERR_NOT_NULL_VIOLATION) {
-        char column[sizeof err->column_name];
-        memcpy(column, err->column_name, sizeof column);
-        err_set(err, ERR_NOT_NULL_VIOLATION,
-                "column \"%s\" of relation \"%s\" contains null values", column, table->name);
-        memcpy(err->column_name, column, sizeof column);
-        snprintf(err->table_name, sizeof err->table_name, "%s", table->name);
-    }
-    const char *twin = strstr(err->message, "relation \"pg_retype_");
-    if (err->code == ERR_CHECK_VIOLATION && twin) /* A temporal key has an empty period. */
-        return err_set(err, ERR_CHECK_VIOLATION, "%srelation \"%s\"",
-                       arena_printf(d->arena, "%.*s", (int)(twin - err->message), err->message),
-                       table->name);
-    if (err->code == ERR_UNIQUE_VIOLATION || err->code == ERR_EXCLUSION_VIOLATION) {
-        uint32_t at = 0;
-        const char *number = strrchr(err->constraint_name, '_');
-        if (number && sscanf(number + 1, "%u", &at) == 1 && at < table->relation->n_indexes) {
-            const struct cat_index *x = &table->relation->indexes[at];
-            bool unique = index_is_unique(table->relation, x) && !x->without_overlaps;
-            return err_set(err, unique ? ERR_UNIQUE_VIOLATION : ERR_EXCLUSION_VIOLATION,
-                           "could not create %s \"%s\"",
-                           unique ? "unique index" : "exclusion constraint", x->name);
-        }
-    }
-    return err->code;
-}
-
-static bool has_computed_index(const struct cat_relation *r)
-{
-    for (uint32_t i = 0; i < r->n_indexes; i++) {
-        if (r->indexes[i].predicate)
-            return true;
-        for (uint32_t k = 0; k < r->indexes[i].n_keys; k++)
-            if (r->indexes[i].keys[k].expr)
-                return true;
-    }
-    return false;
-}
-
-static int copy_rows(struct ddl *d, const struct cat_object *old, const struct cat_object *twin,
-                     const struct ddl_value *values, uint32_t n, struct err *err)
-{
-    struct buf sql = {0};
-    buf_put_text(&sql, "INSERT INTO ");
-    system_def_name(&sql, ddl_bound_name(d, twin));
-    buf_put_text(&sql, " (");
-    put_columns(twin->relation, NULL, 0, &sql);
-    buf_put_text(&sql, ") OVERRIDING SYSTEM VALUE SELECT ");
-    put_columns(twin->relation, values, n, &sql);
-    buf_put_text(&sql, " FROM ONLY ");
-    system_def_name(&sql, ddl_bound_name(d, old));
-    /* One statement makes rows and entries, and entries are the owner's to compute. */
-    struct run_as_owner loan = {0};
-    if (has_computed_index(twin->relation))
-        run_as_owner_begin(d->s, old->owner, &loan);
-    int rc = ddl_run_latest(d, buf_text(&sql), NULL, NULL, err);
-    buf_done(&sql);
-    return run_as_owner_end(d->s, &loan, rc, err);
 }
 
 /* ---- the take-over ---- */
@@ -274,22 +122,19 @@ int ddl_check_retyped(struct ddl *d, uint32_t oid, int32_t attnum, struct err *e
 static int replace_rows(struct ddl *d, const struct cat_object *old, struct cat_object *new,
                         const struct ddl_value *values, uint32_t n, struct err *err)
 {
-    struct cat_object *twin;
+    const char **sql = arena_array(d->arena, const char *, new->relation->n_columns + 1);
+    for (uint32_t i = 0; i < n; i++)
+        sql[cat_column_at(new->relation, values[i].attnum) - new->relation->columns] =
+            values[i].sql ? values[i].sql : "";
     for (uint32_t i = 0; i < old->relation->n_columns; i++) { /* The new rows have every column. */
         new->relation->columns[i].absent = NULL;
         new->relation->columns[i].absent_len = 0;
     }
-    int rc = make_twin(d, new, &twin, err);
-    if (!rc) {
-        rc = copy_rows(d, old, twin, values, n, err);
-        if (rc)
-            rc = explain_failure(d, new, values, n, err);
-    }
-    if (!rc)
-        rc = ddl_take_storages(new, twin, err);
-    if (!rc)
-        rc = ddl_drop_storages(d, old, err);
-    return rc ? rc : ddl_put(d, twin, NULL, err);
+    ddl_note_changed(d, old->oid); /* The audit log must name it even if the rewrite fails. */
+    if (ddl_create_storages(d, new, true, err) ||
+        row_converter_copy_table(d, &(struct conversion){old, new, sql}, err))
+        return err->code;
+    return ddl_drop_storages(d, old, err);
 }
 
 int ddl_rewrite(struct ddl *d, const struct cat_object *old, struct cat_object *take_new,
@@ -305,7 +150,7 @@ int ddl_rewrite(struct ddl *d, const struct cat_object *old, struct cat_object *
     rc = ddl_put(d, old, take_new, err);
     for (uint32_t i = 0; i < n && !rc; i++)
         if (values[i].retyped)
-            rc = ddl_check_retyped(d, oid, values[i].attnum, err);
+            rc = check_constraints(d, oid, values[i].attnum, false, err);
     return rc;
 }
 
@@ -374,7 +219,6 @@ static int find_subquery(struct ast_node *node, void *found)
     return 0;
 }
 
-/* USING becomes part of a statement of the server's own, which may read any table. */
 static int check_using(struct ddl *d, struct ast_node *using, struct err *err)
 {
     bool found = false;
@@ -383,6 +227,16 @@ static int check_using(struct ddl *d, struct ast_node *using, struct err *err)
     if (!found)
         return 0;
     return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "cannot use subquery in transform expression");
+}
+
+const char *ddl_retype_value(struct ddl *d, const struct cat_column *column,
+                             const struct ast_node *using)
+{
+    if (using)
+        return arena_printf(d->arena, "(%s)", ast_print(d->arena, using));
+    /* As in PostgreSQL, stored values are cast and not generated again. */
+    bool is_stored = column->generated_expr && !column->is_virtual;
+    return is_stored ? ast_print_name(d->arena, column->name) : "";
 }
 
 static int retype_column(struct ddl *d, const struct cat_object *old,
@@ -401,6 +255,8 @@ static int retype_column(struct ddl *d, const struct cat_object *old,
         rc = err_set(err, ERR_INVALID_COLUMN_DEFINITION,
                      "cannot specify USING when altering type of generated column");
     if (!rc)
+        rc = ddl_partition_validate_column(old, c, "alter", err);
+    if (!rc)
         rc = bind_declared_type(&d->po, def->type, d->arena, &declared, &typmod, err);
     catalog_type_declare(d->view, declared, typmod, &to);
     uint32_t type = to.type_oid, collation = to.collation;
@@ -412,9 +268,6 @@ static int retype_column(struct ddl *d, const struct cat_object *old,
     if (rc || (!cmd->expr && cat_column_declared(c) == declared && c->typmod == typmod &&
                c->collation == collation))
         return rc;
-    if ((c->type_oid != type || c->typmod != typmod) &&
-        ddl_partition_validate_column(old, c, "alter", err))
-        return err->code;
     rc = ddl_check_views(d, old, c, err);
     if (!rc)
         rc = ddl_free_column_of_triggers(d, old, c, false, false, err);
@@ -443,9 +296,7 @@ static int retype_column(struct ddl *d, const struct cat_object *old,
         return rc;
     t->rewrites |= rewrites;
     t->values[t->n++] = (struct ddl_value){
-        .attnum = c->attnum,
-        .retyped = true,
-        .sql = cmd->expr ? arena_printf(d->arena, "(%s)", ast_print(d->arena, cmd->expr)) : NULL};
+        .attnum = c->attnum, .retyped = true, .sql = ddl_retype_value(d, c, cmd->expr)};
     struct cat_column *mine = (struct cat_column *)cat_column_at(t->copy->relation, c->attnum);
     mine->type_oid = type;
     mine->typmod = typmod;

@@ -7,5 +7,9 @@
 /* Locks the tables at the other ends of the column's foreign keys, which will be checked again. */
 MUST_CHECK int ddl_lock_other_ends(struct ddl *d, const struct cat_object *table, int32_t attnum,
                                    struct err *err);
+/* Returns the value of a column that gets another type, as struct conversion has it. `using` may be
+ * NULL. */
+const char *ddl_retype_value(struct ddl *d, const struct cat_column *column,
+                             const struct ast_node *using);
 
 #endif

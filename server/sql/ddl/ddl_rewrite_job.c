@@ -4,6 +4,7 @@
 #include "base/config/optimization.h"
 #include "planner/catalog/deparse/inherit.h"
 #include "planner/catalog/physical.h"
+#include "server/sql/catalog/node_catalog.h"
 #include "server/sql/ddl/common/ddl_batch.h"
 #include "server/sql/ddl/ddl_rewrite.h"
 #include "server/sql/ddl/partition/ddl_partition.h"
@@ -40,14 +41,13 @@ static struct kv_tables list_tables(const struct rewrite_plan *plan, uint32_t ki
 /* Returns the tables whose changes the job reads. */
 static struct kv_tables list_followed(struct ddl *d, const struct rewrite_plan *plan)
 {
-    if (!plan->foreign_keys.count)
-        return list_tables(plan, SOURCES, d->arena);
-    struct kv_tables own = list_tables(plan, SOURCES | TARGETS, d->arena);
+    uint32_t lock_count = plan->foreign_keys.count ? plan->locks.count : 0, count = 0;
+    struct kv_tables own = list_tables(plan, lock_count ? SOURCES | TARGETS : SOURCES, d->arena);
     const struct kv_schema **all =
-        arena_array(d->arena, const struct kv_schema *, own.count + plan->locks.count);
-    uint32_t count = 0;
-    for (uint32_t i = 0; i < plan->locks.count; i++) {
-        const struct cat_object *table = catalog_find(d->view->catalog, plan->locks.items[i]);
+        arena_array(d->arena, const struct kv_schema *, own.count + lock_count + plan->reads.count);
+    for (uint32_t i = 0; i < lock_count + plan->reads.count; i++) {
+        uint32_t oid = i < lock_count ? plan->locks.items[i] : plan->reads.items[i - lock_count];
+        const struct cat_object *table = catalog_find(d->view->catalog, oid);
         if (table && table->relation && table->relation->schema)
             all[count++] = table->relation->schema;
     }
@@ -229,6 +229,7 @@ static int switch_tables(struct rewrite *r, struct err *err)
                             list_tables(&r->plan, TARGETS, d->arena), true, err);
     if (!rc)
         rc = ddl_reshape(d, err);
+    d->reshaped = NULL;
     if (rc == ERR_LOCK_NOT_AVAILABLE)
         return ddl_again(d, r->plan.tables[0].conversion.source->name, err);
     object_locks_need(d->s)->patience_ms = 0;
@@ -243,7 +244,7 @@ static int run_round(struct online_copy *copy, struct err *err)
     /* A round is recorded with its first rows. Until then the previous one may be repeated. */
     copy->stage->round = r->recorded_round;
     job_set_phase(r->job, copy->round.known ? "catching up" : "copying rows");
-    if (rewrite_run_round(r, err))
+    if (rewrite_run_round(r, err) || rewrite_check_reads(r, err))
         return err->code;
     if (r->blocked_count >= OPTIMIZATION(rewrite_restarts))
         return rewrite_fail_changed(r->plan.tables[0].conversion.source, err);
@@ -317,9 +318,42 @@ static int remove_sequences(struct task *task, struct job *job, void *arg, struc
 /* ---- starting again (A9) ---- */
 
 struct attempt {
+    struct rewrite_attempts *all;
     bool must_replan, is_complete;
-    const char *refusal; /* If not NULL, it says why the job gives up copying online. */
+    struct ddl *client; /* The statement, if the job is part of its transaction. */
 };
+
+static void note_obstacles(const struct rewrite *r, struct rewrite_attempts *all)
+{
+    all->changed_reads_count += r->has_changed_reads;
+    if (all->changed_reads_count >= OPTIMIZATION(rewrite_read_restarts))
+        all->refusal = "the statement calls a function that reads a changing table";
+    if (r->blocked_count >= OPTIMIZATION(rewrite_restarts))
+        all->refusal = "the statement calls a function that uses the table";
+    if (r->is_stuck)
+        all->refusal = "the copy may be waiting for a lock of the transaction";
+}
+
+/* Returns whether the error of a copy calls for a new plan, and clears it if so. */
+static bool may_start_again(struct rewrite_attempts *all, struct err *err)
+{
+    /* A long pause outlasts the hold on the row versions that the copy has missed. */
+    bool has_expired = err->code == ERR_SNAPSHOT_TOO_OLD && !all->count;
+    if (!has_expired && !rewrite_is_changed_error(err))
+        return false;
+    if (++all->count >= OPTIMIZATION(rewrite_restarts) && !all->refusal)
+        all->refusal = "other statements keep altering it";
+    all->cause = *err;
+    err_clear(err);
+    return true;
+}
+
+static void notify_restart(struct session *s, const struct rewrite_attempts *all)
+{
+    if (all->count)
+        session_notice(s, "NOTICE", ERR_OK, "%s, so the statement starts again",
+                       all->cause.message);
+}
 
 static int replace_plan(struct rewrite *r, const struct buf *next, struct err *err)
 {
@@ -340,8 +374,8 @@ static int replan(struct rewrite *r, struct attempt *attempt, struct err *err)
     const struct ast_alter_table_stmt *stmt = parse_statement(r, err);
     if (!stmt)
         return err->code;
-    job_set_phase(r->job, attempt->refusal ? "rewriting the locked table" : "starting again");
-    int rc = ddl_rewrite_replan(d, stmt, attempt->refusal, &next, err);
+    job_set_phase(r->job, attempt->all->refusal ? "rewriting the locked table" : "starting again");
+    int rc = ddl_rewrite_replan(d, stmt, &r->plan, attempt->all, &next, err);
     attempt->is_complete = !next.len;
     if (!rc)
         rc = remove_sequences(d->task, r->job, &r->plan, err);
@@ -353,56 +387,67 @@ static int replan(struct rewrite *r, struct attempt *attempt, struct err *err)
 
 /* ---- the job ---- */
 
-/* This transaction holds no lock before the switch. The workers commit the rows. */
-static int run_step(struct task *task, struct job *job, void *arg, struct err *err)
+static void describe_transaction(struct ddl *d, struct rewrite *r)
 {
-    struct attempt *attempt = arg;
-    struct session *s = job->s;
-    struct arena arena;
-    arena_init(&arena, &s->account);
-    struct ddl d = {.task = task,
-                    .s = s,
-                    .arena = &arena,
-                    .result = &(struct command_result){.is_alone = true}};
-    struct kv_stage stage = {.kv = s->node->kv, .job = job->id, .epoch = (uint32_t)job->epoch};
+    const struct session_txn *txn = &d->s->txn;
+    if (txn->overlay)
+        r->change_count = catalog_overlay_changes(txn->overlay, d->arena, &r->changes);
+    r->copy.keeps_snapshots = true;
+    r->has_locks = object_lock_count(d->s) || r->change_count || txn->advisory;
+    for (uint32_t i = 0; i < object_lock_count(d->s); i++)
+        r->has_blocking_locks |= txn->locks->held[i].mode >= KV_SHARE;
+}
+
+/* The workers commit the rows, so d's transaction gets no lock before the switch. */
+static int run_attempt(struct ddl *d, struct job *job, struct attempt *attempt, struct err *err)
+{
+    struct kv_stage stage = {.kv = d->s->node->kv, .job = job->id, .epoch = (uint32_t)job->epoch};
     struct rewrite r = {.job = job};
     bool is_first;
     r.copy = (struct online_copy){
-        .d = &d, .job = job, .stage = &stage, .run_round = run_round, .arg = &r};
-    int rc = ddl_begin(&d, err);
-    if (!rc)
-        rc = load_plan(task, job, &arena, &r.plan, &is_first, err);
+        .d = d, .job = job, .stage = &stage, .run_round = run_round, .arg = &r};
+    if (attempt->client)
+        describe_transaction(d, &r);
+    int rc = load_plan(d->task, job, d->arena, &r.plan, &is_first, err);
     if (!rc)
         rc = attempt->must_replan ? replan(&r, attempt, err) : copy_and_switch(&r, err);
-    if (rc)
+    if (attempt->client)
+        online_copy_reserve(d->task, &r.copy, false);
+    else if (rc)
         rc = online_copy_fail(&r.copy, err);
-    if (r.blocked_count >= OPTIMIZATION(rewrite_restarts))
-        attempt->refusal = "the statement calls a function that uses the table";
+    note_obstacles(&r, attempt->all);
     rewrite_foreign_done(&r);
     rewrite_plan_done(&r.plan);
+    return rc;
+}
+
+static int run_step(struct task *task, struct job *job, void *attempt, struct err *err)
+{
+    struct arena arena;
+    arena_init(&arena, &job->s->account);
+    struct ddl d = {.task = task,
+                    .s = job->s,
+                    .arena = &arena,
+                    .result = &(struct command_result){.is_alone = true}};
+    int rc = ddl_begin(&d, err);
+    if (!rc)
+        rc = run_attempt(&d, job, attempt, err);
     ddl_done(&d);
     return rc;
 }
 
 static int run(struct task *task, struct job *job, struct err *err)
 {
-    for (int64_t restart_count = 1;; restart_count++) {
-        struct attempt attempt = {0};
+    for (struct rewrite_attempts all = {.has_client = job->epoch == JOB_FIRST_EPOCH};;) {
+        struct attempt attempt = {&all};
         int rc = job_transact(task, job, run_step, &attempt, err);
-        /* A long pause outlasts the hold on the row versions that the copy has missed. */
-        bool has_expired = rc == ERR_SNAPSHOT_TOO_OLD && restart_count == 1;
-        if (!rc || !(has_expired || rewrite_is_changed_error(err)))
+        if (!rc || !may_start_again(&all, err))
             return rc;
-        struct err cause = *err;
-        err_clear(err);
-        if (!attempt.refusal && restart_count >= OPTIMIZATION(rewrite_restarts))
-            attempt.refusal = "other statements keep altering it";
         attempt.must_replan = true;
         rc = job_transact(task, job, run_step, &attempt, err);
         if (rc || attempt.is_complete)
             return rc;
-        session_notice(job->s, "NOTICE", ERR_OK, "%s, so the statement starts again",
-                       cause.message);
+        notify_restart(job->s, &all);
         job_retreat(job, UINT64_MAX);
     }
 }
@@ -415,7 +460,7 @@ static int clean_up(struct task *task, struct job *job, struct err *err)
     bool is_first;
     int rc = load_plan(task, job, &arena, &plan, &is_first, err);
     struct kv_tables used = {0}; /* The empty list stands for all groups. */
-    if (!rc && is_first && !plan.foreign_keys.count)
+    if (!rc && is_first && !plan.foreign_keys.count && !plan.reads.count)
         used = list_tables(&plan, SOURCES | TARGETS | KEY_MAPS, &arena);
     if (!rc)
         rc = kv_stage_close(task, job->s->node->kv, job->id, used, err);
@@ -427,3 +472,88 @@ static int clean_up(struct task *task, struct job *job, struct err *err)
 }
 
 const struct job_ops rewrite_job_ops = {.run = run, .cleanup = clean_up};
+
+/* ---- within a client's transaction (A13) ---- */
+
+/* Undoes a run that has failed with *err. If storage asks for a retry, this prepares it and returns
+ * a conflict, so that the job continues from its checkpoints. */
+static int undo_run(struct ddl *d, const struct session_savepoint *before, struct err *err)
+{
+    enum kv_retry retry = d->s->begin_again ? KV_RETRY_SCHEMA : kv_txn_retry(d->txn);
+    const struct err failure = *err;
+    d->s->begin_again = false;
+    if (retry == KV_RETRY_TXN || ddl_rewrite_undo(d, before, err) ||
+        (retry == KV_RETRY_GATE && kv_table_lock_wait(d->task, d->txn, err)) ||
+        (retry == KV_RETRY_SCHEMA && node_catalog_load(d->task, d->s->node, err)))
+        return err->code;
+    if (retry != KV_RETRY_NONE)
+        return err_set(err, ERR_SERIALIZATION_FAILURE,
+                       "could not serialize access due to a concurrent change of the table");
+    *err = failure;
+    return err->code;
+}
+
+static int run_for_client(struct task *task, struct job *job, void *arg, struct err *err)
+{
+    struct attempt *attempt = arg;
+    struct ddl *d = attempt->client;
+    struct session_savepoint before = ddl_rewrite_mark(d);
+    const char *text = d->text;
+    d->text = d->po.text = NULL; /* The switch parses the text of the plan. */
+    int rc = session_view_refresh(task, d->s, err);
+    if (!rc)
+        rc = run_attempt(d, job, attempt, err);
+    d->text = d->po.text = text;
+    object_locks_need(d->s)->patience_ms = 0;
+    (void)session_kv(d->s);
+    return rc ? undo_run(d, &before, err) : 0;
+}
+
+int ddl_rewrite_in_transaction(struct ddl *d, const struct job_spec *spec,
+                               struct rewrite_attempts *attempts, bool *must_replan,
+                               struct err *err)
+{
+    struct attempt attempt = {attempts, .client = d};
+    notify_restart(d->s, attempts);
+    int rc = job_run_in_transaction(d->task, d->s, spec, run_for_client, &attempt, err);
+    *must_replan = rc && may_start_again(attempts, err);
+    return *must_replan ? session_view_refresh(d->task, d->s, err) : rc;
+}
+
+/* ---- a second conversion (A12) ---- */
+
+struct pending_search {
+    struct ddl *d;
+    const struct cat_object *table;
+    const struct cat_column *column;
+};
+
+static int check_job(struct job *job, void *arg, struct err *err)
+{
+    const struct pending_search *search = arg;
+    size_t at = (size_t)(search->column - search->table->relation->columns);
+    struct rewrite_plan plan = {0};
+    bool is_first;
+    if (job->object_oid != search->table->oid)
+        return 0;
+    int rc = load_plan(search->d->task, job, search->d->arena, &plan, &is_first, err);
+    const struct rewrite_table *t = rc ? NULL : rewrite_plan_find(&plan, job->object_oid);
+    if (t && at < t->conversion.source->relation->n_columns && t->conversion.values[at]) {
+        unsigned long long id = job->id;
+        err_set(err, ERR_OBJECT_IN_USE,
+                "job %llu is already converting column \"%s\" of table \"%s\"", id,
+                search->column->name, search->table->name);
+        rc = err_hint(
+            err, "Wait for it with cairn_job_wait(%llu), or end it with cairn_job_cancel(%llu).",
+            id, id);
+    }
+    rewrite_plan_done(&plan);
+    return rc;
+}
+
+int ddl_rewrite_check_pending(struct ddl *d, const struct cat_object *table,
+                              const struct cat_column *column, struct err *err)
+{
+    struct pending_search search = {d, table, column};
+    return job_each_pending(d->task, d->s, JOB_REWRITE, check_job, &search, err);
+}

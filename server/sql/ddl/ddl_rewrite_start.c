@@ -5,10 +5,12 @@
  */
 #include <string.h>
 
+#include "base/cluster_version.h"
 #include "base/config/optimization.h"
 #include "parser/ast_print.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/deparse/inherit.h"
+#include "server/sql/ddl/ddl_retype.h"
 #include "server/sql/ddl/ddl_rewrite.h"
 #include "server/sql/ddl/rewrite/rewrite.h"
 #include "server/sql/ddl/rewrite/rewrite_uses.h"
@@ -16,7 +18,9 @@
 #include "server/sql/ddl/rows/ddl_reshard.h"
 #include "server/sql/sequence/sequence.h"
 #include "server/sql/session/ddl_event.h"
+#include "server/sql/session/session_role.h"
 #include "storage/kv_temp.h"
+#include "storage/tablet/store.h"
 
 /* ---- which statements qualify ---- */
 
@@ -76,17 +80,61 @@ static int find_temporary(struct ast_node *node, void *arg)
     return is_found ? -1 : 0;
 }
 
+static const char not_finalized[] = "the upgrade of the cluster has not been finalized";
+
+static bool has_bound_plans(const struct ddl *d)
+{
+    return store_level(d->s->node->store) >= REWRITE_BOUND_LEVEL;
+}
+
+/* Returns whether the statement must commit together with other work of its transaction. */
+static bool needs_own_transaction(const struct ddl *d)
+{
+    const struct session *s = d->s;
+    if (!d->result->is_alone || ddl_event_is_awaited(s))
+        return true;
+    /* A trigger on ddl_command_start has run already. A detached statement succeeds at once. */
+    if (!s->ddl_event || s->settings->s.detach_jobs)
+        return false;
+    for (uint32_t i = 0; i < object_lock_count(s); i++)
+        if (s->txn.locks->held[i].mode == KV_ROW_EXCLUSIVE)
+            return true;
+    return !catalog_overlay_empty(s->txn.overlay) || s->txn.notify ||
+           s->settings != s->txn.settings;
+}
+
+/* Returns whether the transaction has done more with the object than read it. */
+static bool is_touched(const struct ddl *d, uint32_t oid)
+{
+    return object_modes_held(d->s->txn.locks, oid) >> KV_ROW_EXCLUSIVE ||
+           catalog_view_object(d->view, oid) != catalog_find(d->view->catalog, oid);
+}
+
+static const char *find_transaction_refusal(struct ddl *d, const struct cat_object *table)
+{
+    const struct cat_object **family;
+    if (!has_bound_plans(d))
+        return not_finalized;
+    if (!OPTIMIZATION(online_rewrite_in_transaction) || d->s->is_background)
+        return "the statement is part of a larger transaction";
+    /* The copied rows are newer than the snapshots that these keep. */
+    if (d->s->txn.isolation != KV_READ_COMMITTED)
+        return "the transaction is not READ COMMITTED";
+    if (d->s->running)
+        return "the statement is part of a query";
+    for (uint32_t i = inherit_family(d->view, table, d->arena, &family); i--;)
+        if (is_touched(d, family[i]->oid))
+            return "the transaction has already written or locked it";
+    return NULL;
+}
+
 /* Returns why the statement cannot be a job, as far as that is known before the dry run. */
 static const char *find_refusal(struct ddl *d, const struct ast_alter_table_stmt *stmt,
-                                const struct cat_object *table)
+                                const struct cat_object *table, bool is_transactional)
 {
     const struct cat_object **related;
-    if (!d->result->is_alone)
-        return "the statement is part of a larger transaction";
-    if (ddl_event_is_awaited(d->s))
-        return "an event trigger must be able to roll the statement back";
     if (!job_is_available(d->s->node))
-        return "the upgrade of the cluster has not been finalized";
+        return not_finalized;
     for (uint32_t i = 0; i < ast_count(stmt->cmds); i++) {
         const struct ast_alter_table_cmd *cmd = ast_to(alter_table_cmd, stmt->cmds->items[i]);
         if ((cmd->kind == AST_AT_SET_OPTIONS || cmd->kind == AST_AT_RESET_OPTIONS) &&
@@ -103,7 +151,7 @@ static const char *find_refusal(struct ddl *d, const struct ast_alter_table_stmt
             return "another table stores values of its row type";
     if (d->s->temp.oid && ast_walk((struct ast_node *)&stmt->node, d->arena, find_temporary, d))
         return "the statement may use a temporary object";
-    return NULL;
+    return is_transactional ? find_transaction_refusal(d, table) : NULL;
 }
 
 /* ---- the plan ---- */
@@ -116,7 +164,8 @@ static bool is_plain_cast(struct ddl *d, const char *sql, const struct cat_colum
     struct err ignored; /* Binding the value reports any error. */
     uint32_t type;
     int32_t typmod;
-    if (!from || !*sql || to->domain_oid || !type_is_equal_alike(from->type_oid, TYPE_INT8) ||
+    if (!from || !*sql || to->domain_oid || to->generated_expr ||
+        !type_is_equal_alike(from->type_oid, TYPE_INT8) ||
         !type_is_equal_alike(to->type_oid, TYPE_INT8) ||
         parse_expression(sql, strlen(sql), d->arena, &node, &ignored) || !ast_is(type_cast, node))
         return false;
@@ -138,32 +187,27 @@ static int add_table(struct ddl *d, uint32_t oid, struct rewrite_plan *plan, str
     const char **values = arena_array(d->arena, const char *, r->n_columns + 1);
     t->conversion = (struct conversion){cat_object_ref(source), target, values};
     t->target_fingerprint = rewrite_fingerprint(d->view, target);
-    /* A change of type that needs no rewrite of its own has recorded no value. */
-    for (uint32_t i = 0; i < source->relation->n_columns; i++) {
-        const struct cat_column *was = &source->relation->columns[i], *is = &r->columns[i];
-        if (was->type_oid != is->type_oid || was->typmod != is->typmod ||
-            was->collation != is->collation)
-            values[i] = "";
-        r->columns[i].absent = NULL; /* The new rows have every column of the source. */
-        r->columns[i].absent_len = 0;
-    }
+    /* The list begins with the last change, which is the one that counts. */
     for (const struct deferred_value *v = d->deferral->values; v; v = v->next) {
         if (v->table_oid != oid)
             continue;
         struct cat_column *c = (struct cat_column *)cat_column_at(r, v->attnum);
         bool is_cast = is_plain_cast(d, v->sql, cat_column_at(source->relation, v->attnum), c);
-        values[c - r->columns] = is_cast ? "" : v->sql;
+        if (!values[c - r->columns])
+            values[c - r->columns] = is_cast ? "" : v->sql;
         c->absent = NULL; /* That value has the old type. */
         c->absent_len = 0;
     }
-    const char *refusal = rewrite_uses_find(d, &t->conversion, &t->uses);
-    d->deferral->refusal = refusal ? refusal : d->deferral->refusal;
-    t->uses_fingerprint = rewrite_uses_fingerprint(d->view->catalog, &t->uses);
-    if (ddl_plan_storages(d, target, err))
-        return err->code;
-    return conversion_keeps_key(&t->conversion)
-               ? 0
-               : kv_storage_id_next(d->task, d->s->node->kv, &t->key_map_id, err);
+    /* A change of type that needs no rewrite of its own has recorded no value. */
+    for (uint32_t i = 0; i < source->relation->n_columns; i++) {
+        const struct cat_column *was = &source->relation->columns[i], *is = &r->columns[i];
+        if (!values[i] && (was->type_oid != is->type_oid || was->typmod != is->typmod ||
+                           was->collation != is->collation))
+            values[i] = ddl_retype_value(d, is, NULL);
+        r->columns[i].absent = NULL; /* The new rows have every column of the source. */
+        r->columns[i].absent_len = 0;
+    }
+    return ddl_plan_storages(d, target, err);
 }
 
 /* The switch locks what the statement changes, and both ends of the foreign keys to validate. */
@@ -229,62 +273,164 @@ static void drop_notice(struct session_client *client, const struct err *notice,
 {
 }
 
-/* The client gets the statement's notices when it really runs. */
+/* The client and event triggers learn about the statement when it really runs. */
 static int run_quietly(struct ddl *d, const struct ast_alter_table_stmt *stmt, struct err *err)
 {
     const struct session_client_ops *ops = d->s->client->ops;
     struct session_client_ops quiet = *ops;
     quiet.error = drop_notice;
+    struct ddl_event *event = d->s->ddl_event;
     d->s->client->ops = &quiet;
+    d->s->ddl_event = NULL;
     int rc = ddl_run_command(d, ast_copy(d->arena, &stmt->node), err);
     d->s->client->ops = ops;
+    d->s->ddl_event = event;
     return rc;
+}
+
+struct session_savepoint ddl_rewrite_mark(struct ddl *d)
+{
+    d->seq = kv_savepoint(d->txn);
+    return (struct session_savepoint){.seq = d->seq,
+                                      .sequences = d->s->txn.sequences,
+                                      .notify = d->s->txn.notify,
+                                      .locks = object_lock_count(d->s)};
+}
+
+int ddl_rewrite_undo(struct ddl *d, const struct session_savepoint *before, struct err *err)
+{
+    struct session *s = d->s;
+    d->reshaped = NULL;
+    if (kv_rollback_to(d->task, d->txn, before->seq, err))
+        return err->code;
+    if (s->txn.overlay)
+        catalog_overlay_rollback(s->txn.overlay, before->seq);
+    s->txn.sequences = before->sequences;
+    s->txn.notify = before->notify;
+    ddl_rollback_to(s, before->seq, true);
+    kv_unlock_since(d->task, d->txn, before->seq);
+    object_unlock_to(d->task, s, before->locks);
+    d->seq = kv_savepoint(d->txn);
+    return 0;
 }
 
 /* Leaves the plan without tables if the statement rewrites none, or if *refusal is set. */
 static int dry_run(struct ddl *d, const struct ast_alter_table_stmt *stmt,
                    struct rewrite_plan *plan, const char **refusal, struct err *err)
 {
-    struct session *s = d->s;
     struct ddl_deferral found = {.mode = DEFERRAL_DRY_RUN};
-    const struct sequence_held *held = s->txn.sequences;
-    uint32_t lock_count = object_lock_count(s);
+    struct session_savepoint before = ddl_rewrite_mark(d);
     d->deferral = &found;
     int rc = run_quietly(d, stmt, err);
+    *refusal = found.refusal;
     for (uint32_t i = 0; i < found.sequences.count; i++)
-        if (sequence_is_held(s, found.sequences.items[i]))
+        if (sequence_is_held(d->s, found.sequences.items[i]))
             *refusal = "the statement restarts or alters a sequence that it creates";
     if (!rc && found.has_rewrite && !*refusal)
         rc = make_plan(d, plan, err);
-    if (found.refusal) {
-        *refusal = found.refusal;
-        rewrite_plan_done(plan);
-        plan->table_count = plan->sequence_count = 0;
-    }
     d->deferral = NULL;
-    d->reshaped = NULL;
-    if (rc || kv_rollback_to(d->task, d->txn, d->seq, err))
+    if (rc || ddl_rewrite_undo(d, &before, err))
         return err->code;
-    if (s->txn.overlay)
-        catalog_overlay_rollback(s->txn.overlay, d->seq);
-    s->txn.sequences = held;
-    ddl_rollback_to(s, d->seq, true);
-    kv_unlock_since(d->task, d->txn, d->seq);
-    object_unlock_to(d->task, s, lock_count);
-    d->seq = kv_savepoint(d->txn);
-    return session_view_refresh(d->task, s, err);
+    return session_view_refresh(d->task, d->s, err);
 }
 
-/* A value that cannot be bound fails the statement before there is a job. */
-static int check_values(struct ddl *d, const struct rewrite_plan *plan, struct err *err)
+/* ---- binding ---- */
+
+static int bind_table(struct ddl *d, struct rewrite_table *t, struct rewrite_needs *needs,
+                      struct err *err)
+{
+    if (has_bound_plans(d) && conversion_bind(&t->conversion, &d->po, d->arena, err)) {
+        if (err->code != ERR_FEATURE_NOT_SUPPORTED)
+            return err->code;
+        err_clear(err);
+        needs->refusal = "a job cannot store the expression of a new value";
+    }
+    rewrite_uses_find(d, &t->conversion, &t->uses, needs);
+    t->uses_fingerprint = rewrite_uses_fingerprint(d->view->catalog, &t->uses);
+    return conversion_keeps_key(&t->conversion)
+               ? 0
+               : kv_storage_id_next(d->task, d->s->node->kv, &t->key_map_id, err);
+}
+
+/* Binds the values over the old rows. An invalid one fails the statement before there is a job. */
+static int bind_plan(struct ddl *d, struct rewrite_plan *plan, struct rewrite_needs *needs,
+                     struct err *err)
 {
     struct plan unused;
     for (uint32_t i = 0; i < plan->sequence_count; i++)
         rewrite_show_object(d, plan->sequences[i]);
     int rc = plan_conversion(&plan->tables[0].conversion, false, &d->po, d->arena, &unused, err);
+    for (uint32_t i = 0; !rc && i < plan->table_count; i++)
+        rc = bind_table(d, &plan->tables[i], needs, err);
     catalog_overlay_rollback(d->s->txn.overlay, d->seq);
+    plan->reads = needs->reads;
+    plan->reads_fingerprint = rewrite_reads_fingerprint(d->view, &plan->reads);
+    if (plan->reads.count && !has_bound_plans(d))
+        needs->refusal = not_finalized;
     return rc;
 }
+
+/* Returns whether the copy may need rows or sequences that only this transaction sees. */
+static bool needs_uncommitted(struct ddl *d, const struct rewrite_plan *plan,
+                              const struct rewrite_needs *needs)
+{
+    const struct object_locks *locks = d->s->txn.locks;
+    struct catalog_change *changes;
+    for (uint32_t i = 0; plan->foreign_keys.count && i < plan->locks.count; i++)
+        if (is_touched(d, plan->locks.items[i]))
+            return true;
+    for (uint32_t i = 0; needs->reads_tables && i < object_lock_count(d->s); i++)
+        if (is_touched(d, locks->held[i].oid))
+            return true;
+    for (uint32_t i = catalog_overlay_changes(d->s->txn.overlay, d->arena, &changes); i--;) {
+        const struct cat_relation *r = changes[i].object ? changes[i].object->relation : NULL;
+        if (r && (r->kind == 'S' ? needs->uses_sequences : needs->reads_tables))
+            return true;
+    }
+    return false;
+}
+
+/* One try to plan a statement. */
+struct planning {
+    const struct ast_alter_table_stmt *stmt;
+    const struct cat_object *table;
+    bool is_transactional;
+    const struct rewrite_plan *earlier; /* It has no tables at the first try. */
+    struct rewrite_attempts *attempts;
+    struct rewrite_plan plan;
+};
+
+static const struct cat_object *find_table(const struct ddl *d,
+                                           const struct ast_alter_table_stmt *stmt)
+{
+    return catalog_view_relation(d->view, stmt->relation->schema, stmt->relation->name);
+}
+
+/* Fills p->plan. It has no tables afterwards if the statement must run directly. */
+static int plan_online(struct ddl *d, struct planning *p, struct err *err)
+{
+    struct rewrite_attempts *attempts = p->attempts;
+    struct rewrite_needs needs = {find_refusal(d, p->stmt, p->table, p->is_transactional)};
+    p->plan = (struct rewrite_plan){.sql = ast_print(d->arena, &p->stmt->node),
+                                    .now_us = d->s->txn.start_us};
+    if (!needs.refusal && dry_run(d, p->stmt, &p->plan, &needs.refusal, err))
+        return err->code;
+    if (rewrite_check_names(d, p->earlier, attempts->has_client, err))
+        return err->code;
+    if (p->plan.table_count && find_table(d, p->stmt) != p->table)
+        return ddl_again(d, p->table->name, err);
+    if (p->plan.table_count && (bind_plan(d, &p->plan, &needs, err) ||
+                                rewrite_check_objects(d, p->earlier, &p->plan, err)))
+        return err->code;
+    if (p->plan.table_count && p->is_transactional && needs_uncommitted(d, &p->plan, &needs))
+        needs.refusal = "the statement may use uncommitted changes of its transaction";
+    attempts->refusal = attempts->refusal ? attempts->refusal : needs.refusal;
+    if (attempts->refusal)
+        rewrite_plan_done(&p->plan);
+    return 0;
+}
+
+/* ---- running ---- */
 
 /* Waits for a job without any locks, because deadlock detection does not see this wait. An earlier
  * attempt of the statement, which is alone in its transaction, may have left some. */
@@ -299,52 +445,36 @@ static int wait_unlocked(struct ddl *d, uint64_t job_id, struct err *err)
     return job_wait(d->task, d->s, job_id, err);
 }
 
-static int create_job(struct ddl *d, const struct cat_object *table,
-                      const struct rewrite_plan *plan, struct err *err)
-{
-    if (check_values(d, plan, err))
-        return err->code;
-    for (uint32_t i = 0; i < plan->table_count; i++) {
-        uint64_t other;
-        if (job_find_for_object(d->task, d->s, plan->tables[i].conversion.source->oid, &other, err))
-            return err->code;
-        if (other)
-            return wait_unlocked(d, other, err) ? (int)err->code : ddl_again(d, table->name, err);
-    }
-    struct buf arguments = {0};
-    rewrite_plan_encode(plan, &arguments);
-    struct job_spec spec = {.kind = JOB_REWRITE,
-                            .object_oid = table->oid,
-                            .arguments = arguments.data,
-                            .arguments_len = arguments.len};
-    int rc = job_create(d->task, d->s, &spec, &d->result->job_id, err);
-    buf_done(&arguments);
-    return rc;
-}
-
-/* Creates the job if the statement needs one and can have one. Otherwise it may set *notice. */
-static int try_online(struct ddl *d, const struct ast_alter_table_stmt *stmt, const char **notice,
+static int create_job(struct ddl *d, const struct planning *p, const struct job_spec *spec,
                       struct err *err)
 {
-    const struct ast_range_var *name = stmt->relation;
-    const struct cat_object *table = catalog_view_relation(d->view, name->schema, name->name);
-    if (!table || !ddl_may_reshard(table) || kv_is_temp(table->relation->storage))
-        return 0;
-    uint64_t bytes = estimate_work(d, table);
-    if (bytes < (uint64_t)OPTIMIZATION(online_rewrite_bytes))
-        return 0;
-    struct rewrite_plan plan = {.sql = ast_print(d->arena, &stmt->node),
-                                .now_us = d->s->txn.start_us};
-    const char *refusal = find_refusal(d, stmt, table);
-    int rc = refusal ? 0 : dry_run(d, stmt, &plan, &refusal, err);
-    if (!rc && plan.table_count)
-        rc = catalog_view_relation(d->view, name->schema, name->name) == table
-                 ? create_job(d, table, &plan, err)
-                 : ddl_again(d, table->name, err);
-    rewrite_plan_done(&plan);
-    bool ignores_detach =
-        d->result->is_alone && d->s->settings->s.detach_jobs && ddl_event_is_awaited(d->s);
-    *notice = bytes >= REWRITE_BRIEF_BYTES || ignores_detach ? refusal : NULL;
+    for (uint32_t i = 0; i < p->plan.table_count; i++) {
+        uint64_t other;
+        if (job_find_for_object(d->task, d->s, p->plan.tables[i].conversion.source->oid, &other,
+                                err))
+            return err->code;
+        if (other)
+            return wait_unlocked(d, other, err) ? (int)err->code
+                                                : ddl_again(d, p->table->name, err);
+    }
+    return job_create(d->task, d->s, spec, &d->result->job_id, err);
+}
+
+static int start_job(struct ddl *d, const struct planning *p, bool *must_replan, struct err *err)
+{
+    struct buf arguments = {0};
+    rewrite_plan_encode(&p->plan, &arguments);
+    struct job_spec spec = {.kind = JOB_REWRITE,
+                            .description = d->result->is_alone ? NULL : p->plan.sql,
+                            .object_oid = p->table->oid,
+                            .arguments = arguments.data,
+                            .arguments_len = arguments.len};
+    if (d->result->is_alone && d->s->settings->s.detach_jobs && !p->attempts->count)
+        (void)ddl_event_prevents_job(d->s);
+    int rc = p->is_transactional
+                 ? ddl_rewrite_in_transaction(d, &spec, p->attempts, must_replan, err)
+                 : create_job(d, p, &spec, err);
+    buf_done(&arguments);
     return rc;
 }
 
@@ -365,28 +495,76 @@ static int run_directly(struct ddl *d, const struct ast_node *stmt, const char *
     return rc;
 }
 
-int ddl_rewrite_run(struct ddl *d, const struct ast_node *stmt, struct err *err)
+/* Runs a statement that has got no plan. Its names can change until it has its locks. */
+static int run_unplanned(struct ddl *d, const struct planning *p, bool explains, struct err *err)
 {
-    const char *refusal = NULL;
-    int rc = try_online(d, ast_to(alter_table_stmt, stmt), &refusal, err);
-    return rc || d->result->job_id ? rc : run_directly(d, stmt, refusal, err);
+    if (run_directly(d, &p->stmt->node, explains ? p->attempts->refusal : NULL, err))
+        return err->code;
+    return rewrite_check_names(d, p->earlier, p->attempts->has_client, err);
 }
 
-int ddl_rewrite_replan(struct ddl *d, const struct ast_alter_table_stmt *stmt, const char *refusal,
-                       struct buf *plan, struct err *err)
+static int try_statement(struct ddl *d, struct planning *p, bool *must_replan, struct err *err)
 {
-    const struct ast_range_var *name = stmt->relation;
-    const struct cat_object *table = catalog_view_relation(d->view, name->schema, name->name);
-    struct rewrite_plan next = {.sql = ast_print(d->arena, &stmt->node),
-                                .now_us = d->s->txn.start_us};
-    if (bug_if(!table, err))
+    p->table = find_table(d, p->stmt);
+    if (!p->table || !ddl_may_reshard(p->table) || kv_is_temp(p->table->relation->storage))
+        return run_unplanned(d, p, false, err);
+    uint64_t bytes = estimate_work(d, p->table);
+    if (bytes >= (uint64_t)OPTIMIZATION(online_rewrite_bytes) && plan_online(d, p, err))
         return err->code;
-    refusal = refusal ? refusal : find_refusal(d, stmt, table);
-    int rc = refusal ? 0 : dry_run(d, stmt, &next, &refusal, err);
-    if (!rc && catalog_view_relation(d->view, name->schema, name->name) != table)
-        rc = ddl_again(d, name->name, err);
-    if (!rc && next.table_count)
-        rewrite_plan_encode(&next, plan);
-    rewrite_plan_done(&next);
-    return rc || plan->len ? rc : run_directly(d, &stmt->node, refusal, err);
+    if (p->plan.table_count)
+        return start_job(d, p, must_replan, err);
+    bool ignores_detach =
+        d->result->is_alone && d->s->settings->s.detach_jobs && ddl_event_is_awaited(d->s);
+    return run_unplanned(d, p, bytes >= REWRITE_BRIEF_BYTES || ignores_detach || p->attempts->count,
+                         err);
+}
+
+/* A client that has lost its connection may repeat a statement whose job goes on (A12). This check
+ * precedes all waits, because the job could end during one. */
+static int check_repetition(struct ddl *d, const struct ast_alter_table_stmt *stmt, struct err *err)
+{
+    const struct cat_object *table = find_table(d, stmt);
+    if (!table || kv_is_temp(table->relation->storage) || !session_acts_as(d->s, table->owner))
+        return 0;
+    for (uint32_t i = 0; i < ast_count(stmt->cmds); i++) {
+        const struct ast_alter_table_cmd *cmd = ast_to(alter_table_cmd, stmt->cmds->items[i]);
+        if (cmd->kind != AST_AT_ALTER_TYPE || !cmd->expr)
+            continue;
+        const struct cat_column *column = cat_column_named(table->relation, cmd->name);
+        if (column && ddl_rewrite_check_pending(d, table, column, err))
+            return err->code;
+    }
+    return 0;
+}
+
+int ddl_rewrite_run(struct ddl *d, const struct ast_node *node, struct err *err)
+{
+    const struct ast_alter_table_stmt *stmt = ast_to(alter_table_stmt, node);
+    struct rewrite_attempts attempts = {.has_client = true};
+    struct rewrite_plan earlier = {0};
+    bool is_transactional = needs_own_transaction(d);
+    int rc = check_repetition(d, stmt, err);
+    for (bool must_plan = true; !rc && must_plan;) {
+        struct planning p = {stmt, NULL, is_transactional, &earlier, &attempts};
+        must_plan = false;
+        rc = try_statement(d, &p, &must_plan, err);
+        rewrite_plan_done(&earlier);
+        earlier = p.plan;
+    }
+    rewrite_plan_done(&earlier);
+    return rc;
+}
+
+int ddl_rewrite_replan(struct ddl *d, const struct ast_alter_table_stmt *stmt,
+                       const struct rewrite_plan *earlier, struct rewrite_attempts *attempts,
+                       struct buf *out, struct err *err)
+{
+    struct planning p = {stmt, find_table(d, stmt), false, earlier, attempts};
+    int rc = bug_if(!p.table, err) ? (int)err->code : plan_online(d, &p, err);
+    if (!rc && find_table(d, stmt) != p.table)
+        rc = ddl_again(d, stmt->relation->name, err);
+    if (!rc && p.plan.table_count)
+        rewrite_plan_encode(&p.plan, out);
+    rewrite_plan_done(&p.plan);
+    return rc || out->len ? rc : run_unplanned(d, &p, true, err);
 }

@@ -16,6 +16,7 @@
 #include "server/sql/dispatch/lock_wait_log.h"
 #include "server/sql/dispatch/statement.h"
 #include "server/sql/history/schema_event.h"
+#include "server/sql/job/job.h"
 #include "server/sql/lock/object_lock.h"
 #include "server/sql/monitor/counters.h"
 #include "server/sql/monitor/stat_snapshot.h"
@@ -51,6 +52,8 @@ static void end_transaction(struct task *task, struct session *s, bool committed
     stat_snapshot_clear(s);
     ddl_temp_end(s);
     ddl_end(task, s);
+    if (t->jobs)
+        job_await_transaction(task, s);
     while (t->savepoints)
         drop_savepoint(s);
     if (t->overlay) {

@@ -28,6 +28,7 @@ enum job_kind {
     JOB_KIND_COUNT
 };
 enum job_state { JOB_RUNNING, JOB_PAUSED, JOB_SUCCEEDED, JOB_FAILED, JOB_CANCELED };
+enum { JOB_FIRST_EPOCH = 1 }; /* Its runner is the statement that created the job. */
 
 /* The handle through which one fiber works on a job. Its fields are read-only for a kind. */
 struct job {
@@ -88,6 +89,11 @@ int job_follow(struct task *task, struct session *s, uint64_t id, struct buf *re
 /* Sets *id to the oldest unfinished job that changes the object, or to 0. Checks do not count. */
 int job_find_for_object(struct task *task, struct session *s, uint32_t object_oid, uint64_t *id,
                         struct err *err) MUST_CHECK;
+typedef int job_inspect_fn(struct job *job, void *arg, struct err *err);
+/* Calls `fn` for each job of this kind in the session's database that can still take effect without
+ * its client. The handle has the job's arguments, and allows only job_load. */
+int job_each_pending(struct task *task, struct session *s, enum job_kind kind, job_inspect_fn *fn,
+                     void *arg, struct err *err) MUST_CHECK;
 /* Waits until a job has finished, whatever its outcome. lock_timeout limits the wait. */
 int job_wait(struct task *task, struct session *s, uint64_t id, struct err *err) MUST_CHECK;
 
@@ -143,6 +149,17 @@ typedef int job_unit_fn(struct task *task, struct job *worker, uint32_t unit, vo
  * The first error stops all workers and is returned. */
 int job_for_each(struct task *task, struct job *job, uint32_t count, job_unit_fn *fn, void *arg,
                  struct err *err) MUST_CHECK;
+
+/* ---- jobs that belong to a client's transaction (jobs.md, J6) ---- */
+
+/* Creates a job beside the session's transaction, and calls `run` within that transaction in place
+ * of the kind's function. `run` ends with job_complete, and undoes its own changes if it fails. The
+ * job succeeds if those changes commit, and is never paused or resumed. It needs
+ * REWRITE_BOUND_LEVEL. */
+int job_run_in_transaction(struct task *task, struct session *s, const struct job_spec *spec,
+                           job_step_fn *run, void *arg, struct err *err) MUST_CHECK;
+/* After the end of a transaction, waits for a limited time until its jobs have been cleaned up. */
+void job_await_transaction(struct task *task, struct session *s);
 
 /* ---- jobs that an outside process runs ----
  *

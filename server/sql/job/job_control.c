@@ -18,6 +18,7 @@ struct creation {
     struct session *s;
     const struct job_spec *spec;
     uint64_t id;
+    bool is_transactional;
 };
 
 static int draw_id(struct job_txn *t, void *id, struct err *err)
@@ -75,6 +76,7 @@ static int write_job(struct job_txn *t, void *arg, struct err *err)
                                 .role_oid = c->s->role_oid,
                                 .object_oid = spec->object_oid,
                                 .is_internal = c->s->is_background,
+                                .is_transactional = c->is_transactional,
                                 .epoch = JOB_FIRST_EPOCH,
                                 .node = job_kind_is_external(spec->kind) ? 0 : kv_self(t->node->kv),
                                 .boot_us = t->node->boot_us,
@@ -120,18 +122,26 @@ static void log_start(struct session *s, uint64_t id, enum job_kind kind)
               LOG_TEXT("role", s->role));
 }
 
+static int create_beside(struct task *task, struct creation *c, struct err *err)
+{
+    struct sql_node *node = c->s->node;
+    if (reserve(task, c, err))
+        return err->code;
+    if (job_store_run(task, node, write_job_once, c, err)) {
+        /* The record may have been committed nevertheless. */
+        job_node_launch(node, c->id, JOB_FIRST_EPOCH, &(struct job_ending){JOB_FAILED, *err});
+        return err->code;
+    }
+    log_start(c->s, c->id, c->spec->kind);
+    return 0;
+}
+
 int job_submit(struct task *task, struct session *s, const struct job_spec *spec, uint64_t *id,
                struct err *err)
 {
     struct creation c = {s, spec};
-    if (reserve(task, &c, err))
+    if (create_beside(task, &c, err))
         return err->code;
-    if (job_store_run(task, s->node, write_job_once, &c, err)) {
-        /* The record may have been committed nevertheless. */
-        job_node_launch(s->node, c.id, JOB_FIRST_EPOCH, &(struct job_ending){JOB_FAILED, *err});
-        return err->code;
-    }
-    log_start(s, c.id, spec->kind);
     if (!job_kind_is_external(spec->kind))
         job_node_start(s->node, c.id);
     *id = c.id;
@@ -160,6 +170,39 @@ int job_find_for_object(struct task *task, struct session *s, uint32_t object_oi
         return err->code;
     *id = search.id;
     return 0;
+}
+
+struct inspection {
+    struct session *s;
+    enum job_kind kind;
+    job_inspect_fn *fn;
+    void *arg;
+};
+
+static int inspect(struct job_txn *t, const struct job_record *record, void *arg, struct err *err)
+{
+    const struct inspection *i = arg;
+    struct job job = {.s = i->s, .id = record->id, .object_oid = record->object_oid};
+    struct buf arguments = {0};
+    if (record->kind != i->kind || record->db_oid != i->s->db_oid || record->is_transactional ||
+        job_has_outcome(record))
+        return 0;
+    int rc = job_store_get(t, (struct job_key){JOB_SECTION_ARGUMENTS, job.id}, &arguments, err);
+    job.arguments = arguments.data;
+    job.arguments_len = arguments.len;
+    if (!rc && arguments.len) /* The job may have finished in the meantime. */
+        rc = i->fn(&job, i->arg, err);
+    buf_done(&arguments);
+    return rc;
+}
+
+int job_each_pending(struct task *task, struct session *s, enum job_kind kind, job_inspect_fn *fn,
+                     void *arg, struct err *err)
+{
+    struct inspection inspection = {s, kind, fn, arg};
+    return job_is_available(s->node)
+               ? job_store_each_unfinished(task, s->node, inspect, &inspection, err)
+               : 0;
 }
 
 /* ---- changing the state ---- */
@@ -338,4 +381,48 @@ int job_attend(struct task *task, struct session *s, uint64_t id, struct err *er
     if (ending.state == JOB_CANCELED)
         task_cancel(task, ending.error.code, "canceling statement due to user request");
     return job_follow(task, s, id, NULL, err);
+}
+
+/* ---- jobs that belong to a client's transaction ---- */
+
+struct job_link {
+    const struct job_link *next;
+    uint64_t id;
+};
+
+int job_run_in_transaction(struct task *task, struct session *s, const struct job_spec *spec,
+                           job_step_fn *run, void *arg, struct err *err)
+{
+    struct creation c = {s, spec, .is_transactional = true};
+    struct job_ending ending = {JOB_CANCELED};
+    if (create_beside(task, &c, err))
+        return err->code;
+    struct job_link link = {s->txn.jobs, c.id};
+    s->txn.jobs = arena_memdup(&s->txn.arena, &link, sizeof link);
+    int rc = job_runner_drive_in_transaction(task, s, c.id, run, arg, err);
+    if (rc)
+        ending = job_ending_of(err);
+    else
+        err_set(&ending.error, ERR_QUERY_CANCELED, "the statement of the job was rolled back");
+    /* The next runner waits for the lock that job_complete holds on the record. It then finds
+     * either the committed success or no outcome, and cleans up in both cases. */
+    job_node_launch(s->node, c.id, JOB_FIRST_EPOCH, &ending);
+    return rc;
+}
+
+void job_await_transaction(struct task *task, struct session *s)
+{
+    static const char late[] = "the cleanup of the job continues in the background";
+    mono_ns deadline = task->deadline;
+    int deadline_code = task->deadline_code;
+    const char *deadline_message = task->deadline_message;
+    struct err err;
+    task_deadline_set(task, env_mono_ns(task->env) + CANCEL_MS_MAX * JOB_MS, ERR_QUERY_CANCELED,
+                      late);
+    for (const struct job_link *at = s->txn.jobs; at && !s->node->stopping; at = at->next)
+        if (job_control_wait(task, s, &(struct job_record){.id = at->id}, &err))
+            log_event(s->node->log, LOG_INFO, "job_delayed", LOG_U64("id", at->id), LOG_ERR(&err));
+    if (task->cancel_message == late)
+        task_cancel_clear(task);
+    task_deadline_set(task, deadline, deadline_code, deadline_message);
 }

@@ -8,7 +8,6 @@
 
 #define JOB_MS UINT64_C(1000000)
 #define JOB_HELD_PHASE "held by debug_job_hold_percent"
-enum { JOB_FIRST_EPOCH = 1 };
 
 struct job_node {
     const struct job_host *host;
@@ -29,6 +28,12 @@ struct job_ending {
     struct err error;
 };
 
+static inline struct job_ending job_ending_of(const struct err *err)
+{
+    bool is_canceled = err->code == ERR_QUERY_CANCELED || err->code == ERR_ADMIN_SHUTDOWN;
+    return (struct job_ending){is_canceled ? JOB_CANCELED : JOB_FAILED, *err};
+}
+
 struct job_pace {
     uint64_t statement_us[NODE_SET_MAX + 1]; /* What each node reported last. */
     uint64_t added_us, load_percent;
@@ -43,6 +48,8 @@ struct job_runner {
     struct job_progress progress;
     struct buf arguments;
     struct job_ending *ending;
+    job_step_fn *run; /* If not NULL, the runner works within its session's transaction. */
+    void *run_arg;
     struct job_pace pace;
     mono_ns started_at;
     uint64_t saved_work;   /* The work of all checkpoints when `run` was last called. */
@@ -76,6 +83,10 @@ int job_pace_rest(struct task *task, struct job_runner *r, struct err *err) MUST
  * *record. After a failure the caller still owns the job, and must try again with *ending. */
 int job_runner_drive(struct task *task, struct session *s, struct job_record *record,
                      struct job_ending *ending, struct err *err) MUST_CHECK;
+/* Calls `run` for a new transactional job until it succeeds or the job cannot go on. It records no
+ * outcome. */
+int job_runner_drive_in_transaction(struct task *task, struct session *s, uint64_t id,
+                                    job_step_fn *run, void *arg, struct err *err) MUST_CHECK;
 
 /* ---- job_node.c ---- */
 

@@ -69,6 +69,11 @@ static int claim(struct job_txn *t, void *arg, struct err *err)
         record->state = f->ending.state;
         record->error = f->ending.error;
     }
+    if (!job_has_outcome(record) && record->is_transactional) { /* See jobs.md, J6. */
+        record->state = JOB_CANCELED;
+        err_set(&record->error, ERR_SERIALIZATION_FAILURE,
+                "the transaction of the job has lost contact with the cluster");
+    }
     record->epoch++;
     record->node = kv_self(f->node->kv);
     record->boot_us = f->node->boot_us;

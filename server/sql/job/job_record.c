@@ -3,12 +3,15 @@
  *     record     0 u8 version 1, 1 u8 kind, 2 u8 state, 3 varints RECORD_NUMBERS,
  *                then sized texts RECORD_TEXTS, then the sized SQLSTATE
  *     progress   0 u8 version 1, 1 varints PROGRESS_NUMBERS, then the sized phase
+ *
+ * The record of a transactional job has version 2 and the same layout. It needs
+ * REWRITE_BOUND_LEVEL.
  */
 #include "server/sql/job/job_record.h"
 
 #include "base/sqlstate.h"
 
-enum { VERSION = 1 };
+enum { VERSION = 1, VERSION_TRANSACTIONAL = 2 };
 
 #define RECORD_NUMBERS(X)                                                                          \
     X(id)                                                                                          \
@@ -63,7 +66,7 @@ void job_record_encode(const struct job_record *record, struct buf *out)
 {
     const struct job_record *from = record;
     const char *sqlstate = record->error.code ? err_sqlstate(record->error.code) : "";
-    buf_put_u8(out, VERSION);
+    buf_put_u8(out, record->is_transactional ? VERSION_TRANSACTIONAL : VERSION);
     buf_put_u8(out, record->kind);
     buf_put_u8(out, record->state);
     RECORD_NUMBERS(PUT_NUMBER)
@@ -79,7 +82,9 @@ int job_record_decode(struct buf_reader in, struct job_record *out, struct err *
     RECORD_NUMBERS(TAKE_NUMBER)
     RECORD_TEXTS(TAKE_TEXT)
     take_text(&in, sqlstate, sizeof sqlstate);
-    if (in.bad || version != VERSION || kind >= JOB_KIND_COUNT || state > JOB_CANCELED)
+    out->is_transactional = version == VERSION_TRANSACTIONAL;
+    if (in.bad || (version != VERSION && !out->is_transactional) || kind >= JOB_KIND_COUNT ||
+        state > JOB_CANCELED)
         return err_set(err, ERR_DATA_CORRUPTED, "the record of a job is malformed");
     out->kind = kind;
     out->state = state;

@@ -10,7 +10,8 @@ struct job_record {
     /* A job whose state is an outcome is unfinished until its cleanup has run. */
     enum job_state state;
     uint32_t db_oid, role_oid, object_oid;
-    bool is_internal; /* A node has started it on its own behalf. */
+    bool is_internal;      /* A node has started it on its own behalf. */
+    bool is_transactional; /* It belongs to its client's transaction (jobs.md, J6). */
     uint64_t epoch;
     uint32_t node;    /* The runner's node, or 0 if there is no runner or it is outside. */
     uint64_t boot_us; /* The time at which that node started. */

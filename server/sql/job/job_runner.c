@@ -62,7 +62,7 @@ static void run_reporter(struct task *task, void *arg)
     struct err err;
     for (uint64_t ms = REPORT_MS_MIN; !task_sleep(task, ms * JOB_MS, &err);
          ms = ms < REPORT_MS ? ms + REPORT_MS_MIN : ms) {
-        if (job_node_should_leave(node)) {
+        if (!r->run && job_node_should_leave(node)) {
             r->is_leaving = true;
             interrupt(r);
         } else if (job_store_run(task, node, report, r, &err) && !task_is_cancelled(task)) {
@@ -105,8 +105,8 @@ static int call_run(struct job_runner *r, struct err *err)
     r->job.saved_at = env_mono_ns(task->env);
     struct task *reporter =
         task_spawn_joinable(task_core(task), TASK_TXN, "job_reporter", run_reporter, r);
-    int rc = get_ops(r)->run(task, &r->job, err);
-    if (s->txn.settings || s->txn.kv)
+    int rc = r->run ? r->run(task, &r->job, r->run_arg, err) : get_ops(r)->run(task, &r->job, err);
+    if (!r->run && (s->txn.settings || s->txn.kv))
         s->node->jobs->host->abort(task, s);
     task_cancel(reporter, ERR_QUERY_CANCELED, interruption);
     task_join(task, reporter);
@@ -121,6 +121,9 @@ static bool may_pass(struct job_runner *r, int code)
 {
     /* The node starts its own job again at a better time. */
     if (r->record.is_internal && code == ERR_DEADLOCK_DETECTED)
+        return false;
+    /* A client's transaction cannot start again, and keeps the locks that cause a deadlock. */
+    if (r->run && (code == ERR_DEADLOCK_DETECTED || kv_txn_retry(r->job.s->txn.kv) == KV_RETRY_TXN))
         return false;
     if (job_is_conflict(code))
         return ++r->futile_count < FUTILE_RUNS_MAX;
@@ -161,8 +164,7 @@ static void run_once(struct job_runner *r)
         rc = task_sleep(r->task, (r->futile_count + 1) * JOB_MS * RETRY_MS, &err);
     }
     if (rc && !node->stopping)
-        *r->ending = (struct job_ending){
-            rc == ERR_QUERY_CANCELED || rc == ERR_ADMIN_SHUTDOWN ? JOB_CANCELED : JOB_FAILED, err};
+        *r->ending = job_ending_of(&err);
 }
 
 /* ---- outcomes ---- */
@@ -198,8 +200,8 @@ static int finish(struct job_txn *t, void *arg, struct err *err)
 static void audit_outcome(const struct job_runner *r)
 {
     const struct job_record *record = &r->record;
-    if (r->job.epoch == JOB_FIRST_EPOCH || record->is_internal || record->kind == JOB_CHECK ||
-        job_kind_is_external(record->kind))
+    if (r->job.epoch == JOB_FIRST_EPOCH || record->is_internal || record->is_transactional ||
+        record->kind == JOB_CHECK || job_kind_is_external(record->kind))
         return;
     struct audit_statement line = {.class = AUDIT_DDL,
                                    .command = "JOB",
@@ -237,6 +239,11 @@ static int clean_up(struct job_runner *r, struct err *err)
     return 0;
 }
 
+static int fail_stopping(struct err *err)
+{
+    return err_set(err, ERR_ADMIN_SHUTDOWN, "terminating connection due to administrator command");
+}
+
 static int drive(struct job_runner *r, struct job_record *committed, struct err *err)
 {
     struct task *task = r->task;
@@ -247,8 +254,7 @@ static int drive(struct job_runner *r, struct job_record *committed, struct err 
         if (r->record.state == JOB_RUNNING && r->ending->state == JOB_RUNNING)
             run_once(r);
         if (node->stopping && r->ending->state == JOB_RUNNING)
-            return err_set(err, ERR_ADMIN_SHUTDOWN,
-                           "terminating connection due to administrator command");
+            return fail_stopping(err);
         if (r->ending->state != JOB_RUNNING) {
             bool has_client = r->job.epoch == JOB_FIRST_EPOCH;
             task_cancel_clear(task);
@@ -266,13 +272,10 @@ static int drive(struct job_runner *r, struct job_record *committed, struct err 
     return 0;
 }
 
-int job_runner_drive(struct task *task, struct session *s, struct job_record *record,
-                     struct job_ending *ending, struct err *err)
+static struct job_runner *create_runner(struct task *task, struct session *s,
+                                        const struct job_record *record, struct job_ending *ending)
 {
     struct job_runner *r = mem_zalloc(1, sizeof *r);
-    mono_ns deadline = task->deadline;
-    int deadline_code = task->deadline_code;
-    const char *deadline_message = task->deadline_message;
     r->job = (struct job){.s = s,
                           .id = record->id,
                           .epoch = record->epoch,
@@ -283,10 +286,69 @@ int job_runner_drive(struct task *task, struct session *s, struct job_record *re
     r->ending = ending;
     r->started_at = env_mono_ns(task->env);
     r->may_hold = !record->resumptions;
+    return r;
+}
+
+int job_runner_drive(struct task *task, struct session *s, struct job_record *record,
+                     struct job_ending *ending, struct err *err)
+{
+    struct job_runner *r = create_runner(task, s, record, ending);
+    mono_ns deadline = task->deadline;
+    int deadline_code = task->deadline_code;
+    const char *deadline_message = task->deadline_message;
     s->node->jobs->running_count++;
     int rc = drive(r, record, err);
     s->node->jobs->running_count--;
     task_deadline_set(task, deadline, deadline_code, deadline_message);
+    job_close(&r->job);
+    return rc;
+}
+
+/* ---- within a client's transaction ---- */
+
+static int put_last_progress(struct job_txn *t, void *arg, struct err *err)
+{
+    struct job_runner *r = arg;
+    job_set_phase(&r->job, "waiting for the end of its transaction");
+    return job_store_put_progress(t, r->job.id, &r->progress, err);
+}
+
+static int drive_in_transaction(struct job_runner *r, struct err *err)
+{
+    struct sql_node *node = r->job.s->node;
+    while (!job_has_outcome(&r->record)) {
+        if (job_store_run(r->task, node, load, r, err))
+            return err->code;
+        run_once(r);
+        if (r->ending->state == JOB_SUCCEEDED)
+            return job_store_run(r->task, node, put_last_progress, r, err);
+        if (r->ending->state != JOB_RUNNING) {
+            *err = r->ending->error;
+            return err->code;
+        }
+        if (node->stopping)
+            return fail_stopping(err);
+        if (job_store_read_record(r->task, node, r->job.id, &r->record, err))
+            return err->code;
+    }
+    *err = r->record.error;
+    return err->code;
+}
+
+int job_runner_drive_in_transaction(struct task *task, struct session *s, uint64_t id,
+                                    job_step_fn *run, void *arg, struct err *err)
+{
+    struct job_ending ending = {JOB_RUNNING};
+    struct job_record record;
+    if (job_store_read_record(task, s->node, id, &record, err))
+        return err->code;
+    struct job_runner *r = create_runner(task, s, &record, &ending);
+    r->job.is_in_transaction = true;
+    r->run = run;
+    r->run_arg = arg;
+    s->node->jobs->running_count++;
+    int rc = drive_in_transaction(r, err);
+    s->node->jobs->running_count--;
     job_close(&r->job);
     return rc;
 }

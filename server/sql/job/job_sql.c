@@ -159,6 +159,8 @@ static int change_state(struct task *task, struct session *s, enum host_func fun
 {
     struct job_ending to = {func == HOST_JOB_PAUSE ? JOB_PAUSED : JOB_RUNNING};
     unsigned long long id = record->id;
+    if (func == HOST_JOB_PAUSE && record->is_transactional && !job_has_outcome(record))
+        return session_unsupported(err, "pausing a job that is part of a transaction");
     if (func == HOST_JOB_CANCEL) {
         to.state = JOB_CANCELED;
         err_set(&to.error, ERR_QUERY_CANCELED, "job %llu was canceled by role \"%s\"", id, s->role);

@@ -22,6 +22,8 @@ static const struct kv_read *find_shared(const struct session *s, const struct p
         if (caller->host.read->read_seq == p->read_seq &&
             (caller->snapshot.is_shared || caller->plan->flags & PLAN_CALLS_STABLE))
             return &caller->read;
+    if (s->txn.command_read && s->txn.command_read->read_seq == p->read_seq)
+        return s->txn.command_read;
     const struct kv_read *of_routine = p->snapshot.of_routine;
     return of_routine && of_routine->read_ts ? of_routine : NULL;
 }

@@ -191,6 +191,9 @@ struct session_txn {
     /* One more than the routine_depth of the statement that validates rows, or 0. The routines that
      * it calls do not get planner_options.validates_rows. */
     uint32_t validation_depth;
+    /* The snapshot that a command without a portal shares with its STABLE routines, or NULL. */
+    const struct kv_read *command_read;
+    const struct job_link *jobs; /* The jobs that end with the transaction (job/job.h). */
     struct arena arena; /* lives as long as the transaction */
 };
 

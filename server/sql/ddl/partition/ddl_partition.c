@@ -310,6 +310,44 @@ static int check_dropped_expressions(struct ddl *d, const struct cat_object *tab
     return 0;
 }
 
+/* Returns whether a table inherits the column from a parent outside `family`. */
+static bool has_other_origin(const struct ddl *d, const struct cat_object *table, const char *name,
+                             const struct cat_object *const *family, uint32_t count)
+{
+    uint32_t inside_count = 0;
+    if (table->relation->n_parents < 2)
+        return false;
+    for (uint32_t i = 0; i < count; i++)
+        inside_count += inherits_from(table, family[i]->oid);
+    return inherit_count_column(d->view, table, name) > inside_count;
+}
+
+/* A column is converted only in a whole hierarchy at once, even if its type stays the same. */
+static int check_retyped_columns(struct ddl *d, const struct cat_object *table,
+                                 const struct ast_alter_table_stmt *stmt, struct err *err)
+{
+    for (uint32_t i = 0; i < ast_count(stmt->cmds); i++) {
+        const struct ast_alter_table_cmd *cmd = ast_to(alter_table_cmd, stmt->cmds->items[i]);
+        const struct cat_object **family;
+        if (cmd->kind != AST_AT_ALTER_TYPE || !cat_column_named(table->relation, cmd->name))
+            continue;
+        if (inherit_count_column(d->view, table, cmd->name))
+            return err_set(err, ERR_INVALID_TABLE_DEFINITION,
+                           "cannot alter inherited column \"%s\"", cmd->name);
+        uint32_t count = inherit_family(d->view, table, d->arena, &family);
+        if (stmt->relation->only && count > 1)
+            return err_set(err, ERR_INVALID_TABLE_DEFINITION,
+                           "type of inherited column \"%s\" must be changed in child tables too",
+                           cmd->name);
+        for (uint32_t k = 1; k < count; k++)
+            if (has_other_origin(d, family[k], cmd->name, family, count))
+                return err_set(err, ERR_INVALID_TABLE_DEFINITION,
+                               "cannot alter inherited column \"%s\" of relation \"%s\"", cmd->name,
+                               family[k]->name);
+    }
+    return 0;
+}
+
 static int change_table(struct ddl *d, ddl_command *command, const struct ast_range_var *rv,
                         const struct ast_node *stmt, struct err *err)
 {
@@ -327,7 +365,8 @@ static int change_table(struct ddl *d, ddl_command *command, const struct ast_ra
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                        "cannot create index on partitioned table \"%s\" concurrently", old->name);
     if (ast_is(alter_table_stmt, stmt) &&
-        check_dropped_expressions(d, old, ast_to(alter_table_stmt, stmt), err))
+        (check_dropped_expressions(d, old, ast_to(alter_table_stmt, stmt), err) ||
+         check_retyped_columns(d, old, ast_to(alter_table_stmt, stmt), err)))
         return err->code;
     int rc = command(d, ast_copy(d->arena, stmt), err);
     return rc ? rc : finish_alter(d, command, old, rv->only, stmt, err);

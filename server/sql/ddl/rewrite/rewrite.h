@@ -34,6 +34,8 @@ struct rewrite_plan {
     const struct cat_object **sequences; /* The statement creates these. */
     struct ddl_oids foreign_keys;        /* The job validates these constraints. */
     struct ddl_oids locks, weak_locks;   /* The switch locks only the first kind exclusively. */
+    struct ddl_oids reads; /* STABLE functions of the new values may read these relations (A10). */
+    uint64_t reads_fingerprint;
 };
 
 void rewrite_plan_encode(const struct rewrite_plan *plan, struct buf *out);
@@ -49,10 +51,23 @@ uint64_t rewrite_estimate_bytes(struct ddl *d, const struct cat_object *table);
 uint64_t rewrite_fingerprint(const struct catalog_view *view, const struct cat_object *table);
 /* Fails with object_not_in_prerequisite_state (55000) because `table` has been changed. */
 int rewrite_fail_changed(const struct cat_object *table, struct err *err);
+/* Fails in the same way because a table that the conversion of `table` reads has been changed. */
+int rewrite_fail_read(const struct cat_object *table, struct err *err);
 bool rewrite_is_changed_error(const struct err *err);
 /* Fails if the source, or a type or function of its new values, has changed since the plan. */
 MUST_CHECK int rewrite_check_source(const struct catalog_view *view, const struct rewrite_table *t,
                                     struct err *err);
+
+/* ---- the meaning of the statement (rewrite_binding.c, A11) ---- */
+
+/* Fails with object_not_in_prerequisite_state (55000) if a name in the statement now stands for
+ * another part of a source, or if a column that it converts has changed. With `allows_casts`, a
+ * column that is only cast may have got another type. */
+MUST_CHECK int rewrite_check_names(struct ddl *d, const struct rewrite_plan *plan,
+                                   bool allows_casts, struct err *err);
+/* Fails in the same way if `next` refers to an object to which `plan` does not. */
+MUST_CHECK int rewrite_check_objects(struct ddl *d, const struct rewrite_plan *plan,
+                                     const struct rewrite_plan *next, struct err *err);
 
 /* ---- a run of the job ---- */
 
@@ -70,6 +85,13 @@ struct rewrite {
     uint32_t waiting_count; /* The workers that have long been waiting for a lock. */
     bool is_serial;         /* One worker copies all tablets. */
     struct foreign_validation *validations;
+    bool has_changed_reads; /* One of plan.reads has changed. */
+
+    /* The remaining members describe what a client's transaction did before the statement. */
+    struct catalog_change *changes;
+    uint32_t change_count;
+    bool has_locks, has_blocking_locks;
+    bool is_stuck; /* A worker may be waiting for these locks. */
 };
 
 /* One transaction of a worker. */
@@ -84,8 +106,8 @@ typedef int rewrite_step_fn(struct rewrite_step *step, void *arg, struct err *er
 
 /* ---- rounds (rewrite_round.c) ---- */
 
-/* Runs `fn` as job_transact does, in a transaction that sees the plan's sequences. Its changes of
- * the catalog overlay are discarded. */
+/* Runs `fn` as job_transact does, in a transaction that sees the plan's sequences and r->changes.
+ * Its changes of the catalog overlay are discarded. */
 MUST_CHECK int rewrite_transact(struct task *task, struct rewrite *r, struct job *worker,
                                 enum kv_isolation isolation, rewrite_step_fn *fn, void *arg,
                                 struct err *err);
@@ -97,6 +119,9 @@ MUST_CHECK int rewrite_load_round(struct task *task, struct rewrite *r, struct e
 MUST_CHECK int rewrite_reset_rounds(struct task *task, struct rewrite *r, struct err *err);
 /* Runs or continues r->copy.round. */
 MUST_CHECK int rewrite_run_round(struct rewrite *r, struct err *err);
+/* Fails as rewrite_fail_changed does if one of r->plan.reads has changed since the previous round.
+ */
+MUST_CHECK int rewrite_check_reads(struct rewrite *r, struct err *err);
 
 /* ---- rows (rewrite_rows.c) ---- */
 

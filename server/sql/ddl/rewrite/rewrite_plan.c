@@ -1,12 +1,15 @@
 /* rewrite_plan.c: encodes the plan of an online rewrite, and compares it with the catalog.
  *
- *     plan   := u8 version (2), u64 now, sql (sized), oids foreign_keys, oids locks,
- *               oids weak_locks, varint n, object x n (the sequences), varint n, table x n
+ *     plan   := u8 version (2 or 3), u64 now, sql (sized), oids foreign_keys, oids locks,
+ *               oids weak_locks, varint n, object x n (the sequences), varint n, table x n,
+ *               and in version 3: oids reads, u64 fingerprint of the reads
  *     table  := object source, object target, u64 key map, u64 fingerprint, oids uses,
  *               u64 fingerprint of the uses, value x columns
  *     value  := u8 0 | u8 1, sql (sized)
  *     object := an encoded catalog object (sized)
  *     oids   := varint n, u32 x n
+ *
+ * In version 3, which needs REWRITE_BOUND_LEVEL, the values are bound text.
  */
 #include <string.h>
 
@@ -14,7 +17,7 @@
 #include "server/sql/ddl/rewrite/rewrite.h"
 #include "server/sql/ddl/rewrite/rewrite_uses.h"
 
-enum { REWRITE_PLAN_VERSION = 2 };
+enum { VERSION_UNBOUND = 2, VERSION_BOUND = 3 };
 
 static void put_text(struct buf *out, const char *text)
 {
@@ -43,7 +46,8 @@ static void put_object(struct buf *out, const struct cat_object *object)
 
 void rewrite_plan_encode(const struct rewrite_plan *plan, struct buf *out)
 {
-    buf_put_u8(out, REWRITE_PLAN_VERSION);
+    bool is_bound = plan->tables[0].conversion.is_bound;
+    buf_put_u8(out, is_bound ? VERSION_BOUND : VERSION_UNBOUND);
     buf_put_le64(out, (uint64_t)plan->now_us);
     put_text(out, plan->sql);
     put_oids(out, &plan->foreign_keys);
@@ -66,6 +70,10 @@ void rewrite_plan_encode(const struct rewrite_plan *plan, struct buf *out)
             if (c->values[k])
                 put_text(out, c->values[k]);
         }
+    }
+    if (is_bound) {
+        put_oids(out, &plan->reads);
+        buf_put_le64(out, plan->reads_fingerprint);
     }
 }
 
@@ -140,8 +148,8 @@ static void take_table(struct buf_reader *in, struct rewrite_table *t, struct ar
 int rewrite_plan_decode(struct buf_reader in, struct arena *arena, struct rewrite_plan *plan,
                         struct err *err)
 {
-    if (buf_take_u8(&in) != REWRITE_PLAN_VERSION)
-        in.bad = true;
+    uint8_t version = buf_take_u8(&in);
+    in.bad |= version != VERSION_UNBOUND && version != VERSION_BOUND;
     plan->now_us = (int64_t)buf_take_le64(&in);
     plan->sql = take_text(&in, arena);
     take_oids(&in, &plan->foreign_keys, arena);
@@ -153,8 +161,14 @@ int rewrite_plan_decode(struct buf_reader in, struct arena *arena, struct rewrit
         plan->sequences[i] = take_object(&in);
     plan->table_count = take_count(&in);
     plan->tables = arena_array(arena, struct rewrite_table, plan->table_count + 1);
-    for (uint32_t i = 0; i < plan->table_count; i++)
+    for (uint32_t i = 0; i < plan->table_count; i++) {
         take_table(&in, &plan->tables[i], arena);
+        plan->tables[i].conversion.is_bound = version == VERSION_BOUND;
+    }
+    if (version == VERSION_BOUND) {
+        take_oids(&in, &plan->reads, arena);
+        plan->reads_fingerprint = buf_take_le64(&in);
+    }
     if (in.bad || !plan->table_count || buf_reader_left(&in))
         return err_set(err, ERR_DATA_CORRUPTED, "the plan of a table rewrite is malformed");
     return 0;
@@ -168,6 +182,7 @@ void rewrite_plan_done(struct rewrite_plan *plan)
         cat_object_unref(plan->tables[i].conversion.source);
         cat_object_unref(plan->tables[i].conversion.target);
     }
+    plan->table_count = plan->sequence_count = 0;
 }
 
 const struct rewrite_table *rewrite_plan_find(const struct rewrite_plan *plan, uint32_t oid)
@@ -254,6 +269,21 @@ int rewrite_fail_changed(const struct cat_object *table, struct err *err)
                    changed);
 }
 
+int rewrite_fail_read(const struct cat_object *table, struct err *err)
+{
+    return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                   "data that the conversion of table \"%s\" reads %s", table->name, changed);
+}
+
+/* An index is rebuilt when its entries would now be different, so those of the target are stale. */
+static bool has_same_storages(const struct cat_relation *a, const struct cat_relation *b)
+{
+    bool is_same = a->storage == b->storage && a->n_indexes == b->n_indexes;
+    for (uint32_t i = 0; is_same && i < a->n_indexes; i++)
+        is_same = a->indexes[i].storage == b->indexes[i].storage;
+    return is_same;
+}
+
 int rewrite_check_source(const struct catalog_view *view, const struct rewrite_table *t,
                          struct err *err)
 {
@@ -261,7 +291,7 @@ int rewrite_check_source(const struct catalog_view *view, const struct rewrite_t
     const struct cat_object *now = catalog_find(view->catalog, planned->oid);
     if (!now)
         return rewrite_fail_changed(planned, err);
-    if (now->relation->storage != planned->relation->storage || now->owner != planned->owner ||
+    if (!has_same_storages(now->relation, planned->relation) || now->owner != planned->owner ||
         rewrite_uses_fingerprint(view->catalog, &t->uses) != t->uses_fingerprint ||
         rewrite_fingerprint(view, now) != rewrite_fingerprint(view, planned))
         return rewrite_fail_changed(now, err);

@@ -10,6 +10,8 @@
 #include "base/runtime/fan_out.h"
 #include "planner/catalog/catalog_type.h"
 #include "server/sql/ddl/rewrite/rewrite.h"
+#include "server/sql/ddl/rewrite/rewrite_uses.h"
+#include "storage/tablet/store.h"
 
 /* While writers wait for the switch, a worker waits at most this long for a lock. */
 enum { LOCKED_WAIT_MS = 100 };
@@ -19,12 +21,18 @@ enum { RESERVED_WAIT_MS = 3000 };
 
 /* ---- transactions ---- */
 
-void rewrite_show_object(struct ddl *d, const struct cat_object *object)
+static void show_change(struct ddl *d, struct catalog_change change)
 {
     struct session *s = d->s;
     if (!s->txn.overlay)
         s->view.overlay = s->txn.overlay = catalog_overlay_create();
-    catalog_overlay_put(s->txn.overlay, object->oid, cat_object_copy(object), d->seq);
+    catalog_overlay_put(s->txn.overlay, change.oid,
+                        change.object ? cat_object_copy(change.object) : NULL, d->seq);
+}
+
+void rewrite_show_object(struct ddl *d, const struct cat_object *object)
+{
+    show_change(d, (struct catalog_change){object->oid, object});
 }
 
 struct transaction {
@@ -55,6 +63,10 @@ static int run_step(struct task *task, struct job *worker, void *arg, struct err
         .task = task, .s = s, .arena = &arena, .result = &(struct command_result){.tag = ""}};
     int rc = ddl_begin(&d, err);
     d.host.host.stmt_now_us = r->plan.now_us;
+    for (uint32_t i = 0; !rc && i < r->change_count; i++)
+        show_change(&d, r->changes[i]);
+    if (!rc && r->change_count)
+        rc = session_view_refresh(task, s, err);
     for (uint32_t i = 0; !rc && i < r->plan.sequence_count; i++)
         rewrite_show_object(&d, r->plan.sequences[i]);
     if (!rc)
@@ -88,7 +100,11 @@ int rewrite_transact(struct task *task, struct rewrite *r, struct job *worker,
     if (rc != ERR_LOCK_NOT_AVAILABLE || !call.wait_ms)
         return rc;
     /* The holder may be waiting for the job. Deadlock detection does not connect the job with its
-     * workers, so the holder must be let through. */
+     * workers, so the holder must be let through. A client's locks cannot be released for that. */
+    if (r->has_locks) {
+        r->is_stuck = true;
+        return rewrite_fail_changed(r->plan.tables[0].conversion.source, err);
+    }
     err_clear(err);
     call.wait_ms = 0;
     if (!r->waiting_count++)
@@ -271,7 +287,8 @@ static int pass_tablet(struct task *task, struct job *worker, uint32_t unit, voi
            !(rc = rewrite_transact(task, r, worker, KV_READ_COMMITTED, tablet_step, &p, err))) {
         job_advance(worker, p.copied_count);
         /* The later rounds run at full speed, because they have to overtake the writers. */
-        rc = r->copy.round.known ? task_check(task, err) : job_yield(task, worker, err);
+        rc = r->copy.round.known || r->has_blocking_locks ? task_check(task, err)
+                                                          : job_yield(task, worker, err);
     }
     buf_done(&p.cursor.after);
     return rc;
@@ -330,4 +347,45 @@ int rewrite_run_round(struct rewrite *r, struct err *err)
     if (round->known && run_pass(r, false, err))
         return err->code;
     return run_pass(r, true, err);
+}
+
+/* ---- the tables that functions read (A10) ---- */
+
+static int check_reads_step(struct rewrite_step *step, void *arg, struct err *err)
+{
+    struct rewrite *r = step->rewrite;
+    struct ddl *d = step->d;
+    const struct ddl_oids *reads = &r->plan.reads;
+    /* The functions ran on this node, so its clock is beyond all their snapshots. */
+    struct copy_round since = {.known =
+                                   r->copy.round.known ? r->copy.round.known : r->copy.round.ts,
+                               .ts = hlc_now(store_hlc(d->s->node->store))};
+    struct buf keys = {0};
+    bool has_changed = rewrite_reads_fingerprint(d->view, reads) != r->plan.reads_fingerprint;
+    int rc = 0;
+    for (uint32_t i = 0; !rc && !has_changed && i < reads->count; i++) {
+        const struct kv_schema *schema =
+            catalog_view_object(d->view, reads->items[i])->relation->schema;
+        for (uint16_t shard = 0; !rc && !has_changed && schema && shard < schema->n_shards;
+             shard++) {
+            struct rewrite_cursor cursor = {.shard = shard};
+            rc = rewrite_list_changes(d->task, step, schema, &since, &cursor, &keys, err);
+            has_changed = keys.len > 0;
+            buf_done(&cursor.after);
+        }
+    }
+    buf_done(&keys);
+    r->has_changed_reads = has_changed;
+    return has_changed ? rewrite_fail_read(r->plan.tables[0].conversion.source, err) : rc;
+}
+
+static int check_reads(struct task *task, struct job *worker, uint32_t unit, void *arg,
+                       struct err *err)
+{
+    return rewrite_transact(task, arg, worker, KV_READ_COMMITTED, check_reads_step, NULL, err);
+}
+
+int rewrite_check_reads(struct rewrite *r, struct err *err)
+{
+    return r->plan.reads.count ? job_for_each(r->copy.d->task, r->job, 1, check_reads, r, err) : 0;
 }

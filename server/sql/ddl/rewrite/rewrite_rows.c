@@ -1,11 +1,7 @@
 /* rewrite_rows.c: reads the rows of a source, and applies them to its target and its key map. */
 #include "base/config/optimization.h"
-#include "executor/write/convert.h"
-#include "planner/catalog/index_kind.h"
 #include "server/sql/ddl/rewrite/rewrite.h"
-#include "server/sql/session/row_id.h"
-#include "server/sql/session/run_as_owner.h"
-#include "server/sql/session/session_role.h"
+#include "server/sql/ddl/rewrite/row_converter.h"
 #include "storage/kv_history.h"
 #include "storage/kv_scan_fill.h"
 
@@ -173,14 +169,6 @@ int rewrite_fetch(struct rewrite_step *step, struct kv_scan_spec spec, hlc_time 
     return rc;
 }
 
-/* Describes a scan of full rows, each followed by its key. */
-static struct kv_scan_spec full_rows_of(struct ddl *d, const struct cat_object *table)
-{
-    struct kv_scan_spec spec = {.schema = table->relation->schema, .with_key = true};
-    spec.n_columns = (uint16_t)ddl_column_ids(d, table->relation, &spec.column_ids);
-    return spec;
-}
-
 static void list_column(const struct batch *rows, uint32_t column, struct buf *keys)
 {
     for (uint32_t i = 0; i < batch_count(rows); i++) {
@@ -195,9 +183,7 @@ struct converter {
     struct rewrite_step *step;
     const struct rewrite_table *table;
     enum convert_action action;
-    struct exec_plan *plan;
-    const struct err *refusal; /* The role may not call a function of the plan. */
-    struct kv_read read;
+    struct row_converter rows;
     struct buf old_keys, new_keys;
 };
 
@@ -206,65 +192,29 @@ static int open_converter(struct converter *c, struct err *err)
     struct ddl *d = c->step->d;
     const struct conversion *conversion = &c->table->conversion;
     const struct kv_schema *target = conversion->target->relation->schema;
-    struct plan plan;
     if ((!c->step->rewrite->copy.is_locked &&
          ddl_lock_object(d, conversion->source->oid, KV_ACCESS_SHARE, err)) ||
         rewrite_check_source(d->view, c->table, err) ||
-        plan_conversion(conversion, c->action != CONVERT_INSERT, &d->po, d->arena, &plan, err) ||
-        kv_stmt_begin(d->task, d->txn, &target, 1, &(uint8_t){KV_ROW_EXCLUSIVE}, &c->read, err))
+        row_converter_init(&c->rows, d, conversion, c->action != CONVERT_INSERT, err))
         return err->code;
-    c->refusal = plan.refusal;
-    return exec_plan_load(&plan, &c->plan, err);
+    return kv_stmt_begin(d->task, d->txn, &target, 1, &(uint8_t){KV_ROW_EXCLUSIVE}, &c->rows.read,
+                         err);
 }
 
 static void close_converter(struct converter *c)
 {
-    if (c->plan)
-        exec_plan_unref(c->plan);
+    row_converter_done(&c->rows);
     buf_done(&c->old_keys);
     buf_done(&c->new_keys);
-}
-
-static bool has_computed_index(const struct cat_relation *r)
-{
-    for (uint32_t i = 0; i < r->n_indexes; i++)
-        if (r->indexes[i].predicate || index_has_expressions(&r->indexes[i]))
-            return true;
-    return false;
 }
 
 static int convert(void *arg, struct batch *take_rows, struct err *err)
 {
     struct converter *c = arg;
-    struct ddl *d = c->step->d;
-    struct session *s = d->s;
-    const struct conversion *conversion = &c->table->conversion;
-    struct exec_env env = {.task = d->task,
-                           .kv = s->node->kv,
-                           .txn = d->txn,
-                           .read = &c->read,
-                           .host = &d->host.host,
-                           .view = d->view,
-                           .account = &s->account,
-                           .row_id = session_row_id,
-                           .row_id_in_bucket = session_row_id_in_bucket,
-                           .row_id_ctx = s->node};
-    if (c->refusal) {
-        batch_destroy(take_rows);
-        *err = *c->refusal;
-        return session_refuse(s, err);
-    }
     bool wants_keys =
         c->action == CONVERT_LOCATE || (c->action == CONVERT_INSERT && c->table->key_map);
-    struct run_as_owner loan = {0};
-    if (has_computed_index(conversion->target->relation))
-        run_as_owner_begin(s, conversion->source->owner, &loan);
-    take_rows->n_cols -= c->action == CONVERT_REMOVE; /* Only a conversion can use the key. */
-    d->host.read = &c->read;
-    int rc =
-        exec_convert(c->plan, &env, c->action, take_rows, wants_keys ? &c->new_keys : NULL, err);
-    d->host.read = NULL;
-    return run_as_owner_end(s, &loan, rc, err);
+    return row_converter_apply(&c->rows, c->action, take_rows, wants_keys ? &c->new_keys : NULL,
+                               err);
 }
 
 /* ---- the key map ---- */
@@ -346,7 +296,7 @@ int rewrite_copy_rows(struct rewrite_step *step, const struct rewrite_table *t,
     struct converter c = {.step = step, .table = t, .action = CONVERT_INSERT};
     int rc = open_converter(&c, err);
     if (!rc)
-        rc = rewrite_scan_next(step, full_rows_of(step->d, t->conversion.source),
+        rc = rewrite_scan_next(step, row_converter_scan_spec(step->d, t->conversion.source),
                                step->rewrite->copy.round.ts, cursor, insert, &c, err);
     close_converter(&c);
     return rc;
@@ -360,7 +310,7 @@ int rewrite_insert_rows(struct rewrite_step *step, const struct rewrite_table *t
         return 0;
     int rc = open_converter(&c, err);
     if (!rc)
-        rc = rewrite_fetch(step, full_rows_of(step->d, t->conversion.source),
+        rc = rewrite_fetch(step, row_converter_scan_spec(step->d, t->conversion.source),
                            step->rewrite->copy.round.ts, keys, insert, &c, err);
     close_converter(&c);
     return rc;
@@ -371,7 +321,7 @@ static int locate(struct converter *c, const struct buf *keys, struct err *err)
 {
     struct rewrite_step *step = c->step;
     if (!c->table->key_map)
-        return rewrite_fetch(step, full_rows_of(step->d, c->table->conversion.source),
+        return rewrite_fetch(step, row_converter_scan_spec(step->d, c->table->conversion.source),
                              step->rewrite->copy.round.known, keys, convert, c, err);
     struct kv_scan_spec spec = {.schema = c->table->key_map,
                                 .column_ids = &(uint32_t){KEY_MAP_NEW},
@@ -393,8 +343,8 @@ int rewrite_remove_rows(struct rewrite_step *step, const struct rewrite_table *t
     /* The index entries are computed from the stored rows, whose values may be volatile. */
     c.action = CONVERT_REMOVE;
     if (!rc)
-        rc = rewrite_fetch(step, full_rows_of(step->d, t->conversion.target), 0, &c.new_keys,
-                           convert, &c, err);
+        rc = rewrite_fetch(step, row_converter_scan_spec(step->d, t->conversion.target), 0,
+                           &c.new_keys, convert, &c, err);
     close_converter(&c);
     return rc;
 }

@@ -5,7 +5,9 @@
 
 #include "base/hash.h"
 #include "parser/words.h"
+#include "planner/catalog/catalog_lookup.h"
 #include "planner/catalog/catalog_type.h"
+#include "planner/catalog/deparse/inherit.h"
 #include "planner/catalog/dependency.h"
 #include "planner/catalog/routine.h"
 #include "types/func/func.h"
@@ -16,7 +18,11 @@ struct search {
     struct ddl_oids *uses;
     struct intmap words, calls; /* These have the hashes of all words, and of the called ones. */
     bool is_volatile;           /* The text at hand is the body of a function that may write. */
+    bool has_query;             /* That text has a word that introduces a table. */
+    bool is_for_values;         /* The search has not yet come to indexes and constraints. */
     const char *refusal;
+    struct rewrite_needs *needs;
+    size_t read_count, searched_count; /* So many objects and words have been followed. */
 };
 
 /* ---- words ---- */
@@ -57,12 +63,19 @@ static void note_word(void *arg, const char *word, bool is_called)
                                              "setseed",
                                              "txid_current*",
                                              NULL};
+    static const char *const dynamic[] = {"execute",       "crosstab*", "query_to_xml*",
+                                          "table_to_xml*", "ts_stat",   NULL};
     struct search *s = arg;
+    s->has_query |= strcmp(word, "from") == 0 || strcmp(word, "table") == 0;
+    s->needs->uses_sequences |= strcmp(word, "nextval") == 0 || strcmp(word, "setval") == 0;
+    s->needs->reads_tables |= is_listed(word, dynamic);
     intmap_put(&s->words, hash_word(word), s);
     if (is_called)
         intmap_put(&s->calls, hash_word(word), s);
     if ((s->is_volatile && is_listed(word, commands)) || (is_called && is_listed(word, writers)))
         s->refusal = "the statement calls a function that may write";
+    else if (!s->is_volatile && is_listed(word, dynamic))
+        s->refusal = "the statement calls a function that runs dynamic SQL";
     else if (is_called && (is_listed(word, of_session) ||
                            (s->d->s->random_seeded && strcmp(word, "random") == 0)))
         s->refusal = arena_printf(s->d->arena, "%s() depends on the session", word);
@@ -82,7 +95,8 @@ static void add_object(struct search *s, const struct cat_object *object)
 static void add_oid(struct search *s, uint32_t oid)
 {
     const struct cat_object *object = catalog_view_object(s->d->view, oid);
-    add_object(s, object && object->function ? object : catalog_type_object(s->d->view, oid));
+    bool is_plain = object && !object->relation && object->class_oid != CLASS_NAMESPACE;
+    add_object(s, is_plain ? object : catalog_type_object(s->d->view, oid));
 }
 
 static void add_use(void *search, const struct cat_use *use)
@@ -90,9 +104,34 @@ static void add_use(void *search, const struct cat_use *use)
     add_oid(search, use->named);
 }
 
+static void add_relation(struct search *s, const struct cat_object *object)
+{
+    const struct cat_object **family;
+    if (!object || !object->relation || object->relation->system ||
+        !(object->relation->schema || object->relation->view_query))
+        return;
+    s->needs->reads_tables = true;
+    if (s->is_volatile || !s->is_for_values)
+        return; /* A volatile function takes new snapshots in PostgreSQL too. */
+    for (uint32_t i = inherit_family(s->d->view, object, s->d->arena, &family); i--;)
+        ddl_oids_add(&s->needs->reads, family[i]->oid, s->d->arena);
+    if (object->relation->kind == 'v')
+        add_object(s, object);
+}
+
+static void add_named_relations(void *arg, const char *word, bool is_called)
+{
+    struct search *s = arg;
+    const struct cat_object *object;
+    for (uint64_t at = 0; (object = catalog_view_next_called(s->d->view, word, &at));)
+        if (strcmp(object->name, word) == 0)
+            add_relation(s, object);
+}
+
 static void read_text(struct search *s, const char *text, bool is_volatile)
 {
     s->is_volatile = is_volatile;
+    s->has_query = false;
     words_visit(text ? text : "", s->d->arena, note_word, s);
     for (struct stored_ref ref = stored_text_refs(text); stored_text_next(&ref);) {
         if (ref.kind != STORED_OBJECT)
@@ -103,10 +142,25 @@ static void read_text(struct search *s, const char *text, bool is_volatile)
     }
 }
 
+/* Reads the body of a function or the query of a view. */
+static void read_queries(struct search *s, const char *text, bool is_volatile)
+{
+    read_text(s, text, is_volatile);
+    if (!s->has_query)
+        return;
+    words_visit(text, s->d->arena, add_named_relations, s);
+    for (struct stored_ref ref = stored_text_refs(text); stored_text_next(&ref);)
+        if (ref.kind == STORED_OBJECT)
+            add_relation(s, catalog_view_object(s->d->view, ref.oid));
+}
+
 static void read_object(struct search *s, const struct cat_object *object)
 {
     if (object->function)
-        read_text(s, object->function->source, object->function->volatility == 'v');
+        read_queries(s, object->function->source, object->function->volatility == 'v');
+    if (object->relation && ddl_oids_has(&s->needs->reads, object->oid) &&
+        object->relation->kind == 'v')
+        read_queries(s, object->relation->view_query, false);
     if (!object->relation)
         cat_uses_visit(object, add_use, s);
     for (uint32_t i = 0; object->relation && i < object->relation->n_columns; i++)
@@ -125,10 +179,42 @@ static void add_named_objects(struct search *s)
     }
 }
 
-const char *rewrite_uses_find(struct ddl *d, const struct conversion *c, struct ddl_oids *uses)
+/* Follows the objects and words that have been found, until no new one turns up. */
+static void follow(struct search *s)
+{
+    while (s->read_count < s->uses->count || s->searched_count < s->words.count + s->calls.count) {
+        if (s->read_count < s->uses->count) {
+            read_object(s, catalog_view_object(s->d->view, s->uses->items[s->read_count++]));
+        } else {
+            s->searched_count = s->words.count + s->calls.count;
+            add_named_objects(s);
+        }
+    }
+}
+
+/* Adds what decides how the old rows are read, and how the new ones are checked and indexed. */
+static void read_definitions(struct search *s, const struct conversion *c)
+{
+    const struct cat_relation *from = c->source->relation, *to = c->target->relation;
+    for (uint32_t i = 0; i < from->n_columns; i++) {
+        add_oid(s, cat_column_declared(&from->columns[i]));
+        if (from->columns[i].is_virtual)
+            read_text(s, from->columns[i].generated_expr, false);
+    }
+    for (uint32_t i = 0; i < to->n_constraints; i++)
+        read_text(s, to->constraints[i].check_expr, false);
+    for (uint32_t i = 0; i < to->n_indexes; i++) {
+        read_text(s, to->indexes[i].predicate, false);
+        for (uint32_t k = 0; k < to->indexes[i].n_keys; k++)
+            read_text(s, to->indexes[i].keys[k].expr, false);
+    }
+}
+
+void rewrite_uses_find(struct ddl *d, const struct conversion *c, struct ddl_oids *uses,
+                       struct rewrite_needs *needs)
 {
     const struct cat_relation *to = c->target->relation;
-    struct search s = {.d = d, .uses = uses};
+    struct search s = {.d = d, .uses = uses, .is_for_values = true, .needs = needs};
     intmap_init(&s.words);
     intmap_init(&s.calls);
     for (uint32_t i = 0; i < to->n_columns; i++) {
@@ -138,18 +224,13 @@ const char *rewrite_uses_find(struct ddl *d, const struct conversion *c, struct 
         read_text(&s, c->values[i], false);
         read_text(&s, to->columns[i].generated_expr, false);
     }
-    for (size_t read = 0, searched = 0;
-         read < uses->count || searched < s.words.count + s.calls.count;) {
-        if (read < uses->count) {
-            read_object(&s, catalog_view_object(d->view, uses->items[read++]));
-        } else {
-            searched = s.words.count + s.calls.count;
-            add_named_objects(&s);
-        }
-    }
+    follow(&s);
+    needs->refusal = s.refusal ? s.refusal : needs->refusal;
+    s.is_for_values = false;
+    read_definitions(&s, c);
+    follow(&s);
     intmap_done(&s.words);
     intmap_done(&s.calls);
-    return s.refusal;
 }
 
 /* ---- changes ---- */
@@ -175,6 +256,25 @@ uint64_t rewrite_uses_fingerprint(const struct catalog *catalog, const struct dd
         const struct cat_object *object = catalog_find(catalog, uses->items[i]);
         if (object)
             describe(object, &bytes);
+    }
+    uint64_t sum = cat_object_sum((const uint8_t *)buf_text(&bytes), bytes.len);
+    buf_done(&bytes);
+    return sum;
+}
+
+uint64_t rewrite_reads_fingerprint(const struct catalog_view *view, const struct ddl_oids *reads)
+{
+    struct buf bytes = {0};
+    for (uint32_t i = 0; i < reads->count; i++) {
+        const struct cat_object *child, *object = catalog_view_object(view, reads->items[i]);
+        if (!object)
+            continue;
+        const struct cat_relation *r = object->relation;
+        describe(object, &bytes);
+        buf_printf(&bytes, "%u.%s %llu %s", object->namespace_oid, object->name,
+                   (unsigned long long)r->storage, r->view_query ? r->view_query : "");
+        for (uint64_t at = 0; (child = inherit_next(view, object, &at));)
+            buf_put_le32(&bytes, child->oid);
     }
     uint64_t sum = cat_object_sum((const uint8_t *)buf_text(&bytes), bytes.len);
     buf_done(&bytes);

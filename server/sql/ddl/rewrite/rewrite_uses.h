@@ -1,4 +1,4 @@
-/* rewrite_uses.h: the types and functions on which the new values of an online rewrite depend.
+/* rewrite_uses.h: the objects on which the new rows of an online rewrite depend.
  *
  * A target is not in the catalog, so ALTER TYPE and ALTER DOMAIN neither convert nor validate its
  * rows. The job must therefore notice changes of these objects itself (online-rewrites.md, A7).
@@ -10,10 +10,20 @@
 #include "planner/convert_plan.h"
 #include "server/sql/ddl/common/ddl_deferral.h"
 
-/* Adds the objects that the conversion uses to `uses`. Returns why it must run in the client's own
- * session and transaction, or NULL if a job can run it. */
-const char *rewrite_uses_find(struct ddl *d, const struct conversion *c, struct ddl_oids *uses);
+/* What the conversions of a statement need besides types and functions. */
+struct rewrite_needs {
+    const char *refusal;   /* If not NULL, it says why only the client's session can run them. */
+    struct ddl_oids reads; /* The relations that STABLE functions of the new values may read. */
+    bool reads_tables;     /* Some function may read a table. */
+    bool uses_sequences;
+};
+
+/* Adds the types and functions that the conversion uses to `uses`, and the rest to `needs`. */
+void rewrite_uses_find(struct ddl *d, const struct conversion *c, struct ddl_oids *uses,
+                       struct rewrite_needs *needs);
 /* Returns a checksum of what these objects accept and compute, as they are committed. */
 uint64_t rewrite_uses_fingerprint(const struct catalog *catalog, const struct ddl_oids *uses);
+/* Returns a checksum that differs after DDL has changed what these relations contain. */
+uint64_t rewrite_reads_fingerprint(const struct catalog_view *view, const struct ddl_oids *reads);
 
 #endif

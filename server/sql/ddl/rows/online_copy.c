@@ -99,7 +99,7 @@ static int run_round(struct online_copy *copy, struct err *err)
     if (copy->stage)
         copy->stage->round = copy->round.number;
     /* The hold protects the sources, so the other groups can go on collecting garbage. */
-    if (copy->stage && !copy->is_locked)
+    if (copy->stage && !copy->is_locked && !copy->keeps_snapshots)
         kv_history_keep(copy->d->txn, 0);
     return copy->run_round(copy, err);
 }

@@ -42,7 +42,8 @@ struct online_copy {
     void *arg;
     /* After this many attempts the copy fails with lock_not_available (55P03). 0 sets no limit. */
     uint32_t attempts_max;
-    bool has_other_work; /* While the rounds keep this set, the driver does not try to switch. */
+    bool has_other_work;  /* While the rounds keep this set, the driver does not try to switch. */
+    bool keeps_snapshots; /* d->txn is a client's transaction, which may have open cursors. */
 
     bool is_locked; /* While this is set, a round must not pause or pace itself. */
 
