@@ -115,6 +115,43 @@ static const char *get_field(const PGresult *r, const char *name)
     return PQgetvalue(r, 0, PQfnumber(r, name));
 }
 
+/* Selects the columns of one job, with the rest of its error if the node's release has that
+ * view. */
+static enum ctl_exit ask_for_details(struct ctl_job_link *link, const char *columns, const char *id,
+                                     PGresult **out)
+{
+    PGresult *r = NULL;
+    struct buf sql = {0};
+    enum ctl_exit status =
+        ask(link, "SELECT to_regclass('pg_catalog.cairn_stat_job_errors')", NULL, 0, &r);
+    if (status != CTL_DONE)
+        return status;
+    buf_printf(
+        &sql,
+        "SELECT %s FROM (SELECT * FROM (SELECT " JOB_COLUMNS ", CASE WHEN kind <> 'check'"
+        " THEN NULL WHEN current_setting('is_superuser')::bool OR pg_has_role(usename, 'USAGE')"
+        " THEN cairn_job_result(id) END AS result FROM cairn_jobs WHERE id = $1) j%s) j",
+        columns, PQgetisnull(r, 0, 0) ? "" : " LEFT JOIN cairn_stat_job_errors USING (id)");
+    PQclear(r);
+    status = ask(link, buf_text(&sql), id, 0, out);
+    buf_done(&sql);
+    return status;
+}
+
+/* Prints what follows the message of a job's error. Standard output keeps its single line. */
+static void print_error_details(struct ctl_job_link *link, const char *id)
+{
+    static const char *const fields[] = {"DETAIL", "HINT", "CONTEXT"};
+    PGresult *r = NULL;
+    (void)fflush(stdout);
+    if (link->json || ask_for_details(link, "*", id, &r) != CTL_DONE)
+        return;
+    for (size_t i = 0; i < sizeof fields / sizeof *fields; i++)
+        if (PQfnumber(r, fields[i]) >= 0 && *get_field(r, fields[i]))
+            fprintf(stderr, "%s:  %s\n", fields[i], get_field(r, fields[i]));
+    PQclear(r);
+}
+
 /* ---- waiting ---- */
 
 static void show_progress(struct backup_bar *bar, const PGresult *r)
@@ -167,6 +204,7 @@ enum ctl_exit ctl_job_follow(struct ctl_job_link *link, uint64_t id, struct buf 
     if (status == CTL_DONE && (stop || *get_field(row, "sqlstate"))) {
         ctl_print_error(stop ? "the job was canceled" : get_field(row, "error"), "",
                         stop ? "57014" : get_field(row, "sqlstate"), link->json);
+        print_error_details(link, text);
         status = CTL_REFUSED;
     } else if (status == CTL_DONE) {
         buf_put_text(result, PQgetvalue(answer, 0, 0));
@@ -219,19 +257,13 @@ static enum ctl_exit list_jobs(struct ctl_job_link *link, const struct ctl_argum
     return CTL_DONE;
 }
 
-#define JOB_DETAILS                                                                                \
-    "(SELECT " JOB_COLUMNS                                                                         \
-    ", CASE WHEN kind <> 'check' THEN NULL WHEN current_setting('is_superuser')::bool OR "         \
-    "pg_has_role(usename, 'USAGE') THEN cairn_job_result(id) END AS result FROM cairn_jobs WHERE " \
-    "id = $1) j"
-
 static enum ctl_exit show_job(struct ctl_job_link *link, const char *id)
 {
     PGresult *r = NULL;
-    if (link->json)
-        return print_value(link, "SELECT to_json(j) FROM " JOB_DETAILS, id);
-    enum ctl_exit status = ask(link, "SELECT * FROM " JOB_DETAILS, id, 0, &r);
-    for (int i = 0; i < PQnfields(r); i++)
+    enum ctl_exit status = ask_for_details(link, link->json ? "to_json(j)" : "*", id, &r);
+    if (status == CTL_DONE && link->json)
+        printf("%s\n", PQgetvalue(r, 0, 0));
+    for (int i = 0; !link->json && i < PQnfields(r); i++)
         if (!PQgetisnull(r, 0, i) && i != PQfnumber(r, "seconds_remaining"))
             printf("%-15s %s\n", PQfname(r, i), PQgetvalue(r, 0, i));
     PQclear(r);
@@ -250,6 +282,8 @@ static enum ctl_exit wait_for_job(struct ctl_job_link *link, const char *id, con
         status = show_job(link, id);
     else
         printf("job %s: %s%s%s\n", id, get_field(r, "state"), *error ? ": " : "", error);
+    if (*error)
+        print_error_details(link, id);
     if (status == CTL_DONE)
         status = !*get_field(r, "finished")  ? CTL_NOT_YET
                  : *get_field(r, "sqlstate") ? CTL_NOT_HEALTHY

@@ -96,6 +96,16 @@ ends 5 'there is no such job' job show 999
 ends 2 'is not the ID of a job' job show x
 q 'ALTER SYSTEM RESET debug_job_hold_percent'
 
+q 'GRANT CREATE ON SCHEMA public TO owner'
+sql "$(node_url 2)" -c 'SET ROLE owner; SET detach_jobs = on' -c 'CREATE UNIQUE INDEX CONCURRENTLY twice ON t (greatest(n, 2))' 2>/dev/null
+JOB=$(q 'SELECT max(id) FROM cairn_jobs')
+ends 3 '=(2) is duplicated.' job wait "$JOB"
+ends 0 '=(2) is duplicated.' job show "$JOB"
+ends 0 '"detail":"Key' job show "$JOB" --json
+errors="SELECT count(detail) FROM cairn_stat_job_errors WHERE id = $JOB"
+check 'only the owner sees the detail' '1 0 0' "$(as owner "$errors") $(as watcher "$errors") $(as other "$errors")"
+q 'DROP INDEX IF EXISTS twice' >/dev/null
+
 # ---- a job of an outside process ----
 id=$(q "SELECT cairn_job_begin('backup', 'test', 'key')")
 first=$(q "SELECT cairn_job_claim($id)")

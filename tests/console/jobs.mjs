@@ -52,6 +52,29 @@ await runSteps(
       await browser.see('Job 2 was canceled by role "ada"');
     },
 
+    async "a failed job shows its detail"() {
+      sql(
+        database,
+        `CREATE TABLE pairs AS SELECT 'twice' AS word FROM generate_series(1, 2);
+         SET detach_jobs = on;
+         CREATE UNIQUE INDEX CONCURRENTLY ON pairs (word);`,
+      );
+      await browser.see("Key (word)=(twice) is duplicated.");
+    },
+
+    async "the overview leads to a failing subscription"() {
+      sql(
+        database,
+        `CREATE SUBSCRIPTION feed CONNECTION '${database}_gone' PUBLICATION p WITH (connect = false);
+         ALTER SUBSCRIPTION feed ENABLE;`,
+      );
+      await browser.run(() => (location.hash = "#/"));
+      await browser.see('Subscription "feed" in database "cairn" is failing', ".alert");
+      await browser.run(() => document.querySelector('.alert[href="#/jobs"]').click());
+      await browser.see("Failing", "main .badge");
+      await browser.see("Could not connect to the publisher");
+    },
+
     async "the page fits wide and narrow windows"() {
       for (const width of [1280, 400]) {
         await browser.resize(width);

@@ -23,6 +23,8 @@ interface Job {
   work_total: number | null;
   resumptions: number;
   error: string | null;
+  detail: string | null;
+  hint: string | null;
   finding_count: number | null;
   remaining_ms: number | null;
   elapsed_ms: number;
@@ -49,12 +51,14 @@ export function loadJobs(signal: AbortSignal): Promise<Job[]> {
   return query(
     `SELECT id::float8, kind, state, left(description, 200) AS description, usename, datname,
             node_id, phase, unit, work_done::float8, work_total::float8, resumptions, error,
+            detail, hint,
             CASE WHEN kind = 'check' AND pg_has_role(usename, 'USAGE')
                  THEN json_array_length(cairn_job_result(id) -> 'findings') END AS finding_count,
             date_part('epoch', time_remaining) * 1000 AS remaining_ms,
             date_part('epoch', coalesce(finished, clock_timestamp()) - started) * 1000 AS elapsed_ms,
             date_part('epoch', finished) * 1000 AS finished_ms
      FROM (SELECT *, count(finished) OVER (ORDER BY finished DESC) AS age FROM cairn_jobs) j
+     LEFT JOIN cairn_stat_job_errors USING (id)
      WHERE age <= ${FINISHED_SHOWN} ORDER BY age, id`,
     { signal },
   );
@@ -75,6 +79,7 @@ function describe(job: Job): Child {
     <strong>{job.description}</strong>,
     <small>{facts.filter(Boolean).join(" · ")}</small>,
     note ? <small>{capitalize(note)}</small> : null,
+    [job.detail, job.hint].map((text) => text && <small>{text}</small>),
   ];
 }
 

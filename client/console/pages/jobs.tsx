@@ -119,6 +119,10 @@ export function jobsPage({ signal, cluster }: Context): JSX.Element {
   const commands = new Source(signal, REFRESH_MS, loadCommands);
   return (
     <Page title="Jobs">
+      {optional(signal, new Source(signal, REFRESH_MS, loadSubscriptionErrors), (errors) =>
+        subscriptionCard(cluster.value?.local.subscriptions ?? [], errors),
+      )}
+      {optional(signal, new Source(signal, REFRESH_MS, loadSlots), slotCard)}
       {live(signal, jobs, (rows) => [
         <Card title="Unfinished jobs">{unfinishedJobs(rows, () => jobs.refresh())}</Card>,
         finishedJobs(rows),
@@ -126,10 +130,6 @@ export function jobsPage({ signal, cluster }: Context): JSX.Element {
       <Card title="Other commands">
         {live(signal, commands, (rows) => commandTable(rows, () => commands.refresh()))}
       </Card>
-      {optional(signal, new Source(signal, REFRESH_MS, loadSubscriptionErrors), (errors) =>
-        subscriptionCard(cluster.value?.local.subscriptions ?? [], errors),
-      )}
-      {optional(signal, new Source(signal, REFRESH_MS, loadSlots), slotCard)}
       {live(signal, cluster, (value) => [
         <Card title="Replica moves">{moves(value)}</Card>,
         <Card title="Backups">{backups(value)}</Card>,

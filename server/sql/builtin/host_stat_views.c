@@ -65,6 +65,7 @@ static const struct {
      1 << PROGRESS_CREATE_INDEX | 1 << PROGRESS_CREATE_INDEX_CONCURRENTLY | 1 << PROGRESS_REINDEX},
     {"cairn_stat_progress", view_progress, 0, UINT32_MAX},
     {"cairn_jobs", job_sql_view},
+    {"cairn_stat_job_errors", job_sql_errors_view},
     {"pg_subscription", subscription_view_definitions},
     {"pg_subscription_rel", subscription_view_tables},
     {"pg_stat_subscription", subscription_view_workers},

@@ -21,7 +21,7 @@ static bool may_control(const struct session *s, const struct job_record *record
            (record->is_internal && table && session_acts_as(s, table->owner));
 }
 
-/* ---- the view ---- */
+/* ---- the views ---- */
 
 struct snapshot {
     struct buf records; /* Sized records. */
@@ -124,7 +124,23 @@ static void add_job(struct view *v, const struct job_record *record,
     }
 }
 
-int job_sql_view(struct view *v, struct err *err)
+static void add_error(struct view *v, const struct job_record *record,
+                      const struct job_progress *progress)
+{
+    const struct err *error = &record->error;
+    if (!error->code || !may_control(v->session, record))
+        return;
+    system_row_begin(v->rows);
+    view_set_int(v, "id", (int64_t)record->id);
+    view_set_text(v, "detail", *error->detail ? error->detail : NULL);
+    view_set_text(v, "hint", *error->hint ? error->hint : NULL);
+    view_set_text(v, "context", *error->where ? error->where : NULL);
+}
+
+typedef void add_fn(struct view *v, const struct job_record *record,
+                    const struct job_progress *progress);
+
+static int add_all(struct view *v, add_fn *add, struct err *err)
 {
     enum { ROW_WORK_UNITS = 100 };
     static const struct job_progress none;
@@ -143,13 +159,23 @@ int job_sql_view(struct view *v, struct err *err)
         if (rc)
             break;
         const struct job_progress *progress = intmap_get(&snapshot.progress, record.id);
-        add_job(v, &record, progress ? progress : &none);
+        add(v, &record, progress ? progress : &none);
         task_tick(v->task, ROW_WORK_UNITS);
     }
     intmap_done(&snapshot.progress);
     arena_done(&snapshot.arena);
     buf_done(&snapshot.records);
     return rc;
+}
+
+int job_sql_view(struct view *v, struct err *err)
+{
+    return add_all(v, add_job, err);
+}
+
+int job_sql_errors_view(struct view *v, struct err *err)
+{
+    return add_all(v, add_error, err);
 }
 
 /* ---- the functions ---- */

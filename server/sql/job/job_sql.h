@@ -1,4 +1,4 @@
-/* job_sql.h: the view cairn_jobs and the cairn_job_* functions. */
+/* job_sql.h: the views cairn_jobs and cairn_stat_job_errors, and the cairn_job_* functions. */
 #ifndef CAIRN_SERVER_SQL_JOB_JOB_SQL_H
 #define CAIRN_SERVER_SQL_JOB_JOB_SQL_H
 
@@ -6,6 +6,7 @@
 
 /* Adds a row for each job that the session may see. */
 int job_sql_view(struct view *v, struct err *err) MUST_CHECK;
+int job_sql_errors_view(struct view *v, struct err *err) MUST_CHECK;
 /* Runs one of the functions from HOST_JOB_RESULT to HOST_JOB_END. */
 int job_sql_call(struct task *task, struct session *s, enum host_func func,
                  const struct datum *args, struct arena *arena, struct datum *out,
