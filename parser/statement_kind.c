@@ -13,6 +13,25 @@ static const struct {
 #include "parser/statement.def"
 };
 
+struct ast_range_var *statement_catalog_target(const struct ast_node *node)
+{
+    static const char *const catalogs[] = {"pg_attribute", "pg_constraint", "pg_database",
+                                           "pg_depend",    "pg_enum",       "pg_index",
+                                           "pg_trigger"};
+    struct ast_range_var *target = NULL;
+    if (ast_is(update_stmt, node) && !ast_to(update_stmt, node)->returning)
+        target = ast_to(update_stmt, node)->relation;
+    else if (ast_is(delete_stmt, node) && !ast_to(delete_stmt, node)->returning)
+        target = ast_to(delete_stmt, node)->relation;
+    if (!target || strncmp(target->name, "pg_", 3) != 0 ||
+        (target->schema && strcmp(target->schema, "pg_catalog") != 0))
+        return NULL;
+    for (size_t i = 0; i < sizeof catalogs / sizeof *catalogs; i++)
+        if (strcmp(target->name, catalogs[i]) == 0)
+            return target;
+    return NULL;
+}
+
 uint32_t statement_traits(const struct ast_node *node)
 {
     uint32_t traits = kinds[ast_tag_of(node)].traits;
@@ -26,7 +45,7 @@ uint32_t statement_traits(const struct ast_node *node)
     case AST_rename_stmt:
         return traits | (ast_to(rename_stmt, node)->kind == AST_OBJ_ROLE ? STMT_CHANGES_ACCESS : 0);
     default:
-        return traits;
+        return statement_catalog_target(node) ? STMT_DDL : traits;
     }
 }
 

@@ -31,6 +31,10 @@ uint32_t statement_traits(const struct ast_node *node);
  */
 const char *statement_tag(const struct ast_node *node, char tag[COMMAND_TAG_BYTES]);
 
+/* Returns the target of an UPDATE or DELETE that names a system catalog whose changes are
+ * schema changes, or NULL for any other statement. Such a statement has STMT_DDL. */
+struct ast_range_var *statement_catalog_target(const struct ast_node *node);
+
 static inline bool statement_is_plannable(const struct ast_node *node)
 {
     return statement_traits(node) & STMT_QUERY;

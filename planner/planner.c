@@ -150,6 +150,24 @@ static int plan_without_rules(struct binder *b, struct query *q, struct plan *ou
     return plan_bound(b, q, b->arena, out, err);
 }
 
+/* Returns NULL if no parameter has a domain. */
+static const uint32_t *list_declared_params(const struct binder *b)
+{
+    uint32_t *types = NULL;
+    for (uint32_t i = 0; i < b->n_params; i++) {
+        uint32_t declared = i < b->opt->n_param_types ? b->opt->param_types[i] : 0;
+        if (i < b->n_param_domains && b->param_domains[i])
+            declared = b->param_domains[i];
+        if (declared == b->param_types[i] ||
+            catalog_type_base(b->view, declared, NULL) != b->param_types[i])
+            continue;
+        if (!types)
+            types = arena_memdup(b->arena, b->param_types, b->n_params * sizeof *types);
+        types[i] = declared;
+    }
+    return types;
+}
+
 int plan_statement(const struct ast_node *stmt, const struct planner_options *options,
                    struct arena *arena, struct plan *out, struct err *err)
 {
@@ -175,6 +193,8 @@ int plan_statement(const struct ast_node *stmt, const struct planner_options *op
         rc = plan_without_rules(&b, q, out, err);
     if (rc)
         catalog_type_name_error(options->view, err);
+    else
+        out->declared_params = list_declared_params(&b);
     return rc;
 }
 

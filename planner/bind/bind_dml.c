@@ -98,6 +98,16 @@ int bind_default_of(struct binder *b, const struct cat_object *table,
 
 /* ---- the target ---- */
 
+int bind_refuse_catalog_write(const char *catalog, bool is_superuser, struct err *err)
+{
+    if (!is_superuser)
+        return err_set(err, ERR_INSUFFICIENT_PRIVILEGE,
+                       "permission denied: \"%s\" is a system catalog", catalog);
+    err_set(err, ERR_FEATURE_NOT_SUPPORTED, "this change of system catalog \"%s\" is not supported",
+            catalog);
+    return err_hint(err, "Use the matching CREATE, ALTER, DROP or SET command.");
+}
+
 int bind_dml_target(struct binder *b, const struct ast_range_var *rv, const char *verb,
                     struct rel **out, struct err *err)
 {
@@ -107,8 +117,7 @@ int bind_dml_target(struct binder *b, const struct ast_range_var *rv, const char
     const struct cat_object *obj = (*out)->object;
     bind_access_target(*out, verb);
     if (obj->relation->system) {
-        err_set(err, ERR_INSUFFICIENT_PRIVILEGE, "permission denied: \"%s\" is a system catalog",
-                obj->name);
+        bind_refuse_catalog_write(obj->name, role_is_superuser(b->view, b->view->role_oid), err);
         return bind_error(b, &rv->node, err);
     }
     if (obj->relation->kind == 'v') {

@@ -26,6 +26,10 @@ bool bind_writes_in_with(const struct ast_node *query);
 int bind_merge(struct binder *b, struct scope *parent, const struct ast_merge_stmt *stmt,
                struct query **out, struct err *err) MUST_CHECK;
 
+/* Fails with feature_not_supported (0A000) for a superuser, and with insufficient_privilege (42501)
+ * for any other role. */
+int bind_refuse_catalog_write(const char *catalog, bool is_superuser, struct err *err);
+
 /* Binds the target relation of a data-modifying statement. `verb` names the command in error
  * messages, for example "insert into". This function and the next two are exported for MERGE. */
 int bind_dml_target(struct binder *b, const struct ast_range_var *rv, const char *verb,

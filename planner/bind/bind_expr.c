@@ -451,24 +451,30 @@ static int bind_array_as(struct binder *b, struct scope *s, const struct ast_arr
 {
     const struct ast_list *list = a->elements;
     struct expr *e = expr_new(b->arena, EXPR_ARRAY, type, -1, ast_count(list));
-    for (uint32_t i = 0; i < ast_count(list); i++) {
-        struct expr *item;
-        int rc;
-        if (ast_is(array_expr, list->items[i])) {
-            rc = bind_array_as(b, s, ast_to(array_expr, list->items[i]), type, typmod, &item, err);
-        } else {
-            rc = bind_expr(b, s, list->items[i], &item, err);
-            bool inner = rc == 0 && array_element_type(item->type);
-            if (rc == 0)
-                rc = coerce_to(b, item, inner ? type : array_element_type(type), typmod,
-                               COERCE_EXPLICIT, &item, err);
-        }
+    bool is_nested = false;
+    for (uint32_t i = 0; i < e->n_args; i++) {
+        const struct ast_node *item = list->items[i];
+        int rc = ast_is(array_expr, item)
+                     ? bind_array_as(b, s, ast_to(array_expr, item), type, typmod, &e->args[i], err)
+                     : bind_expr(b, s, item, &e->args[i], err);
         if (rc)
             return rc;
-        e->args[i] = item;
+        is_nested |= array_element_type(e->args[i]->type) != 0;
     }
+    for (uint32_t i = 0; i < e->n_args; i++)
+        if (!ast_is(array_expr, list->items[i]) &&
+            coerce_to(b, e->args[i], is_nested ? type : array_element_type(type), typmod,
+                      COERCE_EXPLICIT, &e->args[i], err))
+            return err->code;
     *out = e;
     return 0;
+}
+
+static bool is_polymorphic_container(uint32_t type)
+{
+    return type == TYPE_ANYARRAY || type == TYPE_ANYRANGE || type == TYPE_ANYMULTIRANGE ||
+           type == TYPE_ANYCOMPATIBLEARRAY || type == TYPE_ANYCOMPATIBLERANGE ||
+           type == TYPE_ANYCOMPATIBLEMULTIRANGE;
 }
 
 static int bind_cast(struct binder *b, struct scope *s, const struct ast_type_cast *c,
@@ -490,6 +496,10 @@ static int bind_cast(struct binder *b, struct scope *s, const struct ast_type_ca
     rc = bind_expr(b, s, c->arg, &arg, err);
     if (rc)
         return rc;
+    /* A view that an earlier version stored has a text column for such a null. */
+    if (arg->type == TYPE_UNKNOWN && arg->op == EXPR_CONST && arg->value.null && !b->view_depth &&
+        is_polymorphic_container(type))
+        arg = expr_const_null(b->arena, type, -1);
     if (arg->type != type && arg->type != TYPE_UNKNOWN)
         arg->position = (int32_t)c->node.at + 1;
     rc = coerce_to(b, arg, type, typmod, COERCE_EXPLICIT, out, err);

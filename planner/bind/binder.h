@@ -33,6 +33,8 @@ struct binder {
     uint32_t n_queries; /* with n_rels a bound of how deep the bound tree nests */
     uint32_t *param_types;
     uint32_t n_params, cap_params;
+    uint32_t *param_domains; /* The domain that was inferred for each parameter, or 0. */
+    uint32_t n_param_domains, cap_param_domains;
     uint32_t *depends; /* OIDs */
     uint32_t *locks;   /* enum kv_table_lock of each */
     uint32_t n_depends, cap_depends;

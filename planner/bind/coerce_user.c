@@ -51,6 +51,16 @@ struct expr *bind_domain_typeof(struct binder *b, struct expr *call)
 
 /* ---- domains ---- */
 
+static void infer_param_domain(struct binder *b, uint32_t index, uint32_t declared)
+{
+    while (b->n_param_domains <= index) {
+        b->param_domains = bind_grow(b, b->param_domains, b->n_param_domains, &b->cap_param_domains,
+                                     sizeof *b->param_domains);
+        b->param_domains[b->n_param_domains++] = 0;
+    }
+    b->param_domains[index] = declared;
+}
+
 int coerce_domain(struct binder *b, struct expr *e, uint32_t declared, enum coercion context,
                   struct expr **out, struct err *err)
 {
@@ -68,6 +78,8 @@ int coerce_domain(struct binder *b, struct expr *e, uint32_t declared, enum coer
                 type_name(declared, b->arena));
         return bind_expr_error(b, e, err);
     }
+    if (e->op == EXPR_PARAM && e->type == TYPE_UNKNOWN)
+        infer_param_domain(b, e->index, declared);
     int rc = coerce_to(b, e, base, typmod, context, &e, err);
     if (!rc)
         rc = b->check_domain(b, &e, declared, err);

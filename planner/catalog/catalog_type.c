@@ -53,8 +53,14 @@ static uint32_t find_in(const struct catalog_view *v, uint32_t schema, const cha
     uint32_t type = find_plain(v, schema, name);
     if (type || name[0] != '_')
         return type;
-    type = find_plain(v, schema, name + 1);
-    return type ? type | USER_TYPE_ARRAY : 0;
+    /* This reverses catalog_type_name_in. */
+    for (uint32_t free_count = 1; *name == '_';) {
+        type = find_plain(v, schema, ++name);
+        free_count = type ? free_count - 1 : free_count + 1;
+        if (!free_count)
+            return type | USER_TYPE_ARRAY;
+    }
+    return 0;
 }
 
 uint32_t catalog_type_named(const struct catalog_view *v, const char *schema, const char *name)
@@ -97,6 +103,21 @@ const char *catalog_type_name(const struct cat_object *obj, uint32_t type, char 
     if (!(type & USER_TYPE_ARRAY))
         return obj->name;
     snprintf(out, 64, "_%.*s", (int)utf8_cut(obj->name, strlen(obj->name), 62), obj->name);
+    return out;
+}
+
+const char *catalog_type_name_in(const struct catalog_view *v, const struct cat_object *obj,
+                                 uint32_t type, char out[64])
+{
+    if (!(type & USER_TYPE_ARRAY))
+        return obj->name;
+    /* Each type that has one of the candidate names needs a free name for its own array first. */
+    for (size_t count = 1, needed = 1; needed && count < 64; count++) {
+        out[count - 1] = '_';
+        (void)snprintf(out + count, 64 - count, "%.*s",
+                       (int)utf8_cut(obj->name, strlen(obj->name), 63 - count), obj->name);
+        needed = find_plain(v, obj->namespace_oid, out) ? needed + 1 : needed - 1;
+    }
     return out;
 }
 

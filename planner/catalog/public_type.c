@@ -1,4 +1,4 @@
-/* public_type.c: maps between the compiled-in and the public OIDs of array types. */
+/* public_type.c: maps between the compiled-in and the public OIDs of types. */
 #include "planner/catalog/public_type.h"
 
 #include "planner/catalog/catalog_extension.h"
@@ -6,23 +6,25 @@
 #include "types/type/array.h"
 #include "types/type/user_type.h"
 
-static const char attribute[] = "public_array_oids";
+static const char for_arrays[] = "public_array_oids", for_all[] = "public_type_oids";
 
-void public_type_enable(struct cat_object *extension)
+void public_type_raise_arrays(struct cat_object *extension)
 {
-    cat_set_attribute(extension, attribute, "true");
+    cat_set_attribute(extension, for_arrays, "true");
+}
+
+void public_type_set_high(struct cat_object *extension, bool is_high)
+{
+    cat_set_attribute(extension, for_all, is_high ? "true" : NULL);
 }
 
 uint32_t public_type_oid(const struct catalog_view *view, uint32_t type)
 {
-    uint32_t element = extension_has(type) ? array_element_type(type) : 0;
-    const struct cat_object *extension = element ? catalog_extension(view, type) : NULL;
-    return extension && cat_attribute(extension, attribute) ? element | USER_TYPE_ARRAY : type;
-}
-
-uint32_t public_type_resolve(uint32_t oid)
-{
-    uint32_t element = oid ^ USER_TYPE_ARRAY;
-    const struct type_info *info = extension_has(element) ? type_info(element) : NULL;
-    return info && info->array ? info->array : oid;
+    const struct cat_object *extension = extension_has(type) ? catalog_extension(view, type) : NULL;
+    if (!extension)
+        return type;
+    uint32_t element = array_element_type(type);
+    if (cat_attribute(extension, for_all))
+        return element ? element | USER_TYPE_ARRAY : type | USER_TYPE_ENUM;
+    return element && cat_attribute(extension, for_arrays) ? element | USER_TYPE_ARRAY : type;
 }

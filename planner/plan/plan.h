@@ -246,6 +246,8 @@ struct plan {
     uint64_t hash; /* of the bytes */
     /* Of the planner, and not among the bytes: a privilege that the role lacks. NULL: none. */
     const struct err *refusal;
+    /* The types of the parameters with their domains, or NULL. They are not among the bytes. */
+    const uint32_t *declared_params;
 };
 
 #define plan_at(plan, off, type) ((const type *)(const void *)((plan)->data + (off)))

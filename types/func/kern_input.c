@@ -3,7 +3,6 @@
 #include "types/func/input_error.h"
 #include "types/func/kern_row.h"
 #include "types/stored/stored_name.h"
-#include "types/type/extension.h"
 #include "types/type/record.h"
 #include "types/type/user_type.h"
 
@@ -21,12 +20,10 @@ static int find_type(struct kern_row *r, struct user_field *out, struct err *err
     declared.u.i64 = element ? element : type;
     if (kern_row_call(r, FUNC_PG_BASETYPE, &declared, &base, err))
         return err->code;
-    uint32_t plain = (uint32_t)base.u.i64;
-    if (extension_has(plain ^ USER_TYPE_ARRAY)) /* Clients see this array under another OID. */
-        plain = array_type_of(plain ^ USER_TYPE_ARRAY);
+    uint32_t plain = public_type_resolve((uint32_t)base.u.i64);
     out->type = element ? array_type_of(plain) : plain;
     out->typmod = typmod.u.i32;
-    out->domain = base.u.i64 == declared.u.i64 ? 0 : type;
+    out->domain = plain == public_type_resolve((uint32_t)declared.u.i64) ? 0 : type;
     return 0;
 }
 

@@ -18,6 +18,23 @@ static const struct index_option gin_options[] = {
     {"fastupdate", .words = TRUTHS}, {"gin_pending_list_limit", 64, INT32_MAX}, {NULL}};
 static const struct index_option brin_options[] = {
     {"pages_per_range", 1, 131072}, {"autosummarize", .words = TRUTHS}, {NULL}};
+static const struct index_option bloom_options[] = {{"length", 1, 4096}, {"col1", 1, 4095},
+                                                    {"col2", 1, 4095},   {"col3", 1, 4095},
+                                                    {"col4", 1, 4095},   {"col5", 1, 4095},
+                                                    {"col6", 1, 4095},   {"col7", 1, 4095},
+                                                    {"col8", 1, 4095},   {"col9", 1, 4095},
+                                                    {"col10", 1, 4095},  {"col11", 1, 4095},
+                                                    {"col12", 1, 4095},  {"col13", 1, 4095},
+                                                    {"col14", 1, 4095},  {"col15", 1, 4095},
+                                                    {"col16", 1, 4095},  {"col17", 1, 4095},
+                                                    {"col18", 1, 4095},  {"col19", 1, 4095},
+                                                    {"col20", 1, 4095},  {"col21", 1, 4095},
+                                                    {"col22", 1, 4095},  {"col23", 1, 4095},
+                                                    {"col24", 1, 4095},  {"col25", 1, 4095},
+                                                    {"col26", 1, 4095},  {"col27", 1, 4095},
+                                                    {"col28", 1, 4095},  {"col29", 1, 4095},
+                                                    {"col30", 1, 4095},  {"col31", 1, 4095},
+                                                    {"col32", 1, 4095},  {NULL}};
 static const struct index_option hnsw_options[] = {
     {"m", 2, 100, 16}, {"ef_construction", 4, 1000, 64}, {NULL}};
 static const struct index_option ivfflat_options[] = {{"lists", 1, 32768, 100}, {NULL}};
@@ -30,6 +47,7 @@ static const struct index_method_info methods[] = {
     {INDEX_GIN, 333, "gin", gin_options, false, false, true, false, false},
     {INDEX_BRIN, 335, "brin", brin_options, false, false, true, false, false},
     {INDEX_SPGIST, 334, "spgist", fill_options, false, false, false, true, true},
+    {INDEX_BLOOM, 9402, "bloom", bloom_options, .can_several = true},
     {INDEX_IVFFLAT, 9701, "ivfflat", ivfflat_options, .can_exclude = true,
      .orders_by_distance = true},
     {INDEX_HNSW, 9703, "hnsw", hnsw_options, .can_exclude = true, .orders_by_distance = true},
@@ -47,6 +65,8 @@ static const struct item_class classes[] = {
     {9290, 9291, "gist__int_ops", INDEX_GIST, TYPE_INT4_ARRAY, true, &item_support_ints, 13},
     {9292, 9293, "gist__intbig_ops", INDEX_GIST, TYPE_INT4_ARRAY, false, &item_support_ints, 13},
     {9294, 9295, "gin__int_ops", INDEX_GIN, TYPE_INT4_ARRAY, false, &item_support_ints, 13},
+    {9410, 9411, "int4_ops", INDEX_BLOOM, TYPE_INT4, true, NULL, 14},
+    {9412, 9413, "text_ops", INDEX_BLOOM, TYPE_TEXT, true, NULL, 14},
     {9710, 9711, "vector_l2_ops", INDEX_HNSW, TYPE_VECTOR, false, NULL, 13, 9510, ANN_L2},
     {9712, 9713, "vector_ip_ops", INDEX_HNSW, TYPE_VECTOR, false, NULL, 13, 9511,
      ANN_INNER_PRODUCT},

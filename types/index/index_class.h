@@ -16,6 +16,7 @@ enum index_method { /* The values are the OIDs in pg_am. */
                     INDEX_GIN = 2742,
                     INDEX_BRIN = 3580,
                     INDEX_SPGIST = 4000,
+                    INDEX_BLOOM = 9401,
                     INDEX_IVFFLAT = 9700,
                     INDEX_HNSW = 9702,
 };

@@ -579,7 +579,7 @@ int array_send(const struct type_env *env, const struct bytes_view *v, struct bu
         nulls |= d.null;
     buf_put_be32(out, a.n_dims);
     buf_put_be32(out, nulls);
-    buf_put_be32(out, a.elem);
+    buf_put_be32(out, type_public_oid(env, a.elem));
     for (uint32_t i = 0; i < a.n_dims; i++) {
         buf_put_be32(out, (uint32_t)a.dims[i]);
         buf_put_be32(out, (uint32_t)a.lower[i]);

@@ -2,7 +2,6 @@
 
 #include "base/runtime/compute.h"
 #include "types/type/array.h"
-#include "types/type/extension.h"
 #include "types/type/scalar/scalar_io.h"
 #include "types/type/user_type.h"
 
@@ -148,13 +147,6 @@ int record_out(const struct type_env *env, const struct bytes_view *v, struct bu
     return rc;
 }
 
-static uint32_t find_public_oid(const struct type_env *env, uint32_t type)
-{
-    const struct user_type_names *names =
-        extension_has(type) && env->names ? env->names->user : NULL;
-    return names && names->public_oid_of ? names->public_oid_of(env->names_ctx, type) : type;
-}
-
 /* The number of fields; of each its type, length (-1: null) and value. */
 int record_send(const struct type_env *env, const struct bytes_view *v, struct buf *out,
                 struct err *err)
@@ -165,7 +157,7 @@ int record_send(const struct type_env *env, const struct bytes_view *v, struct b
         return err_set(err, ERR_DATA_CORRUPTED, "malformed record");
     buf_put_be32(out, r.n);
     while (record_next(&r, &f)) {
-        buf_put_be32(out, find_public_oid(env, f.type));
+        buf_put_be32(out, type_public_oid(env, f.type));
         size_t at = out->len;
         buf_put_be32(out, UINT32_MAX);
         if (f.value.null)

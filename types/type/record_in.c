@@ -205,9 +205,7 @@ int record_send_named(const struct type_env *env, uint32_t type, const struct by
     uint32_t n = names->fields_of(env->names_ctx, type, &arena, &fields);
     for (uint32_t i = 0; i < n && at < out->len; i++) {
         uint8_t *field = out->data + at;
-        bool is_declared =
-            load_be32(field) == fields[i].type ||
-            load_be32(field) == (array_element_type(fields[i].type) | USER_TYPE_ARRAY);
+        bool is_declared = public_type_resolve(load_be32(field)) == fields[i].type;
         uint32_t domain = is_declared ? fields[i].domain : 0;
         uint32_t len = load_be32(field + sizeof domain);
         if (domain)

@@ -299,6 +299,9 @@ static int reg_in(const struct type_env *env, uint32_t oid, const char *text, si
     else
         rc = err_set(err, ERR_INVALID_TEXT_REPRESENTATION,
                      "invalid input syntax for type %s: \"%.*s\"", t->name, err_shown(len), text);
+    /* A stored constant has the OID that its type showed at that time. */
+    if (oid == TYPE_REGTYPE && digits && env->names && env->names->oid_of)
+        value = type_public_oid(env, public_type_resolve(value));
     if (rc == 0)
         *out = datum_i64(value);
     return rc;

@@ -6,6 +6,7 @@
 
 #include "base/runtime/compute.h"
 #include "types/stored/stored_name.h"
+#include "types/type/extension.h"
 
 static const struct type_info enum_info = {.oid = TYPE_ANYENUM,
                                            .name = "anyenum",
@@ -204,4 +205,21 @@ int enum_out(const struct type_env *env, uint32_t type, int64_t place, struct bu
         return err_set(err, ERR_INVALID_BINARY_REPRESENTATION,
                        "invalid internal value for enum: %lld", (long long)place);
     return 0;
+}
+
+uint32_t type_public_oid(const struct type_env *env, uint32_t type)
+{
+    const struct user_type_names *names =
+        extension_has(type) && env->names ? env->names->user : NULL;
+    return names && names->public_oid_of ? names->public_oid_of(env->names_ctx, type) : type;
+}
+
+uint32_t public_type_resolve(uint32_t oid)
+{
+    bool is_array = oid & USER_TYPE_ARRAY;
+    uint32_t element = oid ^ (is_array ? USER_TYPE_ARRAY : USER_TYPE_ENUM);
+    const struct type_info *info = extension_has(element) ? type_info(element) : NULL;
+    if (!info || !info->array)
+        return oid;
+    return is_array ? info->array : element;
 }

@@ -123,6 +123,11 @@ struct user_type_names {
     uint32_t (*public_oid_of)(void *ctx, uint32_t type);
 };
 
+/* Returns the OID that clients see for a type (planner/catalog/public_type.h). */
+uint32_t type_public_oid(const struct type_env *env, uint32_t type);
+/* Returns the type that a client means by an OID. */
+uint32_t public_type_resolve(uint32_t oid);
+
 /* Equal to type_env_default, except that enum labels are written as markers. */
 extern const struct type_env type_env_stored;
 

@@ -8,6 +8,7 @@
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/privilege/policy.h"
 #include "planner/catalog/system/object_address.h"
+#include "planner/catalog/system_layout.h"
 #include "types/type/array.h"
 
 /* ---- access control lists ---- */
@@ -59,6 +60,11 @@ void system_row_acl(struct system_rows *rows, const char *column, enum acl_kind 
     struct acl_subject subject;
     if (!system_row_wants(rows, column) || !acl_subject_find(rows->view, kind, oid, &subject))
         return;
+    if (subject.is_built_in && subject.kind == ACL_OF_TABLE && !attnum) {
+        struct acl current = acl_current(&subject, 0, rows->arena);
+        put_acl(rows, column, &current);
+        return;
+    }
     /* An array type shares its element type's ACL, and the relation of a composite type shares the
      * type's. Neither shows an ACL of its own. */
     if (kind == ACL_OF_TYPE ? !array_element_type(oid) : subject.kind != ACL_OF_TYPE)
@@ -93,7 +99,19 @@ void make_pg_parameter_acl(struct system_rows *rows)
     }
 }
 
-/* Generates pg_init_privs, with the initial ACL of each built-in object whose ACL was changed.
+static void add_initial_privileges(struct system_rows *rows, uint32_t class_oid,
+                                   struct acl_subject subject)
+{
+    subject.lists = NULL;
+    struct acl initial = acl_current(&subject, 0, rows->arena);
+    system_row_begin(rows);
+    system_row_int(rows, "objoid", subject.oid);
+    system_row_int(rows, "classoid", class_oid);
+    system_row_char(rows, "privtype", 'i');
+    put_acl(rows, "initprivs", &initial);
+}
+
+/* Generates pg_init_privs, with the initial ACL of each built-in object that shows an ACL.
  * pg_dump dumps the difference between the two. */
 void make_pg_init_privs(struct system_rows *rows)
 {
@@ -111,13 +129,13 @@ void make_pg_init_privs(struct system_rows *rows)
         if (!class_oid || !acl_subject_find(rows->view, kind,
                                             (uint32_t)strtoul(obj->name + 1, NULL, 10), &subject))
             continue;
-        subject.lists = NULL;
-        struct acl initial = acl_current(&subject, 0, rows->arena);
-        system_row_begin(rows);
-        system_row_int(rows, "objoid", subject.oid);
-        system_row_int(rows, "classoid", class_oid);
-        system_row_char(rows, "privtype", 'i');
-        put_acl(rows, "initprivs", &initial);
+        add_initial_privileges(rows, class_oid, subject);
+    }
+    for (uint32_t at = 0; (obj = system_layout_next_table(rows->view->pg_version, &at));) {
+        struct acl_subject subject;
+        if (obj->namespace_oid != OID_INFORMATION_SCHEMA && cat_object_type(obj) &&
+            acl_subject_of(rows->view, obj, &subject) && !subject.lists)
+            add_initial_privileges(rows, CLASS_RELATION, subject);
     }
 }
 

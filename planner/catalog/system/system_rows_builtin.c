@@ -38,7 +38,7 @@ static void add_proc(struct system_rows *rows, const struct func_info *f)
     system_row_int(rows, "prolang", LANGUAGE_INTERNAL);
     system_row_float(rows, "procost", f->cost);
     system_row_float(rows, "prorows", f->flags & FUNC_RETSET ? 1000 : 0);
-    system_row_int(rows, "provariadic", f->variadic);
+    system_row_int(rows, "provariadic", public_type_oid(rows->view, f->variadic));
     system_row_char(rows, "prokind", f->kind);
     system_row_bool(rows, "proleakproof", f->flags & FUNC_LEAKPROOF);
     system_row_bool(rows, "proisstrict", f->flags & FUNC_STRICT);
@@ -163,7 +163,7 @@ static void add_opclass(struct system_rows *rows, const struct opclass_info *o)
     system_row_int(rows, "opcnamespace", catalog_builtin_schema(rows->view, o->oid));
     system_row_int(rows, "opcowner", OID_ROLE_CAIRN);
     system_row_int(rows, "opcfamily", o->family);
-    system_row_int(rows, "opcintype", o->type);
+    system_row_int(rows, "opcintype", public_type_oid(rows->view, o->type));
     system_row_bool(rows, "opcdefault", o->is_default);
 }
 
@@ -247,8 +247,8 @@ static void add_distance_operators(struct system_rows *rows, uint32_t oid)
         system_row_begin(rows);
         system_row_int(rows, "oid", oid++);
         system_row_int(rows, "amopfamily", c->family);
-        system_row_int(rows, "amoplefttype", c->type);
-        system_row_int(rows, "amoprighttype", c->type);
+        system_row_int(rows, "amoplefttype", public_type_oid(rows->view, c->type));
+        system_row_int(rows, "amoprighttype", public_type_oid(rows->view, c->type));
         system_row_int(rows, "amopstrategy", 1);
         system_row_char(rows, "amoppurpose", 'o');
         system_row_int(rows, "amopopr", c->distance);
@@ -272,8 +272,8 @@ void make_pg_amop(struct system_rows *rows)
             system_row_begin(rows);
             system_row_int(rows, "oid", 13600 + number++);
             system_row_int(rows, "amopfamily", o[i].family);
-            system_row_int(rows, "amoplefttype", o[i].type);
-            system_row_int(rows, "amoprighttype", o[i].type);
+            system_row_int(rows, "amoplefttype", public_type_oid(rows->view, o[i].type));
+            system_row_int(rows, "amoprighttype", public_type_oid(rows->view, o[i].type));
             system_row_int(rows, "amopstrategy", o[i].method == AM_HASH ? 1 : s + 1);
             system_row_char(rows, "amoppurpose", 's');
             system_row_int(rows, "amopopr", opers[s]);
@@ -293,8 +293,8 @@ void make_pg_amproc(struct system_rows *rows)
         system_row_begin(rows);
         system_row_int(rows, "oid", 15600 + i);
         system_row_int(rows, "amprocfamily", o[i].family);
-        system_row_int(rows, "amproclefttype", o[i].type);
-        system_row_int(rows, "amprocrighttype", o[i].type);
+        system_row_int(rows, "amproclefttype", public_type_oid(rows->view, o[i].type));
+        system_row_int(rows, "amprocrighttype", public_type_oid(rows->view, o[i].type));
         system_row_int(rows, "amprocnum", 1);
         system_row_int(rows, "amproc", o[i].cmp);
     }
@@ -323,7 +323,7 @@ void make_pg_aggregate(struct system_rows *rows)
         system_row_char(rows, "aggfinalmodify", 'r');
         system_row_char(rows, "aggmfinalmodify", 'r');
         system_row_int(rows, "aggsortop", a[i].sort_oper);
-        system_row_int(rows, "aggtranstype", a[i].trans_type);
+        system_row_int(rows, "aggtranstype", public_type_oid(rows->view, a[i].trans_type));
     }
 }
 

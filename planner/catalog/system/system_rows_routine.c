@@ -45,7 +45,8 @@ static void add_params(struct system_rows *rows, const struct cat_function *f)
         if (cat_param_is_input(p))
             inputs[n_inputs++] = public_type_oid(rows->view, p->type);
         if (p->mode == 'v')
-            system_row_int(rows, "provariadic", routine_variadic_element(p->type));
+            system_row_int(rows, "provariadic",
+                           public_type_oid(rows->view, routine_variadic_element(p->type)));
         const char *own = bound_typed_default(rows->arena, p->default_expr, p->type);
         if (own) /* pg_get_expr splits a list at this separator. */
             defaults = n_defaults++ ? arena_printf(rows->arena, "%s\x1f%s", defaults, own) : own;

@@ -35,7 +35,7 @@ static void add_type(struct system_rows *rows, const struct type_info *t,
     system_row_char(rows, "typdelim", t->delim);
     system_row_int(rows, "typrelid", t->relid);
     system_row_int(rows, "typsubscript", t->subscript);
-    system_row_int(rows, "typelem", t->elem);
+    system_row_int(rows, "typelem", public_type_oid(rows->view, t->elem));
     system_row_int(rows, "typarray", public_type_oid(rows->view, t->array));
     system_row_int(rows, "typinput", t->in);
     system_row_int(rows, "typoutput", t->out);
@@ -92,7 +92,7 @@ static void add_stored(struct system_rows *rows, const struct cat_object *obj, u
         system_row_text(rows, "typdefaultbin", bound);
         add_default(rows, bound);
     }
-    array.name = catalog_type_name(obj, array.oid, name);
+    array.name = catalog_type_name_in(rows->view, obj, array.oid, name);
     array.align = t.align == 'd' ? 'd' : 'i';
     array.collation = t.collation;
     add_type(rows, &array, obj);
@@ -144,8 +144,8 @@ static void add_stored_types(struct system_rows *rows, const struct system_rows 
             add_stored(rows, obj, cat_object_type(obj));
 }
 
-/* Adds the user-defined types that may match the requested name. An array type's name is an
- * underscore followed by its element type's name, truncated if it is long, so the element's name is
+/* Adds the user-defined types that may match the requested name. An array type's name is
+ * underscores followed by its element type's name, truncated if it is long, so the element's name is
  * looked up too. */
 static void add_wanted_types(struct system_rows *rows)
 {
@@ -157,7 +157,7 @@ static void add_wanted_types(struct system_rows *rows)
     if (rows->prefix && rows->prefix[0] == '_')
         wanted.prefix = NULL;
     add_stored_types(rows, &wanted);
-    if (may_be_array && wanted.name) {
+    while (wanted.name && wanted.name[0] == '_') {
         wanted.name++;
         add_stored_types(rows, &wanted);
     }

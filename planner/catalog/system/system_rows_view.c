@@ -5,6 +5,7 @@
 
 #include "planner/catalog/collation.h"
 #include "planner/catalog/database.h"
+#include "planner/catalog/database_template.h"
 #include "planner/catalog/deparse/extended_statistics.h"
 #include "planner/catalog/deparse/rule.h"
 #include "planner/catalog/deparse/system_def.h"
@@ -262,39 +263,43 @@ static bool has_login_trigger(const struct system_rows *rows, uint32_t db_oid)
     return false;
 }
 
+static void add_database(struct system_rows *rows, const struct cat_object *obj)
+{
+    system_row_begin(rows);
+    system_row_int(rows, "oid", obj->oid);
+    system_row_text(rows, "datname", obj->name);
+    system_row_int(rows, "datdba", obj->owner);
+    system_row_acl(rows, "datacl", ACL_OF_DATABASE, obj->oid, 0);
+    system_row_int(rows, "encoding", 6);
+    struct database_locale locale = database_locale_get(obj);
+    bool is_builtin = locale.builtin && rows->view->pg_version >= PG_18;
+    if (is_builtin) /* Its locale names are not valid for the C library. */
+        locale.collate = locale.ctype = "C";
+    system_row_char(rows, "datlocprovider", is_builtin ? 'b' : locale.icu_locale ? 'i' : 'c');
+    struct database_attributes attributes = database_attributes_get(obj);
+    system_row_bool(rows, "datistemplate", attributes.is_template);
+    if (system_row_wants(rows, "dathasloginevt"))
+        system_row_bool(rows, "dathasloginevt", has_login_trigger(rows, obj->oid));
+    system_row_bool(rows, "datallowconn", attributes.allows_connections);
+    system_row_int(rows, "datconnlimit", attributes.connection_limit);
+    system_row_int(rows, "datfrozenxid", FIRST_XID);
+    system_row_int(rows, "datminmxid", FIRST_MULTIXACT_ID);
+    system_row_int(rows, "dattablespace", 1663);
+    system_row_text(rows, "datcollate", locale.collate ? locale.collate : DATABASE_LOCALE_DEFAULT);
+    system_row_text(rows, "datctype", locale.ctype ? locale.ctype : DATABASE_LOCALE_DEFAULT);
+    system_row_text(rows, "daticulocale", locale.icu_locale);
+    system_row_text(rows, "datlocale", is_builtin ? locale.builtin : locale.icu_locale);
+    system_row_text(rows, "daticurules", database_locale_tailoring(&locale));
+    system_row_text(rows, "datcollversion", locale.version);
+}
+
 void make_pg_database(struct system_rows *rows)
 {
-    uint64_t at = 0;
     const struct cat_object *obj;
-    while ((obj = catalog_view_next(rows->view, CLASS_DATABASE, &at))) {
-        system_row_begin(rows);
-        system_row_int(rows, "oid", obj->oid);
-        system_row_text(rows, "datname", obj->name);
-        system_row_int(rows, "datdba", obj->owner);
-        system_row_acl(rows, "datacl", ACL_OF_DATABASE, obj->oid, 0);
-        system_row_int(rows, "encoding", 6);
-        struct database_locale locale = database_locale_get(obj);
-        bool is_builtin = locale.builtin && rows->view->pg_version >= PG_18;
-        if (is_builtin) /* Its locale names are not valid for the C library. */
-            locale.collate = locale.ctype = "C";
-        system_row_char(rows, "datlocprovider", is_builtin ? 'b' : locale.icu_locale ? 'i' : 'c');
-        struct database_attributes attributes = database_attributes_get(obj);
-        system_row_bool(rows, "datistemplate", attributes.is_template);
-        if (system_row_wants(rows, "dathasloginevt"))
-            system_row_bool(rows, "dathasloginevt", has_login_trigger(rows, obj->oid));
-        system_row_bool(rows, "datallowconn", attributes.allows_connections);
-        system_row_int(rows, "datconnlimit", attributes.connection_limit);
-        system_row_int(rows, "datfrozenxid", FIRST_XID);
-        system_row_int(rows, "datminmxid", FIRST_MULTIXACT_ID);
-        system_row_int(rows, "dattablespace", 1663);
-        system_row_text(rows, "datcollate",
-                        locale.collate ? locale.collate : DATABASE_LOCALE_DEFAULT);
-        system_row_text(rows, "datctype", locale.ctype ? locale.ctype : DATABASE_LOCALE_DEFAULT);
-        system_row_text(rows, "daticulocale", locale.icu_locale);
-        system_row_text(rows, "datlocale", is_builtin ? locale.builtin : locale.icu_locale);
-        system_row_text(rows, "daticurules", database_locale_tailoring(&locale));
-        system_row_text(rows, "datcollversion", locale.version);
-    }
+    for (uint64_t at = 0; (obj = catalog_view_next(rows->view, CLASS_DATABASE, &at));)
+        add_database(rows, obj);
+    if (database_named(rows->view, database_template0.name) == &database_template0)
+        add_database(rows, &database_template0);
 }
 
 static void add_namespace(struct system_rows *rows, uint32_t oid, const char *name, uint32_t owner)

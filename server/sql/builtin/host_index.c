@@ -14,7 +14,7 @@ struct property {
 static const struct property method_properties[] = {
     {"can_order", {INDEX_BTREE}},
     {"can_unique", {INDEX_BTREE}},
-    {"can_multi_col", {INDEX_BTREE, INDEX_GIST, INDEX_GIN, INDEX_BRIN}},
+    {"can_multi_col", {INDEX_BTREE, INDEX_GIST, INDEX_GIN, INDEX_BRIN, INDEX_BLOOM}},
     {"can_exclude", {INDEX_HNSW, INDEX_IVFFLAT, INDEX_BTREE, INDEX_HASH, INDEX_GIST, INDEX_SPGIST}},
     {"can_include", {INDEX_BTREE, INDEX_GIST, INDEX_SPGIST}},
     {NULL}};

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "planner/catalog/database_template.h"
 #include "planner/catalog/privilege/acl.h"
 #include "planner/catalog/privilege/policy.h"
 #include "planner/catalog/public_type.h"
@@ -84,7 +85,7 @@ static int find_named(struct host_answer *a, enum acl_kind kind, const char *nam
         return *oid ? 0
                     : err_set(err, ERR_INVALID_SCHEMA_NAME, "schema \"%s\" does not exist", name);
     case ACL_OF_DATABASE:
-        if (!(obj = catalog_view_named(a->view, CLASS_DATABASE, 0, name)))
+        if (!(obj = database_named(a->view, name)))
             return err_set(err, ERR_INVALID_CATALOG_NAME, "database \"%s\" does not exist", name);
         break;
     case ACL_OF_FUNCTION:

@@ -1,6 +1,7 @@
 /* host_size.c: adds up the sizes of tablets for relations, databases and tablespaces. */
 #include "server/sql/builtin/host_size.h"
 
+#include "planner/catalog/database_template.h"
 #include "server/sql/monitor/stat_snapshot.h"
 #include "storage/kv_temp.h"
 
@@ -107,13 +108,12 @@ static int answer_relation(const struct sizing *z, enum host_func func, struct e
 static int answer_database(const struct sizing *z, bool is_named, struct err *err)
 {
     struct host_answer *a = z->answer;
-    const struct cat_object *database =
-        is_named ? catalog_view_named(a->view, CLASS_DATABASE, 0, arg_text(a, 0))
-                 : catalog_view_object(a->view, arg_oid(a, 0));
+    const struct cat_object *database = is_named ? database_named(a->view, arg_text(a, 0))
+                                                 : database_by_oid(a->view, arg_oid(a, 0));
     if (!database && is_named)
         return err_set(err, ERR_INVALID_CATALOG_NAME, "database \"%s\" does not exist",
                        arg_text(a, 0));
-    if (database && database->class_oid == CLASS_DATABASE)
+    if (database)
         answer_int(a, sum_database(z, database->oid));
     else
         answer_null(a);

@@ -138,8 +138,8 @@ static int bind_types(struct utility_run *u, struct prepared *pr, const struct a
     pr->n_types = n;
     for (uint32_t i = 0; i < n; i++) {
         int32_t typmod;
-        int rc = bind_type_name(&options, ast_to(type_name, types->items[i]), &pr->arena,
-                                &pr->types[i], &typmod, err);
+        int rc = bind_declared_type(&options, ast_to(type_name, types->items[i]), &pr->arena,
+                                    &pr->types[i], &typmod, err);
         if (rc)
             return rc;
     }

@@ -4,7 +4,9 @@
 #include <string.h>
 #include <strings.h>
 
+#include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/database.h"
+#include "planner/catalog/public_type.h"
 #include "server/sql/ddl/common/ddl_access.h"
 #include "server/sql/ddl/ddl_database_locale.h"
 #include "storage/kv_cluster_version.h"
@@ -149,6 +151,30 @@ int ddl_database_apply_options(struct ddl *d, struct cat_object *database,
     return rc ? rc : store_attributes(d, database, attributes, err);
 }
 
+/* The choice is stored with each extension, so that templates and backups carry it. */
+static int switch_type_oids(struct ddl *d, const struct cat_object *database, const char *value,
+                            struct err *err)
+{
+    if (!value || !is_among(d, value, " high low "))
+        return err_set(err, ERR_INVALID_PARAMETER_VALUE,
+                       "extension_type_oids must be \"high\" or \"low\"");
+    if (database->oid != d->s->db_oid)
+        return session_unsupported(err, "changing extension_type_oids of another database");
+    int rc = kv_level_known(d->task, d->s->node->kv, CATALOG_CONVENTIONS_LEVEL,
+                            "change the OIDs of types", err);
+    const struct cat_object *old;
+    for (uint64_t at = 0; !rc && (old = catalog_view_next(d->view, CLASS_EXTENSION, &at));) {
+        if (!extension_named(old->name))
+            continue;
+        if (ddl_lock_object(d, old->oid, KV_SHARE_UPDATE_EXCLUSIVE, err))
+            return err->code;
+        struct cat_object *copy = cat_object_copy(old);
+        public_type_set_high(copy, is_among(d, value, " high "));
+        rc = ddl_put(d, old, copy, err);
+    }
+    return rc;
+}
+
 int ddl_alter_database(struct ddl *d, const struct ast_alter_database_stmt *stmt, struct err *err)
 {
     const struct cat_object *old = NULL;
@@ -165,6 +191,8 @@ int ddl_alter_database(struct ddl *d, const struct ast_alter_database_stmt *stmt
             rc = read_attribute(option, &attributes, err);
         else if (is_named(option, "tablespace"))
             rc = option_check_tablespace(option_value(option, d->arena), err);
+        else if (is_named(option, "extension_type_oids"))
+            rc = switch_type_oids(d, old, option_value(option, d->arena), err);
         else
             rc = refuse_unknown(d, option, err);
     }

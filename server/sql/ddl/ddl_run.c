@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "parser/statement_kind.h"
+#include "server/sql/ddl/catalog_write/catalog_write.h"
 #include "server/sql/ddl/common/ddl_access.h"
 #include "server/sql/ddl/common/ddl_int.h"
 #include "server/sql/ddl/common/ddl_temp.h"
@@ -22,6 +23,8 @@ static int dispatch(struct ddl *d, const struct ast_node *stmt, struct err *err)
         return function(d, ast_to(node, stmt), err);
 #include "parser/statement.def"
     default:
+        if (statement_catalog_target(stmt))
+            return catalog_write_run(d, stmt, ddl_run_command, err);
         if (bug_if(!ast_is(select_stmt, stmt), err))
             return err->code;
         return ddl_create_table_as(d, stmt, ast_to(select_stmt, stmt)->into, false, err);

@@ -7,6 +7,7 @@
 #include "base/runtime/compute.h"
 #include "base/utf8.h"
 #include "server/sql/backup/backup_call.h"
+#include "server/sql/ddl/catalog_write/catalog_write.h"
 #include "server/sql/dispatch/forward.h"
 #include "server/sql/dispatch/lock_wait_log.h"
 #include "server/sql/dispatch/log_statement.h"
@@ -252,6 +253,12 @@ static int plan_once(struct task *task, struct session *s, struct prepared *p, s
     return rc;
 }
 
+/* Returns the part of a utility statement that can have parameters, or NULL. */
+static const struct ast_node *find_query(const struct ast_node *node)
+{
+    return statement_catalog_target(node) ? node : utility_query(node);
+}
+
 /* The parameters of a utility statement are those of the query within. It is planned from a tree of
  * its own: planning marks one. */
 static int infer_params(struct task *task, struct session *s, struct prepared *p, struct err *err)
@@ -260,8 +267,12 @@ static int infer_params(struct task *task, struct session *s, struct prepared *p
     inner->whole = p->whole;
     inner->whole_len = p->whole_len;
     int rc = prepared_need_ast(task, s, inner, err);
-    if (!rc) {
-        struct ast_node *query = (struct ast_node *)utility_query(inner->node);
+    struct ast_node *query = rc ? NULL : (struct ast_node *)find_query(inner->node);
+    if (query && statement_catalog_target(query)) {
+        inner->composed = true;
+        rc = catalog_write_query(s, &inner->arena, &query, err);
+    }
+    if (!rc && query) {
         if (ast_is(select_stmt, query))
             ast_to(select_stmt, query)->into = NULL;
         inner->node = query;
@@ -295,7 +306,7 @@ static int analyze_utility(struct task *task, struct session *s, struct prepared
     if (s->txn.block == TXN_FAILED)
         return 0;
     int rc = refresh_view(task, s, p->whole, p->whole_len, err);
-    if (!rc && utility_query(p->node)) {
+    if (!rc && find_query(p->node)) {
         txn_enter(s, false);
         rc = infer_params(task, s, p, err);
     }
@@ -519,7 +530,7 @@ int session_describe_statement(struct task *task, struct session *s, const char 
         return txn_check_allowed(s, prepared_need_ast(task, s, p, err) ? NULL : p->node, err);
     static const uint32_t none;
     *shape = &p->shape;
-    *types = p->types ? p->types : &none;
+    *types = p->declared_types ? p->declared_types : p->types ? p->types : &none;
     *n_types = p->n_types;
     return p->plannable ? plan_once(task, s, p, err) : 0;
 }
@@ -556,7 +567,7 @@ static int run_utility(struct task *task, struct session *s, struct portal *p, b
                             .top_level = true,
                             .last = last};
     struct statement_params params = {p->n_params, pr->types, p->params};
-    s->params = utility_query(pr->node) || ast_is(call_stmt, pr->node) ? &params : NULL;
+    s->params = find_query(pr->node) || ast_is(call_stmt, pr->node) ? &params : NULL;
     int rc = utility_execute(task, &u, err);
     s->params = NULL;
     if (!rc && (last || s->txn.apart) && !txn_in_block(s) && s->txn.settings)

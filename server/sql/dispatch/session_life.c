@@ -6,6 +6,7 @@
 
 #include "base/mem.h"
 #include "base/os/mem_trim.h"
+#include "planner/catalog/database_template.h"
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/catalog/session_catalog.h"
 #include "server/sql/check/check.h"
@@ -106,7 +107,10 @@ void sql_core_close(struct core *core)
 static int find_database(struct session *s, const char *name, struct err *err)
 {
     struct catalog_view view = {.catalog = s->view.catalog};
-    const struct cat_object *db = catalog_view_named(&view, CLASS_DATABASE, 0, name);
+    const struct cat_object *db = database_named(&view, name);
+    if (db == &database_template0)
+        return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                       "database \"%s\" is not currently accepting connections", name);
     if (!db)
         return err_set(err, ERR_INVALID_CATALOG_NAME, "database \"%s\" does not exist", name);
     s->db_oid = db->oid;

@@ -95,6 +95,9 @@ int plan_load(struct session *s, const struct plan *plan, struct cached_plan **o
     p->params = h->params.n ? arena_memdup(&p->arena, plan_at(plan, h->params.at, uint32_t),
                                            h->params.n * 4)
                             : NULL;
+    if (plan->declared_params)
+        p->declared_params =
+            arena_memdup(&p->arena, plan->declared_params, p->n_params * sizeof *p->params);
     p->n_depends = h->depends.n;
     p->depends = h->depends.n ? arena_memdup(&p->arena, plan_at(plan, h->depends.at, uint32_t),
                                              h->depends.n * 4)

@@ -453,6 +453,9 @@ static void settle(struct prepared *pr, const struct cached_plan *p)
     pr->n_types = p->n_params;
     pr->types =
         p->n_params ? arena_memdup(&pr->arena, p->params, p->n_params * sizeof *p->params) : NULL;
+    if (p->declared_params)
+        pr->declared_types =
+            arena_memdup(&pr->arena, p->declared_params, p->n_params * sizeof *p->params);
     if (pr->promised)
         result_shape_copy(&pr->shape, &p->shape, &pr->arena);
 }

@@ -27,8 +27,9 @@ struct cached_plan {
     const struct err *refusal; /* of a privilege that its role lacks; NULL: it may run */
     uint32_t n_params;
     const uint32_t *params;
-    struct result_shape shape; /* formats all text */
-    uint32_t n_keys;           /* shape.columns beyond shape.n (portal_key.h) */
+    const uint32_t *declared_params; /* As in struct plan. */
+    struct result_shape shape;       /* formats all text */
+    uint32_t n_keys;                 /* shape.columns beyond shape.n (portal_key.h) */
     uint32_t n_depends;
     const uint32_t *depends;
     const uint8_t *locks;        /* enum kv_table_lock of each */
@@ -138,6 +139,7 @@ struct prepared {
      * later one keeps to. */
     uint32_t n_types;
     uint32_t *types;
+    const uint32_t *declared_types; /* The types with their domains, or NULL if there are none. */
     bool settled;
     const struct planner_variables *variables; /* in its arena, of a routine; NULL = none */
     bool promised; /* its client was told the shape, which may not change any more */

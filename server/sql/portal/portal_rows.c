@@ -17,9 +17,10 @@ static void add_types(struct system_rows *rows, const struct session *s, const s
     struct array_builder b;
     arena_init(&arena, NULL);
     array_begin(&b, TYPE_REGTYPE);
+    const uint32_t *params = p->declared_types ? p->declared_types : p->types;
     for (uint32_t i = 0; i < (of_result ? p->shape.n : p->n_types); i++) {
         struct datum type = datum_i64(
-            public_type_oid(&s->view, of_result ? p->shape.columns[i].type_oid : p->types[i]));
+            public_type_oid(&s->view, of_result ? p->shape.columns[i].type_oid : params[i]));
         array_add(&b, &type);
     }
     struct datum types = array_end(&b, &arena);

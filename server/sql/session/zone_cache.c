@@ -156,7 +156,12 @@ int zone_cache_define(struct zone_cache *zones, const char *rule, const struct t
                       struct err *err)
 {
     *out = NULL;
-    return strlen(rule) < NAME_BYTES ? define_zone(zones, rule, 0, out, err) : 0;
+    char upper[NAME_BYTES] = "";
+    if (strlen(rule) >= sizeof upper)
+        return 0;
+    for (size_t i = 0; rule[i]; i++)
+        upper[i] = (char)(rule[i] >= 'a' && rule[i] <= 'z' ? rule[i] - 'a' + 'A' : rule[i]);
+    return define_zone(zones, upper, 0, out, err);
 }
 
 int zone_cache_define_fixed(struct zone_cache *zones, int32_t seconds_east, const struct tz **out,

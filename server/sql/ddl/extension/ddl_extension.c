@@ -186,7 +186,7 @@ static int create_built_in(struct ddl *d, const struct request *r, const struct 
     if ((!store || store_level(store) >= KV_LEVEL_LIVE_DATA) &&
         (d->view->pg_version >= PG_18 ||
          builtin_version(BUILTIN_EXTENSION, x->number) >= KV_LEVEL_LIVE_DATA))
-        public_type_enable(obj);
+        public_type_raise_arrays(obj);
     return ddl_put(d, NULL, obj, err);
 }
 

@@ -19,7 +19,8 @@
 static const struct opclass_info *find_scalar_class(uint32_t method, uint32_t type)
 {
     const struct type_info *t = type_info(type);
-    if (!t || !(t->flags & TYPE_ORDERED) || index_method_info(method)->orders_by_distance)
+    if (!t || !(t->flags & TYPE_ORDERED) || method == INDEX_BLOOM ||
+        index_method_info(method)->orders_by_distance)
         return NULL;
     const struct opclass_info *class =
         opclass_default(method == INDEX_HASH ? INDEX_HASH : INDEX_BTREE, type);

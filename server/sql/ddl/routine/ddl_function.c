@@ -324,6 +324,29 @@ static int read_symbol(const struct ast_list *items, struct cat_object *routine,
     return err_hint(err, "The function must return a set and have the original's parameters.");
 }
 
+/* A function in C becomes a call of a built-in function from SQL, which lacks some types. */
+static int check_alias_types(struct ddl *d, const struct ast_create_function_stmt *stmt,
+                             struct err *err)
+{
+    const struct cat_function in_sql = {.language = LANGUAGE_SQL};
+    uint32_t count = ast_count(stmt->params), type = 0;
+    if (!has_language(stmt, "c") && !has_language(stmt, "internal"))
+        return 0;
+    for (uint32_t i = 0; i < count + (stmt->returns != NULL); i++) {
+        const struct ast_type_name *name =
+            i < count ? ast_to(func_param, stmt->params->items[i])->type : stmt->returns;
+        if (name->percent_type)
+            continue;
+        if (read_type(d, name, &type, err))
+            return err->code;
+        if (check_usable(d, &in_sql, type, true, err))
+            return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                           "functions in C that use type %s are not supported",
+                           spell_type(d, type));
+    }
+    return 0;
+}
+
 static int read_alias(struct ddl *d, const struct ast_list *items, bool has_library,
                       struct cat_object *routine, struct err *err)
 {
@@ -467,8 +490,8 @@ static int read_all(struct ddl *d, const struct ast_create_function_stmt *stmt,
             return err->code;
         return check_deducible(d, f, f->state_type, err);
     }
-    if (read_language(d, stmt, f, err) || read_params(d, stmt->params, routine, err) ||
-        read_result(d, stmt->returns, routine, err) ||
+    if (read_language(d, stmt, f, err) || check_alias_types(d, stmt, err) ||
+        read_params(d, stmt->params, routine, err) || read_result(d, stmt->returns, routine, err) ||
         ddl_function_options(d, stmt->options, routine, err))
         return err->code;
     return read_body(d, stmt, routine, err);

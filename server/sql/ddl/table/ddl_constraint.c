@@ -234,6 +234,10 @@ static int add_key(struct ddl *d, struct cat_object *table, const struct ast_con
                                     ddl_join_names(d, table, all, n_all), "key", table);
     if (c->name && ddl_name_taken(d, table->namespace_oid, name))
         return err_set(err, ERR_DUPLICATE_TABLE, "relation \"%s\" already exists", name);
+    session_notice(
+        d->s, "DEBUG", ERR_OK, "%s %s will create implicit index \"%s\" for table \"%s\"",
+        catalog_view_object(d->view, table->oid) ? "ALTER TABLE / ADD" : "CREATE TABLE /",
+        primary ? "PRIMARY KEY" : "UNIQUE", name, table->name);
     struct cat_index *x = NULL;
     if (c->has_period) {
         rc = ddl_temporal_add_index(d, table, c, name, &x, err);

@@ -299,6 +299,10 @@ int ddl_make_sequence(struct ddl *d, const struct cat_object *table, struct cat_
         return err_set(err, ERR_DUPLICATE_TABLE, "relation \"%s\" already exists", name);
     if (!name)
         name = ddl_choose_name(d, table->namespace_oid, table->name, column->name, "seq", table);
+    session_notice(d->s, "DEBUG", ERR_OK,
+                   "%s TABLE will create implicit sequence \"%s\" for serial column \"%s.%s\"",
+                   catalog_view_object(d->view, table->oid) ? "ALTER" : "CREATE", name, table->name,
+                   column->name);
     struct cat_object *obj = new_sequence(d, *oid, table->namespace_oid, name, column->type_oid);
     struct seq_options o = {.is_for_column = true};
     obj->owner = table->owner;

@@ -55,18 +55,24 @@ static int64_t split_gap(const struct user_labels *labels, uint32_t at)
     return gap_below < gap_above ? below->place + away : above->place - away;
 }
 
-static int find_place(const struct user_labels *labels, uint32_t at, int64_t *place,
+static int find_place(struct ddl *d, const struct cat_object *obj, uint32_t at, int64_t *place,
                       struct err *err)
 {
+    const struct user_labels *labels = &obj->type->labels;
     const struct user_label *below = at ? &labels->items[at - 1] : NULL;
     const struct user_label *above = at < labels->n ? &labels->items[at] : NULL;
     if (!below || !above) {
         *place = below ? below->place + PLACE_STEP : above ? above->place - PLACE_STEP : 0;
+        while (ddl_enum_was_removed(d, obj, *place))
+            ++*place;
         return 0;
     }
     if (above->place - below->place > 1) {
         *place = split_gap(labels, at);
-        return 0;
+        while (ddl_enum_was_removed(d, obj, *place))
+            ++*place;
+        if (*place < above->place)
+            return 0;
     }
     err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED,
             "no sort position is left between enum labels \"%s\" and \"%s\"", below->name,
@@ -82,7 +88,7 @@ static int insert_label(struct ddl *d, struct cat_object *obj, uint32_t at, cons
     struct user_label label = {.name = arena_strdup(obj->arena, name)};
     int rc = check_label(name, err);
     if (!rc)
-        rc = find_place(labels, at, &label.place, err);
+        rc = find_place(d, obj, at, &label.place, err);
     if (!rc)
         rc = ddl_oid(d, &label.oid, err);
     if (rc)

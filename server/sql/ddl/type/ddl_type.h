@@ -29,6 +29,13 @@ const struct ast_node *ddl_name_node(struct ddl *d, const struct ast_list *name)
  * in the search path. */
 const char *ddl_type_name(struct ddl *d, uint32_t type);
 
+/* Removes a label from the enum, which must be locked in ACCESS EXCLUSIVE mode. Fails with
+ * feature_not_supported (0A000) if a row or a definition has the label. */
+int ddl_enum_remove_label(struct ddl *d, const struct cat_object *type, uint32_t index,
+                          struct err *err) MUST_CHECK;
+/* Returns whether a removed label had this sort position. Old row versions may still have it. */
+bool ddl_enum_was_removed(struct ddl *d, const struct cat_object *type, int64_t place);
+
 int ddl_rename_domain_constraint(struct ddl *d, const struct ast_rename_stmt *stmt,
                                  struct err *err) MUST_CHECK;
 int ddl_comment_domain_constraint(struct ddl *d, const struct ast_comment_stmt *stmt,
