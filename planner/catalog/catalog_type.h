@@ -42,7 +42,7 @@ uint32_t catalog_type_named(const struct catalog_view *v, const char *schema, co
  * (search_path.h), or 0 if there is none. */
 uint32_t catalog_type_ahead(const struct catalog_view *v, const char *name);
 /* Returns the pg_type name of `type`, which `obj` defines: for example "mood", or "_mood" for its
- * array type, with more underscores if that name is taken. `out` is the buffer for an array's name. */
+ * array type, with more underscores if that name is taken. `out` holds an array's name. */
 const char *catalog_type_name_in(const struct catalog_view *v, const struct cat_object *obj,
                                  uint32_t type, char out[64]);
 /* Returns the name that `type` has if no other type has taken it. */

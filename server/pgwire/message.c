@@ -35,12 +35,31 @@ static void put_field(struct pg_conn *c, char field, const char *text)
     encoding_put(c, text);
 }
 
-/* The routine of PostgreSQL's by which drivers know an error, to prepare the statement again. */
+/* The routine of PostgreSQL's by which clients know an error, for example to prepare again. */
 static const char *routine_of(const struct err *e)
 {
-    bool changed = e->code == ERR_FEATURE_NOT_SUPPORTED &&
-                   strcmp(e->message, "cached plan must not change result type") == 0;
-    return changed ? "RevalidateCachedQuery" : "cairn";
+    static const struct {
+        int code;
+        const char *words, *routine;
+    } known[] = {
+        {ERR_FEATURE_NOT_SUPPORTED, "cached plan must not change result type",
+         "RevalidateCachedQuery"},
+        {ERR_DATATYPE_MISMATCH, "subfield \"", "transformAssignmentIndirection"},
+        {ERR_DATATYPE_MISMATCH, "subscripted assignment", "transformAssignmentIndirection"},
+        {ERR_DATATYPE_MISMATCH, "but expression is of type", "transformAssignedExpr"},
+        {ERR_INVALID_SQL_STATEMENT_NAME, "prepared statement \"", "FetchPreparedStatement"},
+        {ERR_UNIQUE_VIOLATION, "duplicate key value", "_bt_check_unique"},
+        {ERR_FOREIGN_KEY_VIOLATION, "violates foreign key", "ri_ReportViolation"},
+        {ERR_NOT_NULL_VIOLATION, "null value in column", "ExecConstraints"},
+        {ERR_CHECK_VIOLATION, "\" violates check constraint", "ExecConstraints"},
+        {ERR_UNDEFINED_COLUMN, "does not exist", "errorMissingColumn"},
+    };
+    if (strcmp(e->file, "raise.c") == 0)
+        return "exec_stmt_raise";
+    for (size_t i = 0; i < sizeof known / sizeof *known; i++)
+        if ((int)e->code == known[i].code && strstr(e->message, known[i].words))
+            return known[i].routine;
+    return "cairn";
 }
 
 void message_error(struct pg_conn *c, const struct err *e, const char *severity)

@@ -49,4 +49,9 @@ check 'a trigger function in C' 'ERROR:  0A000' "$(q "CREATE FUNCTION f() RETURN
 check 'debug messages for implicit objects' 2 "$(sql "$URLS" -c 'SET client_min_messages = debug1' \
     -c 'CREATE TABLE told (id serial PRIMARY KEY)' 2>&1 | grep -c 'will create implicit')"
 check template0 't|f|0' "$(q "SELECT datistemplate, datallowconn, pg_database_size(datname) FROM pg_database WHERE datname = 'template0'")"
+routine() { sql "$URLS" -v VERBOSITY=verbose -c "$1" 2>&1 | sed -n 's/^LOCATION: *\([^,]*\),.*/\1/p'; }
+check 'the routines by which clients know errors' 'FetchPreparedStatement transformAssignedExpr exec_stmt_raise' \
+    "$(routine 'EXECUTE gone') $(routine 'INSERT INTO t VALUES (now())') $(routine "DO 'BEGIN RAISE ''no''; END'")"
+check 'the variables of a routine' '{t}' "$(q "DO 'DECLARE l name := ''x''; BEGIN UPDATE pg_enum SET enumlabel = l;
+    UPDATE pg_enum SET enumlabel = left(FOUND::text, 1) WHERE enumlabel = l; END'; SELECT enum_range(NULL::state)")"
 end_rounds

@@ -145,8 +145,8 @@ static void add_stored_types(struct system_rows *rows, const struct system_rows 
 }
 
 /* Adds the user-defined types that may match the requested name. An array type's name is
- * underscores followed by its element type's name, truncated if it is long, so the element's name is
- * looked up too. */
+ * underscores followed by its element type's name, truncated if it is long, so the element's name
+ * is looked up too. */
 static void add_wanted_types(struct system_rows *rows)
 {
     enum { UNCUT_BYTES_MAX = 59 };

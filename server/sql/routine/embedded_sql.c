@@ -146,7 +146,7 @@ static bool takes_variables(const struct ast_node *node)
 {
     return statement_is_plannable(node) || ast_is(select_stmt, node) || ast_is(call_stmt, node) ||
            ast_is(explain_stmt, node) || ast_is(declare_cursor_stmt, node) ||
-           ast_is(merge_stmt, node) ||
+           statement_catalog_target(node) ||
            (ast_is(create_table_as, node) &&
             ast_to(create_table_as, node)->kind != AST_OBJ_MATVIEW);
 }

@@ -389,7 +389,7 @@ static int run_command(struct frame *f, struct prepared *pr, const struct datum 
     const char *count = strrchr(u.tag, ' ');
     if (!sink->has_rows && count)
         sink->row_count = strtoull(count, NULL, 10);
-    sink->is_command = true;
+    sink->is_command = !statement_catalog_target(pr->node);
     portal_drop(f->task, s, p);
     return rc;
 }

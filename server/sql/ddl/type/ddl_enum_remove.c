@@ -71,16 +71,16 @@ static int search_rows(struct removal *r, const struct cat_object *table, struct
         const struct cat_column *c = &table->relation->columns[i];
         if (!catalog_column_holds(c, r->holders, r->holder_count))
             continue;
-        const char *sql = arena_printf(
-            d->arena,
-            "SELECT 1 FROM ONLY %s WHERE pg_catalog.textlike(pg_catalog.concat(%s), '%%%s%%') "
-            "LIMIT 1",
-            stored_name_quoted(d->arena, table->oid), ast_print_name(d->arena, c->name),
-            r->unique_name);
+        const char *sql = arena_printf(d->arena,
+                                       "SELECT 1 FROM ONLY %s WHERE "
+                                       "pg_catalog.textlike(pg_catalog.concat(%s), '%%%s%%') "
+                                       "LIMIT 1",
+                                       stored_name_quoted(d->arena, table->oid),
+                                       ast_print_name(d->arena, c->name), r->unique_name);
         if (ddl_run_latest(d, sql, note_row, r, err))
             return err->code;
     }
-    /* The statistics may list the label, and a writer with an older catalog could still store it. */
+    /* The statistics may list the label, and a writer with an older catalog could store it. */
     struct cat_object *copy = cat_object_copy(table);
     copy->relation->statistics = NULL;
     return ddl_put_unless(ddl_oblige_writers(d, table, copy, err), d, table, copy, err);
