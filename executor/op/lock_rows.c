@@ -14,7 +14,7 @@ struct lock_op {
     struct relock *rels;
     const struct plan_lock_rel **plans; /* The plan node of each element of `rels`. */
     bool keeps_order; /* The rows are sorted, and their locks may have to be waited for. */
-    struct program recheck;
+    struct relock_step *recheck;
     struct program choice; /* For MERGE, the program that chooses a row's action. */
     /* For MERGE, the keys of the target rows that already have an action. */
     struct row_table merged;
@@ -61,7 +61,7 @@ static int lock_all(struct lock_op *l, struct batch *rows, bool *live, bool *cha
                     struct err *err)
 {
     int rc = lock_rels(l, rows, live, changed, err);
-    return rc ? rc : relock_recheck(l->op.x, &l->recheck, rows, live, changed, err);
+    return rc ? rc : relock_recheck(l->op.x, l->recheck, rows, live, changed, err);
 }
 
 static int lock_sorted(struct lock_op *l, const struct batch *original, struct batch *rows,
@@ -71,7 +71,7 @@ static int lock_sorted(struct lock_op *l, const struct batch *original, struct b
     if (!order)
         return lock_all(l, rows, live, changed, err);
     int rc = lock_order_run(order, original, live, changed, err);
-    return rc ? rc : relock_recheck(l->op.x, &l->recheck, rows, live, changed, err);
+    return rc ? rc : relock_recheck(l->op.x, l->recheck, rows, live, changed, err);
 }
 
 /* Returns whether the rows of `op` come from a sort or an ordered scan. */
@@ -189,7 +189,7 @@ static int merge_rows(struct lock_op *l, struct batch *rows, bool *live, bool *c
         rc = lock_rels(l, rows, live, changed, err);
     const bool *exists = arena_memdup(rows->arena, live, n);
     if (rc == 0)
-        rc = relock_recheck(l->op.x, &l->recheck, rows, live, changed, err);
+        rc = relock_recheck(l->op.x, l->recheck, rows, live, changed, err);
     if (rc == 0)
         rc = split_pairs(l, rows, exists, live, err);
     for (uint32_t i = 0; rc == 0 && i < n; i++) {
@@ -279,6 +279,7 @@ int op_plan_lock_rows(struct exec *x, const struct plan_lock_rows *plan, struct 
             .wait = r->wait,
             .table = plan_str(bytes, r->table_name),
             .key = r->key,
+            .ctid_suffix = r->ctid_suffix,
             .columns = r->columns.n ? plan_at(bytes, r->columns.at, uint32_t) : NULL,
             .ids = r->column_ids.n ? plan_at(bytes, r->column_ids.at, uint32_t) : NULL,
             .keys = r->keys.n ? plan_at(bytes, r->keys.at, uint32_t) : NULL,
@@ -292,5 +293,5 @@ int op_plan_lock_rows(struct exec *x, const struct plan_lock_rows *plan, struct 
                           false);
     row_table_init(&l->merged, l->n_rels && l->plans[0]->partition ? 2 : 1, &x->arena);
     rc = program_open(x, plan->choice, &l->choice, err);
-    return rc ? rc : program_open(x, plan->recheck, &l->recheck, err);
+    return rc ? rc : relock_open_steps(x, plan->recheck, &l->recheck, err);
 }

@@ -17,6 +17,7 @@
 #include <string.h>
 
 #include "base/config/optimization.h"
+#include "base/hashmap.h"
 #include "base/runtime/compute.h"
 #include "executor/batch_queue.h"
 #include "executor/op/scan.h"
@@ -37,7 +38,7 @@ struct modify_op {
     const struct plan_modify *plan;
     struct target target;
     struct program *set;
-    struct program recheck;
+    struct relock_step *recheck;
     struct relock lock;
     struct batch_queue in, out;
     /* Pairs of old and new batches whose new index entries are added at the end. */
@@ -46,6 +47,7 @@ struct modify_op {
     struct removals removals;
     const uint8_t *deleted; /* kv_row_result of the next rows, which were sent ahead */
     struct row_table touched;
+    struct intmap rejected; /* The entries of `touched`, plus 1, whose last recheck has failed. */
     struct arena arena;
     uint32_t at;
     bool update, filled, done, returns;
@@ -56,24 +58,7 @@ struct modify_op {
     bool is_watching; /* target_watch has been called. */
 };
 
-/* A target row joined more than once is changed once. */
-static void drop_repeats(struct modify_op *m, struct batch *rows, bool *live)
-{
-    const struct vec *keys = &rows->cols[m->target.n_row];
-    if (!m->may_repeat || writers_are_disjoint(m->op.x)) {
-        memset(live, 1, rows->n_rows);
-        return;
-    }
-    uint64_t *hashes = arena_array(rows->arena, uint64_t, rows->n_rows + 1);
-    keys_hash(keys, 1, rows->n_rows, hashes);
-    for (uint32_t i = 0; i < rows->n_rows; i++) {
-        bool added;
-        row_table_find(&m->touched, keys, i, hashes[i], true, &added);
-        live[i] = added;
-    }
-}
-
-/* Nor is one that another part of the statement has changed. */
+/* Leaves out the rows that another part of the statement has changed. */
 static void claim_rows(struct modify_op *m, struct batch *rows, bool *live, bool note)
 {
     if (m->plan->role.shares && !writers_are_disjoint(m->op.x))
@@ -307,14 +292,13 @@ static int pass_on_leaving(struct modify_op *m, struct batch *old, struct batch 
     return add_output(m, old, new_row, err);
 }
 
-/* Locks, re-checks, computes and writes one batch. */
-static int modify_batch(struct modify_op *m, struct batch *in, struct err *err)
+/* Locks, rechecks, computes and writes the live rows. Those that fail their recheck end up changed
+ * and not live. */
+static int modify_rows(struct modify_op *m, struct batch *rows, bool *live, bool *changed,
+                       struct err *err)
 {
     struct exec *x = m->op.x;
-    struct batch *rows = in, *kept, *new_rows = NULL;
-    bool *live = arena_array(rows->arena, bool, rows->n_rows + 1),
-         *changed = arena_array(rows->arena, bool, rows->n_rows + 1);
-    drop_repeats(m, rows, live);
+    struct batch *kept, *new_rows = NULL;
     claim_rows(m, rows, live, false);
     int rc = m->deleted || may_write_at_once(m, rows) ? write_at_once(m, rows, live, err) : 0;
     if (rc || !memchr(live, 1, rows->n_rows))
@@ -324,7 +308,7 @@ static int modify_batch(struct modify_op *m, struct batch *in, struct err *err)
         return err->code;
     rc = relock_rows(&m->lock, rows, live, changed, err);
     if (rc == 0)
-        rc = relock_recheck(x, &m->recheck, rows, live, changed, err);
+        rc = relock_recheck(x, m->recheck, rows, live, changed, err);
     if (rc)
         return rc;
     bool may_leave = m->update && m->plan->role.leaves, stays = true;
@@ -349,6 +333,46 @@ static int modify_batch(struct modify_op *m, struct batch *in, struct err *err)
     batch_destroy(new_rows);
     batch_destroy(kept);
     return rc;
+}
+
+/* A target row that is joined more than once is changed once, with the first partner that passes
+ * the recheck. */
+static int modify_joined(struct modify_op *m, struct batch *rows, bool *live, bool *changed,
+                         struct err *err)
+{
+    const struct vec *keys = &rows->cols[m->target.n_row];
+    uint64_t *entries = arena_array(rows->arena, uint64_t, rows->n_rows + 1);
+    bool *is_tried = arena_array(rows->arena, bool, rows->n_rows + 1);
+    keys_hash(keys, 1, rows->n_rows, entries);
+    for (uint32_t i = 0; i < rows->n_rows; i++)
+        entries[i] = 1 + row_table_find(&m->touched, keys, i, entries[i], true, &live[i]);
+    for (bool has_rejected = true; has_rejected;) {
+        for (uint32_t i = 0; i < rows->n_rows; i++) {
+            live[i] |= !is_tried[i] && intmap_remove(&m->rejected, entries[i]);
+            is_tried[i] |= live[i];
+        }
+        if (modify_rows(m, rows, live, changed, err) || compute_check(0, err))
+            return err->code;
+        has_rejected = false;
+        for (uint32_t i = 0; i < rows->n_rows; i++) {
+            if (changed[i] && !live[i]) {
+                intmap_put(&m->rejected, entries[i], m);
+                has_rejected = true;
+            }
+            live[i] = changed[i] = false;
+        }
+    }
+    return 0;
+}
+
+static int modify_batch(struct modify_op *m, struct batch *rows, struct err *err)
+{
+    bool *live = arena_array(rows->arena, bool, rows->n_rows + 1),
+         *changed = arena_array(rows->arena, bool, rows->n_rows + 1);
+    if (m->may_repeat && !writers_are_disjoint(m->op.x))
+        return modify_joined(m, rows, live, changed, err);
+    memset(live, true, rows->n_rows);
+    return modify_rows(m, rows, live, changed, err);
 }
 
 static int finish_modify(struct modify_op *m, struct err *err)
@@ -429,7 +453,8 @@ static int read_input(struct modify_op *m, struct err *err)
     m->writes_each |= x->sees_writes;
     m->streams = m->writes_each && m->op.child[0]->in_turn;
     target_limit_announcements(&m->target, m->set, m->plan->set.n);
-    target_limit_announcements(&m->target, &m->recheck, 1);
+    for (const struct relock_step *step = m->recheck; step; step = step->next)
+        target_limit_announcements(&m->target, &step->program, 1);
     /* The scan cannot lock a row whose values decide the mode (update_lock.h). */
     if (!m->plan->role.shares && (!m->plan->key_changes || triggers_precede_changes(&m->target)))
         scan_expect_locks(m->op.child[0], m->lock.schema, m->lock.mode, m->lock.wait,
@@ -560,6 +585,7 @@ static void close_modify(struct op *op)
     capture_close(&m->target);
     index_delete_batch_done(&m->removals);
     row_table_done(&m->touched);
+    intmap_done(&m->rejected);
     arena_done(&m->arena);
 }
 
@@ -588,6 +614,7 @@ int op_plan_modify(struct exec *x, const struct plan_modify *plan, struct op **o
     m->may_repeat = !is_one_scan(m->op.child[0]);
     arena_init(&m->arena, x->env.account);
     row_table_init(&m->touched, 1, &m->arena);
+    intmap_init(&m->rejected);
     rc = target_open(x, plan->target, &m->target, err);
     m->target.check_rows = exclusion_end_statement;
     if (rc == 0)
@@ -618,5 +645,5 @@ int op_plan_modify(struct exec *x, const struct plan_modify *plan, struct op **o
         rc = program_open(x, plan_list_get(&x->plan->plan, plan->set, i), &m->set[i], err);
     for (uint32_t i = 0; rc == 0 && i < plan->set.n; i++)
         op_runs(&m->op, &m->set[i]);
-    return rc ? rc : program_open(x, plan->recheck, &m->recheck, err);
+    return rc ? rc : relock_open_steps(x, plan->recheck, &m->recheck, err);
 }

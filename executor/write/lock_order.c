@@ -132,18 +132,6 @@ static int lock_other_runs(struct lock_order *order, const struct row_lock *lock
     return 0;
 }
 
-static void restore_row(const struct relock *rel, struct batch *rows, uint32_t row,
-                        const struct batch *original)
-{
-    uint32_t at = batch_row(original, row);
-    struct datum key = vec_datum(&original->cols[rel->key], at);
-    vec_put(&rows->cols[rel->key], row, &key, rows->arena);
-    for (uint32_t c = 0; c < rel->n_columns; c++) {
-        struct datum value = vec_datum(&original->cols[rel->columns[c]], at);
-        vec_put_value(&rows->cols[rel->columns[c]], row, rel->types[c], &value, rows->arena);
-    }
-}
-
 /* Releases the locks of an attempt, and puts back the rows that it has replaced. */
 static int undo_attempt(struct lock_order *order, const struct batch *original, uint32_t savepoint,
                         struct err *err)
@@ -155,7 +143,8 @@ static int undo_attempt(struct lock_order *order, const struct batch *original, 
     kv_unlock_since(env->task, env->txn, savepoint);
     for (const struct row_lock *lock = order->by_row; lock < order->by_row + order->count; lock++)
         if (order->changed[lock->row])
-            restore_row(&order->rels[lock->rel], rows, lock->row, original);
+            relock_restore(&order->rels[lock->rel], rows, lock->row, original,
+                           batch_row(original, lock->row));
     memset(order->live, true, rows->n_rows);
     memset(order->changed, false, rows->n_rows);
     return 0;

@@ -2,18 +2,44 @@
 #include "executor/write/lock_recheck.h"
 
 #include "base/runtime/compute.h"
+#include "types/type/numeric/numeric_vec.h"
 #include "types/type/type.h"
 
 enum { MOVES_MAX = 100 };
+
+/* Overwrites one value of a dense batch. Only numerics have several representations. If the value's
+ * differs from the column's, both take the general one. */
+static void replace_value(struct batch *rows, uint32_t column, uint32_t i, struct datum value)
+{
+    struct vec *v = &rows->cols[column];
+    if (!value.null && (value.kind != v->kind || value.dec_scale != v->dec_scale)) {
+        struct numeric number;
+        numeric_vec_to_num(v, NULL, rows->n_rows, rows->arena, v);
+        numeric_open(&value, rows->arena, &number);
+        value = numeric_close_num(&number, rows->arena);
+    }
+    vec_put_value(v, i, TYPE_NUMERIC, &value, rows->arena);
+}
 
 /* Overwrites row `i` of `rows` with the newer version in row `at` of `changed`. */
 static void take_version(const struct relock *l, struct batch *rows, uint32_t i,
                          struct batch *changed, uint32_t at)
 {
-    for (uint32_t c = 0; c < l->n_columns; c++) {
-        struct datum d = vec_datum(&changed->cols[c], at);
-        vec_put_value(&rows->cols[l->columns[c]], i, l->types[c], &d, rows->arena);
-    }
+    for (uint32_t c = 0; c < l->n_columns; c++)
+        replace_value(rows, l->columns[c], i, vec_datum(&changed->cols[c], at));
+    if (l->ctid_suffix)
+        replace_value(rows, l->ctid_suffix, i,
+                      datum_bytes(PLAN_CTID_SUFFIX, sizeof PLAN_CTID_SUFFIX - 1));
+}
+
+void relock_restore(const struct relock *l, struct batch *rows, uint32_t i,
+                    const struct batch *original, uint32_t at)
+{
+    replace_value(rows, l->key, i, vec_datum(&original->cols[l->key], at));
+    for (uint32_t c = 0; c < l->n_columns; c++)
+        replace_value(rows, l->columns[c], i, vec_datum(&original->cols[l->columns[c]], at));
+    if (l->ctid_suffix)
+        replace_value(rows, l->ctid_suffix, i, datum_bytes("", 0));
 }
 
 /* Follows a row whose key was changed by a concurrent update. Locks the row at its new key `where`,
@@ -174,29 +200,70 @@ int relock_rows(const struct relock *l, struct batch *rows, bool *live, bool *ch
     return rc;
 }
 
-int relock_recheck(struct exec *x, struct program *p, struct batch *rows, bool *live,
+/* ---- the recheck ---- */
+
+int relock_open_steps(struct exec *x, plan_off first, struct relock_step **out, struct err *err)
+{
+    *out = NULL;
+    for (plan_off at = first; at; at = (*out)->plan->next, out = &(*out)->next) {
+        *out = op_alloc(x, sizeof **out);
+        (*out)->plan = plan_at(&x->plan->plan, at, struct plan_recheck);
+        if (program_open(x, (*out)->plan->program, &(*out)->program, err))
+            return err->code;
+    }
+    return 0;
+}
+
+static int run_assignment(struct exec *x, struct relock_step *step, struct batch *rows,
+                          struct err *err)
+{
+    uint32_t column = plan_list_get(&x->plan->plan, step->plan->columns, 0), done_count;
+    struct vec values;
+    if (expr_eval(x->env.task, step->program.exec, rows, rows->n_sel, &values, rows->arena,
+                  &done_count, err))
+        return err->code;
+    for (uint32_t i = 0; i < rows->n_sel; i++)
+        replace_value(rows, column, rows->sel[i], vec_datum(&values, rows->sel[i]));
+    return 0;
+}
+
+static int run_condition(struct exec *x, struct relock_step *step, struct batch *rows, bool *live,
+                         struct err *err)
+{
+    struct batch passed = *rows;
+    uint32_t seen_count;
+    if (program_filter(x, &step->program, &passed, BATCH_ROWS, &seen_count, err))
+        return err->code;
+    for (uint32_t i = 0, k = 0; i < rows->n_sel; i++) {
+        uint32_t row = rows->sel[i];
+        if (k < batch_count(&passed) && batch_row(&passed, k) == row) {
+            k++;
+            continue;
+        }
+        live[row] = step->plan->action != PLAN_RECHECK_DROP;
+        for (uint32_t c = 0; c < step->plan->columns.n; c++)
+            vec_set_null(&rows->cols[plan_list_get(&x->plan->plan, step->plan->columns, c)], row,
+                         rows->arena);
+    }
+    return 0;
+}
+
+int relock_recheck(struct exec *x, struct relock_step *steps, struct batch *rows, bool *live,
                    const bool *changed, struct err *err)
 {
-    uint32_t n = 0, seen;
     uint16_t *sel = arena_array(rows->arena, uint16_t, rows->n_rows + 1);
-    if (!p->exec)
-        return 0;
-    for (uint32_t i = 0; i < rows->n_rows; i++)
-        if (live[i] && changed[i])
-            sel[n++] = (uint16_t)i;
-    if (n == 0)
-        return 0;
     struct batch view = *rows;
     view.sel = sel;
-    view.n_sel = n;
-    int rc = program_filter(x, p, &view, BATCH_ROWS, &seen, err);
-    if (rc)
-        return rc;
-    for (uint32_t i = 0, k = 0; i < n; i++) {
-        if (k < view.n_sel && view.sel[k] == sel[i])
-            k++;
-        else
-            live[sel[i]] = false;
+    for (struct relock_step *step = steps; step; step = step->next) {
+        view.n_sel = 0;
+        for (uint32_t i = 0; i < rows->n_rows; i++)
+            if (live[i] && changed[i])
+                sel[view.n_sel++] = (uint16_t)i;
+        if (!view.n_sel)
+            break;
+        if (step->plan->action == PLAN_RECHECK_ASSIGN ? run_assignment(x, step, &view, err)
+                                                      : run_condition(x, step, &view, live, err))
+            return err->code;
     }
     return 0;
 }

@@ -2,13 +2,14 @@
  * and SELECT ... FOR UPDATE.
  *
  * Under READ COMMITTED, another transaction may change a row before its lock is granted. The newest
- * version then replaces the one that was read, and the caller evaluates its conditions again. This
- * corresponds to PostgreSQL's EvalPlanQual.
+ * version then replaces the one that was read, and the caller runs the steps of the recheck on it
+ * (planner/rewrite/recheck.h).
  */
 #ifndef CAIRN_EXECUTOR_WRITE_LOCK_RECHECK_H
 #define CAIRN_EXECUTOR_WRITE_LOCK_RECHECK_H
 
 #include "executor/exec_int.h"
+#include "planner/plan/plan_write.h"
 
 struct relock {
     struct exec *x;
@@ -23,6 +24,13 @@ struct relock {
     /* For KEY SHARE locks, the positions in `columns` of the values that must not change. */
     const uint32_t *keys;
     uint32_t n_keys;
+    uint32_t ctid_suffix; /* See plan_lock_rel.ctid_suffix. */
+};
+
+struct relock_step {
+    const struct plan_recheck *plan;
+    struct program program;
+    struct relock_step *next;
 };
 
 /* Locks each row of a dense batch for which live[i] is set and the key is not null. Clears live[i]
@@ -30,9 +38,14 @@ struct relock {
  * newest version and sets changed[i]. */
 int relock_rows(const struct relock *l, struct batch *rows, bool *live, bool *changed,
                 struct err *err) MUST_CHECK;
-/* Evaluates the condition `p` again for the changed rows, and clears live[i] for those that fail.
- */
-int relock_recheck(struct exec *x, struct program *p, struct batch *rows, bool *live,
-                   const bool *changed, struct err *err) MUST_CHECK;
+/* Reverts the replacement of row `i` of `rows`, which was copied from row `at` of `original`. */
+void relock_restore(const struct relock *l, struct batch *rows, uint32_t i,
+                    const struct batch *original, uint32_t at);
+/* Prepares the list of struct plan_recheck that starts at `first`. *out is NULL if that is 0. */
+MUST_CHECK int relock_open_steps(struct exec *x, plan_off first, struct relock_step **out,
+                                 struct err *err);
+/* Runs the steps on the changed rows, and clears live[i] for those that are dropped. */
+MUST_CHECK int relock_recheck(struct exec *x, struct relock_step *steps, struct batch *rows,
+                              bool *live, const bool *changed, struct err *err);
 
 #endif

@@ -123,3 +123,8 @@ int bind_current_of(struct binder *b, struct query *q, const struct ast_current_
     q->where = expr_and(b->arena, terms + 1, n - 1);
     return 0;
 }
+
+bool bind_is_current_of(const struct expr *term)
+{
+    return term->n_args == 2 && term->args[1]->func == FUNC_CURSOR_KEY;
+}

@@ -195,11 +195,19 @@ static bool is_evaluated_by_scan(const struct expr *guard)
     return (traits & EXPR_HAS_COLUMN) && !(traits & (EXPR_HAS_SUBQUERY | EXPR_HAS_VOLATILE));
 }
 
+static bool mark_as_guard(const struct expr *e, void *unused, bool *stop)
+{
+    if (e->op == EXPR_SUBQUERY)
+        ((struct sub_link *)e->extra)->is_guard = true;
+    return true;
+}
+
 struct expr *bind_behind_guard(struct binder *b, const struct rel *target, struct expr *guard,
                                struct expr *again, struct expr *where)
 {
     uint32_t n = !where ? 0 : where->op == EXPR_AND ? where->n_args : 1, join_count = 0;
     struct expr *leaky = NULL;
+    expr_walk(guard, mark_as_guard, NULL);
     for (uint32_t i = 0; i < n; i++) {
         struct expr *term = where->op == EXPR_AND ? where->args[i] : where;
         join_count += row_mask_is_join_term(target, term);
@@ -251,8 +259,11 @@ int bind_policies_of_scan(struct binder *b, struct rel *rel, struct err *err)
     inner->access = NULL;
     struct query *q = arena_new(b->arena, struct query);
     q->where = bind_guard(&g, access->commands & ACL_UPDATE ? "wr" : "r");
+    if ((access->commands & ACL_UPDATE) && (expr_traits(q->where) & EXPR_HAS_SUBQUERY))
+        q->recheck = bind_guard(&g, "wr");
     if (g.rc || is_true(q->where))
         return g.rc;
+    expr_walk(q->where, mark_as_guard, NULL);
     q->from = bind_leaf(b, inner);
     q->is_barrier = !is_evaluated_by_scan(q->where);
     q->may_lock = access->commands & ACL_UPDATE;

@@ -85,6 +85,7 @@ struct join_node {
     uint32_t rel; /* leaf: number */
     uint8_t type; /* enum plan_join_type; RIGHT is bound as LEFT with sides swapped */
     bool null_aware;
+    bool is_guard; /* It was made from a subquery with sub_link.is_guard. */
     struct join_node *left, *right;
     struct expr *on; /* NULL = true */
     bool lateral;    /* right side reads columns of the left through right_params */
@@ -209,7 +210,7 @@ struct query {
     uint32_t n_params;
     struct query_param *params;
     bool locks;    /* FOR UPDATE/SHARE: rel->lock says which */
-    bool may_lock; /* so says a query around it: it locks itself where it is not pulled up */
+    bool may_lock; /* An enclosing query locks its rows. `locks` is set unless that can do it. */
     /* WHERE again, its subqueries as written: asked of rows that changed while they were waited
      * for. NULL: WHERE has no subqueries, which rewriting could turn into joins */
     struct expr *recheck;
@@ -256,6 +257,7 @@ struct sub_link {
     uint64_t hash;                 /* of that; 0: nobody asked yet */
     const struct ast_node *source; /* Its text, by which a recheck's copy is recognized, or NULL. */
     bool is_shared;                /* A recheck uses it too, so it must not become a join. */
+    bool is_guard;                 /* It is in a guard (leakproof.h), so a recheck runs it anew. */
     uint32_t subplan;              /* 1 + the number of the subplan of all its uses, or 0. */
     uint64_t inputs;               /* The inputs of that subplan (plan_subplan.h). */
 };

@@ -5,6 +5,7 @@
 #include "planner/bind/write_view.h"
 #include "planner/opt/key_hints.h"
 #include "planner/opt/partitioned.h"
+#include "planner/rewrite/recheck.h"
 #include "types/expr/setting_reader.h"
 
 struct carried {
@@ -94,30 +95,13 @@ static struct pnode *make_insert(struct planner *p, struct query *q, struct pnod
     return finish(p, q, n);
 }
 
-static void join_terms_of(struct planner *p, const struct join_node *j, struct expr ***terms,
-                          uint32_t *n, uint32_t *cap)
-{
-    if (!j || j->is_leaf)
-        return;
-    join_terms_of(p, j->left, terms, n, cap);
-    if (j->type != PLAN_JOIN_INNER)
-        return;
-    join_terms_of(p, j->right, terms, n, cap);
-    split_terms(p->arena, j->on, terms, n, cap);
-}
-
-void recheck_terms(struct planner *p, const struct query *q, struct expr ***terms, uint32_t *n)
+static void recheck_terms(struct planner *p, const struct query *q, struct expr ***terms,
+                          uint32_t *n)
 {
     uint32_t cap = 0;
     *terms = NULL;
     *n = 0;
-    /* Guards first (leakproof.h): a written table's stands in WHERE, those of locked ones in FROM.
-     */
-    if (q->command == PLAN_SELECT)
-        join_terms_of(p, q->from, terms, n, &cap);
     split_terms(p->arena, q->recheck ? q->recheck : q->where, terms, n, &cap);
-    if (q->command != PLAN_SELECT)
-        join_terms_of(p, q->from, terms, n, &cap);
 }
 
 static bool is_old_column(const struct query *q, const struct expr *e)
@@ -471,11 +455,19 @@ int plan_dml(struct planner *p, struct query *q, struct pnode **out, struct err 
     struct expr **terms = NULL; /* of an INSERT: COPY's WHERE */
     uint32_t n_terms = 0, cap = 0;
     split_terms(p->arena, q->where, &terms, &n_terms, &cap);
+    struct recheck *recheck = NULL;
     int rc = plan_cte_bodies(p, q, err);
+    if (rc == 0 && q->command != PLAN_INSERT && !is_view(p->b->rels[q->target_rel]))
+        rc = recheck_plan(p, q, &recheck, err);
     p->key_hints = key_hints_for_write(p, p->b->rels[q->target_rel], terms, n_terms);
     if (rc == 0)
         rc = plan_from(p, q->from, terms, n_terms, NULL, 0, &source, err);
     p->key_hints = NULL;
+    if (rc == 0 && recheck) {
+        source = recheck_add_inputs(p, recheck, source);
+        q = arena_memdup(p->arena, q, sizeof *q);
+        q->recheck = recheck_condition(p, recheck);
+    }
     if (rc == 0 && q->command == PLAN_UPDATE && bind_returning_before(q))
         rc = plan_update_with_old(p, q, source, out, err);
     else if (rc == 0)

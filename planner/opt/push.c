@@ -119,6 +119,8 @@ static int push_term(struct planner *p, struct query *q, uint32_t rel, struct ex
     struct expr **place = q->has_agg ? &q->having : &q->where;
     struct expr *both[2] = {*place, inside};
     *place = *place ? expr_and(p->arena, both, 2) : inside;
+    if (q->recheck)
+        q->recheck = expr_and(p->arena, (struct expr *[]){q->recheck, inside}, 2);
     return 0;
 }
 

@@ -4,7 +4,6 @@
 
 #include "planner/bind/collate.h"
 #include "planner/bind/stored_context.h"
-#include "planner/catalog/index_kind.h"
 #include "planner/opt/access/access_nearest.h"
 #include "planner/opt/eager_aggregation.h"
 #include "planner/opt/limit_pushdown.h"
@@ -13,6 +12,7 @@
 #include "planner/opt/partitioned.h"
 #include "planner/opt/sum_offsets.h"
 #include "planner/opt/window_order.h"
+#include "planner/rewrite/recheck.h"
 
 /* ---- collecting sub-expressions ---- */
 
@@ -659,57 +659,16 @@ void plan_ctes_of(struct planner *p, struct query *q, struct pnode **node)
 
 /* ---- locking ---- */
 
-static bool has_locked(const struct planner *p, const struct join_node *j)
+static struct pnode *plan_locks(struct planner *p, struct query *q, const struct recheck *recheck,
+                                struct pnode *rows)
 {
-    return j && ((j->is_leaf && p->b->rels[j->rel]->lock) || has_locked(p, j->left) ||
-                 has_locked(p, j->right));
-}
-
-/* Rows come out as they are after the wait: what was computed from them before, to sort by, is
- * computed again. */
-static int plan_locks(struct planner *p, struct query *q, struct pnode **node, struct err *err)
-{
-    if (!has_locked(p, q->from))
-        return 0;
-    struct pnode *n = node_new(p, PLAN_OP_LOCK_ROWS, *node, NULL);
-    struct expr **outs = arena_memdup(p->arena, n->outs, n->n_outs * sizeof *outs);
-    for (uint32_t i = 0; i < n->n_outs && !q->with_ties; i++)
-        if (outs[i]->op != EXPR_COLUMN && !(expr_traits(outs[i]) & EXPR_HAS_VOLATILE))
-            outs[i] = expr_column(p->arena, UINT32_MAX - 2, i, outs[i]->type, outs[i]->typmod);
-    n->outs = outs;
+    struct pnode *n = node_new(p, PLAN_OP_LOCK_ROWS, recheck_add_inputs(p, recheck, rows), NULL);
     n->locks = q;
+    n->recheck = recheck;
+    n->n_order = 0; /* A row may get other sort keys during a wait. */
     node_price(p, n);
     p->writes = true;
-    *node = n;
-    return 0;
-}
-
-bool rel_locks_column(const struct rel *rel, int32_t attnum)
-{
-    const struct cat_relation *r = rel->object->relation;
-    for (uint32_t i = 0; rel->lock == KV_LOCK_KEY_SHARE && i < r->n_indexes; i++)
-        for (uint32_t k = 0; (index_is_key(&r->indexes[i]) || r->indexes[i].without_overlaps) &&
-                             k < r->indexes[i].n_keys;
-             k++)
-            if (!r->indexes[i].primary && r->indexes[i].keys[k].attnum == attnum)
-                return true;
-    return false;
-}
-
-static void mark_join_rel(struct planner *p, const struct join_node *j)
-{
-    if (!j)
-        return;
-    if (j->is_leaf && p->b->rels[j->rel]->lock) {
-        const struct rel *rel = p->b->rels[j->rel];
-        /* The re-check needs what was read and the key; what the conditions use is marked already.
-         */
-        for (uint32_t i = 0; i < rel->n_columns; i++)
-            if (rel->columns[i].attnum < 0 || rel_locks_column(rel, rel->columns[i].attnum))
-                p->used[rel->number][i / 64] |= (uint64_t)1 << (i % 64);
-    }
-    mark_join_rel(p, j->left);
-    mark_join_rel(p, j->right);
+    return n;
 }
 
 /* ---- ORDER BY, DISTINCT, LIMIT ---- */
@@ -852,7 +811,7 @@ static struct pnode *add_sorted_texts(struct planner *p, const struct query *q, 
 /* Targets that may fail or are volatile are computed after sorting and only for rows that are
  * taken, unless sorting needs them. */
 static int plan_output(struct planner *p, struct query *q, struct pnode *node, bool keep_junk,
-                       struct pnode **out, struct err *err)
+                       const struct recheck *recheck, struct pnode **out, struct err *err)
 {
     struct expr_order *keys = sort_keys(p, q);
     uint32_t n_visible = 0;
@@ -885,13 +844,10 @@ static int plan_output(struct planner *p, struct query *q, struct pnode *node, b
     bool top = !q->with_ties && !q->locks;
     if (!node_ordered_by(node, keys, q->n_sort))
         node = node_sort(p, node, keys, q->n_sort, top ? q->limit : NULL, top ? q->offset : NULL);
-    if (q->locks) {
-        int rc = plan_locks(p, q, &node, err);
-        if (rc)
-            return rc;
-    }
     uint32_t n_shown = keep_junk ? q->n_targets : n_visible;
     bool sorts_again = q->n_sort && nearest_is_approximate(node);
+    if (recheck && recheck->table_count)
+        node = plan_locks(p, q, recheck, node);
     if (shows_skipped(q, n_visible))
         node = node_project(p, node, all, sorts_again ? q->n_targets : n_shown);
     if (q->limit || q->offset)
@@ -938,13 +894,14 @@ int plan_query(struct planner *p, struct query *q, bool keep_junk, struct pnode 
                struct err *err)
 {
     struct pnode *node;
-    if (q->locks)
-        mark_join_rel(p, q->from);
+    struct recheck *recheck = NULL;
+    if (q->locks && recheck_plan(p, q, &recheck, err))
+        return err->code;
     int rc = plan_cte_bodies(p, q, err);
     if (rc == 0)
         rc = plan_body(p, q, &node, err);
     if (rc == 0)
-        rc = plan_output(p, q, node, keep_junk, out, err);
+        rc = plan_output(p, q, node, keep_junk, recheck, out, err);
     if (rc == 0)
         plan_ctes_of(p, q, out);
     return rc;

@@ -185,6 +185,23 @@ struct plan_insert {
     bool returns_old;
 };
 
+enum plan_recheck_action {
+    PLAN_RECHECK_DROP,     /* The row is dropped unless it passes the program. */
+    PLAN_RECHECK_SET_NULL, /* The columns become null unless the row passes the program. */
+    PLAN_RECHECK_ASSIGN,   /* The only column gets the program's result. */
+};
+
+/* One of the steps for a row that changed before it was locked (planner/rewrite/recheck.h). */
+struct plan_recheck {
+    uint32_t action;  /* enum plan_recheck_action */
+    plan_off program; /* It reads the columns of the operator's child. */
+    struct plan_list columns;
+    plan_off next; /* The following step, or 0. */
+};
+
+/* A recheck appends this to the ctid of a newer row version. */
+#define PLAN_CTID_SUFFIX "\x01"
+
 /* UPDATE / DELETE. Child columns: the old full row, the table's key bytes (BYTES), then `n_carried`
  * columns of other relations; for READ COMMITTED the operator locks each row, and if it changed
  * runs `recheck` and `set` on (new version, key, carried). Output: new full row (UPDATE) or old
@@ -199,7 +216,7 @@ struct plan_modify {
     struct plan_list
         set; /* UPDATE: one program per full-row position over the child's columns; 0 = unchanged.
                 A DELETE whose rows leave for another partition has their new values here. */
-    plan_off recheck; /* the statement's qualification over the child's columns; 0 = always true */
+    plan_off recheck; /* The first struct plan_recheck, or 0. */
 };
 
 /* The triggers of a relation that is not written itself; its target has no storages.
@@ -243,11 +260,13 @@ struct plan_lock_rel {
     plan_off table_name;
     uint32_t partition; /* not 0: only rows that have this in child column `oid` are of it */
     uint16_t oid;
+    /* If not 0, a child column that is set to PLAN_CTID_SUFFIX when the row is replaced. */
+    uint16_t ctid_suffix;
 };
 struct plan_lock_rows {
     struct plan_op op;
     struct plan_list rels; /* offsets of struct plan_lock_rel */
-    plan_off recheck;
+    plan_off recheck;      /* The first struct plan_recheck, or 0. */
     /* MERGE: an int4 program, the number of the WHEN that a row takes, which is one more output
      * column. Rows with 0 are dropped and not locked; rels is the target, recheck the join's ON. */
     plan_off choice;

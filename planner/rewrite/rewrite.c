@@ -10,11 +10,11 @@
 #include "planner/bind/bind_returning.h"
 #include "planner/bind/bind_virtual.h"
 #include "planner/bind/write_view.h"
-#include "planner/opt/node/opt.h"
 #include "planner/rewrite/constant_propagation.h"
 #include "planner/rewrite/decorrelation.h"
 #include "planner/rewrite/outer_join_reorder.h"
 #include "planner/rewrite/param_conditions.h"
+#include "planner/rewrite/recheck.h"
 #include "planner/rewrite/single_row_pullup.h"
 #include "planner/rewrite/subquery_sharing.h"
 
@@ -499,9 +499,10 @@ static int pull_up_all(struct planner *p, struct query *q, struct join_node *j,
             (sub->n_params && (nullable || reads_beyond(sub, side) ||
                                reads_function(p, sub->from) || has_outer_rows(p, sub->from) ||
                                has_lateral(p, sub->from) || binds_outer(sub->from, false)))) {
-            sub->locks |= sub->may_lock;
-            return sub->locks ? check_locked(p, sub->from, err)
-                              : decorrelate_aggregates(p, sub, err);
+            sub->locks |=
+                sub->may_lock && !((q->locks || q->may_lock) && recheck_is_transparent(rel));
+            return sub->locks || sub->may_lock ? check_locked(p, sub->from, err)
+                                               : decorrelate_aggregates(p, sub, err);
         }
         return pull_up(p, q, j, err);
     }
@@ -575,6 +576,39 @@ static int rewrite_link(struct planner *p, const struct sub_link *link, struct e
     return rc;
 }
 
+static bool is_rechecked(const struct query *q)
+{
+    return q->locks || q->may_lock || q->command == PLAN_UPDATE || q->command == PLAN_DELETE;
+}
+
+static bool reads_both_queries(const struct expr *e)
+{
+    uint32_t traits = expr_traits(e);
+    return (traits & EXPR_HAS_OUTER) && (traits & EXPR_HAS_COLUMN);
+}
+
+/* Returns whether a recheck would miss the subquery if it became a join. Without a copy in
+ * q->recheck, a recheck knows only the equalities of a semi-join (recheck.h). */
+static bool is_needed_by_recheck(struct planner *p, const struct query *q,
+                                 const struct sub_link *link, bool is_negated)
+{
+    struct expr **terms = NULL;
+    uint32_t n = 0, cap = 0;
+    if (q->recheck || !is_rechecked(q))
+        return false;
+    if (link->is_guard || is_negated)
+        return link->is_guard || link->kind != PLAN_SUB_EXISTS;
+    split_terms(p->arena, link->query->where, &terms, &n, &cap);
+    if (link->kind != PLAN_SUB_EXISTS)
+        split_terms(p->arena, link->query->targets[0].expr, &terms, &n, &cap);
+    for (uint32_t i = 0; i < n; i++)
+        if (reads_both_queries(terms[i]) &&
+            (!recheck_is_equality(terms[i]) || reads_both_queries(terms[i]->args[0]) ||
+             reads_both_queries(terms[i]->args[1])))
+            return true;
+    return false;
+}
+
 static int unnest_term(struct planner *p, struct query *q, struct expr *term, bool *done,
                        struct err *err)
 {
@@ -594,6 +628,8 @@ static int unnest_term(struct planner *p, struct query *q, struct expr *term, bo
     if (link->is_shared || is_row_independent(e)) /* The latter is a one-time filter. */
         return 0;
     lift_outer(p, sub, sub->from);
+    if (is_needed_by_recheck(p, q, link, negated))
+        return 0;
     struct expr *match = exists ? NULL : sub->targets[0].expr;
     if (negated && !exists) {
         /* NOT IN needs SQL's null rule: only a single equality, whose two sides are known apart, is
@@ -618,6 +654,7 @@ static int unnest_term(struct planner *p, struct query *q, struct expr *term, bo
     }
     q->from = wrap_join(p, q->from, right, negated ? PLAN_JOIN_ANTI : PLAN_JOIN_SEMI, on);
     q->from->null_aware = negated && !exists;
+    q->from->is_guard = link->is_guard;
     *done = true;
     return 0;
 }
@@ -690,7 +727,7 @@ static void lift_subqueries(struct planner *p, struct query *q, struct join_node
 static int unnest(struct planner *p, struct query *q, struct err *err)
 {
     /* Unnesting decides what is checked again after a wait, and can reduce a FULL JOIN. */
-    bool is_enabled = OPTIMIZATION(subquery_unnesting) || q->recheck || has_full_join(q->from);
+    bool is_enabled = OPTIMIZATION(subquery_unnesting) || is_rechecked(q) || has_full_join(q->from);
     if (is_enabled && q->command == PLAN_SELECT && !q->locks && !q->may_lock && !q->recheck &&
         !p->b->has_guards)
         lift_subqueries(p, q, q->from);
@@ -708,7 +745,8 @@ static int unnest(struct planner *p, struct query *q, struct err *err)
             return rc;
         if (done)
             ask_before(p, q);
-        anti[i] = done && q->from->type == PLAN_JOIN_ANTI && !q->from->null_aware;
+        anti[i] =
+            done && q->from->type == PLAN_JOIN_ANTI && !q->from->null_aware && !q->from->is_guard;
         if (!done)
             terms[kept++] = terms[i];
     }

@@ -18,6 +18,7 @@
 #include "planner/opt/emit/emit_capture.h"
 #include "planner/opt/emit/emit_index.h"
 #include "planner/opt/emit/emit_trigger.h"
+#include "planner/opt/emit/slots.h"
 #include "planner/opt/partitioned.h"
 
 static const struct cat_column *live_column(const struct cat_relation *r, uint32_t at)
@@ -713,8 +714,8 @@ static int emit_modify(struct planner *p, struct pnode *n, const plan_off *kids,
         m.key_changes = q->command == PLAN_UPDATE && sets_key(n->rel, q->set_exprs);
         rc = emit_set(p, n->child[0], NULL, n->rel, q->set_exprs, &m.set, err);
     }
-    if (rc == 0 && n->n_terms)
-        rc = emit_program(p, n->child[0], NULL, n->terms, n->n_terms, true, &m.recheck, err);
+    if (rc == 0)
+        rc = emit_recheck_terms(p, n->child[0], n->terms, n->n_terms, &m.recheck, err);
     if (rc == 0)
         *out = plan_put(&p->pb, &m, sizeof m);
     return rc;
@@ -772,6 +773,7 @@ static void emit_steps(struct planner *p, struct pnode *n, const plan_off *kids,
 struct lock_rels {
     struct planner *p;
     const struct pnode *child;
+    const struct expr *ctid_suffix; /* That of the current relation, or NULL. */
     uint32_t *items, n, cap;
     struct err *err;
     int rc;
@@ -809,6 +811,7 @@ static void emit_lock_table(struct lock_rels *l, const struct rel *rel, uint32_t
         l->rc = ERR_INTERNAL_ERROR;
         return;
     }
+    x.ctid_suffix = l->ctid_suffix ? (uint16_t)node_find(l->child, l->ctid_suffix) : 0;
     x.columns = plan_put_list(&p->pb, columns, n);
     x.column_ids = plan_put_list(&p->pb, ids, n);
     x.keys = plan_put_list(&p->pb, keys, n_keys);
@@ -823,16 +826,6 @@ static void emit_lock_rel(struct lock_rels *l, const struct rel *rel)
         emit_lock_table(l, rel, 0);
     for (const struct partition_node *node = rel->read; node; node = node->next)
         emit_lock_table(l, bind_partition_rel(l->p->b, rel, node->table), node->table->oid);
-}
-
-static void emit_lock_rels(struct lock_rels *l, const struct join_node *j)
-{
-    if (!j || l->rc)
-        return;
-    if (j->is_leaf && l->p->b->rels[j->rel]->lock)
-        emit_lock_rel(l, l->p->b->rels[j->rel]);
-    emit_lock_rels(l, j->left);
-    emit_lock_rels(l, j->right);
 }
 
 static int emit_lock_rows(struct planner *p, struct pnode *n, const plan_off *kids, plan_off *out,
@@ -853,15 +846,16 @@ static int emit_lock_rows(struct planner *p, struct pnode *n, const plan_off *ki
         x.source_start = merge && merge->has_by_source ? target.n_columns : 0;
         emit_lock_rel(&l, &target);
         split_terms(p->arena, n->locks->recheck, &terms, &n_terms, &cap);
-    } else {
-        emit_lock_rels(&l, n->locks->from);
-        recheck_terms(p, n->locks, &terms, &n_terms);
+    }
+    for (uint32_t i = 0; n->recheck && i < n->recheck->table_count; i++) {
+        l.ctid_suffix = n->recheck->tables[i].ctid_suffix;
+        emit_lock_rel(&l, n->recheck->tables[i].rel);
     }
     if (l.rc)
         return l.rc;
     x.rels = plan_put_list(&p->pb, l.items, l.n);
-    int rc =
-        n_terms ? emit_program(p, n->child[0], NULL, terms, n_terms, true, &x.recheck, err) : 0;
+    int rc = n->recheck ? emit_recheck(p, n->child[0], n->recheck, &x.recheck, err)
+                        : emit_recheck_terms(p, n->child[0], terms, n_terms, &x.recheck, err);
     if (rc == 0)
         *out = plan_put(&p->pb, &x, sizeof x);
     return rc;

@@ -1,4 +1,6 @@
 /* slots.c: an expression over relations to one over the columns of an operator's input. */
+#include "planner/opt/emit/slots.h"
+
 #include <math.h>
 #include <string.h>
 
@@ -332,4 +334,95 @@ int emit_program(struct planner *p, const struct pnode *left, const struct pnode
     }
     buf_done(&code);
     return rc;
+}
+
+/* ---- rechecks ---- */
+
+struct recheck_emitter {
+    struct planner *p;
+    const struct pnode *rows;
+    struct pnode valid; /* `rows` with placeholders for the expressions that are out of date. */
+    struct plan_recheck *steps;
+    uint32_t count;
+};
+
+int emit_recheck_terms(struct planner *p, const struct pnode *rows, struct expr *const *terms,
+                       uint32_t count, plan_off *out, struct err *err)
+{
+    struct plan_recheck step = {.action = PLAN_RECHECK_DROP};
+    if (count && emit_program(p, rows, NULL, terms, count, true, &step.program, err))
+        return err->code;
+    *out = count ? plan_put(&p->pb, &step, sizeof step) : 0;
+    return 0;
+}
+
+static int add_assignment(struct recheck_emitter *e, uint32_t column, struct expr *value,
+                          struct err *err)
+{
+    struct plan_recheck *step = &e->steps[e->count++];
+    step->action = PLAN_RECHECK_ASSIGN;
+    step->columns = plan_put_list(&e->p->pb, &column, 1);
+    return emit_program(e->p, &e->valid, NULL, &value, 1, false, &step->program, err);
+}
+
+static struct plan_list list_columns(struct recheck_emitter *e, const struct recheck_side *side)
+{
+    uint32_t *columns = arena_array(e->p->arena, uint32_t, e->rows->n_outs), count = 0;
+    for (uint32_t i = 0; i < e->rows->n_outs; i++) {
+        const struct expr *out = e->rows->outs[i];
+        if ((out->op == EXPR_COLUMN && out->rel < REL_MAX && relset_has(&side->rels, out->rel)) ||
+            (side->is_kept && expr_equal(out, side->is_kept)))
+            columns[count++] = i;
+    }
+    return plan_put_list(&e->p->pb, columns, count);
+}
+
+/* Compiles the step at *at and advances *at. Adjacent conditions of one side become one program. */
+static int add_step(struct recheck_emitter *e, const struct recheck *recheck, uint32_t *at,
+                    struct err *err)
+{
+    const struct recheck_step *first = &recheck->steps[*at];
+    if (first->column) {
+        int32_t column = node_find(e->rows, first->column);
+        ++*at;
+        return bug_if(column < 0, err) ? err->code
+                                       : add_assignment(e, (uint32_t)column, first->value, err);
+    }
+    struct expr **terms = arena_array(e->p->arena, struct expr *, recheck->step_count - *at);
+    uint32_t count = 0;
+    while (*at < recheck->step_count && !first[count].column && first[count].side == first->side)
+        terms[count++] = recheck->steps[(*at)++].value;
+    struct plan_recheck *step = &e->steps[e->count++];
+    step->action = first->side ? PLAN_RECHECK_SET_NULL : PLAN_RECHECK_DROP;
+    if (first->side)
+        step->columns = list_columns(e, first->side);
+    return emit_program(e->p, &e->valid, NULL, terms, count, true, &step->program, err);
+}
+
+int emit_recheck(struct planner *p, const struct pnode *rows, const struct recheck *recheck,
+                 plan_off *out, struct err *err)
+{
+    struct recheck_emitter e = {.p = p, .rows = rows, .valid = *rows};
+    struct expr *placeholder = expr_const_bool(p->arena, false);
+    e.steps = arena_array(p->arena, struct plan_recheck, recheck->step_count + rows->n_outs);
+    node_outs(p, &e.valid, rows->outs, rows->n_outs);
+    for (uint32_t i = 0; i < rows->n_outs; i++) {
+        struct relset read = relset_of(rows->outs[i]);
+        if (rows->outs[i]->op != EXPR_COLUMN && relset_overlap(&read, &recheck->changing))
+            e.valid.outs[i] = placeholder;
+    }
+    for (uint32_t at = 0; at < recheck->step_count;)
+        if (add_step(&e, recheck, &at, err))
+            return err->code;
+    for (uint32_t i = 0; i < rows->n_outs; i++) {
+        if (e.valid.outs[i] == placeholder && add_assignment(&e, i, rows->outs[i], err))
+            return err->code;
+        e.valid.outs[i] = rows->outs[i];
+    }
+    *out = 0;
+    while (e.count--) {
+        e.steps[e.count].next = *out;
+        *out = plan_put(&p->pb, &e.steps[e.count], sizeof *e.steps);
+    }
+    return 0;
 }

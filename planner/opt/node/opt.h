@@ -126,6 +126,8 @@ struct pnode {
     uint8_t fill;        /* enum plan_fill_mode */
     struct query *locks; /* LOCK_ROWS */
     struct route *route; /* ROUTE (partitioned.h) */
+    /* LOCK_ROWS of a SELECT (recheck.h) */
+    const struct recheck *recheck;
 };
 
 /* A column that conditions alone read is not carried further once all that they read is joined. */
@@ -359,9 +361,6 @@ void lower_having(struct planner *p, struct query *q);
 int plan_query(struct planner *p, struct query *q, bool keep_junk, struct pnode **out,
                struct err *err);
 struct expr_order *sort_keys(struct planner *p, const struct query *q);
-/* Does another value of the column make another key of the row, which KEY SHARE on rel keeps? Those
- * of the table's own key are out of the question: a row has them for ever. */
-bool rel_locks_column(const struct rel *rel, int32_t attnum);
 /* Rows for the sets among the expressions, but for those the child has computed. */
 struct pnode *plan_srf(struct planner *p, struct expr *const *exprs, uint32_t n_exprs,
                        struct pnode *child);
@@ -387,9 +386,6 @@ struct plan_list emit_key_parts(struct planner *p, const struct cat_relation *r,
                                 const struct cat_index *index);
 int emit_dml(struct planner *p, struct pnode *n, plan_off child, plan_off *out, struct err *err);
 struct plan_col emit_col(const struct planner *p, const struct expr *e);
-/* dml.c: what a row that changed while it was waited for must still fulfil: WHERE and the
- * conditions of inner joins. */
-void recheck_terms(struct planner *p, const struct query *q, struct expr ***terms, uint32_t *n);
 int map_expr(struct planner *p, const struct pnode *left, const struct pnode *right, struct expr *e,
              struct expr **out, struct err *err);
 /* Completes *sub, of q's plan `root`, and adds it to the statement's. */

@@ -1,0 +1,17 @@
+/* slots.h: writes the recheck of an operator that locks rows, as a list of struct
+ * plan_recheck. `rows` is the operator's child, and *out is 0 if there is no step. */
+#ifndef CAIRN_PLANNER_OPT_EMIT_SLOTS_H
+#define CAIRN_PLANNER_OPT_EMIT_SLOTS_H
+
+#include "planner/rewrite/recheck.h"
+
+/* Writes a recheck that only tests `terms`. */
+MUST_CHECK int emit_recheck_terms(struct planner *p, const struct pnode *rows,
+                                  struct expr *const *terms, uint32_t count, plan_off *out,
+                                  struct err *err);
+/* Writes the steps of `recheck`. Further steps renew the expressions that `rows` has computed, such
+ * as sort keys and join keys. */
+MUST_CHECK int emit_recheck(struct planner *p, const struct pnode *rows,
+                            const struct recheck *recheck, plan_off *out, struct err *err);
+
+#endif

@@ -1,0 +1,510 @@
+/* recheck.c: derives the steps of a recheck from a query's FROM and WHERE. */
+#include "planner/rewrite/recheck.h"
+
+#include <string.h>
+
+#include "planner/bind/bind_current.h"
+#include "planner/catalog/index_kind.h"
+
+static const uint32_t INPUT_REL = UINT32_MAX - 2;
+
+struct builder {
+    struct planner *p;
+    const struct query *top;
+    struct recheck *recheck;
+    uint32_t step_capacity, input_capacity, table_capacity;
+    struct rel **parents;      /* For each relation, the subquery that has it in FROM, or NULL. */
+    struct rel *within;        /* The subquery that is being visited, or NULL. */
+    struct recheck_side *side; /* The side that is being visited, or NULL. */
+    struct err *err;
+    int rc; /* The first error, or 0. */
+};
+
+/* Returns whether a condition of an outer join, or one below it, reads an enclosing query. */
+static bool has_correlated_outer_join(const struct join_node *j, bool is_in_outer_join)
+{
+    if (!j || j->is_leaf)
+        return false;
+    is_in_outer_join |= j->type == PLAN_JOIN_LEFT || j->type == PLAN_JOIN_FULL;
+    return (is_in_outer_join && j->on && (expr_traits(j->on) & EXPR_HAS_OUTER)) ||
+           has_correlated_outer_join(j->left, is_in_outer_join) ||
+           has_correlated_outer_join(j->right, is_in_outer_join);
+}
+
+bool recheck_is_transparent(const struct rel *rel)
+{
+    const struct query *q = rel->kind == REL_SUBQUERY ? rel->query : NULL;
+    if (!q || q->command != PLAN_SELECT || q->set || q->has_agg || q->n_group || q->having ||
+        q->has_window || q->has_srf || q->distinct || q->n_sort || q->limit || q->offset ||
+        q->locks || q->n_ctes || rel->takes_writes || has_correlated_outer_join(q->from, false))
+        return false;
+    /* The barrier around a table with policies has no counterpart in PostgreSQL. */
+    if (q->is_barrier && (!rel->object || rel->object->relation->kind == 'v'))
+        return false;
+    for (uint32_t i = 0; i < q->n_targets; i++)
+        if (expr_traits(q->targets[i].expr) & EXPR_HAS_VOLATILE)
+            return false;
+    return true;
+}
+
+static struct expr *rewrite(struct builder *b, struct expr *e, expr_change change)
+{
+    if (!b->rc)
+        b->rc = expr_rewrite(b->p->arena, e, change, b, &e, b->err);
+    return e;
+}
+
+/* ---- the columns that the steps read ---- */
+
+static bool is_used(const struct planner *p, const struct rel *rel, uint32_t column)
+{
+    return p->used[rel->number][column / 64] >> (column % 64) & 1;
+}
+
+static struct expr *use_column(struct planner *p, struct rel *rel, uint32_t column)
+{
+    p->used[rel->number][column / 64] |= UINT64_C(1) << (column % 64);
+    return rel_column_expr(p->b, rel, column);
+}
+
+static void *enlarge(struct arena *arena, const void *items, size_t count, size_t new_count,
+                     size_t item_bytes)
+{
+    void *larger = memset(arena_alloc(arena, new_count * item_bytes), 0, new_count * item_bytes);
+    return count ? memcpy(larger, items, count * item_bytes) : larger;
+}
+
+/* Returns a column of the subquery `rel` that has `value`, and adds one if there is none. */
+static struct expr *export_value(struct planner *p, struct rel *rel, struct expr *value)
+{
+    struct query *q = rel->query;
+    for (uint32_t i = 0; i < q->n_targets && i < rel->n_columns; i++)
+        if (expr_equal(q->targets[i].expr, value))
+            return use_column(p, rel, i);
+    uint32_t at = q->n_targets > rel->n_columns ? q->n_targets : rel->n_columns;
+    q->targets = enlarge(p->arena, q->targets, q->n_targets, at + 1, sizeof *q->targets);
+    rel->columns = enlarge(p->arena, rel->columns, rel->n_columns, at + 1, sizeof *rel->columns);
+    p->used[rel->number] = enlarge(p->arena, p->used[rel->number], rel->n_columns / 64 + 1,
+                                   (at + 1) / 64 + 1, sizeof(uint64_t));
+    p->known[rel->number].uses = NULL;
+    for (; q->n_targets < at; q->n_targets++) { /* A view's system columns have no targets. */
+        const struct rel_column *c = &rel->columns[q->n_targets];
+        q->targets[q->n_targets] =
+            (struct target){expr_const_null(p->arena, c->type, c->typmod), ""};
+    }
+    q->targets[q->n_targets++] = (struct target){value, ""};
+    for (; rel->n_columns <= at; rel->n_columns++) {
+        const struct expr *e = q->targets[rel->n_columns].expr;
+        rel->columns[rel->n_columns] = (struct rel_column){"", e->type, e->typmod, e->collation};
+    }
+    return use_column(p, rel, at);
+}
+
+static bool is_inner_column(const struct builder *b, const struct expr *e)
+{
+    return e->op == EXPR_COLUMN && e->rel != INPUT_REL && b->parents[e->rel];
+}
+
+static struct expr *export_column(struct expr *e, void *builder, struct err *err)
+{
+    struct builder *b = builder;
+    while (is_inner_column(b, e))
+        e = export_value(b->p, b->parents[e->rel], e);
+    return e;
+}
+
+static void add_input(struct builder *b, struct expr *name, struct expr *value)
+{
+    struct recheck *r = b->recheck;
+    for (uint32_t i = 0; i < r->input_count; i++)
+        if (expr_equal(r->inputs[i].name, name))
+            return;
+    r->inputs =
+        bind_grow(b->p->b, r->inputs, r->input_count, &b->input_capacity, sizeof *r->inputs);
+    r->inputs[r->input_count++] = (struct recheck_input){name, rewrite(b, value, export_column)};
+}
+
+/* Returns a new column that has the result of `value` from before the wait. */
+static struct expr *save_value(struct builder *b, struct expr *value)
+{
+    struct expr *name =
+        expr_column(b->p->arena, INPUT_REL, b->recheck->input_count, value->type, value->typmod);
+    name->collation = value->collation;
+    add_input(b, name, value);
+    return name;
+}
+
+static struct expr *import_column(struct expr *e, void *builder, struct err *err)
+{
+    if (is_inner_column(builder, e))
+        add_input(builder, e, e);
+    return e;
+}
+
+/* Replaces the lateral parameters of the subqueries that are being visited by their values. */
+static struct expr *resolve_params(struct builder *b, struct expr *e)
+{
+    for (const struct rel *rel = b->within; e && rel && !b->rc; rel = b->parents[rel->number]) {
+        struct expr *resolved =
+            replace_slots(b->p, e, rel->query->params, rel->query->n_params, b->err);
+        if (resolved)
+            e = resolved;
+        else
+            b->rc = b->err->code;
+    }
+    return e;
+}
+
+static bool reads_any(const struct expr *e, const struct relset *rels)
+{
+    struct relset read = relset_of(e);
+    return relset_overlap(&read, rels);
+}
+
+/* ---- ctid ---- */
+
+static struct expr *make_bytes(struct builder *b, const char *text)
+{
+    struct datum bytes = datum_bytes(text, (uint32_t)strlen(text));
+    return expr_const(b->p->arena, TYPE_BYTEA, -1, &bytes);
+}
+
+/* Returns the suffix for the row keys of `rel`, or NULL if its rows are not locked. */
+static struct expr *find_ctid_suffix(struct builder *b, const struct rel *rel)
+{
+    if (b->top->command != PLAN_SELECT)
+        return rel->number == b->top->target_rel ? make_bytes(b, PLAN_CTID_SUFFIX) : NULL;
+    for (uint32_t i = 0; i < b->recheck->table_count; i++) {
+        struct recheck_table *table = &b->recheck->tables[i];
+        /* A table with policies has become a subquery with the same columns. */
+        if (table->rel != rel && b->parents[table->rel->number] != rel)
+            continue;
+        if (!table->ctid_suffix)
+            table->ctid_suffix = save_value(b, make_bytes(b, ""));
+        return table->ctid_suffix;
+    }
+    return NULL;
+}
+
+/* A ctid is made of the row's key, which an update keeps. The suffix tells the versions apart. */
+static struct expr *add_ctid_suffix(struct expr *e, void *builder, struct err *err)
+{
+    enum { FUNC_BYTEACAT = 2011 };
+    struct builder *b = builder;
+    const struct rel *rel = e->op == EXPR_COLUMN ? bind_rel(b->p->b, e->rel) : NULL;
+    if (!rel || rel->columns[e->index].attnum != REL_KEY)
+        return e;
+    struct expr *parts[] = {e, find_ctid_suffix(b, rel)};
+    return parts[1] ? expr_call(b->p->arena, FUNC_BYTEACAT, TYPE_BYTEA, parts, 2) : e;
+}
+
+/* ---- steps ---- */
+
+struct write_search {
+    const struct recheck_step *step;
+    bool is_found;
+};
+
+static bool find_written(const struct expr *e, void *arg, bool *stop)
+{
+    struct write_search *search = arg;
+    *stop = search->is_found |= expr_equal(e, search->step->column);
+    return true;
+}
+
+static bool depends_on(const struct expr *e, const struct recheck_step *step)
+{
+    struct write_search search = {step};
+    if (step->column)
+        expr_walk(e, find_written, &search);
+    return search.is_found || (step->side && reads_any(e, &step->side->rels));
+}
+
+/* A condition that drops the row goes before the steps that it does not depend on, because they may
+ * fail on a row that it rejects. It stays behind the conditions that are already in that place,
+ * which may be guards (leakproof.h). */
+static void add_step(struct builder *b, struct recheck_step step)
+{
+    struct recheck *r = b->recheck;
+    uint32_t at = r->step_count;
+    r->steps = bind_grow(b->p->b, r->steps, r->step_count, &b->step_capacity, sizeof step);
+    while (!step.column && !step.side && at && !depends_on(step.value, &r->steps[at - 1]))
+        at--;
+    while (at < r->step_count && !r->steps[at].column && !r->steps[at].side)
+        at++;
+    memmove(r->steps + at + 1, r->steps + at, (r->step_count++ - at) * sizeof step);
+    step.value = rewrite(b, step.value, import_column);
+    r->steps[at] = step;
+}
+
+static bool may_gain_row(const struct builder *b)
+{
+    return b->side && !b->side->has_stored_rows;
+}
+
+static bool may_change(const struct builder *b, const struct expr *e)
+{
+    return may_gain_row(b) || reads_any(e, &b->recheck->changing);
+}
+
+static void add_term(struct builder *b, struct expr *term)
+{
+    if (!bind_is_current_of(term)) /* A cursor follows the updates of its row. */
+        term = rewrite(b, term, add_ctid_suffix);
+    add_step(b, (struct recheck_step){.value = term, .side = b->side});
+    if (b->side)
+        relset_join(&b->recheck->changing, &b->side->rels);
+}
+
+static uint32_t list_terms(struct builder *b, struct expr *condition, struct expr ***terms)
+{
+    uint32_t count = 0, capacity = 0;
+    *terms = NULL;
+    split_terms(b->p->arena, resolve_params(b, condition), terms, &count, &capacity);
+    return count;
+}
+
+static void add_condition(struct builder *b, struct expr *condition)
+{
+    struct expr **terms;
+    for (uint32_t i = 0, count = list_terms(b, condition, &terms); i < count; i++)
+        if (!b->side || may_change(b, terms[i]))
+            add_term(b, terms[i]);
+}
+
+static void add_assignment(struct builder *b, struct rel *rel, uint32_t at, struct expr *value)
+{
+    struct expr *column = rewrite(b, rel_column_expr(b->p->b, rel, at), import_column);
+    if (b->side && b->side->has_stored_rows) {
+        struct rel *subquery = rel->kind == REL_SUBQUERY ? rel : b->within;
+        struct expr *had_row = export_value(b->p, subquery, expr_const_bool(b->p->arena, true));
+        value = make_case(b->p, had_row, value, NULL);
+    }
+    for (struct recheck_side *side = b->side; side; side = side->parent) {
+        if (!side->is_kept)
+            side->is_kept = save_value(b, expr_const_bool(b->p->arena, true));
+        value = make_case(b->p, side->is_kept, value, NULL);
+    }
+    add_step(b, (struct recheck_step){.value = value, .column = column});
+    relset_add(&b->recheck->changing, rel->number);
+}
+
+/* Computes the columns of a subquery or a row of VALUES again. Plain columns come first, so that
+ * the conditions on them can precede the expressions. */
+static void add_assignments(struct builder *b, struct rel *rel, uint32_t count)
+{
+    for (int is_computed = 0; is_computed < 2; is_computed++) {
+        for (uint32_t i = 0; i < count; i++) {
+            struct expr *value =
+                resolve_params(b, rel->query ? rel->query->targets[i].expr : rel->rows[i]);
+            if ((value->op != EXPR_COLUMN) == is_computed && is_used(b->p, rel, i) &&
+                may_change(b, value))
+                add_assignment(b, rel, i, value);
+        }
+    }
+}
+
+/* ---- FROM ---- */
+
+static void visit_join(struct builder *b, const struct join_node *j);
+
+/* A subquery that has left its locks to the enclosing query may have been rewritten since. */
+static bool is_visited(const struct rel *rel)
+{
+    return recheck_is_transparent(rel) ||
+           (rel->kind == REL_SUBQUERY && rel->query->may_lock && !rel->query->locks);
+}
+
+static bool is_computed_row(const struct rel *rel)
+{
+    bool is_computed = rel->kind == REL_VALUES && rel->n_rows == 1;
+    for (uint32_t i = 0; is_computed && i < rel->n_columns; i++)
+        is_computed = !(expr_traits(rel->rows[i]) & EXPR_HAS_VOLATILE);
+    return is_computed;
+}
+
+bool rel_locks_column(const struct rel *rel, int32_t attnum)
+{
+    const struct cat_relation *r = rel->object->relation;
+    for (uint32_t i = 0; rel->lock == KV_LOCK_KEY_SHARE && i < r->n_indexes; i++)
+        for (uint32_t k = 0; (index_is_key(&r->indexes[i]) || r->indexes[i].without_overlaps) &&
+                             k < r->indexes[i].n_keys;
+             k++)
+            if (!r->indexes[i].primary && r->indexes[i].keys[k].attnum == attnum)
+                return true;
+    return false;
+}
+
+static void add_table(struct builder *b, struct rel *rel)
+{
+    struct recheck *r = b->recheck;
+    r->tables =
+        bind_grow(b->p->b, r->tables, r->table_count, &b->table_capacity, sizeof *r->tables);
+    r->tables[r->table_count++] = (struct recheck_table){rel};
+    relset_add(&r->changing, rel->number);
+    for (uint32_t i = 0; i < rel->n_columns; i++)
+        if (rel->columns[i].attnum < 0 || rel_locks_column(rel, rel->columns[i].attnum))
+            rewrite(b, use_column(b->p, rel, i), import_column);
+}
+
+static void visit_subquery(struct builder *b, struct rel *rel)
+{
+    const struct query *q = rel->query;
+    bool is_affected = q->may_lock || may_gain_row(b);
+    uint32_t count = q->n_targets < rel->n_columns ? q->n_targets : rel->n_columns;
+    for (uint32_t i = 0; i < q->n_params; i++)
+        is_affected |= may_change(b, resolve_params(b, q->params[i].from));
+    if (!is_affected)
+        return;
+    b->within = rel;
+    visit_join(b, q->from);
+    add_condition(b, q->recheck ? q->recheck : q->where);
+    add_assignments(b, rel, count);
+    b->within = b->parents[rel->number];
+}
+
+static void visit_rel(struct builder *b, struct rel *rel)
+{
+    if (rel->lock)
+        add_table(b, rel);
+    else if (is_visited(rel))
+        visit_subquery(b, rel);
+    else if (is_computed_row(rel) && (b->within || may_gain_row(b)))
+        add_assignments(b, rel, rel->n_columns);
+}
+
+/* Adds the relations of `j`, and those in its transparent subqueries, to `side` and b->parents. */
+static void list_rels(struct builder *b, const struct join_node *j, struct rel *parent,
+                      struct recheck_side *side)
+{
+    if (!j)
+        return;
+    list_rels(b, j->left, parent, side);
+    list_rels(b, j->right, parent, side);
+    if (!j->is_leaf)
+        return;
+    struct rel *rel = b->p->b->rels[j->rel];
+    b->parents[j->rel] = parent;
+    relset_add(&side->rels, j->rel);
+    if (is_visited(rel))
+        list_rels(b, rel->query->from, rel, side);
+    else
+        side->has_stored_rows |= !is_computed_row(rel);
+}
+
+static void visit_nullable_side(struct builder *b, const struct join_node *j)
+{
+    struct recheck_side *side = arena_new(b->p->arena, struct recheck_side);
+    side->parent = b->side;
+    side->has_stored_rows = b->side && b->side->has_stored_rows;
+    list_rels(b, j->right, b->within, side);
+    b->side = side;
+    visit_join(b, j->right);
+    add_condition(b, j->on);
+    b->side = side->parent;
+}
+
+/* The partner's key equals the old key of the row, so it is not needed itself. */
+static void keep_key(struct builder *b, struct expr *equality, uint32_t at)
+{
+    struct expr *key = equality->args[at], *test = expr_clone(b->p->arena, equality);
+    test->args[!at] = save_value(b, key);
+    if (!b->rc && key->type != equality->args[!at]->type)
+        b->rc = resolve_oper_name(b->p->b, "=", key, test->args[!at], NULL, &test, b->err);
+    add_term(b, test);
+}
+
+/* Conditions other than equalities are left to query.recheck. */
+static void keep_partner(struct builder *b, const struct join_node *semi)
+{
+    struct relset right = {0};
+    struct expr **terms;
+    relset_add_join(&right, semi->right);
+    for (uint32_t i = 0, count = list_terms(b, semi->on, &terms); i < count; i++) {
+        struct expr *term = terms[i];
+        if (!reads_any(term, &right)) {
+            add_term(b, term);
+            continue;
+        }
+        for (uint32_t at = 0; recheck_is_equality(term) && at < 2; at++)
+            if (may_change(b, term->args[at]) && !reads_any(term->args[at], &right) &&
+                !may_change(b, term->args[!at]))
+                keep_key(b, term, at);
+    }
+}
+
+bool recheck_is_equality(const struct expr *term)
+{
+    return term->op == EXPR_FUNC && term->oper && term->n_args == 2 &&
+           oper_strategy(term->oper) == STRATEGY_EQ && !(expr_traits(term) & EXPR_HAS_VOLATILE);
+}
+
+static void visit_join(struct builder *b, const struct join_node *j)
+{
+    bool is_select = b->top->command == PLAN_SELECT;
+    if (j && j->is_leaf && is_select)
+        visit_rel(b, b->p->b->rels[j->rel]);
+    if (!j || j->is_leaf || j->type == PLAN_JOIN_FULL)
+        return;
+    visit_join(b, j->left);
+    if (j->type == PLAN_JOIN_INNER) {
+        visit_join(b, j->right);
+        add_condition(b, j->on);
+    } else if (j->type == PLAN_JOIN_LEFT && is_select) {
+        visit_nullable_side(b, j);
+    } else if (j->type == PLAN_JOIN_SEMI && !j->is_guard) {
+        keep_partner(b, j);
+    }
+}
+
+int recheck_plan(struct planner *p, const struct query *q, struct recheck **out, struct err *err)
+{
+    struct builder b = {.p = p,
+                        .top = q,
+                        .recheck = arena_new(p->arena, struct recheck),
+                        .parents = arena_array(p->arena, struct rel *, p->b->n_rels + 1),
+                        .err = err};
+    list_rels(&b, q->from, NULL, &(struct recheck_side){0});
+    /* Guards come first. Those of locked tables are in FROM, and that of a target is in WHERE. */
+    if (q->command == PLAN_SELECT)
+        visit_join(&b, q->from);
+    else
+        relset_add(&b.recheck->changing, q->target_rel);
+    add_condition(&b, q->recheck ? q->recheck : q->where);
+    if (q->command != PLAN_SELECT && !q->merge)
+        visit_join(&b, q->from);
+    *out = b.recheck;
+    return b.rc;
+}
+
+struct pnode *recheck_add_inputs(struct planner *p, const struct recheck *recheck,
+                                 struct pnode *rows)
+{
+    if (!recheck->input_count)
+        return rows;
+    /* An incremental sort must stay directly below the locks (plan_lock_rows.presorted_keys). */
+    if (rows->kind == PLAN_OP_SORT && rows->n_partition && !rows->own) {
+        struct pnode *sort = arena_memdup(p->arena, rows, sizeof *rows);
+        sort->child[0] = recheck_add_inputs(p, recheck, rows->child[0]);
+        node_outs(p, sort, sort->child[0]->outs, sort->child[0]->n_outs);
+        return sort;
+    }
+    struct pnode *n = node_new(p, PLAN_OP_PROJECT, rows, NULL);
+    n->n_outs += recheck->input_count;
+    n->outs = enlarge(p->arena, rows->outs, rows->n_outs, n->n_outs, sizeof(struct expr *));
+    n->defs = enlarge(p->arena, rows->outs, rows->n_outs, n->n_outs, sizeof(struct expr *));
+    for (uint32_t i = 0; i < recheck->input_count; i++) {
+        n->outs[rows->n_outs + i] = recheck->inputs[i].name;
+        n->defs[rows->n_outs + i] = recheck->inputs[i].value;
+    }
+    node_price(p, n);
+    return n;
+}
+
+struct expr *recheck_condition(struct planner *p, const struct recheck *recheck)
+{
+    struct expr **terms = arena_array(p->arena, struct expr *, recheck->step_count + 1);
+    for (uint32_t i = 0; i < recheck->step_count; i++)
+        terms[i] = recheck->steps[i].value;
+    return recheck->step_count ? expr_and(p->arena, terms, recheck->step_count) : NULL;
+}
