@@ -16,8 +16,8 @@
 #include "types/stored/stored_name.h"
 #include "types/type/user_type.h"
 
-/* RELS_MAX also ends the expansion of a recursive function. */
-enum { SOURCE_BYTES_MAX = 8000, RELS_MAX = 60 };
+/* COPIED_NODES_MAX bounds the expression nodes of the arguments that a statement's bodies get. */
+enum { SOURCE_BYTES_MAX = 8000, RELS_MAX = 60, COPIED_NODES_MAX = 20000 };
 
 struct inlining {
     struct binder *b;
@@ -25,6 +25,9 @@ struct inlining {
     const struct cat_object *function;
     struct expr *const *arguments;
     uint32_t argument_count;
+    uint32_t reference_count;      /* The names in the body that may stand for an argument. */
+    int64_t nodes_left;            /* What remains of COPIED_NODES_MAX. */
+    const struct inlining *caller; /* The inlined body that contains the call, or NULL. */
 };
 
 /* Domains, collations and the fields of rows are left to a real call. */
@@ -41,9 +44,13 @@ static bool find_call(struct inlining *in)
     const struct rel *source = q && q->from && q->from->is_leaf ? b->rels[q->from->rel] : NULL;
     struct routine_call call;
     if (!source || source->kind != REL_FUNCTION || source->n_args != 1 || source->ordinality ||
-        q->may_lock || !routine_call_of(source->args[0], b->arena, &call) || !call.returns_set)
+        !routine_call_of(source->args[0], b->arena, &call) || !call.returns_set)
         return false;
     in->function = catalog_view_object(b->view, call.oid);
+    /* The arguments of a recursive function can grow exponentially, even if they are constants. */
+    for (const struct inlining *caller = in->caller; caller; caller = caller->caller)
+        if (caller->function->oid == call.oid)
+            return false;
     in->arguments = source->args[0]->args + 1;
     in->argument_count = source->args[0]->n_args - 1;
     const struct cat_function *f = in->function->function;
@@ -62,13 +69,35 @@ static bool find_call(struct inlining *in)
 
 static int check_node(struct ast_node *node, void *arg)
 {
-    const struct inlining *in = arg;
+    struct inlining *in = arg;
+    in->reference_count += ast_is(column_ref, node) || ast_is(param_ref, node);
     if (ast_is(range_var, node) && stored_name_is_marker(ast_to(range_var, node)->name))
         return -1; /* The name is an OID, which hides its schema. */
     if (!ast_is(param_ref, node))
         return 0;
     int64_t number = ast_to(param_ref, node)->number;
     return number < 1 || number > in->argument_count ? -1 : 0;
+}
+
+static bool charge_node(const struct expr *e, void *arg, bool *stop)
+{
+    struct inlining *in = arg;
+    in->nodes_left -= in->reference_count;
+    *stop = in->nodes_left < 0;
+    return true;
+}
+
+/* Charges a copy of the largest argument for each reference, and returns whether that fits. */
+static bool charge_arguments(struct inlining *in)
+{
+    int64_t before = in->nodes_left, least = before;
+    for (uint32_t i = 0; i < in->argument_count; i++) {
+        in->nodes_left = before;
+        expr_walk(in->arguments[i], charge_node, in);
+        least = in->nodes_left < least ? in->nodes_left : least;
+    }
+    in->nodes_left = least;
+    return least >= 0;
 }
 
 static void add_variable(struct planner_variables *all, const struct ast_list *names,
@@ -114,7 +143,7 @@ static struct query *bind_body(struct inlining *in)
         return NULL;
     struct ast_node *select = parsed.statements[0].node;
     if (!ast_is(select_stmt, select) || ast_to(select_stmt, select)->into ||
-        ast_walk(select, b->arena, check_node, in))
+        ast_walk(select, b->arena, check_node, in) || !charge_arguments(in))
         return NULL;
     bind_inline_check_schemas(b, select);
     struct planner_variables variables = name_arguments(in, &select);
@@ -176,13 +205,21 @@ void bind_inline_sets(struct binder *b)
 {
     if (!OPTIMIZATION(function_inlining) || b->is_refresh || b->view->is_trusted || b->refusal)
         return;
+    const struct inlining *callers[RELS_MAX] = {0};
+    int64_t nodes_left = COPIED_NODES_MAX;
     for (uint32_t i = 0; i < b->n_rels && b->n_rels < RELS_MAX; i++) {
-        struct inlining in = {.b = b, .rel = b->rels[i]};
+        struct inlining in = {b, b->rels[i], .nodes_left = nodes_left, .caller = callers[i]};
         if (!find_call(&in))
             continue;
         struct binder before = *b;
         struct query *body = bind_body(&in);
-        if (!body || !replace_source(&in, body))
+        if (!body || !replace_source(&in, body)) {
             *b = before;
+            continue;
+        }
+        nodes_left = in.nodes_left;
+        const struct inlining *caller = arena_memdup(b->arena, &in, sizeof in);
+        for (uint32_t added = before.n_rels; added < b->n_rels; added++)
+            callers[added] = caller;
     }
 }
