@@ -4,6 +4,8 @@
 #include <string.h>
 
 #include "planner/bind/bind_routine.h"
+#include "planner/catalog/deparse/inherit.h"
+#include "planner/catalog/relkind.h"
 
 enum { FUNC_CURSOR_KEY = 12996, KEYS_MAX = 3 + 32 };
 
@@ -31,13 +33,15 @@ static uint32_t list_keys(struct binder *b, struct rel *rel, struct expr *out[KE
     out[n++] = make_number(b, TYPE_INT8, r->schema ? (int64_t)r->schema->home : 0);
     out[n++] = rel->partitioned ? find_column(b, rel, REL_TABLEOID)
                                 : make_number(b, TYPE_OID, rel->object->oid);
-    out[n++] = find_column(b, rel, REL_KEY);
+    /* Reading the encoded key would rule out an index-only scan. */
+    if (!key || inherit_has_children(b->view, rel->object))
+        out[n++] = find_column(b, rel, REL_KEY);
     if (r->hidden_rowid && !rel->partitioned)
         out[n++] = find_column(b, rel, CATALOG_ROWID);
     /* Do not use the primary key of an inheritance parent, because a child table need not have that
      * key and may contain nulls in its columns. */
-    bool inherit_has_children = rel->partitioned && !r->partition_key.n;
-    for (uint32_t i = 0; key && !inherit_has_children && i < key->n_keys && n < KEYS_MAX; i++)
+    bool is_parent = rel->partitioned && !r->partition_key.n;
+    for (uint32_t i = 0; key && !is_parent && i < key->n_keys && n < KEYS_MAX; i++)
         out[n++] = find_column(b, rel, key->keys[i].attnum);
     return n;
 }
@@ -76,10 +80,23 @@ static void add_keys_below(struct binder *b, struct query *q, const struct join_
         add_keys(b, q, rel);
 }
 
+/* Returns whether each row of the query is a row of one user table. */
+static bool is_simple_scan(const struct binder *b, const struct query *q)
+{
+    const struct rel *rel = q->from->is_leaf ? b->rels[q->from->rel] : NULL;
+    return rel && rel->kind == REL_TABLE && !rel->object->relation->system &&
+           strchr("rp", cat_relkind(rel->object->relation)) && !q->set && !q->has_agg &&
+           !q->n_group && !q->has_window && !q->has_srf && !q->distinct;
+}
+
 void bind_cursor_keys(struct binder *b, struct query *q)
 {
-    if (q->command == PLAN_SELECT && q->locks && q->from && b->n_rels < REL_MAX)
+    if (q->command != PLAN_SELECT || !q->from || b->n_rels >= REL_MAX)
+        return;
+    if (q->locks)
         add_keys_below(b, q, q->from);
+    else if (is_simple_scan(b, q))
+        add_keys(b, q, b->rels[q->from->rel]);
 }
 
 /* Returns an expression for the cursor's name. If a routine has a refcursor variable called `name`,

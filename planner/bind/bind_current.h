@@ -1,14 +1,13 @@
 /* bind_current.h: binds UPDATE and DELETE ... WHERE CURRENT OF.
  *
  * After its own columns, a cursor's query returns unnamed columns that identify the current row of
- * each table that the query locks. The portal saves these values for the row that the cursor is
- * positioned on (portal_key.h), and WHERE CURRENT OF compares the table's columns with them. The
- * extra columns of each table are numbered as follows:
+ * each table that the query locks, or of the only table that it scans. The portal saves these
+ * values for the row that the cursor is positioned on (portal_key.h), and WHERE CURRENT OF compares
+ * the table's columns with them. The extra columns of each table are numbered as follows:
  *
  *     0      the ID of the physical table, a constant (keys are invalid after a table rewrite)
  *     1      tableoid
- *     2      the encoded row key
- *     3 ...  the primary key columns, which are used to look up the row
+ *     2 ...  the encoded row key, unless the primary key suffices, and then the primary key columns
  */
 #ifndef CAIRN_PLANNER_BIND_BIND_CURRENT_H
 #define CAIRN_PLANNER_BIND_BIND_CURRENT_H

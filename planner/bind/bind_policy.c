@@ -230,7 +230,7 @@ struct expr *bind_behind_guard(struct binder *b, const struct rel *target, struc
 
 /* Returns the expression for column `at` of the subquery that applies the table's policies. If that
  * subquery is a security barrier, it is planned separately, so unused columns become NULL to avoid
- * fetching them. Locked rows keep all columns because a cursor may need their keys. */
+ * fetching them. A cursor keeps all columns because it may need the keys. */
 static struct expr *show_column(struct binder *b, const struct rel_access *access,
                                 struct rel *inner, uint32_t at, bool is_barrier)
 {
@@ -238,7 +238,7 @@ static struct expr *show_column(struct binder *b, const struct rel_access *acces
     /* A read of any system column is recorded as a read of tableoid. ctid is computed from the row
      * key. */
     int32_t noted_as = c->attnum == REL_KEY ? REL_TABLEOID : c->attnum;
-    if (!is_barrier || inner->lock || access->reads_whole || c->attnum == REL_TABLEOID ||
+    if (!is_barrier || b->opt->for_cursor || access->reads_whole || c->attnum == REL_TABLEOID ||
         column_set_has(&access->read, noted_as))
         return rel_column_expr(b, inner, at);
     return expr_const_null(b->arena, c->type, c->typmod);

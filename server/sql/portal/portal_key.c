@@ -28,7 +28,7 @@ static int refuse(const struct portal *p, const char *why, const char *table, st
 }
 
 /* Sets *first to the index of the table's first key column among the cursor's key columns. Fails
- * unless the cursor's query locks the table's rows through exactly one reference and the cursor is
+ * unless the cursor's query has the table's rows through exactly one reference and the cursor is
  * positioned on a row. */
 static int find_table(struct session *s, const struct portal *p, uint32_t oid, uint32_t *first,
                       struct err *err)
@@ -46,9 +46,13 @@ static int find_table(struct session *s, const struct portal *p, uint32_t oid, u
     if (found > 1)
         return refuse(p, "has multiple FOR UPDATE/SHARE references", name, err);
     if (!found) {
-        refuse(p, "does not have a FOR UPDATE/SHARE reference", name, err);
-        return err_hint(err, "WHERE CURRENT OF requires a cursor that is declared FOR UPDATE or "
-                             "FOR SHARE and has the table in its top-level FROM clause.");
+        if (p->plan && !(p->plan->flags & PLAN_READ_ONLY))
+            refuse(p, "does not have a FOR UPDATE/SHARE reference", name, err);
+        else
+            err_set(err, ERR_INVALID_CURSOR_STATE,
+                    "cursor \"%s\" is not a simply updatable scan of table \"%s\"", p->name, name);
+        return err_hint(err, "WHERE CURRENT OF requires a cursor that has the table in its "
+                             "top-level FROM clause, and either locks it or reads nothing else.");
     }
     return p->current ? 0
                       : err_set(err, ERR_INVALID_CURSOR_STATE,

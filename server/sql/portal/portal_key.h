@@ -1,7 +1,7 @@
 /* portal_key.h: tracks the keys of the table rows on which a cursor is positioned, for WHERE
  * CURRENT OF.
  *
- * The plan of a cursor that locks rows has cached_plan.n_keys hidden columns after its result
+ * The plan of an updatable cursor has cached_plan.n_keys hidden columns after its result
  * columns (planner/bind/bind_current.h). They are never sent to the client. The portal saves their
  * values for its current row.
  */
