@@ -4,6 +4,7 @@
  *   iso --tablets N --url ... FILE...   compares on sharded, updated tables (iso_spread.c)
  *   iso --record --url URL FILE...      writes the answers (of a PostgreSQL) into FILE
  *   iso --random A..B --url URL[,URL...] --against URL      random steps on both; they must agree
+ *   iso --conflicts A..B [--tablets N] --url ... --against URL      the same for iso_conflict.c
  *
  * Session a goes through the first URL, b through the second, and so on. A transcript reads like
  * the conversation it is; blank lines and # comments are kept:
@@ -161,7 +162,7 @@ void iso_server_close(struct iso_server *s)
 
 struct runner {
     struct iso_server server;
-    bool record;
+    bool record, runs_conflicts;
     const char *nodes; /* whom orders to the nodes are given */
     int tablet_count;
     bool is_spread;                      /* --tablets applies to the current file. */
@@ -352,7 +353,16 @@ static int run_random(struct runner *r, char *against, const char *range, bool v
     iso_server_init(&other, against);
     if (sscanf(range, "%u..%u", &from, &to) == 1)
         to = from;
-    for (unsigned seed = from; seed <= to; seed++) {
+    if (r->runs_conflicts) {
+        int waited = 0;
+        iso_conflict_set_up(&r->server, r->tablet_count);
+        iso_conflict_set_up(&other, 0);
+        for (unsigned seed = from; seed <= to; seed++)
+            r->failed += iso_conflict_run(&r->server, &other, seed, &r->passed, &waited);
+        printf("waited: %d\n", waited);
+        iso_server_close(&r->server);
+    }
+    for (unsigned seed = from; !r->runs_conflicts && seed <= to; seed++) {
         bool same = iso_random(&r->server, &other, seed, verbose);
         r->passed += same;
         r->failed += !same;
@@ -369,6 +379,8 @@ int main(int argc, char **argv)
     bool verbose = false;
     int i = 1;
     for (; i < argc && argv[i][0] == '-'; i++) {
+        bool is_conflicts = strcmp(argv[i], "--conflicts") == 0;
+        r.runs_conflicts |= is_conflicts;
         if (strcmp(argv[i], "--record") == 0)
             r.record = true;
         else if (strcmp(argv[i], "--verbose") == 0)
@@ -381,12 +393,13 @@ int main(int argc, char **argv)
             r.nodes = argv[++i];
         else if (strcmp(argv[i], "--tablets") == 0 && i + 1 < argc)
             r.tablet_count = atoi(argv[++i]);
-        else if (strcmp(argv[i], "--random") == 0 && i + 1 < argc)
+        else if ((is_conflicts || strcmp(argv[i], "--random") == 0) && i + 1 < argc)
             random = argv[++i];
     }
     if (!url || (random ? !against : i >= argc)) {
         fprintf(stderr, "usage: iso [--record | --tablets N] [--nodes COMMAND] "
                         "--url URL[,URL...] FILE...\n"
+                        "       iso --conflicts A..B [--tablets N] --url URL --against URL\n"
                         "       iso --random A..B --url URL[,URL...] --against URL [--verbose]\n");
         return 2;
     }
@@ -395,7 +408,7 @@ int main(int argc, char **argv)
         run_random(&r, against, random, verbose);
     for (; i < argc; i++)
         run_file(&r, argv[i]);
-    if (r.tablet_count)
+    if (r.tablet_count && !random)
         printf("scattered updates: %ld\n", r.scattered_rows);
     printf("%d passed, %d failed\n", r.passed, r.failed);
     return r.failed != 0;

@@ -43,4 +43,11 @@ bool iso_has_same_lines(const char *want, const char *got);
 /* Random steps on two servers at once; their answers must be the same. True: they were. */
 bool iso_random(struct iso_server *one, struct iso_server *other, unsigned seed, bool verbose);
 
+/* Creates the tables of iso_conflict.c unless they exist, and prepares the sessions. */
+void iso_conflict_set_up(struct iso_server *s, int tablet_count);
+/* Runs the cases of a seed on both servers. Prints those that differ and returns their number. Adds
+ * the others to *passed, and the statements that had to wait to *waited. */
+int iso_conflict_run(struct iso_server *one, struct iso_server *other, unsigned seed, int *passed,
+                     int *waited);
+
 #endif
