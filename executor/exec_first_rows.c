@@ -28,6 +28,7 @@ static bool delays_rows(const struct exec_plan *plan, const struct plan_op *op, 
 
 void exec_prefer_first_rows(struct exec *x)
 {
+    x->is_cursor = true;
     if (x->env.remote && x->plan->head->fragments.n > 1 && !x->root->actual.executed &&
         x->plan->head->command == PLAN_SELECT &&
         x->plan->head->cost_est >= (float)OPTIMIZATION(first_rows_cost_us) &&

@@ -43,6 +43,9 @@ int kv_flush_writes(struct task *task, struct kv_txn *txn, struct err *err) MUST
 /* Declares that the statement that began last may wait, or leave a row unchanged, after it has
  * locked the row. Its further locks announce no writes (W4). */
 void kv_forgo_announcements(struct kv_txn *txn);
+/* Declares that the statement that began last may wait after a row has failed its recheck. Its
+ * further locks announce no writes for rows that have changed since they were read (W4). */
+void kv_expect_further_waits(struct kv_txn *txn);
 /* Returns a counter that increases for each row that is locked for writing (W4), and decreases when
  * such a row is written. It is 0 if `txn` is NULL. */
 int64_t kv_announced_rows(const struct kv_txn *txn);

@@ -2,9 +2,11 @@
  * that chooses the action for each row. */
 #include <string.h>
 
+#include "base/config/optimization.h"
 #include "executor/fragment.h"
 #include "executor/op/scan.h"
 #include "executor/op/sort.h"
+#include "executor/spill.h"
 #include "executor/write/lock_order.h"
 #include "storage/kv_write_many.h"
 
@@ -13,7 +15,9 @@ struct lock_op {
     uint32_t n_rels;
     struct relock *rels;
     const struct plan_lock_rel **plans; /* The plan node of each element of `rels`. */
-    bool keeps_order; /* The rows are sorted, and their locks may have to be waited for. */
+    /* The rows are sorted, come from several tablets, and their locks may have to be waited for. */
+    bool keeps_order;
+    struct lock_batch *locked; /* The batches that have yet to be returned. */
     struct relock_step *recheck;
     struct program choice; /* For MERGE, the program that chooses a row's action. */
     /* For MERGE, the keys of the target rows that already have an action. */
@@ -57,21 +61,58 @@ static int lock_rels(struct lock_op *l, struct batch *rows, bool *live, bool *ch
     return rc;
 }
 
-static int lock_all(struct lock_op *l, struct batch *rows, bool *live, bool *changed,
-                    struct err *err)
+static int lock_batches(struct lock_op *l, struct err *err)
 {
-    int rc = lock_rels(l, rows, live, changed, err);
-    return rc ? rc : relock_recheck(l->op.x, l->recheck, rows, live, changed, err);
+    struct lock_order *order =
+        l->keeps_order ? lock_order_plan(l->rels, l->plans, l->n_rels, l->locked) : NULL;
+    if (order && lock_order_run(order, err))
+        return err->code;
+    for (struct lock_batch *b = l->locked; b; b = b->next)
+        if ((!order && lock_rels(l, b->rows, b->live, b->changed, err)) ||
+            relock_recheck(l->op.x, l->recheck, b->rows, b->live, b->changed, err))
+            return err->code;
+    return 0;
 }
 
-static int lock_sorted(struct lock_op *l, const struct batch *original, struct batch *rows,
-                       bool *live, bool *changed, struct err *err)
+/* Returns whether `target` is below `op` without a LIMIT in between. */
+static bool is_unlimited(const struct op *op, const struct op *target, uint32_t depth)
 {
-    struct lock_order *order = lock_order_plan(l->rels, l->plans, l->n_rels, rows);
-    if (!order)
-        return lock_all(l, rows, live, changed, err);
-    int rc = lock_order_run(order, original, live, changed, err);
-    return rc ? rc : relock_recheck(l->op.x, l->recheck, rows, live, changed, err);
+    enum { DEPTH_MAX = 32 };
+    if (!op || op->plan->kind == PLAN_OP_LIMIT || depth == DEPTH_MAX)
+        return false;
+    if (op->plan->kind == PLAN_OP_WITH && op->child[1] && op->x->plan->head->command == PLAN_SELECT)
+        return is_unlimited(op->child[1], target, depth + 1); /* Its readers may stop early. */
+    return op == target || is_unlimited(op->child[0], target, depth + 1) ||
+           is_unlimited(op->child[1], target, depth + 1);
+}
+
+/* Fills l->locked. Sorted rows can avoid deadlocks only if they are locked together, so all that
+ * the statement is going to ask for are read ahead. */
+static int read_batches(struct lock_op *l, uint32_t rows_max, struct err *err)
+{
+    struct exec *x = l->op.x;
+    struct lock_batch **last = &l->locked;
+    int64_t wanted = rows_max;
+    if (l->keeps_order && rows_max >= BATCH_ROWS &&
+        (l->op.drained || (!x->is_cursor && is_unlimited(x->root, &l->op, 0))))
+        wanted = OPTIMIZATION(sorted_lock_rows);
+    do {
+        struct batch *in;
+        int rc = op_next(l->op.child[0], wanted < rows_max ? (uint32_t)wanted : rows_max, &in, err);
+        if (rc || !in)
+            return rc;
+        struct batch *rows = batch_slice(x, in, 0, batch_count(in));
+        batch_destroy(in);
+        struct lock_batch *b = *last = arena_new(rows->arena, struct lock_batch);
+        b->rows = rows;
+        b->live = memset(arena_alloc(rows->arena, rows->n_rows), true, rows->n_rows);
+        b->changed = arena_array(rows->arena, bool, rows->n_rows);
+        last = &b->next;
+        wanted -= rows->n_rows;
+        /* lock_order_run needs a second copy of the rows. */
+    } while (l->keeps_order && wanted > 0 &&
+             !spill_wanted(x, 0, x->env.account ? x->env.account->used_bytes : 0));
+    return 0;
 }
 
 /* Returns whether the rows of `op` come from a sort or an ordered scan. */
@@ -206,46 +247,54 @@ static int merge_rows(struct lock_op *l, struct batch *rows, bool *live, bool *c
 
 /* ---- the operator ---- */
 
+static int lock_next(struct lock_op *l, uint32_t rows_max, struct err *err)
+{
+    kv_forgo_announcements(l->op.x->env.txn); /* The rows may never be written. */
+    int rc = read_batches(l, rows_max, err);
+    if (rc || !l->locked)
+        return rc;
+    return l->choice.exec ? merge_rows(l, l->locked->rows, l->locked->live, l->locked->changed, err)
+                          : lock_batches(l, err);
+}
+
 static int next_locked(struct op *op, uint32_t rows_max, struct batch **out, struct err *err)
 {
     struct lock_op *l = (struct lock_op *)op;
-    struct batch *in;
     if (l->pending) {
         *out = l->pending;
         l->pending = NULL;
         return 0;
     }
-    kv_forgo_announcements(op->x->env.txn); /* The rows may never be written. */
-    int rc = op_next(op->child[0], rows_max, &in, err);
-    if (rc || !in)
+    int rc = l->locked ? 0 : lock_next(l, rows_max, err);
+    if (rc || !l->locked)
         return rc;
-    struct batch *rows = batch_slice(op->x, in, 0, batch_count(in));
-    bool *live = arena_array(rows->arena, bool, rows->n_rows + 1),
-         *changed = arena_array(rows->arena, bool, rows->n_rows + 1);
-    memset(live, 1, rows->n_rows);
-    rc = l->choice.exec   ? merge_rows(l, rows, live, changed, err)
-         : l->keeps_order ? lock_sorted(l, in, rows, live, changed, err)
-                          : lock_all(l, rows, live, changed, err);
-    batch_destroy(in);
-    if (rc) {
-        batch_destroy(rows);
-        return rc;
-    }
+    struct batch *rows = l->locked->rows;
     op->x->wrote = true;
-    select_rows(rows, live);
+    select_rows(rows, l->locked->live);
+    l->locked = l->locked->next;
     /* The target row of a split pair goes first, because its source row may insert the same key. */
     *out = l->pending ? l->pending : rows;
     l->pending = l->pending ? rows : NULL;
     return 0;
 }
 
+static void rewind_locked(struct op *op)
+{
+    for (struct lock_op *l = (struct lock_op *)op; l->locked;) {
+        struct batch *rows = l->locked->rows;
+        l->locked = l->locked->next;
+        batch_destroy(rows);
+    }
+}
+
 static void close_locked(struct op *op)
 {
+    rewind_locked(op);
     batch_destroy(((struct lock_op *)op)->pending);
     row_table_done(&((struct lock_op *)op)->merged);
 }
 
-static const struct op_vtable lock_vtable = {next_locked, NULL, close_locked};
+static const struct op_vtable lock_vtable = {next_locked, rewind_locked, close_locked};
 
 int op_plan_lock_rows(struct exec *x, const struct plan_lock_rows *plan, struct op **out,
                       struct err *err)
@@ -287,6 +336,8 @@ int op_plan_lock_rows(struct exec *x, const struct plan_lock_rows *plan, struct 
             .n_columns = r->columns.n,
             .types = types};
     }
+    l->keeps_order &=
+        !plan->choice && l->n_rels && (l->n_rels > 1 || l->rels->schema->n_shards > 1);
     /* MERGE locks only the rows for which it has chosen an action. */
     if (l->n_rels == 1 && !plan->choice && !l->plans[0]->partition)
         scan_expect_locks(l->op.child[0], l->rels[0].schema, l->rels[0].mode, l->rels[0].wait,

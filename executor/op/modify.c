@@ -31,6 +31,7 @@
 #include "executor/write/write_all.h"
 #include "executor/write/writers.h"
 #include "storage/kv_lock_order.h"
+#include "storage/kv_write_many.h"
 #include "types/type/type.h"
 
 struct modify_op {
@@ -455,6 +456,8 @@ static int read_input(struct modify_op *m, struct err *err)
     target_limit_announcements(&m->target, m->set, m->plan->set.n);
     for (const struct relock_step *step = m->recheck; step; step = step->next)
         target_limit_announcements(&m->target, &step->program, 1);
+    if (m->plan->role.shares || m->target.triggers || m->streams)
+        kv_expect_further_waits(x->env.txn);
     /* The scan cannot lock a row whose values decide the mode (update_lock.h). */
     if (!m->plan->role.shares && (!m->plan->key_changes || triggers_precede_changes(&m->target)))
         scan_expect_locks(m->op.child[0], m->lock.schema, m->lock.mode, m->lock.wait,
@@ -464,6 +467,8 @@ static int read_input(struct modify_op *m, struct err *err)
     const bool *unused = find_unused(m);
     rc = unused ? keep_used(m, unused, err)
                 : batch_queue_fill(&m->in, m->op.child[0], "UPDATE", err);
+    if (m->op.child[0]->actual.rows > 1)
+        kv_expect_further_waits(x->env.txn);
     bool trades_keys = m->plan->key_changes || (m->update && capture_orders_exclusions(&m->target));
     m->postpones = trades_keys && !m->writes_each && (m->op.by_row || m->in.pushed_count > 1);
     return rc;

@@ -1,4 +1,4 @@
-/* lock_order.c: divides the locks of a sorted batch into runs, and backs off if one is blocked. */
+/* lock_order.c: divides the locks of sorted rows into runs, and backs off if one is blocked. */
 #include "executor/write/lock_order.h"
 
 #include <stdlib.h>
@@ -7,6 +7,7 @@
 #include "base/config/optimization.h"
 #include "base/runtime/compute.h"
 #include "storage/kv_lock_order.h"
+#include "storage/kv_schema.h"
 
 enum {
     /* These waits end before a leader reports them to the deadlock detector. */
@@ -16,15 +17,17 @@ enum {
 };
 
 struct row_lock {
-    uint32_t rel, rank, row;
+    struct lock_batch *batch;
+    uint64_t rank;
+    uint32_t rel, row;
+    uint32_t position; /* Its index in lock_order.by_row. */
 };
 
 struct lock_order {
     const struct relock *rels;
-    struct batch *rows;
+    struct lock_batch *batches;
     uint32_t count;
     struct row_lock *by_row, *by_group;
-    bool *live, *changed;
 };
 
 static int compare_by_group(const void *left, const void *right)
@@ -34,7 +37,7 @@ static int compare_by_group(const void *left, const void *right)
         return a->rel < b->rel ? -1 : 1;
     if (a->rank != b->rank)
         return a->rank < b->rank ? -1 : 1;
-    return (int)a->row - (int)b->row;
+    return (int)a->position - (int)b->position;
 }
 
 static bool has_row(const struct plan_lock_rel *plan, const struct batch *rows, uint32_t row)
@@ -46,40 +49,49 @@ static bool has_row(const struct plan_lock_rel *plan, const struct batch *rows, 
     return !vec_is_null(&rows->cols[plan->key], row);
 }
 
-static uint32_t find_rank(const struct relock *rel, const struct batch *rows, uint32_t row)
+static uint64_t find_rank(const struct relock *rel, const struct batch *rows, uint32_t row,
+                          bool is_by_tablet)
 {
     if (rel->schema->n_shards < 2)
         return 0;
     const struct bytes_view *key = (const struct bytes_view *)rows->cols[rel->key].data + row;
-    return kv_key_lock_rank(rel->x->env.kv, rel->schema, key);
+    uint32_t shard = kv_schema_shard_of(rel->schema, view_data(key), key->len);
+    uint64_t group_rank = kv_lock_rank(rel->x->env.kv, rel->schema, shard);
+    return group_rank << 32 | (is_by_tablet ? shard : 0);
 }
 
 struct lock_order *lock_order_plan(const struct relock *rels,
                                    const struct plan_lock_rel *const *plans, uint32_t count,
-                                   struct batch *rows)
+                                   struct lock_batch *batches)
 {
-    if (rows->n_rows < 2 || (count == 1 && rels->schema->n_shards < 2))
-        return NULL;
+    struct arena *arena = batches->rows->arena;
     struct buf list = {0};
     struct row_lock last = {0};
+    uint32_t row_count = 0, lock_count = 0;
     bool is_grouped = true;
-    for (uint32_t row = 0; row < rows->n_rows; row++) {
-        for (uint32_t rel = 0; rel < count; rel++) {
-            if (!has_row(plans[rel], rows, row))
+    for (const struct lock_batch *batch = batches; batch; batch = batch->next)
+        row_count += batch->rows->n_rows;
+    for (struct lock_batch *batch = batches; batch && row_count > 1; batch = batch->next) {
+        for (uint32_t i = 0; i < batch->rows->n_rows * count; i++) {
+            struct row_lock lock = {batch, .rel = i % count, .row = i / count};
+            if (!has_row(plans[lock.rel], batch->rows, lock.row))
                 continue;
-            struct row_lock lock = {rel, find_rank(&rels[rel], rows, row), row};
+            lock.position = lock_count++;
+            lock.rank =
+                find_rank(&rels[lock.rel], batch->rows, lock.row, row_count > KV_ORDERED_ROWS);
             is_grouped &= compare_by_group(&last, &lock) <= 0;
             buf_put(&list, &lock, sizeof lock);
             last = lock;
         }
+        compute_tick(count * batch->rows->n_rows / 16);
     }
-    struct lock_order *order = is_grouped ? NULL : arena_new(rows->arena, struct lock_order);
+    struct lock_order *order = is_grouped ? NULL : arena_new(arena, struct lock_order);
     if (order) {
         *order = (struct lock_order){.rels = rels,
-                                     .rows = rows,
-                                     .count = (uint32_t)(list.len / sizeof last),
-                                     .by_row = arena_memdup(rows->arena, list.data, list.len),
-                                     .by_group = arena_memdup(rows->arena, list.data, list.len)};
+                                     .batches = batches,
+                                     .count = lock_count,
+                                     .by_row = arena_memdup(arena, list.data, list.len),
+                                     .by_group = arena_memdup(arena, list.data, list.len)};
         qsort(order->by_group, order->count, sizeof last, compare_by_group);
     }
     buf_done(&list);
@@ -107,16 +119,18 @@ static uint32_t count_runs(const struct lock_order *order, const struct row_lock
 static int lock_run(struct lock_order *order, const struct row_lock *locks, uint32_t start,
                     struct err *err)
 {
-    bool picked[BATCH_ROWS] = {0};
-    const struct relock *rel = &order->rels[locks[start].rel];
-    uint32_t end = find_run_end(order, locks, start);
-    for (uint32_t i = start; i < end; i++)
-        picked[locks[i].row] = order->live[locks[i].row];
-    if (relock_rows(rel, order->rows, picked, order->changed, err))
-        return err->code;
-    for (uint32_t i = start; i < end; i++)
-        order->live[locks[i].row] = picked[locks[i].row];
-    return compute_check(1 + order->rows->n_rows / 64, err);
+    for (uint32_t end = find_run_end(order, locks, start), at = start; at < end;) {
+        bool picked[BATCH_ROWS] = {0};
+        struct lock_batch *batch = locks[at].batch;
+        for (; at < end && locks[at].batch == batch; at++)
+            picked[locks[at].row] = batch->live[locks[at].row];
+        if (relock_rows(&order->rels[locks[start].rel], batch->rows, picked, batch->changed, err) ||
+            compute_check(1 + batch->rows->n_rows / 64, err))
+            return err->code;
+        for (; start < at; start++)
+            batch->live[locks[start].row] = picked[locks[start].row];
+    }
+    return 0;
 }
 
 /* Locks all runs but the one at *start. On failure, sets *start to the run that has failed. */
@@ -133,32 +147,29 @@ static int lock_other_runs(struct lock_order *order, const struct row_lock *lock
 }
 
 /* Releases the locks of an attempt, and puts back the rows that it has replaced. */
-static int undo_attempt(struct lock_order *order, const struct batch *original, uint32_t savepoint,
-                        struct err *err)
+static int undo_attempt(struct lock_order *order, uint32_t savepoint, struct err *err)
 {
     const struct exec_env *env = &order->rels->x->env;
-    struct batch *rows = order->rows;
     if (kv_rollback_to(env->task, env->txn, savepoint, err))
         return err->code;
     kv_unlock_since(env->task, env->txn, savepoint);
     for (const struct row_lock *lock = order->by_row; lock < order->by_row + order->count; lock++)
-        if (order->changed[lock->row])
-            relock_restore(&order->rels[lock->rel], rows, lock->row, original,
-                           batch_row(original, lock->row));
-    memset(order->live, true, rows->n_rows);
-    memset(order->changed, false, rows->n_rows);
+        if (lock->batch->changed[lock->row])
+            relock_restore(&order->rels[lock->rel], lock->batch->rows, lock->row,
+                           lock->batch->original, lock->row);
+    for (struct lock_batch *batch = order->batches; batch; batch = batch->next) {
+        memset(batch->live, true, batch->rows->n_rows);
+        memset(batch->changed, false, batch->rows->n_rows);
+    }
     return 0;
 }
 
-int lock_order_run(struct lock_order *order, const struct batch *original, bool *live,
-                   bool *changed, struct err *err)
+static int run_attempts(struct lock_order *order, struct err *err)
 {
     struct kv_txn *txn = order->rels->x->env.txn;
     const struct row_lock *locks = order->by_group;
     if (count_runs(order, order->by_row) <= count_runs(order, locks) + EXTRA_RUNS_MAX)
         locks = order->by_row;
-    order->live = live;
-    order->changed = changed;
     uint32_t start = 0;
     uint64_t wait_ns = WAIT_NS_FIRST;
     for (int64_t attempt = 0; attempt < OPTIMIZATION(sorted_lock_attempts); attempt++) {
@@ -171,10 +182,20 @@ int lock_order_run(struct lock_order *order, const struct batch *original, bool 
         if (rc != ERR_LOCK_NOT_AVAILABLE)
             return rc;
         err_clear(err);
-        if (undo_attempt(order, original, savepoint, err))
+        if (undo_attempt(order, savepoint, err))
             return err->code;
         wait_ns = wait_ns < WAIT_NS_MAX ? 2 * wait_ns : WAIT_NS_MAX;
     }
     start = order->count;
     return lock_other_runs(order, order->by_row, &start, err);
+}
+
+int lock_order_run(struct lock_order *order, struct err *err)
+{
+    for (struct lock_batch *batch = order->batches; batch; batch = batch->next)
+        batch->original = batch_slice(order->rels->x, batch->rows, 0, batch->rows->n_rows);
+    int rc = run_attempts(order, err);
+    for (struct lock_batch *batch = order->batches; batch; batch = batch->next)
+        batch_destroy(batch->original);
+    return rc;
 }

@@ -21,12 +21,6 @@ uint32_t kv_lock_rank(struct kv *kv, const struct kv_schema *schema, uint32_t sh
     return shard;
 }
 
-uint32_t kv_key_lock_rank(struct kv *kv, const struct kv_schema *schema,
-                          const struct bytes_view *key)
-{
-    return kv_lock_rank(kv, schema, kv_schema_shard_of(schema, view_data(key), key->len));
-}
-
 /* This store never waits for a lock. */
 uint64_t kv_exchange_lock_timeout(struct kv_txn *txn, uint64_t timeout_ns)
 {
@@ -36,6 +30,10 @@ uint64_t kv_exchange_lock_timeout(struct kv_txn *txn, uint64_t timeout_ns)
 int kv_flush_writes(struct task *task, struct kv_txn *txn, struct err *err)
 {
     return 0;
+}
+
+void kv_expect_further_waits(struct kv_txn *txn)
+{
 }
 
 void kv_forgo_announcements(struct kv_txn *txn)

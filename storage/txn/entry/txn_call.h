@@ -146,6 +146,9 @@ enum txn_call_flags {
     TXN_CALL_WITH_ROWS = 0x800,
     /* COMMIT, PREPARE, PARK: the leader answers BUSY after txn_call_expiry (R20). */
     TXN_CALL_EXPIRES = 0x1000,
+    /* LOCK: TXN_CALL_FOR_WRITE does not apply to CHANGED and MOVED rows. A leader of an earlier
+     * release ignores this, which only makes an INSERT wait longer. */
+    TXN_CALL_UNLESS_CHANGED = 0x2000,
 };
 
 struct txn_call {

@@ -162,6 +162,11 @@ void kv_forgo_announcements(struct kv_txn *txn)
     txn->unannounced_statement = txn->statements;
 }
 
+void kv_expect_further_waits(struct kv_txn *txn)
+{
+    txn->waiting_statement = txn->statements;
+}
+
 uint16_t kv_lock_flags(const struct kv_txn *txn, const struct kv_read *read, uint32_t group,
                        const struct kv_schema *table, uint8_t mode)
 {
@@ -174,6 +179,8 @@ uint16_t kv_lock_flags(const struct kv_txn *txn, const struct kv_read *read, uin
         kv_group_is_remote(txn->kv, group) && !txn->serializable && table->id == table->home &&
         table->id >= PLACE_SYSTEM_STORAGES && !kv_txn_private(txn, table->id) &&
         store_level(txn->kv->store) >= KV_LEVEL_ROUND_TRIPS && statement_writes(txn, table->id);
+    if (may_buffer && read && txn->waiting_statement == txn->statements)
+        return TXN_CALL_FOR_WRITE | TXN_CALL_UNLESS_CHANGED;
     return may_buffer ? TXN_CALL_FOR_WRITE : 0;
 }
 
@@ -181,6 +188,8 @@ void kv_note_lock(struct kv_txn *txn, uint32_t group, const struct kv_schema *ta
                   uint16_t flags)
 {
     struct kv_write_lock *lock = &kv_txn_part(txn, group)->write_lock;
+    if (flags & TXN_CALL_UNLESS_CHANGED)
+        lock->unless_changed_seq = txn->seq;
     if (flags & TXN_CALL_FOR_WRITE) {
         lock->table = table->id;
         lock->version = table->version;

@@ -84,6 +84,8 @@ static int send_request(struct task *task, const struct kv_stream *s, const stru
     struct kv_txn *txn = scan->txn;
     if (scan->lock_ahead_mode) {
         const struct kv_schema *table = scan->spec->schema;
+        if (scan->spec->n_spans != 1 || !scan->spec->spans->point)
+            kv_expect_further_waits(txn);
         uint16_t flags = kv_lock_flags(txn, &scan->read, s->group, table, scan->lock_ahead_mode);
         int code = kv_txn_request(task, txn, kv_txn_part(txn, s->group), TXN_OP_FIRST_SCAN,
                                   flags | TXN_CALL_SAME_ROW, body, &scan->read, result, err);

@@ -126,12 +126,6 @@ uint32_t kv_lock_rank(struct kv *kv, const struct kv_schema *schema, uint32_t sh
     return kv_group_of(kv, schema, shard);
 }
 
-uint32_t kv_key_lock_rank(struct kv *kv, const struct kv_schema *schema,
-                          const struct bytes_view *key)
-{
-    return kv_lock_rank(kv, schema, kv_schema_shard_of(schema, view_data(key), key->len));
-}
-
 uint64_t kv_exchange_lock_timeout(struct kv_txn *txn, uint64_t timeout_ns)
 {
     uint64_t previous_ns = txn->options.lock_timeout_ns;
@@ -495,6 +489,9 @@ static int take_answers(const struct share_work *work, const struct share *share
             kv_note_locked_row(work->txn, share->group, request->schema, request->mode);
         if (results[row] != KV_ROW_CHANGED && results[row] != KV_ROW_MOVED)
             continue;
+        struct kv_write_lock *lock = &kv_txn_part(work->txn, share->group)->write_lock;
+        if (request->read && lock->unless_changed_seq >= request->read->read_seq)
+            lock->unmarked_seq = work->txn->seq;
         const uint8_t *bytes = buf_take_sized(&in, &len);
         if (in.bad)
             break;

@@ -157,7 +157,8 @@ struct kv_write_lock {
     /* A statement that began at or before this sequence number may have locked rows that the leader
      * has not marked, or no longer marks, as about to be written (W4). */
     uint32_t unmarked_seq;
-    bool has_marks; /* Whether the leader may have marked rows. */
+    uint32_t unless_changed_seq; /* That of the last request with TXN_CALL_UNLESS_CHANGED. */
+    bool has_marks;              /* Whether the leader may have marked rows. */
 };
 
 /* The state of a transaction in one participating Raft group. */
@@ -299,6 +300,8 @@ struct kv_txn {
     int64_t announced_rows;         /* See kv_announced_rows. */
     /* The value of `statements` at the last call of kv_forgo_announcements. */
     uint32_t unannounced_statement;
+    /* The value of `statements` at the last call of kv_expect_further_waits. */
+    uint32_t waiting_statement;
     uint32_t n_parts, cap_parts;
     struct kv_part *parts;
     uint16_t n_void, cap_void;

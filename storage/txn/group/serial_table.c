@@ -104,6 +104,13 @@ struct serial_txn *serial_enroll(struct serial_table *table, const struct kv_txn
     return txn;
 }
 
+void serial_roll_back(struct serial_table *table, const struct kv_txn_id *id, uint32_t since)
+{
+    struct serial_txn *txn = serial_find(table, id);
+    if (txn && txn->phase == SERIAL_ENROLLED)
+        span_set_remove_since(&txn->writes, since);
+}
+
 /* ---- certification ---- */
 
 struct overlap {

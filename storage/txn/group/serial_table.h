@@ -140,6 +140,9 @@ struct serial_txn *serial_find(const struct serial_table *table, const struct kv
  * already has one, and otherwise SERIAL_NEVER. */
 struct serial_txn *serial_enroll(struct serial_table *table, const struct kv_txn_id *id,
                                  bool read_only, hlc_time now, hlc_time snapshot);
+/* Releases the predicate locks of a running transaction's writes from sequence number `since` on,
+ * which ROLLBACK TO SAVEPOINT has undone. Those of its reads stay (V2). */
+void serial_roll_back(struct serial_table *table, const struct kv_txn_id *id, uint32_t since);
 /* Returns true if the conflicts in this group alone would make the transaction fail certification
  * now. This is a cheap early check that may miss such conflicts. */
 bool serial_is_doomed(const struct serial_table *table, const struct serial_txn *txn);

@@ -61,6 +61,16 @@ static bool has_range(const struct span_set *set, const struct span_range *range
     return at < set->n && compare(set->ranges[at].first, range->last) <= 0;
 }
 
+static void extend(struct span_range *range, const struct span_range *other)
+{
+    if (compare(other->first, range->first) < 0)
+        memcpy(range->first, other->first, SPAN_PLACE_BYTES);
+    if (compare(other->last, range->last) > 0)
+        memcpy(range->last, other->last, SPAN_PLACE_BYTES);
+    if (other->seq < range->seq)
+        range->seq = other->seq;
+}
+
 static void join_pairs(struct span_set *set, bool across_storages)
 {
     uint32_t n = 0;
@@ -68,7 +78,7 @@ static void join_pairs(struct span_set *set, bool across_storages)
         struct span_range *kept = &set->ranges[n];
         memmove(kept, &set->ranges[i], sizeof *kept);
         if (i + 1 < set->n && (across_storages || !memcmp(kept->last, set->ranges[i + 1].first, 8)))
-            memcpy(kept->last, set->ranges[++i].last, SPAN_PLACE_BYTES);
+            extend(kept, &set->ranges[++i]);
     }
     set->n = n;
 }
@@ -77,11 +87,7 @@ static void add_range(struct span_set *set, struct span_range range)
 {
     uint32_t from = seek(set, range.first), to = from;
     while (to < set->n && compare(set->ranges[to].first, range.last) <= 0)
-        to++;
-    if (to > from && compare(set->ranges[from].first, range.first) < 0)
-        memcpy(range.first, set->ranges[from].first, SPAN_PLACE_BYTES);
-    if (to > from && compare(set->ranges[to - 1].last, range.last) > 0)
-        memcpy(range.last, set->ranges[to - 1].last, SPAN_PLACE_BYTES);
+        extend(&range, &set->ranges[to++]);
     if (to == from && set->n == set->cap) {
         set->cap = set->cap ? 2 * set->cap : 1;
         set->ranges = mem_resize(set->ranges, set->cap * sizeof *set->ranges);
@@ -104,11 +110,21 @@ void span_set_done(struct span_set *set)
     *set = (struct span_set){0};
 }
 
-void span_set_add(struct span_set *set, storage_id storage, const struct kv_span *span)
+void span_set_add(struct span_set *set, storage_id storage, const struct kv_span *span,
+                  uint32_t seq)
 {
-    struct span_range range;
+    struct span_range range = {.seq = seq};
     if (make_range(storage, span, &range))
         add_range(set, range);
+}
+
+void span_set_remove_since(struct span_set *set, uint32_t seq)
+{
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < set->n; i++)
+        if (set->ranges[i].seq < seq)
+            set->ranges[kept++] = set->ranges[i];
+    set->n = kept;
 }
 
 void span_set_add_all(struct span_set *set, const struct span_set *other)

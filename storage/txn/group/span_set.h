@@ -18,6 +18,7 @@ enum { SPAN_KEY_BYTES = 55, SPAN_PLACE_BYTES = 8 + SPAN_KEY_BYTES + 1, SPAN_SET_
 
 struct span_range {
     uint8_t first[SPAN_PLACE_BYTES], last[SPAN_PLACE_BYTES];
+    uint32_t seq; /* The smallest sequence number among the spans that it covers. */
 };
 
 struct span_set {
@@ -26,7 +27,10 @@ struct span_set {
 };
 
 void span_set_done(struct span_set *set);
-void span_set_add(struct span_set *set, storage_id storage, const struct kv_span *span);
+void span_set_add(struct span_set *set, storage_id storage, const struct kv_span *span,
+                  uint32_t seq);
+/* Removes the ranges whose spans were all added with a sequence number of at least `seq`. */
+void span_set_remove_since(struct span_set *set, uint32_t seq);
 void span_set_add_all(struct span_set *set, const struct span_set *other);
 /* Returns whether any key of `span` is in the set. */
 bool span_set_has(const struct span_set *set, storage_id storage, const struct kv_span *span);

@@ -284,6 +284,7 @@ static int mark_span(struct serving *s, struct kv_span span, hlc_time met, struc
     if (s->call->isolation != KV_SERIALIZABLE)
         return 0;
     struct txn_touch touch = {&s->call->txn, s->call->read_ts, s->storage, &span, 1, !met};
+    touch.seq = s->call->seq;
     return met ? txn_serial_note_duplicate(s->g, &touch, met, s->result, err)
                : txn_take_predicate_locks(s->g, &touch, s->result, err);
 }
@@ -797,6 +798,13 @@ static int find_writers(struct serving *s, struct buf_reader *in, struct err *er
     return 0;
 }
 
+static bool announces_write(const struct txn_call *call, uint8_t answer)
+{
+    bool has_changed = answer == KV_ROW_CHANGED || answer == KV_ROW_MOVED;
+    return call->flags & TXN_CALL_FOR_WRITE && answer != KV_ROW_GONE &&
+           !(has_changed && call->flags & TXN_CALL_UNLESS_CHANGED);
+}
+
 int txn_eval_lock(struct task *task, struct txn_group *g, const struct txn_call *call,
                   struct txn_result *result, struct err *err)
 {
@@ -839,7 +847,7 @@ int txn_eval_lock(struct task *task, struct txn_group *g, const struct txn_call 
             break;
         if (row && answer == KV_ROW_GONE && fresh)
             lock_release(&g->locks, s.txn, row);
-        else if (row && call->flags & TXN_CALL_FOR_WRITE && answer != KV_ROW_GONE)
+        else if (row && announces_write(call, answer))
             txn_announce_write(s.txn, row);
         if (s.claimed)
             s.claimed->kept = answer != KV_ROW_GONE;

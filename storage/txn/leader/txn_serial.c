@@ -94,7 +94,8 @@ int txn_take_predicate_locks(struct txn_group *g, const struct txn_touch *touch,
     if (touch->read_ts < txn->snapshot)
         txn->snapshot = touch->read_ts;
     for (uint32_t i = 0; i < touch->n_spans; i++)
-        span_set_add(touch->writes ? &txn->writes : &txn->reads, touch->storage, &touch->spans[i]);
+        span_set_add(touch->writes ? &txn->writes : &txn->reads, touch->storage, &touch->spans[i],
+                     touch->seq);
     if (!serial_is_doomed(&g->serial, txn))
         return 0;
     result->retry = KV_RETRY_TXN;

@@ -47,6 +47,7 @@ struct txn_touch {
     const struct kv_span *spans;
     uint32_t n_spans;
     bool writes;
+    uint32_t seq; /* The sequence number of a write. */
 };
 /* Takes predicate locks for the access. Fails with serialization_failure (40001) if this leader no
  * longer tracks the transaction, or if the transaction is already certain to fail the conflict

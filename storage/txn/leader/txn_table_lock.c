@@ -352,6 +352,7 @@ int txn_eval_unlock(struct task *task, struct txn_group *g, const struct txn_cal
         return code;
     lock_release_since(&g->locks, txn, since, call->seq);
     txn_end_announced_writes(txn);
+    serial_roll_back(&g->serial, &call->txn, since);
     answer_number(g, &call->txn, result);
     if (call->flags & TXN_CALL_ASKS_REMOVED)
         buf_put_u8(&result->body, txn->lasting_seq < since);

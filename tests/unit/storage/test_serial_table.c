@@ -42,7 +42,7 @@ static void test_spans_hold_their_keys(void **state)
         struct kv_span probe = point(key, draw_key(&prng, key, i % 2));
         bool inside = key_compare(start, span.start_len, key, probe.start_len) <= 0 &&
                       key_compare(key, probe.start_len, end, span.end_len) < 0;
-        span_set_add(&set, TABLE, &span);
+        span_set_add(&set, TABLE, &span, 0);
         if (inside || (i % 2 == 0 && span.end_len))
             assert_int_equal(span_set_has(&set, TABLE, &probe), inside);
         assert_false(span_set_has(&set, TABLE + 1, &probe));
@@ -55,7 +55,27 @@ static void mark(struct span_set *set, storage_id storage, uint64_t number)
     uint8_t key[8];
     store_be64(key, number);
     struct kv_span span = point(key, sizeof key);
-    span_set_add(set, storage, &span);
+    span_set_add(set, storage, &span, 0);
+}
+
+static void test_rollback_keeps_earlier_spans(void **state)
+{
+    for (uint32_t count = 30; count <= 3000; count *= 100) {
+        struct span_set set = {0};
+        uint8_t key[8];
+        struct kv_span span = point(key, sizeof key);
+        for (uint32_t i = 0; i < 2 * count; i++) {
+            store_be64(key, i % count);
+            span_set_add(&set, TABLE, &span, i < count && i % 7 == 3 ? 1 : 2);
+        }
+        span_set_remove_since(&set, 2);
+        for (uint32_t i = 0; i < count; i++) {
+            store_be64(key, i);
+            if (i % 7 == 3 || count < SPAN_SET_MAX)
+                assert_int_equal(span_set_has(&set, TABLE, &span), i % 7 == 3);
+        }
+        span_set_done(&set);
+    }
 }
 
 static void test_full_set_loses_nothing(void **state)
@@ -182,6 +202,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_spans_hold_their_keys),
+        cmocka_unit_test(test_rollback_keeps_earlier_spans),
         cmocka_unit_test(test_full_set_loses_nothing),
         cmocka_unit_test(test_skew_outlasts_a_full_table),
         cmocka_unit_test(test_one_dependency_is_harmless),
