@@ -203,7 +203,9 @@ static bool replace_source(const struct inlining *in, struct query *body)
 
 void bind_inline_sets(struct binder *b)
 {
-    if (!OPTIMIZATION(function_inlining) || b->is_refresh || b->view->is_trusted || b->refusal)
+    /* Inlining decides what a locking query computes again after a wait, so it is not optional. */
+    if (!(OPTIMIZATION(function_inlining) || b->first_lock) || b->is_refresh ||
+        b->view->is_trusted || b->refusal)
         return;
     const struct inlining *callers[RELS_MAX] = {0};
     int64_t nodes_left = COPIED_NODES_MAX;

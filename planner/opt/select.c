@@ -586,6 +586,8 @@ static int plan_set(struct planner *p, struct query *q, struct pnode **out, stru
         node_price(p, n);
         left = n;
     }
+    if (!left)
+        return err_set(err, ERR_INTERNAL_ERROR, "a set operation has no inputs");
     *out = q->set == SET_UNION ? make_distinct(p, left, left->rows) : left;
     return 0;
 }

@@ -249,7 +249,9 @@ static bool may_change(const struct builder *b, const struct expr *e)
 
 static void add_term(struct builder *b, struct expr *term)
 {
-    if (!bind_is_current_of(term)) /* A cursor follows the updates of its row. */
+    /* A cursor follows the updates of its row. So does replication, which finds the rows of a table
+     * without a key by their ctid and must not lose a change. */
+    if (!bind_is_current_of(term) && !b->p->opt->is_replica)
         term = rewrite(b, term, add_ctid_suffix);
     add_step(b, (struct recheck_step){.value = term, .side = b->side});
     if (b->side)

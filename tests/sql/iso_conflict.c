@@ -172,8 +172,8 @@ static const struct rule {
     {'W', "UPDATE $T t SET n = t.n + 1 FROM other o WHERE $j AND $c RETURNING t.*"},
     {'W', "UPDATE $T t SET n = t.v + f.w FROM other o LEFT JOIN other f ON f.id = o.k"
           " WHERE o.id = @e RETURNING t.*, o.id"},
-    {'W', "UPDATE $T u SET n = u.v WHERE id IN"
-          " (SELECT id FROM $B t WHERE $c ORDER BY $o, id LIMIT $3 $l) RETURNING u.*"},
+    {'W', "UPDATE $T u SET n = u.v WHERE id = ANY (ARRAY"
+          "(SELECT id FROM $B t WHERE $c ORDER BY $o, id LIMIT $3 $l)) RETURNING u.*"},
     {'W', "DELETE FROM $T t WHERE $c RETURNING t.*, @e"},
     {'W', "DELETE FROM $T t USING other o WHERE $j AND $c"},
     {'W', "WITH gone AS (DELETE FROM $T t USING other o WHERE $j RETURNING t.*) TABLE gone"},
@@ -200,8 +200,8 @@ struct generator {
 };
 
 struct conflict {
-    char *rows, *blocker, *begin, *subject, *probe, *table;
-    const char *end;
+    char *rows, *blocker, *subject, *probe, *table;
+    const char *begin, *end;
 };
 
 static unsigned draw(struct generator *g, size_t count)
@@ -250,8 +250,10 @@ static void conflict_init(struct conflict *c, struct generator *g)
     c->rows = expand(g, "DELETE FROM $B; INSERT INTO $B VALUES (1, $r), (2, $r), (3, $r), (4, $r),"
                         " (5, $r), (6, $r)");
     c->blocker = expand(g, "BEGIN; $U");
-    c->begin = expand(g, draw(g, 20) ? "BEGIN" : "BEGIN ISOLATION LEVEL REPEATABLE READ");
+    bool is_repeatable = draw(g, 20) == 0;
     char kind = g->source->statements[draw(g, strlen(g->source->statements))];
+    /* PostgreSQL's old snapshot would show both the deleted and the inserted row of one key. */
+    c->begin = is_repeatable && kind != 'I' ? "BEGIN ISOLATION LEVEL REPEATABLE READ" : "BEGIN";
     c->subject = expand(g, choose_text(g, kind));
     c->end = draw(g, 20) ? "COMMIT" : "ROLLBACK";
     c->probe = expand(g, "SELECT 'unlocked', id FROM $B FOR UPDATE SKIP LOCKED");
@@ -260,7 +262,7 @@ static void conflict_init(struct conflict *c, struct generator *g)
 
 static void conflict_done(struct conflict *c)
 {
-    char *texts[] = {c->rows, c->blocker, c->begin, c->subject, c->probe, c->table};
+    char *texts[] = {c->rows, c->blocker, c->subject, c->probe, c->table};
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
         free(texts[i]);
 }
