@@ -11,6 +11,9 @@ enum { KV_ORDERED_ROWS = 512 };
 
 /* Returns the shard's rank in the lock order. Shards of lower rank are locked first. */
 uint32_t kv_lock_rank(struct kv *kv, const struct kv_schema *schema, uint32_t shard);
+/* Returns the rank of the key's shard in the high 32 bits, and the shard in the low ones. */
+uint64_t kv_key_lock_rank(struct kv *kv, const struct kv_schema *schema,
+                          const struct bytes_view *key);
 /* Sets how long a request waits for a lock, and returns the previous limit. 0 means no limit. */
 uint64_t kv_exchange_lock_timeout(struct kv_txn *txn, uint64_t timeout_ns);
 

@@ -7,7 +7,6 @@
 #include "base/config/optimization.h"
 #include "base/runtime/compute.h"
 #include "storage/kv_lock_order.h"
-#include "storage/kv_schema.h"
 
 enum {
     /* These waits end before a leader reports them to the deadlock detector. */
@@ -55,9 +54,8 @@ static uint64_t find_rank(const struct relock *rel, const struct batch *rows, ui
     if (rel->schema->n_shards < 2)
         return 0;
     const struct bytes_view *key = (const struct bytes_view *)rows->cols[rel->key].data + row;
-    uint32_t shard = kv_schema_shard_of(rel->schema, view_data(key), key->len);
-    uint64_t group_rank = kv_lock_rank(rel->x->env.kv, rel->schema, shard);
-    return group_rank << 32 | (is_by_tablet ? shard : 0);
+    uint64_t rank = kv_key_lock_rank(rel->x->env.kv, rel->schema, key);
+    return is_by_tablet ? rank : rank >> 32;
 }
 
 struct lock_order *lock_order_plan(const struct relock *rels,

@@ -126,6 +126,13 @@ uint32_t kv_lock_rank(struct kv *kv, const struct kv_schema *schema, uint32_t sh
     return kv_group_of(kv, schema, shard);
 }
 
+uint64_t kv_key_lock_rank(struct kv *kv, const struct kv_schema *schema,
+                          const struct bytes_view *key)
+{
+    uint32_t shard = kv_schema_shard_of(schema, view_data(key), key->len);
+    return (uint64_t)kv_lock_rank(kv, schema, shard) << 32 | shard;
+}
+
 uint64_t kv_exchange_lock_timeout(struct kv_txn *txn, uint64_t timeout_ns)
 {
     uint64_t previous_ns = txn->options.lock_timeout_ns;
