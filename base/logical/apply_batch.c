@@ -1,435 +1,305 @@
-/* apply_batch.c: folds changes, and writes the statements that apply them. */
+/* apply_batch.c: folds changes, and applies them folded or in their order. */
 #include "base/logical/apply_batch.h"
 
 #include "base/config/optimization.h"
-#include "base/runtime/task.h"
+#include "base/hashmap.h"
+#include "base/logical/apply_sql.h"
 
-/* In a table without a key, the whole row serves as the key, and the counts can exceed 1. */
+/* The life of one row within a batch. */
 struct net_change {
-    int counts[APPLY_ACTION_COUNT];
-    struct pgoutput_value row[];
+    const struct pgoutput_value *old_row; /* It is NULL if the batch has inserted the row. */
+    const struct pgoutput_value *row;     /* Its last values. */
+    bool is_deleted;
+    struct net_change *duplicate; /* Another live row with the same identity. */
 };
 
-void apply_batch_put_literal(struct buf *out, const char *text, size_t len)
-{
-    if (!text) {
-        buf_put_text(out, "NULL");
-        return;
-    }
-    buf_put_u8(out, '\'');
-    for (size_t i = 0; i < len; i++) {
-        if (text[i] == '\'')
-            buf_put_u8(out, '\'');
-        buf_put_u8(out, (uint8_t)text[i]);
-    }
-    buf_put_u8(out, '\'');
-}
+struct identity {
+    struct net_change *live;
+    /* The last row with this identity that the batch has both inserted and deleted. */
+    const struct pgoutput_value *transient;
+};
 
-static int run_counting(struct apply_batch *b, const struct apply_table *t,
-                        enum apply_action action, int64_t *count, struct err *err)
+struct apply_fold {
+    struct buf rows; /* Pointers to struct net_change. */
+    struct hashmap identities;
+    bool has_moves; /* An update has changed an identity. */
+    int64_t missing_counts[APPLY_ACTION_COUNT];
+};
+
+/* The statements of a table, in their order. Transient rows are written if the target may differ,
+ * because they can conflict with its own rows, and it may publish them. */
+enum step {
+    STEP_DELETE,
+    STEP_UPDATE,
+    STEP_INSERT_TRANSIENT,
+    STEP_DELETE_TRANSIENT,
+    STEP_INSERT,
+    STEP_COUNT
+};
+
+/* ---- sending ---- */
+
+static int run_changes(struct apply_batch *b, const struct apply_change *changes, size_t count,
+                       int64_t *missing_count, struct err *err)
 {
-    int rc = b->ops->run(b, t, action, count, err);
+    int64_t row_count = 0;
+    if (count == 1)
+        apply_sql_put_change(b, changes);
+    else
+        apply_sql_put_changes(b, changes, count);
+    int rc = b->ops->run(b, changes->table, apply_sql_get_action(changes), &row_count, err);
     buf_reset(&b->sql);
     buf_reset(&b->parameters);
+    *missing_count += (int64_t)count - row_count;
     return rc;
 }
 
-static int run_statement(struct apply_batch *b, const struct apply_table *t,
-                         enum apply_action action, int row_count, struct err *err)
+static int send_change(struct apply_batch *b, const struct apply_change *change, struct err *err)
 {
-    int64_t count = 0;
-    if (run_counting(b, t, action, &count, err))
+    int64_t missing_count = 0;
+    if (run_changes(b, change, 1, &missing_count, err))
         return err->code;
-    return count == row_count ? 0 : b->ops->miss(b, t, action, row_count - count, err);
+    return missing_count
+               ? b->ops->miss(b, change->table, apply_sql_get_action(change), missing_count, err)
+               : 0;
 }
 
-static const char *get_only(const struct apply_table *t)
+static void list_step(const struct apply_table *t, enum step step, struct buf *out)
 {
-    return t->is_partitioned ? "" : "ONLY ";
-}
-
-static bool is_parameter(const struct apply_batch *b, const struct pgoutput_value *value)
-{
-    return b->parameter_bytes_min && value->len >= b->parameter_bytes_min;
-}
-
-static void put_value(struct apply_batch *b, const struct pgoutput_value *value, const char *type)
-{
-    if (is_parameter(b, value)) {
-        buf_put(&b->parameters, value, sizeof *value);
-        buf_printf(&b->sql, "$%zu", b->parameters.len / sizeof *value);
-    } else {
-        apply_batch_put_literal(&b->sql, value->text, value->len);
-    }
-    buf_printf(&b->sql, "::%s", type);
-}
-
-/* Appends a WHERE clause that finds one row, or `count` of its duplicates. */
-static void put_lookup(struct apply_batch *b, const struct apply_table *t,
-                       const struct pgoutput_value *row, int count)
-{
-    struct buf *sql = &b->sql;
-    const char *address = t->is_partitioned ? "tableoid, ctid" : "ctid";
-    if (!t->has_key)
-        buf_printf(sql, " WHERE (%s) IN (SELECT %s FROM %s%s", address, address, get_only(t),
-                   t->name);
-    buf_put_text(sql, " WHERE true");
-    for (uint32_t i = 0; i < t->column_count; i++) {
-        const struct apply_column *c = &t->columns[i];
-        if (t->has_key && !c->is_key)
-            continue;
-        /* Some types have no equality, and others treat different values as equal. */
-        buf_printf(sql, t->has_key ? " AND %s = " : " AND ROW(%s)::text COLLATE \"C\" = ROW(",
-                   c->name);
-        put_value(b, &row[i], c->type);
-        buf_put_text(sql, t->has_key ? "" : ")::text");
-    }
-    if (!t->has_key)
-        buf_printf(sql, " LIMIT %d)", count);
-}
-
-static void put_element(struct buf *sql, const struct pgoutput_value *value)
-{
-    if (sql->task)
-        task_tick(sql->task, 1 + value->len / 32);
-    if (!value->text) {
-        buf_put_text(sql, "NULL");
+    struct net_change **rows = (void *)t->fold->rows.data;
+    if (step == STEP_INSERT_TRANSIENT || step == STEP_DELETE_TRANSIENT) {
+        for (size_t i = 0; t->may_differ && i < t->fold->identities.count; i++) {
+            const struct identity *identity = t->fold->identities.entries[i].value;
+            struct apply_change change = {t};
+            *(step == STEP_INSERT_TRANSIENT ? &change.new_row : &change.old_row) =
+                identity->transient;
+            if (identity->transient)
+                buf_put(out, &change, sizeof change);
+        }
         return;
     }
-    buf_put_u8(sql, '"');
-    for (uint32_t i = 0; i < value->len; i++) {
-        char c = value->text[i];
-        if (c == '"' || c == '\\' || c == '\'')
-            buf_put_u8(sql, c == '\'' ? '\'' : '\\');
-        buf_put_u8(sql, (uint8_t)c);
-    }
-    buf_put_u8(sql, '"');
-}
-
-/* Appends an array of a column's values, or of the flags that say which ones are unchanged. */
-static void put_array(struct buf *sql, const struct apply_table *t, enum apply_action action,
-                      uint32_t column, bool is_flags)
-{
-    const char *separator = "";
-    buf_put_text(sql, "'{");
-    for (size_t i = 0; i < t->changes.count; i++) {
-        const struct net_change *change = t->changes.entries[i].value;
-        for (int k = 0; k < change->counts[action]; k++, separator = ",") {
-            buf_put_text(sql, separator);
-            if (is_flags)
-                buf_put_u8(sql, change->row[column].is_unchanged ? 't' : 'f');
-            else
-                put_element(sql, &change->row[column]);
-        }
-    }
-    buf_put_text(sql, is_flags ? "}'::boolean[]" : "}'::text[]");
-}
-
-static bool has_unchanged_value(const struct apply_table *t, uint32_t column)
-{
-    for (size_t i = 0; i < t->changes.count; i++)
-        if (((const struct net_change *)t->changes.entries[i].value)->row[column].is_unchanged)
-            return true;
-    return false;
-}
-
-/* Appends the changed rows as the relation u, and the condition that joins them to t. */
-static void put_rows(struct buf *sql, const struct apply_table *t, enum apply_action action)
-{
-    struct buf names = {0};
-    for (uint32_t i = 0; i < t->column_count; i++) {
-        if (action == APPLY_DELETE && !t->columns[i].is_key)
-            continue;
-        buf_put_text(sql, names.len ? ", " : "unnest(");
-        put_array(sql, t, action, i, false);
-        buf_printf(&names, "%svalue%u", names.len ? ", " : "", i);
-        if (action == APPLY_UPDATE && has_unchanged_value(t, i)) {
-            buf_put_text(sql, ", ");
-            put_array(sql, t, action, i, true);
-            buf_printf(&names, ", keep%u", i);
-        }
-    }
-    buf_printf(sql, ") u (%s) WHERE true", buf_text(&names));
-    buf_done(&names);
-    for (uint32_t i = 0; i < t->column_count && action != APPLY_INSERT; i++)
-        if (t->columns[i].is_key)
-            buf_printf(sql, " AND t.%s = u.value%u::%s", t->columns[i].name, i, t->columns[i].type);
-}
-
-static void put_assignments(struct buf *sql, const struct apply_table *t)
-{
-    const char *separator = "";
-    for (uint32_t i = 0; i < t->column_count; i++) {
-        const struct apply_column *c = &t->columns[i];
-        if (c->is_key)
-            continue;
-        buf_printf(sql, "%s%s = ", separator, c->name);
-        if (has_unchanged_value(t, i))
-            buf_printf(sql, "CASE WHEN u.keep%u THEN t.%s ELSE u.value%u::%s END", i, c->name, i,
-                       c->input_type);
-        else
-            buf_printf(sql, "u.value%u::%s", i, c->input_type);
-        separator = ", ";
+    for (size_t i = 0; i < t->fold->rows.len / sizeof(void *); i++) {
+        struct apply_change change = {t, rows[i]->old_row,
+                                      rows[i]->is_deleted ? NULL : rows[i]->row};
+        if (!change.old_row == (step == STEP_INSERT) && !change.new_row == (step == STEP_DELETE))
+            buf_put(out, &change, sizeof change);
     }
 }
 
-static int delete_without_key(struct apply_batch *b, const struct apply_table *t, struct err *err)
+static int send_table(struct apply_batch *b, const struct apply_table *t, struct err *err)
 {
-    for (size_t i = 0; i < t->changes.count; i++) {
-        const struct net_change *change = t->changes.entries[i].value;
-        if (!change->counts[APPLY_DELETE])
-            continue;
-        buf_printf(&b->sql, "DELETE FROM %s%s", get_only(t), t->name);
-        put_lookup(b, t, change->row, change->counts[APPLY_DELETE]);
-        if (run_statement(b, t, APPLY_DELETE, change->counts[APPLY_DELETE], err))
-            return err->code;
+    int64_t *missing_counts = t->fold->missing_counts;
+    struct buf list = {0};
+    int rc = 0;
+    for (enum step step = STEP_DELETE; !rc && step < STEP_COUNT; step++) {
+        buf_reset(&list);
+        list_step(t, step, &list);
+        const struct apply_change *changes = (const void *)list.data;
+        if (list.len)
+            rc = run_changes(b, changes, list.len / sizeof *changes,
+                             &missing_counts[apply_sql_get_action(changes)], err);
     }
-    return 0;
+    buf_done(&list);
+    /* Folding has followed rows from one identity to the next, which assumes that they exist. */
+    if (!rc && t->fold->has_moves && (missing_counts[APPLY_UPDATE] || missing_counts[APPLY_DELETE]))
+        return err_set(err, ERR_DATA_CORRUPTED, "a row of %s is missing", t->name);
+    return rc;
 }
 
-static int send_action(struct apply_batch *b, const struct apply_table *t, enum apply_action action,
-                       struct err *err)
+/* Returns true for the errors of the connection, the transaction, the operator and the system. */
+static bool is_independent_of_order(int code)
 {
-    struct buf *sql = &b->sql;
-    int count = 0;
-    for (size_t i = 0; i < t->changes.count; i++)
-        count += ((const struct net_change *)t->changes.entries[i].value)->counts[action];
-    if (!count)
-        return 0;
-    if (action == APPLY_DELETE) {
-        if (!t->has_key)
-            return delete_without_key(b, t, err);
-        buf_printf(sql, "DELETE FROM %s%s t", get_only(t), t->name);
-    } else if (action == APPLY_UPDATE) {
-        buf_printf(sql, "UPDATE %s%s t SET ", get_only(t), t->name);
-        put_assignments(sql, t);
-    } else {
-        buf_printf(sql, "INSERT INTO %s %s OVERRIDING SYSTEM VALUE SELECT", t->name,
-                   t->column_list);
-        for (uint32_t i = 0; i < t->column_count; i++)
-            buf_printf(sql, "%s u.value%u::%s", i ? "," : "", i, t->columns[i].input_type);
+    const char *state = err_sqlstate(code);
+    return strstr("08 40 57 58", (char[]){state[0], state[1], 0}) != NULL;
+}
+
+/* Sets *is_applied, unless the folded changes have failed and were rolled back. */
+static int try_folded(struct apply_batch *b, bool *is_applied, struct err *err)
+{
+    struct apply_table **tables = (void *)b->tables.data;
+    size_t count = b->tables.len / sizeof(void *);
+    int rc = 0;
+    if (b->ops->control(b, "SAVEPOINT folded", err))
+        return err->code;
+    for (size_t i = 0; !rc && i < count; i++)
+        rc = send_table(b, tables[i], err);
+    if (rc && is_independent_of_order(rc))
+        return rc;
+    if (rc || OPTIMIZATION(apply_batch_retry))
+        return b->ops->control(b, "ROLLBACK TO folded; RELEASE folded", err);
+    for (size_t i = 0; i < count; i++) {
+        const int64_t *missing_counts = tables[i]->fold->missing_counts;
+        for (enum apply_action action = APPLY_DELETE; action < APPLY_ACTION_COUNT; action++)
+            if (missing_counts[action] &&
+                b->ops->miss(b, tables[i], action, missing_counts[action], err))
+                return err->code;
     }
-    buf_put_text(sql, action == APPLY_DELETE ? " USING " : " FROM ");
-    if (t->column_count)
-        put_rows(sql, t, action);
-    else
-        buf_printf(sql, "generate_series(1, %d)", count);
-    return run_statement(b, t, action, count, err);
+    *is_applied = true;
+    return b->ops->control(b, "RELEASE folded", err);
 }
 
 static void clear(struct apply_batch *b)
 {
     struct apply_table **tables = (void *)b->tables.data;
     for (size_t i = 0; i < b->tables.len / sizeof(void *); i++) {
-        hashmap_done(&tables[i]->changes);
-        tables[i]->changes = (struct hashmap){0};
+        hashmap_done(&tables[i]->fold->identities);
+        buf_done(&tables[i]->fold->rows);
+        tables[i]->fold = NULL;
     }
     buf_reset(&b->tables);
-    b->unsent_count = 0;
+    buf_reset(&b->changes);
     arena_reset(&b->arena);
 }
 
 int apply_batch_send(struct apply_batch *b, struct err *err)
 {
-    struct apply_table **tables = (void *)b->tables.data;
-    for (size_t i = 0; i < b->tables.len / sizeof(void *); i++)
-        for (enum apply_action action = APPLY_DELETE; action < APPLY_ACTION_COUNT; action++)
-            if (send_action(b, tables[i], action, err))
-                return err->code;
+    const struct apply_change *changes = (const void *)b->changes.data;
+    size_t count = b->changes.len / sizeof *changes;
+    bool is_applied = false;
+    int rc = count > b->tables.len / sizeof(void *) ? try_folded(b, &is_applied, err) : 0;
+    for (size_t i = 0; !rc && !is_applied && i < count; i++)
+        rc = send_change(b, &changes[i], err);
     clear(b);
-    return 0;
+    return rc;
 }
 
-/* Leaves the row's key in b->key. */
-static struct net_change *find_change(struct apply_batch *b, struct apply_table *t,
+/* ---- folding ---- */
+
+static struct identity *find_identity(struct apply_batch *b, const struct apply_table *t,
                                       const struct pgoutput_value *row)
 {
     buf_reset(&b->key);
     for (uint32_t i = 0; i < t->column_count; i++) {
-        if (t->has_key && !t->columns[i].is_key)
+        if (!apply_sql_is_identity(t, i))
             continue;
         buf_put_u8(&b->key, row[i].text != NULL);
         buf_put_sized(&b->key, row[i].text, row[i].len);
     }
-    const char *key = buf_text(&b->key);
-    return t->changes.count ? hashmap_get(&t->changes, key, b->key.len) : NULL;
+    struct identity *identity = hashmap_get(&t->fold->identities, b->key.data, b->key.len);
+    if (!identity) {
+        identity = arena_new(&b->arena, struct identity);
+        hashmap_put(&t->fold->identities, arena_memdup(&b->arena, b->key.data, b->key.len),
+                    b->key.len, identity);
+    }
+    return identity;
 }
 
-static void fold(struct apply_batch *b, struct apply_table *t, enum apply_action action,
-                 const struct pgoutput_value *row)
-{
-    struct net_change *change = find_change(b, t, row);
-    bool is_first = !change;
-    if (!t->changes.count) {
-        hashmap_init(&t->changes);
-        buf_put(&b->tables, &t, sizeof(void *));
-    }
-    if (is_first) {
-        change = arena_zalloc(&b->arena, sizeof *change + t->column_count * sizeof *row);
-        hashmap_put(&t->changes, arena_memdup(&b->arena, b->key.data, b->key.len + 1), b->key.len,
-                    change);
-    }
-    for (uint32_t i = 0; i < t->column_count; i++) {
-        if (is_first || !row[i].is_unchanged)
-            change->row[i] = row[i];
-        if (row[i].text)
-            change->row[i].text = arena_strndup(&b->arena, row[i].text, row[i].len);
-    }
-    change->counts[APPLY_UPDATE] = action == APPLY_UPDATE && !change->counts[APPLY_INSERT];
-    if (action == APPLY_DELETE && change->counts[APPLY_INSERT])
-        change->counts[APPLY_INSERT]--;
-    else if (action != APPLY_UPDATE)
-        change->counts[action]++;
-    b->unsent_count++;
-}
-
-/* Appends the condition that all fixed columns already have their new values. */
-static void put_fixed_match(struct apply_batch *b, const struct apply_table *t,
-                            const struct pgoutput_value *row)
-{
-    buf_put_text(&b->sql, "(true");
-    for (uint32_t i = 0; i < t->column_count; i++) {
-        if (!t->columns[i].is_fixed)
-            continue;
-        buf_printf(&b->sql, " AND %s = ", t->columns[i].name);
-        put_value(b, &row[i], t->columns[i].type);
-    }
-    buf_put_text(&b->sql, ") IS TRUE");
-}
-
-/* Changes a fixed column in the only possible way, by deleting the row and inserting it again. It
- * leaves out a row that an earlier UPDATE has matched, whose change a trigger has refused. */
-static int replace_row(struct apply_batch *b, const struct apply_table *t,
-                       const struct pgoutput_value *old, const struct pgoutput_value *row,
-                       bool is_after_update, struct err *err)
-{
-    struct buf *sql = &b->sql;
-    const char *others = t->other_columns ? t->other_columns : "";
-    buf_printf(sql, "WITH d AS (DELETE FROM %s%s", get_only(t), t->name);
-    put_lookup(b, t, old, 1);
-    if (is_after_update) {
-        buf_put_text(sql, " AND NOT ");
-        put_fixed_match(b, t, row);
-    }
-    buf_printf(sql, " RETURNING *) INSERT INTO %s %.*s%s) OVERRIDING SYSTEM VALUE SELECT ", t->name,
-               (int)strlen(t->column_list) - 1, t->column_list, others);
-    for (uint32_t i = 0; i < t->column_count; i++) {
-        buf_put_text(sql, i ? ", " : "");
-        if (row[i].is_unchanged)
-            buf_put_text(sql, t->columns[i].name);
-        else
-            put_value(b, &row[i], t->columns[i].input_type);
-    }
-    buf_printf(sql, "%s FROM d", others);
-    return run_statement(b, t, APPLY_UPDATE, 1, err);
-}
-
-static int update_row(struct apply_batch *b, const struct apply_table *t,
-                      const struct pgoutput_value *old, const struct pgoutput_value *row,
-                      struct err *err)
-{
-    struct buf *sql = &b->sql;
-    uint32_t assigned = 0;
-    int64_t count = 0;
-    buf_printf(sql, "UPDATE %s%s SET ", get_only(t), t->name);
-    for (uint32_t i = 0; i < t->column_count; i++) {
-        if (t->columns[i].is_fixed)
-            continue;
-        buf_printf(sql, "%s%s = ", assigned++ ? ", " : "", t->columns[i].name);
-        if (row[i].is_unchanged)
-            buf_put_text(sql, t->columns[i].name);
-        else
-            put_value(b, &row[i], t->columns[i].input_type);
-    }
-    put_lookup(b, t, old, 1);
-    if (assigned == t->column_count)
-        return run_statement(b, t, APPLY_UPDATE, 1, err);
-    buf_put_text(sql, " AND ");
-    put_fixed_match(b, t, row);
-    if (assigned && run_counting(b, t, APPLY_UPDATE, &count, err))
-        return err->code;
-    buf_reset(sql);
-    buf_reset(&b->parameters);
-    return count ? 0 : replace_row(b, t, old, row, assigned > 0, err);
-}
-
-static int insert_row(struct apply_batch *b, const struct apply_table *t,
-                      const struct pgoutput_value *row, struct err *err)
-{
-    buf_printf(&b->sql, "INSERT INTO %s %s OVERRIDING SYSTEM VALUE VALUES (", t->name,
-               t->column_list);
-    for (uint32_t i = 0; i < t->column_count; i++) {
-        put_value(b, &row[i], t->columns[i].input_type);
-        buf_put_text(&b->sql, i + 1 < t->column_count ? ", " : ")");
-    }
-    return run_statement(b, t, APPLY_INSERT, 1, err);
-}
-
-static bool has_parameter(const struct apply_batch *b, const struct apply_table *t,
-                          const struct pgoutput_value *row)
+static bool is_complete(const struct apply_table *t, const struct pgoutput_value *row)
 {
     for (uint32_t i = 0; i < t->column_count; i++)
-        if (is_parameter(b, &row[i]))
-            return true;
-    return false;
+        if (row[i].is_unchanged)
+            return false;
+    return true;
 }
 
-static int add_update(struct apply_batch *b, struct apply_table *t, struct pgoutput *change,
-                      struct err *err)
+/* Returns `row`, with its unchanged values taken from `earlier` if that is not NULL. */
+static const struct pgoutput_value *merge_rows(struct apply_batch *b, const struct apply_table *t,
+                                               const struct pgoutput_value *earlier,
+                                               const struct pgoutput_value *row)
 {
-    struct pgoutput_value *row = change->new_row;
-    const struct pgoutput_value *old = change->has_old_row ? change->old_row : row;
-    bool is_in_place = t->has_key && !t->is_ordered;
-    bool has_assignment = false;
-    bool is_complete = true;
-    for (uint32_t i = 0; i < t->column_count; i++) {
-        if (row[i].is_unchanged && old[i].text)
-            row[i] = old[i];
-        is_complete &= !row[i].is_unchanged;
-        if (t->columns[i].is_key)
-            is_in_place &= row[i].text && old[i].text && row[i].len == old[i].len &&
-                           memcmp(row[i].text, old[i].text, row[i].len) == 0;
-        else
-            is_in_place &= !t->columns[i].is_fixed;
-        has_assignment |= !t->columns[i].is_key;
-    }
-    if (is_in_place && has_assignment && !has_parameter(b, t, row)) {
-        fold(b, t, APPLY_UPDATE, row);
-        return 0;
-    }
-    if (t->column_count && (!is_complete || t->may_differ))
-        return apply_batch_send(b, err) ? err->code : update_row(b, t, old, row, err);
-    fold(b, t, APPLY_DELETE, old);
-    fold(b, t, APPLY_INSERT, row);
-    return 0;
+    if (!earlier || is_complete(t, row))
+        return row;
+    struct pgoutput_value *merged = arena_array(&b->arena, struct pgoutput_value, t->column_count);
+    for (uint32_t i = 0; i < t->column_count; i++)
+        merged[i] = row[i].is_unchanged ? earlier[i] : row[i];
+    return merged;
 }
 
-/* An INSERT that a DELETE cancels could have conflicted with a row of the target. */
-static bool may_hide_conflict(struct apply_batch *b, struct apply_table *t,
-                              const struct pgoutput *change)
+static void fold(struct apply_batch *b, const struct apply_change *change)
 {
-    if (!t->may_differ || change->kind != PGOUTPUT_DELETE)
+    const struct apply_table *t = change->table;
+    struct identity *from = change->old_row ? find_identity(b, t, change->old_row) : NULL;
+    struct net_change *net = from ? from->live : NULL;
+    if (net) {
+        from->live = net->duplicate;
+    } else {
+        net = arena_new(&b->arena, struct net_change);
+        net->old_row = change->old_row;
+        buf_put(&t->fold->rows, &net, sizeof(void *));
+    }
+    if (!change->new_row) {
+        net->is_deleted = true;
+        if (from && !net->old_row)
+            from->transient = net->row;
+        return;
+    }
+    struct identity *to =
+        change->new_row == change->old_row ? from : find_identity(b, t, change->new_row);
+    t->fold->has_moves |= from && from != to;
+    net->row = merge_rows(b, t, net->row, change->new_row);
+    net->duplicate = to->live;
+    to->live = net;
+}
+
+static const struct pgoutput_value *copy_row(struct apply_batch *b, const struct apply_table *t,
+                                             const struct pgoutput_value *row)
+{
+    struct pgoutput_value *copy =
+        row ? arena_memdup(&b->arena, row, t->column_count * sizeof *row) : NULL;
+    for (uint32_t i = 0; row && i < t->column_count; i++)
+        if (row[i].text)
+            copy[i].text = arena_strndup(&b->arena, row[i].text, row[i].len);
+    return copy;
+}
+
+/* Returns true for an update that is folded as a delete and an insert. These can change fixed
+ * columns, and PostgreSQL accepts their keys in any order. */
+static bool is_split(const struct apply_change *change)
+{
+    return change->old_row && change->new_row && !change->table->may_differ &&
+           is_complete(change->table, change->new_row) &&
+           (apply_sql_sets_identity(change) || apply_sql_sets_fixed(change));
+}
+
+static bool may_fold(const struct apply_batch *b, const struct apply_change *change)
+{
+    const struct apply_table *t = change->table;
+    if (t->is_ordered || !t->column_count)
         return false;
-    const struct net_change *earlier = find_change(b, t, change->old_row);
-    return earlier && earlier->counts[APPLY_INSERT];
+    for (uint32_t i = 0; i < t->column_count; i++)
+        if ((change->old_row && apply_sql_is_parameter(b, &change->old_row[i])) ||
+            (change->new_row && apply_sql_is_parameter(b, &change->new_row[i])))
+            return false;
+    return !change->old_row || !change->new_row || !apply_sql_sets_fixed(change) ||
+           is_split(change);
 }
 
-int apply_batch_add(struct apply_batch *b, struct apply_table *t, struct pgoutput *change,
+static struct apply_change read_change(const struct apply_table *t, struct pgoutput *message)
+{
+    if (message->kind == PGOUTPUT_INSERT)
+        return (struct apply_change){t, NULL, message->new_row};
+    if (message->kind == PGOUTPUT_DELETE)
+        return (struct apply_change){t, message->old_row, NULL};
+    const struct pgoutput_value *old = message->has_old_row ? message->old_row : message->new_row;
+    for (uint32_t i = 0; i < t->column_count; i++)
+        if (message->new_row[i].is_unchanged && old[i].text)
+            message->new_row[i] = old[i];
+    return (struct apply_change){t, old, message->new_row};
+}
+
+int apply_batch_add(struct apply_batch *b, struct apply_table *t, struct pgoutput *message,
                     struct err *err)
 {
-    if ((t->is_ordered || may_hide_conflict(b, t, change)) && apply_batch_send(b, err))
-        return err->code;
-    if (change->kind == PGOUTPUT_INSERT && has_parameter(b, t, change->new_row))
-        return apply_batch_send(b, err) ? err->code : insert_row(b, t, change->new_row, err);
-    if (change->kind == PGOUTPUT_INSERT)
-        fold(b, t, APPLY_INSERT, change->new_row);
-    else if (change->kind == PGOUTPUT_DELETE)
-        fold(b, t, APPLY_DELETE, change->old_row);
-    else if (add_update(b, t, change, err))
-        return err->code;
-    bool is_full = b->unsent_count >= (size_t)OPTIMIZATION(apply_batch_rows) ||
+    struct apply_change given = read_change(t, message), change = {t};
+    if (!may_fold(b, &given))
+        return apply_batch_send(b, err) ? err->code : send_change(b, &given, err);
+    if (!t->fold) {
+        t->fold = arena_new(&b->arena, struct apply_fold);
+        hashmap_init(&t->fold->identities);
+        buf_put(&b->tables, &t, sizeof(void *));
+    }
+    change.new_row = copy_row(b, t, given.new_row);
+    change.old_row =
+        given.old_row == given.new_row ? change.new_row : copy_row(b, t, given.old_row);
+    buf_put(&b->changes, &change, sizeof change);
+    if (is_split(&change)) {
+        fold(b, &(struct apply_change){t, change.old_row, NULL});
+        change.old_row = NULL;
+    }
+    fold(b, &change);
+    bool is_full = b->changes.len / sizeof change >= (size_t)OPTIMIZATION(apply_batch_rows) ||
                    b->arena.total_bytes >= (size_t)OPTIMIZATION(apply_batch_bytes);
-    return is_full || t->is_ordered ? apply_batch_send(b, err) : 0;
+    return is_full ? apply_batch_send(b, err) : 0;
 }
 
 void apply_batch_init(struct apply_batch *b, const struct apply_batch_ops *ops,
@@ -443,6 +313,7 @@ void apply_batch_done(struct apply_batch *b)
 {
     clear(b);
     buf_done(&b->tables);
+    buf_done(&b->changes);
     buf_done(&b->key);
     buf_done(&b->sql);
     buf_done(&b->parameters);

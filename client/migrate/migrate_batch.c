@@ -29,6 +29,12 @@ static int run_statement(struct apply_batch *batch, const struct apply_table *t,
     return 0;
 }
 
+static int run_control(struct apply_batch *batch, const char *sql, struct err *err)
+{
+    struct migrate *m = container_of(batch, struct migrate, batch);
+    return begin(m, err) ? err->code : migrate_sql_run(&m->target, err, "%s", sql);
+}
+
 static int fail_missing_row(struct apply_batch *batch, const struct apply_table *t,
                             enum apply_action action, int64_t count, struct err *err)
 {
@@ -38,7 +44,7 @@ static int fail_missing_row(struct apply_batch *batch, const struct apply_table 
                          "row, or use --abandon and start again.");
 }
 
-const struct apply_batch_ops migrate_batch_ops = {run_statement, fail_missing_row};
+const struct apply_batch_ops migrate_batch_ops = {run_statement, run_control, fail_missing_row};
 
 int migrate_batch_send(struct migrate *m, struct err *err)
 {

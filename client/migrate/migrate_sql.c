@@ -180,7 +180,8 @@ static int run_with_deadline(struct migrate_sql *s, const char *text, struct err
 {
     if (PQsetnonblocking(s->conn, true) || !PQsendQuery(s->conn, text))
         return migrate_sql_accept(s, NULL, err);
-    for (;;) {
+    /* Reading on after an error leaves the connection ready for a rollback. */
+    for (int rc = 0;;) {
         while (PQisBusy(s->conn)) {
             struct pollfd socket = {.fd = PQsocket(s->conn),
                                     .events = PQflush(s->conn) ? POLLIN | POLLOUT : POLLIN};
@@ -192,9 +193,10 @@ static int run_with_deadline(struct migrate_sql *s, const char *text, struct err
         }
         PGresult *result = PQgetResult(s->conn);
         if (!result)
-            return 0;
-        if (migrate_sql_accept(s, result, err))
-            return err->code;
+            return rc;
+        rc = migrate_sql_accept(s, result, err);
+        if (rc && migrate_sql_is_transient(rc))
+            return rc;
     }
 }
 

@@ -36,9 +36,10 @@ static int read_columns(struct migrate *m, struct migrate_table *t, struct err *
             s, err,
             "SELECT attname, atttypid, atttypmod, quote_ident(attname),"
             " format_type(atttypid, atttypmod), ARRAY[attnum] <@ (%s), attidentity = 'a',"
-            " attgenerated <> '' FROM pg_attribute JOIN pg_class c ON c.oid = attrelid"
+            " attgenerated <> '', CASE WHEN relreplident = 'f' THEN %s END, %s"
+            " FROM pg_attribute JOIN pg_class c ON c.oid = attrelid"
             " WHERE c.oid = %u AND attnum > 0 AND NOT attisdropped ORDER BY attnum",
-            key_query, t->oid))
+            key_query, APPLY_IS_INDEXED, APPLY_EQUALS("atttypid"), t->oid))
         return err->code;
     struct buf sent = {0};
     struct buf generated = {0};
@@ -57,6 +58,8 @@ static int read_columns(struct migrate *m, struct migrate_table *t, struct err *
         c->is_key = migrate_sql_is_true(s, i, 5);
         t->apply.has_key |= c->is_key;
         c->is_fixed = migrate_sql_is_true(s, i, 6);
+        c->is_indexed = migrate_sql_is_true(s, i, 8);
+        c->equals = arena_strdup(&m->arena, migrate_sql_text(s, i, 9));
         buf_printf(&sent, "%s%s", sent.len ? ", " : "", c->name);
     }
     t->apply.name = t->name;
@@ -68,38 +71,6 @@ static int read_columns(struct migrate *m, struct migrate_table *t, struct err *
     buf_done(&sent);
     buf_done(&generated);
     return t->identity_advice ? advise_index(m, t, err) : 0;
-}
-
-/* Folding reorders changes. A CHECK may notice that, and so may a second unique index in
- * PostgreSQL, which checks each row at once. Fixed columns turn updates into deletes followed by
- * inserts. */
-static int restrict_folding(struct migrate *m, struct err *err)
-{
-    struct migrate_sql *s = m->is_reverse ? &m->target : &m->source;
-    if (migrate_sql_run(
-            s, err,
-            "SELECT DISTINCT conrelid::regclass" MIGRATE_UNSTABLE_CHECKS
-            "AND EXISTS (SELECT FROM pg_depend WHERE classid = k.tableoid AND objid = k.oid"
-            " AND refclassid = 'pg_proc'::regclass)"))
-        return err->code;
-    for (size_t i = 0; i < m->tables.count; i++) {
-        struct migrate_table *t = m->tables.entries[i].value;
-        for (int row = 0; row < PQntuples(s->result); row++)
-            t->apply.is_ordered |= strcmp(t->name, migrate_sql_text(s, row, 0)) == 0;
-    }
-    if (!m->is_reverse)
-        return 0;
-    if (migrate_sql_run(&m->source, err,
-                        "SELECT indrelid FROM pg_index WHERE indisunique OR indisexclusion"
-                        " GROUP BY 1 HAVING count(*) > 1"))
-        return err->code;
-    for (int row = 0; row < PQntuples(m->source.result); row++) {
-        struct migrate_table *t =
-            intmap_get(&m->tables, (uint64_t)migrate_sql_number(&m->source, row, 0));
-        for (uint32_t i = 0; t && i < t->apply.column_count; i++)
-            t->apply.columns[i].is_fixed = true;
-    }
-    return 0;
 }
 
 static void add_tables(struct migrate *m)
@@ -144,5 +115,5 @@ int migrate_tables_read(struct migrate *m, struct err *err)
     for (size_t i = known_count; i < m->tables.count; i++)
         if (read_columns(m, m->tables.entries[i].value, err))
             return err->code;
-    return restrict_folding(m, err);
+    return 0;
 }

@@ -562,7 +562,9 @@ static int find_set_column(struct binder *b, const struct ast_res_target *t,
     int32_t at = row_position(row->target->object->relation, c->attnum);
     if (!row->values[at] || (row->in_parts[at] && t->indirection))
         return check_assignable(b, partition_identity_source(b->view, row->target->object, c),
-                                value, AST_OVERRIDING_NONE, false, err);
+                                value,
+                                b->opt->applies_rows ? AST_OVERRIDING_SYSTEM : AST_OVERRIDING_NONE,
+                                false, err);
     err_set(err, ERR_SYNTAX_ERROR, "multiple assignments to same column \"%s\"", t->name);
     return bind_error(b, &t->node, err);
 }

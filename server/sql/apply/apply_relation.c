@@ -23,7 +23,7 @@
     " AND indisvalid AND indimmediate AND (indisreplident OR indisprimary)"                        \
     " ORDER BY indisreplident DESC LIMIT 1"
 
-enum { NAME, TYPE, INPUT_TYPE, IDENTITY, GENERATED, IS_KEY, LENGTH };
+enum { NAME, TYPE, INPUT_TYPE, GENERATED, IS_KEY, LENGTH, IS_INDEXED, EQUALS };
 
 struct apply_relation *apply_relation_create(struct apply_session *a, const char *schema,
                                              const char *name, uint32_t column_count)
@@ -109,7 +109,8 @@ static int match_published(struct apply_relation *r, struct hashmap *local, stru
         c->type = row[TYPE];
         c->input_type = row[INPUT_TYPE];
         r->lengths_max[i] = strtoul(row[LENGTH], NULL, 10);
-        c->is_fixed = *row[IDENTITY] == 'a';
+        c->equals = row[EQUALS];
+        c->is_indexed = *row[IS_INDEXED] == 't';
         c->is_key = *row[IS_KEY] == 't';
         r->table.has_key &= !c->is_key || c->source.is_identity;
         buf_printf(list, "%s%s%s", i ? ", " : "(", c->name,
@@ -133,16 +134,11 @@ static int match_columns(struct apply_relation *r, const struct pgclient_rows *r
     r->table.has_key = r->has_local_key;
     int rc = match_published(r, &local, &list, err);
     r->table.column_list = arena_strdup(&r->match_arena, buf_text(&list));
-    buf_reset(&list);
     for (uint32_t i = 0; i < rows->count; i++) {
         const char **row = rows->values[i];
-        if (!hashmap_get(&local, row[NAME], strlen(row[NAME])))
-            continue;
-        r->table.has_key &= *row[IS_KEY] != 't';
-        if (!*row[GENERATED])
-            buf_printf(&list, ", %s", subscription_quote(&r->match_arena, '"', row[NAME]));
+        if (hashmap_get(&local, row[NAME], strlen(row[NAME])))
+            r->table.has_key &= *row[IS_KEY] != 't';
     }
-    r->table.other_columns = arena_strdup(&r->match_arena, buf_text(&list));
     buf_done(&list);
     hashmap_done(&local);
     return rc;
@@ -197,18 +193,19 @@ int apply_relation_match(struct apply_session *a, struct apply_relation *r, stru
      * The modifier of character (1042) and character varying (1043) is the length plus 4. */
     const char *sql = arena_printf(
         &r->match_arena,
-        "WITH RECURSIVE c AS (SELECT attnum, attname, atttypid, atttypmod, attidentity,"
+        "WITH RECURSIVE c AS (SELECT attnum, attname, atttypid, atttypmod, attrelid,"
         " attgenerated, atttypid base, atttypmod modifier FROM pg_attribute WHERE attrelid = %u"
         " AND attnum > 0 AND NOT attisdropped UNION ALL SELECT attnum, attname, atttypid,"
-        " atttypmod, attidentity, attgenerated, typbasetype, typtypmod FROM c, LATERAL (SELECT"
+        " atttypmod, attrelid, attgenerated, typbasetype, typtypmod FROM c, LATERAL (SELECT"
         " typbasetype, typtypmod FROM pg_type WHERE oid = base AND typtype = 'd') d)"
         " SELECT attname::text, concat(via, format_type(atttypid, atttypmod)),"
-        " concat(via, format_type(base, -1)), attidentity::text, attgenerated::text,"
+        " concat(via, format_type(base, -1)), attgenerated::text,"
         " (ARRAY[attnum] <@ (" KEY_OF_TABLE "%u" BEST_KEY "))::text"
         ", (CASE WHEN base IN (1042, 1043) AND modifier > 4 THEN modifier - 4 END)::text"
+        ", %s::text, %s"
         " FROM c LEFT JOIN (" DETOURS ") d (base, via) USING (base)"
         " WHERE (SELECT typtype FROM pg_type WHERE oid = base) <> 'd'",
-        r->oid, r->oid);
+        r->oid, r->oid, r->has_full_identity ? APPLY_IS_INDEXED : "false", APPLY_EQUALS("base"));
     if (apply_session_query(a, sql, &r->match_arena, &rows, err) ||
         (r->table.is_partitioned && !r->has_full_identity &&
          adopt_partition_keys(a, r, &rows, err)) ||

@@ -43,6 +43,11 @@ static int run_statement(struct apply_batch *batch, const struct apply_table *t,
     return rc;
 }
 
+static int run_control(struct apply_batch *batch, const char *sql, struct err *err)
+{
+    return apply_session_run(container_of(batch, struct stream, batch)->a, sql, err);
+}
+
 static int count_missing(struct apply_batch *batch, const struct apply_table *t,
                          enum apply_action action, int64_t count, struct err *err)
 {
@@ -348,7 +353,7 @@ static void describe_failure(struct stream *s, struct err *err)
 
 int apply_stream_run(struct apply_worker *w, struct err *err)
 {
-    static const struct apply_batch_ops ops = {run_statement, count_missing};
+    static const struct apply_batch_ops ops = {run_statement, run_control, count_missing};
     struct stream *s = mem_zalloc(1, sizeof *s);
     s->w = w;
     s->a = &w->applier.session;

@@ -88,6 +88,7 @@ static void make_key(struct session *s, const struct session_settings *reads, co
     buf_put(out, s->view.search_path, s->view.n_search_path * sizeof(uint32_t));
     buf_put_le32(out, s->view.temp_oid);
     buf_put_u8(out, session_triggers(s)->is_replica);
+    buf_put_u8(out, session_triggers(s)->is_rows_only);
     buf_put_le32(out, s->db_oid);
     buf_put_le32(out, s->role_oid);
     buf_put_le32(out, s->session_role_oid);
