@@ -11,6 +11,7 @@
 #include "planner/bind/coerce_user.h"
 #include "planner/canonical/canonical_int.h"
 #include "planner/catalog/catalog_type.h"
+#include "planner/catalog/privilege/role_compare.h"
 #include "types/stored/stored_name.h"
 #include "types/stored/stored_text.h"
 
@@ -152,4 +153,4 @@ static int find_columns(const struct catalog_view *view, const struct cat_object
     return rc;
 }
 
-const struct bound_analyzer canonical_analyzer = {canonicalize, find_columns};
+const struct bound_analyzer canonical_analyzer = {canonicalize, find_columns, role_has_more_rights};

@@ -445,6 +445,15 @@ static bool stays_pinned(const struct unmark_args *a, const struct cat_object *r
     return !a->view->env && (a->view->is_trusted || search_path_has_rival(a->view, routine));
 }
 
+/* Returns true if the unqualified name could mean a built-in function to the role that binds the
+ * printed call (planner/bind/displacement.h). */
+static bool may_yield(const struct unmark_args *a, const struct cat_object *obj)
+{
+    return search_path_ranks_last(obj->name) &&
+           (!a->view->analyzer ||
+            a->view->analyzer->has_more_rights(a->view, a->view->role_oid, obj->owner));
+}
+
 static void name_routine(struct unmark_args *a, struct ast_func_call *call)
 {
     const char *mark = ast_string_at(call->name, 0);
@@ -456,13 +465,13 @@ static void name_routine(struct unmark_args *a, struct ast_func_call *call)
                                    ast_string_at(call->name, ast_count(call->name) - 1));
     if (obj && obj->type) /* A call that names a type is the constructor of a range type. */
         call->name = ast_name_list(a->arena,
-                                   catalog_type_is_visible(a->view, oid)
+                                   catalog_type_is_visible(a->view, oid) && !may_yield(a, obj)
                                        ? NULL
                                        : catalog_view_namespace_name(a->view, obj->namespace_oid),
                                    arena_strdup(a->arena, obj->name));
     if (obj && obj->function && !stays_pinned(a, obj))
         call->name = ast_name_list(a->arena,
-                                   routine_is_visible(a->view, obj)
+                                   routine_is_visible(a->view, obj) && !may_yield(a, obj)
                                        ? NULL
                                        : catalog_view_namespace_name(a->view, obj->namespace_oid),
                                    arena_strdup(a->arena, obj->name));

@@ -32,6 +32,8 @@ struct bound_analyzer {
                         struct err *err);
     int (*find_columns)(const struct catalog_view *view, const struct cat_object *obj,
                         struct arena *arena, struct view_columns *out, struct err *err);
+    /* The comparison of roles by which the binder ranks functions (bind/displacement.h). */
+    bool (*has_more_rights)(const struct catalog_view *view, uint32_t role, uint32_t other);
 };
 
 /* A stored text as a syntax tree with current names. */
