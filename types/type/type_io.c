@@ -588,6 +588,17 @@ int type_in_stored(const struct type_env *env, uint32_t oid, int32_t typmod, con
     struct type_env plain = env ? *env : type_env_default;
     plain.missing_formats = 0;
     plain.pg_version = INPUT_RULES_STORED;
+    /* A stored row has passed the constraints of its fields' domains. Checking them again would
+     * run their owner's functions as whichever role plans a statement. */
+    struct type_names names;
+    struct user_type_names user;
+    if (plain.names && plain.names->user) {
+        names = *plain.names;
+        user = *names.user;
+        user.check_domain = NULL;
+        names.user = &user;
+        plain.names = &names;
+    }
     return type_in(&plain, oid, typmod, text, len, arena, out, err);
 }
 
