@@ -468,6 +468,8 @@ static bool has_before_trigger(struct writing *w, const struct columns *key)
     enum { WATCHES = TRIGGER_BEFORE | TRIGGER_ROW | TRIGGER_UPDATE };
     struct intmap examined;
     bool has_one = false;
+    if (w->p->opt->applies_rows) /* A subscriber chooses the partition before any trigger fires. */
+        return false;
     intmap_init(&examined);
     for (const struct partition_node *node = w->rel->read; node && !has_one; node = node->next) {
         const struct cat_object **all;
