@@ -97,7 +97,7 @@ static int read_states(struct job_txn *t, void *arg, struct err *err)
 static void run_reader(struct task *task, void *arg)
 {
     struct sql_node *node = arg;
-    struct replication_status *r = get_status(node);
+    struct replication_status *r = node->backups->replication;
     struct buf list = {0};
     struct err ignored;
     list_subscriptions(node, &list);
@@ -116,7 +116,7 @@ void replication_status_open(struct sql_node *node)
 
 void replication_status_tick(struct task *task, struct sql_node *node)
 {
-    struct replication_status *r = get_status(node);
+    struct replication_status *r = node->backups->replication;
     if (r->is_reading)
         return;
     if (r->fiber)
@@ -132,7 +132,7 @@ void replication_status_tick(struct task *task, struct sql_node *node)
 
 void replication_status_close(struct task *task, struct sql_node *node)
 {
-    struct replication_status *r = get_status(node);
+    struct replication_status *r = node->backups->replication;
     if (r->is_reading)
         task_cancel(r->fiber, ERR_ADMIN_SHUTDOWN, "the server is shutting down");
     if (r->fiber)

@@ -1,6 +1,8 @@
 /* publisher.c: queries publications, and manages slots and streams. */
 #include "server/sql/subscription/publisher.h"
 
+#include <stdlib.h>
+
 #include <inttypes.h>
 
 enum { VERSION_MIN = 14 };
