@@ -56,6 +56,8 @@ function retype(column) {
     if (column in retyped)
         return other_command()
     retyped[column]
+    if (column ~ /^(k|n)$/ && draw(2)) # New values of the same type escape checks that compare types.
+        return "ALTER " column " TYPE int USING " sprintf(pick("9 - %s@%s + 1@generate_series(1, %s %% 2)"), column)
     if (column == "s")
         return "ALTER s TYPE " pick("varchar(2)@varchar(9)@int@int USING s::int@text USING s || id@text COLLATE \"POSIX\"@" \
             "int USING (regexp_matches(s, '[1-5]+'))[1]::int@text USING t.s || e@jsonb USING to_jsonb(s)@" \
@@ -83,14 +85,15 @@ function other_command() {
 }
 
 BEGIN {
-    state = seed * 7919 + 1
+    state = seed * 7919 + 58
     draw(1)
     setup = make_table()
     print setup make_surroundings()
     statement = "ALTER TABLE " (shape == "plain" || draw(5) ? "t" : pick("t1@ONLY t"))
+    columns = "id@k@n@n@d@s@a@e@g" (shape ~ /range|list/ ? "@k@k@k" : "")
     count = pick("1@1@2@3") + 0
     for (i = 0; i < count; i++)
-        statement = statement (i ? ", " : " ") (draw(i ? 2 : 5) ? retype(pick("id@k@k@n@n@d@s@a@e@g")) : other_command())
+        statement = statement (i ? ", " : " ") (draw(i ? 2 : 5) ? retype(pick(columns)) : other_command())
     print statement
     print count + (statement !~ /TABLE t / || (shape ~ /range|list/ && "k" in retyped))
 }
