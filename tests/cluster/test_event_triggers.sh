@@ -54,7 +54,7 @@ rewrite_count=$(count_jobs true)
 check 'jobs fire ddl_command_start once' 'ALTER TABLE,ALTER TABLE,CREATE INDEX' \
     "$(fired 'ALTER EVENT TRIGGER b_end DISABLE' 'ALTER TABLE selected SET (tablets = 5)' 'ALTER TABLE selected ALTER a TYPE text' \
         'CREATE INDEX CONCURRENTLY ON selected (a)' 'ALTER EVENT TRIGGER b_end ENABLE')"
-check 'they are jobs' 3 $(($(count_jobs true) - rewrite_count))
+check 'they are jobs, except for resharding, which must commit with the writes of the trigger' 2 $(($(count_jobs true) - rewrite_count))
 
 sql "$(at_node 1)" >/dev/null <<'SQL'
 SELECT cairn_install_extension('guard', '{guard.control,guard--1.sql}', ARRAY['default_version = ''1''',

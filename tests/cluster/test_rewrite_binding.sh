@@ -54,6 +54,12 @@ eventually job_sql "SELECT 1 / count(*) FROM pg_stat_activity WHERE wait_event =
 q 'UPDATE rate SET r = 5'
 check 'STABLE functions share the snapshot of a locking rewrite' 2 "$(q 'SELECT DISTINCT v FROM t')"
 
+fresh 'CREATE TABLE p (k int, g int GENERATED ALWAYS AS (k) STORED, PRIMARY KEY (k, g)) PARTITION BY LIST (k);
+    CREATE TABLE p1 PARTITION OF p DEFAULT; CREATE TABLE c (k int, g int, FOREIGN KEY (k, g) REFERENCES p)'
+check 'a referenced key of one partition' 'ERROR: 2BP01' "$(q 'ALTER TABLE p1 ALTER g SET EXPRESSION AS (k + 1)')"
+check 'a whole row lacks the dropped column' '(1,7,new)' \
+    "$(q 'ALTER TABLE t ALTER v TYPE text USING t::text, DROP w' 'SELECT v FROM t WHERE id = 1')"
+
 # ---- roles ----
 q 'CREATE ROLE app'
 for begin in '' 'LOCK t;'; do

@@ -34,9 +34,16 @@ double='ALTER TABLE t ALTER v TYPE bigint USING v * 2'
 note='INSERT INTO log VALUES (1)'
 
 # ---- the ends of a transaction ----
+stored_tablets() { curl -s --noproxy '*' "http://$(node_http 1)/status" | grep -o '"shard":' | wc -l; }
+has_stored() { [ "$(stored_tablets)" -le "$1" ]; }
 fresh
+q 'ALTER TABLE t ALTER v TYPE int USING v + 0' # The first job creates the table of jobs.
+fresh
+wait_healthy
+before=$(stored_tablets)
 ends_with '40200 integer|20100|0 canceled' BEGIN "$note" "$double, ADD k serial" 'SELECT sum(v) FROM t' ROLLBACK
 ends_with 'integer|20100|0 canceled canceled' BEGIN "$double"
+eventually has_stored "$before"
 fresh
 ends_with 'ERROR: 22012 bigint|40200|1 canceled failed succeeded' "BEGIN; $note; SAVEPOINT s" "$double" 'ROLLBACK TO s' \
     "$double + 0 / (v - 200)" 'ROLLBACK TO s' "$double" COMMIT
@@ -78,18 +85,27 @@ for event in start end; do
 done
 
 # ---- other sessions ----
+until_row() { echo "DO \$\$BEGIN WHILE NOT EXISTS (SELECT FROM $1) LOOP PERFORM pg_sleep(0.1), pg_stat_clear_snapshot(); END LOOP; END\$\$"; }
+await_loop() { eventually job_sql "SELECT 1 / count(*) FROM pg_stat_activity WHERE query LIKE 'DO%WHILE%'"; }
 # beside CHANGE OUTPUT_AND_STATE: a transaction that keeps the switch waiting makes the change.
 beside() {
     fresh
-    q 'BEGIN; LOCK t IN ACCESS SHARE MODE' "DO \$\$BEGIN
-        WHILE NOT EXISTS (SELECT FROM cairn_jobs WHERE phase LIKE 'waiting for process%') LOOP
-            PERFORM pg_sleep(0.1), pg_stat_clear_snapshot();
-        END LOOP; END\$\$" "$1; COMMIT" &
-    eventually job_sql "SELECT 1 / count(*) FROM pg_stat_activity WHERE query LIKE 'DO%WHILE%'"
+    q 'BEGIN; LOCK t IN ACCESS SHARE MODE' "$(until_row "cairn_jobs WHERE phase LIKE 'waiting for process%'")" "$1; COMMIT" &
+    await_loop
     ends_with "$2" BEGIN "$note" "$double" COMMIT
 }
 beside 'DELETE FROM t WHERE id > 2' 'bigint|6|1 succeeded'
 beside 'ALTER TABLE t ADD w int' 'bigint|40200|1 failed succeeded'
+
+# The workers queue behind a request that waits for the transaction, so the statement locks the table.
+fresh
+on 2 'BEGIN; LOCK t IN ACCESS SHARE MODE' "$(until_row 'pg_locks WHERE NOT granted')" "$double" COMMIT >"$DIR/client" &
+client=$!
+await_loop
+q 'BEGIN; LOCK t; COMMIT'
+wait $client
+eventually has_no_job
+check 'a hidden deadlock' 'bigint|40200|0 failed' "$(cat "$DIR/client")$(state)"
 
 hold() {
     on 2 'SET debug_job_hold_percent = 1' BEGIN "$note" "$double" COMMIT >"$DIR/client" &

@@ -21,6 +21,7 @@
 #include "server/sql/session/session_role.h"
 #include "storage/kv_temp.h"
 #include "storage/tablet/store.h"
+#include "types/stored/stored_text.h"
 
 /* ---- which statements qualify ---- */
 
@@ -90,17 +91,7 @@ static bool has_bound_plans(const struct ddl *d)
 /* Returns whether the statement must commit together with other work of its transaction. */
 static bool needs_own_transaction(const struct ddl *d)
 {
-    const struct session *s = d->s;
-    if (!d->result->is_alone || ddl_event_is_awaited(s))
-        return true;
-    /* A trigger on ddl_command_start has run already. A detached statement succeeds at once. */
-    if (!s->ddl_event || s->settings->s.detach_jobs)
-        return false;
-    for (uint32_t i = 0; i < object_lock_count(s); i++)
-        if (s->txn.locks->held[i].mode == KV_ROW_EXCLUSIVE)
-            return true;
-    return !catalog_overlay_empty(s->txn.overlay) || s->txn.notify ||
-           s->settings != s->txn.settings;
+    return !d->result->is_alone || ddl_event_is_awaited(d->s) || ddl_event_has_effects(d->s);
 }
 
 /* Returns whether the transaction has done more with the object than read it. */
@@ -336,6 +327,18 @@ static int dry_run(struct ddl *d, const struct ast_alter_table_stmt *stmt,
 
 /* ---- binding ---- */
 
+/* Such a row must lack the dropped columns, which the job's source still has. */
+static bool reads_shrinking_row(const struct conversion *c)
+{
+    const struct cat_relation *from = c->source->relation, *to = c->target->relation;
+    bool reads_row = false, drops_column = false;
+    for (uint32_t i = 0; i < from->n_columns; i++) {
+        reads_row |= stored_text_has(c->values[i], STORED_ROW, 0, 0);
+        drops_column |= to->columns[i].dropped && !from->columns[i].dropped;
+    }
+    return reads_row && drops_column;
+}
+
 static int bind_table(struct ddl *d, struct rewrite_table *t, struct rewrite_needs *needs,
                       struct err *err)
 {
@@ -345,6 +348,8 @@ static int bind_table(struct ddl *d, struct rewrite_table *t, struct rewrite_nee
         err_clear(err);
         needs->refusal = "a job cannot store the expression of a new value";
     }
+    if (reads_shrinking_row(&t->conversion))
+        needs->refusal = "the statement reads the whole row and drops a column";
     rewrite_uses_find(d, &t->conversion, &t->uses, needs);
     t->uses_fingerprint = rewrite_uses_fingerprint(d->view->catalog, &t->uses);
     return conversion_keeps_key(&t->conversion)

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "server/sql/session/session_locks.h"
 
 struct ddl_event *ddl_event_push(struct session *s, const struct command_result *statement)
 {
@@ -41,6 +42,17 @@ bool ddl_event_prevents_job(struct session *s)
                    "%s, because an event trigger must be able to roll the statement back",
                    is_detached ? "detach_jobs is ignored" : "no job is created");
     return true;
+}
+
+bool ddl_event_has_effects(const struct session *s)
+{
+    const struct session_txn *t = &s->txn;
+    if (!s->ddl_event || s->settings->s.detach_jobs) /* A detached statement succeeds at once. */
+        return false;
+    for (uint32_t i = 0; t->locks && i < t->locks->n; i++)
+        if (t->locks->held[i].mode == KV_ROW_EXCLUSIVE)
+            return true;
+    return !catalog_overlay_empty(t->overlay) || t->notify || s->settings != t->settings;
 }
 
 void ddl_event_note_change(struct ddl_event *event, uint32_t oid, const struct cat_object *old)

@@ -53,7 +53,7 @@ static inline struct ddl_event *ddl_event_of(const struct session *s,
 }
 
 /* Returns whether a trigger waits for the end of the running statement. The statement then cannot
- * become a job, because the trigger must run in its session and be able to roll it back. */
+ * leave its transaction, because the trigger must be able to roll it back. */
 static inline bool ddl_event_is_awaited(const struct session *s)
 {
     return s->ddl_event && (s->ddl_event->wants_commands || s->ddl_event->wants_drops);
@@ -61,6 +61,9 @@ static inline bool ddl_event_is_awaited(const struct session *s)
 
 /* Returns the same for a statement that would otherwise be a job, and tells the client if so. */
 bool ddl_event_prevents_job(struct session *s);
+/* For a statement that is alone in its transaction, returns whether a trigger on ddl_command_start
+ * has done something that a failure of the statement's job would have to undo. */
+bool ddl_event_has_effects(const struct session *s);
 
 /* These do nothing if `event` is NULL. `old` is NULL for a new object. Only the first list of named
  * objects counts, because later ones come from cascades. */

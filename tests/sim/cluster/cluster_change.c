@@ -389,7 +389,7 @@ static void retype(struct client *cl, uint32_t t)
     char text[120];
     snprintf(text, sizeof text, "ALTER TABLE c%u ALTER COLUMN v TYPE %s", t,
              types[client_draw(cl, 4)]);
-    run_change(cl, NULL, text);
+    run_change(cl, "55000", text); /* A resumed job fails if the column has another type. */
 }
 
 static void reshard(struct client *cl, uint32_t t)

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "planner/catalog/catalog_temp.h"
+#include "planner/catalog/index_kind.h"
 #include "server/sql/ddl/common/ddl_access.h"
 #include "server/sql/ddl/common/ddl_virtual.h"
 #include "server/sql/ddl/partition/ddl_inherit.h"
@@ -322,6 +323,23 @@ static bool has_other_origin(const struct ddl *d, const struct cat_object *table
     return inherit_count_column(d->view, table, name) > inside_count;
 }
 
+/* Foreign keys that reference a partitioned table are validated only if that table is altered. */
+static int check_key_is_own(const struct ddl *d, const struct cat_object *table, const char *name,
+                            struct err *err)
+{
+    for (const struct cat_object *above = table; (above = partition_parent(d->view, above));) {
+        const struct cat_relation *r = above->relation;
+        const struct cat_column *c = cat_column_named(r, name);
+        for (uint32_t i = 0; c && c->generated_expr && r->n_referenced_by && i < r->n_indexes; i++)
+            if (r->indexes[i].unique && index_uses(&r->indexes[i], c->attnum))
+                return err_set(
+                    err, ERR_DEPENDENT_OBJECTS_STILL_EXIST,
+                    "cannot rewrite column \"%s\" of a partition because index %s requires it",
+                    name, r->indexes[i].name);
+    }
+    return 0;
+}
+
 /* A column is converted only in a whole hierarchy at once, even if its type stays the same. */
 static int check_retyped_columns(struct ddl *d, const struct cat_object *table,
                                  const struct ast_alter_table_stmt *stmt, struct err *err)
@@ -329,6 +347,8 @@ static int check_retyped_columns(struct ddl *d, const struct cat_object *table,
     for (uint32_t i = 0; i < ast_count(stmt->cmds); i++) {
         const struct ast_alter_table_cmd *cmd = ast_to(alter_table_cmd, stmt->cmds->items[i]);
         const struct cat_object **family;
+        if (cmd->kind == AST_AT_SET_EXPRESSION && check_key_is_own(d, table, cmd->name, err))
+            return err->code;
         if (cmd->kind != AST_AT_ALTER_TYPE || !cat_column_named(table->relation, cmd->name))
             continue;
         if (inherit_count_column(d->view, table, cmd->name))

@@ -31,7 +31,7 @@ static uint32_t find_part(const struct cat_relation *r, const char *name)
 struct comparison {
     const struct conversion *conversion;
     const struct cat_relation *now;
-    bool allows_casts;
+    bool has_client;
     const char *changed_name;
 };
 
@@ -41,7 +41,7 @@ static bool is_same_column(const struct comparison *c, const struct cat_column *
     const char *value = c->conversion->values[was - c->conversion->source->relation->columns];
     if (!is || is->attnum != was->attnum)
         return false;
-    return (c->allows_casts && value && !*value) ||
+    return (c->has_client && value && !*value) ||
            (cat_column_declared(is) == cat_column_declared(was) && is->typmod == was->typmod);
 }
 
@@ -51,11 +51,11 @@ static void compare_name(void *arg, const char *name, bool is_called)
     const struct cat_relation *source = c->conversion->source->relation;
     const struct cat_column *column = is_called ? NULL : cat_column_named(source, name);
     uint32_t was = find_part(source, name), is = find_part(c->now, name);
-    if ((column && !is_same_column(c, column)) || (was && is && was != is))
+    if ((column && !is_same_column(c, column)) || (!c->has_client && was && is && was != is))
         c->changed_name = name;
 }
 
-int rewrite_check_names(struct ddl *d, const struct rewrite_plan *plan, bool allows_casts,
+int rewrite_check_names(struct ddl *d, const struct rewrite_plan *plan, bool has_client,
                         struct err *err)
 {
     if (!plan->table_count)
@@ -65,7 +65,7 @@ int rewrite_check_names(struct ddl *d, const struct rewrite_plan *plan, bool all
     const struct cat_object *now = catalog_find(d->view->catalog, conversion->source->oid);
     if (!now)
         return 0;
-    struct comparison c = {conversion, now->relation, allows_casts};
+    struct comparison c = {conversion, now->relation, has_client};
     words_visit(plan->sql, d->arena, compare_name, &c);
     if (!c.changed_name)
         return 0;

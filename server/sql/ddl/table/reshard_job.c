@@ -45,7 +45,7 @@ bool reshard_job_handles(const struct ddl *d, const struct cat_object *table,
     return ast_count(stmt->cmds) == 1 && ddl_sets_placement(stmt) && ddl_may_reshard(table) &&
            !kv_is_temp(table->relation->storage) && s->txn.block == TXN_NONE && !s->txn.pipelined &&
            !s->routine_depth && job_is_available(s->node) && OPTIMIZATION(reshard_as_job) &&
-           !ddl_event_prevents_job(d->s);
+           !ddl_event_prevents_job(d->s) && !ddl_event_has_effects(s);
 }
 
 static uint64_t count_entries(struct kv *kv, const struct cat_relation *r)
