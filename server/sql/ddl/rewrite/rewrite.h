@@ -61,9 +61,8 @@ MUST_CHECK int rewrite_check_source(const struct catalog_view *view, const struc
 /* ---- the meaning of the statement (rewrite_binding.c, A11) ---- */
 
 /* Fails with object_not_in_prerequisite_state (55000) if a name in the statement now stands for
- * another part of a source, or if a column that it converts has changed. While the statement
- * `has_client`, it accepts a new constraint of the same name and a new type of a column that it only
- * casts, as it would after a lock wait. */
+ * another part of its table, or for a column of another type. While the statement `has_client`, it
+ * accepts a replaced constraint, and a new type of a column that it only casts. */
 MUST_CHECK int rewrite_check_names(struct ddl *d, const struct rewrite_plan *plan, bool has_client,
                                    struct err *err);
 /* Fails in the same way if `next` refers to an object to which `plan` does not. */
