@@ -315,29 +315,22 @@ static int define_column(const struct propagation *f, struct ast_alter_table_cmd
     return parse_expression(sql, strlen(sql), d->arena, &numbering->expr, err);
 }
 
-/* Removes the table's name from a reference to its column. Stops the walk at a whole row. */
-static int unqualify_column(struct ast_node *node, void *arg)
+static int find_whole_row(struct ast_node *node, void *arg)
 {
-    const struct propagation *f = arg;
+    const struct cat_object *table = arg;
     if (!ast_is(column_ref, node))
         return 0;
-    struct ast_column_ref *ref = ast_to(column_ref, node);
-    uint32_t count = ast_count(ref->fields);
-    if (ast_is(star, ref->fields->items[count - 1]))
+    const struct ast_list *fields = ast_to(column_ref, node)->fields;
+    if (ast_is(star, fields->items[fields->count - 1]))
         return -1;
-    const char *name = ast_string_at(ref->fields, count - 1);
-    if (!cat_column_named(f->old->relation, name) && strcmp(name, f->old->name) == 0)
-        return -1;
-    ref->fields = ast_name_list(f->d->arena, NULL, name);
-    return 0;
+    const char *name = ast_string_at(fields, fields->count - 1);
+    return !cat_column_named(table->relation, name) && strcmp(name, table->name) == 0 ? -1 : 0;
 }
 
-/* Replaces the type change *cmd by one whose USING clause reads the child's row. */
-static int translate_using(const struct propagation *f, struct ast_alter_table_cmd **cmd,
-                           struct err *err)
+/* A child's rows do not have the row type of its parent. */
+static int check_using(const struct propagation *f, struct ast_node *using, struct err *err)
 {
-    *cmd = ast_to(alter_table_cmd, ast_copy(f->d->arena, &(*cmd)->node));
-    if (!(*cmd)->expr || !ast_walk((*cmd)->expr, f->d->arena, unqualify_column, (void *)f))
+    if (!using || !ast_walk(using, f->d->arena, find_whole_row, (void *)f->old))
         return 0;
     err_set(err, ERR_FEATURE_NOT_SUPPORTED, "cannot convert whole-row table reference");
     return err_detail(err, "USING expression contains a whole-row table reference.");
@@ -432,7 +425,7 @@ static int propagate_columns(const struct propagation *f, const struct ast_node 
             return err->code;
         if (concerns && cmd->kind == AST_AT_ADD_COLUMN && define_column(f, &cmd, err))
             return err->code;
-        if (concerns && cmd->kind == AST_AT_ALTER_TYPE && translate_using(f, &cmd, err))
+        if (concerns && cmd->kind == AST_AT_ALTER_TYPE && check_using(f, cmd->expr, err))
             return err->code;
         if (concerns)
             own.cmds = ast_list_add(arena, own.cmds, cmd);
