@@ -13,7 +13,7 @@
 #define KV_COMMIT_LIFETIME_US UINT64_C(2500000)
 
 /* The commit or PREPARE TRANSACTION fails with serialization_failure (40001) if the lease has been
- * revoked since `since_us` on the store's clock. The transaction must have no postponed writes. */
+ * revoked since `since_us` on the store's clock. */
 void kv_txn_require_lease(struct kv_txn *txn, uint64_t since_us);
 
 #endif

@@ -20,6 +20,11 @@ int kv_journal_append(struct task *task, struct kv_txn *txn, uint32_t scope, con
  * definition of that key in the change set has the same hash, which must depend on the key. */
 int kv_journal_define(struct task *task, struct kv_txn *txn, uint32_t scope, uint32_t key,
                       uint64_t hash, const void *record, uint32_t len, struct err *err) MUST_CHECK;
+bool kv_journal_has_records(const struct kv_txn *txn);
+/* Puts a short record before those that the transaction has. No rollback to a savepoint may follow,
+ * and the transaction must abort after an error. */
+int kv_journal_prepend(struct task *task, struct kv_txn *txn, const void *record, uint32_t len,
+                       struct err *err) MUST_CHECK;
 /* Gives a transaction without records a change set of scope 0 that occupies at least `lsn_count`
  * LSNs, but no space. Nothing may be appended afterward. */
 int kv_journal_skip(struct task *task, struct kv_txn *txn, uint64_t lsn_count,

@@ -755,6 +755,7 @@ int op_plan_insert(struct exec *x, const struct plan_insert *plan, struct op **o
     rc = target_open(x, plan->target, &ins->target, err);
     if (rc == 0)
         rc = capture_open(&ins->target, err);
+    capture_note_assignments(&ins->target, plan->set);
     if (rc == 0)
         rc = triggers_open(&ins->target, err);
     ins->op.by_row = writers_interleave(&ins->target, plan->role);

@@ -624,6 +624,7 @@ int op_plan_modify(struct exec *x, const struct plan_modify *plan, struct op **o
     m->target.check_rows = exclusion_end_statement;
     if (rc == 0)
         rc = capture_open(&m->target, err);
+    capture_note_assignments(&m->target, plan->set);
     if (rc == 0)
         rc = triggers_open(&m->target, err);
     if (rc)

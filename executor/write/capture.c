@@ -117,6 +117,9 @@ int capture_open(struct target *t, struct err *err)
                                .identity = plan_at(bytes, plan->identity.at, uint32_t),
                                .named_types = plan_at(bytes, plan->named_types.at, uint32_t),
                                .has_full_identity = plan->has_full_identity,
+                               .unread_count = plan->unread.n,
+                               .unread = plan_at(bytes, plan->unread.at, uint32_t),
+                               .unchanged = plan->marks_unchanged ? op_alloc(x, t->n_row) : NULL,
                                .values = op_alloc(x, sizeof(struct datum) * 2 * t->n_row)};
     update_order_init(&c->order, x);
     for (uint32_t i = 0; !c->orders && i < t->n_indexes; i++)
@@ -128,6 +131,12 @@ int capture_open(struct target *t, struct err *err)
         if (program_open(x, plan_list_get(bytes, plan->filters, i), &c->filters[i], err))
             return err->code;
     return 0;
+}
+
+void capture_note_assignments(struct target *t, struct plan_list set)
+{
+    if (t->capture && set.n >= t->capture->writer.width)
+        t->capture->writer.set = plan_at(&t->x->plan->plan, set.at, uint32_t);
 }
 
 void capture_close(struct target *t)

@@ -13,6 +13,8 @@
 int capture_open(struct target *t, struct err *err) MUST_CHECK;
 /* Makes that check for the UPDATE or DELETE of a partition, which only a row would open. */
 int capture_check_writer(const struct plan *bytes, plan_off writer, struct err *err) MUST_CHECK;
+/* Takes the operator's list of assignments, whose results are sent even if they are unchanged. */
+void capture_note_assignments(struct target *t, struct plan_list set);
 /* Returns whether a DELETE must keep the columns that are in no index. */
 bool capture_needs_old_rows(const struct target *t);
 /* Returns whether an exclusion constraint makes the order of the changes matter. An UPDATE must

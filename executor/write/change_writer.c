@@ -1,6 +1,8 @@
 /* change_writer.c: turns batches into the records of a change set. */
 #include "executor/write/change_writer.h"
 
+#include <lz4.h>
+
 #include "base/runtime/task.h"
 #include "storage/kv_journal.h"
 #include "types/change/change_names.h"
@@ -39,6 +41,47 @@ static bool read_identity(const struct change_writer *w, const struct batch *old
         is_needed = is_needed || !new_row || !are_identical(&values[c], &new_row->values[c]);
     }
     return is_needed;
+}
+
+/* Estimates whether PostgreSQL would store a value out of line, even after compression. */
+static bool is_toasted(const struct bytes_view *value)
+{
+    enum { TOAST_BYTES = 2032, PGLZ_RATIO_MAX = 88 };
+    char compressed[TOAST_BYTES];
+    return value->len > TOAST_BYTES &&
+           (value->len > TOAST_BYTES * PGLZ_RATIO_MAX ||
+            !LZ4_compress_default((const char *)view_data(value), compressed, (int)value->len,
+                                  sizeof compressed));
+}
+
+/* Returns whether a row filter makes an insert of the update, which needs all values. */
+static bool enters_filter(const struct change *change)
+{
+    for (uint32_t i = 0; change->filters && i < change->filter_count; i++)
+        if (change->filters[i] == CHANGE_NEW_PASSES)
+            return true;
+    return false;
+}
+
+/* As in PostgreSQL, a value that the statement computes again counts as changed. */
+static void mark_unchanged(const struct change_writer *w, const struct batch *old, uint32_t row,
+                           struct change_row *after)
+{
+    after->unchanged = memset(w->unchanged, true, w->width);
+    for (uint32_t i = 0; !w->has_full_identity && i < w->identity_count; i++)
+        after->unchanged[w->identity[i]] = false;
+    for (uint32_t c = 0; c < w->width; c++) {
+        struct datum *value = &after->values[c];
+        after->unchanged[c] &= !value->null && value->kind == PHYS_BYTES;
+        if (!after->unchanged[c])
+            continue;
+        struct datum was = vec_datum(&old->cols[c], row);
+        bool is_kept =
+            !was.null && was.kind == PHYS_BYTES &&
+            (!w->set || !w->set[c] || view_data(&was.u.bytes) == view_data(&value->u.bytes));
+        value->null = after->unchanged[c] =
+            is_kept && is_toasted(&value->u.bytes) && view_equal(&was.u.bytes, &value->u.bytes);
+    }
 }
 
 static int add_names(struct change_writer *w, struct change_row *row, struct buf *names,
@@ -81,6 +124,11 @@ int change_writer_append(struct task *task, struct change_writer *writer, const 
             old && read_identity(writer, old, batch_row(old, i), change.new_row, before.values);
         change.old_row = has_old ? &before : NULL;
         change.filters = filters ? filters + (size_t)i * writer->filter_count : NULL;
+        for (uint32_t k = 0; k < writer->unread_count; k++)
+            before.values[writer->unread[k]].null = after.values[writer->unread[k]].null = true;
+        after.unchanged = NULL;
+        if (old && new_rows && writer->unchanged && !enters_filter(&change))
+            mark_unchanged(writer, old, batch_row(old, i), &after);
         if ((rc = add_names(writer, change.old_row, &old_names, err)) ||
             (rc = add_names(writer, change.new_row, &new_names, err)))
             break;

@@ -13,11 +13,13 @@ struct change_writer {
     const uint8_t *record;
     uint32_t record_len;
     uint64_t record_hash;
-    uint32_t width, identity_count, filter_count;
-    const uint32_t *identity, *named_types;
+    uint32_t width, identity_count, filter_count, unread_count;
+    const uint32_t *identity, *named_types, *unread;
     bool has_full_identity;
     bool is_split_update; /* Its deletes and inserts are the halves of updates. */
     struct datum *values; /* The caller provides room for twice the width. */
+    bool *unchanged;      /* Room for the width, or NULL if updates must carry all values. */
+    const uint32_t *set;  /* For each column, 0 unless the statement assigns it. It may be NULL. */
 };
 
 /* Appends a change for each selected row. One of the batches may be NULL. `filters` has

@@ -122,8 +122,9 @@ struct plan_capture {
     uint64_t record_hash;
     struct plan_bytes record;
     uint32_t database;
-    uint16_t actions, has_full_identity;
-    struct plan_list identity, named_types;
+    uint16_t actions;
+    bool has_full_identity, marks_unchanged;
+    struct plan_list identity, named_types, unread;
     struct plan_list filters; /* Programs over the full row. */
 };
 

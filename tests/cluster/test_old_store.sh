@@ -209,6 +209,8 @@ check 'the unread changes of a slot in format 9' 'INSERT 1000, DELETE 1, UPDATE 
 check 'the changes of its publication' IIIDUI "$(sql "$URLS" -c "SELECT string_agg(chr(get_byte(data, 0)), '')
     FROM pg_logical_slot_get_binary_changes('filtered', NULL, NULL, 'proto_version', '1', 'publication_names', 'few')
     WHERE chr(get_byte(data, 0)) IN ('I', 'U', 'D')")"
+sql "$URLS" -c "ALTER TABLE item ADD views int; UPDATE item SET body = repeat('x', 200000) WHERE id = 1; UPDATE item SET views = 1 WHERE id = 1"
+check 'its consumer still gets unchanged values' 2 "$(sql "$URLS" -c "SELECT count(*) FROM pg_logical_slot_get_changes('plain', NULL, NULL) WHERE data ~ 'xxx'")"
 check 'its subscription' 'feed|f|{shop}' "$(sql "$URLS" -c 'SELECT subname, subenabled, subpublications FROM pg_subscription')"
 stop_cluster
 

@@ -1,7 +1,8 @@
-/* Fuzzes the parsers of replication commands and of their options, and the decoder of slots. */
+/* Fuzzes parsers of replication commands and options, and the decoders of slots and origins. */
 #include <assert.h>
 
 #include "server/sql/replication/command_parse.h"
+#include "server/sql/replication/origin_store.h"
 #include "server/sql/replication/slot_store.h"
 #include "server/sql/replication/wal2json_options.h"
 #include "tests/fuzz/fuzz_main.h"
@@ -13,11 +14,14 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct wal2json_options options;
     struct plugin_option *names = NULL;
     struct slot slot;
+    struct origin origin;
     struct err err;
     if (!size)
         return 0;
     if (!slot_store_decode(buf_reader_of(data, size), &slot, &err))
         assert(strlen(slot.name) < SLOT_NAME_BYTES);
+    if (!origin_store_decode(buf_reader_of(data, size), &origin, &err))
+        assert(strlen(origin.name) <= ORIGIN_NAME_BYTES_MAX);
     arena_init(&arena, NULL);
     if (!command_parse(arena_strndup(&arena, (const char *)data, size), &arena, &command, &err)) {
         assert(!command.slot || strlen(command.slot) < SLOT_NAME_BYTES);

@@ -10,9 +10,11 @@
  *     insert, update, delete   table OID, split (1), filter bytes, old row, new row
  *     row          0 if absent; otherwise count + 1, values, name bytes
  *     value        physical kind (1; 0 is null), [scale], a zigzag integer, bytes or a fixed width
+ *                  The kind 127 stands for an unchanged value, and nothing follows it.
  *     truncate     options (1), count, table OIDs
  *     message      transactional (1), prefix, content bytes
  *     origin       name, LSN
+ *     begin        transaction ID, commit time (zigzag)
  */
 #include "types/change/change.h"
 
@@ -26,6 +28,7 @@ enum {
     COLUMN_VIRTUAL = 16,
     COLUMN_DISPLACED = 32, /* Its attnum and position do not follow from its index. */
     COLUMN_NAMED_TYPE = 64,
+    VALUE_UNCHANGED = 127,
     VALUE_SCALED = 128,
 };
 
@@ -110,8 +113,12 @@ static void put_row(struct buf *out, const struct change_row *row)
     buf_put_varint(out, row ? row->count + 1 : 0);
     if (!row)
         return;
-    for (uint32_t i = 0; i < row->count; i++)
-        put_datum(out, &row->values[i]);
+    for (uint32_t i = 0; i < row->count; i++) {
+        if (change_is_unchanged(row, i))
+            buf_put_u8(out, VALUE_UNCHANGED);
+        else
+            put_datum(out, &row->values[i]);
+    }
     buf_put_sized(out, row->names, row->names_len);
 }
 
@@ -145,6 +152,10 @@ void change_encode(const struct change *change, struct buf *out)
     case CHANGE_ORIGIN:
         put_text(out, change->origin.name);
         buf_put_varint(out, change->origin.lsn);
+        break;
+    case CHANGE_BEGIN:
+        buf_put_varint(out, change->begin.xid);
+        buf_put_svarint(out, change->begin.commit_us);
         break;
     }
 }
@@ -226,9 +237,9 @@ static void take_relation(struct buf_reader *in, struct arena *arena, struct cha
     }
 }
 
-static void take_datum(struct buf_reader *in, struct datum *out)
+static void take_datum(struct buf_reader *in, uint8_t head, struct datum *out)
 {
-    uint8_t head = buf_take_u8(in), kind = head & (VALUE_SCALED - 1);
+    uint8_t kind = head & (VALUE_SCALED - 1);
     *out = (struct datum){.kind = kind, .null = !kind, .dec_scale = -1};
     in->bad |= kind >= PHYS_KIND_COUNT;
     if (!kind || in->bad)
@@ -259,8 +270,12 @@ static struct change_row *take_row(struct buf_reader *in, struct arena *arena)
     struct change_row *row = arena_new(arena, struct change_row);
     row->count = count - 1;
     row->values = arena_array(arena, struct datum, count);
-    for (uint32_t i = 0; i < row->count; i++)
-        take_datum(in, &row->values[i]);
+    row->unchanged = arena_array(arena, bool, count);
+    for (uint32_t i = 0; i < row->count; i++) {
+        uint8_t head = buf_take_u8(in);
+        row->unchanged[i] = head == VALUE_UNCHANGED;
+        take_datum(in, row->unchanged[i] ? 0 : head, &row->values[i]);
+    }
     row->names = buf_take_sized(in, &row->names_len);
     return row;
 }
@@ -306,6 +321,10 @@ int change_decode(const uint8_t *data, size_t len, struct arena *arena, struct c
     case CHANGE_ORIGIN:
         change.origin.name = take_text(&in);
         change.origin.lsn = buf_take_varint(&in);
+        break;
+    case CHANGE_BEGIN:
+        change.begin.xid = take_number(&in);
+        change.begin.commit_us = unzigzag(buf_take_varint(&in));
         break;
     default:
         in.bad = true;

@@ -18,7 +18,8 @@ enum change_kind {
     CHANGE_DELETE = 'D',
     CHANGE_TRUNCATE = 'T',
     CHANGE_MESSAGE = 'M',
-    CHANGE_ORIGIN = 'O', /* It is the first record, if there is one. */
+    CHANGE_ORIGIN = 'O', /* This and the next one are optional, and precede all others. */
+    CHANGE_BEGIN = 'B',  /* It needs cluster version 14. */
 };
 
 enum { PUBLISH_INSERT = 1, PUBLISH_UPDATE = 2, PUBLISH_DELETE = 4, PUBLISH_TRUNCATE = 8 };
@@ -80,7 +81,15 @@ struct change_row {
     /* What the catalog said about the values when they were written (change_names.h). */
     const uint8_t *names;
     size_t names_len;
+    /* Flags the long values that an update has kept, which are null here. It may be NULL, and needs
+     * cluster version 14. */
+    bool *unchanged;
 };
+
+static inline bool change_is_unchanged(const struct change_row *row, uint32_t position)
+{
+    return row->unchanged && row->unchanged[position];
+}
 
 struct change {
     enum change_kind kind;
@@ -109,6 +118,10 @@ struct change {
         const char *name;
         uint64_t lsn;
     } origin;
+    struct {
+        uint32_t xid;      /* The low bits of the transaction's ID, or 0. */
+        int64_t commit_us; /* The commit time at its origin, since 2000, or 0. */
+    } begin;
 };
 
 /* Decodes a record, or fails with data_corrupted (XX001). The result points into `data` and

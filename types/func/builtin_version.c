@@ -68,7 +68,7 @@ static bool was_missing(uint32_t func)
         {3086, 3086}, /* pg_extension_config_dump */
         {3318, 3318}, /* pg_stat_get_progress_info */
         {3382, 3382}, /* pg_identify_object_as_address */
-        {3441, 3441}, /* pg_control_system */
+        {3441, 3442}, /* pg_control_system, pg_control_checkpoint */
         {3566, 3566}, /* pg_event_trigger_dropped_objects */
         {3577, 3578}, /* pg_logical_emit_message */
         {3684, 3685}, /* ts_rewrite */
@@ -79,6 +79,7 @@ static bool was_missing(uint32_t func)
         {4222, 4224}, /* pg_copy_logical_replication_slot */
         {4568, 4568}, /* pg_event_trigger_ddl_commands */
         {5061, 5061}, /* pg_current_snapshot */
+        {6003, 6014}, /* The functions of replication origins. */
         {6119, 6119}, /* pg_get_publication_tables */
         {6170, 6170}, /* pg_stat_reset_replication_slot */
         {8305, 8305}, /* metaphone */

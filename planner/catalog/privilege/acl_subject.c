@@ -66,7 +66,8 @@ static bool is_closed_function(const struct func_info *func)
 {
     static const char *const closed[] = {"pg_reload_conf", "pg_stat_reset", "pg_rotate_logfile",
                                          "cairn_", NULL};
-    if (strcmp(func->name, "pg_stat_statements_reset") == 0)
+    if (strcmp(func->name, "pg_stat_statements_reset") == 0 ||
+        strstr(func->name, "_replication_origin_"))
         return true;
     if (strncmp(func->name, "cairn_check", strlen("cairn_check")) == 0)
         return false; /* These functions check only objects that the caller owns. */

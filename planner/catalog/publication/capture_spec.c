@@ -119,6 +119,23 @@ static const uint8_t *flag_columns(const struct published *published, struct are
     return flags;
 }
 
+static void list_unpublished(const struct change_relation *record, struct arena *arena,
+                             struct capture_spec *spec)
+{
+    uint32_t width = spec->table.column_count;
+    bool *is_published = arena_array(arena, bool, width + 1);
+    for (uint32_t i = 0; i < record->publication_count; i++) {
+        const struct change_publication *publication = &record->publications[i];
+        const struct change_table *table = &record->tables[publication->table];
+        for (uint32_t c = 0; c < table->column_count; c++)
+            is_published[table->columns[c].position] |= publication->columns[c];
+    }
+    spec->unread = arena_array(arena, uint32_t, width + 1);
+    for (uint32_t c = 0; c < width; c++)
+        if (!is_published[c])
+            spec->unread[spec->unread_count++] = c;
+}
+
 static void build_record(const struct catalog_view *view, const struct cat_object *table,
                          const struct published *all, uint32_t count, struct arena *arena,
                          struct capture_spec *spec)
@@ -151,6 +168,7 @@ static void build_record(const struct catalog_view *view, const struct cat_objec
             spec->identity[spec->identity_count++] = i;
         spec->named_types[i] = change_names_are_needed(column->type) ? column->type : 0;
     }
+    list_unpublished(&record, arena, spec);
     spec->record = arena_memdup(arena, bytes.data, bytes.len);
     spec->record_len = (uint32_t)bytes.len;
     spec->record_hash = hash_bytes(bytes.data, bytes.len, 0);
@@ -167,7 +185,7 @@ struct capture_spec capture_spec_make(const struct catalog_view *view,
     struct buf all = {0};
     if (level == CAPTURE_NONE || !publication_may_have(view, table))
         return spec;
-    spec.actions = level == CAPTURE_ALL ? PUBLISH_ALL : 0;
+    spec.actions = level & CAPTURE_ALL ? PUBLISH_ALL : 0;
     for (uint64_t at = 0; (obj = catalog_view_next(view, CLASS_PUBLICATION, &at));) {
         if (!publication_covers(view, obj, table, &one))
             continue;
@@ -177,6 +195,8 @@ struct capture_spec capture_spec_make(const struct catalog_view *view,
     if (spec.actions)
         build_record(view, table, (const struct published *)all.data,
                      (uint32_t)(all.len / sizeof one), arena, &spec);
+    spec.unread_count = level & CAPTURE_ALL ? 0 : spec.unread_count;
+    spec.marks_unchanged = spec.actions && (level & CAPTURE_FORMAT_2);
     buf_done(&all);
     return spec;
 }

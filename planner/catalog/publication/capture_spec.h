@@ -4,6 +4,10 @@
 
 #include "planner/catalog/publication/publication.h"
 
+/* This flag is added to a database's capture level if all its slots accept the marks for unchanged
+ * values, and the IDs of txid_current(). Slots from before cluster version 14 accept neither. */
+enum { CAPTURE_FORMAT_2 = 4 };
+
 struct capture_spec {
     uint8_t actions; /* PUBLISH_INSERT and so on. If it is 0, the other fields are empty. */
     struct change_table table;
@@ -13,6 +17,9 @@ struct capture_spec {
     uint32_t identity_count;
     uint32_t *identity;    /* The positions of the columns in the replica identity. */
     uint32_t *named_types; /* For each column, its type if that needs change_names.h, or 0. */
+    uint32_t unread_count;
+    uint32_t *unread;     /* The positions of the columns that no slot can read. */
+    bool marks_unchanged; /* Whether an update leaves out the long values that it keeps. */
     uint32_t filter_count;
     struct published *filters; /* In the order of change.filters. */
 };

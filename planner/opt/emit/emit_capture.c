@@ -47,10 +47,12 @@ plan_off emit_capture(struct planner *p, const struct capture_spec *spec, const 
                                    .database = p->b->view->db_oid,
                                    .actions = spec->actions,
                                    .has_full_identity = spec->table.identity == 'f',
+                                   .marks_unchanged = spec->marks_unchanged,
                                    .record.len = spec->record_len};
     capture.record.at = plan_put(&p->pb, spec->record, spec->record_len);
     capture.filters = plan_put_list(&p->pb, filters, spec->filter_count);
     capture.identity = plan_put_list(&p->pb, spec->identity, spec->identity_count);
+    capture.unread = plan_put_list(&p->pb, spec->unread, spec->unread_count);
     capture.named_types = plan_put_list(&p->pb, spec->named_types, spec->table.column_count);
     return plan_put(&p->pb, &capture, sizeof capture);
 }

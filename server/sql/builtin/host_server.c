@@ -11,6 +11,7 @@
 #include "server/sql/session/node_settings.h"
 #include "server/sql/session/replication_hooks.h"
 #include "server/sql/session/session_role.h"
+#include "server/sql/session/session_txid.h"
 #include "storage/lsm/lsm.h"
 #include "storage/tablet/store.h"
 #include "storage/wal/wal.h"
@@ -40,6 +41,52 @@ static int answer_current_lsn(struct host_answer *a, struct err *err)
     int rc = node->replication->current_lsn(task_running(), node, &lsn, err);
     answer_int(a, lsn ? (int64_t)lsn : find_log_position(node));
     return rc;
+}
+
+/* Every commit is durable in its groups, so the present stands for the last checkpoint. The fields
+ * about OIDs, freezing, multixacts and commit timestamps are null. */
+static int answer_checkpoint(struct host_answer *a, struct err *err)
+{
+    enum { FIELD_COUNT = 18 };
+    struct session *s = a->host->session;
+    struct datum lsn = datum_i64(0), none = datum_null(PHYS_INT64);
+    struct datum timeline = {.kind = PHYS_INT32, .dec_scale = -1, .u.i32 = 1};
+    if (answer_current_lsn(&(struct host_answer){.host = a->host, .out = &lsn}, err))
+        return err->code;
+    uint64_t txid = session_txid_after(s->node, hlc_now(store_hlc(s->node->store)));
+    const char *next_xid = arena_printf(a->arena, "%u:%u", (uint32_t)(txid >> 32), (uint32_t)txid);
+    const char *file = arena_printf(a->arena, "00000001%08X%08X", (uint32_t)(lsn.u.i64 >> 32),
+                                    (uint32_t)lsn.u.i64 / WAL_SEGMENT_BYTES);
+    const struct {
+        const char *name;
+        uint32_t type;
+        struct datum value;
+    } fields[FIELD_COUNT] = {
+        {"checkpoint_lsn", TYPE_PG_LSN, lsn},
+        {"redo_lsn", TYPE_PG_LSN, lsn},
+        {"redo_wal_file", TYPE_TEXT, datum_bytes(file, (uint32_t)strlen(file))},
+        {"timeline_id", TYPE_INT4, timeline},
+        {"prev_timeline_id", TYPE_INT4, timeline},
+        {"full_page_writes", TYPE_BOOL, {.kind = PHYS_BOOL, .dec_scale = -1, .u.b = true}},
+        {"next_xid", TYPE_TEXT, datum_bytes(next_xid, (uint32_t)strlen(next_xid))},
+        {"next_oid", TYPE_OID, none},
+        {"next_multixact_id", TYPE_XID, none},
+        {"next_multi_offset", TYPE_XID, none},
+        {"oldest_xid", TYPE_XID, none},
+        {"oldest_xid_dbid", TYPE_OID, none},
+        {"oldest_active_xid", TYPE_XID, none},
+        {"oldest_multi_xid", TYPE_XID, none},
+        {"oldest_multi_dbid", TYPE_OID, none},
+        {"oldest_commit_ts_xid", TYPE_XID, none},
+        {"newest_commit_ts_xid", TYPE_XID, none},
+        {"checkpoint_time", TYPE_TIMESTAMPTZ, datum_i64(a->host->host.env.now_us)}};
+    struct buf row = {0};
+    record_begin(&row, FIELD_COUNT);
+    for (int i = 0; i < FIELD_COUNT; i++)
+        record_add(&row, fields[i].type, fields[i].name, (uint32_t)strlen(fields[i].name),
+                   &fields[i].value);
+    answer_buf(a, &row);
+    return 0;
 }
 
 static void add_file(struct array_builder *rows, const char *name, const struct file_stat *stat)
@@ -161,6 +208,8 @@ int host_server_call(struct host_answer *a, enum host_func func, struct err *err
     case HOST_PG_CURRENT_WAL_INSERT_LSN:
     case HOST_PG_CURRENT_WAL_FLUSH_LSN:
         return answer_current_lsn(a, err);
+    case HOST_PG_CONTROL_CHECKPOINT:
+        return answer_checkpoint(a, err);
     case HOST_PG_IS_WAL_REPLAY_PAUSED:
     case HOST_PG_GET_WAL_REPLAY_PAUSE_STATE:
         err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "recovery is not in progress");

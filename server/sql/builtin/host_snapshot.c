@@ -213,12 +213,9 @@ int host_snapshot_current(struct task *task, const struct session_host *host, st
     return 0;
 }
 
-int host_snapshot_guard_commit(struct task *task, struct session *s, struct err *err)
+void host_snapshot_guard_commit(struct session *s)
 {
     struct session_txn *t = &s->txn;
-    if (t->kv && kv_has_postponed_writes(t->kv) && kv_flush_writes(task, t->kv, err))
-        return err->code;
-    if (t->kv && kv_txn_wrote(t->kv))
+    if (t->kv && (kv_txn_wrote(t->kv) || kv_has_postponed_writes(t->kv)))
         kv_txn_require_lease(t->kv, t->txid_since_us);
-    return 0;
 }

@@ -17,6 +17,6 @@ int host_snapshot_current(struct task *task, const struct session_host *host, st
                           struct datum *out, struct err *err) MUST_CHECK;
 /* Precedes the commit of a transaction that has an ID. That commit then fails if a snapshot may
  * have counted the ID as finished, because this node was cut off. */
-int host_snapshot_guard_commit(struct task *task, struct session *s, struct err *err) MUST_CHECK;
+void host_snapshot_guard_commit(struct session *s);
 
 #endif

@@ -78,6 +78,17 @@ static void end_transaction(struct task *task, struct session *s, bool committed
     transaction_timeout_update(s);
 }
 
+/* Follows the last write of a transaction. A captured transaction gets its ID here. */
+static int end_writes(struct task *task, struct session *s, bool prepares, struct err *err)
+{
+    const struct replication_hooks *replication = s->node->replication;
+    if (replication && replication->before_commit(task, s, prepares, err))
+        return err->code;
+    if (s->txn.txid)
+        host_snapshot_guard_commit(s);
+    return 0;
+}
+
 int txn_commit(struct task *task, struct session *s, struct err *err)
 {
     struct session_txn *t = &s->txn;
@@ -93,8 +104,8 @@ int txn_commit(struct task *task, struct session *s, struct err *err)
         rc = forward_before_commit(task, s, err);
     if (!rc && t->kv && kv_txn_wrote(t->kv))
         rc = object_locks_check(task, s, err);
-    if (!rc && t->txid)
-        rc = host_snapshot_guard_commit(task, s, err);
+    if (!rc)
+        rc = end_writes(task, s, false, err);
     /* A write must not wait for a row lock while its transaction holds up other notifications. */
     if (!rc && t->notify && kv_has_postponed_writes(t->kv))
         rc = kv_flush_writes(task, t->kv, err);
@@ -306,8 +317,8 @@ static int prepare_block(struct task *task, struct session *s,
         rc = sequence_settle(task, s, err);
     if (!rc && s->txn.kv && kv_txn_wrote(s->txn.kv))
         rc = object_locks_check(task, s, err);
-    if (!rc && s->txn.txid)
-        rc = host_snapshot_guard_commit(task, s, err);
+    if (!rc)
+        rc = end_writes(task, s, true, err);
     if (!rc) {
         portal_drop_since(task, s, 0, true);
         rc = prepared_txn_prepare(task, s, stmt->name, err);

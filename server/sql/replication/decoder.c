@@ -112,6 +112,11 @@ static int pass_record(struct decoder *d, const struct kv_journal_record *record
         return err->code;
     if (change.kind == CHANGE_RELATION)
         return keep_relation(c, change.table_oid, record, err);
+    if (change.kind == CHANGE_BEGIN) {
+        c->xid = change.begin.xid ? change.begin.xid : c->xid;
+        c->commit_us = change.begin.commit_us ? change.begin.commit_us : c->commit_us;
+        return 0;
+    }
     if (change.kind != CHANGE_ORIGIN)
         return pass_change(d, &change, err);
     buf_put_text(&c->origin, change.origin.name);

@@ -347,7 +347,7 @@ static int put_tuple(struct plugin_context *c, const struct published *all, uint
         if (!all->columns[i])
             continue;
         if (row->values[column->position].null)
-            buf_put_u8(&c->out, 'n');
+            buf_put_u8(&c->out, change_is_unchanged(row, column->position) ? 'u' : 'n');
         else if (put_value(c, row, column, err))
             return err->code;
     }

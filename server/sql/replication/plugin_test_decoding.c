@@ -83,9 +83,13 @@ static int put_row(struct plugin_context *c, const struct change_table *table,
         system_def_name(&c->out, column->name);
         buf_put_u8(&c->out, '[');
         plugin_put_type(c, column, TYPMOD_UNASKED, &c->out);
-        buf_put_text(&c->out, is_null ? "]:null" : "]:");
-        if (is_null)
+        buf_put_text(&c->out, "]:");
+        if (is_null) {
+            buf_put_text(&c->out, change_is_unchanged(row, column->position)
+                                      ? "unchanged-toast-datum"
+                                      : "null");
             continue;
+        }
         if (plugin_print_value(c, row, column, err))
             return err->code;
         put_literal(c, column->declared_type);

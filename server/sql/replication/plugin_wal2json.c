@@ -146,11 +146,13 @@ static int put_property(struct plugin_context *c, const struct change_row *row,
     return 0;
 }
 
-static bool is_in_set(const struct change_column *column, enum column_set set)
+static bool is_in_set(const struct change_column *column, struct tuple t)
 {
-    return !column->is_virtual &&
-           (set == ALL_COLUMNS ||
-            (set == IDENTITY_COLUMNS ? column->is_identity : column->is_primary));
+    if (column->is_virtual)
+        return false;
+    if (t.set == ALL_COLUMNS)
+        return !change_is_unchanged(t.row, column->position);
+    return t.set == IDENTITY_COLUMNS ? column->is_identity : column->is_primary;
 }
 
 static int put_array(struct plugin_context *c, struct tuple t, enum property property,
@@ -159,7 +161,7 @@ static int put_array(struct plugin_context *c, struct tuple t, enum property pro
     const char *separator = "";
     for (uint32_t i = 0; i < t.table->column_count; i++) {
         const struct change_column *column = &t.table->columns[i];
-        if (!is_in_set(column, t.set) ||
+        if (!is_in_set(column, t) ||
             (t.set == IDENTITY_COLUMNS && t.row->values[column->position].null) ||
             (property == TYPE && !is_set(c, WAL2JSON_TYPES)))
             continue;
@@ -200,7 +202,7 @@ static int put_objects(struct plugin_context *c, struct tuple t, struct err *err
     const char *opening = "{\"";
     put(c, openings[t.set]);
     for (uint32_t i = 0; i < t.table->column_count; i++) {
-        if (!is_in_set(&t.table->columns[i], t.set))
+        if (!is_in_set(&t.table->columns[i], t))
             continue;
         for (enum property property = NAME; property < PROPERTIES; property++) {
             if (!has_property(c, t.set, property))
@@ -317,7 +319,7 @@ static int begin_change(struct plugin_context *c, enum change_kind kind,
 static bool has_columns(const struct change_table *table, enum column_set set)
 {
     for (uint32_t i = 0; i < table->column_count; i++)
-        if (is_in_set(&table->columns[i], set))
+        if (is_in_set(&table->columns[i], (struct tuple){.set = set}))
             return true;
     return false;
 }

@@ -1,8 +1,11 @@
 /* replication.c: runs the commands of a replication connection. */
 #include "server/sql/replication/replication.h"
 
+#include "server/sql/builtin/host_server.h"
 #include "server/sql/command/command.h"
 #include "server/sql/dispatch/sql.h"
+#include "server/sql/replication/commit_header.h"
+#include "server/sql/replication/origin.h"
 #include "server/sql/replication/sender.h"
 #include "server/sql/replication/slot_create.h"
 #include "server/sql/replication/slot_function.h"
@@ -14,8 +17,25 @@
 
 enum { RESULT_COLUMNS = 4 };
 
-const struct replication_hooks replication_hooks = {.call = slot_function_call,
-                                                    .add_rows = slot_view_add_rows,
+static int call_function(struct host_answer *a, enum host_func func, struct err *err)
+{
+    if (func == HOST_PG_CONTROL_CHECKPOINT)
+        return host_server_call(a, func, err);
+    return func >= HOST_ORIGIN_CREATE && func <= HOST_ORIGIN_STATUS
+               ? origin_call(a, func, err)
+               : slot_function_call(a, func, err);
+}
+
+static int add_rows(struct session *s, uint32_t table_oid, struct system_rows *rows,
+                    struct err *err)
+{
+    int rc = slot_view_add_rows(s, table_oid, rows, err);
+    return rc ? rc : origin_add_rows(s, table_oid, rows, err);
+}
+
+const struct replication_hooks replication_hooks = {.call = call_function,
+                                                    .add_rows = add_rows,
+                                                    .before_commit = commit_header_add,
                                                     .current_lsn = slot_function_current_lsn,
                                                     .release_slots = slot_give_up_all};
 

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/config/optimization.h"
+#include "planner/catalog/publication/capture_spec.h"
 #include "server/sql/ddl/ddl_database_option.h"
 #include "server/sql/dispatch/internal_session.h"
 #include "server/sql/dispatch/statement.h"
@@ -15,13 +16,16 @@ enum { ATTEMPTS_MAX = 20, RETRY_MS = 20 };
 enum capture_level slot_capture_needed(const struct slot_list *slots, uint32_t db_oid)
 {
     enum capture_level level = CAPTURE_NONE;
+    bool has_old_slot = false;
     for (size_t i = 0; i < slots->count; i++) {
         const struct slot *slot = &slots->items[i];
-        if (slot->db_oid == db_oid && !(slot->flags & SLOT_LOST) &&
-            plugin_capture_level(slot->plugin) > level)
+        if (slot->db_oid != db_oid || (slot->flags & SLOT_LOST))
+            continue;
+        has_old_slot |= !(slot->flags & SLOT_FORMAT_2);
+        if (plugin_capture_level(slot->plugin) > level)
             level = plugin_capture_level(slot->plugin);
     }
-    return level;
+    return level == CAPTURE_NONE || has_old_slot ? level : level | CAPTURE_FORMAT_2;
 }
 
 /* The slots are read under the lock of the database's row, so the last update has seen them all. An

@@ -92,6 +92,7 @@ static int reserve(struct job_txn *t, const struct slot_list *slots, struct slot
     int rc = slot_current_position(t->task, t->node, end, err);
     if (rc || store_level(t->node->store) < STREAM_LEVEL)
         return rc;
+    slot->flags |= SLOT_FORMAT_2;
     for (size_t i = 0; i < slots->count; i++)
         if (!slot_watch_is_lost(t->node, &slots->items[i]))
             return 0;

@@ -4,7 +4,7 @@
 
 #include "server/sql/builtin/host_answer.h"
 
-/* Answers the functions from HOST_SLOT_DROP to HOST_SLOT_RESET_STATISTICS. */
+/* Answers the functions whose names in host.def begin with SLOT. */
 int slot_function_call(struct host_answer *a, enum host_func func, struct err *err) MUST_CHECK;
 /* Returns the end of the change journal, or 0 if the cluster has never had a slot. */
 int slot_function_current_lsn(struct task *task, struct sql_node *node, uint64_t *lsn,

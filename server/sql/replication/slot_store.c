@@ -168,6 +168,7 @@ static int copy_position(struct job_txn *t, const char *name, struct slot *slot,
         return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
                        "could not copy replication slot \"%s\"", name);
     slot->progress = (struct slot_progress){source.progress.restart, source.progress.confirmed_lsn};
+    slot->flags |= source.flags & SLOT_FORMAT_2;
     slot->cluster = source.cluster;
     slot->recovery_count = source.recovery_count;
     return 0;

@@ -11,7 +11,13 @@ struct job_txn;
 #define SLOT_MS UINT64_C(1000000)
 
 enum { SLOT_NAME_BYTES = 64 };
-enum slot_flag { SLOT_READY = 1, SLOT_TEMPORARY = 2, SLOT_LOST = 4, SLOT_FAILOVER = 8 };
+enum slot_flag {
+    SLOT_READY = 1,
+    SLOT_TEMPORARY = 2,
+    SLOT_LOST = 4,
+    SLOT_FAILOVER = 8,
+    SLOT_FORMAT_2 = 16, /* It was created at cluster version 14 or later (CAPTURE_FORMAT_2). */
+};
 enum sender_state { SENDER_NONE, SENDER_CATCHUP, SENDER_STREAMING };
 enum feedback_kind { FEEDBACK_WRITE, FEEDBACK_FLUSH, FEEDBACK_REPLAY, FEEDBACK_KINDS };
 
@@ -50,7 +56,7 @@ static inline uint64_t slot_lsn(const struct kv_journal_position *position)
     return SLOT_LSN_BASE + position->lsn;
 }
 
-/* Returns the transaction ID that consumers see for the change set before a position. */
+/* Returns the transaction ID for the change set before a position, unless that has its own. */
 static inline uint32_t slot_xid(const struct kv_journal_position *position)
 {
     enum { FIRST_XID = 3 };

@@ -163,15 +163,15 @@ static int check_slots(struct task *task, struct slot_watch *w, struct slot_list
     return rc;
 }
 
-static int lower_capture(struct task *task, struct slot_watch *w, const struct slot_list *slots,
-                         struct err *err)
+static int adjust_capture(struct task *task, struct slot_watch *w, const struct slot_list *slots,
+                          struct err *err)
 {
     uint64_t number;
     struct catalog *catalog = node_catalog_get(w->node->catalog, &number);
     int rc = 0;
     for (size_t at = 0; !rc && at < w->capturing.len; at += sizeof(uint32_t)) {
         const struct cat_object *db = catalog_find(catalog, load_le32(w->capturing.data + at));
-        if (db && database_attributes_get(db).capture > slot_capture_needed(slots, db->oid))
+        if (db && database_attributes_get(db).capture != slot_capture_needed(slots, db->oid))
             rc = slot_capture_update(task, w->node, db->oid, err);
     }
     catalog_unref(catalog);
@@ -213,7 +213,7 @@ static void run_check(struct task *task, void *arg)
     if (!has_failed && w->has_journal) {
         has_failed = check_slots(task, w, &slots, &err) != 0;
         begin_step(task);
-        has_failed |= store_leads_roster(w->node->store) && lower_capture(task, w, &slots, &err);
+        has_failed |= store_leads_roster(w->node->store) && adjust_capture(task, w, &slots, &err);
         begin_step(task);
         has_failed |= trim(task, w, &slots, floor, &err) != 0;
     }

@@ -215,6 +215,14 @@ struct object_awaited {
     uint64_t since_us;
 };
 
+/* The replication origin that a session has set up (replication/origin.h). */
+struct session_origin {
+    uint32_t number;
+    uint64_t id;  /* It is 0 if there is none. */
+    uint64_t lsn; /* This and the time are those of pg_replication_origin_xact_setup, or 0. */
+    int64_t commit_us;
+};
+
 struct session {
     struct sql_node *node;
     struct sql_core *sql_core;
@@ -258,6 +266,7 @@ struct session {
     uint64_t view_changes; /* catalog_overlay_stamp then */
     uint32_t search_path[32];
     struct session_temp temp;
+    struct session_origin origin;
     struct session_forward *forward; /* session_forward.h; NULL for most statements */
     struct notify_session *notify; /* server/sql/notify; NULL until LISTEN or NOTIFY */
 

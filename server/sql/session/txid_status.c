@@ -8,6 +8,8 @@
 #include "base/mem.h"
 
 enum { FATE_BITS = 2 };
+/* Replication streams have the low 32 bits of an ID, and lower values have special meanings. */
+enum { FIRST_NORMAL_XID = 3 };
 
 struct ended_txn {
     uint64_t txid_and_fate; /* txid << FATE_BITS | outcome */
@@ -85,6 +87,8 @@ uint64_t txid_table_assign(struct txid_table *book, uint64_t first, uint64_t ste
     lock_take(&book->lock);
     if (txid < book->assignable_from)
         txid += (book->assignable_from - txid + step - 1) / step * step;
+    if (txid > UINT32_MAX && (uint32_t)txid < FIRST_NORMAL_XID)
+        txid += step;
     book->assignable_from = txid + 1;
     count_open(book, txid, 1);
     lock_give(&book->lock);

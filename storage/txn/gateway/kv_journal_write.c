@@ -86,7 +86,7 @@ int kv_journal_append(struct task *task, struct kv_txn *txn, uint32_t scope, con
                       uint32_t len, struct err *err)
 {
     const struct buf *first = txn->options.client ? txn->options.client->first_record : NULL;
-    if (first && !(txn->change_set && txn->change_set->len) &&
+    if (first && !kv_journal_has_records(txn) &&
         append(task, txn, scope, first->data, (uint32_t)first->len, err))
         return err->code;
     return append(task, txn, scope, record, len, err);
@@ -102,6 +102,34 @@ int kv_journal_define(struct task *task, struct kv_txn *txn, uint32_t scope, uin
         return err->code;
     txn->change_set->definitions[slot] = hash;
     return 0;
+}
+
+bool kv_journal_has_records(const struct kv_txn *txn)
+{
+    return txn->change_set && txn->change_set->len;
+}
+
+/* Stored chunks never change, so the record then becomes a chunk that is listed before them. */
+int kv_journal_prepend(struct task *task, struct kv_txn *txn, const void *record, uint32_t len,
+                       struct err *err)
+{
+    struct kv_change_set *set = txn->change_set;
+    struct buf rest = set->tail;
+    size_t listed_bytes = set->chunks.len;
+    set->tail = (struct buf){0};
+    set->len += sizeof len + len;
+    buf_put_le32(&set->tail, len);
+    buf_put(&set->tail, record, len);
+    int code = listed_bytes ? store_tail(task, txn, err) : 0;
+    if (!code && listed_bytes) {
+        uint8_t added[TXN_CHUNK_REF_BYTES], *first = set->chunks.data + TXN_KEY_MAX;
+        memcpy(added, set->chunks.data + listed_bytes, sizeof added);
+        memmove(first + sizeof added, first, listed_bytes - TXN_KEY_MAX);
+        memcpy(first, added, sizeof added);
+    }
+    buf_put(&set->tail, rest.data, rest.len);
+    buf_done(&rest);
+    return code;
 }
 
 /* No reader has this scope, so none looks for the records that the length promises. */

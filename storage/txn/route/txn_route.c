@@ -282,7 +282,7 @@ int txn_send(struct task *task, struct kv *kv, struct txn_call *call, bool repea
         code = task_check(task, err);
         if (code)
             return code;
-        if (may_wait(call->op) && (result->status == TXN_BUSY || result->clock ||
+        if (may_wait(call->op) && ((may_send && result->status == TXN_BUSY) || result->clock ||
                                    (maybe && store_node_alive(kv->store, to))))
             heard = running_ns(kv);
         /* A write stall may last for any time. */
