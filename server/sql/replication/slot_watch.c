@@ -9,6 +9,7 @@
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/replication/slot_capture.h"
 #include "server/sql/replication/slot_space.h"
+#include "server/sql/status/replication_status.h"
 #include "storage/kv_cluster_version.h"
 #include "storage/tablet/store.h"
 
@@ -163,6 +164,31 @@ static int check_slots(struct task *task, struct slot_watch *w, struct slot_list
     return rc;
 }
 
+/* Passes the slots to the node's status pages. */
+static int report_slots(struct task *task, struct slot_watch *w, const struct slot_list *slots,
+                        struct err *err)
+{
+    struct buf list = {0};
+    int rc = 0;
+    for (size_t i = 0; !rc && i < slots->count; i++) {
+        const struct slot *slot = &slots->items[i];
+        struct replication_status_slot entry = {.is_lost = slot->flags & SLOT_LOST};
+        int64_t room_bytes = 0;
+        memcpy(entry.name, slot->name, sizeof entry.name);
+        entry.released_us = slot->owner_pid ? 0 : slot->released_us;
+        if (!entry.is_lost && (slot->flags & SLOT_READY)) {
+            entry.lag_bytes = find_lag(slot, w->end_lsn);
+            rc = slot_watch_room(task, w->node, slot, &room_bytes, err);
+        }
+        entry.limit_bytes = entry.lag_bytes + (uint64_t)room_bytes;
+        buf_put(&list, &entry, sizeof entry);
+    }
+    if (!rc)
+        replication_status_set_slots(w->node, &list);
+    buf_done(&list);
+    return rc;
+}
+
 static int adjust_capture(struct task *task, struct slot_watch *w, const struct slot_list *slots,
                           struct err *err)
 {
@@ -213,6 +239,7 @@ static void run_check(struct task *task, void *arg)
     if (!has_failed && w->has_journal) {
         has_failed = check_slots(task, w, &slots, &err) != 0;
         begin_step(task);
+        has_failed |= report_slots(task, w, &slots, &err) != 0;
         has_failed |= store_leads_roster(w->node->store) && adjust_capture(task, w, &slots, &err);
         begin_step(task);
         has_failed |= trim(task, w, &slots, floor, &err) != 0;

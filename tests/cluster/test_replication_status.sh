@@ -1,0 +1,49 @@
+#!/bin/sh
+# Every node names the subscriptions and slots that have stopped, until they work again.
+. "$(dirname "$0")/common.sh"
+use_ram_disk
+start_cluster "$1"
+export PGOPTIONS='-c client_min_messages=error'
+SOURCE=$(node_url 1)
+pub() { sql "$SOURCE" -c "$1" || exit 1; }
+sub() { sql "${SOURCE%/*}/copy" -c "$1" || exit 1; }
+reports() { for n in 1 2 3; do curl -s --noproxy '*' "http://$(node_http $n)/metrics" | grep -qx "cairn_$1" || return 1; done; }
+warns() {
+    wait_healthy
+    check "the status says once: $1" 1 "$(grep -c "^warning: .*$1" "$DIR/status" || cat "$DIR/status")"
+}
+FEED='{subscription="copy.feed"}'
+
+pub 'CREATE DATABASE copy'
+pub "CREATE TABLE t (id text PRIMARY KEY); INSERT INTO t VALUES ('secret'); CREATE PUBLICATION feed FOR TABLE t"
+sub "CREATE TABLE t (id text PRIMARY KEY); INSERT INTO t VALUES ('secret'), ('later')"
+sub "CREATE SUBSCRIPTION feed CONNECTION '$SOURCE' PUBLICATION feed"
+sub "CREATE SUBSCRIPTION astray CONNECTION '${SOURCE%/*}/gone' PUBLICATION feed WITH (connect = false); ALTER SUBSCRIPTION astray ENABLE"
+eventually reports "subscription_failing$FEED 1"
+eventually reports 'subscription_lag_seconds{subscription="copy.astray"} [1-9].*'
+eventually reports 'subscription_errors_total{subscription="copy.astray"} [1-9].*'
+warns 'subscription "feed" in database "copy" is failing with SQLSTATE 23505'
+warns 'subscription "astray" in database "copy" is failing'
+check 'the status quotes no row' 0 "$(status status --json | grep -c secret)"
+sub "DELETE FROM t WHERE id = 'secret'; ALTER SUBSCRIPTION astray DISABLE; ALTER SUBSCRIPTION astray SET (slot_name = NONE)"
+eventually reports 'trouble{kind="replication"} 0'
+
+sub 'ALTER SUBSCRIPTION feed SET (disable_on_error)'
+pub "ALTER SYSTEM SET max_slot_wal_keep_size = '1MB'"
+pub "SELECT FROM pg_create_logical_replication_slot('idle', 'test_decoding')"
+pub "INSERT INTO t VALUES ('later')"
+eventually reports "subscription_enabled$FEED 0"
+warns '"feed" .* is disabled after a failure'
+sub "DELETE FROM t WHERE id = 'later'; ALTER SUBSCRIPTION feed ENABLE"
+pub "SELECT FROM pg_logical_emit_message(true, 'filler', repeat('x', 700000))"
+eventually reports "subscription_failing$FEED 0"
+eventually reports "subscription_lag_seconds$FEED 0"
+eventually reports 'replication_slot_stalled{slot="idle"} 1'
+warns 'slot "idle" has no consumer'
+sub 'DROP SUBSCRIPTION feed'
+pub "SELECT FROM pg_logical_emit_message(true, 'filler', repeat('x', 700000))"
+eventually reports 'replication_slot_lost{slot="idle"} 1'
+warns 'slot "idle" is lost'
+pub "SELECT FROM pg_drop_replication_slot('idle')"
+eventually reports 'trouble{kind="replication"} 0'
+end_rounds
