@@ -8,6 +8,8 @@
  * to save memory. In the "lazy" scenarios, a transaction enrolls only where it reads and writes, at
  * the time when it does so, and a leader may also forget a transaction that has ended.
  * In the "drop" scenarios, the physical table of one key is replaced while transactions run.
+ * In the "undo" scenarios, a transaction rolls back to a savepoint. The request that releases its
+ * locks may reach each leader at any later time, or never.
  */
 #include <string.h>
 
@@ -31,6 +33,9 @@ enum rule {
     GUARDED,
     SKIPPED,
     DROPPED,
+    UNDONE_READS,
+    EARLIER_WRITES,
+    LATER_WRITES,
     RULES
 };
 static const struct rule_words rules[RULES] = {
@@ -49,6 +54,9 @@ static const struct rule_words rules[RULES] = {
     {"guarded", "V12", "a writer that enrolls after a safe snapshot follows that snapshot"},
     {"skipped", "V12", "a group that a DEFERRABLE reader skips may have any floor"},
     {"dropped", "V8", "a writer fails if it has read a physical table that was dropped since"},
+    {"undone-reads", "V2", "a rollback keeps the predicate locks of reads"},
+    {"earlier-writes", "V2", "a rollback keeps a lock that also covers a write before it"},
+    {"later-writes", "L8", "a leader ignores a rollback that arrives after a later write"},
 };
 
 enum violation { NONE, CIRCLE, STUCK };
@@ -60,6 +68,8 @@ struct scenario {
     struct {
         uint8_t reads, writes;
         bool defers;
+        uint8_t undone; /* The keys that it writes after the savepoint. */
+        uint8_t redone; /* The part of `writes` that follows the rollback. */
     } plan[TXNS];
     uint8_t may_fail; /* The bit of the group whose leader may change, or 0. */
     bool is_lazy;
@@ -129,6 +139,20 @@ static const struct scenario scenarios[] = {
      {{X, Y}, {0, X}, {X | Y, 0}},
      Y,
      .drops = true},
+    {{"undo-skew", "write skew with rollbacks; a leader changes", true, true, 23388},
+     {{X, Y, .undone = X | Y}, {Y, X, .undone = X, .redone = X}},
+     X},
+    {{"undo-lazy", "the same with lazy snapshots; a leader forgets", true, true, 6489},
+     {{X, Y, .undone = X | Y}, {Y, X, .undone = X, .redone = X}},
+     X,
+     true,
+     true},
+    {{"undo-report", "the reader that closes the circle has undone a write", false, true, 150945},
+     {{X, Y}, {0, X}, {X | Y, 0, .undone = Y}}},
+    {{"undo-defer", "a DEFERRABLE reader waits for a rollback; a leader changes", false, true,
+      64972},
+     {{X, Y, .undone = X | Y}, {0, X}, {X | Y, 0, true}},
+     X},
 };
 
 struct model {
@@ -143,6 +167,7 @@ struct txn {
     uint8_t phase, snapshot, stamp, end;
     uint8_t known, stamped, judged, told;
     uint8_t in, out, ahead;
+    uint8_t released;  /* The groups that have released the locks of its undone writes. */
     bool follows_safe; /* It enrolled after a later snapshot had been found safe. */
     bool used_dropped; /* Its predicate locks in `may_fail` are on the dropped table. */
 };
@@ -174,6 +199,24 @@ static uint8_t reads(const struct model *m, int t)
 static uint8_t writes(const struct model *m, int t)
 {
     return m->scenario->plan[t].writes;
+}
+
+/* Returns the keys that the transaction writes, including those that it rolls back. */
+static uint8_t attempts(const struct model *m, int t)
+{
+    return writes(m, t) | m->scenario->plan[t].undone;
+}
+
+static uint8_t read_locks(const struct model *m, const struct state *s, int t)
+{
+    return m->on[UNDONE_READS] ? reads(m, t) : reads(m, t) & (uint8_t)~s->txns[t].released;
+}
+
+static uint8_t write_locks(const struct model *m, const struct state *s, int t)
+{
+    uint8_t later = m->scenario->plan[t].redone, earlier = writes(m, t) & (uint8_t)~later;
+    uint8_t kept = (m->on[EARLIER_WRITES] ? earlier : 0) | (m->on[LATER_WRITES] ? later : 0);
+    return kept | (attempts(m, t) & (uint8_t)~s->txns[t].released);
 }
 
 static bool comes_before(const struct model *m, const struct state *s, int t, int u)
@@ -232,6 +275,7 @@ static void draw_stamp(struct state *s, int t)
     *x = (struct txn){.phase = STAMPED,
                       .snapshot = x->snapshot,
                       .known = x->known,
+                      .released = x->released,
                       .follows_safe = x->follows_safe,
                       .used_dropped = x->used_dropped};
     x->stamp = ++s->clock;
@@ -244,17 +288,17 @@ static enum verdict meet(const struct model *m, struct state *s, int t, int u, u
 {
     struct txn *x = &s->txns[t];
     const struct txn *other = &s->txns[u];
-    bool reads_other = reads(m, t) & writes(m, u) & group;
-    bool follows = writes(m, t) & (reads(m, u) | writes(m, u)) & group;
+    bool reads_other = read_locks(m, s, t) & write_locks(m, s, u) & group;
+    bool follows = write_locks(m, s, t) & (read_locks(m, s, u) | write_locks(m, s, u)) & group;
     bool stamped = other->stamped & group, ended = other->told & group;
-    uint8_t place = !writes(m, u) ? other->snapshot : stamped ? other->stamp : RUNNING;
+    uint8_t place = !attempts(m, u) ? other->snapshot : stamped ? other->stamp : RUNNING;
     if (u == t || other->phase < MARKED || !(other->known & group) || (!reads_other && !follows))
         return DONE;
     if (group == m->scenario->may_fail && x->used_dropped != other->used_dropped)
         return DONE;
     if (m->on[LATE] && other->judged & group && other->stamp > x->stamp)
         return AGAIN;
-    if (m->on[AWAITED] && stamped && !ended && other->stamp < x->stamp && writes(m, u))
+    if (m->on[AWAITED] && stamped && !ended && other->stamp < x->stamp && attempts(m, u))
         return WAIT;
     bool seen = ended && other->end <= x->snapshot;
     if (seen ? m->on[SEEN] : follows)
@@ -271,7 +315,7 @@ static void judge(const struct model *m, const struct state *s, int t, uint8_t g
 {
     struct state next = *s;
     uint8_t floor = m->on[FLOOR] && group == m->scenario->may_fail ? s->floor : 0;
-    enum verdict verdict = writes(m, t) & group && s->txns[t].stamp <= floor ? AGAIN : DONE;
+    enum verdict verdict = write_locks(m, s, t) & group && s->txns[t].stamp <= floor ? AGAIN : DONE;
     if (m->on[TICKET] && !(s->txns[t].known & group)) {
         fail(m, s, t, taker, "one is not known to a leader");
         return;
@@ -284,7 +328,7 @@ static void judge(const struct model *m, const struct state *s, int t, uint8_t g
     for (int u = 0; u < TXNS; u++)
         verdict = most(verdict, meet(m, &next, t, u, group));
     next.txns[t].in = most(next.txns[t].in, floor);
-    if (s->txns[t].follows_safe && writes(m, t) & group & ~m->scenario->skipped)
+    if (s->txns[t].follows_safe && write_locks(m, s, t) & group & ~m->scenario->skipped)
         next.txns[t].in = most(next.txns[t].in, s->safe);
     next.txns[t].judged |= group;
     if (verdict != DONE)
@@ -300,7 +344,7 @@ static void decide(const struct model *m, const struct state *s, int t, struct t
 {
     struct state next = *s;
     struct txn *x = &next.txns[t];
-    uint8_t place = writes(m, t) ? RUNNING : x->snapshot;
+    uint8_t place = attempts(m, t) ? RUNNING : x->snapshot;
     if ((m->on[PIVOT] && x->out <= least(x->in, place)) || (m->on[AHEAD] && x->ahead <= place)) {
         fail(m, s, t, taker, "one fails for its dependencies");
     } else if (writes(m, t) & ~x->known) {
@@ -324,7 +368,7 @@ static void defer(const struct model *m, const struct state *s, int t, struct ta
         uint8_t known = other->known & asked;
         if (known & ~other->told & writes(m, u) && other->snapshot < x->snapshot)
             return;
-        bool unseen = other->told & known & writes(m, u) && other->end > x->snapshot;
+        bool unseen = other->told & known & write_locks(m, s, u) && other->end > x->snapshot;
         bool unheard = m->on[UNHEARD] && other->stamp <= least(floor, x->snapshot);
         again |= unseen && (other->out <= x->snapshot || unheard);
     }
@@ -371,7 +415,7 @@ static void mark(const struct model *m, const struct state *s, int t, struct tak
     }
     next.txns[t].phase = MARKED;
     if (m->scenario->is_lazy) {
-        next.txns[t].known = reads(m, t) | writes(m, t);
+        next.txns[t].known = reads(m, t) | attempts(m, t);
         next.txns[t].follows_safe = m->on[GUARDED] && s->txns[t].snapshot < s->safe;
     }
     take(m, taker, next, "one reads and writes");
@@ -381,7 +425,7 @@ static void move_txn(const struct model *m, const struct state *s, int t, struct
 {
     struct state next = *s;
     struct txn *x = &next.txns[t];
-    uint8_t used = reads(m, t) | writes(m, t);
+    uint8_t used = reads(m, t) | attempts(m, t);
     if (x->phase == NEW) {
         begin(m, s, t, taker);
     } else if (x->phase == BEGUN) {
@@ -393,7 +437,7 @@ static void move_txn(const struct model *m, const struct state *s, int t, struct
         decide(m, s, t, taker);
     } else if (x->phase == PREPARED) {
         x->phase = COMMITTED;
-        x->end = writes(m, t) ? ++next.clock : x->stamp;
+        x->end = attempts(m, t) ? ++next.clock : x->stamp;
         take(m, taker, next, "one commits");
     }
     for (int number = 0; number < GROUPS; number++) {
@@ -405,6 +449,18 @@ static void move_txn(const struct model *m, const struct state *s, int t, struct
             x->told |= group;
             take(m, taker, next, "a group hears of an end");
         }
+    }
+}
+
+/* A leader ignores the request once it has the transaction's certification timestamp. */
+static void release_undone(const struct model *m, const struct state *s, int t, struct taker *taker)
+{
+    const struct txn *x = &s->txns[t];
+    for (int number = 0; number < GROUPS && (x->phase == MARKED || x->phase == STAMPED); number++) {
+        struct state next = *s;
+        next.txns[t].released |= m->scenario->plan[t].undone & x->known & ~x->stamped & 1 << number;
+        if (next.txns[t].released != x->released)
+            take(m, taker, next, "a leader releases the locks of undone writes");
     }
 }
 
@@ -438,8 +494,10 @@ static void make_moves(const void *model, const void *from, struct taker *taker)
 {
     const struct model *m = model;
     struct state next = *(const struct state *)from;
-    for (int t = 0; t < TXNS; t++)
+    for (int t = 0; t < TXNS; t++) {
         move_txn(m, from, t, taker);
+        release_undone(m, from, t, taker);
+    }
     for (int t = 0; t < TXNS && m->scenario->forgets; t++)
         forget(m, from, t, taker);
     if (next.floor || !m->scenario->may_fail || m->scenario->forgets)
@@ -499,6 +557,9 @@ static const struct planted planted[] = {
     {"lazy-skip", {"skipped"}, CIRCLE},
     {"drop-skew", {"dropped"}, CIRCLE},
     {"drop-skew", {"floor"}, CIRCLE},
+    {"undo-skew", {"undone-reads"}, CIRCLE},
+    {"undo-skew", {"earlier-writes"}, CIRCLE},
+    {"undo-skew", {"later-writes"}, CIRCLE},
 };
 
 const struct protocol protocol = PROTOCOL("serial_explorer", COUNT(scenarios), start, make_model);
