@@ -198,7 +198,7 @@ static bool is_evaluated_by_scan(const struct expr *guard)
 static bool mark_as_guard(const struct expr *e, void *unused, bool *stop)
 {
     if (e->op == EXPR_SUBQUERY)
-        ((struct sub_link *)e->extra)->is_guard = true;
+        ((struct sub_link *)e->extra)->is_run_anew = true;
     return true;
 }
 
@@ -264,6 +264,8 @@ int bind_policies_of_scan(struct binder *b, struct rel *rel, struct err *err)
     if (g.rc || is_true(q->where))
         return g.rc;
     expr_walk(q->where, mark_as_guard, NULL);
+    if (q->recheck)
+        expr_walk(q->recheck, mark_as_guard, NULL);
     q->from = bind_leaf(b, inner);
     q->is_barrier = !is_evaluated_by_scan(q->where);
     q->may_lock = access->commands & ACL_UPDATE;

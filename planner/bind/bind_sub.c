@@ -50,6 +50,8 @@ static int bind_value(struct binder *b, struct scope *s, const struct ast_sub_li
                 (struct target){.expr = expr_const_bool(b->arena, true), .name = "exists"};
             q->n_sort = 0;
         }
+        struct query from = {.command = PLAN_SELECT, .from = q->from};
+        l->is_run_anew = q->n_params && (query_traits(b, &from) & EXPR_HAS_OUTER);
         l->kind = PLAN_SUB_EXISTS;
         *out = make_subquery(b, l, TYPE_BOOL, -1);
         return 0;
@@ -180,6 +182,22 @@ static int order_rows(struct binder *b, const char *name, struct expr *const *le
     return 0;
 }
 
+/* Returns whether PostgreSQL makes no join of an ANY over `rows`. Version 15 makes none if the rows
+ * depend on the enclosing query, and version 18 makes an array of a list of values. */
+static bool stays_condition(const struct binder *b, const struct query *wrapper,
+                            const struct query *rows)
+{
+    bool is_correlated = false;
+    for (uint32_t i = 0; i < wrapper->n_params; i++)
+        is_correlated |= wrapper->params[i].from->op != EXPR_OUTER;
+    if (b->view->pg_version < PG_18)
+        return is_correlated;
+    if (!rows->from)
+        return is_correlated && !rows->set && !rows->has_srf; /* There is no row to keep. */
+    return !is_correlated && rows->from->is_leaf && b->rels[rows->from->rel]->kind == REL_VALUES &&
+           rows->n_targets == 1 && !rows->n_sort && !rows->limit && !rows->offset;
+}
+
 /* x op ANY (q): SELECT x op column FROM (q), asked with x as a parameter. */
 static int wrap_comparison(struct binder *b, struct scope *s, const struct ast_sub_link *link,
                            struct expr **tests, uint32_t n, struct sub_link *l, struct err *err)
@@ -196,6 +214,7 @@ static int wrap_comparison(struct binder *b, struct scope *s, const struct ast_s
                                            : "subquery has too many columns");
         return bind_error(b, &link->node, err);
     }
+    l->is_run_anew = stays_condition(b, outer, inner);
     struct rel *rel = make_rel(b, inner, n);
     struct expr **terms = arena_array(b->arena, struct expr *, n);
     const char *name = link->oper ? ast_string_at(link->oper, ast_count(link->oper) - 1) : "=";

@@ -85,7 +85,7 @@ struct join_node {
     uint32_t rel; /* leaf: number */
     uint8_t type; /* enum plan_join_type; RIGHT is bound as LEFT with sides swapped */
     bool null_aware;
-    bool is_guard; /* It was made from a subquery with sub_link.is_guard. */
+    bool is_run_anew; /* It was made from a subquery with sub_link.is_run_anew. */
     struct join_node *left, *right;
     struct expr *on; /* NULL = true */
     bool lateral;    /* right side reads columns of the left through right_params */
@@ -257,7 +257,7 @@ struct sub_link {
     uint64_t hash;                 /* of that; 0: nobody asked yet */
     const struct ast_node *source; /* Its text, by which a recheck's copy is recognized, or NULL. */
     bool is_shared;                /* A recheck uses it too, so it must not become a join. */
-    bool is_guard;                 /* It is in a guard (leakproof.h), so a recheck runs it anew. */
+    bool is_run_anew;              /* PostgreSQL makes no join of it, so a recheck runs it anew. */
     uint32_t subplan;              /* 1 + the number of the subplan of all its uses, or 0. */
     uint64_t inputs;               /* The inputs of that subplan (plan_subplan.h). */
 };

@@ -5,6 +5,7 @@
 
 #include "planner/bind/bind_current.h"
 #include "planner/catalog/index_kind.h"
+#include "planner/rewrite/used.h"
 
 static const uint32_t INPUT_REL = UINT32_MAX - 2;
 
@@ -198,6 +199,163 @@ static struct expr *add_ctid_suffix(struct expr *e, void *builder, struct err *e
     return parts[1] ? expr_call(b->p->arena, FUNC_BYTEACAT, TYPE_BYTEA, parts, 2) : e;
 }
 
+/* ---- the partners of IN, ANY and EXISTS ---- */
+
+static struct expr *save_once(struct builder *b, struct expr *value)
+{
+    for (uint32_t i = 0; i < b->recheck->input_count; i++) {
+        const struct recheck_input *input = &b->recheck->inputs[i];
+        if (input->name->rel == INPUT_REL && value->op != EXPR_CONST &&
+            expr_equal(input->value, value))
+            return input->name;
+    }
+    return save_value(b, value);
+}
+
+static struct expr *save_column(struct expr *e, void *builder, struct err *err)
+{
+    return e->op == EXPR_COLUMN ? save_once(builder, e) : e;
+}
+
+/* Returns what `e` was before the wait. A subquery in it runs again only for a changed row. */
+static struct expr *make_old_value(struct builder *b, struct expr *e)
+{
+    return expr_traits(e) & EXPR_HAS_SUBQUERY ? rewrite(b, e, save_column) : save_once(b, e);
+}
+
+/* Returns the test that argument `at` of the equality is unchanged. The partner's key equals the
+ * old key of the row, so it is not needed itself. */
+static struct expr *keep_key(struct builder *b, struct expr *equality, uint32_t at)
+{
+    struct expr *key = equality->args[at], *test = expr_clone(b->p->arena, equality);
+    test->args[!at] = make_old_value(b, key);
+    if (!b->rc && key->type != equality->args[!at]->type)
+        b->rc = resolve_oper_name(b->p->b, "=", key, test->args[!at], NULL, &test, b->err);
+    return test;
+}
+
+static struct expr *make_and(struct arena *arena, struct expr *first_or_null, struct expr *second)
+{
+    return first_or_null ? expr_and(arena, (struct expr *[]){first_or_null, second}, 2) : second;
+}
+
+/* Returns whether PostgreSQL turns the condition `e` into a join. */
+static bool is_join_subquery(const struct builder *b, const struct expr *e)
+{
+    const struct sub_link *link = e->op == EXPR_SUBQUERY ? e->extra : NULL;
+    if (!link || link->is_run_anew || !reads_any(e, &b->recheck->changing))
+        return false;
+    for (uint32_t i = 0; i < e->n_args; i++)
+        if (expr_traits(e->args[i]) & EXPR_HAS_VOLATILE)
+            return false;
+    const struct query *q = link->query;
+    if (link->kind != PLAN_SUB_EXISTS)
+        return link->kind == PLAN_SUB_ANY;
+    return q->from && !(e->sub & EXPR_SUB_VOLATILE) && !q->set && !q->has_agg && !q->n_group &&
+           !q->having && !q->has_window && !q->has_srf && !q->limit && !q->offset && !q->n_ctes;
+}
+
+/* Returns the expression `e` of a subquery with the subquery's arguments for its parameters. */
+static struct expr *apply_args(struct builder *b, const struct expr *subquery, struct expr **args,
+                               struct expr *e)
+{
+    const struct query *q = ((const struct sub_link *)subquery->extra)->query;
+    struct query_param *params = arena_array(b->p->arena, struct query_param, subquery->n_args);
+    for (uint32_t i = 0; i < subquery->n_args; i++)
+        params[i] = (struct query_param){q->params[i].slot, args[i]};
+    struct expr *applied = b->rc ? NULL : replace_slots(b->p, e, params, subquery->n_args, b->err);
+    if (!applied)
+        b->rc = b->err->code;
+    return applied ? applied : e;
+}
+
+/* Returns a copy of the subquery that accepts only rows that passed `condition` before the wait.
+ * The test is the result of an ANY, because a WHERE clause could be pushed into relations that the
+ * copy shares with the original. */
+static struct expr *require_old_match(struct builder *b, struct expr *e, struct expr *condition)
+{
+    struct arena *arena = b->p->arena;
+    const struct sub_link *original = e->extra;
+    struct query *q = arena_memdup(arena, original->query, sizeof *q);
+    struct sub_link link = {.kind = PLAN_SUB_ANY, .query = q};
+    struct expr *copy = expr_new(arena, EXPR_SUBQUERY, TYPE_BOOL, -1, 2 * e->n_args);
+    struct expr **slots = arena_array(arena, struct expr *, e->n_args);
+    copy->sub = e->sub;
+    copy->extra = arena_memdup(arena, &link, sizeof link);
+    q->n_params = copy->n_args;
+    q->params = enlarge(arena, q->params, e->n_args, q->n_params, sizeof *q->params);
+    for (uint32_t i = 0; i < e->n_args; i++) {
+        struct expr *old = make_old_value(b, e->args[i]);
+        slots[i] = expr_new(arena, EXPR_OUTER, old->type, old->typmod, 0);
+        slots[i]->collation = old->collation;
+        slots[i]->index = b->p->b->n_outer++;
+        q->params[e->n_args + i] = (struct query_param){slots[i]->index, old};
+        copy->args[i] = e->args[i];
+        copy->args[e->n_args + i] = old;
+    }
+    struct target match = {apply_args(b, e, slots, condition), ""};
+    if (original->kind == PLAN_SUB_ANY)
+        match.expr = make_and(arena, match.expr, q->targets[0].expr);
+    q->targets = arena_memdup(arena, &match, sizeof match);
+    q->n_targets = 1;
+    q->n_sort = q->n_distinct_on = 0;
+    q->distinct = false;
+    mark_used(b->p, &(struct query){.command = PLAN_SELECT, .targets = q->targets, .n_targets = 1});
+    return copy;
+}
+
+/* Returns which argument of an equality in a subquery is the key of the outer row, or -1. */
+static int find_outer_key(const struct expr *term)
+{
+    for (int at = 0; recheck_is_equality(term) && at < 2; at++)
+        if (!(expr_traits(term->args[at]) & EXPR_HAS_COLUMN) &&
+            (expr_traits(term->args[!at]) & (EXPR_HAS_COLUMN | EXPR_HAS_OUTER)) == EXPR_HAS_COLUMN)
+            return at;
+    return -1;
+}
+
+/* Returns the condition that a row of the subquery matches both before and after the wait. */
+static struct expr *keep_subquery_partner(struct builder *b, struct expr *e)
+{
+    struct arena *arena = b->p->arena;
+    const struct sub_link *link = e->extra;
+    struct expr **terms = NULL, *keys = NULL, *others = NULL;
+    uint32_t count = 0, capacity = 0;
+    split_terms(arena, link->query->where, &terms, &count, &capacity);
+    if (link->kind == PLAN_SUB_ANY)
+        split_terms(arena, link->query->targets[0].expr, &terms, &count, &capacity);
+    for (uint32_t i = 0; i < count; i++) {
+        uint32_t traits = expr_traits(terms[i]);
+        struct expr *term = apply_args(b, e, e->args, terms[i]);
+        int at = find_outer_key(terms[i]);
+        /* A nested subquery reads the parameters directly, so it cannot get their old values. */
+        if (!(traits & EXPR_HAS_COLUMN) || (traits & EXPR_HAS_SUBQUERY) ||
+            !reads_any(term, &b->recheck->changing))
+            continue;
+        if (at >= 0)
+            keys = make_and(arena, keys, keep_key(b, term, (uint32_t)at));
+        else if (!(e->sub & EXPR_SUB_VOLATILE)) /* A copy would run the subquery again. */
+            others = make_and(arena, others, terms[i]);
+    }
+    return make_and(arena, keys, others ? require_old_match(b, e, others) : e);
+}
+
+/* Makes the subqueries of a condition behave like the joins that they are in PostgreSQL. */
+static struct expr *keep_partners(struct builder *b, struct expr *e)
+{
+    /* A CASE without ELSE comes from row_mask_value. That of a statement always has one. */
+    if (e->op == EXPR_AND || (e->op == EXPR_CASE && e->n_args == 2)) {
+        e = expr_clone(b->p->arena, e);
+        for (uint32_t i = e->op != EXPR_AND; i < e->n_args; i++)
+            e->args[i] = keep_partners(b, e->args[i]);
+        return e;
+    }
+    if (e->op == EXPR_NOT && is_join_subquery(b, e->args[0]) &&
+        ((const struct sub_link *)e->args[0]->extra)->kind == PLAN_SUB_EXISTS)
+        return expr_const_bool(b->p->arena, true);
+    return is_join_subquery(b, e) ? keep_subquery_partner(b, e) : e;
+}
+
 /* ---- steps ---- */
 
 struct write_search {
@@ -271,7 +429,7 @@ static void add_condition(struct builder *b, struct expr *condition)
     struct expr **terms;
     for (uint32_t i = 0, count = list_terms(b, condition, &terms); i < count; i++)
         if (!b->side || may_change(b, terms[i]))
-            add_term(b, terms[i]);
+            add_term(b, b->side || b->top->merge ? terms[i] : keep_partners(b, terms[i]));
 }
 
 static void add_assignment(struct builder *b, struct rel *rel, uint32_t at, struct expr *value)
@@ -406,17 +564,7 @@ static void visit_nullable_side(struct builder *b, const struct join_node *j)
     b->side = side->parent;
 }
 
-/* The partner's key equals the old key of the row, so it is not needed itself. */
-static void keep_key(struct builder *b, struct expr *equality, uint32_t at)
-{
-    struct expr *key = equality->args[at], *test = expr_clone(b->p->arena, equality);
-    test->args[!at] = save_value(b, key);
-    if (!b->rc && key->type != equality->args[!at]->type)
-        b->rc = resolve_oper_name(b->p->b, "=", key, test->args[!at], NULL, &test, b->err);
-    add_term(b, test);
-}
-
-/* Conditions other than equalities are left to query.recheck. */
+/* Conditions other than equalities are left to the subquery in query.recheck. */
 static void keep_partner(struct builder *b, const struct join_node *semi)
 {
     struct relset right = {0};
@@ -431,7 +579,7 @@ static void keep_partner(struct builder *b, const struct join_node *semi)
         for (uint32_t at = 0; recheck_is_equality(term) && at < 2; at++)
             if (may_change(b, term->args[at]) && !reads_any(term->args[at], &right) &&
                 !may_change(b, term->args[!at]))
-                keep_key(b, term, at);
+                add_term(b, keep_key(b, term, at));
     }
 }
 
@@ -454,7 +602,7 @@ static void visit_join(struct builder *b, const struct join_node *j)
         add_condition(b, j->on);
     } else if (j->type == PLAN_JOIN_LEFT && is_select) {
         visit_nullable_side(b, j);
-    } else if (j->type == PLAN_JOIN_SEMI && !j->is_guard) {
+    } else if (j->type == PLAN_JOIN_SEMI && !j->is_run_anew) {
         keep_partner(b, j);
     }
 }

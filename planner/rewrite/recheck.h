@@ -7,6 +7,7 @@
  * - The condition of an inner join or a WHERE clause drops the row if it fails.
  * - The condition of a LEFT JOIN, or one within its right side, sets that side to null instead.
  * - A semi-join keeps its partner, so its key must be unchanged. An anti-join has no partner.
+ *   The same holds for a subquery that only PostgreSQL turns into such a join.
  * - The columns of a transparent subquery are computed again. Such a subquery is one that
  *   PostgreSQL merges into its parent. Any other subquery keeps its row, like a table.
  * - The newer version has another ctid.

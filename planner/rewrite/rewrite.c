@@ -596,8 +596,8 @@ static bool is_needed_by_recheck(struct planner *p, const struct query *q,
     uint32_t n = 0, cap = 0;
     if (q->recheck || !is_rechecked(q))
         return false;
-    if (link->is_guard || is_negated)
-        return link->is_guard || link->kind != PLAN_SUB_EXISTS;
+    if (link->is_run_anew || is_negated)
+        return link->is_run_anew || link->kind != PLAN_SUB_EXISTS;
     split_terms(p->arena, link->query->where, &terms, &n, &cap);
     if (link->kind != PLAN_SUB_EXISTS)
         split_terms(p->arena, link->query->targets[0].expr, &terms, &n, &cap);
@@ -654,7 +654,7 @@ static int unnest_term(struct planner *p, struct query *q, struct expr *term, bo
     }
     q->from = wrap_join(p, q->from, right, negated ? PLAN_JOIN_ANTI : PLAN_JOIN_SEMI, on);
     q->from->null_aware = negated && !exists;
-    q->from->is_guard = link->is_guard;
+    q->from->is_run_anew = link->is_run_anew;
     *done = true;
     return 0;
 }
@@ -745,8 +745,8 @@ static int unnest(struct planner *p, struct query *q, struct err *err)
             return rc;
         if (done)
             ask_before(p, q);
-        anti[i] =
-            done && q->from->type == PLAN_JOIN_ANTI && !q->from->null_aware && !q->from->is_guard;
+        anti[i] = done && q->from->type == PLAN_JOIN_ANTI && !q->from->null_aware &&
+                  !q->from->is_run_anew;
         if (!done)
             terms[kept++] = terms[i];
     }

@@ -58,12 +58,12 @@ static const struct source {
     {"indexed", "indexed", "QQQQWWMI"},
     {"parted", "parted", "QQQWWM"},
     {"guarded", "guarded", "QQW"},
-    {"members", "members", "QQQQGC"},
+    {"members", "members", "QQQWWC"},
     {"computed", "plain", "QQW"},
     {"listed", "parted", "QQW"},
     {"unlisted", "plain", "QW"},
     {"counted", "indexed", "QQW"},
-    {"barrier", "plain", "G"},
+    {"barrier", "plain", "W"},
     {"(SELECT p.id, p.k, x.v, n, s FROM parted p, LATERAL (SELECT v + 1 AS v) x)", "parted", "Q"},
 };
 
@@ -105,6 +105,10 @@ static const struct rule {
     {'c', "EXISTS (SELECT FROM other y WHERE y.id = t.k AND y.w > t.v - 3)"},
     {'c', "NOT EXISTS (SELECT FROM other y WHERE y.w = t.v)"},
     {'c', "t.k NOT IN (SELECT k FROM other)"},
+    {'c', "EXISTS (SELECT FROM other y WHERE t.v BETWEEN y.w AND y.w + 1)"},
+    {'c', "EXISTS (SELECT FROM other y JOIN other x ON x.id = y.k AND y.id = t.k)"},
+    {'c', "t.k IN (SELECT y.id FROM other y WHERE y.w <= t.v)"},
+    {'c', "lower(t.s) LIKE ANY (SELECT label FROM other)"},
     {'j', "o.id = t.k"},
     {'j', "o.k = t.k"},
     {'j', "o.id = @e"},
@@ -113,6 +117,7 @@ static const struct rule {
     {'j', "o.id = t.id AND t.v > $5"},
     /* Joins that give o.id and o.w */
     {'J', "JOIN other o ON $j"},
+    {'J', "JOIN other o ON $j AND $c"},
     {'J', "LEFT JOIN other o ON $j"},
     {'J', "LEFT JOIN other f ON f.id = t.k LEFT JOIN other o ON o.id = coalesce(f.k, 1)"},
     {'J', "LEFT JOIN (other o JOIN other f ON f.id = o.k) ON $j"},
@@ -177,9 +182,6 @@ static const struct rule {
     {'W', "DELETE FROM $T t WHERE $c RETURNING t.*, @e"},
     {'W', "DELETE FROM $T t USING other o WHERE $j AND $c"},
     {'W', "WITH gone AS (DELETE FROM $T t USING other o WHERE $j RETURNING t.*) TABLE gone"},
-    /* Behind a guard with a subquery, IN and EXISTS are no joins, and may find a new partner. */
-    {'G', "UPDATE $T t SET n = @e WHERE @e < $8 RETURNING t.*"},
-    {'G', "DELETE FROM $T t USING other o WHERE $j"},
     {'I', "INSERT INTO $T AS t VALUES ($7, $r) ON CONFLICT (id) DO UPDATE SET n = @e + excluded.k"
           " WHERE $c RETURNING t.*"},
     {'M', "MERGE INTO $T t USING other o ON o.id = @e WHEN MATCHED AND $c THEN DELETE"
