@@ -89,6 +89,7 @@ struct sql_node {
     struct journal *journal;         /* history/journal.h */
     struct ledger *ledger;           /* monitor/ledger.h */
     struct backup_status *backups; /* status/backup_status.h; only core 0 uses it */
+    struct replication_status *replication_status; /* status/replication_status.h; core 0's */
     struct zone_cache *zones;
     struct learning *_Atomic learning; /* learn/learning.h */
     struct cost_models *_Atomic models;            /* plan/cost_models.h; from the first plan on */

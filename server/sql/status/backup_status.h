@@ -21,7 +21,6 @@ struct backup_status {
     uint64_t schedule_hash; /* It is 0 if there is no schedule. */
     uint64_t declared_us;   /* When this node first saw the schedule. */
     struct backup_schedule schedule;
-    struct replication_status *replication; /* See replication_status.h. */
 };
 
 /* Returns the node's record, with the schedule of the current catalog. */

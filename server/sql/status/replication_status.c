@@ -9,7 +9,6 @@
 #include "base/mem.h"
 #include "base/metric.h"
 #include "server/sql/catalog/node_catalog.h"
-#include "server/sql/status/backup_status.h"
 #include "server/sql/subscription/subscription_store.h"
 
 enum { LAG_S_MAX = 60, INACTIVE_S_MAX = 600 };
@@ -33,14 +32,9 @@ struct lists {
     size_t subscription_count, slot_count;
 };
 
-static struct replication_status *get_status(const struct sql_node *node)
-{
-    return node->backups ? node->backups->replication : NULL;
-}
-
 static struct lists get_lists(const struct sql_node *node)
 {
-    const struct replication_status *r = get_status(node);
+    const struct replication_status *r = node->replication_status;
     if (!r)
         return (struct lists){0};
     return (struct lists){(const void *)r->subscriptions.data, (const void *)r->slots.data,
@@ -97,7 +91,7 @@ static int read_states(struct job_txn *t, void *arg, struct err *err)
 static void run_reader(struct task *task, void *arg)
 {
     struct sql_node *node = arg;
-    struct replication_status *r = node->backups->replication;
+    struct replication_status *r = node->replication_status;
     struct buf list = {0};
     struct err ignored;
     list_subscriptions(node, &list);
@@ -111,12 +105,12 @@ static void run_reader(struct task *task, void *arg)
 
 void replication_status_open(struct sql_node *node)
 {
-    backup_status_get(node)->replication = mem_zalloc(1, sizeof(struct replication_status));
+    node->replication_status = mem_zalloc(1, sizeof(struct replication_status));
 }
 
 void replication_status_tick(struct task *task, struct sql_node *node)
 {
-    struct replication_status *r = node->backups->replication;
+    struct replication_status *r = node->replication_status;
     if (r->is_reading)
         return;
     if (r->fiber)
@@ -132,12 +126,12 @@ void replication_status_tick(struct task *task, struct sql_node *node)
 
 void replication_status_close(struct task *task, struct sql_node *node)
 {
-    struct replication_status *r = node->backups->replication;
+    struct replication_status *r = node->replication_status;
     if (r->is_reading)
         task_cancel(r->fiber, ERR_ADMIN_SHUTDOWN, "the server is shutting down");
     if (r->fiber)
         task_join(task, r->fiber);
-    node->backups->replication = NULL;
+    node->replication_status = NULL;
     buf_done(&r->subscriptions);
     buf_done(&r->slots);
     free(r);
@@ -145,7 +139,7 @@ void replication_status_close(struct task *task, struct sql_node *node)
 
 void replication_status_set_slots(struct sql_node *node, const struct buf *slots)
 {
-    struct replication_status *r = get_status(node);
+    struct replication_status *r = node->replication_status;
     if (!r)
         return;
     buf_reset(&r->slots);
