@@ -135,7 +135,7 @@ groups:
           severity: critical
         annotations:
           summary: "An error has stopped the subscription {{ $labels.subscription }}."
-          description: "The view cairn_stat_subscriptions has the error."
+          description: "Run cairnctl status, or read the error on the console's Jobs page."
       - alert: CairnSubscriptionLagging
         expr: max by (namespace, job, subscription) (cairn_subscription_lag_seconds) > 300
         for: 10m
@@ -143,7 +143,7 @@ groups:
           severity: warning
         annotations:
           summary: "The subscription {{ $labels.subscription }} is more than five minutes behind."
-          description: "Look for an error in cairn_stat_subscriptions, or for a lock wait in pg_stat_activity."
+          description: "Look for an error with cairnctl status, or for a lock wait in pg_stat_activity."
       - alert: CairnSubscriptionDisabled
         expr: max by (namespace, job, subscription) (cairn_subscription_enabled{subscription!=""}) == 0
         for: 30m

@@ -235,7 +235,7 @@ tests:
           - exp_labels: {job: cairn, subscription: shop.feed, severity: critical}
             exp_annotations:
               summary: "An error has stopped the subscription shop.feed."
-              description: "The view cairn_stat_subscriptions has the error."
+              description: "Run cairnctl status, or read the error on the console's Jobs page."
   - interval: 1m
     input_series:
       - series: 'cairn_subscription_lag_seconds{job="cairn",instance="n1",subscription="shop.feed"}'
@@ -250,7 +250,7 @@ tests:
           - exp_labels: {job: cairn, subscription: shop.feed, severity: warning}
             exp_annotations:
               summary: "The subscription shop.feed is more than five minutes behind."
-              description: "Look for an error in cairn_stat_subscriptions, or for a lock wait in pg_stat_activity."
+              description: "Look for an error with cairnctl status, or for a lock wait in pg_stat_activity."
   - interval: 1m
     input_series:
       - series: 'cairn_subscription_enabled{job="cairn",instance="n1",subscription="shop.feed"}'
