@@ -55,7 +55,7 @@ both "$SCHEMA CREATE TABLE fired (n serial, what text);
 pub 'DROP TABLE watched; CREATE TABLE watched (LIKE numbered INCLUDING ALL)'
 for table in indexed bare parted parted0 parted1; do pub "ALTER TABLE $table REPLICA IDENTITY FULL"; done
 for table in keyed numbered indexed watched; do pub "ALTER TABLE $table ALTER pad SET STORAGE EXTERNAL"; done
-sql "$SOURCE" <<'END' >/dev/null || exit 1
+sql "$SOURCE" <<'SQL' >/dev/null || exit 1
 CREATE PROCEDURE stir(tables text, seed int) LANGUAGE plpgsql AS $$
 DECLARE
     name text;
@@ -77,7 +77,7 @@ BEGIN
     END LOOP;
 END $$;
 SELECT pg_create_logical_replication_slot('twin', 'pgoutput');
-END
+SQL
 sql "$TWIN" -c "CREATE SUBSCRIPTION twin CONNECTION '$SOURCE' PUBLICATION feed WITH (create_slot = false, copy_data = false)"
 sub "CREATE SUBSCRIPTION feed CONNECTION '$SOURCE' PUBLICATION feed WITH (copy_data = false)"
 
