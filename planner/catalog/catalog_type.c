@@ -53,7 +53,7 @@ static uint32_t find_in(const struct catalog_view *v, uint32_t schema, const cha
     uint32_t type = find_plain(v, schema, name);
     if (type || name[0] != '_')
         return type;
-    /* This reverses catalog_type_name_in. */
+    /* This reverses catalog_type_name. */
     for (uint32_t free_count = 1; *name == '_';) {
         type = find_plain(v, schema, ++name);
         free_count = type ? free_count - 1 : free_count + 1;
@@ -98,16 +98,8 @@ uint32_t catalog_type_ahead(const struct catalog_view *v, const char *name)
     return type;
 }
 
-const char *catalog_type_name(const struct cat_object *obj, uint32_t type, char out[64])
-{
-    if (!(type & USER_TYPE_ARRAY))
-        return obj->name;
-    snprintf(out, 64, "_%.*s", (int)utf8_cut(obj->name, strlen(obj->name), 62), obj->name);
-    return out;
-}
-
-const char *catalog_type_name_in(const struct catalog_view *v, const struct cat_object *obj,
-                                 uint32_t type, char out[64])
+const char *catalog_type_name(const struct catalog_view *v, const struct cat_object *obj,
+                              uint32_t type, char out[64])
 {
     if (!(type & USER_TYPE_ARRAY))
         return obj->name;

@@ -43,10 +43,8 @@ uint32_t catalog_type_named(const struct catalog_view *v, const char *schema, co
 uint32_t catalog_type_ahead(const struct catalog_view *v, const char *name);
 /* Returns the pg_type name of `type`, which `obj` defines: for example "mood", or "_mood" for its
  * array type, with more underscores if that name is taken. `out` holds an array's name. */
-const char *catalog_type_name_in(const struct catalog_view *v, const struct cat_object *obj,
-                                 uint32_t type, char out[64]);
-/* Returns the name that `type` has if no other type has taken it. */
-const char *catalog_type_name(const struct cat_object *obj, uint32_t type, char out[64]);
+const char *catalog_type_name(const struct catalog_view *v, const struct cat_object *obj,
+                              uint32_t type, char out[64]);
 /* Returns true if the user-defined type is found by its unqualified name. */
 bool catalog_type_is_visible(const struct catalog_view *v, uint32_t type);
 /* Appends the SQL name of any declared type, as type_format does for built-in types. Returns false

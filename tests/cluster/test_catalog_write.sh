@@ -54,4 +54,7 @@ check 'the routines by which clients know errors' 'FetchPreparedStatement transf
     "$(routine 'EXECUTE gone') $(routine 'INSERT INTO t VALUES (now())') $(routine "DO 'BEGIN RAISE ''no''; END'")"
 check 'the variables of a routine' '{t}' "$(q "DO 'DECLARE l name := ''x''; BEGIN UPDATE pg_enum SET enumlabel = l;
     UPDATE pg_enum SET enumlabel = left(FOUND::text, 1) WHERE enumlabel = l; END'; SELECT enum_range(NULL::state)")"
+long=$(printf 'n%063d' 0)
+check 'a long name in a regclass' 63 "$(q "CREATE TABLE $long (); SELECT length('$long'::regclass::text)" | tail -n 1)"
+check 'the privileges on template0' t "$(q "SELECT has_database_privilege('plain', 'template0', 'CONNECT')")"
 end_rounds

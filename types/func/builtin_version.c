@@ -61,6 +61,8 @@ static bool was_missing(uint32_t func)
     static const struct {
         uint16_t first, last;
     } ranges[] = {
+        {764, 765},   /* lo_import, lo_export */
+        {767, 767},   /* lo_import */
         {2034, 2034}, /* pg_conf_load_time */
         {2923, 2924}, /* table_to_xml, query_to_xml */
         {2944, 2944}, /* txid_current_snapshot */

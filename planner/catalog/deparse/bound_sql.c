@@ -380,11 +380,12 @@ static void name_type(struct unmark_args *a, struct ast_type_name *name)
             name->array_bounds = bound_type_name(a->arena, type)->array_bounds;
     }
     if (obj)
-        name->names = ast_name_list(a->arena,
-                                    catalog_type_is_visible(a->view, type)
-                                        ? NULL
-                                        : catalog_view_namespace_name(a->view, obj->namespace_oid),
-                                    arena_strdup(a->arena, catalog_type_name(obj, type, array)));
+        name->names =
+            ast_name_list(a->arena,
+                          catalog_type_is_visible(a->view, type)
+                              ? NULL
+                              : catalog_view_namespace_name(a->view, obj->namespace_oid),
+                          arena_strdup(a->arena, catalog_type_name(a->view, obj, type, array)));
 }
 
 static void show_search_name(struct unmark_args *a, uint32_t class_oid, struct ast_a_const *c)

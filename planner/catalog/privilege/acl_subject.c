@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "planner/catalog/catalog_type.h"
+#include "planner/catalog/database_template.h"
 #include "planner/catalog/privilege/acl.h"
 #include "planner/catalog/relkind.h"
 #include "planner/catalog/routine.h"
@@ -67,7 +68,8 @@ static bool is_closed_function(const struct func_info *func)
     static const char *const closed[] = {"pg_reload_conf", "pg_stat_reset", "pg_rotate_logfile",
                                          "cairn_", NULL};
     if (strcmp(func->name, "pg_stat_statements_reset") == 0 ||
-        strstr(func->name, "_replication_origin_"))
+        strstr(func->name, "_replication_origin_") || strcmp(func->name, "lo_import") == 0 ||
+        strcmp(func->name, "lo_export") == 0)
         return true;
     if (strncmp(func->name, "cairn_check", strlen("cairn_check")) == 0)
         return false; /* These functions check only objects that the caller owns. */
@@ -204,7 +206,8 @@ bool acl_subject_find(const struct catalog_view *v, enum acl_kind kind, uint32_t
         return find_type(v, oid, out);
     if (find_built_in(v, kind, oid, out))
         return true;
-    const struct cat_object *obj = catalog_view_object(v, oid);
+    const struct cat_object *obj =
+        kind == ACL_OF_DATABASE ? database_by_oid(v, oid) : catalog_view_object(v, oid);
     return obj && acl_subject_of(v, obj, out) &&
            (out->kind == kind || (kind == ACL_OF_TABLE && obj->relation));
 }

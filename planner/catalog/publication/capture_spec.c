@@ -45,7 +45,7 @@ static const char *name_type(const struct catalog_view *view, uint32_t type, str
     const struct cat_object *obj = catalog_type_object(view, type);
     *schema = name_schema(view, obj ? obj->namespace_oid : catalog_builtin_schema(view, type));
     if (obj)
-        return catalog_type_name(obj, type, arena_alloc(arena, NAME_BYTES));
+        return catalog_type_name(view, obj, type, arena_alloc(arena, NAME_BYTES));
     return type_info(type) ? type_info(type)->name : "";
 }
 

@@ -109,7 +109,7 @@ static void find_type(struct named *n)
     uint32_t oid = n->address.oid;
     const struct cat_object *obj = catalog_type_object(n->view, oid);
     if (obj) {
-        n->name = catalog_type_name_in(n->view, obj, oid, arena_alloc(n->arena, NAME_BYTES));
+        n->name = catalog_type_name(n->view, obj, oid, arena_alloc(n->arena, NAME_BYTES));
         n->schema = obj->namespace_oid;
     } else if (oid < USER_TYPE_FIRST && type_info(oid)) {
         set_built_in(n, type_info(oid)->name);

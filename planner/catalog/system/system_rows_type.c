@@ -92,7 +92,7 @@ static void add_stored(struct system_rows *rows, const struct cat_object *obj, u
         system_row_text(rows, "typdefaultbin", bound);
         add_default(rows, bound);
     }
-    array.name = catalog_type_name_in(rows->view, obj, array.oid, name);
+    array.name = catalog_type_name(rows->view, obj, array.oid, name);
     array.align = t.align == 'd' ? 'd' : 'i';
     array.collation = t.collation;
     add_type(rows, &array, obj);

@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/utf8.h"
 #include "planner/catalog/privilege/acl.h"
 #include "server/sql/builtin/host_int.h"
 
@@ -30,6 +31,7 @@ static const char *take_part(const char **at, struct arena *arena)
         if (k == 0)
             return NULL;
     }
+    part[utf8_cut(part, k, 63)] = 0; /* A long name is truncated as in a statement. */
     *at = p;
     return part;
 }

@@ -137,14 +137,14 @@ static int collect_rows(void *ctx, struct batch *batch, struct err *err)
     for (uint32_t i = 0; i < batch_count(batch); i++) {
         const char **values = arena_array(w->arena, const char *, columns->count), *key = "";
         for (uint32_t c = 0; c < columns->count; c++) {
-            struct datum value = vec_datum(&batch->cols[c], batch_row(batch, i));
-            if (value.null)
+            uint32_t row = batch_row(batch, i);
+            if (vec_is_null(&batch->cols[c], row))
                 return err_set(
                     err, ERR_NOT_NULL_VIOLATION,
                     "null value in column \"%s\" of relation \"%s\" violates not-null constraint",
                     ast_to(res_target, columns->items[c])->name, w->catalog->name);
-            values[c] =
-                arena_strndup(w->arena, (const char *)view_data(&value.u.bytes), value.u.bytes.len);
+            const struct bytes_view *text = (const struct bytes_view *)batch->cols[c].data + row;
+            values[c] = arena_strndup(w->arena, (const char *)view_data(text), text->len);
             if (c < w->key_count)
                 key = arena_printf(w->arena, "%s %s", key, values[c]);
         }
