@@ -15,6 +15,9 @@ check 'an inherited admin option' '' "$(grant_with 'INHERIT TRUE, SET FALSE')"
 check 'that of a role that can be set' '' "$(grant_with 'INHERIT FALSE, SET TRUE')"
 check 'one that is out of reach' 'ERROR:  must have admin option on role "top"' "$(grant_with 'INHERIT FALSE, SET FALSE')"
 check 'a dump' 'WARNING:  the dump omits INHERIT FALSE and SET FALSE from the grant of role "middle" to "low"' "$(dump_warnings)"
+check 'the setting is only for the dump' 0 "$(play 'SELECT count(*) FROM pg_db_role_setting' 'DROP ROLE low')"
+check 'the options return' 't|f|f|0' "$(play "$(grep -w low "$DIR/roles")" "SELECT pg_has_role('low', 'middle', 'MEMBER'),
+    pg_has_role('low', 'middle', 'USAGE'), pg_has_role('low', 'middle', 'SET'), count(*) FROM pg_db_role_setting")"
 check 'other readers' 1 "$(play "SELECT count(*) FROM pg_auth_members WHERE member = 'low'::regrole")"
 
 check 'the trigger' '' "$(play 'CREATE TABLE t (k int PRIMARY KEY, v int)' \

@@ -6,7 +6,9 @@
 #include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/object_name.h"
 #include "planner/catalog/privilege/acl.h"
+#include "planner/catalog/privilege/dumped_grant.h"
 #include "planner/catalog/role.h"
+#include "planner/catalog/system_table.h"
 
 enum { PG_AUTH_MEMBERS = 1261, PG_FOREIGN_DATA_WRAPPER = 2328 };
 
@@ -116,4 +118,28 @@ int dump_warning_send(struct session *s, uint32_t table_oid, struct err *err)
         if (check_privileges(s, obj, err))
             return err->code;
     return 0;
+}
+
+void dump_warning_add_settings(struct session *s, struct system_rows *rows)
+{
+    const struct cat_object *member;
+    struct arena arena;
+    if (s->view.pg_version >= PG_18 ||
+        !is_running(s, "SELECT unnest(setconfig) FROM pg_db_role_setting WHERE setdatabase = 0 AND "
+                       "setrole = (SELECT oid FROM "))
+        return;
+    arena_init(&arena, &s->account);
+    for (uint64_t at = 0; (member = role_next(&s->view, &at));) {
+        for (uint32_t i = 0; i < member->role->n_memberships; i++) {
+            const char *setting =
+                dumped_grant_describe(&s->view, member, member->role->memberships[i].role, &arena);
+            if (!setting)
+                continue;
+            system_row_begin(rows);
+            system_row_int(rows, "setdatabase", 0);
+            system_row_int(rows, "setrole", member->oid);
+            system_row_parsed(rows, "setconfig", arena_printf(&arena, "{\"%s\"}", setting));
+        }
+    }
+    arena_done(&arena);
 }

@@ -12,4 +12,9 @@
  * Fails with feature_not_supported (0A000) in place of a warning that must not be missed. */
 int dump_warning_send(struct session *s, uint32_t table_oid, struct err *err) MUST_CHECK;
 
+struct system_rows;
+
+/* Adds the rows of pg_db_role_setting that only pg_dumpall sees (dumped_grant.h). */
+void dump_warning_add_settings(struct session *s, struct system_rows *rows);
+
 #endif

@@ -26,6 +26,7 @@
 
 enum {
     PG_AUTH_MEMBERS = 1261,
+    PG_DB_ROLE_SETTING = 2964,
     PG_SETTINGS = 12104,
     PG_STAT_ACTIVITY = 12222,
     PG_LOCKS = 12073,
@@ -360,7 +361,9 @@ int host_system_rows(void *ctx, uint32_t table_oid, struct system_rows *rows, st
 {
     if (dump_warning_send(ctx, table_oid, err))
         return err->code;
-    if (table_oid == PG_AUTH_MEMBERS)
+    if (table_oid == PG_DB_ROLE_SETTING)
+        dump_warning_add_settings(ctx, rows);
+    if (table_oid == PG_AUTH_MEMBERS || table_oid == PG_DB_ROLE_SETTING)
         return 0;
     if (session_require_origin(ctx, err))
         return err->code;
