@@ -2,7 +2,7 @@
  *
  *     FIND     key (sized), u64 job (0: any)       -> u64 job, u64 moment, u8 has succeeded
  *     PLAN     u8 enum restore_scope, u8 is same cluster, u8 has settings, u64 moment,
- *              schema, name, new schema, new name (sized)
+ *              schema, name, new schema, new name (sized), (schema, name (sized)) x n
  *                                                  -> notes (sized), table x n
  *     START    description (sized)                 -> u64 job, u64 epoch
  *     STAGE    nothing                             -> (u64 saved rows, u8 is finished) for each
@@ -24,6 +24,9 @@
  * with STAGE. The others JOIN it. One connection sends the rows of a shard, starting after the
  * saved ones. The node saves checkpoints when it sees fit, and at SAVE. BLOCKS replaces ROWS for
  * a shard that is sent from its start, and whose stored blocks have exactly its rows.
+ *
+ * From cluster version 14 on, PLAN can name a schema or a set of tables. Both have an empty new
+ * name. The further tables of a set follow it, and an empty new schema leaves each in its own.
  *
  * When all shards are saved, the first connection sends BEGIN, then ROWS and INDEX of backup_wire.h
  * for the catalog's tables, and COMMIT. Without START, all tables are sent in that way. The
@@ -53,6 +56,7 @@ enum restore_scope {
     RESTORE_DATABASE,
     RESTORE_TABLE,
     RESTORE_BARE_TABLE, /* Only the columns, keys, indexes and partitions of a table. */
+    RESTORE_SCHEMA,
 };
 
 #endif

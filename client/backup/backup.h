@@ -45,6 +45,8 @@ struct backup_job {
     uint32_t stream_count; /* The connections that restore rows, or 0 for the default. */
     /* What to restore, and its new name. A database has no schema, and the cluster has no name. */
     struct backup_name table, as;
+    struct buf further_tables; /* The names after the first of a set, as in restore_wire.h. */
+    const char *table_list;    /* The set as the user wrote it, or NULL. */
 };
 
 int backup_create(struct backup_job *job, struct err *err) MUST_CHECK;

@@ -77,6 +77,8 @@ static int rate_name(const char *name, const struct backup_job *job, const char 
     const char *schema = strchr(name, '.'), *table = schema ? strchr(schema + 1, '.') : NULL;
     if (!table || job->scope == RESTORE_DATABASE)
         return table && is_within(name, database);
+    if (job->scope == RESTORE_SCHEMA)
+        return is_within(schema + 1, wanted->schema) * (1 + is_within(name, database));
     if (strcmp(table + 1, wanted->table) == 0)
         return 1 + is_within(schema + 1, wanted->schema) + 2 * is_within(name, database);
     /* All three parts may have been given to --table. */
@@ -98,7 +100,7 @@ void backup_drops_hint(const struct backup_job *job, const char *database, struc
             best_rate = rate;
         }
     }
-    if (best && job->scope == RESTORE_DATABASE) {
+    if (best && (job->scope == RESTORE_DATABASE || job->scope == RESTORE_SCHEMA)) {
         err_hint(err, "Its last table was dropped just after --as-of '%s'.",
                  format_moment_before(best).s);
     } else if (best) {

@@ -5,11 +5,13 @@
  */
 #include <stdio.h>
 
+#include "base/hash.h"
+#include "base/utf8.h"
 #include "client/backup/backup_env.h"
 #include "client/backup/backup_partial.h"
 #include "client/backup/restore_send.h"
 
-enum { RETRY_US = 500000, PATIENCE_US = 120000000, ABANDON_MS_MAX = 20000 };
+enum { RETRY_US = 500000, PATIENCE_US = 120000000, ABANDON_MS_MAX = 20000, LIST_BYTES_MAX = 200 };
 
 struct attempts {
     struct restoring r;
@@ -96,6 +98,12 @@ static void describe(const struct backup_job *job, struct buf *out)
         buf_printf(out, "restore the cluster");
     else if (job->scope == RESTORE_DATABASE)
         buf_printf(out, "restore database %s as %s", job->table.table, job->as.table);
+    else if (job->scope == RESTORE_SCHEMA)
+        buf_printf(out, "restore schema %s as %s", job->table.schema, job->as.schema);
+    else if (job->table_list)
+        buf_printf(out, "restore tables %.*s%s%s",
+                   (int)utf8_cut(job->table_list, strlen(job->table_list), LIST_BYTES_MAX),
+                   job->table_list, *job->as.schema ? " into " : "", job->as.schema);
     else
         buf_printf(out, "restore table %s.%s as %s.%s", job->table.schema, job->table.table,
                    job->as.schema, job->as.table);
@@ -107,6 +115,9 @@ static void make_key(const struct backup_job *job, struct buf *out)
     buf_printf(out, " %d %llu ", job->scope, (unsigned long long)job->as_of);
     for (int i = 0; i < BACKUP_SUM_BYTES; i++)
         buf_printf(out, "%02x", job->chain.files[0]->sum[i]);
+    if (job->table_list) /* The description may have only its start. */
+        buf_printf(out, " %llx",
+                   (unsigned long long)hash_bytes(job->table_list, strlen(job->table_list), 0));
 }
 
 /* A job keeps its point in time, even if the backup has grown since it began. */
@@ -272,7 +283,7 @@ static int run(struct attempts *a, struct err *err)
         link->silence_ms_max = 0;
         rc = backup_link_connect(link, err) ? err->code : attempt(a, err);
     }
-    if (a->has_succeeded && a->r.job->scope == RESTORE_TABLE)
+    if (a->has_succeeded && (a->r.job->scope == RESTORE_TABLE || a->r.job->scope == RESTORE_SCHEMA))
         fprintf(stderr,
                 "cairnctl: interrupted after the commit; foreign keys may remain NOT VALID\n");
     if (!rc || a->has_succeeded)
@@ -314,6 +325,9 @@ static void print_result(const struct restoring *r)
 {
     const struct backup_job *job = r->job;
     const char *done = job->dry_run ? "would restore" : "restored";
+    const char *extent = job->scope == RESTORE_BARE_TABLE ? "; no defaults, checks or foreign keys"
+                         : r->notes.len                   ? "; complete except as noted above"
+                                                          : "; complete";
     struct backup_text moment = backup_text_timestamp(r->moment);
     backup_progress_clear();
     if (!job->json)
@@ -321,12 +335,15 @@ static void print_result(const struct restoring *r)
     if (job->json)
         print_json("{\"as_of\":\"%s\",\"tables\":%u,\"rows\":%llu,\"dry_run\":%s", moment.s,
                    r->table_count, r->row_count, job->dry_run ? "true" : "false");
+    else if (job->table_list || job->scope == RESTORE_SCHEMA)
+        printf("%s%s%s as of %s: %u tables, %llu rows%s\n", done,
+               !*job->as.schema  ? ""
+               : job->table_list ? " into schema "
+                                 : " schema ",
+               job->as.schema, moment.s, r->table_count, r->row_count, extent);
     else if (*job->as.schema)
         printf("%s %s.%s as of %s: %llu rows, keys and indexes%s\n", done, job->as.schema,
-               job->as.table, moment.s, r->row_count,
-               job->scope == RESTORE_BARE_TABLE ? "; no defaults, checks or foreign keys"
-               : r->notes.len                   ? "; complete except as noted above"
-                                                : "; complete");
+               job->as.table, moment.s, r->row_count, extent);
     else
         printf("%s%s%s as of %s: %u tables, %llu rows\n", done, *job->as.table ? " database " : "",
                job->as.table, moment.s, r->table_count, r->row_count);
@@ -343,19 +360,22 @@ static void print_result(const struct restoring *r)
 
 static int check_version(struct backup_job *job, struct err *err)
 {
-    if (job->link.level >= KV_LEVEL_LIVE_DATA)
+    bool is_set = job->table_list || job->scope == RESTORE_SCHEMA;
+    uint32_t version = is_set ? RESTORE_SET_LEVEL : KV_LEVEL_LIVE_DATA;
+    if (job->link.level >= version)
         return 0;
-    const char *feature = job->scope == RESTORE_DATABASE ? "restoring one database"
-                          : job->scope == RESTORE_TABLE  ? "--complete"
-                          : job->detaches                ? "--detach"
-                          : job->stream_count > 1        ? "--jobs"
-                                                         : NULL;
+    const char *feature = is_set                           ? "restoring several tables"
+                          : job->scope == RESTORE_DATABASE ? "restoring one database"
+                          : job->scope == RESTORE_TABLE    ? "--complete"
+                          : job->detaches                  ? "--detach"
+                          : job->stream_count > 1          ? "--jobs"
+                                                           : NULL;
     return !feature
                ? 0
                : err_set(
                      err, ERR_FEATURE_NOT_SUPPORTED,
-                     "%s requires cluster version %d: upgrade the cluster and finalize the upgrade",
-                     feature, KV_LEVEL_LIVE_DATA);
+                     "%s requires cluster version %u: upgrade the cluster and finalize the upgrade",
+                     feature, version);
 }
 
 int backup_restore(struct backup_job *job, struct err *err)

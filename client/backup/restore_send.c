@@ -106,6 +106,7 @@ static int ask_plan(struct restoring *r, struct backup_link *link, struct err *e
     }
     for (int i = 0; i < 4; i++)
         buf_put_sized(request, names[i], strlen(names[i]));
+    buf_put(request, job->further_tables.data, job->further_tables.len);
     return backup_link_ask(link, err);
 }
 

@@ -60,6 +60,8 @@ enum option {
     PACE,
     AS_OF,
     TABLE,
+    TABLES,
+    SCHEMA,
     AS,
     ENDPOINT,
     REGION,
@@ -87,6 +89,8 @@ static const struct {
     [PACE] = {"--pace", WRITES},
     [AS_OF] = {"--as-of", RESTORE},
     [TABLE] = {"--table", RESTORE},
+    [TABLES] = {"--tables", RESTORE},
+    [SCHEMA] = {"--schema", RESTORE},
     [AS] = {"--as", RESTORE},
     [ENDPOINT] = {"--endpoint", ANY},
     [REGION] = {"--region", ANY},
@@ -166,6 +170,57 @@ static bool read_database(const char *text, struct backup_name *out)
     return *text && (size_t)snprintf(out->table, sizeof out->table, "%s", text) < sizeof out->table;
 }
 
+static bool read_schema(const char *text, struct backup_name *out)
+{
+    return *text &&
+           (size_t)snprintf(out->schema, sizeof out->schema, "%s", text) < sizeof out->schema;
+}
+
+static bool read_tables(const char *list, struct backup_job *job)
+{
+    job->table_list = list;
+    do {
+        struct backup_name name = {0};
+        char item[sizeof name];
+        int len = (int)strcspn(list, ",");
+        if ((size_t)snprintf(item, sizeof item, "%.*s", len, list) >= sizeof item ||
+            !read_name(item, "public", &name))
+            return false;
+        if (list == job->table_list) {
+            job->table = name;
+        } else {
+            buf_put_sized(&job->further_tables, name.schema, strlen(name.schema));
+            buf_put_sized(&job->further_tables, name.table, strlen(name.table));
+        }
+        list += len;
+    } while (*list++);
+    return true;
+}
+
+/* Reads --tables or --schema. */
+static int read_set(const char *const *values, struct backup_job *job)
+{
+    static const enum option excluded[] = {TABLE, NO_SETTINGS, ALLOW_PARTIAL};
+    const char *as = values[AS] ? values[AS] : values[SCHEMA];
+    for (size_t i = 0; i < sizeof excluded / sizeof *excluded; i++)
+        if (values[excluded[i]])
+            return complain("--tables and --schema cannot be combined with",
+                            options[excluded[i]].name);
+    if (values[TABLES] && values[SCHEMA])
+        return complain("--tables cannot be combined with", "--schema");
+    if (values[TABLES] && !read_tables(values[TABLES], job))
+        return complain("--tables must be a comma-separated list of [SCHEMA.]NAME, not",
+                        values[TABLES]);
+    if (values[SCHEMA] && !read_schema(values[SCHEMA], &job->table))
+        return complain("--schema must have 1 to 63 bytes:", values[SCHEMA]);
+    if (as && !read_schema(as, &job->as))
+        return complain("--as must have 1 to 63 bytes:", as);
+    job->scope = values[SCHEMA]     ? RESTORE_SCHEMA
+                 : values[COMPLETE] ? RESTORE_TABLE
+                                    : RESTORE_BARE_TABLE;
+    return 0;
+}
+
 /* Reads the options that say what to restore, and how. */
 static int read_scope(const char *const *values, struct backup_job *job)
 {
@@ -175,6 +230,8 @@ static int read_scope(const char *const *values, struct backup_job *job)
                          streams != (uint32_t)streams))
         return complain("--jobs must be between 1 and 64, not", values[JOBS]);
     job->stream_count = (uint32_t)streams;
+    if (values[TABLES] || values[SCHEMA])
+        return read_set(values, job);
     if (values[NO_SETTINGS] && as)
         return complain("only a restore of the whole cluster accepts", "--no-settings");
     job->omits_settings = values[NO_SETTINGS];
@@ -269,7 +326,9 @@ static int connect_cluster(const char *const *values, struct arena *arena, struc
     struct ctl_contact_failure failure;
     struct buf in = {0};
     /* A database that is to be restored need not exist. */
-    c->database = values[AS] && !values[TABLE] ? NULL : values[DATABASE];
+    c->database = values[AS] && !values[TABLE] && !values[TABLES] && !values[SCHEMA]
+                      ? NULL
+                      : values[DATABASE];
     const char *status = ctl_contact_ask(values[URL], &c->cluster, &in, &failure);
     if (status && cluster_learn(&c->cluster, status))
         list_nodes(c, link);
@@ -298,7 +357,9 @@ static void advise_restore(const struct request *q, struct err *err)
     if (database && strstr(err->message, absence))
         err_hint(err, "To restore the whole database, use --database %s --as %s.", database,
                  database);
-    else if (err->code == ERR_UNDEFINED_TABLE || err->code == ERR_INVALID_CATALOG_NAME)
+    else if ((err->code == ERR_UNDEFINED_TABLE && !q->job->table_list) ||
+             (err->code == ERR_INVALID_SCHEMA_NAME && q->values[SCHEMA]) ||
+             err->code == ERR_INVALID_CATALOG_NAME)
         backup_drops_hint(q->job, database, err);
 }
 
@@ -483,13 +544,18 @@ int ctl_backup_main(int argc, char **argv)
             flag_warn_repeated("cairnctl", options[o].name);
     if ((line.values[ADDRESSING] || line.values[PART_SIZE]) && !backup_place_is_bucket(words[1]))
         return complain("--addressing and --part-size apply only to s3://BUCKET, not to", words[1]);
-    if (read_values(line.values, verb, &job))
+    if (line.is_replaced[TABLE])
+        fprintf(stderr, "To restore several tables together, list them after --tables.\n");
+    if (read_values(line.values, verb, &job)) {
+        buf_done(&job.further_tables);
         return CTL_WRONG_ARGUMENTS;
+    }
     /* Exceeding the file size limit then fails the write instead of killing the process. */
     signal(SIGXFSZ, SIG_IGN);
     if (job.detaches)
         backup_detach_begin();
     int status = run(verb, words[1], line.values, &job, &err) ? report_error(&err, job.json) : 0;
+    buf_done(&job.further_tables);
     if (status && is_interrupted && fflush(stdout) == 0)
         raise(SIGINT);
     return status;

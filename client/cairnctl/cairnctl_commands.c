@@ -249,9 +249,9 @@ const struct ctl_subcommand ctl_subcommands[] = {
      "The arguments are the value of backup_schedule, the node's Unix socket or SQL\n"
      "address, and the cluster ID.\n",
      ctl_backup_run_main},
-    {"restore", "DIR", "Restore a whole cluster, one database or one table.",
-     "--url --json --dry-run --as-of --table --as --complete --no-settings --database --jobs "
-     "--detach --allow-partial " STORE_OPTIONS,
+    {"restore", "DIR", "Restore a whole cluster, a database, a schema or tables.",
+     "--url --json --dry-run --as-of --table --tables --schema --as --complete --no-settings "
+     "--database --jobs --detach --allow-partial " STORE_OPTIONS,
      STORE_HELP
      "\n"
      "A whole cluster needs new, empty nodes. Run an interrupted command again to resume.\n"
@@ -410,8 +410,10 @@ const struct ctl_option ctl_options[] = {
     {"--as-of", "TIME", "Restore this point in time instead of the latest."},
     {"--table", "[SCHEMA.]NAME",
      "Restore only this table, into a running cluster. Spell the name as \\dt shows it."},
+    {"--tables", "NAME,...", "Restore these tables together, so that they refer to each other."},
+    {"--schema", "NAME", "Restore this schema with all its objects, into a running cluster."},
     {"--as", "[SCHEMA.]NAME",
-     "The name for the restored table, or else for the restored database."},
+     "The name for the restored table, schema or database. With --tables, their schema."},
     {"--complete", NULL,
      "Restore the table's whole definition, not only its rows, keys and indexes."},
     {"--no-settings", NULL, "Do not restore the cluster's settings and login rules."},

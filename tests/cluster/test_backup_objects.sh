@@ -57,11 +57,14 @@ ends 0 ': 15 rows' restore "$BAK" --table reading --as reading2
 ends 0 ': 3 rows' restore "$BAK" --table per_hue --as per_hue2
 check 'a materialized view as a table' 'r' "$(q "DELETE FROM per_hue2; SELECT relkind FROM pg_class WHERE relname = 'per_hue2'")"
 q "ALTER TYPE hue RENAME VALUE 'red' TO 'white'"
-ends 5 'it depends on "hue"' restore "$BAK" --table paint --as paint3
+ends 0 'restored public.paint3' restore "$BAK" --table paint --as paint3
+check 'a renamed label' 19 "$(q 'SELECT count(*) FROM paint p JOIN paint3 r USING (id) WHERE p::text = r::text')"
 
 new_cluster 1
 q "CREATE TABLE paint (id int PRIMARY KEY); CREATE TYPE hue AS ENUM ('other')"
 ends 5 'is missing or has changed since the backup' restore "$BAK" --table paint --as paint2
+q 'CREATE EXTENSION pg_trgm'
+ends 0 'created: type "hue" as "public.hue1"' restore "$BAK" --table paint --as paint2
 ends 5 'it depends on "citext"' restore "$BAK" --table booking
 
 new_cluster 3

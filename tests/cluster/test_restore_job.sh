@@ -85,6 +85,26 @@ start_node "$JOB_NODE"
 wait_healthy
 is_restored 'a kill of the node' copy
 
+# Rows that were converted for one definition of a type must not be stored under another.
+if [ "$HOLDS" = 1 ]; then
+    job_sql "CREATE SCHEMA s; CREATE TYPE s.spot AS (x int); CREATE TABLE s.t (at s.spot) WITH (tablets = 3);
+        INSERT INTO s.t SELECT ROW(i)::s.spot FROM generate_series(1, 300) i"
+    BAK=$DIR/typed
+    ends 0 'whole as of' backup create "$BAK" --pace 100
+    hold
+    begin --table s.t --as public.copy
+    job_sql 'ALTER TYPE s.spot RENAME ATTRIBUTE x TO y' && job_sql "SELECT cairn_job_pause($JOB)" >/dev/null
+    release
+    kill -KILL "$CTL"
+    exits 137
+    job_sql "SELECT cairn_job_resume($JOB)" >/dev/null
+    ends 5 'has changed during the restore' restore "$BAK" --table s.t --as public.copy
+    is_absent 'a changed type'
+    ends 0 '300 rows' restore "$BAK" --schema s --as other --jobs 3
+    check 'all connections use the restored type' 45150 "$(job_sql 'SELECT sum((at).x) FROM other.t')"
+    BAK=$DIR/first
+fi
+
 for node in ${LONG:+1 2}; do
     hold
     begin --table big --as copy

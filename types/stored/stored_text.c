@@ -218,6 +218,32 @@ bool stored_text_equal(const char *a, const char *b)
     return !*b;
 }
 
+const char *stored_text_rewrite_constants(struct arena *arena, const char *text,
+                                          stored_constant_rewriter *rewrite, void *ctx)
+{
+    struct buf out = {0}, contents = {0};
+    for (const char *start, *end = text;
+         (start = strpbrk(end, "'\"")) && (end = skip_quoted(start));) {
+        const char *type = *start == '\'' ? skip(end, "::") : NULL;
+        const char *after = type && starts_with_marker(type) ? skip_quoted(type) : NULL;
+        if (!after)
+            continue;
+        buf_reset(&contents);
+        for (const char *at = start + 1; at < end - 1; at += 1 + (*at == '\''))
+            buf_put(&contents, at, 1);
+        buf_put(&out, text, (size_t)(start + 1 - text));
+        const char *at =
+            rewrite(ctx, stored_name_oid(type + 1), *after == '[', buf_text(&contents));
+        for (; *at; at++)
+            buf_put(&out, *at == '\'' ? "''" : at, 1 + (*at == '\''));
+        text = end - 1;
+    }
+    text = arena_printf(arena, "%s%s", buf_text(&out), text);
+    buf_done(&out);
+    buf_done(&contents);
+    return text;
+}
+
 /* ---- casts ---- */
 
 const char *stored_casts_of(const char *text)

@@ -63,6 +63,15 @@ bool stored_text_has(const char *text, enum stored_kind kind, uint32_t oid, int3
  * matches an operator of the same name that the other identifies by OID. */
 bool stored_text_equal(const char *a, const char *b);
 
+/* Returns the new contents of a string that is cast to the user-defined type `type`, or to its
+ * array type. */
+typedef const char *stored_constant_rewriter(void *ctx, uint32_t type, bool is_array,
+                                             const char *contents);
+
+/* Passes each such constant to `rewrite`, and returns the new text. */
+const char *stored_text_rewrite_constants(struct arena *arena, const char *text,
+                                          stored_constant_rewriter *rewrite, void *ctx);
+
 /* ---- casts ---- */
 
 struct stored_cast {

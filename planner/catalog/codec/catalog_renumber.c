@@ -90,6 +90,7 @@ static char *renumber_text(const struct intmap *numbers, enum mark mark, const c
 struct walk {
     /* If NULL, the walk only collects the defined OIDs in `defined`. */
     const struct intmap *numbers;
+    const struct cat_conversion *conversion;
     struct buf *defined;
     struct arena *arena;
 };
@@ -122,6 +123,9 @@ static void walk_items(const struct walk *w, const ProtobufCFieldDescriptor *fie
         /* The OID of a built-in ICU collation could be mistaken for that of a multirange. */
         if (mark == MARK_COLLATION && !collation_is_stored(oids[i]))
             continue;
+        if (mark == MARK_SQL && w->numbers && w->conversion->rewrite && *texts[i])
+            texts[i] = (char *)stored_text_rewrite_constants(
+                w->arena, texts[i], w->conversion->rewrite, w->conversion->rewrite_ctx);
         /* The recursion depth is bounded by the nesting in descriptor.proto. */
         if (field->type == PROTOBUF_C_TYPE_MESSAGE && messages[i])
             walk_message(w, messages[i]);
@@ -205,14 +209,21 @@ static void renumber_attributes(const struct intmap *numbers, const struct cat_o
 int cat_renumber(const struct intmap *numbers, const struct cat_object *obj,
                  struct cat_object **out, struct err *err)
 {
+    return cat_convert(&(struct cat_conversion){numbers, numbers}, obj, out, err);
+}
+
+int cat_convert(const struct cat_conversion *c, const struct cat_object *obj,
+                struct cat_object **out, struct err *err)
+{
     struct arena arena;
     arena_init(&arena, NULL);
     Cairn__CatObject *stored = open_stored(obj, &arena);
-    walk_message(&(struct walk){.numbers = numbers, .arena = &arena}, &stored->base);
-    renumber_attributes(numbers, obj, stored, &arena);
+    walk_message(&(struct walk){.numbers = c->numbers, .conversion = c, .arena = &arena},
+                 &stored->base);
+    renumber_attributes(c->numbers, obj, stored, &arena);
     /* Discard the statistics, because their sample values contain old OIDs. */
     for (uint32_t i = 0; obj->relation && i < obj->relation->n_columns; i++)
-        if (cat_type_has_oids(obj->relation->columns[i].type_oid))
+        if (cat_conversion_affects(c, obj->relation->columns[i].type_oid))
             stored->relation->statistics.len = 0;
     size_t len = cairn__cat_object__get_packed_size(stored);
     uint8_t *bytes = arena_alloc(&arena, len);
@@ -230,17 +241,33 @@ static bool is_name_type(uint32_t type)
 {
     return type == TYPE_REGCLASS || type == TYPE_REGTYPE || type == TYPE_REGPROC ||
            type == TYPE_REGPROCEDURE || type == TYPE_REGNAMESPACE || type == TYPE_REGCONFIG ||
-           type == TYPE_REGDICTIONARY || type == TYPE_REGROLE;
+           type == TYPE_REGDICTIONARY || type == TYPE_REGROLE || type == TYPE_REGOPER ||
+           type == TYPE_REGOPERATOR || type == TYPE_REGCOLLATION;
+}
+
+bool cat_type_names_objects(uint32_t type)
+{
+    return is_name_type(type) || is_name_type(array_element_type(type));
 }
 
 bool cat_type_has_oids(uint32_t type)
 {
-    return type & (USER_TYPE_ARRAY | USER_TYPE_ROW | USER_TYPE_RANGE) || is_name_type(type) ||
-           is_name_type(array_element_type(type));
+    return type & (USER_TYPE_ARRAY | USER_TYPE_ROW | USER_TYPE_RANGE) ||
+           cat_type_names_objects(type);
 }
 
-static int renumber_array(const struct intmap *numbers, struct datum *value, struct arena *arena,
-                          struct err *err)
+static const struct cat_shape *find_shape(const struct cat_conversion *c, uint32_t type)
+{
+    return c->shapes ? intmap_get(c->shapes, type) : NULL;
+}
+
+bool cat_conversion_affects(const struct cat_conversion *c, uint32_t type)
+{
+    return cat_type_has_oids(type) || find_shape(c, type);
+}
+
+static int convert_array(const struct cat_conversion *c, struct datum *value, struct arena *arena,
+                         struct err *err)
 {
     struct array array;
     struct array_builder builder;
@@ -248,52 +275,69 @@ static int renumber_array(const struct intmap *numbers, struct datum *value, str
     int rc = 0;
     if (!array_open(&value->u.bytes, &array))
         return 0;
-    array_begin(&builder, renumber(numbers, array.elem));
+    array_begin(&builder, renumber(c->numbers, array.elem));
     if (array.n_dims)
         array_shape(&builder, array.n_dims, array.dims, array.lower);
     while (array_next(&array, &element)) {
-        if (!rc && !element.null && cat_type_has_oids(array.elem))
-            rc = cat_renumber_value(numbers, array.elem, &element, arena, err);
+        if (!rc)
+            rc = cat_convert_value(c, array.elem, &element, arena, err);
         array_add(&builder, &element);
     }
     *value = array_end(&builder, arena);
     return rc;
 }
 
-static int renumber_record(const struct intmap *numbers, struct datum *value, struct arena *arena,
-                           struct err *err)
+static int convert_record(const struct cat_conversion *c, const struct cat_shape *shape,
+                          struct datum *value, struct arena *arena, struct err *err)
 {
     struct record record;
-    struct record_field field;
     struct buf out = {0};
-    int rc = 0;
+    uint32_t count = 0;
     if (!record_open(&value->u.bytes, &record))
         return 0;
-    record_begin(&out, record.n);
-    while (!rc && record_next(&record, &field)) {
-        /* The recursion is at most RECORD_DEPTH_MAX deep. */
-        if (!field.value.null && cat_type_has_oids(field.type))
-            rc = cat_renumber_value(numbers, field.type, &field.value, arena, err);
-        record_add(&out, renumber(numbers, field.type), field.name, field.name_len, &field.value);
+    struct record_field *fields = arena_array(arena, struct record_field, record.n + 1);
+    /* The recursion is at most RECORD_DEPTH_MAX deep. */
+    for (; count < record.n && record_next(&record, &fields[count]); count++)
+        if (cat_convert_value(c, fields[count].type, &fields[count].value, arena, err))
+            return err->code;
+    record_begin(&out, shape ? shape->field_count : count);
+    for (const struct record_field *f = fields; !shape && f < fields + count; f++)
+        record_add(&out, renumber(c->numbers, f->type), f->name, f->name_len, &f->value);
+    for (uint32_t i = 0; shape && i < shape->field_count; i++) {
+        const struct cat_shape_field *f = &shape->fields[i];
+        struct datum null = datum_null(type_storage(f->type, -1).kind);
+        record_add(&out, f->type, f->name, (uint32_t)strlen(f->name),
+                   (uint32_t)f->source < count ? &fields[f->source].value : &null);
     }
     *value = datum_bytes(arena_memdup(arena, out.data, out.len), (uint32_t)out.len);
     buf_done(&out);
-    return rc;
+    return 0;
 }
 
-/* Converts a range value to the range type `to`. A value records its subtype, which differs from
- * that of `to` only if the value was written while its type's OID encoded the wrong subtype. Such a
- * value is converted through its text form. */
-static int convert_range(uint32_t from, uint32_t to, struct datum *value, struct arena *arena,
-                         struct err *err)
+static int convert_label(const struct cat_shape *shape, struct datum *value, struct err *err)
 {
-    if (range_open(&value->u.bytes).subtype == range_type_of(to).subtype)
+    const struct user_label *label = user_label_at(shape->labels, value->u.i64);
+    if (!label)
+        return err_set(err, ERR_DATA_CORRUPTED, "invalid internal value for enum: %lld",
+                       (long long)value->u.i64);
+    value->u.i64 = shape->places[label - shape->labels->items];
+    return 0;
+}
+
+/* Converts a range value to its new type. A value records its subtype, which differs from
+ * the new one only if the value was written while its type's OID encoded the wrong subtype. Such a
+ * value is converted through its text form, as is one whose bounds get another order. */
+static int convert_range(const struct cat_conversion *c, uint32_t from, struct datum *value,
+                         struct arena *arena, struct err *err)
+{
+    uint32_t to = renumber(c->numbers, from);
+    const struct type_env *env = range_has_strings(to) ? c->range_env : NULL;
+    if (!env && range_open(&value->u.bytes).subtype == range_type_of(to).subtype)
         return 0;
     struct buf text = {0};
     int rc = type_out(&type_env_default, from, value, &text, err);
     if (!rc)
-        rc =
-            type_in_stored(&type_env_default, to, -1, buf_text(&text), text.len, arena, value, err);
+        rc = type_in_stored(env, to, -1, buf_text(&text), text.len, arena, value, err);
     buf_done(&text);
     return rc;
 }
@@ -301,12 +345,24 @@ static int convert_range(uint32_t from, uint32_t to, struct datum *value, struct
 int cat_renumber_value(const struct intmap *numbers, uint32_t type, struct datum *value,
                        struct arena *arena, struct err *err)
 {
+    return cat_convert_value(&(struct cat_conversion){numbers, numbers}, type, value, arena, err);
+}
+
+int cat_convert_value(const struct cat_conversion *c, uint32_t type, struct datum *value,
+                      struct arena *arena, struct err *err)
+{
+    if (value->null || !cat_conversion_affects(c, type))
+        return 0;
     if (is_name_type(type)) {
-        value->u.i64 = renumber(numbers, (uint32_t)value->u.i64);
+        if (type != TYPE_REGCOLLATION || collation_is_stored((uint32_t)value->u.i64))
+            value->u.i64 = renumber(c->names, (uint32_t)value->u.i64);
         return 0;
     }
+    const struct cat_shape *shape = find_shape(c, type);
+    if (shape && shape->labels)
+        return convert_label(shape, value, err);
     if (type_is_user_range(type))
-        return convert_range(type, renumber(numbers, type), value, arena, err);
-    return type_is_named_row(type) ? renumber_record(numbers, value, arena, err)
-                                   : renumber_array(numbers, value, arena, err);
+        return convert_range(c, type, value, arena, err);
+    return type_is_named_row(type) ? convert_record(c, shape, value, arena, err)
+                                   : convert_array(c, value, arena, err);
 }

@@ -13,6 +13,8 @@
 
 #include "base/hashmap.h"
 #include "planner/catalog/catalog.h"
+#include "types/stored/stored_text.h"
+#include "types/type/user_type.h"
 
 /* Appends the OIDs that `obj` defines, as 32-bit little-endian integers: its own, and those of its
  * indexes, constraints and enum labels. */
@@ -33,5 +35,40 @@ bool cat_type_has_oids(uint32_t type);
  * new type. */
 int cat_renumber_value(const struct intmap *numbers, uint32_t type, struct datum *value,
                        struct arena *arena, struct err *err) MUST_CHECK;
+
+/* Returns true for an OID alias type such as regclass, and for an array of one. */
+bool cat_type_names_objects(uint32_t type);
+
+/* ---- conversions to types with another definition ---- */
+
+/* The form that the values of an enum or a composite type get. */
+struct cat_shape {
+    const struct user_labels *labels; /* The old labels of an enum. */
+    int64_t *places;                  /* The new position of each of them. */
+    uint32_t field_count;
+    struct cat_shape_field {
+        const char *name;
+        uint32_t type;
+        int32_t source; /* The field's position in the old value, or -1 if it becomes null. */
+    } * fields;
+};
+
+struct cat_conversion {
+    const struct intmap *numbers;
+    const struct intmap *names; /* It takes the place of `numbers` for values such as a regclass. */
+    /* The remaining fields may be NULL. */
+    const struct intmap *shapes;       /* It maps old type OIDs to their struct cat_shape. */
+    const struct type_env *range_env;  /* It gives the bounds of text ranges another order. */
+    stored_constant_rewriter *rewrite; /* It converts the constants in stored text. */
+    void *rewrite_ctx;
+};
+
+/* Returns true if the conversion can change values of the type. */
+bool cat_conversion_affects(const struct cat_conversion *c, uint32_t type);
+/* These are the general forms of cat_renumber and cat_renumber_value. */
+int cat_convert(const struct cat_conversion *c, const struct cat_object *obj,
+                struct cat_object **out, struct err *err) MUST_CHECK;
+int cat_convert_value(const struct cat_conversion *c, uint32_t type, struct datum *value,
+                      struct arena *arena, struct err *err) MUST_CHECK;
 
 #endif

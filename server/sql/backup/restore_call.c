@@ -9,13 +9,15 @@
 #include "base/encoding/backup_wire.h"
 #include "base/mem.h"
 #include "base/utf8.h"
+#include "planner/catalog/catalog_temp.h"
 #include "server/sql/backup/backup_view.h"
+#include "server/sql/ddl/restore/restore_check.h"
 #include "server/sql/ddl/restore/restore_foreign.h"
 #include "server/sql/ddl/restore/restore_load.h"
-#include "server/sql/ddl/restore/restore_locale.h"
 #include "server/sql/job/job_external.h"
 #include "server/sql/routine/routine.h"
 #include "server/sql/session/audit.h"
+#include "storage/kv_cluster_version.h"
 
 #define CLEANUP_NS_MAX UINT64_C(5000000000)
 enum { VALIDATION_ATTEMPTS_MAX = 3, BYTES_PER_TICK = 64 };
@@ -58,6 +60,23 @@ static bool take_text(struct buf_reader *in, char *out, size_t size)
 
 /* ---- planning ---- */
 
+static int find_schema(struct restore_call *c, const char *name, struct err *err)
+{
+    const struct cat_object *obj;
+    for (size_t at = 0; (obj = restore_plan_next(&c->view.objects, &at));)
+        if (obj->class_oid == CLASS_NAMESPACE && strcmp(obj->name, name) == 0 &&
+            !temp_is_schema_name(name) &&
+            strcmp(backup_view_name(&c->view, obj->db_oid), c->s->database) == 0)
+            c->request.root = obj;
+    if (c->request.root)
+        return 0;
+    err_set(err, ERR_INVALID_SCHEMA_NAME,
+            "the backup has no schema \"%s\" in database \"%s\" at that point in time", name,
+            c->s->database);
+    return err_hint(err,
+                    "Specify its database with --database, or another point in time with --as-of.");
+}
+
 static int find_root(struct restore_call *c, const char *schema, const char *name, struct err *err)
 {
     const struct cat_object *obj;
@@ -71,9 +90,14 @@ static int find_root(struct restore_call *c, const char *schema, const char *nam
                 "the backup has no database \"%s\" at that point in time", name);
         return err_hint(err, "Specify another point in time with --as-of.");
     }
-    c->request.root = backup_view_table(&c->view, c->s->database, schema, name);
-    if (c->request.root)
+    if (c->request.scope == RESTORE_SCHEMA)
+        return find_schema(c, schema, err);
+    obj = backup_view_table(&c->view, c->s->database, schema, name);
+    if (obj) {
+        c->request.root = c->request.root ? c->request.root : obj;
+        intmap_put(&c->request.tables, obj->oid, (void *)obj);
         return 0;
+    }
     err_set(err, ERR_UNDEFINED_TABLE,
             "the backup has no table \"%s.%s\" in database \"%s\" at that point in time", schema,
             name, c->s->database);
@@ -96,6 +120,28 @@ static void put_tables(struct restore_call *c)
     }
 }
 
+/* Checks the new name, and reads the further tables of a set. */
+static int complete_request(struct restore_call *c, struct buf_reader *in, struct err *err)
+{
+    const struct restore_request *request = &c->request;
+    char schema[64], name[64];
+    if (*request->name)
+        return request->scope == RESTORE_SCHEMA || buf_reader_left(in) ? refuse_request(err) : 0;
+    if (request->scope == RESTORE_DATABASE ||
+        (request->scope == RESTORE_SCHEMA && !*request->schema))
+        return err_set(err, ERR_INVALID_NAME, "the new name is empty or not UTF-8");
+    while (buf_reader_left(in)) {
+        if (request->scope == RESTORE_SCHEMA || !take_text(in, schema, sizeof schema) ||
+            !take_text(in, name, sizeof name))
+            return refuse_request(err);
+        if (find_root(c, schema, name, err))
+            return err->code;
+        task_tick(c->task, (uint32_t)c->view.tables.count);
+    }
+    return kv_level_known(c->task, c->s->node->kv, RESTORE_SET_LEVEL, "restore several tables",
+                          err);
+}
+
 static int plan(struct restore_call *c, struct buf_reader *in, struct err *err)
 {
     struct restore_request *request = &c->request;
@@ -107,7 +153,8 @@ static int plan(struct restore_call *c, struct buf_reader *in, struct err *err)
                        : err_set(err, ERR_INVALID_NAME, "a name is too long or not UTF-8");
     if (request->scope == RESTORE_CLUSTER && *name)
         request->scope = RESTORE_BARE_TABLE;
-    if ((request->scope != RESTORE_CLUSTER && find_root(c, schema, name, err)) ||
+    if ((request->scope != RESTORE_CLUSTER &&
+         (find_root(c, schema, name, err) || complete_request(c, in, err))) ||
         restore_open(c->task, c->s, request, &c->restore, err))
         return err->code;
     c->phase = PLANNED;
@@ -135,7 +182,7 @@ static int serve_plan(struct restore_call *c, struct buf_reader *in, struct err 
     c->request.is_same_cluster = buf_take_u8(in);
     c->request.has_settings = buf_take_u8(in);
     c->request.moment = buf_take_le64(in);
-    if (scope > RESTORE_BARE_TABLE || !c->request.moment)
+    if (scope > RESTORE_SCHEMA || !c->request.moment)
         return refuse_request(err);
     c->request.scope = scope;
     if (plan(c, in, err))
@@ -422,7 +469,7 @@ static int serve_commit(struct restore_call *c, struct buf_reader *in, struct er
     struct err ignored; /* The cluster finishes the cleanup of a job that has its outcome. */
     int rc = restore_check_whole(c->restore, err);
     if (!rc)
-        rc = restore_locale_check_rows(&c->restore->plan, err);
+        rc = restore_check_rows(&c->restore->plan, err);
     if (!rc)
         rc = restore_foreign_create(&c->restore->plan, &unchecked, err);
     if (!rc)
@@ -475,6 +522,7 @@ struct restore_call *restore_call_create(struct task *task, struct session *s, s
                                .answer = answer,
                                .phase = COLLECTING,
                                .request.backup = &c->view.objects};
+    intmap_init(&c->request.tables);
     backup_view_init(&c->view);
     return c;
 }
@@ -493,21 +541,36 @@ int restore_call_serve(struct restore_call *c, uint8_t request, struct buf_reade
     return refuse_request(err);
 }
 
+/* Appends the new name of what is restored, or those of a set of tables. */
+static void put_names(const struct restore_call *c, struct buf *out)
+{
+    const struct restore_request *request = &c->request;
+    const struct cat_object *table;
+    if (!request->tables.count)
+        buf_put_text(out, *request->name ? request->name : request->schema);
+    for (size_t at = 0; (table = restore_plan_next(&request->tables, &at));)
+        buf_printf(out, "%s%s.%s", out->len ? "," : "",
+                   *request->schema ? request->schema
+                                    : backup_view_name(&c->view, table->namespace_oid),
+                   *request->name ? request->name : table->name);
+}
+
 void restore_call_destroy(struct restore_call *c, const struct err *failure)
 {
-    char name[sizeof c->request.schema + sizeof c->request.name];
-    (void)snprintf(name, sizeof name, "%s%s%s", c->request.schema, *c->request.schema ? "." : "",
-                   c->request.name);
+    struct buf name = {0};
+    put_names(c, &name);
     struct audit_statement line = {.class = AUDIT_ROLE | AUDIT_DDL | AUDIT_WRITE,
                                    .command = "RESTORE",
                                    .text = "",
-                                   .object_name = *name ? name : NULL,
+                                   .object_name = name.len ? buf_text(&name) : NULL,
                                    .failure = failure};
     close_restore(c);
     if (c->phase & (STARTED | LOADING | BEGUN))
         audit_statement(c->s, &line);
     job_close(c->job);
     backup_view_clear(c->task, &c->view);
+    intmap_done(&c->request.tables);
+    buf_done(&name);
     buf_done(&c->key);
     buf_done(&c->block);
     free(c);

@@ -5,7 +5,6 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
-#include "base/utf8.h"
 #include "planner/catalog/cluster_setting.h"
 #include "planner/catalog/database.h"
 #include "planner/catalog/deparse/partition.h"
@@ -14,6 +13,7 @@
 #include "server/sql/ddl/index/ddl_index.h"
 #include "server/sql/ddl/publication/ddl_capture.h"
 #include "server/sql/ddl/restore/restore_table.h"
+#include "server/sql/ddl/restore/restore_values.h"
 #include "server/sql/ddl/rows/ddl_backfill.h"
 #include "server/sql/ddl/rows/likely_schemas.h"
 #include "server/sql/sequence/sequence.h"
@@ -110,8 +110,6 @@ static int plan_objects(struct restore *r, struct err *err)
                 restore_plan_add(&r->plan, obj);
         return check_unused(r, NULL, err);
     }
-    if (!*request->name || request->name[utf8_valid_prefix(request->name, strlen(request->name))])
-        return err_set(err, ERR_INVALID_NAME, "the new name is empty or not UTF-8");
     if (request->scope == RESTORE_DATABASE ? plan_database(&r->plan, err)
                                            : restore_table_plan(&r->plan, err))
         return err->code;
@@ -195,7 +193,8 @@ void restore_close(struct restore *r)
 
 int restore_number(struct restore *r, struct err *err)
 {
-    if (restore_plan_renumber(&r->plan, &r->layout.numbers, err))
+    if (r->plan.request->scope != RESTORE_CLUSTER &&
+        restore_values_convert_plan(&r->plan, &r->layout.numbers, err))
         return err->code;
     for (size_t i = 0; i < r->targets.entry_count; i++) {
         struct restore_target *t = r->targets.entries[i].value;
@@ -332,7 +331,7 @@ int restore_put_objects(struct restore *r, struct err *err)
     enum restore_scope scope = r->plan.request->scope;
     struct cat_object *obj;
     bool restores_all = d->restores_all;
-    d->restores_all = scope != RESTORE_BARE_TABLE; /* Only a bare table gets default privileges. */
+    d->restores_all = true; /* This also keeps default privileges from applying. */
     int rc = scope == RESTORE_CLUSTER ? clear_cluster(r, err) : lock_used(r, err);
     for (size_t at = 0; !rc && (obj = restore_plan_next(&r->plan.objects, &at));
          task_tick(d->task, TICK_OBJECT))

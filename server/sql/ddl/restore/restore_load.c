@@ -20,6 +20,8 @@
 
 /* This bit and the new ID of an index form the slot which says that the index was given up. */
 #define SLOT_GIVEN_UP (UINT64_C(1) << 62)
+/* This slot has the first plan's fingerprint as a u64, from cluster version 14 on. */
+#define SLOT_FINGERPRINT (UINT64_C(1) << 61)
 
 struct restore_load {
     struct restore *r;
@@ -97,8 +99,9 @@ static int choose_storages(struct restore *r, const struct restore_target *t, st
         restore_layout_add(&r->layout, t->saved_id, rel->schema, phys_primary(rel));
     for (uint32_t i = 0; !rc && i < rel->n_indexes; i++) {
         const struct cat_index *x = &rel->indexes[i], *saved = &t->table->relation->indexes[i];
-        /* Under another locale, an expression can give two rows the same key. */
-        bool may_conflict = (x->unique || x->constraint_oid) && restore_locale_differs(&r->plan);
+        /* With another locale or function, an expression can give two rows the same key. */
+        bool may_conflict = (x->unique || x->constraint_oid) &&
+                            (restore_locale_differs(&r->plan) || r->plan.has_other_code);
         if (!may_conflict && may_stage(&r->d, copy, x, saved))
             restore_layout_add(&r->layout, saved->storage, x->schema, x);
     }
@@ -141,6 +144,31 @@ static int show_objects(struct restore *r, struct err *err)
     return session_view_refresh(r->d.task, s, err);
 }
 
+static int save_fingerprint(struct restore *r, struct job *job, struct err *err)
+{
+    uint8_t bytes[8];
+    if (!r->plan.may_convert || !restore_plan_joins_database(&r->plan))
+        return 0;
+    store_le64(bytes, r->plan.fingerprint);
+    return job_save_now(r->d.task, job, SLOT_FINGERPRINT,
+                        &(struct buf){.data = bytes, .len = sizeof bytes}, 0, err);
+}
+
+/* Fails if the job's rows were converted for other objects than this plan uses (RS2). */
+static int check_fingerprint(struct restore *r, struct job *job, struct err *err)
+{
+    struct buf bytes = {0};
+    int rc = job_load(r->d.task, job, SLOT_FINGERPRINT, &bytes, NULL, err);
+    bool is_same = bytes.len == sizeof(uint64_t) ? load_le64(bytes.data) == r->plan.fingerprint
+                                                 : !r->plan.converts;
+    buf_done(&bytes);
+    if (rc || is_same)
+        return rc;
+    err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+            "an object that the restored rows depend on has changed during the restore");
+    return err_hint(err, "Run the command again.");
+}
+
 static int prepare_tables(struct restore_load *load, bool is_first, struct err *err)
 {
     struct restore *r = load->r;
@@ -151,6 +179,8 @@ static int prepare_tables(struct restore_load *load, bool is_first, struct err *
         show_objects(r, err))
         return err->code;
     bool is_new = is_first && !r->layout.moment;
+    if (is_new ? save_fingerprint(r, load->job, err) : check_fingerprint(r, load->job, err))
+        return err->code;
     if (is_new)
         r->layout.moment = r->plan.request->moment;
     for (size_t at = 0; (t = next_table(r, &at));) {
@@ -429,7 +459,8 @@ int restore_load_adopt(struct restore *r, struct job *job, struct err *err)
 {
     struct kv_stage stage = get_stage(job);
     struct restore_target *t;
-    if (restore_layout_load(r->d.task, job, &r->layout, err) || restore_number(r, err))
+    if (restore_layout_load(r->d.task, job, &r->layout, err) || restore_number(r, err) ||
+        check_fingerprint(r, job, err))
         return err->code;
     for (size_t at = 0; (t = next_table(r, &at));)
         if (apply_layout(r, t, err) || check_finished(r, job, t, err))

@@ -7,10 +7,15 @@
 #include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/codec/catalog_renumber.h"
+#include "planner/catalog/object_class.h"
 #include "planner/catalog/privilege/acl.h"
+#include "planner/catalog/relkind.h"
 #include "planner/catalog/role.h"
+#include "planner/catalog/routine.h"
 #include "planner/catalog/rule_policy.h"
 #include "server/sql/ddl/type/ddl_type.h"
+#include "storage/kv_cluster_version.h"
+#include "storage/tablet/store.h"
 
 enum { TICK_OBJECT = 400, PARENTS_MAX = 32 };
 
@@ -19,6 +24,14 @@ void restore_plan_init(struct restore_plan *p, struct ddl *d, const struct resto
     *p = (struct restore_plan){.d = d, .request = request};
     intmap_init(&p->objects);
     intmap_init(&p->numbers);
+    intmap_init(&p->matches);
+    intmap_init(&p->extensions);
+    intmap_init(&p->bound);
+    intmap_init(&p->stricter);
+    intmap_init(&p->places);
+    intmap_init(&p->shapes);
+    intmap_init(&p->names);
+    p->may_convert = store_level(d->s->node->store) >= RESTORE_SET_LEVEL;
 }
 
 void restore_plan_done(struct restore_plan *p)
@@ -27,6 +40,13 @@ void restore_plan_done(struct restore_plan *p)
         cat_object_unref(p->objects.entries[i].value);
     intmap_done(&p->objects);
     intmap_done(&p->numbers);
+    intmap_done(&p->matches);
+    intmap_done(&p->extensions);
+    intmap_done(&p->bound);
+    intmap_done(&p->stricter);
+    intmap_done(&p->places);
+    intmap_done(&p->shapes);
+    intmap_done(&p->names);
     buf_done(&p->used_oids);
     buf_done(&p->foreign_keys);
     buf_done(&p->notes);
@@ -80,6 +100,23 @@ void restore_plan_note(struct restore_plan *p, const char *format, ...)
     buf_put_sized(&p->notes, text, strlen(text));
 }
 
+const char *restore_plan_noun(const struct cat_object *obj)
+{
+    const struct object_class *class = object_class_find(obj->class_oid);
+    return obj->relation   ? ddl_kind_name(cat_relkind(obj->relation))
+           : obj->function ? routine_kind_name(obj->function->kind)
+           : class         ? class->noun
+                           : "object";
+}
+
+void restore_plan_add_fingerprint(struct restore_plan *p, const void *data, size_t len)
+{
+    uint8_t both[16];
+    store_le64(both, p->fingerprint);
+    store_le64(both + 8, cat_object_sum(data, len));
+    p->fingerprint = cat_object_sum(both, sizeof both);
+}
+
 /* ---- roles ---- */
 
 const struct cat_object *restore_plan_find_role(const struct restore_plan *p, uint32_t saved_oid)
@@ -110,15 +147,21 @@ void restore_plan_add_roles(struct restore_plan *p)
     struct intmap named;
     intmap_init(&named);
     for (size_t at = 0; (obj = restore_plan_next(&p->objects, &at));)
-        list_roles(obj, &named);
+        if (restore_plan_is_table(obj))
+            list_roles(obj, &named);
+    /* Only a bare table can do without its role, so the other objects take precedence. */
+    for (size_t at = 0; (obj = restore_plan_next(&p->objects, &at));)
+        if (!restore_plan_is_table(obj))
+            list_roles(obj, &named);
     for (size_t at = 0; (obj = restore_plan_next(p->request->backup, &at));) {
         if (!obj->role || obj->oid < CATALOG_OID_FIRST)
             continue;
         const struct cat_object *here = restore_plan_find_role(p, obj->oid);
-        bool is_named = intmap_get(&named, obj->oid);
-        if (!is_named) { /* It can still own large objects. */
+        const struct cat_object *user = intmap_get(&named, obj->oid);
+        if (!user) { /* It can still own large objects. */
             cat_numbers_put(&p->numbers, obj->oid, here ? here->oid : OID_ROLE_CAIRN);
-        } else if (here || p->request->scope == RESTORE_BARE_TABLE) {
+        } else if (here ||
+                   (p->request->scope == RESTORE_BARE_TABLE && restore_plan_is_table(user))) {
             restore_plan_use(p, obj->oid, here ? here->oid : p->d->s->role_oid);
         } else {
             struct cat_object *role = restore_plan_add(p, obj);
@@ -159,24 +202,32 @@ static int allocate_oids(struct restore_plan *p, const struct cat_object *obj,
     return rc;
 }
 
-int restore_plan_renumber(struct restore_plan *p, struct intmap *earlier, struct err *err)
+int restore_plan_allocate(struct restore_plan *p, struct intmap *earlier, struct err *err)
 {
-    const struct restore_request *request = p->request;
-    struct cat_object *obj, *copy;
-    if (request->scope == RESTORE_CLUSTER)
-        return 0;
+    const struct cat_object *obj;
     for (size_t at = 0; (obj = restore_plan_next(&p->objects, &at));) {
         task_tick(p->d->task, TICK_OBJECT);
         if (allocate_oids(p, obj, earlier, err))
             return err->code;
     }
+    return 0;
+}
+
+int restore_plan_renumber(struct restore_plan *p, const struct cat_conversion *conversion,
+                          const struct intmap *earlier, struct err *err)
+{
+    const struct restore_request *request = p->request;
+    struct cat_object *obj, *copy;
     uint32_t db_oid = request->scope == RESTORE_DATABASE
                           ? cat_numbers_get(earlier, request->root->oid)
                           : p->d->s->db_oid;
     for (size_t at = 0; (obj = restore_plan_next(&p->objects, &at));) {
         task_tick(p->d->task, TICK_OBJECT);
-        if (cat_renumber(&p->numbers, obj, &copy, err))
+        if (cat_convert(conversion, obj, &copy, err))
             return err->code;
+        const struct cat_object *schema = intmap_get(&p->places, obj->oid);
+        if (schema)
+            copy->namespace_oid = schema->oid;
         if (obj->class_oid == CLASS_DATABASE)
             copy->oid = db_oid;
         else if (obj->db_oid)

@@ -20,12 +20,12 @@ static void find_oid_columns(struct restore_target *t)
     for (uint32_t c = 0; c < t->schema->n_columns; c++) {
         const struct cat_column *column =
             cat_column_at(t->saved->relation, (int32_t)t->schema->columns[c].id);
-        if (!column)
+        if (!column || column->dropped)
             continue;
         bool is_owner =
             t->saved->namespace_oid == OID_PG_CATALOG && strcmp(column->name, "lomowner") == 0;
         uint32_t type = is_owner ? TYPE_REGROLE : column->type_oid;
-        if (!cat_type_has_oids(type))
+        if (!cat_conversion_affects(&t->plan->conversion, type))
             continue;
         if (!t->oid_types)
             t->oid_types = arena_array(t->plan->d->arena, uint32_t, t->schema->n_columns);
@@ -39,7 +39,8 @@ void restore_rows_prepare(struct restore_target *t)
     struct phys_part *parts;
     uint32_t n = phys_key(t->table->relation, NULL, d->arena, &parts);
     t->schema = t->table->relation->schema;
-    if (t->plan->request->scope == RESTORE_DATABASE)
+    if (t->plan->request->scope == RESTORE_DATABASE ||
+        (restore_plan_joins_database(t->plan) && t->plan->may_convert))
         find_oid_columns(t);
     struct phys_part *saved;
     uint32_t saved_count = phys_key(t->saved->relation, NULL, d->arena, &saved);
@@ -47,7 +48,7 @@ void restore_rows_prepare(struct restore_target *t)
         if (k < saved_count && !parts[k].collation != !saved[k].collation)
             t->old_layout = t->saved->relation->schema;
         if (parts[k].collation || t->old_layout ||
-            (t->oid_types && cat_type_has_oids(parts[k].type)))
+            (t->oid_types && (cat_type_has_oids(parts[k].type) || type_is_enum(parts[k].type))))
             t->parts = parts;
         if (parts[k].collation && !t->rules)
             t->rules = arena_alloc(d->arena, n * sizeof *t->rules);
@@ -188,7 +189,7 @@ static int renumber_row(const struct restore_target *t, struct restore_rows *row
         if (!t->oid_types[c] || vec_is_null(&rows->columns[c], row))
             continue;
         struct datum value = vec_datum(&rows->columns[c], row);
-        if (cat_renumber_value(&t->plan->numbers, t->oid_types[c], &value, arena, err))
+        if (cat_convert_value(&t->plan->conversion, t->oid_types[c], &value, arena, err))
             return err->code;
         vec_put_slowly(task, &rows->columns[c], row, &value, arena);
     }

@@ -19,8 +19,8 @@ struct restore_target {
     const struct cat_object *saved;
     struct cat_object *table;
     uint64_t row_id_shift;
-    /* For each column of the schema, the type by which its OIDs are translated, or 0. It is NULL if
-     * no column has OIDs. */
+    /* For each column of the schema, the saved type from which it is converted, or 0. It is NULL if
+     * no column is converted. */
     uint32_t *oid_types;
     const struct phys_part *parts;     /* It is NULL if the keys stay as they are. */
     char (*rules)[COLLATOR_RULES_MAX]; /* For each key part that is a collation's sort key. */

@@ -1,52 +1,40 @@
-/* restore_table.c: selects and names the objects that belong to one table of a backup. */
+/* restore_table.c: selects the objects that belong to some tables or to a schema of a backup. */
 #include "server/sql/ddl/restore/restore_table.h"
 
-#include "base/utf8.h"
+#include "planner/catalog/catalog_type.h"
 #include "planner/catalog/codec/catalog_renumber.h"
 #include "planner/catalog/deparse/partition.h"
 #include "planner/catalog/dependency.h"
 #include "planner/catalog/distribution.h"
-#include "planner/catalog/object_class.h"
-#include "planner/catalog/relkind.h"
 #include "planner/catalog/routine.h"
 #include "planner/catalog/rule_policy.h"
+#include "server/sql/ddl/common/ddl_class.h"
 #include "server/sql/ddl/index/ddl_index.h"
 #include "server/sql/ddl/restore/restore_foreign.h"
 #include "server/sql/ddl/restore/restore_locale.h"
+#include "server/sql/ddl/restore/restore_match.h"
+#include "server/sql/ddl/restore/restore_names.h"
 #include "server/sql/ddl/restore/restore_uses.h"
 #include "server/sql/ddl/rows/likely_schemas.h"
-
-enum { NAME_BYTES_MAX = 63 };
 
 struct selection {
     struct restore_plan *p;
     struct ddl *d;
-    const struct cat_object *root;
-    bool is_bare;
-    bool is_in_place; /* The table is complete, and gets its old schema and name. */
-    uint32_t namespace_oid;
-    struct hashmap names; /* The names that were given out, each after its schema's OID. */
+    bool is_bare, is_schema;
+    bool is_in_place; /* The tables are complete, and get their old schemas and names. */
 };
 
 static bool is_planned(const struct selection *s, uint32_t oid)
 {
-    return intmap_get(&s->p->objects, oid);
-}
-
-static const char *noun_of(const struct cat_object *obj)
-{
-    const struct object_class *class = object_class_find(obj->class_oid);
-    return obj->relation ? ddl_kind_name(cat_relkind(obj->relation))
-           : class       ? class->noun
-                         : "object";
+    return restore_plan_has(s->p, oid);
 }
 
 /* Returns whether a part of `table` is left out, and notes that. `missing` is the result of one of
- * the restore_uses_bind functions. */
+ * the functions in restore_uses.h. */
 static bool leaves_out(struct selection *s, const struct cat_object *table, const char *noun,
                        const char *name, const char *missing)
 {
-    if (s->is_bare && table->oid == s->root->oid)
+    if (s->is_bare && intmap_get(&s->p->request->tables, table->oid))
         restore_plan_note(s->p, "left out: %s \"%s\"", noun, name);
     else if (missing && !s->is_bare)
         restore_plan_note(s->p,
@@ -60,25 +48,32 @@ static bool leaves_out(struct selection *s, const struct cat_object *table, cons
 /* Checks the dependencies without which the rows and indexes cannot be stored. */
 static int check_required(struct selection *s, const struct cat_object *table, struct err *err)
 {
-    struct cat_object *copy = cat_object_copy(table);
-    struct cat_relation *r = copy->relation;
-    for (uint32_t i = 0; i < r->n_columns; i++) {
-        if (!r->columns[i].is_virtual)
-            r->columns[i].default_expr = r->columns[i].generated_expr = NULL;
-        r->columns[i].domain_oid = 0;
-    }
-    r->n_constraints = r->n_depends = r->n_parents = r->of_type = 0;
-    r->view_query = NULL;
-    int rc = restore_uses_require(s->p, copy, err);
-    cat_object_unref(copy);
-    return rc;
+    const char *missing = restore_uses_require(s->p, table);
+    if (!missing)
+        return 0;
+    err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+            "cannot restore table \"%s\" by itself: it depends on \"%s\", which is missing or has "
+            "changed since the backup",
+            table->name, missing);
+    return err_hint(err,
+                    "Create or restore that object first, or restore the database under another "
+                    "name with --database and --as.");
+}
+
+static const char *bind_text(struct selection *s, const char *text)
+{
+    return s->is_bare ? NULL : restore_uses_bind_text(s->p, text);
+}
+
+static const char *bind_object(struct selection *s, const struct cat_object *obj)
+{
+    return s->is_bare ? NULL : restore_uses_bind_object(s->p, obj);
 }
 
 static void trim_column(struct selection *s, const struct cat_object *table, struct cat_column *c)
 {
-    struct restore_plan *p = s->p;
-    if (c->domain_oid &&
-        leaves_out(s, table, "the domain of column", c->name, restore_uses_bind(p, c->domain_oid)))
+    if (c->domain_oid && leaves_out(s, table, "the domain of column", c->name,
+                                    s->is_bare ? NULL : restore_uses_provide(s->p, c->domain_oid)))
         c->domain_oid = 0;
     const char *text = c->generated_expr ? c->generated_expr : c->default_expr;
     const char *noun = c->identity         ? "the identity of column"
@@ -86,7 +81,7 @@ static void trim_column(struct selection *s, const struct cat_object *table, str
                                            : "the default of column";
     /* A virtual column has no values without its expression. */
     if ((text || c->identity) && !c->is_virtual &&
-        leaves_out(s, table, noun, c->name, restore_uses_bind_text(p, text))) {
+        leaves_out(s, table, noun, c->name, bind_text(s, text))) {
         c->default_expr = c->generated_expr = NULL;
         c->has_default = false;
         c->identity = 0;
@@ -101,8 +96,7 @@ static bool keeps_constraint(struct selection *s, const struct cat_object *saved
                              const struct cat_constraint *c)
 {
     if (c->kind == 'c')
-        return !leaves_out(s, saved, "check constraint", c->name,
-                           restore_uses_bind_text(s->p, c->check_expr));
+        return !leaves_out(s, saved, "check constraint", c->name, bind_text(s, c->check_expr));
     if (c->kind != 'f')
         return true;
     if (leaves_out(s, saved, "foreign key", c->name, NULL))
@@ -143,21 +137,35 @@ static void note_tie(struct selection *s, const char *tie, uint32_t oid)
         restore_plan_note(s->p, "left out: %s \"%s\"", tie, other->name);
 }
 
-/* Separates the table from those whose definition it would have to match. */
-static void detach_root(struct selection *s, struct cat_object *table)
+/* Separates the table from the objects outside the plan whose definition it would have to match. */
+static void detach(struct selection *s, struct cat_object *table)
 {
     struct cat_relation *r = table->relation;
+    uint32_t kept = 0;
     note_tie(s, "the attachment as a partition of", table->parent_oid);
     note_tie(s, "the tie to type", r->of_type);
-    for (uint32_t i = 0; i < r->n_parents; i++)
+    if (s->is_bare || !is_planned(s, r->of_type))
+        r->of_type = 0;
+    for (uint32_t i = 0; i < r->n_parents; i++) {
         note_tie(s, "the inheritance from", r->parents[i]);
-    table->parent_oid = r->partition_bound.n = r->n_parents = r->of_type = 0;
+        if (!s->is_bare && is_planned(s, r->parents[i]))
+            r->parents[kept++] = r->parents[i];
+    }
+    if (is_planned(s, table->parent_oid) || (kept && kept == r->n_parents))
+        return;
+    r->n_parents = kept;
+    table->parent_oid = r->partition_bound.n = 0;
     for (uint32_t i = 0; i < r->n_columns; i++)
         r->columns[i].inherited = false;
     for (uint32_t i = 0; i < r->n_constraints; i++)
         r->constraints[i].inherited = false;
+}
+
+static void trim_query(struct selection *s, struct cat_object *table)
+{
+    struct cat_relation *r = table->relation;
     if (r->view_query && leaves_out(s, table, "the query of materialized view", table->name,
-                                    restore_uses_bind_object(s->p, table))) {
+                                    bind_object(s, table))) {
         r->view_query = NULL;
         r->n_depends = 0;
         r->unpopulated = false;
@@ -174,7 +182,7 @@ static void leave_out_computed_indexes(struct restore_plan *p, struct cat_object
         const struct cat_index *x = &r->indexes[i];
         uint32_t kept = 0;
         if (!(x->predicate || index_has_expressions(x)) ||
-            !likely_schemas_are_needed(p->d, table, likely_schemas_part_of(x)))
+            !(p->converts || likely_schemas_are_needed(p->d, table, likely_schemas_part_of(x))))
             continue;
         restore_plan_note(p,
                           "index \"%s\" was not restored: it uses user-defined functions or types, "
@@ -194,8 +202,7 @@ static void trim_table(struct selection *s, struct cat_object *table)
     const struct cat_object *saved = restore_plan_saved(s->p, table->oid);
     struct cat_relation *r = table->relation;
     uint32_t kept = 0;
-    if (saved == s->root)
-        detach_root(s, table);
+    detach(s, table);
     for (uint32_t i = 0; i < r->n_columns; i++)
         if (!r->columns[i].dropped)
             trim_column(s, table, &r->columns[i]);
@@ -230,29 +237,68 @@ static bool is_member(struct selection *s, const struct cat_object *obj)
     return is_partition(obj) && is_planned(s, obj->parent_oid);
 }
 
-static bool is_lost_dependent(struct selection *s, const struct cat_object *obj)
+/* Returns a planned relation or member of the schema that `obj` uses, as it is in the backup. */
+static const struct cat_object *find_used(struct selection *s, const struct cat_object *obj)
 {
     struct cat_use *uses;
-    if (obj->db_oid != s->root->db_oid || is_planned(s, obj->parent_oid) ||
-        restore_uses_find(s->p, obj->oid) || restore_plan_is_temporary(s->p, obj))
-        return false;
-    for (uint32_t n = cat_uses_list(obj, s->d->arena, &uses); n-- > 0;)
-        if (is_planned(s, uses[n].oid))
-            return true;
-    return false;
+    if (obj->db_oid != s->p->request->root->db_oid || is_planned(s, obj->parent_oid) ||
+        restore_plan_is_temporary(s->p, obj))
+        return NULL;
+    for (uint32_t n = cat_uses_list(obj, s->d->arena, &uses); n-- > 0;) {
+        const struct cat_object *used = restore_plan_saved(s->p, uses[n].oid);
+        if (is_planned(s, uses[n].oid) &&
+            (s->is_schema || (used->relation && used->relation->kind != 'c')))
+            return used;
+    }
+    return NULL;
 }
 
 static bool is_restorable_view(struct selection *s, const struct cat_object *obj)
 {
-    return obj->relation && obj->relation->kind == 'v' && is_lost_dependent(s, obj) &&
-           restore_uses_find(s->p, obj->namespace_oid) && !restore_uses_bind_object(s->p, obj);
+    return obj->relation && obj->relation->kind == 'v' && find_used(s, obj) &&
+           !restore_match_find(s->p, obj->oid) &&
+           (obj->namespace_oid == s->p->request->root->namespace_oid ||
+            restore_match_find(s->p, obj->namespace_oid)) &&
+           !bind_object(s, obj);
+}
+
+static bool is_restorable_cast(struct selection *s, const struct cat_object *obj)
+{
+    for (uint32_t i = 0; obj->class_oid == CLASS_CAST && i < obj->n_uses; i++) {
+        const struct cat_object *used = intmap_get(&s->p->objects, user_type_object(obj->uses[i]));
+        if (used && cat_object_type(used))
+            return !bind_object(s, obj);
+    }
+    return false;
+}
+
+/* Reports an object outside the plan that used a restored one, and does not use it now. */
+static void note_dependent(struct selection *s, const struct cat_object *obj)
+{
+    const struct cat_object *used = restore_match_is_member(s->p, obj) ? NULL : find_used(s, obj);
+    const struct cat_object *here = used ? restore_match_find(s->p, obj->oid) : NULL;
+    const struct cat_object *renamed = here ? restore_match_original(s->p, used) : NULL;
+    struct cat_use *uses;
+    if (used && !here)
+        restore_plan_note(s->p, "left out: %s \"%s\", which depended on the %s",
+                          restore_plan_noun(obj), obj->name, s->is_schema ? "schema" : "table");
+    for (uint32_t n = renamed ? cat_uses_list(here, s->d->arena, &uses) : 0; n-- > 0;) {
+        if (uses[n].oid != renamed->oid)
+            continue;
+        restore_plan_note(s->p, "renamed: %s still uses %s", ddl_describe(s->d, here),
+                          ddl_describe(s->d, renamed));
+        return;
+    }
+    if (here && here->relation && here->relation->view_query && used->relation)
+        restore_plan_note(s->p, "kept: existing %s, which does not use the restored \"%s\"",
+                          ddl_describe(s->d, here), used->name);
 }
 
 static void add_transitively(struct selection *s,
                              bool (*belongs)(struct selection *s, const struct cat_object *obj))
 {
     const struct cat_object *obj;
-    for (size_t count = 0; count != s->p->objects.count;) {
+    for (size_t count = SIZE_MAX; count != s->p->objects.count;) {
         count = s->p->objects.count;
         for (size_t at = 0; (obj = restore_plan_next(s->p->request->backup, &at));
              task_tick(s->d->task, 10))
@@ -265,11 +311,13 @@ static void add_transitively(struct selection *s,
 static bool is_inherited_trigger(const struct selection *s, const struct cat_object *trigger)
 {
     const struct cat_object *other;
-    if (!trigger->trigger || !s->root->parent_oid || !(trigger->trigger->type & TRIGGER_ROW))
+    uint32_t above = trigger->parent_oid;
+    for (int depth = 0; depth <= PARTITION_DEPTH_MAX && is_planned(s, above); depth++)
+        above = restore_plan_saved(s->p, above)->parent_oid;
+    if (!trigger->trigger || !above || !(trigger->trigger->type & TRIGGER_ROW))
         return false;
     for (size_t at = 0; (other = restore_plan_next(s->p->request->backup, &at));)
-        if (other->trigger && other->parent_oid == s->root->parent_oid &&
-            strcmp(other->name, trigger->name) == 0)
+        if (other->trigger && other->parent_oid == above && strcmp(other->name, trigger->name) == 0)
             return true;
     return false;
 }
@@ -297,19 +345,21 @@ static void add_attached(struct selection *s)
         table = intmap_get(&s->p->objects, obj->parent_oid);
         if (is_planned(s, obj->oid))
             continue;
-        if (table && obj->class_oid == CLASS_EXTENSION_MEMBER)
+        if (table && obj->class_oid == CLASS_EXTENSION_MEMBER &&
+            !(obj->n_uses && is_planned(s, obj->uses[0])))
             note_tie(s, "the membership in extension", obj->n_uses ? obj->uses[0] : 0);
-        else if (table && obj->class_oid == CLASS_PUBLICATION_TABLE)
+        else if (table ? obj->class_oid == CLASS_PUBLICATION_TABLE
+                       : obj->class_oid == CLASS_PUBLICATION_SCHEMA &&
+                             obj->parent_oid == s->p->request->root->oid)
             note_tie(s, "the membership in publication", obj->n_uses ? obj->uses[0] : 0);
         else if (table && is_inherited_trigger(s, obj))
             restore_plan_note(s->p, "left out: trigger \"%s\", which ATTACH PARTITION adds",
                               obj->name);
-        else if (table && !leaves_out(s, table, noun_of(obj), obj->name,
-                                      restore_uses_bind_object(s->p, obj)))
+        else if (table &&
+                 !leaves_out(s, table, restore_plan_noun(obj), obj->name, bind_object(s, obj)))
             restore_plan_add(s->p, obj);
-        else if (s->is_in_place && is_lost_dependent(s, obj))
-            restore_plan_note(s->p, "left out: %s \"%s\", which depended on the table",
-                              noun_of(obj), obj->name);
+        else if (s->is_in_place)
+            note_dependent(s, obj);
     }
     for (size_t at = 0; (obj = restore_plan_next(backup, &at));)
         if (obj->policy && obj->policy->restrictive && !is_planned(s, obj->oid) &&
@@ -317,118 +367,111 @@ static void add_attached(struct selection *s)
             leave_out_policies(s, table);
 }
 
-/* ---- names ---- */
+/* ---- the selection ---- */
 
-static bool claim_name(struct selection *s, uint32_t namespace_oid, const char *name)
+/* The other members of a schema are added once the tables are known. */
+static bool is_selected(struct selection *s, const struct cat_object *obj)
 {
-    const char *key = arena_printf(s->d->arena, "%u.%s", namespace_oid, name);
-    return !hashmap_put(&s->names, key, strlen(key), s) &&
-           !ddl_name_taken(s->d, namespace_oid, name) &&
-           !catalog_view_named(s->d->view, CLASS_COLUMN_GROUP, namespace_oid, name);
+    return is_member(s, obj) || (restore_match_is_member(s->p, obj) &&
+                                 (restore_plan_is_table(obj) || obj->class_oid == CLASS_EXTENSION));
 }
 
-static const char *choose_free_name(struct selection *s, uint32_t namespace_oid, const char *wish,
-                                    struct arena *arena)
+static void add_schema_members(struct selection *s)
 {
-    for (uint32_t i = 0;; i++) {
-        const char *number = i ? arena_printf(s->d->arena, "%u", i) : "";
-        size_t len = utf8_cut(wish, strlen(wish), NAME_BYTES_MAX - strlen(number));
-        const char *name = arena_printf(s->d->arena, "%.*s%s", (int)len, wish, number);
-        if (claim_name(s, namespace_oid, name))
-            return arena_strdup(arena, name);
+    struct restore_plan *p = s->p;
+    bool is_new = !catalog_view_namespace(s->d->view, p->request->schema);
+    const struct cat_object *obj;
+    for (size_t at = 0; (obj = restore_plan_next(p->request->backup, &at));
+         task_tick(s->d->task, 10)) {
+        if (!restore_match_is_member(p, obj) || is_planned(s, obj->oid))
+            continue;
+        if (obj->class_oid == CLASS_DEFAULT_ACL && is_new)
+            restore_plan_add(p, obj);
+        else if (obj->class_oid == CLASS_DEFAULT_ACL)
+            restore_plan_note(p, "left out: default privileges, because the schema exists");
+        if (!obj->parent_oid &&
+            !leaves_out(s, p->request->root, restore_plan_noun(obj), obj->name,
+                        restore_uses_provide(p, obj->oid)) &&
+            !is_planned(s, obj->oid))
+            restore_plan_note(p, "kept: existing %s \"%s\"", restore_plan_noun(obj), obj->name);
     }
 }
 
-/* Replaces the table's old name at the start of `name` with the new one, or prepends that. */
-static const char *derive_name(const struct selection *s, const char *name)
+/* Domains come before all expressions, which may use them too. */
+static void add_domains(struct selection *s, const struct cat_relation *r)
 {
-    const char *old = s->root->name, *new = s->p->request->name;
-    if (strcmp(old, new) == 0)
-        return name;
-    if (strncmp(name, old, strlen(old)) == 0)
-        return arena_printf(s->d->arena, "%s%s", new, name + strlen(old));
-    return arena_printf(s->d->arena, "%s_%s", new, name);
+    for (uint32_t i = 0; !s->is_bare && i < r->n_columns; i++)
+        if (!r->columns[i].dropped)
+            restore_uses_provide(s->p, r->columns[i].domain_oid);
 }
 
-static void name_indexes(struct selection *s, struct cat_object *table, uint32_t namespace_oid)
+static void list_extension_members(struct restore_plan *p)
 {
-    struct cat_relation *r = table->relation;
-    struct cat_relation columns = {.n_columns = r->n_columns, .columns = r->columns};
-    struct cat_object unindexed = {
-        .name = table->name, .namespace_oid = namespace_oid, .relation = &columns};
-    for (uint32_t i = 0; i < r->n_indexes; i++) {
-        struct cat_index *x = &r->indexes[i];
-        struct cat_constraint *c = NULL;
-        for (uint32_t k = 0; k < r->n_constraints; k++)
-            c = r->constraints[k].oid == x->constraint_oid ? &r->constraints[k] : c;
-        const char *label = x->primary ? "pkey" : !c ? "idx" : c->kind == 'x' ? "excl" : "key";
-        const char *wish =
-            s->is_bare ? ddl_name_index(s->d, &unindexed, x, label) : derive_name(s, x->name);
-        x->name = choose_free_name(s, namespace_oid, wish, table->arena);
-        if (c)
-            c->name = x->name;
+    const struct cat_object *obj, *extension;
+    for (size_t at = 0; (obj = restore_plan_next(p->request->backup, &at));)
+        if (obj->class_oid == CLASS_EXTENSION_MEMBER && obj->n_uses &&
+            (extension = restore_plan_saved(p, obj->uses[0])))
+            intmap_put(&p->extensions, obj->parent_oid, (void *)extension);
+}
+
+static bool keeps_names(const struct restore_plan *p)
+{
+    const struct restore_request *request = p->request;
+    const struct cat_object *table;
+    if (request->scope == RESTORE_SCHEMA)
+        return strcmp(request->root->name, request->schema) == 0;
+    for (size_t at = 0; *request->schema && (table = restore_plan_next(&request->tables, &at));) {
+        const struct cat_object *schema = restore_plan_saved(p, table->namespace_oid);
+        if (!schema || strcmp(schema->name, request->schema) != 0)
+            return false;
     }
+    return !*request->name || strcmp(request->root->name, request->name) == 0;
 }
 
-static void name_objects(struct selection *s)
+static struct cat_object *next_table(struct selection *s, size_t *at)
 {
     struct cat_object *obj;
-    (void)claim_name(s, s->namespace_oid, s->p->request->name);
-    restore_plan_use(s->p, s->root->namespace_oid, s->namespace_oid);
-    for (size_t at = 0; (obj = restore_plan_next(&s->p->objects, &at));
-         task_tick(s->d->task, 100)) {
-        if (!obj->relation && obj->class_oid != CLASS_COLUMN_GROUP)
-            continue;
-        const struct cat_object *schema =
-            s->is_in_place ? restore_uses_find(s->p, obj->namespace_oid) : NULL;
-        if (obj->namespace_oid != s->root->namespace_oid)
-            restore_plan_use(s->p, obj->namespace_oid, schema ? schema->oid : s->namespace_oid);
-        uint32_t namespace_oid = cat_numbers_get(&s->p->numbers, obj->namespace_oid);
-        obj->name = obj->oid == s->root->oid
-                        ? arena_strdup(obj->arena, s->p->request->name)
-                        : choose_free_name(s, namespace_oid, derive_name(s, obj->name), obj->arena);
-        if (obj->relation)
-            name_indexes(s, obj, namespace_oid);
-    }
-}
-
-static int check_name(struct selection *s, struct err *err)
-{
-    struct ast_range_var place = {.schema = s->p->request->schema, .name = s->p->request->name};
-    if (strncmp(place.schema, "pg_temp", strlen("pg_temp")) == 0)
-        return session_unsupported(err, "restoring into a temporary schema");
-    int rc = ddl_namespace_for(s->d, &place, &s->namespace_oid, err);
-    if (rc || !ddl_name_taken(s->d, s->namespace_oid, place.name))
-        return rc;
-    err_set(err, ERR_DUPLICATE_TABLE, "relation \"%s\" already exists", place.name);
-    return err_hint(err, "Specify another name for the restored table with --as.");
+    task_tick(s->d->task, 200);
+    do
+        obj = restore_plan_next(&s->p->objects, at);
+    while (obj && !restore_plan_is_table(obj));
+    return obj;
 }
 
 int restore_table_plan(struct restore_plan *p, struct err *err)
 {
-    const struct restore_request *request = p->request;
-    const struct cat_object *schema = restore_plan_saved(p, request->root->namespace_oid);
-    struct selection s = {
-        .p = p, .d = p->d, .root = request->root, .is_bare = request->scope == RESTORE_BARE_TABLE};
+    enum restore_scope scope = p->request->scope;
+    struct selection s = {.p = p,
+                          .d = p->d,
+                          .is_bare = scope == RESTORE_BARE_TABLE,
+                          .is_schema = scope == RESTORE_SCHEMA};
     struct cat_object *obj;
-    s.is_in_place = !s.is_bare && schema && strcmp(schema->name, request->schema) == 0 &&
-                    strcmp(s.root->name, request->name) == 0;
-    restore_plan_add(p, s.root);
-    add_transitively(&s, is_member);
-    for (size_t at = 0; (obj = restore_plan_next(&p->objects, &at)); task_tick(s.d->task, 400))
-        if (obj->relation->schema &&
-            (restore_locale_adapt_keys(p, obj, err) || check_required(&s, obj, err)))
+    p->keeps_names = keeps_names(p);
+    s.is_in_place = !s.is_bare && p->keeps_names;
+    list_extension_members(p);
+    for (size_t at = 0; (obj = restore_plan_next(&p->request->tables, &at));)
+        restore_plan_add(p, obj);
+    add_transitively(&s, is_selected);
+    for (size_t at = 0; (obj = next_table(&s, &at));) {
+        restore_locale_adapt_keys(p, obj);
+        if (check_required(&s, obj, err))
             return err->code;
-    if (check_name(&s, err))
-        return err->code;
-    for (size_t at = 0; (obj = restore_plan_next(&p->objects, &at)); task_tick(s.d->task, 100))
-        if (obj->relation->schema)
-            trim_table(&s, obj);
+    }
+    for (size_t at = 0; (obj = next_table(&s, &at));)
+        add_domains(&s, obj->relation);
+    add_schema_members(&s);
+    for (size_t at = 0; (obj = next_table(&s, &at));)
+        trim_table(&s, obj);
     if (s.is_in_place)
         add_transitively(&s, is_restorable_view);
+    if (s.is_in_place || s.is_schema)
+        add_transitively(&s, is_restorable_cast);
+    for (size_t at = 0; (obj = next_table(&s, &at));)
+        trim_query(&s, obj);
+    for (size_t at = 0; (obj = restore_plan_next(&p->objects, &at));)
+        for (uint32_t i = 0;
+             obj->relation && obj->relation->kind == 'v' && i < obj->relation->n_columns; i++)
+            trim_column(&s, obj, &obj->relation->columns[i]);
     add_attached(&s);
-    hashmap_init(&s.names);
-    name_objects(&s);
-    hashmap_done(&s.names);
-    return 0;
+    return restore_names_choose(p, err);
 }

@@ -1,4 +1,4 @@
-/* restore_table.h: plans the restore of one table with its partitions.
+/* restore_table.h: plans the restore of a set of tables with their partitions, or of a schema.
  *
  * A complete table keeps every part whose dependencies exist. Under its old name, it also gets back
  * the views and foreign keys that were dropped with it. A bare table refers to no other table.
@@ -9,7 +9,8 @@
 
 #include "server/sql/ddl/restore/restore_plan.h"
 
-/* Fails if the new name is taken, or if a type or function of the columns or indexes is missing. */
+/* Fails if a table's name is taken, or if its columns or indexes need an object that cannot be
+ * provided (restore_uses.h). */
 int restore_table_plan(struct restore_plan *p, struct err *err) MUST_CHECK;
 
 #endif
