@@ -25,6 +25,7 @@
 #include "executor/spill.h"
 #include "planner/plan/plan_fragment.h"
 #include "storage/kv_deferred_snapshot.h"
+#include "types/type/collator.h"
 
 enum {
     METHOD_FRAGMENT = 128,
@@ -530,6 +531,9 @@ static int serve_fragment(struct task *task, void *ctx, const struct rpc_in *in,
     exec_plan_ref(plan);
     int rc = serve_instance(task, r, plan, &s, stream, err);
     exec_plan_unref(plan);
+    /* The gateway runs the fragments of an unavailable node itself. */
+    if (rc && collator_lacks_library(err))
+        return err_set(err, ERR_CONNECTION_FAILURE, "the node lacks an ICU library");
     return rc;
 }
 

@@ -272,7 +272,8 @@ $(B)/tests/cluster/clock.so $(B)/tests/cluster/jitter.so $(B)/tests/cluster/kill
 		$(B)/tests/bench/relay_connect.so: $(B)/%.so: %.c
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"
-	@$(CC) -std=gnu17 -O2 -Wall -Werror -fPIC -shared -o $@ $<
+	@$(CC) -std=gnu17 -O2 -Wall -Werror -fPIC -shared -o $@ $< $(PRELOAD_FLAGS)
+$(B)/tests/cluster/other_icu.so: PRELOAD_FLAGS := -D_GNU_SOURCE -Wl,--no-as-needed -licui18n
 
 # tamper changes rows in a table file and keeps its checksums valid.
 $(B)/obj/tests/cluster/tamper.o: | $(GEN_HDR_base)

@@ -5,6 +5,7 @@
  */
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unicode/uloc.h>
 
 enum { TAG_BYTES = 64, HASH_BITS = 27 };
@@ -28,22 +29,30 @@ static int compare_lines(const void *a, const void *b)
     return (x > y) - (x < y);
 }
 
+/* ICU 72 lists these locales and later releases do not, but stores may use them. */
+static const char *const retired[] = {"kok-IN", "yi-001"};
+enum { RETIRED_COUNT = sizeof retired / sizeof *retired };
+
 int main(void)
 {
     /* Add one for the root locale, which ICU does not list. */
-    int32_t n = uloc_countAvailable() + 1;
+    int32_t n = uloc_countAvailable() + 1 + RETIRED_COUNT;
     struct line *lines = calloc((size_t)n, sizeof *lines);
     UErrorCode status = U_ZERO_ERROR;
     if (!lines)
         return 1;
     for (int32_t i = 0; i < n; i++) {
-        uloc_toLanguageTag(i ? uloc_getAvailable(i - 1) : "", lines[i].tag, TAG_BYTES - 1, true,
+        int32_t listed = i - RETIRED_COUNT;
+        const char *locale = listed > 0 ? uloc_getAvailable(listed - 1) : "";
+        uloc_toLanguageTag(listed < 0 ? retired[i] : locale, lines[i].tag, TAG_BYTES - 1, true,
                            &status);
         lines[i].hash = hash_tag(lines[i].tag);
     }
     qsort(lines, (size_t)n, sizeof *lines, compare_lines);
     int failed = U_FAILURE(status);
     for (int32_t i = 0; i < n; i++) {
+        if (i && strcmp(lines[i].tag, lines[i - 1].tag) == 0)
+            continue;
         failed |= i && lines[i].hash == lines[i - 1].hash;
         printf("{COLLATION_BUILTIN_ICU | %u, \"%s\"},\n", lines[i].hash, lines[i].tag);
     }

@@ -265,7 +265,7 @@ static bool is_idle(const struct ctl_node *node)
     char kind[32];
     for (const char *t = json_next(node->troubles, NULL); t; t = json_next(node->troubles, t))
         if (strcmp(json_text(t, "kind", kind, sizeof kind), "damage") != 0 &&
-            strcmp(kind, "draining") != 0)
+            strcmp(kind, "draining") != 0 && strcmp(kind, "icu") != 0)
             return true;
     return false;
 }

@@ -234,7 +234,7 @@ static struct expr *make_call(struct binder *b, uint32_t func, uint32_t type, st
     const char *rules = collation_is_icu(collation) ? NULL : collate_letter_rules(b, collation);
     struct expr *e = expr_new(b->arena, EXPR_FUNC, type, -1, n_args);
     collation_rules(b->view, collation, icu_rules);
-    rules = rules ? rules : icu_rules;
+    rules = rules ? collation_add_library(b->view, rules, b->arena) : icu_rules;
     struct datum value = datum_bytes(rules, (uint32_t)strlen(rules));
     e->func = func;
     e->args[0] = arg;

@@ -29,7 +29,7 @@ static void add_tag(struct binder *b, struct expr **arg, const char *rules)
 
 /* In a database without a locale, released versions ignored the collation, and indexes may hold
  * their results. */
-const char *collate_regex_rules(const struct binder *b, uint32_t collation)
+static const char *choose_regex_rules(const struct binder *b, uint32_t collation)
 {
     if (!b->has_locale)
         return collation_builtin_letters(b->view, collation);
@@ -38,6 +38,11 @@ const char *collate_regex_rules(const struct binder *b, uint32_t collation)
     const char *rules = collate_letter_rules(b, collation);
     /* A libc locale that borrows ICU's case mapping keeps its own classes. */
     return rules && rules[0] == 'l' && !database_locale_of(b->view).icu_locale ? NULL : rules;
+}
+
+const char *collate_regex_rules(const struct binder *b, uint32_t collation)
+{
+    return collation_add_library(b->view, choose_regex_rules(b, collation), b->arena);
 }
 
 static bool takes_regex(const struct func_info *f)

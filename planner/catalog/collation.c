@@ -278,7 +278,8 @@ const char *collation_tailoring(const struct collation *c)
 void collation_rules(const struct catalog_view *v, uint32_t oid, char out[COLLATOR_RULES_MAX])
 {
     struct collation c;
-    const char *order = oid == COLLATION_DATABASE ? database_locale_of(v).rules.order : NULL;
+    struct database_locale locale = database_locale_of(v);
+    const char *order = oid == COLLATION_DATABASE ? locale.rules.order : NULL;
     out[0] = 0;
     if (order)
         snprintf(out, COLLATOR_RULES_MAX, "%s", order);
@@ -286,6 +287,17 @@ void collation_rules(const struct catalog_view *v, uint32_t oid, char out[COLLAT
         snprintf(out, COLLATOR_RULES_MAX, "%c%s%s%s", c.is_deterministic ? 'd' : 'n', c.locale,
                  collation_tailoring(&c) ? "\n" : "",
                  collation_tailoring(&c) ? collation_tailoring(&c) : "");
+    collator_add_library(out, locale.library, out);
+}
+
+const char *collation_add_library(const struct catalog_view *v, const char *rules,
+                                  struct arena *arena)
+{
+    char whole[COLLATOR_RULES_MAX];
+    if (!rules || rules[0] == COLLATOR_ASCII[0])
+        return rules;
+    collator_add_library(rules, database_locale_of(v).library, whole);
+    return arena_strdup(arena, whole);
 }
 
 static uint32_t element_or_self(uint32_t type)

@@ -69,6 +69,9 @@ bool collation_is_nondeterministic(const struct catalog_view *v, uint32_t oid);
 /* Writes the string that selects the ICU collator for this collation (collator.h). If the collation
  * no longer exists, the string is empty, which no collator accepts. */
 void collation_rules(const struct catalog_view *v, uint32_t oid, char out[COLLATOR_RULES_MAX]);
+/* Returns `rules`, which may be NULL, with the name of the database's ICU library if they need it. */
+const char *collation_add_library(const struct catalog_view *v, const char *rules,
+                                  struct arena *arena);
 /* Returns COLLATION_DATABASE if the database's locale is not bytewise and orders the values that
  * have this type and collation. Otherwise returns `oid`. The strings in jsonb always have the
  * default collation. */

@@ -4,11 +4,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { OID_TEMPLATE1 = 1, ATTRIBUTE_COUNT = 4, LOCALE_PART_COUNT = 7 };
+enum { OID_TEMPLATE1 = 1, ATTRIBUTE_COUNT = 4, LOCALE_PART_COUNT = 8 };
 
 static const char *const locale_parts[LOCALE_PART_COUNT] = {
-    "locale.collate", "locale.ctype",   "locale.icu",    "locale.order",
-    "locale.letters", "locale.builtin", "locale.version"};
+    "locale.collate", "locale.ctype",   "locale.icu",     "locale.order",
+    "locale.letters", "locale.builtin", "locale.version", "locale.library"};
 
 static bool is_locale_part(const struct cat_setting *setting)
 {
@@ -66,7 +66,7 @@ struct database_locale database_locale_get(const struct cat_object *database)
             if (strcmp(database->settings[i].name, locale_parts[k]) == 0)
                 parts[k] = database->settings[i].value;
     return (struct database_locale){parts[0], parts[1], parts[2], {parts[3], parts[4]},
-                                    parts[5], parts[6]};
+                                    parts[5], parts[6], parts[7]};
 }
 
 struct database_locale database_locale_of(const struct catalog_view *view)
@@ -79,7 +79,7 @@ void database_locale_set(struct cat_object *database, const struct database_loca
 {
     const char *parts[] = {locale->collate,     locale->ctype,         locale->icu_locale,
                            locale->rules.order, locale->rules.letters, locale->builtin,
-                           locale->version};
+                           locale->version,     locale->library};
     struct cat_setting *all =
         arena_array(database->arena, struct cat_setting, database->n_settings + LOCALE_PART_COUNT);
     uint32_t kept = 0;
@@ -97,9 +97,17 @@ void database_locale_set(struct cat_object *database, const struct database_loca
 const char *database_locale_actual_version(const struct database_locale *locale,
                                            struct arena *arena)
 {
-    if (locale->rules.order)
-        return collator_version_text(collator_version(locale->rules.order), arena);
-    return locale->builtin ? "1" : NULL;
+    char rules[COLLATOR_RULES_MAX];
+    if (!locale->rules.order)
+        return locale->builtin ? "1" : NULL;
+    collator_add_library(locale->rules.order, locale->library, rules);
+    return collator_version_text(collator_version(rules), arena);
+}
+
+bool database_locale_uses_icu(const struct database_locale *locale)
+{
+    const char *letters = locale->rules.letters;
+    return locale->rules.order || (letters && strcmp(letters, COLLATOR_ASCII) != 0);
 }
 
 const char *database_locale_tailoring(const struct database_locale *locale)

@@ -25,7 +25,7 @@ struct database_attributes database_attributes_get(const struct cat_object *data
  * defaults are stored. */
 void database_attributes_set(struct cat_object *database, struct database_attributes attributes);
 
-/* The locale of a database, of which only the version can change. All pointers are NULL for the
+/* The locale of a database, of which only the version and the library can change. All pointers are NULL for the
  * default locale. */
 struct database_locale {
     const char *collate, *ctype, *icu_locale; /* The names that pg_database shows. */
@@ -33,6 +33,8 @@ struct database_locale {
     struct locale_rules rules;
     const char *builtin; /* The locale of the built-in provider, if that was chosen. */
     const char *version; /* The version of the order when it was last recorded. */
+    /* The ICU library of all collations in the database, or NULL for that of each node's system. */
+    const char *library;
 };
 
 #define DATABASE_LOCALE_DEFAULT "C.UTF-8"
@@ -43,9 +45,11 @@ struct database_locale database_locale_get(const struct cat_object *database);
 struct database_locale database_locale_of(const struct catalog_view *view);
 /* Stores the locale in a new or copied database object. */
 void database_locale_set(struct cat_object *database, const struct database_locale *locale);
-/* Returns the version that this node's library gives to the locale's order, or NULL. */
+/* Returns the version that the locale's library gives to its order, or NULL. */
 const char *database_locale_actual_version(const struct database_locale *locale,
                                            struct arena *arena);
+/* Returns true if ICU provides the order or the case mapping of the locale. */
+bool database_locale_uses_icu(const struct database_locale *locale);
 /* Returns the value of the option ICU_RULES, or NULL. */
 const char *database_locale_tailoring(const struct database_locale *locale);
 /* Returns true if two locales sort text and map case by the same rules. */

@@ -12,7 +12,8 @@ static bool put_ready(struct task *task, struct sql_node *node, struct buf *out)
     arena_init(&arena, NULL);
     size_t n = trouble_list(task, node, &arena, &list), in_the_way = 0;
     for (size_t i = 0; i < n; i++)
-        in_the_way += list[i].kind != TROUBLE_DAMAGE && !trouble_is_warning(list[i].kind);
+        in_the_way += list[i].kind != TROUBLE_DAMAGE && list[i].kind != TROUBLE_ICU &&
+                      !trouble_is_warning(list[i].kind);
     buf_put_text(out, in_the_way ? "not ready\n" : "ready\n");
     for (size_t i = 0; i < n; i++)
         buf_printf(out, "%s: %s\n", trouble_name(list[i].kind), list[i].text);

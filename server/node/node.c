@@ -22,6 +22,7 @@
 #include "server/pgwire/pgwire.h"
 #include "server/sql/apply/apply_launcher.h"
 #include "server/sql/background/auto_reshard.h"
+#include "server/sql/background/icu_watch.h"
 #include "server/sql/background/temp_sweep.h"
 #include "server/sql/background/vector_watch.h"
 #include "server/sql/builtin/host.h"
@@ -337,6 +338,8 @@ static int open_rpc(struct task *task, struct node *node, struct err *err)
     job_node_open(&node->sql, &job_host);
     node->sql.replication = &replication_hooks;
     slot_watch_open(&node->sql, node->config.accept_loss);
+    if (node->config.local) /* A simulated machine has no libraries. */
+        node->icu_watch = icu_watch_create(&node->sql);
     if (node->config.local)
         node->backups = backup_scheduler_create(
             &node->sql, *node->local_path ? node->local_path : node->config.sql);
@@ -493,6 +496,7 @@ static int open_catalog(struct task *task, struct node *node, struct err *err)
         return rc;
     node_apply_settings(node);
     ddl_node_start(&node->sql, task->core);
+    icu_watch_start(task, node->icu_watch);
     return ddl_check_storages(task, &node->sql, 2000, &node->behind, err);
 }
 
@@ -709,6 +713,7 @@ static void free_parts(struct node *node)
     exec_remote_destroy(node->fragments);
     admit_queue_destroy(node->sql.admit_queue);
     backup_scheduler_destroy(node->backups);
+    icu_watch_destroy(node->icu_watch);
     ledger_destroy(&node->sql);
     journal_destroy(&node->sql);
     backup_status_destroy(node->sql.backups);
@@ -754,6 +759,7 @@ static void stop_all(struct task *task, struct node *node)
     monitor_history_close(task, &node->sql);
     learning_close(task, &node->sql);
     temp_sweep_stop(task, &node->sql);
+    icu_watch_stop(task, node->icu_watch);
     notify_stop(task, &node->sql);
     encryption_close(task, node->encryption);
     if (node->grower)

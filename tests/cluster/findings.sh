@@ -5,7 +5,8 @@
 #   q SQL                     runs SQL on node $AT (default 1), in database $DB (default cairn)
 #   findings [ARG...]         prints "KIND OBJECT, ..." for the findings of cairnctl check
 #   repair_all                runs the repair commands of the last `findings`, and expects a clean check afterwards
-#   start_with_icu BUILD ICU  starts one node whose ICU is other_icu.c with OTHER_ICU=ICU
+#   preload_icu BUILD ICU     sets LD_PRELOAD to other_icu.c with the setting ICU
+#   start_with_icu BUILD ICU  starts one node that has lost all other libraries, and moves its databases to this one
 q() { sql "$(node_url "${AT:-1}" | sed "s#/[^/]*\$#/${DB:-cairn}#")" -c "$1" 2>&1; }
 findings() {
     status check --plain --quiet "$@" >"$DIR/findings" 2>&1
@@ -23,10 +24,16 @@ repair_all() {
     done
     ends 0 'findings: 0, skipped: 0' check
 }
+preload_icu() {
+    library=$(cd "$1" && pwd)/tests/cluster/other_icu # $DIR may be a RAM disk with noexec.
+    LC_ALL=C sed "s/OTHER_ICU=1f/OTHER_ICU=$2/" "$library.so" >"$library.$$" && mv "$library.$$" "$library.$2.so"
+    export LD_PRELOAD="$library.$2.so"
+}
 start_with_icu() {
-    LD_PRELOAD=$(cd "$1" && pwd)/tests/cluster/other_icu.so
-    export OTHER_ICU="$2" LD_PRELOAD
-    export ASAN_OPTIONS="verify_asan_link_order=0 ${ASAN_OPTIONS:-}"
+    [ -n "$DIR" ] && rm -rf "$DIR"/nodes/*/icu
+    preload_icu "$@"
     NODES=1 start_cluster "$1"
     unset LD_PRELOAD
+    sql "$(node_url 1)" -c "SELECT format('ALTER DATABASE %I REFRESH COLLATION VERSION;', datname) FROM pg_database WHERE datallowconn" |
+        PGOPTIONS='-c client_min_messages=warning' sql "$(node_url 1)" || exit 1
 }

@@ -1,19 +1,28 @@
 /* other_icu.c: a library that is preloaded into cairnd to simulate another version of ICU.
  *
- * OTHER_ICU is a version number and an order, such as "1f" or "2r". The order is that of the ASCII
+ * Its setting is a version number and an order, such as "1f" or "2r". A test writes it into a copy
+ * of the file, so that it also holds for the copy that a node keeps. The order is that of the ASCII
  * characters, forward or reversed. The sort keys do not depend on the installed ICU, so a store
  * that was written with them can be kept as a test input.
  */
-#include <stdlib.h>
+#include <dlfcn.h>
 #include <string.h>
 #include <unicode/ucol.h>
 
-static const char *setting(void)
+#define QUOTE(name) #name
+#define SYMBOL(name) QUOTE(name)
+
+static const volatile char *setting(void)
 {
-    const char *text = getenv("OTHER_ICU");
-    if (!text || strlen(text) != 2)
-        abort();
-    return text;
+    static const volatile char text[] = "OTHER_ICU=1f";
+    return text + strlen("OTHER_ICU=");
+}
+
+/* A node takes the file that has this function for its library. */
+UCollator *ucol_open(const char *loc, UErrorCode *status)
+{
+    __typeof__(ucol_open) *real = dlsym(RTLD_NEXT, SYMBOL(ucol_open));
+    return real(loc, status);
 }
 
 void ucol_getVersion(const UCollator *coll, UVersionInfo info)

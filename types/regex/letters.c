@@ -4,7 +4,8 @@
 
 #include <assert.h>
 #include <stdatomic.h>
-#include <unicode/uset.h>
+
+#include "types/type/icu_library.h"
 
 enum provider { ICU, SIMPLE, FULL, PROVIDER_COUNT };
 
@@ -21,36 +22,37 @@ static const UChar *const properties[CLASS_COUNT][PROVIDER_COUNT] = {
     [CLASS_UPPER] = {u"[:Lu:]", u"[:Upper:]", u"[:Upper:]"},
     [CLASS_WORD] = {u"[[:L:][:Nd:]_]", u"[[:Alpha:]0-9_]", u"[[:Alpha:][:Nd:]_]"}};
 
-/* A set depends only on the loaded library, so all nodes and threads of the process share it. */
-static const USet *find_members(enum char_class class, enum provider provider)
+/* A set depends only on its library, so all nodes and threads of the process share it. */
+static const USet *find_members(const struct icu_library *library, enum char_class class,
+                                enum provider provider)
 {
-    static USet *_Atomic known[CLASS_COUNT][PROVIDER_COUNT];
-    USet *members = atomic_load(&known[class][provider]);
+    static USet *_Atomic known[ICU_LIBRARIES_MAX][CLASS_COUNT][PROVIDER_COUNT];
+    USet *members = atomic_load(&known[library->index][class][provider]);
     if (members)
         return members;
     UErrorCode status = U_ZERO_ERROR;
-    USet *made = uset_openPattern(properties[class][provider], -1, &status);
+    USet *made = library->uset_openPattern(properties[class][provider], -1, &status);
     assert(U_SUCCESS(status));
-    if (atomic_compare_exchange_strong(&known[class][provider], &members, made))
+    if (atomic_compare_exchange_strong(&known[library->index][class][provider], &members, made))
         return made;
-    uset_close(made);
+    library->uset_close(made);
     return members;
 }
 
-void letters_add_class(uint8_t letters, struct char_set *set, struct arena *arena,
-                       enum char_class class)
+void letters_add_class(uint8_t letters, const struct icu_library *library, struct char_set *set,
+                       struct arena *arena, enum char_class class)
 {
     if (!letters || class == CLASS_COUNT || !properties[class][ICU]) {
         char_set_add_class(set, arena, class);
         return;
     }
     enum provider provider = letters == 'f' ? FULL : ICU;
-    const USet *members =
-        find_members(class, letters == 's' || letters == LETTERS_ASCII ? SIMPLE : provider);
-    for (int32_t i = 0, count = uset_getItemCount(members); i < count; i++) {
+    const USet *members = find_members(
+        library, class, letters == 's' || letters == LETTERS_ASCII ? SIMPLE : provider);
+    for (int32_t i = 0, count = library->uset_getItemCount(members); i < count; i++) {
         UErrorCode status = U_ZERO_ERROR;
         UChar32 first = 0, last = 0;
-        uset_getItem(members, i, &first, &last, NULL, 0, &status);
+        library->uset_getItem(members, i, &first, &last, NULL, 0, &status);
         if ((uint32_t)first > letters_last_cased(letters))
             break;
         char_set_add(set, arena, (uint32_t)first, (uint32_t)last);

@@ -17,7 +17,9 @@ static inline uint32_t letters_last_cased(uint8_t letters)
     return letters == LETTERS_ASCII ? 127 : UINT32_MAX;
 }
 
-void letters_add_class(uint8_t letters, struct char_set *set, struct arena *arena,
-                       enum char_class class);
+struct icu_library;
+/* Adds the members of a class to `set`. `library` is that of the tag, if there is one. */
+void letters_add_class(uint8_t letters, const struct icu_library *library, struct char_set *set,
+                       struct arena *arena, enum char_class class);
 
 #endif

@@ -6,6 +6,7 @@
 #include "base/runtime/stack.h"
 #include "types/regex/letters.h"
 #include "types/regex/lex.h"
+#include "types/type/collator.h"
 #include "types/type/collator_tag.h"
 #include "types/type/scalar/text.h"
 
@@ -20,6 +21,7 @@ struct parser {
     struct arena work; /* of the item at hand */
     struct regex_tree *out;
     struct hashmap sets; /* by their ranges */
+    const struct icu_library *library;
     uint32_t worked;
     uint32_t groups_cap, sets_cap;
     /* Sets that are asked for again and again. */
@@ -134,7 +136,7 @@ static void add_class(struct parser *p, struct char_set *set, enum char_class cl
     bool cased = class == CLASS_LOWER || class == CLASS_UPPER;
     if (cased && (p->lex.flags & REGEX_ICASE))
         class = CLASS_ALPHA;
-    letters_add_class(letters_of(p), set, &p->work, class);
+    letters_add_class(letters_of(p), p->library, set, &p->work, class);
 }
 
 static const struct char_set *single_char(struct parser *p, uint32_t c)
@@ -491,11 +493,14 @@ static struct regex_node *parse_altern(struct parser *p, uint32_t stop, bool in_
 int regex_parse(const uint8_t *pattern, size_t len, uint32_t flags, struct arena *arena,
                 struct regex_tree *out, struct err *err)
 {
+    uint32_t skipped = collator_tag_length(pattern, len);
+    const struct icu_library *library = NULL;
+    if (skipped && collator_find_library((const char *)pattern + 1, &library, err))
+        return err->code;
     struct arena scratch;
     arena_init(&scratch, arena->account);
     uint32_t *chars = arena_alloc(&scratch, (len + 1) * sizeof *chars);
     size_t n = 0;
-    uint32_t skipped = collator_tag_length(pattern, len);
     flags |= skipped ? (uint32_t)pattern[1] << REGEX_LETTERS_SHIFT : 0;
     for (const uint8_t *c = pattern + skipped, *end = pattern + len; c < end;) {
         uint32_t bytes;
@@ -508,6 +513,7 @@ int regex_parse(const uint8_t *pattern, size_t len, uint32_t flags, struct arena
     arena_init(&p->work, arena->account);
     hashmap_init(&p->sets);
     p->out = out;
+    p->library = library;
     lex_start(&p->lex, chars, n, flags);
     if (n > PATTERN_CHARS_MAX)
         lex_fail(&p->lex, FAULT_TOO_COMPLEX);

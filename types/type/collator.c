@@ -4,19 +4,17 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unicode/uchar.h>
-#include <unicode/ucol.h>
-#include <unicode/ustring.h>
-#include <unicode/utf16.h>
 
 #include "base/config/optimization.h"
 #include "base/encoding/key.h"
 #include "base/hash.h"
 #include "base/mem.h"
 #include "base/runtime/compute.h"
+#include "base/runtime/task.h"
 #include "base/utf8.h"
 #include "types/type/collator_latin.h"
 #include "types/type/collator_nested.h"
+#include "types/type/icu_library.h"
 #include "types/type/scalar/text.h"
 
 enum {
@@ -29,31 +27,78 @@ static int report(UErrorCode status, const char *what, struct err *err)
     return err_set(err, ERR_INVALID_PARAMETER_VALUE, "could not %s: %s", what, u_errorName(status));
 }
 
+static const char missing_library[] = "this node does not have the ICU library of the database";
+static const char other_keys[] = "an index was built with another version of the collation";
+
+int collator_find_library(const char *rules, const struct icu_library **out, struct err *err)
+{
+    const char *mark = strrchr(rules, COLLATOR_LIBRARY_MARK);
+    *out = mark ? icu_library_find(mark + 1) : icu_library_system();
+    if (*out || !mark)
+        return 0;
+    err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "%s", missing_library);
+    err_detail(err, "The database uses ICU library %s.", mark + 1);
+    err_hint(err, "Connect to another node, or install that release of ICU. If no node has it, "
+                  "run cairnctl check.");
+    return ERR_OBJECT_NOT_IN_PREREQUISITE_STATE;
+}
+
+bool collator_lacks_library(const struct err *err)
+{
+    return err->code == ERR_OBJECT_NOT_IN_PREREQUISITE_STATE &&
+           (strcmp(err->message, missing_library) == 0 ||
+            strncmp(err->message, other_keys, strlen(other_keys)) == 0);
+}
+
+static size_t length_before_library(const char *rules)
+{
+    const char *mark = strrchr(rules, COLLATOR_LIBRARY_MARK);
+    return mark ? (size_t)(mark - rules) : strlen(rules);
+}
+
+static void join_library(const char *rules, size_t len, const char *name,
+                         char out[COLLATOR_RULES_MAX])
+{
+    size_t name_bytes = strlen(name) + 1;
+    if (!len || len + 1 + name_bytes > COLLATOR_RULES_MAX) {
+        out[0] = 0;
+        return;
+    }
+    memmove(out, rules, len);
+    out[len] = COLLATOR_LIBRARY_MARK;
+    memcpy(out + len + 1, name, name_bytes);
+}
+
+void collator_add_library(const char *rules, const char *name, char out[COLLATOR_RULES_MAX])
+{
+    join_library(rules, strlen(rules), name ? name : icu_library_system()->name, out);
+}
+
 /* Replaces the collator by one whose rules are followed by `tailoring`. Closes it on failure. */
 static int add_tailoring(struct collator *c, const char *locale, const char *tailoring,
                          struct err *err)
 {
     UErrorCode status = U_ZERO_ERROR;
-    int32_t own_count, added_count = 0;
-    const UChar *own = ucol_getRules(c->icu, &own_count);
+    int32_t own_count, added_count = 0, len = (int32_t)length_before_library(tailoring);
+    const UChar *own = c->library->ucol_getRules(c->icu, &own_count);
     UChar *all = mem_alloc(((size_t)own_count + COLLATOR_RULES_MAX) * sizeof *all);
     u_memcpy(all, own, own_count);
-    u_strFromUTF8(all + own_count, COLLATOR_RULES_MAX, &added_count, tailoring, -1, &status);
-    ucol_close(c->icu);
-    c->icu =
-        ucol_openRules(all, own_count + added_count, UCOL_DEFAULT, UCOL_DEFAULT, NULL, &status);
+    u_strFromUTF8(all + own_count, COLLATOR_RULES_MAX, &added_count, tailoring, len, &status);
+    c->library->ucol_close(c->icu);
+    c->icu = c->library->ucol_openRules(all, own_count + added_count, UCOL_DEFAULT, UCOL_DEFAULT,
+                                        NULL, &status);
     free(all);
     if (U_SUCCESS(status))
         return 0;
     return err_set(err, ERR_INVALID_PARAMETER_VALUE,
-                   "could not open collator for locale \"%s\" with rules \"%s\": %s", locale,
+                   "could not open collator for locale \"%s\" with rules \"%.*s\": %s", locale, len,
                    tailoring, u_errorName(status));
 }
 
 static void read_locale(const char *rules, char locale[COLLATOR_RULES_MAX])
 {
     const char *name = rules + (rules[0] != 0);
-    size_t len = strcspn(name, "\n") % COLLATOR_RULES_MAX;
+    size_t len = strcspn(name, (const char[]){'\n', COLLATOR_LIBRARY_MARK, 0}) % COLLATOR_RULES_MAX;
     memcpy(locale, name, len);
     locale[len] = 0;
 }
@@ -61,29 +106,34 @@ static void read_locale(const char *rules, char locale[COLLATOR_RULES_MAX])
 static int open_private(struct collator *c, const char *rules, struct err *err)
 {
     UErrorCode status = U_ZERO_ERROR;
-    if (!rules[0] || !strchr("dnl", rules[0]) || strlen(rules) >= COLLATOR_RULES_MAX)
+    if (!rules[0] || !strchr("dnl", rules[0]) ||
+        length_before_library(rules) >= COLLATOR_DEFINITION_MAX)
         return err_set(err, ERR_INVALID_PARAMETER_VALUE, "invalid locale name");
     char locale[COLLATOR_RULES_MAX];
     const char *tailoring = strchr(rules, '\n');
     read_locale(rules, locale);
-    *c = (struct collator){ucol_open(locale, &status), rules[0] != 'n', rules[0] == 'l'};
+    const struct icu_library *library;
+    if (collator_find_library(rules, &library, err))
+        return err->code;
+    *c = (struct collator){library, library->ucol_open(locale, &status), rules[0] != 'n',
+                           rules[0] == 'l'};
     if (U_SUCCESS(status))
         return tailoring ? add_tailoring(c, locale, tailoring + 1, err) : 0;
     return err_set(err, ERR_INVALID_PARAMETER_VALUE,
-                   "could not open collator for locale \"%s\": %s", rules + 1, u_errorName(status));
+                   "could not open collator for locale \"%s\": %s", locale, u_errorName(status));
 }
 
 void collator_close(struct collator *c)
 {
-    if (!c->is_shared)
-        ucol_close(c->icu);
+    if (c->icu && !c->is_shared)
+        c->library->ucol_close(c->icu);
     c->icu = NULL;
 }
 
 static uint32_t version_of(const struct collator *c)
 {
     UVersionInfo version;
-    ucol_getVersion(c->icu, version);
+    c->library->ucol_getVersion(c->icu, version);
     return load_le32(version);
 }
 
@@ -98,33 +148,8 @@ uint32_t collator_version(const char *rules)
     return version;
 }
 
-/* Hashes the sort key of a text that has all of Latin, Greek, Cyrillic and general punctuation,
- * a sample of all other scripts, and some contractions. The hash is stored, so the text must never
- * change. */
-static uint32_t compute_sample_hash(const struct collator *c)
-{
-    enum { LAST = 0x2ffff, STEP = 61, UNITS_MAX = 8192 };
-    static const char contractions[] = "ch Ch CH ll aa Aa ae oe ue dz dzs cs gy ny lj nj ng 9 10";
-    UChar *text = mem_alloc(UNITS_MAX * sizeof *text);
-    int32_t n = 0;
-    for (const char *at = contractions; *at; at++)
-        text[n++] = (UChar)*at;
-    for (UChar32 code = 1; code <= LAST; code++) {
-        bool is_common = code < 0x530 || (code >= 0x1e00 && code < 0x2070);
-        if ((is_common || code % STEP == 0) && !U_IS_SURROGATE(code))
-            U16_APPEND_UNSAFE(text, n, code);
-    }
-    int32_t size = ucol_getSortKey(c->icu, text, n, NULL, 0);
-    uint8_t *key = mem_alloc((size_t)size + 1);
-    size = ucol_getSortKey(c->icu, text, n, key, size);
-    uint32_t hash = (uint32_t)hash_bytes(key, (size_t)size, 0);
-    free(key);
-    free(text);
-    return hash ? hash : 1;
-}
-
-/* Returns the sample hash for `rules` from a cache. The hash depends only on the rules and the
- * loaded ICU library, so all nodes and threads of the process share the cache. Each slot holds a
+/* Returns the sample hash for `rules` from a cache. The hash depends only on the rules,
+ * so all nodes and threads of the process share the cache. Each slot holds a
  * tag derived from the rules, and the hash. */
 static uint32_t sample_hash(const struct collator *c, const char *rules)
 {
@@ -136,7 +161,7 @@ static uint32_t sample_hash(const struct collator *c, const char *rules)
         if (slot && slot >> 32 == name >> 32)
             return (uint32_t)slot;
     }
-    uint32_t hash = compute_sample_hash(c);
+    uint32_t hash = icu_library_hash_sample(c->library, c->icu);
     uint64_t at = (name + (atomic_load(&known[name % SLOTS]) != 0)) % SLOTS;
     atomic_store(&known[at], name >> 32 << 32 | hash);
     return hash;
@@ -161,7 +186,7 @@ static struct shared_collator *create_shared(const char *rules)
         return NULL;
     struct shared_collator *shared = mem_alloc(sizeof *shared);
     c.is_shared = true;
-    c.latin = collator_latin_create(c.icu);
+    c.latin = collator_latin_create(&c);
     *shared = (struct shared_collator){c, key_version_of(&c, rules)};
     memcpy(shared->rules, rules, strlen(rules) + 1);
     return shared;
@@ -181,7 +206,7 @@ static const struct shared_collator *find_shared(const char *rules)
             struct shared_collator *made = create_shared(rules);
             if (!made || atomic_compare_exchange_strong(&slots[i], &shared, made))
                 return made;
-            ucol_close(made->collator.icu);
+            made->collator.library->ucol_close(made->collator.icu);
             free((void *)made->collator.latin);
             free(made);
         }
@@ -202,6 +227,9 @@ int collator_open(struct collator *c, const char *rules, struct err *err)
 
 uint64_t collator_key_version(const char *rules)
 {
+    const struct shared_collator *shared = find_shared(rules);
+    if (shared)
+        return shared->key_version;
     struct collator c = {0};
     struct err refused;
     if (collator_open(&c, rules, &refused))
@@ -213,12 +241,24 @@ uint64_t collator_key_version(const char *rules)
 
 static bool is_accepted(uint64_t stored, uint64_t own)
 {
-    return stored == own || stored == (uint32_t)own;
+    return own && (stored == own || stored == (uint32_t)own);
 }
 
 bool collator_accepts(const char *rules, uint64_t key_version)
 {
     return is_accepted(key_version, collator_key_version(rules));
+}
+
+const struct icu_library *collator_find_maker(const char *rules, uint64_t key_version)
+{
+    const struct icu_library *library;
+    char other[COLLATOR_RULES_MAX];
+    for (uint32_t i = 0; (library = icu_library_at(i)); i++) {
+        join_library(rules, length_before_library(rules), library->name, other);
+        if (collator_accepts(other, key_version))
+            return library;
+    }
+    return NULL;
 }
 
 const char *collator_version_text(uint32_t version, struct arena *arena)
@@ -285,7 +325,7 @@ static int put_icu_key(const struct collator *c, const struct bytes_view *text, 
     int rc = units_read(&u, view_data(text), (uint32_t)sorted, err);
     for (int32_t room = 2 * u.n + 32, need = 0; !rc; room = need) {
         buf_reserve(out, (size_t)room);
-        need = ucol_getSortKey(c->icu, u.at, u.n, out->data + out->len, room);
+        need = c->library->ucol_getSortKey(c->icu, u.at, u.n, out->data + out->len, room);
         if (need == 0)
             rc = report(U_INTERNAL_PROGRAM_ERROR, "create a sort key", err);
         if (need <= room) {
@@ -316,10 +356,17 @@ int collator_compare(const char *rules, uint32_t type, const struct bytes_view *
 {
     struct collator c = {0};
     struct buf x = compute_buf(), y = compute_buf();
-    struct err canceled;
-    bool has_failed = collator_open(&c, rules, &canceled) ||
-                      collator_put_key(&c, type, a, &x, &canceled) ||
-                      collator_put_key(&c, type, b, &y, &canceled);
+    struct err err;
+    char of_range[COLLATOR_RULES_MAX];
+    if (!strchr(rules, COLLATOR_LIBRARY_MARK)) {
+        const struct icu_library *library = icu_library_for_ranges();
+        collator_add_library(rules, library ? library->name : "", of_range);
+        rules = of_range;
+    }
+    bool has_failed = collator_open(&c, rules, &err) || collator_put_key(&c, type, a, &x, &err) ||
+                      collator_put_key(&c, type, b, &y, &err);
+    if (has_failed && collator_lacks_library(&err) && task_running())
+        task_cancel(task_running(), err.code, missing_library);
     int order = has_failed ? view_compare(a, b) : key_compare(x.data, x.len, y.data, y.len);
     collator_close(&c);
     buf_done(&x);
@@ -339,6 +386,26 @@ int collator_put_value(const struct collator *c, uint32_t type, const struct byt
     return 0;
 }
 
+/* Opens a collator in the library that has made the keys of `key_version`. */
+static int open_for_keys(struct collator *c, const char *rules, uint64_t key_version,
+                         struct err *err)
+{
+    char other[COLLATOR_RULES_MAX];
+    struct err ignored;
+    if (!collator_open(c, rules, &ignored) && is_accepted(key_version, key_version_of(c, rules)))
+        return 0;
+    collator_close(c);
+    const struct icu_library *maker = collator_find_maker(rules, key_version);
+    if (maker) {
+        join_library(rules, length_before_library(rules), maker->name, other);
+        return collator_open(c, other, err);
+    }
+    read_locale(rules, other);
+    err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "%s for locale \"%s\"", other_keys, other);
+    return err_hint(err, "This node does not have the ICU library of the index. Install that "
+                         "release of ICU, or run cairnctl check.");
+}
+
 int collator_put_stored_key(const char *rules, uint64_t key_version, uint32_t type,
                             const struct bytes_view *text, struct buf *out, struct err *err)
 {
@@ -346,17 +413,9 @@ int collator_put_stored_key(const char *rules, uint64_t key_version, uint32_t ty
     if (shared && is_accepted(key_version, shared->key_version))
         return collator_put_key(&shared->collator, type, text, out, err);
     struct collator c = {0};
-    int rc = collator_open(&c, rules, err);
-    if (rc)
-        return rc;
-    if (is_accepted(key_version, key_version_of(&c, rules))) {
+    int rc = open_for_keys(&c, rules, key_version, err);
+    if (!rc)
         rc = collator_put_key(&c, type, text, out, err);
-    } else {
-        err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
-                "an index was built with another version of the collation for locale \"%s\"",
-                rules + 1);
-        rc = err_hint(err, "Install the same ICU library on all nodes, then REINDEX the table.");
-    }
     collator_close(&c);
     return rc;
 }
@@ -425,8 +484,8 @@ const struct type_module collated_form = {.in = collated_in,
 
 /* ---- case conversion ---- */
 
-static int put_icu_case(const char *rules, enum collator_case to, const struct bytes_view *text,
-                        struct buf *out, struct err *err)
+static int put_icu_case(const struct icu_library *library, const char *rules, enum collator_case to,
+                        const struct bytes_view *text, struct buf *out, struct err *err)
 {
     struct units from, made;
     UErrorCode status = U_ZERO_ERROR;
@@ -437,13 +496,14 @@ static int put_icu_case(const char *rules, enum collator_case to, const struct b
     int rc = units_read(&from, view_data(text), text->len, err);
     units_init(&made, (size_t)from.n * GROWTH_MAX + 1);
     if (!rc && to == COLLATOR_TITLE)
-        made.n = u_strToTitle(made.at, made.capacity, from.at, from.n, NULL, locale, &status);
+        made.n =
+            library->u_strToTitle(made.at, made.capacity, from.at, from.n, NULL, locale, &status);
     else if (!rc && to == COLLATOR_FOLD)
-        made.n = u_strFoldCase(made.at, made.capacity, from.at, from.n,
-                               has_dotless_i ? U_FOLD_CASE_EXCLUDE_SPECIAL_I : U_FOLD_CASE_DEFAULT,
-                               &status);
+        made.n = library->u_strFoldCase(
+            made.at, made.capacity, from.at, from.n,
+            has_dotless_i ? U_FOLD_CASE_EXCLUDE_SPECIAL_I : U_FOLD_CASE_DEFAULT, &status);
     else if (!rc)
-        made.n = (to == COLLATOR_LOWER ? u_strToLower : u_strToUpper)(
+        made.n = (to == COLLATOR_LOWER ? library->u_strToLower : library->u_strToUpper)(
             made.at, made.capacity, from.at, from.n, locale, &status);
     if (!rc && U_SUCCESS(status)) {
         int32_t room = 3 * made.n + 1, len = 0;
@@ -472,8 +532,8 @@ static int put_ascii_case(enum collator_case to, const struct bytes_view *text, 
     return compute_check(1, err);
 }
 
-static int put_simple_case(enum collator_case to, const struct bytes_view *text, struct buf *out,
-                           struct err *err)
+static int put_simple_case(const struct icu_library *library, enum collator_case to,
+                           const struct bytes_view *text, struct buf *out, struct err *err)
 {
     const uint8_t *at = view_data(text), *end = at + text->len;
     bool is_in_word = false;
@@ -481,27 +541,28 @@ static int put_simple_case(enum collator_case to, const struct bytes_view *text,
         UChar32 code = (UChar32)text_decode(at, end, &len);
         bool raises = to == COLLATOR_UPPER || (to == COLLATOR_TITLE && !is_in_word);
         uint8_t bytes[4];
-        is_in_word = u_isUAlphabetic(code) || form_is_digit(*at);
-        code = raises                ? u_toupper(code)
-               : to == COLLATOR_FOLD ? u_foldCase(code, U_FOLD_CASE_DEFAULT)
-                                     : u_tolower(code);
+        is_in_word = library->u_isUAlphabetic(code) || form_is_digit(*at);
+        code = raises                ? library->u_toupper(code)
+               : to == COLLATOR_FOLD ? library->u_foldCase(code, U_FOLD_CASE_DEFAULT)
+                                     : library->u_tolower(code);
         buf_put(out, bytes, text_encode((uint32_t)code, bytes));
     }
     return compute_check(1, err);
 }
 
 /* The built-in provider takes every run of letters and digits for a word, unlike ICU. */
-static int put_full_title(const struct bytes_view *text, struct buf *out, struct err *err)
+static int put_full_title(const struct icu_library *library, const struct bytes_view *text,
+                          struct buf *out, struct err *err)
 {
     const uint8_t *start = view_data(text), *end = start + text->len;
     uint32_t len, count = 0;
     for (const uint8_t *at = start; at < end && !compute_byte(count++);) {
         UChar32 code = (UChar32)text_decode(at, end, &len);
         at += len;
-        if (at < end && (u_isUAlphabetic(code) || u_isdigit(code)))
+        if (at < end && (library->u_isUAlphabetic(code) || library->u_isdigit(code)))
             continue;
         struct bytes_view word = view_of(start, (uint32_t)(at - start));
-        if (put_icu_case("lund", COLLATOR_TITLE, &word, out, err))
+        if (put_icu_case(library, "lund", COLLATOR_TITLE, &word, out, err))
             return err->code;
         start = at;
     }
@@ -524,13 +585,16 @@ static bool maps_as_ascii(const char *rules, enum collator_case to, const struct
 int collator_put_case(const char *rules, enum collator_case to, const struct bytes_view *text,
                       struct buf *out, struct err *err)
 {
-    if (strcmp(rules, COLLATOR_ASCII) == 0 || maps_as_ascii(rules, to, text))
+    if (rules[0] == COLLATOR_ASCII[0] || maps_as_ascii(rules, to, text))
         return put_ascii_case(to, text, out, err);
-    if (strcmp(rules, COLLATOR_SIMPLE) == 0)
-        return put_simple_case(to, text, out, err);
-    if (strcmp(rules, COLLATOR_FULL) == 0) {
+    const struct icu_library *library;
+    if (collator_find_library(rules, &library, err))
+        return err->code;
+    if (rules[0] == COLLATOR_SIMPLE[0])
+        return put_simple_case(library, to, text, out, err);
+    if (rules[0] == COLLATOR_FULL[0]) {
         if (to == COLLATOR_TITLE)
-            return put_full_title(text, out, err);
+            return put_full_title(library, text, out, err);
         rules = "lund";
     }
     const uint8_t *at = view_data(text);
@@ -540,11 +604,11 @@ int collator_put_case(const char *rules, enum collator_case to, const struct byt
         const uint8_t *space = memrchr(at + 1, ' ', COLLATOR_TEXT_MAX);
         size_t len = space ? (size_t)(space - at) : utf8_cut(at, left, COLLATOR_TEXT_MAX);
         struct bytes_view piece = view_of(at, (uint32_t)len);
-        if (put_icu_case(rules, to, &piece, out, err))
+        if (put_icu_case(library, rules, to, &piece, out, err))
             return err->code;
         at += piece.len;
         left -= piece.len;
     }
     struct bytes_view rest = view_of(at, left);
-    return put_icu_case(rules, to, &rest, out, err);
+    return put_icu_case(library, rules, to, &rest, out, err);
 }

@@ -16,7 +16,9 @@
  *
  * A collation's "rules" string is all that a node needs to build such values, and it is included in
  * plans. It is 'd' (deterministic) or 'n' (nondeterministic) followed by the ICU locale name.
- * A line feed and tailoring rules in ICU's syntax may follow.
+ * A line feed and tailoring rules in ICU's syntax may follow. The rules in a plan end with
+ * COLLATOR_LIBRARY_MARK and the name of an ICU library (icu_library.h). Other rules stand for the
+ * system's library.
  *
  * The rules of a database's locale start with 'l'. They are deterministic, have no limit on the
  * length of a text, and also order citext and the values that contain text (collator_nested.h).
@@ -28,9 +30,13 @@
 
 /* ICU cannot be interrupted within one text, so texts longer than COLLATOR_TEXT_MAX fail with
  * program_limit_exceeded (54000). */
-enum { COLLATOR_TEXT_MAX = 4 << 20, COLLATOR_RULES_MAX = 256 };
+enum { COLLATOR_TEXT_MAX = 4 << 20 };
+/* The sizes of rules without and with the name of a library. */
+enum { COLLATOR_DEFINITION_MAX = 256, COLLATOR_RULES_MAX = 280 };
+enum { COLLATOR_LIBRARY_MARK = 0x1f };
 
 struct collator {
+    const struct icu_library *library;
     struct UCollator *icu;
     bool is_deterministic;
     bool is_of_database;
@@ -39,7 +45,18 @@ struct collator {
     const char *fields; /* The collations of a row's fields (collator_nested.h), or NULL. */
 };
 
-/* Opens a collator for `rules`. Fails with invalid_parameter_value (22023) if ICU rejects them. */
+/* Writes `rules` with the name of a library, or with that of the system's if `name` is NULL. `out`
+ * may be `rules`. */
+void collator_add_library(const char *rules, const char *name, char out[COLLATOR_RULES_MAX]);
+/* Finds the library that `rules` name. Fails with object_not_in_prerequisite_state (55000) if it is
+ * not loaded. */
+MUST_CHECK int collator_find_library(const char *rules, const struct icu_library **out,
+                                     struct err *err);
+/* Returns true if a missing library has caused the error, so that another node may succeed. */
+bool collator_lacks_library(const struct err *err);
+
+/* Opens a collator for `rules`. Fails as collator_find_library does, and with
+ * invalid_parameter_value (22023) if ICU rejects the rules. */
 int collator_open(struct collator *c, const char *rules, struct err *err) MUST_CHECK;
 void collator_close(struct collator *c);
 /* Returns the collator version that ICU reports for these rules, or 0 if ICU rejects them. */
@@ -49,18 +66,21 @@ uint32_t collator_version(const char *rules);
  * of a fixed text, because ICU has changed its order without changing the version (from 72 to 73).
  */
 uint64_t collator_key_version(const char *rules);
-/* Returns true if this process can search and extend an index whose keys were stored under
+/* Returns true if these rules give the sort keys that an index has stored under
  * `key_version`. Earlier releases recorded no hash, so for their keys only the version is compared.
  */
 bool collator_accepts(const char *rules, uint64_t key_version);
+/* Returns any loaded library under which collator_accepts holds, or NULL. */
+const struct icu_library *collator_find_maker(const char *rules, uint64_t key_version);
 /* Formats a collator version as in pg_collation.collversion, for example "153.120". */
 const char *collator_version_text(uint32_t version, struct arena *arena);
 
 /* Appends the collation key of a text value to `out`. Trailing spaces of char(n) are ignored. */
 int collator_put_key(const struct collator *c, uint32_t type, const struct bytes_view *text,
                      struct buf *out, struct err *err) MUST_CHECK;
-/* Compares two values by their keys under a database's rules. The result has no meaning if the
- * statement is canceled meanwhile. */
+/* Compares two values by their keys under a database's rules. Rules without a library are those of
+ * a range (icu_library_for_ranges). If the library is missing or the statement is canceled, the
+ * result has no meaning, and the next compute_check fails. */
 int collator_compare(const char *rules, uint32_t type, const struct bytes_view *a,
                      const struct bytes_view *b);
 /* Appends the complete TYPE_COLLATED value for a text to `out`. */
@@ -71,7 +91,7 @@ struct bytes_view collated_text(const struct bytes_view *value);
 /* Returns the key of a TYPE_COLLATED value, without allocating. */
 struct bytes_view collated_key(const struct bytes_view *value);
 /* Appends the collation key for an index entry. Fails with object_not_in_prerequisite_state (55000)
- * unless collator_accepts(rules, key_version). */
+ * if no loaded library makes the keys of `key_version`. */
 int collator_put_stored_key(const char *rules, uint64_t key_version, uint32_t type,
                             const struct bytes_view *text, struct buf *out,
                             struct err *err) MUST_CHECK;

@@ -3,10 +3,10 @@
 
 #include <stdlib.h>
 #include <string.h>
-#include <unicode/ucol.h>
-#include <unicode/uset.h>
 
 #include "base/mem.h"
+#include "types/type/collator.h"
+#include "types/type/icu_library.h"
 #include "types/type/scalar/text.h"
 
 enum {
@@ -128,11 +128,11 @@ static int read_level(const uint8_t **at, int span, uint8_t weights[WEIGHTS_MAX]
     return count;
 }
 
-static struct entry read_entry(const UCollator *icu, UChar code)
+static struct entry read_entry(const struct collator *c, UChar code)
 {
     uint8_t key[KEY_GROWTH_MAX + SEPARATOR_COUNT + 1] = {0};
     struct entry e = {0};
-    if (ucol_getSortKey(icu, &code, 1, key, sizeof key - 1) >= (int32_t)sizeof key)
+    if (c->library->ucol_getSortKey(c->icu, &code, 1, key, sizeof key - 1) >= (int32_t)sizeof key)
         return e;
     const uint8_t *at = key;
     while (*at > 1 && e.primary_len < PRIMARY_BYTES_MAX)
@@ -147,8 +147,8 @@ static struct entry read_entry(const UCollator *icu, UChar code)
 }
 
 /* Compares the keys of a text that has `code` three times, among runs of `gap` digits. */
-static bool agrees_with_icu(const struct collator_latin *table, const UCollator *icu, UChar code,
-                            int32_t gap)
+static bool agrees_with_icu(const struct collator_latin *table, const struct collator *c,
+                            UChar code, int32_t gap)
 {
     UChar units[TEXT_BYTES_MAX];
     uint8_t text[TEXT_BYTES_MAX], wanted[2 * TEXT_BYTES_MAX];
@@ -158,7 +158,7 @@ static bool agrees_with_icu(const struct collator_latin *table, const UCollator 
         units[i] = i == gap || i == gap + 1 || i == 2 * gap + 2 ? code : '0';
         len += (uint32_t)text_encode(units[i], text + len);
     }
-    size_t size = (size_t)ucol_getSortKey(icu, units, count, wanted, sizeof wanted);
+    size_t size = (size_t)c->library->ucol_getSortKey(c->icu, units, count, wanted, sizeof wanted);
     struct buf key = {0};
     bool agrees = collator_latin_put_key(table, text, len, &key) && key.len == size &&
                   size <= sizeof wanted && memcmp(buf_text(&key), wanted, size) == 0;
@@ -166,48 +166,51 @@ static bool agrees_with_icu(const struct collator_latin *table, const UCollator 
     return agrees;
 }
 
-static bool omit_contractions(struct collator_latin *table, const UCollator *icu)
+static bool omit_contractions(struct collator_latin *table, const struct collator *c)
 {
     UErrorCode status = U_ZERO_ERROR;
-    USet *all = uset_openEmpty();
-    ucol_getContractionsAndExpansions(icu, all, NULL, true, &status);
-    for (int32_t i = 0; U_SUCCESS(status) && i < uset_getItemCount(all); i++) {
+    USet *all = c->library->uset_openEmpty();
+    c->library->ucol_getContractionsAndExpansions(c->icu, all, NULL, true, &status);
+    for (int32_t i = 0; U_SUCCESS(status) && i < c->library->uset_getItemCount(all); i++) {
         UChar units[TEXT_BYTES_MAX];
         UChar32 first, last;
-        int32_t len = uset_getItem(all, i, &first, &last, units, TEXT_BYTES_MAX, &status), at = 0;
+        int32_t len =
+                    c->library->uset_getItem(all, i, &first, &last, units, TEXT_BYTES_MAX, &status),
+                at = 0;
         while (U_SUCCESS(status) && at < len && units[at] < CHAR_COUNT)
             at++;
         if (at && at == len)
             table->entries[units[at - 1]].kind = ENTRY_ABSENT;
     }
-    uset_close(all);
+    c->library->uset_close(all);
     return U_SUCCESS(status);
 }
 
-static bool has_default_options(const UCollator *icu)
+static bool has_default_options(const struct collator *c)
 {
     static const UColAttribute switches[] = {UCOL_FRENCH_COLLATION, UCOL_CASE_FIRST,
                                              UCOL_CASE_LEVEL, UCOL_NUMERIC_COLLATION};
     UErrorCode status = U_ZERO_ERROR;
     for (size_t i = 0; i < sizeof switches / sizeof *switches; i++)
-        if (ucol_getAttribute(icu, switches[i], &status) != UCOL_OFF)
+        if (c->library->ucol_getAttribute(c->icu, switches[i], &status) != UCOL_OFF)
             return false;
-    return ucol_getStrength(icu) == UCOL_TERTIARY &&
-           ucol_getAttribute(icu, UCOL_ALTERNATE_HANDLING, &status) == UCOL_NON_IGNORABLE;
+    return c->library->ucol_getStrength(c->icu) == UCOL_TERTIARY &&
+           c->library->ucol_getAttribute(c->icu, UCOL_ALTERNATE_HANDLING, &status) ==
+               UCOL_NON_IGNORABLE;
 }
 
-struct collator_latin *collator_latin_create(const struct UCollator *icu)
+struct collator_latin *collator_latin_create(const struct collator *c)
 {
-    if (!has_default_options(icu))
+    if (!has_default_options(c))
         return NULL;
     struct collator_latin *table = mem_zalloc(1, sizeof *table);
     for (int code = 1; code < CHAR_COUNT; code++)
-        table->entries[code] = read_entry(icu, (UChar)code);
+        table->entries[code] = read_entry(c, (UChar)code);
     for (int code = 1; code < CHAR_COUNT; code++)
-        if (!agrees_with_icu(table, icu, (UChar)code, 0) ||
-            !agrees_with_icu(table, icu, (UChar)code, TERTIARY_SPAN + 2))
+        if (!agrees_with_icu(table, c, (UChar)code, 0) ||
+            !agrees_with_icu(table, c, (UChar)code, TERTIARY_SPAN + 2))
             table->entries[code].kind = ENTRY_ABSENT;
-    if (omit_contractions(table, icu))
+    if (omit_contractions(table, c))
         return table;
     free(table);
     return NULL;

@@ -14,12 +14,12 @@
 
 #include "base/buf.h"
 
-struct UCollator;
+struct collator;
 struct collator_latin;
 
 /* Returns a table that the caller frees with free(), or NULL if the collator has options under
  * which keys have another form. This takes some milliseconds. */
-struct collator_latin *collator_latin_create(const struct UCollator *icu);
+struct collator_latin *collator_latin_create(const struct collator *c);
 /* Appends the sort key of a text, and reserves `len` more bytes. Returns false and appends nothing
  * if the text is long or has a character that the table lacks. */
 bool collator_latin_put_key(const struct collator_latin *table, const uint8_t *text, uint32_t len,

@@ -2,10 +2,10 @@
 #include "types/type/collator_order.h"
 
 #include <string.h>
-#include <unicode/ucol.h>
 
 #include "base/encoding/key.h"
 #include "base/runtime/compute.h"
+#include "types/type/icu_library.h"
 
 /* ICU's comparison can contradict its keys if a locale moves digits or symbols among the scripts,
  * or if it orders digits as numbers. */
@@ -13,9 +13,11 @@ static bool needs_keys(const struct collator *c)
 {
     enum { CODES_MAX = 16 };
     UErrorCode status = U_ZERO_ERROR;
-    int32_t codes[CODES_MAX], count = ucol_getReorderCodes(c->icu, codes, CODES_MAX, &status);
+    int32_t codes[CODES_MAX],
+        count = c->library->ucol_getReorderCodes(c->icu, codes, CODES_MAX, &status);
     bool reorders =
-        ucol_getAttribute(c->icu, UCOL_NUMERIC_COLLATION, &status) == UCOL_ON || U_FAILURE(status);
+        c->library->ucol_getAttribute(c->icu, UCOL_NUMERIC_COLLATION, &status) == UCOL_ON ||
+        U_FAILURE(status);
     for (int32_t i = 0; !reorders && i < count; i++)
         reorders = codes[i] >= UCOL_REORDER_CODE_FIRST;
     return reorders;
@@ -37,13 +39,12 @@ int collator_order_open(struct collator_order *order, const struct bytes_view *r
         return err->code;
     order->needs_keys = needs_keys(&order->exact);
     UErrorCode status = U_ZERO_ERROR;
-#if U_ICU_VERSION_MAJOR_NUM >= 71
-    order->primary.icu = ucol_clone(order->exact.icu, &status);
-#else
-    order->primary.icu = ucol_safeClone(order->exact.icu, NULL, NULL, &status);
-#endif
-    ucol_setAttribute(order->primary.icu, UCOL_STRENGTH, UCOL_PRIMARY, &status);
-    ucol_setAttribute(order->primary.icu, UCOL_CASE_LEVEL, UCOL_OFF, &status);
+    const struct icu_library *library = order->primary.library = order->exact.library;
+    order->primary.icu = library->clone
+                             ? library->clone(order->exact.icu, &status)
+                             : library->safe_clone(order->exact.icu, NULL, NULL, &status);
+    library->ucol_setAttribute(order->primary.icu, UCOL_STRENGTH, UCOL_PRIMARY, &status);
+    library->ucol_setAttribute(order->primary.icu, UCOL_CASE_LEVEL, UCOL_OFF, &status);
     return bug_if(U_FAILURE(status), err) ? (int)err->code : 0;
 }
 
@@ -73,8 +74,8 @@ int collator_order_guess(const struct collator *c, const struct bytes_view *a,
                          const struct bytes_view *b)
 {
     UErrorCode status = U_ZERO_ERROR;
-    return ucol_strcollUTF8(c->icu, (const char *)view_data(a), (int32_t)a->len,
-                            (const char *)view_data(b), (int32_t)b->len, &status);
+    return c->library->ucol_strcollUTF8(c->icu, (const char *)view_data(a), (int32_t)a->len,
+                                        (const char *)view_data(b), (int32_t)b->len, &status);
 }
 
 int collator_order_compare(const struct collator_order *order, const struct bytes_view *a,
@@ -82,8 +83,9 @@ int collator_order_compare(const struct collator_order *order, const struct byte
 {
     if (!order->needs_keys && a->len <= COLLATOR_TEXT_MAX && b->len <= COLLATOR_TEXT_MAX) {
         UErrorCode status = U_ZERO_ERROR;
-        *out = ucol_strcollUTF8(order->primary.icu, (const char *)view_data(a), (int32_t)a->len,
-                                (const char *)view_data(b), (int32_t)b->len, &status);
+        *out = order->primary.library->ucol_strcollUTF8(
+            order->primary.icu, (const char *)view_data(a), (int32_t)a->len,
+            (const char *)view_data(b), (int32_t)b->len, &status);
         if (U_SUCCESS(status) && (*out || view_equal(a, b)))
             return compute_check(1 + (a->len + b->len) / 64, err);
     }

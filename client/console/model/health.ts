@@ -38,7 +38,8 @@ function nameNodes(nodes: ClusterNode[], singular: string, several: string): str
 }
 
 function isRefusing({ status }: ClusterNode): boolean {
-  return status?.troubles.some(({ kind }) => kind !== "damage" && kind !== "draining") ?? false;
+  const partial = ["damage", "draining", "icu"];
+  return status?.troubles.some(({ kind }) => !partial.includes(kind)) ?? false;
 }
 
 function findCause({ nodes, groups }: Cluster): string | undefined {

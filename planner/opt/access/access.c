@@ -60,12 +60,22 @@ static bool is_part(const struct rel *rel, const struct access *a, uint32_t k, c
     return a->trees && expr_equal(e, expr_bare(a->trees->keys[k]));
 }
 
+/* The keys of an earlier ICU library may have another order than the collation has now. */
+static bool has_collation(const struct access *a, uint32_t k, uint32_t collation)
+{
+    char rules[COLLATOR_RULES_MAX];
+    if (!collation || collation != a->parts[k].collation)
+        return collation == a->parts[k].collation;
+    collation_rules(a->view, collation, rules);
+    return collator_accepts(rules, a->parts[k].sort_version);
+}
+
 /* Sort keys serve their own collation, and the equality of bytes where that is the same. */
 static bool bounds_part(const struct rel *rel, const struct access *a, uint32_t k,
                         const struct bound *b)
 {
     return is_part(rel, a, k, b->subject) &&
-           (b->collation == a->parts[k].collation ||
+           (has_collation(a, k, b->collation) ||
             (!b->collation && b->op == STRATEGY_EQ &&
              (!collation_is_nondeterministic(a->view, a->parts[k].collation) ||
               !(b->value || b->values))));
@@ -78,7 +88,7 @@ static bool orders_part(const struct rel *rel, const struct access *a, uint32_t 
 {
     uint32_t collation;
     e = collate_peel(e, &collation);
-    return is_part(rel, a, k, e) && collation == a->parts[k].collation &&
+    return is_part(rel, a, k, e) && has_collation(a, k, collation) &&
            (collation ? (e->type != TYPE_BPCHAR || collation == COLLATION_DATABASE) &&
                             !collation_is_nondeterministic(a->view, collation)
                       : a->parts[k].attnum || !a->parts[k].opaque);

@@ -100,7 +100,7 @@ static const struct expr *peel_case(struct planner *p, const struct expr *term, 
     const struct bytes_view *text = &e->args[1]->value.u.bytes;
     const char *rules = arena_strndup(p->arena, (const char *)view_data(text), text->len);
     bool agrees =
-        strcmp(rules, COLLATOR_ASCII) == 0 || strcmp(rules, COLLATOR_SIMPLE) == 0 ||
+        rules[0] == COLLATOR_ASCII[0] || rules[0] == COLLATOR_SIMPLE[0] ||
         (is_ascii_constant(term->args[1]) && !strcasestr(rules, "tr") && !strcasestr(rules, "az"));
     return agrees ? e->args[0] : e;
 }

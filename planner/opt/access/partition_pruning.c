@@ -97,8 +97,9 @@ static bool has_locale_ranges(const struct level *l)
 /* Returns the rules by which the bounds are sorted for a binary search, or NULL for their bytes. */
 static const char *find_bound_rules(const struct level *l)
 {
+    const struct catalog_view *view = l->p->b->view;
     return collator_takes(l->key[0]->type) && has_locale_ranges(l)
-               ? database_locale_of(l->p->b->view).rules.order
+               ? collation_add_library(view, database_locale_of(view).rules.order, l->p->arena)
                : NULL;
 }
 
@@ -461,8 +462,10 @@ static bool find_candidates(struct level *l)
 {
     const struct catalog_view *view = l->p->b->view;
     struct planner_pruning *pruning = l->p->opt->pruning;
-    const struct partition_index *index =
-        partition_index_of(view, l->p->opt->env, l->table, l->key[0]->type, find_bound_rules(l));
+    const char *rules = find_bound_rules(l);
+    const struct partition_index *index = NULL;
+    if (!rules || collator_key_version(rules)) /* Without ICU, a wrong order would be cached. */
+        index = partition_index_of(view, l->p->opt->env, l->table, l->key[0]->type, rules);
     bool is_hash = partition_kind(&l->table->relation->partition_key) == PARTITION_HASH;
     if (index && pruning)
         pruning->n_partitions += index->n_partitions;

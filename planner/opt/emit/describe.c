@@ -13,6 +13,7 @@
 #include "planner/opt/emit/emit_index.h"
 #include "planner/opt/emit/range_join.h"
 #include "types/type/collator_tag.h"
+#include "types/type/icu_library.h"
 
 /* ---- expressions ---- */
 
@@ -57,6 +58,9 @@ static void remove_tags(struct buf *text)
             text->data[kept++] = text->data[at++];
     }
     text->len = kept;
+    const char *start = buf_text(text), *mark = strrchr(start, COLLATOR_LIBRARY_MARK);
+    if (mark && icu_library_is_name(mark + 1))
+        text->len = (size_t)(mark - start);
 }
 
 static void print_const(struct planner *p, const struct expr *e, struct buf *out)

@@ -2,12 +2,30 @@
 #include "planner/catalog/catalog_cast.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/collation.h"
+#include "planner/catalog/database.h"
 #include "server/sql/check/check_int.h"
 #include "server/sql/ddl/type/ddl_type.h"
 #include "server/sql/ddl/type/ddl_type_repair.h"
+#include "types/type/icu_library.h"
 #include "types/type/module/range.h"
 
 static const char repair_types[] = "SELECT cairn_repair_types();";
+
+/* Returns false if the database's ICU library is missing. */
+static bool check_library(struct check *c)
+{
+    const struct cat_object *database = catalog_view_object(c->d.view, c->d.view->db_oid);
+    const char *library = database_locale_get(database).library;
+    if (!library || icu_library_find(library))
+        return true;
+    const char *name = check_quote(c, database->name);
+    const char *what = arena_printf(c->d.arena, "database %s uses ICU library %s, which is missing",
+                                    name, library);
+    const char *repair =
+        arena_printf(c->d.arena, "ALTER DATABASE %s REFRESH COLLATION VERSION;", name);
+    check_add_finding(c, (struct finding){"collation", database->name, what, repair});
+    return false;
+}
 
 static void check_collation(struct check *c, const struct cat_object *obj)
 {
@@ -65,7 +83,8 @@ static void check_class(struct check *c, uint32_t class_oid,
 
 void check_types(struct check *c)
 {
-    check_class(c, CLASS_COLLATION, check_collation);
+    if (check_library(c))
+        check_class(c, CLASS_COLLATION, check_collation);
     check_class(c, CLASS_TYPE, check_type);
     check_class(c, CLASS_CAST, check_cast);
 }

@@ -167,12 +167,13 @@ static bool admit_index(struct check *c, const struct cat_index *x)
                           "it needs a REINDEX");
         return false;
     }
-    if (ddl_compare_stamps(c->d.view, x) != KEY_STAMP_OTHER)
+    enum key_stamp stamp = ddl_compare_stamps(c->d.view, x);
+    if (stamp < KEY_STAMP_EARLIER)
         return true;
     const char *what = arena_printf(c->d.arena, "index %s was built with another version of ICU",
                                     check_quote(c, x->name));
     check_add_finding(c, (struct finding){"collation", x->name, what, reindex_command(c, x)});
-    return false;
+    return stamp == KEY_STAMP_EARLIER;
 }
 
 static int report_progress(void *c, const struct table_verification *so_far, struct err *err)

@@ -6,7 +6,11 @@
 
 #include "base/cluster_version.h"
 #include "planner/catalog/database.h"
+#include "server/sql/ddl/common/ddl_collation_use.h"
+#include "server/sql/ddl/ddl_icu_move.h"
+#include "server/sql/icu/icu_need.h"
 #include "storage/tablet/store.h"
+#include "types/type/icu_library.h"
 
 enum { LOCALE, COLLATE, CTYPE, PROVIDER, ICU_LOCALE, BUILTIN_LOCALE, RULES, VERSION, OPTION_COUNT };
 
@@ -48,7 +52,7 @@ static const char *read_libc(struct request *r, int option, const char *inherite
 static void add_tailoring(struct request *r, const char *tailoring)
 {
     const char *rules = arena_printf(r->arena, "%s\n%s", r->locale.rules.order, tailoring);
-    if (strlen(rules) >= COLLATOR_RULES_MAX)
+    if (strlen(rules) >= COLLATOR_DEFINITION_MAX)
         r->obstacle = "the ICU rules are too long";
     else if (!collator_version(rules))
         r->obstacle = "the ICU rules are not valid";
@@ -127,6 +131,10 @@ void ddl_database_locale_apply(struct ddl *d, struct cat_object *database,
         r.obstacle = "a template that has tables determines the locale; use TEMPLATE template0";
     else if (differs && !may_store)
         r.obstacle = "a database can have a locale only after the upgrade has been finalized";
+    if (!r.obstacle && !r.locale.library && database_locale_uses_icu(&r.locale) &&
+        !(template && has_tables(d, template)))
+        r.locale.library =
+            ddl_offer_library(d, icu_need_choose_library(d->task, d->view->catalog, 0));
     if (r.values[VERSION])
         r.locale.version = r.values[VERSION];
     else if (differs || !r.locale.version)
@@ -143,15 +151,32 @@ void ddl_database_locale_apply(struct ddl *d, struct cat_object *database,
 int ddl_database_locale_refresh(struct ddl *d, const struct cat_object *database, struct err *err)
 {
     struct database_locale locale = database_locale_get(database);
+    bool moves = locale.library && strcmp(locale.library, icu_library_system()->name) != 0;
+    if (moves)
+        locale.library = icu_library_system()->name;
     const char *actual = database_locale_actual_version(&locale, d->arena);
     const char *from = locale.version ? locale.version : "none", *to = actual ? actual : "none";
-    if (strcmp(from, to) == 0) {
+    if (strcmp(from, to) != 0) {
+        session_notice(d->s, "NOTICE", ERR_OK, "changing version from %s to %s", from, to);
+    } else if (!moves) {
         session_notice(d->s, "NOTICE", ERR_OK, "version has not changed");
         return 0;
     }
-    session_notice(d->s, "NOTICE", ERR_OK, "changing version from %s to %s", from, to);
     struct cat_object *copy = cat_object_copy(database);
     locale.version = actual;
+    database_locale_set(copy, &locale);
+    return moves ? ddl_icu_move(d, database, copy, err) : ddl_put(d, database, copy, err);
+}
+
+int ddl_database_locale_record_library(struct ddl *d, const char *library, struct err *err)
+{
+    int rc = ddl_own(d, d->view->db_oid, err);
+    const struct cat_object *database = catalog_view_object(d->view, d->view->db_oid);
+    struct database_locale locale = database_locale_get(database);
+    if (rc || !database || locale.library)
+        return rc;
+    struct cat_object *copy = cat_object_copy(database);
+    locale.library = library;
     database_locale_set(copy, &locale);
     return ddl_put(d, database, copy, err);
 }

@@ -11,8 +11,12 @@
 void ddl_database_locale_apply(struct ddl *d, struct cat_object *database,
                                const struct cat_object *template, const struct ast_list *options,
                                struct unused_options *unused);
-/* Executes ALTER DATABASE ... REFRESH COLLATION VERSION. Indexes keep their own versions. */
+/* Executes ALTER DATABASE ... REFRESH COLLATION VERSION, which also moves the database to the ICU
+ * library of this node's system. Indexes keep their own versions. */
 MUST_CHECK int ddl_database_locale_refresh(struct ddl *d, const struct cat_object *database,
                                            struct err *err);
+/* Records the ICU library of the current database, unless it has one. */
+MUST_CHECK int ddl_database_locale_record_library(struct ddl *d, const char *library,
+                                                  struct err *err);
 
 #endif

@@ -18,6 +18,7 @@
 #include "server/sql/sequence/sequence.h"
 #include "storage/kv_savepoint.h"
 #include "storage/tablet/store.h"
+#include "types/type/collator.h"
 
 enum { PROXIES_MAX = 256, CLOSED_PROXIES_MAX = 64, RETIRED_SLOTS_MAX = 4096 };
 /* A ticket expires long before the record of its abort does (transactions.md, X5). */
@@ -327,7 +328,7 @@ static uint8_t status_of(const struct proxy *p)
     if (session_must_return(p->s))
         return FORWARD_NEEDS_ORIGIN;
     if (p->is_closing || code == ERR_ADMIN_SHUTDOWN || code == ERR_CANNOT_CONNECT_NOW ||
-        code == ERR_SYSTEM_ERROR || code == ERR_OUT_OF_MEMORY)
+        code == ERR_SYSTEM_ERROR || code == ERR_OUT_OF_MEMORY || collator_lacks_library(&p->error))
         return FORWARD_DECLINED;
     return p->is_returned ? FORWARD_RETURNED : FORWARD_FAILED;
 }

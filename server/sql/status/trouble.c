@@ -6,6 +6,7 @@
 
 #include "base/runtime/hlc.h"
 #include "server/sql/catalog/node_catalog.h"
+#include "server/sql/icu/icu_need.h"
 #include "server/sql/login/login.h"
 #include "server/sql/status/backup_status.h"
 #include "server/sql/status/replication_status.h"
@@ -24,8 +25,8 @@ const char *trouble_name(enum trouble_kind kind)
 {
     static const char *const names[TROUBLE_KINDS] = {
         "waiting",  "starting", "majority",   "clock",    "disk_full",   "damage", "joining",
-        "draining", "claimed",  "disk_stall", "disk_low", "clock_drift", "lag", "certificate",
-        "backup", "write_stall", "replication"};
+        "draining", "claimed",  "disk_stall", "icu", "disk_low", "clock_drift", "lag",
+        "certificate", "backup", "write_stall", "replication"};
     return names[kind];
 }
 
@@ -257,6 +258,16 @@ static void list_replicas(struct task *task, struct sql_node *node, struct troub
     list_damage(task, node, t);
 }
 
+static void list_icu(struct task *task, struct sql_node *node, struct troubles *t)
+{
+    char text[sizeof t->list->text];
+    uint64_t number;
+    struct catalog *catalog = node_catalog_get(node->catalog, &number);
+    if (icu_need_describe_unmet(task, catalog, text, sizeof text))
+        snprintf(add(t, TROUBLE_ICU)->text, sizeof text, "%s", text);
+    catalog_unref(catalog);
+}
+
 static void list_backups(struct sql_node *node, struct troubles *t)
 {
     char text[sizeof t->list->text];
@@ -293,6 +304,7 @@ size_t trouble_list(struct task *task, struct sql_node *node, struct arena *aren
             snprintf(add(&t, TROUBLE_WRITE_STALL)->text, sizeof t.list->text,
                      "writes are slowed down because flushes or compactions are behind");
         if (atomic_load(&node->accepting)) {
+            list_icu(task, node, &t);
             list_replicas(task, node, &t);
             list_backups(node, &t);
             list_replication(node, &t);

@@ -13,6 +13,7 @@
  *     draining    it is drained or leaves: it serves, but clients should go elsewhere
  *     claimed     it is a cluster of its own at the address of another cluster's node
  *     disk_stall  the log waits for its disk: the node has fallen silent, and others lead
+ *     icu         an ICU library is missing: the node serves the statements that do not need it
  *
  * Warnings tell of trouble to come. The node is ready and healthy with them.
  *
@@ -40,6 +41,7 @@ enum trouble_kind {
     TROUBLE_DRAINING,
     TROUBLE_CLAIMED,
     TROUBLE_DISK_STALL,
+    TROUBLE_ICU,
     TROUBLE_DISK_LOW, /* the first of the warnings */
     TROUBLE_CLOCK_DRIFT,
     TROUBLE_LAG,

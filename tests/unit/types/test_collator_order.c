@@ -111,7 +111,7 @@ static void latin_keys_equal_those_of_icu(void **state)
     for (size_t i = 0; i < sizeof locales / sizeof *locales; i++) {
         struct collator c;
         assert_int_equal(collator_open(&c, locales[i], &err), 0);
-        struct collator plain = {.icu = c.icu};
+        struct collator plain = {.library = c.library, .icu = c.icu};
         int built = 0;
         for (int round = 0; c.latin && round < 10000; round++) {
             buf_reset(&text);

@@ -4,6 +4,7 @@
 
 #include "base/runtime/compute.h"
 #include "types/func/json/json_path.h"
+#include "types/type/collator_tag.h"
 #include "types/type/datetime/datetime.h"
 #include "types/type/numeric/numeric.h"
 #include "types/type/scalar/scalar_io.h"
@@ -258,11 +259,17 @@ static int match_regex(struct path_search *s, const struct path_node *node, stru
                          ? REGEX_LITERAL
                          : REGEX_ARE | (has_flag(node, 's') ? 0 : REGEX_LINE_STOPS) |
                                (has_flag(node, 'm') ? REGEX_LINE_EDGES : 0);
-    flags |= (uint32_t)s->path->letters << REGEX_LETTERS_SHIFT;
-    int rc = *re ? 0
-                 : regex_open((const uint8_t *)node->text, node->len,
-                              flags | (has_flag(node, 'i') ? REGEX_ICASE : 0), s->arena->account,
-                              re, s->err);
+    int rc = 0;
+    if (!*re) {
+        struct buf pattern = {0};
+        if (s->path->letters)
+            collator_tag_put(&pattern, s->path->letters);
+        buf_put(&pattern, node->text, node->len);
+        rc = regex_open((const uint8_t *)buf_text(&pattern), pattern.len,
+                        flags | (has_flag(node, 'i') ? REGEX_ICASE : 0), s->arena->account, re,
+                        s->err);
+        buf_done(&pattern);
+    }
     return rc ? rc : regex_find(*re, text.at, text.len, 0, NULL, 0, found, s->err);
 }
 

@@ -3,12 +3,11 @@
  *
  * Equal strings can differ in length, so a search compares substrings of every length up to a
  * horizon. It can be canceled after each comparison. */
-#include <unicode/ucol.h>
-#include <unicode/uiter.h>
 
 #include "base/config/optimization.h"
 #include "types/func/kern_row.h"
 #include "types/func/string/kern_collate.h"
+#include "types/type/icu_library.h"
 #include "types/type/scalar/text.h"
 
 enum { ARG_TEXT, ARG_RULES, ARG_PATTERN, ARG_EXTRA };
@@ -51,8 +50,9 @@ static bool is_equal(const struct search *s, uint32_t from, uint32_t to, const u
 {
     UErrorCode status = U_ZERO_ERROR;
     compute_tick(COMPUTE_BYTES(len));
-    return ucol_strcollUTF8(s->collator->icu, (const char *)s->text + from, (int32_t)(to - from),
-                            (const char *)other, (int32_t)len, &status) == UCOL_EQUAL;
+    return s->collator->library->ucol_strcollUTF8(s->collator->icu, (const char *)s->text + from,
+                                                  (int32_t)(to - from), (const char *)other,
+                                                  (int32_t)len, &status) == UCOL_EQUAL;
 }
 
 /* ---- the horizon ---- */
@@ -67,10 +67,10 @@ static size_t measure_primary(const struct search *s, const uint8_t *text, size_
         UCharIterator chars;
         UErrorCode status = U_ZERO_ERROR;
         uint32_t state[2] = {0};
-        uiter_setUTF8(&chars, (const char *)text, (int32_t)len);
+        s->collator->library->uiter_setUTF8(&chars, (const char *)text, (int32_t)len);
         buf_reset(&key);
-        int32_t filled = ucol_nextSortKeyPart(s->collator->icu, &chars, state,
-                                              buf_extend(&key, room), (int32_t)room, &status);
+        int32_t filled = s->collator->library->ucol_nextSortKeyPart(
+            s->collator->icu, &chars, state, buf_extend(&key, room), (int32_t)room, &status);
         for (size = 0; size < (size_t)filled && key.data[size] > LEVEL_SEPARATOR;)
             size++;
         compute_tick(COMPUTE_BYTES(len));

@@ -67,7 +67,7 @@ struct path_node {
 struct jsonpath {
     struct path_node *root;
     bool strict;
-    uint8_t letters; /* The classes and cases of the regular expressions (regex/letters.h). */
+    const char *letters; /* The rules for the tags of the regular expressions, or NULL. */
     uint32_t n_regexes;
 };
 

@@ -373,7 +373,7 @@ int jsonpath_parse(const char *text, size_t len, struct arena *arena, struct jso
                                   err));
     struct jsonpath path = {.strict = !take(&p, "lax") && take(&p, "strict")};
     path.root = parse_operators(&p, PATH_IS_OR);
-    path.letters = skipped ? (uint8_t)text[1] : 0;
+    path.letters = skipped ? arena_strdup(arena, text + 1) : NULL;
     path.n_regexes = p.n_regexes;
     require(&p, p.lex.token == PATH_END);
     buf_done(&p.lex.value);

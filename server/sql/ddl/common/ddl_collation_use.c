@@ -5,8 +5,11 @@
 #include <string.h>
 
 #include "planner/catalog/catalog_type.h"
+#include "server/sql/icu/icu_service.h"
 #include "storage/kv_cluster_version.h"
+#include "storage/tablet/store.h"
 #include "types/type/collator_nested.h"
+#include "types/type/icu_library.h"
 
 /* Returns true if a key is an array that needs sort keys, because its equality is not that of its
  * bytes. Its stamp then tells it from the arrays of other named collations, which stay bytewise. A
@@ -38,10 +41,11 @@ enum key_stamp ddl_compare_stamps(const struct catalog_view *view, const struct 
         if (!collation_orders_key(&index->keys[k]))
             continue;
         collation_rules(view, index->keys[k].collation, rules);
-        if (!collator_accepts(rules, index->keys[k].sort_version))
-            return KEY_STAMP_OTHER;
-        if (index->keys[k].sort_version != collator_key_version(rules))
-            worst = KEY_STAMP_WITHOUT_HASH;
+        uint64_t version = index->keys[k].sort_version;
+        enum key_stamp stamp = version >> 32 ? KEY_STAMP_CURRENT : KEY_STAMP_WITHOUT_HASH;
+        if (!collator_accepts(rules, version))
+            stamp = collator_find_maker(rules, version) ? KEY_STAMP_EARLIER : KEY_STAMP_OTHER;
+        worst = stamp > worst ? stamp : worst;
     }
     return worst;
 }
@@ -51,6 +55,29 @@ void ddl_keep_stamps(const struct cat_relation *from, struct cat_relation *to)
     for (uint32_t i = 0; i < to->n_indexes; i++)
         for (uint32_t k = 0; k < to->indexes[i].n_keys; k++)
             to->indexes[i].keys[k].sort_version = from->indexes[i].keys[k].sort_version;
+}
+
+const char *ddl_offer_library(struct ddl *d, const char *name)
+{
+    struct err ignored; /* A node that fails now tries again by itself, and reports it. */
+    if (store_level(d->s->node->store) < ICU_LIBRARY_LEVEL)
+        return NULL;
+    (void)!icu_service_distribute(d->task, d->s->node, name, &ignored);
+    return icu_library_find(name) ? name : NULL;
+}
+
+/* Fails if a new key has no stamp because the database's library is missing. */
+static int check_stamps(struct ddl *d, const struct cat_index *x, struct err *err)
+{
+    const struct icu_library *library;
+    for (uint32_t k = 0; k < x->n_keys; k++) {
+        char rules[COLLATOR_RULES_MAX];
+        if (x->keys[k].sort_version || !collation_is_icu(x->keys[k].collation))
+            continue;
+        collation_rules(d->view, x->keys[k].collation, rules);
+        return collator_find_library(rules, &library, err);
+    }
+    return 0;
 }
 
 static bool is_recent(uint32_t collation)
@@ -138,7 +165,9 @@ int ddl_check_collations(struct ddl *d, const struct cat_object *obj, struct err
         (obj->type && has_recent_column(&obj->type->base)))
         rc = kv_level_known(d->task, d->s->node->kv, KV_LEVEL_GRANTS, "store a collation", err);
     for (uint32_t i = 0; !rc && r && i < r->n_indexes; i++)
-        rc = check_nondeterministic_keys(d, &r->indexes[i], err);
+        if (check_stamps(d, &r->indexes[i], err) ||
+            check_nondeterministic_keys(d, &r->indexes[i], err))
+            return err->code;
     for (uint32_t i = 0; !rc && r && i < r->n_constraints; i++)
         if (r->constraints[i].kind == 'f')
             rc = check_foreign_key(d, obj, &r->constraints[i], err);

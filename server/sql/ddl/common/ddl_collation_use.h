@@ -9,24 +9,29 @@
 /* Checks an object that is about to be stored. The cluster version must support the collations that
  * it uses, and its indexes and foreign keys must be able to enforce their equality rules. */
 int ddl_check_collations(struct ddl *d, const struct cat_object *obj, struct err *err) MUST_CHECK;
-/* Records in each collated key of `index` the version of this node's ICU library (the key's
+/* Records in each collated key of `index` the version of the database's ICU library (the key's
  * "stamp"). Call it when the index gets a new physical table. */
 void ddl_stamp_keys(struct ddl *d, const struct cat_index *index);
 /* Copies the recorded ICU versions (stamps) of the keys of `from` to `to`, undoing ddl_stamp_keys.
  * Use it when the new physical tables receive the stored keys of `from` unchanged. */
 void ddl_keep_stamps(const struct cat_relation *from, struct cat_relation *to);
+/* Asks all nodes to obtain an ICU library. Returns `name` if a new database can record it, and NULL
+ * if this node lacks it or the cluster version is too low. */
+const char *ddl_offer_library(struct ddl *d, const char *name);
 
 enum key_stamp {
-    /* This node's ICU library produced the index's sort keys, or the index has none. */
+    /* The database's ICU library produced the index's sort keys, or the index has none. */
     KEY_STAMP_CURRENT,
     /* An earlier Cairn release recorded only the ICU version, without a hash of a sample sort key,
-     * and that version matches this node's. */
+     * and that version matches the database's. */
     KEY_STAMP_WITHOUT_HASH,
-    /* A different ICU library produced the sort keys, so this node cannot use the index. */
+    /* Another loaded library produced the sort keys. The index works, but supplies no order. */
+    KEY_STAMP_EARLIER,
+    /* No loaded library produces the sort keys, so this node cannot use the index. */
     KEY_STAMP_OTHER,
 };
-/* Compares the ICU versions that are recorded for the index's own keys (their stamps) with this
- * node's ICU library. `index` may be NULL. */
+/* Compares the ICU versions that are recorded for the index's own keys (their stamps) with the
+ * database's ICU library. `index` may be NULL. */
 enum key_stamp ddl_compare_stamps(const struct catalog_view *view, const struct cat_index *index);
 
 #endif

@@ -138,7 +138,7 @@ static bool is_doubtful(const struct ddl *d, const struct cat_index *x, bool con
 {
     enum key_stamp stamp = ddl_compare_stamps(d->view, x);
     if (concurrently)
-        return x->valid && stamp == KEY_STAMP_OTHER;
+        return x->valid && stamp >= KEY_STAMP_EARLIER;
     if (index_choose_rebuilt_form(x) == INDEX_VECTOR) /* It gets new centroids. */
         return true;
     return !x->valid || x->predicate || index_has_expressions(x) || stamp != KEY_STAMP_CURRENT;

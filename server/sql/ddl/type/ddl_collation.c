@@ -209,14 +209,15 @@ static int library_version(struct ddl *d, const char *locale, const char *tailor
     const char *rules = arena_printf(d->arena, "d%s", locale);
     if (tailoring)
         rules = arena_printf(d->arena, "%s\n%s", rules, tailoring);
-    if (tailoring && strlen(rules) >= COLLATOR_RULES_MAX)
+    if (tailoring && strlen(rules) >= COLLATOR_DEFINITION_MAX)
         return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED,
                        "the locale and the rules of a collation can have at most %d bytes",
-                       COLLATOR_RULES_MAX - 3);
+                       COLLATOR_DEFINITION_MAX - 3);
     if (strchr(rules, '\n') && kv_level_known(d->task, d->s->node->kv, KV_LEVEL_LIVE_DATA,
                                               "use ICU rules in a collation", err))
         return err->code;
     struct collator collator;
+    rules = collation_add_library(d->view, rules, d->arena);
     if (collator_open(&collator, rules, err))
         return err->code;
     collator_close(&collator);

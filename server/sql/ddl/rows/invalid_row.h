@@ -1,0 +1,12 @@
+/* invalid_row.h: finds the rows that another locale or ICU library has made invalid. */
+#ifndef CAIRN_SERVER_SQL_DDL_ROWS_INVALID_ROW_H
+#define CAIRN_SERVER_SQL_DDL_ROWS_INVALID_ROW_H
+
+#include "server/sql/ddl/common/ddl_int.h"
+
+/* Sets *is_found if a row contradicts a check, a generated column or the partition bounds. Fails if
+ * a value is outside its domain. The expressions run as the table's owner. */
+MUST_CHECK int invalid_row_find(struct ddl *d, const struct cat_object *table, bool *is_found,
+                                struct err *err);
+
+#endif
