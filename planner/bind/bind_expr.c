@@ -824,7 +824,7 @@ static int bind_boolean_test(struct binder *b, struct scope *s, const struct ast
 static int bind_collate(struct binder *b, struct scope *s, const struct ast_collate_clause *c,
                         struct expr **out, struct err *err)
 {
-    if (bind_expr(b, s, c->arg, out, err) || coerce_unknown_text(b, *out, out, err))
+    if (bind_expr(b, s, c->arg, out, err))
         return err->code;
     return collate_explicitly(b, c, out, err);
 }

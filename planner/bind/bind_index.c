@@ -13,7 +13,7 @@ static int bind_folded(struct binder *b, const struct rel *rel, const char *boun
 {
     int rc = bind_stored(b, rel->object, rel->number, bound, out, err);
     if (!rc)
-        rc = datetime_path_check(b, *out, err);
+        rc = datetime_path_pin(b, out, err);
     if (!rc)
         rc = condition ? coerce_bool(b, *out, "WHERE", out, err)
                        : coerce_unknown_text(b, *out, out, err);
@@ -83,6 +83,8 @@ static int bind_part(struct binder *b, struct rel *target, const struct ast_node
     if (!rc)
         rc = bind_expr(b, &s, node, out, err);
     b->infers_index = false;
+    if (!rc)
+        rc = datetime_path_pin(b, out, err);
     if (!rc)
         rc = clause == CLAUSE_PREDICATE ? coerce_bool(b, *out, "WHERE", out, err)
                                         : coerce_unknown_text(b, *out, out, err);

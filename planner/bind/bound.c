@@ -382,29 +382,6 @@ static int check_whole_row(const struct binder *b, enum clause clause, struct er
     return 0;
 }
 
-/* Finds a search of an array under a nondeterministic collation (collate.c). */
-static bool find_collated_search(const struct expr *e, void *is_found, bool *stop)
-{
-    const struct func_info *func = e->op == EXPR_FUNC && e->n_args > 1 ? func_info(e->func) : NULL;
-    if (func && e->args[0]->type == TYPE_COLLATED_ARRAY && strcmp(func->name, "array_sort") != 0)
-        *(bool *)is_found = *stop = true;
-    return true;
-}
-
-/* The expressions of a table search arrays bytewise, as in the releases whose indexes and checks
- * must stay valid. Version 18 refuses a new one for which that is not PostgreSQL's answer. */
-static int check_collated_searches(const struct binder *b, const struct expr *e, struct err *err)
-{
-    bool is_found = false;
-    if (b->view->pg_version >= PG_18)
-        expr_walk(e, find_collated_search, &is_found);
-    if (!is_found)
-        return 0;
-    return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
-                   "a search of an array under a nondeterministic collation is not supported in "
-                   "the definition of a table or an index");
-}
-
 int bind_table_expr(const struct planner_options *options, const struct ast_node *expr,
                     const struct cat_object *table, uint32_t type, const char *what,
                     struct arena *arena, const char **bound, struct expr **tree, struct err *err)
@@ -444,8 +421,9 @@ int bind_table_expr(const struct planner_options *options, const struct ast_node
                     : "functions in index expression must be marked IMMUTABLE");
         return bind_error(&b, expr, err);
     }
-    if (check_collated_searches(&b, e, err) ||
-        (must_be_immutable && s.clause != CLAUSE_GENERATED && datetime_path_check(&b, e, err)))
+    if (collate_check_searches(&b, e, err) ||
+        (must_be_immutable && s.clause != CLAUSE_GENERATED && !b.casts &&
+         datetime_path_check(&b, e, err)))
         return err->code;
     *tree = e;
     if (bind_make_bound(&b, expr, table, bound, err))

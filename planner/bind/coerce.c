@@ -7,6 +7,7 @@
 #include "planner/bind/binder.h"
 #include "planner/bind/coerce_parent.h"
 #include "planner/bind/coerce_user.h"
+#include "planner/bind/collate.h"
 #include "planner/bind/stored_context.h"
 #include "planner/catalog/catalog_cast.h"
 #include "planner/catalog/routine.h"
@@ -380,6 +381,8 @@ int coerce_to(struct binder *b, struct expr *e, uint32_t type, int32_t typmod,
         return coerce_domain(b, e, type, context, out, err);
     if (e->op == EXPR_ROW && e->type == TYPE_RECORD && type_is_named_row(type))
         return coerce_row(b, e, type, context, out, err);
+    if (e->type == TYPE_UNKNOWN && e->derivation == COLLATE_EXPLICIT)
+        return collate_coerce_untyped(b, e, type, typmod, context, out, err);
     if (e->type == TYPE_UNKNOWN && e->op == EXPR_CONST) {
         /* A literal is read as its type; an explicit varchar(n) cast cuts, so read without length
          * first. */

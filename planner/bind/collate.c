@@ -117,14 +117,13 @@ int collate_check_key(struct binder *b, const struct expr *e, struct err *err)
     return bind_expr_error(b, e, err);
 }
 
-static void require_version_13(struct binder *b, uint32_t collation)
+static void require_version(struct binder *b, uint32_t version, uint32_t collation)
 {
     if (bind_stores(b) && b->opt->newest)
-        bind_version_raise(b->opt->newest, KV_LEVEL_LIVE_DATA, "this use of collation",
-                           name_of(b, collation));
+        bind_version_raise(b->opt->newest, version, "this use of collation", name_of(b, collation));
 }
 
-static struct expr *add_clause(struct binder *b, struct expr *e, uint32_t oid)
+struct expr *collate_add_clause(struct binder *b, struct expr *e, uint32_t oid)
 {
     struct expr *said = expr_new(b->arena, EXPR_RELABEL, e->type, e->typmod, 1);
     said->args[0] = e;
@@ -135,14 +134,20 @@ static struct expr *add_clause(struct binder *b, struct expr *e, uint32_t oid)
 
 struct expr *collate_bytewise(struct binder *b, struct expr *e)
 {
-    return b->has_locale ? add_clause(b, e, COLLATION_C) : e;
+    return b->has_locale ? collate_add_clause(b, e, COLLATION_C) : e;
 }
 
 int collate_explicitly(struct binder *b, const struct ast_collate_clause *clause, struct expr **e,
                        struct err *err)
 {
     uint32_t oid, n = ast_count(clause->name);
-    if (!own_collation((*e)->type) && !b->view_depth && !b->bound_table) {
+    bool is_untyped = (*e)->type == TYPE_UNKNOWN && !b->view_depth && !b->casts &&
+                      ((*e)->op == EXPR_CONST || (*e)->op == EXPR_PARAM) &&
+                      (!bind_stores(b) || (*e)->extra) &&
+                      !variables_are_older(b->opt->variables, 0);
+    if (!is_untyped && coerce_unknown_text(b, *e, e, err))
+        return err->code;
+    if (!is_untyped && !own_collation((*e)->type) && !b->view_depth && !b->bound_table) {
         err_set(err, ERR_DATATYPE_MISMATCH, "collations are not supported by type %s",
                 type_name((*e)->type, b->arena));
         return bind_error(b, &clause->node, err);
@@ -153,11 +158,15 @@ int collate_explicitly(struct binder *b, const struct ast_collate_clause *clause
     if (collation_is_stored(oid))
         bind_use(b, oid, 0);
     if (collation_is_after_15(oid))
-        require_version_13(b, oid);
+        require_version(b, KV_LEVEL_LIVE_DATA, oid);
     b->collates = true;
     if (collate_expr(b, *e, err))
         return err->code;
-    *e = add_clause(b, *e, oid);
+    *e = is_untyped ? *e : collate_add_clause(b, *e, oid);
+    if (is_untyped) { /* collate_coerce_untyped adds the clause. */
+        (*e)->collation = oid;
+        (*e)->derivation = COLLATE_EXPLICIT;
+    }
     return 0;
 }
 
@@ -227,6 +236,11 @@ const char *collate_letter_rules(const struct binder *b, uint32_t collation)
                : NULL;
 }
 
+static bool orders_rows(uint32_t collation)
+{
+    return collation == COLLATION_DATABASE || collation == COLLATION_FIELDS;
+}
+
 static struct expr *make_call(struct binder *b, uint32_t func, uint32_t type, struct expr *arg,
                               uint32_t collation, uint32_t n_args)
 {
@@ -241,8 +255,8 @@ static struct expr *make_call(struct binder *b, uint32_t func, uint32_t type, st
     e->args[1] = expr_const(b->arena, TYPE_TEXT, -1, &value);
     e->position = arg->position;
     e->derivation = COLLATE_NONE;
-    if (collation == COLLATION_DATABASE)
-        collate_row_describe(b, &e, 1);
+    if (orders_rows(collation))
+        collate_row_describe(b, &e, 1, collation);
     return e;
 }
 
@@ -254,12 +268,11 @@ struct expr *collate_bare(struct expr *text)
     return text;
 }
 
-/* Replaces *e with collated(*e). The call's `index` field records the collation, so that the
- * planner can find an index that is sorted by it. */
-static int wrap(struct binder *b, struct expr **e, uint32_t collation, struct err *err)
+int collate_wrap(struct binder *b, struct expr **e, uint32_t collation, struct err *err)
 {
-    bool is_nested = collation == COLLATION_DATABASE ? collator_nested_takes((*e)->type)
-                                                     : collator_nested_is_string_array((*e)->type);
+    bool is_nested = orders_rows(collation) || (*e)->type == TYPE_CITEXT
+                         ? collator_nested_takes((*e)->type)
+                         : collator_nested_is_string_array((*e)->type);
     struct expr *text = is_nested ? *e : collate_bare(*e);
     if (!is_nested && !collator_takes(text->type)) {
         err_set(err, ERR_FEATURE_NOT_SUPPORTED,
@@ -267,8 +280,9 @@ static int wrap(struct binder *b, struct expr **e, uint32_t collation, struct er
                 type_name(text->type, b->arena), name_of(b, collation));
         return bind_expr_error(b, *e, err);
     }
-    if (is_nested && collation != COLLATION_DATABASE)
-        require_version_13(b, collation);
+    if (is_nested && !orders_rows(collation))
+        require_version(b, (*e)->type == TYPE_CITEXT ? COLLATION_REACH_LEVEL : KV_LEVEL_LIVE_DATA,
+                        collation);
     *e = make_call(b, FUNC_COLLATED, TYPE_COLLATED, text, collation, 2);
     (*e)->index = collation;
     return 0;
@@ -284,7 +298,7 @@ static bool matters(const struct binder *b, uint32_t collation, bool equality_on
 static bool stay_unwrapped(struct binder *b, struct expr *const *operands, uint32_t n,
                            uint32_t collation)
 {
-    for (uint32_t i = 0; collation != COLLATION_DATABASE && i < n; i++)
+    for (uint32_t i = 0; !orders_rows(collation) && i < n; i++)
         if (!collator_takes(collate_bare(operands[i])->type))
             return collate_is_waived(b, operands, n, collation);
     return false;
@@ -320,10 +334,27 @@ static bool are_dissimilar(struct binder *b, struct expr *first, struct expr *se
     return n && other && n != other;
 }
 
+static bool need_field_collations(struct binder *b, struct expr *const *operands, uint32_t n)
+{
+    for (uint32_t i = 0; i < n; i++)
+        if (collate_row_is_nondeterministic(b, operands[i]))
+            return n != 2 || !are_dissimilar(b, operands[0], operands[1]);
+    return false;
+}
+
+uint32_t collate_equality_of(const struct binder *b, const struct expr *e)
+{
+    if (collate_row_is_nondeterministic(b, e))
+        return COLLATION_FIELDS;
+    return e->type != TYPE_CITEXT && matters(b, e->collation, true) ? e->collation : 0;
+}
+
 /* Returns the collation that orders operands whose merged collation is `collation`. */
 static uint32_t order_of(struct binder *b, struct expr *const *operands, uint32_t n,
                          uint32_t collation)
 {
+    if (need_field_collations(b, operands, n) && !database_locale_of(b->view).rules.order)
+        return COLLATION_FIELDS;
     if (!b->has_locale || !n || (n == 2 && are_dissimilar(b, operands[0], operands[1])))
         return collation;
     for (uint32_t i = 0; i < n; i++) {
@@ -345,10 +376,10 @@ int collate_key(struct binder *b, struct expr **e, bool equality_only, struct er
 {
     if (collate_expr(b, *e, err) || collate_check_key(b, *e, err))
         return err->code;
-    uint32_t collation = equality_only ? (*e)->collation : collate_order_of(b, *e);
+    uint32_t collation = equality_only ? collate_equality_of(b, *e) : collate_order_of(b, *e);
     if (!matters(b, collation, equality_only) || stay_unwrapped(b, e, 1, collation))
         return 0;
-    return wrap(b, e, collation, err);
+    return collate_wrap(b, e, collation, err);
 }
 
 struct expr *collate_text_of(struct binder *b, struct expr *value, const struct expr *like)
@@ -357,8 +388,7 @@ struct expr *collate_text_of(struct binder *b, struct expr *value, const struct 
     e->derivation = COLLATE_NONE;
     if (collation_is_nondeterministic(b->view, like->collation))
         e->collation = like->collation; /* The planner reads it, also below a relabeling. */
-    if (b->has_locale ? collator_nested_takes(like->type)
-                      : collator_nested_is_string_array(like->type)) {
+    if (collator_nested_takes(like->type)) {
         e->type = like->type;
         e->typmod = like->typmod;
     } else if (like->type != TYPE_TEXT || like->typmod != -1) {
@@ -388,9 +418,9 @@ struct expr *collate_original(struct binder *b, struct expr *value, const struct
 static int wrap_args(struct binder *b, struct expr *e, uint32_t collation, struct err *err)
 {
     for (uint32_t i = 0; i < e->n_args; i++)
-        if (wrap(b, &e->args[i], collation, err))
+        if (collate_wrap(b, &e->args[i], collation, err))
             return err->code;
-    collate_row_describe(b, e->args, e->n_args);
+    collate_row_describe(b, e->args, e->n_args, collation);
     return 0;
 }
 
@@ -398,9 +428,9 @@ static int wrap_args(struct binder *b, struct expr *e, uint32_t collation, struc
 static int wrap_with_items(struct binder *b, struct expr *e, uint32_t collation, struct err *err)
 {
     e->args[1] = make_call(b, FUNC_COLLATED_ITEMS, TYPE_COLLATED_ARRAY, e->args[1], collation, 2);
-    if (wrap(b, e->args, collation, err))
+    if (collate_wrap(b, e->args, collation, err))
         return err->code;
-    collate_row_describe(b, e->args, 2);
+    collate_row_describe(b, e->args, 2, collation);
     return 0;
 }
 
@@ -412,7 +442,7 @@ static int pick_collated(struct binder *b, struct expr *e, uint32_t collation, s
     inner->type = TYPE_COLLATED;
     inner->typmod = -1;
     set_state(inner, (struct collate_state){0});
-    if (e->agg ? wrap(b, inner->args, collation, err) : wrap_args(b, inner, collation, err))
+    if (e->agg ? collate_wrap(b, inner->args, collation, err) : wrap_args(b, inner, collation, err))
         return err->code;
     /* The keys of these types lack the original value, so an index must not supply them. */
     for (uint32_t i = 0; i < (e->agg ? 1 : e->n_args); i++)
@@ -473,7 +503,8 @@ static void take_operator(struct expr *e, const char *name)
 static int apply_comparison(struct binder *b, struct expr *e, uint32_t collation, struct err *err)
 {
     const char *name = oper_info(e->oper)->name;
-    if (!matters(b, collation, is_among(name, "= <>")))
+    bool equates = is_among(name, "= <>");
+    if (!matters(b, collation, equates) || (equates && e->args[0]->type == TYPE_CITEXT))
         return 0;
     bool takes_items = e->op == EXPR_ANY_ARRAY && collator_takes(collate_bare(e->args[0])->type);
     if (!takes_items && stay_unwrapped(b, e->args, e->n_args, collation))
@@ -513,7 +544,7 @@ static int search_collated(struct binder *b, struct expr *e, const char *name, u
                 k <= e->n_args ? e->args[k - 1] : expr_const_null(b->arena, TYPE_TEXT, -1);
         set_state(call, (struct collate_state){e->collation, e->derivation});
         *e = *call;
-        require_version_13(b, collation);
+        require_version(b, KV_LEVEL_LIVE_DATA, collation);
         return 0;
     }
     return reject_nondeterministic(b, e, "patterns and substring searches", err);
@@ -595,10 +626,10 @@ static int apply_to_aggregate(struct binder *b, struct expr *e, struct err *err)
         if (e->args[i]->op == EXPR_ROW && e->args[i]->type == TYPE_RECORD &&
             strcmp(name, "count") == 0 && hash_keys(b, e->args[i], err))
             return err->code;
-        if (!collation_is_nondeterministic(b->view, e->args[i]->collation) ||
-            is_among(name, "min max"))
-            continue;
+        uint32_t equality = collate_equality_of(b, e->args[i]);
         bool counts = strcmp(name, "count") == 0;
+        if (!equality || is_among(name, "min max") || (equality == COLLATION_FIELDS && !counts))
+            continue;
         if (!counts && collate_is_waived(b, &e->args[i], 1, e->args[i]->collation))
             continue;
         if (!counts)
@@ -725,14 +756,15 @@ static int apply_locale(struct binder *b, struct expr *e, const struct func_info
     enum use use = f ? use_of(f, e) : USE_NONE;
     if (use == USE_CASE || use == USE_FOLDS)
         return apply_letters(b, e, f, use, collation ? collation : COLLATION_DEFAULT, err);
-    if (order_of(b, e->args, e->n_args, collation) != COLLATION_DATABASE)
+    uint32_t order = order_of(b, e->args, e->n_args, collation);
+    if (!orders_rows(order))
         return 0;
     if (!f)
-        return pick_collated(b, e, COLLATION_DATABASE, err);
+        return pick_collated(b, e, order, err);
     if (use == USE_COMPARES || use == USE_PICKS)
-        return apply_to_call(b, e, f, use, COLLATION_DATABASE, err);
+        return apply_to_call(b, e, f, use, order, err);
     return e->op == EXPR_FUNC && !e->oper && e->n_args == 2
-               ? apply_to_support_call(b, e, f->name, COLLATION_DATABASE, err)
+               ? apply_to_support_call(b, e, f->name, order, err)
                : 0;
 }
 
@@ -749,14 +781,6 @@ static void take_originals(struct binder *b, struct expr *e, struct expr *call)
     e->args = arena_memdup(b->arena, &call, sizeof(struct expr *));
 }
 
-/* The expressions of a table search arrays bytewise (check_collated_searches in bound.c). So does
- * any text that must agree with them, and any older routine, because an index may depend on it. */
-static bool searches_bytewise(const struct binder *b)
-{
-    return b->bound_table || b->infers_index || (b->opt->validates_rows && !b->opt->variables) ||
-           variables_are_older(b->opt->variables, b->view_depth);
-}
-
 /* Converts the arrays and elements that `e` searches, so that it finds the elements that are equal
  * under a nondeterministic collation. */
 static int search_items(struct binder *b, struct expr *e, const char *name, uint32_t collation,
@@ -766,10 +790,12 @@ static int search_items(struct binder *b, struct expr *e, const char *name, uint
     for (struct expr **arg = call->args; arg < call->args + call->n_args; arg++) {
         if (array_element_type((*arg)->type))
             *arg = make_call(b, FUNC_COLLATED_ITEMS, TYPE_COLLATED_ARRAY, *arg, collation, 2);
-        else if (own_collation((*arg)->type) && wrap(b, arg, collation, err))
+        else if ((*arg)->type != TYPE_INT4 && collate_wrap(b, arg, collation, err))
             return err->code;
     }
-    require_version_13(b, collation);
+    call->args[0]->index = collation;
+    collate_row_describe(b, call->args, 2, collation);
+    require_version(b, KV_LEVEL_LIVE_DATA, collation);
     if (is_among(name, "array_remove array_replace"))
         take_originals(b, e, call);
     else
@@ -792,6 +818,27 @@ static int sort_collated(struct binder *b, struct expr *e, struct collate_state 
     return 0;
 }
 
+static bool is_array_search(const struct expr *e, const struct func_info *f)
+{
+    return f && e->op == EXPR_FUNC &&
+           is_among(f->name, "arraycontains arraycontained arrayoverlap array_position "
+                             "array_positions array_remove array_replace");
+}
+
+/* Rewrites a node that takes rows with a nondeterministic collation in a field. */
+static int apply_to_fields(struct binder *b, struct expr *e, const struct func_info *f,
+                           struct err *err)
+{
+    if (is_array_search(e, f))
+        return search_items(b, e, f->name, COLLATION_FIELDS, err);
+    if (e->op == EXPR_NULLIF || e->op == EXPR_DISTINCT || e->op == EXPR_IN) {
+        take_operator(e, "=");
+        return (e->op == EXPR_NULLIF ? pick_collated : wrap_args)(b, e, COLLATION_FIELDS, err);
+    }
+    bool equates = f && e->oper && is_among(oper_info(e->oper)->name, "= <>");
+    return equates ? apply_comparison(b, e, COLLATION_FIELDS, err) : apply_locale(b, e, f, 0, err);
+}
+
 /* Rewrites the node `e` if its result depends on a collation. `in` is the merged collation of its
  * arguments. */
 static int apply(struct binder *b, struct expr *e, struct collate_state in, struct err *err)
@@ -807,9 +854,10 @@ static int apply(struct binder *b, struct expr *e, struct collate_state in, stru
         collate_tag_arguments(b, e, f, in.derivation > COLLATE_NONE ? in.oid : COLLATION_DEFAULT);
     if (f && strcmp(f->name, "array_sort") == 0)
         return sort_collated(b, e, in, err);
-    if (f && e->op == EXPR_FUNC && matters(b, in.oid, true) && !searches_bytewise(b) &&
-        is_among(f->name, "arraycontains arraycontained arrayoverlap array_position "
-                          "array_positions array_remove array_replace") &&
+    if ((f || orders || equates) && need_field_collations(b, e->args, e->n_args))
+        return apply_to_fields(b, e, f, err);
+    if (matters(b, in.oid, true) && is_array_search(e, f) &&
+        (!collate_is_table_text(b) || collation_reach_of(b->view, in.oid) == REACH_ALL) &&
         collator_nested_is_string_array(e->args[0]->type) &&
         !stay_unwrapped(b, e->args, e->n_args, in.oid))
         return search_items(b, e, f->name, in.oid, err);
@@ -835,7 +883,7 @@ static int apply(struct binder *b, struct expr *e, struct collate_state in, stru
         (collation_builtin_letters(b->view, in.oid) ||
          (!collation_is_icu(in.oid) && strcmp(f->name, "casefold") == 0)))
         return apply_letters(b, e, f, use, in.oid, err);
-    if (!matters(b, in.oid, equates))
+    if (!matters(b, in.oid, equates) || (equates && e->args[0]->type == TYPE_CITEXT))
         return 0;
     if (use)
         return apply_to_call(b, e, f, use, in.oid, err);
@@ -926,6 +974,7 @@ int collate_expr(struct binder *b, struct expr *e, struct err *err)
     if (!b->collates) {
         uint32_t declared = declared_collation(b, e);
         b->collates = (declared && declared != own_collation(e->type)) ||
+                      (type_is_user(e->type) && collate_row_is_nondeterministic(b, e)) ||
                       (e->op == EXPR_FUNC && e->func == FUNC_PG_COLLATION_FOR);
     }
     return b->collates ? derive_child(&(struct walk){.b = b, .err = err}, e, NULL) : 0;

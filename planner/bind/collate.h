@@ -74,8 +74,15 @@ int collate_merge(struct binder *b, struct collate_state *state, const struct ex
 int collate_check_key(struct binder *b, const struct expr *e, struct err *err) MUST_CHECK;
 /* Returns the collation that orders `e`, which may be COLLATION_DATABASE. */
 uint32_t collate_order_of(struct binder *b, struct expr *e);
+/* Returns the nondeterministic collation that decides the equality of `e`, or 0. */
+uint32_t collate_equality_of(const struct binder *b, const struct expr *e);
+/* Returns `e` with an explicit collation. */
+struct expr *collate_add_clause(struct binder *b, struct expr *e, uint32_t oid);
 /* Returns `e` with an explicit COLLATE "C" in a database that has a locale, and otherwise `e`. */
 struct expr *collate_bytewise(struct binder *b, struct expr *e);
+/* Replaces *e with collated(*e). The call's `index` field records the collation, so that the
+ * planner can find an index that is sorted by it. */
+int collate_wrap(struct binder *b, struct expr **e, uint32_t collation, struct err *err) MUST_CHECK;
 /* Converts *e to TYPE_COLLATED if its collation does not sort bytewise. With `equality_only`,
  * converts it only if the collation is nondeterministic. */
 int collate_key(struct binder *b, struct expr **e, bool equality_only, struct err *err) MUST_CHECK;
@@ -99,7 +106,23 @@ const char *collate_letter_rules(const struct binder *b, uint32_t collation);
 /* ---- rows (collate_row.c) ---- */
 /* Adds the collations of the fields to the rules of calls that make the keys of rows. The keys are
  * compared with each other, so all get those of the first row that has any. */
-void collate_row_describe(struct binder *b, struct expr *const *keys, uint32_t n);
+void collate_row_describe(struct binder *b, struct expr *const *keys, uint32_t n,
+                          uint32_t collation);
+/* Returns true if `e` is a row or an array of rows whose equality needs COLLATION_FIELDS. */
+bool collate_row_is_nondeterministic(const struct binder *b, const struct expr *e);
+/* Returns true for an expression of a table, for text that must agree with one, and for a routine
+ * from before cluster version 13. A collation with REACH_QUERIES does not reach them. */
+bool collate_is_table_text(const struct binder *b);
+/* Under version 18, fails with feature_not_supported (0A000) if a new expression of a table
+ * searches an array under such a collation. */
+MUST_CHECK int collate_check_searches(const struct binder *b, const struct expr *e,
+                                      struct err *err);
+
+/* ---- untyped values (collate_untyped.c) ---- */
+/* Converts an untyped literal or parameter that has a COLLATE clause, as coerce_to does. */
+MUST_CHECK int collate_coerce_untyped(struct binder *b, const struct expr *e, uint32_t type,
+                                      int32_t typmod, enum coercion context, struct expr **out,
+                                      struct err *err);
 
 /* ---- tags (collate_tag.c) ---- */
 /* Returns the rules for the tag of a regular expression, or NULL if it needs no tag. */

@@ -55,7 +55,7 @@ static struct query *order_outside(struct binder *b, struct query *inner)
 static bool has_nondeterministic_target(const struct binder *b, const struct query *q)
 {
     for (uint32_t i = 0; i < q->n_targets; i++)
-        if (collation_is_nondeterministic(b->view, q->targets[i].expr->collation))
+        if (collate_equality_of(b, q->targets[i].expr))
             return true;
     return false;
 }
@@ -118,16 +118,21 @@ static bool is_waived_in_arms(struct binder *b, const struct query *q, uint32_t 
 
 static int key_column_of_arms(struct binder *b, struct query *q, uint32_t c, struct err *err)
 {
-    struct expr *column = q->targets[c].expr;
-    if (!collator_takes(column->type) && is_waived_in_arms(b, q, c, column->collation))
+    struct expr *column = q->targets[c].expr,
+                **keys = arena_array(b->arena, struct expr *, q->n_arms);
+    uint32_t collation = collate_equality_of(b, column);
+    if (column->collation && !collator_takes(column->type) &&
+        is_waived_in_arms(b, q, c, column->collation))
         return 0;
     for (uint32_t i = 0; i < q->n_arms; i++) {
         struct expr **e = &q->arms[i]->targets[c].expr;
         (*e)->collation = column->collation;
         (*e)->derivation = COLLATE_IMPLICIT;
-        if (collate_key(b, e, true, err))
+        if (collate_wrap(b, e, collation, err))
             return err->code;
+        keys[i] = *e;
     }
+    collate_row_describe(b, keys, q->n_arms, collation);
     bind_rel(b, column->rel)->columns[c] =
         (struct rel_column){q->targets[c].name, TYPE_COLLATED, -1};
     q->targets[c].expr = expr_column(b->arena, column->rel, c, TYPE_COLLATED, -1);
@@ -143,7 +148,7 @@ static int deduplicate_by_key(struct binder *b, struct query **query, struct err
     for (uint32_t i = 0; i < q->n_arms; i++)
         q->arms[i] = select_from(b, q->arms[i]);
     for (uint32_t c = 0; c < q->n_targets; c++)
-        if (collation_is_nondeterministic(b->view, was[c].expr->collation) &&
+        if (collate_equality_of(b, was[c].expr) &&
             (q->set ? key_column_of_arms(b, q, c, err)
                     : collate_key(b, &q->targets[c].expr, true, err)))
             return err->code;

@@ -1,5 +1,6 @@
-/* collate_row.c: finds the collations of the fields of rows that are ordered under a locale. */
+/* collate_row.c: finds the collations of the fields of rows that are compared. */
 #include "planner/bind/collate.h"
+#include "planner/bind/variable.h"
 #include "types/type/array.h"
 #include "types/type/record.h"
 #include "types/type/user_type.h"
@@ -8,7 +9,7 @@ enum { DESCRIPTION_BYTES_MAX = 65536 };
 
 static bool is_anonymous(uint32_t type)
 {
-    return type == TYPE_RECORD || type == TYPE_RECORD_ARRAY;
+    return type == TYPE_RECORD || type == TYPE_RECORD_ARRAY || type == TYPE_COLLATED;
 }
 
 /* Returns an expression that supplies the anonymous rows of `e`, or NULL. */
@@ -25,6 +26,8 @@ static struct expr *find_source(const struct binder *b, const struct expr *e)
             q = q->arms[0];
         return q && e->index < q->n_targets ? q->targets[e->index].expr : NULL;
     }
+    if (e->op == EXPR_FUNC && (e->func == FUNC_COLLATED || e->func == FUNC_COLLATED_TEXT))
+        return e->args[0];
     if (e->op == EXPR_FIELD || e->op == EXPR_LET || e->op == EXPR_FUNC)
         return NULL;
     for (uint32_t i = 0; i < e->n_args; i++)
@@ -50,7 +53,67 @@ static bool put_field(const struct binder *b, const struct expr *e, int depth, s
     return differs;
 }
 
-void collate_row_describe(struct binder *b, struct expr *const *keys, uint32_t n)
+static enum collation_reach find_reach(const struct binder *b, const struct expr *e, int depth,
+                                       int *budget)
+{
+    if (!e || depth > RECORD_DEPTH_MAX || --*budget < 0)
+        return REACH_NONE;
+    if (collator_takes(e->type) || collator_takes(array_element_type(e->type)))
+        return collation_reach_of(b->view, e->collation);
+    if (!is_anonymous(e->type))
+        return collation_reach_of_fields(b->view, e->type);
+    if (e->op != EXPR_ROW)
+        return find_reach(b, find_source(b, e), depth + 1, budget);
+    enum collation_reach all = REACH_NONE;
+    for (uint32_t i = 0; i < e->n_args - (e->sub != 0); i++)
+        all |= find_reach(b, e->args[i], depth + 1, budget);
+    return all;
+}
+
+bool collate_is_table_text(const struct binder *b)
+{
+    return b->bound_table || b->infers_index || (b->opt->validates_rows && !b->opt->variables) ||
+           variables_are_older(b->opt->variables, b->view_depth);
+}
+
+bool collate_row_is_nondeterministic(const struct binder *b, const struct expr *e)
+{
+    int budget = DESCRIPTION_BYTES_MAX;
+    if (!type_is_record(e->type) && !type_is_record(array_element_type(e->type)))
+        return false;
+    enum collation_reach reach = find_reach(b, e, 0, &budget);
+    return reach == REACH_ALL || (reach && !collate_is_table_text(b) && !b->opt->variables);
+}
+
+struct search {
+    const struct catalog_view *view;
+    bool is_found;
+};
+
+static bool find_older_search(const struct expr *e, void *search, bool *stop)
+{
+    struct search *s = search;
+    const struct func_info *func = e->op == EXPR_FUNC && e->n_args > 1 ? func_info(e->func) : NULL;
+    if (func && e->args[0]->type == TYPE_COLLATED_ARRAY && strcmp(func->name, "array_sort") != 0)
+        s->is_found = *stop = collation_reach_of(s->view, e->args[0]->index) == REACH_QUERIES;
+    return true;
+}
+
+int collate_check_searches(const struct binder *b, const struct expr *e, struct err *err)
+{
+    struct search s = {b->view};
+    if (b->view->pg_version >= PG_18)
+        expr_walk(e, find_older_search, &s);
+    if (!s.is_found)
+        return 0;
+    err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+            "a search of an array under this nondeterministic collation is not supported in the "
+            "definition of a table or an index");
+    return err_hint(err, "The collation is older than cluster version 14. Use a copy of it.");
+}
+
+void collate_row_describe(struct binder *b, struct expr *const *keys, uint32_t n,
+                          uint32_t collation)
 {
     struct buf rules = {0};
     bool differs = false;
@@ -63,7 +126,7 @@ void collate_row_describe(struct binder *b, struct expr *const *keys, uint32_t n
     }
     if (differs) {
         char locale[COLLATOR_RULES_MAX];
-        collation_rules(b->view, COLLATION_DATABASE, locale);
+        collation_rules(b->view, collation, locale);
         buf_put_text(&rules, locale);
         struct datum value = datum_bytes(rules.data, (uint32_t)rules.len);
         for (uint32_t i = 0; i < n; i++)

@@ -55,9 +55,25 @@ static bool takes_regex(const struct func_info *f)
             f->oid == FUNC_SUBSTRING_SIMILAR);
 }
 
+/* Returns the position of the document or query that a text search function parses, or -1. */
+static int find_searched_text(const struct func_info *f)
+{
+    static const char *const names[] = {
+        "json_to_tsvector", "jsonb_to_tsvector", "phraseto_tsquery", "plainto_tsquery",
+        "to_tsquery",       "to_tsvector",       "ts_debug",         "ts_headline",
+        "ts_lexize",        "ts_match_tq",       "ts_match_tt",      "websearch_to_tsquery"};
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
+        if (strcmp(f->name, names[i]) == 0)
+            return f->args[0] == TYPE_REGCONFIG || f->args[0] == TYPE_REGDICTIONARY;
+    return strcmp(f->name, "ts_parse") == 0 ? 1 : -1;
+}
+
 void collate_tag_arguments(struct binder *b, struct expr *e, const struct func_info *f,
                            uint32_t collation)
 {
+    int searched = b->has_locale ? find_searched_text(f) : -1;
+    if (searched >= 0)
+        add_tag(b, &e->args[searched], database_locale_of(b->view).search);
     if (f->n_args < 2 || e->n_args < 2)
         return;
     if (takes_regex(f))

@@ -5,24 +5,64 @@
 
 #include "types/func/func.h"
 
-static bool find_method(const struct expr *e, void *is_found, bool *stop)
+enum { FUNC_TEXTCAT = 1258, SILENT_ARGUMENT = 3 };
+
+struct findings {
+    bool has_method, may_have_predicate;
+};
+
+static bool has_text(const struct expr *constant, const char *text)
 {
-    static const char method[] = ".datetime()";
-    const struct datum *v = &e->value;
-    if (e->op == EXPR_CONST && !v->null && v->kind == PHYS_BYTES &&
-        memmem(view_data(&v->u.bytes), v->u.bytes.len, method, strlen(method)))
-        *(bool *)is_found = *stop = true;
+    const struct datum *v = &constant->value;
+    return !v->null && v->kind == PHYS_BYTES &&
+           memmem(view_data(&v->u.bytes), v->u.bytes.len, text, strlen(text));
+}
+
+static bool inspect_path(const struct expr *e, void *findings, bool *stop)
+{
+    static const char *const predicates[] = {"<", ">", "=", "exists", "like_regex", "starts"};
+    struct findings *found = findings;
+    found->may_have_predicate |= e->op == EXPR_COLUMN;
+    found->has_method |= e->op == EXPR_CONST && has_text(e, ".datetime()");
+    for (size_t i = 0; e->op == EXPR_CONST && i < sizeof predicates / sizeof *predicates; i++)
+        found->may_have_predicate |= has_text(e, predicates[i]);
     return true;
+}
+
+static bool depends_on_version(const struct expr *e)
+{
+    static const char prefix[] = "jsonb_path_";
+    const struct func_info *func = e->op == EXPR_FUNC ? func_info(e->func) : NULL;
+    struct findings found = {0};
+    if (!func || strncmp(func->name, prefix, strlen(prefix)) != 0)
+        return false;
+    expr_walk(e->args[1], inspect_path, &found);
+    const struct expr *silent = e->n_args > SILENT_ARGUMENT ? e->args[SILENT_ARGUMENT] : NULL;
+    return found.has_method &&
+           (found.may_have_predicate || !silent || silent->op != EXPR_CONST || silent->value.u.b);
 }
 
 static bool find_call(const struct expr *e, void *is_found, bool *stop)
 {
-    static const char prefix[] = "jsonb_path_";
-    const struct func_info *func = e->op == EXPR_FUNC ? func_info(e->func) : NULL;
-    if (func && strncmp(func->name, prefix, strlen(prefix)) == 0)
-        expr_walk(e->args[1], find_method, is_found);
-    *stop = *(bool *)is_found;
+    *(bool *)is_found = *stop = depends_on_version(e);
     return true;
+}
+
+static struct expr *pin_call(struct expr *e, void *arena, struct err *err)
+{
+    if (!depends_on_version(e))
+        return e;
+    struct datum zero = datum_bytes("", 1);
+    struct expr *parts[] = {e->args[1], expr_const(arena, TYPE_TEXT, -1, &zero)};
+    e = expr_clone(arena, e);
+    e->args[1] = expr_call(arena, FUNC_TEXTCAT, TYPE_JSONPATH, parts, 2);
+    return e;
+}
+
+int datetime_path_pin(const struct binder *b, struct expr **e, struct err *err)
+{
+    return b->view->pg_version >= PG_18 ? expr_rewrite(b->arena, *e, pin_call, b->arena, e, err)
+                                        : 0;
 }
 
 int datetime_path_check(const struct binder *b, const struct expr *e, struct err *err)
@@ -33,9 +73,9 @@ int datetime_path_check(const struct binder *b, const struct expr *e, struct err
     if (!is_found)
         return 0;
     err_set(err, ERR_FEATURE_NOT_SUPPORTED,
-            ".datetime() without a template is not supported in an index or a partition key "
+            ".datetime() without a template is not supported in a new index or a partition key "
             "under version 18");
-    err_detail(err, "Its result depends on the setting postgresql_version.");
+    err_detail(err, "Its errors are suppressed here, and they depend on postgresql_version.");
     return err_hint(err, "Give a template, or use a method such as .timestamp_tz(). To use a table "
-                         "that has such an index, set postgresql_version to 15.");
+                         "that has such a partition key, set postgresql_version to 15.");
 }

@@ -437,7 +437,7 @@ static void use_extension(struct binder *b, const struct func_info *f, const str
  * which runs with an empty search path. Returns the schema in these cases, and otherwise NULL. */
 static const char *find_type_schema(const struct binder *b, const char *name)
 {
-    bool is_stored = b->view_depth || b->bound_table || !b->view->n_search_path;
+    bool is_stored = b->view_depth || b->bound_table || b->casts || !b->view->n_search_path;
     const struct type_info *t = is_stored ? type_by_name(name, strlen(name)) : NULL;
     const struct cat_object *extension = t ? catalog_extension(b->view, t->oid) : NULL;
     return extension ? catalog_view_namespace_name(b->view, extension->namespace_oid) : NULL;

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/hashmap.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/database.h"
 #include "planner/catalog/index_kind.h"
@@ -266,8 +267,15 @@ const char *collation_builtin_letters(const struct catalog_view *v, uint32_t oid
 bool collation_is_nondeterministic(const struct catalog_view *v, uint32_t oid)
 {
     struct collation c;
-    return collation_is_icu(oid) && collation_is_stored(oid) && collation_get(v, oid, &c) &&
-           !c.is_deterministic;
+    return oid == COLLATION_FIELDS || (collation_is_icu(oid) && collation_is_stored(oid) &&
+                                       collation_get(v, oid, &c) && !c.is_deterministic);
+}
+
+enum collation_reach collation_reach_of(const struct catalog_view *v, uint32_t oid)
+{
+    if (!collation_is_stored(oid) || !collation_is_nondeterministic(v, oid))
+        return REACH_NONE;
+    return cat_attribute(catalog_view_object(v, oid), "nested") ? REACH_ALL : REACH_QUERIES;
 }
 
 const char *collation_tailoring(const struct collation *c)
@@ -275,11 +283,11 @@ const char *collation_tailoring(const struct collation *c)
     return c->object ? cat_attribute(c->object, "rules") : NULL;
 }
 
-void collation_rules(const struct catalog_view *v, uint32_t oid, char out[COLLATOR_RULES_MAX])
+static void write_rules(const struct catalog_view *v, uint32_t oid, char out[COLLATOR_RULES_MAX])
 {
     struct collation c;
-    struct database_locale locale = database_locale_of(v);
-    const char *order = oid == COLLATION_DATABASE ? locale.rules.order : NULL;
+    const char *order = oid == COLLATION_DATABASE ? database_locale_of(v).rules.order : NULL;
+    order = oid == COLLATION_FIELDS ? "dund" : order;
     out[0] = 0;
     if (order)
         snprintf(out, COLLATOR_RULES_MAX, "%s", order);
@@ -287,7 +295,12 @@ void collation_rules(const struct catalog_view *v, uint32_t oid, char out[COLLAT
         snprintf(out, COLLATOR_RULES_MAX, "%c%s%s%s", c.is_deterministic ? 'd' : 'n', c.locale,
                  collation_tailoring(&c) ? "\n" : "",
                  collation_tailoring(&c) ? collation_tailoring(&c) : "");
-    collator_add_library(out, locale.library, out);
+}
+
+void collation_rules(const struct catalog_view *v, uint32_t oid, char out[COLLATOR_RULES_MAX])
+{
+    write_rules(v, oid, out);
+    collator_add_library(out, database_locale_of(v).library, out);
 }
 
 const char *collation_add_library(const struct catalog_view *v, const char *rules,
@@ -324,7 +337,7 @@ static bool put_field(const struct catalog_view *v, uint32_t type, uint32_t oid,
     type = element_or_self(type);
     if (collation_is_icu(oid)) {
         char rules[COLLATOR_RULES_MAX];
-        collation_rules(v, oid, rules);
+        write_rules(v, oid, rules);
         buf_printf(out, "%zu:%s", strlen(rules), rules);
         return true;
     }
@@ -347,6 +360,50 @@ static bool put_field(const struct catalog_view *v, uint32_t type, uint32_t oid,
 bool collation_put_field(const struct catalog_view *v, uint32_t type, uint32_t oid, struct buf *out)
 {
     return put_field(v, type, oid, 0, out);
+}
+
+/* `seen` has the visited types, because a type can contain another many times at each depth. */
+static enum collation_reach find_reach(const struct catalog_view *v, uint32_t type,
+                                       struct intmap *seen)
+{
+    enum collation_reach all = REACH_NONE;
+    const struct cat_object *row = catalog_view_object(v, user_type_object(type));
+    for (uint32_t i = 0; row && row->relation && i < row->relation->n_columns; i++) {
+        const struct cat_column *c = &row->relation->columns[i];
+        uint32_t inner = c->dropped ? 0 : element_or_self(c->type_oid);
+        if (collator_takes(inner))
+            all |= collation_reach_of(v, c->collation);
+        if (!type_is_named_row(inner) || intmap_get(seen, inner))
+            continue;
+        intmap_put(seen, inner, seen);
+        all |= find_reach(v, inner, seen);
+    }
+    return all;
+}
+
+enum collation_reach collation_reach_of_fields(const struct catalog_view *v, uint32_t type)
+{
+    struct intmap seen;
+    if (!type_is_user(type) || !type_is_named_row(element_or_self(type)))
+        return REACH_NONE;
+    intmap_init(&seen);
+    enum collation_reach reach = find_reach(v, element_or_self(type), &seen);
+    intmap_done(&seen);
+    return reach && catalog_type_is_ordered(v, type) ? reach : REACH_NONE;
+}
+
+void collation_key_rules(const struct catalog_view *v, uint32_t oid, uint32_t type,
+                         char out[COLLATOR_RULES_MAX])
+{
+    struct buf all = {0};
+    collation_rules(v, oid, out);
+    if (oid != COLLATION_FIELDS)
+        return;
+    collation_put_field(v, type, 0, &all);
+    buf_put_text(&all, out);
+    snprintf(out, COLLATOR_RULES_MAX, "%s",
+             all.len < COLLATOR_DEFINITION_MAX ? buf_text(&all) : "");
+    buf_done(&all);
 }
 
 const char *collation_range_rules(const struct catalog_view *v, uint32_t type)
@@ -394,10 +451,20 @@ uint32_t collation_of_key(const struct cat_key_part *key)
     return type_info(key->type_oid)->collation ? COLLATION_DEFAULT : 0;
 }
 
-/* An array with a named collation has sort keys only if it was stamped (ddl_collation_use.c). */
+/* A row, or an array with a named collation, has sort keys only if it was stamped
+ * (ddl_collation_use.c). */
 bool collation_orders_key(const struct cat_key_part *key)
 {
     return key->collation == COLLATION_DATABASE ||
+           (!key->collation && key->sort_version &&
+            type_is_named_row(element_or_self(key->type_oid))) ||
            (collation_is_icu(key->collation) &&
             (collator_takes(key->type_oid) || key->sort_version) && !has_pattern_class(key));
+}
+
+uint32_t collation_of_sort_keys(const struct cat_key_part *key)
+{
+    if (!collation_orders_key(key))
+        return 0;
+    return key->collation ? key->collation : COLLATION_FIELDS;
 }

@@ -2,8 +2,8 @@
  *
  * "default" follows the database's locale (database.h). "C", "POSIX" and "ucs_basic" sort
  * bytewise. Every locale of the ICU library is built in as "<tag>-x-icu". A user-defined
- * collation is an object of CLASS_COLLATION with the attributes "locale", "deterministic", "rules"
- * and "version". Its OID encodes its provider (types/type/collator.h).
+ * collation is an object of CLASS_COLLATION with the attributes "locale", "deterministic", "rules",
+ * "nested" and "version". Its OID encodes its provider (types/type/collator.h).
  */
 #ifndef CAIRN_PLANNER_CATALOG_COLLATION_H
 #define CAIRN_PLANNER_CATALOG_COLLATION_H
@@ -35,7 +35,7 @@ struct collation {
 
 static inline bool collation_is_stored(uint32_t oid)
 {
-    return oid >= CATALOG_OID_FIRST && oid != COLLATION_DATABASE &&
+    return oid >= CATALOG_OID_FIRST && oid != COLLATION_DATABASE && oid != COLLATION_FIELDS &&
            (oid & COLLATION_BUILTIN_ICU) != COLLATION_BUILTIN_ICU;
 }
 
@@ -66,10 +66,23 @@ bool collation_put_name(const struct catalog_view *v, uint32_t oid, struct buf *
 /* Returns true if the collation is nondeterministic, so that strings with different bytes can be
  * equal. */
 bool collation_is_nondeterministic(const struct catalog_view *v, uint32_t oid);
+
+/* Where a nondeterministic collation decides the equality of rows and the searches of arrays. One
+ * from before cluster version 14 does so only in queries, because stored results of comparing bytes
+ * must stay valid. The reach of several collations is the bitwise OR. */
+enum collation_reach { REACH_NONE = 0, REACH_ALL = 1, REACH_QUERIES = 3 };
+enum collation_reach collation_reach_of(const struct catalog_view *v, uint32_t oid);
+/* Returns the reach of the collations in a composite type, or in an array of one. */
+enum collation_reach collation_reach_of_fields(const struct catalog_view *v, uint32_t type);
+
 /* Writes the string that selects the ICU collator for this collation (collator.h). If the collation
  * no longer exists, the string is empty, which no collator accepts. */
 void collation_rules(const struct catalog_view *v, uint32_t oid, char out[COLLATOR_RULES_MAX]);
-/* Returns `rules`, which may be NULL, with the name of the database's ICU library if they need it. */
+/* Writes the rules for the stored keys of a type. They are empty if its fields do not fit. */
+void collation_key_rules(const struct catalog_view *v, uint32_t oid, uint32_t type,
+                         char out[COLLATOR_RULES_MAX]);
+/* Returns `rules`, which may be NULL, with the name of the database's ICU library if they need
+ * it. */
 const char *collation_add_library(const struct catalog_view *v, const char *rules,
                                   struct arena *arena);
 /* Returns COLLATION_DATABASE if the database's locale is not bytewise and orders the values that
@@ -92,6 +105,8 @@ void collation_resolve_key(const struct catalog_view *v, const struct cat_index 
 uint32_t collation_of_key(const struct cat_key_part *key);
 /* Returns true if an ordered index stores this key part as ICU sort keys. */
 bool collation_orders_key(const struct cat_key_part *key);
+/* Returns the collation of those sort keys, or 0. */
+uint32_t collation_of_sort_keys(const struct cat_key_part *key);
 
 /* Returns an attribute of an object that stores its attributes in its `settings` list, or NULL if
  * the attribute is not set. */

@@ -25,16 +25,19 @@ struct database_attributes database_attributes_get(const struct cat_object *data
  * defaults are stored. */
 void database_attributes_set(struct cat_object *database, struct database_attributes attributes);
 
-/* The locale of a database, of which only the version and the library can change. All pointers are NULL for the
- * default locale. */
+/* The locale of a database, of which only the version and the library can change. All pointers are
+ * NULL for the default locale. */
 struct database_locale {
     const char *collate, *ctype, *icu_locale; /* The names that pg_database shows. */
     /* The rules are stored too, so that a later version may map the names differently. */
     struct locale_rules rules;
     const char *builtin; /* The locale of the built-in provider, if that was chosen. */
     const char *version; /* The version of the order when it was last recorded. */
-    /* The ICU library of all collations in the database, or NULL for that of each node's system. */
+    /* The ICU library of all collations in the database, or NULL for each node's default. */
     const char *library;
+    /* COLLATOR_ASCII if text search follows the locale C. It is NULL in other locales, and in a
+     * database from before cluster version 14, whose stored vectors must keep matching. */
+    const char *search;
 };
 
 #define DATABASE_LOCALE_DEFAULT "C.UTF-8"

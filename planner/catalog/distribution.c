@@ -89,16 +89,20 @@ bool distribution_is_aligned(const struct kv_schema *a, const struct kv_schema *
 const char *distribution_refusal(const struct cat_relation *r, const struct cat_column *column)
 {
     const struct cat_index *primary = phys_primary(r);
-    bool is_in_key = !primary;
-    for (uint32_t k = 0; primary && k < primary->n_keys; k++)
-        is_in_key |= primary->keys[k].attnum == column->attnum;
+    bool is_in_key = !primary, has_collated_fields = false;
+    for (uint32_t k = 0; primary && k < primary->n_keys; k++) {
+        if (primary->keys[k].attnum != column->attnum)
+            continue;
+        is_in_key = true;
+        has_collated_fields = collation_of_sort_keys(&primary->keys[k]) == COLLATION_FIELDS;
+    }
     if (!is_in_key)
         return "it is not part of the primary key";
     /* A row gets its hidden row ID before its generated columns are computed. */
     if (column->generated_expr)
         return "it is a generated column";
     /* Sort keys differ between versions of ICU. */
-    if (collation_is_icu(column->collation))
+    if (collation_is_icu(column->collation) || has_collated_fields)
         return "it has an ICU collation";
     if (type_storage(column->type_oid, column->typmod).key_form == TYPE_KEY_NONE)
         return "its type cannot be part of a key";

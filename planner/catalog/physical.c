@@ -19,7 +19,7 @@ static struct phys_part make_part(const struct cat_key_part *k, const struct cat
         .attnum = k->attnum, .expr = at, .desc = k->desc, .nulls_first = k->nulls_first};
     p.type = c ? c->type_oid : k->type_oid;
     p.typmod = c ? c->typmod : k->typmod;
-    p.collation = collation_orders_key(k) ? k->collation : 0;
+    p.collation = collation_of_sort_keys(k);
     p.sort_version = k->sort_version;
     struct type_storage s = type_storage(p.type, p.typmod);
     p.opaque = s.key_form == TYPE_KEY_OPAQUE || p.collation;

@@ -40,6 +40,8 @@ URLS=$(echo "$URLS" | sed -E 's#/cairn(,|$)#/en\1#g') TABLETS=3 slt_everywhere "
 check 'tests/sql/locale' 0 $?
 "$1/tests/sql/slt" --url "$(url_of icu)" tests/sql/locale/icu/*.slt
 check 'tests/sql/locale/icu' 0 $?
+"$1/tests/sql/slt" --url "$(url_of c)" tests/sql/locale/c/*.slt
+check 'tests/sql/locale/c' 0 $?
 
 export DB=en
 q "CREATE TABLE shop (k text PRIMARY KEY, n int) WITH (distribute_by = k, tablets = 3);

@@ -48,6 +48,16 @@ q "CREATE FUNCTION has_dynamically(t text[], u text[], OUT r bool) LANGUAGE plpg
 check 'but not the dynamic SQL that a validation runs' 1 \
     "$(try "ALTER TABLE tagged ADD CHECK (has_dynamically(t, '{a}')); UPDATE tagged SET t = t RETURNING id")"
 check 'or a query' t "$(q "SELECT t @> '{a}' FROM tagged")"
+check 'a new stored search under version 18' 1 \
+    "$(try "SET postgresql_version = 18; ALTER TABLE tagged ADD CHECK (t @> '{a}')" | grep -c 'is not supported')"
+check 'a key on rows with the older collation compares bytes, and queries do not use it' 2 \
+    "$(try "CREATE TYPE tag AS (name text COLLATE caseless); CREATE TABLE keyed (t tag PRIMARY KEY);
+        INSERT INTO keyed VALUES ('(a)'), ('(A)'); SELECT count(*) FROM keyed WHERE t = '(a)'::tag")"
+check 'a child key that only a caseless index matches, as earlier releases accepted, is found' foreign_key \
+    "$(try "CREATE TABLE login (name text); CREATE UNIQUE INDEX ON login (name COLLATE caseless);
+        CREATE TABLE visit (name text REFERENCES login (name)); SET session_replication_role = replica;
+        INSERT INTO login VALUES ('a'); INSERT INTO visit VALUES ('A');
+        SELECT cairn_check('visit') #>> '{findings,0,kind}'" | tail -n 1)"
 check 'a new routine' f "$(create_and_call finalized)"
 check 'replacing and altering' '' "$(replace fold; q 'ALTER FUNCTION early STRICT')"
 check 'a copy of a table' 4 "$(try 'CREATE TABLE copy (LIKE game INCLUDING ALL); INSERT INTO copy VALUES (2) RETURNING twice')"

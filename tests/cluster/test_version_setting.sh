@@ -30,7 +30,13 @@ check 'a filter that suppresses the error' 'f t' "$(q 15 "SELECT $zoned @? $filt
 check 'an index with that filter' ' ERROR:  0A000' "$(q 15 "CREATE TABLE doc (j jsonb);
     CREATE INDEX ON doc (j) WHERE j @? $filter") $(q 18 "CREATE TABLE new (j jsonb); CREATE INDEX ON new (j) WHERE j @? $filter")"
 check 'an index with a cast path' 'ERROR:  0A000' "$(q 18 "CREATE TABLE new (j jsonb); CREATE INDEX ON new ((j @? $filter::text::jsonpath))")"
-check 'a write to the older index' 'ERROR:  0A000' "$(q 18 "INSERT INTO doc VALUES ($zoned)")"
+check 'the older index keeps its rules, so a query does not use it' '1 1' "$(q 18 "INSERT INTO doc VALUES ($zoned);
+    SELECT count(*) FROM doc WHERE j = $zoned AND j @? $filter") $(q 18 "CREATE TABLE alike (LIKE doc INCLUDING ALL);
+    ALTER TABLE alike ALTER j TYPE jsonb USING j -> 0; SELECT count(*) FROM pg_indexes WHERE tablename = 'alike'")"
+is_sound="SELECT cairn_check('doc') ->> 'ok'"
+check 'both versions compute the same entries' 'true true' "$(q 15 "$is_sound" | tail -n 1) $(q 18 "$is_sound" | tail -n 1)"
+check 'an index that suppresses no error follows the version' 'ERROR:  23505' "$(q 18 "
+    CREATE UNIQUE INDEX ON doc (jsonb_path_query_first(j, '\$.datetime()')); INSERT INTO doc VALUES ($zoned)")"
 check 'an index with a newer method' 1 "$(q 18 "DROP INDEX doc_j_idx; CREATE INDEX dated ON doc (jsonb_path_query_first(j, '\$.timestamp_tz()'));
     SELECT count(*) FROM pg_indexes WHERE indexname = 'dated'")"
 
@@ -51,12 +57,6 @@ check 'a repeated key under version 15' 'twice_pkey' "$(q 15 "CREATE TABLE twice
 check 'a search configuration that is created later' later "$(q 15 'SET default_text_search_config = later; SHOW default_text_search_config')"
 check 'the OIDs of arrays in a released and a new extension' '8202|t' "$(q 15 "CREATE EXTENSION citext; CREATE EXTENSION vector;
     SELECT 'citext[]'::regtype::oid, 'vector[]'::regtype::oid >= 16384")"
-q 15 "CREATE COLLATION any_case (provider = icu, locale = 'und-u-ks-level2', deterministic = false);
-    CREATE TABLE post (id int, tags text[] COLLATE any_case CHECK (NOT tags && '{x}'));
-    CREATE INDEX ON post (id) WHERE tags @> '{a}'"
-check 'stored searches of arrays compare bytes, and queries do not use them' 1 \
-    "$(q 15 "INSERT INTO post VALUES (1, '{A,X}'); SELECT id FROM post WHERE id = 1 AND tags @> '{a}'")"
-check 'a new one under version 18' 'ERROR:  0A000' "$(q 18 "ALTER TABLE post ADD CHECK (tags @> '{a}')")"
 
 q 15 "CREATE TABLE log (n int); CREATE FUNCTION log_read(OUT result int) STABLE LANGUAGE plpgsql AS
     'BEGIN WITH added AS (INSERT INTO log VALUES (1) RETURNING n) SELECT n INTO result FROM added; END'"

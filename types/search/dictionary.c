@@ -4,6 +4,8 @@
 #include <libstemmer.h>
 
 #include "types/search/stop_words.h" /* This header is generated at build time. */
+#include "types/type/collator.h"
+#include "types/type/collator_tag.h"
 #include "types/type/scalar/text.h"
 
 enum { STEMMED_BYTES_MAX = 1000 }; /* Longer tokens are not real words and are not stemmed. */
@@ -43,6 +45,7 @@ struct dictionary {
     struct kern_row *row;
     struct sb_stemmer *stemmers[LANGUAGE_COUNT]; /* Each stemmer is created on first use. */
     struct buf word;
+    bool has_c_locale;
     struct arena *keep;
     struct cached_word *known;
     uint32_t n_known, n_missed;
@@ -71,6 +74,15 @@ static int take_language(struct kern_row *r, struct datum *oid, struct err *err)
     return type_in(r->call->env, TYPE_REGCONFIG, -1, name, strlen(name), r->arena, oid, err);
 }
 
+bool dictionary_remove_tag(struct datum *text)
+{
+    struct bytes_view whole = text->u.bytes;
+    uint32_t len = collator_tag_length(view_data(&whole), whole.len);
+    if (len)
+        text->u.bytes = view_of(view_data(&whole) + len, whole.len - len);
+    return len > 0;
+}
+
 int dictionary_of_row(struct kern_row *r, struct dictionary **out, struct err *err)
 {
     struct datum oid = {0};
@@ -85,6 +97,7 @@ int dictionary_of_row(struct kern_row *r, struct dictionary **out, struct err *e
     (*out)->keep = r->call->keep;
     struct dictionary *d = *out;
     d->row = r;
+    d->has_c_locale = r->n_args && dictionary_remove_tag(&r->arg[0]);
     d->oid = (uint32_t)oid.u.i64;
     d->language = language_of(d->oid);
     if (d->language || (d->chains_of && d->chains_of == d->oid))
@@ -154,7 +167,11 @@ static int find_lexeme(struct dictionary *d, const struct chain_step *step, cons
 {
     const struct language *language = &languages[step->stemmer];
     buf_reset(&d->word);
-    text_lower(word, len, &d->word);
+    struct bytes_view given = view_of(word, (uint32_t)len);
+    if (!d->has_c_locale)
+        text_lower(word, len, &d->word);
+    else if (collator_put_case(COLLATOR_ASCII, COLLATOR_LOWER, &given, &d->word, err))
+        return err->code;
     bool is_stop = is_stop_word(step->stop_words, buf_text(&d->word));
     *out = (struct ts_lexeme){d->word.data, is_stop ? 0 : (uint32_t)d->word.len};
     if (out->len && language->id != LANGUAGE_simple && len <= STEMMED_BYTES_MAX) {
@@ -234,7 +251,7 @@ struct lexeme_reader lexeme_reader_open(struct dictionary *d, const uint8_t *tex
                                         struct arena *arena)
 {
     return (struct lexeme_reader){
-        .dictionary = d, .arena = arena, .tokens = tokenizer_open(text, len)};
+        .dictionary = d, .arena = arena, .tokens = tokenizer_open(text, len, d->has_c_locale)};
 }
 
 int lexeme_reader_next(struct lexeme_reader *r, struct err *err)

@@ -13,9 +13,13 @@
 
 struct dictionary; /* The stemmers of one call site. They live as long as the call site. */
 
+/* Removes the tag (type/collator_tag.h) that a document or query has under the locale C. Returns
+ * whether there was one. */
+bool dictionary_remove_tag(struct datum *text);
 /* Sets *out to the dictionary state for the current row of a text search function. If the first
  * argument is a regconfig or regdictionary, it selects the configuration and is removed from the
- * row's arguments. Otherwise default_text_search_config is used. */
+ * row's arguments. Otherwise default_text_search_config is used. The next argument loses its
+ * tag. */
 int dictionary_of_row(struct kern_row *r, struct dictionary **out, struct err *err) MUST_CHECK;
 uint32_t dictionary_oid(const struct dictionary *d);
 /* Returns the dictionary chain for tokens of type `kind`. Pass TOKEN_NONE if the row names a

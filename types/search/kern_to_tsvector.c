@@ -350,7 +350,8 @@ ROW_KERNEL(ts_token_type)
 
 ROW_KERNEL(ts_parse)
 {
-    struct tokenizer tokens = tokenizer_open(row_data(r, 1), row_len(r, 1));
+    bool has_c_locale = dictionary_remove_tag(&r->arg[1]);
+    struct tokenizer tokens = tokenizer_open(row_data(r, 1), row_len(r, 1), has_c_locale);
     struct array_builder rows;
     int rc = check_parser(r, err);
     array_begin(&rows, TYPE_RECORD);
@@ -379,7 +380,7 @@ ROW_KERNEL(ts_debug)
     int rc = dictionary_of_row(r, &d, err);
     if (rc)
         return rc;
-    struct tokenizer tokens = tokenizer_open(row_data(r, 0), row_len(r, 0));
+    struct tokenizer tokens = lexeme_reader_open(d, row_data(r, 0), row_len(r, 0), r->arena).tokens;
     struct array_builder rows;
     array_begin(&rows, TYPE_RECORD);
     for (struct token token; !rc && tokenizer_next(&tokens, &token);) {

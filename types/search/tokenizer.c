@@ -43,7 +43,7 @@ static bool is_mark(uint32_t c)
 static uint32_t class_of_foreign(const struct tokenizer *t, const uint8_t *p)
 {
     uint32_t len, c = text_decode(p, t->end, &len);
-    return text_is_alnum_char(c) ? FOREIGN : is_mark(c) ? MARK : OTHER;
+    return t->has_c_locale || text_is_alnum_char(c) ? FOREIGN : is_mark(c) ? MARK : OTHER;
 }
 
 /* Returns the class of the character at p, or 0 at the end of the text. */
@@ -350,9 +350,10 @@ static struct found read_part(struct tokenizer *t)
     return read_any(t);
 }
 
-struct tokenizer tokenizer_open(const uint8_t *text, size_t len)
+struct tokenizer tokenizer_open(const uint8_t *text, size_t len, bool has_c_locale)
 {
-    return (struct tokenizer){.at = text, .end = text + len, .no_host_before = text};
+    return (struct tokenizer){
+        .at = text, .end = text + len, .no_host_before = text, .has_c_locale = has_c_locale};
 }
 
 bool tokenizer_next(struct tokenizer *t, struct token *out)

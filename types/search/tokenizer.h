@@ -47,12 +47,13 @@ struct tokenizer {
     const uint8_t *path, *path_end; /* The path of the URL whose parts are returned next. */
     const uint8_t *no_host_before;  /* No host name or email address can begin before this point. */
     bool in_compound;
+    bool has_c_locale; /* Every character outside ASCII is a letter. */
     /* True inside an HTML script or style element, where everything except tags is returned as
      * blank. */
     bool in_script;
 };
 
-struct tokenizer tokenizer_open(const uint8_t *text, size_t len);
+struct tokenizer tokenizer_open(const uint8_t *text, size_t len, bool has_c_locale);
 /* Reads the next token into *out. Returns false at the end of the text. The function yields to
  * other fibers and stops early if the statement is canceled (see base/runtime/compute.h). */
 bool tokenizer_next(struct tokenizer *t, struct token *out);

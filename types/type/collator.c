@@ -71,7 +71,7 @@ static void join_library(const char *rules, size_t len, const char *name,
 
 void collator_add_library(const char *rules, const char *name, char out[COLLATOR_RULES_MAX])
 {
-    join_library(rules, strlen(rules), name ? name : icu_library_system()->name, out);
+    join_library(rules, strlen(rules), name ? name : icu_library_default()->name, out);
 }
 
 /* Replaces the collator by one whose rules are followed by `tailoring`. Closes it on failure. */
@@ -199,7 +199,7 @@ static const struct shared_collator *find_shared(const char *rules)
 {
     enum { SLOTS = 128 };
     static struct shared_collator *_Atomic slots[SLOTS];
-    bool is_kept = rules[0] == 'l' || strchr(rules, '\n');
+    bool is_kept = rules[0] == 'l' || (rules[0] != '(' && strchr(rules, '\n'));
     for (int i = 0; is_kept && OPTIMIZATION(shared_collators) && i < SLOTS; i++) {
         struct shared_collator *shared = atomic_load(&slots[i]);
         if (!shared) {
@@ -218,10 +218,14 @@ static const struct shared_collator *find_shared(const char *rules)
 
 int collator_open(struct collator *c, const char *rules, struct err *err)
 {
-    const struct shared_collator *shared = find_shared(rules);
-    if (!shared)
-        return open_private(c, rules, err);
-    *c = shared->collator;
+    const char *fields = rules[0] == '(' ? rules : NULL;
+    const struct shared_collator *shared;
+    rules = fields ? collator_nested_skip_field(fields) : rules;
+    if ((shared = find_shared(rules)))
+        *c = shared->collator;
+    else if (open_private(c, rules, err))
+        return err->code;
+    c->fields = fields;
     return 0;
 }
 
@@ -398,7 +402,9 @@ static int open_for_keys(struct collator *c, const char *rules, uint64_t key_ver
     const struct icu_library *maker = collator_find_maker(rules, key_version);
     if (maker) {
         join_library(rules, length_before_library(rules), maker->name, other);
-        return collator_open(c, other, err);
+        int rc = collator_open(c, other, err);
+        c->fields = c->fields ? rules : NULL;
+        return rc;
     }
     read_locale(rules, other);
     err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "%s for locale \"%s\"", other_keys, other);

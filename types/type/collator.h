@@ -45,7 +45,7 @@ struct collator {
     const char *fields; /* The collations of a row's fields (collator_nested.h), or NULL. */
 };
 
-/* Writes `rules` with the name of a library, or with that of the system's if `name` is NULL. `out`
+/* Writes `rules` with the name of a library, or with that of the default if `name` is NULL. `out`
  * may be `rules`. */
 void collator_add_library(const char *rules, const char *name, char out[COLLATOR_RULES_MAX]);
 /* Finds the library that `rules` name. Fails with object_not_in_prerequisite_state (55000) if it is
@@ -55,8 +55,9 @@ MUST_CHECK int collator_find_library(const char *rules, const struct icu_library
 /* Returns true if a missing library has caused the error, so that another node may succeed. */
 bool collator_lacks_library(const struct err *err);
 
-/* Opens a collator for `rules`. Fails as collator_find_library does, and with
- * invalid_parameter_value (22023) if ICU rejects the rules. */
+/* Opens a collator for `rules`, which it borrows if they start with the collations of fields. Fails
+ * as collator_find_library does, and with invalid_parameter_value (22023) if ICU rejects the
+ * rules. */
 int collator_open(struct collator *c, const char *rules, struct err *err) MUST_CHECK;
 void collator_close(struct collator *c);
 /* Returns the collator version that ICU reports for these rules, or 0 if ICU rejects them. */
@@ -126,6 +127,8 @@ enum { COLLATION_ICU = 1 << 27, COLLATION_BUILTIN_ICU = COLLATION_ICU | 1 << 30 
 /* Stands for the collation "default" where it is known to be an ICU locale, which is in index keys
  * and in calls that make sort keys. Columns and types never have it, and SQL never shows it. */
 enum { COLLATION_DATABASE = COLLATION_ICU | 100 };
+/* Stands in the same places for the collations of a row's fields, if one is nondeterministic. */
+enum { COLLATION_FIELDS = COLLATION_ICU | 101 };
 
 static inline bool collation_is_icu(uint32_t oid)
 {

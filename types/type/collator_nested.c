@@ -6,6 +6,7 @@
 
 #include "base/runtime/compute.h"
 #include "types/type/array.h"
+#include "types/type/icu_library.h"
 #include "types/type/jsonb.h"
 #include "types/type/record.h"
 #include "types/type/scalar/text.h"
@@ -101,7 +102,9 @@ static void put_record(struct writer *w, const struct bytes_view *value)
     for (struct record_field field; !w->rc && record_next(&record, &field);) {
         bool is_name = field.type == TYPE_NAME || field.type == TYPE_NAME_ARRAY;
         w->field = next;
-        put_member(w, field.type, &field.value, *next ? *next != 'c' : !is_name);
+        bool is_bytewise = *next ? *next == 'c' : is_name;
+        is_bytewise |= !w->collator->is_of_database && (!*next || *next == 'l');
+        put_member(w, field.type, &field.value, !is_bytewise);
         next = collator_nested_skip_field(next);
     }
     w->field = whole;
@@ -115,6 +118,7 @@ static void put_string(struct writer *w, uint32_t type, const struct bytes_view 
         char rules[COLLATOR_RULES_MAX] = {0};
         struct collator own = {0};
         memcpy(rules, colon + 1, strnlen(colon + 1, strtoul(w->field, NULL, 10) % sizeof rules));
+        collator_add_library(rules, w->collator->library->name, rules);
         w->rc = collator_open(&own, rules, w->err);
         if (!w->rc)
             w->rc = collator_put_key(&own, type, value, &w->key, w->err);

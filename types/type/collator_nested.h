@@ -11,6 +11,8 @@
  *
  *     fields := '(' field... ')'
  *     field  := 'l' (the locale) | 'c' (bytes) | length ':' rules | fields
+ *
+ * These rules name no library. If the collator is not a database's, 'l' also stands for bytes.
  */
 #ifndef CAIRN_TYPES_TYPE_COLLATOR_NESTED_H
 #define CAIRN_TYPES_TYPE_COLLATOR_NESTED_H

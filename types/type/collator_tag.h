@@ -2,8 +2,9 @@
  *
  *     0 | rules | 0 | text
  *
- * The binder tags regular expressions, JSON paths and the bounds of ranges, and ranges store their
- * tags. A user's text cannot be mistaken for a tagged one, because it never has a zero byte.
+ * The binder tags regular expressions, JSON paths, the input of text search and the bounds of
+ * ranges, and ranges store their tags. A user's text cannot be mistaken for a tagged one, because
+ * it never has a zero byte.
  */
 #ifndef CAIRN_TYPES_TYPE_COLLATOR_TAG_H
 #define CAIRN_TYPES_TYPE_COLLATOR_TAG_H

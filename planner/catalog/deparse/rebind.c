@@ -9,6 +9,7 @@
 #include "planner/catalog/search_path.h"
 #include "planner/catalog/stored_tree.h"
 #include "types/stored/stored_text.h"
+#include "types/type/extension.h"
 #include "types/type/scalar/digits.h"
 
 /* Marks an operator that was written as LIKE or ILIKE. It takes the position of the database name
@@ -101,6 +102,18 @@ static int find_newer_constant(struct ast_node *node, void *arg)
     return (is_number && digits_have_new_form(text, strlen(text))) || strstr(text, "{{}") ? -1 : 0;
 }
 
+/* Finds a literal with COLLATE, which is a text only in stored text, and a call of an extension's
+ * type, which needs no search path there. */
+static int find_stored_form(struct ast_node *node, void *arg)
+{
+    if (ast_is(collate_clause, node))
+        return ast_is(a_const, ast_to(collate_clause, node)->arg) ? -1 : 0;
+    const struct ast_list *names = ast_is(func_call, node) ? ast_to(func_call, node)->name : NULL;
+    const char *name = ast_count(names) == 1 ? ast_string_at(names, 0) : NULL;
+    const struct type_info *type = name ? type_by_name(name, strlen(name)) : NULL;
+    return type && extension_has(type->oid) ? -1 : 0;
+}
+
 struct ast_node *bound_keep_casts(const struct catalog_view *view, struct arena *arena,
                                   struct ast_node *expr, const char *casts)
 {
@@ -109,6 +122,7 @@ struct ast_node *bound_keep_casts(const struct catalog_view *view, struct arena 
         return expr;
     bool may_change = catalog_view_next(view, CLASS_CAST, &(uint64_t){0}) ||
                       ast_walk(expr, arena, find_older_constant, NULL) ||
+                      ast_walk(expr, arena, find_stored_form, NULL) ||
                       ast_walk(expr, arena, find_newer_constant, NULL);
     return may_change ? stored_tree_enclose(arena, expr, casts) : expr;
 }

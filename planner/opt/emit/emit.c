@@ -150,7 +150,7 @@ static plan_off emit_key_part(struct planner *p, const struct plan_key_part *k, 
         struct plan_key_part part;
         struct collator_stamp stamp;
     } both = {*k, {.version = (uint32_t)version, .hash = (uint32_t)(version >> 32)}};
-    collation_rules(p->b->view, k->collation, both.stamp.rules);
+    collation_key_rules(p->b->view, k->collation, k->type_oid, both.stamp.rules);
     return plan_put(&p->pb, &both, sizeof both);
 }
 

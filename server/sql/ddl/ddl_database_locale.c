@@ -104,6 +104,17 @@ static bool has_tables(const struct ddl *d, const struct cat_object *database)
     return false;
 }
 
+/* Chooses what a database without tables does not need to inherit. */
+static void complete_for_empty(struct ddl *d, struct database_locale *locale)
+{
+    bool is_ascii = locale->rules.letters && strcmp(locale->rules.letters, COLLATOR_ASCII) == 0;
+    bool may_store = store_level(d->s->node->store) >= COLLATION_REACH_LEVEL;
+    locale->search = is_ascii && may_store ? COLLATOR_ASCII : NULL;
+    if (!locale->library && database_locale_uses_icu(locale))
+        locale->library =
+            ddl_offer_library(d, icu_need_choose_library(d->task, d->view->catalog, 0));
+}
+
 void ddl_database_locale_apply(struct ddl *d, struct cat_object *database,
                                const struct cat_object *template, const struct ast_list *options,
                                struct unused_options *unused)
@@ -131,10 +142,8 @@ void ddl_database_locale_apply(struct ddl *d, struct cat_object *database,
         r.obstacle = "a template that has tables determines the locale; use TEMPLATE template0";
     else if (differs && !may_store)
         r.obstacle = "a database can have a locale only after the upgrade has been finalized";
-    if (!r.obstacle && !r.locale.library && database_locale_uses_icu(&r.locale) &&
-        !(template && has_tables(d, template)))
-        r.locale.library =
-            ddl_offer_library(d, icu_need_choose_library(d->task, d->view->catalog, 0));
+    if (!r.obstacle && !(template && has_tables(d, template)))
+        complete_for_empty(d, &r.locale);
     if (r.values[VERSION])
         r.locale.version = r.values[VERSION];
     else if (differs || !r.locale.version)

@@ -6,6 +6,7 @@
 
 #include "base/hash.h"
 #include "base/hashmap.h"
+#include "base/runtime/task.h"
 #include "planner/catalog/catalog_lookup.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/cluster_setting.h"
@@ -92,7 +93,7 @@ static struct icu_need *add_need(struct search *s, const struct cat_key_part *ke
     need->library = database_locale_get(need->database).library;
     if (key) {
         char rules[COLLATOR_RULES_MAX];
-        collation_rules(&s->view, key->collation, rules);
+        collation_rules(&s->view, collation_of_sort_keys(key), rules);
         need->rules = arena_strdup(&s->arena, rules);
         need->key_version = key->sort_version;
     }
@@ -138,7 +139,7 @@ const struct icu_library *icu_need_find_library(const struct icu_need *need)
 {
     if (need->rules && !collator_accepts(need->rules, need->key_version))
         return collator_find_maker(need->rules, need->key_version);
-    return need->library ? icu_library_find(need->library) : icu_library_system();
+    return need->library ? icu_library_find(need->library) : icu_library_default();
 }
 
 bool icu_need_describe_unmet(struct task *task, struct catalog *catalog, char *text, size_t size)
@@ -167,5 +168,5 @@ const char *icu_need_choose_library(struct task *task, struct catalog *catalog, 
             (!oldest || strverscmp(need->library, oldest) < 0))
             oldest = need->library;
     }
-    return (oldest ? icu_library_find(oldest) : icu_library_system())->name;
+    return (oldest ? icu_library_find(oldest) : icu_library_default())->name;
 }

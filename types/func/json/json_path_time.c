@@ -130,7 +130,8 @@ int path_convert_time(struct path_search *s, const struct path_node *node, struc
     if (text.len > DATETIME_BYTES_MAX)
         return refuse_format(s, kind, &text);
     const char *copy = arena_strndup(s->arena, (const char *)view_data(&text), text.len);
-    bool may_name_zone = kind != PATH_DATETIME || input_rules_accept_new_forms(s->env);
+    bool may_name_zone =
+        kind != PATH_DATETIME || (input_rules_accept_new_forms(s->env) && !s->path->is_for_index);
     const char *chosen = node->text ? node->text : choose_template(copy, may_name_zone, s->arena);
     struct bytes_view template = view_of(chosen, (uint32_t)strlen(chosen));
     struct date_reading from;

@@ -67,6 +67,7 @@ struct path_node {
 struct jsonpath {
     struct path_node *root;
     bool strict;
+    bool is_for_index;   /* A zero byte followed the text (planner/bind/datetime_path.h). */
     const char *letters; /* The rules for the tags of the regular expressions, or NULL. */
     uint32_t n_regexes;
 };

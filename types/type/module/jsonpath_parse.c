@@ -365,6 +365,8 @@ int jsonpath_parse(const char *text, size_t len, struct arena *arena, struct jso
                    struct err *err)
 {
     uint32_t skipped = collator_tag_length(text, len);
+    bool is_for_index = len > skipped && !text[len - 1];
+    len -= is_for_index;
     struct parser p = {
         .lex = {.at = text + skipped, .end = text + len}, .arena = arena, .err = err};
     advance(&p);
@@ -374,6 +376,7 @@ int jsonpath_parse(const char *text, size_t len, struct arena *arena, struct jso
     struct jsonpath path = {.strict = !take(&p, "lax") && take(&p, "strict")};
     path.root = parse_operators(&p, PATH_IS_OR);
     path.letters = skipped ? arena_strdup(arena, text + 1) : NULL;
+    path.is_for_index = is_for_index;
     path.n_regexes = p.n_regexes;
     require(&p, p.lex.token == PATH_END);
     buf_done(&p.lex.value);

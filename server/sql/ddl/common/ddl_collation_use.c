@@ -21,15 +21,27 @@ static bool is_sorted_array(struct ddl *d, const struct cat_index *index,
            collation_is_nondeterministic(d->view, key->collation);
 }
 
+/* Returns true if a key is a row that needs sort keys. The operator of an exclusion constraint or a
+ * deferrable key compares bytes. */
+static bool is_sorted_row(struct ddl *d, const struct cat_index *index,
+                          const struct cat_key_part *key)
+{
+    return index->form == INDEX_ORDERED && !key->oper &&
+           collation_reach_of_fields(d->view, key->type_oid) == REACH_ALL;
+}
+
 void ddl_stamp_keys(struct ddl *d, const struct cat_index *index)
 {
     for (uint32_t k = 0; index && k < index->n_keys; k++) {
+        struct cat_key_part *key = &index->keys[k];
         char rules[COLLATOR_RULES_MAX];
-        index->keys[k].sort_version = 0;
-        if (!collation_orders_key(&index->keys[k]) && !is_sorted_array(d, index, &index->keys[k]))
+        bool is_row = is_sorted_row(d, index, key);
+        key->sort_version = 0;
+        if (!is_row && !collation_orders_key(key) && !is_sorted_array(d, index, key))
             continue;
-        collation_rules(d->view, index->keys[k].collation, rules);
-        index->keys[k].sort_version = collator_key_version(rules);
+        collation_key_rules(d->view, is_row ? COLLATION_FIELDS : key->collation, key->type_oid,
+                            rules);
+        key->sort_version = collator_key_version(rules);
     }
 }
 
@@ -40,7 +52,7 @@ enum key_stamp ddl_compare_stamps(const struct catalog_view *view, const struct 
         char rules[COLLATOR_RULES_MAX];
         if (!collation_orders_key(&index->keys[k]))
             continue;
-        collation_rules(view, index->keys[k].collation, rules);
+        collation_rules(view, collation_of_sort_keys(&index->keys[k]), rules);
         uint64_t version = index->keys[k].sort_version;
         enum key_stamp stamp = version >> 32 ? KEY_STAMP_CURRENT : KEY_STAMP_WITHOUT_HASH;
         if (!collator_accepts(rules, version))
@@ -118,7 +130,12 @@ static bool has_recent(const struct cat_relation *r)
 static int check_nondeterministic_keys(struct ddl *d, const struct cat_index *x, struct err *err)
 {
     for (const struct cat_key_part *key = x->keys; key < x->keys + x->n_keys; key++) {
-        if (!collation_is_nondeterministic(d->view, key->collation))
+        bool is_row = collation_reach_of_fields(d->view, key->type_oid) == REACH_ALL;
+        char rules[COLLATOR_RULES_MAX] = "";
+        if (is_row && is_sorted_row(d, x, key))
+            collation_key_rules(d->view, COLLATION_FIELDS, key->type_oid, rules);
+        if (is_row ? rules[0] || !(x->unique || key->oper)
+                   : !collation_is_nondeterministic(d->view, key->collation))
             continue;
         bool is_array = collator_nested_is_string_array(key->type_oid);
         bool is_ordered = x->form == INDEX_ORDERED;

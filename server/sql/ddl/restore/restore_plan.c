@@ -7,13 +7,16 @@
 #include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/codec/catalog_renumber.h"
+#include "planner/catalog/database.h"
 #include "planner/catalog/object_class.h"
 #include "planner/catalog/privilege/acl.h"
 #include "planner/catalog/relkind.h"
 #include "planner/catalog/role.h"
 #include "planner/catalog/routine.h"
 #include "planner/catalog/rule_policy.h"
+#include "server/sql/ddl/common/ddl_collation_use.h"
 #include "server/sql/ddl/type/ddl_type.h"
+#include "server/sql/icu/icu_need.h"
 #include "storage/kv_cluster_version.h"
 #include "storage/tablet/store.h"
 
@@ -76,10 +79,27 @@ bool restore_plan_is_temporary(const struct restore_plan *p, const struct cat_ob
     return false;
 }
 
+/* A restored database keeps its ICU library if the cluster can obtain it. */
+static void choose_library(struct restore_plan *p, struct cat_object *database)
+{
+    struct ddl *d = p->d;
+    struct database_locale locale = database_locale_get(database);
+    if (!locale.library || ddl_offer_library(d, locale.library))
+        return;
+    restore_plan_note(p,
+                      "database %s gets the cluster's ICU library, because %s is missing; run "
+                      "cairnctl check afterward",
+                      database->name, locale.library);
+    locale.library = ddl_offer_library(d, icu_need_choose_library(d->task, d->view->catalog, 0));
+    database_locale_set(database, &locale);
+}
+
 struct cat_object *restore_plan_add(struct restore_plan *p, const struct cat_object *saved)
 {
     struct cat_object *copy = cat_object_copy(saved);
     task_tick(p->d->task, TICK_OBJECT);
+    if (copy->class_oid == CLASS_DATABASE)
+        choose_library(p, copy);
     intmap_put(&p->objects, saved->oid, copy);
     return copy;
 }

@@ -7,6 +7,7 @@
 #include "parser/ast_print.h"
 #include "server/sql/ddl/common/ddl_membership.h"
 #include "storage/kv_cluster_version.h"
+#include "storage/tablet/store.h"
 
 /* ---- attributes ---- */
 
@@ -258,6 +259,8 @@ static int create_collation(struct ddl *d, const struct ast_define_stmt *stmt, s
     cat_set_attribute(obj, "rules", def.tailoring);
     cat_set_attribute(obj, "builtin", def.has_builtin_provider ? "true" : NULL);
     cat_set_attribute(obj, "deterministic", def.is_deterministic ? "true" : "false");
+    if (!def.is_deterministic && store_level(d->s->node->store) >= COLLATION_REACH_LEVEL)
+        cat_set_attribute(obj, "nested", "true");
     cat_set_attribute(obj, "version", def.version ? def.version : version);
     return ddl_put(d, NULL, obj, err);
 }
