@@ -56,6 +56,7 @@ check 'a repeated key under version 15' 'twice_pkey' "$(q 15 "CREATE TABLE twice
     ALTER TABLE twice DROP CONSTRAINT again; SELECT conname FROM pg_constraint WHERE conrelid = 'twice'::regclass")"
 check 'a search configuration that is created later' later "$(q 15 'SET default_text_search_config = later; SHOW default_text_search_config')"
 check 'the OIDs of arrays in a released and a new extension' '8202|t' "$(q 15 "CREATE EXTENSION citext; CREATE EXTENSION vector;
+    ALTER DATABASE cairn EXTENSION_TYPE_OIDS low;
     SELECT 'citext[]'::regtype::oid, 'vector[]'::regtype::oid >= 16384")"
 
 q 15 "CREATE TABLE log (n int); CREATE FUNCTION log_read(OUT result int) STABLE LANGUAGE plpgsql AS

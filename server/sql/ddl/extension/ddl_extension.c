@@ -187,6 +187,7 @@ static int create_built_in(struct ddl *d, const struct request *r, const struct 
         (d->view->pg_version >= PG_18 ||
          builtin_version(BUILTIN_EXTENSION, x->number) >= KV_LEVEL_LIVE_DATA))
         public_type_raise_arrays(obj);
+    public_type_set_high(obj, !store || store_level(store) >= CATALOG_CONVENTIONS_LEVEL);
     return ddl_put(d, NULL, obj, err);
 }
 
