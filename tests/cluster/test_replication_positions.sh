@@ -33,7 +33,11 @@ for company in alone beside; do
 done
 
 receive() { pg_recvlogical -d "$(node_url 2)" -S feed --start -n -f - -I "$1" -E "$2" 2>&1; }
-check 'a start beyond the end' 1 "$(receive "$(current 100000)" "$(current)" | grep -c 'is ahead of')"
+check 'a double holds an LSN' t "$(on 1 "SELECT pg_current_wal_lsn() - '0/0' < 2 ^ 53")"
+foreign=$(current 100000)
+check 'a start beyond the end' 1 "$(receive "$foreign" "$(current)" | grep -c 'is ahead of')"
+on 1 "SELECT FROM pg_logical_emit_message(true, 'filler', repeat('x', 200000))"
+check 'the same start after more writes' 1 "$(receive "$foreign" "$(current)" | grep -c 'was ahead of')"
 check 'a start just after the end' '' "$(receive "$(current 1)" "$(current)")"
 
 ends 0 'as of' backup create "$DIR/backup" --pace 100

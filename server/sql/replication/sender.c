@@ -4,10 +4,12 @@
 
 #include <stdlib.h>
 
+#include "base/cluster_version.h"
 #include "base/config/optimization.h"
 #include "base/mem.h"
 #include "base/runtime/wait_event.h"
 #include "server/sql/replication/decoder.h"
+#include "storage/tablet/store.h"
 
 enum { IDLE_SAVES_PER_CHECK = 5, KEEPALIVE_MS = 10000, KEEPALIVE_BYTES = 18 };
 
@@ -284,7 +286,9 @@ static int register_sender(struct task *task, struct sender *x, struct err *err)
                    (int)limit);
 }
 
-/* A position that the journal has not reached comes from another history (journal.md, J11). */
+/* A position that the journal has not reached comes from another history (journal.md, J11). The
+ * slot remembers it, because a consumer that retries would otherwise succeed once the journal has
+ * grown. */
 static int seek(struct task *task, struct sender *x, uint64_t lsn, struct err *err)
 {
     /* Some clients add 1, or the length of the Commit message, to the last LSN that they got. */
@@ -295,12 +299,20 @@ static int seek(struct task *task, struct sender *x, uint64_t lsn, struct err *e
     if (slot_current_position(task, x->s->node, &end, err))
         return err->code;
     x->decoder.start_lsn = lsn < slot_lsn(&end) ? lsn : slot_lsn(&end);
-    if (lsn <= slot_lsn(&end) + EXCESS_MAX)
+    if (lsn > slot_lsn(&end) + EXCESS_MAX)
+        err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                "requested starting point " LSN_FORMAT
+                " is ahead of the WAL flush position of this server " LSN_FORMAT,
+                LSN_PARTS(lsn), LSN_PARTS(slot_lsn(&end)));
+    else if (lsn == x->slot.progress.refused_lsn)
+        err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                "requested starting point " LSN_FORMAT
+                " was ahead of this server when it was first requested",
+                LSN_PARTS(lsn));
+    else
         return 0;
-    err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
-            "requested starting point " LSN_FORMAT
-            " is ahead of the WAL flush position of this server " LSN_FORMAT,
-            LSN_PARTS(lsn), LSN_PARTS(slot_lsn(&end)));
+    if (store_level(x->s->node->store) >= STREAM_LEVEL)
+        x->slot.progress.refused_lsn = lsn;
     err_detail(err, "The position belongs to another cluster, or to changes that were lost.");
     return err_hint(err, "Reset the consumer's position, and copy the tables again.");
 }

@@ -16,8 +16,9 @@
 #include "storage/tablet/store.h"
 
 enum { PREPARED_POLL_MS = 100 };
-/* No journal grows at this rate for long. LSNs stay below 2^63 until the year 2285. */
-enum { LSNS_PER_US = 1024 };
+/* At this rate from 2025 on, LSNs stay below 2^53 until 2042, so a double holds them exactly. */
+enum { LSNS_PER_US = 16 };
+#define LSN_EPOCH_US UINT64_C(1735689600000000)
 
 static int check_name(const char *name, struct err *err)
 {
@@ -97,7 +98,7 @@ static int reserve(struct job_txn *t, const struct slot_list *slots, struct slot
         if (!slot_watch_is_lost(t->node, &slots->items[i]))
             return 0;
     uint64_t now_us = hlc_micros(kv_journal_position_ts(end));
-    uint64_t target = now_us > SQL_EPOCH_US ? (now_us - SQL_EPOCH_US) * LSNS_PER_US : 0;
+    uint64_t target = now_us > LSN_EPOCH_US ? (now_us - LSN_EPOCH_US) * LSNS_PER_US : 0;
     uint64_t gap = target > end->lsn ? target - end->lsn : 0;
     end->lsn += gap;
     return kv_journal_skip(t->task, t->kv, gap, err);

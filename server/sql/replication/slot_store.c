@@ -2,7 +2,8 @@
  * hash of its name), and its value is:
  *
  *     0 u8 version 1, 1 name, 65 plugin (both padded with zeros), 129 key of the restart position,
- *     153 a varint for each entry of `numbers`
+ *     153 a varint for each entry of `numbers`, and one for refused_lsn unless that is 0
+ *     (cluster version 14)
  *
  * The row (JOB_SECTION_REPLICATION, 0, 0) has only the version. Each creation writes it first.
  */
@@ -52,6 +53,8 @@ static void encode(const struct slot *slot, struct buf *out)
     buf_put(out, slot->progress.restart.key, KV_JOURNAL_KEY_BYTES);
     for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++)
         buf_put_varint(out, *(const uint64_t *)((const char *)slot + numbers[i]));
+    if (slot->progress.refused_lsn)
+        buf_put_varint(out, slot->progress.refused_lsn);
 }
 
 int slot_store_decode(struct buf_reader in, struct slot *slot, struct err *err)
@@ -62,6 +65,7 @@ int slot_store_decode(struct buf_reader in, struct slot *slot, struct err *err)
     *slot = (struct slot){0};
     for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++)
         *(uint64_t *)((char *)slot + numbers[i]) = buf_take_varint(&in);
+    slot->progress.refused_lsn = buf_reader_left(&in) ? buf_take_varint(&in) : 0;
     if (in.bad || !name || !plugin || !key || version != FORMAT_VERSION)
         return err_set(err, ERR_DATA_CORRUPTED, "record of a replication slot is malformed");
     memcpy(slot->name, name, SLOT_NAME_BYTES - 1);

@@ -32,6 +32,7 @@ struct slot_progress {
     struct kv_journal_position restart; /* It is at or before confirmed_lsn. */
     uint64_t confirmed_lsn, txn_count, bytes;
     struct sender_status sender;
+    uint64_t refused_lsn; /* The last start position that was beyond the journal's end, or 0. */
 };
 
 struct slot {
