@@ -7,7 +7,7 @@ export PGOPTIONS='-c client_min_messages=error'
 SOURCE=$(node_url 1)
 pub() { sql "$SOURCE" -c "$1" || exit 1; }
 sub() { sql "${SOURCE%/*}/copy" -c "$1" || exit 1; }
-reports() { for n in 1 2 3; do curl -s --noproxy '*' "http://$(node_http $n)/metrics" | grep -qx "cairn_$1" || return 1; done; }
+reports() { for n in $(seq "${NODES:-3}"); do curl -s --noproxy '*' "http://$(node_http "$n")/metrics" | grep -qx "cairn_$1" || return 1; done; }
 warns() {
     wait_healthy
     check "the status says once: $1" 1 "$(grep -c "^warning: .*$1" "$DIR/status" || cat "$DIR/status")"
@@ -46,4 +46,23 @@ eventually reports 'replication_slot_lost{slot="idle"} 1'
 warns 'slot "idle" is lost'
 pub "SELECT FROM pg_drop_replication_slot('idle')"
 eventually reports 'trouble{kind="replication"} 0'
+
+# A consumer that fails on a change keeps coming back, but confirms nothing.
+stop_cluster
+rm -r "$DIR/nodes"
+NODES=1
+head -c 8 /dev/zero >"$DIR/shift"
+CLOCK_SHIFT=$DIR/shift LD_PRELOAD=$(realpath "$1/tests/cluster/clock.so") start_cluster "$1"
+SOURCE=$(node_url 1)
+pub "SELECT FROM pg_create_logical_replication_slot('stuck', 'test_decoding')"
+pub "SELECT FROM pg_logical_emit_message(true, 'poison', '')"
+eventually reports 'replication_slot_retained_bytes{slot="stuck"} [1-9].*'
+eventually reports 'replication_slot_stalled{slot="stuck"} 0'
+for seconds in '\0\02' '\0\03'; do # The clock moves to 512 and then to 768 seconds ahead.
+    printf '%b' "$seconds" | dd of="$DIR/shift" conv=notrunc status=none
+    eventually sql "$SOURCE" -c "SELECT FROM pg_logical_slot_peek_changes('stuck', NULL, NULL)"
+done
+eventually reports 'replication_slot_stalled{slot="stuck"} 1'
+pub "SELECT FROM pg_logical_slot_get_changes('stuck', NULL, NULL)"
+eventually reports 'replication_slot_stalled{slot="stuck"} 0'
 end_rounds

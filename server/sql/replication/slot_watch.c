@@ -177,6 +177,7 @@ static int report_slots(struct task *task, struct slot_watch *w, const struct sl
         memcpy(entry.name, slot->name, sizeof entry.name);
         entry.released_us = slot->owner_pid ? 0 : slot->released_us;
         if (!entry.is_lost && (slot->flags & SLOT_READY)) {
+            entry.restart_lsn = slot->progress.restart.lsn;
             entry.lag_bytes = find_lag(slot, w->end_lsn);
             rc = slot_watch_room(task, w->node, slot, &room_bytes, err);
         }

@@ -5,13 +5,17 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/cluster_version.h"
 #include "base/json_writer.h"
 #include "base/mem.h"
 #include "base/metric.h"
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/subscription/subscription_store.h"
+#include "storage/tablet/store.h"
 
 enum { LAG_S_MAX = 60, INACTIVE_S_MAX = 600 };
+/* A failing subscription repeats its error within this time. */
+enum { RECENT_ERROR_S = 15 };
 
 struct subscription_summary {
     uint32_t oid;
@@ -77,6 +81,10 @@ static int read_states(struct job_txn *t, void *arg, struct err *err)
         s->is_enabled = control.is_enabled;
         s->has_slot = *control.slot;
         s->is_copying = status.activity.epoch == control.epoch && status.activity.copy_oid;
+        if (store_level(t->node->store) < SUBSCRIPTION_HEALTH_LEVEL)
+            status.health.is_apply_failing =
+                status.error.time_us &&
+                measure_age_s(t->node, status.error.time_us) < RECENT_ERROR_S;
         s->is_failing =
             s->has_slot && (status.health.is_apply_failing || status.health.is_copy_failing);
         s->error_count =
@@ -137,14 +145,31 @@ void replication_status_close(struct task *task, struct sql_node *node)
     free(r);
 }
 
+static uint64_t find_stuck_since(const struct sql_node *node,
+                                 const struct replication_status_slot *slot)
+{
+    struct lists l = get_lists(node);
+    for (size_t i = 0; i < l.slot_count; i++)
+        if (l.slots[i].stuck_since_us && l.slots[i].restart_lsn == slot->restart_lsn &&
+            strcmp(l.slots[i].name, slot->name) == 0)
+            return l.slots[i].stuck_since_us;
+    return env_wall_us(node->env);
+}
+
 void replication_status_set_slots(struct sql_node *node, const struct buf *slots)
 {
     struct replication_status *r = node->replication_status;
     if (!r)
         return;
-    buf_reset(&r->slots);
-    if (slots->len)
-        buf_put(&r->slots, slots->data, slots->len);
+    struct buf list = {0};
+    struct replication_status_slot slot;
+    for (size_t at = 0; at < slots->len; at += sizeof slot) {
+        memcpy(&slot, slots->data + at, sizeof slot);
+        slot.stuck_since_us = slot.lag_bytes ? find_stuck_since(node, &slot) : 0;
+        buf_put(&list, &slot, sizeof slot);
+    }
+    buf_done(&r->slots);
+    r->slots = list;
 }
 
 /* ---- warnings ---- */
@@ -174,6 +199,7 @@ static bool is_stalled(const struct sql_node *node, const struct replication_sta
 {
     return !slot->is_lost && slot->lag_bytes &&
            (slot->lag_bytes > slot->limit_bytes / 2 ||
+            measure_age_s(node, slot->stuck_since_us) >= INACTIVE_S_MAX ||
             measure_age_s(node, slot->released_us) >= INACTIVE_S_MAX);
 }
 
@@ -278,7 +304,7 @@ static void put_slot_metrics(const struct sql_node *node, struct lists l, struct
         {"replication_slot_lost", "Whether the replication slot is invalidated", METRIC_GAUGE},
         {"replication_slot_stalled",
          "Whether the replication slot is behind by half of its limit, or is behind and has had no "
-         "consumer for ten minutes",
+         "consumer or no progress for ten minutes",
          METRIC_GAUGE},
         {"replication_slot_retained_bytes", "Changes that the replication slot has not confirmed",
          METRIC_GAUGE}};

@@ -13,7 +13,9 @@ struct replication_status_slot {
     char name[64];
     bool is_lost;
     uint64_t released_us; /* When its last consumer left, or 0 if it has one. */
-    uint64_t lag_bytes, limit_bytes;
+    uint64_t restart_lsn, lag_bytes, limit_bytes;
+    /* When this node first saw it behind at that LSN, or 0. The caller does not set it. */
+    uint64_t stuck_since_us;
 };
 
 void replication_status_open(struct sql_node *node);
