@@ -11,6 +11,11 @@ enum { FATE_BITS = 2 };
 /* Replication streams have the low 32 bits of an ID, and lower values have special meanings. */
 enum { FIRST_NORMAL_XID = 3 };
 
+struct open_txn {
+    int session_count;
+    bool is_implicit;
+};
+
 struct ended_txn {
     uint64_t txid_and_fate; /* txid << FATE_BITS | outcome */
     hlc_time ended_at;
@@ -21,9 +26,11 @@ struct ended_txn {
 
 struct txid_table {
     struct lock lock;
-    struct intmap open;      /* Maps an ID to the number of sessions that have it open. */
+    struct intmap open;      /* Maps an ID to its struct open_txn. */
     struct ended_txn *ended; /* A ring buffer. NULL until the first transaction ends. */
     uint64_t n_ended;
+    uint64_t *requested; /* A ring buffer with txid_and_fate of the IDs that are not implicit. */
+    uint64_t requested_count;
     uint64_t known_from, assignable_from;
     hlc_time forgotten_until;
 };
@@ -41,13 +48,13 @@ static void raise_to(uint64_t *value, uint64_t least)
 
 static void count_open(struct txid_table *book, uint64_t txid, int change)
 {
-    int *count = intmap_get(&book->open, txid);
-    if (!count) {
-        count = mem_zalloc(1, sizeof *count);
-        intmap_put(&book->open, txid, count);
+    struct open_txn *txn = intmap_get(&book->open, txid);
+    if (!txn) {
+        txn = mem_zalloc(1, sizeof *txn);
+        intmap_put(&book->open, txid, txn);
     }
-    *count += change;
-    if (*count <= 0)
+    txn->session_count += change;
+    if (txn->session_count <= 0)
         free(intmap_remove(&book->open, txid));
 }
 
@@ -70,6 +77,7 @@ void txid_table_destroy(struct txid_table *book)
     intmap_done(&book->open);
     lock_done(&book->lock);
     free(book->ended);
+    free(book->requested);
     free(book);
 }
 
@@ -95,6 +103,14 @@ uint64_t txid_table_assign(struct txid_table *book, uint64_t first, uint64_t ste
     return txid;
 }
 
+void txid_table_mark_implicit(struct txid_table *book, uint64_t txid)
+{
+    lock_take(&book->lock);
+    struct open_txn *txn = intmap_get(&book->open, txid);
+    txn->is_implicit = true;
+    lock_give(&book->lock);
+}
+
 void txid_table_resume(struct txid_table *book, uint64_t txid)
 {
     lock_take(&book->lock);
@@ -106,9 +122,14 @@ void txid_table_end(struct txid_table *book, uint64_t txid, enum txid_outcome fa
                     hlc_time ended_at)
 {
     lock_take(&book->lock);
-    count_open(book, txid, -1);
-    if (!book->ended)
+    if (!book->ended) {
         book->ended = mem_zalloc(TXID_TABLE_ENDED_MAX, sizeof *book->ended);
+        book->requested = mem_zalloc(TXID_TABLE_ENDED_MAX, sizeof *book->requested);
+    }
+    const struct open_txn *txn = intmap_get(&book->open, txid);
+    if (!txn || !txn->is_implicit)
+        book->requested[book->requested_count++ % TXID_TABLE_ENDED_MAX] = txid << FATE_BITS | fate;
+    count_open(book, txid, -1);
     struct ended_txn *place = ended_before(book, 0), *last = ended_before(book, 1);
     raise_to(&book->known_from, (place->txid_and_fate >> FATE_BITS) + 1);
     raise_to(&book->forgotten_until, place->ended_at);
@@ -149,6 +170,11 @@ static enum txid_outcome find_ended(const struct txid_table *book, uint64_t txid
 {
     for (uint64_t back = 1; back <= book->n_ended && back <= TXID_TABLE_ENDED_MAX; back++) {
         uint64_t entry = ended_before(book, back)->txid_and_fate;
+        if (entry >> FATE_BITS == txid)
+            return (enum txid_outcome)(entry % (1 << FATE_BITS));
+    }
+    for (uint64_t back = 1; back <= book->requested_count && back <= TXID_TABLE_ENDED_MAX; back++) {
+        uint64_t entry = book->requested[(book->requested_count - back) % TXID_TABLE_ENDED_MAX];
         if (entry >> FATE_BITS == txid)
             return (enum txid_outcome)(entry % (1 << FATE_BITS));
     }
