@@ -3,10 +3,22 @@
  * One transaction runs at its gateway, and another node finishes it if it is prepared. A reader
  * with a fixed timestamp collects the running IDs. Clocks are either below or above
  * that timestamp. A request can be delayed for any time, and the leader never releases locks.
+ * A COMMIT can also share its request with writes (W6), which may wait for a lock after it arrives.
  */
 #include "tests/model/explorer.h"
 
-enum rule { FENCE, ENDED, PREPARED_LIST, FINISHER, LEASE, EXPIRY, GRACE, IN_FLIGHT, RULES };
+enum rule {
+    FENCE,
+    ENDED,
+    PREPARED_LIST,
+    FINISHER,
+    LEASE,
+    EXPIRY,
+    GRACE,
+    IN_FLIGHT,
+    COMBINED,
+    RULES
+};
 static const struct rule_words rules[RULES] = {
     {"fence", "R19", "a node that has answered assigns no lower ID"},
     {"ended", "R19", "a transaction that ended above the timestamp counts as running"},
@@ -16,6 +28,7 @@ static const struct rule_words rules[RULES] = {
     {"expiry", "R20", "the leader refuses such a request once it has expired"},
     {"grace", "R20", "a node is skipped only if its requests expire below the timestamp"},
     {"in_flight", "R21", "the list waits for an expired PREPARE that is being replicated"},
+    {"combined", "R20", "a COMMIT that is sent with writes can expire while they wait"},
 };
 
 enum violation { NONE, MISSED, STUCK };
@@ -30,6 +43,7 @@ enum phase {
     PREPARED,
     FINISHING,
     FINISH_SENT,
+    WRITING, /* The leader executes the writes that precede a COMMIT in its request. */
     COMMITTED,
     DONE
 };
@@ -82,6 +96,15 @@ static void move_writer(const bool *on, const struct state *s, struct taker *tak
         next.is_prepared = false;
         next.phase = COMMITTED;
         offer(taker, &next, "the transaction commits");
+        next = *s;
+        next.phase = WRITING;
+        if (s->phase == SENT)
+            offer(taker, &next, "the leader begins the writes of the request");
+    } else if (s->phase == WRITING) {
+        bool has_expired = on[COMBINED] && s->expires_early && s->is_late;
+        next.phase = has_expired ? OPEN : COMMITTED;
+        next.wrote_late = !has_expired && s->is_late;
+        offer(taker, &next, has_expired ? "only the writes succeed" : "the writes commit");
     } else if (s->phase == PROPOSED) {
         next.wrote_late = s->is_late;
         next.is_prepared = true;
@@ -141,12 +164,12 @@ static bool is_at_rest(const void *model, const void *state)
 
 static struct world world_at(int i)
 {
-    return (struct world){"one", "one transaction and one reader", true, true, 400};
+    return (struct world){"one", "one transaction and one reader", true, true, 424};
 }
 
 static const struct planted planted[] = {
     {"one", {"fence"}, MISSED},     {"one", {"ended"}, MISSED}, {"one", {"prepared_list"}, MISSED},
     {"one", {"finisher"}, MISSED},  {"one", {"lease"}, MISSED}, {"one", {"expiry"}, MISSED},
-    {"one", {"in_flight"}, MISSED}, {"one", {"grace"}, MISSED}};
+    {"one", {"in_flight"}, MISSED}, {"one", {"grace"}, MISSED}, {"one", {"combined"}, MISSED}};
 
 const struct protocol protocol = PROTOCOL("txid_explorer", 1, start, NULL);
