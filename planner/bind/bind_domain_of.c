@@ -3,15 +3,14 @@
  * The domain comes from a column, a cast, a variable or a function's declaration. A construct with
  * several inputs, such as CASE or UNION, has a domain only if all of its inputs have the same one.
  */
-#include <string.h>
-
 #include "base/hashmap.h"
 #include "base/runtime/stack.h"
 #include "planner/bind/coerce_user.h"
 #include "planner/bind/variable.h"
+#include "planner/catalog/deparse/routine_def.h"
 #include "types/type/array.h"
 
-enum { FUNC_UNNEST = 2331 };
+enum { FUNC_UNNEST = 2331, FUNC_INTERNAL_FIRST = 10000 };
 
 struct search {
     const struct binder *b;
@@ -96,6 +95,27 @@ static uint32_t of_unnested(struct search *s, const struct expr *set)
     return domain & USER_TYPE_ARRAY ? array_element_type(domain) : 0;
 }
 
+static bool is_any_array(uint32_t declared)
+{
+    return declared == TYPE_ANYARRAY || declared == TYPE_ANYCOMPATIBLEARRAY;
+}
+
+/* Returns the domain that all polymorphic arguments, or their elements, have in common. */
+static uint32_t of_polymorphic(struct search *s, const struct func_info *f, const struct expr *e)
+{
+    uint32_t common = 0;
+    for (uint32_t i = 0; i < f->n_args && i < e->n_args; i++) {
+        if (!routine_type_is_polymorphic(f->args[i]))
+            continue;
+        uint32_t domain =
+            is_any_array(f->args[i]) ? of_unnested(s, e->args[i]) : find_domain(s, e->args[i]);
+        if (!domain || (common && common != domain))
+            return 0;
+        common = domain;
+    }
+    return common;
+}
+
 static uint32_t of_call(struct search *s, const struct expr *e)
 {
     struct routine_call call;
@@ -106,9 +126,11 @@ static uint32_t of_call(struct search *s, const struct expr *e)
         return 0;
     if (e->func == FUNC_UNNEST)
         return of_unnested(s, e->args[0]);
-    if (f->kind == 'w' && f->result == TYPE_ANYELEMENT)
-        return find_domain(s, e->args[0]);
-    return strcmp(f->name, "array_agg") == 0 ? array_of(s, find_domain(s, e->args[0])) : 0;
+    if (f->kind == 'w' && routine_type_is_polymorphic(f->result))
+        return of_polymorphic(s, f, e);
+    /* An internal function, such as the assignment to an element, may add unchecked nulls. */
+    bool keeps_elements = is_any_array(f->result) && f->oid < FUNC_INTERNAL_FIRST;
+    return keeps_elements ? array_of(s, of_polymorphic(s, f, e)) : 0;
 }
 
 static uint32_t of_output_parameter(const struct search *s, uint32_t routine, uint32_t position)

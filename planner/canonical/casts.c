@@ -7,7 +7,7 @@
 #include "planner/bind/coerce_user.h"
 #include "planner/canonical/canonical_int.h"
 #include "planner/catalog/catalog_type.h"
-#include "planner/catalog/routine.h"
+#include "planner/catalog/deparse/routine_def.h"
 #include "planner/catalog/text_search.h"
 #include "types/stored/stored_name.h"
 #include "types/type/array.h"
@@ -288,17 +288,22 @@ static bool keeps_domain(const struct canonical *c, const struct tree_place *pla
     if (ast_is(named_arg, tree_parent(place)) && place->parent)
         place = place->parent;
     const struct ast_node *parent = tree_parent(place);
-    if (ast_is(func_call, parent)) {
-        uint32_t type = find_parameter_type(c, ast_to(func_call, parent), place);
-        return type == TYPE_ANYELEMENT || type == TYPE_ANYNONARRAY ||
-               (type == TYPE_ANYARRAY && domain & USER_TYPE_ARRAY);
-    }
     if (ast_is(case_when, parent) && place->parent)
         parent = tree_parent(place->parent);
     const struct bind_note *above = bind_trace_find(&c->binder, parent);
+    bool has_domain = above && bind_domain_of(&c->binder, above->expr);
+    if (ast_is(func_call, parent)) {
+        uint32_t type = find_parameter_type(c, ast_to(func_call, parent), place);
+        return type == TYPE_ANYELEMENT || type == TYPE_ANYNONARRAY ||
+               (type == TYPE_ANYARRAY && domain & USER_TYPE_ARRAY) ||
+               (has_domain && routine_type_is_polymorphic(type));
+    }
+    const struct func_info *oper = has_domain && above->oper ? func_info(above->func) : NULL;
+    if (oper)
+        return routine_type_is_polymorphic(oper->result);
     bool passes_value = ast_is(coalesce_expr, parent) || ast_is(min_max_expr, parent) ||
                         ast_is(array_expr, parent) || ast_is(case_expr, parent);
-    return passes_value && above && bind_domain_of(&c->binder, above->expr);
+    return passes_value && has_domain;
 }
 
 static int write_implicit_cast(struct canonical *c, const struct tree_place *place,
