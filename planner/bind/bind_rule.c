@@ -562,10 +562,12 @@ static int check_returned(const struct rule_state *a, const struct ast_rule_stmt
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                        "RETURNING lists are not supported in %s rules",
                        stmt->where ? "conditional" : "non-INSTEAD");
-    if (action->n_returning != row->n_visible)
+    /* A stored rule has no entries for the columns that were added after it. */
+    if (action->n_returning > row->n_visible ||
+        (action->n_returning < row->n_visible && !a->action_text))
         return err_set(err, ERR_INVALID_OBJECT_DEFINITION, "RETURNING list has too %s entries",
                        action->n_returning > row->n_visible ? "many" : "few");
-    for (uint32_t i = 0; i < row->n_visible; i++) {
+    for (uint32_t i = 0; i < action->n_returning; i++) {
         const struct expr *e = action->returning[i].expr;
         const struct rel_column *c = &row->columns[i];
         if (e->type != c->type || (e->typmod != c->typmod && e->typmod != -1 && c->typmod != -1))

@@ -8,9 +8,11 @@
 #include "planner/bind/bind_rule.h"
 #include "planner/bind/bind_verify.h"
 #include "planner/bind/bound_body.h"
+#include "planner/bind/field_rename.h"
 #include "planner/bind/stored_context.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/deparse/join_alias.h"
+#include "planner/catalog/deparse/rule.h"
 #include "planner/catalog/dependency.h"
 #include "planner/catalog/routine.h"
 #include "planner/catalog/rule_policy.h"
@@ -26,6 +28,7 @@ struct realignment {
     struct cat_object *copy;
     struct err *err;
     int rc;
+    uint32_t text_count; /* The texts of `user` that have been visited. */
 
     /* These fields describe the current statement. */
     const struct cat_text *text;
@@ -283,23 +286,30 @@ static int parse_text(const struct realignment *r, const char *text, struct pars
     return parse_expression(text, strlen(text), r->arena, &out->statements->node, r->err);
 }
 
-static int bind_tree(struct realignment *r, struct ast_node *tree)
+/* `statement` is NULL for an expression that cannot see the parameters of a routine. */
+static void start_binding(struct realignment *r, struct ast_node *statement)
 {
     struct planner_options *options = arena_memdup(r->arena, r->options, sizeof *options);
     struct catalog_view *view = arena_memdup(r->arena, options->view, sizeof *view);
     struct binder *b = &r->binder;
-    struct query *q;
     view->role_oid = OID_ROLE_CAIRN; /* Nothing is executed. */
     options->view = view;
     options->env = bind_verify_omit_domain_checks(options->env, r->arena);
-    if (r->user->function)
-        bound_body_declare(options, r->user, tree, r->arena);
+    if (r->user->function && statement)
+        bound_body_declare(options, r->user, statement, r->arena);
     bind_init(b, options, r->arena);
     b->casts = stored_casts_of(r->text->text);
     b->view_depth = 1;
     b->records_refs = true;
     b->inline_call = NULL;
     b->bind_writer = bind_statement;
+}
+
+static int bind_tree(struct realignment *r, struct ast_node *tree)
+{
+    struct binder *b = &r->binder;
+    struct query *q;
+    start_binding(r, tree);
     return r->user->rule ? bind_rule_part(b, r->user, r->text, tree, r->err)
                          : bind_statement(b, NULL, tree, &q, r->err);
 }
@@ -322,19 +332,42 @@ static int adjust_aliases(struct realignment *r, struct ast_node *twin)
     return 0;
 }
 
-/* Returns the member of `obj` that has the query or rule condition `text`. */
-static const char **find_slot(struct cat_object *obj, const char *text)
+/* The entries of a rule's RETURNING list stand for the columns of its relation, by position. */
+static void adjust_returning(struct realignment *r)
 {
-    struct cat_policy *policy = obj->policy;
-    if (policy)
-        return policy->using_query && strcmp(policy->using_query, text) == 0 ? &policy->using_query
-                                                                             : &policy->check_query;
-    if (!obj->rule)
-        return obj->function ? &obj->function->source : &obj->relation->view_query;
-    for (uint32_t i = 0; i < obj->rule->actions.n; i++)
-        if (strcmp(obj->rule->actions.items[i], text) == 0)
-            return &obj->rule->actions.items[i];
-    return &obj->rule->condition;
+    struct ast_list **list = rule_find_returning(r->tree);
+    const struct cat_relation *old = r->old->relation;
+    struct ast_list *kept = NULL;
+    if (!list || !r->user->rule || r->user->parent_oid != r->old->oid)
+        return;
+    for (uint32_t i = 0, at = 0; i < old->n_columns && at < ast_count(*list); i++) {
+        if (!r->new->columns[i].dropped)
+            kept = ast_list_add(r->arena, kept, (*list)->items[at]);
+        at += !old->columns[i].dropped;
+    }
+    r->is_changed |= ast_count(kept) != ast_count(*list);
+    *list = kept;
+}
+
+struct replacement {
+    uint32_t remaining_count; /* The texts up to and including the one to replace. */
+    const char *text;
+};
+
+static void replace_text(void *replacement, const struct cat_text *text)
+{
+    struct replacement *r = replacement;
+    if (r->remaining_count && --r->remaining_count == 0)
+        *(const char **)text->member = r->text;
+}
+
+static void store_text(struct realignment *r, const char *adjusted)
+{
+    if (adjusted == r->text->text)
+        return;
+    r->copy = r->copy ? r->copy : cat_object_copy(r->user);
+    struct replacement replacement = {r->text_count, arena_strdup(r->copy->arena, adjusted)};
+    cat_texts_visit(r->copy, replace_text, &replacement);
 }
 
 static void adjust_text(void *realignment, const struct cat_text *text)
@@ -343,8 +376,17 @@ static void adjust_text(void *realignment, const struct cat_text *text)
     struct parse_result parsed, twin;
     const char *adjusted = text->text;
     r->text = text;
-    if (r->rc || !(text->is_query || r->user->rule) ||
-        (r->rc = parse_text(r, text->text, &parsed)) ||
+    r->text_count++;
+    if (!r->rc && !text->is_query && !r->user->rule) {
+        struct field_rename rename = {&r->binder, r->user, r->old, r->new};
+        if (!field_rename_may_affect(&rename, text->text, r->arena))
+            return;
+        start_binding(r, NULL);
+        r->rc = field_rename_apply(&rename, &adjusted, r->err);
+        store_text(r, adjusted);
+        return;
+    }
+    if (r->rc || (r->rc = parse_text(r, text->text, &parsed)) ||
         (r->rc = parse_text(r, stored_tree_name_targets(r->options->view, text->text, r->arena),
                             &twin)))
         return;
@@ -354,14 +396,12 @@ static void adjust_text(void *realignment, const struct cat_text *text)
         r->is_changed = false;
         r->rc = adjust_aliases(r, twin.statements[i].node);
         ast_walk(r->tree, r->arena, expand_stars, r);
+        adjust_returning(r);
         if (r->is_changed)
             adjusted = arena_printf(r->arena, "%.*s%s%s", (int)stmt->start, adjusted,
                                     ast_print(r->arena, r->tree), adjusted + stmt->end);
     }
-    if (adjusted == text->text)
-        return;
-    r->copy = r->copy ? r->copy : cat_object_copy(r->user);
-    *find_slot(r->copy, text->text) = arena_strdup(r->copy->arena, adjusted);
+    store_text(r, adjusted);
 }
 
 int realign_object(const struct planner_options *options, const struct cat_object *user,

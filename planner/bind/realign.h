@@ -1,8 +1,9 @@
-/* realign.h: keeps the meaning of stored queries when a row type gains or loses fields.
+/* realign.h: keeps the meaning of stored texts when the fields of a row type change.
  *
- * Two things in stored text depend on the positions of fields. In f() x (p, q) and (a JOIN b) j (p,
+ * Parts of stored text depend on the positions of fields. In f() x (p, q) and (a JOIN b) j (p,
  * q), the names apply by position, so the list gains or loses a name. A star after a rule's OLD or
- * NEW, or after a routine's parameter, is replaced with the fields that it has meant so far.
+ * NEW, or after a routine's parameter, is replaced with the fields that it has meant so far. A
+ * rule's RETURNING list loses the entry of a dropped column. For renames, see field_rename.h.
  *
  * The catalog in `options` must still have the old row type.
  */

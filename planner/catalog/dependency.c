@@ -22,43 +22,43 @@ struct text_walk {
 };
 
 static void list_expression(const struct text_walk *w, enum cat_part part, uint32_t number,
-                            const char *text)
+                            const char *const *text)
 {
-    if (text)
-        w->visit(w->ctx, &(struct cat_text){part, number, text, false});
+    if (*text)
+        w->visit(w->ctx, &(struct cat_text){part, number, *text, false, text});
 }
 
-static void list_query(const struct text_walk *w, const char *text)
+static void list_query(const struct text_walk *w, const char *const *text)
 {
-    if (text)
-        w->visit(w->ctx, &(struct cat_text){CAT_WHOLE, 0, text, true});
+    if (*text)
+        w->visit(w->ctx, &(struct cat_text){CAT_WHOLE, 0, *text, true, text});
 }
 
 static void list_checks(const struct text_walk *w, const struct cat_constraint *all, uint32_t n)
 {
     for (uint32_t i = 0; i < n; i++)
-        list_expression(w, CAT_CONSTRAINT, all[i].oid, all[i].check_expr);
+        list_expression(w, CAT_CONSTRAINT, all[i].oid, &all[i].check_expr);
 }
 
 static void list_relation(const struct text_walk *w, const struct cat_relation *r)
 {
-    list_query(w, r->view_query);
+    list_query(w, &r->view_query);
     for (uint32_t i = 1; i < r->partition_key.n; i++) /* The first item is the strategy. */
-        list_expression(w, CAT_WHOLE, 0, r->partition_key.items[i]);
+        list_expression(w, CAT_WHOLE, 0, &r->partition_key.items[i]);
     for (uint32_t i = 0; i < r->n_columns; i++) {
         const struct cat_column *c = &r->columns[i];
         if (c->dropped)
             continue;
-        list_expression(w, CAT_COLUMN, (uint32_t)c->attnum, c->generated_expr);
-        list_expression(w, CAT_DEFAULT, (uint32_t)c->attnum, c->default_expr);
+        list_expression(w, CAT_COLUMN, (uint32_t)c->attnum, &c->generated_expr);
+        list_expression(w, CAT_DEFAULT, (uint32_t)c->attnum, &c->default_expr);
     }
     list_checks(w, r->constraints, r->n_constraints);
     for (const struct cat_index *x = r->indexes; x && x < r->indexes + r->n_indexes; x++) {
         enum cat_part part = x->constraint_oid ? CAT_CONSTRAINT : CAT_INDEX;
         uint32_t number = x->constraint_oid ? x->constraint_oid : x->oid;
         for (uint32_t k = 0; k < x->n_keys; k++)
-            list_expression(w, part, number, x->keys[k].expr);
-        list_expression(w, part, number, x->predicate);
+            list_expression(w, part, number, &x->keys[k].expr);
+        list_expression(w, part, number, &x->predicate);
     }
 }
 
@@ -68,28 +68,28 @@ void cat_texts_visit(const struct cat_object *obj, cat_text_visitor *visit, void
     if (obj->relation)
         list_relation(&w, obj->relation);
     if (obj->type) {
-        list_expression(&w, CAT_WHOLE, 0, obj->type->base.default_expr);
+        list_expression(&w, CAT_WHOLE, 0, &obj->type->base.default_expr);
         list_checks(&w, obj->type->constraints, obj->type->n_constraints);
     }
     bool has_expressions =
         obj->class_oid == CLASS_COLUMN_GROUP || obj->class_oid == CLASS_PUBLICATION_TABLE;
     for (uint32_t i = 0; has_expressions && i < obj->n_settings; i++)
         if (strncmp(obj->settings[i].name, "expression", strlen("expression")) == 0)
-            list_expression(&w, CAT_WHOLE, 0, obj->settings[i].value);
+            list_expression(&w, CAT_WHOLE, 0, &obj->settings[i].value);
     if (obj->trigger)
-        list_expression(&w, CAT_WHOLE, 0, obj->trigger->when);
+        list_expression(&w, CAT_WHOLE, 0, &obj->trigger->when);
     if (obj->policy) {
-        list_query(&w, obj->policy->using_query);
-        list_query(&w, obj->policy->check_query);
+        list_query(&w, &obj->policy->using_query);
+        list_query(&w, &obj->policy->check_query);
     }
     if (obj->rule)
-        list_expression(&w, CAT_WHOLE, 0, obj->rule->condition);
+        list_expression(&w, CAT_WHOLE, 0, &obj->rule->condition);
     for (uint32_t i = 0; obj->rule && i < obj->rule->actions.n; i++)
-        list_query(&w, obj->rule->actions.items[i]);
+        list_query(&w, &obj->rule->actions.items[i]);
     for (uint32_t i = 0; obj->function && i < obj->function->n_params; i++)
-        list_expression(&w, CAT_WHOLE, 0, obj->function->params[i].default_expr);
+        list_expression(&w, CAT_WHOLE, 0, &obj->function->params[i].default_expr);
     if (obj->function && stored_tree_body_casts(obj->function))
-        list_query(&w, obj->function->source);
+        list_query(&w, &obj->function->source);
 }
 
 /* ---- dependencies ---- */

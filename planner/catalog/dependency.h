@@ -34,7 +34,8 @@ struct cat_text {
     enum cat_part part;
     uint32_t number; /* As in struct cat_use. */
     const char *text;
-    bool is_query; /* The text consists of statements instead of an expression. */
+    bool is_query;             /* The text consists of statements instead of an expression. */
+    const char *const *member; /* The member of the object that points to the text. */
 };
 
 typedef void cat_text_visitor(void *ctx, const struct cat_text *text);

@@ -9,7 +9,10 @@
 #include "planner/catalog/catalog_lookup.h"
 #include "planner/catalog/deparse/bound_sql.h"
 #include "planner/catalog/deparse/system_def.h"
+#include "planner/catalog/stored_tree.h"
 #include "planner/plan/plan.h"
+#include "types/stored/stored_name.h"
+#include "types/type/extension.h"
 
 static int compare_names(const void *a, const void *b)
 {
@@ -41,16 +44,67 @@ const char *rule_command_name(uint8_t command)
     return command == PLAN_INSERT ? "INSERT" : command == PLAN_UPDATE ? "UPDATE" : "DELETE";
 }
 
-static int put_actions(const struct catalog_view *view, const struct cat_texts *actions,
-                       struct buf *out, struct err *err)
+static bool has_star(const struct ast_list *targets)
+{
+    for (uint32_t i = 0; i < targets->count; i++) {
+        const struct ast_node *value = ast_to(res_target, targets->items[i])->val;
+        const struct ast_list *path = ast_is(column_ref, value) ? ast_to(column_ref, value)->fields
+                                      : ast_is(a_indirection, value)
+                                          ? ast_to(a_indirection, value)->indirection
+                                          : NULL;
+        if (ast_count(path) && ast_is(star, path->items[path->count - 1]))
+            return true;
+    }
+    return false;
+}
+
+struct ast_list **rule_find_returning(struct ast_node *action)
+{
+    struct ast_list **list = ast_is(select_stmt, action) ? NULL : stored_tree_outputs(action);
+    return list && ast_count(*list) && !has_star(*list) ? list : NULL;
+}
+
+/* CREATE RULE requires a RETURNING entry for each column. This appends nulls for the columns that
+ * were added after the rule, so that a dump can be restored. */
+static int complete_returning(const struct cat_relation *r, const char **action,
+                              struct arena *arena, struct err *err)
+{
+    struct parse_result parsed;
+    if (parse_sql(*action, strlen(*action), arena, NULL, &parsed, err) ||
+        bug_if(parsed.count != 1, err))
+        return err->code;
+    struct ast_list **list = rule_find_returning(parsed.statements[0].node);
+    if (!list)
+        return 0;
+    struct buf text = {0};
+    buf_put_text(&text, *action);
+    for (uint32_t i = 0, count = 0; i < r->n_columns; i++) {
+        const struct cat_column *c = &r->columns[i];
+        if (c->dropped || ++count <= ast_count(*list))
+            continue;
+        buf_put_text(&text, ", NULL::");
+        if (extension_has(c->type_oid))
+            stored_name_put(&text, c->type_oid);
+        else
+            type_format(c->type_oid, c->typmod, &text);
+    }
+    *action = arena_strdup(arena, buf_text(&text));
+    buf_done(&text);
+    return 0;
+}
+
+static int put_actions(const struct catalog_view *view, const struct cat_relation *relation,
+                       const struct cat_texts *actions, struct buf *out, struct err *err)
 {
     struct arena arena;
     int rc = 0;
     arena_init(&arena, NULL);
     buf_put_text(out, actions->n > 1 ? "(" : actions->n ? "" : "NOTHING");
     for (uint32_t i = 0; !rc && i < actions->n; i++) {
-        const char *sql;
-        rc = bound_to_sql(view, actions->items[i], 0, true, &arena, &sql, err);
+        const char *sql, *action = actions->items[i];
+        rc = complete_returning(relation, &action, &arena, err);
+        if (!rc)
+            rc = bound_to_sql(view, action, 0, true, &arena, &sql, err);
         if (!rc)
             buf_printf(out, " %s%s", sql, actions->n > 1 ? ";\n" : "");
     }
@@ -76,5 +130,5 @@ int rule_put_definition(const struct catalog_view *view, const struct cat_object
             return err->code;
     }
     buf_put_text(out, r->instead ? " DO INSTEAD " : " DO ");
-    return put_actions(view, &r->actions, out, err);
+    return put_actions(view, relation->relation, &r->actions, out, err);
 }

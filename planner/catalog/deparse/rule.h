@@ -22,4 +22,9 @@ const char *rule_command_name(uint8_t command);
 int rule_put_definition(const struct catalog_view *view, const struct cat_object *rule,
                         struct buf *out, struct err *err) MUST_CHECK;
 
+struct ast_node;
+
+/* Returns the RETURNING list of a rule's action, or NULL if it has none or contains a star. */
+struct ast_list **rule_find_returning(struct ast_node *action);
+
 #endif
