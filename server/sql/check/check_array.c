@@ -10,13 +10,15 @@
 #include "types/type/collator.h"
 
 /* Returns an SQL condition that is true if the column's array records an element type other than
- * `element`. The element type is the third word of the array's binary format. */
-static const char *test_recorded_type(struct check *c, const char *column, uint32_t element)
+ * that of a new array. The element type is the third word of the array's binary format, where the
+ * OID of an extension's type depends on the database. */
+static const char *test_recorded_type(struct check *c, const char *column)
 {
     return arena_printf(c->d.arena,
                         "pg_catalog.cardinality(c.%s) > 0 AND pg_catalog.substr("
-                        "pg_catalog.array_send(c.%s), 9, 4) <> pg_catalog.int4send(%u)",
-                        column, column, element);
+                        "pg_catalog.array_send(c.%s), 9, 4) <> pg_catalog.substr("
+                        "pg_catalog.array_send(ARRAY[c.%s[1]]), 9, 4)",
+                        column, column, column);
 }
 
 /* Returns an SQL condition that is true if a text[] or varchar[] value records citext as its
@@ -54,8 +56,7 @@ static int check_column(struct check *c, const struct cat_column *column, struct
     if (column->dropped || (!is_text && element != TYPE_BPCHAR && element != TYPE_CITEXT))
         return 0;
     const char *name = check_quote(c, column->name);
-    const char *condition =
-        is_text ? test_ignores_case(c, name) : test_recorded_type(c, name, element);
+    const char *condition = is_text ? test_ignores_case(c, name) : test_recorded_type(c, name);
     uint64_t count = 0;
     check_progress(c, "column %s", column->name);
     int rc = check_count_rows(c, condition, &count, err);
