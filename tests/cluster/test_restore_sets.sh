@@ -56,6 +56,17 @@ change 'ALTER DEFAULT PRIVILEGES GRANT SELECT ON TABLES TO clerk; ALTER DEFAULT 
 restores '5 tables' --tables event,k.users --as bare
 check 'bare copies are private' 0 "$(q "SELECT count(relacl) FROM pg_class WHERE relnamespace = 'bare'::regnamespace")"
 
+# Names that another role has taken, and code that relies on names.
+restores 'kept: the name of schema "g" in function "by_path"' --schema g --as g2
+said 'kept: the name of schema "g" in function "by_name"'
+change "DROP TABLE g.secret, g.allowed; DROP TYPE g.level; DROP SEQUENCE g.counter; CREATE SEQUENCE g.counter;
+    CREATE TABLE g.allowed (who name); ALTER TABLE g.allowed OWNER TO clerk; CREATE TYPE g.level AS ENUM ('top'); ALTER TYPE g.level OWNER TO clerk"
+restores 'left out: policy "listed"' --table g.secret --complete
+said 'created: type "level" as "g.level1"'
+said 'kept: the value of sequence g.counter'
+change 'DROP SCHEMA g, g2 CASCADE'
+restores '"notes":[]' --schema g --json
+
 # Types that have changed.
 change "DROP TABLE t.stock, t.fine, t.nested, t.job, t.split, t.indexed;
     ALTER DOMAIN t.quantity ADD CHECK (VALUE > 0); ALTER DOMAIN t.quantity SET NOT NULL;

@@ -7,7 +7,7 @@
 #include "planner/catalog/deparse/system_def.h"
 #include "server/sql/ddl/partition/ddl_partition.h"
 #include "server/sql/ddl/restore/restore_locale.h"
-#include "server/sql/ddl/rows/likely_schemas.h"
+#include "server/sql/ddl/rows/writer_settings.h"
 #include "server/sql/session/run_as_owner.h"
 #include "types/stored/stored_name.h"
 #include "types/type/extension.h"
@@ -93,14 +93,21 @@ static int find_violation(struct check *c, const char *condition, bool *is_found
     const char *sql = arena_printf(d->arena, "SELECT 1 FROM ONLY %s %s WHERE NOT (%s) LIMIT 1",
                                    stored_name_quoted(d->arena, c->table->oid),
                                    ast_print_name(d->arena, c->table->name), condition);
+    struct writer_settings settings;
+    bool runs_code = likely_schemas_are_needed(d, c->table, 0);
+    if (runs_code)
+        writer_settings_init(&settings, d, c->table, 0);
+    int rc = runs_code ? writer_settings_enter(&settings, d, 0, err) : 0;
     run_as_owner_begin(d->s, c->table->owner, &saved);
-    int rc = ddl_run_latest(d, sql, note_row, is_found, err);
+    if (!rc)
+        rc = ddl_run_latest(d, sql, note_row, is_found, err);
     if (rc == ERR_CHECK_VIOLATION || rc == ERR_NOT_NULL_VIOLATION) {
         err_clear(err);
         *is_found = true;
         rc = 0;
     }
-    return run_as_owner_end(d->s, &saved, rc, err);
+    rc = run_as_owner_end(d->s, &saved, rc, err);
+    return runs_code ? writer_settings_leave(&settings, d, rc, err) : rc;
 }
 
 static int find_stored_violation(struct check *c, const char *stored, uint32_t table_oid,

@@ -272,7 +272,8 @@ static bool has_attributes(const struct cat_object *here, const struct cat_objec
     return true;
 }
 
-/* A role must not get its code into the restored tables merely by taking a free name. */
+/* A role must not gain control over the restored tables merely by taking a free name. A type can
+ * carry casts and domains, and a table can decide a policy or receive the rows of a rule. */
 static bool has_trusted_owner(const struct restore_plan *p, const struct cat_object *here,
                               const struct cat_object *saved)
 {
@@ -288,7 +289,7 @@ static bool may_replace(struct restore_plan *p, const struct cat_object *here,
 {
     const struct cat_function *f = saved->function;
     const struct cat_type *t = saved->type;
-    if (!here || ((f || (t && t->kind == 'd')) && !has_trusted_owner(p, here, saved)))
+    if (!here || ((f || cat_object_type(saved)) && !has_trusted_owner(p, here, saved)))
         return false;
     if (f)
         return here->function->kind == f->kind && here->function->returns_set == f->returns_set &&

@@ -1,6 +1,8 @@
 /* restore_table.c: selects the objects that belong to some tables or to a schema of a backup. */
 #include "server/sql/ddl/restore/restore_table.h"
 
+#include <ctype.h>
+
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/codec/catalog_renumber.h"
 #include "planner/catalog/deparse/partition.h"
@@ -376,6 +378,34 @@ static bool is_selected(struct selection *s, const struct cat_object *obj)
                                  (restore_plan_is_table(obj) || obj->class_oid == CLASS_EXTENSION));
 }
 
+/* Returns whether `text` has the name as a word that is followed by `suffix`. */
+static bool has_word(const char *text, const char *name, const char *suffix)
+{
+    for (const char *at = text; (at = strcasestr(at, name)); at++) {
+        const char *end = at + strlen(name);
+        if ((at == text || !(isalnum((unsigned char)at[-1]) || at[-1] == '_')) &&
+            !isalnum((unsigned char)*end) && *end != '_' &&
+            strncmp(end + (*end == '"'), suffix, strlen(suffix)) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* A routine in a copy of a schema may still read and write the original's tables. */
+static void note_original_schema(struct restore_plan *p, const struct cat_object *routine)
+{
+    const struct cat_function *f = routine->function;
+    const char *schema = p->request->root->name;
+    bool is_named = !f->sql_body && f->source && has_word(f->source, schema, ".");
+    for (uint32_t i = 0; i < f->n_settings; i++)
+        is_named |=
+            has_word(f->settings[i], "search_path", "=") && has_word(f->settings[i], schema, "");
+    if (is_named)
+        restore_plan_note(
+            p, "kept: the name of schema \"%s\" in %s \"%s\", which may use the original", schema,
+            restore_plan_noun(routine), routine->name);
+}
+
 static void add_schema_members(struct selection *s)
 {
     struct restore_plan *p = s->p;
@@ -472,6 +502,11 @@ int restore_table_plan(struct restore_plan *p, struct err *err)
         for (uint32_t i = 0;
              obj->relation && obj->relation->kind == 'v' && i < obj->relation->n_columns; i++)
             trim_column(&s, obj, &obj->relation->columns[i]);
+    for (size_t at = 0;
+         s.is_schema && !p->keeps_names && (obj = restore_plan_next(&p->objects, &at));
+         task_tick(p->d->task, 10))
+        if (obj->function)
+            note_original_schema(p, obj);
     add_attached(&s);
     return restore_names_choose(p, err);
 }

@@ -64,6 +64,11 @@ static void use_existing(struct restore_plan *p, const struct cat_object *here,
         intmap_put(&p->stricter, saved->oid, (void *)here);
     if (saved->relation)
         use_constraints(p, here->relation, saved->relation);
+    if (saved->relation && saved->relation->sequence && here != restore_match_original(p, saved))
+        restore_plan_note(p,
+                          "kept: the value of %s, which is not the saved sequence; advance it with "
+                          "setval() if it is behind the restored rows",
+                          ddl_describe(p->d, here));
     if (restore_match_is_renamed(p, here, saved))
         restore_plan_note(p, "renamed: references to \"%s\" go to %s", saved->name,
                           ddl_describe(p->d, here));
