@@ -169,6 +169,11 @@ run_tools() {
         runs status export "$table" "$DIR/rows.parquet" --overwrite --database "$database"
         runs status restore "$DIR/$database" --database "$database" --table "$table" --as "old_$table"
     done
+    runs status restore "$DIR/$database" --database "$database" --schema public --as old_schema
+    runs sql "$URL" -c "SET ROLE tenant; ALTER DOMAIN positive ADD CHECK (probe('domain', VALUE) < 9)" \
+        -c 'ALTER TYPE pair ADD ATTRIBUTE added int'
+    runs status restore "$DIR/$database" --database "$database" --tables "$(seq -s , -f t%g "$TABLES"),split" --complete --as old_set
+    runs sql "$URL" -c 'DROP SCHEMA old_schema, old_set CASCADE'
     runs status restore "$DIR/$database" --database "$database" --as restored
     runs sql "$(node_url 1)" -c "CREATE DATABASE copied TEMPLATE $database" -c 'DROP DATABASE copied' -c 'DROP DATABASE restored'
     for table in $(seq -f t%g "$TABLES") split; do

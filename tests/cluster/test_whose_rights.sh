@@ -91,4 +91,25 @@ gives '' "SET ROLE maker; CREATE FUNCTION key(int) RETURNS int IMMUTABLE LANGUAG
 for statement in 'CREATE TEMP VIEW secret AS SELECT' 'CREATE TABLE pg_temp.secret ()' 'CREATE DOMAIN pg_temp.text AS int' 'LISTEN a'; do
     gives 'ERROR:  42501' "SET my.sql = 'SELECT'; BEGIN; REFRESH MATERIALIZED VIEW books; SET my.sql = '$statement'; SET CONSTRAINTS ALL IMMEDIATE"
 done
+
+# ---- a caller does not choose what names mean in an owner's code ----
+gives '' "CREATE SCHEMA planted AUTHORIZATION app; CREATE SCHEMA shop; GRANT USAGE ON SCHEMA shop TO app;
+    CREATE FUNCTION shop.helper(int) RETURNS int IMMUTABLE RETURN \$1; SET search_path = public, shop;
+    CREATE FUNCTION inlined(int) RETURNS int IMMUTABLE LANGUAGE sql AS 'SELECT helper(abs(\$1))';
+    CREATE FUNCTION called(int) RETURNS int IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETURN helper(abs(\$1)); END';
+    CREATE TABLE stock (a int PRIMARY KEY); INSERT INTO stock VALUES (1); CREATE STATISTICS ON (inlined(a + 1)) FROM stock;
+    CREATE INDEX ON stock (inlined(a), called(a)) WHERE a >= inlined(1) AND a >= called(1);
+    CREATE MATERIALIZED VIEW report AS SELECT a, inlined(a), called(a) FROM stock; CREATE UNIQUE INDEX ON report (a);
+    GRANT MAINTAIN ON stock, report TO app; CREATE ROLE keeper IN ROLE app; ALTER DATABASE cairn OWNER TO keeper; SET ROLE app;
+    CREATE FUNCTION planted.helper(int) RETURNS int IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RAISE USING MESSAGE = current_user; END';
+    CREATE FUNCTION planted.abs(int) RETURNS int IMMUTABLE RETURN planted.helper(\$1)"
+path='planted, pg_catalog, public, shop'
+for statement in 'ANALYZE stock' 'REINDEX TABLE stock' 'REINDEX TABLE CONCURRENTLY stock' 'VACUUM FULL stock' \
+    'REFRESH MATERIALIZED VIEW report' 'REFRESH MATERIALIZED VIEW CONCURRENTLY report'; do
+    gives "$path" "SET ROLE app; SET search_path = $path; $statement; SHOW search_path"
+done
+gives '' "REVOKE ALL ON stock FROM app; SET ROLE keeper; SET search_path = $path; ANALYZE stock"
+gives 'maker pg_temp 0' "$newer; SET ROLE app; INSERT INTO parent VALUES (1); INSERT INTO child VALUES (1);
+    CREATE TEMP TABLE fired (who text); GRANT ALL ON fired TO PUBLIC; SET search_path = pg_temp;
+    BEGIN; DELETE FROM public.parent; $fired; SHOW search_path; SELECT count(*) FROM fired"
 end_rounds

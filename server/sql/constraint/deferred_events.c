@@ -121,12 +121,6 @@ static uint32_t take_events(struct session *s, struct deferred_event **link, boo
     return count;
 }
 
-static int set_search_path(struct session *s, const char *path, struct err *err)
-{
-    bool is_set = strcmp(session_settings_search_path(s->settings), path) == 0;
-    return is_set ? 0 : session_setting_set(s, "search_path", path, true, err);
-}
-
 static int fire_as_origin(struct task *task, struct session *s,
                           struct deferred_event *const *events, uint32_t count, struct err *err)
 {
@@ -141,10 +135,11 @@ static int fire_as_origin(struct task *task, struct session *s,
     if (origin->is_restricted)
         run_as_owner_begin(s, role, &saved);
     uint32_t acting = session_act_as(s, role);
-    int rc = set_search_path(s, origin->search_path, err);
+    int rc = run_as_owner_set_path(s, origin->search_path, err);
     rc = rc ? rc : session_view_refresh(task, s, err);
     rc = rc ? rc : events[0]->kind->fire(task, s, events, count, err);
-    int restored = set_search_path(s, session_settings_search_path(outside), rc ? &later : err);
+    int restored =
+        run_as_owner_set_path(s, session_settings_search_path(outside), rc ? &later : err);
     session_settings_unref(outside);
     session_act_as(s, acting);
     rc = run_as_owner_end(s, &saved, rc ? rc : restored, err);

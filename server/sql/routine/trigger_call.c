@@ -13,6 +13,7 @@
 #include "server/sql/constraint/foreign.h"
 #include "server/sql/portal/rule_action.h"
 #include "server/sql/routine/routine_int.h"
+#include "server/sql/session/run_as_owner.h"
 #include "server/sql/session/session_role.h"
 
 /* ---- the function ---- */
@@ -324,11 +325,18 @@ static int fire(void *session, struct task *task, struct trigger_call *call, str
     const struct cat_object *table =
         trigger ? catalog_view_object(&s->view, trigger->parent_oid) : NULL;
     uint32_t role = table ? deferred_events_choose_role(s, table->owner) : s->role_oid;
-    if (role == s->role_oid)
+    if (!table || role == s->role_oid)
         return run_or_defer(task, s, call, err);
+    struct session_settings *outside = session_settings_ref(s->settings);
+    run_as_owner_guard_path(s, role, table->namespace_oid);
     uint32_t acting = session_act_as(s, role);
     int rc = run_or_defer(task, s, call, err);
     session_act_as(s, acting);
+    struct err later;
+    int restored =
+        run_as_owner_set_path(s, session_settings_search_path(outside), rc ? &later : err);
+    session_settings_unref(outside);
+    rc = rc ? rc : restored;
     return rc ? rc : session_view_refresh(task, s, err);
 }
 

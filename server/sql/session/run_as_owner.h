@@ -22,6 +22,14 @@ struct run_as_owner {
     struct session_settings *settings, *settings_session;
 };
 
+/* Keeps a current user that lacks the rights of `owner` from choosing what names mean in code that
+ * is about to run as `owner`. The search path gets pg_catalog first and pg_temp last, and loses the
+ * schemas in which the user can create objects. It always has public, and `home_schema` unless that
+ * is 0. The change lasts like SET LOCAL. run_as_owner_begin includes this call. */
+void run_as_owner_guard_path(struct session *s, uint32_t owner, uint32_t home_schema);
+/* Acts as SET LOCAL search_path. */
+MUST_CHECK int run_as_owner_set_path(struct session *s, const char *path, struct err *err);
+
 /* Makes `owner` the current user until run_as_owner_end, and saves the session's previous state in
  * *loan. */
 void run_as_owner_begin(struct session *s, uint32_t owner, struct run_as_owner *loan);
