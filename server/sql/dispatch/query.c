@@ -551,7 +551,7 @@ int session_describe_portal(struct task *task, struct session *s, const char *na
     if (!p)
         return err->code;
     *shape = &p->shape;
-    return 0;
+    return p->shape.has_rows ? txn_check_allowed(s, NULL, err) : 0;
 }
 
 static int run_utility(struct task *task, struct session *s, struct portal *p, bool in_parts,

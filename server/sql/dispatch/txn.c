@@ -206,7 +206,7 @@ void txn_fail(struct task *task, struct session *s)
         return;
     }
     s->txn.block = TXN_FAILED;
-    portal_drop_since(task, s, s->txn.savepoints ? s->txn.savepoints->portals : 0, false);
+    portal_fail_since(task, s, s->txn.savepoints ? s->txn.savepoints->portals : 0);
     struct err ignored;
     if (s->txn.savepoints && roll_back_to(task, s, s->txn.savepoints, &ignored))
         return;

@@ -152,12 +152,9 @@ void portal_release_run(struct task *task, struct portal *p)
     p->view.catalog = NULL;
 }
 
-void portal_drop(struct task *task, struct session *s, struct portal *p)
+/* Releases everything outside the portal's arena. A second call does nothing. */
+static void release_portal(struct task *task, struct session *s, struct portal *p)
 {
-    if (p->name)
-        retry_point_note_cursor(s, p);
-    if (p->name && hashmap_get(&s->portals, p->name, strlen(p->name)) == p)
-        hashmap_remove(&s->portals, p->name, strlen(p->name));
     portal_drop_stored(task, p);
     portal_key_forget(p);
     portal_release_run(task, p);
@@ -166,24 +163,51 @@ void portal_drop(struct task *task, struct session *s, struct portal *p)
     cached_plan_unref(p->plan);
     if (p->prepared)
         prepared_unref(p->prepared);
+    p->plan = NULL;
+    p->prepared = NULL;
+    p->measurement = (struct measurement){0};
+}
+
+void portal_drop(struct task *task, struct session *s, struct portal *p)
+{
+    if (p->name)
+        retry_point_note_cursor(s, p);
+    if (p->name && hashmap_get(&s->portals, p->name, strlen(p->name)) == p)
+        hashmap_remove(&s->portals, p->name, strlen(p->name));
+    release_portal(task, s, p);
     struct arena arena = p->arena;
     arena_done(&arena);
 }
 
-void portal_drop_since(struct task *task, struct session *s, uint64_t first, bool keep_held)
+static bool ends_since(const struct session *s, const struct portal *p, uint64_t first,
+                       bool keep_held)
 {
     /* Between transactions all there are were held by earlier ones. */
     uint64_t own = s->txn.settings ? s->txn.portals : s->portal_count;
-    for (size_t i = 0; i < s->portals.entry_count; i++) {
-        struct portal *p = s->portals.entries[i].value;
-        if (!p || p->pinned || p->number < first)
-            continue;
-        bool is_held = p->number < own || (keep_held && p->state == PORTAL_DONE);
-        if (!p->hold || !is_held)
-            portal_drop(task, s, p);
-    }
+    if (!p || p->pinned || p->number < first)
+        return false;
+    bool is_held = p->number < own || (keep_held && p->state == PORTAL_DONE);
+    return !p->hold || !is_held;
+}
+
+void portal_drop_since(struct task *task, struct session *s, uint64_t first, bool keep_held)
+{
+    for (size_t i = 0; i < s->portals.entry_count; i++)
+        if (ends_since(s, s->portals.entries[i].value, first, keep_held))
+            portal_drop(task, s, s->portals.entries[i].value);
     if (!s->portals.count)
         hashmap_clear(&s->portals);
+}
+
+void portal_fail_since(struct task *task, struct session *s, uint64_t first)
+{
+    for (size_t i = 0; i < s->portals.entry_count; i++) {
+        struct portal *p = s->portals.entries[i].value;
+        if (!ends_since(s, p, first, false))
+            continue;
+        release_portal(task, s, p);
+        p->state = PORTAL_FAILED;
+    }
 }
 
 void portal_drop_all(struct task *task, struct session *s)

@@ -92,6 +92,9 @@ void portal_drop(struct task *task, struct session *s, struct portal *p);
 /* Those made since `first`, at the end of a transaction or savepoint; held cursors that were stored
  * stay if keep_held or older. */
 void portal_drop_since(struct task *task, struct session *s, uint64_t first, bool keep_held);
+/* Releases the same portals after an error. Until the rollback, they remain as failed portals,
+ * whose use fails with in_failed_sql_transaction (25P02). */
+void portal_fail_since(struct task *task, struct session *s, uint64_t first);
 /* All but the one that runs. */
 void portal_drop_all(struct task *task, struct session *s);
 /* 55000: it has run, failed, or is running. */
