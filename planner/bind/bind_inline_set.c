@@ -37,27 +37,53 @@ static bool is_plain_value(const struct binder *b, const struct expr *e)
            e->collation == expr_const_null(b->arena, e->type, -1)->collation;
 }
 
+/* Returns the call of a user's set-returning function that `rel` stands for, or NULL. */
+static struct expr *find_set_call(struct binder *b, const struct rel *rel,
+                                  struct routine_call *call)
+{
+    const struct query *q = rel->kind == REL_SUBQUERY ? rel->query : NULL;
+    const struct rel *source = q && q->from && q->from->is_leaf ? b->rels[q->from->rel] : NULL;
+    if (!source || source->kind != REL_FUNCTION || source->n_args != 1 || source->ordinality ||
+        !routine_call_of(source->args[0], b->arena, call) || !call->returns_set)
+        return NULL;
+    return source->args[0];
+}
+
+static bool is_inlinable(const struct cat_function *f, const struct routine_call *call,
+                         const struct expr *e)
+{
+    return f->language == LANGUAGE_SQL && !f->strict && !f->security_definer && !f->n_settings &&
+           call->result != TYPE_VOID && !(expr_traits(e) & (EXPR_HAS_VOLATILE | EXPR_HAS_SUBQUERY));
+}
+
+static void mark_call(struct binder *b, const struct rel *rel)
+{
+    struct routine_call call;
+    struct expr *e = find_set_call(b, rel, &call);
+    if (!e || !is_inlinable(catalog_view_object(b->view, call.oid)->function, &call, e))
+        return;
+    call.is_inlinable = true;
+    e->args[0]->value = routine_call_encode(&call, b->arena);
+}
+
 static bool find_call(struct inlining *in)
 {
     struct binder *b = in->b;
-    const struct query *q = in->rel->kind == REL_SUBQUERY ? in->rel->query : NULL;
-    const struct rel *source = q && q->from && q->from->is_leaf ? b->rels[q->from->rel] : NULL;
+    const struct query *q = in->rel->query;
     struct routine_call call;
-    if (!source || source->kind != REL_FUNCTION || source->n_args != 1 || source->ordinality ||
-        !routine_call_of(source->args[0], b->arena, &call) || !call.returns_set)
+    const struct expr *e = find_set_call(b, in->rel, &call);
+    if (!e)
         return false;
     in->function = catalog_view_object(b->view, call.oid);
     /* The arguments of a recursive function can grow exponentially, even if they are constants. */
     for (const struct inlining *caller = in->caller; caller; caller = caller->caller)
         if (caller->function->oid == call.oid)
             return false;
-    in->arguments = source->args[0]->args + 1;
-    in->argument_count = source->args[0]->n_args - 1;
+    in->arguments = e->args + 1;
+    in->argument_count = e->n_args - 1;
     const struct cat_function *f = in->function->function;
-    bool is_plain = f->language == LANGUAGE_SQL && f->has_full_types && !f->strict &&
-                    !f->security_definer && !f->n_settings && !f->sql_body &&
-                    call.result != TYPE_VOID && strlen(f->source) <= SOURCE_BYTES_MAX &&
-                    !(expr_traits(source->args[0]) & (EXPR_HAS_VOLATILE | EXPR_HAS_SUBQUERY));
+    bool is_plain = is_inlinable(f, &call, e) && f->has_full_types && !f->sql_body &&
+                    strlen(f->source) <= SOURCE_BYTES_MAX;
     for (uint32_t i = 0; i < call.n_params; i++)
         is_plain &= !catalog_domain(b->view, call.types[i]);
     for (uint32_t i = 0; i < in->argument_count; i++)
@@ -202,7 +228,7 @@ static bool replace_source(const struct inlining *in, struct query *body)
     return true;
 }
 
-void bind_inline_sets(struct binder *b)
+static void inline_calls(struct binder *b)
 {
     /* Inlining decides what a locking query computes again after a wait, so it is not optional. */
     if (!(OPTIMIZATION(function_inlining) || b->first_lock) || b->is_refresh ||
@@ -225,4 +251,11 @@ void bind_inline_sets(struct binder *b)
         for (uint32_t added = before.n_rels; added < b->n_rels; added++)
             callers[added] = caller;
     }
+}
+
+void bind_inline_sets(struct binder *b)
+{
+    inline_calls(b);
+    for (uint32_t i = 0; i < b->n_rels; i++)
+        mark_call(b, b->rels[i]);
 }

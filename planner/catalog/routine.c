@@ -148,7 +148,7 @@ struct datum routine_call_encode(const struct routine_call *call, struct arena *
     struct buf out = {0};
     buf_put_varint(&out, call->oid);
     buf_put_varint(&out, call->result);
-    buf_put_varint(&out, call->returns_set);
+    buf_put_varint(&out, call->returns_set + call->is_inlinable);
     buf_put_sized(&out, call->name, strlen(call->name) + 1);
     buf_put_varint(&out, call->n_params);
     for (uint32_t i = 0; i < call->n_params; i++)
@@ -189,7 +189,9 @@ bool routine_call_decode(const struct bytes_view *bytes, struct arena *arena,
     struct buf_reader r = buf_reader_of(view_data(bytes), bytes->len);
     out->oid = (uint32_t)buf_take_varint(&r);
     out->result = (uint32_t)buf_take_varint(&r);
-    out->returns_set = buf_take_varint(&r);
+    uint64_t set_kind = buf_take_varint(&r);
+    out->returns_set = set_kind > 0;
+    out->is_inlinable = set_kind > 1;
     out->name = take_name(&r, arena);
     out->n_params = take_count(&r);
     out->types = arena_array(arena, uint32_t, out->n_params + 1);

@@ -156,6 +156,7 @@ struct routine_call {
      * types resolved. */
     uint32_t result;
     bool returns_set;
+    bool is_inlinable; /* PostgreSQL would replace this call in FROM with the function's query. */
     uint32_t n_params;
     uint32_t *types; /* The types of all parameters, including output parameters. */
     /* The number of columns if the result is a record whose columns are known, or else 0. */

@@ -244,17 +244,21 @@ static bool writes_only_temporary(const struct session *s, const struct cached_p
     return s->view.temp_oid != 0;
 }
 
+static const char *name_lock(const struct cached_plan *plan)
+{
+    static const char *const locks[] = {"", " FOR KEY SHARE", " FOR SHARE", " FOR NO KEY UPDATE",
+                                        " FOR UPDATE"};
+    return locks[plan->command == PLAN_SELECT ? plan->flags / PLAN_FIRST_LOCK : 0];
+}
+
 int portal_check_read_only(const struct session *s, const struct cached_plan *plan, struct err *err)
 {
     static const char *const names[] = {"SELECT", "INSERT", "UPDATE", "DELETE", "MERGE"};
-    static const char *const locks[] = {"", " FOR KEY SHARE", " FOR SHARE", " FOR NO KEY UPDATE",
-                                        " FOR UPDATE"};
     if (!s->txn.read_only || plan->flags & PLAN_READ_ONLY || writes_only_temporary(s, plan))
         return 0;
-    uint32_t lock = plan->command == PLAN_SELECT ? plan->flags / PLAN_FIRST_LOCK : 0;
     return err_set(err, ERR_READ_ONLY_SQL_TRANSACTION,
                    "cannot execute %s%s in a read-only transaction", names[plan->command],
-                   locks[lock]);
+                   name_lock(plan));
 }
 
 static int use_objects(struct task *task, struct session *s, const struct cached_plan *plan,
@@ -378,6 +382,9 @@ static int settle_plan(struct task *task, struct session *s, struct portal *p, s
     }
     if (!rc)
         rc = check_params(task, s, p, err);
+    if (!rc && p->is_read_only && !(p->plan->flags & PLAN_READ_ONLY))
+        rc = err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                     "SELECT%s is not allowed in a non-volatile function", name_lock(p->plan));
     if (!rc)
         rc = portal_check_read_only(s, p->plan, err);
     return rc ? rc : portal_admit(s, p, err);

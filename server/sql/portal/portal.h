@@ -58,6 +58,7 @@ struct portal {
     bool used_older_cursor; /* a function that it called has moved or closed such a cursor */
     uint64_t first_inner;   /* portals from this number on were made while it ran; 0: unknown */
     bool computes;
+    bool is_read_only;     /* The statement belongs to a routine that is not volatile. */
     struct portal *caller; /* while it is among session.running: the one around it */
     struct exec *exec;
     int (*source)(void *ctx, struct task *task, uint32_t rows_max, struct batch **out,

@@ -189,18 +189,11 @@ static int end_delivery(struct delivery *d, const char *text, int rc, struct err
 
 /* ---- statements ---- */
 
-/* PostgreSQL inlines such a function in FROM, and then does not check its query for writes. */
-static bool may_write_in_with(const struct frame *f)
-{
-    const struct cat_function *function = f->routine->object->function;
-    return f->routine->in_sql && !f->routine->is_native && f->s->view.pg_version < PG_18 &&
-           function->returns_set && !function->strict && !function->security_definer &&
-           !function->n_settings;
-}
-
+/* The portal checks a query's plan, because its locks and writes can be anywhere in it. */
 static int check_read_only(struct frame *f, const struct ast_node *node, struct err *err)
 {
-    if (!f->routine->read_only || ast_is(variable_show_stmt, node))
+    if (!f->routine->read_only || ast_is(variable_show_stmt, node) ||
+        (ast_is(select_stmt, node) && !ast_to(select_stmt, node)->into))
         return 0;
     if (ast_is(explain_stmt, node)) {
         if (!explain_executes(ast_to(explain_stmt, node)))
@@ -209,7 +202,7 @@ static int check_read_only(struct frame *f, const struct ast_node *node, struct 
     }
     bool locks = ast_is(select_stmt, node) && ast_count(ast_to(select_stmt, node)->locking);
     if (ast_is(select_stmt, node) && !locks && !ast_to(select_stmt, node)->into &&
-        (!bind_writes_in_with(node) || may_write_in_with(f)))
+        !bind_writes_in_with(node))
         return 0;
     char tag[COMMAND_TAG_BYTES];
     return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "%s is not allowed in a non-volatile function",
@@ -234,6 +227,9 @@ static void make_portal(struct frame *f, struct portal *p, struct prepared *pr,
 {
     p->prepared = prepared_ref(pr);
     p->read_seq = f->read_seq;
+    /* PostgreSQL does not check the query of a function that it inlines. */
+    bool is_inlined = f->routine->call.is_inlinable && !f->routine->pl.body->next;
+    p->is_read_only = f->routine->read_only && !is_inlined;
     p->snapshot.of_routine = find_routine_snapshot(f);
     p->statement_us = f->host.host.stmt_now_us;
     portal_set_params(f->s, p, values, pr->n_types);
