@@ -125,7 +125,7 @@ bool coerce_possible(uint32_t from, uint32_t to, enum coercion context)
     if (to == TYPE_RECORD)
         return type_is_record(from);
     uint32_t func;
-    return find_path(from, to, context, &func) != 0;
+    return find_path(from == TYPE_ANYARRAY ? TYPE_TEXT_ARRAY : from, to, context, &func) != 0;
 }
 
 /* Any statement can contain a list of casts, so an entry gets the checks of CREATE CAST. */
@@ -401,6 +401,9 @@ int coerce_to(struct binder *b, struct expr *e, uint32_t type, int32_t typmod,
     }
     if (e->op == EXPR_RELABEL && e->type == TYPE_UNKNOWN)
         e = e->args[0];
+    /* The only value of anyarray is null. The catalogs have text[] in place of that type. */
+    if (e->type == TYPE_ANYARRAY)
+        e = expr_const_null(b->arena, TYPE_TEXT_ARRAY, -1);
     return convert(b, e, type, typmod, context, out, err);
 }
 
@@ -444,7 +447,9 @@ int coerce_common(struct binder *b, struct expr *const *exprs, uint32_t n, const
         if (t == TYPE_UNKNOWN || t == best)
             continue;
         const struct type_info *have = type_info(best), *next = type_info(t);
-        if (best == TYPE_UNKNOWN) {
+        if (t == TYPE_ANYARRAY && best == TYPE_TEXT_ARRAY)
+            continue;
+        if (best == TYPE_UNKNOWN || (best == TYPE_ANYARRAY && t == TYPE_TEXT_ARRAY)) {
             best = t;
         } else if (!have || !next || have->category != next->category) {
             err_set(err, ERR_DATATYPE_MISMATCH, "%s types %s and %s cannot be matched", what,

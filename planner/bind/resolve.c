@@ -64,6 +64,8 @@ static bool read_family(bool compatible, const uint32_t *declared, const uint32_
                                                       : resolve_is_exact_family(declared[i])))
             continue;
         uint32_t t = actual[i];
+        if (declared[i] == TYPE_ANYARRAY && t == TYPE_ANYARRAY)
+            continue;
         if (declared[i] == TYPE_ANYARRAY || declared[i] == TYPE_ANYCOMPATIBLEARRAY)
             t = array_element_type(t);
         if (is_any_range(declared[i])) {

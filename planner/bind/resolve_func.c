@@ -242,6 +242,29 @@ static int check_element_known(const struct candidate *c, const struct call_args
                  : 0;
 }
 
+/* An argument of a pseudo-type, such as NULL::anyarray, has no element type. */
+static int check_pseudo_types(const struct candidate *c, const struct call_args *call,
+                              struct err *err)
+{
+    bool has_anyarray = false;
+    uint32_t use_count =
+        c->func->result != TYPE_ANYARRAY && resolve_is_exact_family(c->func->result);
+    for (uint32_t i = 0; i < call->n; i++) {
+        uint32_t type = call->items[i]->type == c->types[i] ? c->types[i] : 0;
+        const char *kind = type == TYPE_ANYRANGE ? "range" : "multirange";
+        if (type == TYPE_ANYRANGE || type == TYPE_ANYMULTIRANGE)
+            return err_set(err, ERR_DATATYPE_MISMATCH,
+                           "argument declared any%s is not a %s type but type any%s", kind, kind,
+                           kind);
+        has_anyarray |= type == TYPE_ANYARRAY;
+        use_count += resolve_is_exact_family(c->types[i]);
+    }
+    return has_anyarray && use_count > 1
+               ? err_set(err, ERR_DATATYPE_MISMATCH,
+                         "cannot determine element type of \"anyarray\" argument")
+               : 0;
+}
+
 /* pg_typeof('x') is the one function that sees a literal without a type. */
 static int keep_unknown(struct binder *b, struct expr **arg, struct err *err)
 {
@@ -580,6 +603,8 @@ int resolve_func(struct binder *b, const struct ast_list *name, struct call_args
         ast_to(func_call, (struct ast_node *)at)->name =
             ast_name_list(b->arena, stored_name_of_object(b->arena, (*func)->result), text);
     rc = check_element_known(&chosen, call, err);
+    if (rc == 0)
+        rc = check_pseudo_types(&chosen, call, err);
     if (rc == 0)
         rc = coerce_args(b, &chosen, call, err);
     if (rc)
