@@ -175,8 +175,9 @@ static void add_values(struct footer *f, const struct source *s, int indent, int
     bool has_sums = is_proven && is_match && is_text(s, first);
     bool has_labeled_sum = totals_find(&f->totals, s, scratch);
     int terms = is_bare_sum ? f->totals.terms[indent][0] - 1 : f->totals.found_terms;
-    bool has_enough_terms =
-        terms >= LABELED_TERMS_MIN && !totals_may_be_chance(&f->totals, s->column_count);
+    bool may_be_name = filled >= f->filled_max && spelling_is_one_of(first, "total|sum|");
+    bool has_enough_terms = terms >= LABELED_TERMS_MIN &&
+                            !(may_be_name && totals_may_be_chance(&f->totals, s->column_count));
     bool is_total =
         has_sums || ((has_labeled_sum || is_bare_sum) &&
                      (has_label ? s->sheet || has_enough_terms

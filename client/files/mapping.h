@@ -73,6 +73,7 @@ struct mapping_column {
     /* The whole numbers of three digits that differ from the one before, and the last. */
     uint64_t short_whole_count, last_short_whole;
     bool has_long_whole, has_final_zero; /* A value is like 1250, and one is like 1.250. */
+    uint64_t pairs;                      /* The values like "1,2", which may be lists. */
     bool has_comma, has_cents, has_short_value, would_change;
     const char *null_word; /* A value of the sample that other programs write for NULL. */
     unsigned noted_changes, noted_losses; /* The spellings that have had a note. */

@@ -73,6 +73,13 @@ static void observe_whole(struct mapping_column *c, struct field f)
     }
 }
 
+/* Returns true for two ascending digits around a comma, unless they are a half such as "4,5". */
+static bool is_pair(struct field f)
+{
+    return f.len == 3 && f.text[1] == ',' && f.text[0] > '0' && f.text[0] < f.text[2] &&
+           f.text[2] != '5';
+}
+
 static void observe_number(struct mapping *m, struct mapping_column *c, struct field f,
                            const char *mark)
 {
@@ -88,6 +95,7 @@ static void observe_number(struct mapping *m, struct mapping_column *c, struct f
     observe_whole(c, f);
     /* No list has an item such as the "02" of "1,02". */
     c->has_cents |= comma && f.len > 3 && memcmp(f.text + f.len - 3, ",0", 2) == 0;
+    c->pairs += comma && is_pair(f);
     c->grouped += (point & SPELLING_GROUPED) != 0;
     c->lists += (point & SPELLING_LIST) != 0;
     c->odd_signs += ((point | comma) & SPELLING_ODD_SIGN) != 0;
@@ -336,7 +344,7 @@ static const char *find_doubt(const struct mapping *m, const struct mapping_colu
     if (has_open_commas && !points && mapping_may_guess(m))
         return NULL;
     /* No value contradicts the decimal comma then, and none changes its scale because of it. */
-    if (!points && !has_open_marks && !s->is_export)
+    if (!points && !has_open_marks && !s->is_export && c->pairs < mapping_proofs(e, 1))
         return NULL;
     if (s->delimiter == ',' && mapping_proofs(e, 1) && commas < MAPPING_PROOFS_MIN &&
         !c->has_cents && !(e->proof_flags[1] & SPELLING_GROUPED))

@@ -60,6 +60,9 @@ loads '' '(2.441,9.156)(204,3.945)(3.098,8.170)(3.557,9.315)(36,110)(785,8.094)'
 says 'give --decimal comma'
 loads '' '(x,4.5)(y,3)' 'a,b\nx,"4,5"\ny,3\n'
 says 'read with a decimal comma'
+loads '' '(x,1,2)(y,3)' 'a,b\nx,"1,2"\ny,3\n'
+says 'stays text'
+loads '' '(x,1.2)(y,12.50)' 'a,b\nx,"1,2"\ny,"12,50"\n'
 loads '' '(1.5,4,5)' 'a,b\n1.5,"4,5"\n'
 loads '' '(u,7.850)(v,2.131)(w,1.863)(x,999)(y,999)(z,999)' 'a,b\nu,7.850\nv,2.131\nw,1.863\nx,999\ny,999\nz,999\n'
 loads '' '(u,7.333)(v,2.667)(w,1.333)(x,10)(y,11)(z,12)' 'a,b\nu,7.333\nv,2.667\nw,1.333\nx,10\ny,11\nz,12\n'
@@ -127,7 +130,8 @@ for total in 3 4; do
     stops '' '--skip-lines 4-6' "a,b\nx,1\ny,2\nTotal,$total\n\nSource: survey\n"
     loads '' '(x,1)(y,2)' "a,b\nx,1\ny,2\nTotal,$total\n\nSource: survey\n" --skip-lines 4-6
 done
-counts 4 'a,b\nx,10\ny,20\nz,40\nTotal,50\nGrand total,120\n'
+counts 4 'a,b\nx,1\ny,2\nz,4\nTotal,5\nGrand total,12\n'
+counts 3 'a,b,c\nx,u,1\ny,v,2\nz,w,4\nTotal,,7\n'
 stops '' '--skip-lines 5' 'brand,stations\nNorth,1\nRapid,2\nStar,3\nTotal,6\n'
 stops '' '--skip-lines 6' 'a,b,c\nw,10,1\nx,20,1\ny,5,1\nz,7,1\nSum,42,1\n'
 counts 3 'a,b,c\nx,1,2\ny,2,2\nz,3,1\nTotal,6,5\n'
