@@ -1,9 +1,15 @@
 /* txn_table_hold.c: stores the holds of jobs in a group's state. See txn_table_hold.h. */
 #include "storage/txn/entry/txn_table_hold.h"
 
+#include "storage/tablet/recovery_record.h"
 #include "storage/txn/entry/txn_command.h"
 
-enum { TABLE_AT = 1, JOB_AT = 9, KEY_BYTES = 17, EXPIRY_AT = 8, VALUE_BYTES = 16 };
+enum { TABLE_AT = 1, JOB_AT = 9, KEY_BYTES = 17, EXPIRY_AT = 8, EPOCH_AT = 16, VALUE_BYTES = 18 };
+
+static uint16_t get_recovery_epoch(const struct group *group)
+{
+    return (uint16_t)(group_applied(group) >> RECOVERY_INDEX_SHIFT);
+}
 
 void txn_table_hold_set(struct group_apply *apply, uint64_t job, storage_id table, hlc_time ts,
                         hlc_time expiry)
@@ -13,6 +19,7 @@ void txn_table_hold_set(struct group_apply *apply, uint64_t job, storage_id tabl
     store_be64(key + txn_key_storage(key, 'U', table), job);
     store_le64(value, ts > threshold ? ts : threshold);
     store_le64(value + EXPIRY_AT, expiry);
+    store_le16(value + EPOCH_AT, get_recovery_epoch(group_apply_group(apply)));
     if (ts)
         group_state_put(apply, key, sizeof key, value, sizeof value);
     else
@@ -46,7 +53,8 @@ hlc_time txn_table_gc_threshold(const struct group *group, storage_id table)
     hlc_time threshold = group_gc_threshold(group);
     group_state_seek(group, &it, prefix, txn_key_storage(prefix, 'U', table), NULL, 0);
     while (group_state_next(&it, &item))
-        if (load_le64(item.value) < threshold)
+        if (load_le64(item.value) < threshold &&
+            load_le16(item.value + EPOCH_AT) == get_recovery_epoch(group))
             threshold = load_le64(item.value);
     return threshold;
 }

@@ -2,9 +2,12 @@
  * (resharding.md, T15). They need TABLE_HOLD_LEVEL.
  *
  * The garbage collection threshold of a table is the lowest of its group's threshold and its holds.
- * It never falls, because a hold is never set below it. The state store has one key for each hold:
+ * It never falls, because a hold is never set below it.
+ * The recovery of a group voids its holds, because older snapshots may have seen lost writes.
+ * The state store has one key for each hold:
  *
  *     'U' + storage + job (big endian)     0  u64 timestamp of the hold     8  u64 its expiry
+ *                                         16  u16 the group's recovery epoch
  */
 #ifndef CAIRN_STORAGE_TXN_ENTRY_TXN_TABLE_HOLD_H
 #define CAIRN_STORAGE_TXN_ENTRY_TXN_TABLE_HOLD_H
