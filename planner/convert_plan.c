@@ -47,7 +47,7 @@ bool conversion_keeps_key(const struct conversion *c)
     return true;
 }
 
-static bool needs_check(const struct conversion *c, const struct cat_constraint *check)
+bool conversion_needs_check(const struct conversion *c, const struct cat_constraint *check)
 {
     const struct cat_relation *from = c->source->relation;
     if (check->kind != 'c' || !check->validated)
@@ -88,7 +88,7 @@ static const struct cat_object *reduce_target(const struct conversion *c, struct
     r->constraints = arena_array(arena, struct cat_constraint, r->n_constraints + 1);
     r->n_constraints = 0;
     for (uint32_t i = 0; i < full->n_constraints; i++)
-        if (full->constraints[i].kind != 'c' || needs_check(c, &full->constraints[i]))
+        if (full->constraints[i].kind != 'c' || conversion_needs_check(c, &full->constraints[i]))
             r->constraints[r->n_constraints++] = full->constraints[i];
     return copy;
 }

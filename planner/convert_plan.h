@@ -18,6 +18,8 @@ struct conversion {
 bool conversion_keeps_column(const struct conversion *c, int32_t attnum);
 /* Returns whether the target's key consists of values of the source row. */
 bool conversion_keeps_key(const struct conversion *c);
+/* Returns whether a constraint of the target is a check that the conversion evaluates. */
+bool conversion_needs_check(const struct conversion *c, const struct cat_constraint *check);
 
 /* Replaces the values with bound text, so that every later plan uses the same objects and
  * constants. Fails with feature_not_supported (0A000) if a value has no such form. */

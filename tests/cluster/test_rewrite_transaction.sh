@@ -77,6 +77,22 @@ ends_with 'bigint|80|1' BEGIN 'CREATE SEQUENCE s START 5' "$double * nextval('s'
 fresh 'CREATE TABLE child (v int REFERENCES t (v))'
 ends_with 'ERROR: 23503 integer|20100|0' BEGIN 'INSERT INTO child VALUES (1)' "$double" COMMIT
 
+# ---- what functions reach without naming it ----
+fresh "CREATE FUNCTION f(bytea) RETURNS point LANGUAGE sql AS 'SELECT point(count(*), 0) FROM log';
+    CREATE CAST (bytea AS point) WITH FUNCTION f(bytea);
+    CREATE FUNCTION g() RETURNS int LANGUAGE plpgsql AS 'BEGIN RETURN (int4send(0)::point)[0]; END'"
+ends_with 'bigint|40200|1' BEGIN "$note" "$double * g()" COMMIT
+fresh "CREATE TABLE c AS SELECT 1 a; CREATE FUNCTION f(c) RETURNS int LANGUAGE sql AS '$note RETURNING v';
+    CREATE FUNCTION g() RETURNS int LANGUAGE sql AS 'SELECT c.f FROM c'"
+ends_with 'integer|20100|0' BEGIN "$double * g()" ROLLBACK
+q "SELECT FROM lo_from_bytea(1, '')"
+ends_with 'bigint|40200|0' BEGIN "SELECT lo_put(1, 0, 'x')" "$double * length(lo_get(1))" COMMIT
+fresh "CREATE FUNCTION f() RETURNS int LANGUAGE sql AS '$note RETURNING v'; CREATE VIEW noting AS SELECT f();
+    CREATE FUNCTION g() RETURNS int LANGUAGE sql AS 'TABLE noting'"
+ends_with 'integer|20100|0' BEGIN "$double * g()" ROLLBACK BEGIN "$double, ADD CHECK (f() = 1)" ROLLBACK
+fresh "CREATE FUNCTION f() RETURNS timestamptz LANGUAGE plpgsql AS 'BEGIN RETURN statement_timestamp(); END'"
+ends_with 'bigint|40200|0 succeeded' 'BEGIN; SELECT pg_sleep(0.01)' "$double * (f() > now() AND f() = statement_timestamp())::int" COMMIT
+
 # ---- event triggers ----
 for event in start end; do
     fresh "CREATE FUNCTION note() RETURNS event_trigger LANGUAGE plpgsql AS 'BEGIN $note; END';

@@ -62,7 +62,9 @@ static int run_step(struct task *task, struct job *worker, void *arg, struct err
     struct ddl d = {
         .task = task, .s = s, .arena = &arena, .result = &(struct command_result){.tag = ""}};
     int rc = ddl_begin(&d, err);
-    d.host.host.stmt_now_us = r->plan.now_us;
+    uint64_t own_statement_us = s->statement_us;
+    d.host.host.stmt_now_us = r->plan.now_us + r->elapsed_us;
+    s->statement_us = (uint64_t)d.host.host.stmt_now_us + SQL_EPOCH_US; /* Routines read this. */
     for (uint32_t i = 0; !rc && i < r->change_count; i++)
         show_change(&d, r->changes[i]);
     if (!rc && r->change_count)
@@ -77,6 +79,7 @@ static int run_step(struct task *task, struct job *worker, void *arg, struct err
     if (s->txn.overlay)
         catalog_overlay_rollback(s->txn.overlay, d.seq);
     ddl_done(&d);
+    s->statement_us = own_statement_us;
     return rc;
 }
 

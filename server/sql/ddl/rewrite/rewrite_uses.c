@@ -5,21 +5,26 @@
 
 #include "base/hash.h"
 #include "parser/words.h"
+#include "planner/catalog/catalog_cast.h"
 #include "planner/catalog/catalog_lookup.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/deparse/inherit.h"
 #include "planner/catalog/dependency.h"
 #include "planner/catalog/routine.h"
+#include "planner/catalog/rule_policy.h"
 #include "types/func/func.h"
 #include "types/stored/stored_text.h"
 
 struct search {
     struct ddl *d;
     struct ddl_oids *uses;
-    struct intmap words, calls; /* These have the hashes of all words, and of the called ones. */
-    bool is_volatile;           /* The text at hand is the body of a function that may write. */
-    bool has_query;             /* That text has a word that introduces a table. */
-    bool is_for_values;         /* The search has not yet come to indexes and constraints. */
+    struct intmap words, calls;  /* These have the hashes of all words, and of the called ones. */
+    bool is_volatile;            /* The text at hand is the body of a function that may write. */
+    bool has_query;              /* That text has a word that introduces a table. */
+    bool is_for_values;          /* The search has not yet come to indexes and constraints. */
+    bool has_unbound_body;       /* A body was found whose operators and casts are not known. */
+    struct ddl_oids other_reads; /* The relations whose changes do not matter to the copy. */
+    uint32_t stable_count, other_count; /* So many of both kinds of relations have been read. */
     const char *refusal;
     struct rewrite_needs *needs;
     size_t read_count, searched_count; /* So many objects and words have been followed. */
@@ -65,10 +70,11 @@ static void note_word(void *arg, const char *word, bool is_called)
                                              NULL};
     static const char *const dynamic[] = {"execute",       "crosstab*", "query_to_xml*",
                                           "table_to_xml*", "ts_stat",   NULL};
+    static const char *const readers[] = {"lo_get", "lo_open", NULL};
     struct search *s = arg;
     s->has_query |= strcmp(word, "from") == 0 || strcmp(word, "table") == 0;
     s->needs->uses_sequences |= strcmp(word, "nextval") == 0 || strcmp(word, "setval") == 0;
-    s->needs->reads_tables |= is_listed(word, dynamic);
+    s->needs->reads_tables |= is_listed(word, dynamic) || is_listed(word, readers);
     intmap_put(&s->words, hash_word(word), s);
     if (is_called)
         intmap_put(&s->calls, hash_word(word), s);
@@ -111,8 +117,11 @@ static void add_relation(struct search *s, const struct cat_object *object)
         !(object->relation->schema || object->relation->view_query))
         return;
     s->needs->reads_tables = true;
-    if (s->is_volatile || !s->is_for_values)
-        return; /* A volatile function takes new snapshots in PostgreSQL too. */
+    /* A volatile function takes new snapshots in PostgreSQL too. */
+    if (s->is_volatile || !s->is_for_values) {
+        ddl_oids_add(&s->other_reads, object->oid, s->d->arena);
+        return;
+    }
     for (uint32_t i = inherit_family(s->d->view, object, s->d->arena, &family); i--;)
         ddl_oids_add(&s->needs->reads, family[i]->oid, s->d->arena);
     if (object->relation->kind == 'v')
@@ -154,17 +163,42 @@ static void read_queries(struct search *s, const char *text, bool is_volatile)
             add_relation(s, catalog_view_object(s->d->view, ref.oid));
 }
 
+/* Reads what a query of the relation runs, which is its definition or its policies. */
+static void read_relation(struct search *s, uint32_t oid, bool is_volatile)
+{
+    const struct cat_relation *r = catalog_view_object(s->d->view, oid)->relation;
+    const struct cat_object *part;
+    if (r->kind == 'v')
+        read_queries(s, r->view_query, is_volatile);
+    for (uint64_t at = 0;
+         r->row_security && (part = catalog_view_next_attached(s->d->view, oid, &at));)
+        if (part->policy)
+            read_queries(s, part->policy->using_query, is_volatile);
+}
+
 static void read_object(struct search *s, const struct cat_object *object)
 {
     if (object->function)
         read_queries(s, object->function->source, object->function->volatility == 'v');
-    if (object->relation && ddl_oids_has(&s->needs->reads, object->oid) &&
-        object->relation->kind == 'v')
-        read_queries(s, object->relation->view_query, false);
+    if (object->function && !object->function->sql_body && !s->has_unbound_body) {
+        s->has_unbound_body = true;
+        s->searched_count = 0;
+    }
     if (!object->relation)
         cat_uses_visit(object, add_use, s);
     for (uint32_t i = 0; object->relation && i < object->relation->n_columns; i++)
         add_oid(s, cat_column_declared(&object->relation->columns[i]));
+}
+
+static bool may_be_called(const struct search *s, const struct cat_object *object)
+{
+    const struct cat_function *f = object->function;
+    if (f->kind == 'o')
+        return s->has_unbound_body;
+    /* A function of a row can be called like a field, without parentheses. */
+    const struct cat_object *type =
+        f->n_params ? catalog_type_object(s->d->view, f->params[0].type) : NULL;
+    return intmap_get(type && type->relation ? &s->words : &s->calls, hash_word(object->name));
 }
 
 static void add_named_objects(struct search *s)
@@ -173,21 +207,29 @@ static void add_named_objects(struct search *s)
     for (uint64_t at = 0; (object = catalog_view_next(s->d->view, 0, &at));
          task_tick(s->d->task, 1)) {
         bool is_type = object->type || (object->relation && object->relation->kind == 'c');
-        if ((is_type || object->function) &&
-            intmap_get(is_type ? &s->words : &s->calls, hash_word(object->name)))
+        if ((is_type && intmap_get(&s->words, hash_word(object->name))) ||
+            (object->function && may_be_called(s, object)))
             add_object(s, object);
+        if (object->class_oid == CLASS_CAST && s->has_unbound_body)
+            add_oid(s, cat_cast_info(object).func);
     }
 }
 
 /* Follows the objects and words that have been found, until no new one turns up. */
 static void follow(struct search *s)
 {
-    while (s->read_count < s->uses->count || s->searched_count < s->words.count + s->calls.count) {
+    for (;;) {
         if (s->read_count < s->uses->count) {
             read_object(s, catalog_view_object(s->d->view, s->uses->items[s->read_count++]));
-        } else {
+        } else if (s->stable_count < s->needs->reads.count) {
+            read_relation(s, s->needs->reads.items[s->stable_count++], false);
+        } else if (s->other_count < s->other_reads.count) {
+            read_relation(s, s->other_reads.items[s->other_count++], true);
+        } else if (s->searched_count < s->words.count + s->calls.count) {
             s->searched_count = s->words.count + s->calls.count;
             add_named_objects(s);
+        } else {
+            return;
         }
     }
 }
@@ -225,8 +267,12 @@ void rewrite_uses_find(struct ddl *d, const struct conversion *c, struct ddl_oid
         read_text(&s, to->columns[i].generated_expr, false);
     }
     follow(&s);
-    needs->refusal = s.refusal ? s.refusal : needs->refusal;
     s.is_for_values = false;
+    for (uint32_t i = 0; i < to->n_constraints; i++)
+        if (conversion_needs_check(c, &to->constraints[i]))
+            read_text(&s, to->constraints[i].check_expr, false);
+    follow(&s);
+    needs->refusal = s.refusal ? s.refusal : needs->refusal;
     read_definitions(&s, c);
     follow(&s);
     intmap_done(&s.words);
@@ -262,8 +308,18 @@ uint64_t rewrite_uses_fingerprint(const struct catalog *catalog, const struct dd
     return sum;
 }
 
+static uint64_t sum_object(const struct cat_object *object)
+{
+    struct buf bytes = {0};
+    describe(object, &bytes);
+    uint64_t sum = cat_object_sum(bytes.data, bytes.len);
+    buf_done(&bytes);
+    return sum;
+}
+
 uint64_t rewrite_reads_fingerprint(const struct catalog_view *view, const struct ddl_oids *reads)
 {
+    uint64_t policy_sum = 0;
     struct buf bytes = {0};
     for (uint32_t i = 0; i < reads->count; i++) {
         const struct cat_object *child, *object = catalog_view_object(view, reads->items[i]);
@@ -275,8 +331,12 @@ uint64_t rewrite_reads_fingerprint(const struct catalog_view *view, const struct
                    (unsigned long long)r->storage, r->view_query ? r->view_query : "");
         for (uint64_t at = 0; (child = inherit_next(view, object, &at));)
             buf_put_le32(&bytes, child->oid);
+        buf_printf(&bytes, "%u %d %d", object->owner, r->row_security, r->force_row_security);
+        /* The order of the policies can differ between nodes. */
+        for (uint64_t at = 0; (child = catalog_view_next_attached(view, object->oid, &at));)
+            policy_sum += child->policy ? sum_object(child) : 0;
     }
     uint64_t sum = cat_object_sum((const uint8_t *)buf_text(&bytes), bytes.len);
     buf_done(&bytes);
-    return sum;
+    return sum + policy_sum;
 }
