@@ -65,9 +65,12 @@ static const char *routine_of(const struct err *e)
 void message_error(struct pg_conn *c, const struct err *e, const char *severity)
 {
     bool is_error = strcmp(severity, "ERROR") == 0 || strcmp(severity, "FATAL") == 0;
+    bool is_last = c->ending && strcmp(severity, "ERROR") == 0;
+    /* Drivers report only the last error, which must not hide that the outcome is unknown. */
+    if (is_last && e->code == ERR_STATEMENT_COMPLETION_UNKNOWN)
+        c->end_error = *e;
     /* The connection ends, and the statement with it: FATAL is about to say so, once. */
-    if (c->ending && strcmp(e->message, c->end_error.message) == 0 &&
-        strcmp(severity, "ERROR") == 0) {
+    if (is_last && strcmp(e->message, c->end_error.message) == 0) {
         memmove(c->end_error.hint, e->hint, sizeof e->hint); /* It may name a job that goes on. */
         return;
     }

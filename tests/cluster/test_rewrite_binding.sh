@@ -41,6 +41,13 @@ paused "$(define 'f(int)' 1)" 'ALTER v TYPE int USING f(v)' "ALTER FUNCTION f RE
 rate="CREATE TABLE rate AS SELECT 2 r; CREATE VIEW rates AS TABLE rate; $(define 'f()' '(SELECT max(r) FROM rates)' STABLE)"
 paused "$rate" 'ALTER v TYPE int USING f()' 'UPDATE rate SET r = 5' 'succeeded 5|3|new'
 paused "$rate" 'ALTER v TYPE int USING f()' 'TRUNCATE rate' 'succeeded |3|new'
+paused "$rate; $(define 'g(int)' 'f()' STABLE); CREATE OPERATOR @! (FUNCTION = g, RIGHTARG = int); $(define 'h()' '@! 1' STABLE)" \
+    'ALTER v TYPE int USING h()' 'UPDATE rate SET r = 5' 'succeeded 5|3|new'
+q 'CREATE ROLE reader'
+policy="$rate; CREATE TABLE shown AS SELECT true; ALTER VIEW rates OWNER TO reader; GRANT SELECT ON rate, shown TO reader;
+    ALTER TABLE rate ENABLE ROW LEVEL SECURITY; CREATE POLICY p ON rate USING ((TABLE shown))"
+paused "$policy" 'ALTER v TYPE int USING f()' 'DELETE FROM shown' 'succeeded |3|new'
+paused "$policy" 'ALTER v TYPE int USING f()' 'ALTER POLICY p ON rate USING (false)' 'succeeded |3|new'
 paused '' 'ALTER e TYPE text' "ALTER TYPE e RENAME VALUE 'new' TO 'open'" 'succeeded 7|3|open'
 paused "$(define 'f(i int)' i); CREATE INDEX ON t (f(id))" "$scale" "$(define 'f(i int)' -i); REINDEX TABLE t" 'succeeded 21|3|new'
 check 'the index has the new entries' true "$(q "SELECT cairn_check('t') ->> 'ok'")"
@@ -68,4 +75,22 @@ for begin in '' 'LOCK t;'; do
     check "only the index runs as the owner: $begin" '5|5' \
         "$(q "$begin ALTER TABLE t ALTER v TYPE int USING who(v), ADD x int DEFAULT who(random()::int)" 'SELECT DISTINCT v, x FROM t')"
 done
+
+# ---- an error either means that the statement has no effect, or says that this is unknown ----
+# interrupted OUTPUT BEGINNING COMMAND...
+interrupted() {
+    wanted=$1 begin=$2 && shift 2
+    fresh ''
+    q 'SET debug_job_hold_percent = 10' "$begin ALTER TABLE t $scale" >"$DIR/client" &
+    client=$!
+    job_await_held
+    "$@" >/dev/null
+    wait $client
+    eventually job_has_reached "$JOB" succeeded
+    check "$begin $*" "$wanted" "$(grep -oE '(ERROR|FATAL): .{5}' "$DIR/client") $(q 'SELECT DISTINCT v FROM t')"
+}
+restart() { stop_node 1 && start_node 1; }
+interrupted 'FATAL: 40003 21' '' restart
+interrupted 'FATAL: 57P01 7' 'SELECT;' restart
+interrupted 'FATAL: 57P01 7' '' q 'SELECT pg_terminate_backend(pid) FROM cairn_jobs WHERE finished IS NULL'
 end_rounds

@@ -316,9 +316,21 @@ static int return_outcome(const struct job_record *record, struct err *err)
     return err->code;
 }
 
+/* Any other SQLSTATE tells a client that it may repeat the statement (jobs.md, J7). */
+static int fail_unknown(unsigned long long id, struct err *err)
+{
+    const struct err cause = *err;
+    err_set(err, ERR_STATEMENT_COMPLETION_UNKNOWN,
+            "the outcome of the statement is unknown, because its job %llu may still succeed", id);
+    err_detail(err, "The wait for the job ended with SQLSTATE %s: %s.", err_sqlstate(cause.code),
+               cause.message);
+    return err_hint(
+        err, "Get the outcome with cairn_job_wait(%llu) before you repeat the statement.", id);
+}
+
 /* Handles the error that has ended a statement's wait. Only a cancel ends the job as well. */
 static int stop_waiting(struct task *task, struct session *s, struct job_record *record,
-                        struct err *err)
+                        bool is_query, struct err *err)
 {
     struct job_ending ending = {JOB_CANCELED, *err};
     unsigned long long id = record->id;
@@ -332,6 +344,8 @@ static int stop_waiting(struct task *task, struct session *s, struct job_record 
         if (!rc)
             return record->state == JOB_SUCCEEDED ? 0 : err->code;
     }
+    if (!is_query)
+        return fail_unknown(id, err);
     return err_hint(err, "Job %llu continues in the background. See the view cairn_jobs.", id);
 }
 
@@ -341,7 +355,7 @@ int job_follow(struct task *task, struct session *s, uint64_t id, struct buf *re
     struct job_record record = {.id = id};
     int rc = wait_for(task, s, &record, result != NULL, TASK_FOREVER, err);
     record.id = id;
-    rc = rc ? stop_waiting(task, s, &record, err) : return_outcome(&record, err);
+    rc = rc ? stop_waiting(task, s, &record, result != NULL, err) : return_outcome(&record, err);
     return rc || !result ? rc
                          : job_store_read(task, s->node, (struct job_key){JOB_SECTION_RESULT, id},
                                           result, err);
