@@ -35,7 +35,7 @@ int removal_unmark_store(struct task *task, const struct node_config *config, st
 static bool is_kept(const char *name)
 {
     return strcmp(name, marker) == 0 || strcmp(name, "LOCK") == 0 ||
-           strcmp(name, "lost+found") == 0;
+           strcmp(name, "lost+found") == 0 || strcmp(name, "icu") == 0;
 }
 
 static int empty_directory(struct task *task, const char *dir, int depth, struct err *err)

@@ -294,7 +294,7 @@ static bool is_of_fresh_store(const char *name, bool locked_before)
         return true;
     return strcmp(name, "LOCK") == 0 || strcmp(name, "lost+found") == 0 ||
            strncmp(name, "IDENTITY", 8) == 0 || strcmp(name, "RESERVE") == 0 ||
-           strcmp(name, "log") == 0 || strcmp(name, "certs") == 0 ||
+           strcmp(name, "log") == 0 || strcmp(name, "certs") == 0 || strcmp(name, "icu") == 0 ||
            (locked_before && (strcmp(name, "temp") == 0 || strncmp(name, ".s.PGSQL.", 9) == 0));
 }
 

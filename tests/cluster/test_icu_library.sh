@@ -40,25 +40,31 @@ unchanged() { check "$1" "$right a" "$(AT=$2 answers) $(AT=$2 DB=cairn q 'SELECT
 unchanged 'at first' 1
 ends 0 'whole as of' backup create "$DIR/backup" --pace 100
 
+# A node replaces a corrupt copy while its machine still has the library.
+stop_node 3
+echo x >>"$(find "$(node_store 3)/icu" -name libicuuc.so)"
+start_node 3
+eventually diff -r "$(node_store 1)/icu" "$(node_store 3)/icu"
 stop_node 3
 start_newer 3
 unchanged 'through the updated node' 3
 unchanged 'beside the updated node' 1
 check 'the updated node has another library' b "$(AT=3 DB=template1 q "SELECT least('a', 'b' COLLATE \"en-x-icu\")")"
 
-# Node 2 has a corrupt copy, and no other node has one to give.
+# Node 2 has a corrupt copy, and takes none from the other nodes.
 stop_node 2
 echo x >>"$(find "$(node_store 2)/icu" -name libicuuc.so)"
-for n in 1 3; do mv "$(node_store $n)/icu" "$DIR/hidden$n"; done
 start_newer 2
 for query in 'min(name) FROM person' "words('a', 'M') @> 'B'::text" "* FROM part WHERE k = 'b'"; do
     check "without the library: $query" 1 "$(AT=2 q "BEGIN; SELECT $query" | grep -c 'does not have the ICU library')"
 done
 check 'other statements work' 520 "$(AT=2 q 'SELECT count(*) FROM person')"
 check 'the status tells' 1 "$(status status | grep -c -m 1 'lacks the ICU library')"
-check 'so does a check' 1 "$(AT=2 q 'SELECT cairn_check()' | grep -c 'shop REFRESH COLLATION VERSION')"
+check 'so does a check' 1 "$(AT=2 q 'SELECT cairn_check()' | without_progress | grep -c 'shop REFRESH COLLATION VERSION')"
 unchanged 'beside the node without the library' 1
-for n in 1 3; do mv "$DIR/hidden$n" "$(node_store $n)/icu"; done
+check 'a new database warns' 1 "$(q "CREATE DATABASE odd LOCALE 'de_DE.UTF-8'" | grep -c 'some nodes lack')$(q 'DROP DATABASE odd')"
+check 'a move needs the library on all nodes' 1 "$(AT=3 q 'ALTER DATABASE shop REFRESH COLLATION VERSION' | grep -c 'node 1 lacks')"
+cp -r "$(node_store 1)/icu" "$(node_store 2)"
 has_recovered() { [ "$(AT=2 answers)" = "$right" ] && status status; }
 eventually has_recovered
 
@@ -66,6 +72,7 @@ stop_node 1
 start_newer 1
 wait_healthy
 machine 4
+mkdir -m 700 "$(node_store 4)" && cp -r "$(node_store 1)/icu" "$(node_store 4)"
 start_newer 4
 unchanged 'through a new node' 4
 ends 0 restored restore "$DIR/backup" --database shop --as again

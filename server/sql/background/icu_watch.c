@@ -21,7 +21,7 @@ enum { RETRY_SECONDS_MAX = 32 };
 struct icu_watch {
     struct icu_service service;
     struct task *fiber;
-    bool is_kept[ICU_LIBRARIES_MAX];
+    bool may_copy; /* It is false while the node starts, which copying would delay. */
     uint32_t retry_seconds;
     mono_ns retry_at; /* Before this time, nothing is tried that may have failed before. */
 };
@@ -68,7 +68,7 @@ static int record_library(struct task *task, struct sql_node *node, struct catal
     struct err canceled;
     if (!name)
         return 0;
-    if (!icu_service_distribute(task, node, name, err) &&
+    if (!icu_service_load_everywhere(task, node, name, err) &&
         internal_session_call(task, node, db_oid, record_in_session, (void *)name, err, &canceled))
         *err = canceled;
     return err->code;
@@ -77,13 +77,11 @@ static int record_library(struct task *task, struct sql_node *node, struct catal
 static int meet(struct task *task, struct icu_watch *watch, const struct icu_need *need,
                 struct err *err)
 {
+    struct icu_service *service = &watch->service;
+    if (!atomic_load(&service->node->stopping) && icu_service_load(task, service, need, err))
+        return err->code;
     const struct icu_library *library = icu_need_find_library(need);
-    if (library ? watch->is_kept[library->index] : atomic_load(&watch->service.node->stopping))
-        return 0;
-    int rc = icu_service_obtain(task, &watch->service, need, err);
-    if (!rc && library)
-        watch->is_kept[library->index] = true;
-    return rc;
+    return library && watch->may_copy ? icu_service_keep(task, service, library, err) : 0;
 }
 
 static void meet_all(struct task *task, struct icu_watch *watch, struct catalog *catalog)
@@ -91,7 +89,7 @@ static void meet_all(struct task *task, struct icu_watch *watch, struct catalog 
     struct sql_node *node = watch->service.node;
     bool has_failed = false;
     for (const struct icu_need *need = icu_need_list(task, catalog); need; need = need->next) {
-        struct err err;
+        struct err err = {0};
         task_tick(task, 20);
         int rc = meet(task, watch, need, &err);
         if (!rc && !need->library && !need->rules && atomic_load(&node->accepting) &&
@@ -169,6 +167,7 @@ void icu_watch_start(struct task *task, struct icu_watch *watch)
         return;
     choose_default(task, watch);
     follow_catalog(task, watch);
+    watch->may_copy = true;
     watch->fiber =
         task_spawn_joinable(task_core(task), TASK_BACKGROUND, "icu_watch", keep_following, watch);
 }

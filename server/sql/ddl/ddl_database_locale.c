@@ -8,7 +8,6 @@
 #include "planner/catalog/database.h"
 #include "server/sql/ddl/common/ddl_collation_use.h"
 #include "server/sql/ddl/ddl_icu_move.h"
-#include "server/sql/icu/icu_need.h"
 #include "storage/tablet/store.h"
 #include "types/type/icu_library.h"
 
@@ -111,8 +110,7 @@ static void complete_for_empty(struct ddl *d, struct database_locale *locale)
     bool may_store = store_level(d->s->node->store) >= COLLATION_REACH_LEVEL;
     locale->search = is_ascii && may_store ? COLLATOR_ASCII : NULL;
     if (!locale->library && database_locale_uses_icu(locale))
-        locale->library =
-            ddl_offer_library(d, icu_need_choose_library(d->task, d->view->catalog, 0));
+        locale->library = ddl_choose_library(d);
 }
 
 void ddl_database_locale_apply(struct ddl *d, struct cat_object *database,

@@ -147,7 +147,7 @@ int ddl_icu_move(struct ddl *d, const struct cat_object *old, struct cat_object 
     const char *to = database_locale_get(take_new).library;
     int rc = session_forbid_block(d->s, "moving a database to another ICU library", err);
     if (!rc)
-        rc = icu_service_distribute(d->task, d->s->node, to, err);
+        rc = icu_service_load_everywhere(d->task, d->s->node, to, err);
     /* Without the old library, invalid rows can only be repaired after the move. */
     if (ddl_put_unless(rc, d, old, take_new, err) ||
         (icu_library_find(from) && verify_database(d, old->oid, err)))

@@ -9,6 +9,11 @@
 #include "base/runtime/log.h"
 
 enum { PATH_BYTES = 1024, CHUNK_BYTES = 1 << 20, CHECKSUM_VERSION = 1, CHECKSUM_BYTES = 8 };
+enum { CHECKSUM_FILE = ICU_FILE_COUNT, FREE_BYTES_MIN = 128 << 20 };
+
+struct icu_copy {
+    const char *store, *name;
+};
 
 static const char *format_path(const struct icu_copy *copy, uint32_t file, char out[PATH_BYTES])
 {
@@ -43,125 +48,100 @@ static int read_chunk(struct task *task, const char *path, uint64_t offset, stru
     return rc;
 }
 
-int icu_copy_read(struct task *task, const void *arg, uint32_t file, uint64_t offset,
-                  struct buf *out, struct err *err)
-{
-    char path[PATH_BYTES];
-    return read_chunk(task, format_path(arg, file, path), offset, out, err);
-}
-
-static int read_original(struct task *task, const void *arg, uint32_t file, uint64_t offset,
-                         struct buf *out, struct err *err)
-{
-    const struct icu_library *library = arg;
-    return read_chunk(task, library->paths[file], offset, out, err);
-}
-
-bool icu_copy_exists(struct task *task, const struct icu_copy *copy)
-{
-    char path[PATH_BYTES];
-    struct file_stat stat;
-    enum fs_result result = FS_NOT_FOUND;
-    struct err ignored;
-    return !fs_stat(task, format_path(copy, ICU_COPY_CHECKSUM, path), &result, &stat, &ignored) &&
-           result == FS_OK;
-}
-
-/* A pass over the files of a source, which computes their checksum. */
-struct pass {
-    struct task *task;
-    icu_copy_source *source;
-    const void *arg;
-    uint32_t crc;
-};
-
-/* Reads one file, and writes it to `target` unless that is NULL. */
-static int pass_file(struct pass *p, uint32_t file, struct file *target, struct err *err)
+/* Adds a file to the checksum *crc, and writes it to `target` unless that is NULL. */
+static int read_file(struct task *task, const char *path, struct file *target, uint32_t *crc,
+                     struct err *err)
 {
     struct buf chunk = {0};
     int rc = 0;
     for (uint64_t offset = 0; !rc; offset += chunk.len) {
         buf_reset(&chunk);
-        rc = p->source(p->task, p->arg, file, offset, &chunk, err);
+        rc = read_chunk(task, path, offset, &chunk, err);
         if (rc || !chunk.len)
             break;
-        p->crc = crc32c(p->crc, chunk.data, chunk.len);
+        *crc = crc32c(*crc, chunk.data, chunk.len);
         if (target)
-            rc = file_pwrite(p->task, target, chunk.data, chunk.len, offset, err);
-        task_yield(p->task);
+            rc = file_pwrite(task, target, chunk.data, chunk.len, offset, err);
+        task_yield(task);
     }
     buf_done(&chunk);
-    return rc || !target ? rc : file_sync(p->task, target, err);
+    return rc || !target ? rc : file_sync(task, target, err);
 }
 
-static int compare_checksum(const struct pass *p, const char *name, struct err *err)
+static int verify(struct task *task, const struct icu_copy *copy, struct err *err)
 {
+    char path[PATH_BYTES];
     struct buf stored = {0};
-    int rc = p->source(p->task, p->arg, ICU_COPY_CHECKSUM, 0, &stored, err);
+    uint32_t crc = 0;
+    int rc = read_chunk(task, format_path(copy, CHECKSUM_FILE, path), 0, &stored, err);
+    for (uint32_t file = 0; !rc && file < ICU_FILE_COUNT; file++)
+        rc = read_file(task, format_path(copy, file, path), NULL, &crc, err);
     struct buf_reader in = buf_reader_of(stored.data, stored.len);
-    if (!rc && (buf_take_le32(&in) != CHECKSUM_VERSION || buf_take_le32(&in) != p->crc))
-        rc = err_set(err, ERR_DATA_CORRUPTED, "the copy of ICU library %s is corrupt", name);
+    if (!rc && (buf_take_le32(&in) != CHECKSUM_VERSION || buf_take_le32(&in) != crc))
+        rc = err_set(err, ERR_DATA_CORRUPTED, "the copy of ICU library %s is corrupt", copy->name);
     buf_done(&stored);
     return rc;
 }
 
-static int remove_file(struct task *task, const struct icu_copy *copy, uint32_t file,
-                       struct err *err)
-{
-    char path[PATH_BYTES];
-    enum fs_result result;
-    return fs_unlink(task, format_path(copy, file, path), &result, err);
-}
-
-static int write_files(struct pass *p, const struct icu_copy *copy, struct err *err)
+static int prepare_directory(struct task *task, const struct icu_copy *copy, struct err *err)
 {
     char all[PATH_BYTES], path[PATH_BYTES];
     enum fs_result result;
+    uint64_t free_bytes, total_bytes;
+    if (fs_free_space(task, copy->store, &free_bytes, &total_bytes, err))
+        return err->code;
+    if (free_bytes < FREE_BYTES_MIN)
+        return err_set(err, ERR_DISK_FULL,
+                       "the disk of %s is too full for a copy of ICU library %s", copy->store,
+                       copy->name);
     snprintf(all, sizeof all, "%s/icu", copy->store);
     snprintf(path, sizeof path, "%s/icu/%s", copy->store, copy->name);
-    if (fs_mkdir(p->task, all, &result, err) || fs_mkdir(p->task, path, &result, err) ||
-        fs_sync_dir(p->task, copy->store, err) || fs_sync_dir(p->task, all, err))
+    if (fs_mkdir(task, all, &result, err) || fs_mkdir(task, path, &result, err) ||
+        fs_sync_dir(task, copy->store, err))
         return err->code;
-    int rc = remove_file(p->task, copy, ICU_COPY_CHECKSUM, err);
-    for (uint32_t file = 0; !rc && file < ICU_FILE_COUNT; file++) {
-        struct file *target = NULL;
-        char temporary[PATH_BYTES + sizeof ".tmp"]; /* The old file may be loaded. */
-        snprintf(temporary, sizeof temporary, "%s.tmp", format_path(copy, file, path));
-        if (open_file(p->task, temporary,
-                      FILE_WRITE | FILE_CREATE | FILE_TRUNCATE | FILE_WRITE_BEHIND, &target, err))
-            return err->code;
-        rc = pass_file(p, file, target, err);
-        file_close(p->task, target);
-        struct err ignored;
-        if (rc) /* The disk may be full. */
-            (void)!fs_unlink(p->task, temporary, &result, &ignored);
-        else
-            rc = fs_rename(p->task, temporary, path, err);
-    }
-    return rc;
+    return fs_sync_dir(task, all, err);
 }
 
-static int write_checksum(const struct pass *p, const struct icu_copy *copy, struct err *err)
+static int copy_file(struct task *task, const char *from, const char *to, uint32_t *crc,
+                     struct err *err)
 {
-    char path[PATH_BYTES];
-    uint8_t bytes[CHECKSUM_BYTES];
-    store_le32(bytes, CHECKSUM_VERSION);
-    store_le32(bytes + 4, p->crc);
-    if (file_replace(p->task, format_path(copy, ICU_COPY_CHECKSUM, path), bytes, sizeof bytes, err))
+    char temporary[PATH_BYTES + sizeof ".tmp"]; /* The old file may be loaded. */
+    struct file *target = NULL;
+    enum fs_result result;
+    struct err ignored;
+    snprintf(temporary, sizeof temporary, "%s.tmp", to);
+    if (open_file(task, temporary, FILE_WRITE | FILE_CREATE | FILE_TRUNCATE | FILE_WRITE_BEHIND,
+                  &target, err))
         return err->code;
-    log_event(p->task->env->log, LOG_INFO, "icu_library_kept", LOG_TEXT("library", copy->name));
-    return 0;
+    int rc = read_file(task, from, target, crc, err);
+    file_close(task, target);
+    if (rc)
+        (void)!fs_unlink(task, temporary, &result, &ignored);
+    return rc ? rc : fs_rename(task, temporary, to, err);
 }
 
 int icu_copy_keep(struct task *task, const char *store, const struct icu_library *library,
                   struct err *err)
 {
     struct icu_copy copy = {store, library->name};
-    struct pass p = {task, read_original, library};
-    if (icu_copy_exists(task, &copy))
-        return 0;
-    int rc = write_files(&p, &copy, err);
-    return rc ? rc : write_checksum(&p, &copy, err);
+    char path[PATH_BYTES];
+    uint8_t checksum[CHECKSUM_BYTES];
+    uint32_t crc = 0;
+    int rc = verify(task, &copy, err);
+    /* A copy cannot be repaired from itself. */
+    if (!rc || strcmp(library->paths[ICU_FILE_I18N], format_path(&copy, ICU_FILE_I18N, path)) == 0)
+        return rc;
+    err_clear(err);
+    rc = prepare_directory(task, &copy, err);
+    for (uint32_t file = 0; !rc && file < ICU_FILE_COUNT; file++)
+        rc = copy_file(task, library->paths[file], format_path(&copy, file, path), &crc, err);
+    store_le32(checksum, CHECKSUM_VERSION);
+    store_le32(checksum + 4, crc);
+    if (rc ||
+        file_replace(task, format_path(&copy, CHECKSUM_FILE, path), checksum, sizeof checksum, err))
+        return err->code;
+    log_event(task->env->log, LOG_INFO, "icu_library_kept", LOG_TEXT("library", copy.name));
+    return 0;
 }
 
 struct loading {
@@ -180,39 +160,17 @@ static void load_in_job(struct task *task, void *arg)
     l->rc = icu_library_load(l->copy->name, paths, l->err);
 }
 
-/* Loads a copy whose files `p` has read. */
-static int load_verified(const struct pass *p, const struct icu_copy *copy, struct err *err)
-{
-    struct loading l = {copy, err, compare_checksum(p, copy->name, err)};
-    if (!l.rc)
-        job_run(p->task, load_in_job, &l);
-    return l.rc;
-}
-
-int icu_copy_import(struct task *task, const struct icu_copy *copy, icu_copy_source *source,
-                    const void *arg, struct err *err)
-{
-    struct pass p = {task, source, arg};
-    if (write_files(&p, copy, err) || load_verified(&p, copy, err))
-        return err->code;
-    return write_checksum(&p, copy, err);
-}
-
 static void load_copy(struct task *task, const struct icu_copy *copy)
 {
-    struct pass p = {task, icu_copy_read, copy};
     struct err err;
-    int rc = 0;
-    if (icu_library_find(copy->name) || !icu_copy_exists(task, copy))
+    if (icu_library_find(copy->name))
         return;
-    for (uint32_t file = 0; !rc && file < ICU_FILE_COUNT; file++)
-        rc = pass_file(&p, file, NULL, &err);
-    if (!rc && !load_verified(&p, copy, &err))
-        return;
-    log_event(task->env->log, LOG_WARN, "icu_library_failed", LOG_TEXT("library", copy->name),
-              LOG_ERR(&err));
-    if (err.code == ERR_DATA_CORRUPTED)
-        (void)!remove_file(task, copy, ICU_COPY_CHECKSUM, &err);
+    struct loading l = {copy, &err, verify(task, copy, &err)};
+    if (!l.rc)
+        job_run(task, load_in_job, &l);
+    if (l.rc)
+        log_event(task->env->log, LOG_WARN, "icu_library_failed", LOG_TEXT("library", copy->name),
+                  LOG_ERR(&err));
 }
 
 void icu_copy_load(struct task *task, const char *store, const char *name)

@@ -150,7 +150,8 @@ bool icu_need_describe_unmet(struct task *task, struct catalog *catalog, char *t
     if (need)
         snprintf(text, size,
                  "this node lacks the ICU library %s of database \"%s\", so statements that need "
-                 "it fail here; install that release of ICU, or run cairnctl check",
+                 "it fail here; install that release of ICU, or copy the directory \"icu\" "
+                 "from another node's store; if no node has it, run cairnctl check",
                  need->rules ? "for some indexes" : need->library, need->database->name);
     return need != NULL;
 }

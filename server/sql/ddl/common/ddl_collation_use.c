@@ -69,13 +69,29 @@ void ddl_keep_stamps(const struct cat_relation *from, struct cat_relation *to)
             to->indexes[i].keys[k].sort_version = from->indexes[i].keys[k].sort_version;
 }
 
-const char *ddl_offer_library(struct ddl *d, const char *name)
+bool ddl_may_record_library(struct ddl *d, const char *name)
 {
-    struct err ignored; /* A node that fails now tries again by itself, and reports it. */
+    struct err err; /* A node that does not answer loads the library by itself. */
+    return store_level(d->s->node->store) >= ICU_LIBRARY_LEVEL &&
+           icu_service_load_everywhere(d->task, d->s->node, name, &err) !=
+               ERR_OBJECT_NOT_IN_PREREQUISITE_STATE &&
+           icu_library_find(name);
+}
+
+const char *ddl_choose_library(struct ddl *d)
+{
     if (store_level(d->s->node->store) < ICU_LIBRARY_LEVEL)
         return NULL;
-    (void)!icu_service_distribute(d->task, d->s->node, name, &ignored);
-    return icu_library_find(name) ? name : NULL;
+    const char *oldest = icu_need_choose_library(d->task, d->view->catalog, 0);
+    const struct icu_library *other;
+    if (ddl_may_record_library(d, oldest))
+        return oldest;
+    for (uint32_t i = 0; (other = icu_library_at(i)); i++)
+        if (ddl_may_record_library(d, other->name))
+            return other->name;
+    session_notice(d->s, "WARNING", ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                   "some nodes lack the database's ICU library %s; run cairnctl status", oldest);
+    return oldest;
 }
 
 /* Fails if a new key has no stamp because the database's library is missing. */

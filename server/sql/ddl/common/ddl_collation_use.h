@@ -15,9 +15,12 @@ void ddl_stamp_keys(struct ddl *d, const struct cat_index *index);
 /* Copies the recorded ICU versions (stamps) of the keys of `from` to `to`, undoing ddl_stamp_keys.
  * Use it when the new physical tables receive the stored keys of `from` unchanged. */
 void ddl_keep_stamps(const struct cat_relation *from, struct cat_relation *to);
-/* Asks all nodes to obtain an ICU library. Returns `name` if a new database can record it, and NULL
- * if this node lacks it or the cluster version is too low. */
-const char *ddl_offer_library(struct ddl *d, const char *name);
+/* Returns whether a new database can record this ICU library. The cluster version must allow that,
+ * and no running node may lack the library. */
+bool ddl_may_record_library(struct ddl *d, const char *name);
+/* Returns the ICU library for a new database, or NULL if the cluster version is too low. Warns if
+ * the nodes have no library in common. */
+const char *ddl_choose_library(struct ddl *d);
 
 enum key_stamp {
     /* The database's ICU library produced the index's sort keys, or the index has none. */

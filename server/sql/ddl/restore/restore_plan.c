@@ -16,7 +16,6 @@
 #include "planner/catalog/rule_policy.h"
 #include "server/sql/ddl/common/ddl_collation_use.h"
 #include "server/sql/ddl/type/ddl_type.h"
-#include "server/sql/icu/icu_need.h"
 #include "storage/kv_cluster_version.h"
 #include "storage/tablet/store.h"
 
@@ -79,18 +78,18 @@ bool restore_plan_is_temporary(const struct restore_plan *p, const struct cat_ob
     return false;
 }
 
-/* A restored database keeps its ICU library if the cluster can obtain it. */
+/* A restored database keeps its ICU library if all nodes have it. */
 static void choose_library(struct restore_plan *p, struct cat_object *database)
 {
     struct ddl *d = p->d;
     struct database_locale locale = database_locale_get(database);
-    if (!locale.library || ddl_offer_library(d, locale.library))
+    if (!locale.library || ddl_may_record_library(d, locale.library))
         return;
     restore_plan_note(p,
-                      "database %s gets the cluster's ICU library, because %s is missing; run "
+                      "database %s gets the cluster's ICU library, because a node lacks %s; run "
                       "cairnctl check afterward",
                       database->name, locale.library);
-    locale.library = ddl_offer_library(d, icu_need_choose_library(d->task, d->view->catalog, 0));
+    locale.library = ddl_choose_library(d);
     database_locale_set(database, &locale);
 }
 
