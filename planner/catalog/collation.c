@@ -392,18 +392,18 @@ enum collation_reach collation_reach_of_fields(const struct catalog_view *v, uin
     return reach && catalog_type_is_ordered(v, type) ? reach : REACH_NONE;
 }
 
-void collation_key_rules(const struct catalog_view *v, uint32_t oid, uint32_t type,
-                         char out[COLLATOR_RULES_MAX])
+const char *collation_key_rules(const struct catalog_view *v, uint32_t oid, uint32_t type,
+                                struct arena *arena)
 {
-    struct buf all = {0};
-    collation_rules(v, oid, out);
+    char rules[COLLATOR_RULES_MAX];
+    struct buf fields = {0};
+    collation_rules(v, oid, rules);
     if (oid != COLLATION_FIELDS)
-        return;
-    collation_put_field(v, type, 0, &all);
-    buf_put_text(&all, out);
-    snprintf(out, COLLATOR_RULES_MAX, "%s",
-             all.len < COLLATOR_DEFINITION_MAX ? buf_text(&all) : "");
-    buf_done(&all);
+        return arena_strdup(arena, rules);
+    collation_put_field(v, type, 0, &fields);
+    const char *all = arena_printf(arena, "%s%s", buf_text(&fields), rules);
+    buf_done(&fields);
+    return all;
 }
 
 const char *collation_range_rules(const struct catalog_view *v, uint32_t type)

@@ -78,9 +78,9 @@ enum collation_reach collation_reach_of_fields(const struct catalog_view *v, uin
 /* Writes the string that selects the ICU collator for this collation (collator.h). If the collation
  * no longer exists, the string is empty, which no collator accepts. */
 void collation_rules(const struct catalog_view *v, uint32_t oid, char out[COLLATOR_RULES_MAX]);
-/* Writes the rules for the stored keys of a type. They are empty if its fields do not fit. */
-void collation_key_rules(const struct catalog_view *v, uint32_t oid, uint32_t type,
-                         char out[COLLATOR_RULES_MAX]);
+/* Returns the rules for the stored keys of a type. Those of a row include its fields. */
+const char *collation_key_rules(const struct catalog_view *v, uint32_t oid, uint32_t type,
+                                struct arena *arena);
 /* Returns `rules`, which may be NULL, with the name of the database's ICU library if they need
  * it. */
 const char *collation_add_library(const struct catalog_view *v, const char *rules,

@@ -174,9 +174,10 @@ static bool has_key_part(const struct check *c, plan_off at)
     if (!has_range(c, at, sizeof(struct plan_key_part)))
         return false;
     const struct plan_key_part *part = plan_at(c->plan, at, struct plan_key_part);
+    size_t fixed = sizeof *part + sizeof(struct collator_stamp);
     return !collation_is_icu(part->collation) ||
-           (has_range(c, at, sizeof *part + sizeof(struct collator_stamp)) &&
-            !((const struct collator_stamp *)(part + 1))->rules[COLLATOR_RULES_MAX - 1]);
+           (has_range(c, at, fixed) &&
+            memchr((const char *)part + fixed, 0, c->plan->size - at - fixed));
 }
 
 static bool has_key_parts(const struct check *c, struct plan_list list)

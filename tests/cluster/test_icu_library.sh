@@ -30,6 +30,13 @@ q "CREATE TABLE person (id int PRIMARY KEY, name text, email text UNIQUE) WITH (
    CREATE TABLE part_low PARTITION OF part FOR VALUES FROM (MINVALUE) TO ('M');
    CREATE TABLE part_high PARTITION OF part FOR VALUES FROM ('M') TO (MAXVALUE);
    INSERT INTO part VALUES ('b'), ('x'); CREATE INDEX early ON login (token) WHERE token < 'b'"
+q "CREATE COLLATION ci (provider = icu, locale = 'und-u-ks-level2', deterministic = false);
+   CREATE TYPE tag AS (name text COLLATE ci); CREATE EXTENSION btree_gist;
+   CREATE TABLE booking (t tag, r int4range, EXCLUDE USING gist (t WITH =, r WITH &&))"
+check 'a GiST exclusion constraint on a caseless row' 2 \
+    "$(q "INSERT INTO booking VALUES ('(a)', '[1,5)'), ('(b)', '[1,5)')")$(q "INSERT INTO booking VALUES ('(A)', '[2,3)')" | grep -c conflict)"
+check 'distributing by such a row' WARNING \
+    "$(q 'CREATE TABLE tagged (t tag PRIMARY KEY) WITH (distribute_by = t); DROP TABLE tagged, booking; DROP TYPE tag; DROP COLLATION ci' | cut -d: -f1)"
 answers() {
     q "SELECT min(name), max(name), count(*) FILTER (WHERE (name, id) > ('K', 5)) FROM person;
        SELECT id FROM person ORDER BY email LIMIT 1; SELECT count(*) FROM part WHERE k = 'b';

@@ -399,11 +399,13 @@ static int open_for_keys(struct collator *c, const char *rules, uint64_t key_ver
     if (!collator_open(c, rules, &ignored) && is_accepted(key_version, key_version_of(c, rules)))
         return 0;
     collator_close(c);
+    const char *fields = rules[0] == '(' ? rules : NULL;
+    rules = fields ? collator_nested_skip_field(fields) : rules;
     const struct icu_library *maker = collator_find_maker(rules, key_version);
     if (maker) {
         join_library(rules, length_before_library(rules), maker->name, other);
         int rc = collator_open(c, other, err);
-        c->fields = c->fields ? rules : NULL;
+        c->fields = fields;
         return rc;
     }
     read_locale(rules, other);

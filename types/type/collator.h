@@ -102,7 +102,7 @@ int collator_put_stored_key(const char *rules, uint64_t key_version, uint32_t ty
 struct collator_stamp {
     /* The two halves of the key version, split because plans are only 4-byte aligned. */
     uint32_t version, hash;
-    char rules[COLLATOR_RULES_MAX];
+    char rules[];
 };
 
 /* The rules for which collator_put_case converts only ASCII letters. */

@@ -146,12 +146,15 @@ static plan_off emit_key_part(struct planner *p, const struct plan_key_part *k, 
 {
     if (!k->collation)
         return plan_put(&p->pb, k, sizeof *k);
-    struct {
-        struct plan_key_part part;
-        struct collator_stamp stamp;
-    } both = {*k, {.version = (uint32_t)version, .hash = (uint32_t)(version >> 32)}};
-    collation_key_rules(p->b->view, k->collation, k->type_oid, both.stamp.rules);
-    return plan_put(&p->pb, &both, sizeof both);
+    struct collator_stamp stamp = {.version = (uint32_t)version, .hash = (uint32_t)(version >> 32)};
+    const char *rules = collation_key_rules(p->b->view, k->collation, k->type_oid, p->arena);
+    struct buf all = {0};
+    buf_put(&all, k, sizeof *k);
+    buf_put(&all, &stamp, sizeof stamp);
+    buf_put(&all, rules, strlen(rules) + 1);
+    plan_off at = plan_put(&p->pb, all.data, (uint32_t)all.len);
+    buf_done(&all);
+    return at;
 }
 
 struct plan_list emit_key_parts(struct planner *p, const struct cat_relation *r,

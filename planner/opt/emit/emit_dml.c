@@ -70,12 +70,11 @@ static bool has_needed_equality(const struct catalog_view *view, const struct ca
 
 static plan_off emit_equality_rules(struct planner *p, const struct cat_column *column)
 {
-    char rules[COLLATOR_RULES_MAX];
     bool is_row = collation_reach_of_fields(p->b->view, column->type_oid) == REACH_ALL;
     uint32_t collation = is_row ? COLLATION_FIELDS : column->collation;
     if (!collation_is_nondeterministic(p->b->view, collation))
         return 0;
-    collation_key_rules(p->b->view, collation, column->type_oid, rules);
+    const char *rules = collation_key_rules(p->b->view, collation, column->type_oid, p->arena);
     return plan_put_str(&p->pb, rules);
 }
 

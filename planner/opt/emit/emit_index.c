@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "planner/bind/collate.h"
 #include "planner/catalog/deparse/system_def.h"
 #include "planner/catalog/index_kind.h"
 #include "planner/opt/access/access_int.h"
@@ -109,6 +110,18 @@ static uint8_t exclusion_kind(const struct oper_info *oper, uint32_t class_oid)
                : PLAN_EXCLUDE_OTHER;
 }
 
+/* Makes a comparison of two rows follow the collations of their fields. */
+static int collate_fields(struct planner *p, struct expr **term, struct err *err)
+{
+    struct expr **rows = (*term)->args;
+    if (collate_wrap(p->b, &rows[0], COLLATION_FIELDS, err) ||
+        collate_wrap(p->b, &rows[1], COLLATION_FIELDS, err))
+        return err->code;
+    const char *name = oper_info((*term)->oper)->name;
+    *term = expr_oper(p->arena, oper_exact(name, TYPE_COLLATED, TYPE_COLLATED), rows[0], rows[1]);
+    return 0;
+}
+
 static int emit_exclusion(struct planner *p, const struct cat_relation *r,
                           const struct cat_index *x, plan_off *out, struct err *err)
 {
@@ -124,12 +137,20 @@ static int emit_exclusion(struct planner *p, const struct cat_relation *r,
         uint32_t type = x->keys[k].type_oid, class_oid = index_item_class(x, k);
         struct plan_exclusion_key key = {exclusion_kind(oper, class_oid), type, class_oid,
                                          .oper = plan_put_str(&p->pb, oper->name)};
+        bool has_fields = collation_reach_of_fields(p->b->view, type) == REACH_ALL;
+        /* The bytes of such a row cannot narrow the search or the locks. */
+        if (has_fields && !collation_of_sort_keys(&x->keys[k])) {
+            key.kind = PLAN_EXCLUDE_OTHER;
+            key.oper = plan_put_str(&p->pb, "<>");
+        }
         if (x->without_overlaps)
             key.column = (uint32_t)row_position(r, x->keys[k].attnum);
         keys[k] = plan_put(&p->pb, &key, sizeof key);
         pair.outs[k] = expr_column(p->arena, 0, k, type, -1);
         pair.outs[n + k] = expr_column(p->arena, 0, n + k, type, -1);
         terms[k] = expr_oper(p->arena, oper, pair.outs[k], pair.outs[n + k]);
+        if (has_fields && collate_fields(p, &terms[k], err))
+            return err->code;
         if (x->nulls_not_distinct) {
             terms[k]->op = EXPR_DISTINCT;
             terms[k]->sub = 1;

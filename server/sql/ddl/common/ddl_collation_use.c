@@ -21,12 +21,11 @@ static bool is_sorted_array(struct ddl *d, const struct cat_index *index,
            collation_is_nondeterministic(d->view, key->collation);
 }
 
-/* Returns true if a key is a row that needs sort keys. The operator of an exclusion constraint or a
- * deferrable key compares bytes. */
+/* Returns true if a key is a row that needs sort keys. */
 static bool is_sorted_row(struct ddl *d, const struct cat_index *index,
                           const struct cat_key_part *key)
 {
-    return index->form == INDEX_ORDERED && !key->oper &&
+    return index->form == INDEX_ORDERED &&
            collation_reach_of_fields(d->view, key->type_oid) == REACH_ALL;
 }
 
@@ -39,8 +38,7 @@ void ddl_stamp_keys(struct ddl *d, const struct cat_index *index)
         key->sort_version = 0;
         if (!is_row && !collation_orders_key(key) && !is_sorted_array(d, index, key))
             continue;
-        collation_key_rules(d->view, is_row ? COLLATION_FIELDS : key->collation, key->type_oid,
-                            rules);
+        collation_rules(d->view, is_row ? COLLATION_FIELDS : key->collation, rules);
         key->sort_version = collator_key_version(rules);
     }
 }
@@ -146,12 +144,7 @@ static bool has_recent(const struct cat_relation *r)
 static int check_nondeterministic_keys(struct ddl *d, const struct cat_index *x, struct err *err)
 {
     for (const struct cat_key_part *key = x->keys; key < x->keys + x->n_keys; key++) {
-        bool is_row = collation_reach_of_fields(d->view, key->type_oid) == REACH_ALL;
-        char rules[COLLATOR_RULES_MAX] = "";
-        if (is_row && is_sorted_row(d, x, key))
-            collation_key_rules(d->view, COLLATION_FIELDS, key->type_oid, rules);
-        if (is_row ? rules[0] || !(x->unique || key->oper)
-                   : !collation_is_nondeterministic(d->view, key->collation))
+        if (!collation_is_nondeterministic(d->view, key->collation))
             continue;
         bool is_array = collator_nested_is_string_array(key->type_oid);
         bool is_ordered = x->form == INDEX_ORDERED;

@@ -1,6 +1,7 @@
 /* ddl_distribution_check.c: validates the distribution column of a changed table. */
 #include "server/sql/ddl/common/ddl_distribution_check.h"
 
+#include "planner/catalog/collation.h"
 #include "planner/catalog/distribution.h"
 
 int ddl_check_distribution(struct ddl *d, struct cat_object *obj, struct err *err)
@@ -13,7 +14,13 @@ int ddl_check_distribution(struct ddl *d, struct cat_object *obj, struct err *er
     const struct cat_column *column = cat_column_at(r, r->distribution_column);
     bool is_dropped = !column || column->dropped;
     const char *refusal = is_dropped ? NULL : distribution_refusal(r, column);
-    if (refusal && !r->distribution_inferred) {
+    bool is_refused = refusal && !r->distribution_inferred;
+    /* Earlier releases accepted such a column, because they ignored the collations of fields. */
+    if (is_refused && collation_reach_of_fields(d->view, column->type_oid) == REACH_ALL) {
+        session_notice(d->s, "WARNING", ERR_FEATURE_NOT_SUPPORTED,
+                       "table \"%s\" is not distributed by column \"%s\" because %s", obj->name,
+                       column->name, refusal);
+    } else if (is_refused) {
         err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                 "cannot distribute a table by column \"%s\" because %s", column->name, refusal);
         return err_hint(err, "Change the column or the key, or do without \"distribute_by\".");

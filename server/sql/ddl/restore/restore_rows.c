@@ -53,7 +53,7 @@ void restore_rows_prepare(struct restore_target *t)
         if (parts[k].collation && !t->rules)
             t->rules = arena_alloc(d->arena, n * sizeof *t->rules);
         if (parts[k].collation)
-            collation_key_rules(d->view, parts[k].collation, parts[k].type, t->rules[k]);
+            t->rules[k] = collation_key_rules(d->view, parts[k].collation, parts[k].type, d->arena);
     }
 }
 

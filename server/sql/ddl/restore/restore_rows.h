@@ -22,8 +22,8 @@ struct restore_target {
     /* For each column of the schema, the saved type from which it is converted, or 0. It is NULL if
      * no column is converted. */
     uint32_t *oid_types;
-    const struct phys_part *parts;     /* It is NULL if the keys stay as they are. */
-    char (*rules)[COLLATOR_RULES_MAX]; /* For each key part that is a collation's sort key. */
+    const struct phys_part *parts; /* It is NULL if the keys stay as they are. */
+    const char **rules;            /* For each key part that is a collation's sort key. */
     /* The schema in the backup if the primary key gains or loses sort keys, and otherwise NULL. */
     const struct kv_schema *old_layout;
 };
