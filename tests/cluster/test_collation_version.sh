@@ -37,6 +37,8 @@ stop_cluster
 rm -r "$DIR/nodes"
 start_with_icu "$1" 2r
 ends 0 'restored' restore "$DIR/backup"
+check 'the restore names the invalid tables' 'word_low word_high' \
+    "$(sed -n 's/.*NOT VALID.*table "\([a-z_]*\)".*some rows contradict.*/\1/p' "$DIR/said" | paste -sd ' ' -)"
 usable 'after a restore'
 check 'findings after a restore' 'collation own, partition word_high, partition word_low, collation own' "$(findings)"
 ends 0 ': 2 rows' restore "$DIR/backup" --table person --as person2
@@ -48,5 +50,5 @@ q 'REINDEX INDEX CONCURRENTLY person_city' && DB=other q 'REINDEX DATABASE other
 usable 'after REINDEX of another index'
 q 'REINDEX INDEX CONCURRENTLY note_body_key'
 check 'a job rebuilds an index of another ICU version' 'succeeded|true' \
-    "$(q "SELECT state, cairn_check('note') ->> 'ok' FROM cairn_jobs WHERE kind = 'index' AND relid = 'note'::regclass")"
+    "$(q "SELECT state, cairn_check('note') ->> 'ok' FROM cairn_jobs WHERE kind = 'index' AND relid = 'note'::regclass" | without_progress)"
 end_rounds

@@ -11,9 +11,12 @@
 #include "base/utf8.h"
 #include "planner/catalog/catalog_temp.h"
 #include "server/sql/backup/backup_view.h"
+#include "server/sql/catalog/node_catalog.h"
 #include "server/sql/ddl/restore/restore_check.h"
 #include "server/sql/ddl/restore/restore_foreign.h"
 #include "server/sql/ddl/restore/restore_load.h"
+#include "server/sql/ddl/restore/restore_locale.h"
+#include "server/sql/icu/icu_need.h"
 #include "server/sql/job/job_external.h"
 #include "server/sql/routine/routine.h"
 #include "server/sql/session/audit.h"
@@ -425,7 +428,8 @@ static int end_transaction(struct restore_call *c, bool commits, struct err *err
     return c->s->above->routines->end(c->task, c->s, commits, false, err);
 }
 
-static int validate_key(struct restore_call *c, const uint8_t *oids, struct err *err)
+/* Validates a foreign key in a new transaction, or the use of ICU if `key_oid` is 0. */
+static int validate(struct restore_call *c, uint32_t table_oid, uint32_t key_oid, struct err *err)
 {
     struct arena arena;
     struct ddl d = {.task = c->task, .s = c->s, .arena = &arena};
@@ -435,7 +439,8 @@ static int validate_key(struct restore_call *c, const uint8_t *oids, struct err 
     c->s->txn.ran_statement = true;
     int rc = ddl_begin(&d, err);
     if (!rc)
-        rc = restore_foreign_validate(&d, load_le32(oids), load_le32(oids + 4), err);
+        rc = key_oid ? restore_foreign_validate(&d, table_oid, key_oid, err)
+                     : restore_locale_verify(&d, table_oid, err);
     ddl_done(&d);
     int ended = end_transaction(c, !rc, rc ? &ignored : err);
     return rc ? rc : ended;
@@ -449,7 +454,8 @@ static void validate_keys(struct restore_call *c, const struct buf *unchecked)
         struct err failure;
         int rc = ERR_SERIALIZATION_FAILURE;
         for (int i = 0; rc == ERR_SERIALIZATION_FAILURE && i < VALIDATION_ATTEMPTS_MAX; i++)
-            rc = validate_key(c, unchecked->data + at, &failure);
+            rc = validate(c, load_le32(unchecked->data + at), load_le32(unchecked->data + at + 4),
+                          &failure);
         const struct cat_object *table =
             rc ? catalog_view_constraint(&c->s->view, load_le32(unchecked->data + at + 4), &key)
                : NULL;
@@ -463,9 +469,33 @@ static void validate_keys(struct restore_call *c, const struct buf *unchecked)
     }
 }
 
+/* Names the committed tables that are not valid under their new ICU library. */
+static void validate_tables(struct restore_call *c, const struct buf *doubtful)
+{
+    uint64_t number;
+    struct catalog *catalog = node_catalog_get(c->s->node->catalog, &number);
+    for (size_t at = 0; at < doubtful->len && !task_is_cancelled(c->task); at += 4) {
+        const struct cat_object *table = catalog_find(catalog, load_le32(doubtful->data + at));
+        const struct icu_need *need = table ? icu_need_list(c->task, catalog) : NULL;
+        struct err failure;
+        task_tick(c->task, 10);
+        while (need && need->database->oid != table->db_oid)
+            need = need->next;
+        if (!need || !validate(c, table->oid, 0, &failure))
+            continue;
+        size_t begun = buf_begin_sized(c->answer);
+        buf_printf(c->answer,
+                   "NOT VALID under this cluster's ICU library: table \"%s\" of database "
+                   "\"%s\": %s; run cairnctl check",
+                   table->name, need->database->name, failure.message);
+        buf_end_sized(c->answer, begun);
+    }
+    catalog_unref(catalog);
+}
+
 static int serve_commit(struct restore_call *c, struct buf_reader *in, struct err *err)
 {
-    struct buf unchecked = {0};
+    struct buf unchecked = {0}, doubtful = {0};
     struct err ignored; /* The cluster finishes the cleanup of a job that has its outcome. */
     int rc = restore_check_whole(c->restore, err);
     if (!rc)
@@ -474,17 +504,22 @@ static int serve_commit(struct restore_call *c, struct buf_reader *in, struct er
         rc = restore_foreign_create(&c->restore->plan, &unchecked, err);
     if (!rc)
         rc = restore_capture_rows(c->restore, err);
+    if (!rc)
+        restore_locale_list_doubtful(&c->restore->plan, &doubtful);
     if (!rc && c->job)
         rc = job_complete(c->task, c->job, err);
     buf_put(c->answer, c->restore->plan.notes.data, c->restore->plan.notes.len);
     close_restore(c);
     if (!rc)
         rc = end_transaction(c, true, err);
-    if (!rc)
+    if (!rc) {
         validate_keys(c, &unchecked);
+        validate_tables(c, &doubtful);
+    }
     if (!rc && c->job)
         (void)!end_job(c, c->job->id, c->job->epoch, NULL, &ignored);
     buf_done(&unchecked);
+    buf_done(&doubtful);
     return rc;
 }
 

@@ -1,9 +1,6 @@
 /* ddl_icu_move.c: verifies the tables whose expressions or partition keys depend on ICU. */
 #include "server/sql/ddl/ddl_icu_move.h"
 
-#include <string.h>
-
-#include "planner/bind/collate.h"
 #include "planner/catalog/database.h"
 #include "planner/catalog/deparse/partition.h"
 #include "planner/catalog/index_kind.h"
@@ -15,55 +12,6 @@
 #include "server/sql/ddl/rows/likely_schemas.h"
 #include "server/sql/icu/icu_service.h"
 #include "types/type/icu_library.h"
-
-/* Every call that needs ICU has a constant with the name of the library. */
-static bool find_rules(const struct expr *e, void *is_found, bool *stop)
-{
-    if (e->op == EXPR_CONST && !e->value.null && e->value.kind == PHYS_BYTES &&
-        memchr(view_data(&e->value.u.bytes), COLLATOR_LIBRARY_MARK, e->value.u.bytes.len))
-        *(bool *)is_found = *stop = true;
-    return true;
-}
-
-/* Returns whether a stored expression may depend on ICU. A partition key also does by its order or
- * equality, for which the caller passes its `kind` instead of 0. */
-static bool uses_icu(struct ddl *d, const struct cat_object *table, const char *text, int kind)
-{
-    struct binder b;
-    struct expr *e = NULL;
-    struct err ignored;
-    if (!text)
-        return false;
-    bind_init(&b, &d->po, d->arena);
-    bool is_found =
-        bind_stored(&b, table, bind_object_rel(&b, table)->number, text, &e, &ignored) ||
-        (kind && collate_key(&b, &e, kind != PARTITION_RANGE, &ignored));
-    if (!is_found)
-        expr_walk(e, find_rules, &is_found);
-    return is_found;
-}
-
-static bool has_dependent_data(struct ddl *d, const struct cat_object *table)
-{
-    const struct cat_relation *r = table->relation;
-    bool any = likely_schemas_are_needed(d, table, 0);
-    for (uint32_t i = 0; i < r->n_columns; i++)
-        any |= (r->columns[i].domain_oid && r->columns[i].collation) ||
-               uses_icu(d, table, r->columns[i].generated_expr, 0);
-    for (uint32_t i = 0; i < r->n_constraints; i++)
-        any |= uses_icu(d, table, r->constraints[i].check_expr, 0);
-    for (uint32_t i = 0; i < r->n_indexes; i++) {
-        any |= uses_icu(d, table, r->indexes[i].predicate, 0);
-        for (uint32_t k = 0; k < r->indexes[i].n_keys; k++)
-            any |= uses_icu(d, table, r->indexes[i].keys[k].expr, 0);
-    }
-    while ((table = partition_parent(d->view, table))) {
-        const struct cat_texts *key = &table->relation->partition_key;
-        for (uint32_t i = 0; i < partition_count(key); i++)
-            any |= uses_icu(d, table, partition_item(key, i), (int)partition_kind(key));
-    }
-    return any;
-}
 
 static int refuse(const char *kind, const char *name, const char *cause, const char *hint,
                   struct err *err)
@@ -125,7 +73,8 @@ static int verify_object(struct ddl *d, const struct cat_object *obj, struct err
             return refuse("index", r->indexes[i].name,
                           "It does not record which of the two libraries has built it.",
                           "REINDEX it first.", err);
-    return has_dependent_data(d, obj) ? verify_table(d, obj->oid, err) : 0;
+    bool is_doubtful = likely_schemas_are_needed(d, obj, 0) || invalid_row_depends_on_icu(d, obj);
+    return is_doubtful ? verify_table(d, obj->oid, err) : 0;
 }
 
 static int verify_database(struct ddl *d, uint32_t db_oid, struct err *err)

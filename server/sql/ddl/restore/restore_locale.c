@@ -1,8 +1,15 @@
 /* restore_locale.c: compares the backup's locale with the database's. */
 #include "server/sql/ddl/restore/restore_locale.h"
 
+#include <string.h>
+
 #include "planner/catalog/collation.h"
 #include "planner/catalog/database.h"
+#include "planner/catalog/deparse/partition.h"
+#include "server/sql/ddl/partition/ddl_partition.h"
+#include "server/sql/ddl/rows/ddl_backfill.h"
+#include "server/sql/ddl/rows/invalid_row.h"
+#include "server/sql/ddl/rows/likely_schemas.h"
 
 static bool has_other_locale(const struct restore_plan *p, bool is_order_only)
 {
@@ -35,4 +42,51 @@ void restore_locale_adapt_keys(struct restore_plan *p, struct cat_object *table)
             collation_resolve_key(p->d->view, &r->indexes[i], key);
         }
     }
+}
+
+void restore_locale_list_doubtful(const struct restore_plan *p, struct buf *out)
+{
+    const struct cat_object *saved;
+    for (size_t at = 0; (saved = restore_plan_next(p->request->backup, &at));
+         task_tick(p->d->task, 10)) {
+        const struct cat_object *table = intmap_get(&p->objects, saved->oid);
+        if (!table || !restore_plan_is_table(table) || restore_plan_is_temporary(p, saved))
+            continue;
+        const char *then = database_locale_get(restore_plan_saved(p, saved->db_oid)).library;
+        const char *now =
+            database_locale_get(catalog_view_object(p->d->view, table->db_oid)).library;
+        /* The code of a missing owner must not run as the restoring superuser. */
+        if ((!then || !now || strcmp(then, now) != 0) &&
+            (restore_plan_has(p, saved->owner) || restore_plan_find_role(p, saved->owner)))
+            buf_put_le32(out, table->oid);
+    }
+}
+
+static int verify_table(struct ddl *d, const struct cat_object *table, struct err *err)
+{
+    bool is_invalid = false;
+    if (!invalid_row_depends_on_icu(d, table) && !likely_schemas_are_needed(d, table, 0))
+        return 0;
+    int rc = ddl_partition_check_range(d, table, err);
+    if (!rc && !is_partitioned(table) && !table->relation->unpopulated)
+        rc = invalid_row_find(d, table, &is_invalid, err);
+    if (rc || !is_invalid)
+        return rc;
+    return err_set(err, ERR_CHECK_VIOLATION,
+                   "some rows contradict their partition bounds, check "
+                   "constraints or generated columns");
+}
+
+int restore_locale_verify(struct ddl *d, uint32_t table_oid, struct err *err)
+{
+    const struct cat_object *table = catalog_find(d->view->catalog, table_oid);
+    uint32_t own = d->s->db_oid;
+    struct err later;
+    if (!table)
+        return 0;
+    int rc = ddl_switch_database(d, table->db_oid, err);
+    if (!rc)
+        rc = verify_table(d, table, err);
+    int back = ddl_switch_database(d, own, rc ? &later : err);
+    return rc ? rc : back;
 }

@@ -4,6 +4,9 @@
 
 #include "server/sql/ddl/common/ddl_int.h"
 
+/* Returns whether the table's expressions, domains or partition keys may depend on ICU. It does not
+ * look into the routines that they call. */
+bool invalid_row_depends_on_icu(struct ddl *d, const struct cat_object *table);
 /* Sets *is_found if a row contradicts a check, a generated column or the partition bounds. Fails if
  * a value is outside its domain. The expressions run as the table's owner. */
 MUST_CHECK int invalid_row_find(struct ddl *d, const struct cat_object *table, bool *is_found,
