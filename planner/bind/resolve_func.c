@@ -10,6 +10,7 @@
 #include "planner/bind/bind_routine.h"
 #include "planner/bind/bind_version.h"
 #include "planner/bind/coerce_user.h"
+#include "planner/bind/collate.h"
 #include "planner/bind/displacement.h"
 #include "planner/bind/resolve_int.h"
 #include "planner/bind/stored_context.h"
@@ -568,9 +569,9 @@ static bool choose_as_stored(struct binder *b, const char *text, const struct ca
            choose(b, text, "pg_catalog", text, call, NULL, chosen, result, &none) == 0;
 }
 
-int resolve_func(struct binder *b, const struct ast_list *name, struct call_args *call,
-                 const struct ast_node *at, const struct func_info **func, uint32_t *result,
-                 struct err *err)
+static int resolve_call(struct binder *b, const struct ast_list *name, struct call_args *call,
+                        const struct ast_node *at, const struct func_info **func, uint32_t *result,
+                        struct err *err)
 {
     uint32_t parts = ast_count(name);
     const char *text = ast_string_at(name, parts - 1);
@@ -613,6 +614,39 @@ int resolve_func(struct binder *b, const struct ast_list *name, struct call_args
     if (chosen.expanded && chosen.func->variadic != TYPE_ANY)
         gather_variadic(b, chosen.func, call);
     return arrange(b, &chosen, call, err);
+}
+
+static bool is_untyped_with_collate(const struct expr *e)
+{
+    return e && e->type == TYPE_UNKNOWN && e->derivation == COLLATE_EXPLICIT;
+}
+
+/* Earlier releases took an untyped value with COLLATE for a text. It therefore stays a text beside
+ * ||, and in a call that would fail otherwise. */
+static int assume_text(struct binder *b, struct expr **e, struct err *err)
+{
+    return is_untyped_with_collate(*e) ? coerce_unknown_text(b, *e, e, err) : 0;
+}
+
+int resolve_func(struct binder *b, const struct ast_list *name, struct call_args *call,
+                 const struct ast_node *at, const struct func_info **func, uint32_t *result,
+                 struct err *err)
+{
+    bool may_retry = false;
+    for (uint32_t i = 0; i < call->n; i++)
+        may_retry |= is_untyped_with_collate(call->items[i]);
+    if (may_retry) {
+        struct call_args written = *call;
+        written.items = arena_memdup(b->arena, call->items, call->n * sizeof(struct expr *));
+        if (!resolve_call(b, name, call, at, func, result, err))
+            return 0;
+        err_clear(err);
+        *call = written;
+        for (uint32_t i = 0; i < call->n; i++)
+            if (assume_text(b, &call->items[i], err))
+                return err->code;
+    }
+    return resolve_call(b, name, call, at, func, result, err);
 }
 
 /* ---- functions that aggregates and operators stand on ---- */
@@ -751,6 +785,9 @@ int resolve_oper(struct binder *b, const struct ast_list *name, struct expr *lef
 {
     const struct cat_object *oper;
     struct call_args args;
+    if (strcmp(ast_string_at(name, ast_count(name) - 1), "||") == 0 &&
+        (assume_text(b, &left, err) || assume_text(b, &right, err)))
+        return err->code;
     uint32_t left_type = left ? left->type : 0, right_type = right->type;
     int rc = choose_operator(b, name, left, right, at, &oper, &args, out, err);
     if (rc || !oper)
