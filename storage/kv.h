@@ -361,6 +361,7 @@ struct kv_lock_request {
     uint16_t n_columns;
     /* A row that a later statement of this transaction has written is SKIPPED. */
     bool skips_rewritten;
+    bool *has_waited; /* If not NULL, it marks the CHANGED rows whose KEY SHARE lock has waited. */
 };
 /* results[i]: OK (locked; the version read->read_ts saw is the latest), CHANGED (locked; `changed`
  * holds, row i, the latest committed version), GONE (deleted since), MOVED (key changed; `changed`

@@ -46,7 +46,7 @@ void relock_restore(const struct relock *l, struct batch *rows, uint32_t i,
  * and repeats this until the row has not moved again. Fails with serialization_failure (40001)
  * after MOVES_MAX moves or if the row moved to another partition. */
 static int follow_move(const struct relock *l, struct batch *rows, uint32_t i, struct datum where,
-                       bool *gone, bool *changed_out, struct err *err)
+                       bool *gone, struct err *err)
 {
     struct bytes_view key = vec_datum(&rows->cols[l->key], i).u.bytes;
     for (int step = 0; step < MOVES_MAX; step++) {
@@ -81,7 +81,6 @@ static int follow_move(const struct relock *l, struct batch *rows, uint32_t i, s
             struct datum kd = {.kind = PHYS_BYTES, .dec_scale = -1, .u.bytes = key};
             take_version(l, rows, i, changed, 0);
             vec_put(&rows->cols[l->key], i, &kd, rows->arena);
-            *changed_out = true;
         }
         batch_destroy(changed);
         return 0;
@@ -106,9 +105,10 @@ static bool has_same_keys(const struct relock *l, const struct batch *rows, uint
 }
 
 /* Adjusts the results of KEY SHARE locks, which were requested as under READ COMMITTED. A row whose
- * key columns are unchanged counts as unchanged. At stricter isolation levels, the other changed
- * rows are locked again at that level, which reports the conflict. `of` maps each locked key to its
- * row in `rows`. */
+ * key columns are unchanged counts as unchanged, unless its lock has waited, because PostgreSQL
+ * takes an update under FOR UPDATE for a change of the key. At stricter isolation levels, the other
+ * changed rows are locked again at that level, which reports the conflict. `of` maps each locked
+ * key to its row in `rows`. */
 static int check_key_share_results(const struct relock *l, const struct kv_lock_request *locked,
                                    const struct batch *rows, const uint32_t *of,
                                    const struct batch *changed, uint8_t *results, struct err *err)
@@ -117,9 +117,11 @@ static int check_key_share_results(const struct relock *l, const struct kv_lock_
     int rc = 0;
     one.read = &l->x->read;
     one.n_rows = 1;
+    one.has_waited = NULL;
     for (uint32_t k = 0; k < locked->n_rows && !rc; k++) {
         struct batch *none = NULL;
-        if (results[k] == KV_ROW_CHANGED && has_same_keys(l, rows, of[k], changed, k))
+        if (results[k] == KV_ROW_CHANGED && !locked->has_waited[k] &&
+            has_same_keys(l, rows, of[k], changed, k))
             results[k] = KV_ROW_OK;
         if (results[k] == KV_ROW_OK || results[k] == KV_ROW_SKIPPED ||
             one.read->isolation == KV_READ_COMMITTED)
@@ -153,8 +155,6 @@ int relock_rows(const struct relock *l, struct batch *rows, bool *live, bool *ch
      * replaced. */
     bool is_query = l->table && l->x->plan->head->command == PLAN_SELECT;
     struct kv_read read = l->x->read;
-    if (l->mode == KV_LOCK_KEY_SHARE)
-        read.isolation = KV_READ_COMMITTED;
     struct kv_lock_request request = {.schema = l->schema,
                                       .read = &read,
                                       .mode = l->mode,
@@ -166,8 +166,12 @@ int relock_rows(const struct relock *l, struct batch *rows, bool *live, bool *ch
                                       .column_ids = l->ids,
                                       .n_columns = (uint16_t)l->n_columns};
     struct batch *changed = NULL;
+    if (l->mode == KV_LOCK_KEY_SHARE) {
+        read.isolation = KV_READ_COMMITTED;
+        request.has_waited = arena_array(rows->arena, bool, m);
+    }
     int rc = kv_lock(l->x->env.task, l->x->env.txn, &request, results, &changed, err);
-    if (!rc && l->mode == KV_LOCK_KEY_SHARE)
+    if (!rc && request.has_waited)
         rc = check_key_share_results(l, &request, rows, of, changed, results, err);
     for (uint32_t k = 0; rc == 0 && k < m; k++) {
         uint32_t i = of[k];
@@ -178,10 +182,8 @@ int relock_rows(const struct relock *l, struct batch *rows, bool *live, bool *ch
             break;
         case KV_ROW_MOVED: {
             bool gone = false;
-            struct datum d = vec_datum(&changed->cols[l->n_columns], k),
-                         where = compute_copy_datum(&d, rows->arena);
             changed_out[i] = true;
-            rc = follow_move(l, rows, i, where, &gone, &changed_out[i], err);
+            rc = follow_move(l, rows, i, vec_datum(&changed->cols[l->n_columns], k), &gone, err);
             live[i] = !gone;
             break;
         }

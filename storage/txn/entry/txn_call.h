@@ -110,6 +110,10 @@ enum txn_op {
 };
 /* deadlock_detected as the first version counts errors: the only reason it was ever sent with. */
 enum { TXN_CANCEL_DEADLOCK = 63 };
+/* From LOCK_RECHECK_LEVEL on, this bit marks the result CHANGED of a KEY SHARE lock that has
+ * waited. Only a request with TXN_CALL_SAME_ROW gets it. */
+enum { TXN_ROW_WAITED = 0x80 };
+
 /* With the mode of a TXN_OP_LOCK. */
 enum { TXN_LOCK_WITHOUT_ROW = 0x80 };
 enum { TXN_WRITE_UNCHANGED = 0x80 }; /* in a WRITE's op: kv_write_unchanged */
@@ -146,8 +150,8 @@ enum txn_call_flags {
     TXN_CALL_WITH_ROWS = 0x800,
     /* COMMIT, PREPARE, PARK: the leader answers BUSY after txn_call_expiry (R20). */
     TXN_CALL_EXPIRES = 0x1000,
-    /* LOCK: TXN_CALL_FOR_WRITE does not apply to CHANGED and MOVED rows. A leader of an earlier
-     * release ignores this, which only makes an INSERT wait longer. */
+    /* LOCK: TXN_CALL_FOR_WRITE does not apply to CHANGED and MOVED rows. This needs
+     * LOCK_RECHECK_LEVEL. */
     TXN_CALL_UNLESS_CHANGED = 0x2000,
 };
 

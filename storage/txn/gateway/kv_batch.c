@@ -179,7 +179,8 @@ uint16_t kv_lock_flags(const struct kv_txn *txn, const struct kv_read *read, uin
         kv_group_is_remote(txn->kv, group) && !txn->serializable && table->id == table->home &&
         table->id >= PLACE_SYSTEM_STORAGES && !kv_txn_private(txn, table->id) &&
         store_level(txn->kv->store) >= KV_LEVEL_ROUND_TRIPS && statement_writes(txn, table->id);
-    if (may_buffer && read && txn->waiting_statement == txn->statements)
+    if (may_buffer && read && txn->waiting_statement == txn->statements &&
+        store_level(txn->kv->store) >= LOCK_RECHECK_LEVEL)
         return TXN_CALL_FOR_WRITE | TXN_CALL_UNLESS_CHANGED;
     return may_buffer ? TXN_CALL_FOR_WRITE : 0;
 }

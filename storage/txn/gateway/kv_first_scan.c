@@ -167,7 +167,7 @@ static bool take_result(const struct kv_txn *txn, struct buf_reader *keys,
         (void)buf_take_varint(keys); /* The shard follows from the key. */
         const uint8_t *locked_key = buf_take_sized(keys, &key_len);
         const uint8_t *start = results->at;
-        uint8_t result = buf_take_u8(results);
+        uint8_t result = buf_take_u8(results) & ~TXN_ROW_WAITED;
         if (result == KV_ROW_CHANGED || result == KV_ROW_MOVED)
             (void)buf_take_sized(results, &row_len);
         if (keys->bad || results->bad)

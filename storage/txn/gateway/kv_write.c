@@ -491,7 +491,10 @@ static int take_answers(const struct share_work *work, const struct share *share
     for (uint32_t i = 0; i < share->n; i++) {
         uint32_t row = share->rows[i];
         size_t len;
-        results[row] = buf_take_u8(&in);
+        uint8_t answer = buf_take_u8(&in);
+        results[row] = answer & ~TXN_ROW_WAITED;
+        if (request->has_waited)
+            request->has_waited[row] = answer & TXN_ROW_WAITED;
         if (results[row] != KV_ROW_GONE && results[row] != KV_ROW_SKIPPED)
             kv_note_locked_row(work->txn, share->group, request->schema, request->mode);
         if (results[row] != KV_ROW_CHANGED && results[row] != KV_ROW_MOVED)

@@ -30,6 +30,7 @@ struct serving {
     struct txn_claim_row *claimed; /* the row at hand, if it is of the claim */
     uint32_t unclaimed;            /* rows to go before a claim is tried again */
     uint32_t own_seq;              /* When the transaction last wrote the row at hand, if it has. */
+    bool has_waited;               /* The lock of the row at hand was not granted at once. */
 };
 
 /* After a wait: whoever ended the transaction meanwhile freed it. */
@@ -131,6 +132,7 @@ static int lock_row(struct serving *s, uint16_t shard, const uint8_t *key, uint3
         return met;
     uint64_t held = s->txn->lock_count;
     bool granted = lock_acquire(locks, s->txn, s->storage, shard, key, key_len, mode, &at);
+    s->has_waited = !granted;
     *fresh = granted ? s->txn->lock_count > held : !lock_held(at, s->txn);
     if (!granted) {
         s->lsm_known = false;
@@ -805,6 +807,14 @@ static bool announces_write(const struct txn_call *call, uint8_t answer)
            !(has_changed && call->flags & TXN_CALL_UNLESS_CHANGED);
 }
 
+static uint8_t mark_wait(const struct serving *s, uint8_t mode, uint8_t answer)
+{
+    bool is_marked = s->has_waited && !s->claimed && mode == KV_LOCK_KEY_SHARE &&
+                     answer == KV_ROW_CHANGED && s->call->flags & TXN_CALL_SAME_ROW &&
+                     store_level(s->g->kv->store) >= LOCK_RECHECK_LEVEL;
+    return is_marked ? answer | TXN_ROW_WAITED : answer;
+}
+
 int txn_eval_lock(struct task *task, struct txn_group *g, const struct txn_call *call,
                   struct txn_result *result, struct err *err)
 {
@@ -851,7 +861,7 @@ int txn_eval_lock(struct task *task, struct txn_group *g, const struct txn_call 
             txn_announce_write(s.txn, row);
         if (s.claimed)
             s.claimed->kept = answer != KV_ROW_GONE;
-        buf_put_u8(&result->body, answer);
+        buf_put_u8(&result->body, mark_wait(&s, mode, answer));
         if (answer == KV_ROW_CHANGED || answer == KV_ROW_MOVED)
             put_changed(&s, &bytes);
         if (result->status != TXN_OK)
