@@ -35,3 +35,8 @@ void exec_prefer_first_rows(struct exec *x)
         delays_rows(x->plan, x->root->plan, false, 0))
         x->env.remote = NULL;
 }
+
+void exec_promise_rows(struct exec *x, uint64_t count)
+{
+    x->promised_rows = count;
+}

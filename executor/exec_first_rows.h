@@ -2,11 +2,15 @@
 #ifndef CAIRN_EXECUTOR_EXEC_FIRST_ROWS_H
 #define CAIRN_EXECUTOR_EXEC_FIRST_ROWS_H
 
+#include <stdint.h>
+
 struct exec;
 
 /* Declares that the rows are fetched in portions. If a fragment on another node would hold back
  * rows that this node can return as it finds them, the plan runs on this node alone. The call does
  * nothing once rows have been requested. */
 void exec_prefer_first_rows(struct exec *x);
+/* Declares that a cursor is going to be read until it has returned `count` rows in total. */
+void exec_promise_rows(struct exec *x, uint64_t count);
 
 #endif

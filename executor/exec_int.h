@@ -122,6 +122,7 @@ struct exec {
     struct exec_subplan *subplans;
     struct program *programs;
     bool is_cursor;          /* The consumer may stop at any row. */
+    uint64_t promised_rows;  /* It will not stop before it has this many rows in total. */
     bool sees_writes;        /* they or a trigger may read written rows: rows are written singly */
     bool has_impure;         /* one of them is not pure, and so may make values of any length */
     struct writers *writers; /* writers.h; NULL until they share something */

@@ -4,6 +4,7 @@
 
 #include "base/config/optimization.h"
 #include "executor/fragment.h"
+#include "executor/op/row_ops.h"
 #include "executor/op/scan.h"
 #include "executor/op/sort.h"
 #include "executor/spill.h"
@@ -74,16 +75,41 @@ static int lock_batches(struct lock_op *l, struct err *err)
     return 0;
 }
 
-/* Returns whether `target` is below `op` without a LIMIT in between. */
-static bool is_unlimited(const struct op *op, const struct op *target, uint32_t depth)
+/* Returns the least number of rows that will still be read from `target` if `op` is asked for
+ * `wanted` rows. UINT64_MAX stands for all rows. The result is 0 unless `target` is below `op`. */
+static uint64_t count_wanted(const struct op *op, const struct op *target, uint64_t wanted,
+                             uint32_t depth)
 {
     enum { DEPTH_MAX = 32 };
-    if (!op || op->plan->kind == PLAN_OP_LIMIT || depth == DEPTH_MAX)
-        return false;
-    if (op->plan->kind == PLAN_OP_WITH && op->child[1] && op->x->plan->head->command == PLAN_SELECT)
-        return is_unlimited(op->child[1], target, depth + 1); /* Its readers may stop early. */
-    return op == target || is_unlimited(op->child[0], target, depth + 1) ||
-           is_unlimited(op->child[1], target, depth + 1);
+    if (!op || depth == DEPTH_MAX)
+        return 0;
+    uint16_t kind = op->plan->kind;
+    wanted = op->drained ? UINT64_MAX : wanted;
+    if (op == target)
+        return wanted;
+    if (kind == PLAN_OP_LIMIT)
+        wanted = op_limit_count_wanted(op, wanted);
+    else if (kind != PLAN_OP_PROJECT && kind != PLAN_OP_FILTER && wanted != UINT64_MAX)
+        wanted = 0;
+    bool may_stop_early =
+        kind == PLAN_OP_WITH && op->child[1] && op->x->plan->head->command == PLAN_SELECT;
+    return count_wanted(op->child[0], target, may_stop_early ? 0 : wanted, depth + 1) +
+           count_wanted(op->child[1], target, wanted, depth + 1);
+}
+
+static int64_t count_read_ahead(const struct lock_op *l, uint32_t rows_max)
+{
+    const struct exec *x = l->op.x;
+    /* A short request means that its sender may stop, but a cursor stores its rows in steps. */
+    if (!l->keeps_order || rows_max < (x->promised_rows ? 2 : BATCH_ROWS))
+        return rows_max;
+    uint64_t returned = x->root->actual.rows, wanted = UINT64_MAX;
+    if (x->is_cursor)
+        wanted = x->promised_rows > returned ? x->promised_rows - returned : 0;
+    wanted = l->op.drained ? UINT64_MAX : count_wanted(x->root, &l->op, wanted, 0);
+    if (wanted > (uint64_t)OPTIMIZATION(sorted_lock_rows))
+        return OPTIMIZATION(sorted_lock_rows);
+    return wanted > rows_max ? (int64_t)wanted : rows_max;
 }
 
 /* Fills l->locked. Sorted rows can avoid deadlocks only if they are locked together, so all that
@@ -92,13 +118,11 @@ static int read_batches(struct lock_op *l, uint32_t rows_max, struct err *err)
 {
     struct exec *x = l->op.x;
     struct lock_batch **last = &l->locked;
-    int64_t wanted = rows_max;
-    if (l->keeps_order && rows_max >= BATCH_ROWS &&
-        (l->op.drained || (!x->is_cursor && is_unlimited(x->root, &l->op, 0))))
-        wanted = OPTIMIZATION(sorted_lock_rows);
+    int64_t wanted = count_read_ahead(l, rows_max);
     do {
         struct batch *in;
-        int rc = op_next(l->op.child[0], wanted < rows_max ? (uint32_t)wanted : rows_max, &in, err);
+        int rc =
+            op_next(l->op.child[0], wanted < BATCH_ROWS ? (uint32_t)wanted : BATCH_ROWS, &in, err);
         if (rc || !in)
             return rc;
         struct batch *rows = batch_slice(x, in, 0, batch_count(in));

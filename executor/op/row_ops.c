@@ -1,4 +1,6 @@
 /* row_ops.c: operators that work row by row: FILTER, PROJECT, LIMIT, APPEND. */
+#include "executor/op/row_ops.h"
+
 #include <string.h>
 
 #include "base/config/optimization.h"
@@ -392,6 +394,16 @@ static int next_limit(struct op *op, uint32_t rows_max, struct batch **out, stru
         *out = b;
         return 0;
     }
+}
+
+uint64_t op_limit_count_wanted(const struct op *op, uint64_t wanted)
+{
+    const struct limit_op *l = (const struct limit_op *)op;
+    if (!l->known || l->in_ties)
+        return 0;
+    if (!l->endless && l->left < wanted)
+        wanted = l->left;
+    return wanted > UINT64_MAX - l->skip ? UINT64_MAX : wanted + l->skip;
 }
 
 static void rewind_limit(struct op *op)

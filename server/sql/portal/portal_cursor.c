@@ -1,4 +1,5 @@
 /* portal_cursor.c: moves cursors, and stores the rows of those that outlive their transaction. */
+#include "executor/exec_first_rows.h"
 #include "server/sql/portal/portal_key.h"
 #include "server/sql/portal/portal_store.h"
 #include "server/sql/portal/retry_point.h"
@@ -168,6 +169,8 @@ static int move(struct task *task, struct session *s, struct portal *p, uint8_t 
     }
     bool forward =
         (dir == AST_FETCH_FORWARD && count > 0) || (dir == AST_FETCH_RELATIVE && count == 1);
+    if (p->exec && forward)
+        exec_promise_rows(p->exec, p->position + (uint64_t)count);
     if (p->stores && p->stores_first && forward && outgrow_store(task, s, p, &count, target, err))
         return err->code;
     if (!p->stores && !forward)

@@ -1,0 +1,11 @@
+/* row_ops.h: what other operators can ask of a LIMIT. */
+#ifndef CAIRN_EXECUTOR_OP_ROW_OPS_H
+#define CAIRN_EXECUTOR_OP_ROW_OPS_H
+
+#include "executor/exec_int.h"
+
+/* Returns the least number of rows that the LIMIT `op` will still read if it is asked for `wanted`
+ * rows. UINT64_MAX stands for all rows. */
+uint64_t op_limit_count_wanted(const struct op *op, uint64_t wanted);
+
+#endif
