@@ -25,7 +25,9 @@ static struct expr *find_column(struct binder *b, struct rel *rel, int32_t attnu
     return NULL;
 }
 
-static uint32_t list_keys(struct binder *b, struct rel *rel, struct expr *out[KEYS_MAX])
+/* The list of a statement is a prefix of that of a cursor, even if only one of them has ONLY. */
+static uint32_t list_keys(struct binder *b, struct rel *rel, bool is_cursor,
+                          struct expr *out[KEYS_MAX])
 {
     const struct cat_relation *r = rel->object->relation;
     const struct cat_index *key = r->n_indexes && r->indexes[0].primary ? r->indexes : NULL;
@@ -38,9 +40,11 @@ static uint32_t list_keys(struct binder *b, struct rel *rel, struct expr *out[KE
         out[n++] = find_column(b, rel, REL_KEY);
     if (r->hidden_rowid && !rel->partitioned)
         out[n++] = find_column(b, rel, CATALOG_ROWID);
+    else if (r->hidden_rowid && is_cursor && !r->partition_key.n)
+        out[n++] = expr_const_null(b->arena, TYPE_INT8, -1);
     /* Do not use the primary key of an inheritance parent, because a child table need not have that
      * key and may contain nulls in its columns. */
-    bool is_parent = rel->partitioned && !r->partition_key.n;
+    bool is_parent = !is_cursor && rel->partitioned && !r->partition_key.n;
     for (uint32_t i = 0; key && !is_parent && i < key->n_keys && n < KEYS_MAX; i++)
         out[n++] = find_column(b, rel, key->keys[i].attnum);
     return n;
@@ -51,7 +55,7 @@ static uint32_t list_keys(struct binder *b, struct rel *rel, struct expr *out[KE
 static void add_keys(struct binder *b, struct query *q, struct rel *rel)
 {
     struct expr *keys[KEYS_MAX];
-    uint32_t n = list_keys(b, rel, keys), at = 0;
+    uint32_t n = list_keys(b, rel, true, keys), at = 0;
     struct target *all = arena_array(b->arena, struct target, q->n_targets + n);
     while (at < q->n_targets && !q->targets[at].junk)
         at++;
@@ -115,6 +119,23 @@ static struct expr *name_cursor(struct binder *b, const char *name)
     return expr_const(b->arena, TYPE_REFCURSOR, -1, &text);
 }
 
+/* A cursor that also reads child tables has a null row ID. Unlike OR, a range can use the key. */
+static int match_unless_null(struct binder *b, struct expr *row_id, struct expr *kept,
+                             struct expr **out, struct err *err)
+{
+    struct expr *terms[2];
+    for (int is_upper = 0; is_upper < 2; is_upper++) {
+        struct expr *bound = expr_new(b->arena, EXPR_COALESCE, TYPE_INT8, -1, 2);
+        bound->args[0] = kept;
+        bound->args[1] = make_number(b, TYPE_INT8, is_upper ? INT64_MAX : INT64_MIN);
+        if (resolve_oper_name(b, is_upper ? "<=" : ">=", row_id, bound, NULL, &terms[is_upper],
+                              err))
+            return err->code;
+    }
+    *out = expr_and(b->arena, terms, 2);
+    return 0;
+}
+
 int bind_current_of(struct binder *b, struct query *q, const struct ast_current_of *of,
                     struct err *err)
 {
@@ -125,7 +146,7 @@ int bind_current_of(struct binder *b, struct query *q, const struct ast_current_
         return bind_error(b, &of->node, err);
     }
     struct expr *keys[KEYS_MAX], *cursor = name_cursor(b, of->cursor);
-    uint32_t n = list_keys(b, rel, keys);
+    uint32_t n = list_keys(b, rel, false, keys);
     struct expr **terms = arena_array(b->arena, struct expr *, n);
     for (uint32_t i = 1; i < n; i++) {
         if (!keys[i])
@@ -134,7 +155,11 @@ int bind_current_of(struct binder *b, struct query *q, const struct ast_current_
                                make_number(b, TYPE_INT8, i),
                                make_number(b, TYPE_OID, keys[i]->type)};
         struct expr *kept = expr_call(b->arena, FUNC_CURSOR_KEY, keys[i]->type, args, 5);
-        if (resolve_oper_name(b, "=", keys[i], kept, &of->node, &terms[i], err))
+        bool is_optional = keys[i]->op == EXPR_COLUMN &&
+                           rel->columns[keys[i]->index].attnum == CATALOG_ROWID &&
+                           inherit_has_children(b->view, rel->object);
+        if (is_optional ? match_unless_null(b, keys[i], kept, &terms[i], err)
+                        : resolve_oper_name(b, "=", keys[i], kept, &of->node, &terms[i], err))
             return err->code;
     }
     q->where = expr_and(b->arena, terms + 1, n - 1);
