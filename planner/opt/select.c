@@ -844,10 +844,11 @@ static int plan_output(struct planner *p, struct query *q, struct pnode *node, b
         node = node_project(p, node, all, q->n_targets);
     /* Of rows that are locked after sorting some may be passed over: all are wanted in order. */
     bool top = !q->with_ties && !q->locks;
-    if (!node_ordered_by(node, keys, q->n_sort))
+    bool limits_first = recheck_may_limit_first(p, q);
+    if (!limits_first && !node_ordered_by(node, keys, q->n_sort))
         node = node_sort(p, node, keys, q->n_sort, top ? q->limit : NULL, top ? q->offset : NULL);
     uint32_t n_shown = keep_junk ? q->n_targets : n_visible;
-    bool sorts_again = q->n_sort && nearest_is_approximate(node);
+    bool sorts_again = limits_first || (q->n_sort && nearest_is_approximate(node));
     if (recheck && recheck->table_count)
         node = plan_locks(p, q, recheck, node);
     if (shows_skipped(q, n_visible))

@@ -17,6 +17,9 @@ struct builder {
     struct rel **parents;      /* For each relation, the subquery that has it in FROM, or NULL. */
     struct rel *within;        /* The subquery that is being visited, or NULL. */
     struct recheck_side *side; /* The side that is being visited, or NULL. */
+    struct query **arms;       /* For each relation, the arm of a UNION ALL around it, or NULL. */
+    struct query *arm;         /* The arm whose relations are being listed, or NULL. */
+    struct expr *is_of_arm;    /* A column that is true in the rows of the visited arm, or NULL. */
     struct err *err;
     int rc; /* The first error, or 0. */
 };
@@ -32,18 +35,35 @@ static bool has_correlated_outer_join(const struct join_node *j, bool is_in_oute
            has_correlated_outer_join(j->right, is_in_outer_join);
 }
 
-bool recheck_is_transparent(const struct rel *rel)
+static bool is_mergeable(const struct query *q)
 {
-    const struct query *q = rel->kind == REL_SUBQUERY ? rel->query : NULL;
-    if (!q || q->command != PLAN_SELECT || q->set || q->has_agg || q->n_group || q->having ||
+    if (q->command != PLAN_SELECT || q->set || q->has_agg || q->n_group || q->having ||
         q->has_window || q->has_srf || q->distinct || q->n_sort || q->limit || q->offset ||
-        q->locks || q->n_ctes || rel->takes_writes || has_correlated_outer_join(q->from, false))
-        return false;
-    /* The barrier around a table with policies has no counterpart in PostgreSQL. */
-    if (q->is_barrier && (!rel->object || rel->object->relation->kind == 'v'))
+        q->locks || q->n_ctes || has_correlated_outer_join(q->from, false))
         return false;
     for (uint32_t i = 0; i < q->n_targets; i++)
         if (expr_traits(q->targets[i].expr) & EXPR_HAS_VOLATILE)
+            return false;
+    return true;
+}
+
+bool recheck_is_transparent(const struct rel *rel)
+{
+    const struct query *q = rel->kind == REL_SUBQUERY ? rel->query : NULL;
+    /* The barrier around a table with policies has no counterpart in PostgreSQL. */
+    return q && !rel->takes_writes && is_mergeable(q) &&
+           (!q->is_barrier || (rel->object && rel->object->relation->kind != 'v'));
+}
+
+/* Returns whether `rel` is a lateral UNION ALL, outside any other, whose arms can gain columns. */
+static bool is_lateral_union(const struct builder *b, const struct rel *rel)
+{
+    const struct query *q = rel->kind == REL_SUBQUERY ? rel->query : NULL;
+    if (!q || q->set != SET_UNION_ALL || !q->n_params || q->n_sort || q->limit || q->offset ||
+        q->n_ctes || q->n_targets != rel->n_columns || b->arms[rel->number])
+        return false;
+    for (uint32_t i = 0; i < q->n_arms; i++)
+        if (q->arms[i]->set || q->arms[i]->distinct || q->arms[i]->n_targets != q->n_targets)
             return false;
     return true;
 }
@@ -75,6 +95,14 @@ static void *enlarge(struct arena *arena, const void *items, size_t count, size_
     return count ? memcpy(larger, items, count * item_bytes) : larger;
 }
 
+static void reserve_columns(struct planner *p, struct rel *rel, uint32_t count)
+{
+    rel->columns = enlarge(p->arena, rel->columns, rel->n_columns, count, sizeof *rel->columns);
+    p->used[rel->number] = enlarge(p->arena, p->used[rel->number], rel->n_columns / 64 + 1,
+                                   count / 64 + 1, sizeof(uint64_t));
+    p->known[rel->number].uses = NULL;
+}
+
 /* Returns a column of the subquery `rel` that has `value`, and adds one if there is none. */
 static struct expr *export_value(struct planner *p, struct rel *rel, struct expr *value)
 {
@@ -84,10 +112,7 @@ static struct expr *export_value(struct planner *p, struct rel *rel, struct expr
             return use_column(p, rel, i);
     uint32_t at = q->n_targets > rel->n_columns ? q->n_targets : rel->n_columns;
     q->targets = enlarge(p->arena, q->targets, q->n_targets, at + 1, sizeof *q->targets);
-    rel->columns = enlarge(p->arena, rel->columns, rel->n_columns, at + 1, sizeof *rel->columns);
-    p->used[rel->number] = enlarge(p->arena, p->used[rel->number], rel->n_columns / 64 + 1,
-                                   (at + 1) / 64 + 1, sizeof(uint64_t));
-    p->known[rel->number].uses = NULL;
+    reserve_columns(p, rel, at + 1);
     for (; q->n_targets < at; q->n_targets++) { /* A view's system columns have no targets. */
         const struct rel_column *c = &rel->columns[q->n_targets];
         q->targets[q->n_targets] =
@@ -101,6 +126,25 @@ static struct expr *export_value(struct planner *p, struct rel *rel, struct expr
     return use_column(p, rel, at);
 }
 
+/* Adds a column to the UNION ALL `rel` that has `value` in the rows of `arm`, and else null. */
+static struct expr *export_from_arm(struct planner *p, struct rel *rel, const struct query *arm,
+                                    struct expr *value)
+{
+    const struct query *q = rel->query;
+    struct rel *result = p->b->rels[q->target_rel];
+    uint32_t at = q->n_targets;
+    for (uint32_t i = 0; i < q->n_arms; i++) {
+        struct query *each = q->arms[i];
+        each->targets = enlarge(p->arena, each->targets, at, at + 1, sizeof *each->targets);
+        each->targets[each->n_targets++] = (struct target){
+            each == arm ? value : expr_const_null(p->arena, value->type, value->typmod), ""};
+    }
+    reserve_columns(p, result, at + 1);
+    result->columns[result->n_columns++] =
+        (struct rel_column){"", value->type, value->typmod, value->collation};
+    return export_value(p, rel, use_column(p, result, at));
+}
+
 static bool is_inner_column(const struct builder *b, const struct expr *e)
 {
     return e->op == EXPR_COLUMN && e->rel != INPUT_REL && b->parents[e->rel];
@@ -109,8 +153,11 @@ static bool is_inner_column(const struct builder *b, const struct expr *e)
 static struct expr *export_column(struct expr *e, void *builder, struct err *err)
 {
     struct builder *b = builder;
-    while (is_inner_column(b, e))
-        e = export_value(b->p, b->parents[e->rel], e);
+    while (is_inner_column(b, e)) {
+        struct rel *parent = b->parents[e->rel];
+        e = parent->query->set ? export_from_arm(b->p, parent, b->arms[e->rel], e)
+                               : export_value(b->p, parent, e);
+    }
     return e;
 }
 
@@ -131,7 +178,9 @@ static struct expr *save_value(struct builder *b, struct expr *value)
     struct expr *name =
         expr_column(b->p->arena, INPUT_REL, b->recheck->input_count, value->type, value->typmod);
     name->collation = value->collation;
-    add_input(b, name, value);
+    /* The value may fail on the rows of another arm. */
+    bool is_guarded = b->is_of_arm && value->op != EXPR_CONST && value->op != EXPR_COLUMN;
+    add_input(b, name, is_guarded ? make_case(b->p, b->is_of_arm, value, NULL) : value);
     return name;
 }
 
@@ -411,6 +460,8 @@ static void add_term(struct builder *b, struct expr *term)
      * without a key by their ctid and must not lose a change. */
     if (!bind_is_current_of(term) && !b->p->opt->is_replica)
         term = rewrite(b, term, add_ctid_suffix);
+    if (b->is_of_arm)
+        term = make_case(b->p, b->is_of_arm, term, expr_const_bool(b->p->arena, true));
     add_step(b, (struct recheck_step){.value = term, .side = b->side});
     if (b->side)
         relset_join(&b->recheck->changing, &b->side->rels);
@@ -435,8 +486,10 @@ static void add_condition(struct builder *b, struct expr *condition)
 static void add_assignment(struct builder *b, struct rel *rel, uint32_t at, struct expr *value)
 {
     struct expr *column = rewrite(b, rel_column_expr(b->p->b, rel, at), import_column);
-    if (b->side && b->side->has_stored_rows) {
-        struct rel *subquery = rel->kind == REL_SUBQUERY ? rel : b->within;
+    struct rel *subquery = rel->kind == REL_SUBQUERY ? rel : b->within;
+    if (b->is_of_arm)
+        value = make_case(b->p, b->is_of_arm, value, column);
+    if (b->side && b->side->has_stored_rows && !subquery->query->set) {
         struct expr *had_row = export_value(b->p, subquery, expr_const_bool(b->p->arena, true));
         value = make_case(b->p, had_row, value, NULL);
     }
@@ -451,12 +504,12 @@ static void add_assignment(struct builder *b, struct rel *rel, uint32_t at, stru
 
 /* Computes the columns of a subquery or a row of VALUES again. Plain columns come first, so that
  * the conditions on them can precede the expressions. */
-static void add_assignments(struct builder *b, struct rel *rel, uint32_t count)
+static void add_assignments(struct builder *b, struct rel *rel, const struct query *q,
+                            uint32_t count)
 {
     for (int is_computed = 0; is_computed < 2; is_computed++) {
         for (uint32_t i = 0; i < count; i++) {
-            struct expr *value =
-                resolve_params(b, rel->query ? rel->query->targets[i].expr : rel->rows[i]);
+            struct expr *value = resolve_params(b, q ? q->targets[i].expr : rel->rows[i]);
             if ((value->op != EXPR_COLUMN) == is_computed && is_used(b->p, rel, i) &&
                 may_change(b, value))
                 add_assignment(b, rel, i, value);
@@ -507,6 +560,14 @@ static void add_table(struct builder *b, struct rel *rel)
             rewrite(b, use_column(b->p, rel, i), import_column);
 }
 
+static void visit_body(struct builder *b, struct rel *rel, const struct query *q,
+                       uint32_t column_count)
+{
+    visit_join(b, q->from);
+    add_condition(b, q->recheck ? q->recheck : q->where);
+    add_assignments(b, rel, q, column_count);
+}
+
 static void visit_subquery(struct builder *b, struct rel *rel)
 {
     const struct query *q = rel->query;
@@ -517,9 +578,15 @@ static void visit_subquery(struct builder *b, struct rel *rel)
     if (!is_affected)
         return;
     b->within = rel;
-    visit_join(b, q->from);
-    add_condition(b, q->recheck ? q->recheck : q->where);
-    add_assignments(b, rel, count);
+    if (!q->set)
+        visit_body(b, rel, q, count);
+    for (uint32_t i = 0; i < q->n_arms; i++) {
+        if (!is_mergeable(q->arms[i]))
+            continue;
+        b->is_of_arm = export_from_arm(b->p, rel, q->arms[i], expr_const_bool(b->p->arena, true));
+        visit_body(b, rel, q->arms[i], count);
+        b->is_of_arm = NULL;
+    }
     b->within = b->parents[rel->number];
 }
 
@@ -527,10 +594,10 @@ static void visit_rel(struct builder *b, struct rel *rel)
 {
     if (rel->lock)
         add_table(b, rel);
-    else if (is_visited(rel))
+    else if (is_visited(rel) || is_lateral_union(b, rel))
         visit_subquery(b, rel);
     else if (is_computed_row(rel) && (b->within || may_gain_row(b)))
-        add_assignments(b, rel, rel->n_columns);
+        add_assignments(b, rel, NULL, rel->n_columns);
 }
 
 /* Adds the relations of `j`, and those in its transparent subqueries, to `side` and b->parents. */
@@ -545,7 +612,15 @@ static void list_rels(struct builder *b, const struct join_node *j, struct rel *
         return;
     struct rel *rel = b->p->b->rels[j->rel];
     b->parents[j->rel] = parent;
+    if (b->arm)
+        b->arms[j->rel] = b->arm;
     relset_add(&side->rels, j->rel);
+    for (uint32_t i = 0, count = is_lateral_union(b, rel) ? rel->query->n_arms : 0; i < count;
+         i++) {
+        b->arm = rel->query->arms[i];
+        list_rels(b, b->arm->from, rel, side);
+        b->arm = NULL;
+    }
     if (is_visited(rel))
         list_rels(b, rel->query->from, rel, side);
     else
@@ -613,6 +688,7 @@ int recheck_plan(struct planner *p, const struct query *q, struct recheck **out,
                         .top = q,
                         .recheck = arena_new(p->arena, struct recheck),
                         .parents = arena_array(p->arena, struct rel *, p->b->n_rels + 1),
+                        .arms = arena_array(p->arena, struct query *, p->b->n_rels + 1),
                         .err = err};
     list_rels(&b, q->from, NULL, &(struct recheck_side){0});
     /* Guards come first. Those of locked tables are in FROM, and that of a target is in WHERE. */
@@ -657,4 +733,45 @@ struct expr *recheck_condition(struct planner *p, const struct recheck *recheck)
     for (uint32_t i = 0; i < recheck->step_count; i++)
         terms[i] = recheck->steps[i].value;
     return recheck->step_count ? expr_and(p->arena, terms, recheck->step_count) : NULL;
+}
+
+/* ---- the order of locked rows ---- */
+
+static bool may_wait(const struct planner *p, const struct join_node *j)
+{
+    if (!j || !j->is_leaf)
+        return j && (may_wait(p, j->left) || may_wait(p, j->right));
+    const struct rel *rel = p->b->rels[j->rel];
+    if (rel->kind == REL_SUBQUERY && rel->query->may_lock)
+        return may_wait(p, rel->query->from);
+    return rel->lock && rel->wait == KV_WAIT;
+}
+
+static struct expr *replace_by_target(struct expr *e, void *subquery, struct err *err)
+{
+    const struct rel *rel = subquery;
+    return e->op == EXPR_COLUMN && e->rel == rel->number && e->index < rel->query->n_targets
+               ? rel->query->targets[e->index].expr
+               : e;
+}
+
+bool recheck_may_limit_first(struct planner *p, const struct query *q)
+{
+    struct rel *rel = q->from && q->from->is_leaf ? p->b->rels[q->from->rel] : NULL;
+    const struct query *sub = rel && rel->kind == REL_SUBQUERY ? rel->query : NULL;
+    if (!sub || !sub->locks || !q->limit || !q->n_sort || q->n_sort > sub->n_sort || q->has_agg ||
+        q->n_group || q->has_window || q->has_srf || q->distinct || q->with_ties ||
+        may_wait(p, sub->from))
+        return false;
+    for (uint32_t i = 0; i < q->n_sort; i++) {
+        const struct sort_item *own = &q->sort[i], *inner = &sub->sort[i];
+        struct expr *key = q->targets[own->target].expr;
+        struct err too_deep;
+        if (own->desc != inner->desc || own->nulls_first != inner->nulls_first ||
+            (expr_traits(key) & (EXPR_HAS_VOLATILE | EXPR_HAS_SUBQUERY)) ||
+            expr_rewrite(p->arena, key, replace_by_target, rel, &key, &too_deep) ||
+            !expr_equal(key, sub->targets[inner->target].expr))
+            return false;
+    }
+    return true;
 }

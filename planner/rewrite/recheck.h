@@ -10,6 +10,7 @@
  *   The same holds for a subquery that only PostgreSQL turns into such a join.
  * - The columns of a transparent subquery are computed again. Such a subquery is one that
  *   PostgreSQL merges into its parent. Any other subquery keeps its row, like a table.
+ * - A row of a lateral UNION ALL runs the steps of the arm that it came from.
  * - The newer version has another ctid.
  *
  * The steps read the relations inside a transparent subquery under their own names. The subquery
@@ -68,5 +69,8 @@ struct pnode *recheck_add_inputs(struct planner *p, const struct recheck *rechec
 /* Returns the recheck of a write as one condition, or NULL if it has none. A write has no other
  * steps, because the items of its FROM clause cannot read the target. */
 struct expr *recheck_condition(struct planner *p, const struct recheck *recheck);
+/* Returns whether `q` takes the first rows of a locking subquery that has the same order and never
+ * waits. Its sort must then follow its LIMIT, so that the other rows stay unlocked. */
+bool recheck_may_limit_first(struct planner *p, const struct query *q);
 
 #endif
