@@ -13,6 +13,7 @@
 #include "planner/plan/plan.h"
 #include "types/stored/stored_name.h"
 #include "types/type/extension.h"
+#include "types/type/type.h"
 
 static int compare_names(const void *a, const void *b)
 {
