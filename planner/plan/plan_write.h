@@ -201,7 +201,7 @@ struct plan_recheck {
 };
 
 /* A recheck appends this to the ctid of a newer row version. */
-#define PLAN_CTID_SUFFIX "\x01"
+#define PLAN_CTID_SUFFIX "+"
 
 /* UPDATE / DELETE. Child columns: the old full row, the table's key bytes (BYTES), then `n_carried`
  * columns of other relations; for READ COMMITTED the operator locks each row, and if it changed
