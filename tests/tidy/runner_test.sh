@@ -66,8 +66,7 @@ wait "$runner"
 check 'a signal ends the runner and its test' '1 ended' \
     "$? $([ -e "/proc/$(cat "$DIR/pid")" ] || echo ended)"
 
-names() { TEST_LISTS='' DRY_RUN=1 tests/run.sh "$@" "${BUILD:-build}" | awk '{ print $2 }'; }
-names >"$DIR/names"
+TEST_LISTS='' DRY_RUN=1 tests/run.sh "${BUILD:-build}" | awk '{ print $2 }' >"$DIR/names"
 check 'no test is in both targets' '' "$(sort "$DIR/names" | uniq -d)"
 check 'every script is in a target' '' "$(cd tests && printf '%s\n' cluster/test_*.sh | grep -vxFf "$DIR/names")"
 check 'short.txt names existing tests' '' "$(grep -v '^#\|^$\|\*' tests/short.txt | tr -d '!' | grep -vxFf "$DIR/names")"
