@@ -22,17 +22,22 @@ endif
 
 # This code runs once for a schema change or an administrative command, and leaves the work on rows to
 # the other folders. It is compiled with COLD_OPT.
-COLD_SOURCES := client/cairnctl/ client/cairnsql/ client/editor/ client/migrate/ client/s3/ \
+COLD_SOURCES := $(addprefix client/,backup/ cairnctl/ cairnsql/ editor/ migrate/ s3/ workbook/) \
 	parser/ast_print planner/canonical/ $(addprefix planner/catalog/,deparse/ publication/ system/) \
 	storage/placement/ $(addprefix server/,config/ http/ node/ pgclient/ secure/) \
-	$(addprefix server/sql/,background/ backup/ check/ command/ ddl/ history/ job/ login/ status/ \
-		subscription/)
+	$(addprefix server/sql/,background/ backup/ builtin/ check/ command/ ddl/ history/ icu/ job/ \
+		login/ status/ subscription/)
 COLD_OBJ := $(COLD_SOURCES:%=$(B)/obj/%%)
 $(COLD_OBJ): private LEVEL = $(COLD_OPT)
 # Most tests spend their time in the libraries. Simulators and model checkers also compute by themselves.
 $(B)/obj/tests/%: private LEVEL = -O0
 $(addprefix $(B)/obj/tests/,sim/% model/% tidy/% support/%): private LEVEL = $(COLD_OPT)
 $(B)/obj/tests/bench/%: private LEVEL = $(OPT)
+
+# GCC spends a twentieth of its time on ordering instructions, which x86-64 processors reorder anyway.
+ifneq ($(shell $(CC) -dM -E - </dev/null | awk '/__x86_64__/ { n++ } /__clang__/ { n-- } END { if (n > 0) print n }'),)
+CFLAGS_ALL += -fno-schedule-insns2
+endif
 
 # ---- Precompiled headers ----
 
