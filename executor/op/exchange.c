@@ -349,6 +349,17 @@ static bool lay_out(struct exchange_op *e, struct fragment_layout *layout)
            (layout->instance_count > 1 || layout->nodes[0] != kv_self(x->env.kv));
 }
 
+static bool gathers_small_table(const struct exchange_op *e)
+{
+    const struct exec_plan *plan = e->op.x->plan;
+    const struct plan_op *op =
+        plan_at(&plan->plan, fragment_of(plan, e->plan)->root, struct plan_op);
+    while (op->kind == PLAN_OP_FILTER || op->kind == PLAN_OP_PROJECT || op->kind == PLAN_OP_LIMIT)
+        op = plan_at(&plan->plan, op->children[0], struct plan_op);
+    return op->kind == PLAN_OP_SCAN &&
+           scan_merges_small_table(e->op.x, (const struct plan_scan *)op);
+}
+
 /* An execution builds each operator once. A fragment with inputs therefore keeps to its first
  * choice, which has built the operators of its broadcasts. */
 static bool runs_in_place(struct exchange_op *e)
@@ -356,7 +367,7 @@ static bool runs_in_place(struct exchange_op *e)
     struct fragment_layout layout;
     if (e->plan->inputs.n && (e->local || e->inputs.sources))
         return e->local != NULL;
-    return !lay_out(e, &layout);
+    return !lay_out(e, &layout) || gathers_small_table(e);
 }
 
 static int open_in_place(struct exchange_op *e, struct err *err)

@@ -14,6 +14,7 @@
 #include "executor/op/topn_threshold.h"
 #include "storage/kv_lock_ahead.h"
 #include "storage/kv_scan_narrow.h"
+#include "storage/kv_unflushed.h"
 #include "types/type/array.h"
 #include "types/type/like_prefix.h"
 #include "types/type/type.h"
@@ -411,6 +412,20 @@ static int open_part(struct scan_op *s, struct err *err)
     return kv_scan_part_open_narrowed(task, s->cut, s->part, &test, &s->scan, err);
 }
 
+bool scan_merges_small_table(const struct exec *x, const struct plan_scan *plan)
+{
+    enum { SHARDS_MAX = 16 };
+    const struct kv_schema *schema = x->plan->schemas[plan->schema];
+    /* Rows that may be locked come in the order of their groups instead (transactions.md, W7). */
+    if (schema->n_shards < 2 || schema->n_shards > SHARDS_MAX || plan->spans.n || plan->ordered ||
+        plan->with_key || plan->locks || x->env.shards)
+        return false;
+    uint64_t rows, own_rows, bytes;
+    kv_size_est(x->env.kv, schema, &rows, &bytes);
+    kv_uncommitted_est(x->env.txn, schema, &own_rows, &bytes);
+    return rows + own_rows < (uint64_t)OPTIMIZATION(merged_table_rows);
+}
+
 static int open_scan(struct scan_op *s, struct err *err)
 {
     struct exec *x = s->op.x;
@@ -424,6 +439,7 @@ static int open_scan(struct scan_op *s, struct err *err)
         rc = make_tests(s, err);
     if (rc || s->empty)
         return rc;
+    s->spec.ordered = s->plan->ordered || scan_merges_small_table(x, s->plan);
     s->page_rows = s->op.rows_expected;
     s->spec.limit_hint = s->op.rows_suffice && !s->filter.exec ? s->op.rows_expected : 0;
     rc = kv_scan_open(x->env.task, x->env.kv, x->env.txn, &x->read, &s->spec, &s->scan, err);

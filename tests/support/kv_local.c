@@ -9,6 +9,7 @@
 #include "storage/kv_prepared.h"
 #include "storage/kv_retry.h"
 #include "storage/kv_serial.h"
+#include "storage/kv_unflushed.h"
 #include "storage/txn/entry/kv_read.h"
 #include "tests/support/kv_local_int.h"
 
@@ -148,6 +149,13 @@ void kv_place(struct kv *kv, const struct kv_schema *schema, node_id *nodes)
 node_id kv_self(struct kv *kv)
 {
     return 1;
+}
+
+/* This store counts uncommitted rows in kv_size_est. */
+void kv_uncommitted_est(const struct kv_txn *txn, const struct kv_schema *schema, uint64_t *rows,
+                        uint64_t *bytes)
+{
+    *rows = *bytes = 0;
 }
 
 void kv_size_est(struct kv *kv, const struct kv_schema *schema, uint64_t *rows, uint64_t *bytes)
