@@ -14,8 +14,9 @@ endif
 # Compiles the code generators in tools/, which run during the build. Set it when cross-compiling.
 HOST_CC ?= $(CC) $(CFLAGS) $(LDFLAGS)
 OPT ?= -O2
-# The level for code that is off the path of queries and commits (tools/compile.mk).
-COLD_OPT ?= $(OPT:-O2=-O1)
+# The levels for code that runs once for a statement, and for administrative code (tools/compile.mk).
+WARM_OPT ?= $(OPT:-O2=-O1)
+COLD_OPT ?= $(OPT:-O2=-Og)
 LEVEL = $(OPT)
 # Line tables are enough for backtraces and profiles. DEBUG_INFO=-g adds variables for a debugger.
 DEBUG_INFO ?= -g1

@@ -26,12 +26,19 @@ COLD_SOURCES := $(addprefix client/,backup/ cairnctl/ cairnsql/ editor/ migrate/
 	parser/ast_print planner/canonical/ $(addprefix planner/catalog/,deparse/ publication/ system/) \
 	storage/placement/ $(addprefix server/,config/ http/ node/ pgclient/ secure/) \
 	$(addprefix server/sql/,background/ backup/ builtin/ check/ command/ ddl/ history/ icu/ job/ \
-		login/ status/ subscription/)
-COLD_OBJ := $(COLD_SOURCES:%=$(B)/obj/%%)
-$(COLD_OBJ): private LEVEL = $(COLD_OPT)
+		login/ monitor/view status/ subscription/)
+# This code runs once for a statement or a request, or mostly calls a library. OPT would save only
+# about 2% of pgbench's CPU time, so it is compiled with WARM_OPT.
+WARM_SOURCES := base/config/ base/os/ client/ planner/ raft/ server/ storage/tablet/ storage/txn/ \
+	$(addprefix types/,change/ charset/ ext/kern_pgp func/kern_xml func/kern_xpath stored/)
+# The rest works on each row or value, as do these exceptions. The longest matching prefix decides.
+HOT_SOURCES := server/pgwire/ server/sql/copy/
+$(HOT_SOURCES:%=$(B)/obj/%%): private LEVEL = $(OPT)
+$(WARM_SOURCES:%=$(B)/obj/%%): private LEVEL = $(WARM_OPT)
+$(COLD_SOURCES:%=$(B)/obj/%%): private LEVEL = $(COLD_OPT)
 # Most tests spend their time in the libraries. Simulators and model checkers also compute by themselves.
 $(B)/obj/tests/%: private LEVEL = -O0
-$(addprefix $(B)/obj/tests/,sim/% model/% tidy/% support/%): private LEVEL = $(COLD_OPT)
+$(addprefix $(B)/obj/tests/,sim/% model/% tidy/% support/%): private LEVEL = $(WARM_OPT)
 $(B)/obj/tests/bench/%: private LEVEL = $(OPT)
 
 # GCC spends a twentieth of its time on ordering instructions, which x86-64 processors reorder anyway.
@@ -50,19 +57,14 @@ COMMON_HEADERS_planner := planner/bind/binder.h
 COMMON_HEADERS_executor := executor/exec_int.h
 COMMON_HEADERS_server := server/sql/session/session.h
 
-# PRECOMPILED_RULES NAME,LAYER,LEVEL,OBJECTS. A precompiled header is valid for one set of options, so
-# generated and specially tuned objects do not use it.
+# PRECOMPILED_RULES LAYER,OBJECTS. GCC accepts one precompiled header at all levels above -O0.
 define PRECOMPILED_RULES
 $(B)/obj/$(1).h: tools/compile.mk
 	@mkdir -p $$(@D)
-	@printf '#include <%s>\n' assert.h stdio.h stdlib.h string.h $(COMMON_HEADERS_$(2)) >$$@
-$(B)/obj/$(1).h.gch: private LEVEL = $(3)
-$(B)/obj/$(1).h.gch: $(B)/obj/$(1).h | $(foreach n,$(2) $(NEEDS_$(2)),$(GEN_HDR_$(n)))
+	@printf '#include <%s>\n' assert.h stdio.h stdlib.h string.h $(COMMON_HEADERS_$(1)) >$$@
+$(B)/obj/$(1).h.gch: $(B)/obj/$(1).h | $(foreach n,$(1) $(NEEDS_$(1)),$(GEN_HDR_$(n)))
 	$$(COMPILE)
-$(4): $(B)/obj/$(1).h.gch
-$(4): private PRECOMPILED = -Winvalid-pch -include $(B)/obj/$(1).h
+$(2): $(B)/obj/$(1).h.gch
+$(2): private PRECOMPILED = -Winvalid-pch -include $(B)/obj/$(1).h
 endef
-plain_objects = $(filter-out $(GEN_OBJ_$(1)) $(KERNEL_OBJ) $(GROUPING_OBJ),$(OBJ_$(1)))
-$(foreach f,$(PRECOMPILE), \
-	$(eval $(call PRECOMPILED_RULES,$(f),$(f),$$(OPT),$(filter-out $(COLD_OBJ),$(call plain_objects,$(f))))) \
-	$(eval $(call PRECOMPILED_RULES,$(f)_cold,$(f),$$(COLD_OPT),$(filter $(COLD_OBJ),$(call plain_objects,$(f))))))
+$(foreach f,$(PRECOMPILE),$(eval $(call PRECOMPILED_RULES,$(f),$(filter-out $(GEN_OBJ_$(f)),$(OBJ_$(f))))))

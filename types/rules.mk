@@ -25,9 +25,11 @@ $(B)/gen/libxml:
 	@mkdir -p $(@D)
 	@ln -sfn $(LIBXML2_INCLUDE)/libxml $@
 
-# Kernels are loops over vectors: the vectorizer pays.
-KERNEL_OBJ := $(patsubst %.c,$(B)/obj/%.o,$(wildcard types/func/kern_*.c types/func/*/kern_*.c))
-$(KERNEL_OBJ): CFLAGS_ALL += $(if $(filter asan tsan,$(VARIANT)),,-O3)
+# These kernels have loops that the compiler can vectorize or unswitch.
+KERNEL_OBJ := $(patsubst %,$(B)/obj/types/func/%.o,kern_compare kern_compare_bytes math/kern_arith \
+	math/kern_bits math/kern_float math/kern_numeric datetime/kern_datetime datetime/kern_extract \
+	string/kern_like string/kern_text)
+$(KERNEL_OBJ): CFLAGS_ALL += $(if $(filter -O2,$(OPT)),-O3)
 
 # The fuzzers of types/, mutated without libFuzzer: make VARIANT=asan build/asan/tests/fuzz/fuzz_expr, then run it.
 FUZZ_TYPES := form numeric datetime expr value json regex

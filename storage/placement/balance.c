@@ -454,7 +454,7 @@ static bool balance_leaders(const struct cluster_load *s, struct balance_step *s
     for (uint32_t node = 0; shortest > 1 && (node = node_set_next(v->nodes, node));) {
         if (s->of[node].leads < fewest + 2)
             continue;
-        uint32_t from, to, length = find_transfer_chain(s, successors, node, &from, &to);
+        uint32_t from = 0, to = 0, length = find_transfer_chain(s, successors, node, &from, &to);
         if (!length || length >= shortest)
             continue;
         shortest = length;

@@ -96,7 +96,7 @@ static bool is_changing(const struct txn_group *g, const struct txn_use *use)
 int txn_check_schema(struct task *task, struct txn_group *g, struct txn_use *use, struct lsm **lsm,
                      struct txn_result *result, struct err *err)
 {
-    const struct kv_schema *schema;
+    const struct kv_schema *schema = NULL;
     bool waited = true;
     while (waited) {
         schema = group_tablet_schema(g->group, use->storage, use->shard);

@@ -539,7 +539,7 @@ static int add_foreign(struct ddl *d, struct cat_object *table, const struct ast
     const struct cat_object *parent = table;
     int32_t *columns, *ref;
     uint32_t n = ast_count(c->keys), n_ref = 0, oid;
-    const struct cat_index *index;
+    const struct cat_index *index = NULL;
     int rc = 0;
     bool own = is_named(d, table, c->pk_table);
     if (!own)

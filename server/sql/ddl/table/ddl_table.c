@@ -250,7 +250,7 @@ int ddl_add_column(struct ddl *d, struct cat_object *table, const struct ast_col
                    struct ast_list **later, struct err *err)
 {
     struct cat_column shape = {.name = def->name};
-    bool serial;
+    bool serial = false;
     int rc = check_column(d, table, def, err);
     if (!rc)
         rc = column_type(d, def, &shape, &serial, err);
