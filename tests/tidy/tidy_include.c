@@ -17,7 +17,7 @@
 
 struct floor {
     const char *name;
-    const char *sees[16]; /* prefixes of include paths */
+    const char *sees[20]; /* prefixes of include paths */
 };
 
 static const struct floor floors[] = {
@@ -30,6 +30,7 @@ static const struct floor floors[] = {
     {"executor",
      {"base/", "types/", "executor/", "planner/plan", "planner/catalog/", "planner/cost/",
       "storage/kv.h", "storage/kv_bulk.h", "storage/kv_key_lock.h", "storage/kv_scan_narrow.h",
+      "storage/kv_unflushed.h",
       "storage/kv_deferred_snapshot.h", "storage/kv_lock_ahead.h", "storage/kv_lock_order.h",
       "storage/kv_write_many.h", "storage/kv_retry.h", "storage/kv_journal.h"}},
     {"server",
@@ -115,7 +116,7 @@ static void check_floor(struct tidy *t, const struct source *s, int line, const 
     if (!floor)
         return;
     bool seen = strcmp(floor->name, "tools") == 0 && text_ends(included, ".def");
-    for (int i = 0; i < 16 && floor->sees[i]; i++)
+    for (size_t i = 0; i < sizeof floor->sees / sizeof *floor->sees && floor->sees[i]; i++)
         seen = seen || text_starts(included, floor->sees[i]);
     if (!seen) {
         tidy_report(t, s->path, line, "include", "%s does not see %s", floor->name, included);

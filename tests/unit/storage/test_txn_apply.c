@@ -33,6 +33,10 @@ uint32_t group_id(const struct group *group)
 {
     return 2;
 }
+uint64_t group_applied(const struct group *group)
+{
+    return 1;
+}
 void group_state_put(struct group_apply *a, const void *k, size_t kl, const void *v, size_t vl)
 {
     state_map_put(&a->group->state, k, kl, v, vl);
