@@ -45,6 +45,8 @@ switch_to() { # BUILD_DIR NODE
             -c "CREATE VIEW v$changes AS SELECT * FROM t$changes"
         check "DDL through node $through after node $2 changed to $1" 0 $?
     done
+    sql_across_elections "$(node_url "$2")" -c 'ALTER TABLE kept ALTER note TYPE text USING lower(note)'
+    check "a rewrite through node $2" 0 $?
     check "the rows through node $2" "5000|$((changes * 50))" "$(sql_across_elections "$(node_url "$2")" \
         -c 'SELECT count(*), sum(n) FROM kept WHERE note = repeat(md5(id::text), 8)')"
     await_progress
@@ -53,29 +55,19 @@ has_all_changes() {
     for n in $(seq "$changes"); do echo "SELECT note FROM v$n;"; done | sql "$(node_url "$1")" | grep -c x
 }
 
-# The features of cluster version 13. Each must be refused until the upgrade is finalized.
-use_features() { # NODE PATTERN LOCALE_RESULT
-    [ "$old_level" -lt 13 ] || return 0
+# The features of cluster version 14. Each must be refused until the upgrade is finalized.
+use_features() { # NODE PATTERN HAS_HIGH_OID
+    [ "$old_level" -lt 14 ] || return 0
+    check 'the OID of a new extension type' "$3" "$(sql_across_elections "$(node_url "$1")" \
+        -c "BEGIN; CREATE EXTENSION citext; SELECT 'citext'::regtype::oid >= 16384; ROLLBACK")"
     while read -r statement; do
         answer=$(sql_across_elections "$(node_url "$1")" -c "$statement" 2>&1 </dev/null && echo accepted)
         check "$statement: $answer" 1 "$(echo "$answer" | grep -c "$2")"
     done <<'END'
-CREATE EXTENSION vector; CREATE TABLE point (v vector(2)); CREATE INDEX ON point USING hnsw (v vector_l2_ops)
-CREATE FUNCTION note() RETURNS event_trigger LANGUAGE plpgsql AS 'BEGIN END'; CREATE EVENT TRIGGER note ON sql_drop WHEN TAG IN ('DROP DOMAIN') EXECUTE FUNCTION note()
-CREATE TABLE computed (a int, b int GENERATED ALWAYS AS (a) VIRTUAL)
-CREATE TABLE required (a int, CONSTRAINT needed NOT NULL a NO INHERIT)
-CREATE TABLE unchecked (a int CHECK (a > 0) NOT ENFORCED)
-CREATE TABLE stay (room int4range, during daterange, UNIQUE (room, during WITHOUT OVERLAPS))
-CREATE VIEW newer AS SELECT uuidv7(), json_value('1', '$')
-SET postgresql_version = 18; CREATE TABLE endless AS SELECT interval 'infinity'
-SET postgresql_version = 18; CREATE VIEW thousand AS SELECT '1_000'::int
+ALTER DATABASE cairn EXTENSION_TYPE_OIDS high
+CREATE TYPE mood AS ENUM ('glad', 'unused'); DELETE FROM pg_enum WHERE enumlabel = 'unused'
+SELECT pg_replication_origin_create('copier')
 END
-    answer=$("$new/cairnctl" extension install tests/cluster/stores/greeting.control --url "$(node_http "$1")" 2>&1 && echo accepted)
-    check "an extension: $answer" 1 "$(echo "$answer" | grep -c "$2")"
-    # The release accepts a locale and sorts by bytes, so the statement warns and does not fail.
-    url=$(node_url "$1")
-    sql_across_elections "$url" -c "CREATE DATABASE english$changes LOCALE 'en_US.UTF-8'"
-    check 'a locale' "$3" "$({ grep -om 1 WARNING "$DIR/abort"; sql "${url%/*}/english$changes" -c "SELECT 'a' < 'B'"; } | xargs)"
 }
 
 for round in $(seq "${ROUNDS:-1}"); do
@@ -84,7 +76,7 @@ for round in $(seq "${ROUNDS:-1}"); do
         # mixed.
         check "finalising before node $n" $((n == 1 || new_level == old_level ? 0 : 5)) "$(ctl upgrade finalize | cut -c 1)"
         switch_to "$new" $n
-        [ $n = 2 ] || use_features $n 'cannot .* \(the upgrade .*is finalized\|runs an older version\)' 'WARNING f'
+        [ $n = 2 ] || use_features $n 'cannot .* \(the upgrade .*is finalized\|runs an older version\)' f
     done
     check 'all are upgraded' 0 "$(ctl upgrade check | cut -c 1)"
     check 'a dry run' 0 "$(ctl upgrade finalize --dry-run | cut -c 1)"
