@@ -230,4 +230,20 @@ check_nearest 'indexes without entries' 0
 sql "$URLS" -c 'REINDEX INDEX item_v' -c 'REINDEX INDEX CONCURRENTLY item_b' -c 'ALTER TABLE item ALTER s TYPE sparsevec'
 check_nearest 'rebuilt indexes' 3
 check 'its array type keeps its OID' '9502|t' "$(sql "$URLS" -c "SELECT kind::oid, kind = 'vector[]'::regtype FROM item WHERE id = 1")"
+stop_cluster
+
+rm -rf "$DIR/nodes"
+mkdir -m 700 "$DIR/nodes"
+tar -xzSf "$stores/format10.tar.gz" -C "$DIR/nodes" || exit 1
+NODES=1 start_cluster "$1"
+check 'the types of format 10' 't|glad|{sad,glad}' "$(sql "$URLS" \
+    -c "SELECT pg_typeof(author)::oid >= 16384, mood, enum_range(mood) FROM post WHERE author = 'ANN'")"
+check 'its unread changes' '1|10' "$(sql "$URLS" -c "SELECT count(*) FILTER (WHERE data ~ 'unchanged-toast-datum'),
+    count(*) FILTER (WHERE data ~ 'DELETE') FROM pg_logical_slot_get_changes('plain', NULL, NULL)")"
+check 'its origin' 0/1234 "$(sql "$URLS" -c "SELECT pg_replication_origin_progress('copier', true)")"
+check 'its subscription and role' 'feed|t' "$(sql "$URLS" -c "SELECT subname, rolcanlogin FROM pg_subscription, pg_roles WHERE rolname = 'writer'")"
+ends 0 'job 1' job resume 1
+ends 0 succeeded job wait 1
+check 'its paused rewrite' 'bigint|5990|t' "$(sql "$URLS" \
+    -c 'SELECT pg_typeof(amount), count(*), bool_and(amount = id % 10 * 100) FROM price GROUP BY 1')"
 end_rounds
