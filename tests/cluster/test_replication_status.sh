@@ -40,6 +40,13 @@ eventually reports "subscription_failing$FEED 0"
 eventually reports "subscription_lag_seconds$FEED 0"
 eventually reports 'replication_slot_stalled{slot="idle"} 1'
 warns 'slot "idle" has no consumer'
+ends 0 'as of' backup create "$DIR/backup" --pace 100
+sub 'DROP TABLE t'
+ends 0 'left out: the membership of "t" in subscription "feed"' restore "$DIR/backup" --database copy --table t --complete
+sub 'TRUNCATE t'
+sub 'ALTER SUBSCRIPTION feed REFRESH PUBLICATION'
+is_copied() { [ "$(sub 'SELECT count(*) FROM t')" = 2 ]; }
+eventually is_copied
 sub 'DROP SUBSCRIPTION feed'
 pub "SELECT FROM pg_logical_emit_message(true, 'filler', repeat('x', 700000))"
 eventually reports 'replication_slot_lost{slot="idle"} 1'

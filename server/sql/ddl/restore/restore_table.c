@@ -18,6 +18,7 @@
 #include "server/sql/ddl/restore/restore_names.h"
 #include "server/sql/ddl/restore/restore_uses.h"
 #include "server/sql/ddl/rows/likely_schemas.h"
+#include "server/sql/subscription/subscription_store.h"
 
 struct selection {
     struct restore_plan *p;
@@ -369,6 +370,38 @@ static void add_attached(struct selection *s)
             leave_out_policies(s, table);
 }
 
+struct subscribed {
+    uint32_t subscription;
+    struct arena *arena;
+    struct intmap tables;
+};
+
+static int read_subscribed(struct job_txn *t, void *arg, struct err *err)
+{
+    struct subscribed *list = arg;
+    return subscription_store_get_tables(t, list->subscription, list->arena, &list->tables, err);
+}
+
+/* A subscription knows its tables by OID, and silently skips the changes of all others. */
+static int note_subscriptions(struct selection *s, struct err *err)
+{
+    struct subscribed list = {.arena = s->d->arena};
+    const struct cat_object *obj, *table;
+    int rc = 0;
+    intmap_init(&list.tables);
+    for (uint64_t next = 0;
+         !rc && (obj = catalog_view_next(s->d->view, CLASS_SUBSCRIPTION, &next));) {
+        list.subscription = obj->oid;
+        rc = job_store_run(s->d->task, s->d->s->node, read_subscribed, &list, err);
+        for (size_t at = 0; !rc && (table = restore_plan_next(&s->p->objects, &at));)
+            if (intmap_get(&list.tables, table->oid))
+                restore_plan_note(s->p, "left out: the membership of \"%s\" in subscription \"%s\"",
+                                  table->name, obj->name);
+    }
+    intmap_done(&list.tables);
+    return rc;
+}
+
 /* ---- the selection ---- */
 
 /* The other members of a schema are added once the tables are known. */
@@ -508,5 +541,7 @@ int restore_table_plan(struct restore_plan *p, struct err *err)
         if (obj->function)
             note_original_schema(p, obj);
     add_attached(&s);
+    if (p->keeps_names && p->request->is_same_cluster && note_subscriptions(&s, err))
+        return err->code;
     return restore_names_choose(p, err);
 }
