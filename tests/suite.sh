@@ -223,6 +223,7 @@ list_slow() {
 list_upgrade() {
     suite 'upgrade from the previous release'
     alone cluster/upgrade.sh tests/cluster/upgrade.sh "$B" "${PREVIOUS_BUILD:?}"
+    alone cluster/upgrade_replication.sh tests/cluster/upgrade_replication.sh "$B" "$PREVIOUS_BUILD"
 }
 
 # ---- make coverage ----
