@@ -13,6 +13,9 @@ void scan_add_filter(struct op *op, uint32_t column, const struct key_filter *fi
 /* Returns whether `column` is the first key column, and each of its values is in one shard. */
 bool scan_is_clustered_by(const struct op *op, uint32_t column);
 
+struct exec;
+struct plan_scan;
+
 /* Returns whether the scan reads a whole sharded table that has so few rows that it merges them by
  * key. Test suites of applications often rely on that order, which a single tablet also gives. */
 bool scan_merges_small_table(const struct exec *x, const struct plan_scan *plan);
