@@ -19,7 +19,7 @@
 #include "base/err.h"
 
 enum { ICU_LIBRARIES_MAX = 16, ICU_NAME_BYTES = 20 };
-/* The files of a library, each of which needs the one before it. The numbers are sent. */
+/* The files of a library, each of which needs the one before it. */
 enum icu_file { ICU_FILE_DATA, ICU_FILE_COMMON, ICU_FILE_I18N, ICU_FILE_COUNT };
 
 struct icu_library {
