@@ -9,25 +9,40 @@ start_cluster "$1"
 start_postgres 'fsync = off' 'jit = off' "timezone = 'UTC'"
 eventually sql "$(node_url 1)" -c "ALTER SYSTEM SET privileges = enforce"
 
-# compare NAME OPTION... runs a generator in a new database of that name.
-compare() {
-    name=$1
-    shift
+# run_generator OPTION... runs a generator in a new database.
+runs=0
+run_generator() {
+    runs=$((runs + 1))
+    name=generated_$runs
     sql "$SOURCE" -c "CREATE DATABASE $name TEMPLATE template0 LOCALE 'C.UTF-8'" || exit 1
     sql "$(node_url 1)" -c "CREATE DATABASE $name" || exit 1
     urls=$(echo "$URLS" | sed -E "s#/cairn(,|\$)#/$name\\1#g")
     "$BUILD/tests/sql/rand" "$@" --no-reduce --url "$urls" --against "${SOURCE%/*}/$name" \
         >"$DIR/rand.out" 2>&1
-    status=$?
-    round_is "rand $*" "$status"
-    [ "$status" -eq 0 ] || cat "$DIR/rand.out" >>"$DIR/differences"
+}
+
+# Prints the lines in which Cairn's last answer differs from PostgreSQL's.
+differing_lines() {
+    sed '1,/^-- Cairn:$/d; /^-- PostgreSQL:$/,$d' "$DIR/rand.out" >"$DIR/cairn"
+    sed '1,/^-- PostgreSQL:$/d' "$DIR/rand.out" | diff "$DIR/cairn" - | grep '^[<>]'
+}
+
+# A change of leader aborts the transactions that hold locks, which PostgreSQL cannot match.
+compare() {
+    until note_leaders; run_generator "$@"; do
+        differing_lines | grep -q '^<.*40001' && may_retry "rand $*" && continue
+        round_is "rand $*: $(differing_lines | head -n 6 | cut -c 1-80 | tr '\n' ' ')" 1
+        cat "$DIR/rand.out" >>"$DIR/differences"
+        return
+    done
+    round_is "rand $*" 0
 }
 
 for generator in ${GENERATORS:-queries prepared features subqueries sessions templates}; do
     case $generator in
-    queries) compare queries --seeds "${SEEDS:-1..6}" ;;
-    sessions | templates) compare "$generator" "--$generator" --seeds "${SEEDS:-1..2}" --statements 25 ;;
-    *) compare "$generator" "--$generator" --seeds "${SEEDS:-1..6}" ;;
+    queries) compare --seeds "${SEEDS:-1..6}" ;;
+    sessions | templates) compare "--$generator" --seeds "${SEEDS:-1..2}" --statements 25 ;;
+    *) compare "--$generator" --seeds "${SEEDS:-1..6}" ;;
     esac
 done
 # The differences are printed last, because tests/run.sh shows only the end of a failed test.

@@ -11,7 +11,7 @@ static void drop_notice(void *arg, const char *message)
     (void)message;
 }
 
-static PGconn *open_session(const struct side *side, int index)
+static PGconn *open_session(const struct side *side, int index, const char *timeout)
 {
     /* The second dbname replaces the database of the URL unless it is empty. */
     const char *const keys[] = {"dbname", "dbname", NULL};
@@ -22,7 +22,7 @@ static PGconn *open_session(const struct side *side, int index)
         exit(2);
     }
     PQsetNoticeProcessor(conn, drop_notice, NULL);
-    PQclear(PQexec(conn, "SET statement_timeout = 5000"));
+    PQclear(PQexec(conn, timeout));
     if (side->setting)
         PQclear(PQexec(conn, side->setting));
     return conn;
@@ -32,7 +32,7 @@ void rand_connect(struct side *side)
 {
     for (int i = 0; i < side->n_conns; i++) {
         PQfinish(side->conns[i]);
-        side->conns[i] = open_session(side, i);
+        side->conns[i] = open_session(side, i, "SET statement_timeout = 5000");
     }
 }
 
@@ -149,7 +149,10 @@ static void repeat_query(PGconn *conn, const char *sql, PGconn *other, FILE *out
 static void run_schedule(struct side *side, char *lines, FILE *out)
 {
     int nodes[2] = {side->at, (side->at + 1) % side->n_conns};
-    PGconn *sessions[2] = {open_session(side, nodes[0]), open_session(side, nodes[1])};
+    /* A timeout within a schedule counts as a difference, so only a hang may reach it. */
+    static const char timeout[] = "SET statement_timeout = '2min'";
+    PGconn *sessions[2] = {open_session(side, nodes[0], timeout),
+                           open_session(side, nodes[1], timeout)};
     char *rest;
     for (char *line = strtok_r(lines, "\n", &rest); line; line = strtok_r(NULL, "\n", &rest)) {
         int who = line[0] == 'b';
