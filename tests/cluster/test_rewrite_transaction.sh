@@ -64,6 +64,11 @@ ends_with 'bigint|80400|0 succeeded' BEGIN "$double" "$double" 'ALTER TABLE t SE
 fresh 'CREATE TABLE child (id int REFERENCES t); INSERT INTO child VALUES (1)'
 ends_with 'integer|20100|0 succeeded succeeded' BEGIN 'ALTER TABLE t ALTER id TYPE bigint' 'ALTER TABLE child ALTER id TYPE bigint' COMMIT
 
+fresh 'CREATE SEQUENCE down INCREMENT -1'
+ends_with '200 200 -200 -200 integer|20100|0 succeeded succeeded' BEGIN 'ALTER TABLE t ADD k serial' \
+    "SELECT currval('t_k_seq'); SELECT lastval()" COMMIT "ALTER TABLE t ADD d int DEFAULT nextval('down')" \
+    "SELECT currval('down'); SELECT min(d) FROM t"
+
 # ---- what they do before it ----
 fresh
 ends_with '200 bigint|40200|0 succeeded' BEGIN 'SELECT count(*) FROM t' \

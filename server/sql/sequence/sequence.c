@@ -32,6 +32,7 @@ struct seq_memory {
     uint64_t cached_catalog_read;
     uint64_t statement_us; /* of the client's statement that drew last, */
     uint32_t n_draws;      /* and how often it has */
+    uint64_t adopted_us;   /* The last statement that took `last` from a worker. */
     struct sequence_lease *loan;
     hlc_time version; /* of the sequence when it was borrowed */
     uint64_t loan_ns; /* how long the last loan was */
@@ -441,6 +442,24 @@ void sequence_currvals_take(struct session *s, struct buf_reader *in)
     uint32_t last_oid = buf_take_le32(in);
     if (find_memory(s, last_oid))
         ((struct session_sequences *)s->sequences)->last_oid = last_oid;
+}
+
+void sequence_currvals_adopt(struct session *s, const struct session *worker)
+{
+    const struct session_sequences *all = worker->sequences;
+    for (const struct seq_memory *from = all ? all->first : NULL; from; from = from->next) {
+        if (!from->has_last)
+            continue;
+        struct seq_memory *m = need_memory(s, from->oid);
+        bool is_behind = from->increment < 0 ? from->last > m->last : from->last < m->last;
+        if (m->adopted_us == s->statement_us && is_behind)
+            continue;
+        m->adopted_us = s->statement_us;
+        m->has_last = true;
+        m->last = from->last;
+    }
+    if (all && all->last_oid && find_memory(s, all->last_oid))
+        ((struct session_sequences *)s->sequences)->last_oid = all->last_oid;
 }
 
 uint32_t sequence_last_used(const struct session *s)

@@ -37,6 +37,9 @@ uint64_t sequence_call_count(const struct session *s);
 /* Copy the values of currval and lastval between a session and its proxy (session_forward.h). */
 void sequence_currvals_put(const struct session *s, struct buf *out);
 void sequence_currvals_take(struct session *s, struct buf_reader *in);
+/* Sets currval and lastval as if the session had made the worker's calls. Among the workers of one
+ * statement, the value that is furthest along counts. */
+void sequence_currvals_adopt(struct session *s, const struct session *worker);
 uint32_t sequence_last_used(const struct session *s); /* by nextval; 0: none */
 int sequence_lastval(struct session *s, const struct catalog_view *view, int64_t *value,
                      struct err *err) MUST_CHECK;

@@ -11,6 +11,7 @@
 #include "planner/catalog/catalog_type.h"
 #include "server/sql/ddl/rewrite/rewrite.h"
 #include "server/sql/ddl/rewrite/rewrite_uses.h"
+#include "server/sql/sequence/sequence.h"
 #include "storage/tablet/store.h"
 
 /* While writers wait for the switch, a worker waits at most this long for a lock. */
@@ -80,6 +81,8 @@ static int run_step(struct task *task, struct job *worker, void *arg, struct err
         catalog_overlay_rollback(s->txn.overlay, d.seq);
     ddl_done(&d);
     s->statement_us = own_statement_us;
+    if (s != r->job->s)
+        sequence_currvals_adopt(r->job->s, s);
     return rc;
 }
 
