@@ -25,6 +25,7 @@ list_sanitizers() {
         sanitized alone kill_leader CORES=2 ROUNDS=1
         sanitized alone kill_all CORES=2 ROUNDS=1
         sanitized alone scrub CORES=2
+        sanitized alone shared_reads CORES=2 TRANSACTIONS=40
         # The import of files has only one thread.
         [ "$sanitizer" = tsan ] || sanitized shared import_export
     done

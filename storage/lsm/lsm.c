@@ -152,6 +152,7 @@ struct lsm_version *lsm_version_edit(const struct lsm_version *old, struct lsm_f
 void lsm_install(struct lsm *lsm, struct lsm_version *take_version)
 {
     struct lsm_version *old = lsm->version;
+    lsm_unshare(lsm);
     lsm->version = take_version;
     lsm_version_unref(old);
     lsm_publish_backlog(lsm);
@@ -246,6 +247,7 @@ int lsm_open(struct lsm_node *node, struct core *core, struct tablet_id id, stru
 
 static void leave_node(struct lsm *lsm)
 {
+    lsm_unshare(lsm);
     lock_take(&lsm->node->lock);
     list_remove(&lsm->link);
     lock_give(&lsm->node->lock);
@@ -284,6 +286,7 @@ void lsm_alter(struct lsm *lsm, const struct kv_schema *schema)
         (schema->version == now->version && schema->n_columns >= now->n_columns))
         return;
     struct lsm_schema *old = lsm->schema;
+    lsm_unshare(lsm);
     lsm->schema = lsm_schema_create(schema);
     lsm->schema_stored = false;
     lsm_schema_unref(old);
@@ -324,6 +327,7 @@ bool lsm_freeze(struct lsm *lsm)
     if (lsm->mem->count == 0 || lsm->n_frozen == LSM_FROZEN_MAX || lsm->held)
         return false;
     struct lsm_node *node = lsm->node;
+    lsm_unshare(lsm);
     lsm->frozen[lsm->n_frozen++] = lsm->mem;
     atomic_fetch_add(&node->frozen_bytes, memtable_bytes(lsm->mem));
     atomic_fetch_sub(&node->mem_bytes, lsm->mem_charged);

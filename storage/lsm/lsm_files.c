@@ -295,6 +295,7 @@ static void put_tablet(struct manifest_edit *edit, struct lsm *lsm)
 static void drop_memtables(struct lsm *lsm)
 {
     struct lsm_node *node = lsm->node;
+    lsm_unshare(lsm);
     memtable_unref(lsm->mem);
     lsm->mem = memtable_create();
     atomic_fetch_add(&node->mem_bytes, memtable_bytes(lsm->mem) - lsm->mem_charged);

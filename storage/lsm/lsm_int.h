@@ -105,6 +105,7 @@ struct lsm {
     _Atomic bool dropped;
     bool closing;
     bool held; /* no freezing */
+    bool is_shared; /* Other cores may have snapshots from lsm_share. */
     _Atomic bool freeze_deferred; /* The memtable is to be frozen when the hold ends. */
     bool flushing, compacting;
     bool purge_wanted;     /* All runs are to be merged once the frozen memtables are flushed. */
@@ -150,6 +151,7 @@ struct lsm_node {
     struct intmap files;        /* number -> struct lsm_stored */
     uint32_t slots_used;        /* compactions running */
     struct list slot_waiters;   /* struct lsm */
+    struct lsm_share_map *share_maps; /* One for each core. */
     _Atomic uint64_t mem_bytes; /* live memtables */
     _Atomic uint64_t frozen_bytes;
     _Atomic uint64_t flushes, flushed_bytes, compactions, compacted_in, compacted_out, dropped;
@@ -192,6 +194,12 @@ void lsm_install(struct lsm *lsm, struct lsm_version *take_version);
 bool lsm_freeze(struct lsm *lsm);
 void lsm_schedule_flush(struct lsm *lsm);
 void lsm_background_done(struct lsm *lsm);
+
+/* ---- lsm_share.c ---- */
+void lsm_share_maps_create(struct lsm_node *node);
+void lsm_share_maps_destroy(struct lsm_node *node);
+/* Withdraws the tablet's shared snapshots. It must precede every change of their contents. */
+void lsm_unshare(struct lsm *lsm);
 
 /* ---- lsm_estimate.c ---- */
 /* Returns the stored versions and the newest timestamp. *rows includes lsm->excess_rows. */

@@ -56,6 +56,7 @@ int lsm_node_open(struct task *task, const char *dir, const struct lsm_node_conf
     list_init(&node->tablets);
     list_init(&node->slot_waiters);
     intmap_init(&node->files);
+    lsm_share_maps_create(node);
     manifest_on_dropped(node->manifest, forget_file, node);
     *out = node;
     return 0;
@@ -70,6 +71,7 @@ void lsm_node_close(struct task *task, struct lsm_node *node)
     manifest_close(task, node->manifest);
     assert(list_is_empty(&node->tablets) && node->files.count == 0);
     intmap_done(&node->files);
+    lsm_share_maps_destroy(node);
     sst_store_destroy(task, node->store);
     lock_done(&node->lock);
     free(node);

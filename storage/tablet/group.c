@@ -29,6 +29,7 @@ void group_step(struct group *group, struct raft_event *event)
     group->role = group->effects.role;
     group->term = group->effects.term;
     group->leader_node = group->effects.leader_node;
+    group_publish_lease(group, false);
     store_mark(group->sc, group);
 }
 
@@ -195,6 +196,7 @@ bool group_act(struct group *group)
     } while (has_effects(&group->effects));
     raft_trim_cache(group->raft, GROUP_RAFT_CACHE_BYTES);
     arm_timer(group);
+    group_publish_lease(group, true);
     group->acting = false;
     return more;
 }
@@ -319,6 +321,7 @@ static void end_reads(struct group *group)
 void group_close(struct task *task, struct group *group)
 {
     group->stopped = group->closing = true;
+    group_withdraw_lease(group);
     core_timer_stop(group->sc->core, &group->timer);
     end_reads(group);
     group_writes_abandon(group);

@@ -77,11 +77,19 @@ struct group_waiter { /* of a read confirmation */
     struct group_waiter *next;
 };
 
+/* The leader's lease as other cores see it (group_share.h). The term is 0 if there is none. */
+struct group_shared_lease {
+    _Atomic raft_term term;
+    _Atomic uint64_t until_us;
+    _Atomic hlc_time read_limit;
+};
+
 struct group {
     struct store *store;
     struct store_core *sc;
     struct store_route_entry *route;
     uint32_t id;
+    struct group_shared_lease shared_lease;
     struct raft *raft;
     void *machine;
 
@@ -239,6 +247,14 @@ void group_shed(struct task *task, struct group *group, struct node_set holders)
 /* The same for a stale member that needs the room for a snapshot. It stays a voter, and until the
  * node restarts it votes as if it still had its log. Returns whether it was discarded. */
 bool group_discard(struct task *task, struct group *group);
+
+/* ---- group_share.c ---- */
+
+/* Updates the lease that other cores see. Only a call with `may_begin` publishes one where there is
+ * none, because the state machine must be ready for readers by then. */
+void group_publish_lease(struct group *group, bool may_begin);
+/* Ends that lease. It must be called before the effects of the last step are acted on. */
+void group_withdraw_lease(struct group *group);
 
 /* ---- group_space.c ---- */
 

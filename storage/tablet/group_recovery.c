@@ -95,6 +95,7 @@ static void start_epoch(struct task *task, struct group *group)
     raft_index last = group->complete;
     struct err err;
     group->stopped = true;
+    group_withdraw_lease(group);
     group->busy++;
     core_timer_stop(group->sc->core, &group->timer);
     task_mask(task);

@@ -68,6 +68,7 @@ static bool empty_replica(struct task *task, struct group *group, const struct r
     if (kept.quarantine == RAFT_HEALTHY && !store_has_bug(store, STORE_BUG_SHED_EARLY))
         kept.quarantine = RAFT_LOG_LOST;
     group->stopped = true; /* No events are delivered to Raft while the group is stopped. */
+    group_withdraw_lease(group);
     group->busy++;
     core_timer_stop(group->sc->core, &group->timer);
     group_proposals_fail(group, GROUP_UNKNOWN);

@@ -68,6 +68,7 @@ static int open_engines(struct task *task, struct store *store, struct err *err)
     struct lsm_node_config lsm = {.block_cache_bytes = store->config.block_cache_bytes,
                                   .memtable_bytes_max = store->config.memtable_bytes_max,
                                   .compactions_max = store_lsm_compactions_max(store),
+                                  .core_count = store->runtime->core_count,
                                   .open_files_max = store_lsm_open_files_max(store),
                                   .level = &store->level,
                                   .on_fatal = fail_from_below,

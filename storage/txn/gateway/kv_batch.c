@@ -131,16 +131,7 @@ int kv_flush_writes(struct task *task, struct kv_txn *txn, struct err *err)
     for (uint32_t i = 0; i < txn->n_parts; i++)
         if (txn->parts[i].buffered.len)
             requests[n++] = (struct group_request){.txn = txn, .group = txn->parts[i].group};
-    int code = send_requests(task, requests, n, err);
-    if (code || !txn_buffer_bytes(txn))
-        return code;
-    /* The request was served on this node, which has become the leader since the locks were taken.
-     */
-    kv_txn_fail(txn, KV_RETRY_TXN);
-    err_set(err, ERR_SERIALIZATION_FAILURE,
-            "could not serialize access: locks of the transaction were lost");
-    return err_hint(err,
-                    "The leader of a group changed. The transaction might succeed if retried.");
+    return send_requests(task, requests, n, err);
 }
 
 /* ---- locks that allow buffered writes ---- */
@@ -176,7 +167,7 @@ uint16_t kv_lock_flags(const struct kv_txn *txn, const struct kv_read *read, uin
         return 0;
     bool may_buffer =
         mode >= KV_LOCK_NO_KEY_UPDATE && OPTIMIZATION(buffered_writes) &&
-        kv_group_is_remote(txn->kv, group) && !txn->serializable && table->id == table->home &&
+        kv_group_needs_message(txn->kv, group) && !txn->serializable && table->id == table->home &&
         table->id >= PLACE_SYSTEM_STORAGES && !kv_txn_private(txn, table->id) &&
         store_level(txn->kv->store) >= KV_LEVEL_ROUND_TRIPS && statement_writes(txn, table->id);
     if (may_buffer && read && txn->waiting_statement == txn->statements &&

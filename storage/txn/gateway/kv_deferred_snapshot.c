@@ -16,6 +16,12 @@ bool kv_group_is_remote(struct kv *kv, uint32_t group)
     return !g || !g->leading;
 }
 
+bool kv_group_needs_message(struct kv *kv, uint32_t group)
+{
+    return kv_group_is_remote(kv, group) ||
+           (OPTIMIZATION(combined_core_requests) && !txn_group_is_here(txn_local_group(kv, group)));
+}
+
 bool kv_may_defer_snapshot(const struct kv_txn *txn, const struct kv_schema *const *schemas,
                            uint32_t n_schemas, enum kv_snapshot_use use)
 {

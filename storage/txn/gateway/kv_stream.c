@@ -8,6 +8,7 @@
 #include "storage/txn/gateway/kv_follower_int.h"
 #include "storage/txn/gateway/kv_scan.h"
 #include "storage/txn/leader/txn_leader.h"
+#include "storage/txn/route/txn_buffer.h"
 
 static void note_retry(struct kv_stream *s, uint8_t retry)
 {
@@ -20,6 +21,7 @@ static void note_retry(struct kv_stream *s, uint8_t retry)
 struct local_open {
     struct kv_stream *stream;
     struct txn_group *g;
+    struct txn_call writes; /* Its body, if any, has the buffered writes that the scan must see. */
     struct txn_result result;
     struct err err;
     int code;
@@ -30,6 +32,11 @@ static void run_local_open(struct task *task, void *arg)
     struct local_open *o = arg;
     struct kv_stream *s = o->stream;
     const struct kv_span *first = s->spec.spans;
+    if (o->writes.body_len) {
+        o->code = o->g->kv->serve(task, o->g, &o->writes, &o->result, &o->err);
+        if (o->code || o->result.status != TXN_OK)
+            return;
+    }
     if (!s->limit && !first->point && !first->start_len && !first->end)
         txn_wait_for_ingestion(task, o->g, s->spec.schema->id, s->spec.shard, &s->scan->read);
     o->code = txn_scan_open(task, o->g, &s->scan->read, &s->spec, &s->local, &o->result, &o->err);
@@ -37,6 +44,28 @@ static void run_local_open(struct task *task, void *arg)
         o->code = 0;
         o->result.status = TXN_ELSEWHERE;
     }
+}
+
+/* Opens the scan on this core if R22 allows that, and otherwise on the group's. */
+static void open_on_any_core(struct task *task, struct local_open *o)
+{
+    struct kv_stream *s = o->stream;
+    struct kv *kv = s->scan->kv;
+    struct buf body = {0};
+    bool needs_writes = txn_buffer_has_table(kv, &o->writes, s->spec.schema->id);
+    uint64_t last_write = needs_writes ? txn_buffer_attach(kv, &o->writes, &body) : 0;
+    if (txn_group_is_here(o->g)) {
+        run_local_open(task, o);
+    } else if (needs_writes ||
+               txn_scan_open(task, o->g, &s->scan->read, &s->spec, &s->local, &o->result, &o->err) ||
+               o->result.status != TXN_OK) {
+        err_clear(&o->err); /* The group's core meets the error again, and knows the remedy. */
+        core_call_cancelable(task, store_group_core(kv->store, s->group), task->cls, run_local_open,
+                             o);
+    }
+    if (needs_writes && s->local)
+        txn_buffer_acknowledge(kv, &o->writes, last_write);
+    buf_done(&body);
 }
 
 /* Returns whether the scan is a reason for this node to keep the leadership. The fragments of other
@@ -64,13 +93,15 @@ static int open_local(struct task *task, struct kv_stream *s, bool *opened, stru
         return 0;
     if (counts_as_request(s))
         store_count_request(kv->store, s->group);
-    struct local_open o = {.stream = s, .g = g};
-    struct core *core = store_group_core(kv->store, s->group);
+    struct local_open o = {.stream = s,
+                           .g = g,
+                           .writes = {.op = TXN_OP_OPEN,
+                                      .class_ = s->scan->read.class_,
+                                      .group = s->group,
+                                      .txn = s->scan->read.txn,
+                                      .deadline_ns = s->scan->read.deadline_ns}};
     err_clear(&o.err);
-    if (core == task_core(task))
-        run_local_open(task, &o);
-    else
-        core_call_cancelable(task, core, task->cls, run_local_open, &o);
+    open_on_any_core(task, &o);
     buf_done(&o.result.body);
     if (o.code) {
         note_retry(s, o.result.retry);

@@ -54,7 +54,7 @@ bool kv_may_write_many(const struct kv_txn *txn, const struct kv_schema *table)
         return false;
     bool pays = OPTIMIZATION_IS_FORCED(combined_requests);
     for (uint32_t shard = 0; shard < table->n_shards && !pays; shard++)
-        pays = kv_group_is_remote(txn->kv, kv_group_of(txn->kv, table, shard));
+        pays = kv_group_needs_message(txn->kv, kv_group_of(txn->kv, table, shard));
     return pays && !is_stalled(txn->kv, table) &&
            store_level(txn->kv->store) >= KV_LEVEL_ROUND_TRIPS &&
            (OPTIMIZATION(combined_requests) || OPTIMIZATION(buffered_writes) ||
@@ -94,14 +94,14 @@ static bool is_in_one_group(const struct write_list *list)
 
 /* ---- buffering ---- */
 
-/* Returns whether the statement has locked rows of the table for writing at a remote leader. */
+/* Returns whether the statement has locked rows of the table for writing on another core. */
 static bool has_write_lock(struct kv_txn *txn, uint32_t group, const struct kv_schema *table,
                            uint32_t statement_seq)
 {
     const struct kv_part *part = kv_txn_part(txn, group);
     return part->incarnation && part->write_lock.table == table->id &&
            part->write_lock.version == table->version && part->write_lock.seq >= statement_seq &&
-           part->write_lock.unmarked_seq < statement_seq && kv_group_is_remote(txn->kv, group);
+           part->write_lock.unmarked_seq < statement_seq && kv_group_needs_message(txn->kv, group);
 }
 
 /* Counts the rows whose announced write the list makes (kv_announced_rows). */

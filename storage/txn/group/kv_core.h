@@ -104,8 +104,8 @@ struct kv {
     uint64_t started_ns; /* The monotonic time at which this struct was created. */
     uint32_t n_cores;
     struct kv_core **cores;
-    /* Executes a request for a group that this node leads, on the group's core. It points to
-     * txn_serve_covered in the leader module and is set before any request is sent. */
+    /* Executes a request for a group that this node leads. It points to txn_serve_covered in the
+     * leader module and is set before any request is sent. */
     int (*serve)(struct task *task, struct txn_group *g, const struct txn_call *call,
                  struct txn_result *result, struct err *err);
     /* The local replicas, indexed by group ID. Each element is set by the group's core while the

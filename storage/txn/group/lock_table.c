@@ -45,12 +45,33 @@ struct lock_txn *lock_table_txn(const struct lock_table *table, const struct kv_
     return hashmap_get(&table->txns, id, sizeof *id);
 }
 
+static void set_undecided(struct lock_table *table, struct lock_txn *txn, bool is_undecided)
+{
+    if (table->summary && txn->is_undecided != is_undecided)
+        lock_summary_add(&table->summary->undecided_count, is_undecided ? 1 : -1);
+    txn->is_undecided = is_undecided;
+}
+
+static void begin_incarnation(struct lock_table *table, struct lock_txn *txn)
+{
+    txn->incarnation = table->incarnation_next++;
+    if (table->summary)
+        lock_summary_begin_txn(table->summary, txn->incarnation);
+}
+
+static void end_incarnation(struct lock_table *table, struct lock_txn *txn)
+{
+    set_undecided(table, txn, false);
+    if (table->summary)
+        lock_summary_end_txn(table->summary, txn->incarnation);
+}
+
 struct lock_txn *lock_table_txn_add(struct lock_table *table, const struct kv_txn_id *id)
 {
     struct lock_txn *txn = mem_zalloc(1, sizeof *txn);
     assert(id->gateway && !lock_table_txn(table, id));
     txn->id = *id;
-    txn->incarnation = table->incarnation_next++;
+    begin_incarnation(table, txn);
     list_init(&txn->holders);
     list_init(&txn->watchers);
     list_init(&txn->waits);
@@ -145,6 +166,14 @@ static size_t row_bytes(const struct lock_row *row)
     return sizeof *row + row->level * sizeof row->next[0] + row->key_len;
 }
 
+/* The row must be counted in its space during this call. */
+static void summarize_row(struct lock_summary *summary, const struct lock_row *row, int change)
+{
+    lock_summary_add(&summary->keys[row->summary_slot], change);
+    if (row->space->count == 1)
+        lock_summary_count_tablet(summary, row->space->storage, row->space->shard, change);
+}
+
 static struct lock_row *need_row(struct lock_table *table, uint64_t storage, uint16_t shard,
                                  const void *key, uint32_t key_len)
 {
@@ -172,6 +201,10 @@ static struct lock_row *need_row(struct lock_table *table, uint64_t storage, uin
         *link = row;
     }
     space->count++;
+    if (table->summary) {
+        row->summary_slot = lock_summary_key_slot(storage, shard, key, key_len);
+        summarize_row(table->summary, row, 1);
+    }
     table->row_count++;
     table->bytes += row_bytes(row);
     return row;
@@ -189,6 +222,8 @@ static void drop_row_if_idle(struct lock_table *table, struct lock_row *row)
         *link = row->next[i];
     }
     assert(row->space->count && table->row_count && table->bytes >= row_bytes(row));
+    if (table->summary)
+        summarize_row(table->summary, row, -1);
     row->space->count--;
     table->row_count--;
     table->bytes -= row_bytes(row);
@@ -716,16 +751,6 @@ void lock_value_borrow(struct lock_table *table, struct lock_txn *txn, struct lo
     put_value(table, txn, row, 0, op, len ? data : NULL, len);
 }
 
-void lock_txn_copy_values(struct lock_txn *txn)
-{
-    list_each(struct lock_holder, h, &txn->holders, txn_link)
-    {
-        struct lock_value *value = h->row->writer == txn ? h->row->value : NULL;
-        if (value && value->len)
-            value->data = arena_memdup(&txn->arena, value->data, value->len);
-    }
-}
-
 bool lock_value_undo(struct lock_table *table, struct lock_txn *txn, struct lock_row *row,
                      uint32_t seq)
 {
@@ -762,6 +787,7 @@ void lock_txn_publish(struct lock_table *table, struct lock_txn *txn, hlc_time t
     if (!txn->prep_ts || ts < txn->prep_ts)
         txn->prep_ts = ts;
     txn->phase = LOCK_PUBLISHED;
+    set_undecided(table, txn, !txn->one_group);
     txn->epoch = epoch;
 }
 
@@ -783,6 +809,7 @@ void lock_txn_unpublish(struct lock_table *table, struct lock_txn *txn)
     assert(txn->phase == LOCK_PUBLISHED && table->prepared_count);
     table->prepared_count--;
     txn->phase = LOCK_ACTIVE;
+    set_undecided(table, txn, false);
     txn->prep_ts = 0;
     wake_watchers(table, txn);
 }
@@ -819,29 +846,8 @@ void lock_txn_spill(struct lock_table *table, struct lock_txn *txn, uint64_t sto
     assert(!txn->spill);
     txn->spill = storage;
     list_push_back(&table->spilled, &txn->spill_link);
-}
-
-/* A holder that stays, in the transaction's new memory. */
-static void keep_holder(struct lock_txn *txn, const struct lock_holder *old)
-{
-    struct lock_row *row = old->row;
-    struct lock_value *value = row->writer == txn ? row->value : NULL, **at = &row->value;
-    struct lock_holder *holder = arena_new(&txn->arena, struct lock_holder);
-    *holder = *old;
-    for (struct lock_weaker **w = &holder->weaker; *w; w = &(*w)->weaker)
-        *w = arena_memdup(&txn->arena, *w, sizeof **w);
-    list_push_back(&row->holders, &holder->row_link);
-    list_push_back(&txn->holders, &holder->txn_link);
-    txn->lock_count++;
-    txn->bytes += sizeof *holder;
-    for (; value; value = value->older) {
-        struct lock_value *copy = arena_memdup(&txn->arena, value, sizeof *value);
-        if (value->len)
-            copy->data = arena_memdup(&txn->arena, value->data, value->len);
-        *at = copy;
-        at = &copy->older;
-        txn->bytes += sizeof *copy + copy->len;
-    }
+    if (table->summary)
+        lock_summary_add(&table->summary->spilled_count, 1);
 }
 
 void lock_forget(struct lock_table *table, struct lock_holder *holder)
@@ -867,31 +873,6 @@ void lock_forget(struct lock_table *table, struct lock_holder *holder)
 void lock_note_again(struct lock_txn *txn, struct lock_row *row)
 {
     find_holder(row, txn)->again = true;
-}
-
-void lock_txn_shrink(struct lock_table *table, struct lock_txn *txn)
-{
-    struct arena old = txn->arena;
-    struct list holders;
-    struct list_node *node;
-    list_init(&holders);
-    while ((node = list_pop_front(&txn->holders)))
-        list_push_back(&holders, node);
-    arena_init(&txn->arena, NULL);
-    buf_reset(&txn->journal);
-    txn->journal_from = 0;
-    if (txn->n_uses)
-        txn->uses = arena_memdup(&txn->arena, txn->uses, txn->cap_uses * sizeof *txn->uses);
-    table->bytes -= txn->bytes;
-    txn->bytes = 0;
-    txn->lock_count = 0;
-    while ((node = list_pop_front(&holders))) {
-        struct lock_holder *holder = container_of(node, struct lock_holder, txn_link);
-        list_remove(&holder->row_link);
-        keep_holder(txn, holder);
-    }
-    arena_done(&old);
-    table->bytes += txn->bytes;
 }
 
 struct lock_row *lock_restore(struct lock_table *table, struct lock_txn *txn, uint64_t storage,
@@ -936,7 +917,8 @@ void lock_txn_rename(struct lock_table *table, struct lock_txn *txn, const struc
     hashmap_remove(&table->txns, &txn->id, sizeof txn->id);
     txn->id = *id;
     hashmap_put(&table->txns, &txn->id, sizeof txn->id, txn);
-    txn->incarnation = table->incarnation_next++;
+    end_incarnation(table, txn);
+    begin_incarnation(table, txn);
     table->prepared_count -= txn->phase != LOCK_ACTIVE;
     txn->phase = LOCK_ACTIVE;
     txn->prep_ts = txn->outcome_ts = 0;
@@ -950,8 +932,11 @@ void lock_txn_rename(struct lock_table *table, struct lock_txn *txn, const struc
 void lock_txn_end(struct lock_table *table, struct lock_txn *txn, int code)
 {
     lock_waits_fail(table, txn, code);
+    end_incarnation(table, txn);
     if (txn->spill)
         list_remove(&txn->spill_link);
+    if (txn->spill && table->summary)
+        lock_summary_add(&table->summary->spilled_count, -1);
     assert(txn->phase == LOCK_ACTIVE || table->prepared_count);
     if (txn->phase != LOCK_ACTIVE)
         table->prepared_count--;

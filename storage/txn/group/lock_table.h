@@ -45,6 +45,7 @@
 #include "base/list.h"
 #include "base/prng.h"
 #include "storage/txn/entry/txn_command.h"
+#include "storage/txn/group/lock_summary.h"
 #include "storage/txn/group/replaced_rows.h"
 
 enum { LOCK_LEVELS = 12 };
@@ -72,6 +73,7 @@ struct lock_row {
     struct lock_value *value; /* newest; NULL when the writer rolled all back */
     uint32_t key_len;
     uint8_t level;
+    uint16_t summary_slot;
     const uint8_t *key;
     struct lock_row *next[];
 };
@@ -126,6 +128,7 @@ struct lock_txn {
     bool has_change_set; /* Whether its commit files a change set in this group. */
     uint32_t lost_group; /* The group without a quorum at which recovery last failed, or 0. */
     bool one_group; /* published by a one-group commit: its outcome has that very timestamp */
+    bool is_undecided; /* It is counted in the summary's undecided_count. */
     uint32_t epoch; /* staging epoch once published */
     uint32_t seq;   /* of the request served last: locks taken meanwhile are its */
     uint32_t anchor_group;
@@ -209,6 +212,7 @@ struct lock_table {
     uint32_t prepared_count; /* published or prepared transactions */
     struct list spilled;     /* of struct lock_txn: those with a side tablet */
     uint64_t moves;          /* raised whenever rows leave for a side tablet */
+    struct lock_summary *summary; /* It is NULL if no other core reads the group. */
     void (*waiter_woken)(struct lock_waiter *waiter);
     void (*watch_woken)(struct lock_watch *watch);
 };

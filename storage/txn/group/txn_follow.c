@@ -37,13 +37,28 @@ static void end_txn(struct txn_group *g, const struct kv_txn_id *id, hlc_time ou
     txn_group_end(g, txn, ERR_SERIALIZATION_FAILURE);
 }
 
+struct applied_command {
+    struct txn_group *g;
+    struct txn_answer answer;
+};
+
+/* Other cores must see the new values before a transaction leaves the lock table (R22). */
+static void note_commit(struct txn_group *g, hlc_time commit_ts, hlc_time young)
+{
+    if (commit_ts > g->newest_ts)
+        g->newest_ts = commit_ts;
+    if (young > g->young)
+        g->young = young;
+}
+
 static void follow_finish(void *arg, const struct txn_finish *finish, bool taken)
 {
-    struct txn_group *g = arg;
+    const struct applied_command *applied = arg;
+    struct txn_group *g = applied->g;
     hlc_time ts = finish->outcome == TXN_COMMITTED ? finish->ts : 0;
     if (ts)
         hlc_merge_trusted(g->kv->hlc, ts);
-    g->newest_ts = ts > g->newest_ts ? ts : g->newest_ts;
+    note_commit(g, ts, applied->answer.young);
     if (g->leading && finish->what == TXN_RESOLVE && taken)
         txn_group_keep_outcome(g, &finish->txn, ts);
     if (g->leading && finish->what == TXN_RESOLVE && (taken || finish->outcome == TXN_ABORTED))
@@ -117,7 +132,8 @@ void txn_group_apply(struct txn_group *g, struct group_apply *apply,
                      const struct group_command *command, struct buf *answer_out)
 {
     struct txn_command c;
-    struct txn_answer answer;
+    struct applied_command applied = {.g = g};
+    struct txn_answer *answer = &applied.answer;
     if (!txn_command_decode(command->bytes, command->size_bytes, &c)) {
         group_apply_refuse(apply, "a command");
         return;
@@ -130,16 +146,14 @@ void txn_group_apply(struct txn_group *g, struct group_apply *apply,
     if (c.kind == TXN_COMMIT || c.kind == TXN_PREPARE)
         hlc_merge_trusted(g->kv->hlc, c.ts);
     uint64_t item_count = txn_apply(apply, g->kv->faults, &c, command->bytes, command->size_bytes,
-                                    &answer, follow_finish, g);
+                                    answer, follow_finish, &applied);
     kv_sizes_note_write(g, c.kind == TXN_SETTLE && c.flags & TXN_LAST ? UINT64_MAX : item_count);
-    if (answer.ts)
-        hlc_merge_trusted(g->kv->hlc, answer.ts);
-    g->young = answer.young > g->young ? answer.young : g->young;
-    if (answer.verdict == TXN_COMMITTED && answer.ts > g->newest_ts)
-        g->newest_ts = answer.ts;
-    txn_answer_put(answer_out, &answer);
+    if (answer->ts)
+        hlc_merge_trusted(g->kv->hlc, answer->ts);
+    note_commit(g, answer->verdict == TXN_COMMITTED ? answer->ts : 0, answer->young);
+    txn_answer_put(answer_out, answer);
     if (g->leading)
-        follow_apply(g, &c, &answer);
+        follow_apply(g, &c, answer);
 }
 
 static void load_spilled(struct txn_group *g, struct lock_txn *txn, const struct txn_held *held)

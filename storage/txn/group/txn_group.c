@@ -3,6 +3,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "base/config/optimization.h"
 #include "base/hash.h"
 #include "base/mem.h"
 #include "storage/txn/group/lazy_resolve.h"
@@ -25,7 +26,10 @@ struct txn_group *txn_group_create(struct kv *kv, struct group *group)
     struct txn_group *g = mem_zalloc(1, sizeof *g);
     g->kv = kv;
     g->group = group;
+    g->core = core_running();
     lock_table_init(&g->locks);
+    if (kv->n_cores > 1 && OPTIMIZATION(shared_reads))
+        g->locks.summary = mem_zalloc(1, sizeof *g->locks.summary);
     replaced_log_init(&g->replaced);
     counter_table_init(&g->counters);
     wait_queue_init(&g->counter_writer.changed);
@@ -57,6 +61,7 @@ static void drop_reads(struct txn_group *g)
 void txn_group_destroy(struct txn_group *g)
 {
     lock_table_done(&g->locks);
+    free(g->locks.summary);
     drop_reads(g);
     intmap_done(&g->leased_tables);
     closed_done(&g->closed);
@@ -101,6 +106,11 @@ void txn_group_stopped(struct txn_group *g)
     wait_queue_wake_all(&g->serial_news);
     wait_queue_wake_all(&g->counter_writer.changed);
     drop_reads(g);
+}
+
+bool txn_group_is_here(const struct txn_group *g)
+{
+    return g->kv->n_cores == 1 || g->core == core_running();
 }
 
 bool txn_group_is_leading(const struct txn_group *g, raft_term term)

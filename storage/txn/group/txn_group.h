@@ -16,7 +16,8 @@
  *  4. After every wait a fiber looks again whether it is still the same leadership
  * (txn_group_is_leading).
  *
- * Belongs to the group's core. Timestamps come from the node's HLC, which is at least every
+ * Belongs to the group's core, but other cores read its atomic members and the lock summary.
+ * Timestamps come from the node's HLC, which is at least every
  * timestamp read, prepared or applied here.
  */
 #ifndef CAIRN_STORAGE_TXN_TXN_GROUP_H
@@ -46,6 +47,7 @@ struct txn_outcome {
 struct txn_group {
     struct kv *kv;
     struct group *group;
+    const struct core *core;
     _Atomic bool leading; /* written by the group's core; others take it for a hint */
     raft_term term;       /* of the leadership: the lock epoch */
     bool lull;            /* the lead is about to move: nobody begins to lock here */
@@ -62,11 +64,11 @@ struct txn_group {
     hlc_time read_floor;
     /* The newest commit at the start of the leadership if it was more than max_clock_offset ahead
      * of the wall clock, and otherwise 0 (R12). */
-    hlc_time future_ts;
-    hlc_time start_clock; /* At or above every commit from before this leadership. */
+    _Atomic hlc_time future_ts;
+    _Atomic hlc_time start_clock; /* At or above every commit from before this leadership. */
     struct clock_service clock_service;
-    hlc_time young;               /* no storage appeared later, as far as a snapshot could tell */
-    hlc_time newest_ts;           /* of what was committed here since the node started */
+    _Atomic hlc_time young;       /* no storage appeared later, as far as a snapshot could tell */
+    _Atomic hlc_time newest_ts;   /* of what was committed here since the node started */
     struct txn_outcome *outcomes; /* by hash, the later one stays; NULL until there is one */
     raft_index applied;           /* index of the last entry, since the node started */
     raft_index gc_applied;        /* applied index when the GC threshold was last moved */
@@ -96,6 +98,8 @@ void txn_group_apply(struct txn_group *g, struct group_apply *apply,
 void txn_group_started(struct txn_group *g, raft_term term);
 void txn_group_stopped(struct txn_group *g);
 
+/* Returns whether the caller runs on the core that owns the group. */
+bool txn_group_is_here(const struct txn_group *g);
 bool txn_group_is_leading(const struct txn_group *g, raft_term term);
 /* The read is above every write to come at or below ts. */
 void txn_group_note_read(struct txn_group *g, uint64_t storage, uint16_t shard,

@@ -1,5 +1,6 @@
 /* txn_leader.h: the internal interface between the files that serve transaction requests at a Raft
- * group's leader. All functions must be called on the group's core.
+ * group's leader. All functions but txn_serve and txn_serve_covered must be called on the group's
+ * core.
  *
  * txn_serve receives a request, and txn_eval dispatches it to the txn_eval_* function for its
  * operation. Shared helpers are in txn_admit.c (checks of leadership, the clock and the caller's
@@ -10,7 +11,8 @@
 
 #include "storage/txn/group/txn_group.h"
 
-/* Serves one request. A duplicate gets the saved response of the original. */
+/* Serves one request. A duplicate gets the saved response of the original. On another core than the
+ * group's, it serves only what R22 allows, and otherwise sets the status TXN_BUSY. */
 int txn_serve(struct task *task, struct txn_group *g, const struct txn_call *call,
               struct txn_result *result, struct err *err) MUST_CHECK;
 /* Calls txn_serve, and then waits until later snapshots cover the commits that the response reveals

@@ -13,17 +13,11 @@
 #include "storage/txn/leader/txn_follower_check.h"
 #include "storage/txn/leader/txn_scan_int.h"
 #include "storage/txn/leader/txn_serial.h"
+#include "storage/txn/leader/txn_shared_read.h"
 #include "storage/txn/leader/txn_spill_direct.h"
 #include "storage/txn/route/kv_clock.h"
 
 /* ---- opening -------------------------------------------------------------------------------- */
-
-static bool is_row_in_span(const struct lock_row *row, const struct kv_span *span)
-{
-    if (span->point)
-        return row->key_len == span->start_len && !memcmp(row->key, span->start, span->start_len);
-    return !span->end || key_compare(row->key, row->key_len, span->end, span->end_len) < 0;
-}
 
 /* The first writer whose open outcome the reading has to know, NULL when none. */
 static struct lock_txn *find_open_writer(struct txn_group *g, const struct txn_scan_spec *spec,
@@ -228,113 +222,6 @@ static int wait_out_writers(struct task *task, struct txn_group *g, const struct
     return 0;
 }
 
-static void add_own(struct txn_scan *scan, const struct lock_row *row,
-                    const struct lock_value *value, uint32_t span)
-{
-    if (scan->n_own == scan->cap_own) {
-        uint32_t cap = scan->cap_own ? 2 * scan->cap_own : 16;
-        struct own_row *more = arena_array(&scan->arena, struct own_row, cap);
-        if (scan->n_own)
-            memcpy(more, scan->own, sizeof *more * scan->n_own);
-        scan->own = more;
-        scan->cap_own = cap;
-    }
-    assert(value->op == LOCK_OP_PUT || value->op == LOCK_OP_DELETE);
-    scan->own[scan->n_own++] = (struct own_row){
-        .key = arena_memdup(&scan->arena, row->key, row->key_len ? row->key_len : 1),
-        .key_len = row->key_len,
-        .data = value->len ? arena_memdup(&scan->arena, value->data, value->len) : NULL,
-        .len = value->len,
-        .span = span,
-        .deleted = value->op == LOCK_OP_DELETE,
-    };
-}
-
-/* Returns whether the scan will return this row of its own transaction. */
-static bool is_own_row_returned(struct txn_scan *scan, const struct own_row *own)
-{
-    const struct txn_scan_spec *spec = &scan->spec;
-    if (own->deleted || !spec->n_tests)
-        return !own->deleted;
-    if (!scan->values)
-        scan->values = arena_array(&scan->arena, struct datum, spec->schema->n_columns);
-    arena_reset(&scan->row_arena);
-    return kv_schema_row_decode(spec->schema, own->key, own->key_len, own->data, own->len,
-                                scan->values, &scan->row_arena) &&
-           kv_schema_tests_pass(spec->schema, spec->tests, spec->n_tests, scan->values);
-}
-
-/* Returns the row of the lock table that follows `row` (NULL: the first) in the scan's one span and
- * in its direction, or NULL at the end. */
-static struct lock_row *step_in_span(struct txn_group *g, const struct txn_scan_spec *spec,
-                                     const struct lock_row *row)
-{
-    const struct kv_span *span = spec->spans;
-    if (!spec->reverse) {
-        struct lock_row *next = row ? lock_row_next(row)
-                                    : lock_table_seek(&g->locks, spec->schema->id, spec->shard,
-                                                      span->start, span->start_len);
-        return next && is_row_in_span(next, span) ? next : NULL;
-    }
-    struct lock_row *next =
-        lock_table_seek_before(&g->locks, spec->schema->id, spec->shard, row ? row->key : span->end,
-                               row ? row->key_len : span->end_len);
-    return next && key_compare(next->key, next->key_len, span->start, span->start_len) >= 0 ? next
-                                                                                            : NULL;
-}
-
-/* Copies own rows in the order of the scan until they alone are as many as the scan wants. */
-static void collect_first_own(struct txn_scan *scan, struct txn_group *g,
-                              const struct kv_read *read, const struct lock_txn *txn)
-{
-    uint32_t n_returned = 0;
-    for (struct lock_row *row = NULL; (row = step_in_span(g, &scan->spec, row));) {
-        scan->is_partial = n_returned == scan->spec.rows_wanted;
-        if (scan->is_partial)
-            return;
-        const struct lock_value *value =
-            row->writer == txn ? lock_value_seen(row, read->read_seq, read->voided, read->n_void)
-                               : NULL;
-        if (!value)
-            continue;
-        add_own(scan, row, value, 0);
-        n_returned += is_own_row_returned(scan, &scan->own[scan->n_own - 1]);
-    }
-}
-
-static void collect_own(struct txn_scan *scan, struct txn_group *g, const struct kv_read *read)
-{
-    struct lock_txn *txn = lock_table_txn(&g->locks, &read->txn);
-    const struct txn_scan_spec *spec = &scan->spec;
-    if (!txn)
-        return;
-    if (spec->rows_wanted && spec->n_spans == 1 && !scan->all_points &&
-        OPTIMIZATION(copy_first_own_rows)) {
-        collect_first_own(scan, g, read, txn);
-        return;
-    }
-    for (uint32_t i = 0; i < spec->n_spans; i++) {
-        const struct kv_span *span = &spec->spans[i];
-        struct lock_row *row =
-            lock_table_seek(&g->locks, spec->schema->id, spec->shard, span->start, span->start_len);
-        for (; row && is_row_in_span(row, span); row = lock_row_next(row)) {
-            if (row->writer != txn)
-                continue;
-            const struct lock_value *value =
-                lock_value_seen(row, read->read_seq, read->voided, read->n_void);
-            if (value)
-                add_own(scan, row, value, i);
-        }
-    }
-    if (!spec->reverse || scan->all_points)
-        return;
-    for (uint32_t i = 0, j = scan->n_own; i + 1 < j; i++) {
-        struct own_row swap = scan->own[i];
-        scan->own[i] = scan->own[--j];
-        scan->own[j] = swap;
-    }
-}
-
 static void init_columns(struct txn_scan *scan)
 {
     const struct txn_scan_spec *spec = &scan->spec;
@@ -480,7 +367,7 @@ static void pin_rows(struct txn_scan *scan, struct txn_group *g, const struct kv
                      struct lsm *lsm)
 {
     if (read->has_writes)
-        collect_own(scan, g, read);
+        txn_scan_copy_own(scan, g, read);
     if (!list_is_empty(&g->locks.spilled))
         pin_sides(scan, g, read);
     if (scan->n_own || scan->n_sides)
@@ -570,18 +457,28 @@ static hlc_time include_hidden(const struct txn_group *g, const struct kv_read *
     return untracked > limit ? untracked : limit;
 }
 
-int txn_scan_open(struct task *task, struct txn_group *g, const struct kv_read *read,
-                  const struct txn_scan_spec *spec, struct txn_scan **out,
-                  struct txn_result *result, struct err *err)
+/* Opens a scan of committed rows alone. */
+static int open_snapshot(struct task *task, const struct kv_read *read,
+                         const struct txn_scan_spec *spec, struct lsm_snapshot *take_snapshot,
+                         hlc_time limit, struct txn_scan **out, struct err *err)
+{
+    struct txn_scan *scan = create_scan(spec);
+    scan->snapshot = take_snapshot;
+    int code = open_lsm(task, scan, read, limit, err);
+    if (code)
+        txn_scan_close(scan);
+    else
+        *out = scan;
+    return code;
+}
+
+static int open_on_own_core(struct task *task, struct txn_group *g, const struct kv_read *read,
+                            const struct txn_scan_spec *spec, hlc_time limit, struct txn_scan **out,
+                            struct txn_result *result, struct err *err)
 {
     struct lsm *lsm = NULL;
     const struct kv_hold *hold = kv_read_hold(read, group_id(g->group));
-    bool certain = kv_read_is_opened(read, group_id(g->group));
-    hlc_time limit =
-        certain || read->uncertain_limit < read->read_ts ? read->read_ts : read->uncertain_limit;
     raft_term term = g->term;
-    result->status = TXN_OK;
-    result->retry = KV_RETRY_NONE;
     if (read->has_writes && !(g->kv->faults & TXN_FAULT_TRAIL_UNREAD))
         (void)txn_claim_await(task, g, &read->txn, read->read_seq);
     int code = txn_check_read(task, g, read, spec->schema->id, result, err);
@@ -626,13 +523,29 @@ int txn_scan_open(struct task *task, struct txn_group *g, const struct kv_read *
         return 0;
     }
     code = open_lsm(task, scan, read, limit, err);
-    if (code) {
+    if (code)
         txn_scan_close(scan);
-        return code;
-    }
-    kv_clock_cover_read(task, g, read->read_ts);
-    *out = scan;
-    return 0;
+    else
+        *out = scan;
+    return code;
+}
+
+int txn_scan_open(struct task *task, struct txn_group *g, const struct kv_read *read,
+                  const struct txn_scan_spec *spec, struct txn_scan **out,
+                  struct txn_result *result, struct err *err)
+{
+    bool certain = kv_read_is_opened(read, group_id(g->group)), is_here = txn_group_is_here(g);
+    hlc_time limit =
+        certain || read->uncertain_limit < read->read_ts ? read->read_ts : read->uncertain_limit;
+    struct lsm_snapshot *shared = is_here ? NULL : txn_shared_pin(task, g, read, spec);
+    result->status = is_here || shared ? TXN_OK : TXN_BUSY;
+    result->retry = KV_RETRY_NONE;
+    int code = is_here  ? open_on_own_core(task, g, read, spec, limit, out, result, err)
+               : shared ? open_snapshot(task, read, spec, shared, limit, out, err)
+                        : 0;
+    if (!code && result->status == TXN_OK)
+        kv_clock_cover_read(task, g, read->read_ts);
+    return code;
 }
 
 int txn_scan_open_closed(struct task *task, struct txn_group *g, const struct kv_read *read,
@@ -641,14 +554,8 @@ int txn_scan_open_closed(struct task *task, struct txn_group *g, const struct kv
     hlc_time limit;
     if (!txn_follower_can_read(g, read, spec->schema, spec->shard, &limit))
         return 0;
-    struct txn_scan *scan = create_scan(spec);
-    scan->snapshot = lsm_snapshot_take(group_tablet(g->group, spec->schema->id, spec->shard));
-    int code = open_lsm(task, scan, read, limit, err);
-    if (code)
-        txn_scan_close(scan);
-    else
-        *out = scan;
-    return code;
+    struct lsm *lsm = group_tablet(g->group, spec->schema->id, spec->shard);
+    return open_snapshot(task, read, spec, lsm_snapshot_take(lsm), limit, out, err);
 }
 
 bool txn_scan_may_split(const struct txn_scan *scan)

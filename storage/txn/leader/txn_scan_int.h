@@ -1,9 +1,10 @@
-/* txn_scan_int.h: what txn_scan.c and txn_scan_overlay.c share. */
+/* txn_scan_int.h: what the files that open and read a scan share. */
 #ifndef CAIRN_STORAGE_TXN_LEADER_TXN_SCAN_INT_H
 #define CAIRN_STORAGE_TXN_LEADER_TXN_SCAN_INT_H
 
 #include "base/encoding/row.h"
 #include "storage/txn/entry/txn_spill.h"
+#include "storage/txn/group/lock_table.h"
 #include "storage/txn/leader/txn_inherit.h"
 #include "storage/txn/leader/txn_scan.h"
 
@@ -75,6 +76,18 @@ static inline void txn_scan_pass_own(struct txn_scan *scan, int from)
     else
         txn_spill_scan_next(scan->sides[from].scan);
 }
+
+/* The row must not come before the span. */
+static inline bool is_row_in_span(const struct lock_row *row, const struct kv_span *span)
+{
+    if (span->point)
+        return row->key_len == span->start_len && !memcmp(row->key, span->start, span->start_len);
+    return !span->end || key_compare(row->key, row->key_len, span->end, span->end_len) < 0;
+}
+
+/* ---- txn_scan_own.c ---- */
+/* Fills scan->own with the rows that the read sees of its own transaction. */
+void txn_scan_copy_own(struct txn_scan *scan, struct txn_group *g, const struct kv_read *read);
 
 /* ---- txn_scan_overlay.c ---- */
 bool txn_scan_may_overlay(const struct txn_scan *scan);

@@ -6,6 +6,7 @@
 #include "storage/txn/leader/txn_first_scan.h"
 #include "storage/txn/leader/txn_leader.h"
 #include "storage/txn/leader/txn_scan.h"
+#include "storage/txn/leader/txn_shared_read.h"
 #include "storage/txn/route/kv_clock.h"
 #include "storage/txn/route/txn_route.h"
 
@@ -96,12 +97,37 @@ static int serve_with_writes(struct task *task, struct txn_group *g, const struc
     return redirect_if_unreadable(task, g, result, code);
 }
 
+/* Serves a request that only reads on a core other than the group's (R22). The status TXN_BUSY
+ * means that nothing was done, and that the group's core must serve it. */
+static int serve_on_other_core(struct task *task, struct txn_group *g, const struct txn_call *call,
+                               struct txn_result *result, struct err *err)
+{
+    int code = 0;
+    result->status = TXN_BUSY;
+    if (!g->locks.summary || call->flags || call->request)
+        return 0;
+    if (call->op == TXN_OP_OPEN)
+        txn_shared_open(g, call, result);
+    else if (call->op == TXN_OP_SCAN)
+        code = txn_scan_serve(task, g, call, result, err);
+    else if (call->op == TXN_OP_FIRST_SCAN)
+        code = txn_first_scan_serve(task, g, call, result, err);
+    if (!lsm_is_unreadable(code))
+        return code;
+    if (err)
+        err_clear(err);
+    result->status = TXN_BUSY; /* That core can pass the leadership to a healthy replica. */
+    return 0;
+}
+
 int txn_serve(struct task *task, struct txn_group *g, const struct txn_call *call,
               struct txn_result *result, struct err *err)
 {
     int code = 0;
     buf_reset(&result->body);
     result->status = TXN_OK;
+    if (!txn_group_is_here(g))
+        return serve_on_other_core(task, g, call, result, err);
     if (call->flags & TXN_CALL_WITH_WRITES)
         return serve_with_writes(task, g, call, result, err);
     if (call->op == TXN_OP_SCAN)

@@ -89,6 +89,19 @@ bool txn_buffer_precedes(struct kv *kv, const struct txn_call *call)
     return !ignores_own_writes(call->op) && find_buffering_part(kv, call);
 }
 
+bool txn_buffer_has_table(struct kv *kv, const struct txn_call *call, storage_id storage)
+{
+    const struct kv_part *part = find_buffering_part(kv, call);
+    struct buf_reader in =
+        buf_reader_of(part ? part->buffered.data : NULL, part ? part->buffered.len : 0);
+    for (struct txn_operation write; txn_operation_take(&in, &write);) {
+        struct buf_reader body = buf_reader_of(write.body, write.body_len);
+        if (buf_take_varint(&body) == storage)
+            return true;
+    }
+    return false;
+}
+
 uint64_t txn_buffer_attach(struct kv *kv, struct txn_call *call, struct buf *body)
 {
     const struct kv_txn *txn = txn_find_on_core(kv, &call->txn);

@@ -7,8 +7,8 @@
  * that carry the same writes may be repeated, abandoned or sent concurrently.
  *
  * Invariants:
- * 1. A group has buffered writes only if the transaction holds locks at a leader on another node.
- *    Any other leader, including a later one on this node, reports these locks as lost.
+ * 1. A group has buffered writes only if the transaction holds locks at a leader on another node or
+ *    core. Any other leader reports these locks as lost.
  * 2. A write leaves the buffer only if that leader has applied it, or if it is rolled back.
  */
 #ifndef CAIRN_STORAGE_TXN_TXN_BUFFER_H
@@ -28,6 +28,8 @@ void txn_buffer_roll_back(struct kv_txn *txn, uint32_t savepoint);
 
 /* Returns whether the request must carry buffered writes. */
 bool txn_buffer_precedes(struct kv *kv, const struct txn_call *call);
+/* Returns whether the request's transaction has buffered a write to this table or index. */
+bool txn_buffer_has_table(struct kv *kv, const struct txn_call *call, storage_id storage);
 /* Adds the buffered writes to `call`, for which txn_buffer_precedes must be true. The new body is
  * stored in `body`. Returns the number of the last write. */
 uint64_t txn_buffer_attach(struct kv *kv, struct txn_call *call, struct buf *body);

@@ -31,8 +31,9 @@ int txn_ask_local(struct task *task, struct kv *kv, struct txn_group *g,
 {
     struct core *core = store_group_core(kv->store, call->group);
     assert(group_id(g->group) == call->group);
-    if (core == task_core(task))
-        return kv->serve(task, g, call, result, err);
+    int code = kv->serve(task, g, call, result, err);
+    if (code || result->status != TXN_BUSY || core == task_core(task))
+        return code;
     struct core_eval e = {.g = g, .call = call, .result = result};
     err_clear(&e.err);
     core_call_cancelable(task, core, task->cls, run_core_eval, &e);
@@ -133,9 +134,24 @@ static bool is_ready(struct task *task, struct kv *kv, node_id to, const struct 
     return result->status == TXN_OK;
 }
 
-/* Makes one attempt at another node, with the transaction's buffered writes in front of the body.
- */
-static int send_with_writes(struct task *task, struct kv *kv, node_id to,
+/* Makes one attempt at the local replica `g`, or at node `to` if `g` is NULL. */
+static int send_plain(struct task *task, struct kv *kv, struct txn_group *g, node_id to,
+                      const struct txn_call *call, uint64_t left_ns, struct txn_result *result,
+                      bool *maybe, struct err *err)
+{
+    if (g) {
+        struct txn_call direct = *call;
+        direct.request = 0; /* an answer cannot get lost on the way */
+        return txn_ask_local(task, kv, g, &direct, result, err);
+    }
+    int code = send_once(task, kv, to, call, left_ns, result, maybe, err);
+    if (!code && result->status == TXN_OK && call->request && OPTIMIZATION(request_repeated))
+        code = send_once(task, kv, to, call, left_ns, result, maybe, err);
+    return code;
+}
+
+/* Makes one attempt with the transaction's buffered writes in front of the body. */
+static int send_with_writes(struct task *task, struct kv *kv, struct txn_group *g, node_id to,
                             const struct txn_call *call, uint64_t left_ns,
                             struct txn_result *result, bool *maybe, struct err *err)
 {
@@ -148,14 +164,12 @@ static int send_with_writes(struct task *task, struct kv *kv, node_id to,
         carrier.request = carrier.body_len = 0;
     }
     uint64_t last = txn_buffer_attach(kv, &carrier, &body);
-    int code = send_once(task, kv, to, &carrier, left_ns, result, maybe, err);
-    if (!code && result->status == TXN_OK && carrier.request && OPTIMIZATION(request_repeated))
-        code = send_once(task, kv, to, &carrier, left_ns, result, maybe, err);
+    int code = send_plain(task, kv, g, to, &carrier, left_ns, result, maybe, err);
     buf_done(&body);
     if (code || result->status != TXN_OK)
         return code;
     txn_buffer_acknowledge(kv, &carrier, last);
-    return is_long ? send_once(task, kv, to, call, left_ns, result, maybe, err) : 0;
+    return is_long ? send_plain(task, kv, g, to, call, left_ns, result, maybe, err) : 0;
 }
 
 static int send_to(struct task *task, struct kv *kv, node_id to, const struct txn_call *call,
@@ -163,24 +177,17 @@ static int send_to(struct task *task, struct kv *kv, node_id to, const struct tx
 {
     struct txn_group *g = to == kv->self || !to ? txn_local_group(kv, call->group) : NULL;
     *maybe = false;
-    if (g) {
-        struct txn_call direct = *call;
-        direct.request = 0; /* an answer cannot get lost on the way */
-        return txn_ask_local(task, kv, g, &direct, result, err);
-    }
-    if (to && to != kv->self && call->body_len > BUF_LONG && !is_ready(task, kv, to, call, result))
+    if (!g && (!to || to == kv->self)) {
+        result->status = TXN_ELSEWHERE;
+        result->hint = 0;
         return 0;
-    if (to && to != kv->self && txn_buffer_precedes(kv, call))
-        return send_with_writes(task, kv, to, call, left_ns, result, maybe, err);
-    if (to && to != kv->self) {
-        int code = send_once(task, kv, to, call, left_ns, result, maybe, err);
-        if (!code && result->status == TXN_OK && call->request && OPTIMIZATION(request_repeated))
-            code = send_once(task, kv, to, call, left_ns, result, maybe, err);
-        return code;
     }
-    result->status = TXN_ELSEWHERE;
-    result->hint = 0;
-    return 0;
+    if (!g && call->body_len > BUF_LONG && !is_ready(task, kv, to, call, result))
+        return 0;
+    /* Without buffered writes, a local snapshot request may need no message (R22). */
+    if (!(g && call->op == TXN_OP_OPEN) && txn_buffer_precedes(kv, call))
+        return send_with_writes(task, kv, g, to, call, left_ns, result, maybe, err);
+    return send_plain(task, kv, g, to, call, left_ns, result, maybe, err);
 }
 
 /* May wait for another transaction at the leader, for as long as it takes. */

@@ -32,7 +32,7 @@ int txn_send_command(struct task *task, struct kv *kv, uint32_t group, const str
  * and a remote one gets a one-way message. */
 void txn_post(struct task *task, struct kv *kv, const struct kv_txn *txn,
               const struct kv_part *part, uint8_t op, const void *body, size_t body_len);
-/* Executes the request at this node's replica `g`, on the core that owns the group. */
+/* Executes the request at this node's replica `g`, on the core that owns the group if necessary. */
 int txn_ask_local(struct task *task, struct kv *kv, struct txn_group *g,
                   const struct txn_call *call, struct txn_result *result,
                   struct err *err) MUST_CHECK;

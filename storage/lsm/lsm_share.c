@@ -1,0 +1,118 @@
+/* lsm_share.c: keeps the map of shared snapshots for each core. */
+#include "storage/lsm/lsm_share.h"
+
+#include <assert.h>
+#include <stdlib.h>
+
+#include "base/config/optimization.h"
+#include "base/mem.h"
+#include "storage/lsm/lsm_int.h"
+
+enum { CACHE_LINE_BYTES = 64 };
+
+struct shared_snapshot {
+    struct lsm *lsm; /* It outlives this entry, because it withdraws the entry when it closes. */
+    struct lsm_snapshot *snapshot;
+};
+
+struct lsm_share_map {
+    struct lock lock;
+    struct intmap entries; /* Maps a tablet's key to its struct shared_snapshot. */
+    uint8_t padding[CACHE_LINE_BYTES];
+};
+
+static uint64_t key_of(struct tablet_id id)
+{
+    return id.storage << 16 | id.shard;
+}
+
+static void free_entry(struct shared_snapshot *entry)
+{
+    if (entry)
+        lsm_snapshot_release(entry->snapshot);
+    free(entry);
+}
+
+void lsm_share_maps_create(struct lsm_node *node)
+{
+    node->share_maps = mem_zalloc(node->config.core_count + 1, sizeof *node->share_maps);
+    for (uint32_t i = 0; i < node->config.core_count; i++) {
+        lock_init(&node->share_maps[i].lock);
+        intmap_init(&node->share_maps[i].entries);
+    }
+}
+
+void lsm_share_maps_destroy(struct lsm_node *node)
+{
+    for (uint32_t i = 0; i < node->config.core_count; i++) {
+        assert(!node->share_maps[i].entries.count);
+        intmap_done(&node->share_maps[i].entries);
+        lock_done(&node->share_maps[i].lock);
+    }
+    free(node->share_maps);
+}
+
+void lsm_share(struct lsm *lsm, uint32_t core_index)
+{
+    assert(core_index < lsm->node->config.core_count);
+    if (lsm->closing)
+        return;
+    struct lsm_share_map *map = &lsm->node->share_maps[core_index];
+    struct shared_snapshot *entry = mem_alloc(sizeof *entry);
+    struct intmap evicted;
+    *entry = (struct shared_snapshot){lsm, lsm_snapshot_take(lsm)};
+    lsm->is_shared = true;
+    intmap_init(&evicted);
+    lock_take(&map->lock);
+    if (map->entries.count >= (size_t)OPTIMIZATION(shared_tablets)) {
+        evicted = map->entries;
+        intmap_init(&map->entries);
+    }
+    struct shared_snapshot *replaced = intmap_put(&map->entries, key_of(lsm->id), entry);
+    lock_give(&map->lock);
+    free_entry(replaced);
+    for (size_t i = 0; i < evicted.entry_count; i++)
+        free_entry(evicted.entries[i].value);
+    intmap_done(&evicted);
+}
+
+void lsm_unshare(struct lsm *lsm)
+{
+    for (uint32_t i = 0; lsm->is_shared && i < lsm->node->config.core_count; i++) {
+        struct lsm_share_map *map = &lsm->node->share_maps[i];
+        lock_take(&map->lock);
+        struct shared_snapshot *entry = intmap_remove(&map->entries, key_of(lsm->id));
+        lock_give(&map->lock);
+        free_entry(entry);
+    }
+    lsm->is_shared = false;
+}
+
+/* The tablet decides on a purge when it takes a snapshot, by the deleted keys below its horizon
+ * that scans have skipped. Sharing must not keep it from that. */
+static bool is_current(const struct shared_snapshot *entry)
+{
+    const struct lsm_snapshot *snapshot = entry->snapshot;
+    return snapshot->horizon == atomic_load(&entry->lsm->horizon) &&
+           !atomic_load_explicit(&snapshot->version->skipped_keys, memory_order_relaxed);
+}
+
+struct lsm_snapshot *lsm_take_shared(struct lsm_node *node, uint32_t core_index,
+                                     struct tablet_id id)
+{
+    assert(core_index < node->config.core_count);
+    struct lsm_share_map *map = &node->share_maps[core_index];
+    lock_take(&map->lock);
+    const struct shared_snapshot *entry = intmap_get(&map->entries, key_of(id));
+    struct lsm_snapshot *snapshot =
+        entry && is_current(entry) ? lsm_snapshot_ref(entry->snapshot) : NULL;
+    lock_give(&map->lock);
+    return snapshot;
+}
+
+bool lsm_snapshot_serves(const struct lsm_snapshot *snapshot, const struct kv_schema *schema,
+                         hlc_time read_ts)
+{
+    return read_ts >= snapshot->horizon &&
+           kv_version_form(snapshot->schema->schema->version) == kv_version_form(schema->version);
+}
