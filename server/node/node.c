@@ -57,6 +57,7 @@
 #include "storage/placement/controller.h"
 #include "storage/placement/join_list.h"
 #include "storage/placement/quorum_recovery.h"
+#include "storage/tablet/group_share.h"
 #include "storage/tablet/store_dir.h"
 #include "storage/tablet/store_generation.h"
 #include "storage/txn/kv_node.h"
@@ -106,6 +107,51 @@ struct listen_call {
     int rc;
 };
 
+struct handed {
+    struct node *node;
+    struct sock *sock;
+};
+
+static void take_handed(struct task *task, void *arg)
+{
+    struct handed *h = arg;
+    if (atomic_load(&h->node->sql.stopping))
+        sock_close(h->sock);
+    else
+        pgwire_accept(task->core, &h->node->sql, h->sock);
+}
+
+enum { CORES_FOR_EACH_LEADER = 12 };
+/* The serving cores get new connections in turn. The kernel's choice among the listeners is random,
+ * and would give some cores twice as many sessions as others. If very few cores lead data, the
+ * writes of all sessions keep those busy, so they are left out. */
+static struct core *choose_session_core(struct node *node)
+{
+    uint32_t count = node->runtime->serving_count, index;
+    bool is_leading[count];
+    memset(is_leading, 0, sizeof is_leading);
+    bool skips = count >= CORES_FOR_EACH_LEADER && atomic_load(&node->sql.accepting) &&
+                 store_find_leading_cores(node->sql.store, is_leading) <=
+                     count / CORES_FOR_EACH_LEADER;
+    do {
+        index = atomic_fetch_add(&node->connection_count, 1) % count;
+    } while (skips && is_leading[index]);
+    return node->runtime->cores[index];
+}
+
+static void assign_connection(struct task *task, struct node *node, struct sock *take_sock)
+{
+    struct core *to = choose_session_core(node);
+    struct handed handed = {.node = node, .sock = take_sock};
+    struct err err;
+    if (to == task->core)
+        take_handed(task, &handed);
+    else if (sock_move(task, take_sock, to, &handed.sock, &err))
+        log_event(node->sql.log, LOG_WARN, "accept_failed", LOG_ERR(&err));
+    else
+        core_call(task, to, TASK_TXN, take_handed, &handed);
+}
+
 static void accept_sessions(struct task *task, void *arg)
 {
     struct listen_call *call = arg;
@@ -124,7 +170,7 @@ static void accept_sessions(struct task *task, void *arg)
                 return;
             continue;
         }
-        pgwire_accept(task->core, &node->sql, sock);
+        assign_connection(task, node, sock);
     }
 }
 
@@ -185,33 +231,14 @@ static void unlisten_core(struct task *task, void *arg)
         listener_close(node->listeners[task->core->index]);
 }
 
-struct handed {
-    struct node *node;
-    struct sock *sock;
-};
-
-static void take_handed(struct task *task, void *arg)
-{
-    struct handed *h = arg;
-    if (atomic_load(&h->node->sql.stopping))
-        sock_close(h->sock);
-    else
-        pgwire_accept(task->core, &h->node->sql, h->sock);
-}
-
-/* A Unix socket cannot be shared as a port is: its connections are dealt to who serves. */
 static void accept_local(struct task *task, void *arg)
 {
     struct node *node = arg;
     struct sock *sock;
     struct err err;
-    for (uint32_t n = 0; node->local_listener; n++) {
-        struct core *to = node->runtime->cores[n % node->runtime->serving_count];
-        struct handed handed = {.node = node};
-        if (!listener_accept(task, node->local_listener, &sock, &err) &&
-            !sock_move(task, sock, to, &handed.sock, &err))
-            core_call(task, to, TASK_TXN, take_handed, &handed);
-    }
+    while (node->local_listener)
+        if (!listener_accept(task, node->local_listener, &sock, &err))
+            assign_connection(task, node, sock);
 }
 
 static int listen_in(struct task *task, struct node *node, const char *dir, struct err *err)

@@ -94,3 +94,16 @@ void group_request_share(struct task *task, struct group *group, uint64_t storag
     struct share_request request = {group, {storage, shard}, task_core(task)->index};
     core_call(task, group->sc->core, task->cls, share_tablet, &request);
 }
+
+uint32_t store_find_leading_cores(const struct store *store, bool *is_leading)
+{
+    uint32_t count = 0;
+    for (uint32_t id = store_group_count(store); id > PLACE_SYSTEM_GROUP; id--) {
+        const struct store_route_entry *route = store_find(store, id);
+        if (route && atomic_load(&route->leads) && atomic_load(&route->has_tablets)) {
+            count += !is_leading[route->core];
+            is_leading[route->core] = true;
+        }
+    }
+    return count;
+}

@@ -16,4 +16,8 @@ struct lsm_snapshot *group_take_shared(const struct group *group, const struct k
  * happens if the tablet does not exist. */
 void group_request_share(struct task *task, struct group *group, uint64_t storage, uint16_t shard);
 
+/* Sets is_leading[i] for each core i that leads a data group with tablets, and returns the number
+ * of such cores. The array must be zeroed. */
+uint32_t store_find_leading_cores(const struct store *store, bool *is_leading);
+
 #endif

@@ -78,6 +78,7 @@ struct group_tablet *group_tablet_add(struct group *group, struct lsm *lsm, stru
             (group->n_tablets - at) * sizeof *group->tablets);
     group->tablets[at] = tablet;
     group->n_tablets++;
+    atomic_store(&group->route->has_tablets, true);
     if (group->gc_threshold)
         lsm_horizon_set(lsm, group_storage_gc_threshold(group, id.storage));
     return tablet;
@@ -90,6 +91,7 @@ void group_tablet_remove(struct group *group, struct tablet_id id)
     memmove(group->tablets + at, group->tablets + at + 1,
             (group->n_tablets - at - 1) * sizeof *group->tablets);
     group->n_tablets--;
+    atomic_store(&group->route->has_tablets, group->n_tablets > 0);
     group->last_tablet = NULL;
     tablet->dropped = true;
     if (tablet->held)

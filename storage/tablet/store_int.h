@@ -103,6 +103,7 @@ struct store_route_entry {
     struct shared_node_set
         settled; /* where it is, as applied here; none while it is being changed */
     _Atomic bool leads;
+    _Atomic bool has_tablets;
     bool is_new; /* has come in this boot: no log was ever written for it here */
     uint32_t core;
     _Atomic uint32_t leader_hint;
