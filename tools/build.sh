@@ -1,9 +1,10 @@
 #!/bin/sh
 # build.sh MAKE_ARGUMENT... runs make on all processors, and numbers the steps that it prints.
+# One more job than there are processors fills the gaps in which make starts the next compiler.
 set -u
 total=$(make -n "$@" 2>/dev/null | grep -c '^echo "  [A-Z]')
 {
-    make -s --no-print-directory -j"$(nproc)" "$@"
+    make -s --no-print-directory -j$(($(nproc) + 1)) "$@"
     echo "make status $?"
 } | {
     step=0
