@@ -19,6 +19,7 @@
 #include "server/node/first_start.h"
 #include "server/node/node_security.h"
 #include "server/node/removal.h"
+#include "server/node/session_cores.h"
 #include "server/pgwire/pgwire.h"
 #include "server/sql/apply/apply_launcher.h"
 #include "server/sql/background/auto_reshard.h"
@@ -57,7 +58,6 @@
 #include "storage/placement/controller.h"
 #include "storage/placement/join_list.h"
 #include "storage/placement/quorum_recovery.h"
-#include "storage/tablet/group_share.h"
 #include "storage/tablet/store_dir.h"
 #include "storage/tablet/store_generation.h"
 #include "storage/txn/kv_node.h"
@@ -107,51 +107,6 @@ struct listen_call {
     int rc;
 };
 
-struct handed {
-    struct node *node;
-    struct sock *sock;
-};
-
-static void take_handed(struct task *task, void *arg)
-{
-    struct handed *h = arg;
-    if (atomic_load(&h->node->sql.stopping))
-        sock_close(h->sock);
-    else
-        pgwire_accept(task->core, &h->node->sql, h->sock);
-}
-
-enum { CORES_FOR_EACH_LEADER = 12 };
-/* The serving cores get new connections in turn. The kernel's choice among the listeners is random,
- * and would give some cores twice as many sessions as others. If very few cores lead data, the
- * writes of all sessions keep those busy, so they are left out. */
-static struct core *choose_session_core(struct node *node)
-{
-    uint32_t count = node->runtime->serving_count, index;
-    bool is_leading[count];
-    memset(is_leading, 0, sizeof is_leading);
-    bool skips = count >= CORES_FOR_EACH_LEADER && atomic_load(&node->sql.accepting) &&
-                 store_find_leading_cores(node->sql.store, is_leading) <=
-                     count / CORES_FOR_EACH_LEADER;
-    do {
-        index = atomic_fetch_add(&node->connection_count, 1) % count;
-    } while (skips && is_leading[index]);
-    return node->runtime->cores[index];
-}
-
-static void assign_connection(struct task *task, struct node *node, struct sock *take_sock)
-{
-    struct core *to = choose_session_core(node);
-    struct handed handed = {.node = node, .sock = take_sock};
-    struct err err;
-    if (to == task->core)
-        take_handed(task, &handed);
-    else if (sock_move(task, take_sock, to, &handed.sock, &err))
-        log_event(node->sql.log, LOG_WARN, "accept_failed", LOG_ERR(&err));
-    else
-        core_call(task, to, TASK_TXN, take_handed, &handed);
-}
-
 static void accept_sessions(struct task *task, void *arg)
 {
     struct listen_call *call = arg;
@@ -170,7 +125,7 @@ static void accept_sessions(struct task *task, void *arg)
                 return;
             continue;
         }
-        assign_connection(task, node, sock);
+        session_cores_assign(task, node, sock);
     }
 }
 
@@ -238,7 +193,7 @@ static void accept_local(struct task *task, void *arg)
     struct err err;
     while (node->local_listener)
         if (!listener_accept(task, node->local_listener, &sock, &err))
-            assign_connection(task, node, sock);
+            session_cores_assign(task, node, sock);
 }
 
 static int listen_in(struct task *task, struct node *node, const char *dir, struct err *err)
@@ -768,6 +723,7 @@ static void stop_all(struct task *task, struct node *node)
         unlisten_locally(task, node);
     if (node->listeners)
         on_each_core(task, node, unlisten_core, node);
+    session_cores_wait(task, node);
     if (!drain_sessions(task, node, 1000))
         log_event(node->sql.log, LOG_WARN, "sessions_left_at_shutdown",
                   LOG_U64("sessions", atomic_load(&node->sql.n_sessions)));

@@ -112,6 +112,7 @@ struct node {
     struct listener *local_listener; /* the Unix socket; core 0's */
     struct task *local_acceptor;
     _Atomic uint32_t connection_count; /* The SQL connections that have been accepted. */
+    _Atomic uint32_t moving_count;     /* Those that are on their way to another core. */
     char local_path[300];             /* The path of the Unix socket, or "". */
     struct backup_scheduler *backups; /* NULL on a simulated machine. */
     struct node_security *security;
