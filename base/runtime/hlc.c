@@ -63,9 +63,9 @@ hlc_time hlc_last(const struct hlc *hlc)
 
 void hlc_merge_trusted(struct hlc *hlc, hlc_time seen)
 {
-    uint64_t last = atomic_load_explicit(&hlc->last, memory_order_relaxed);
+    uint64_t last = hlc_last(hlc);
     while (last < seen && !atomic_compare_exchange_weak_explicit(
-                              &hlc->last, &last, seen, memory_order_acq_rel, memory_order_relaxed))
+                              &hlc->last, &last, seen, memory_order_acq_rel, memory_order_acquire))
         ;
 }
 

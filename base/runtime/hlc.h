@@ -26,7 +26,8 @@
  *
  * Invariants
  * 1. hlc_now never returns the same value twice and never goes back, also when the wall clock does.
- * 2. After hlc_merge(t) == HLC_OK, hlc_now > t.
+ * 2. After hlc_merge(t) == HLC_OK, hlc_now > t. The caller then also sees what any thread wrote
+ *    before it got a timestamp up to t from hlc_now.
  */
 #ifndef CAIRN_BASE_RUNTIME_HLC_H
 #define CAIRN_BASE_RUNTIME_HLC_H

@@ -9,10 +9,13 @@
 #include "storage/lsm/lsm_int.h"
 
 enum { CACHE_LINE_BYTES = 64 };
+/* The tablet's core must hear of this many reads, or of this many skipped deleted keys. */
+enum { COUNTED_READS_MAX = 32, SKIPPED_KEYS_MAX = 1024 };
 
 struct shared_snapshot {
     struct lsm *lsm; /* It outlives this entry, because it withdraws the entry when it closes. */
     struct lsm_snapshot *snapshot;
+    uint32_t read_count;
 };
 
 struct lsm_share_map {
@@ -52,11 +55,11 @@ void lsm_share_maps_destroy(struct lsm_node *node)
     free(node->share_maps);
 }
 
-void lsm_share(struct lsm *lsm, uint32_t core_index)
+uint32_t lsm_share(struct lsm *lsm, uint32_t core_index)
 {
     assert(core_index < lsm->node->config.core_count);
     if (lsm->closing)
-        return;
+        return 0;
     struct lsm_share_map *map = &lsm->node->share_maps[core_index];
     struct shared_snapshot *entry = mem_alloc(sizeof *entry);
     struct intmap evicted;
@@ -70,10 +73,12 @@ void lsm_share(struct lsm *lsm, uint32_t core_index)
     }
     struct shared_snapshot *replaced = intmap_put(&map->entries, key_of(lsm->id), entry);
     lock_give(&map->lock);
+    uint32_t read_count = replaced ? replaced->read_count : 0;
     free_entry(replaced);
     for (size_t i = 0; i < evicted.entry_count; i++)
         free_entry(evicted.entries[i].value);
     intmap_done(&evicted);
+    return read_count;
 }
 
 void lsm_unshare(struct lsm *lsm)
@@ -93,19 +98,22 @@ void lsm_unshare(struct lsm *lsm)
 static bool is_current(const struct shared_snapshot *entry)
 {
     const struct lsm_snapshot *snapshot = entry->snapshot;
-    return snapshot->horizon == atomic_load(&entry->lsm->horizon) &&
-           !atomic_load_explicit(&snapshot->version->skipped_keys, memory_order_relaxed);
+    return entry->read_count < COUNTED_READS_MAX &&
+           snapshot->horizon == atomic_load(&entry->lsm->horizon) &&
+           atomic_load(&snapshot->version->skipped_keys) < SKIPPED_KEYS_MAX;
 }
 
 struct lsm_snapshot *lsm_take_shared(struct lsm_node *node, uint32_t core_index,
-                                     struct tablet_id id)
+                                     struct tablet_id id, bool is_counted)
 {
     assert(core_index < node->config.core_count);
     struct lsm_share_map *map = &node->share_maps[core_index];
     lock_take(&map->lock);
-    const struct shared_snapshot *entry = intmap_get(&map->entries, key_of(id));
+    struct shared_snapshot *entry = intmap_get(&map->entries, key_of(id));
     struct lsm_snapshot *snapshot =
         entry && is_current(entry) ? lsm_snapshot_ref(entry->snapshot) : NULL;
+    if (snapshot)
+        entry->read_count += is_counted;
     lock_give(&map->lock);
     return snapshot;
 }

@@ -12,12 +12,13 @@
 
 #include "storage/lsm/lsm.h"
 
-/* Leaves a snapshot for the core with this index. It must be called on the tablet's core. */
-void lsm_share(struct lsm *lsm, uint32_t core_index);
+/* Leaves a snapshot for the core with this index, and returns the number of counted reads of the
+ * one that it replaces. It must be called on the tablet's core. */
+uint32_t lsm_share(struct lsm *lsm, uint32_t core_index);
 /* Returns a reference to the snapshot that was left for a core, or NULL if there is none or the
- * tablet's core should share a new one. */
+ * tablet's core should share a new one. That is also due after some reads with `is_counted`. */
 struct lsm_snapshot *lsm_take_shared(struct lsm_node *node, uint32_t core_index,
-                                     struct tablet_id id);
+                                     struct tablet_id id, bool is_counted);
 /* Returns whether the snapshot has all versions that a read at `read_ts` needs, under the same
  * major schema version. */
 bool lsm_snapshot_serves(const struct lsm_snapshot *snapshot, const struct kv_schema *schema,

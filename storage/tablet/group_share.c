@@ -61,8 +61,8 @@ static void share_tablet(struct task *task, void *arg)
 {
     const struct share_request *request = arg;
     struct lsm *lsm = group_tablet(request->group, request->id.storage, request->id.shard);
-    if (lsm)
-        lsm_share(lsm, request->core_index);
+    for (uint32_t count = lsm ? lsm_share(lsm, request->core_index) : 0; count; count--)
+        group_tablet_count_request(request->group, request->id.storage, request->id.shard);
 }
 
 /* ---- on any core ---- */
@@ -79,11 +79,12 @@ raft_term group_shared_lease(const struct group *group, hlc_time read_ts)
 }
 
 struct lsm_snapshot *group_take_shared(const struct group *group, const struct kv_schema *schema,
-                                       uint16_t shard, hlc_time read_ts)
+                                       uint16_t shard, const struct kv_read *read)
 {
     struct lsm_snapshot *snapshot = lsm_take_shared(group->store->lsm, core_running()->index,
-                                                    (struct tablet_id){schema->id, shard});
-    if (!snapshot || lsm_snapshot_serves(snapshot, schema, read_ts))
+                                                    (struct tablet_id){schema->id, shard},
+                                                    read->txn.gateway != group->store->node);
+    if (!snapshot || lsm_snapshot_serves(snapshot, schema, read->read_ts))
         return snapshot;
     lsm_snapshot_release(snapshot);
     return NULL;

@@ -2,23 +2,25 @@
  *
  * One reader takes its steps between those of the group's core, which serves one writer of the same
  * key. That core can also spill the row, replace the memtable, and lose or transfer the leadership.
- * A read that succeeds must return the row if and only if it commits at or below the snapshot.
+ * A read that succeeds must have the row if it commits at or below the snapshot. A read by the
+ * writer itself must not succeed.
  */
 #include "tests/model/explorer.h"
 
-enum rule { SUMMARY, SPILLS, PIN_LAST, WITHDRAW, TERM_AGAIN, LATE_CLOCK, RULES };
+enum rule { SUMMARY, SPILLS, SPILLS_LAST, PIN_LAST, WITHDRAW, TERM_AGAIN, LATE_CLOCK, RULES };
 static const struct rule_words rules[RULES] = {
     {"summary", "R22", "a reader leaves a key that is in the lock table to the group's core"},
     {"spills", "R22", "a reader leaves everything to the group's core while rows are spilled"},
+    {"spills_last", "R22", "a reader looks for spilled rows after it has looked at the keys"},
     {"pin_last", "R23", "a reader takes the tablet's snapshot after it has looked at the locks"},
     {"withdraw", "R23", "a tablet withdraws its shared snapshots before it changes its sources"},
     {"term_again", "R24", "a reader checks the lease again at the end"},
     {"late_clock", "R24", "a successor gets the clock as it is after the lease was withdrawn"},
 };
 
-enum violation { NONE, MISSED, STUCK };
+enum violation { NONE, MISSED, MISSED_OWN, STUCK };
 static const char *const violations[] = {"none", "a read misses a commit at or below its snapshot",
-                                         "stuck"};
+                                         "a read misses its own row", "stuck"};
 
 enum reader_step { TAKE_CLOCK, CHECK_LEASE, CHECK_KEY, CHECK_SPILLS, PIN, CHECK_TERM, READ, STEPS };
 enum { GAVE_UP = STEPS + 1 };
@@ -28,6 +30,7 @@ enum leader_phase { LEADING, HANDING_OVER, WITHDRAWN, CLEARED };
 struct state {
     uint8_t violation, clock;
     uint8_t reader, read_ts, pinned, has_seen;
+    uint8_t is_writer; /* The reader belongs to the transaction that has written the key. */
     uint8_t writer, commit_ts, is_marked, is_spilled;
     /* Memtables are numbered from 1. A snapshot has those up to its own number. */
     uint8_t memtable, shared, row_memtable;
@@ -44,12 +47,16 @@ static void take(struct taker *taker, struct state *next, const char *what)
     if (next->reader == STEPS && next->commit_ts && next->commit_ts <= next->read_ts &&
         !next->has_seen)
         next->violation = MISSED;
+    if (next->reader == STEPS && next->is_writer)
+        next->violation = MISSED_OWN;
     taker_step(taker, next, "%s", what);
 }
 
-/* Without PIN_LAST, the reader pins before its checks of the locks. */
+/* A disabled rule about order moves a step forward. */
 static enum reader_step step_at(const bool *on, uint8_t position)
 {
+    if (!on[SPILLS_LAST] && (position == CHECK_KEY || position == CHECK_SPILLS))
+        return CHECK_KEY + CHECK_SPILLS - position;
     if (!on[PIN_LAST] && position >= CHECK_KEY && position <= PIN)
         return position == CHECK_KEY ? PIN : position - 1;
     return position;
@@ -136,11 +143,15 @@ static void make_moves(const void *model, const void *from, struct taker *taker)
         move_leader(model, next, taker);
     if (s->leader == LEADING) {
         move_tablet(model, s, taker);
-        if (s->writer < ENDED)
+        if (s->writer < ENDED && !(s->is_writer && s->reader < STEPS))
             move_writer(next, taker);
         if (s->writer == LOCKED && s->is_marked)
             spill(next, taker);
     }
+    next.is_writer = true;
+    if (s->writer == LOCKED && s->reader == TAKE_CLOCK && !s->is_writer)
+        take(taker, &next, "the writer begins to read");
+    next = *s;
     next.commit_ts = s->handed_ts + 1;
     if (s->leader >= WITHDRAWN && !s->commit_ts)
         take(taker, &next, "the successor commits");
@@ -154,13 +165,14 @@ static bool is_at_rest(const void *model, const void *state)
 
 static struct world world_at(int i)
 {
-    return (struct world){"read", "a read beside a write and a transfer", true, true, 2990};
+    return (struct world){"read", "a read beside a write and a transfer", true, true, 3482};
 }
 
 static const struct planted planted[] = {
-    {"read", {"summary"}, MISSED},    {"read", {"spills"}, MISSED},
-    {"read", {"pin_last"}, MISSED},   {"read", {"withdraw"}, MISSED},
-    {"read", {"term_again"}, MISSED}, {"read", {"late_clock"}, MISSED},
+    {"read", {"summary"}, MISSED},         {"read", {"spills"}, MISSED},
+    {"read", {"pin_last"}, MISSED},        {"read", {"withdraw"}, MISSED},
+    {"read", {"term_again"}, MISSED_OWN},  {"read", {"late_clock"}, MISSED},
+    {"read", {"spills_last"}, MISSED_OWN},
 };
 
 const struct protocol protocol = PROTOCOL("shared_explorer", 1, start, NULL);

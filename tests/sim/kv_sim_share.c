@@ -9,7 +9,7 @@ raft_term group_shared_lease(const struct group *group, hlc_time read_ts)
 }
 
 struct lsm_snapshot *group_take_shared(const struct group *group, const struct kv_schema *schema,
-                                       uint16_t shard, hlc_time read_ts)
+                                       uint16_t shard, const struct kv_read *read)
 {
     abort();
 }

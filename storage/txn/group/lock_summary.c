@@ -62,15 +62,17 @@ bool lock_summary_is_table_free(const struct lock_summary *summary, storage_id s
 bool lock_summary_are_spans_free(const struct lock_summary *summary, storage_id storage,
                                  uint16_t shard, const struct kv_span *spans, uint32_t span_count)
 {
-    if (!is_zero(&summary->spilled_count))
-        return false;
-    if (is_zero(&summary->tablets[tablet_slot(storage, shard)]))
-        return true;
-    for (const struct kv_span *span = spans; span < spans + span_count; span++)
-        if (!span->point || !is_zero(&summary->keys[lock_summary_key_slot(
-                                storage, shard, span->start, span->start_len)]))
+    uint32_t checked_count =
+        is_zero(&summary->tablets[tablet_slot(storage, shard)]) ? 0 : span_count;
+    for (const struct kv_span *span = spans; span < spans + checked_count; span++) {
+        if (!span->point)
             return false;
-    return true;
+        uint16_t slot = lock_summary_key_slot(storage, shard, span->start, span->start_len);
+        if (!is_zero(&summary->keys[slot]))
+            return false;
+    }
+    /* This comes last, because the reader's own rows may have been spilled in the meantime. */
+    return is_zero(&summary->spilled_count);
 }
 
 bool lock_summary_has_txn(const struct lock_summary *summary, uint64_t incarnation)

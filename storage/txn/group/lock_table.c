@@ -52,18 +52,13 @@ static void set_undecided(struct lock_table *table, struct lock_txn *txn, bool i
     txn->is_undecided = is_undecided;
 }
 
-static void begin_incarnation(struct lock_table *table, struct lock_txn *txn)
+void lock_txn_renumber(struct lock_table *table, struct lock_txn *txn)
 {
+    if (table->summary)
+        lock_summary_end_txn(table->summary, txn->incarnation);
     txn->incarnation = table->incarnation_next++;
     if (table->summary)
         lock_summary_begin_txn(table->summary, txn->incarnation);
-}
-
-static void end_incarnation(struct lock_table *table, struct lock_txn *txn)
-{
-    set_undecided(table, txn, false);
-    if (table->summary)
-        lock_summary_end_txn(table->summary, txn->incarnation);
 }
 
 struct lock_txn *lock_table_txn_add(struct lock_table *table, const struct kv_txn_id *id)
@@ -71,7 +66,7 @@ struct lock_txn *lock_table_txn_add(struct lock_table *table, const struct kv_tx
     struct lock_txn *txn = mem_zalloc(1, sizeof *txn);
     assert(id->gateway && !lock_table_txn(table, id));
     txn->id = *id;
-    begin_incarnation(table, txn);
+    lock_txn_renumber(table, txn);
     list_init(&txn->holders);
     list_init(&txn->watchers);
     list_init(&txn->waits);
@@ -917,8 +912,8 @@ void lock_txn_rename(struct lock_table *table, struct lock_txn *txn, const struc
     hashmap_remove(&table->txns, &txn->id, sizeof txn->id);
     txn->id = *id;
     hashmap_put(&table->txns, &txn->id, sizeof txn->id, txn);
-    end_incarnation(table, txn);
-    begin_incarnation(table, txn);
+    set_undecided(table, txn, false);
+    lock_txn_renumber(table, txn);
     table->prepared_count -= txn->phase != LOCK_ACTIVE;
     txn->phase = LOCK_ACTIVE;
     txn->prep_ts = txn->outcome_ts = 0;
@@ -932,7 +927,9 @@ void lock_txn_rename(struct lock_table *table, struct lock_txn *txn, const struc
 void lock_txn_end(struct lock_table *table, struct lock_txn *txn, int code)
 {
     lock_waits_fail(table, txn, code);
-    end_incarnation(table, txn);
+    set_undecided(table, txn, false);
+    if (table->summary)
+        lock_summary_end_txn(table->summary, txn->incarnation);
     if (txn->spill)
         list_remove(&txn->spill_link);
     if (txn->spill && table->summary)

@@ -247,6 +247,8 @@ void lock_table_done(struct lock_table *table);
 
 struct lock_txn *lock_table_txn(const struct lock_table *table, const struct kv_txn_id *id);
 struct lock_txn *lock_table_txn_add(struct lock_table *table, const struct kv_txn_id *id);
+/* Gives the transaction a new incarnation, so that requests with the old one fail (L3). */
+void lock_txn_renumber(struct lock_table *table, struct lock_txn *txn);
 struct lock_row *lock_table_find(const struct lock_table *table, uint64_t storage, uint16_t shard,
                                  const void *key, uint32_t key_len);
 /* First row with key >= key of the space, NULL when none; then lock_row_next. */

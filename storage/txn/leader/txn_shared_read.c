@@ -76,11 +76,10 @@ struct lsm_snapshot *txn_shared_pin(struct task *task, struct txn_group *g,
     raft_term term = group_shared_lease(g->group, read->read_ts);
     if (!term || !is_settled(g, read, spec))
         return NULL;
-    struct lsm_snapshot *snapshot =
-        group_take_shared(g->group, spec->schema, spec->shard, read->read_ts);
+    struct lsm_snapshot *snapshot = group_take_shared(g->group, spec->schema, spec->shard, read);
     if (!snapshot) {
         group_request_share(task, g->group, spec->schema->id, spec->shard);
-        snapshot = group_take_shared(g->group, spec->schema, spec->shard, read->read_ts);
+        snapshot = group_take_shared(g->group, spec->schema, spec->shard, read);
     }
     /* A table that was created or rewritten during the request is too young (S18). */
     if (read->read_ts >= g->young && confirm(g, term, kv_read_hold(read, group)))

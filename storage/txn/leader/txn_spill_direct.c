@@ -357,7 +357,7 @@ static void end_trailing(struct txn_behind *behind, bool is_done)
      * transaction's lock table entry, so that its next request finds its locks lost
      * (transactions.md, L3). */
     else if (txn)
-        txn->incarnation = g->locks.incarnation_next++;
+        lock_txn_renumber(&g->locks, txn);
     free_trailing(t);
     wait_queue_wake_all(&g->claim_news);
 }
