@@ -223,14 +223,42 @@ static bool is_simple(const struct query *q)
            q->from && !q->n_group && !q->is_barrier;
 }
 
-static bool targets_allow(const struct query *q, bool plain_columns)
+struct column_reads {
+    uint32_t rel, index, count;
+};
+
+static struct expr *count_read(struct expr *e, void *arg, struct err *err)
 {
-    for (uint32_t i = 0; i < q->n_targets; i++) {
-        const struct expr *e = q->targets[i].expr;
-        uint32_t traits = expr_traits(e);
-        if ((traits & (EXPR_HAS_VOLATILE | EXPR_HAS_SRF)) || !may_copy_expr(e))
+    struct column_reads *reads = arg;
+    reads->count += e->op == EXPR_COLUMN && e->rel == reads->rel && e->index == reads->index;
+    return e;
+}
+
+/* Returns whether a column of the subquery `rel` can be computed after the joins of `q` without
+ * being copied. That is so if `q` does nothing with the column but return it, at most once. */
+static bool may_move_target(struct planner *p, struct query *q, const struct rel *rel,
+                            uint32_t index, struct err *err)
+{
+    if (q->command != PLAN_SELECT || q->locks || q->may_lock || q->has_agg || q->from->is_leaf ||
+        rel->query->n_params)
+        return false;
+    struct column_reads all = {rel->number, index}, returned = all;
+    struct change_all c = {p, count_read, &all, err, 0, false};
+    change_query(&c, q);
+    for (uint32_t i = 0; i < q->n_targets; i++)
+        count_read(q->targets[i].expr, &returned, err);
+    return !c.rc && all.count <= 1 && all.count == returned.count;
+}
+
+static bool targets_allow(struct planner *p, struct query *q, const struct rel *rel,
+                          bool plain_columns, struct err *err)
+{
+    for (uint32_t i = 0; i < rel->query->n_targets; i++) {
+        const struct expr *e = rel->query->targets[i].expr;
+        if ((expr_traits(e) & (EXPR_HAS_VOLATILE | EXPR_HAS_SRF)) ||
+            (plain_columns && e->op != EXPR_COLUMN))
             return false;
-        if (plain_columns && e->op != EXPR_COLUMN)
+        if (!may_copy_expr(e) && !may_move_target(p, q, rel, i, err))
             return false;
     }
     return true;
@@ -495,7 +523,8 @@ static int pull_up_all(struct planner *p, struct query *q, struct join_node *j,
         /* Its ORDER BY is what an array_agg or string_agg above sees, as in PostgreSQL. The terms
          * of one that reads its neighbours need a place below the outer join that has them all. */
         if (!is_pullup_enabled(p, q, sub) || !is_simple(sub) || sub->n_sort || rel->takes_writes ||
-            !targets_allow(sub, nullable || q->n_sets) || (q->n_sets && !are_distinct(sub)) ||
+            !targets_allow(p, q, rel, nullable || q->n_sets, err) ||
+            (q->n_sets && !are_distinct(sub)) ||
             (sub->n_params && (nullable || reads_beyond(sub, side) ||
                                reads_function(p, sub->from) || has_outer_rows(p, sub->from) ||
                                has_lateral(p, sub->from) || binds_outer(sub->from, false)))) {
