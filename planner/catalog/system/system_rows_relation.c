@@ -105,14 +105,17 @@ static uint64_t count_partition_rows(struct system_rows *rows, const struct cat_
     return total;
 }
 
-static void add_size(struct system_rows *rows, const struct kv_schema *schema, bool table)
+/* An estimate of zero is reported as `pages_min` pages and `rows_if_empty` rows. */
+static void add_size(struct system_rows *rows, const struct kv_schema *schema, uint64_t pages_min,
+                     double rows_if_empty)
 {
     uint64_t n = 0, bytes = 0;
     if (schema && rows->source && rows->source->size &&
         (system_row_wants(rows, "relpages") || system_row_wants(rows, "reltuples")))
         rows->source->size(rows->source->ctx, schema, &n, &bytes);
-    system_row_int(rows, "relpages", (int64_t)((bytes + PAGE_BYTES - 1) / PAGE_BYTES));
-    system_row_float(rows, "reltuples", table && !schema ? -1 : (double)n);
+    system_row_int(rows, "relpages",
+                   (int64_t)(bytes ? (bytes + PAGE_BYTES - 1) / PAGE_BYTES : pages_min));
+    system_row_float(rows, "reltuples", n ? (double)n : rows_if_empty);
 }
 
 static char persistence_of(const struct system_rows *rows, const struct cat_object *obj)
@@ -145,7 +148,7 @@ static void add_class_index(struct system_rows *rows, const struct cat_object *t
     system_row_int(rows, "relfilenode", is_partitioned(table) ? 0 : x->oid);
     system_row_bool(rows, "relhassubclass",
                     system_row_wants(rows, "relhassubclass") && has_index_below(rows, table, x));
-    add_size(rows, x->schema, false);
+    add_size(rows, x->schema, !is_partitioned(table), 0); /* PostgreSQL counts a metapage. */
     system_row_char(rows, "relpersistence", persistence_of(rows, table));
     system_row_char(rows, "relkind", is_partitioned(table) ? 'I' : 'i');
     system_row_int(rows, "relnatts", x->n_keys + x->n_include);
@@ -213,7 +216,7 @@ static void add_class(struct system_rows *rows, const struct cat_object *obj)
     system_row_int(rows, "relowner", obj->owner);
     system_row_int(rows, "relam", kind == 'r' || kind == 'm' ? AM_HEAP : 0);
     system_row_int(rows, "relfilenode", kind == 'v' || kind == 'c' || kind == 'p' ? 0 : obj->oid);
-    add_size(rows, r->schema, kind == 'r' && r->system);
+    add_size(rows, r->schema, 0, (kind == 'r' || kind == 'm') && !r->statistics ? -1 : 0);
     if (kind == 'p' && rows->source && rows->source->size && system_row_wants(rows, "reltuples"))
         system_row_float(rows, "reltuples", (double)count_partition_rows(rows, obj));
     system_row_bool(rows, "relhasindex", r->n_indexes > 0);
