@@ -7,6 +7,7 @@
 #include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/catalog_index.h"
 #include "planner/catalog/catalog_lookup.h"
+#include "planner/catalog/catalog_reads.h"
 #include "planner/catalog/role_predefined.h"
 #include "planner/catalog/system_layout.h"
 #include "planner/catalog/system_table.h"
@@ -53,6 +54,9 @@ struct catalog {
     int32_t refs; /* atomic */
     struct trie index;
     struct catalog_memo *memos; /* atomic; only ever pushed to */
+    /* The remaining fields are NULL except in a result of catalog_recording_begin. */
+    struct catalog *original; /* A reference to the recorded version, which holds the memos. */
+    struct catalog_recorder *recorder;
 };
 
 struct catalog *catalog_create(hlc_time version)
@@ -80,19 +84,29 @@ void catalog_unref(struct catalog *c)
         arena_done(&arena);
     }
     trie_done(&c->index);
+    catalog_unref(c->original);
     free(c);
 }
 
 const void *catalog_memo_find(struct catalog *c, uint32_t oid)
 {
-    const struct catalog_memo *memo = __atomic_load_n(&c->memos, __ATOMIC_ACQUIRE);
+    const struct catalog *holder = c->original ? c->original : c;
+    const struct catalog_memo *memo = __atomic_load_n(&holder->memos, __ATOMIC_ACQUIRE);
     while (memo && memo->oid != oid)
         memo = memo->next;
+    if (memo && c->recorder) {
+        struct catalog_key dependants = catalog_key_of(CATALOG_BY_USED, oid);
+        catalog_recorder_note_all(c->recorder, &dependants, memo->dependants_hash);
+        (void)catalog_find(c, oid);
+    }
     return memo ? memo->value : NULL;
 }
 
 void catalog_memo_add(struct catalog *c, struct catalog_memo *take_memo)
 {
+    struct catalog_key dependants = catalog_key_of(CATALOG_BY_USED, take_memo->oid);
+    take_memo->dependants_hash = catalog_reads_hash_all(&c->index, &dependants);
+    c = c->original ? c->original : c;
     take_memo->next = __atomic_load_n(&c->memos, __ATOMIC_RELAXED);
     while (!__atomic_compare_exchange_n(&c->memos, &take_memo->next, take_memo, true,
                                         __ATOMIC_RELEASE, __ATOMIC_RELAXED))
@@ -119,6 +133,32 @@ struct catalog *catalog_apply(const struct catalog *base, const struct catalog_c
     return c;
 }
 
+struct catalog *catalog_recording_begin(struct catalog *c)
+{
+    if (c->recorder) /* It would miss the lookups of the new recording. */
+        catalog_recorder_give_up(c->recorder);
+    struct catalog *recording = catalog_apply(c, NULL, 0, c->version);
+    recording->original = catalog_ref(c->original ? c->original : c);
+    recording->recorder = catalog_recorder_create();
+    return recording;
+}
+
+const struct catalog_reads *catalog_recording_end(struct catalog *take_recording,
+                                                  struct arena *arena)
+{
+    const struct catalog_reads *reads = catalog_recorder_finish(take_recording->recorder, arena);
+    take_recording->recorder = NULL;
+    catalog_unref(take_recording);
+    return reads;
+}
+
+bool catalog_answers_alike(const struct catalog *c, const struct catalog_reads *reads)
+{
+    if (c->recorder)
+        catalog_recorder_give_up(c->recorder);
+    return catalog_reads_hold(reads, &c->index);
+}
+
 static const struct cat_object *find_by(const struct trie *index, enum catalog_key_kind way,
                                         uint32_t oid)
 {
@@ -129,15 +169,35 @@ static const struct cat_object *find_by(const struct trie *index, enum catalog_k
 
 const struct cat_object *catalog_find(const struct catalog *c, uint32_t oid)
 {
-    return find_by(&c->index, CATALOG_BY_OID, oid);
+    const struct cat_object *obj = find_by(&c->index, CATALOG_BY_OID, oid);
+    if (c->recorder) {
+        struct catalog_key key = catalog_key_of(CATALOG_BY_OID, oid);
+        catalog_recorder_note_first(c->recorder, &key, key.len, obj);
+    }
+    return obj;
+}
+
+static bool begins_with(const struct trie_entry *e, const struct catalog_key *key, uint32_t len)
+{
+    return e->len >= len && memcmp(e->key, key->bytes, len) == 0;
+}
+
+/* Finds the first entry at or after `from` that begins with the first `len` bytes of it. */
+static bool seek_stored(const struct catalog *c, const struct catalog_key *from, uint32_t len,
+                        struct trie_entry *out)
+{
+    bool is_found =
+        trie_seek(&c->index, from->bytes, from->len, out) && begins_with(out, from, len);
+    if (c->recorder)
+        catalog_recorder_note_first(c->recorder, from, len, is_found ? out->value : NULL);
+    return is_found;
 }
 
 const struct cat_object *catalog_next(const struct catalog *c, uint64_t *at)
 {
     struct trie_entry found;
     struct catalog_key key = catalog_key_of(CATALOG_BY_OID, (uint32_t)*at);
-    if (*at > UINT32_MAX || !trie_seek(&c->index, key.bytes, key.len, &found) ||
-        found.key[0] != CATALOG_BY_OID)
+    if (*at > UINT32_MAX || !seek_stored(c, &key, 1, &found))
         return NULL;
     const struct cat_object *obj = found.value;
     *at = (uint64_t)obj->oid + 1;
@@ -267,11 +327,6 @@ const struct cat_object *catalog_view_object(const struct catalog_view *v, uint3
     return obj && is_visible_here(v, obj) ? obj : NULL;
 }
 
-static bool begins_with(const struct trie_entry *e, const struct catalog_key *key, uint32_t len)
-{
-    return e->len >= len && memcmp(e->key, key->bytes, len) == 0;
-}
-
 /* The first object at or after `from` in the order of its keys that begin with the first `len`
  * bytes of it: from the transaction's changes, or from the catalog where they do not matter. */
 static const struct cat_object *seek(const struct catalog_view *v, const struct catalog_key *from,
@@ -281,7 +336,7 @@ static const struct cat_object *seek(const struct catalog_view *v, const struct 
     const struct cat_object *ignored;
     bool has_own = v->overlay && trie_seek(&v->overlay->index, from->bytes, from->len, &own) &&
                    begins_with(&own, from, len);
-    bool has_base = trie_seek(&v->catalog->index, from->bytes, from->len, &base);
+    bool has_base = seek_stored(v->catalog, from, len, &base);
     while (has_base && begins_with(&base, from, len) &&
            is_changed(v->overlay, ((const struct cat_object *)base.value)->oid, &ignored))
         has_base = trie_next(&v->catalog->index, &base);

@@ -27,12 +27,14 @@ const struct cat_object *catalog_view_next_referencing(const struct catalog_view
 bool catalog_view_has_changed(const struct catalog_view *v, uint32_t oid);
 
 /* Immutable data that was computed for one object from one catalog version. It has its own arena,
- * is shared by all threads, and is freed with that version. */
+ * is shared by all threads, and is freed with that version. It may be computed only from the object
+ * and its dependants, because a use of it is recorded as a read of those (catalog_reads.h). */
 struct catalog_memo {
     struct catalog_memo *next;
     uint32_t oid;
     const void *value;
     struct arena arena;
+    uint64_t dependants_hash; /* catalog_memo_add sets it. */
 };
 
 /* Returns the data that was cached for the object `oid` in this catalog version, or NULL if there
@@ -41,5 +43,17 @@ const void *catalog_memo_find(struct catalog *c, uint32_t oid);
 /* Caches derived data for one object in this catalog version, and takes ownership of `take_memo`.
  * If several threads add an entry for the same object, all the entries stay valid. */
 void catalog_memo_add(struct catalog *c, struct catalog_memo *take_memo);
+
+struct catalog_reads;
+
+/* Returns a new reference to a version that equals `c` and records the lookups in it
+ * (catalog_reads.h). Only one thread at a time may use that version until the recording ends. */
+struct catalog *catalog_recording_begin(struct catalog *c);
+/* Ends the recording, releases the reference, and returns the lookups in `arena`. Returns NULL if
+ * `arena` is NULL or the record is incomplete. */
+const struct catalog_reads *catalog_recording_end(struct catalog *take_recording,
+                                                  struct arena *arena);
+/* Returns whether all the recorded lookups have the same results in `c`. */
+bool catalog_answers_alike(const struct catalog *c, const struct catalog_reads *reads);
 
 #endif

@@ -6,8 +6,7 @@
  *
  * A shared plan (plan_sharing.h) has the statement's template in place of its text.
  *
- * A plan found is good for the catalog it was made from: in the next one its text may mean other
- * objects though its own are unchanged (a new table earlier in the search path, a renamed schema).
+ * A plan survives the catalog changes that do not affect it (plan_validity.h).
  * What was the best way into a table of ten rows may be the worst into one of a million: plans
  * whose tables have changed their size by much are made anew, looked at once a second. Least
  * recently used ones go when there are too many or they take too much memory. */
@@ -23,6 +22,7 @@
 #include "server/sql/plan/plan_guard.h"
 #include "server/sql/plan/plan_shape.h"
 #include "server/sql/plan/plan_sharing.h"
+#include "server/sql/plan/plan_validity.h"
 #include "server/sql/plan/plan_variant.h"
 #include "server/sql/session/session_locks.h"
 #include "storage/kv_unflushed.h"
@@ -163,7 +163,7 @@ static struct cached_plan *look_up(struct session *s, const struct buf *key)
     struct cached_plan *p = hashmap_get(&cache->by_key, key->data, key->len);
     if (!p)
         return NULL;
-    if (p->catalog_number != s->view_number || !OPTIMIZATION(plan_cache)) {
+    if (!OPTIMIZATION(plan_cache) || !plan_validity_holds(s, p)) {
         forget(cache, p);
         return NULL;
     }
@@ -193,10 +193,9 @@ static bool plan_is_cached(struct session *s, const char *text, size_t len, cons
 
 /* ---- making ---- */
 
-/* Makes the variant for the probes `classified`, or the generic plan if that is NULL. */
-static int make_pruned_plan(struct task *task, struct session *s, struct prepared *pr,
-                            struct planner_pruning *pruning, struct param_probes *classified,
-                            struct cached_plan **out, struct err *err)
+static int plan_and_load(struct task *task, struct session *s, struct prepared *pr,
+                         struct planner_pruning *pruning, struct param_probes *classified,
+                         struct cached_plan **out, struct err *err)
 {
     int rc = prepared_need_ast(task, s, pr, err);
     if (rc)
@@ -260,6 +259,19 @@ static int make_pruned_plan(struct task *task, struct session *s, struct prepare
         note_sizes(task, s, *out);
     }
     arena_done(&arena);
+    return rc;
+}
+
+/* Makes the variant for the probes `classified`, or the generic plan if that is NULL. */
+static int make_pruned_plan(struct task *task, struct session *s, struct prepared *pr,
+                            struct planner_pruning *pruning, struct param_probes *classified,
+                            struct cached_plan **out, struct err *err)
+{
+    if (pruning && pruning->values) /* The plan is used once. */
+        return plan_and_load(task, s, pr, pruning, classified, out, err);
+    struct plan_recording recording = plan_validity_begin(s);
+    int rc = plan_and_load(task, s, pr, pruning, classified, out, err);
+    plan_validity_end(s, &recording, rc ? NULL : *out);
     return rc;
 }
 
@@ -391,12 +403,20 @@ static struct cached_plan *make_shared_plan(struct task *task, struct session *s
     return p;
 }
 
+/* Identifies a statement for counting how often it is planned. The count starts again when one of
+ * the plan's objects changes. */
+static uint64_t hash_statement(const struct buf *key, const struct cached_plan *p)
+{
+    uint64_t versions = hash_bytes(p->versions, p->n_depends * sizeof *p->versions, 0);
+    return hash_bytes(key->data, key->len, versions);
+}
+
 /* Caches a shared plan under `key` if one is due, and puts it in place of *plan. */
 static void start_sharing(struct task *task, struct session *s, struct prepared *pr,
                           const struct buf *key, struct cached_plan **plan)
 {
     struct plan_sharing *sharing = s->sql_core->plans->sharing;
-    uint64_t hash = hash_bytes(key->data, key->len, s->view_number);
+    uint64_t hash = hash_statement(key, *plan);
     if (!plan_sharing_is_due(sharing, hash))
         return;
     struct cached_plan *shared = make_shared_plan(task, s, pr, *plan);
@@ -485,10 +505,9 @@ int plan_promise(struct session *s, struct prepared *pr, struct cached_plan *p, 
 
 /* Counts a planning of the statement, and returns whether it has been planned several times. The
  * plan of a long statement takes megabytes, so one that runs only once must not evict others. */
-static bool is_repeated(struct session *s, const struct buf *key)
+static bool is_repeated(struct session *s, const struct buf *key, const struct cached_plan *p)
 {
-    return plan_sharing_is_due(s->sql_core->plans->sharing,
-                               hash_bytes(key->data, key->len, s->view_number));
+    return plan_sharing_is_due(s->sql_core->plans->sharing, hash_statement(key, p));
 }
 
 /* From the core's cache, else the planner. A plan is shared only if it was made of nothing but its
@@ -522,12 +541,16 @@ static int find_or_make(struct task *task, struct session *s, struct prepared *p
         rc = is_generic ? make_pruned_plan(task, s, pr, NULL, NULL, &p, err)
                         : share_or_make(task, s, pr, &p, err);
         if (!rc && !p->momentary && !p->literal_typmods &&
-            (pr->len <= PLAN_TEXT_MAX || (p->n_params && is_repeated(s, &key)))) {
+            (pr->len <= PLAN_TEXT_MAX || (p->n_params && is_repeated(s, &key, p)))) {
             put_in(s, p, &key);
             metric_add(task->core->metrics, METRIC_sql_plans_cached, 1);
         }
     }
     buf_done(&key);
+    if (!rc && p->cached && !p->literal_typmods && plan_validity_verify(task, s, pr, p, err)) {
+        cached_plan_unref(p);
+        return err->code;
+    }
     *out = p;
     return rc;
 }

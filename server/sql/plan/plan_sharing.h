@@ -37,7 +37,7 @@ struct statement_literals {
 bool plan_sharing_find_literals(struct plan_sharing *sharing, struct prepared *pr);
 
 /* Counts that a statement was planned with its literals, and returns true if a shared plan should
- * be made now. `hash` identifies the shared plan and the catalog version. */
+ * be made now. `hash` identifies the shared plan and the versions of its objects. */
 bool plan_sharing_is_due(struct plan_sharing *sharing, uint64_t hash);
 /* Records that no shared plan could be made, which postpones the next attempt. */
 void plan_sharing_postpone(struct plan_sharing *sharing, uint64_t hash);

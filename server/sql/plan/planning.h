@@ -35,7 +35,7 @@ struct cached_plan {
     const uint8_t *locks;        /* enum kv_table_lock of each */
     const uint8_t *schema_locks; /* of each storage the plan reads or writes */
     uint64_t *versions;
-    uint64_t catalog_number;      /* session.view_number it was made at */
+    uint64_t catalog_number;      /* The last session.view_number that it was valid for. */
     uint64_t publication_stamp;   /* It is 0 for a plan that only reads. */
     uint64_t *rows;               /* of the plan's storages, when it was made */
     mono_ns sized;                /* they were last looked at */
@@ -59,6 +59,10 @@ struct cached_plan {
     uint64_t query_id;
     /* NULL unless other plans are better for some parameter values (plan_variant.h). */
     struct plan_variants *variants;
+    /* For plan_validity.h. Without `reads`, the plan is valid for only one catalog version. */
+    const struct catalog_reads *reads;
+    uint64_t cluster_stamp;
+    uint64_t fingerprint, verified_number;
 };
 
 /* Returns the size of a cache of one core: `most`, or less on a node with little memory. */
