@@ -83,8 +83,8 @@ void sql_core_open(struct core *core, struct sql_node *node)
     list_init(&sc->strangers);
     intmap_init(&sc->by_pid);
     sc->account = mem_pool_account(&node->memory);
-    sc->plans = plan_cache_create(&sc->account);
-    sc->stats = stat_cache_create();
+    sc->plans = plan_cache_create(node, &sc->account);
+    sc->stats = stat_cache_create(node);
     sc->pipelines = cost_log_create();
     sc->forward = forward_core_create();
     sc->counters = counters_create();

@@ -8,8 +8,8 @@
  *
  * A plan survives the catalog changes that do not affect it (plan_validity.h).
  * What was the best way into a table of ten rows may be the worst into one of a million: plans
- * whose tables have changed their size by much are made anew, looked at once a second. Least
- * recently used ones go when there are too many or they take too much memory. */
+ * whose tables have changed their size by much are made anew, looked at once a second.
+ * cache_policy.h chooses the plans to evict when they take too much memory. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -27,22 +27,25 @@
 #include "server/sql/session/session_locks.h"
 #include "storage/kv_unflushed.h"
 
-enum { PLANS_MAX = 1024, PLAN_TEXT_MAX = 16384, SIZE_CHECK_NS = 1000000000 };
+enum { PLAN_TEXT_MAX = 16384, SIZE_CHECK_NS = 1000000000 };
 
 struct plan_cache {
     struct hashmap by_key;
-    struct list lru; /* struct cached_plan.lru, oldest first */
-    uint64_t bytes;  /* The sum of cached_plan.cached_bytes. */
+    struct cache_policy policy;
     struct plan_sharing *sharing;
     uint64_t generic_count; /* The last number given to plan_variant_attach. */
 };
 
-struct plan_cache *plan_cache_create(struct mem_account *account)
+struct plan_cache *plan_cache_create(const struct sql_node *node, struct mem_account *account)
 {
     struct plan_cache *cache = mem_zalloc(1, sizeof *cache);
     hashmap_init(&cache->by_key);
-    list_init(&cache->lru);
-    cache->sharing = plan_sharing_create(account);
+    struct cache_limits limits = {
+        .bytes_max = core_cache_limit(node, (uint64_t)OPTIMIZATION(plan_cache_bytes)),
+        .cold_bytes_max = (uint64_t)OPTIMIZATION(cold_plan_bytes),
+        .kept_count = 1};
+    cache_policy_init(&cache->policy, limits);
+    cache->sharing = plan_sharing_create(account, limits.bytes_max);
     return cache;
 }
 
@@ -51,17 +54,16 @@ static void forget(struct plan_cache *cache, struct cached_plan *p)
     if (!p->cached)
         return;
     p->cached = false;
-    cache->bytes -= p->cached_bytes;
     hashmap_remove(&cache->by_key, p->key, p->key_len);
-    list_remove(&p->lru);
+    cache_policy_remove(&cache->policy, &p->item);
     cached_plan_unref(p);
 }
 
 void plan_cache_destroy(struct plan_cache *cache)
 {
-    struct list_node *at;
-    while ((at = list_first(&cache->lru)))
-        forget(cache, container_of(at, struct cached_plan, lru));
+    for (struct cache_item *item; (item = cache_policy_any(&cache->policy));)
+        forget(cache, container_of(item, struct cached_plan, item));
+    cache_policy_done(&cache->policy);
     hashmap_done(&cache->by_key);
     plan_sharing_destroy(cache->sharing);
     free(cache);
@@ -167,8 +169,7 @@ static struct cached_plan *look_up(struct session *s, const struct buf *key)
         forget(cache, p);
         return NULL;
     }
-    list_remove(&p->lru);
-    list_push_back(&cache->lru, &p->lru);
+    cache_policy_touch(&cache->policy, &p->item);
     return p;
 }
 
@@ -306,21 +307,19 @@ static int prune_by_values(struct task *task, struct session *s, struct prepared
 static void put_in(struct session *s, struct cached_plan *p, const struct buf *key)
 {
     struct plan_cache *cache = s->sql_core->plans;
-    uint64_t bytes_max = core_cache_limit(s->node, (uint64_t)OPTIMIZATION(plan_cache_bytes));
     struct cached_plan *other = hashmap_get(&cache->by_key, key->data, key->len);
     if (other) /* made by another session while this one was planning */
         forget(cache, other);
     p->key = arena_memdup(&p->arena, key->data, key->len);
     p->key_len = (uint32_t)key->len;
     p->cached = true;
-    p->cached_bytes = p->arena.total_bytes + exec_plan_memory(p->exec);
-    cache->bytes += p->cached_bytes;
     p->refs++;
     hashmap_put(&cache->by_key, p->key, p->key_len, p);
-    list_push_back(&cache->lru, &p->lru);
-    while (cache->by_key.count > PLANS_MAX ||
-           (cache->by_key.count > 1 && (cache->bytes > bytes_max || mem_is_over(p->arena.account))))
-        forget(cache, container_of(list_first(&cache->lru), struct cached_plan, lru));
+    cache_policy_add(&cache->policy, &p->item, hash_bytes(key->data, key->len, 0),
+                     p->arena.total_bytes + exec_plan_memory(p->exec));
+    struct cache_item *victim;
+    while ((victim = cache_policy_victim(&cache->policy, mem_is_over(p->arena.account))))
+        forget(cache, container_of(victim, struct cached_plan, item));
 }
 
 /* ---- plans for parameter values ---- */
@@ -425,6 +424,7 @@ static void start_sharing(struct task *task, struct session *s, struct prepared 
         return;
     }
     put_in(s, shared, key);
+    cache_policy_favor(&s->sql_core->plans->policy, &shared->item);
     metric_add(task->core->metrics, METRIC_sql_plans_cached, 1);
     if (plan_sharing_read_values(s, pr, shared)) {
         cached_plan_unref(*plan);

@@ -8,31 +8,37 @@
 #include "base/mem.h"
 #include "types/type/scalar/text.h"
 
-enum { COUNTERS = 4096, POSTPONED_PLANS = 1000 };
-
-/* A counter in a direct-mapped table. A collision only changes when sharing is attempted. */
-struct counter {
-    uint32_t tag;
-    int32_t plans;
+enum {
+    COUNTERS_MIN = 4096,
+    CACHE_BYTES_FOR_COUNTER = 2048,
+    CACHE_BYTES_FOR_TEMPLATE_BYTE = 8,
+    POSTPONED_PLANS = 1000
 };
 
 struct plan_sharing {
     struct arena arena;   /* Holds the keys and values of `roles`. */
     struct hashmap roles; /* Maps a template to the enum literal_role of each literal, as bytes. */
-    struct counter counters[COUNTERS];
+    /* How often each statement was planned. A lost count only delays sharing. */
+    struct tag_table counters;
+    uint64_t roles_bytes_max;
 };
 
-struct plan_sharing *plan_sharing_create(struct mem_account *account)
+struct plan_sharing *plan_sharing_create(struct mem_account *account, uint64_t cache_bytes)
 {
     struct plan_sharing *sharing = mem_zalloc(1, sizeof *sharing);
     arena_init(&sharing->arena, account);
     hashmap_init(&sharing->roles);
+    uint64_t share = cache_bytes / CACHE_BYTES_FOR_TEMPLATE_BYTE;
+    uint64_t most = (uint64_t)OPTIMIZATION(statement_template_bytes);
+    sharing->roles_bytes_max = share < most ? share : most;
+    tag_table_init(&sharing->counters, COUNTERS_MIN + cache_bytes / CACHE_BYTES_FOR_COUNTER);
     return sharing;
 }
 
 void plan_sharing_destroy(struct plan_sharing *sharing)
 {
     hashmap_done(&sharing->roles);
+    tag_table_done(&sharing->counters);
     arena_done(&sharing->arena);
     free(sharing);
 }
@@ -42,7 +48,7 @@ void plan_sharing_destroy(struct plan_sharing *sharing)
 static void remember_roles(struct plan_sharing *sharing, const struct buf *template,
                            const struct literal_list *list)
 {
-    if (sharing->arena.total_bytes > (size_t)OPTIMIZATION(statement_template_bytes)) {
+    if (sharing->arena.total_bytes > sharing->roles_bytes_max) {
         struct mem_account *account = sharing->arena.account;
         hashmap_clear(&sharing->roles);
         arena_done(&sharing->arena);
@@ -97,18 +103,18 @@ bool plan_sharing_find_literals(struct plan_sharing *sharing, struct prepared *p
 
 bool plan_sharing_is_due(struct plan_sharing *sharing, uint64_t hash)
 {
-    struct counter *counter = &sharing->counters[hash % COUNTERS];
-    if (counter->tag != hash >> 32)
-        *counter = (struct counter){.tag = (uint32_t)(hash >> 32)};
-    if (++counter->plans < OPTIMIZATION(shared_plan_statements))
-        return false;
-    counter->plans = 0;
-    return true;
+    uint32_t stored = 0;
+    (void)tag_table_take(&sharing->counters, hash, &stored);
+    int32_t plans = (int32_t)stored + 1;
+    if (plans >= OPTIMIZATION(shared_plan_statements))
+        return true;
+    tag_table_put(&sharing->counters, hash, (uint32_t)plans);
+    return false;
 }
 
 void plan_sharing_postpone(struct plan_sharing *sharing, uint64_t hash)
 {
-    sharing->counters[hash % COUNTERS] = (struct counter){(uint32_t)(hash >> 32), -POSTPONED_PLANS};
+    tag_table_put(&sharing->counters, hash, (uint32_t)-POSTPONED_PLANS);
 }
 
 /* ---- parameter types ---- */

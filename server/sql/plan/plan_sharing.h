@@ -20,7 +20,8 @@
 /* The templates of one core, and how often each was planned without a shared plan. */
 struct plan_sharing;
 
-struct plan_sharing *plan_sharing_create(struct mem_account *account);
+/* `cache_bytes` is the size of the plan cache, which decides how many templates are kept. */
+struct plan_sharing *plan_sharing_create(struct mem_account *account, uint64_t cache_bytes);
 void plan_sharing_destroy(struct plan_sharing *sharing);
 
 /* The literals of one statement, in the arena of its struct prepared. */

@@ -5,6 +5,7 @@
 #include "parser/statement_kind.h"
 #include "server/sql/builtin/host.h"
 #include "server/sql/monitor/measurement.h"
+#include "server/sql/plan/cache_policy.h"
 #include "server/sql/session/session.h"
 
 /* ---- plans (plan_cache.c) ---- */
@@ -19,8 +20,7 @@ struct cached_plan {
     struct arena arena;
     const uint8_t *key;
     uint32_t key_len;
-    struct list_node lru;
-    uint64_t cached_bytes; /* What it counts for in the cache. */
+    struct cache_item item;
     struct exec_plan *exec;
     uint32_t flags;            /* enum plan_flags */
     uint16_t command;          /* enum plan_command */
@@ -67,7 +67,7 @@ struct cached_plan {
 
 /* Returns the size of a cache of one core: `most`, or less on a node with little memory. */
 uint64_t core_cache_limit(const struct sql_node *node, uint64_t most);
-struct plan_cache *plan_cache_create(struct mem_account *account);
+struct plan_cache *plan_cache_create(const struct sql_node *node, struct mem_account *account);
 void plan_cache_destroy(struct plan_cache *cache);
 void cached_plan_unref(struct cached_plan *p);
 struct cached_plan *cached_plan_ref(struct cached_plan *p);
@@ -114,7 +114,7 @@ uint64_t statistics_changes(const struct sql_node *node, storage_id home);
 void statistics_note_changes(struct sql_node *node, const struct cached_plan *plan, uint64_t rows);
 /* Have so many of `rows` rows changed between two counts that their values may be others? */
 bool statistics_stale(uint64_t rows, uint64_t then, uint64_t now);
-struct stat_cache *stat_cache_create(void);
+struct stat_cache *stat_cache_create(const struct sql_node *node);
 void stat_cache_destroy(struct stat_cache *c);
 /* Plans, sampling the tables nothing is known of yet. options: session_planner_options'. */
 int session_plan(struct task *task, struct session *s, const struct ast_node *statement,

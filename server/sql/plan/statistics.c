@@ -26,7 +26,7 @@
 #include "types/stored/stored_name.h"
 #include "types/type/type.h"
 
-enum { ASKED_MAX = 16, TABLES_MAX = 1024, SAMPLE_ROWS = 4000, RUN_ROWS = 256, ROUNDS_MAX = 8 };
+enum { ASKED_MAX = 16, SAMPLE_ROWS = 4000, RUN_ROWS = 256, ROUNDS_MAX = 8 };
 /* Rows of the sample are kept of so many columns, of a table that has so many rows. */
 enum { KEPT_COLUMNS_MAX = 32, KEPT_ROWS_LEAST = 1000 };
 enum { KEYED_MAX = 4 }; /* read after one round of planning */
@@ -35,7 +35,8 @@ struct entry {
     struct arena arena;
     storage_id storage; /* of keyed rows: name_keys */
     uint64_t changes;   /* statistics_changes, when it was sampled */
-    struct list_node lru;
+    struct cache_item item;
+    struct list_node gone;
     uint64_t gone_after;     /* The number of the last planning that may have read it. */
     struct stat_table table; /* of keyed rows: `rows` alone */
     struct stat_keyed keyed;
@@ -57,19 +58,20 @@ struct planning {
 
 struct stat_cache {
     struct intmap by_storage; /* struct entry */
-    struct list lru;          /* oldest first */
-    uint64_t bytes;           /* of the entries in lru */
+    struct cache_policy policy;
     struct planning *plannings; /* newest first */
     uint64_t planning_count;
     struct mutex sampler; /* Only one session of a core samples at a time. */
     struct list gone; /* forgotten, but perhaps still read by one of the plannings */
 };
 
-struct stat_cache *stat_cache_create(void)
+struct stat_cache *stat_cache_create(const struct sql_node *node)
 {
     struct stat_cache *c = mem_zalloc(1, sizeof *c);
     intmap_init(&c->by_storage);
-    list_init(&c->lru);
+    uint64_t bytes_max = core_cache_limit(node, (uint64_t)OPTIMIZATION(statistics_cache_bytes));
+    /* The tables of one statement stay together, or it would sample them in every round. */
+    cache_policy_init(&c->policy, (struct cache_limits){bytes_max, bytes_max, ASKED_MAX});
     list_init(&c->gone);
     mutex_init(&c->sampler);
     return c;
@@ -81,7 +83,7 @@ static void free_gone(struct stat_cache *c)
     for (const struct planning *p = c->plannings; p && !list_is_empty(&c->gone); p = p->next)
         oldest = p->number;
     for (struct list_node *at; (at = list_first(&c->gone));) {
-        struct entry *e = container_of(at, struct entry, lru);
+        struct entry *e = container_of(at, struct entry, gone);
         struct arena arena = e->arena;
         if (e->gone_after >= oldest)
             return;
@@ -93,18 +95,17 @@ static void free_gone(struct stat_cache *c)
 static void forget(struct stat_cache *c, struct entry *e)
 {
     intmap_remove(&c->by_storage, e->storage);
-    list_remove(&e->lru);
-    c->bytes -= e->arena.total_bytes;
+    cache_policy_remove(&c->policy, &e->item);
     e->gone_after = c->planning_count;
-    list_push_back(&c->gone, &e->lru);
+    list_push_back(&c->gone, &e->gone);
     free_gone(c);
 }
 
 void stat_cache_destroy(struct stat_cache *c)
 {
-    struct list_node *at;
-    while ((at = list_first(&c->lru)))
-        forget(c, container_of(at, struct entry, lru));
+    for (struct cache_item *item; (item = cache_policy_any(&c->policy));)
+        forget(c, container_of(item, struct entry, item));
+    cache_policy_done(&c->policy);
     intmap_done(&c->by_storage);
     free(c);
 }
@@ -286,17 +287,13 @@ int statistics_sample(struct task *task, struct session *s, const struct cat_obj
 static void remember(struct session *s, struct entry *e)
 {
     struct stat_cache *c = s->sql_core->stats;
-    uint64_t bytes_max = core_cache_limit(s->node, (uint64_t)OPTIMIZATION(statistics_cache_bytes));
     struct entry *old = intmap_get(&c->by_storage, e->storage);
     if (old)
         forget(c, old);
     intmap_put(&c->by_storage, e->storage, e);
-    list_push_back(&c->lru, &e->lru);
-    c->bytes += e->arena.total_bytes;
-    /* The tables of one statement stay together, or it would sample them in every round. */
-    while (c->by_storage.count > TABLES_MAX ||
-           (c->by_storage.count > ASKED_MAX && c->bytes > bytes_max))
-        forget(c, container_of(list_first(&c->lru), struct entry, lru));
+    cache_policy_add(&c->policy, &e->item, hash_u64(e->storage, 0), e->arena.total_bytes);
+    for (struct cache_item *victim; (victim = cache_policy_victim(&c->policy, false));)
+        forget(c, container_of(victim, struct entry, item));
 }
 
 /* A canceled statement says nothing about the table, so the next one samples it again. */
@@ -402,8 +399,10 @@ const struct stat_keyed *session_keyed_rows(void *session, const struct stat_key
     if (!p || !schema)
         return NULL;
     kv_size_est(s->node->kv, schema, &rows, &bytes);
-    const struct entry *e = intmap_get(&s->sql_core->stats->by_storage, name);
+    struct entry *e = intmap_get(&s->sql_core->stats->by_storage, name);
     bool has_it = e && is_current(e, rows, statistics_changes(s->node, schema->home));
+    if (has_it)
+        cache_policy_touch(&s->sql_core->stats->policy, &e->item);
     for (uint32_t i = 0; i < p->n_keyed; i++)
         has_it |= name_keys(&p->keyed[i]) == name;
     if (!has_it && !p->is_last && p->n_keyed < KEYED_MAX) {
@@ -432,8 +431,7 @@ const struct stat_table *session_table_stats(void *session, const struct cat_obj
         return r->statistics;
     struct entry *e = intmap_get(&c->by_storage, r->storage);
     if (e && is_current(e, rows, changes)) {
-        list_remove(&e->lru);
-        list_push_back(&c->lru, &e->lru);
+        cache_policy_touch(&c->policy, &e->item);
         return &e->table;
     }
     if (!p || p->is_last || p->n_asked == ASKED_MAX)
