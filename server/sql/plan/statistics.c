@@ -26,9 +26,11 @@
 #include "types/stored/stored_name.h"
 #include "types/type/type.h"
 
-enum { ASKED_MAX = 16, SAMPLE_ROWS = 4000, RUN_ROWS = 256, ROUNDS_MAX = 8 };
+enum { KEPT_TABLES = 16, SAMPLE_ROWS = 4000, RUN_ROWS = 256, ROUNDS_MAX = 8 };
 /* Rows of the sample are kept of so many columns, of a table that has so many rows. */
 enum { KEPT_COLUMNS_MAX = 32, KEPT_ROWS_LEAST = 1000 };
+/* A statement samples at most so many tables. If it has more, it skips the tiny ones. */
+enum { SAMPLED_MAX = 128, TINY_ROWS = 100 };
 enum { KEYED_MAX = 4 }; /* read after one round of planning */
 
 struct entry {
@@ -42,6 +44,14 @@ struct entry {
     struct stat_keyed keyed;
 };
 
+/* A table whose statistics the planner has asked for in vain. */
+struct asked {
+    struct asked *next;
+    const struct cat_object *table;
+    uint64_t rows;
+    struct stat_missing missing;
+};
+
 /* One statement being planned: other sessions' are planned meanwhile, for planning gives way. */
 struct planning {
     struct planning *next;
@@ -50,8 +60,7 @@ struct planning {
     struct arena *arena;
     bool is_last; /* round: it makes do with what there is */
     uint32_t n_tables, n_asked;
-    const struct cat_object *asked[ASKED_MAX];
-    struct stat_missing missing[ASKED_MAX];
+    struct asked *asked, *last_asked;
     uint32_t n_keyed;
     struct stat_keys *keyed; /* KEYED_MAX, once there is any */
 };
@@ -71,7 +80,7 @@ struct stat_cache *stat_cache_create(const struct sql_node *node)
     intmap_init(&c->by_storage);
     uint64_t bytes_max = core_cache_limit(node, (uint64_t)OPTIMIZATION(statistics_cache_bytes));
     /* The tables of one statement stay together, or it would sample them in every round. */
-    cache_policy_init(&c->policy, (struct cache_limits){bytes_max, bytes_max, ASKED_MAX});
+    cache_policy_init(&c->policy, (struct cache_limits){bytes_max, bytes_max, KEPT_TABLES});
     list_init(&c->gone);
     mutex_init(&c->sampler);
     return c;
@@ -434,10 +443,14 @@ const struct stat_table *session_table_stats(void *session, const struct cat_obj
         cache_policy_touch(&c->policy, &e->item);
         return &e->table;
     }
-    if (!p || p->is_last || p->n_asked == ASKED_MAX)
+    if (!p || p->is_last)
         return e ? &e->table : NULL;
-    p->asked[p->n_asked] = table;
-    return stat_missing_init(&p->missing[p->n_asked++]);
+    struct asked *asked = arena_new(p->arena, struct asked);
+    asked->table = table;
+    asked->rows = rows;
+    *(p->n_asked++ ? &p->last_asked->next : &p->asked) = asked;
+    p->last_asked = asked;
+    return stat_missing_init(&asked->missing);
 }
 
 /* A long statement is planned on a worker thread, which may not ask for the core's statistics. */
@@ -464,7 +477,6 @@ static int plan_here(struct task *task, struct planning *planning, struct stat_c
 {
     struct planner_options with_stats = *options;
     with_stats.stats = session_table_stats;
-    planning->n_asked = 0;
     planning->number = ++c->planning_count;
     planning->next = c->plannings;
     c->plannings = planning;
@@ -497,15 +509,20 @@ static bool has_index_on(const struct cat_relation *r, uint64_t columns)
     return false;
 }
 
+static bool is_worth_sampling(const struct planning *planning, const struct asked *asked)
+{
+    return planning->n_asked <= SAMPLED_MAX || (asked->missing.missed && asked->rows > TINY_ROWS);
+}
+
 /* Might statistics have made it another plan? One that changes a table by conditions of its own can
  * only choose an index. */
 static bool has_missed(const struct planning *planning, const struct ast_node *statement)
 {
     if (is_plain_change(statement) && planning->n_tables == 1 && planning->n_asked)
-        return has_index_on(planning->asked[0]->relation, planning->missing[0].missed);
-    bool any = planning->n_asked == ASKED_MAX; /* too many to tell */
-    for (uint32_t i = 0; i < planning->n_asked; i++)
-        any |= planning->missing[i].missed != 0;
+        return has_index_on(planning->asked->table->relation, planning->asked->missing.missed);
+    bool any = false;
+    for (const struct asked *asked = planning->asked; asked; asked = asked->next)
+        any |= asked->missing.missed && is_worth_sampling(planning, asked);
     return any;
 }
 
@@ -520,14 +537,18 @@ static bool has_current(struct session *s, uint64_t name, const struct cat_objec
 
 /* A sample takes megabytes. Sessions that need the same one wait and share the result. */
 static int sample_tables(struct task *task, struct session *s, const struct planning *planning,
-                         struct err *err)
+                         uint32_t *n_sampled, struct err *err)
 {
     struct mutex *sampler = &s->sql_core->stats->sampler;
     if (mutex_lock(task, sampler, err))
         return err->code;
-    for (uint32_t i = 0; i < planning->n_asked; i++)
-        if (!has_current(s, planning->asked[i]->relation->storage, planning->asked[i]))
-            sample_into(task, s, planning->asked[i]);
+    for (const struct asked *a = planning->asked; a && *n_sampled < SAMPLED_MAX; a = a->next) {
+        if (!is_worth_sampling(planning, a))
+            continue;
+        ++*n_sampled;
+        if (!has_current(s, a->table->relation->storage, a->table))
+            sample_into(task, s, a->table);
+    }
     mutex_unlock(task, sampler);
     return 0;
 }
@@ -553,14 +574,17 @@ int session_plan(struct task *task, struct session *s, const struct ast_node *st
         session_job(task, arena, run_plan_job, &job);
         return job.rc;
     }
+    uint32_t n_sampled = 0;
     for (int round = 0;; round++) {
-        struct planning planning = {.session = s, .arena = arena, .is_last = round == ROUNDS_MAX};
+        struct planning planning = {.session = s,
+                                    .arena = arena,
+                                    .is_last = round == ROUNDS_MAX || n_sampled == SAMPLED_MAX};
         struct stat_cache *c = s->sql_core->stats;
         int rc = plan_here(task, &planning, c, statement, options, arena, out, err);
         bool missed = !rc && has_missed(&planning, statement);
         if (rc || (!missed && !planning.n_keyed))
             return rc;
-        if (missed && sample_tables(task, s, &planning, err))
+        if (missed && sample_tables(task, s, &planning, &n_sampled, err))
             return err->code;
         for (uint32_t i = 0; i < planning.n_keyed; i++)
             if (!has_current(s, name_keys(&planning.keyed[i]), planning.keyed[i].table))
