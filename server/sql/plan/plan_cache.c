@@ -2,7 +2,7 @@
  *
  *   key := search path OIDs, temporary schema, database, role, hash of plan-relevant settings, the
  *          same of those its constants are read by, whether the transaction is SERIALIZABLE,
- *          parameter types, statement text
+ *          parameter types, statement text, variables of the enclosing routine
  *
  * A shared plan (plan_sharing.h) has the statement's template in place of its text.
  *
@@ -18,6 +18,7 @@
 #include "base/hash.h"
 #include "base/mem.h"
 #include "base/metric.h"
+#include "planner/bind/variable.h"
 #include "planner/catalog/privilege/acl.h"
 #include "server/sql/plan/plan_guard.h"
 #include "server/sql/plan/plan_shape.h"
@@ -510,6 +511,49 @@ static bool is_repeated(struct session *s, const struct buf *key, const struct c
     return plan_sharing_is_due(s->sql_core->plans->sharing, hash_statement(key, p));
 }
 
+static void put_name(const char *name, struct buf *key)
+{
+    buf_put_u8(key, name != NULL);
+    if (name)
+        buf_put(key, name, strlen(name) + 1);
+}
+
+static void put_variable(const struct planner_variable *v, struct buf *key)
+{
+    const uint32_t parts[] = {v->param,     (uint32_t)v->typmod, v->domain,
+                              v->collation, v->n_fields,         ast_count(v->names)};
+    buf_put(key, parts, sizeof parts);
+    for (uint32_t i = 0; i < ast_count(v->names); i++)
+        put_name(ast_is(string, v->names->items[i]) ? ast_string_at(v->names, i) : NULL, key);
+    for (const struct routine_column *f = v->fields; f < v->fields + v->n_fields; f++) {
+        const uint32_t field[] = {f->type, (uint32_t)f->typmod, f->domain, f->collation};
+        buf_put(key, field, sizeof field);
+        put_name(f->name, key);
+    }
+    put_name(v->problem ? v->problem->message : NULL, key);
+}
+
+/* Appends all that the planner is told about the variables of a routine. */
+static void put_variables(const struct planner_variables *all, struct buf *key)
+{
+    const uint32_t parts[] = {all->n,
+                              all->tables[0].param,
+                              all->tables[1].param,
+                              all->prefer_variable,
+                              all->prefer_column,
+                              all->routine_owner,
+                              all->is_of_older_routine,
+                              all->is_of_standard_body,
+                              all->is_of_definition};
+    buf_put(key, "\0v", 2);
+    buf_put(key, parts, sizeof parts);
+    put_name(all->tables[0].name, key);
+    put_name(all->tables[1].name, key);
+    put_name(all->stored_casts, key);
+    for (uint32_t i = 0; i < all->n; i++)
+        put_variable(&all->items[i], key);
+}
+
 /* From the core's cache, else the planner. A plan is shared only if it was made of nothing but its
  * key: not of this transaction's own DDL, nor of the time. */
 static int find_or_make(struct task *task, struct session *s, struct prepared *pr,
@@ -524,6 +568,8 @@ static int find_or_make(struct task *task, struct session *s, struct prepared *p
         buf_put(&key, "", 1);
     if (pr->for_cursor)
         buf_put(&key, "\0c", 2);
+    if (pr->variables)
+        put_variables(pr->variables, &key);
     struct cached_plan *p = look_up(s, &key);
     bool is_generic = wants_generic_plan(p);
     if (p && (is_generic || !sizes_hold(task, s, p))) {

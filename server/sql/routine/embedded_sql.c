@@ -264,7 +264,7 @@ static int make_site(struct frame *f, const struct pl_sql *sql, struct site *sit
     if (body_casts(f))
         pr->whole = stored_tree_name_targets(&f->s->view, pr->whole, &pr->arena);
     pr->whole_len = strlen(pr->whole);
-    pr->settled = pr->composed = true;
+    pr->settled = true;
     site->key = f->key;
     int rc = prepared_need_ast(f->task, f->s, pr, err);
     if (!rc && bug_if(pr->empty, err))
