@@ -357,13 +357,13 @@ static struct expr *make_choice(struct writing *w, const struct partition_node *
 }
 
 static struct pnode *insert_rows(struct writing *w, struct query *q, struct pnode *source,
-                                 struct expr **row)
+                                 struct expr **row, struct prune_input input)
 {
     struct planner *p = w->p;
     uint32_t width = w->rel->n_visible;
     struct partition_node *tables;
-    if (w->rc ||
-        (w->rc = prune_partitions(p, w->rel, &(struct prune_input){.row = row}, &tables, w->err)))
+    input.row = row;
+    if (w->rc || (w->rc = prune_partitions(p, w->rel, &input, &tables, w->err)))
         return source;
     struct expr **names = arena_array(p->arena, struct expr *, width + 1);
     for (uint32_t i = 0; i < width; i++)
@@ -528,7 +528,8 @@ static struct pnode *move_rows(struct writing *w, const struct query *q, struct 
     set_returned(p, removal, &moved);
     insertion->command = PLAN_INSERT;
     insertion->set_exprs = NULL;
-    return insert_rows(w, insertion, make_route(w, removal, rows, w->rel->read), row);
+    return insert_rows(w, insertion, make_route(w, removal, rows, w->rel->read), row,
+                       (struct prune_input){0});
 }
 
 /* Plans an UPDATE whose SET clause alone decides which rows move. */
@@ -683,6 +684,17 @@ static bool is_fed_from_outside(const struct planner *p, const struct query *q)
     return q->from && q->from->is_leaf && p->b->rels[q->from->rel]->is_source;
 }
 
+/* Returns what pruning can know about the source of the INSERT `q`. */
+static struct prune_input describe_source(const struct writing *w, const struct query *q)
+{
+    const struct planner *p = w->p;
+    const struct rel *from = q->from && q->from->is_leaf ? p->b->rels[q->from->rel] : NULL;
+    return (struct prune_input){
+        .values = from && from->kind == REL_VALUES && !from->is_source ? from : NULL,
+        .is_row_first = !q->from && !q->has_srf && !q->in_with && !q->n_ctes && !w->fires &&
+                        !(p->statement_traits & (EXPR_SETS_SETTING | EXPR_SEES_WRITES))};
+}
+
 static bool has_statement_triggers(struct planner *p, const struct cat_object *table)
 {
     const struct cat_object **all;
@@ -741,7 +753,8 @@ int plan_partitioned_write(struct planner *p, struct query *q, struct pnode *sou
     struct expr **row = arena_array(p->arena, struct expr *, q->n_targets + 1);
     for (uint32_t i = 0; i < q->n_targets; i++)
         row[i] = q->targets[i].expr;
-    *out = insert_rows(&w, own, q->has_srf ? plan_srf(p, row, q->n_targets, source) : source, row);
-    *out = add_triggers(&w, own, *out);
+    if (q->has_srf)
+        source = plan_srf(p, row, q->n_targets, source);
+    *out = add_triggers(&w, own, insert_rows(&w, own, source, row, describe_source(&w, q)));
     return w.rc;
 }

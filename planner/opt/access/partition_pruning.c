@@ -36,6 +36,7 @@ struct level {
     uint32_t n_tests, n_parts;
     /* Whether the key is restricted by a parameter whose value is not known yet. */
     bool waits_for_values;
+    bool waits_for_execution; /* The same for a stable expression, such as now(). */
     /* The partitions that may survive the tests, in OID order. */
     const struct cat_object **candidates;
     uint32_t n_candidates, cap_candidates;
@@ -180,18 +181,43 @@ static struct expr *put_row(struct expr *e, void *arg, struct err *err)
     return e->op == EXPR_COLUMN && e->rel == r->rel ? r->row[e->index] : e;
 }
 
-/* Adds an equality test for each key column of `row` that is a non-NULL constant. A NULL is
- * skipped, because some partitions accept it although it equals nothing. */
-static int read_row(struct level *l, struct expr *const *row, struct err *err)
+/* Computes the stable expression `e` for an inserted row, if the plan is made for a single
+ * execution and the executor is certain to get the same value. Otherwise returns `e` unchanged. */
+static struct expr *apply_stable(struct level *l, const struct prune_input *input, uint32_t part,
+                                 struct expr *e)
+{
+    const struct planner_options *options = l->p->opt;
+    /* Unlike current_date, now() depends on no setting. */
+    bool is_instant = e->op == EXPR_FUNC && !e->n_args && e->type == TYPE_TIMESTAMPTZ;
+    if (!options->pruning || !(expr_traits(e) & EXPR_HAS_STABLE) || !is_for_all(e) ||
+        !(is_instant || input->is_row_first))
+        return e;
+    const struct type_env *env = options->function_env ? options->function_env : options->env;
+    struct expr *known;
+    struct err ignored;
+    if (expr_fold(l->p->arena, e, env, true, &known, &ignored) || known->op != EXPR_CONST)
+        return e;
+    if (options->pruning->values)
+        return known;
+    l->waits_for_execution |= part == 0 && !known->value.null;
+    return e;
+}
+
+/* Adds an equality test for each key column of input->row that is a non-NULL constant. A NULL is
+ * skipped, because some partitions accept it although it equals nothing. Unless `cells` is NULL, it
+ * has the values of the columns that the row reads. */
+static int read_row(struct level *l, const struct prune_input *input, struct row_values *cells,
+                    struct err *err)
 {
     struct arena *arena = l->p->arena;
-    struct row_values r = {l->rel->number, row};
+    struct row_values r = {l->rel->number, input->row};
     for (uint32_t part = 0; part < l->n_parts; part++) {
         struct expr **value = arena_new(arena, struct expr *);
         if (expr_rewrite(arena, l->key[part], put_row, &r, value, err) ||
+            (cells && expr_rewrite(arena, *value, put_row, cells, value, err)) ||
             expr_fold(arena, *value, l->p->opt->env, false, value, err))
             return err->code;
-        *value = apply_parameters(l, part, *value);
+        *value = apply_stable(l, input, part, apply_parameters(l, part, *value));
         if ((*value)->op == EXPR_CONST && !(*value)->value.null)
             add_test(l, l->key[part], STRATEGY_EQ, value, 1);
     }
@@ -456,29 +482,101 @@ static void sort_candidates(struct level *l)
     l->n_candidates = kept;
 }
 
-/* Fills in l->candidates. Returns whether the table has enough partitions to have an index of their
- * bounds. */
-static bool find_candidates(struct level *l)
+static bool is_hashed(const struct level *l)
+{
+    return partition_kind(&l->table->relation->partition_key) == PARTITION_HASH;
+}
+
+static bool search_index(struct level *l, const struct partition_index *index)
+{
+    return is_hashed(l) ? search_hash(l, index) : search_bounds(l, index);
+}
+
+/* Returns whether the partitions must be chosen for each execution. */
+static bool is_waiting(const struct level *l, const struct partition_index *index)
+{
+    return l->waits_for_values ||
+           (l->waits_for_execution && index->n_partitions >= OPTIMIZATION(stable_key_partitions));
+}
+
+/* Replaces the tests of `l` with those for row number `at` of input->values. */
+static int read_values_row(struct level *l, const struct prune_input *input, uint32_t at,
+                           struct err *err)
+{
+    const struct rel *values = input->values;
+    struct row_values cells = {values->number, values->rows + (size_t)at * values->n_columns};
+    l->n_tests = l->n_candidates = 0;
+    l->waits_for_values = l->waits_for_execution = false;
+    return read_row(l, input, &cells, err) ? err->code : compute_check(50, err);
+}
+
+/* Finds the partitions for each row of a VALUES list, and sets *is_found unless that fails for a
+ * row. If a key depends on the execution, it sets l->waits_for_values instead. */
+static int search_each_row(struct level *l, const struct prune_input *input,
+                           const struct partition_index *index, bool *is_found, struct err *err)
+{
+    /* More rows pay for planning all partitions. With parameters, that is done only once. */
+    enum { ROWS_FOR_PARTITION_MAX = 8, PARTITIONS_FOR_PARAMETER_ROW_MIN = 4 };
+    uint64_t row_count = input->values->n_rows;
+    struct level one = *l;
+    bool waits = false;
+    one.cap_candidates = 0;
+    one.tests = arena_array(l->p->arena, struct key_test, l->n_parts);
+    if (row_count > (uint64_t)index->n_partitions * ROWS_FOR_PARTITION_MAX)
+        return 0;
+    for (uint32_t at = 0; at < row_count; at++) {
+        if (read_values_row(&one, input, at, err))
+            return err->code;
+        waits |= is_waiting(&one, index);
+        if (!is_waiting(&one, index) && !search_index(&one, index))
+            return 0;
+        for (uint32_t i = 0; i < one.n_candidates; i++) {
+            const struct cat_object *partition = one.candidates[i];
+            if (is_hashed(l) ||
+                !is_truth(bound_may_match(&one, &partition->relation->partition_bound), false))
+                add_candidate(l, partition->oid);
+        }
+    }
+    l->waits_for_values =
+        waits && row_count * PARTITIONS_FOR_PARAMETER_ROW_MIN <= index->n_partitions;
+    *is_found = !waits;
+    return 0;
+}
+
+/* Returns the index of the table's bounds, or NULL if it has few partitions. */
+static const struct partition_index *find_index(const struct level *l)
+{
+    const char *rules = find_bound_rules(l);
+    if (rules && !collator_key_version(rules)) /* Without ICU, a wrong order would be cached. */
+        return NULL;
+    return partition_index_of(l->p->b->view, l->p->opt->env, l->table, l->key[0]->type, rules);
+}
+
+/* Fills in l->candidates. `index` may be NULL. */
+static int find_candidates(struct level *l, const struct prune_input *input,
+                           const struct partition_index *index, struct err *err)
 {
     const struct catalog_view *view = l->p->b->view;
     struct planner_pruning *pruning = l->p->opt->pruning;
-    const char *rules = find_bound_rules(l);
-    const struct partition_index *index = NULL;
-    if (!rules || collator_key_version(rules)) /* Without ICU, a wrong order would be cached. */
-        index = partition_index_of(view, l->p->opt->env, l->table, l->key[0]->type, rules);
-    bool is_hash = partition_kind(&l->table->relation->partition_key) == PARTITION_HASH;
+    l->waits_for_values = index && is_waiting(l, index);
+    bool is_found = index && !l->waits_for_values && search_index(l, index);
+    if (index && !is_found && !l->waits_for_values && input->values &&
+        OPTIMIZATION(values_pruning) && search_each_row(l, input, index, &is_found, err))
+        return err->code;
+    if (!is_found)
+        l->n_candidates = 0;
     if (index && pruning)
         pruning->n_partitions += index->n_partitions;
     if (index && pruning && l->waits_for_values) {
         pruning->needs_values = true;
-    } else if (index && (is_hash ? search_hash(l, index) : search_bounds(l, index))) {
+    } else if (is_found) {
         sort_candidates(l);
     } else {
         const struct cat_object *partition;
         for (uint64_t at = 0; (partition = partition_next(view, l->table, &at)); compute_tick(5))
             add_candidate(l, partition->oid);
     }
-    return index != NULL;
+    return 0;
 }
 
 /* ---- descending the partition tree ---- */
@@ -494,8 +592,10 @@ static int add_below(struct planner *p, const struct rel *rel, const struct prun
     for (uint32_t i = 0; !rc && i < input->n_terms; i++)
         read_term(&l, input->terms[i]);
     if (!rc && input->row)
-        rc = read_row(&l, input->row, err);
-    bool has_many = !rc && find_candidates(&l);
+        rc = read_row(&l, input, NULL, err);
+    const struct partition_index *index = rc ? NULL : find_index(&l);
+    if (!rc)
+        rc = find_candidates(&l, input, index, err);
     for (uint32_t i = 0; !rc && i < l.n_candidates; i++) {
         const struct cat_object *partition = l.candidates[i];
         const struct cat_texts *bound = &partition->relation->partition_bound;
@@ -512,7 +612,7 @@ static int add_below(struct planner *p, const struct rel *rel, const struct prun
             (struct partition_node){.table = partition, .when = is_truth(when, true) ? NULL : when};
         *last = node;
         bind_depend(p->b, partition->oid);
-        if (has_many && p->opt->pruning)
+        if (index && p->opt->pruning)
             p->opt->pruning->n_kept++;
         if (is_partitioned(partition))
             rc = add_below(p, rel, input, node, last, err);

@@ -33,6 +33,8 @@ struct prune_input {
     /* The row to be inserted, as one expression for each column of the relation, or NULL if it is
      * unknown. */
     struct expr *const *row;
+    const struct rel *values; /* The VALUES list whose columns `row` reads, or NULL. */
+    bool is_row_first;        /* The only row is computed before anything can change a setting. */
 };
 
 /* Sets *out to the list of tables that remain after pruning, starting with the table of `rel`

@@ -348,7 +348,8 @@ int plan_for_values(struct task *task, struct session *s, struct prepared *pr,
                     struct cached_plan *described, const struct datum *values, uint32_t n_values,
                     struct cached_plan **out, struct err *err)
 {
-    struct planner_pruning pruning = {.values = values, .n_values = n_values};
+    static const struct datum none;
+    struct planner_pruning pruning = {.values = n_values ? values : &none, .n_values = n_values};
     struct param_probes probes = {.is_classified = true};
     struct buf key = {0};
     enum plan_variant_choice choice = VARIANT_GENERIC;
