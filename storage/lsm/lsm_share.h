@@ -1,4 +1,4 @@
-/* lsm_share.h: snapshots that other cores can take without a message (transactions.md, R23).
+/* lsm_share.h: snapshots that other cores can take without a message (transactions.md, R25).
  *
  * Each core has a map of snapshots that the tablets' own cores have left for it. A tablet withdraws
  * its snapshots before it changes its memtables, files or schema. A snapshot in a map is therefore

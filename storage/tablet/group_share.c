@@ -16,7 +16,7 @@ void group_withdraw_lease(struct group *group)
         return;
     atomic_store(&group->shared_lease.term, 0);
     /* A reader has merged its snapshot into the clock before it looks at the lease. So either it
-     * sees no lease, or this timestamp is above its snapshot (R24). */
+     * sees no lease, or this timestamp is above its snapshot (R26). */
     hlc_time last_read = hlc_now(&group->store->hlc);
     for (size_t i = 0; i < group->effects.messages.count; i++) {
         struct raft_message *message = &group->effects.messages.items[i];

@@ -1,5 +1,5 @@
 /* group_share.h: what the other cores of a node may know of a Raft group that the node leads
- * (transactions.md, R23 and R24). These functions can be called on any core. */
+ * (transactions.md, R25 and R26). These functions can be called on any core. */
 #ifndef CAIRN_STORAGE_TABLET_GROUP_SHARE_H
 #define CAIRN_STORAGE_TABLET_GROUP_SHARE_H
 

@@ -1,6 +1,6 @@
 #!/bin/sh
 # Sessions read a group of another core without messages to that core, and see what it would show
-# them (transactions.md, R22 to R24).
+# them (transactions.md, R24 to R26).
 . "$(dirname "$0")/common.sh"
 : "${CORES:=4}" "${TRANSACTIONS:=200}"
 CLIENTS=16

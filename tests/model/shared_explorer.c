@@ -1,4 +1,4 @@
-/* shared_explorer.c: the model checker for reads on other cores (transactions.md, R22 to R24).
+/* shared_explorer.c: the model checker for reads on other cores (transactions.md, R24 to R26).
  *
  * One reader takes its steps between those of the group's core, which serves one writer of the same
  * key. That core can also spill the row, replace the memtable, and lose or transfer the leadership.
@@ -9,13 +9,13 @@
 
 enum rule { SUMMARY, SPILLS, SPILLS_LAST, PIN_LAST, WITHDRAW, TERM_AGAIN, LATE_CLOCK, RULES };
 static const struct rule_words rules[RULES] = {
-    {"summary", "R22", "a reader leaves a key that is in the lock table to the group's core"},
-    {"spills", "R22", "a reader leaves everything to the group's core while rows are spilled"},
-    {"spills_last", "R22", "a reader looks for spilled rows after it has looked at the keys"},
-    {"pin_last", "R23", "a reader takes the tablet's snapshot after it has looked at the locks"},
-    {"withdraw", "R23", "a tablet withdraws its shared snapshots before it changes its sources"},
-    {"term_again", "R24", "a reader checks the lease again at the end"},
-    {"late_clock", "R24", "a successor gets the clock as it is after the lease was withdrawn"},
+    {"summary", "R24", "a reader leaves a key that is in the lock table to the group's core"},
+    {"spills", "R24", "a reader leaves everything to the group's core while rows are spilled"},
+    {"spills_last", "R24", "a reader looks for spilled rows after it has looked at the keys"},
+    {"pin_last", "R25", "a reader takes the tablet's snapshot after it has looked at the locks"},
+    {"withdraw", "R25", "a tablet withdraws its shared snapshots before it changes its sources"},
+    {"term_again", "R26", "a reader checks the lease again at the end"},
+    {"late_clock", "R26", "a successor gets the clock as it is after the lease was withdrawn"},
 };
 
 enum violation { NONE, MISSED, MISSED_OWN, STUCK };

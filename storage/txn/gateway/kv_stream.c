@@ -46,7 +46,7 @@ static void run_local_open(struct task *task, void *arg)
     }
 }
 
-/* Opens the scan on this core if R22 allows that, and otherwise on the group's. */
+/* Opens the scan on this core if R24 allows that, and otherwise on the group's. */
 static void open_on_any_core(struct task *task, struct local_open *o)
 {
     struct kv_stream *s = o->stream;

@@ -1,4 +1,4 @@
-/* lock_summary.h: what other cores may know of a lock table (transactions.md, R22).
+/* lock_summary.h: what other cores may know of a lock table (transactions.md, R24).
  *
  * The summary counts the rows of the lock table by the hashes of their keys and of their tablets.
  * A count of zero proves that no such row exists, and any other count proves nothing. Only the

@@ -42,7 +42,7 @@ struct applied_command {
     struct txn_answer answer;
 };
 
-/* Other cores must see the new values before a transaction leaves the lock table (R22). */
+/* Other cores must see the new values before a transaction leaves the lock table (R24). */
 static void note_commit(struct txn_group *g, hlc_time commit_ts, hlc_time young)
 {
     if (commit_ts > g->newest_ts)

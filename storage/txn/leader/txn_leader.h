@@ -12,7 +12,7 @@
 #include "storage/txn/group/txn_group.h"
 
 /* Serves one request. A duplicate gets the saved response of the original. On another core than the
- * group's, it serves only what R22 allows, and otherwise sets the status TXN_BUSY. */
+ * group's, it serves only what R24 allows, and otherwise sets the status TXN_BUSY. */
 int txn_serve(struct task *task, struct txn_group *g, const struct txn_call *call,
               struct txn_result *result, struct err *err) MUST_CHECK;
 /* Calls txn_serve, and then waits until later snapshots cover the commits that the response reveals

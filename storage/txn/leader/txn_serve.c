@@ -97,7 +97,7 @@ static int serve_with_writes(struct task *task, struct txn_group *g, const struc
     return redirect_if_unreadable(task, g, result, code);
 }
 
-/* Serves a request that only reads on a core other than the group's (R22). The status TXN_BUSY
+/* Serves a request that only reads on a core other than the group's (R24). The status TXN_BUSY
  * means that nothing was done, and that the group's core must serve it. */
 static int serve_on_other_core(struct task *task, struct txn_group *g, const struct txn_call *call,
                                struct txn_result *result, struct err *err)

@@ -1,5 +1,5 @@
-/* txn_shared_read.h: snapshots and scans on a core other than the group's (transactions.md, R22 to
- * R24).
+/* txn_shared_read.h: snapshots and scans on a core other than the group's (transactions.md, R24 to
+ * R26).
  *
  * Such a read uses only what the group's core has published. It never waits for a transaction and
  * never fails. Whatever it cannot decide is left to the group's core.

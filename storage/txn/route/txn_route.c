@@ -184,7 +184,7 @@ static int send_to(struct task *task, struct kv *kv, node_id to, const struct tx
     }
     if (!g && call->body_len > BUF_LONG && !is_ready(task, kv, to, call, result))
         return 0;
-    /* Without buffered writes, a local snapshot request may need no message (R22). */
+    /* Without buffered writes, a local snapshot request may need no message (R24). */
     if (!(g && call->op == TXN_OP_OPEN) && txn_buffer_precedes(kv, call))
         return send_with_writes(task, kv, g, to, call, left_ns, result, maybe, err);
     return send_plain(task, kv, g, to, call, left_ns, result, maybe, err);
