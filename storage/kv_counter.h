@@ -4,14 +4,15 @@
  *                             ^ counter       ^ ceiling, in the row
  *
  * A counter belongs to a row whose two value columns are a struct kv_counter_state. The row holds a
- * ceiling. The leader returns the values up to that ceiling without a transaction. When they are
- * used up, a caller locks the row and commits a higher ceiling. If there is no counter, as after a
- * crash, the row is the state. tests/model/sequence_explorer.c checks the protocol.
+ * ceiling. The leader returns the values up to that ceiling without a transaction, and raises the
+ * ceiling in the background. If it has no values, it lets one caller lock the row and commit a
+ * higher ceiling while the others wait. If there is no counter, as after a crash, the row is the
+ * state. tests/model/sequence_explorer.c checks the protocol.
  *
  * Invariants (transactions.md, S24 to S27):
  * 1. No value beyond the committed row is returned.
- * 2. A counter stands still while another transaction holds the lock on its row, and is discarded
- *    when another transaction writes the row. A writer therefore needs no function of this header.
+ * 2. A counter stands still while another transaction has locked its row for writing, and is
+ *    discarded when that writes the row. A writer therefore needs no function of this header.
  * 3. A reader of the row must call kv_counter_read to get the exact state.
  */
 #ifndef CAIRN_STORAGE_KV_COUNTER_H
@@ -50,6 +51,8 @@ enum kv_counter_outcome {
     KV_COUNTER_NONE,       /* The leader has no counter, or no values in it. */
     KV_COUNTER_SERVED,     /* The answer is valid as it is. */
     KV_COUNTER_MUST_WRITE, /* The range is valid once the state has been committed to the row. */
+    /* Another transaction is in the way. Only kv_counter_draw sees this, and never returns it. */
+    KV_COUNTER_BLOCKED,
 };
 
 struct kv_counter_answer {
@@ -67,11 +70,12 @@ bool kv_counters_are_supported(struct kv *kv);
 /* Returns whether the counters are on the task's own core, so that a request is a function call. */
 bool kv_counters_are_local(struct task *task, struct kv *kv);
 
-/* Takes values from the counter, with one request. After KV_COUNTER_NONE, the caller locks the row
- * and calls kv_counter_reserve. A deadline of 0 means none. */
-int kv_counter_draw(struct task *task, struct kv *kv, const struct kv_counter_request *request,
-                    uint64_t deadline_ns, struct kv_counter_answer *answer,
-                    struct err *err) MUST_CHECK;
+/* Takes values from the counter, normally with one request. After KV_COUNTER_NONE, the caller locks
+ * the row and calls kv_counter_reserve. A long wait for the row runs in a transaction with
+ * `options`, and fails as kv_lock does. `schema` describes the request's table. */
+int kv_counter_draw(struct task *task, struct kv *kv, const struct kv_schema *schema,
+                    const struct kv_counter_request *request, const struct kv_txn_options *options,
+                    struct kv_counter_answer *answer, struct err *err) MUST_CHECK;
 /* Takes values for a transaction that has locked and read the row. After KV_COUNTER_MUST_WRITE, the
  * transaction must write answer->state to the row and commit, or else abort. Fails with
  * serialization_failure (40001) if the lock was lost. */

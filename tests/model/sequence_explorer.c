@@ -1,9 +1,10 @@
 /* sequence_explorer.c: nextval below a logged ceiling, and CACHE (transactions.md, S24 to S27).
  *
  * Sessions draw from one sequence. The leader serves them from its counter. When it cannot, a
- * session locks the row, reserves values and commits the new ceiling. At any moment the leader may
- * crash or be deposed, a lock may be lost, a commit's outcome may be lost, and a session may be
- * canceled while its request is still on its way.
+ * session locks the row, reserves values and commits the new ceiling. The leader also extends a
+ * reserve while it continues to count. At any moment the leader may crash or be deposed, a lock may
+ * be lost, a commit's outcome may be lost, and a session may be canceled while its request is still
+ * on its way.
  *
  * An administrator runs setval, ALTER SEQUENCE, a backup and a planned transfer of leadership. The
  * sequence descends until ALTER SEQUENCE restarts it as an ascending one, so a value from the old
@@ -24,6 +25,9 @@ enum rule {
     HOLDER_READS,
     WRITE_BACK,
     CACHE_VERSION,
+    EXTENSION_COMMITS,
+    EXTENSION_ADDS,
+    EXTENSION_LOCKS,
     RULES
 };
 static const struct rule_words rules[RULES] = {
@@ -36,6 +40,9 @@ static const struct rule_words rules[RULES] = {
     {"holder-reads", "S26", "the holder of the row's lock continues from the counter"},
     {"write-back", "S27", "a planned transfer waits until the exact value is in the row"},
     {"cache-version", "S24", "a session discards its cached values when the sequence is altered"},
+    {"extension-commits", "S25", "an extension is used only after its ceiling has committed"},
+    {"extension-adds", "S25", "an extension keeps what the counter has counted meanwhile"},
+    {"extension-locks", "S25", "an extension holds the lock on the row"},
 };
 
 enum violation { NONE, REPEATED, OUT_OF_ORDER, BACKUP_BEHIND, GAP, STUCK };
@@ -54,12 +61,12 @@ static const struct scenario {
     int cache;
     unsigned commands;
 } scenarios[] = {
-    {{"faults", "two sessions and faults", false, true, 49045}, 1, 0},
-    {{"setval", "setval beside two sessions", false, true, 431893}, 1, SETVAL},
-    {{"alter", "ALTER SEQUENCE and late requests", false, true, 219825}, 1, ALTER | PRESERVE},
-    {{"transfer", "a planned transfer of leadership", false, true, 98192}, 1, TRANSFER},
-    {{"backup", "a backup at any moment", false, true, 14370}, 2, BACKUP},
-    {{"cache", "CACHE 2 and ALTER SEQUENCE", false, true, 35003}, 2, ALTER},
+    {{"faults", "two sessions and faults", false, true, 68048}, 1, 0},
+    {{"setval", "setval beside two sessions", false, true, 543561}, 1, SETVAL},
+    {{"alter", "ALTER SEQUENCE and late requests", false, true, 299158}, 1, ALTER | PRESERVE},
+    {{"transfer", "a planned transfer of leadership", false, true, 136096}, 1, TRANSFER},
+    {{"backup", "a backup at any moment", false, true, 19489}, 2, BACKUP},
+    {{"cache", "CACHE 2 and ALTER SEQUENCE", false, true, 46336}, 2, ALTER},
 };
 
 enum step { IDLE, ASKING, LOCKING, WRITING, ANSWERED };
@@ -88,7 +95,10 @@ struct state {
     int8_t written;   /* The value that a write-back is committing, or 0. */
     uint8_t finished; /* The administrator's commands that are done. */
     uint8_t calls, faults, violation;
-    uint8_t padding[7]; /* Explicit, because states are compared as bytes. */
+    /* The ceiling that an extension is committing, or 0, and the values that it adds. */
+    int8_t extended;
+    uint8_t added;
+    uint8_t padding[5]; /* Explicit, because states are compared as bytes. */
 };
 
 struct model {
@@ -109,12 +119,17 @@ static bool is_beyond(const struct state *s, int value, int other)
     return (value - other) * s->direction > 0;
 }
 
-static bool is_row_locked(const struct state *s)
+static bool is_counter_paused(const struct state *s)
 {
     for (int i = 0; i < SESSIONS; i++)
         if (s->sessions[i].has_lock)
             return true;
     return s->written;
+}
+
+static bool is_row_locked(const struct model *m, const struct state *s)
+{
+    return is_counter_paused(s) || (s->extended && m->on[EXTENSION_LOCKS]);
 }
 
 /* Returns the sequence's last value as the holder of the row's lock sees it. */
@@ -195,7 +210,7 @@ static bool count(const struct model *m, struct state *s, int i, struct counter 
 static void serve_request(const struct model *m, const struct state *s, int i, struct taker *taker)
 {
     struct state next = *s;
-    if ((!is_row_locked(s) || !m->on[LOCK_PAUSES]) && count(m, &next, i, &next.counter))
+    if ((!is_counter_paused(s) || !m->on[LOCK_PAUSES]) && count(m, &next, i, &next.counter))
         take(taker, &next, i, "is served from the counter");
     next = *s;
     if (!m->on[LEADER_LEASE] && count(m, &next, i, &next.deposed))
@@ -252,7 +267,7 @@ static void move_session(const struct model *m, const struct state *s, int i, st
         begin_call(m, *s, i, taker);
     if (session->step == ASKING)
         serve_request(m, s, i, taker);
-    if (session->step == LOCKING && !is_row_locked(s))
+    if (session->step == LOCKING && !is_row_locked(m, s))
         lock_row(m, *s, i, taker);
     if (session->step == ANSWERED)
         finish_call(m, *s, i, taker);
@@ -282,7 +297,8 @@ static void change_leader(const struct model *m, struct state *s)
     if (!m->on[LEADER_LEASE])
         s->deposed = s->counter;
     s->counter = (struct counter){0};
-    s->written = 0;
+    s->written = s->extended = 0;
+    s->added = 0;
     for (int i = 0; i < SESSIONS; i++)
         s->sessions[i].has_lock = false;
 }
@@ -301,16 +317,37 @@ static void move_leader(const struct model *m, const struct state *s, struct tak
         next.written = 0;
         next.counter = (struct counter){0};
         take(taker, &next, -1, "the write-back commits");
-    } else if (s->counter.reserved && !is_row_locked(s)) {
+    } else if (s->counter.reserved && !is_row_locked(m, s)) {
         next.written = s->counter.last;
         take(taker, &next, -1, "a write-back locks the row and reads the counter");
     }
     next = *s;
-    if (m->scenario->commands & ~s->finished & TRANSFER && !is_row_locked(s) &&
+    if (m->scenario->commands & ~s->finished & TRANSFER && !is_row_locked(m, s) &&
         (!s->counter.reserved || !m->on[WRITE_BACK])) {
         next.finished |= TRANSFER;
         change_leader(m, &next);
         take(taker, &next, -1, "the leader transfers its leadership");
+    }
+}
+
+static void move_extension(const struct model *m, struct state s, struct taker *taker)
+{
+    struct counter *counter = &s.counter;
+    if (s.extended) {
+        s.row = s.extended;
+        if (m->on[EXTENSION_COMMITS])
+            counter->reserved += s.added;
+        if (!m->on[EXTENSION_ADDS])
+            counter->last = (int8_t)(s.row - RESERVE * counter->direction);
+        s.extended = 0;
+        s.added = 0;
+        take(taker, &s, -1, "the extension commits");
+    } else if (counter->direction && counter->reserved < RESERVE && !is_row_locked(m, &s)) {
+        s.extended = (int8_t)(counter->last + RESERVE * counter->direction);
+        s.added = (uint8_t)(RESERVE - counter->reserved);
+        if (!m->on[EXTENSION_COMMITS])
+            counter->reserved = RESERVE;
+        take(taker, &s, -1, "the leader locks the row to extend the reserve");
     }
 }
 
@@ -322,7 +359,7 @@ static void move_administrator(const struct model *m, const struct state *s, str
         next.violation = BACKUP_BEHIND;
         take(taker, &next, -1, "a backup reads the row");
     }
-    if (is_row_locked(s))
+    if (is_row_locked(m, s))
         return;
     if (commands & SETVAL) {
         next = *s;
@@ -357,6 +394,7 @@ static void make_moves(const void *model, const void *from, struct taker *taker)
     for (int i = 0; i < SESSIONS; i++)
         move_session(m, from, i, taker);
     move_leader(m, from, taker);
+    move_extension(m, *(const struct state *)from, taker);
     move_administrator(m, from, taker);
 }
 
@@ -385,11 +423,19 @@ static const void *make_model(int i, const bool *on)
 }
 
 static const struct planted planted[] = {
-    {"backup", {"after-commit"}, BACKUP_BEHIND}, {"faults", {"lock-checked"}, REPEATED},
-    {"faults", {"ceiling-logged"}, REPEATED},    {"backup", {"ceiling-logged"}, BACKUP_BEHIND},
-    {"faults", {"lock-pauses"}, REPEATED},       {"setval", {"version-checked"}, OUT_OF_ORDER},
-    {"faults", {"leader-lease"}, OUT_OF_ORDER},  {"alter", {"holder-reads"}, GAP},
-    {"transfer", {"write-back"}, GAP},           {"cache", {"cache-version"}, OUT_OF_ORDER},
+    {"backup", {"after-commit"}, BACKUP_BEHIND},
+    {"faults", {"lock-checked"}, REPEATED},
+    {"faults", {"ceiling-logged"}, REPEATED},
+    {"backup", {"ceiling-logged"}, BACKUP_BEHIND},
+    {"faults", {"lock-pauses"}, REPEATED},
+    {"setval", {"version-checked"}, OUT_OF_ORDER},
+    {"faults", {"leader-lease"}, OUT_OF_ORDER},
+    {"alter", {"holder-reads"}, GAP},
+    {"transfer", {"write-back"}, GAP},
+    {"cache", {"cache-version"}, OUT_OF_ORDER},
+    {"faults", {"extension-commits"}, REPEATED},
+    {"faults", {"extension-adds"}, REPEATED},
+    {"setval", {"extension-locks"}, OUT_OF_ORDER},
 };
 
 const struct protocol protocol = PROTOCOL("sequence_explorer", COUNT(scenarios), start, make_model);

@@ -117,11 +117,16 @@ int sequence_draw(struct task *task, struct row_update *row, const struct cat_se
     struct kv_counter_answer answer = {.outcome = KV_COUNTER_NONE};
     request.options = sequence_options_of(definition);
     request.wanted = wanted;
+    bool has_counter = !row->within && may_have_counter(row) && OPTIMIZATION(sequence_counter);
     int rc = 0;
-    if (!row->within && may_have_counter(row) && OPTIMIZATION(sequence_counter))
-        rc = kv_counter_draw(task, row->node->kv, &request, row->options.deadline_ns, &answer, err);
-    for (bool again = answer.outcome == KV_COUNTER_NONE; again && !rc;)
-        rc = draw_locked(task, row, definition->start, &request, &answer, &again, err);
+    for (bool again = true; again && !rc;) {
+        if (has_counter)
+            rc = kv_counter_draw(task, row->node->kv, catalog_storage_schema(row->storage),
+                                 &request, &row->options, &answer, err);
+        again = !has_counter || answer.outcome == KV_COUNTER_NONE;
+        if (again && !rc)
+            rc = draw_locked(task, row, definition->start, &request, &answer, &again, err);
+    }
     if (!rc)
         *range = answer.range;
     return rc;

@@ -28,7 +28,7 @@ bool txn_counter_request_decode(const uint8_t *bytes, size_t len, enum txn_count
                                 struct kv_counter_request *request)
 {
     if (len < KEY_AT || len > TXN_COUNTER_REQUEST_BYTES_MAX || bytes[0] < TXN_COUNTER_DRAW ||
-        bytes[0] > TXN_COUNTER_WRITE_BACK || bytes[1] > 1 || bytes[2] > 1)
+        bytes[0] > TXN_COUNTER_EXTEND || bytes[1] > 1 || bytes[2] > 1)
         return false;
     *kind = bytes[0];
     *request = (struct kv_counter_request){
@@ -57,7 +57,7 @@ void txn_counter_answer_encode(const struct kv_counter_answer *answer, struct bu
 
 bool txn_counter_answer_decode(const uint8_t *bytes, size_t len, struct kv_counter_answer *answer)
 {
-    if (len != ANSWER_BYTES || bytes[0] > KV_COUNTER_MUST_WRITE || bytes[1] > 1)
+    if (len != ANSWER_BYTES || bytes[0] > KV_COUNTER_BLOCKED || bytes[1] > 1)
         return false;
     *answer = (struct kv_counter_answer){
         .outcome = bytes[0],

@@ -1,5 +1,6 @@
 /* txn_counter_call.h: the body of a TXN_OP_COUNTER request and of its answer (kv_counter.h). Both
- * exist from cluster version 10 on. Integers are little endian.
+ * exist from cluster version 10 on. TXN_COUNTER_EXTEND and KV_COUNTER_BLOCKED need
+ * COUNTER_WAIT_LEVEL. Integers are little endian.
  *
  *     request   0  u8 kind      1  u8 cycle       2  u8 is_called   3  i64 increment
  *              11  i64 min     19  i64 max       27  u64 wanted    35  i64 last
@@ -18,6 +19,7 @@ enum txn_counter_kind {
     TXN_COUNTER_READ,
     TXN_COUNTER_RELEASE, /* Like TXN_COUNTER_RESERVE, but gives the reserved values up. */
     TXN_COUNTER_WRITE_BACK,
+    TXN_COUNTER_EXTEND, /* Like TXN_COUNTER_RESERVE, but only adds to the reserved values. */
 };
 
 enum { TXN_COUNTER_REQUEST_BYTES_MAX = 51 + KV_COUNTER_KEY_BYTES_MAX };

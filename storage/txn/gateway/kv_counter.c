@@ -67,11 +67,55 @@ static struct txn_call call_of_txn(struct kv_txn *txn)
     return call;
 }
 
-int kv_counter_draw(struct task *task, struct kv *kv, const struct kv_counter_request *request,
-                    uint64_t deadline_ns, struct kv_counter_answer *answer, struct err *err)
+int kv_counter_lock_row(struct task *task, struct kv_txn *txn, const struct kv_schema *schema,
+                        const struct kv_counter_request *request, enum kv_lock_mode mode,
+                        enum kv_wait wait, uint8_t *result, struct err *err)
 {
-    return send_request(task, kv, call_without_txn(kv, deadline_ns), TXN_COUNTER_DRAW, request,
-                        answer, err);
+    struct bytes_view key = view_of(request->key, request->key_len);
+    struct kv_read latest = {.isolation = KV_READ_COMMITTED, .read_ts = HLC_MAX};
+    struct kv_lock_request lock = {
+        .schema = schema, .read = &latest, .mode = mode, .wait = wait, .n_rows = 1, .keys = &key};
+    struct batch *changed;
+    int code = kv_lock(task, txn, &lock, result, &changed, err);
+    if (!code)
+        batch_destroy(changed);
+    return code;
+}
+
+/* Waits for the row in the lock table, where deadlock detection sees the wait. All such waiters get
+ * their shared locks at once, and the counter serves them while these keep other sessions from
+ * locking the row. They do not conflict with an extension. */
+static int draw_behind_holder(struct task *task, struct kv *kv, const struct kv_schema *schema,
+                              const struct kv_counter_request *request,
+                              const struct kv_txn_options *options,
+                              struct kv_counter_answer *answer, struct err *err)
+{
+    struct kv_txn *txn = kv_txn_begin(kv, options);
+    uint8_t result;
+    int code =
+        kv_counter_lock_row(task, txn, schema, request, KV_LOCK_KEY_SHARE, KV_WAIT, &result, err);
+    if (!code) {
+        code = send_request(task, kv, call_of_txn(txn), TXN_COUNTER_DRAW, request, answer, err);
+    } else if (code != ERR_DEADLOCK_DETECTED && kv_txn_retry(txn) != KV_RETRY_NONE) {
+        answer->outcome = KV_COUNTER_NONE; /* The caller's own attempt handles the cause. */
+        code = 0;
+    }
+    kv_abort(task, txn);
+    return code;
+}
+
+int kv_counter_draw(struct task *task, struct kv *kv, const struct kv_schema *schema,
+                    const struct kv_counter_request *request, const struct kv_txn_options *options,
+                    struct kv_counter_answer *answer, struct err *err)
+{
+    for (;;) {
+        int code = send_request(task, kv, call_without_txn(kv, options->deadline_ns),
+                                TXN_COUNTER_DRAW, request, answer, err);
+        if (!code && answer->outcome == KV_COUNTER_BLOCKED)
+            code = draw_behind_holder(task, kv, schema, request, options, answer, err);
+        if (code || answer->outcome != KV_COUNTER_BLOCKED)
+            return code;
+    }
 }
 
 int kv_counter_read(struct task *task, struct kv *kv, const struct kv_counter_request *request,
@@ -88,11 +132,11 @@ int kv_counter_reserve(struct task *task, struct kv_txn *txn,
     return send_request(task, txn->kv, call_of_txn(txn), TXN_COUNTER_RESERVE, request, answer, err);
 }
 
-int kv_counter_release(struct task *task, struct kv_txn *txn,
-                       const struct kv_counter_request *request, struct kv_counter_answer *answer,
-                       struct err *err)
+int kv_counter_move_ceiling(struct task *task, struct kv_txn *txn, enum txn_counter_kind kind,
+                            const struct kv_counter_request *request,
+                            struct kv_counter_answer *answer, struct err *err)
 {
-    return send_request(task, txn->kv, call_of_txn(txn), TXN_COUNTER_RELEASE, request, answer, err);
+    return send_request(task, txn->kv, call_of_txn(txn), kind, request, answer, err);
 }
 
 void kv_counters_write_back(struct task *task, struct kv *kv)

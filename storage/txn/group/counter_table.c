@@ -38,6 +38,7 @@ void counter_table_init(struct counter_table *table)
 {
     hashmap_init(&table->counters);
     list_init(&table->pending);
+    list_init(&table->low);
 }
 
 void counter_table_clear(struct counter_table *table)
@@ -81,12 +82,14 @@ static void end_pending(struct counter *counter)
 {
     if (counter->is_pending)
         list_remove(&counter->link);
-    counter->is_pending = false;
+    counter->is_pending = counter->is_extension = false;
 }
 
 void counter_table_remove(struct counter_table *table, struct counter *counter)
 {
     end_pending(counter);
+    if (counter->is_low)
+        list_remove(&counter->low_link);
     hashmap_remove(&table->counters, &counter->name, name_len(counter->key_len));
     free(counter);
 }
@@ -115,13 +118,17 @@ struct kv_counter_answer counter_table_draw(struct counter *counter,
     counter->values.state = state;
     counter->values.reserved -= range.count;
     counter->used_at_ns = now_ns;
+    if (counter->is_unused)
+        counter->reserved_at_ns = now_ns;
+    counter->is_unused = false;
     return (struct kv_counter_answer){.outcome = KV_COUNTER_SERVED, .range = range};
 }
 
-static uint64_t choose_reserve_size(const struct counter *counter, uint64_t now_ns)
+/* `lasted_ns` is how long the whole of the last reserve has lasted, or would have. */
+static uint64_t choose_reserve_size(const struct counter *counter, uint64_t lasted_ns)
 {
     uint64_t size = counter->reserve_size;
-    if (now_ns - counter->reserved_at_ns >= RESERVE_TARGET_NS)
+    if (lasted_ns >= RESERVE_TARGET_NS)
         size /= 2;
     else if (counter->is_valid) /* The last reserve was used up, and not given up. */
         size *= 2;
@@ -130,9 +137,9 @@ static uint64_t choose_reserve_size(const struct counter *counter, uint64_t now_
     return size < least ? least : size > most ? most : size;
 }
 
-static bool is_pending_for(const struct counter *counter, const struct kv_txn_id *txn)
+bool counter_is_pending_for(const struct counter *counter, const struct kv_txn_id *txn)
 {
-    return counter->is_pending && kv_txn_id_equal(&counter->txn, txn);
+    return counter && counter->is_pending && kv_txn_id_equal(&counter->txn, txn);
 }
 
 static struct kv_counter_answer begin_pending(struct counter_table *table, struct counter *counter,
@@ -154,8 +161,10 @@ struct kv_counter_answer counter_table_reserve(struct counter_table *table,
                                                uint64_t now_ns)
 {
     struct counter *counter = counter_table_find(table, request);
+    if (counter)
+        counter->expects_until_ns = 0;
     /* The transaction may already have written the ceiling from the first answer. */
-    if (counter && is_pending_for(counter, txn))
+    if (counter_is_pending_for(counter, txn))
         return counter->answer;
     struct kv_counter_answer answer = counter_table_draw(counter, request, now_ns);
     if (answer.outcome == KV_COUNTER_SERVED)
@@ -167,13 +176,78 @@ struct kv_counter_answer counter_table_reserve(struct counter_table *table,
         return (struct kv_counter_answer){.outcome = KV_COUNTER_SERVED};
 
     counter = counter ? counter : add_counter(table, request);
-    counter->reserve_size = choose_reserve_size(counter, now_ns);
+    counter->reserve_size = choose_reserve_size(counter, now_ns - counter->reserved_at_ns);
     counter->reserved_at_ns = counter->used_at_ns = now_ns;
     counter->next = (struct counter_values){.options = request->options, .state = state};
     if (reserves_ahead)
         counter->next.reserved =
             kv_counter_advance(&request->options, &state, counter->reserve_size).count;
     return begin_pending(table, counter, txn, range, state);
+}
+
+bool counter_table_choose_caller(struct counter_table *table,
+                                 const struct kv_counter_request *request, uint64_t now_ns,
+                                 uint64_t until_ns)
+{
+    struct counter *counter = counter_table_find(table, request);
+    counter = counter ? counter : add_counter(table, request);
+    if (now_ns < counter->expects_until_ns)
+        return false;
+    counter->expects_until_ns = until_ns;
+    counter->used_at_ns = now_ns;
+    return true;
+}
+
+/* Returns whether half of the reserve is used, and the sequence has further values behind it. */
+static bool needs_extension(const struct counter *counter)
+{
+    struct counter_values values = counter->values;
+    return counter->is_valid && values.reserved <= counter->reserve_size / 2 &&
+           kv_counter_advance(&values.options, &values.state, values.reserved + 1).count >
+               values.reserved;
+}
+
+bool counter_table_note_low(struct counter_table *table, struct counter *counter, uint64_t until_ns)
+{
+    if (counter->is_low || counter->is_pending || !needs_extension(counter))
+        return false;
+    counter->is_low = true;
+    counter->expects_until_ns = until_ns;
+    list_push_back(&table->low, &counter->low_link);
+    return true;
+}
+
+struct counter *counter_table_pop_low(struct counter_table *table)
+{
+    struct list_node *node = list_pop_front(&table->low);
+    if (!node)
+        return NULL;
+    struct counter *counter = container_of(node, struct counter, low_link);
+    counter->is_low = false;
+    return counter;
+}
+
+struct kv_counter_answer counter_table_extend(struct counter_table *table, struct counter *counter,
+                                              const struct kv_txn_id *txn, uint64_t now_ns)
+{
+    struct kv_counter_answer none = {.outcome = KV_COUNTER_NONE};
+    if (counter_is_pending_for(counter, txn))
+        return counter->answer;
+    if (counter)
+        counter->expects_until_ns = 0;
+    if (!counter || !needs_extension(counter))
+        return none;
+    counter->reserve_size = choose_reserve_size(counter, 2 * (now_ns - counter->reserved_at_ns));
+    counter->reserved_at_ns = now_ns;
+    struct counter_values ceiling = counter->values;
+    uint64_t count =
+        kv_counter_advance(&ceiling.options, &ceiling.state, counter->reserve_size).count;
+    if (count <= ceiling.reserved)
+        return none;
+    counter->next = (struct counter_values){.reserved = count - ceiling.reserved};
+    begin_pending(table, counter, txn, (struct kv_counter_range){0}, ceiling.state);
+    counter->is_extension = true;
+    return counter->answer;
 }
 
 struct kv_counter_answer counter_table_release(struct counter_table *table, struct counter *counter,
@@ -190,11 +264,15 @@ void counter_table_commit(struct counter_table *table, const struct kv_txn_id *t
 {
     list_each_safe(struct counter, counter, &table->pending, link)
     {
-        if (!is_pending_for(counter, txn))
+        if (!counter_is_pending_for(counter, txn))
             continue;
+        if (counter->is_extension)
+            counter->values.reserved += counter->next.reserved;
+        else
+            counter->values = counter->next;
         end_pending(counter);
-        counter->values = counter->next;
         counter->is_valid = counter->values.reserved != 0;
+        counter->is_unused = true;
         counter->row_ts = commit_ts;
     }
 }

@@ -33,6 +33,7 @@ struct txn_group *txn_group_create(struct kv *kv, struct group *group)
     replaced_log_init(&g->replaced);
     counter_table_init(&g->counters);
     wait_queue_init(&g->counter_writer.changed);
+    wait_queue_init(&g->counter_news);
     serial_table_init(&g->serial);
     wait_queue_init(&g->serial_news);
     wait_queue_init(&g->claim_news);
@@ -105,6 +106,7 @@ void txn_group_stopped(struct txn_group *g)
     assert(!g->locks.txns.count); /* invariant 1 */
     wait_queue_wake_all(&g->serial_news);
     wait_queue_wake_all(&g->counter_writer.changed);
+    wait_queue_wake_all(&g->counter_news);
     drop_reads(g);
 }
 

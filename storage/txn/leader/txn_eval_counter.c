@@ -11,6 +11,11 @@ struct serving {
     struct txn_result *result;
     struct kv_counter_request request;
     struct kv_counter_answer answer;
+    bool has_row; /* Whether the counter's row existed when it was last looked up. */
+    /* A draw waits until this time. Waits for a reservation renew it a few times. */
+    mono_ns until;
+    uint32_t renewal_count;
+    bool needs_row_lock; /* Whether a draw that stops waiting must lock the row for writing. */
 };
 
 /* Must be called after every wait. Sets the result's status if it returns false. */
@@ -27,17 +32,18 @@ static struct counter *find_counter(const struct serving *s)
     return counter_table_find(&s->g->counters, &s->request);
 }
 
-/* Discards the counter if another transaction has written its row. Sets *waited if it had to read
- * from disk, in which case the row may have changed again unless the caller holds its lock. */
+/* Looks up the row's newest version, and discards the counter if another transaction has written
+ * that. Sets *waited if it had to read from disk, in which case the row may have changed again
+ * unless the caller holds its lock. */
 static int check_row_version(struct serving *s, bool *waited, struct err *err)
 {
     const struct kv_counter_request *request = &s->request;
     struct counter *counter = find_counter(s);
     struct lsm_version_info newest = {0};
     *waited = false;
-    if (!counter || !counter->is_valid || s->g->kv->faults & TXN_FAULT_COUNTER_OUTDATED)
+    if (s->has_row && (!counter || !counter->is_valid))
         return 0;
-    hlc_time row_ts = counter->row_ts;
+    hlc_time row_ts = counter ? counter->row_ts : 0;
     struct lsm *lsm = group_tablet(s->g->group, request->storage, 0);
     if (lsm && !lsm_newest_now(lsm, request->key, request->key_len, &newest)) {
         *waited = true;
@@ -46,20 +52,38 @@ static int check_row_version(struct serving *s, bool *waited, struct err *err)
             return code;
         counter = find_counter(s);
     }
-    if (counter && counter->row_ts == row_ts &&
-        (!newest.found || newest.deleted || newest.ts > row_ts))
+    s->has_row = newest.found && !newest.deleted;
+    if (counter && counter->row_ts == row_ts && (!s->has_row || newest.ts > row_ts) &&
+        !(s->g->kv->faults & TXN_FAULT_COUNTER_OUTDATED))
         counter->is_valid = false;
     return 0;
 }
 
+/* Returns the transaction that has locked the row for writing, or NULL. */
 static struct lock_txn *find_row_holder(const struct serving *s)
 {
     const struct kv_counter_request *request = &s->request;
     const struct lock_row *row =
         lock_table_find(&s->g->locks, request->storage, 0, request->key, request->key_len);
-    if (!row || list_is_empty(&row->holders) || s->g->kv->faults & TXN_FAULT_COUNTER_UNPAUSED)
+    if (!row || s->g->kv->faults & TXN_FAULT_COUNTER_UNPAUSED)
         return NULL;
-    return container_of(row->holders.head.next, struct lock_holder, row_link)->txn;
+    list_each(struct lock_holder, holder, &row->holders, row_link)
+    {
+        if (holder->mode >= KV_LOCK_NO_KEY_UPDATE)
+            return holder->txn;
+    }
+    return NULL;
+}
+
+/* A transaction that has spilled may hold the row without an entry in the lock table. */
+static bool may_be_locked_in_spill(const struct serving *s)
+{
+    list_each(struct lock_txn, txn, &s->g->locks.spilled, spill_link)
+    {
+        if (txn->spill_mask & lock_spill_bit(s->request.storage, 0))
+            return true;
+    }
+    return false;
 }
 
 /* Returns false if the time is up or the task was canceled. */
@@ -77,44 +101,15 @@ static bool await_holder(struct serving *s, struct lock_txn *holder, mono_ns unt
     return watch.ended;
 }
 
-/* Leaves the answer at KV_COUNTER_NONE if the row stays locked, because the deadlock detector does
- * not see this wait. The caller then queues for the lock. */
-static int serve_draw(struct serving *s, struct err *err)
+/* Waits until the expected reservation has begun, or is no longer expected. */
+static void await_reservation(struct serving *s)
 {
-    struct env *env = s->g->kv->env;
-    mono_ns until = env_mono_ns(env) + (uint64_t)OPTIMIZATION(sequence_wait_ms) * TXN_MS;
-    /* A transaction that has spilled may hold the row without an entry in the lock table. */
-    for (int reads = 0; reads < 2 && list_is_empty(&s->g->locks.spilled);) {
-        struct lock_txn *holder = find_row_holder(s);
-        if (holder) {
-            if (!await_holder(s, holder, until))
-                return task_check(s->task, err);
-            if (!is_still_serving(s))
-                return 0;
-            continue;
-        }
-        bool waited;
-        int code = check_row_version(s, &waited, err);
-        if (code || s->result->status != TXN_OK)
-            return code;
-        if (!waited) {
-            s->answer = counter_table_draw(find_counter(s), &s->request, env_mono_ns(env));
-            return 0;
-        }
-        reads++;
+    mono_ns until = find_counter(s)->expects_until_ns;
+    while (wait_queue_wait(s->task, &s->g->counter_news, until) == PARK_WOKEN) {
+        const struct counter *counter = find_counter(s);
+        if (!counter || counter->expects_until_ns != until)
+            return;
     }
-    return 0;
-}
-
-static int serve_read(struct serving *s, struct err *err)
-{
-    bool waited;
-    int code = check_row_version(s, &waited, err);
-    const struct counter *counter = find_counter(s);
-    if (counter && counter_has_reserve(counter))
-        s->answer = (struct kv_counter_answer){.outcome = KV_COUNTER_SERVED,
-                                               .state = counter->values.state};
-    return code;
 }
 
 static void start_writer(struct serving *s)
@@ -124,6 +119,106 @@ static void start_writer(struct serving *s)
         return;
     writer->is_running = true;
     txn_background(s->g->kv, task_core(s->task), "counter_writer", writer->run, s->g);
+}
+
+static bool has_counter_waits(const struct serving *s)
+{
+    return store_level(s->g->kv->store) >= COUNTER_WAIT_LEVEL;
+}
+
+/* Returns the end of a wait that begins now. */
+static mono_ns find_wait_end(const struct serving *s)
+{
+    return env_mono_ns(s->g->kv->env) + (uint64_t)OPTIMIZATION(sequence_wait_ms) * TXN_MS;
+}
+
+/* Returns whether the counter has served the request. */
+static bool try_draw(struct serving *s)
+{
+    struct txn_group *g = s->g;
+    struct counter *counter = find_counter(s);
+    s->answer = counter_table_draw(counter, &s->request, env_mono_ns(g->kv->env));
+    if (s->answer.outcome != KV_COUNTER_SERVED)
+        return false;
+    if (OPTIMIZATION(sequence_extension) && has_counter_waits(s) && !g->lull &&
+        counter_table_note_low(&g->counters, counter, find_wait_end(s)))
+        wait_queue_wake_all(&g->counter_writer.changed);
+    return true;
+}
+
+/* Returns whether the caller is to lock the row. The caller that creates a row reserves nothing. */
+static bool choose_caller(struct serving *s)
+{
+    if (!s->has_row)
+        return true;
+    bool is_chosen = counter_table_choose_caller(&s->g->counters, &s->request,
+                                                 env_mono_ns(s->g->kv->env), find_wait_end(s));
+    start_writer(s);
+    return is_chosen;
+}
+
+/* Waits for the row's holder, which may be NULL, or for the expected reservation. Returns false if
+ * the request may not wait any longer, because the deadlock detector does not see it (S24). */
+static bool await_values(struct serving *s, struct lock_txn *holder)
+{
+    enum { RENEWALS_MAX = 8 };
+    const struct counter *counter = find_counter(s);
+    bool has_lock = s->call->incarnation != 0;
+    if (holder && !counter_is_pending_for(counter, &holder->id)) {
+        /* The sender's lock did not conflict with this holder, so it needs a stronger one. */
+        s->needs_row_lock = has_lock;
+        return await_holder(s, holder, s->until);
+    }
+    /* A chosen caller could not lock the row beside the sender. */
+    s->needs_row_lock = false;
+    if (s->renewal_count++ == RENEWALS_MAX || (has_lock && !holder && !counter->is_low))
+        return false;
+    if (holder) /* This must yield, because the sender's next lock would not wait either. */
+        (void)await_holder(s, holder, find_wait_end(s) + TXN_MS);
+    else
+        await_reservation(s);
+    s->until = find_wait_end(s);
+    return true;
+}
+
+static int serve_draw(struct serving *s, struct err *err)
+{
+    s->until = find_wait_end(s);
+    for (int reads = 0; reads < 2 && !may_be_locked_in_spill(s);) {
+        struct lock_txn *holder = find_row_holder(s);
+        const struct counter *counter = holder ? find_counter(s) : NULL;
+        if (!holder || (counter_is_pending_for(counter, &holder->id) && counter->is_extension)) {
+            bool waited;
+            int code = check_row_version(s, &waited, err);
+            if (code || s->result->status != TXN_OK)
+                return code;
+            reads += waited;
+            if (waited)
+                continue;
+            if (try_draw(s) || (!holder && choose_caller(s)))
+                return 0;
+        }
+        bool may_retry = await_values(s, holder);
+        int code = task_check(s->task, err);
+        if (!may_retry && !s->needs_row_lock && has_counter_waits(s))
+            s->answer.outcome = KV_COUNTER_BLOCKED;
+        if (code || !may_retry || !is_still_serving(s))
+            return code;
+        reads = 0;
+    }
+    return 0;
+}
+
+/* A counter without reserved values counts too, because an extension may be changing its row. */
+static int serve_read(struct serving *s, struct err *err)
+{
+    bool waited;
+    int code = check_row_version(s, &waited, err);
+    const struct counter *counter = find_counter(s);
+    if (counter && counter->is_valid)
+        s->answer = (struct kv_counter_answer){.outcome = KV_COUNTER_SERVED,
+                                               .state = counter->values.state};
+    return code;
 }
 
 static int serve_lock_holder(struct serving *s, enum txn_counter_kind kind, struct err *err)
@@ -139,6 +234,12 @@ static int serve_lock_holder(struct serving *s, enum txn_counter_kind kind, stru
         return txn_fail_locks_lost(s->result, err);
     if (kind == TXN_COUNTER_RELEASE) {
         s->answer = counter_table_release(&g->counters, find_counter(s), &call->txn);
+        return 0;
+    }
+    wait_queue_wake_all(&g->counter_news);
+    if (kind == TXN_COUNTER_EXTEND) {
+        s->answer = counter_table_extend(&g->counters, g->lull ? NULL : find_counter(s), &call->txn,
+                                         env_mono_ns(g->kv->env));
         return 0;
     }
     bool reserves_ahead = OPTIMIZATION(sequence_counter) && !g->lull;
@@ -169,6 +270,7 @@ int txn_eval_counter(struct task *task, struct txn_group *g, const struct txn_ca
     enum txn_counter_kind kind;
     if (!txn_counter_request_decode(call->body, call->body_len, &kind, &s.request))
         return err_set(err, ERR_PROTOCOL_VIOLATION, "request for a sequence counter is malformed");
+    s.has_row = kind != TXN_COUNTER_DRAW; /* Only a draw needs to know that. */
     int code = kind == TXN_COUNTER_DRAW         ? serve_draw(&s, err)
                : kind == TXN_COUNTER_READ       ? serve_read(&s, err)
                : kind == TXN_COUNTER_WRITE_BACK ? serve_write_back(&s, err)

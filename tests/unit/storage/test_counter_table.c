@@ -92,6 +92,44 @@ static void test_reservation_needs_its_commit(void **state)
     assert_int_equal(counter_table_draw(find(), &request, now).outcome, KV_COUNTER_NONE);
 }
 
+static void test_extension_counts_meanwhile(void **state)
+{
+    start((struct kv_counter_options){.increment = 1, .min = 1, .max = 90}, 1);
+    int64_t last = 0;
+    while (!find() || !counter_table_note_low(&table, find(), now))
+        assert_int_equal(draw().first, ++last);
+    assert_int_equal(last, 17);
+    assert_ptr_equal(counter_table_pop_low(&table), find());
+    txn.number++;
+    struct kv_counter_answer answer = counter_table_extend(&table, find(), &txn, now);
+    assert_int_equal(answer.state.last, 17 + 64);
+    assert_true(counter_is_pending_for(find(), &txn));
+    while (last < 33)
+        assert_int_equal(counter_table_draw(find(), &request, now).range.first, ++last);
+    assert_int_equal(counter_table_draw(find(), &request, now).outcome, KV_COUNTER_NONE);
+    assert_int_equal(counter_table_extend(&table, find(), &txn, now).state.last, 17 + 64);
+    commit(answer);
+    assert_int_equal(find()->values.reserved, 17 + 64 - 33);
+    while (last < 90) { /* The next extension reaches the limit, and none follows it. */
+        assert_int_equal(counter_table_draw(find(), &request, now).range.first, ++last);
+        txn.number++;
+        if (counter_table_note_low(&table, find(), now))
+            commit(counter_table_extend(&table, counter_table_pop_low(&table), &txn, now));
+    }
+    assert_int_equal(request.row.last, 90);
+    assert_int_equal(commits, 3);
+}
+
+static void test_one_caller_is_chosen(void **state)
+{
+    start((struct kv_counter_options){.increment = 1, .min = 1, .max = 90}, 1);
+    assert_true(counter_table_choose_caller(&table, &request, now, now + MS));
+    assert_false(counter_table_choose_caller(&table, &request, now, now + MS));
+    assert_true(counter_table_choose_caller(&table, &request, now + MS, now + 2 * MS));
+    assert_int_equal(reserve().outcome, KV_COUNTER_MUST_WRITE);
+    assert_true(counter_table_choose_caller(&table, &request, now + MS, now + 2 * MS));
+}
+
 /* A counter must return the same ranges as a row that is written for every call. */
 static void test_same_values_as_a_row(void **state)
 {
@@ -146,6 +184,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_reserve_follows_the_load),
         cmocka_unit_test(test_reservation_needs_its_commit),
+        cmocka_unit_test(test_extension_counts_meanwhile),
+        cmocka_unit_test(test_one_caller_is_chosen),
         cmocka_unit_test(test_same_values_as_a_row),
         cmocka_unit_test(test_damaged_requests),
     };
