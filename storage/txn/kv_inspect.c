@@ -3,6 +3,7 @@
 
 #include "storage/kv_lock.h"
 #include "storage/lsm/lsm_count.h"
+#include "storage/txn/group/lock_queue.h"
 #include "storage/txn/group/txn_group.h"
 
 /* Returns the group if the running core leads it. The result is valid until the fiber yields. */

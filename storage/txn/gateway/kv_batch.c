@@ -78,6 +78,7 @@ static int send_requests(struct task *task, struct group_request *requests, uint
     struct task_group children;
     if (count <= 1)
         return count ? send_request(task, requests, err) : 0;
+    requests->txn->asks_in_parallel = true;
     task_group_init(&children, task_core(task));
     for (uint32_t i = 1; i < count; i++) {
         requests[i].children = &children;
@@ -87,6 +88,7 @@ static int send_requests(struct task *task, struct group_request *requests, uint
     if (code && code != ERR_QUERY_CANCELED)
         task_group_cancel(&children, (enum err_code)code, "another part of the statement failed");
     int child_code = task_group_wait(task, &children, code ? NULL : err);
+    requests->txn->asks_in_parallel = false;
     return code ? code : child_code;
 }
 

@@ -426,9 +426,11 @@ static int send_writes_and_commit(struct task *task, struct commit *c, struct tx
     call.request = ++part->request;
     call.body = body.data;
     call.body_len = body.len;
+    call.flags = TXN_CALL_ONLY_WAIT;
     part->asking = true;
     int code = txn_send(task, txn->kv, &call, false, result, &c->reason);
     part->asking = false;
+    part->wait.n = 0;
     if (result->incarnation) {
         part->incarnation = result->incarnation;
         part->lock_epoch = result->lock_epoch;

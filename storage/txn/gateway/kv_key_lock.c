@@ -219,6 +219,7 @@ static int send_requests(struct task *task, struct key_locking *locking, struct 
     struct group_request *first = locking->requests;
     if (!first || !first->next)
         return first ? send_request(task, first, err) : 0;
+    locking->txn->asks_in_parallel = true;
     task_group_init(&locking->children, task_core(task));
     for (struct group_request *request = first->next; request; request = request->next)
         task_group_spawn(&locking->children, task->cls, "kv_key_lock", run_request, request);
@@ -227,6 +228,7 @@ static int send_requests(struct task *task, struct key_locking *locking, struct 
         task_group_cancel(&locking->children, (enum err_code)code,
                           "another part of the statement failed");
     int child_code = task_group_wait(task, &locking->children, code ? NULL : err);
+    locking->txn->asks_in_parallel = false;
     return code ? code : child_code;
 }
 

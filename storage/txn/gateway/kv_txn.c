@@ -175,6 +175,13 @@ struct kv_part *kv_txn_part(struct kv_txn *txn, uint32_t group)
     return &txn->parts[txn->n_parts++];
 }
 
+/* Requests for table locks and schema changes go to all their groups at once. */
+static bool is_only_wait(const struct kv_txn *txn, uint8_t op)
+{
+    return !txn->asks_in_parallel && (op == TXN_OP_WRITE || op == TXN_OP_LOCK ||
+                                      op == TXN_OP_FIRST_SCAN || op == TXN_OP_BATCH);
+}
+
 int kv_txn_request(struct task *task, struct kv_txn *txn, struct kv_part *part, uint8_t op,
                    uint16_t flags, const struct buf *body, const struct kv_read *read,
                    struct txn_result *result, struct err *err)
@@ -192,7 +199,7 @@ int kv_txn_request(struct task *task, struct kv_txn *txn, struct kv_part *part, 
     kv_txn_call_init(txn, part, op, group, &call);
     txn->used_seq = txn->seq;
     call.request = ++part->request;
-    call.flags = flags;
+    call.flags = flags | (is_only_wait(txn, op) ? TXN_CALL_ONLY_WAIT : 0);
     if (read) {
         call.read_ts = read->read_ts;
         call.isolation = read->isolation;
@@ -207,6 +214,7 @@ int kv_txn_request(struct task *task, struct kv_txn *txn, struct kv_part *part, 
     part = kv_txn_part(txn, group); /* requests in parallel may have moved the array */
     assert(part->asking && part->request == call.request);
     part->asking = false;
+    part->wait.n = 0; /* A blocker that has only rolled back to a savepoint may wait for it next. */
     part->has_abandoned_request |= locks_rows && code && result->status != TXN_FAILED;
     if (result->incarnation) {
         part->incarnation = result->incarnation;

@@ -162,6 +162,7 @@ static int do_shares(struct task *task, const struct share_work *work, const str
     struct share_call calls[shares->n];
     for (uint32_t s = 0; s < shares->n; s++) /* the array of parts may not move any more */
         (void)kv_txn_part(work->txn, shares->list[s].group);
+    work->txn->asks_in_parallel = true;
     task_group_init(&children, task_core(task));
     for (uint32_t s = 1; s < shares->n; s++) {
         calls[s] = (struct share_call){work, &shares->list[s], &children};
@@ -171,6 +172,7 @@ static int do_shares(struct task *task, const struct share_work *work, const str
     if (code && code != ERR_QUERY_CANCELED)
         task_group_cancel(&children, (enum err_code)code, "another part of the statement failed");
     int child_code = task_group_wait(task, &children, code ? NULL : err);
+    work->txn->asks_in_parallel = false;
     return code ? code : child_code;
 }
 

@@ -302,6 +302,8 @@ struct kv_txn {
     uint32_t unannounced_statement;
     /* The value of `statements` at the last call of kv_expect_further_waits. */
     uint32_t waiting_statement;
+    /* Whether row requests go to several groups at once, so that each of them may wait (L5). */
+    bool asks_in_parallel;
     uint32_t n_parts, cap_parts;
     struct kv_part *parts;
     uint16_t n_void, cap_void;
@@ -347,6 +349,7 @@ struct kv_core {
     struct intmap txns; /* Maps a transaction number to its struct kv_txn. */
     struct list active; /* The list of the core's running transactions (struct kv_txn). */
     struct finisher *finishers;
+    bool is_searching; /* Whether the fiber runs that starts the core's deadlock searches. */
     /* A stack of unused commit slot numbers. A slot is where a Raft group keeps a commit's outcome
      * in case the response is lost (transactions.md, O9). */
     uint32_t *free_slots;

@@ -483,10 +483,14 @@ void lock_wait(struct lock_table *table, struct lock_waiter *waiter, struct lock
     waiter->mode = mode;
     waiter->granted = false;
     waiter->failed = 0;
-    if (lock_held(row, txn))
+    waiter->knows_obstacle = waiter->is_obstacle = false;
+    table->weakest_waits += mode == KV_LOCK_KEY_SHARE;
+    if (lock_held(row, txn)) {
+        list_each(struct lock_waiter, w, &row->waiters, link) w->knows_obstacle = false;
         list_push_front(&row->waiters, &waiter->link);
-    else
+    } else {
         list_push_back(&row->waiters, &waiter->link);
+    }
     list_push_back(&txn->waits, &waiter->txn_link);
 }
 
@@ -495,6 +499,17 @@ static void leave_queue(struct lock_waiter *waiter)
     assert(!waiter->granted && !waiter->failed); /* its memory may be gone since */
     list_remove(&waiter->link);
     list_remove(&waiter->txn_link);
+    waiter->row->space->table->weakest_waits -= waiter->mode == KV_LOCK_KEY_SHARE;
+    if (waiter->is_obstacle)
+        list_each(struct lock_waiter, w, &waiter->row->waiters, link) w->knows_obstacle &=
+            w->obstacle != waiter;
+}
+
+/* Returns whether all later waiters conflict with this one, so that a long queue costs nothing. */
+static bool blocks_rest(const struct lock_table *table, const struct lock_waiter *w)
+{
+    return !is_table_row(w->row) && !lock_held(w->row, w->txn) &&
+           w->mode >= (table->weakest_waits ? KV_LOCK_UPDATE : KV_LOCK_NO_KEY_UPDATE);
 }
 
 /* After a holder or waiter went: whoever need not wait any more, in order. */
@@ -503,8 +518,11 @@ static void grant_waiters(struct lock_table *table, struct lock_row *row)
     list_each_safe(struct lock_waiter, w, &row->waiters, link)
     {
         if (is_blocked_by_holders(row, w->txn, w->mode) ||
-            (!lock_held(row, w->txn) && is_blocked_by_waiters(row, w->txn, w->mode, w)))
+            (!lock_held(row, w->txn) && is_blocked_by_waiters(row, w->txn, w->mode, w))) {
+            if (blocks_rest(table, w))
+                return;
             continue;
+        }
         leave_queue(w);
         add_holder(table, w->txn, row, w->mode);
         w->granted = true;
@@ -634,51 +652,6 @@ void lock_release_since(struct lock_table *table, struct lock_txn *txn, uint32_t
         roll_back_holder(table, h, from, to);
     buf_reset(&txn->journal);
     txn->journal_from = to >= txn->seq ? from : txn->seq + 1;
-}
-
-/* Earlier waiters in the way of one that does not hold the row, the nearest first. Where one of
- * them waits for whatever the waiter waits for, the others need not be named: true. */
-static bool list_earlier(const struct lock_waiter *waiter, struct lock_txn **out, uint32_t max,
-                         uint32_t *n)
-{
-    const struct lock_row *row = waiter->row;
-    const struct list_node *node = waiter->link.prev;
-    for (; node != &row->waiters.head; node = node->prev) {
-        const struct lock_waiter *w = container_of(node, struct lock_waiter, link);
-        if (w->txn == waiter->txn || !lock_row_conflict(row, w->mode, waiter->mode))
-            continue;
-        if (*n < max)
-            out[*n] = w->txn;
-        ++*n;
-        bool includes = is_table_row(row) ? lock_tables_include(w->mode, waiter->mode)
-                                          : w->mode >= waiter->mode;
-        if (includes && !lock_held(row, w->txn))
-            return true;
-    }
-    return false;
-}
-
-uint32_t lock_blockers(struct lock_table *table, const struct lock_waiter *waiter,
-                       struct lock_txn **out, uint32_t max)
-{
-    const struct lock_row *row = waiter->row;
-    uint32_t n = 0, holders = 0, i = 0;
-    if (!lock_held(row, waiter->txn) && list_earlier(waiter, out, max, &n))
-        return n < max ? n : max;
-    n = n < max ? n : max;
-    list_each(struct lock_holder, h, &row->holders, row_link) holders +=
-        h->txn != waiter->txn && lock_row_conflict(row, h->mode, waiter->mode);
-    /* Too many to name: others each time. */
-    uint32_t room = max - n, skip = holders > room ? prng_next(&table->prng) % holders : 0;
-    list_each(struct lock_holder, h, &row->holders, row_link)
-    {
-        if (h->txn == waiter->txn || !lock_row_conflict(row, h->mode, waiter->mode))
-            continue;
-        if ((i++ + holders - skip) % holders < room)
-            out[n++] = h->txn;
-    }
-    assert(n); /* who need not wait was granted when the last in his way went */
-    return n;
 }
 
 void lock_waits_fail(struct lock_table *table, struct lock_txn *txn, int code)

@@ -188,6 +188,10 @@ struct lock_waiter {
     bool granted;
     int failed; /* error code that ended the wait */
     hlc_time since; /* when the wait began; set by the caller, for reports */
+    bool is_only_wait; /* Set by the caller if the transaction waits nowhere else meanwhile. */
+    /* The cache of lock_queue.c. `obstacle` is the nearest earlier waiter that may not be skipped. */
+    bool knows_obstacle, is_obstacle;
+    struct lock_waiter *obstacle;
     struct list_node link, txn_link;
     void *owner; /* the driver's */
 };
@@ -210,6 +214,7 @@ struct lock_table {
     size_t parked_bytes; /* of `bytes`, those of prepared transactions (PREPARE TRANSACTION) */
     uint64_t row_count;
     uint32_t prepared_count; /* published or prepared transactions */
+    uint32_t weakest_waits;  /* The number of waiters whose mode is KV_LOCK_KEY_SHARE. */
     struct list spilled;     /* of struct lock_txn: those with a side tablet */
     uint64_t moves;          /* raised whenever rows leave for a side tablet */
     struct lock_summary *summary; /* It is NULL if no other core reads the group. */
@@ -286,9 +291,6 @@ bool lock_only_settles(const struct lock_txn *txn, const struct lock_row *row, u
 void lock_wait(struct lock_table *table, struct lock_waiter *waiter, struct lock_txn *txn,
                struct lock_row *row, uint8_t mode);
 void lock_wait_cancel(struct lock_table *table, struct lock_waiter *waiter);
-/* Whom a waiter waits for: at most max, as many as it takes to reach all others through them. */
-uint32_t lock_blockers(struct lock_table *table, const struct lock_waiter *waiter,
-                       struct lock_txn **out, uint32_t max);
 /* Fails every wait of the transaction (deadlock victim, forbidden). */
 void lock_waits_fail(struct lock_table *table, struct lock_txn *txn, int code);
 

@@ -19,7 +19,7 @@ static struct txn_call make_call(const struct txn_call *call, const struct txn_o
 {
     struct txn_call inner = *call;
     inner.op = operation->op;
-    inner.flags = operation->flags;
+    inner.flags = operation->flags | (call->flags & TXN_CALL_ONLY_WAIT);
     inner.body = operation->body;
     inner.body_len = operation->body_len;
     if (operation->read_ts) {

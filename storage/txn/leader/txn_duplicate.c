@@ -54,7 +54,7 @@ static int run_step(struct retry *r, uint8_t op, uint16_t flags, struct buf *tak
 {
     struct txn_call call = *r->write;
     call.op = op;
-    call.flags = flags;
+    call.flags = flags | (call.flags & TXN_CALL_ONLY_WAIT);
     call.read_ts = HLC_MAX;
     call.body = take_body->data;
     call.body_len = take_body->len;

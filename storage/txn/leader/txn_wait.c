@@ -5,8 +5,10 @@
 
 #include "storage/kv_availability.h"
 #include "storage/txn/group/lazy_resolve.h"
+#include "storage/txn/group/lock_queue.h"
 #include "storage/txn/group/txn_spill_tablet.h"
 #include "storage/txn/leader/txn_leader.h"
+#include "storage/txn/leader/wait_report.h"
 #include "storage/txn/recovery/txn_recovery.h"
 
 #define INGEST_WAIT_NS (500 * TXN_MS)
@@ -14,6 +16,14 @@
 static uint64_t wait_tick_ns(const struct kv *kv)
 {
     return kv->recover_ns < TXN_EDGE_NS ? kv->recover_ns : TXN_EDGE_NS;
+}
+
+/* Returns the time of a waiter's next check. All waiters use the same times, so that they share one
+ * iteration of the event loop. */
+static mono_ns find_next_tick(const struct kv *kv)
+{
+    uint64_t tick_ns = wait_tick_ns(kv);
+    return (env_mono_ns(kv->env) + tick_ns / 2) / tick_ns * tick_ns + tick_ns;
 }
 
 static bool is_long_undecided(struct txn_group *g, struct lock_txn *other)
@@ -61,12 +71,12 @@ static int fail_wait(int code, struct err *err)
 /* Starts recovery for blocking transactions whose outcome has been undecided for too long, and
  * reports running blockers to the node of the waiting session for deadlock detection. Returns a
  * lost group on which a blocker depends, or 0. */
-static uint32_t check_blockers(struct txn_group *g, const struct lock_waiter *waiter,
-                               hlc_time since)
+static uint32_t check_blockers(struct txn_group *g, struct lock_waiter *waiter,
+                               struct wait_report *report)
 {
     struct lock_txn *blockers[TXN_EDGES_MAX];
-    uint32_t n = lock_blockers(&g->locks, waiter, blockers, TXN_EDGES_MAX);
-    bool waits_for_running = false;
+    uint32_t n = lock_queue_edges(&g->locks, waiter, blockers, TXN_EDGES_MAX);
+    bool waits_for_running = list_first(&waiter->row->waiters) != &waiter->link;
     for (uint32_t i = 0; i < n; i++) {
         if (is_long_undecided(g, blockers[i]))
             txn_recover_start(g, blockers[i]);
@@ -81,7 +91,46 @@ static uint32_t check_blockers(struct txn_group *g, const struct lock_waiter *wa
         blockers[i]->in_the_way = true;
     }
     if (waits_for_running)
-        txn_edges_push(g, &waiter->txn->id, since, blockers, n);
+        wait_report_update(report, blockers, n);
+    else
+        wait_report_withdraw(report);
+    return 0;
+}
+
+/* Waits until the queued waiter is granted or has failed. Removes it from the queue if it returns an
+ * error. */
+static int await_grant(struct task *task, struct txn_group *g, const struct txn_call *call,
+                       struct lock_waiter *waiter, struct wait_report *report, struct err *err)
+{
+    struct env *env = g->kv->env;
+    uint64_t start = env_mono_ns(env), tick = start + wait_tick_ns(g->kv);
+    uint64_t lock_until = call->lock_timeout_ns ? start + call->lock_timeout_ns : TASK_FOREVER;
+    uint64_t until = call->deadline_ns ? call->deadline_ns : TASK_FOREVER;
+    while (!waiter->granted && !waiter->failed) {
+        uint64_t now = env_mono_ns(env);
+        if (now >= lock_until && lock_only_settles(waiter->txn, waiter->row, waiter->mode))
+            lock_until = now + TXN_MS;
+        if (now >= lock_until || now >= until) {
+            lock_wait_cancel(&g->locks, waiter);
+            return fail_deadline(lock_until <= until, err);
+        }
+        uint64_t next = lock_until < until ? lock_until : until;
+        enum park_result parked = task_park(task, tick < next ? tick : next);
+        if (waiter->granted || waiter->failed)
+            break;
+        if (parked == PARK_CANCELED) {
+            lock_wait_cancel(&g->locks, waiter);
+            return task_cancel_error(task, err);
+        }
+        if (env_mono_ns(env) < tick)
+            continue;
+        tick = find_next_tick(g->kv);
+        uint32_t lost_group = check_blockers(g, waiter, report);
+        if (lost_group) {
+            lock_wait_cancel(&g->locks, waiter);
+            return fail_in_doubt(lost_group, err);
+        }
+    }
     return 0;
 }
 
@@ -98,40 +147,21 @@ int txn_wait_lock(struct task *task, struct txn_group *g, const struct txn_call 
     if (wait == KV_NOWAIT && !settles)
         return err_set(err, ERR_LOCK_NOT_AVAILABLE, "could not obtain lock on %s",
                        row->space->shard == LOCK_SHARD_CHANGES ? "relation" : "row");
-    struct env *env = g->kv->env;
     raft_term term = g->term;
     uint64_t incarnation = txn->incarnation;
-    uint64_t start = env_mono_ns(env);
-    hlc_time since = hlc_now(g->kv->hlc);
-    uint64_t lock_until = call->lock_timeout_ns ? start + call->lock_timeout_ns : TASK_FOREVER;
-    uint64_t until = call->deadline_ns ? call->deadline_ns : TASK_FOREVER;
     struct txn_sleeper sleeper = {task};
-    struct lock_waiter waiter = {.owner = &sleeper, .since = since};
+    struct lock_waiter waiter = {.owner = &sleeper,
+                                 .since = hlc_now(g->kv->hlc),
+                                 .is_only_wait = call->flags & TXN_CALL_ONLY_WAIT};
+    struct wait_report report = {.g = g, .waiter = call->txn, .since = waiter.since};
     lock_wait(&g->locks, &waiter, txn, row, mode);
     lazy_resolve_note_waiter(g);
-    while (!waiter.granted && !waiter.failed) {
-        uint64_t now = env_mono_ns(env);
-        if (now >= lock_until && lock_only_settles(txn, row, mode))
-            lock_until = now + TXN_MS;
-        if (now >= lock_until || now >= until) {
-            lock_wait_cancel(&g->locks, &waiter);
-            return fail_deadline(lock_until <= until, err);
-        }
-        uint64_t tick = now + wait_tick_ns(g->kv);
-        uint64_t next = lock_until < until ? lock_until : until;
-        enum park_result parked = task_park(task, tick < next ? tick : next);
-        if (waiter.granted || waiter.failed)
-            break;
-        if (parked == PARK_CANCELED) {
-            lock_wait_cancel(&g->locks, &waiter);
-            return task_cancel_error(task, err);
-        }
-        uint32_t lost_group = env_mono_ns(env) >= tick ? check_blockers(g, &waiter, since) : 0;
-        if (lost_group) {
-            lock_wait_cancel(&g->locks, &waiter);
-            return fail_in_doubt(lost_group, err);
-        }
-    }
+    int code = await_grant(task, g, call, &waiter, &report, err);
+    if (waiter.granted)
+        wait_report_withdraw(&report);
+    wait_report_done(&report);
+    if (code)
+        return code;
     if (waiter.failed == TXN_WAIT_LOST || !txn_group_is_leading(g, term)) {
         txn_result_elsewhere(g, result);
         return 0;

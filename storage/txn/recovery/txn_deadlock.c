@@ -1,7 +1,7 @@
 /* Deadlocks, and what leaders ask gateways.
  *
  * All waits are edges of one graph: those for locks of rows and storages a leader tells to the
- * waiter's gateway ten times a second (EDGES), those for what storage does not know the session
+ * waiter's gateway (EDGES, wait_report.h), those for what storage does not know the session
  * does (kv_txn_waits_for). As in PostgreSQL, who has waited for deadlock_timeout looks for a
  * circle: it sends a PROBE to the gateway of each transaction it waits for. There it goes on along
  * that one's waits, carrying the path so far. Back at its sender it is a circle.
@@ -86,7 +86,8 @@ static bool is_first_version(struct kv *kv, node_id node)
     return node != kv->self && !rpc_version_of(kv->rpc, node).build; /* it does not tell */
 }
 
-static void send_bytes(struct kv *kv, struct core *core, node_id to, uint16_t method,
+/* Returns false if the message was certainly dropped. */
+static bool send_bytes(struct kv *kv, struct core *core, node_id to, uint16_t method,
                        struct buf *take_bytes)
 {
     struct rpc_call call = {
@@ -96,13 +97,14 @@ static void send_bytes(struct kv *kv, struct core *core, node_id to, uint16_t me
         .msg = take_bytes->data,
         .msg_len = take_bytes->len,
     };
-    (void)!rpc_send(core, kv->rpc, &call);
+    bool is_sent = rpc_send(core, kv->rpc, &call) == RPC_SENT;
     buf_done(take_bytes);
+    return is_sent;
 }
 
 /* ---- at the leader -------------------------------------------------------------------------- */
 
-void txn_edges_push(struct txn_group *g, const struct kv_txn_id *waiter, hlc_time since,
+bool txn_edges_push(struct txn_group *g, const struct kv_txn_id *waiter, hlc_time since,
                     struct lock_txn *const *others, uint32_t n)
 {
     struct buf message = {0};
@@ -114,8 +116,8 @@ void txn_edges_push(struct txn_group *g, const struct kv_txn_id *waiter, hlc_tim
     for (uint32_t i = 0; i < n; i++)
         put_edge(&message, &(struct txn_edge){others[i]->id, others[i]->started});
     buf_put_le64(&message, since);
-    send_bytes(g->kv, store_group_core(g->kv->store, group_id(g->group)), waiter->gateway,
-               TXN_METHOD_EDGES, &message);
+    return send_bytes(g->kv, store_group_core(g->kv->store, group_id(g->group)), waiter->gateway,
+                      TXN_METHOD_EDGES, &message);
 }
 
 /* ---- at the gateway, on the transaction's core ---------------------------------------------- */
@@ -233,6 +235,29 @@ static void look(struct kv *kv, struct core *core, const struct kv_txn *txn, str
         send_probe(kv, core, &wait->edges[i].txn, &path);
 }
 
+/* Starts the searches that are due, for as long as a leader has reported a wait on this core. */
+static void run_searcher(struct task *task, void *arg)
+{
+    struct kv_core *core = arg;
+    struct kv *kv = core->kv;
+    struct err err;
+    for (bool has_waits = true; has_waits;) {
+        if (task_sleep(task, TXN_EDGE_NS / 2, &err) || atomic_load(&kv->stopping))
+            break;
+        has_waits = false;
+        list_each(struct kv_txn, txn, &core->active, link)
+        {
+            for (uint32_t p = 0; p < txn->n_parts; p++) {
+                has_waits |= txn->parts[p].wait.n > 0;
+                if (txn->parts[p].wait.n)
+                    look(kv, core->core, txn, &txn->parts[p].wait);
+            }
+        }
+    }
+    core->is_searching = false;
+    txn_background_done(kv);
+}
+
 static void take_edges(struct kv *kv, struct core *core, struct buf_reader *in)
 {
     struct kv_txn_id id;
@@ -253,6 +278,10 @@ static void take_edges(struct kv *kv, struct core *core, struct buf_reader *in)
         if (n)
             memcpy(out, edges, n * sizeof *edges);
         look(kv, core, txn, &part->wait);
+        if (n && !txn->core->is_searching && !atomic_load(&kv->stopping)) {
+            txn->core->is_searching = true;
+            txn_background(kv, core, "kv_deadlock", run_searcher, txn->core);
+        }
     }
 }
 

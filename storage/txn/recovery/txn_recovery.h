@@ -53,8 +53,8 @@ bool txn_gateway_knows(struct task *task, struct kv *kv, const struct kv_txn_id 
 
 /* Reports to the node that runs the transaction `waiter` that the transaction is waiting for
  * `others` in this Raft group. `since` is the start time of the wait and also identifies the wait.
- */
-void txn_edges_push(struct txn_group *g, const struct kv_txn_id *waiter, hlc_time since,
+ * Returns false if the report was certainly dropped. */
+bool txn_edges_push(struct txn_group *g, const struct kv_txn_id *waiter, hlc_time since,
                     struct lock_txn *const *others, uint32_t n);
 /* Sets the error deadlock_detected (40P01) with the transaction's deadlock report, and returns the
  * code. */

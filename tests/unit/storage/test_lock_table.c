@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "storage/txn/group/lock_table.h"
+#include "storage/txn/group/lock_queue.h"
 
 static int woken, watched;
 
@@ -315,6 +315,130 @@ static void test_random_against_rules(void **state)
     lock_table_done(&t);
 }
 
+/* A long queue names its holder, and a waiter with a stronger mode only as long as that waits. */
+static void test_edges_skip_the_queue(void **state)
+{
+    enum { WAITERS = 200, STRONGER = 50 };
+    struct lock_table t;
+    struct lock_row *row;
+    struct lock_waiter waiters[WAITERS];
+    struct lock_txn *named[4];
+    init_table(&t);
+    struct lock_txn *holder = add_txn(&t, 1);
+    assert_true(acquire(&t, holder, "k", KV_LOCK_NO_KEY_UPDATE, &row));
+    for (uint32_t i = 0; i < WAITERS; i++) {
+        waiters[i] = (struct lock_waiter){.is_only_wait = true};
+        lock_wait(&t, &waiters[i], add_txn(&t, 2 + i), row,
+                  i == STRONGER ? KV_LOCK_UPDATE : KV_LOCK_NO_KEY_UPDATE);
+    }
+    for (uint32_t i = 0; i < WAITERS; i++) {
+        assert_int_equal(lock_queue_edges(&t, &waiters[i], named, 4), 1);
+        assert_ptr_equal(named[0], i > STRONGER ? waiters[STRONGER].txn : holder);
+    }
+    lock_wait_cancel(&t, &waiters[STRONGER]);
+    assert_int_equal(lock_queue_edges(&t, &waiters[WAITERS - 1], named, 4), 1);
+    assert_ptr_equal(named[0], holder);
+    lock_table_done(&t);
+}
+
+enum { GRAPH_TXNS = 8, GRAPH_WAITS = 2 };
+
+/* Transactions with even indexes may wait for two rows at once. */
+struct graph {
+    struct lock_table table;
+    struct lock_txn *txns[GRAPH_TXNS];
+    struct lock_waiter waits[GRAPH_TXNS][GRAPH_WAITS];
+};
+
+static bool is_queued(const struct lock_waiter *w)
+{
+    return w->txn && !w->granted && !w->failed;
+}
+
+static unsigned bit_of(const struct lock_txn *txn)
+{
+    return 1U << txn->id.number;
+}
+
+static unsigned find_all_blockers(const struct lock_waiter *w)
+{
+    unsigned set = 0;
+    list_each(struct lock_holder, h, &w->row->holders, row_link)
+    {
+        set |= lock_row_conflict(w->row, h->mode, w->mode) ? bit_of(h->txn) : 0;
+    }
+    list_each(struct lock_waiter, earlier, &w->row->waiters, link)
+    {
+        if (earlier == w || lock_held(w->row, w->txn))
+            break;
+        set |= lock_row_conflict(w->row, earlier->mode, w->mode) ? bit_of(earlier->txn) : 0;
+    }
+    return set & ~bit_of(w->txn);
+}
+
+/* Returns the transactions that can never continue, by all edges or by the named ones. */
+static unsigned find_deadlocked(struct graph *g, bool uses_named)
+{
+    unsigned edges[GRAPH_TXNS] = {0}, left = (1U << GRAPH_TXNS) - 1;
+    for (int i = 0; i < GRAPH_TXNS * GRAPH_WAITS; i++) {
+        struct lock_waiter *w = &g->waits[i / GRAPH_WAITS][i % GRAPH_WAITS];
+        struct lock_txn *named[8 * GRAPH_TXNS];
+        if (!is_queued(w))
+            continue;
+        assert_true(find_all_blockers(w)); /* No grant was left out. */
+        edges[i / GRAPH_WAITS] |= uses_named ? 0 : find_all_blockers(w);
+        uint32_t n = uses_named ? lock_queue_edges(&g->table, w, named, 8 * GRAPH_TXNS) : 0;
+        while (n--)
+            edges[i / GRAPH_WAITS] |= bit_of(named[n]);
+    }
+    for (int i = 0; i < GRAPH_TXNS * GRAPH_TXNS; i++)
+        if (!(edges[i % GRAPH_TXNS] & left))
+            left &= ~(1U << i % GRAPH_TXNS);
+    return left;
+}
+
+/* Storage 0 is locked as a table, and the others have one row each. */
+static void lock_at_random(struct graph *g, uint32_t i, struct prng *prng)
+{
+    struct lock_waiter *w = &g->waits[i][i % 2 ? 0 : prng_below(prng, GRAPH_WAITS)];
+    uint64_t storage = prng_below(prng, 3);
+    uint8_t mode = (uint8_t)(1 + prng_below(prng, storage ? KV_LOCK_UPDATE : KV_ACCESS_EXCLUSIVE));
+    struct lock_row *row;
+    for (int k = 0; k < GRAPH_WAITS; k++)
+        if (is_queued(&g->waits[i][k]) &&
+            (w == &g->waits[i][k] || g->waits[i][k].row->space->storage == storage))
+            return;
+    if (lock_acquire(&g->table, g->txns[i], storage, storage ? 0 : LOCK_SHARD_CHANGES, "", 0, mode,
+                     &row))
+        return;
+    *w = (struct lock_waiter){.is_only_wait = i % 2};
+    lock_wait(&g->table, w, g->txns[i], row, mode);
+}
+
+static void test_edges_keep_every_deadlock(void **state)
+{
+    struct graph g = {0};
+    struct prng prng;
+    uint32_t deadlock_count = 0;
+    init_table(&g.table);
+    prng_init(&prng, 3);
+    for (int step = 0; step < 200000; step++) {
+        uint32_t i = (uint32_t)prng_below(&prng, GRAPH_TXNS);
+        if (g.txns[i] && prng_chance(&prng, 0.2)) {
+            lock_txn_end(&g.table, g.txns[i], 1);
+            g.txns[i] = NULL;
+        } else {
+            g.txns[i] = g.txns[i] ? g.txns[i] : add_txn(&g.table, i);
+            lock_at_random(&g, i, &prng);
+        }
+        unsigned deadlocked = find_deadlocked(&g, false);
+        assert_int_equal(find_deadlocked(&g, true), deadlocked);
+        deadlock_count += deadlocked != 0;
+    }
+    assert_in_range(deadlock_count, 10000, 190000);
+    lock_table_done(&g.table);
+}
+
 /* Rows leave for a side tablet: memory goes, waiters go on waiting, a lock met there comes back. */
 static void test_spilled_rows(void **state)
 {
@@ -430,6 +554,8 @@ int main(void)
         cmocka_unit_test(test_release_since_of_spilled),
         cmocka_unit_test(test_weaker_again),
         cmocka_unit_test(test_random_against_rules),
+        cmocka_unit_test(test_edges_skip_the_queue),
+        cmocka_unit_test(test_edges_keep_every_deadlock),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
