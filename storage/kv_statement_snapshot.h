@@ -11,6 +11,10 @@ int kv_stmt_begin_all_groups(struct task *task, struct kv_txn *txn,
                              const struct kv_schema *const *schemas, uint32_t n_schemas,
                              const uint8_t *modes, struct kv_read *read,
                              struct err *err) MUST_CHECK;
+/* Asks for a snapshot below the commits in progress for the transaction's next statement, whose
+ * scans then need not wait for them (R22). It has no effect on a snapshot that holds for all
+ * tables. */
+void kv_snapshot_precede_commits(struct kv_txn *txn);
 /* Makes `read` see the same changes of other transactions as `whole`. Both must belong to the same
  * transaction. */
 void kv_read_share(struct kv_read *read, const struct kv_read *whole);

@@ -437,6 +437,7 @@ static int lock_rel(struct binder *b, struct rel *rel, const struct ast_locking_
     if (modes[l->strength] > rel->lock)
         rel->lock = modes[l->strength];
     rel->wait = waits[l->wait] > rel->wait ? waits[l->wait] : rel->wait;
+    b->avoids_lock_waits |= rel->wait != KV_WAIT;
     return 0;
 }
 

@@ -50,6 +50,7 @@ struct binder {
     struct rule_context *rules;           /* rule_context.h; NULL: no rule is being applied */
     uint8_t first_lock;                   /* 1 + ast_lock_strength of FOR UPDATE's first kin */
     bool collates;                        /* it has met a collation (collate.h) */
+    bool avoids_lock_waits;               /* PLAN_AVOIDS_LOCK_WAITS */
     bool calls_stable;                    /* PLAN_CALLS_STABLE */
     bool sets_generated; /* The statement sets a generated column to DEFAULT. */
     bool shows_snapshot;                  /* The statement calls pg_current_snapshot. */

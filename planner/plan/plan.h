@@ -93,6 +93,7 @@ enum plan_flags {
     /* An INSERT that returns no rows and uses no routine, trigger, rule, referential action, system
      * table or function of host.def other than nextval. */
     PLAN_PLAIN_INSERT = 128,
+    PLAN_AVOIDS_LOCK_WAITS = 256, /* It has SKIP LOCKED or NOWAIT. */
 };
 
 /* What the time of an operator hangs on, and by how much the machine that has made a plan takes

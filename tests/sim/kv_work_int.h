@@ -7,6 +7,7 @@
 #include "base/runtime/env.h"
 #include "storage/kv_deferred_snapshot.h"
 #include "storage/kv_journal.h"
+#include "storage/kv_statement_snapshot.h"
 #include "tests/sim/kv_skew.h"
 #include "tests/sim/kv_work.h"
 
@@ -160,6 +161,8 @@ static inline int scanning_statement(struct client *c, struct kv_txn *txn,
                                      const struct kv_rows_table *table, struct kv_read *read)
 {
     const struct kv_schema *schema = &table->schema;
+    if (c->w->world.seed % 5 == 2)
+        kv_snapshot_precede_commits(txn);
     if (!combines_scans(c) || !kv_may_defer_snapshot(txn, &schema, 1, KV_SNAPSHOT_FOR_ONE_SCAN))
         return statement(c, txn, table, NULL, read);
     int code = kv_stmt_begin_provisional(c->task, txn, &schema, 1, NULL, read, &c->err);

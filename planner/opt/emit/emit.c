@@ -894,6 +894,7 @@ int emit_plan(struct planner *p, struct query *q, struct pnode *root, struct pla
     h.flags = (p->writes || dml ? 0 : PLAN_READ_ONLY) |
               (!dml || q->n_returning ? PLAN_RETURNS_ROWS : 0) |
               (p->is_volatile ? PLAN_VOLATILE : 0) | (p->b->calls_stable ? PLAN_CALLS_STABLE : 0) |
+              (p->b->avoids_lock_waits ? PLAN_AVOIDS_LOCK_WAITS : 0) |
               p->b->first_lock * PLAN_FIRST_LOCK;
     if (q->command == PLAN_INSERT && !q->n_returning && !p->uses_session)
         h.flags |= PLAN_PLAIN_INSERT;

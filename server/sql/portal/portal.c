@@ -248,7 +248,8 @@ static const char *name_lock(const struct cached_plan *plan)
 {
     static const char *const locks[] = {"", " FOR KEY SHARE", " FOR SHARE", " FOR NO KEY UPDATE",
                                         " FOR UPDATE"};
-    return locks[plan->command == PLAN_SELECT ? plan->flags / PLAN_FIRST_LOCK : 0];
+    uint32_t lock = plan->flags % PLAN_PLAIN_INSERT / PLAN_FIRST_LOCK;
+    return locks[plan->command == PLAN_SELECT ? lock : 0];
 }
 
 int portal_check_read_only(const struct session *s, const struct cached_plan *plan, struct err *err)

@@ -117,6 +117,8 @@ int portal_begin_reading(struct task *task, struct session *s, struct portal *p,
     bool scans = is_read_committed && n && use != KV_SNAPSHOT_UNUSED && !p->source;
     bool finalizes = scans && needs_final_snapshot(p, can_retry);
     bool uses_follower = portal_choose_follower(s, p);
+    if (p->plan->flags & PLAN_AVOIDS_LOCK_WAITS)
+        kv_snapshot_precede_commits(kv);
     if (can_retry && !finalizes && !uses_follower && kv_may_defer_snapshot(kv, schemas, n, use)) {
         *is_provisional = true;
         p->snapshot.may_restart = scans;

@@ -155,6 +155,8 @@ enum txn_call_flags {
     TXN_CALL_UNLESS_CHANGED = 0x2000,
     /* No other request of the session waits for a lock while this one does (L5). */
     TXN_CALL_ONLY_WAIT = 0x4000,
+    /* OPEN, FIRST_SCAN: the snapshot may be below the clocks of the leader and the sender (R22). */
+    TXN_CALL_BELOW_COMMITS = 0x8000,
 };
 
 struct txn_call {

@@ -50,7 +50,7 @@ int kv_closed_snapshot_acquire(struct task *task, struct kv_txn *txn, const uint
 {
     struct kv_follower_start start;
     txn->follower.is_below_lock_checks = false;
-    if (!may_close(txn, groups, count, &start.tables))
+    if (kv_txn_precedes_commits(txn) || !may_close(txn, groups, count, &start.tables))
         return kv_txn_open_groups(task, txn, true, groups, count, are_all, err);
     hlc_time now = hlc_now(txn->kv->hlc);
     start.choice = NULL;

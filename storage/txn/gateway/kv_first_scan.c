@@ -82,13 +82,15 @@ static int send_request(struct task *task, const struct kv_stream *s, const stru
 {
     const struct kv_scan *scan = s->scan;
     struct kv_txn *txn = scan->txn;
+    uint16_t below = kv_txn_precedes_commits(txn) ? TXN_CALL_BELOW_COMMITS : 0;
     if (scan->lock_ahead_mode) {
         const struct kv_schema *table = scan->spec->schema;
         if (scan->spec->n_spans != 1 || !scan->spec->spans->point)
             kv_expect_further_waits(txn);
         uint16_t flags = kv_lock_flags(txn, &scan->read, s->group, table, scan->lock_ahead_mode);
-        int code = kv_txn_request(task, txn, kv_txn_part(txn, s->group), TXN_OP_FIRST_SCAN,
-                                  flags | TXN_CALL_SAME_ROW, body, &scan->read, result, err);
+        int code =
+            kv_txn_request(task, txn, kv_txn_part(txn, s->group), TXN_OP_FIRST_SCAN,
+                           flags | below | TXN_CALL_SAME_ROW, body, &scan->read, result, err);
         /* If the scan has locked no row, kv_lock sends its own request before any write. */
         if (!code)
             kv_note_lock(txn, s->group, table, scan->lock_ahead_mode, flags);
@@ -96,6 +98,7 @@ static int send_request(struct task *task, const struct kv_stream *s, const stru
     }
     struct txn_call call;
     kv_txn_call_init(txn, NULL, TXN_OP_FIRST_SCAN, s->group, &call);
+    call.flags = below;
     call.body = body->data;
     call.body_len = body->len;
     return txn_send(task, txn->kv, &call, true, result, err);
@@ -124,7 +127,7 @@ static int take_answer(const struct kv_stream *s, bool acquires, struct buf *bod
     struct kv_txn *txn = scan->txn;
     struct txn_first_scan_answer answer;
     if (!txn_first_scan_answer_decode(body->data, body->len, &answer) ||
-        (acquires && answer.read_ts < scan->read.read_ts))
+        (acquires && answer.read_ts < scan->read.read_ts && !kv_txn_precedes_commits(txn)))
         return err_set(err, ERR_PROTOCOL_VIOLATION, "answer to a first scan is malformed");
     if (acquires) {
         kv_txn_adopt_snapshot(txn, s->group, answer.read_ts, answer.pending, answer.pending_len);

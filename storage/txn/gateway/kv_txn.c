@@ -3,6 +3,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "base/config/optimization.h"
 #include "base/mem.h"
 #include "storage/kv_deferred_snapshot.h"
 #include "storage/kv_retry.h"
@@ -246,6 +247,7 @@ struct opening {
     struct kv_txn *txn;
     uint32_t group;
     bool names; /* ... what the statement does, to meet table locks before its snapshot */
+    bool is_below_commits;
     uint8_t retry;
     hlc_time clock;
     struct buf pending; /* see TXN_OP_OPEN */
@@ -257,6 +259,7 @@ static int open_group(struct task *task, struct opening *o, struct err *err)
     struct txn_call call;
     struct txn_result result = {0};
     kv_txn_call_init(o->txn, find_part(o->txn, o->group), TXN_OP_OPEN, o->group, &call);
+    call.flags = o->is_below_commits ? TXN_CALL_BELOW_COMMITS : 0;
     if (o->names) {
         call.body = o->txn->named.data;
         call.body_len = o->txn->named.len;
@@ -441,6 +444,7 @@ int kv_txn_open_groups(struct task *task, struct kv_txn *txn, bool names, const 
     for (uint32_t i = 0; i < n; i++) {
         openings[i].group = groups[i];
         openings[i].names = names;
+        openings[i].is_below_commits = names && !all && kv_txn_precedes_commits(txn);
     }
     int code = n ? open_groups(task, txn, openings, n, err) : 0;
     for (uint32_t i = 0; i < n && code; i++)
@@ -453,7 +457,7 @@ int kv_txn_open_groups(struct task *task, struct kv_txn *txn, bool names, const 
             ts = openings[i].clock > ts ? openings[i].clock : ts;
         assert(ts && ts >= txn->read_ts_min);
         txn->read_ts = ts;
-        if (!txn->oldest_ts)
+        if (!txn->oldest_ts || ts < txn->oldest_ts)
             txn->oldest_ts = ts;
         keep_opened(txn, openings, n, all);
     }
@@ -487,6 +491,8 @@ void kv_txn_adopt_snapshot(struct kv_txn *txn, uint32_t group, hlc_time clock,
                            const uint8_t *pending, size_t pending_len)
 {
     struct opening opening = {.group = group};
+    if (kv_txn_precedes_commits(txn) && clock < txn->oldest_ts)
+        txn->oldest_ts = clock;
     assert(txn->oldest_ts && clock >= txn->oldest_ts); /* Its row versions are protected. */
     buf_put(&opening.pending, pending, pending_len);
     txn->read_ts = clock;
@@ -498,7 +504,10 @@ void kv_txn_copy_snapshot(const struct kv_txn *txn, struct kv_read *read)
 {
     bool is_certain = txn->deferred_read && (txn->kv->faults & TXN_FAULT_UNASKED_GROUPS_CERTAIN);
     read->read_ts = txn->read_ts;
-    read->uncertain_limit = txn->read_ts + hlc_make(is_certain ? 0 : txn->kv->offset_us, 0);
+    /* In a group that was not asked, acknowledged commits are bounded only by the clock (R4). */
+    bool is_lowered = kv_txn_precedes_commits(txn) && txn->preceding_clock > txn->read_ts;
+    hlc_time clock = is_lowered ? txn->preceding_clock : txn->read_ts;
+    read->uncertain_limit = clock + hlc_make(is_certain ? 0 : txn->kv->offset_us, 0);
     read->n_opened = txn->n_opened;
     read->opened = txn->opened;
     read->n_pending = txn->n_pending;
@@ -655,6 +664,15 @@ int kv_stmt_begin_provisional(struct task *task, struct kv_txn *txn,
     if (!code)
         fill_read(txn, ++txn->seq, read);
     return code;
+}
+
+void kv_snapshot_precede_commits(struct kv_txn *txn)
+{
+    if (txn->options.isolation != KV_READ_COMMITTED || txn->deferred_read ||
+        !OPTIMIZATION(snapshot_below_commits))
+        return;
+    txn->preceding_statement = txn->statements + 1;
+    txn->preceding_clock = hlc_now(txn->kv->hlc);
 }
 
 void kv_read_share(struct kv_read *read, const struct kv_read *whole)

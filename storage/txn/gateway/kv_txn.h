@@ -33,6 +33,11 @@ int kv_txn_request(struct task *task, struct kv_txn *txn, struct kv_part *part, 
  * that these are all groups of the cluster. */
 int kv_txn_open_groups(struct task *task, struct kv_txn *txn, bool names, const uint32_t *groups,
                        uint32_t n, bool all, struct err *err) MUST_CHECK;
+/* Returns whether the current statement has asked for a snapshot below the commits in progress. */
+static inline bool kv_txn_precedes_commits(const struct kv_txn *txn)
+{
+    return txn->preceding_clock && txn->preceding_statement == txn->statements;
+}
 /* Sets the transaction's snapshot from one group's response to TXN_OP_OPEN. */
 void kv_txn_adopt_snapshot(struct kv_txn *txn, uint32_t group, hlc_time clock,
                            const uint8_t *pending, size_t pending_len);

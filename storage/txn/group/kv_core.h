@@ -302,6 +302,10 @@ struct kv_txn {
     uint32_t unannounced_statement;
     /* The value of `statements` at the last call of kv_expect_further_waits. */
     uint32_t waiting_statement;
+    /* The value of `statements` during the statement of the last kv_snapshot_precede_commits, and
+     * the clock at that call. */
+    uint32_t preceding_statement;
+    hlc_time preceding_clock;
     /* Whether row requests go to several groups at once, so that each of them may wait (L5). */
     bool asks_in_parallel;
     uint32_t n_parts, cap_parts;

@@ -189,7 +189,7 @@ struct lock_waiter {
     int failed; /* error code that ended the wait */
     hlc_time since; /* when the wait began; set by the caller, for reports */
     bool is_only_wait; /* Set by the caller if the transaction waits nowhere else meanwhile. */
-    /* The cache of lock_queue.c. `obstacle` is the nearest earlier waiter that may not be skipped. */
+    /* The cache of lock_queue.c. `obstacle` is the nearest earlier waiter that it cannot skip. */
     bool knows_obstacle, is_obstacle;
     struct lock_waiter *obstacle;
     struct list_node link, txn_link;
@@ -237,6 +237,13 @@ static inline bool lock_row_conflict(const struct lock_row *row, uint8_t a, uint
 {
     return row->space->shard == LOCK_SHARD_CHANGES ? lock_tables_conflict(a, b)
                                                    : lock_modes_conflict(a, b);
+}
+
+/* Returns whether the transaction's commit has begun, and certainly has no outcome yet. An earlier
+ * attempt to prepare it could have been completed by recovery (C7). */
+static inline bool lock_txn_is_replicating(const struct lock_txn *txn)
+{
+    return txn->phase == LOCK_PUBLISHED && (txn->one_group || txn->epoch == 1);
 }
 
 /* One of 64, so that most rows of other tables need no look into a side tablet. */

@@ -107,6 +107,8 @@ void txn_group_note_read(struct txn_group *g, uint64_t storage, uint16_t shard,
                          const struct kv_span *span, hlc_time ts, const struct kv_txn_id *reader);
 /* Above every read, applied or prepared timestamp here. */
 hlc_time txn_group_choose_ts(struct txn_group *g);
+/* Returns a readable timestamp at or above every commit that the group has applied (F10). */
+hlc_time txn_group_find_floor(const struct txn_group *g);
 
 /* What became of a transaction that was prepared here. False: not known any more. *ts 0 = aborted.
  */

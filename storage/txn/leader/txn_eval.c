@@ -47,6 +47,23 @@ static int eval_propose(struct task *task, struct txn_group *g, const struct txn
     return code;
 }
 
+/* R22. Returns the largest timestamp up to `clock` that is below the commits that are still being
+ * replicated, but not below anything that may have been acknowledged. */
+static hlc_time choose_below_commits(const struct txn_group *g, hlc_time clock)
+{
+    hlc_time below = clock, floor = txn_group_find_floor(g);
+    for (size_t i = 0; g->locks.prepared_count && i < g->locks.txns.entry_count; i++) {
+        const struct lock_txn *txn = g->locks.txns.entries[i].value;
+        if (!txn || txn->phase == LOCK_ACTIVE)
+            continue;
+        if (!lock_txn_is_replicating(txn))
+            floor = txn->prep_ts > floor ? txn->prep_ts : floor;
+        else if (txn->prep_ts <= below)
+            below = txn->prep_ts - 1;
+    }
+    return floor > clock ? clock : floor > below ? floor : below;
+}
+
 /* First the transaction's own locks: a statement that met their loss in a fragment on another node
  * may not begin again for ever. Then the table locks that are in the way of what the statement
  * names. Then the clock, and who is prepared here without an outcome: an acknowledged one may come
@@ -56,6 +73,7 @@ static int eval_open(struct task *task, struct txn_group *g, const struct txn_ca
                      struct txn_result *result, struct err *err)
 {
     uint32_t n = 0;
+    raft_index applied = g->applied;
     struct buf_reader in = buf_reader_of(call->body, call->body_len);
     struct txn_use use = {.txn = &call->txn, .deadline_ns = call->deadline_ns};
     if (call->incarnation && !txn_has_locks(g, &call->txn, call->lock_epoch, call->incarnation))
@@ -75,9 +93,12 @@ static int eval_open(struct task *task, struct txn_group *g, const struct txn_ca
     }
     result->clock = hlc_now(g->kv->hlc);
     assert(result->clock > call->clock); /* R1 */
+    /* The holder of a table lock that was waited for may have committed in other groups only. */
+    bool is_below = call->flags & TXN_CALL_BELOW_COMMITS && g->applied == applied;
     for (size_t i = 0; g->locks.prepared_count && i < g->locks.txns.entry_count; i++) {
         const struct lock_txn *txn = g->locks.txns.entries[i].value;
-        if (!txn || txn->phase == LOCK_ACTIVE || txn->one_group || txn->settling)
+        if (!txn || txn->phase == LOCK_ACTIVE || txn->one_group || txn->settling ||
+            (is_below && lock_txn_is_replicating(txn)))
             continue;
         /* With too many to name, the group does not count as opened. */
         if (++n > OPTIMIZATION(snapshot_pending_commits)) {
@@ -89,6 +110,8 @@ static int eval_open(struct task *task, struct txn_group *g, const struct txn_ca
         buf_put_le32(&result->body, txn->id.boot_epoch);
         buf_put_le64(&result->body, txn->id.number);
     }
+    if (is_below)
+        result->clock = choose_below_commits(g, result->clock);
     return 0;
 }
 

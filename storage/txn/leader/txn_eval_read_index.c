@@ -43,17 +43,6 @@ static void put_closed(struct txn_group *g, const struct table_list *tables, nod
     buf_put_le64(out, g->applied);
 }
 
-/* Returns a readable timestamp at or above every commit that the group has applied (F10). */
-static hlc_time find_floor(const struct txn_group *g)
-{
-    const hlc_time bounds[] = {g->newest_ts, g->start_clock, g->young,
-                               group_gc_threshold(g->group)};
-    hlc_time ts = 0;
-    for (size_t i = 0; i < sizeof bounds / sizeof *bounds; i++)
-        ts = bounds[i] > ts ? bounds[i] : ts;
-    return ts;
-}
-
 int txn_eval_read_index(struct task *task, struct txn_group *g, const struct txn_call *call,
                         struct txn_result *result, struct err *err)
 {
@@ -87,7 +76,7 @@ int txn_eval_read_index(struct task *task, struct txn_group *g, const struct txn
     bool needs_clock = result->body.len || g->applied != applied;
     put_closed(g, &tables, flags & READ_INDEX_LEASES ? call->txn.gateway : 0, &result->body);
     if (flags & READ_INDEX_FLOOR)
-        buf_put_le64(&result->body, needs_clock ? result->clock : find_floor(g));
+        buf_put_le64(&result->body, needs_clock ? result->clock : txn_group_find_floor(g));
     /* The leader may have been paused since the check above (R5). */
     if (txn_is_serving(g, result) && known_index < g->applied && call->txn.gateway != g->kv->self)
         group_announce_commit(g->group);

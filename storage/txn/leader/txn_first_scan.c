@@ -79,13 +79,15 @@ static int run_open(struct first_scan *f, struct err *err)
         struct txn_call open = *f->call;
         open.op = TXN_OP_OPEN;
         open.request = 0;
-        open.flags = 0;
+        open.flags &= TXN_CALL_BELOW_COMMITS;
         open.body = f->head.tables;
         open.body_len = f->head.tables_len;
         int code = txn_serve(f->task, f->g, &open, f->result, err);
         if (code || f->result->status != TXN_OK)
             return code;
         txn_use_snapshot(f->g->kv, f->call->group, f->result, &f->arena, &f->request.read);
+        if (open.flags)
+            f->request.read.read_ts = f->result->clock;
     }
     buf_put_le64(&f->answer, f->request.read.read_ts);
     buf_put_sized(&f->answer, f->result->body.data, f->result->body.len);

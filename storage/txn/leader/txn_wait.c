@@ -97,8 +97,8 @@ static uint32_t check_blockers(struct txn_group *g, struct lock_waiter *waiter,
     return 0;
 }
 
-/* Waits until the queued waiter is granted or has failed. Removes it from the queue if it returns an
- * error. */
+/* Waits until the queued waiter is granted or has failed. Removes it from the queue if it returns
+ * an error. */
 static int await_grant(struct task *task, struct txn_group *g, const struct txn_call *call,
                        struct lock_waiter *waiter, struct wait_report *report, struct err *err)
 {
@@ -134,14 +134,29 @@ static int await_grant(struct task *task, struct txn_group *g, const struct txn_
     return 0;
 }
 
+/* Returns whether a holder in the way is committing, and no client can know its outcome yet. */
+static bool is_held_by_replicating(const struct lock_txn *txn, const struct lock_row *row,
+                                   uint8_t mode)
+{
+    list_each(struct lock_holder, holder, &row->holders, row_link)
+    {
+        if (holder->txn != txn && lock_row_conflict(row, holder->mode, mode) &&
+            lock_txn_is_replicating(holder->txn))
+            return true;
+    }
+    return false;
+}
+
 int txn_wait_lock(struct task *task, struct txn_group *g, const struct txn_call *call,
                   struct lock_txn *txn, struct lock_row *row, uint8_t mode, uint8_t wait,
                   bool *granted, struct txn_result *result, struct err *err)
 {
     *granted = false;
-    /* A holder that has committed and is only moving its spilled rows will release the lock
-     * shortly, so even NOWAIT and SKIP LOCKED wait for it. */
-    bool settles = lock_only_settles(txn, row, mode);
+    /* Even NOWAIT and SKIP LOCKED wait for a holder that may have committed. Internal requests wait
+     * for any commit, because their alternative costs more. Only a statement's locks name rows that
+     * it has scanned. */
+    bool settles = lock_only_settles(txn, row, mode) &&
+                   !(call->flags & TXN_CALL_SAME_ROW && is_held_by_replicating(txn, row, mode));
     if (wait == KV_SKIP_LOCKED && !settles)
         return 0;
     if (wait == KV_NOWAIT && !settles)
