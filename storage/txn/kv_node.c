@@ -143,6 +143,7 @@ static struct kv_core *create_core(struct kv *kv, struct core *core)
     c->index = core->index;
     c->oldest_read = UINT64_MAX;
     intmap_init(&c->txns);
+    intmap_init(&c->resolving);
     list_init(&c->active);
     mutex_init(&c->id_mutex);
     wait_queue_init(&c->clock.finished);
@@ -220,6 +221,7 @@ void kv_node_destroy(struct kv *kv)
     temp_map_done(&kv->temps);
     for (uint32_t i = 0; i < kv->n_cores; i++) {
         intmap_done(&kv->cores[i]->txns);
+        intmap_done(&kv->cores[i]->resolving);
         free(kv->cores[i]->free_slots);
         free(kv->cores[i]);
     }

@@ -353,6 +353,8 @@ struct kv_core {
     struct intmap txns; /* Maps a transaction number to its struct kv_txn. */
     struct list active; /* The list of the core's running transactions (struct kv_txn). */
     struct finisher *finishers;
+    /* Maps the number of an own transaction to its outcome, until all groups have resolved it. */
+    struct intmap resolving;
     bool is_searching; /* Whether the fiber runs that starts the core's deadlock searches. */
     /* A stack of unused commit slot numbers. A slot is where a Raft group keeps a commit's outcome
      * in case the response is lost (transactions.md, O9). */

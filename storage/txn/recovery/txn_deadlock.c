@@ -21,6 +21,8 @@
  *     KILL    id, passes (u8). Nodes of the first version end the youngest of a circle by the id
  *             alone, in its name
  *     GATEWAY id -> known (u8), committing (u8)
+ *             A byte after the id, which earlier releases ignore, asks for the outcome. While its
+ *             resolves are queued, the answer continues with outcome (u8), epoch (u32), ts (u64)
  */
 #include <stdio.h>
 
@@ -494,14 +496,27 @@ struct delivery {
     uint16_t method;
     struct buf_reader in;
     uint8_t known, committing;
+    struct txn_decided decided; /* Its outcome is TXN_NONE unless it was asked for and is known. */
 };
+
+static void answer_state(struct delivery *d, struct core *core)
+{
+    struct kv_txn_id id;
+    take_id(&d->in, &id);
+    const struct kv_txn *txn = find_txn(d->kv, core, &id);
+    d->known = txn != NULL;
+    d->committing = txn && txn->committing;
+    const struct txn_decided *decided = buf_reader_left(&d->in) && atomic_load(&d->kv->ready)
+                                            ? txn_finish_find(d->kv->cores[core->index], &id)
+                                            : NULL;
+    if (decided)
+        d->decided = *decided;
+}
 
 static void deliver_here(struct task *task, void *arg)
 {
     struct delivery *d = arg;
     struct core *core = task_core(task);
-    struct kv_txn_id id;
-    struct kv_txn *txn;
     switch (d->method) {
     case TXN_METHOD_EDGES:
         take_edges(d->kv, core, &d->in);
@@ -513,10 +528,7 @@ static void deliver_here(struct task *task, void *arg)
         take_kill(d->kv, task, &d->in);
         break;
     default:
-        take_id(&d->in, &id);
-        txn = find_txn(d->kv, core, &id);
-        d->known = txn != NULL;
-        d->committing = txn && txn->committing;
+        answer_state(d, core);
     }
 }
 
@@ -538,12 +550,19 @@ static void deliver(struct task *task, struct delivery *d)
 static int serve_gateway(struct task *task, void *ctx, const struct rpc_in *in, struct rpc_out *out,
                          struct err *err)
 {
-    struct delivery d = {
-        .kv = ctx, .method = in->method, .in = buf_reader_of(in->msg, in->msg_len)};
+    struct delivery d = {.kv = ctx,
+                         .method = in->method,
+                         .in = buf_reader_of(in->msg, in->msg_len),
+                         .decided.outcome = TXN_NONE};
     deliver(task, &d);
     if (out) {
         buf_put_u8(&out->msg, d.known);
         buf_put_u8(&out->msg, d.committing);
+    }
+    if (out && d.decided.outcome != TXN_NONE) {
+        buf_put_u8(&out->msg, d.decided.outcome);
+        buf_put_le32(&out->msg, d.decided.epoch);
+        buf_put_le64(&out->msg, d.decided.ts);
     }
     return 0;
 }
@@ -568,40 +587,61 @@ void txn_deadlock_register(struct kv *kv)
     rpc_handle(kv->rpc, TXN_METHOD_KILL, "txn_kill", serve_gateway, kv);
 }
 
-/* False: no answer. */
+/* Returns false if the rest of the answer is no valid outcome. */
+static bool take_outcome(struct buf_reader *in, struct txn_answer *answer)
+{
+    uint8_t verdict = buf_take_u8(in);
+    uint32_t epoch = buf_take_le32(in);
+    hlc_time ts = buf_take_le64(in);
+    if (in->bad || (verdict == TXN_COMMITTED ? !ts : verdict != TXN_ABORTED))
+        return false;
+    answer->verdict = verdict;
+    answer->epoch = epoch;
+    answer->ts = ts;
+    return true;
+}
+
+/* False: no answer. `outcome` is NULL unless that is asked for. A busy gateway then gets more time,
+ * because recovery would add to the load. The call ends at once if its node is declared down. */
 static bool ask(struct task *task, struct kv *kv, const struct kv_txn_id *id, bool *known,
-                bool *committing)
+                bool *committing, struct txn_answer *outcome)
 {
     struct buf message = {0};
     struct rpc_reply reply;
     struct err err;
     put_id(&message, id);
+    if (outcome)
+        buf_put_u8(&message, true);
     struct rpc_call call = {
         .to = id->gateway,
         .method = TXN_METHOD_GATEWAY,
         .cls = RPC_STATEMENT,
         .msg = message.data,
         .msg_len = message.len,
-        .timeout_ns = 500 * TXN_MS,
+        .timeout_ns = (outcome ? 2000 : 500) * TXN_MS,
     };
     bool answered = rpc_call(task, kv->rpc, &call, &reply, &err) == 0;
     if (answered) {
-        *known = reply.msg_len == 2 && reply.msg[0];
-        *committing = reply.msg_len == 2 && reply.msg[1];
+        struct buf_reader in = buf_reader_of(reply.msg, reply.msg_len);
+        *known = buf_take_u8(&in);
+        *committing = buf_take_u8(&in);
+        if (outcome && take_outcome(&in, outcome))
+            *known = *committing = true;
         rpc_reply_done(&reply);
     }
     buf_done(&message);
     return answered;
 }
 
-bool txn_gateway_is_committing(struct task *task, struct kv *kv, const struct kv_txn_id *id)
+bool txn_gateway_is_committing(struct task *task, struct kv *kv, const struct kv_txn_id *id,
+                               struct txn_answer *answer)
 {
     bool known, committing;
-    return ask(task, kv, id, &known, &committing) && known && committing;
+    return ask(task, kv, id, &known, &committing, answer) && known && committing;
 }
 
 bool txn_gateway_knows(struct task *task, struct kv *kv, const struct kv_txn_id *id)
 {
     bool known, committing;
-    return !ask(task, kv, id, &known, &committing) || known;
+    return !ask(task, kv, id, &known, &committing, NULL) || known;
 }

@@ -90,6 +90,22 @@ static void add_step(struct kv_core *core, struct finish_txn *txn, uint8_t what)
         add_item(core, txn->groups[i], txn, what);
 }
 
+static bool is_own(const struct kv_core *core, const struct kv_txn_id *id)
+{
+    return id->gateway == core->kv->self && id->boot_epoch == core->kv->boot_epoch;
+}
+
+const struct txn_decided *txn_finish_find(const struct kv_core *core, const struct kv_txn_id *id)
+{
+    return is_own(core, id) ? intmap_get(&core->resolving, id->number) : NULL;
+}
+
+static void end_resolving(struct kv_core *core, const struct finish_txn *txn)
+{
+    if (txn_finish_find(core, &txn->d.txn) == &txn->d)
+        intmap_remove(&core->resolving, txn->d.txn.number);
+}
+
 void txn_finish_start(struct kv_core *core, const struct txn_decided *decided,
                       const uint32_t *groups)
 {
@@ -97,6 +113,8 @@ void txn_finish_start(struct kv_core *core, const struct txn_decided *decided,
     assert(decided->outcome == TXN_COMMITTED ? decided->ts : decided->outcome == TXN_ABORTED);
     txn->d = *decided;
     memcpy(txn->groups, groups, decided->n_groups * sizeof *groups);
+    if (is_own(core, &decided->txn) && !txn_finish_find(core, &decided->txn))
+        intmap_put(&core->resolving, decided->txn.number, &txn->d);
     add_step(core, txn, TXN_RESOLVE);
 }
 
@@ -117,6 +135,8 @@ static void finish_item_done(struct kv_core *core, struct finish_item *item)
     assert(txn->open);
     if (--txn->open)
         return;
+    if (what == TXN_RESOLVE)
+        end_resolving(core, txn);
     bool drops = txn->d.all && txn->d.outcome == TXN_COMMITTED;
     if (drops && what == TXN_RESOLVE) {
         txn->open = 1;
@@ -160,8 +180,10 @@ static void drop_items(struct finisher *f, struct list *items)
     while ((node = list_pop_front(items))) {
         struct finish_item *item = container_of(node, struct finish_item, link);
         assert(item->txn->open);
-        if (!--item->txn->open)
+        if (!--item->txn->open) {
+            end_resolving(f->core, item->txn);
             free(item->txn);
+        }
         free(item);
     }
 }

@@ -165,12 +165,13 @@ struct recovery {
     struct txn_answer answer;
 };
 
-static bool ask_gateway(struct task *task, struct kv *kv, const struct kv_txn_id *txn)
+static bool ask_gateway(struct task *task, struct kv *kv, const struct kv_txn_id *txn,
+                        struct txn_answer *answer)
 {
     if (kv->recover_unasked || store_node_epoch(kv->store, txn->gateway) > txn->boot_epoch ||
         !store_node_alive(kv->store, txn->gateway))
         return false;
-    return txn_gateway_is_committing(task, kv, txn);
+    return txn_gateway_is_committing(task, kv, txn, answer);
 }
 
 static void finish_recovery(struct task *task, struct recovery *r)
@@ -203,6 +204,14 @@ static uint32_t find_lost_group(const struct recovery *r)
     return 0;
 }
 
+/* A gateway forgets the outcome when its last resolve is applied, perhaps while it is asked. */
+static bool is_still_prepared(const struct recovery *r)
+{
+    struct txn_command prepared;
+    return txn_group_is_leading(r->g, r->term) &&
+           txn_state_prepared(r->g->group, &r->txn, &prepared);
+}
+
 static void run_recovery(struct task *task, void *arg)
 {
     struct recovery *r = arg;
@@ -210,7 +219,12 @@ static void run_recovery(struct task *task, void *arg)
     struct err err;
     uint32_t lost_group = 0;
     err_clear(&err);
-    if (!ask_gateway(task, kv, &r->txn)) {
+    r->answer.verdict = TXN_NONE;
+    bool is_committing = ask_gateway(task, kv, &r->txn, &r->answer);
+    bool is_told = is_final(r->answer.verdict);
+    if (is_told && is_still_prepared(r)) {
+        finish_recovery(task, r);
+    } else if (!is_committing && is_still_prepared(r)) {
         uint64_t deadline_ns = env_mono_ns(kv->env) + TXN_CALL_NS;
         hlc_time leader_clock;
         int code = find_outcome(task, kv, &r->txn, r->session, r->anchor_group, deadline_ns,
@@ -228,7 +242,7 @@ static void run_recovery(struct task *task, void *arg)
     struct lock_txn *txn =
         txn_group_is_leading(r->g, r->term) ? lock_table_txn(&r->g->locks, &r->txn) : NULL;
     if (txn) {
-        txn->recovering = false;
+        txn->recovering = is_told; /* The resolve is repeated until it is applied. */
         txn->lost_group = lost_group;
         txn->published_ns = env_mono_ns(kv->env); /* looked at again after a while */
     }

@@ -26,6 +26,9 @@ struct txn_decided {
 /* Sends the outcome of the transaction to `groups` in the background. */
 void txn_finish_start(struct kv_core *core, const struct txn_decided *decided,
                       const uint32_t *groups);
+/* Returns the outcome of one of the core's own transactions if some group has yet to resolve it,
+ * and otherwise NULL. The result is valid until the fiber yields. */
+const struct txn_decided *txn_finish_find(const struct kv_core *core, const struct kv_txn_id *id);
 /* Releases the transaction's replicated locks in `group` in the background. */
 void txn_drop_kept(struct kv_core *core, const struct kv_txn_id *txn, uint32_t group);
 /* A Raft group keeps the outcome of a transaction for at least this long (O8, O9). */
@@ -43,8 +46,10 @@ void txn_maintenance_start(struct task *task, struct kv *kv);
 void txn_finishers_stop(struct kv_core *core);
 
 /* Returns whether the node that runs the transaction (its gateway) can be reached and reports that
- * it is committing the transaction. */
-bool txn_gateway_is_committing(struct task *task, struct kv *kv, const struct kv_txn_id *txn);
+ * it is committing the transaction. If it has decided the outcome, `answer` gets the verdict, the
+ * epoch and the timestamp. Otherwise `answer` stays unchanged. */
+bool txn_gateway_is_committing(struct task *task, struct kv *kv, const struct kv_txn_id *txn,
+                               struct txn_answer *answer);
 /* Returns whether the transaction still exists on the node that runs it (its gateway). Also returns
  * true if that node cannot be reached. */
 bool txn_gateway_knows(struct task *task, struct kv *kv, const struct kv_txn_id *txn);
