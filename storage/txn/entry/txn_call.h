@@ -153,6 +153,8 @@ enum txn_call_flags {
     /* LOCK: TXN_CALL_FOR_WRITE does not apply to CHANGED and MOVED rows. This needs
      * LOCK_RECHECK_LEVEL. */
     TXN_CALL_UNLESS_CHANGED = 0x2000,
+    /* SCAN: the body is a list of scans (txn_scan_list.h). This needs SCAN_LIST_LEVEL. */
+    TXN_CALL_SCAN_LIST = 0x80,
     /* No other request of the session waits for a lock while this one does (L5). */
     TXN_CALL_ONLY_WAIT = 0x4000,
     /* OPEN, FIRST_SCAN: the snapshot may be below the clocks of the leader and the sender (R22). */

@@ -193,8 +193,8 @@ int kv_scan_open(struct task *task, struct kv *kv, struct kv_txn *txn, const str
         kv_scan_close(task, scan);
         return code;
     }
-    for (uint32_t i = 0; i < scan->n_streams && scan->n_streams > 1 && !scan->merges; i++)
-        kv_stream_start(task, &scan->streams[i], 0);
+    if (scan->n_streams > 1 && !scan->merges)
+        kv_streams_start(task, scan, 0);
     *out = scan;
     return 0;
 }
@@ -384,11 +384,10 @@ static int begin_merge(struct task *task, struct kv_scan *scan, uint32_t rows, s
                                              !(spec->n_spans && spec->spans[0].point));
     uint32_t share = 1 + (rows + rows / 2) / scan->n_streams;
     share = share < rows ? share : rows;
-    for (uint32_t i = 0; i < scan->n_streams; i++) {
+    for (uint32_t i = 0; i < scan->n_streams; i++)
         scan->streams[i].merge_rows = is_short ? share : BATCH_ROWS;
-        if (scan->n_streams > 1)
-            kv_stream_start(task, &scan->streams[i], is_short ? share + REMOTE_SPARE_ROWS : 0);
-    }
+    if (scan->n_streams > 1)
+        kv_streams_start(task, scan, is_short ? share + REMOTE_SPARE_ROWS : 0);
     scan->heap = arena_array(&scan->arena, struct kv_stream *, scan->n_streams);
     for (struct kv_stream *s = scan->streams; s < scan->streams + scan->n_streams; s++) {
         int code = fill_stream(task, s, err);

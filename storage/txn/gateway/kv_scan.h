@@ -45,6 +45,8 @@ struct kv_stream {
     /* remote */
     struct task_group fetcher; /* fills `next` */
     bool fetching;
+    struct kv_scan_list *list; /* The request that it shares for its first rows, or NULL. */
+    struct buf listed_answer;  /* Its part of the answer to that request. */
     struct kv_fetch now, next;
     uint32_t at_batch, batch_first; /* of `now`; first: as when it was asked for */
     /* merging */
@@ -74,8 +76,8 @@ struct kv_scan {
     struct kv_scan_stats stats;
 };
 
-/* Sends the first request of a remote stream, for `rows` rows unless that is 0. */
-void kv_stream_start(struct task *task, struct kv_stream *stream, uint32_t rows);
+/* Sends the first requests of the remote streams, for `rows` rows each unless that is 0. */
+void kv_streams_start(struct task *task, struct kv_scan *scan, uint32_t rows);
 /* Pins the rows if the shard is led here (`local`), unless it was opened before. */
 int kv_stream_open(struct task *task, struct kv_stream *stream, struct err *err) MUST_CHECK;
 /* *out NULL at the end. */

@@ -8,6 +8,7 @@
 #include "storage/txn/gateway/kv_follower_int.h"
 #include "storage/txn/gateway/kv_scan.h"
 #include "storage/txn/leader/txn_leader.h"
+#include "storage/txn/leader/txn_scan_list.h"
 #include "storage/txn/route/txn_buffer.h"
 
 static void note_retry(struct kv_stream *s, uint8_t retry)
@@ -216,38 +217,117 @@ static void go_on_behind(struct kv_stream *s, const struct txn_scan_answer *a)
         s->done = true;
 }
 
-static int send_scan(struct task *task, struct kv_stream *s, uint32_t rows_max,
-                     struct txn_result *result, struct err *err)
+static uint32_t count_rows_max(const struct kv_stream *s)
 {
-    struct buf request = {0};
-    txn_scan_request_encode(&s->scan->read, &s->spec, rows_max, &request);
+    return s->limit && s->limit < UINT32_MAX ? (uint32_t)s->limit : s->spec.rows_wanted;
+}
+
+static int send_request(struct task *task, const struct kv_stream *s, uint16_t flags,
+                        struct buf *take_request, struct txn_result *result, struct err *err)
+{
     struct txn_call call = {
         .op = TXN_OP_SCAN,
+        .flags = flags,
         .class_ = s->scan->read.class_,
         .group = s->group,
         .txn = s->scan->read.txn,
         .deadline_ns = s->scan->read.deadline_ns,
-        .body = request.data,
-        .body_len = request.len,
+        .body = take_request->data,
+        .body_len = take_request->len,
     };
     int code = txn_send(task, s->scan->kv, &call, true, result, err);
-    s->scan->stats.remote_bytes += request.len;
-    buf_done(&request);
+    s->scan->stats.remote_requests++;
+    s->scan->stats.remote_bytes += take_request->len;
+    buf_done(take_request);
     return code;
+}
+
+/* The streams of one group that share their first request (R23). The first of them sends it, and is
+ * also the first to be closed. */
+struct kv_scan_list {
+    struct kv_stream *streams[TXN_SCAN_LIST_MAX];
+    uint32_t count;
+    bool is_answered;
+    struct wait_queue answered;
+    const struct err *err; /* The first stream's error if the request has failed, or NULL. */
+    uint8_t retry;
+};
+
+static void send_list(struct task *task, struct kv_scan_list *list, struct err *err)
+{
+    const struct kv_stream *first = list->streams[0];
+    struct txn_result result = {0};
+    struct buf request = {0};
+    for (uint32_t i = 0; i < list->count; i++) {
+        const struct kv_stream *s = list->streams[i];
+        size_t begun = buf_begin_sized(&request);
+        txn_scan_request_encode(&s->scan->read, &s->spec, count_rows_max(s), &request);
+        buf_end_sized(&request, begun);
+    }
+    int code = send_request(task, first, TXN_CALL_SCAN_LIST, &request, &result, err);
+    struct buf_reader in = buf_reader_of(result.body.data, result.body.len);
+    for (uint32_t i = 0; i < list->count && !code; i++) {
+        size_t len;
+        const uint8_t *answer = buf_take_sized(&in, &len);
+        if (in.bad)
+            code = err_set(err, ERR_PROTOCOL_VIOLATION, "answer to a list of scans is malformed");
+        else if (len)
+            buf_put(&list->streams[i]->listed_answer, answer, len);
+        task_tick(task, (uint32_t)(len / 1024));
+    }
+    buf_done(&result.body);
+    list->err = code ? err : NULL;
+    list->retry = result.retry;
+    list->is_answered = true;
+    wait_queue_wake_all(&list->answered);
+}
+
+/* Leaves result->body empty if the stream has to send a request of its own. */
+static int take_listed_answer(struct task *task, struct kv_stream *s, struct txn_result *result,
+                              struct err *err)
+{
+    struct kv_scan_list *list = s->list;
+    s->list = NULL;
+    if (s == list->streams[0])
+        send_list(task, list, err);
+    while (!list->is_answered)
+        if (wait_queue_wait(task, &list->answered, TASK_FOREVER) == PARK_CANCELED)
+            return task_cancel_error(task, err);
+    if (list->err) {
+        if (list->err != err)
+            *err = *list->err;
+        result->retry = list->retry;
+        return err->code;
+    }
+    result->body = s->listed_answer;
+    s->listed_answer = (struct buf){0};
+    return 0;
+}
+
+static int send_scan(struct task *task, struct kv_stream *s, struct txn_result *result,
+                     struct err *err)
+{
+    if (s->is_combined) {
+        s->scan->stats.remote_requests++;
+        return kv_first_scan_send(task, s, count_rows_max(s), result, err);
+    }
+    int code = s->list ? take_listed_answer(task, s, result, err) : 0;
+    if (code || result->body.len)
+        return code;
+    struct buf request = {0};
+    txn_scan_request_encode(&s->scan->read, &s->spec, count_rows_max(s), &request);
+    return send_request(task, s, 0, &request, result, err);
 }
 
 static void fetch_answer(struct task *task, struct kv_stream *s)
 {
     struct kv_fetch *f = &s->next;
     struct txn_result result = {0};
-    uint32_t max = s->limit && s->limit < UINT32_MAX ? (uint32_t)s->limit : s->spec.rows_wanted;
     if (!f->err)
         f->err = arena_alloc(&s->scan->arena, sizeof *f->err);
     err_clear(f->err);
-    f->code = s->is_combined ? kv_first_scan_send(task, s, max, &result, f->err)
-                             : send_scan(task, s, max, &result, f->err);
+    f->code = send_scan(task, s, &result, f->err);
     f->retry = result.retry;
-    s->scan->stats.remote_requests++;
     s->scan->stats.remote_bytes += result.body.len;
     buf_done(&f->body);
     f->body = result.body;
@@ -281,17 +361,51 @@ static void start_fetch(struct task *task, struct kv_stream *s)
     task_group_spawn(&s->fetcher, task->cls, "kv_fetch", run_fetch, s);
 }
 
-void kv_stream_start(struct task *task, struct kv_stream *s, uint32_t rows)
+/* Returns whether the stream's first answer is probably short. Long answers are better consumed one
+ * by one, as they arrive. */
+static bool may_join_list(const struct kv_stream *s)
 {
-    struct txn_group *g = txn_local_group(s->scan->kv, s->group);
-    if (s->opened || (g && g->leading) || kv_stream_prefers_follower(s))
-        return;
-    s->opened = true;
-    if (rows) {
-        s->limit = 0;
-        s->spec.rows_wanted = rows;
+    const struct kv_span *first = s->spec.spans;
+    uint32_t rows_max = count_rows_max(s);
+    bool is_short =
+        (rows_max && rows_max < BATCH_ROWS) || first->point || (first->start_len && first->end);
+    return OPTIMIZATION_CHOOSES(scan_lists, is_short) &&
+           store_level(s->scan->kv->store) >= SCAN_LIST_LEVEL;
+}
+
+/* Adds the stream to the list of `first`, and returns false if that is full. */
+static bool join_list(struct kv_stream *first, struct kv_stream *s)
+{
+    if (!first->list) {
+        first->list = arena_new(&s->scan->arena, struct kv_scan_list);
+        first->list->streams[first->list->count++] = first;
+        wait_queue_init(&first->list->answered);
     }
-    start_fetch(task, s);
+    if (first->list->count == TXN_SCAN_LIST_MAX)
+        return false;
+    s->list = first->list;
+    s->list->streams[s->list->count++] = s;
+    return true;
+}
+
+/* The fetchers run only when this fiber waits, so their lists are complete by then. */
+void kv_streams_start(struct task *task, struct kv_scan *scan, uint32_t rows)
+{
+    struct kv_stream *firsts[TXN_GROUP_ID_MAX + 1] = {0};
+    for (struct kv_stream *s = scan->streams; s < scan->streams + scan->n_streams; s++) {
+        struct txn_group *g = txn_local_group(scan->kv, s->group);
+        if (s->opened || (g && g->leading) || kv_stream_prefers_follower(s))
+            continue;
+        s->opened = true;
+        if (rows) {
+            s->limit = 0;
+            s->spec.rows_wanted = rows;
+        }
+        assert(s->group <= TXN_GROUP_ID_MAX);
+        if (may_join_list(s) && !(firsts[s->group] && join_list(firsts[s->group], s)))
+            firsts[s->group] = s;
+        start_fetch(task, s);
+    }
 }
 
 /* The answer being consumed is exhausted or missing: gets the next one, and asks for the one behind
@@ -464,6 +578,7 @@ void kv_stream_close(struct task *task, struct kv_stream *s)
         close_local(s);
     temp_scan_close(&s->temp);
     batch_destroy(s->batch);
+    buf_done(&s->listed_answer);
     buf_done(&s->now.body);
     buf_done(&s->next.body);
 }

@@ -6,6 +6,7 @@
 #include "storage/txn/leader/txn_first_scan.h"
 #include "storage/txn/leader/txn_leader.h"
 #include "storage/txn/leader/txn_scan.h"
+#include "storage/txn/leader/txn_scan_list.h"
 #include "storage/txn/leader/txn_shared_read.h"
 #include "storage/txn/route/kv_clock.h"
 #include "storage/txn/route/txn_route.h"
@@ -97,6 +98,13 @@ static int serve_with_writes(struct task *task, struct txn_group *g, const struc
     return redirect_if_unreadable(task, g, result, code);
 }
 
+static int serve_scans(struct task *task, struct txn_group *g, const struct txn_call *call,
+                       struct txn_result *result, struct err *err)
+{
+    return call->flags & TXN_CALL_SCAN_LIST ? txn_scan_list_serve(task, g, call, result, err)
+                                            : txn_scan_serve(task, g, call, result, err);
+}
+
 /* Serves a request that only reads on a core other than the group's (R24). The status TXN_BUSY
  * means that nothing was done, and that the group's core must serve it. */
 static int serve_on_other_core(struct task *task, struct txn_group *g, const struct txn_call *call,
@@ -104,12 +112,12 @@ static int serve_on_other_core(struct task *task, struct txn_group *g, const str
 {
     int code = 0;
     result->status = TXN_BUSY;
-    if (!g->locks.summary || call->flags || call->request)
+    if (!g->locks.summary || call->flags & ~TXN_CALL_SCAN_LIST || call->request)
         return 0;
     if (call->op == TXN_OP_OPEN)
         txn_shared_open(g, call, result);
     else if (call->op == TXN_OP_SCAN)
-        code = txn_scan_serve(task, g, call, result, err);
+        code = serve_scans(task, g, call, result, err);
     else if (call->op == TXN_OP_FIRST_SCAN)
         code = txn_first_scan_serve(task, g, call, result, err);
     if (!lsm_is_unreadable(code))
@@ -131,7 +139,7 @@ int txn_serve(struct task *task, struct txn_group *g, const struct txn_call *cal
     if (call->flags & TXN_CALL_WITH_WRITES)
         return serve_with_writes(task, g, call, result, err);
     if (call->op == TXN_OP_SCAN)
-        return redirect_if_unreadable(task, g, result, txn_scan_serve(task, g, call, result, err));
+        return redirect_if_unreadable(task, g, result, serve_scans(task, g, call, result, err));
     /* Merging the clock may wait, and a duplicate may be served in the meantime. The check for
      * duplicates must therefore come afterwards. */
     if (call->clock && (code = txn_merge_clock(task, g, call->txn.gateway, call->clock, err))) {
