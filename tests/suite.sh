@@ -168,6 +168,7 @@ list_simulations() {
         --optimizations sparse_heartbeat_nodes=eager
     simulation cluster_queries cluster --seeds 1..2 --queries --lanes --optimizations eager
     simulation cluster_commit_costs cluster --seeds 1..1 --commit-costs
+    simulation cluster_load cluster --seeds 1..1 --load
     simulation cluster_forwarding cluster --seeds 1..3 --forwarding
     simulation cluster_forwarding_calm cluster --seeds 1..2 --forwarding --calm
     simulation cluster_sequence cluster --seeds 1..4 --sequence

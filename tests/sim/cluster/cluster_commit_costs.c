@@ -11,7 +11,6 @@
 #include "base/runtime/fan_out.h"
 #include "server/node/node.h"
 #include "storage/lsm/lsm.h"
-#include "storage/tablet/place.h"
 #include "storage/tablet/store.h"
 #include "storage/wal/wal.h"
 #include "tests/sim/cluster/cluster_world.h"
@@ -22,7 +21,6 @@
 enum {
     TRANSACTIONS = 160,
     ROWS = 4, /* The rows that one transaction updates. */
-    GROUPS = PLACE_DATA_GROUP_FIRST + PLACE_DATA_GROUPS_DEFAULT - 1,
 };
 
 struct cost_case {
@@ -134,16 +132,6 @@ static void run_cases(struct task *task, void *arg)
     r->is_done = true;
 }
 
-static bool gather_leaders(struct world *w)
-{
-    bool are_gathered = true;
-    for (uint32_t group = 1; group <= GROUPS; group++) {
-        are_gathered &= leaders_find(w, group) == &w->machines[0];
-        leaders_move(w, group, &w->machines[0], false);
-    }
-    return are_gathered;
-}
-
 static bool is_done(struct sim *sim, void *arg)
 {
     return ((const struct cost_run *)arg)->is_done;
@@ -153,8 +141,7 @@ void commit_costs_run(struct world *w)
 {
     struct cost_run run = {.w = w};
     sim_net_delay(w->sim, NEAR_NS, NEAR_NS);
-    for (int seconds = 0; seconds < 60 && !gather_leaders(w); seconds++)
-        sim_run_for(w->sim, SIM_SECOND);
+    leaders_gather(w);
     sim_node_start(w->sim, w->n, run_cases, &run);
     if (!sim_run_until(w->sim, is_done, &run, 600 * SIM_SECOND))
         cluster_work_fail(w->work, "the transactions did not end");

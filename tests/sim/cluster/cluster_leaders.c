@@ -59,6 +59,21 @@ void leaders_move(struct world *w, uint32_t group, const struct machine *to, boo
     core_post(from->node->runtime->cores[0], &t->msg, start_transfer);
 }
 
+void leaders_gather(struct world *w)
+{
+    enum { GROUPS = PLACE_DATA_GROUP_FIRST + PLACE_DATA_GROUPS_DEFAULT - 1 };
+    for (int seconds = 0; seconds < 60; seconds++) {
+        bool are_gathered = true;
+        for (uint32_t group = 1; group <= GROUPS; group++) {
+            are_gathered &= leaders_find(w, group) == &w->machines[0];
+            leaders_move(w, group, &w->machines[0], false);
+        }
+        if (are_gathered)
+            return;
+        sim_run_for(w->sim, SIM_SECOND);
+    }
+}
+
 void leaders_move_any(struct world *w)
 {
     struct prng *prng = sim_prng(w->sim);

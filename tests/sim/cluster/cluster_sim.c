@@ -594,6 +594,7 @@ void cluster_sim_run(const struct cluster_config *config, struct cluster_result 
     }
     if (config->round_trips || config->forwarding) {
         (config->forwarding ? forward_scene_run
+         : config->load     ? load_scene_run
          : config->syncs    ? commit_costs_run
                             : round_trips_run)(w);
         return;

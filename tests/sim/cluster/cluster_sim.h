@@ -57,6 +57,7 @@ struct cluster_config {
     bool calm;        /* nothing breaks */
     bool verbose;     /* the nodes' logs and every fault to stderr */
     bool syncs;       /* With `round_trips`, syncs are counted instead: cluster_commit_costs.c. */
+    bool load;        /* With `round_trips`, many clients compete instead: cluster_load.c. */
 };
 
 struct cluster_result {

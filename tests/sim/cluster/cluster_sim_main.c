@@ -21,6 +21,7 @@
  *       --lists                    clients append to lists, and their history is checked
  *       --round-trips              measures typical transactions, and fails above their limits
  *       --commit-costs             checks that concurrent commits share their WAL syncs
+ *       --load                     checks that many clients do not make each call more expensive
  *       --scale N,...              measures clusters of these sizes (cluster_scale.h)
  *       --high-numbers N           forms a cluster of N nodes, and uses the last one
  *       --forwarding               statements run at the leader; with --calm, like local ones
@@ -106,7 +107,7 @@ static int usage(void)
                     "[--slow-disk] [--damage] [--versions] [--backup] [--everything] "
                     "[--lists] [--round-trips] [--forwarding] [--optimizations TEXT] "
                     "[--scale N,...] [--high-numbers N] [--recovery] [--queries] [--freeze] "
-                    "[--commit-costs] [--verbose]\n");
+                    "[--commit-costs] [--load] [--verbose]\n");
     return 2;
 }
 
@@ -222,6 +223,8 @@ static bool take_flag(struct orders *o, const char *name)
         return c->freeze = c->forwarding = c->calm = true;
     if (!strcmp(name, "--commit-costs"))
         return c->calm = c->round_trips = c->syncs = true;
+    if (!strcmp(name, "--load"))
+        return c->calm = c->round_trips = c->load = true;
     if (!strcmp(name, "--round-trips")) {
         o->to = o->from;
         return c->calm = c->round_trips = true;

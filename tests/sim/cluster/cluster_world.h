@@ -59,6 +59,8 @@ uint32_t world_count_settled(const struct world *w);
 void round_trips_run(struct world *w);
 /* Measures the syncs of commits in several groups, instead of running the workload. */
 void commit_costs_run(struct world *w);
+/* Measures what many clients cost one another, instead of running the workload. */
+void load_scene_run(struct world *w);
 /* Loses and recovers a Raft group, instead of running the workload. */
 void recovery_scene_run(struct world *w);
 /* Runs distributed queries while nodes fail, instead of running the workload. */
@@ -69,6 +71,8 @@ struct machine *leaders_find(struct world *w, uint32_t group);
 /* Asks the group's leader, if there is one, to transfer the leadership. Unless the transfer is
  * forced, it happens only at a moment when no transaction holds locks in the group. */
 void leaders_move(struct world *w, uint32_t group, const struct machine *to, bool is_forced);
+/* Runs the simulation until the first machine leads all groups, for at most a minute. */
+void leaders_gather(struct world *w);
 /* Moves the leadership of a random group to a random machine. */
 void leaders_move_any(struct world *w);
 /* Returns whether the setting leader_follows_workload is on in this run. */
