@@ -689,9 +689,11 @@ static struct prune_input describe_source(const struct writing *w, const struct 
 {
     const struct planner *p = w->p;
     const struct rel *from = q->from && q->from->is_leaf ? p->b->rels[q->from->rel] : NULL;
+    /* A cursor computes its rows with the settings of its first FETCH. */
     return (struct prune_input){
         .values = from && from->kind == REL_VALUES && !from->is_source ? from : NULL,
         .is_row_first = !q->from && !q->has_srf && !q->in_with && !q->n_ctes && !w->fires &&
+                        !p->opt->for_cursor &&
                         !(p->statement_traits & (EXPR_SETS_SETTING | EXPR_SEES_WRITES))};
 }
 

@@ -37,6 +37,8 @@ check "current_date" 1 "$(locked 'INSERT INTO d (id) VALUES (1)')"
 check "a prepared statement follows the time zone" 2 "$(locked "PREPARE p AS INSERT INTO d (id) VALUES (1);
     SET timezone = -12; EXECUTE p; SET timezone = 14; EXECUTE p")"
 check "a row may change the time zone" 130 "$(locked "INSERT INTO d VALUES (length(set_config('timezone', '14', true)))")"
+check "a cursor follows the time zone of its first FETCH" "" "$(sql "$URL" -c "DO 'DECLARE c refcursor; i int; BEGIN
+    SET timezone = -12; OPEN c FOR INSERT INTO d VALUES (1) RETURNING id; SET timezone = 14; FETCH c INTO i; END'" 2>&1)"
 
 limited() { sql "$URL" -c "SET statement_mem_limit = '24MB'" -c "$1" 2>&1; }
 check "INSERT ... SELECT fits" "" "$(limited 'INSERT INTO r SELECT g, g FROM generate_series(0, 399) g')"
