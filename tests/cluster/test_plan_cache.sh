@@ -60,6 +60,12 @@ follows "a cast" "SELECT 'sad'::mood::text" sad "CREATE FUNCTION spell(mood) RET
     CREATE CAST (mood AS text) WITH FUNCTION spell" cast
 follows "a label of an enum" "SELECT 'glad'::mood" glad "ALTER TYPE mood RENAME VALUE 'glad' TO 'happy'" 22P02
 follows "a check of a domain" 'SELECT (-1)::amount' -1 'ALTER DOMAIN amount ADD CHECK (VALUE > 0)' 23514
+run "SET search_path = late; CREATE FUNCTION most() RETURNS int LANGUAGE sql IMMUTABLE RETURN 5;
+     CREATE FUNCTION fits(int) RETURNS bool LANGUAGE plpgsql AS 'BEGIN RETURN \$1 < most(); END';
+     CREATE DOMAIN fitting AS int CHECK (fits(VALUE)); CREATE TYPE wrapped AS (a fitting)"
+# The first statement prepares the routine, so that the second is planned without its lookups.
+follows "a routine that checks a constant" "SELECT '(1)'::wrapped; SELECT '(2)'::wrapped" '(1),(2)' \
+    'CREATE OR REPLACE FUNCTION late.most() RETURNS int LANGUAGE sql IMMUTABLE RETURN 2' '(1),23514'
 follows "a name in a constant" "SELECT 'gone.shown'::regclass" gone.shown 'DROP TABLE gone.shown' 42P01
 follows "a trigger" 'INSERT INTO t VALUES (3, 30) RETURNING a' 30 'CREATE TRIGGER negate BEFORE INSERT ON t FOR EACH ROW EXECUTE FUNCTION negate()' -30
 follows "a unique index" 'INSERT INTO t VALUES (3, -10) RETURNING a' 10 'CREATE UNIQUE INDEX ON t (a)' 23505

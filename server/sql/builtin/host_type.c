@@ -105,6 +105,10 @@ static int bind_and_check(void *arg)
     session_planner_options(h->session, &h->host.env, NULL, 0, &options);
     options.view = h->view;
     int rc = bind_conversion(&options, check->type, check->domain, &arena, &e, err);
+    /* A routine reads tables and objects that are not recorded with the plan. A constant that it
+     * has checked is therefore valid only for the moment, like 'now'. */
+    if (!rc && h->host.env.read_now && (expr_traits(e) & EXPR_HAS_HOST))
+        *h->host.env.read_now = true;
     if (!rc)
         rc = expr_compile(&(struct expr_compile_options){0}, &e, 1, &program, &at, &len, err);
     if (!rc)
