@@ -44,6 +44,16 @@ uint64_t env_process_cpu_ns(const struct env *env)
     return env->ops->mono_ns == env_uv_ops.mono_ns ? read_clock(CLOCK_PROCESS_CPUTIME_ID) : 0;
 }
 
+uint32_t env_process_millicores(const struct env *env)
+{
+    struct uv_limits limits;
+    if (env->ops->mono_ns != env_uv_ops.mono_ns)
+        return 0;
+    uint32_t all = 1000 * container_of(env, const struct env_uv, env)->cpu_count;
+    uv_limits_read("", &limits);
+    return limits.millicores && limits.millicores < all ? limits.millicores : all;
+}
+
 static uint64_t get_mono_ns(struct env *env)
 {
     return read_clock(CLOCK_MONOTONIC);
@@ -391,7 +401,13 @@ static bool keep_polling(struct uv_core *uc)
         return false;
     mono_ns offered = env_mono_ns(env);
     sched_yield();
-    idle_poll_note_offer(&uc->idle, offered, env_mono_ns(env));
+    mono_ns back = env_mono_ns(env);
+    idle_poll_note_offer(&uc->idle, offered, back);
+    /* A longer time since the last poll or work means that another thread had the CPU. */
+    mono_ns since = uc->polled_at > uc->idle.idle_since ? uc->polled_at : uc->idle.idle_since;
+    if (back - since < IDLE_POLL_NS / 10)
+        uc->core->stats.polled_ns += back - since;
+    uc->polled_at = back;
     return true;
 }
 

@@ -52,7 +52,8 @@ struct uv_watch {
 
 struct uv_limits {
     uint64_t memory_bytes;
-    uint32_t cpus;
+    uint32_t cpus;       /* The quota of CPU time, rounded up. */
+    uint32_t millicores; /* The same in thousandths of a CPU. */
 };
 
 struct env_uv {
@@ -83,6 +84,7 @@ struct uv_core {
     _Atomic int schedstat_fd; /* Of the thread, or -1. */
     bool may_poll;
     struct idle_poll idle;
+    mono_ns polled_at;
     bool has_long_work;                /* a fiber gave way in the last turn */
     struct uv_sock *held[UV_HELD_MAX]; /* with a short write that waits for the turn's end */
     uint32_t held_count;

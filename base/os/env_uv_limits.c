@@ -42,6 +42,9 @@ static void note_cpus(struct uv_limits *out, long long quota, long long period)
     uint32_t cpus = (uint32_t)((quota + period - 1) / period);
     if (!out->cpus || cpus < out->cpus)
         out->cpus = cpus;
+    uint32_t millicores = (uint32_t)((1000 * quota + period - 1) / period);
+    if (!out->millicores || millicores < out->millicores)
+        out->millicores = millicores;
 }
 
 static void read_group(const char *root, const char *dir, struct uv_limits *out)

@@ -6,5 +6,8 @@
 
 /* Returns the CPU time that all threads have used, or 0 if the env has no such clock. */
 uint64_t env_process_cpu_ns(const struct env *env);
+/* Returns the CPU time that the process can get, in thousandths of a CPU, or 0 if the env has no
+ * such clock. The quota of its control group is read again, because it can change at any time. */
+uint32_t env_process_millicores(const struct env *env);
 
 #endif

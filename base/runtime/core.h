@@ -92,6 +92,7 @@ struct core_stats {
     uint64_t turns, switches, spawned, messages, wakes_sent, stalls, yields;
     uint64_t stall_ns_max;
     uint64_t busy_ns;
+    uint64_t polled_ns; /* The time in which the idle loop has polled instead of sleeping. */
     uint32_t tasks_live, tasks_live_max;
 };
 

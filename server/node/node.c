@@ -55,6 +55,7 @@
 #include "server/sql/status/trouble.h"
 #include "storage/kv_counter.h"
 #include "storage/kv_readers.h"
+#include "storage/placement/balancer.h"
 #include "storage/placement/controller.h"
 #include "storage/placement/join_list.h"
 #include "storage/placement/quorum_recovery.h"
@@ -398,7 +399,8 @@ static int open_store(struct task *task, struct node *node, struct err *err)
     if (rc)
         return rc;
     exec_remote_serve(node->fragments);
-    controller_start(task, node->sql.placement_controller, node->store, node->config.zone);
+    controller_start(task, node->sql.placement_controller, node->store, node->sql.kv,
+                     node->config.zone);
     return 0;
 }
 
@@ -519,6 +521,8 @@ void node_apply_settings(struct node *node)
     controller_set_preferred_zone(node->sql.placement_controller, set->preferred_leader_zone);
     controller_set_load_limits(node->sql.placement_controller, (uint64_t)set->tablet_load_max,
                                set->tablet_merge_delay);
+    balancer_set_cpu_percent(controller_balancer(node->sql.placement_controller),
+                             (uint32_t)set->rebalance_cpu_percent);
     if (node->store)
         store_set_copy_rate(node->store, (uint64_t)set->copy_rate_max * 1024);
 }

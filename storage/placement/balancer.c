@@ -9,6 +9,7 @@
 #include "base/config/optimization.h"
 #include "base/json_writer.h"
 #include "base/mem.h"
+#include "base/os/process_clock.h"
 #include "base/rpc/rpc.h"
 #include "base/runtime/log.h"
 #include "storage/kv_cluster_version.h"
@@ -40,6 +41,10 @@ enum {
     /* A group's load counts as none below this fraction of what is worth a move. */
     NEGLIGIBLE_PER_GAIN = 10,
     PLAN_STEPS_MAX = 200,
+    /* The nodes report their workload until the data groups have had fewer than SAMPLED_REQUESTS
+     * requests in each of SAMPLED_ROUNDS rounds. */
+    SAMPLED_REQUESTS = 10,
+    SAMPLED_ROUNDS = 5,
 };
 #define MS UINT64_C(1000000)
 
@@ -56,6 +61,7 @@ struct node_watch {
 struct group_watch {
     /* The node that reported being the leader in the last poll, or 0 if none did. */
     uint32_t leader;
+    uint32_t last_leader; /* The last such node that was not 0. */
     uint64_t bytes;
     uint64_t requests; /* The requests of the current round. */
     double load;       /* The average number of requests per second. */
@@ -71,6 +77,7 @@ struct watch {
     bool is_at_rest;
     bool has_prepared;      /* Whether the last batch moved leaders off replicas that will move. */
     uint32_t groups_needed; /* The number of data groups that resharding has asked for. */
+    uint32_t sampled_rounds_left;
     struct node_set reported; /* The nodes that have reported their sent requests in this round. */
     mono_ns round_started; /* When the previous round ended, or 0 if its counts were incomplete. */
     struct node_watch of_node[NODE_SET_MAX + 1];
@@ -83,12 +90,14 @@ struct balancer {
     _Atomic int64_t delay_ms, cold_ms;
     _Atomic uint64_t hot_per_second;
     _Atomic bool follows_workload;
-    _Atomic uint32_t preferred_node;
+    _Atomic uint32_t preferred_node, cpu_percent;
     char preferred_zone[STORE_ZONE_MAX + 1]; /* Has room for a name that is too long to match. */
     /* The rounds, of one second each, since this node last led the system group or started. */
     uint32_t follower_rounds;
     struct watch seen;
     struct table_load_map heat;
+    struct workload workload;
+    struct buf table_plan; /* See balancer_table_plan. */
     struct balance_view view;
     struct balance_batch batch;
 };
@@ -105,6 +114,8 @@ struct balancer *balancer_create(struct rpc *rpc, const struct store_dir *dir)
 void balancer_destroy(struct balancer *b)
 {
     table_load_reset(&b->heat);
+    workload_reset(&b->workload);
+    buf_done(&b->table_plan);
     free(b);
 }
 
@@ -117,6 +128,11 @@ void balancer_set_load_limits(struct balancer *b, uint64_t per_second, int64_t c
 {
     atomic_store(&b->hot_per_second, per_second);
     atomic_store(&b->cold_ms, cold_ms);
+}
+
+void balancer_set_cpu_percent(struct balancer *b, uint32_t percent)
+{
+    atomic_store(&b->cpu_percent, percent);
 }
 
 void balancer_set_leader_policy(struct balancer *b, bool follows_workload, uint32_t preferred_node)
@@ -145,9 +161,32 @@ uint64_t balancer_group_bytes(const struct balancer *b, uint32_t group)
     return b->seen.of_group[group].bytes;
 }
 
+uint32_t balancer_group_leader(const struct balancer *b, uint32_t group)
+{
+    return b->seen.of_group[group].last_leader;
+}
+
+struct workload *balancer_workload(struct balancer *b)
+{
+    return &b->workload;
+}
+
+struct buf *balancer_table_plan(struct balancer *b)
+{
+    return &b->table_plan;
+}
+
+struct node_set balancer_fit_nodes(const struct balancer *b)
+{
+    return node_set_minus(node_set_minus(b->view.nodes, b->view.full), b->view.slow);
+}
+
 void balancer_forget(struct balancer *b)
 {
     b->follower_rounds++;
+    buf_done(&b->table_plan);
+    if (b->seen.sampled_rounds_left)
+        workload_reset(&b->workload);
     table_load_reset(&b->heat);
     if (b->seen.nodes_since || b->seen.round_started)
         memset(&b->seen, 0, sizeof b->seen);
@@ -206,8 +245,13 @@ static void poll_node(struct task *task, struct balancer *b, uint32_t node,
     struct node_stats_answer answer;
     struct err ignored; /* If the request fails, the node's groups simply have no known leader. */
     bool counts = leaders && rpc_version_of(b->rpc, node).level >= NODE_STATS_REQUESTS_LEVEL;
+    bool samples = counts && b->seen.sampled_rounds_left;
     uint64_t table, requests;
-    node_stats_request_put(&msg, advice, counts, leaders != NULL);
+    node_stats_request_put(&msg, advice,
+                           samples  ? NODE_STATS_WORKLOAD
+                           : counts ? NODE_STATS_REQUESTS
+                                    : NODE_STATS_BASIC,
+                           leaders != NULL);
     struct rpc_call call = {.to = node,
                             .method = STORE_METHOD_SURVEY,
                             .cls = RPC_STATEMENT,
@@ -223,6 +267,11 @@ static void poll_node(struct task *task, struct balancer *b, uint32_t node,
         note_disk(&b->seen.of_node[node], &answer);
         note_groups(b, node, &answer, leaders);
         struct buf_reader tables = buf_reader_of(reply.payload, reply.payload_len);
+        size_t len = 0;
+        const uint8_t *report = samples ? buf_take_sized(&tables, &len) : NULL;
+        if (samples &&
+            (tables.bad || !workload_add_report(&b->workload, node, buf_reader_of(report, len))))
+            workload_restart(&b->workload);
         while (node_stats_next_table(&tables, &table, &requests))
             table_load_count(&b->heat, table, requests);
     }
@@ -274,6 +323,64 @@ static void detect_slow_disks(struct task *task, struct balancer *b, struct node
 static uint64_t ns_or_never(int64_t ms)
 {
     return ms < 0 ? TABLE_LOAD_NEVER : (uint64_t)ms * MS;
+}
+
+/* Adds what the round's samples say about each table to its load (table_load.h). The CPU time of
+ * the nodes is divided among the tables in proportion to their requests. */
+static void count_samples(struct balancer *b, struct node_set nodes)
+{
+    size_t count;
+    const struct workload_sample *samples = workload_samples(&b->workload.current, &count);
+    double cores = 0;
+    double requests = 0;
+    for (uint32_t node = 0; (node = node_set_next(nodes, node));) {
+        const struct workload_node *n = &b->workload.nodes[node];
+        cores += n->rate_count ? n->process.rate / (n->capacity < 1 ? n->capacity : 1) : 0;
+    }
+    for (size_t i = 0; i < count; i++)
+        for (uint32_t k = 0; k < samples[i].access_count; k++)
+            requests += samples[i].weight * samples[i].accesses[k].requests;
+    for (size_t i = 0; i < count && requests > 0; i++) {
+        const struct workload_sample *s = &samples[i];
+        bool has_one_key = workload_has_one_key(s);
+        for (const struct kv_access *a = s->accesses; a < s->accesses + s->access_count; a++) {
+            table_load_count_cpu(&b->heat, a->table, cores * s->weight * a->requests / requests);
+            if (has_one_key && b->seen.of_group[a->group].last_leader == s->node)
+                table_load_count(&b->heat, a->table, (uint64_t)(s->weight * a->requests + 0.5));
+        }
+    }
+}
+
+/* Ends a round of workload reports, and decides whether the next round asks for them. A simulator
+ * has no CPU time to report. */
+static void end_workload_round(struct balancer *b, struct store *store, struct node_set nodes)
+{
+    struct watch *seen = &b->seen;
+    uint64_t requests = 0;
+    for (uint32_t group = PLACE_DATA_GROUP_FIRST; group <= store_group_count(store); group++)
+        requests += seen->of_group[group].requests;
+    if (seen->sampled_rounds_left) {
+        count_samples(b, nodes);
+        workload_end_round(&b->workload, atomic_load(&b->cpu_percent) / 100.0,
+                           env_mono_ns(store_env(store)));
+    }
+    if (requests >= SAMPLED_REQUESTS && store_level(store) >= WORKLOAD_LEVEL &&
+        atomic_load(&b->delay_ms) >= 0 && env_process_cpu_ns(store_env(store)))
+        seen->sampled_rounds_left = SAMPLED_ROUNDS;
+    else if (seen->sampled_rounds_left && !--seen->sampled_rounds_left)
+        workload_reset(&b->workload);
+}
+
+/* The CPU times no longer match the samples once a data group has a new leader. */
+static void note_leader(struct balancer *b, uint32_t group, uint32_t leader)
+{
+    struct group_watch *w = &b->seen.of_group[group];
+    w->leader = leader;
+    if (!leader || leader == w->last_leader)
+        return;
+    w->last_leader = leader;
+    if (b->workload.sampled_since)
+        workload_restart(&b->workload);
 }
 
 /* Ends a round of table load measurement. Until a rolling upgrade is finalized, some nodes may not
@@ -341,8 +448,9 @@ void balancer_collect_stats(struct task *task, struct balancer *b, struct store 
     if (node_fan_out(task, "survey", asked, survey_node, &survey, &err))
         return; /* The node is stopping. */
     for (uint32_t group = 1; group <= store_group_count(store); group++)
-        b->seen.of_group[group].leader = survey.leaders[group];
+        note_leader(b, group, survey.leaders[group]);
     detect_slow_disks(task, b, asked);
+    end_workload_round(b, store, asked);
     classify_tables(b, store);
     end_request_round(&b->seen, store, asked);
 }
@@ -640,6 +748,8 @@ void balancer_explain(struct balancer *b, struct store *store,
         snprintf(out->text + strlen(out->text), sizeof out->text - strlen(out->text),
                  "; no node is in the zone that preferred_leader_zone names");
     put_nodes(b, store_nodes(store), members);
-    if (plans)
-        put_steps(&b->view, step, members);
+    if (!plans)
+        return;
+    put_steps(&b->view, step, members);
+    buf_put(members, b->table_plan.data, b->table_plan.len);
 }

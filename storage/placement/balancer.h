@@ -22,6 +22,7 @@
 #include "storage/placement/balance_batch.h"
 #include "storage/placement/membership_plan.h"
 #include "storage/placement/table_load.h"
+#include "storage/placement/workload.h"
 
 struct balancer;
 struct rpc;
@@ -31,6 +32,8 @@ struct balancer *balancer_create(struct rpc *rpc, const struct store_dir *dir);
 void balancer_destroy(struct balancer *b);
 /* Sets `rebalance_delay`. A negative value disables rebalancing. */
 void balancer_set_delay(struct balancer *b, int64_t delay_ms);
+/* Sets `rebalance_cpu_percent`. */
+void balancer_set_cpu_percent(struct balancer *b, uint32_t percent);
 /* Sets `leader_follows_workload` and `preferred_leader_node`. */
 void balancer_set_leader_policy(struct balancer *b, bool follows_workload, uint32_t preferred_node);
 /* Sets `preferred_leader_zone`. Unlike the other setters, it must be called on core 0. */
@@ -44,6 +47,16 @@ enum heat balancer_table_load(const struct balancer *b, uint64_t table);
 uint32_t balancer_table_overload(const struct balancer *b, uint64_t table);
 /* Returns the size of the group's files, or 0 if it is unknown. */
 uint64_t balancer_group_bytes(const struct balancer *b, uint32_t group);
+/* Returns the last known leader of the group, or 0. */
+uint32_t balancer_group_leader(const struct balancer *b, uint32_t group);
+/* Returns the nodes that may get more data and lead it. */
+struct node_set balancer_fit_nodes(const struct balancer *b);
+/* Returns the nodes' recent workload, which is empty while the cluster is idle. It changes whenever
+ * the caller waits. */
+struct workload *balancer_workload(struct balancer *b);
+/* Returns the buffer in which the caller describes the planned moves of tables, as members of a
+ * JSON object that are each followed by a comma. balancer_explain appends it to a plan. */
+struct buf *balancer_table_plan(struct balancer *b);
 /* Discards all collected statistics. Called once per second while this node does not lead the
  * system group. */
 void balancer_forget(struct balancer *b);

@@ -36,6 +36,7 @@ struct placement_controller {
     const struct store_dir *dir;
     /* NULL before the controller is started and after it is stopped. */
     struct store *_Atomic store;
+    struct kv *kv; /* It is set before `store`. */
     _Atomic uint64_t patience_ms;
     struct task *fiber, *balancing;
     struct balancer *balancer;
@@ -348,7 +349,7 @@ static int on_node_stats(struct task *task, void *ctx, const struct rpc_in *in, 
     struct store *store = atomic_load(&s->store);
     if (!store || !in->from)
         return err_set(err, ERR_CANNOT_CONNECT_NOW, "the store is not open");
-    return node_stats_serve(task, store, s->dir->path, in->msg, in->msg_len, out, err);
+    return node_stats_serve(task, store, s->kv, s->dir->path, in->msg, in->msg_len, out, err);
 }
 
 /* ---- administrative commands ---- */
@@ -560,8 +561,9 @@ void controller_set_repair(struct placement_controller *placement_controller,
 }
 
 void controller_start(struct task *task, struct placement_controller *placement_controller,
-                      struct store *store, const char *zone)
+                      struct store *store, struct kv *kv, const char *zone)
 {
+    placement_controller->kv = kv;
     snprintf(placement_controller->zone, STORE_ZONE_MAX, "%s", zone ? zone : "");
     atomic_store(&placement_controller->store, store);
     placement_controller->fiber = task_spawn_joinable(task_core(task), TASK_TXN, "controller",

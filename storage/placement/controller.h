@@ -23,6 +23,7 @@
 
 struct balancer;
 struct placement;
+struct kv;
 struct rpc;
 struct placement_controller;
 struct store;
@@ -39,7 +40,7 @@ void controller_set_repair(struct placement_controller *placement_controller,
                            controller_repair_fn *repair, void *arg);
 /* Starts the controller. If `zone` is not NULL, it also has that recorded as this node's zone. */
 void controller_start(struct task *task, struct placement_controller *placement_controller,
-                      struct store *store, const char *zone);
+                      struct store *store, struct kv *kv, const char *zone);
 /* Sets how long a node must be unresponsive before it is considered dead. 0 means never. */
 void controller_set_dead_node_timeout(struct placement_controller *placement_controller,
                                       uint64_t patience_ms);

@@ -3,16 +3,17 @@
 
 #include "base/rpc/rpc.h"
 #include "base/runtime/env.h"
+#include "storage/kv_workload.h"
 #include "storage/lsm/lsm.h"
 #include "storage/tablet/store_requests.h"
 #include "storage/wal/wal.h"
 
-enum { NODE_STATS_VERSION = 1, NODE_STATS_VERSION_REQUESTS = 2, GROUP_BYTES = 12 };
+enum { GROUP_BYTES = 12 };
 
 void node_stats_request_put(struct buf *out, const struct leadership_transfer *advice,
-                            bool with_requests, bool with_sent)
+                            enum node_stats_version version, bool with_sent)
 {
-    buf_put_u8(out, with_requests ? NODE_STATS_VERSION_REQUESTS : NODE_STATS_VERSION);
+    buf_put_u8(out, (uint8_t)version);
     buf_put_le32(out, advice->group);
     buf_put_le32(out, advice->target);
     buf_put_le16(out, advice->lull_ms);
@@ -32,8 +33,8 @@ static void put_sent_requests(struct store *store, struct buf *out)
     }
 }
 
-int node_stats_serve(struct task *task, struct store *store, const char *path, const void *msg,
-                     size_t len, struct rpc_out *answer, struct err *err)
+int node_stats_serve(struct task *task, struct store *store, struct kv *kv, const char *path,
+                     const void *msg, size_t len, struct rpc_out *answer, struct err *err)
 {
     struct buf *out = &answer->msg;
     struct buf_reader in = buf_reader_of(msg, len);
@@ -44,11 +45,16 @@ int node_stats_serve(struct task *task, struct store *store, const char *path, c
     bool with_sent = buf_reader_left(&in) && buf_take_u8(&in) == 1;
     struct wal_stats log;
     struct lsm_node_stats tablets;
-    struct buf *requests = version == NODE_STATS_VERSION_REQUESTS ? &answer->payload : NULL;
-    if (in.bad || (version != NODE_STATS_VERSION && !requests))
+    struct buf *requests = version >= NODE_STATS_REQUESTS ? &answer->payload : NULL;
+    if (in.bad || version < NODE_STATS_BASIC || version > NODE_STATS_WORKLOAD)
         return err_set(err, ERR_PROTOCOL_VIOLATION, "malformed node statistics request");
     if (advised)
         store_give_lead(task, store, advised, target, lull_ms, anyway);
+    if (version == NODE_STATS_WORKLOAD) {
+        size_t begun = buf_begin_sized(requests);
+        kv_workload_report(task, kv, requests);
+        buf_end_sized(requests, begun);
+    }
     uint64_t free_bytes, total_bytes;
     struct err ignored;
     if (fs_free_space(task, path, &free_bytes, &total_bytes, &ignored))

@@ -9,8 +9,9 @@
  *               for each group that the node leads: u32 group | u64 bytes in files
  *               if asked, for each group to which the node has sent requests since it was last
  *               asked, and always for group 0: u32 group + NODE_STATS_SENT | u64 requests
- *     payload   version 2 only; for each tablet that the node leads and that had requests:
- *               u64 table | u64 requests from other nodes since the last version 2 request
+ *     payload   version 3 only: the report of storage/kv_workload.h (sized)
+ *               from version 2 on, for each tablet that the node leads and that had requests:
+ *               u64 table | u64 requests from other nodes since the last such request
  *
  * Earlier releases ignore the optional byte. The entry for group 0, which does not exist, shows
  * that a node has understood it.
@@ -28,6 +29,13 @@
 /* Marks an entry of the response that holds a request count instead of a size. */
 enum { NODE_STATS_SENT = 1 << 30 };
 
+enum node_stats_version {
+    NODE_STATS_BASIC = 1,
+    NODE_STATS_REQUESTS, /* It needs NODE_STATS_REQUESTS_LEVEL. */
+    NODE_STATS_WORKLOAD, /* It needs WORKLOAD_LEVEL. */
+};
+
+struct kv;
 struct rpc_out;
 
 /* A request to transfer the leadership of `group` to another node. */
@@ -46,11 +54,12 @@ struct node_stats_answer {
 };
 
 void node_stats_request_put(struct buf *out, const struct leadership_transfer *advice,
-                            bool with_requests, bool with_sent);
+                            enum node_stats_version version, bool with_sent);
 /* Serves a request. It first attempts the leadership transfer, if one is requested, and then writes
  * the statistics to `answer`. `path` is the store's directory. May be called on any core. */
-int node_stats_serve(struct task *task, struct store *store, const char *path, const void *msg,
-                     size_t len, struct rpc_out *answer, struct err *err) MUST_CHECK;
+int node_stats_serve(struct task *task, struct store *store, struct kv *kv, const char *path,
+                     const void *msg, size_t len, struct rpc_out *answer,
+                     struct err *err) MUST_CHECK;
 int node_stats_answer_take(const void *msg, size_t len, struct node_stats_answer *answer,
                            struct err *err) MUST_CHECK;
 bool node_stats_next_group(struct node_stats_answer *answer, uint32_t *group, uint64_t *bytes);

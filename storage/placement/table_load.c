@@ -7,6 +7,7 @@
 
 enum {
     WARM_PER_HOT = 8,
+    WARM_PER_CORE = 20,
     SMOOTHING =
         /* The request rate is averaged over about this many measurement rounds, so that one late
          * response does not make a busy table look idle. */
@@ -16,6 +17,7 @@ enum {
 struct table_rate {
     uint64_t requests; /* The number of requests in the current measurement round. */
     double per_second;
+    double cpu_share; /* See table_load_count_cpu. */
     /* `hot_since` is when the table's request rate rose above the limit, or 0 if it is not above
      * it. `warm_at` is when the rate was last too high for the table to count as cold, or 0 if
      * never. */
@@ -30,22 +32,33 @@ void table_load_reset(struct table_load_map *map)
     *map = (struct table_load_map){0};
 }
 
-void table_load_count(struct table_load_map *map, uint64_t table, uint64_t requests)
+static struct table_rate *find_rate(struct table_load_map *map, uint64_t table)
 {
     struct table_rate *t = intmap_get(&map->tables, table);
     if (!t) {
         t = mem_zalloc(1, sizeof *t);
         intmap_put(&map->tables, table, t);
     }
-    t->requests += requests;
+    return t;
+}
+
+void table_load_count(struct table_load_map *map, uint64_t table, uint64_t requests)
+{
+    find_rate(map, table)->requests += requests;
+}
+
+void table_load_count_cpu(struct table_load_map *map, uint64_t table, double share)
+{
+    find_rate(map, table)->cpu_share += share;
 }
 
 static void update_rate(struct table_rate *t, double limit, double seconds, mono_ns now)
 {
     t->per_second += ((double)t->requests / seconds - t->per_second) / SMOOTHING;
     t->requests = 0;
-    if (limit > 0 && t->per_second * WARM_PER_HOT > limit)
+    if ((limit > 0 && t->per_second * WARM_PER_HOT > limit) || t->cpu_share * WARM_PER_CORE > 1)
         t->warm_at = now;
+    t->cpu_share = 0;
     if (limit <= 0 || t->per_second <= limit)
         t->hot_since = 0;
     else if (!t->hot_since)

@@ -5,10 +5,12 @@
  *     requests per second   0 ........ limit / 8 ................ limit ..........
  *                           cold, after cold_ns                   hot, after hot_ns
  *
- * Only requests from nodes other than the leader's are counted. If all clients are connected to the
- * leader's node, resharding would add a round trip for each row, whereas remote clients already pay
- * for one. Also, this count is about the same before and after resharding, so resharding does not
- * make a table cold.
+ * Leaders count the requests from other nodes. Those from the leader's own node are estimated from
+ * sampled transactions, and count only if the transaction uses one key. Resharding would turn the
+ * others into distributed transactions, whereas remote clients already pay for round trips.
+ *
+ * A table that costs more than a twentieth of a core is not cold, however few requests it gets.
+ * Otherwise a table that was sharded for its CPU time would be merged again.
  *
  * Invariant: no table is cold until measurements have run for cold_ns.
  */
@@ -41,6 +43,8 @@ void table_load_reset(struct table_load_map *map);
 /* Adds requests for a table to the current measurement round. May be called several times for the
  * same table. */
 void table_load_count(struct table_load_map *map, uint64_t table, uint64_t requests);
+/* Adds CPU time to the table's cost in the current round, as a fraction of what a core can get. */
+void table_load_count_cpu(struct table_load_map *map, uint64_t table, double share);
 /* Ends the current measurement round and updates the request rate of each table. */
 void table_load_end_round(struct table_load_map *map, const struct table_load_limits *limits,
                           mono_ns now);

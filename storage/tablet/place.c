@@ -4,6 +4,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "base/hash.h"
 #include "storage/tablet/store.h"
 
 void place_groups(uint32_t n_nodes, uint32_t n_data_groups, struct store_group_config *groups)
@@ -32,4 +33,14 @@ uint32_t place_shard(uint64_t home_storage, uint32_t shard, uint32_t n_data_grou
     if (home_storage < PLACE_SYSTEM_STORAGES || n_data_groups == 0)
         return PLACE_SYSTEM_GROUP;
     return PLACE_DATA_GROUP_FIRST + shard % n_data_groups;
+}
+
+/* Beyond the groups of a new cluster, consecutive groups get different cores, because a table's
+ * tablets are in consecutive groups. Each pass over the cores starts one further on, so that every
+ * third group, as a node may lead them, is spread as well. */
+uint32_t place_core(uint32_t group_id, uint32_t n_cores)
+{
+    if (group_id <= PLACE_SYSTEM_GROUP + PLACE_DATA_GROUPS_DEFAULT)
+        return (uint32_t)(hash_u64(group_id, 0) % n_cores);
+    return (group_id + group_id / n_cores) % n_cores;
 }

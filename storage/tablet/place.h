@@ -33,5 +33,7 @@ enum {
 void place_groups(uint32_t n_nodes, uint32_t n_data_groups, struct store_group_config *groups);
 struct node_set place_nodes_of(const struct store_group_config *group);
 uint32_t place_shard(uint64_t home_storage, uint32_t shard, uint32_t n_data_groups);
+/* Returns the core that runs a group on a node with `n_cores` serving cores. */
+uint32_t place_core(uint32_t group_id, uint32_t n_cores);
 
 #endif

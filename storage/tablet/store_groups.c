@@ -3,9 +3,9 @@
  * this node leads. */
 #include <stdlib.h>
 
-#include "base/hash.h"
 #include "base/mem.h"
 #include "storage/tablet/group_int.h"
+#include "storage/tablet/place.h"
 
 struct open_call {
     struct store_core *sc;
@@ -20,21 +20,11 @@ static void open_group(struct task *task, void *arg)
     call->rc = group_open(task, call->sc, call->route, &call->route->group, call->err);
 }
 
-/* Returns the core that runs a group. Beyond those of a new cluster, consecutive groups get
- * different cores, because a table's tablets are in consecutive groups. Each pass over the cores
- * starts one further on, so that every third group, as a node may lead them, is spread as well. */
-static uint32_t choose_core(uint32_t group_id, uint32_t n_cores)
-{
-    if (group_id <= PLACE_SYSTEM_GROUP + PLACE_DATA_GROUPS_DEFAULT)
-        return (uint32_t)(hash_u64(group_id, 0) % n_cores);
-    return (group_id + group_id / n_cores) % n_cores;
-}
-
 int store_groups_open(struct task *task, struct store *store, uint32_t first, uint32_t end,
                       struct err *err)
 {
     for (struct store_route_entry *r = store->routes + first; r < store->routes + end; r++)
-        r->core = choose_core(r->config.group_id, store->runtime->serving_count);
+        r->core = place_core(r->config.group_id, store->runtime->serving_count);
     for (struct store_route_entry *r = store->routes + first; r < store->routes + end; r++) {
         struct open_call call = {.sc = &store->cores[r->core], .route = r, .err = err};
         core_call(task, call.sc->core, TASK_CONSENSUS, open_group, &call);

@@ -223,6 +223,7 @@ void kv_node_destroy(struct kv *kv)
         intmap_done(&kv->cores[i]->txns);
         intmap_done(&kv->cores[i]->resolving);
         free(kv->cores[i]->free_slots);
+        buf_done(&kv->cores[i]->sampler.ended);
         free(kv->cores[i]);
     }
     free(kv->cores);

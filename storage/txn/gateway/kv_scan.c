@@ -11,6 +11,7 @@
 #include "storage/txn/gateway/kv_certify.h"
 #include "storage/txn/gateway/kv_first_scan.h"
 #include "storage/txn/gateway/kv_follower_int.h"
+#include "storage/txn/gateway/kv_sampler.h"
 
 /* ---- opening -------------------------------------------------------------------------------- */
 
@@ -182,6 +183,8 @@ int kv_scan_open(struct task *task, struct kv *kv, struct kv_txn *txn, const str
         txn->retry = KV_RETRY_NONE;
     if (txn && txn->serial)
         kv_serial_use(txn, spec->schema);
+    if (txn && txn->sample)
+        kv_sampler_note_scan(txn, spec);
     add_streams(scan, n);
     scan->merges &= scan->n_streams > 1;
     int code = txn && txn->deferred_read == read ? kv_first_scan_prepare(task, scan, err) : 0;

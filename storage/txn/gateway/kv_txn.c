@@ -12,6 +12,7 @@
 #include "storage/txn/gateway/kv_change_set.h"
 #include "storage/txn/gateway/kv_follower_int.h"
 #include "storage/txn/gateway/kv_lazy_snapshot.h"
+#include "storage/txn/gateway/kv_sampler.h"
 
 struct kv_txn *kv_txn_begin(struct kv *kv, const struct kv_txn_options *options)
 {
@@ -43,6 +44,7 @@ struct kv_txn *kv_txn_begin(struct kv *kv, const struct kv_txn_options *options)
     }
     intmap_put(&core->txns, txn->id.number, txn);
     list_push_back(&core->active, &txn->link);
+    kv_sampler_begin(txn);
     return txn;
 }
 
@@ -53,6 +55,8 @@ void kv_txn_free(struct kv_txn *txn)
         buf_done(&txn->parts[i].buffered);
     }
     assert(txn->core->core == core_running());
+    if (txn->sample)
+        kv_sampler_end(txn);
     if (txn->temps)
         kv_temp_end(txn, false);
     if (txn->link_of_client)

@@ -15,6 +15,7 @@
 #include "storage/txn/gateway/kv_groups.h"
 #include "storage/txn/gateway/kv_held_rows.h"
 #include "storage/txn/gateway/kv_journal_watch.h"
+#include "storage/txn/gateway/kv_sampler.h"
 
 /* ---- rows to groups ------------------------------------------------------------------------- */
 
@@ -370,6 +371,8 @@ void kv_write_note_start(struct kv_txn *txn, const struct kv_write *write)
     if (p)
         p->plain_rows = true;
     txn->written |= kv_txn_table_bit(write->schema);
+    if (txn->sample)
+        kv_sampler_note_write(txn, write);
 }
 
 void kv_write_note_results(struct kv_txn *txn, const struct kv_write *write, uint8_t *results,

@@ -340,9 +340,18 @@ struct kv_txn {
     struct intmap watches; /* The tables of kv_journal_watch. */
     /* The tables and lock modes of the last kv_stmt_begin, encoded as a TXN_OP_OPEN body. */
     struct buf named;
-    uint32_t named_seq;      /* The sequence number just before that statement began. */
-    struct buf named_groups; /* The Raft groups of the tables in `named`, as a u32 each. */
-    struct list_node link;   /* The link in the core's `active` list of transactions. */
+    uint32_t named_seq;           /* The sequence number just before that statement began. */
+    struct buf named_groups;      /* The Raft groups of the tables in `named`, as a u32 each. */
+    struct kv_txn_sample *sample; /* What it has used, or NULL if it is not sampled. */
+    struct list_node link;        /* The link in the core's `active` list of transactions. */
+};
+
+/* The sample of a core's transactions since its last report (storage/kv_workload.h). */
+struct kv_sampler {
+    uint64_t counted_until; /* The core's txn_next at that report. */
+    uint64_t interval;      /* One in so many transactions is sampled. */
+    uint32_t begun_count, begun_max;
+    struct buf ended; /* The encoded samples. */
 };
 
 struct kv_core {
@@ -356,6 +365,7 @@ struct kv_core {
     /* Maps the number of an own transaction to its outcome, until all groups have resolved it. */
     struct intmap resolving;
     bool is_searching; /* Whether the fiber runs that starts the core's deadlock searches. */
+    struct kv_sampler sampler;
     /* A stack of unused commit slot numbers. A slot is where a Raft group keeps a commit's outcome
      * in case the response is lost (transactions.md, O9). */
     uint32_t *free_slots;

@@ -579,6 +579,7 @@ static void test_limits(void **state)
     write_text(dir, "sys/fs/cgroup/system.slice/cairnd.service/cpu.max", "150000 100000\n");
     uv_limits_read(dir, &limits);
     assert_true(limits.memory_bytes == 1000000000 && limits.cpus == 2);
+    assert_int_equal(limits.millicores, 1500);
     /* Version 1 in a container: the path is the host's, its own group is mounted. */
     write_text(dir, "proc/self/cgroup", "5:cpu,cpuacct:/docker/1f\n4:memory:/docker/1f\n");
     write_text(dir, "sys/fs/cgroup/memory/memory.limit_in_bytes", "500000000\n");
