@@ -1,0 +1,66 @@
+/* move_view.h: the state of the cluster from which move_plan.h decides. Tables refer to each other
+ * by their indexes in the view. */
+#ifndef CAIRN_STORAGE_PLACEMENT_MOVE_VIEW_H
+#define CAIRN_STORAGE_PLACEMENT_MOVE_VIEW_H
+
+#include "storage/placement/workload.h"
+
+#define MOVE_NO_TABLE UINT32_MAX
+
+struct move_table {
+    uint64_t id;     /* The ID of its physical table. */
+    uint64_t schema; /* It is equal for the tables of one schema in one database. */
+    uint64_t bytes;  /* It includes the indexes. */
+    uint32_t group;  /* The group of its first tablet. */
+    uint32_t tablet_count, group_count;
+    uint32_t root;   /* The root of its family (resharding.md, H1), or MOVE_NO_TABLE. */
+    uint32_t parent; /* The table whose family it would join (H4), or MOVE_NO_TABLE. */
+    /* Tables with equal values can be co-located by their first key columns. It is 0 if the table
+     * cannot be sharded by that column. */
+    uint64_t key_type;
+    bool is_fixed;  /* Its owner has chosen its layout. */
+    bool has_moved; /* It has moved recently. */
+};
+
+struct move_foreign_key {
+    uint32_t child, parent;
+};
+
+struct move_group {
+    uint32_t leader;
+    struct node_set holders;
+    uint64_t bytes;
+};
+
+/* CPU times are in CPUs, which are seconds per second. */
+struct move_node {
+    double capacity; /* It is 0 if the node has not been measured. */
+    double cpu;
+    uint32_t core_count;
+    const double *core_cpu;
+    bool is_busy;      /* The pressure on one of its cores (workload.h) has reached busy_share. */
+    bool is_sustained; /* It has been busy for long enough to act. */
+};
+
+struct move_view {
+    struct move_node nodes[NODE_SET_MAX + 1];
+    struct node_set fit; /* The nodes that may get more data and lead it. */
+    double busy_share;
+
+    /* It is indexed by group ID. The data groups are those from 2 to group_end - 1. */
+    struct move_group *groups;
+    uint32_t group_end;
+    uint64_t group_bytes_max; /* A group that is larger is relieved. */
+    uint64_t shard_bytes_max; /* A table that is larger is sharded by the rules for its size. */
+
+    struct move_table *tables;
+    uint32_t table_count;
+    const struct move_foreign_key *foreign_keys;
+    uint32_t foreign_key_count;
+
+    const struct workload_sample *samples;
+    uint32_t sample_count;
+    bool is_sample_sustained; /* The samples have been taken for long enough to act. */
+};
+
+#endif
