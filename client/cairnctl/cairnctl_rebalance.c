@@ -6,6 +6,43 @@
 
 #include "client/cairnctl/cairnctl_json.h"
 
+enum { TEXT_MAX = 512 };
+
+static void print_load(const char *load)
+{
+    const char *nodes = json_member(load, "nodes");
+    const char *groups = json_member(load, "groups");
+    const char *tables = json_member(load, "tables");
+    char name[TEXT_MAX];
+    printf("CPU time:\n");
+    for (const char *n = json_next(nodes, NULL); n; n = json_next(nodes, n))
+        printf("  node %u uses %u%% of what it can get, and its core %u uses %u%% of a CPU\n",
+               (unsigned)json_number(n, "id"), (unsigned)json_number(n, "cpu_percent"),
+               (unsigned)json_number(n, "core"), (unsigned)json_number(n, "core_percent"));
+    for (const char *g = json_next(groups, NULL); g; g = json_next(groups, g))
+        printf("  group %u costs %.2f CPUs\n", (unsigned)json_number(g, "id"),
+               (double)json_number(g, "millicores") / 1000);
+    for (const char *t = json_next(tables, NULL); t; t = json_next(tables, t))
+        printf("  table %s costs %.2f CPUs\n", json_text(t, "name", name, sizeof name),
+               (double)json_number(t, "millicores") / 1000);
+}
+
+static void print_table_steps(const char *answer)
+{
+    const char *steps = json_member(answer, "table_steps");
+    char action[TEXT_MAX];
+    char reason[TEXT_MAX];
+    if (steps)
+        printf("%s:\n", json_true(answer, "table_steps_due")
+                            ? "Tables that are being moved"
+                            : "Tables that move if the load lasts");
+    for (const char *s = json_next(steps, NULL); s; s = json_next(steps, s))
+        printf("  %s: %s\n", json_text(s, "action", action, sizeof action),
+               json_text(s, "reason", reason, sizeof reason));
+    if (json_member(answer, "table_note"))
+        printf("%s\n", json_text(answer, "table_note", reason, sizeof reason));
+}
+
 void ctl_rebalance_print(const char *answer)
 {
     const char *nodes = json_member(answer, "nodes"), *steps = json_member(answer, "steps");
@@ -19,4 +56,7 @@ void ctl_rebalance_print(const char *answer)
     unsigned number = 1;
     for (const char *s = steps ? json_next(steps, NULL) : NULL; s; s = json_next(steps, s))
         printf("%4u. %.*s\n", number++, (int)strcspn(s + 1, "\""), s + 1);
+    if (json_member(answer, "load"))
+        print_load(json_member(answer, "load"));
+    print_table_steps(answer);
 }

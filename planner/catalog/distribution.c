@@ -119,12 +119,17 @@ static bool is_text(uint32_t type)
     return type == TYPE_TEXT || type == TYPE_VARCHAR;
 }
 
+static uint64_t hash_type_of(const struct cat_column *column)
+{
+    uint32_t type = column->type_oid;
+    if (type == TYPE_NUMERIC)
+        return (uint64_t)(uint32_t)column->typmod << 32 | type;
+    return is_integer(type) ? TYPE_INT8 : is_text(type) ? TYPE_TEXT : type;
+}
+
 bool distribution_hashes_alike(const struct cat_column *a, const struct cat_column *b)
 {
-    if (a->type_oid == b->type_oid)
-        return a->type_oid != TYPE_NUMERIC || a->typmod == b->typmod;
-    return (is_integer(a->type_oid) && is_integer(b->type_oid)) ||
-           (is_text(a->type_oid) && is_text(b->type_oid));
+    return hash_type_of(a) == hash_type_of(b);
 }
 
 /* ---- inference ---- */
@@ -149,6 +154,12 @@ static const struct cat_column *first_key_column(const struct cat_relation *r)
     if (!column || (r->distribution_column && r->distribution_column != column->attnum))
         return NULL;
     return distribution_refusal(r, column) ? NULL : column;
+}
+
+uint64_t distribution_key_type(const struct cat_relation *r)
+{
+    const struct cat_column *column = r->partition_key.n ? NULL : first_key_column(r);
+    return column ? hash_type_of(column) : 0;
 }
 
 /* Returns the column of `table` that the constraint `c` ties to the first key column of another

@@ -38,6 +38,9 @@ bool distribution_is_aligned(const struct kv_schema *a, const struct kv_schema *
 const char *distribution_refusal(const struct cat_relation *r, const struct cat_column *column);
 /* Returns whether equal values of the two columns have the same bucket. */
 bool distribution_hashes_alike(const struct cat_column *a, const struct cat_column *b);
+/* Returns 0 if `r` cannot be distributed by the first column of its primary key. Otherwise it
+ * returns a number that is equal for tables whose first key columns hash alike. */
+uint64_t distribution_key_type(const struct cat_relation *r);
 
 /* Returns the table with which `table` should be co-located according to one of its foreign keys,
  * and sets *column to the distribution column. Returns NULL if there is none. */

@@ -12,8 +12,6 @@ enum {
      */
     GROUPS_PER_NODE_MIN = 4,
     GROUPS_PER_NODE_MAX = 8,
-    /* A group that is this many times size_max is relieved of its larger tables. */
-    CROWDED_PER_SIZE_MAX = 2,
 };
 
 static uint32_t smaller_of(uint32_t a, uint32_t b)
@@ -67,7 +65,7 @@ static bool is_narrow(const struct tablet_facts *f, struct tablet_plan plan)
     if (f->bytes < f->many_groups_bytes || f->groups >= width)
         return false;
     if (f->tablets == 1 && is_worth_moving &&
-        f->first_group_bytes > CROWDED_PER_SIZE_MAX * f->size_max)
+        f->first_group_bytes > TABLET_CROWDED_PER_SIZE_MAX * f->size_max)
         return true;
     return (f->bytes > f->size_max && f->groups < TABLET_SPREAD_MIN) ||
            (f->bytes > f->tablets * f->size_max && GROWTH * f->groups <= width);

@@ -20,6 +20,8 @@ enum {
     TABLET_SPREAD_MIN = 12,
     /* A table larger than size_max divided by this may be spread before its tablets are full. */
     TABLET_WORTH_MOVING = 8,
+    /* A group that is this many times size_max is relieved of its larger tables and of schemas. */
+    TABLET_CROWDED_PER_SIZE_MAX = 2,
 };
 
 struct tablet_facts {

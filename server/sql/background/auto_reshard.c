@@ -3,9 +3,10 @@
 
 #include "base/config/optimization.h"
 #include "planner/catalog/catalog_temp.h"
-#include "planner/catalog/deparse/system_def.h"
 #include "planner/catalog/distribution.h"
 #include "planner/catalog/physical.h"
+#include "server/sql/background/auto_move.h"
+#include "server/sql/background/reshard_statement.h"
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/ddl/rows/ddl_reshard.h"
 #include "server/sql/ddl/rows/index_hash.h"
@@ -20,9 +21,6 @@ enum {
     /* The interval between checks doubles after each check in which something failed, up to this
      * limit. */
     CHECK_MS_MAX = 3600000,
-    /* The free disk space that resharding requires per byte of the table, for a second copy and its
-     * compactions. */
-    ROOM_PER_BYTE = 3,
     REST_MS = 600000,
     RESTING_MAX = 64,
     TICK_TABLE = 20,
@@ -65,48 +63,6 @@ static bool is_in_cooldown(const struct resharder *g, const struct rest *now)
     return false;
 }
 
-/* Returns true if this node should reshard tables now. It must lead the system group, and the
- * cluster must be healthy and stable. With too few nodes there is nowhere to put more tablets, and
- * while a node is missing the others have more urgent work. */
-static bool may_reshard_now(const struct sql_node *sql)
-{
-    const struct store *store = sql->store;
-    struct node_set counted = store_nodes_counted(store);
-    bool calm = store_leads_roster(store) && store_level(store) >= KV_LEVEL_RESHARD &&
-                node_set_count(counted) >= PLACE_REPLICAS &&
-                node_set_is_empty(store_nodes_leaving(store)) &&
-                controller_is_at_rest(sql->placement_controller);
-    struct node_set needed = counted;
-    for (uint32_t group = 1; group <= store_group_count(store); group++)
-        needed = node_set_union(needed, store_group_holders(store, group));
-    for (uint32_t node = 0; calm && (node = node_set_next(needed, node));) {
-        struct store_report report = store_report_of(store, node);
-        calm = store_node_alive(store, node) && report.in_place && !report.disk_full;
-    }
-    return calm;
-}
-
-static uint64_t weigh_table(struct kv *kv, const struct cat_relation *r)
-{
-    uint64_t rows, sum, bytes;
-    kv_size_est(kv, r->schema, &rows, &sum);
-    for (const struct cat_index *x = r->indexes; x < r->indexes + r->n_indexes; x++) {
-        if (x->primary || !x->schema)
-            continue;
-        kv_size_est(kv, x->schema, &rows, &bytes);
-        sum += bytes;
-    }
-    return sum;
-}
-
-static int check_room(const struct sql_node *node, uint64_t bytes, struct err *err)
-{
-    if (controller_free_capacity(node->placement_controller) / ROOM_PER_BYTE >= bytes)
-        return 0;
-    return err_set(err, ERR_DISK_FULL,
-                   "a node does not have enough disk space for a second copy of the table");
-}
-
 /* The ALTER TABLE statement that the check of one table asks for. */
 struct step {
     const struct cat_object *table; /* The table to alter, or NULL if nothing is due. */
@@ -128,7 +84,7 @@ static struct step choose_by_demand(struct sql_node *node, const struct cat_obje
         heat = TABLE_LOAD_NORMAL;
     uint16_t due = ddl_tablets_due(node, root->relation, r, heat);
     if (!due || (ddl_tablets_requested(root->relation) &&
-                 !ddl_is_worth_moving(node, weigh_table(node->kv, r))))
+                 !ddl_is_worth_moving(node, reshard_statement_weigh(node->kv, r))))
         return (struct step){0};
     return (struct step){.table = root,
                          .tablets = due,
@@ -177,26 +133,6 @@ static struct step choose_step(struct sql_node *node, const struct catalog_view 
     return step;
 }
 
-static void put_table_name(struct buf *sql, const struct catalog_view *view,
-                           const struct cat_object *table)
-{
-    system_def_name(sql, catalog_view_namespace_name(view, table->namespace_oid));
-    buf_put_text(sql, ".");
-    system_def_name(sql, table->name);
-}
-
-/* Appends `text` as a string constant. */
-static void put_string(struct buf *sql, const char *text)
-{
-    buf_put_text(sql, "E'");
-    for (; *text; text++) {
-        if (*text == '\'' || *text == '\\')
-            buf_put(sql, text, 1);
-        buf_put(sql, text, 1);
-    }
-    buf_put_text(sql, "'");
-}
-
 /* Runs the ALTER TABLE statement that reshards a table. An error of that statement is returned in
  * *failure, and does not make this function fail. */
 static int run_reshard_statement(struct task *task, struct sql_node *node,
@@ -204,29 +140,23 @@ static int run_reshard_statement(struct task *task, struct sql_node *node,
                                  struct err *failure, struct err *err)
 {
     const struct cat_object *table = step->table;
-    struct buf sql = {0}, with = {0};
+    struct buf sql = {0};
     uint16_t ordered =
         distribution_root(view, table) == table ? ddl_tablets_requested(table->relation) : 0;
-    buf_put_text(&sql, "ALTER TABLE ");
-    put_table_name(&sql, view, table);
+    reshard_statement_begin(&sql, view, table);
     if (step->column) {
-        buf_put_text(&sql, " SET (distribute_by = ");
-        put_string(&sql, cat_column_at(table->relation, step->column)->name);
+        buf_put_text(&sql, " SET (");
+        reshard_statement_put_distribution(&sql, view, cat_column_at(table->relation, step->column),
+                                           step->with);
     } else if (ordered) {
         buf_printf(&sql, " SET (tablets = %u", ordered);
     } else {
         buf_put_text(&sql, " RESET (tablets");
     }
-    if (step->with) {
-        put_table_name(&with, view, step->with);
-        buf_put_text(&sql, ", colocate_with = ");
-        put_string(&sql, buf_text(&with));
-    }
     buf_put_text(&sql, ")");
     int rc = internal_session_run_with_timeout(task, node, table->db_oid, buf_text(&sql), "0",
                                                failure, err);
     buf_done(&sql);
-    buf_done(&with);
     return rc;
 }
 
@@ -246,12 +176,12 @@ static int reshard_if_due(struct task *task, struct resharder *g, struct catalog
         step = (struct step){table, table->relation->schema->n_shards, .is_by_size = true};
     if (!step.table)
         return 0;
-    uint64_t bytes = weigh_table(node->kv, step.table->relation);
+    uint64_t bytes = reshard_statement_weigh(node->kv, step.table->relation);
     struct rest rest = begin_cooldown(g, table);
     struct err failure;
-    if ((step.is_by_size && is_in_cooldown(g, &rest)) || !may_reshard_now(node))
+    if ((step.is_by_size && is_in_cooldown(g, &rest)) || !reshard_statement_may_run(node))
         return 0;
-    if (!check_room(node, bytes, &failure) &&
+    if (!reshard_statement_check_room(node, bytes, &failure) &&
         run_reshard_statement(task, node, &view, &step, &failure, err))
         return err->code;
     g->has_failed |= failure.code != 0;
@@ -292,11 +222,14 @@ static int check_tables(struct task *task, struct resharder *g, struct err *err)
 void auto_reshard_run(struct task *task, void *arg)
 {
     struct resharder g = {.node = arg};
+    struct auto_move mover = {.node = arg};
     struct err err;
     for (uint64_t ms = CHECK_MS; !task_sleep(task, ms * MS, &err);) {
         g.has_failed = false;
-        if (may_reshard_now(g.node) && check_tables(task, &g, &err))
-            return;
+        if (reshard_statement_may_run(g.node) &&
+            (check_tables(task, &g, &err) || auto_move_check(task, &mover, &g.has_failed, &err)))
+            break;
         ms = !g.has_failed ? CHECK_MS : 2 * ms < CHECK_MS_MAX ? 2 * ms : CHECK_MS_MAX;
     }
+    auto_move_done(&mover);
 }

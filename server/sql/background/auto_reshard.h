@@ -3,7 +3,7 @@
  *
  * Every node runs this fiber on core 0, but only the leader of the system group acts. The fiber
  * stores nothing. It derives its work from the catalog and the tablet sizes, and an interrupted
- * reshard starts again.
+ * reshard starts again. It also runs the checks of auto_move.h.
  */
 #ifndef CAIRN_SERVER_SQL_BACKGROUND_AUTO_RESHARD_H
 #define CAIRN_SERVER_SQL_BACKGROUND_AUTO_RESHARD_H

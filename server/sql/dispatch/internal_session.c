@@ -137,20 +137,37 @@ int internal_session_advise(struct task *task, struct sql_node *node,
     return run_in_database(task, &run, question->db_oid, err);
 }
 
-int internal_session_run_with_timeout(struct task *task, struct sql_node *node, uint32_t db_oid,
-                                      const char *sql, const char *timeout, struct err *failure,
-                                      struct err *err)
+static int run_sql(struct task *task, struct sql_node *node, uint32_t db_oid, const char *sql,
+                   const char *timeout, const char *lock_timeout, struct err *failure,
+                   struct err *err)
 {
     /* In a deadlock, the first transaction to check for it is aborted. The short deadlock_timeout
      * ensures that this internal session is aborted rather than a client's. */
-    const char *const options[] = {"statement_timeout", timeout, "deadlock_timeout", "1ms"};
+    const char *const options[] = {"statement_timeout", timeout,     "deadlock_timeout", "1ms",
+                                   "lock_timeout",      lock_timeout};
     struct own_run run = {
         .node = node,
-        .start = {.n_options = sizeof options / sizeof *options, .options = options},
+        .start = {.n_options = sizeof options / sizeof *options - (lock_timeout ? 0 : 2),
+                  .options = options},
         .sql = sql};
     int rc = run_in_database(task, &run, db_oid, err);
     *failure = run.own.err;
     return rc;
+}
+
+int internal_session_run_with_timeout(struct task *task, struct sql_node *node, uint32_t db_oid,
+                                      const char *sql, const char *timeout, struct err *failure,
+                                      struct err *err)
+{
+    return run_sql(task, node, db_oid, sql, timeout, NULL, failure, err);
+}
+
+int internal_session_run_with_lock_timeout(struct task *task, struct sql_node *node,
+                                           uint32_t db_oid, const char *sql,
+                                           const char *lock_timeout, struct err *failure,
+                                           struct err *err)
+{
+    return run_sql(task, node, db_oid, sql, "0", lock_timeout, failure, err);
 }
 
 int internal_session_run(struct task *task, struct sql_node *node, uint32_t db_oid, const char *sql,

@@ -15,6 +15,12 @@ int internal_session_run(struct task *task, struct sql_node *node, uint32_t db_o
 int internal_session_run_with_timeout(struct task *task, struct sql_node *node, uint32_t db_oid,
                                       const char *sql, const char *timeout, struct err *failure,
                                       struct err *err) MUST_CHECK;
+/* Runs SQL in a new session as internal_session_run does, but with a lock_timeout in place of the
+ * statement timeout. */
+int internal_session_run_with_lock_timeout(struct task *task, struct sql_node *node,
+                                           uint32_t db_oid, const char *sql,
+                                           const char *lock_timeout, struct err *failure,
+                                           struct err *err) MUST_CHECK;
 typedef int internal_session_fn(struct task *task, struct session *s, void *arg, struct err *err);
 /* Acts as internal_session_run for a function, without a timeout and in the caller's scheduling
  * class. */

@@ -190,6 +190,11 @@ int object_users_list(struct task *task, struct session *s, struct object_users 
     return poll_nodes(task, s, &w, err);
 }
 
+size_t object_users_count(const struct object_users *users)
+{
+    return users->identities.len / IDENTITY_BYTES;
+}
+
 int object_users_await(struct task *task, struct session *s, struct object_users *users,
                        struct err *err)
 {

@@ -34,6 +34,7 @@ struct object_users {
 /* Replaces the set with the other transactions that now hold a lock on the object. */
 int object_users_list(struct task *task, struct session *s, struct object_users *users,
                       struct err *err) MUST_CHECK;
+size_t object_users_count(const struct object_users *users);
 /* Waits for the set as object_await_users does. The wait is shown as one for ACCESS EXCLUSIVE. */
 int object_users_await(struct task *task, struct session *s, struct object_users *users,
                        struct err *err) MUST_CHECK;

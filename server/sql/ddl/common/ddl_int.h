@@ -58,6 +58,7 @@ struct ddl {
     struct ddl_reshaped *reshaped; /* row types it has changed (ddl_reshape.c) */
     bool restores_all; /* objects come in any order, before those they use too */
     bool alters_only;  /* The current ALTER TABLE leaves child tables alone. */
+    bool has_groups;   /* The option tablet_groups has chosen the groups of the altered table. */
     struct command_result *result;
     struct ddl_deferral *deferral; /* It is NULL except in a rewrite (ddl_deferral.h). */
 };

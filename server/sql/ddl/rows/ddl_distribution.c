@@ -1,6 +1,7 @@
 /* ddl_distribution.c: validates and stores the table options distribute_by and colocate_with. */
 #include "server/sql/ddl/rows/ddl_distribution.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "planner/catalog/distribution.h"
@@ -9,10 +10,12 @@
 #include "server/sql/ddl/common/ddl_distribution_check.h"
 #include "server/sql/ddl/rows/ddl_reshard.h"
 #include "storage/kv_cluster_version.h"
+#include "storage/kv_reshard.h"
 
-bool ddl_is_distribution_option(const char *name)
+bool ddl_is_distribution_option(const struct ddl *d, const char *name)
 {
-    return strcmp(name, "distribute_by") == 0 || strcmp(name, "colocate_with") == 0;
+    return strcmp(name, "distribute_by") == 0 || strcmp(name, "colocate_with") == 0 ||
+           (d->s->is_background && strcmp(name, "tablet_groups") == 0);
 }
 
 const struct ast_def_elem *ddl_find_option(const struct ast_list *options, const char *name)
@@ -169,6 +172,35 @@ static int avoid_old_label(struct ddl *d, struct cat_object *table, struct err *
     return ddl_oid(d, &r->colocated_with, err);
 }
 
+/* ---- tablet_groups ---- */
+
+static int set_groups(struct ddl *d, struct cat_object *table, const struct ast_def_elem *e,
+                      struct err *err)
+{
+    struct kv_schema *schema = table->relation->schema;
+    uint32_t *groups = arena_array(table->arena, uint32_t, DDL_TABLETS_MAX);
+    uint32_t end = KV_GROUP_FIRST + kv_data_group_count(d->s->node->kv);
+    uint16_t count = 0;
+    /* Automatic resharding must not replace what the owner has just chosen. */
+    if (!schema || distribution_is_declared(table->relation) ||
+        ddl_tablets_requested(table->relation) || distribution_model(d->view, table) != table)
+        return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                       "table \"%s\" was changed concurrently", table->name);
+    for (const char *at = ddl_text_of(e->arg); !count || *at; count++) {
+        char *next = NULL;
+        unsigned long group = at ? strtoul(at, &next, 10) : 0;
+        if (!at || count == DDL_TABLETS_MAX || group < KV_GROUP_FIRST || group >= end)
+            return err_set(err, ERR_INVALID_PARAMETER_VALUE,
+                           "option \"tablet_groups\" requires a list of data groups");
+        groups[count] = (uint32_t)group;
+        at = next;
+    }
+    schema->n_shards = count;
+    schema->groups = groups;
+    d->has_groups = true;
+    return 0;
+}
+
 int ddl_distribution_set(struct ddl *d, struct cat_object *table, const struct ast_list *options,
                          bool reset, struct err *err)
 {
@@ -190,6 +222,8 @@ int ddl_distribution_set(struct ddl *d, struct cat_object *table, const struct a
         return err->code;
     if (by && !with && !is_founder && avoid_old_label(d, table, err))
         return err->code;
+    if (ddl_find_option(options, "tablet_groups"))
+        return set_groups(d, table, ddl_find_option(options, "tablet_groups"), err);
     const struct cat_object *root = distribution_model(d->view, table);
     if (root == table)
         return 0;

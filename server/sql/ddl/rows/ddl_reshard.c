@@ -74,8 +74,7 @@ uint16_t ddl_tablets_requested(const struct cat_relation *r)
     return 0;
 }
 
-/* Returns the number of Raft groups that hold the tablets of `schema`. */
-static uint32_t count_groups(const struct kv_schema *schema)
+uint32_t ddl_count_groups(const struct kv_schema *schema)
 {
     bool is_used[KV_GROUP_FIRST + PLACE_DATA_GROUPS_MAX] = {0};
     uint32_t n = 0;
@@ -104,7 +103,7 @@ static uint16_t count_due(const struct family_demand *f, const struct cat_relati
         f->is_automatic ? controller_balancer(node->placement_controller) : NULL;
     struct tablet_facts facts = {
         .tablets = r->schema->n_shards,
-        .groups = count_groups(r->schema),
+        .groups = ddl_count_groups(r->schema),
         .requested = ddl_tablets_requested(r),
         .bytes = f->bytes,
         .overload = f->overload,
@@ -191,6 +190,36 @@ static uint32_t first_group_of(const struct cat_object *relation)
     return !r || r->system || !r->schema || kv_is_temp(r->storage) ? 0 : r->schema->groups[0];
 }
 
+/* Returns the group of a table with one tablet, or 0. A group that has no leader is stored in *lost
+ * instead, so that it is not asked again. */
+static uint32_t find_only_group(struct ddl *d, const struct cat_object *table, uint32_t *lost)
+{
+    uint32_t group = table ? first_group_of(table) : 0;
+    if (!group || group == *lost || table->relation->schema->n_shards > 1)
+        return 0;
+    if (kv_group_is_available(d->task, d->s->node->kv, group))
+        return group;
+    *lost = group;
+    return 0;
+}
+
+/* Returns the group in which a small table already is, or else that of another small table in its
+ * schema, or 0. Either may have been moved away from the rest of the database. */
+static uint32_t find_schema_group(struct ddl *d, const struct cat_object *table)
+{
+    const struct catalog_view database = {.catalog = d->view->catalog, .db_oid = table->db_oid};
+    uint32_t lost = 0;
+    uint32_t group = find_only_group(d, catalog_find(d->view->catalog, table->oid), &lost);
+    const struct cat_object *other;
+    for (uint64_t at = 0;
+         !group && (other = catalog_view_next_user(&database, table->namespace_oid, &at));
+         task_tick(d->task, 1))
+        if (other->namespace_oid == table->namespace_oid && other->db_oid == table->db_oid &&
+            ddl_may_reshard(other))
+            group = find_only_group(d, other, &lost);
+    return group;
+}
+
 /* Returns the Raft group for the first tablet of a new table. It is the group of the other small
  * tables in the same database, so that a transaction on them commits with one Raft entry. A
  * database's first table goes to the group in which the fewest tables start. Groups without a
@@ -264,6 +293,9 @@ static uint32_t choose_first_group(struct ddl *d, const struct cat_object *table
     if (level >= KV_LEVEL_SCALE_OUT && n_tablets > 1 && n_tablets < n_groups &&
         !ddl_tablets_requested(table->relation))
         return choose_emptiest_groups(d, table, n_tablets, n_groups);
+    uint32_t group = level >= WORKLOAD_LEVEL && n_tablets == 1 ? find_schema_group(d, table) : 0;
+    if (group)
+        return group;
     return level >= KV_LEVEL_RESHARD ? choose_group(d, table) : KV_GROUP_FIRST;
 }
 
@@ -280,7 +312,7 @@ void ddl_assign_groups(struct ddl *d, const struct cat_object *table,
     struct sql_node *node = d->s->node;
     /* An index uses the groups of its table, so that the table's replicated locks also cover it. */
     if (schema->home != schema->id ||
-        (table->relation->distribution_column && placed && placed->groups)) {
+        ((table->relation->distribution_column || d->has_groups) && placed && placed->groups)) {
         schema->groups =
             arena_memdup(table->arena, placed->groups, schema->n_shards * sizeof *schema->groups);
         return;
@@ -493,6 +525,8 @@ static bool choose_tablets(struct ddl *d, struct cat_object *table, uint16_t due
             arena_memdup(table->arena, shared->groups, shared->n_shards * sizeof *shared->groups);
         return true;
     }
+    if (d->has_groups)
+        return true;
     if (!due || root != table)
         return !is_hashed_as_defined(d, table->relation);
     schema->n_shards = due;
@@ -521,7 +555,7 @@ static const struct cat_object *find_unaligned(struct ddl *d, const struct cat_o
 
 static uint16_t find_tablets_due(struct ddl *d, const struct cat_object *table)
 {
-    if (distribution_model(d->view, table) != table)
+    if (d->has_groups || distribution_model(d->view, table) != table)
         return 0;
     return ddl_family_tablets_due(d->s->node, d->view, table, d->s->is_background);
 }
@@ -581,7 +615,7 @@ int ddl_reshard_table(struct ddl *d, const struct cat_object *old, struct cat_ob
 static bool names_placement(const struct ast_list *options)
 {
     return ddl_find_option(options, "tablets") || ddl_find_option(options, "distribute_by") ||
-           ddl_find_option(options, "colocate_with");
+           ddl_find_option(options, "colocate_with") || ddl_find_option(options, "tablet_groups");
 }
 
 bool ddl_sets_placement(const struct ast_alter_table_stmt *stmt)

@@ -25,6 +25,8 @@ bool ddl_is_worth_moving(const struct sql_node *node, uint64_t bytes);
 /* Returns the value of the table's `tablets` option, or 0 if it is not set and the cluster chooses
  * the number. */
 uint16_t ddl_tablets_requested(const struct cat_relation *r);
+/* Returns the number of Raft groups that hold the tablets of `schema`. */
+uint32_t ddl_count_groups(const struct kv_schema *schema);
 /* Returns the number of tablets that the table `layout` should be resharded to now, based on its
  * `tablets` option or else on the size and load of `measured`. That is the same table or another
  * member of its family. Returns 0 if it should stay as it is, or if groups must be added first,

@@ -18,6 +18,11 @@ enum {
     /* The lock timeout doubles with each attempt, between these limits. */
     LOCK_TIMEOUT_MS = 100,
     LOCK_TIMEOUT_MS_MAX = 400,
+    /* An urgent copy raises the timeout after this many outlasted requests, up to this limit. */
+    URGENT_ATTEMPTS = 2,
+    URGENT_TIMEOUT_MS_MAX = 4000,
+    /* If so many transactions outlast its first request, it takes them for slow, not for long. */
+    URGENT_USERS = 8,
     PAUSE_FACTOR = 4, /* The pause between attempts, as a multiple of the lock timeout. */
     /* The time for getting the locks and for the last round. The commit comes on top. */
     SWITCH_MS = 550,
@@ -297,11 +302,13 @@ static void note_outlasted(struct online_copy *copy, uint64_t timeout_ms)
 {
     copy->outlasted_ms_min = lesser(copy->outlasted_ms_min, copy->waited_ms);
     copy->waited_ms = 0;
-    if (++copy->outlasted_count < OPTIMIZATION(copy_lock_attempts) ||
-        timeout_ms < LOCK_TIMEOUT_MS_MAX)
+    int64_t attempts = copy->is_urgent ? URGENT_ATTEMPTS : OPTIMIZATION(copy_lock_attempts);
+    if (++copy->outlasted_count < attempts || timeout_ms < LOCK_TIMEOUT_MS_MAX)
         return;
     copy->lock_timeout_ms =
         2 * (copy->outlasted_ms_min > timeout_ms ? copy->outlasted_ms_min : timeout_ms);
+    if (copy->is_urgent)
+        copy->lock_timeout_ms = lesser(copy->lock_timeout_ms, URGENT_TIMEOUT_MS_MAX);
     warn_of_wait(copy, cap_wait(copy, copy->lock_timeout_ms),
                  "the transactions that use it keep overlapping");
 }
@@ -320,6 +327,13 @@ static int back_off(struct online_copy *copy, struct object_users *users, uint64
         return task_sleep(task, pause_ms * MS, err);
     }
     mono_ns rested_at = now_ns(copy) + 2 * short_ms * MS;
+    if (copy->is_urgent && !copy->outlasted_count && object_users_count(users) >= URGENT_USERS) {
+        copy->outlasted_count++;
+        copy->waited_ms = 0;
+        copy->lock_timeout_ms = URGENT_TIMEOUT_MS_MAX;
+        warn_of_wait(copy, copy->lock_timeout_ms, "the transactions that use it keep overlapping");
+        return task_sleep_until(task, rested_at, err);
+    }
     if (await_users(copy, users, err))
         return err->code;
     note_outlasted(copy, timeout_ms);
@@ -330,7 +344,8 @@ static int back_off(struct online_copy *copy, struct object_users *users, uint64
 static int try_lock(struct online_copy *copy, struct err *err)
 {
     struct ddl *d = copy->d;
-    bool awaits_users = !copy->attempts_max && object_users_are_known(d->s->node);
+    bool awaits_users =
+        (!copy->attempts_max || copy->is_urgent) && object_users_are_known(d->s->node);
     uint64_t timeout_ms = cap_wait(copy, copy->lock_timeout_ms);
     if (!copy->job && d->s->settings->s.lock_timeout)
         timeout_ms = cap_wait(copy, UINT64_MAX);
@@ -441,7 +456,9 @@ static int run_last_round(struct online_copy *copy, struct err *err)
 
 int online_copy_run(struct online_copy *copy, struct err *err)
 {
-    copy->lock_timeout_ms = LOCK_TIMEOUT_MS;
+    const struct session *s = copy->d->s;
+    copy->is_urgent = copy->job && s->is_background && s->settings->s.lock_timeout;
+    copy->lock_timeout_ms = copy->is_urgent ? LOCK_TIMEOUT_MS_MAX : LOCK_TIMEOUT_MS;
     copy->on_deadlock = copy->d->s->kv_client.on_deadlock;
     copy->switch_ms = SWITCH_MS;
     copy->outlasted_ms_min = UINT64_MAX;

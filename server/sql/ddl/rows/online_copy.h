@@ -52,6 +52,8 @@ struct online_copy {
     uint32_t overrun_count, outlasted_count, throttle_level;
     uint64_t lock_timeout_ms, switch_ms, waited_ms, outlasted_ms_min;
     bool is_using_locks;
+    /* A job of the node itself that has a lock_timeout relieves an overloaded node (T18). */
+    bool is_urgent;
     void (*on_deadlock)(struct kv_client *client, const char *report); /* That of the session. */
     mono_ns unlock_at, held_at;
     hlc_time hold;

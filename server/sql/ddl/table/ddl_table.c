@@ -289,7 +289,7 @@ static int add_option(struct ddl *d, struct cat_object *table, const struct ast_
     bool tablets = strcmp(e->name, "tablets") == 0;
     const struct store *store = d->s->node->store;
     if ((e->name_space && store && store_level(store) < KV_LEVEL_LIVE_DATA) ||
-        ddl_is_distribution_option(e->name))
+        ddl_is_distribution_option(d, e->name))
         return 0;
     if (strcmp(e->name, "oids") == 0)
         return (ddl_int_of(e->arg, &number)

@@ -81,7 +81,7 @@ static int check_option(struct ddl *d, const struct ast_def_elem *e, struct err 
         if (strcmp(known[i].name, e->name) == 0)
             return check_value(d, &known[i], e, err);
     if (!e->name_space && (strcmp(e->name, "tablets") == 0 || strcmp(e->name, "oids") == 0 ||
-                           ddl_is_distribution_option(e->name)))
+                           ddl_is_distribution_option(d, e->name)))
         return 0;
     return err_set(err, ERR_INVALID_PARAMETER_VALUE, "unrecognized parameter \"%s\"", e->name);
 }
