@@ -379,6 +379,19 @@ static uint64_t take_sequence(struct placement_controller *s, const struct admin
     return 0;
 }
 
+/* Returns the number of data groups that there are going to be. */
+static uint32_t request_groups(struct placement_controller *s, struct store *store, uint32_t wanted)
+{
+    uint32_t count = store_data_group_count(store);
+    bool is_possible = balancer_can_add_groups(s->balancer, store);
+    for (uint32_t node = 0; (node = node_set_next(store_nodes(store), node));)
+        is_possible &= store_node_alive(store, node) && !store_node_drains(store, node);
+    if (!is_possible || balance_doubled(count, wanted) == count)
+        return count;
+    balancer_request_groups(s->balancer, balance_doubled(count, wanted));
+    return balance_doubled(count, wanted);
+}
+
 static void execute_command(struct task *task, void *arg)
 {
     struct command_call *o = arg;
@@ -410,6 +423,8 @@ static void execute_command(struct task *task, void *arg)
         observe_nodes(s, store, &sight);
         balancer_explain(s->balancer, store, &sight, o->order.dry_run, &outcome, &o->out->payload);
     }
+    if (o->order.verb == ADMIN_ADD_GROUPS)
+        outcome.node = request_groups(s, store, o->order.node.id);
     admin_result_put(&o->out->msg, &outcome);
     if (o->order.verb != ADMIN_JOIN)
         return;

@@ -620,7 +620,7 @@ int membership_apply_command(struct store_identity *id, const struct cluster_obs
     membership_init_record(id);
     if (order->verb == ADMIN_JOIN)
         rc = admit(id, sight, order, out, err);
-    else if (order->verb == ADMIN_EXPLAIN)
+    else if (order->verb == ADMIN_EXPLAIN || order->verb == ADMIN_ADD_GROUPS)
         out->done = true;
     else if (order->verb == ADMIN_FINALIZE)
         rc = finalize(id, sight, out, err);

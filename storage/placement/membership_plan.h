@@ -74,6 +74,9 @@ enum admin_command_kind {
      * all groups. In place of a nonce, it has the ID of the plan. */
     ADMIN_RECOVER,
     ADMIN_RECOVER_EMPTY, /* The same, and a group without any replica is created empty. */
+    /* Asks the balancer for as many data groups as the node ID says (WORKLOAD_LEVEL). The result's
+     * node is the number that the cluster is going to have. */
+    ADMIN_ADD_GROUPS,
     ADMIN_COMMANDS_END
 };
 

@@ -12,6 +12,8 @@ enum {
      */
     GROUPS_PER_NODE_MIN = 4,
     GROUPS_PER_NODE_MAX = 8,
+    /* With fewer tablets or cores, commits in several groups cost more than further cores gain. */
+    WIDE_TABLETS_MIN = 24,
 };
 
 static uint32_t smaller_of(uint32_t a, uint32_t b)
@@ -110,6 +112,12 @@ struct tablet_plan tablet_plan_of(const struct tablet_facts *facts)
     if (f->requested)
         return none;
     return f->is_cold ? (struct tablet_plan){count_merged(f), 0} : plan_for_load(f);
+}
+
+uint32_t tablet_plan_groups_for_option(uint32_t tablets, uint32_t n_groups, uint32_t n_cores)
+{
+    uint32_t usable = smaller_of(tablets, n_cores);
+    return usable >= WIDE_TABLETS_MIN && usable >= 2 * n_groups ? usable : 0;
 }
 
 uint32_t tablet_plan_first_group(const uint64_t *weights, uint32_t n_groups, uint32_t n_tablets)

@@ -50,6 +50,9 @@ struct tablet_plan {
 };
 
 struct tablet_plan tablet_plan_of(const struct tablet_facts *facts);
+/* Returns the number of groups for a table whose option asks for `tablets`, or 0 if the present
+ * ones will do. `n_cores` counts the cores of all nodes. */
+uint32_t tablet_plan_groups_for_option(uint32_t tablets, uint32_t n_groups, uint32_t n_cores);
 /* Returns the index at which the `n_tablets` consecutive groups with the least weight begin. They
  * may wrap around. */
 uint32_t tablet_plan_first_group(const uint64_t *weights, uint32_t n_groups, uint32_t n_tablets);

@@ -404,12 +404,22 @@ static void test_noise_causes_no_oscillation(void **state)
     }
 }
 
+static void test_tablets_option_adds_groups_only_for_many_cores(void **state)
+{
+    assert_int_equal(tablet_plan_groups_for_option(48, 3, 48), 48);
+    assert_int_equal(tablet_plan_groups_for_option(1024, 3, 24), 24);
+    assert_int_equal(tablet_plan_groups_for_option(48, 3, 12), 0);
+    assert_int_equal(tablet_plan_groups_for_option(12, 3, 48), 0);
+    assert_int_equal(tablet_plan_groups_for_option(36, 24, 48), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_fourth_node_takes_its_share),
         cmocka_unit_test(test_unequal_groups_move_one_share),
         cmocka_unit_test(test_tablet_rules),
+        cmocka_unit_test(test_tablets_option_adds_groups_only_for_many_cores),
         cmocka_unit_test(test_hundred_nodes),
         cmocka_unit_test(test_batch_is_one_record),
         cmocka_unit_test(test_hot_groups_are_separated),

@@ -108,7 +108,7 @@ static void test_drawn_clusters(void **state)
             sight.full = node_set_intersect(node_set_intersect(some, others),
                                             node_set_from_mask(prng_next(&prng)));
             sight.has_propagated = prng_chance(&prng, 0.5);
-            uint8_t verb = (uint8_t)(1 + prng_below(&prng, 12));
+            uint8_t verb = (uint8_t)(1 + prng_below(&prng, ADMIN_COMMANDS_END));
             if (verb < ADMIN_COMMANDS_END)
                 order(verb, 1 + (uint32_t)prng_below(&prng, id.n_nodes + 2), i);
             else

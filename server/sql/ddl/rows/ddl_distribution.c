@@ -226,7 +226,7 @@ int ddl_distribution_set(struct ddl *d, struct cat_object *table, const struct a
         return set_groups(d, table, ddl_find_option(options, "tablet_groups"), err);
     const struct cat_object *root = distribution_model(d->view, table);
     if (root == table)
-        return 0;
+        return tablets ? ddl_add_groups_for(d, table, err) : 0;
     if (by && !with && check_type(d, table, root, err))
         return err->code;
     return drop_tablets_option(table, root, tablets != NULL, err);

@@ -43,6 +43,8 @@ enum {
     /* The longest pause that background resharding makes after copying a page of rows. A session
      * that needs to lock the table may have to wait that much longer. */
     REST_MS_MAX = 500,
+    GROUPS_WAIT_MS = 20000,
+    GROUPS_POLL_MS = 100,
 };
 #define MS UINT64_C(1000000)
 static_assert((int)DDL_TABLETS_MAX == (int)TABLET_PLAN_MAX, "one limit on the number of tablets");
@@ -297,6 +299,36 @@ static uint32_t choose_first_group(struct ddl *d, const struct cat_object *table
     if (group)
         return group;
     return level >= KV_LEVEL_RESHARD ? choose_group(d, table) : KV_GROUP_FIRST;
+}
+
+int ddl_add_groups_for(struct ddl *d, const struct cat_object *table, struct err *err)
+{
+    struct sql_node *node = d->s->node;
+    if (!node->placement_controller || d->s->is_background ||
+        table->namespace_oid == d->s->temp.oid || store_level(node->store) < WORKLOAD_LEVEL)
+        return 0;
+    uint32_t node_count = node_set_count(store_nodes_serving(node->store));
+    struct admin_result outcome;
+    struct admin_command order = {.verb = ADMIN_ADD_GROUPS,
+                                  .node.id = tablet_plan_groups_for_option(
+                                      ddl_tablets_requested(table->relation),
+                                      kv_data_group_count(node->kv),
+                                      node_count * core_running()->runtime->serving_count)};
+    if (!order.node.id || node_count < PLACE_REPLICAS)
+        return 0;
+    if (controller_send_command(d->task, node->placement_controller, &order, &outcome, err))
+        return err->code;
+    for (uint32_t ms = 0; kv_data_group_count(node->kv) < outcome.node; ms += GROUPS_POLL_MS) {
+        if (ms == GROUPS_WAIT_MS) {
+            session_notice(d->s, "NOTICE", ERR_OK,
+                           "table \"%s\" uses only %u groups, because no more could be added yet",
+                           table->name, kv_data_group_count(node->kv));
+            break;
+        }
+        if (task_sleep(d->task, GROUPS_POLL_MS * MS, err))
+            return err->code;
+    }
+    return 0;
 }
 
 void ddl_place_with_family(struct ddl *d, struct cat_object *table)

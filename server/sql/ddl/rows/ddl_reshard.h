@@ -81,6 +81,9 @@ int ddl_reshard_give_way(struct ddl *d, const struct cat_object *table, struct e
 
 /* ---- creating physical tables ---- */
 
+/* Has Raft groups added if the table's option `tablets` could use many more cores than the present
+ * groups run on, and waits for them for a limited time. */
+int ddl_add_groups_for(struct ddl *d, const struct cat_object *table, struct err *err) MUST_CHECK;
 /* Makes ddl_create_storages give the new `table` the tablets of its family's root. */
 void ddl_place_with_family(struct ddl *d, struct cat_object *table);
 /* Assigns a Raft group to each shard of `schema`, a physical table that is about to be created for

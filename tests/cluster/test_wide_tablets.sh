@@ -1,0 +1,15 @@
+#!/bin/sh
+# A table with many tablets gets a group for each core, and one with few tablets adds no groups.
+. "$(dirname "$0")/common.sh"
+use_ram_disk
+CORES=8 start_cluster "$1"
+count_groups() { status tablet ls "$1" --plain | cut -f 4 | sort -u | wc -l; }
+
+sql "$(node_url 2)" -c 'CREATE TABLE narrow (id int PRIMARY KEY) WITH (tablets = 12)' \
+    -c 'INSERT INTO narrow SELECT generate_series(1, 100)' || exit 1
+check 'few tablets use the first groups' 3 "$(count_groups narrow)"
+sql "$(node_url 3)" -c 'CREATE TABLE wide (id int PRIMARY KEY) WITH (tablets = 48)' \
+    -c 'INSERT INTO wide SELECT * FROM narrow' || exit 1
+check 'many tablets use a group for each core' 24 "$(count_groups wide)"
+check 'their rows' 5050 "$(sql "$(node_url 1)" -c 'SELECT sum(id) FROM wide')"
+end_rounds
