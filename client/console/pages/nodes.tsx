@@ -3,6 +3,7 @@ import { type Child, h } from "../base/dom";
 import { bytes, capitalize, duration, integer, percent, UNKNOWN } from "../base/format";
 import { sum } from "../base/lists";
 import { getParam, link } from "../base/route";
+import { Source } from "../base/source";
 import {
   type Cluster,
   type ClusterNode,
@@ -18,9 +19,11 @@ import { Badge, Card, Empty, Facts, Meter, Notice, Page } from "../ui/parts";
 import { type Column, Table } from "../ui/table";
 import type { Context } from "./context";
 import { historyCharts } from "./history";
+import { loadCard, loadPlan } from "./load_card";
 
 const SYSTEM_GROUP = 1;
 const LOW_DISK_SHARE = 0.9;
+const PLAN_REFRESH_MS = 10_000;
 
 function diskMeter(node: ClusterNode): Child {
   const share = diskShare(node);
@@ -136,6 +139,7 @@ export function nodesPage({ signal, cluster }: Context): JSX.Element {
         <section class="card">{nodeTable(value)}</section>,
         groupCard(value.groups),
       ])}
+      {optional(signal, new Source(signal, PLAN_REFRESH_MS, loadPlan), loadCard)}
     </Page>
   );
 }
