@@ -105,7 +105,6 @@ struct lsm {
     _Atomic bool dropped;
     bool closing;
     bool held; /* no freezing */
-    bool is_shared; /* Other cores may have snapshots from lsm_share. */
     _Atomic bool freeze_deferred; /* The memtable is to be frozen when the hold ends. */
     bool flushing, compacting;
     bool purge_wanted;     /* All runs are to be merged once the frozen memtables are flushed. */
@@ -130,6 +129,7 @@ struct lsm {
     struct core_msg slot_msg;
     bool slot_granted;
     struct list_node slot_link;
+    void (*withdraw_shared)(struct lsm *lsm); /* It is NULL unless lsm_share has been called. */
     struct lsm_stats stats;
     struct lsm_count count;
     uint32_t excess_runs; /* Runs beyond write_stall_runs. It is written under node->lock. */
@@ -138,6 +138,13 @@ struct lsm {
     uint64_t sampled_index; /* The value of idle_index when shrinkage was last sampled. */
     hlc_time received_ts;   /* Files from another replica may lack tombstones up to this time. */
     bool has_flush_retry;   /* A fiber repeats the flush that lsm_flush found no room for. */
+};
+
+/* The snapshots that tablets have left for one core (lsm_share.h). */
+struct lsm_share_map {
+    struct lock lock;
+    struct intmap entries;
+    uint8_t padding[64]; /* Each map has its own cache lines. */
 };
 
 struct lsm_node {
@@ -195,11 +202,12 @@ bool lsm_freeze(struct lsm *lsm);
 void lsm_schedule_flush(struct lsm *lsm);
 void lsm_background_done(struct lsm *lsm);
 
-/* ---- lsm_share.c ---- */
-void lsm_share_maps_create(struct lsm_node *node);
-void lsm_share_maps_destroy(struct lsm_node *node);
 /* Withdraws the tablet's shared snapshots. It must precede every change of their contents. */
-void lsm_unshare(struct lsm *lsm);
+static inline void lsm_unshare(struct lsm *lsm)
+{
+    if (lsm->withdraw_shared)
+        lsm->withdraw_shared(lsm);
+}
 
 /* ---- lsm_estimate.c ---- */
 /* Returns the stored versions and the newest timestamp. *rows includes lsm->excess_rows. */

@@ -56,7 +56,11 @@ int lsm_node_open(struct task *task, const char *dir, const struct lsm_node_conf
     list_init(&node->tablets);
     list_init(&node->slot_waiters);
     intmap_init(&node->files);
-    lsm_share_maps_create(node);
+    node->share_maps = mem_zalloc(node->config.core_count + 1, sizeof *node->share_maps);
+    for (uint32_t i = 0; i < node->config.core_count; i++) {
+        lock_init(&node->share_maps[i].lock);
+        intmap_init(&node->share_maps[i].entries);
+    }
     manifest_on_dropped(node->manifest, forget_file, node);
     *out = node;
     return 0;
@@ -71,7 +75,12 @@ void lsm_node_close(struct task *task, struct lsm_node *node)
     manifest_close(task, node->manifest);
     assert(list_is_empty(&node->tablets) && node->files.count == 0);
     intmap_done(&node->files);
-    lsm_share_maps_destroy(node);
+    for (uint32_t i = 0; i < node->config.core_count; i++) {
+        assert(!node->share_maps[i].entries.count);
+        intmap_done(&node->share_maps[i].entries);
+        lock_done(&node->share_maps[i].lock);
+    }
+    free(node->share_maps);
     sst_store_destroy(task, node->store);
     lock_done(&node->lock);
     free(node);

@@ -8,7 +8,6 @@
 #include "base/mem.h"
 #include "storage/lsm/lsm_int.h"
 
-enum { CACHE_LINE_BYTES = 64 };
 /* The tablet's core must hear of this many reads, or of this many skipped deleted keys. */
 enum { COUNTED_READS_MAX = 32, SKIPPED_KEYS_MAX = 1024 };
 
@@ -16,12 +15,6 @@ struct shared_snapshot {
     struct lsm *lsm; /* It outlives this entry, because it withdraws the entry when it closes. */
     struct lsm_snapshot *snapshot;
     uint32_t read_count;
-};
-
-struct lsm_share_map {
-    struct lock lock;
-    struct intmap entries; /* Maps a tablet's key to its struct shared_snapshot. */
-    uint8_t padding[CACHE_LINE_BYTES];
 };
 
 static uint64_t key_of(struct tablet_id id)
@@ -36,23 +29,16 @@ static void free_entry(struct shared_snapshot *entry)
     free(entry);
 }
 
-void lsm_share_maps_create(struct lsm_node *node)
+static void withdraw(struct lsm *lsm)
 {
-    node->share_maps = mem_zalloc(node->config.core_count + 1, sizeof *node->share_maps);
-    for (uint32_t i = 0; i < node->config.core_count; i++) {
-        lock_init(&node->share_maps[i].lock);
-        intmap_init(&node->share_maps[i].entries);
+    for (uint32_t i = 0; i < lsm->node->config.core_count; i++) {
+        struct lsm_share_map *map = &lsm->node->share_maps[i];
+        lock_take(&map->lock);
+        struct shared_snapshot *entry = intmap_remove(&map->entries, key_of(lsm->id));
+        lock_give(&map->lock);
+        free_entry(entry);
     }
-}
-
-void lsm_share_maps_destroy(struct lsm_node *node)
-{
-    for (uint32_t i = 0; i < node->config.core_count; i++) {
-        assert(!node->share_maps[i].entries.count);
-        intmap_done(&node->share_maps[i].entries);
-        lock_done(&node->share_maps[i].lock);
-    }
-    free(node->share_maps);
+    lsm->withdraw_shared = NULL;
 }
 
 uint32_t lsm_share(struct lsm *lsm, uint32_t core_index)
@@ -64,7 +50,7 @@ uint32_t lsm_share(struct lsm *lsm, uint32_t core_index)
     struct shared_snapshot *entry = mem_alloc(sizeof *entry);
     struct intmap evicted;
     *entry = (struct shared_snapshot){lsm, lsm_snapshot_take(lsm)};
-    lsm->is_shared = true;
+    lsm->withdraw_shared = withdraw;
     intmap_init(&evicted);
     lock_take(&map->lock);
     if (map->entries.count >= (size_t)OPTIMIZATION(shared_tablets)) {
@@ -79,18 +65,6 @@ uint32_t lsm_share(struct lsm *lsm, uint32_t core_index)
         free_entry(evicted.entries[i].value);
     intmap_done(&evicted);
     return read_count;
-}
-
-void lsm_unshare(struct lsm *lsm)
-{
-    for (uint32_t i = 0; lsm->is_shared && i < lsm->node->config.core_count; i++) {
-        struct lsm_share_map *map = &lsm->node->share_maps[i];
-        lock_take(&map->lock);
-        struct shared_snapshot *entry = intmap_remove(&map->entries, key_of(lsm->id));
-        lock_give(&map->lock);
-        free_entry(entry);
-    }
-    lsm->is_shared = false;
 }
 
 /* The tablet decides on a purge when it takes a snapshot, by the deleted keys below its horizon

@@ -29,7 +29,8 @@ void group_step(struct group *group, struct raft_event *event)
     group->role = group->effects.role;
     group->term = group->effects.term;
     group->leader_node = group->effects.leader_node;
-    group_publish_lease(group, false);
+    if (atomic_load_explicit(&group->shared_lease.term, memory_order_relaxed))
+        group_publish_lease(group, group_is_leader(group));
     store_mark(group->sc, group);
 }
 
@@ -196,7 +197,7 @@ bool group_act(struct group *group)
     } while (has_effects(&group->effects));
     raft_trim_cache(group->raft, GROUP_RAFT_CACHE_BYTES);
     arm_timer(group);
-    group_publish_lease(group, true);
+    group_publish_lease(group, group_is_leader(group));
     group->acting = false;
     return more;
 }

@@ -248,11 +248,11 @@ void group_shed(struct task *task, struct group *group, struct node_set holders)
  * node restarts it votes as if it still had its log. Returns whether it was discarded. */
 bool group_discard(struct task *task, struct group *group);
 
-/* ---- group_share.c ---- */
+/* ---- group_lease.c ---- */
 
-/* Updates the lease that other cores see. Only a call with `may_begin` publishes one where there is
- * none, because the state machine must be ready for readers by then. */
-void group_publish_lease(struct group *group, bool may_begin);
+/* Updates the lease that other cores see. The first lease of a term must not be published before
+ * the state machine is ready for readers. */
+void group_publish_lease(struct group *group, bool is_leader);
 /* Ends that lease. It must be called before the effects of the last step are acted on. */
 void group_withdraw_lease(struct group *group);
 

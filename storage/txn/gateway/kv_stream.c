@@ -58,7 +58,8 @@ static void open_on_any_core(struct task *task, struct local_open *o)
     if (txn_group_is_here(o->g)) {
         run_local_open(task, o);
     } else if (needs_writes ||
-               txn_scan_open(task, o->g, &s->scan->read, &s->spec, &s->local, &o->result, &o->err) ||
+               txn_scan_open(task, o->g, &s->scan->read, &s->spec, &s->local, &o->result,
+                             &o->err) ||
                o->result.status != TXN_OK) {
         err_clear(&o->err); /* The group's core meets the error again, and knows the remedy. */
         core_call_cancelable(task, store_group_core(kv->store, s->group), task->cls, run_local_open,
