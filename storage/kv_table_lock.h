@@ -1,16 +1,32 @@
-/* kv_table_lock.h: locks and drops many tables at once, and drops an index under a weaker lock. */
+/* kv_table_lock.h: locks, changes and drops many tables with few requests, and drops an index under
+ * a weaker lock. */
 #ifndef CAIRN_STORAGE_KV_TABLE_LOCK_H
 #define CAIRN_STORAGE_KV_TABLE_LOCK_H
 
 #include "storage/kv.h"
 
-/* Acts as kv_table_lock_acquire with KV_WAIT for each of the tables, but needs only one request and
- * one log entry in each Raft group. `mode` must be SHARE UPDATE EXCLUSIVE or stronger. A log entry
- * lists all table locks that the transaction holds in the group, so locking n tables one by one
- * would write n * n / 2 items. */
+/* Acts as kv_table_lock_acquire for each of the tables, but needs only one request and at most one
+ * log entry in each Raft group. After a failure, the caller must roll back to a savepoint to
+ * release the locks that were granted. */
 int kv_table_locks_acquire(struct task *task, struct kv_txn *txn,
                            const struct kv_schema *const *schemas, uint32_t n_schemas, uint8_t mode,
-                           struct err *err) MUST_CHECK;
+                           uint8_t wait, struct err *err) MUST_CHECK;
+
+/* The changes that a transaction may leave to its next request (transactions.md, S34). */
+enum kv_buffering {
+    KV_BUFFERS_NOTHING,
+    KV_BUFFERS_CHANGES,   /* These are kv_storage_alter, kv_storage_drop and kv_write_covered. */
+    KV_BUFFERS_CREATIONS, /* It includes kv_storage_create, so no bulk load may follow. */
+};
+
+/* Sets what the transaction buffers, and returns the previous value. */
+enum kv_buffering kv_buffer_changes(struct kv_txn *txn, enum kv_buffering buffering);
+/* Sends the buffered changes, if there are any, and fails as they would have failed. */
+int kv_send_changes(struct task *task, struct kv_txn *txn, struct err *err) MUST_CHECK;
+/* Acts as kv_write for a KV_PUT or KV_DELETE that cannot conflict, because another lock of the
+ * transaction covers its rows. The rows must be in one tablet. */
+int kv_write_covered(struct task *task, struct kv_txn *txn, const struct kv_write *write,
+                     struct err *err) MUST_CHECK;
 
 /* Acts as kv_storage_drop for physical tables that are not temporary, with combined requests. */
 int kv_storages_drop(struct task *task, struct kv_txn *txn, const struct kv_schema *const *schemas,

@@ -9,6 +9,7 @@
 #   status ARG...              runs cairnctl against nodes 1 to 3
 #   ctl ARG...                 runs cairnctl, and prints its exit status and last line
 #   leader_of TABLE            prints the node that leads the table's first tablet
+#   catalog_leader             prints the node that leads the system group
 #   wait_healthy               waits until every node is alive and every replica has caught up
 #   eventually COMMAND...      retries the command; the script fails after a few minutes
 #   start_load, stop_load      control clients that write continuously (load.c) and record the
@@ -208,6 +209,9 @@ status() {
 }
 ctl() { status "$@" >"$DIR/said" 2>&1; echo "$? $(tail -n 1 "$DIR/said")"; }
 leader_of() { status tablet ls "$1" --plain | awk -F '\t' 'NR == 1 { print $5 }'; }
+catalog_leader() {
+    status status 2>/dev/null | awk '/Groups/ { groups = 1 } groups && $1 == 1 && $2 == "|" { print $3; exit }'
+}
 wait_healthy() {
     i=0
     until status status >"$DIR/status" 2>&1; do

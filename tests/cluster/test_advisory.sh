@@ -7,10 +7,6 @@
 ROUNDS=${ROUNDS:-1}
 start_cluster "$1"
 
-catalog_leader() {
-    status status 2>/dev/null | awk '/Groups/ { groups = 1 } groups && $1 == 1 && $2 == "|" { print $3; exit }'
-}
-
 # Opens a persistent session. `say N TEXT` sends it a statement and prints the one-line result.
 open_session() {
     mkfifo "$DIR/in"

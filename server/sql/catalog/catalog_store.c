@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "base/runtime/task.h"
 #include "planner/catalog/cluster_setting.h"
+#include "storage/kv_table_lock.h"
 
 /* ---- one row --------------------------------------------------------------------------------- */
 
@@ -36,7 +37,8 @@ static int write_row(struct task *task, struct kv_txn *txn, storage_id storage, 
                              .keys = &view,
                              .columns = value ? &column : NULL,
                              .read_ts = HLC_MAX}; /* the object's row lock covers them all */
-    int rc = kv_write(task, txn, &write, result, err);
+    int rc = op == KV_INSERT ? kv_write(task, txn, &write, result, err)
+                             : kv_write_covered(task, txn, &write, err);
     arena_done(&arena);
     buf_done(&key);
     return rc;
@@ -195,18 +197,13 @@ static int write_names(struct task *task, struct kv_txn *txn, const struct cat_o
     return 0;
 }
 
-int catalog_store_write_names(struct task *task, struct kv_txn *txn, const struct cat_object *old,
-                              const struct cat_object *new, struct err *err)
-{
-    int rc = write_names(task, txn, old, new, false, err);
-    return rc ? rc : write_names(task, txn, new, old, true, err);
-}
-
 int catalog_store_write(struct task *task, struct kv_txn *txn, const struct cat_object *old,
                         const struct cat_object *new, struct err *err)
 {
     const struct cat_object *any = new ? new : old;
-    int rc = catalog_store_write_names(task, txn, old, new, err);
+    int rc = write_names(task, txn, old, new, false, err);
+    if (!rc)
+        rc = write_names(task, txn, new, old, true, err);
     if (rc)
         return rc;
     struct datum parts[2] = {datum_i64(any->db_oid), datum_i64(any->oid)};
@@ -225,90 +222,77 @@ int catalog_store_write(struct task *task, struct kv_txn *txn, const struct cat_
 
 /* ---- a batch of rows ---- */
 
-static void encode_rows(const struct cat_object *const *objects, uint32_t count,
-                        struct arena *arena, struct bytes_view **keys, struct vec *bodies)
+static struct bytes_view *make_keys(const struct cat_object *const *objects, uint32_t count,
+                                    struct arena *arena)
 {
     struct buf bytes = {0};
-    *keys = arena_array(arena, struct bytes_view, count);
-    vec_alloc(bodies, PHYS_BYTES, count, arena);
+    struct bytes_view *keys = arena_array(arena, struct bytes_view, count);
     for (uint32_t i = 0; i < count; i++) {
         struct datum parts[2] = {datum_i64(objects[i]->db_oid), datum_i64(objects[i]->oid)};
         uint32_t len = make_key(parts, 2, &bytes).len;
-        (*keys)[i] = view_of(arena_memdup(arena, bytes.data, len), len);
-        buf_reset(&bytes);
-        cat_object_encode(objects[i], &bytes);
-        ((struct bytes_view *)bodies->data)[i] =
-            view_of(arena_memdup(arena, bytes.data, bytes.len), (uint32_t)bytes.len);
+        keys[i] = view_of(arena_memdup(arena, bytes.data, len), len);
     }
     buf_done(&bytes);
+    return keys;
 }
 
-/* Sets is_stored[i] if a row of the batch has bodies[i], which includes the object's OID. */
-static void match_bodies(struct batch *batch, const struct bytes_view *bodies, uint32_t count,
-                         bool *is_stored)
+/* Counts the rows of the batch from which one of the objects was decoded. */
+static uint32_t count_current(struct batch *batch, const struct cat_object *const *objects,
+                              uint32_t count)
 {
+    uint32_t current_count = 0;
     vec_flatten(&batch->cols[0], batch->sel, batch->n_sel, batch->arena);
     for (uint32_t row = 0; row < batch_count(batch); row++) {
         struct bytes_view body = vec_datum(&batch->cols[0], batch_row(batch, row)).u.bytes;
+        uint64_t sum = cat_object_sum(view_data(&body), body.len);
         for (uint32_t i = 0; i < count; i++)
-            is_stored[i] |= body.len == bodies[i].len &&
-                            memcmp(view_data(&body), view_data(&bodies[i]), body.len) == 0;
+            current_count += objects[i]->stored == sum;
     }
+    return current_count;
 }
 
 int catalog_store_lock_batch(struct task *task, struct kv *kv, struct kv_txn *txn,
                              const struct cat_object *const *objects, uint32_t count,
-                             struct arena *arena, bool *is_current, struct err *err)
+                             struct arena *arena, bool *are_current, struct err *err)
 {
     const struct kv_schema *schema = catalog_storage_schema(CATALOG_OBJECT);
     struct kv_span *spans = arena_array(arena, struct kv_span, count);
     uint8_t *results = arena_array(arena, uint8_t, count);
-    struct bytes_view *keys;
-    struct vec bodies;
+    struct bytes_view *keys = make_keys(objects, count, arena);
     struct kv_read read;
     struct kv_scan *scan;
     struct batch *batch;
-    encode_rows(objects, count, arena, &keys, &bodies);
     struct kv_lock_request request = {
         .schema = schema, .read = &read, .mode = KV_LOCK_UPDATE, .n_rows = count, .keys = keys};
-    if (kv_read_latest(task, txn, &schema, 1, &read, err) ||
-        kv_lock(task, txn, &request, results, &batch, err))
+    *are_current = false;
+    if (kv_read_latest(task, txn, &schema, 1, &read, err))
         return err->code;
+    int rc = kv_lock(task, txn, &request, results, &batch, err);
+    if (rc) /* Above READ COMMITTED, this error reports a changed row. */
+        return rc == ERR_SERIALIZATION_FAILURE && read.isolation != KV_READ_COMMITTED ? 0 : rc;
     batch_destroy(batch);
-    struct kv_scan_spec spec = {
-        .schema = schema, .column_ids = &(uint32_t){3}, .n_columns = 1, .spans = spans};
-    for (uint32_t i = 0; i < count; i++)
-        if (results[i] == KV_ROW_OK)
-            spans[spec.n_spans++] = (struct kv_span){
-                .start = view_data(&keys[i]), .start_len = keys[i].len, .point = true};
-    if (!spec.n_spans)
-        return 0;
+    for (uint32_t i = 0; i < count; i++) {
+        if (results[i] != KV_ROW_OK)
+            return 0;
+        spans[i] =
+            (struct kv_span){.start = view_data(&keys[i]), .start_len = keys[i].len, .point = true};
+    }
+    struct kv_scan_spec spec = {.schema = schema,
+                                .column_ids = &(uint32_t){3},
+                                .n_columns = 1,
+                                .spans = spans,
+                                .n_spans = count};
+    uint32_t current_count = 0;
     read = kv_read_now(txn, &read);
-    int rc = kv_scan_open(task, kv, txn, &read, &spec, &scan, err);
-    if (rc)
-        return rc;
+    if (kv_scan_open(task, kv, txn, &read, &spec, &scan, err))
+        return err->code;
     while (!(rc = kv_scan_next(task, scan, BATCH_ROWS, &batch, err)) && batch) {
-        match_bodies(batch, bodies.data, count, is_current);
+        current_count += count_current(batch, objects, count);
         batch_destroy(batch);
     }
     kv_scan_close(task, scan);
+    *are_current = !rc && current_count == count;
     return rc;
-}
-
-int catalog_store_write_batch(struct task *task, struct kv_txn *txn,
-                              const struct cat_object *const *objects, uint32_t count,
-                              struct arena *arena, struct err *err)
-{
-    struct bytes_view *keys;
-    struct vec bodies;
-    encode_rows(objects, count, arena, &keys, &bodies);
-    struct kv_write write = {.schema = catalog_storage_schema(CATALOG_OBJECT),
-                             .op = KV_PUT,
-                             .n_rows = count,
-                             .keys = keys,
-                             .columns = &bodies,
-                             .read_ts = HLC_MAX};
-    return kv_write(task, txn, &write, arena_array(arena, uint8_t, count), err);
 }
 
 /* ---- reading them all ---- */

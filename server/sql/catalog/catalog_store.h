@@ -32,17 +32,11 @@ int catalog_store_write(struct task *task, struct kv_txn *txn, const struct cat_
 /* What that says when a name of the object is taken. Returns the code. */
 int catalog_store_refuse_name(const struct cat_object *obj, const char *name, struct err *err);
 
-/* Locks the rows of up to BATCH_ROWS objects in a READ COMMITTED transaction. Sets is_current[i],
- * which must be false at first, if the row is locked and holds objects[i]. */
+/* Locks the rows of up to BATCH_ROWS distinct objects. Sets *are_current if all rows are locked and
+ * hold these versions. Otherwise only some of them may be locked. */
 int catalog_store_lock_batch(struct task *task, struct kv *kv, struct kv_txn *txn,
                              const struct cat_object *const *objects, uint32_t count,
-                             struct arena *arena, bool *is_current, struct err *err) MUST_CHECK;
-/* These are the two halves of catalog_store_write. The second takes up to BATCH_ROWS objects. */
-int catalog_store_write_names(struct task *task, struct kv_txn *txn, const struct cat_object *old,
-                              const struct cat_object *new, struct err *err) MUST_CHECK;
-int catalog_store_write_batch(struct task *task, struct kv_txn *txn,
-                              const struct cat_object *const *objects, uint32_t count,
-                              struct arena *arena, struct err *err) MUST_CHECK;
+                             struct arena *arena, bool *are_current, struct err *err) MUST_CHECK;
 
 /* How what is stored differs from a version of the catalog. */
 struct catalog_news {

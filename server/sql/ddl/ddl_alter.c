@@ -185,9 +185,16 @@ static int find_row_value(struct ddl *d, const struct cat_column *c, const char 
     return rc;
 }
 
+/* Sets *any if the table has rows, or if that is left to an online rewrite. */
+static int may_have_rows(struct ddl *d, const struct cat_object *table, bool *any, struct err *err)
+{
+    *any = true;
+    return ddl_defers_storage(d, table) ? 0 : has_rows(d, table, any, err);
+}
+
 /* What rows written before read as. */
-static int set_one_value(struct ddl *d, struct cat_object *table, struct cat_column *c,
-                         struct err *err)
+static int set_one_value(struct ddl *d, const struct cat_object *old, struct cat_object *table,
+                         struct cat_column *c, struct err *err)
 {
     struct datum value;
     const char *bound = default_of(d, c);
@@ -196,6 +203,9 @@ static int set_one_value(struct ddl *d, struct cat_object *table, struct cat_col
         return set_absent(d, table, c, &value, err);
     if (rc || !c->not_null || ddl_defer_scan(d, table))
         return rc;
+    bool any = false;
+    if ((rc = has_rows(d, old, &any, err)) || !any)
+        return rc;
     err_set(err, ERR_NOT_NULL_VIOLATION, "column \"%s\" of relation \"%s\" contains null values",
             c->name, table->name);
     snprintf(err->column_name, sizeof err->column_name, "%s", c->name);
@@ -203,21 +213,22 @@ static int set_one_value(struct ddl *d, struct cat_object *table, struct cat_col
     return err->code;
 }
 
-/* Takes `table`: `old` with one more column. */
+/* Takes `table`: `old` with one more column. As in PostgreSQL, one value for all rows is evaluated
+ * and stored even if the table is empty. That saves a scan of each partition. */
 static int put_new_column(struct ddl *d, const struct cat_object *old, struct cat_object *table,
                           struct cat_column *c, struct err *err)
 {
-    bool rows = !c->is_virtual;
+    bool rows = !c->is_virtual && (!is_partitioned(old) || ddl_defers_storage(d, old));
     const char *sql = NULL;
-    int rc = !rows || ddl_defers_storage(d, old) ? 0 : has_rows(d, old, &rows, err);
-    if (!rc && rows)
-        rc = find_row_value(d, c, &sql, err);
-    if (!rc && sql) {
+    int rc = rows ? find_row_value(d, c, &sql, err) : 0;
+    if (!rc && sql)
+        rc = may_have_rows(d, old, &rows, err);
+    if (!rc && sql && rows) {
         struct ddl_value value = {.attnum = c->attnum, .sql = sql};
         return ddl_rewrite(d, old, table, &value, 1, err);
     }
     if (!rc && rows)
-        rc = set_one_value(d, table, c, err);
+        rc = set_one_value(d, old, table, c, err);
     if (!rc)
         rc = ddl_alter_storage(d, old, table, err);
     if (rc) {

@@ -3,6 +3,7 @@
 
 #include "planner/catalog/database.h"
 #include "server/sql/ddl/common/ddl_access.h"
+#include "server/sql/ddl/common/ddl_batch.h"
 #include "server/sql/ddl/common/ddl_class.h"
 #include "server/sql/ddl/common/ddl_temp.h"
 #include "server/sql/ddl/ddl_database_locale.h"
@@ -10,7 +11,6 @@
 #include "server/sql/ddl/ddl_template.h"
 #include "server/sql/sequence/sequence.h"
 #include "server/sql/session/activity.h"
-#include "storage/kv_table_lock.h"
 
 static int create_public(struct ddl *d, uint32_t db_oid, struct err *err)
 {
@@ -56,33 +56,37 @@ int ddl_create_database(struct ddl *d, const struct ast_create_database_stmt *st
     return rc;
 }
 
+/* Locks the tables of the database `db_oid`, and the catalog rows of all its objects. */
 static int lock_contents(struct ddl *d, uint32_t db_oid, struct err *err)
 {
     struct catalog_view inside = *d->view;
-    struct buf schemas = {0};
+    struct buf schemas = {0}, oids = {0};
     const struct cat_object *obj;
     uint32_t n = 0;
     inside.db_oid = db_oid;
     for (uint64_t at = 0; (obj = catalog_view_next(&inside, 0, &at));) {
-        if (obj->db_oid != db_oid || !obj->relation || obj->relation->kind != 'r' ||
-            !obj->relation->schema)
+        if (obj->db_oid != db_oid)
+            continue;
+        buf_put(&oids, &obj->oid, sizeof obj->oid);
+        if (!ddl_rows_of(obj))
             continue;
         buf_put(&schemas, &obj->relation->schema, sizeof(struct kv_schema *));
         n++;
     }
     int rc = kv_table_locks_acquire(d->task, d->txn, (const struct kv_schema *const *)schemas.data,
-                                    n, KV_ACCESS_EXCLUSIVE, err);
+                                    n, KV_ACCESS_EXCLUSIVE, KV_WAIT, err);
+    if (!rc)
+        rc = ddl_batch_own(d, (const uint32_t *)oids.data, (uint32_t)(oids.len / sizeof obj->oid),
+                           err);
     buf_done(&schemas);
+    buf_done(&oids);
     return rc;
 }
 
-/* Locks and drops all objects of the database `db_oid`, using a catalog view from inside that
- * database. */
+/* Drops all objects of the database `db_oid`, using a catalog view from inside that database. */
 static int drop_contents(struct ddl *d, uint32_t db_oid, struct err *err)
 {
     uint64_t at = 0;
-    if (lock_contents(d, db_oid, err))
-        return err->code;
     for (;;) {
         /* Copy the catalog view in every iteration, because each drop changes it. */
         struct catalog_view inside = *d->view;
@@ -172,7 +176,9 @@ int ddl_drop_database(struct ddl *d, const struct ast_drop_database_stmt *stmt, 
     if (check_no_subscription(d, obj, err))
         return err->code;
     rc = wait_unused(d, obj, ast_count(stmt->options) > 0, err);
-    if (!rc)
-        rc = drop_contents(d, obj->oid, err);
+    if (rc || lock_contents(d, obj->oid, err))
+        return err->code;
+    enum kv_buffering outer = kv_buffer_changes(d->txn, KV_BUFFERS_CHANGES);
+    rc = ddl_batch_end_changes(d, outer, drop_contents(d, obj->oid, err), err);
     return rc ? rc : ddl_put(d, obj, NULL, err);
 }

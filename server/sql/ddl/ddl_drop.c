@@ -10,6 +10,7 @@
 #include "planner/catalog/physical.h"
 #include "planner/catalog/relkind.h"
 #include "server/sql/ddl/common/ddl_access.h"
+#include "server/sql/ddl/common/ddl_batch.h"
 #include "server/sql/ddl/common/ddl_class.h"
 #include "server/sql/ddl/common/ddl_membership.h"
 #include "server/sql/ddl/ddl_view_prune.h"
@@ -336,12 +337,7 @@ static void note_defaults(struct ddl *d, struct drop_plan *p, const struct cat_o
 
 static int lock_all(struct ddl *d, const struct oid_list *l, struct err *err)
 {
-    for (uint32_t i = 0; i < l->n; i++) {
-        int rc = ddl_lock_object(d, l->oids[i], KV_ACCESS_EXCLUSIVE, err);
-        if (rc)
-            return rc;
-    }
-    return 0;
+    return ddl_batch_lock(d, l->oids, l->n, KV_ACCESS_EXCLUSIVE, err);
 }
 
 static int run_drops(struct ddl *d, const struct drop_plan *p, struct err *err)
@@ -568,7 +564,8 @@ static int finish_plan(struct ddl *d, struct drop_plan *p, struct err *err)
         return refuse_dependants(d, p, err);
     if (p->n_in_the_way && !d->quiet)
         tell_cascade(d, p);
-    return run_drops(d, p, err);
+    enum kv_buffering outer = kv_buffer_changes(d->txn, KV_BUFFERS_CHANGES);
+    return ddl_batch_end_changes(d, outer, run_drops(d, p, err), err);
 }
 
 int ddl_drop_owned(struct ddl *d, uint32_t table_oid, int32_t attnum, const char *what,
@@ -774,11 +771,29 @@ static int check_concurrent(struct ddl *d, const struct ast_drop_stmt *stmt, str
     return rc;
 }
 
+/* Locks the leading tables of DROP TABLE together. plan_relation reports what is wrong with a name.
+ */
+static int lock_listed_tables(struct ddl *d, const struct ast_drop_stmt *stmt, struct err *err)
+{
+    struct oid_list tables = {0};
+    for (uint32_t i = 0; i < ast_count(stmt->objects); i++) {
+        const struct ast_range_var *rv = name_of(d, stmt->objects->items[i]);
+        const struct cat_object *table = ddl_batch_find(d, rv, 'r', DDL_NEEDS_OWNER);
+        if (table)
+            add_oid(d, &tables, table->oid);
+        else if (!stmt->missing_ok || catalog_view_relation(d->view, rv->schema, rv->name))
+            break;
+    }
+    return tables.n > 1 ? lock_all(d, &tables, err) : 0;
+}
+
 int ddl_drop(struct ddl *d, const struct ast_drop_stmt *stmt, struct err *err)
 {
     struct drop_plan p = {.cascade = stmt->behavior == AST_DROP_CASCADE};
     const char *kind = ast_object_kind_name(stmt->kind);
     int rc = stmt->concurrent ? check_concurrent(d, stmt, err) : 0;
+    if (!rc && stmt->kind == AST_OBJ_TABLE)
+        rc = lock_listed_tables(d, stmt, err);
     for (uint32_t i = 0; i < ast_count(stmt->objects) && !rc; i++) {
         const struct ast_range_var *rv = name_of(d, stmt->objects->items[i]);
         switch (stmt->kind) {
@@ -880,9 +895,28 @@ static int restart_owned(struct ddl *d, uint32_t table_oid, struct err *err)
     return rc;
 }
 
+static int truncate_all(struct ddl *d, const struct oid_list *tables, bool restarts_identity,
+                        struct err *err)
+{
+    enum kv_buffering outer = kv_buffer_changes(d->txn, KV_BUFFERS_CREATIONS);
+    int rc = 0;
+    for (uint32_t i = 0; i < tables->n && !rc; i++) {
+        const struct cat_object *table = catalog_view_object(d->view, tables->oids[i]);
+        if (table)
+            rc = d->s->above->check_unused(d->s, table, "TRUNCATE", err);
+        if (table && !rc)
+            rc = truncate_one(d, table, err);
+        if (table && !rc && restarts_identity)
+            rc = restart_owned(d, tables->oids[i], err);
+    }
+    return ddl_batch_end_changes(d, outer, rc, err);
+}
+
 int ddl_truncate(struct ddl *d, const struct ast_truncate_stmt *stmt, struct err *err)
 {
     struct oid_list tables = {0};
+    if (ddl_batch_lock_named(d, stmt->relations, KV_ACCESS_EXCLUSIVE, &(struct ddl_oids){0}, err))
+        return err->code;
     for (uint32_t i = 0; i < ast_count(stmt->relations); i++) {
         const struct cat_object *table;
         const struct ast_range_var *rv = ast_to(range_var, stmt->relations->items[i]);
@@ -902,15 +936,8 @@ int ddl_truncate(struct ddl *d, const struct ast_truncate_stmt *stmt, struct err
     } while (!rc && object_lock_count(d->s) != n_locks);
     for (uint32_t i = 0; i < tables.n && !rc; i++)
         rc = ddl_fire_truncate(d, tables.oids[i], true, err);
-    for (uint32_t i = 0; i < tables.n && !rc; i++) {
-        const struct cat_object *table = catalog_view_object(d->view, tables.oids[i]);
-        if (table)
-            rc = d->s->above->check_unused(d->s, table, "TRUNCATE", err);
-        if (table && !rc)
-            rc = truncate_one(d, table, err);
-        if (table && !rc && stmt->restart_identity)
-            rc = restart_owned(d, tables.oids[i], err);
-    }
+    if (!rc)
+        rc = truncate_all(d, &tables, stmt->restart_identity, err);
     if (!rc)
         rc = ddl_capture_truncate(d, stmt, tables.oids, tables.n, err);
     for (uint32_t i = 0; i < tables.n && !rc; i++)

@@ -8,6 +8,7 @@
 
 #include "planner/catalog/privilege/policy.h"
 #include "server/sql/ddl/common/ddl_access.h"
+#include "server/sql/ddl/common/ddl_batch.h"
 #include "server/sql/ddl/common/ddl_class.h"
 #include "server/sql/ddl/privilege/role_grant.h"
 
@@ -180,6 +181,18 @@ static bool is_reassigned_directly(const struct cat_object *obj)
     return obj->class_oid != CLASS_DEFAULT_ACL && !(sequence && sequence->owner_table);
 }
 
+static int lock_owned_relations(struct ddl *d, uint32_t role, struct err *err)
+{
+    struct ddl_oids owned = {0};
+    const struct cat_object *obj;
+    for (uint64_t at = 0; (obj = catalog_view_next(d->view, CLASS_RELATION, &at));) {
+        task_tick(d->task, 1 + owned.count / 64);
+        if (is_owned_by(obj, role) && is_reassigned_directly(obj))
+            ddl_oids_add(&owned, obj->oid, d->arena);
+    }
+    return ddl_batch_lock(d, owned.items, owned.count, KV_ACCESS_EXCLUSIVE, err);
+}
+
 int ddl_reassign_owned(struct ddl *d, const struct ast_reassign_owned_stmt *stmt, struct err *err)
 {
     const struct cat_object *obj;
@@ -190,7 +203,8 @@ int ddl_reassign_owned(struct ddl *d, const struct ast_reassign_owned_stmt *stmt
                         "permission denied to reassign objects"))
         return err->code;
     for (uint32_t i = 0; i < ast_count(stmt->roles); i++) {
-        if (d->s->above->large_reassign_owned(d->task, d->s, roles[i], new_owner, err))
+        if (d->s->above->large_reassign_owned(d->task, d->s, roles[i], new_owner, err) ||
+            lock_owned_relations(d, roles[i], err))
             return err->code;
         for (uint64_t at = 0; (obj = catalog_view_next(d->view, 0, &at));) {
             task_tick(d->task, 1);

@@ -10,6 +10,7 @@
 #include "planner/bind/bind_verify.h"
 #include "planner/catalog/deparse/partition.h"
 #include "planner/catalog/index_kind.h"
+#include "server/sql/ddl/common/ddl_batch.h"
 #include "server/sql/ddl/type/ddl_type.h"
 #include "server/sql/session/run_as_owner.h"
 
@@ -143,8 +144,7 @@ static int reshape_type(struct ddl *d, const struct cat_object *old, struct err 
     do {
         n_locks = object_lock_count(d->s);
         n = catalog_type_holders(d->view, now, d->arena, &holders);
-        for (uint32_t i = 0; i < n && !rc; i++)
-            rc = ddl_lock_object(d, holders[i]->oid, KV_ACCESS_EXCLUSIVE, err);
+        rc = ddl_batch_lock_objects(d, holders, n, KV_ACCESS_EXCLUSIVE, err);
     } while (!rc && n_locks != object_lock_count(d->s));
     for (uint32_t i = 0; i < n && !rc; i++)
         rc = verify_users(d, now, holders[i]->oid, err);

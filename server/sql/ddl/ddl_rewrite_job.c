@@ -179,9 +179,7 @@ static int run_statement(struct rewrite *r, struct err *err)
     struct ddl *d = r->copy.d;
     const struct rewrite_plan *plan = &r->plan;
     const struct cat_object *table = catalog_view_object(d->view, r->job->object_oid);
-    struct ddl_oids unwritten = {0};
-    struct ddl_deferral done = {
-        .mode = DEFERRAL_SWITCH, .weak_locks = plan->weak_locks, .unwritten = &unwritten};
+    struct ddl_deferral done = {.mode = DEFERRAL_SWITCH, .weak_locks = plan->weak_locks};
     struct ast_alter_table_stmt *stmt = parse_statement(r, err);
     if (!stmt)
         return err->code;
@@ -192,13 +190,14 @@ static int run_statement(struct rewrite *r, struct err *err)
     if (!stmt->relation->only && has_large_new_partition(d, plan, table))
         return rewrite_fail_changed(table, err);
     d->deferral = &done;
+    enum kv_buffering outer = kv_buffer_changes(d->txn, KV_BUFFERS_CHANGES);
     int rc = ddl_run_command(d, &stmt->node, err);
     if (!rc && !has_validated_keys(d, plan))
         rc = rewrite_fail_changed(table, err);
     for (uint32_t i = 0; !rc && i < plan->table_count; i++)
         rc = install_target(d, &plan->tables[i], err);
     d->deferral = NULL;
-    return rc ? rc : ddl_batch_flush(d, &unwritten, err);
+    return ddl_batch_end_changes(d, outer, rc, err);
 }
 
 /* Keeps the types and functions of the new values as they are until the targets are visible. */

@@ -5,6 +5,7 @@
 #include "parser/statement_kind.h"
 #include "server/sql/ddl/catalog_write/catalog_write.h"
 #include "server/sql/ddl/common/ddl_access.h"
+#include "server/sql/ddl/common/ddl_batch.h"
 #include "server/sql/ddl/common/ddl_int.h"
 #include "server/sql/ddl/common/ddl_temp.h"
 #include "server/sql/ddl/ddl_rewrite.h"
@@ -174,12 +175,42 @@ static int lock_all(struct ddl *d, const struct cat_object *named, uint8_t mode,
     return rc;
 }
 
+/* Locks the leading tables of the statement together, and returns their OIDs in *locked. For a weak
+ * mode, it makes one check_replicated_lock for all of them, and locks none if that would wait. */
+static int lock_together(struct ddl *d, const struct ast_lock_stmt *stmt, struct ddl_oids *locked,
+                         struct err *err)
+{
+    uint32_t n_locks = object_lock_count(d->s), count = 0;
+    int rc = ddl_batch_lock_named(d, stmt->relations, (enum kv_table_lock)stmt->mode, locked, err);
+    if (rc || stmt->mode > KV_ROW_EXCLUSIVE)
+        return rc;
+    const struct kv_schema **tables =
+        arena_array(d->arena, const struct kv_schema *, locked->count + 1);
+    for (uint32_t i = 0; i < locked->count; i++) {
+        const struct cat_object *obj = catalog_view_object(d->view, locked->items[i]);
+        if (obj && obj->relation->schema)
+            tables[count++] = obj->relation->schema;
+    }
+    rc = count ? kv_table_locks_acquire(d->task, d->txn, tables, count, (uint8_t)stmt->mode,
+                                        KV_NOWAIT, err)
+               : 0;
+    if (rc != ERR_LOCK_NOT_AVAILABLE)
+        return rc;
+    err_clear(err);
+    object_unlock_to(d->task, d->s, n_locks);
+    locked->count = 0;
+    return 0;
+}
+
 int ddl_lock_table(struct ddl *d, const struct ast_lock_stmt *stmt, struct err *err)
 {
     if (d->s->txn.block == TXN_NONE && !d->s->routine_depth)
         return err_set(err, ERR_NO_ACTIVE_SQL_TRANSACTION,
                        "LOCK TABLE can only be used in transaction blocks");
     d->nowait = stmt->nowait;
+    struct ddl_oids locked;
+    if (lock_together(d, stmt, &locked, err))
+        return err->code;
     for (uint32_t i = 0; i < ast_count(stmt->relations); i++) {
         const struct cat_object *obj;
         uint32_t n_locks = object_lock_count(d->s);
@@ -189,7 +220,8 @@ int ddl_lock_table(struct ddl *d, const struct ast_lock_stmt *stmt, struct err *
         if (rc)
             return rc;
         ddl_note_changed(d, obj->oid);
-        if (lock_all(d, obj, (uint8_t)stmt->mode, n_locks, err))
+        bool is_locked = i < locked.count && locked.items[i] == obj->oid;
+        if (!is_locked && lock_all(d, obj, (uint8_t)stmt->mode, n_locks, err))
             return err->code;
     }
     return 0;

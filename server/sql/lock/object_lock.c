@@ -546,17 +546,17 @@ int object_lock(struct task *task, struct session *s, uint32_t oid, const struct
     return rc;
 }
 
-/* ---- locking several tables together ---- */
+/* ---- locking several objects together ---- */
 
 struct joint_request {
     struct lock_request request; /* It comes first, because ask_all passes it on. */
     const uint32_t *oids;
     uint32_t count;
-    uint32_t free_count; /* No node has reported a conflict on this many leading tables. */
+    uint32_t free_count; /* No node has reported a conflict on this many leading objects. */
     struct buf numbers[NODE_SET_MAX + 1]; /* Each node's mark numbers, as u64. */
 };
 
-/* Sends one message for the tables from `first` up to, but not including, `end`. */
+/* Sends one message for the objects from `first` up to, but not including, `end`. */
 static int ask_jointly(struct task *task, struct joint_request *j, uint32_t to, uint16_t method,
                        uint32_t first, uint32_t end, struct buf *answer, struct err *err)
 {
@@ -602,7 +602,7 @@ static int confirm_jointly(struct task *task, void *arg, uint32_t to, struct err
     return rc;
 }
 
-/* Waits for the answer, so that the next MARK of these tables cannot overtake the message. */
+/* Waits for the answer, so that the next MARK of these objects cannot overtake the message. */
 static int forget_jointly(struct task *task, void *arg, uint32_t to, struct err *err)
 {
     struct joint_request *j = arg;
@@ -612,50 +612,84 @@ static int forget_jointly(struct task *task, void *arg, uint32_t to, struct err 
     return rc;
 }
 
-/* Takes each step of lock_once for all free tables before the next step. */
+/* Takes the replicated locks of the free tables, or clears *is_locked if one is not available. A
+ * wait would hold the locks of later tables, and could deadlock where PostgreSQL does not. */
+static int try_table_locks(const struct joint_request *j, const struct kv_schema *const *tables,
+                           bool *is_locked, struct err *err)
+{
+    const struct lock_request *a = &j->request;
+    const struct kv_schema **stored = mem_alloc(j->free_count * sizeof(struct kv_schema *));
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < j->free_count; i++)
+        if (tables[i])
+            stored[count++] = tables[i];
+    int rc =
+        kv_table_locks_acquire(a->task, session_kv(a->s), stored, count, a->mode, KV_NOWAIT, err);
+    free((void *)stored);
+    *is_locked = !rc;
+    if (rc != ERR_LOCK_NOT_AVAILABLE)
+        return rc;
+    err_clear(err);
+    return task_check(a->task, err);
+}
+
+/* Takes each step of lock_once for all free objects before the next step. */
 static int lock_jointly(struct joint_request *j, const struct kv_schema *const *tables,
                         struct err *err)
 {
     struct lock_request *a = &j->request;
     struct kv_txn *txn = session_kv(a->s);
     uint32_t seq = kv_savepoint(txn);
-    bool confirmed = true;
-    if (ask_all(a, mark_jointly, err) ||
-        (j->free_count &&
-         (kv_table_locks_acquire(a->task, txn, tables, j->free_count, a->mode, err) ||
-          confirm(a, confirm_jointly, &confirmed, err))))
+    bool has_marks = a->mode != KV_SHARE_UPDATE_EXCLUSIVE, is_locked = true;
+    if ((has_marks && ask_all(a, mark_jointly, err)) ||
+        (j->free_count && try_table_locks(j, tables, &is_locked, err)) ||
+        (j->free_count && is_locked && has_marks && confirm(a, confirm_jointly, &is_locked, err)))
         return err->code;
-    if (!confirmed) {
+    if (!is_locked) {
         if (kv_rollback_to(a->task, txn, seq, err))
             return err->code;
         kv_unlock_since(a->task, txn, seq);
         j->free_count = 0;
     }
-    return j->free_count < j->count ? ask_all(a, forget_jointly, err) : 0;
+    return has_marks && j->free_count < j->count ? ask_all(a, forget_jointly, err) : 0;
 }
 
-int object_lock_free_tables(struct task *task, struct session *s, const uint32_t *oids,
-                            const struct kv_schema *const *tables, uint32_t *count, struct err *err)
+static void remember_joint_marks(struct joint_request *j, uint32_t index, struct object_hold *hold)
 {
+    struct lock_request *a = &j->request;
+    size_t at = index * sizeof(uint64_t);
+    for (uint32_t to = 0; (to = next_node(a->s->node, to));)
+        a->nodes[to].number = at < j->numbers[to].len ? load_le64(j->numbers[to].data + at) : 0;
+    remember_marks(a, hold);
+}
+
+int object_lock_unused(struct task *task, struct session *s, const uint32_t *oids,
+                       const struct kv_schema *const *tables, uint8_t mode, uint32_t *count,
+                       struct err *err)
+{
+    if (kv_table_locks_check_version(s->node->kv, err))
+        return err->code;
     struct object_locks *l = object_locks_need(s);
     uint32_t at = l->n;
     l->id = kv_txn_id_of(session_kv(s));
-    struct joint_request j = {
-        .request = {.task = task, .s = s, .id = l->id, .mode = KV_ACCESS_EXCLUSIVE},
-        .oids = oids,
-        .count = *count,
-        .free_count = *count};
+    struct joint_request j = {.request = {.task = task, .s = s, .id = l->id, .mode = mode},
+                              .oids = oids,
+                              .count = *count,
+                              .free_count = *count};
     for (uint32_t i = 0; i < j.count; i++)
-        object_remember(s, oids[i], KV_ACCESS_EXCLUSIVE)->waits = true;
+        object_remember(s, oids[i], mode)->waits = true;
     int rc = lock_jointly(&j, tables, err);
+    for (uint32_t i = 0; !rc && i < j.free_count; i++) {
+        l->held[at + i].waits = false;
+        if (tables[i])
+            l->held[at + i].storage = tables[i]->id;
+        else
+            remember_joint_marks(&j, i, &l->held[at + i]);
+    }
     for (uint32_t node = 0; node <= NODE_SET_MAX; node++)
         buf_done(&j.numbers[node]);
     if (rc)
         return rc;
-    for (uint32_t i = 0; i < j.free_count; i++) {
-        l->held[at + i].waits = false;
-        l->held[at + i].storage = tables[i]->id;
-    }
     l->n = at + j.free_count;
     *count = j.free_count;
     return 0;
@@ -767,13 +801,19 @@ static bool is_reserved(struct session *s, uint32_t oid, struct kv_txn_id *owner
                                          env_mono_ns(s->node->env), owner);
 }
 
+bool object_is_reserved(struct session *s, uint32_t oid)
+{
+    struct kv_txn_id owner;
+    return !object_modes_held(s->txn.locks, oid) && is_reserved(s, oid, &owner);
+}
+
 int object_await_reservation(struct task *task, struct session *s, uint32_t oid, uint8_t mode,
                              struct err *err)
 {
     struct kv_txn_id owner;
     struct object_wait wait;
     int rc = 0;
-    if (object_modes_held(s->txn.locks, oid) || !is_reserved(s, oid, &owner))
+    if (!object_is_reserved(s, oid))
         return 0;
     object_awaits(s, oid, mode);
     object_wait_begin(s, oid, mode, &wait);

@@ -59,12 +59,13 @@ int object_table_lock_wait(struct task *task, struct session *s, uint32_t n,
  * stores no rows. Sets *held if the transaction already had the lock. */
 int object_lock(struct task *task, struct session *s, uint32_t oid, const struct kv_schema *table,
                 uint8_t mode, bool nowait, bool *held, struct err *err) MUST_CHECK;
-/* Takes ACCESS EXCLUSIVE on up to *count tables, with the messages that one table needs. It stops
- * before the first table that another transaction uses or awaits, and sets *count to the number
- * that it has locked. The tables must not be temporary, or already be locked in this mode. */
-int object_lock_free_tables(struct task *task, struct session *s, const uint32_t *oids,
-                            const struct kv_schema *const *tables, uint32_t *count,
-                            struct err *err) MUST_CHECK;
+/* Takes a strong lock on up to *count distinct objects, with the messages that one object needs.
+ * It does not wait for other transactions, and sets *count to the number of leading objects that it
+ * has locked. tables[i] is as for object_lock, but must not be NULL for SHARE UPDATE EXCLUSIVE. The
+ * objects must not be temporary, or already be locked in this mode. */
+int object_lock_unused(struct task *task, struct session *s, const uint32_t *oids,
+                       const struct kv_schema *const *tables, uint8_t mode, uint32_t *count,
+                       struct err *err) MUST_CHECK;
 /* Releases all but the transaction's first `n` object locks. It is the counterpart of
  * kv_unlock_since. */
 void object_unlock_to(struct task *task, struct session *s, uint32_t n);
@@ -79,6 +80,8 @@ int object_locks_check(struct task *task, struct session *s, struct err *err) MU
  * object_retract or the end of the transaction, and needs cluster version 13. */
 void object_announce(struct task *task, struct session *s, uint32_t oid, uint8_t mode);
 void object_retract(struct task *task, struct session *s, uint32_t oid, uint8_t mode);
+/* Returns whether object_await_reservation would wait. */
+bool object_is_reserved(struct session *s, uint32_t oid);
 /* Waits, without blocking others, while another transaction has announced OBJECT_RESERVED. The wait
  * is shown as one for `mode`. It ends early if that transaction needs this one to end. Fails on a
  * lock timeout or cancellation. */

@@ -812,7 +812,23 @@ static bool meets_gates(struct applying *a)
     return false;
 }
 
-static void apply_gates(struct applying *a, const uint8_t *bytes, size_t size)
+/* Encodes the 'K' value that results from an entry with table locks. */
+static void encode_table_locks(const struct applying *a, struct buf *value)
+{
+    struct txn_command head = *a->c, kept = {0};
+    if (head.flags & TXN_ADDS)
+        (void)txn_state_gates(a->group, &head.txn, &kept);
+    head.flags &= (uint16_t)~TXN_ADDS;
+    head.ts = head.index;
+    head.n_groups = 0;
+    head.n_items += kept.n_items;
+    txn_command_begin(value, &head, NULL);
+    if (kept.n_items)
+        buf_put(value, kept.items.at, buf_reader_left(&kept.items));
+    buf_put(value, head.items.at, buf_reader_left(&head.items));
+}
+
+static void apply_gates(struct applying *a)
 {
     const struct txn_command *c = a->c;
     struct txn_command prepared;
@@ -826,12 +842,12 @@ static void apply_gates(struct applying *a, const uint8_t *bytes, size_t size)
     assert(c->index > c->ts || !is_judged(a)); /* no number comes twice */
     a->answer->verdict = TXN_DONE;
     a->answer->first = c->n_items ? c->index : 0;
-    drop_state(a, 'K', &c->txn);
-    if (!c->n_items || a->faults & TXN_FAULT_GATES_IN_MEMORY)
+    if (!c->n_items || a->faults & TXN_FAULT_GATES_IN_MEMORY) {
+        drop_state(a, 'K', &c->txn);
         return;
+    }
     struct buf value = {0};
-    buf_put(&value, bytes, size);
-    txn_command_set_ts(&value, c->index);
+    encode_table_locks(a, &value);
     put_state(a, key, txn_key_make(key, 'K', &c->txn), &value);
 }
 
@@ -839,7 +855,7 @@ static void apply_keep(struct applying *a, const uint8_t *bytes, size_t size)
 {
     uint8_t key[TXN_KEY_MAX];
     if (a->c->flags & TXN_GATES) {
-        apply_gates(a, bytes, size);
+        apply_gates(a);
         return;
     }
     assert(!txn_state_gates(a->group, &a->c->txn, NULL)); /* one value has room for one kind */

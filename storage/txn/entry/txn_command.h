@@ -41,7 +41,8 @@
  * its one 'K' value, each item with the sequence number (u32) it was closed under. An entry
  * replaces the value whose number it names in ts (0: none) and is refused if another stands there;
  * its own number, put into ts when it is kept, is the index of its log entry. COMMIT and PREPARE
- * with TXN_GATES name that number (u64) in their first item.
+ * with TXN_GATES name that number (u64) in their first item. An entry with TXN_ADDS omits the items
+ * of the value that it replaces, and has the same effect as the entry that would repeat them.
  */
 #ifndef CAIRN_STORAGE_TXN_TXN_COMMAND_H
 #define CAIRN_STORAGE_TXN_TXN_COMMAND_H
@@ -100,7 +101,8 @@ enum txn_flag {
     TXN_ANNEXES = 32,      /* SPILL: it may fill some; the last SETTLE: some are adopted. Level 9 */
     TXN_VERSIONS = 64,     /* BULK: the rows have commit timestamps (txn_copy.h). Level 11 */
     TXN_CHANGE_SET = 128,  /* COMMIT, PREPARE: a change set is filed here. Level 13 */
-    TXN_FLAGS_KNOWN = 255, /* an entry with others is a later version's */
+    TXN_ADDS = 256,        /* KEEP: the items follow those of the replaced value. Level 14 */
+    TXN_FLAGS_KNOWN = 511, /* an entry with others is a later version's */
 };
 
 enum txn_verdict {

@@ -202,17 +202,29 @@ static int lock_groups(struct task *task, struct lock_plan *p, struct err *err)
     return code;
 }
 
-struct weak_check {
-    struct kv_txn *txn;
-    const uint32_t *groups;
-    const struct buf *body;
-    uint8_t wait;
-};
-
+/* For a weak mode, each table in the plan's lists is followed by the mode. */
 static int check_group(struct task *task, void *arg, uint32_t index, struct err *err)
 {
-    const struct weak_check *c = arg;
-    return check_weak_lock(task, c->txn, c->groups[index], c->body, c->wait, err);
+    const struct lock_plan *p = arg;
+    uint32_t group = p->groups[index];
+    return check_weak_lock(task, p->txn, group, &p->tables[p->by_group ? group : 0], p->wait, err);
+}
+
+static void list_table(struct buf *tables, const struct kv_schema *schema, uint8_t mode)
+{
+    buf_put_varint(tables, schema->home);
+    if (mode < KV_SHARE_UPDATE_EXCLUSIVE)
+        buf_put_u8(tables, mode);
+}
+
+static int run_plan(struct task *task, struct lock_plan *p, struct err *err)
+{
+    if (p->mode >= KV_SHARE_UPDATE_EXCLUSIVE)
+        return kv_table_locks_check_version(p->txn->kv, err) ? (int)err->code
+                                                             : lock_groups(task, p, err);
+    /* Anything that the leader records during the wait belongs to this new sequence number. */
+    p->txn->seq++;
+    return fan_out(task, "table_lock", p->n_groups, check_group, p, err);
 }
 
 int kv_table_lock_acquire(struct task *task, struct kv_txn *txn, const struct kv_schema *schema,
@@ -225,24 +237,11 @@ int kv_table_lock_acquire(struct task *task, struct kv_txn *txn, const struct kv
     txn->retry = KV_RETRY_NONE;
     if (!needs_table_lock(txn, schema, mode))
         return 0;
-    int code = strong ? kv_table_locks_check_version(txn->kv, err) : 0;
     uint32_t n = list_groups(txn, schema, groups);
-    buf_put_varint(&body, schema->home);
-    if (strong && !code) {
-        struct lock_plan plan = {.txn = txn,
-                                 .groups = groups,
-                                 .n_groups = n,
-                                 .tables = &body,
-                                 .mode = mode,
-                                 .wait = wait};
-        code = lock_groups(task, &plan, err);
-    } else if (!strong) {
-        struct weak_check check = {txn, groups, &body, wait};
-        buf_put_u8(&body, mode);
-        /* Anything that the leader records during the wait belongs to this new sequence number. */
-        txn->seq++;
-        code = fan_out(task, "table_lock", n, check_group, &check, err);
-    }
+    struct lock_plan plan = {
+        .txn = txn, .groups = groups, .n_groups = n, .tables = &body, .mode = mode, .wait = wait};
+    list_table(&body, schema, mode);
+    int code = run_plan(task, &plan, err);
     buf_done(&body);
     if (code || !strong)
         return code;
@@ -256,36 +255,39 @@ int kv_table_lock_acquire(struct task *task, struct kv_txn *txn, const struct kv
 
 int kv_table_locks_acquire(struct task *task, struct kv_txn *txn,
                            const struct kv_schema *const *schemas, uint32_t n_schemas, uint8_t mode,
-                           struct err *err)
+                           uint8_t wait, struct err *err)
 {
-    assert(mode >= KV_SHARE_UPDATE_EXCLUSIVE && mode <= KV_ACCESS_EXCLUSIVE && !txn->committing);
+    int code = 0;
+    assert(mode >= KV_ACCESS_SHARE && mode <= KV_ACCESS_EXCLUSIVE && !txn->committing);
+    txn->retry = KV_RETRY_NONE;
+    if (!OPTIMIZATION(table_locks_together)) {
+        for (uint32_t i = 0; i < n_schemas && !code; i++)
+            code = kv_table_lock_acquire(task, txn, schemas[i], mode, wait, err);
+        return code;
+    }
     struct buf *tables = mem_zalloc(TXN_GROUP_ID_MAX + 1, sizeof *tables);
     uint32_t groups[TXN_GROUP_ID_MAX + 1];
-    txn->retry = KV_RETRY_NONE;
-    int code = n_schemas ? kv_table_locks_check_version(txn->kv, err) : 0;
-    for (uint32_t i = 0; i < n_schemas && !code; i++) {
-        if (!OPTIMIZATION(table_locks_together))
-            code = kv_table_lock_acquire(task, txn, schemas[i], mode, KV_WAIT, err);
+    for (uint32_t i = 0; i < n_schemas; i++) {
         uint32_t n =
             needs_table_lock(txn, schemas[i], mode) ? list_groups(txn, schemas[i], groups) : 0;
         while (n--)
-            buf_put_varint(&tables[groups[n]], schemas[i]->home);
+            list_table(&tables[groups[n]], schemas[i], mode);
     }
     struct lock_plan plan = {.txn = txn,
                              .groups = groups,
                              .tables = tables,
                              .by_group = true,
                              .mode = mode,
-                             .wait = KV_WAIT};
+                             .wait = wait};
     for (uint32_t group = 0; group <= TXN_GROUP_ID_MAX; group++)
         if (tables[group].len)
             groups[plan.n_groups++] = group;
-    if (!code)
-        code = lock_groups(task, &plan, err);
+    if (plan.n_groups)
+        code = run_plan(task, &plan, err);
     for (uint32_t i = 0; i < plan.n_groups; i++)
         buf_done(&tables[groups[i]]);
     free(tables);
-    for (uint32_t i = 0; i < n_schemas && !code; i++)
+    for (uint32_t i = 0; i < n_schemas && !code && mode >= KV_SHARE_UPDATE_EXCLUSIVE; i++)
         if (needs_table_lock(txn, schemas[i], mode))
             remember_table_lock(txn, schemas[i]->home, mode);
     return code;

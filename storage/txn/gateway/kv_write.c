@@ -11,8 +11,8 @@
 #include "storage/kv_unflushed.h"
 #include "storage/tablet/store_stall.h"
 #include "storage/txn/gateway/kv_batch.h"
+#include "storage/txn/gateway/kv_change_buffer.h"
 #include "storage/txn/gateway/kv_first_scan.h"
-#include "storage/txn/gateway/kv_groups.h"
 #include "storage/txn/gateway/kv_held_rows.h"
 #include "storage/txn/gateway/kv_journal_watch.h"
 #include "storage/txn/gateway/kv_sampler.h"
@@ -625,8 +625,8 @@ static int change_storage(struct task *task, struct kv_txn *txn, uint8_t op, boo
     txn->retry = KV_RETRY_NONE;
     encode_change(op, rewritten, schema, &body);
     if (!code)
-        code = kv_groups_request(task, txn, groups, enlist_groups(txn, schema, groups),
-                                 TXN_OP_CHANGE, &body, err);
+        code = kv_change_buffer_submit(task, txn, groups, enlist_groups(txn, schema, groups),
+                                       op == LOCK_OP_CREATE, &body, err);
     buf_done(&body);
     return code;
 }
@@ -648,7 +648,7 @@ int kv_storages_change(struct task *task, struct kv_txn *txn, uint8_t op, bool i
         }
         struct kv_operation *changes = (void *)list.data;
         uint32_t change_count = (uint32_t)(list.len / sizeof *changes);
-        if (i + 1 < count && change_count < OPTIMIZATION(switch_batch_tables))
+        if (i + 1 < count && change_count < OPTIMIZATION(ddl_batch_objects))
             continue;
         code = kv_send_operations(task, txn, changes, change_count, err);
         for (uint32_t k = 0; !code && k < change_count; k++)

@@ -297,6 +297,7 @@ struct kv_txn {
     uint32_t anchor_group;
     bool expects_commit;            /* Whether kv_txn_expect_commit was called. */
     struct kv_postponed *postponed; /* The writes that will be sent with COMMIT, or NULL. */
+    uint8_t buffering;              /* An enum kv_buffering. */
     int64_t announced_rows;         /* See kv_announced_rows. */
     /* The value of `statements` at the last call of kv_forgo_announcements. */
     uint32_t unannounced_statement;

@@ -11,6 +11,7 @@
  */
 #include <assert.h>
 
+#include "base/config/optimization.h"
 #include "storage/txn/group/read_leases.h"
 #include "storage/txn/leader/txn_combined.h"
 #include "storage/txn/leader/txn_leader.h"
@@ -51,37 +52,58 @@ static bool is_recorded(const struct txn_group *g, const struct kv_txn_id *id, u
     return false;
 }
 
+/* Encodes the entry that replaces the transaction's record by the `count` locks in `items`. New
+ * locks come last, so an entry that only adds locks can omit the record's own. Otherwise n single
+ * requests would write n * n / 2 items. */
+static void encode_record(const struct txn_group *g, const struct lock_txn *txn,
+                          const struct buf *items, uint32_t count, struct buf *entry)
+{
+    struct txn_command kept = {0};
+    struct txn_command head = {.kind = TXN_KEEP,
+                               .flags = TXN_GATES | TXN_FREES,
+                               .txn = txn->id,
+                               .session = txn->started,
+                               .ts = txn_state_gates(g->group, &txn->id, &kept),
+                               .n_items = count};
+    size_t kept_len = head.ts ? buf_reader_left(&kept.items) : 0;
+    bool only_adds = kept_len && kept_len < items->len && OPTIMIZATION(table_lock_additions) &&
+                     store_level(g->kv->store) >= LOCK_ADDITIONS_LEVEL &&
+                     memcmp(items->data, kept.items.at, kept_len) == 0;
+    size_t omitted_len = only_adds ? kept_len : 0;
+    if (only_adds) {
+        head.flags |= TXN_ADDS;
+        head.n_items -= kept.n_items;
+    }
+    txn_command_begin(entry, &head, NULL);
+    if (count)
+        buf_put(entry, items->data + omitted_len, items->len - omitted_len);
+}
+
 /* Proposes a new record of the transaction's table locks. It lists all of them except those taken
  * in the sequence number range from `since` to `to`. */
 static int record_table_locks(struct task *task, struct txn_group *g, struct lock_txn *txn,
                               uint32_t since, uint32_t to, struct txn_result *result,
                               struct err *err)
 {
-    struct buf entry = {0};
+    struct buf entry = {0}, items = {0};
     struct txn_answer answer;
     struct kv_txn_id id = txn->id;
     uint32_t n = 0;
-    txn_command_begin(&entry,
-                      &(struct txn_command){.kind = TXN_KEEP,
-                                            .flags = TXN_GATES | TXN_FREES,
-                                            .txn = txn->id,
-                                            .session = txn->started,
-                                            .ts = txn_state_gates(g->group, &txn->id, NULL)},
-                      NULL);
     list_each(struct lock_holder, h, &txn->holders, txn_link)
     {
         uint8_t seq[4];
         if (!is_table_lock(h) || is_in_rolled_back_range(h, since, to))
             continue;
         store_le32(seq, h->seq);
-        txn_item_put(&entry, &(struct txn_item){.storage = h->row->space->storage,
+        txn_item_put(&items, &(struct txn_item){.storage = h->row->space->storage,
                                                 .shard = LOCK_SHARD_CHANGES,
                                                 .mode = h->mode,
                                                 .data = seq,
                                                 .data_len = sizeof seq});
         n++;
     }
-    txn_command_set_items(&entry, n);
+    encode_record(g, txn, &items, n, &entry);
+    buf_done(&items);
     assert(txn->phase == LOCK_ACTIVE && !txn->dropping);
     /* From now on, only a later log entry can end the transaction in this group. */
     txn->kept = txn->gated = true;

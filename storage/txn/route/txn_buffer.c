@@ -14,20 +14,26 @@ struct kv_txn *txn_find_on_core(struct kv *kv, const struct kv_txn_id *id)
     return intmap_get(&kv->cores[index]->txns, id->number);
 }
 
-void txn_buffer_add(struct kv_txn *txn, struct kv_part *part, const struct buf *body)
+void txn_buffer_add_operation(struct kv_txn *txn, struct kv_part *part, uint8_t op, uint16_t flags,
+                              hlc_time read_ts, const struct buf *body)
 {
     assert(part->incarnation && !txn->committing);
-    struct txn_operation write = {.op = TXN_OP_WRITE,
-                                  .flags = TXN_CALL_FOR_WRITE,
+    struct txn_operation write = {.op = op,
+                                  .flags = flags,
                                   .number = ++part->buffered_count,
                                   .seq = txn->seq,
-                                  .read_ts = txn->read_ts,
+                                  .read_ts = read_ts,
                                   .isolation = txn->options.isolation,
                                   .body = body->data,
                                   .body_len = body->len};
     txn_operation_put(&part->buffered, &write);
     part->rows = true;
     txn->used_seq = txn->seq;
+}
+
+void txn_buffer_add(struct kv_txn *txn, struct kv_part *part, const struct buf *body)
+{
+    txn_buffer_add_operation(txn, part, TXN_OP_WRITE, TXN_CALL_FOR_WRITE, txn->read_ts, body);
 }
 
 size_t txn_buffer_bytes(const struct kv_txn *txn)

@@ -19,7 +19,10 @@
 /* Returns the transaction with this ID if it began on this node and on the calling core. Only the
  * requests of such a transaction carry buffered writes. */
 struct kv_txn *txn_find_on_core(struct kv *kv, const struct kv_txn_id *id);
-/* Buffers the body of a TXN_OP_WRITE under the transaction's current sequence number. */
+/* Buffers an operation under the transaction's current sequence number. */
+void txn_buffer_add_operation(struct kv_txn *txn, struct kv_part *part, uint8_t op, uint16_t flags,
+                              hlc_time read_ts, const struct buf *body);
+/* Buffers the body of a TXN_OP_WRITE that a lock request has announced. */
 void txn_buffer_add(struct kv_txn *txn, struct kv_part *part, const struct buf *body);
 /* Returns the size of the transaction's buffered writes in all groups. */
 size_t txn_buffer_bytes(const struct kv_txn *txn);

@@ -16,7 +16,6 @@
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/catalog/session_catalog.h"
 #include "server/sql/ddl/common/ddl_access.h"
-#include "server/sql/ddl/common/ddl_batch.h"
 #include "server/sql/ddl/common/ddl_class.h"
 #include "server/sql/ddl/common/ddl_complete.h"
 #include "server/sql/ddl/common/ddl_distribution_check.h"
@@ -336,7 +335,7 @@ struct cat_object *ddl_new_relation(struct ddl *d, char kind, uint32_t oid, uint
 
 /* ---- writing ---- */
 
-static bool is_own(const struct ddl *d, uint32_t oid)
+bool ddl_is_own(const struct ddl *d, uint32_t oid)
 {
     const struct ddl_txn *t = d->s->txn.ddl;
     for (uint32_t i = 0; t && i < t->n_own; i++)
@@ -371,8 +370,7 @@ static bool is_stored_so(const struct cat_object *stored, const struct cat_objec
     return same;
 }
 
-/* What the transaction sees under the number, in whichever database: DROP DATABASE is without. */
-static const struct cat_object *find_seen(const struct ddl *d, uint32_t db_oid, uint32_t oid)
+const struct cat_object *ddl_find_seen(const struct ddl *d, uint32_t db_oid, uint32_t oid)
 {
     struct catalog_view inside = *d->view;
     inside.db_oid = db_oid;
@@ -385,8 +383,8 @@ int ddl_own(struct ddl *d, uint32_t oid, struct err *err)
     if (session_catalog_find(d->s, oid)) /* it has no row */
         return 0;
     /* What this transaction made or changed is its own. */
-    while (!is_own(d, oid) && (known = catalog_find(d->view->catalog, oid)) &&
-           find_seen(d, known->db_oid, oid) == known) {
+    while (!ddl_is_own(d, oid) && (known = catalog_find(d->view->catalog, oid)) &&
+           ddl_find_seen(d, known->db_oid, oid) == known) {
         struct cat_object *stored;
         int rc =
             catalog_store_lock(d->task, d->s->node->kv, d->txn, known->db_oid, oid, &stored, err);
@@ -431,7 +429,7 @@ static int check_current(struct ddl *d, const struct cat_object *old, struct err
 {
     cat_object_ref(old);
     int rc = ddl_own(d, old->oid, err);
-    if (!rc && find_seen(d, old->db_oid, old->oid) != old)
+    if (!rc && ddl_find_seen(d, old->db_oid, old->oid) != old)
         rc = ddl_again(d, old->name, err);
     cat_object_unref(old);
     return rc;
@@ -457,7 +455,7 @@ int ddl_put(struct ddl *d, const struct cat_object *old, struct cat_object *take
     if (!rc && d->s->temp.oid)
         rc = ddl_temp_keep(d, old, take_new, &is_kept, err);
     if (!rc && !is_kept)
-        rc = ddl_batch_write(d, old, take_new, err);
+        rc = catalog_store_write(d->task, d->txn, old, take_new, err);
     if (rc) {
         cat_object_unref(take_new);
         return rc;

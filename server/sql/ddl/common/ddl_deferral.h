@@ -42,8 +42,6 @@ struct ddl_deferral {
     struct ddl_oids sequences;    /* The switch gives new sequences the OIDs of the dry run. */
     uint32_t sequence_count;      /* The number of sequences that this run has created. */
     struct deferred_value *values;
-    /* If not NULL, it collects the changed objects whose rows ddl_batch_flush must write. */
-    struct ddl_oids *unwritten;
 };
 
 /* Returns whether to leave the physical tables of `table` and its indexes alone. */

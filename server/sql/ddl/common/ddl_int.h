@@ -92,6 +92,8 @@ enum { DDL_OID_OWN_FIRST = 120 << 20 };
 int ddl_oid_in(struct ddl *d, uint32_t namespace_oid, uint32_t *oid, struct err *err) MUST_CHECK;
 /* Refuses what no relation's column can be, as record. */
 int ddl_check_type(struct ddl *d, const char *column, uint32_t type, struct err *err) MUST_CHECK;
+/* Returns the physical table that a strong lock on the object covers, or NULL if there is none. */
+const struct kv_schema *ddl_rows_of(const struct cat_object *obj);
 /* A strong lock on every live node; weak modes here only. Waits. Afterwards the view is fresh, and
  * an object that was locked to be changed is the transaction's own (ddl_own). */
 int ddl_lock_object(struct ddl *d, uint32_t oid, enum kv_table_lock mode,
@@ -111,6 +113,9 @@ void ddl_done(struct ddl *d);
 int ddl_own(struct ddl *d, uint32_t oid, struct err *err) MUST_CHECK;
 /* Records that the object's row is locked and holds what the view has. */
 void ddl_remember_own(struct ddl *d, uint32_t oid);
+bool ddl_is_own(const struct ddl *d, uint32_t oid);
+/* Returns the transaction's version of an object in any database, as DROP DATABASE needs it. */
+const struct cat_object *ddl_find_seen(const struct ddl *d, uint32_t db_oid, uint32_t oid);
 /* The statement was made from what is no longer so: it runs again by itself. Returns err->code. */
 int ddl_again(struct ddl *d, const char *name, struct err *err) MUST_CHECK;
 /* What a query that was just bound reads: locked, or ddl_again. */

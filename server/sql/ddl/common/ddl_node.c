@@ -40,7 +40,7 @@ struct ddl_txn *ddl_txn_need(struct session *s)
 
 /* ---- locks ---- */
 
-static const struct kv_schema *rows_of(const struct cat_object *obj)
+const struct kv_schema *ddl_rows_of(const struct cat_object *obj)
 {
     return obj->relation && obj->relation->kind == 'r' ? obj->relation->schema : NULL;
 }
@@ -77,7 +77,7 @@ static int own_unless_moved(struct ddl *d, uint32_t oid, storage_id locked, stru
     if (ddl_own(d, oid, err))
         return err->code;
     const struct cat_object *now = catalog_find(d->view->catalog, oid);
-    if (!now || !rows_of(now) || rows_of(now)->id == locked)
+    if (!now || !ddl_rows_of(now) || ddl_rows_of(now)->id == locked)
         return 0;
     if (kv_rollback_to(d->task, d->txn, seq, err))
         return err->code;
@@ -100,10 +100,10 @@ int ddl_lock_object(struct ddl *d, uint32_t oid, enum kv_table_lock mode, struct
     /* Whom it waited for may have given the table another storage. Objects that this transaction
      * made are known to nobody else. */
     while (!held && (known = catalog_find(d->view->catalog, oid))) {
-        storage_id locked = rows_of(known) ? rows_of(known)->id : 0;
+        storage_id locked = ddl_rows_of(known) ? ddl_rows_of(known)->id : 0;
         cat_object_ref(known);
-        int rc =
-            object_lock(d->task, d->s, oid, rows_of(known), (uint8_t)mode, d->nowait, &held, err);
+        int rc = object_lock(d->task, d->s, oid, ddl_rows_of(known), (uint8_t)mode, d->nowait,
+                             &held, err);
         cat_object_unref(known);
         if (!rc && !held)
             rc = session_view_refresh(d->task, d->s, err);

@@ -7,6 +7,7 @@
 #include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/index_kind.h"
 #include "server/sql/ddl/common/ddl_access.h"
+#include "server/sql/ddl/common/ddl_batch.h"
 #include "server/sql/ddl/common/ddl_virtual.h"
 #include "server/sql/ddl/partition/ddl_inherit.h"
 #include "server/sql/ddl/partition/ddl_inherit_not_null.h"
@@ -448,9 +449,8 @@ static int add_below(struct ddl *d, const struct ast_range_var *rv, enum kv_tabl
     do {
         n_locks = object_lock_count(d->s);
         n = inherit_family(d->view, catalog_view_object(d->view, table->oid), d->arena, &family);
-        for (uint32_t i = 1; i < n; i++)
-            if (ddl_lock_object(d, family[i]->oid, mode, err))
-                return err->code;
+        if (ddl_batch_lock_objects(d, family + 1, n - 1, mode, err))
+            return err->code;
     } while (object_lock_count(d->s) != n_locks);
     for (uint32_t i = 1; i < n; i++) {
         if (temp_is_others(d->view, family[i]->namespace_oid))

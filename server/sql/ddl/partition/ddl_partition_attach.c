@@ -2,6 +2,7 @@
 #include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/deparse/system_def.h"
 #include "planner/catalog/not_null.h"
+#include "server/sql/ddl/common/ddl_batch.h"
 #include "server/sql/ddl/common/ddl_complete.h"
 #include "server/sql/ddl/partition/ddl_inherit.h"
 #include "server/sql/ddl/rows/ddl_proof.h"
@@ -182,6 +183,8 @@ static int lock_for_stricter_bound(struct ddl *d, uint32_t oid, struct err *err)
         cat_object_unref(copy);
     else
         rc = ddl_put(d, table, copy, err);
+    if (!rc && is_partitioned(table))
+        rc = ddl_batch_lock_descendants(d, oid, KV_ACCESS_EXCLUSIVE, err);
     for (uint64_t at = 0; !rc && (below = partition_next(d->view, table, &at));)
         rc = lock_for_stricter_bound(d, below->oid, err);
     return rc;

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "planner/catalog/deparse/system_def.h"
+#include "server/sql/ddl/common/ddl_batch.h"
 #include "server/sql/ddl/partition/ddl_inherit.h"
 #include "server/sql/ddl/partition/ddl_inherit_not_null.h"
 
@@ -17,6 +18,15 @@ struct reached {
     uint32_t oid;
 };
 
+/* The state that all levels of a hierarchy share. */
+struct traversal {
+    uint32_t root_oid;
+    struct reached *reached;
+    uint32_t last_oid;   /* The last child that was visited, or 0. */
+    uint32_t lock_count; /* The number of locks that the transaction had before that visit. */
+    bool is_locked;      /* All descendants of the root have been locked. */
+};
+
 struct propagation {
     struct ddl *d;
     ddl_command *command;
@@ -24,7 +34,7 @@ struct propagation {
      * added. */
     const struct cat_object *old, *new;
     uint32_t oid; /* The partition or child table that is being updated. */
-    struct reached **reached;
+    struct traversal *traversal;
     bool inherit_is_child, was_reached;
     bool keeps_checks; /* The statement has ONLY, so the partition keeps a dropped check. */
 };
@@ -60,7 +70,7 @@ static int run(const struct propagation *f, const struct ast_node *stmt, struct 
         rc = ddl_inherit_mark_new(d, before, err);
     if (!rc)
         rc = propagate_to_children(
-            (struct propagation){d, f->command, before, .reached = f->reached}, stmt, err);
+            (struct propagation){d, f->command, before, .traversal = f->traversal}, stmt, err);
     d->text = d->po.text = text;
     *d->result = said;
     return rc;
@@ -274,8 +284,8 @@ static int add_new_parts(const struct propagation *f, struct err *err)
 int ddl_partition_complete(struct ddl *d, ddl_command *command, uint32_t oid, struct err *err)
 {
     const struct cat_object *parent = partition_parent(d->view, catalog_view_object(d->view, oid));
-    struct reached *reached = NULL;
-    return add_new_parts(&(struct propagation){d, command, NULL, parent, oid, &reached}, err);
+    struct traversal traversal = {.root_oid = oid};
+    return add_new_parts(&(struct propagation){d, command, NULL, parent, oid, &traversal}, err);
 }
 
 /* ---- columns ---- */
@@ -459,11 +469,30 @@ static void reach(struct propagation *f, const struct cat_object *table)
     f->was_reached = false;
     if (table->relation->n_parents < 2)
         return;
-    for (const struct reached *r = *f->reached; r; r = r->next)
+    for (const struct reached *r = f->traversal->reached; r; r = r->next)
         f->was_reached |= r->oid == table->oid;
     struct reached *one = arena_new(f->d->arena, struct reached);
-    *one = (struct reached){*f->reached, table->oid};
-    *f->reached = one;
+    *one = (struct reached){f->traversal->reached, table->oid};
+    f->traversal->reached = one;
+}
+
+/* Called before each child. Only the commands that run on a child know which lock they need, if
+ * any. Once they have locked one child, all others are locked together in the same mode. PostgreSQL
+ * also locks the whole hierarchy. */
+static int lock_like_last_child(const struct propagation *f, struct err *err)
+{
+    struct traversal *t = f->traversal;
+    const struct object_locks *locks = f->d->s->txn.locks;
+    uint8_t mode = 0;
+    if (t->is_locked || !locks)
+        return 0;
+    for (uint32_t i = t->lock_count; t->last_oid && i < locks->n; i++)
+        if (locks->held[i].oid == t->last_oid && locks->held[i].mode > mode)
+            mode = locks->held[i].mode;
+    t->last_oid = f->oid;
+    t->lock_count = locks->n;
+    t->is_locked = mode > KV_ROW_EXCLUSIVE;
+    return t->is_locked ? ddl_batch_lock_descendants(f->d, t->root_oid, mode, err) : 0;
 }
 
 static int propagate_to_children(struct propagation f, const struct ast_node *stmt, struct err *err)
@@ -475,7 +504,7 @@ static int propagate_to_children(struct propagation f, const struct ast_node *st
     int rc = 0;
     for (uint64_t at = 0; !rc && f.new != old && (partition = inherit_next(d->view, f.new, &at));) {
         reach(&f, partition);
-        rc = task_check(d->task, err);
+        rc = task_check(d->task, err) ? (int)err->code : lock_like_last_child(&f, err);
         if (!rc && f.inherit_is_child && looks_at_children(stmt))
             rc = ddl_lock_object(d, f.oid, KV_ACCESS_EXCLUSIVE, err);
         if (!rc && !partition_now(&f))
@@ -497,21 +526,24 @@ static int propagate_to_children(struct propagation f, const struct ast_node *st
 int ddl_partition_propagate(struct ddl *d, ddl_command *command, const struct cat_object *old,
                             const struct ast_node *stmt, struct err *err)
 {
-    struct reached *reached = NULL;
-    return propagate_to_children((struct propagation){d, command, old, .reached = &reached}, stmt,
-                                 err);
+    struct traversal traversal = {.root_oid = old->oid};
+    enum kv_buffering outer = kv_buffer_changes(d->txn, KV_BUFFERS_CHANGES);
+    int rc = propagate_to_children((struct propagation){d, command, old, .traversal = &traversal},
+                                   stmt, err);
+    return ddl_batch_end_changes(d, outer, rc, err);
 }
 
 int ddl_partition_propagate_drops(struct ddl *d, ddl_command *command, const struct cat_object *old,
                                   struct err *err)
 {
-    struct reached *reached = NULL;
-    struct propagation f = {d, command, old, .reached = &reached, .keeps_checks = true};
+    struct traversal traversal = {.root_oid = old->oid};
+    struct propagation f = {d, command, old, .traversal = &traversal, .keeps_checks = true};
     const struct cat_object *partition;
     f.new = catalog_view_object(d->view, old->oid);
     for (uint64_t at = 0; (partition = inherit_next(d->view, f.new, &at));) {
         reach(&f, partition);
-        if (task_check(d->task, err) || (partition_now(&f) && propagate_existing_parts(&f, err)))
+        if (task_check(d->task, err) || lock_like_last_child(&f, err) ||
+            (partition_now(&f) && propagate_existing_parts(&f, err)))
             return err->code;
     }
     return 0;

@@ -3,8 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "planner/catalog/deparse/inherit.h"
 #include "planner/catalog/routine.h"
 #include "server/sql/ddl/common/ddl_access.h"
+#include "server/sql/ddl/common/ddl_batch.h"
 #include "server/sql/ddl/common/ddl_class.h"
 #include "server/sql/ddl/partition/ddl_partition.h"
 #include "types/stored/stored_text.h"
@@ -171,6 +173,27 @@ static int check_copies_kept(struct ddl *d, const struct cat_object *table, stru
     return 0;
 }
 
+/* Locks the catalog rows of the copies that are about to change, so that they share requests. */
+static int own_copies(struct ddl *d, uint32_t oid, struct triggers before, struct err *err)
+{
+    const struct cat_object **family;
+    uint32_t count = inherit_family(d->view, catalog_view_object(d->view, oid), d->arena, &family);
+    uint32_t *oids = arena_array(d->arena, uint32_t, count);
+    for (uint32_t i = 0; i < before.n; i++) {
+        if (catalog_view_object(d->view, before.all[i]->oid) == before.all[i])
+            continue;
+        uint32_t copy_count = 0;
+        for (uint32_t k = 1; k < count; k++) {
+            const struct cat_object *copy = named(d, family[k], before.all[i]->name);
+            if (copy)
+                oids[copy_count++] = copy->oid;
+        }
+        if (ddl_batch_own(d, oids, copy_count, err))
+            return err->code;
+    }
+    return 0;
+}
+
 int ddl_partition_change_triggers(struct ddl *d, ddl_command *command, ddl_partition_runner *run,
                                   const struct ast_range_var *rv, const struct ast_node *stmt,
                                   struct err *err)
@@ -183,7 +206,15 @@ int ddl_partition_change_triggers(struct ddl *d, ddl_command *command, ddl_parti
     int rc = run(d, command, stmt, err);
     if (!rc)
         rc = check_copies_kept(d, table, before, ast_is(create_trigger_stmt, stmt), err);
-    for (uint64_t at = 0; !rc && !alone && (below = partition_next(d->view, table, &at));)
+    if (rc || alone || !is_partitioned(table))
+        return rc;
+    enum kv_buffering outer = kv_buffer_changes(d->txn, KV_BUFFERS_CHANGES);
+    bool drops = ast_is(drop_stmt, stmt) && triggers_of(d, table->oid).n < before.n;
+    rc = ddl_batch_lock_descendants(d, table->oid,
+                                    drops ? KV_ACCESS_EXCLUSIVE : KV_SHARE_ROW_EXCLUSIVE, err);
+    if (!rc)
+        rc = own_copies(d, table->oid, before, err);
+    for (uint64_t at = 0; !rc && (below = partition_next(d->view, table, &at));)
         rc = propagate_triggers(d, below->oid, before, triggers_of(d, table->oid), err);
-    return rc;
+    return ddl_batch_end_changes(d, outer, rc, err);
 }

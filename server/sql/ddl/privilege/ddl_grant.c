@@ -10,6 +10,7 @@
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/routine.h"
 #include "server/sql/ddl/common/ddl_access.h"
+#include "server/sql/ddl/common/ddl_batch.h"
 #include "server/sql/ddl/common/ddl_builtin.h"
 #include "server/sql/ddl/common/ddl_class.h"
 #include "storage/kv_cluster_version.h"
@@ -493,10 +494,18 @@ static int change_in_schema(const struct grant *g, const char *name, struct err 
         return err->code;
     if (schema < CATALOG_OID_FIRST && schema != OID_PUBLIC)
         return session_unsupported(err, "GRANT on all objects of a system schema");
-    for (uint64_t at = 0; (obj = catalog_view_next_dependant(g->d->view, schema, &at));)
-        if (obj->namespace_oid == schema && is_meant(g, obj) && change_by_oid(g, obj->oid, err))
-            return err->code;
-    return 0;
+    struct ddl *d = g->d;
+    struct ddl_oids owned = {0};
+    for (uint64_t at = 0; (obj = catalog_view_next_dependant(d->view, schema, &at));)
+        if (obj->namespace_oid == schema && is_meant(g, obj) &&
+            role_acts_as(d->view, d->s->role_oid, obj->owner))
+            ddl_oids_add(&owned, obj->oid, d->arena);
+    enum kv_buffering outer = kv_buffer_changes(d->txn, KV_BUFFERS_CHANGES);
+    int rc = ddl_batch_own(d, owned.items, owned.count, err);
+    for (uint64_t at = 0; !rc && (obj = catalog_view_next_dependant(d->view, schema, &at));)
+        if (obj->namespace_oid == schema && is_meant(g, obj))
+            rc = change_by_oid(g, obj->oid, err);
+    return ddl_batch_end_changes(d, outer, rc, err);
 }
 
 static int change_parameter(const struct grant *g, const char *name, struct err *err)

@@ -261,7 +261,8 @@ static int request_locks(struct online_copy *copy, uint64_t timeout_ms, struct e
         /* The first relation, and the one that ends a batch, are probably in use. */
         if (copy->job && i == next_batch) {
             uint32_t count = 0;
-            rc = ddl_batch_lock(d, copy->order + i, copy->oid_count - i, &count, err);
+            rc = ddl_batch_try_lock(d, copy->order + i, copy->oid_count - i, KV_ACCESS_EXCLUSIVE,
+                                    &count, err);
             next_batch += count + 1;
         }
         if (!rc)

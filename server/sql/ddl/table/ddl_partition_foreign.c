@@ -4,6 +4,7 @@
 #include "planner/catalog/deparse/partition.h"
 #include "planner/catalog/deparse/system_def.h"
 #include "server/sql/constraint/foreign.h"
+#include "server/sql/ddl/common/ddl_batch.h"
 #include "server/sql/ddl/common/ddl_int.h"
 
 /* Returns whether this transaction has created `table` or raised its schema version. In that case,
@@ -17,6 +18,8 @@ static bool has_new_schema_version(const struct ddl *d, const struct cat_object 
 int ddl_partition_referenced(struct ddl *d, uint32_t oid, struct err *err)
 {
     const struct cat_object *table = catalog_view_object(d->view, oid), *below;
+    if (is_partitioned(table) && ddl_batch_lock_descendants(d, oid, KV_SHARE_ROW_EXCLUSIVE, err))
+        return err->code;
     for (uint64_t at = 0; (below = partition_next(d->view, table, &at));) {
         uint32_t own = below->oid;
         if (task_check(d->task, err) || ddl_lock_object(d, own, KV_SHARE_ROW_EXCLUSIVE, err))
