@@ -26,5 +26,7 @@ void kv_skew_choose(const struct kv_skew *skew, struct kv_schema *index);
 bool kv_skew_is_excessive(uint64_t largest_rows, uint64_t rows, uint16_t shard_count);
 /* Estimates the rows of the fullest tablet, as kv_size_est does for all of them (kv_size.c). */
 uint64_t kv_largest_tablet_est(struct kv *kv, const struct kv_schema *schema);
+/* Appends the ID of the physical table, as le64, for each tablet of at least `bytes_min` bytes. */
+void kv_list_large_tablets(struct kv *kv, uint64_t bytes_min, struct buf *storages);
 
 #endif

@@ -149,10 +149,28 @@ struct lsm_version *lsm_version_edit(const struct lsm_version *old, struct lsm_f
     return v;
 }
 
+void lsm_note_change(struct lsm *lsm)
+{
+    struct lsm_set *set = lsm->set;
+    if (set && !list_node_is_in(&lsm->changed_link)) {
+        list_push_back(&set->changed, &lsm->changed_link);
+        set->changed_count++;
+    }
+    if (!set || list_node_is_in(&lsm->active_link))
+        return;
+    list_push_back(&set->active, &lsm->active_link);
+    hlc_time horizon = set->find_horizon(set, lsm->id.storage);
+    if (horizon > atomic_load(&lsm->horizon))
+        atomic_store(&lsm->horizon, horizon);
+}
+
 void lsm_install(struct lsm *lsm, struct lsm_version *take_version)
 {
     struct lsm_version *old = lsm->version;
     lsm_unshare(lsm);
+    if (lsm->set)
+        lsm->set->file_bytes += take_version->bytes - old->bytes;
+    lsm_note_change(lsm);
     lsm->version = take_version;
     lsm_version_unref(old);
     lsm_publish_backlog(lsm);
@@ -250,7 +268,17 @@ static void leave_node(struct lsm *lsm)
     lsm_unshare(lsm);
     lock_take(&lsm->node->lock);
     list_remove(&lsm->link);
+    list_remove(&lsm->filled_link);
     lock_give(&lsm->node->lock);
+    struct lsm_set *set = lsm->set;
+    if (!set)
+        return;
+    set->file_bytes -= lsm->version->bytes;
+    set->changed_count -= list_node_is_in(&lsm->changed_link);
+    set->removed_count++;
+    list_remove(&lsm->changed_link);
+    list_remove(&lsm->active_link);
+    lsm->set = NULL;
 }
 
 void lsm_close(struct task *task, struct lsm *lsm)
@@ -290,6 +318,7 @@ void lsm_alter(struct lsm *lsm, const struct kv_schema *schema)
     lsm->schema = lsm_schema_create(schema);
     lsm->schema_stored = false;
     lsm_schema_unref(old);
+    lsm_note_change(lsm);
 }
 
 void lsm_horizon_set(struct lsm *lsm, hlc_time horizon)
@@ -319,6 +348,7 @@ void lsm_write(struct task *task, struct lsm *lsm, uint64_t index, const struct 
         m->min_index = index;
     if (index > m->max_index)
         m->max_index = index;
+    lsm_note_change(lsm);
     lsm_account_memory(lsm);
 }
 
@@ -335,6 +365,10 @@ bool lsm_freeze(struct lsm *lsm)
     lsm->mem_charged = memtable_bytes(lsm->mem);
     atomic_fetch_add(&node->mem_bytes, lsm->mem_charged);
     atomic_store(&lsm->mem_bytes, 0);
+    lock_take(&node->lock);
+    list_remove(&lsm->filled_link);
+    lock_give(&node->lock);
+    lsm_note_change(lsm);
     return true;
 }
 

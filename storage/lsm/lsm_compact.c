@@ -317,10 +317,21 @@ static struct lsm_pick pick_everything(const struct lsm *lsm, bool whole)
                              .only_file = -1};
 }
 
-static bool pick_by_size(const struct lsm *lsm, struct lsm_pick *pick)
+static bool pick_at(const struct lsm *lsm, hlc_time horizon, struct lsm_pick *pick)
 {
     uint64_t unit = lsm->node->config.memtable_bytes_one / 4096;
-    return lsm_pick_compaction(lsm->version, unit, atomic_load(&lsm->horizon), pick);
+    return lsm_pick_compaction(lsm->version, unit, horizon, pick);
+}
+
+static bool pick_by_size(const struct lsm *lsm, struct lsm_pick *pick)
+{
+    return pick_at(lsm, atomic_load(&lsm->horizon), pick);
+}
+
+bool lsm_expects_compaction(const struct lsm *lsm)
+{
+    struct lsm_pick pick;
+    return pick_at(lsm, HLC_MAX, &pick);
 }
 
 uint64_t lsm_compaction_debt(const struct lsm *lsm)

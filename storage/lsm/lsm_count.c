@@ -41,6 +41,7 @@ static void scan_rows(struct task *task, struct lsm *lsm, uint64_t until_ns, uin
             *live_rows = rows;
             if (lsm->version == snapshot->version)
                 lsm->excess_rows = counted - (int64_t)rows;
+            lsm_note_change(lsm);
             break;
         }
         rows += batch_count(batch);

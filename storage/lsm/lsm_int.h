@@ -25,6 +25,7 @@
 #include "storage/lsm/lsm.h"
 #include "storage/lsm/lsm_carry.h"
 #include "storage/lsm/lsm_count.h"
+#include "storage/lsm/lsm_set.h"
 #include "storage/lsm/manifest_int.h"
 #include "storage/lsm/memtable.h"
 #include "storage/sst/sst_file.h"
@@ -122,6 +123,9 @@ struct lsm {
     uint32_t background;        /* fibers of ours */
     struct wait_queue idle;     /* something in the background ended */
     struct list_node link;      /* node->tablets */
+    struct list_node filled_link; /* node->filled */
+    struct lsm_set *set;          /* It is NULL if the tablet is in none. */
+    struct list_node active_link, changed_link;
     _Atomic uint64_t mem_bytes; /* of the live memtable */
     uint64_t mem_charged;
     _Atomic bool freeze_posted;
@@ -154,6 +158,7 @@ struct lsm_node {
     struct sst_store *store;
     struct lock lock;
     struct list tablets;        /* struct lsm */
+    struct list filled;         /* The tablets whose live memtable has rows. */
     _Atomic uint32_t n_alive; /* those that were dropped, too: a compaction may not have noticed */
     struct intmap files;        /* number -> struct lsm_stored */
     uint32_t slots_used;        /* compactions running */
@@ -197,6 +202,8 @@ void lsm_version_unref(struct lsm_version *v);
 struct lsm_version *lsm_version_edit(const struct lsm_version *old, struct lsm_file **add,
                                      size_t n_add, const uint64_t *remove, size_t n_remove);
 void lsm_install(struct lsm *lsm, struct lsm_version *take_version);
+/* Makes the tablet active and changed (lsm_set.h). */
+void lsm_note_change(struct lsm *lsm);
 /* Moves the memtable to the frozen ones. False: it is empty or too many are frozen. */
 bool lsm_freeze(struct lsm *lsm);
 void lsm_schedule_flush(struct lsm *lsm);
@@ -235,6 +242,10 @@ void lsm_purge_on_horizon(struct lsm *lsm);
 void lsm_purge_note_carry(struct lsm *lsm, const struct lsm_carry *carry);
 bool lsm_purge_awaits_horizon(const struct lsm *lsm);
 
+/* ---- lsm_purge_idle.c ---- */
+/* Returns whether neither time nor a later horizon can make any work on the tablet due. */
+bool lsm_may_rest(const struct lsm *lsm);
+
 /* ---- lsm_flush.c ---- */
 /* Adds the log to the edit if the tablet belongs to a table, and the cluster version allows it. */
 void lsm_log_tombstones(const struct lsm *lsm, struct manifest_edit *edit,
@@ -272,6 +283,8 @@ bool lsm_pick_compaction(const struct lsm_version *v, uint64_t unit_bytes, hlc_t
 /* ---- lsm_compact.c ---- */
 /* Returns the size of the runs that the next compaction would merge, or 0 if none is due. */
 uint64_t lsm_compaction_debt(const struct lsm *lsm);
+/* Returns whether a compaction is due, or will be once the horizon has passed all writes. */
+bool lsm_expects_compaction(const struct lsm *lsm);
 void lsm_schedule_compaction(struct lsm *lsm);
 int lsm_run_compaction(struct task *task, struct lsm *lsm, const struct lsm_pick *pick,
                        struct err *err) MUST_CHECK;

@@ -54,6 +54,7 @@ int lsm_node_open(struct task *task, const char *dir, const struct lsm_node_conf
     node->store = sst_store_create(node->config.block_cache_bytes, node->config.open_files_max);
     lock_init(&node->lock);
     list_init(&node->tablets);
+    list_init(&node->filled);
     list_init(&node->slot_waiters);
     intmap_init(&node->files);
     node->share_maps = mem_zalloc(node->config.core_count + 1, sizeof *node->share_maps);
@@ -209,7 +210,7 @@ void lsm_enforce_budget(struct lsm_node *node)
     lock_take(&node->lock);
     struct lsm *biggest = NULL;
     uint64_t most = 0, leaving = 0;
-    list_each(struct lsm, lsm, &node->tablets, link)
+    list_each(struct lsm, lsm, &node->filled, filled_link)
     {
         uint64_t bytes = atomic_load_explicit(&lsm->mem_bytes, memory_order_relaxed);
         bool is_leaving = atomic_load(&lsm->freeze_posted) || atomic_load(&lsm->freeze_deferred);
@@ -230,6 +231,12 @@ void lsm_account_memory(struct lsm *lsm)
     if (bytes == lsm->mem_charged)
         return;
     struct lsm_node *node = lsm->node;
+    if (!lsm->mem_charged) {
+        lock_take(&node->lock);
+        if (list_node_is_in(&lsm->link) && !list_node_is_in(&lsm->filled_link))
+            list_push_back(&node->filled, &lsm->filled_link);
+        lock_give(&node->lock);
+    }
     atomic_fetch_add(&node->mem_bytes, bytes - lsm->mem_charged);
     lsm->mem_charged = bytes;
     atomic_store_explicit(&lsm->mem_bytes, bytes, memory_order_relaxed);

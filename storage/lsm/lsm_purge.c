@@ -16,6 +16,7 @@ void lsm_purge_start(struct lsm *lsm, bool rewrites_all_files)
         return;
     lsm->purges_all_files = rewrites_all_files || (lsm->purge_wanted && lsm->purges_all_files);
     lsm->purge_wanted = true;
+    lsm_note_change(lsm);
     lsm_post_freeze(lsm);
 }
 

@@ -20,7 +20,7 @@ void lsm_purge_start(struct lsm *lsm, bool rewrites_all_files);
  * that a load has left behind would be done later, beside the first queries. */
 void lsm_purge_start_flush(struct lsm *lsm);
 /* Starts the flush, compaction or purge that pays for a tablet without recent writes. Each replica
- * calls it every few seconds, because the files of replicas differ. */
+ * calls it every few seconds (lsm_set.h), because the files of replicas differ. */
 void lsm_purge_if_idle(struct lsm *lsm);
 
 enum lsm_purge_state { LSM_PURGE_DONE, LSM_PURGE_RUNNING, LSM_PURGE_NO_SPACE };

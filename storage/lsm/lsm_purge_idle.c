@@ -6,11 +6,23 @@
 
 enum { IDLE_SHARE = 6 }; /* An idle tablet is purged if that may free one in this many bytes. */
 
+static uint64_t get_last_index(const struct lsm *lsm)
+{
+    return lsm->mem->count ? lsm->mem->max_index : lsm->flushed;
+}
+
+/* Scans and restarts are faster with files. */
+static bool is_worth_flushing(const struct lsm *lsm)
+{
+    enum { MEMTABLE_SHARE = 32 }; /* Of a full memtable. */
+    return memtable_bytes(lsm->mem) >= lsm->node->config.memtable_bytes_one / MEMTABLE_SHARE;
+}
+
 /* Returns true once for each idle_tablet_ms that pass without a write. */
 static bool has_idled(struct lsm *lsm)
 {
     mono_ns now = env_mono_ns(lsm->node->env);
-    uint64_t index = lsm->mem->count ? lsm->mem->max_index : lsm->flushed;
+    uint64_t index = get_last_index(lsm);
     bool is_unchanged = index == lsm->idle_index;
     if (is_unchanged && (now - lsm->idle_since) / 1000000 < (uint64_t)OPTIMIZATION(idle_tablet_ms))
         return false;
@@ -61,9 +73,6 @@ static void start_sampling(struct lsm *lsm)
 
 void lsm_purge_if_idle(struct lsm *lsm)
 {
-    enum {
-        MEMTABLE_SHARE = 32
-    }; /* Of a full memtable. Scans and restarts are faster with files. */
     if (lsm->flushing || lsm->compacting || lsm->n_frozen || !lsm->schema->schema->home ||
         !has_idled(lsm))
         return;
@@ -72,10 +81,21 @@ void lsm_purge_if_idle(struct lsm *lsm)
         lsm->version->bytes >= LSM_PURGE_BYTES_MIN && count.newest_ts <= atomic_load(&lsm->horizon);
     if (may_purge && may_shrink(lsm, &count))
         lsm_purge_start(lsm, false);
-    else if (memtable_bytes(lsm->mem) >= lsm->node->config.memtable_bytes_one / MEMTABLE_SHARE)
+    else if (is_worth_flushing(lsm))
         lsm_post_freeze(lsm);
     else if (may_purge && lsm->sampled_index != lsm->idle_index)
         start_sampling(lsm);
     else
         lsm_schedule_compaction(lsm); /* A restart or a full disk may have left one undone. */
+}
+
+bool lsm_may_rest(const struct lsm *lsm)
+{
+    if (lsm->background || lsm->n_frozen || lsm->purge_wanted || lsm->reclaim_ts ||
+        is_worth_flushing(lsm) || lsm_purge_awaits_horizon(lsm) || lsm_expects_compaction(lsm))
+        return false;
+    if (lsm->version->bytes < LSM_PURGE_BYTES_MIN)
+        return true;
+    struct lsm_count count = lsm_count_estimate(lsm);
+    return !may_shrink(lsm, &count) && lsm->sampled_index == get_last_index(lsm);
 }

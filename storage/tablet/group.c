@@ -262,6 +262,7 @@ int group_open(struct task *task, struct store_core *sc, struct store_route_entr
     group->proposals_tail = &group->proposals;
     group_chunks_init(&group->chunks);
     state_map_init(&group->state);
+    group_tablets_init(group);
     struct raft_conf first;
     group_conf_initial(group, &first);
     group_conf_set(group, &first);

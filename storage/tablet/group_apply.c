@@ -142,7 +142,7 @@ static bool is_mark_due(const struct group *group)
         return true;
     uint32_t last = (group->marks_head + group->marks_count - 1) % GROUP_RETAIN_MARKS;
     uint32_t second = (group->marks_head + 1) % GROUP_RETAIN_MARKS;
-    uint64_t file_bytes = group_file_bytes(group);
+    uint64_t file_bytes = group->lsms.file_bytes;
     /* The old marks of a growing group are close together, and must still span its size. */
     if (group->marks_count == GROUP_RETAIN_MARKS &&
         group->applied_bytes - group->marks[second].bytes < file_bytes)
@@ -381,7 +381,7 @@ void group_gc_threshold_set(struct group_apply *apply, hlc_time threshold)
     if (threshold <= group->gc_threshold)
         return;
     group->gc_threshold = threshold;
-    group_tablets_set_horizons(group);
+    lsm_set_advance_horizons(&group->lsms);
 }
 
 hlc_time group_gc_threshold(const struct group *group)

@@ -23,6 +23,7 @@
 #ifndef CAIRN_STORAGE_TABLET_GROUP_INT_H
 #define CAIRN_STORAGE_TABLET_GROUP_INT_H
 
+#include "storage/lsm/lsm_set.h"
 #include "storage/tablet/group_chunk.h"
 #include "storage/tablet/state_map.h"
 #include "storage/tablet/store_generation.h"
@@ -65,7 +66,7 @@ struct group_tablet {
     uint32_t users;           /* fibers that will look at this struct again */
     uint64_t requests;        /* from other nodes, since the steward has asked */
     bool dropped;             /* out of the map; freed when users == 0 */
-    bool held;                /* lsm_hold, by a large command */
+    struct list_node held_link, requested_link; /* See the lists in struct group. */
     bool damage_told;
 };
 
@@ -141,6 +142,9 @@ struct group {
     hlc_time gc_threshold;
     struct group_tablet **tablets; /* ascending id */
     size_t n_tablets, cap_tablets;
+    struct lsm_set lsms;
+    struct list held;      /* The tablets that a large command holds (lsm_hold). */
+    struct list requested; /* The tablets with requests. */
     struct group_tablet *last_tablet; /* of the last look-up */
     struct group_drops *drops;        /* of this turn, not yet on their way to the manifest */
     uint32_t drops_out;               /* on their way */
@@ -258,7 +262,6 @@ void group_withdraw_lease(struct group *group);
 
 /* ---- group_space.c ---- */
 
-uint64_t group_file_bytes(const struct group *group);
 /* Makes room for the snapshot of that size that `offer` announces. Fails with disk_full (53100) if
  * it cannot. Any core may call it. */
 int group_make_room(struct task *task, struct store *store, const struct store_route_entry *route,
@@ -303,8 +306,7 @@ void group_proposals_fail(struct group *group, enum group_outcome outcome);
 void group_proposals_overtaken(struct group *group, raft_index index, raft_term term);
 struct group_tablet *group_tablet_find(const struct group *group, struct tablet_id id);
 hlc_time group_storage_gc_threshold(const struct group *group, uint64_t storage);
-/* Passes each tablet's garbage collection threshold to its LSM tree. */
-void group_tablets_set_horizons(struct group *group);
+void group_tablets_init(struct group *group);
 struct group_tablet *group_tablet_add(struct group *group, struct lsm *lsm, struct tablet_id id,
                                       uint32_t durable_version);
 /* A large command's fiber lets others go first after some writes; its tablets are not frozen

@@ -479,7 +479,7 @@ void group_state_replace(struct group *group, const struct group_checkpoint_head
     group->applied_term = group->complete_term = group->checkpoint_term = head->term;
     group->marks_count = 0;
     group->log_cut = head->index;
-    group_tablets_set_horizons(group);
+    lsm_set_advance_horizons(&group->lsms);
     group->store->config.machine->state_loaded(group->machine);
 }
 

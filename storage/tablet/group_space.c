@@ -32,17 +32,6 @@ struct discard_call {
     bool is_discarded;
 };
 
-uint64_t group_file_bytes(const struct group *group)
-{
-    uint64_t bytes = 0;
-    for (size_t i = 0; i < group->n_tablets; i++) {
-        struct lsm_stats stats;
-        lsm_stats_get(group->tablets[i]->lsm, &stats);
-        bytes += stats.file_bytes;
-    }
-    return bytes;
-}
-
 /* Deletes the replica's data to make room for a Raft snapshot, if its files occupy at least the
  * number of bytes that are missing. The leader's snapshot offer is checked first, because a delayed
  * duplicate or an offer from a deposed leader must not make a replica delete its data. */
@@ -56,7 +45,7 @@ static void discard_if_enough(struct task *task, void *arg)
     raft_status(group->raft, &status);
     if (status.role == RAFT_FOLLOWER && status.term == call->offer->term &&
         status.leader == call->offer->from && status.last < call->offer->index &&
-        group_file_bytes(group) >= call->missing_bytes)
+        group->lsms.file_bytes >= call->missing_bytes)
         call->is_discarded = group_discard(task, group);
 }
 

@@ -16,6 +16,7 @@
 
 #include "base/mem.h"
 #include "storage/lsm/lsm_ingest.h"
+#include "storage/tablet/group_activity.h"
 #include "storage/tablet/group_int.h"
 #include "storage/tablet/group_retired.h"
 
@@ -55,11 +56,17 @@ hlc_time group_storage_gc_threshold(const struct group *group, uint64_t storage)
     return machine->gc_threshold ? machine->gc_threshold(group, storage) : group->gc_threshold;
 }
 
-void group_tablets_set_horizons(struct group *group)
+static hlc_time find_horizon(const struct lsm_set *set, uint64_t storage)
 {
-    for (size_t i = 0; i < group->n_tablets; i++)
-        lsm_horizon_set(group->tablets[i]->lsm,
-                        group_storage_gc_threshold(group, group->tablets[i]->id.storage));
+    const struct group *group = container_of(set, struct group, lsms);
+    return group->gc_threshold ? group_storage_gc_threshold(group, storage) : 0;
+}
+
+void group_tablets_init(struct group *group)
+{
+    lsm_set_init(&group->lsms, find_horizon);
+    list_init(&group->held);
+    list_init(&group->requested);
 }
 
 struct group_tablet *group_tablet_add(struct group *group, struct lsm *lsm, struct tablet_id id,
@@ -79,8 +86,7 @@ struct group_tablet *group_tablet_add(struct group *group, struct lsm *lsm, stru
     group->tablets[at] = tablet;
     group->n_tablets++;
     atomic_store(&group->route->has_tablets, true);
-    if (group->gc_threshold)
-        lsm_horizon_set(lsm, group_storage_gc_threshold(group, id.storage));
+    lsm_set_add(&group->lsms, lsm);
     return tablet;
 }
 
@@ -94,8 +100,10 @@ void group_tablet_remove(struct group *group, struct tablet_id id)
     atomic_store(&group->route->has_tablets, group->n_tablets > 0);
     group->last_tablet = NULL;
     tablet->dropped = true;
-    if (tablet->held)
+    if (list_node_is_in(&tablet->held_link))
         lsm_hold(tablet->lsm, false);
+    list_remove(&tablet->held_link);
+    list_remove(&tablet->requested_link);
     lsm_drop(tablet->lsm);
     if (!tablet->users)
         free(tablet);
@@ -172,21 +180,17 @@ void group_tablet_drop(struct group_apply *apply, uint64_t storage, uint16_t sha
 
 void group_tablet_pace(struct group_apply *apply, struct group_tablet *tablet)
 {
-    if (!tablet->held) {
+    if (!list_node_is_in(&tablet->held_link)) {
         lsm_hold(tablet->lsm, true);
-        tablet->held = true;
+        list_push_back(&apply->group->held, &tablet->held_link);
     }
     task_tick(apply->task, WRITE_UNITS);
 }
 
 void group_tablets_release(struct group *group)
 {
-    for (size_t i = 0; i < group->n_tablets; i++) {
-        if (!group->tablets[i]->held)
-            continue;
-        group->tablets[i]->held = false;
-        lsm_hold(group->tablets[i]->lsm, false);
-    }
+    for (struct list_node *link; (link = list_pop_front(&group->held));)
+        lsm_hold(container_of(link, struct group_tablet, held_link)->lsm, false);
 }
 
 static bool write_row(struct group_apply *apply, uint64_t storage, uint16_t shard,
@@ -296,8 +300,8 @@ struct lsm *group_tablet_or_retired(const struct group *group, uint64_t storage,
 void group_tablet_count_request(struct group *group, uint64_t storage, uint16_t shard)
 {
     struct group_tablet *tablet = group_tablet_find(group, (struct tablet_id){storage, shard});
-    if (tablet)
-        tablet->requests++;
+    if (tablet && !tablet->requests++)
+        list_push_back(&group->requested, &tablet->requested_link);
 }
 
 const struct kv_schema *group_tablet_schema(const struct group *group, uint64_t storage,
@@ -318,4 +322,25 @@ void group_tablet_each(struct group *group, uint64_t storage,
         if (is_visible(tablet))
             visit(arg, tablet->id.storage, tablet->id.shard, tablet->lsm);
     }
+}
+
+struct lsm_set *group_lsm_set(struct group *group)
+{
+    return &group->lsms;
+}
+
+size_t group_tablet_count(const struct group *group)
+{
+    return group->n_tablets;
+}
+
+bool group_awaits_horizon(const struct group *group)
+{
+    for (const struct lsm *lsm = NULL; (lsm = lsm_set_next_active(&group->lsms, lsm));) {
+        struct lsm_stats stats;
+        lsm_stats_get(lsm, &stats);
+        if (stats.awaits_horizon && lsm_schema(lsm)->version != GROUP_RETIRED_VERSION)
+            return true;
+    }
+    return false;
 }

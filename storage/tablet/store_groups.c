@@ -102,18 +102,13 @@ static void measure_group(struct task *task, void *arg)
 {
     struct leader_call *call = arg;
     call->leads = group_is_leader(call->group);
-    for (size_t i = 0; i < call->group->n_tablets; i++) {
-        struct group_tablet *tablet = call->group->tablets[i];
-        struct lsm_stats stats;
-        if (call->requests && tablet->requests) {
-            buf_put_le64(call->requests, lsm_schema(tablet->lsm)->home);
-            buf_put_le64(call->requests, tablet->requests);
-            tablet->requests = 0;
-        }
-        lsm_stats_get(tablet->lsm, &stats);
-        call->bytes += stats.file_bytes;
-        /* Tablets may be added or dropped while this yields. That is acceptable for an estimate. */
-        task_tick(task, 1 + (uint32_t)stats.files);
+    call->bytes = call->group->lsms.file_bytes;
+    struct list_node *link;
+    while (call->requests && (link = list_pop_front(&call->group->requested))) {
+        struct group_tablet *tablet = container_of(link, struct group_tablet, requested_link);
+        buf_put_le64(call->requests, lsm_schema(tablet->lsm)->home);
+        buf_put_le64(call->requests, tablet->requests);
+        tablet->requests = 0;
     }
 }
 

@@ -249,7 +249,7 @@ void store_core_done(struct store_core *sc);
 
 /* store_scrub.c: the scrubber's fiber. */
 void store_scrub_run(struct task *task, void *arg);
-/* Each tablet of this node, as a snapshot that is good during the call. */
+/* Each tablet of this node that has files, as a snapshot that is good during the call. */
 void store_visit_tablets(struct task *task, struct store *store,
                          void (*visit)(struct task *task, struct lsm_snapshot *tablet, void *arg),
                          void *arg);

@@ -1,7 +1,6 @@
 /* store_lsm.c: the limits of the LSM engine, and passes over all of its tablets. */
 #include "storage/tablet/store_lsm.h"
 
-#include "storage/lsm/lsm_purge.h"
 #include "storage/tablet/group_int.h"
 
 /* Half of the cores stay free for statements, and a node with little memory runs few merges. */
@@ -38,9 +37,9 @@ static void call_groups(struct task *task, struct store *store, task_fn *fn, str
 
 static void maintain_group(struct task *task, void *arg)
 {
-    const struct group *group = ((struct pass *)arg)->group;
-    for (size_t i = 0; i < group->n_tablets && !group->stopped && !group->installing; i++)
-        lsm_purge_if_idle(group->tablets[i]->lsm);
+    struct group *group = ((struct pass *)arg)->group;
+    if (!group->stopped && !group->installing)
+        lsm_set_maintain(&group->lsms);
 }
 
 void store_lsm_maintain(struct task *task, struct store *store)

@@ -29,14 +29,15 @@ struct pinned_tablets {
     size_t n_tablets;
 };
 
-/* Takes an LSM snapshot of every tablet of the group. Runs on the group's core and does not yield.
- */
+/* Takes an LSM snapshot of every tablet of the group that has files. Runs on the group's core and
+ * does not yield. */
 static void pin_tablets(struct task *task, void *arg)
 {
     struct pinned_tablets *s = arg;
     s->tablets = mem_alloc((s->group->n_tablets + 1) * sizeof(struct lsm_snapshot *));
     for (size_t i = 0; i < s->group->n_tablets; i++)
-        s->tablets[s->n_tablets++] = lsm_snapshot_take(s->group->tablets[i]->lsm);
+        if (lsm_file_bytes(s->group->tablets[i]->lsm))
+            s->tablets[s->n_tablets++] = lsm_snapshot_take(s->group->tablets[i]->lsm);
 }
 
 /* A scrub pass over the files that are due in the minutes (after, upto]. */

@@ -265,7 +265,7 @@ static void pin_here(struct task *task, void *arg)
     struct lsm *lsm = local ? group_tablet(local, p->storage, p->shard) : NULL;
     p->snapshot = lsm ? lsm_snapshot_take(lsm) : NULL;
     if (local) /* The caller scales its sample to the table's size. */
-        kv_sizes_refresh(p->kv, local, p->storage, p->shard);
+        kv_sizes_refresh(p->kv, local);
 }
 
 /* A snapshot of a shard, which any core may read; NULL when this node holds no replica of it. */

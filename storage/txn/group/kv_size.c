@@ -3,10 +3,12 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "base/config/optimization.h"
 #include "base/hash.h"
 #include "base/mem.h"
 #include "storage/kv_skew.h"
 #include "storage/kv_unflushed.h"
+#include "storage/tablet/group_activity.h"
 #include "storage/tablet/store_sparse.h"
 #include "storage/txn/group/txn_group.h"
 
@@ -18,28 +20,72 @@ struct size {
     float outdated_share;
 };
 
-struct kv_sizes { /* of one group, ordered by storage and shard */
+enum { UPDATE_BIT = 1 << 20, REPEAT_ROUNDS = 30 };
+
+/* The sizes of one group's tablets, ordered by storage and shard. Empty tablets may be missing, and
+ * dropped ones may remain. */
+struct kv_sizes {
     uint32_t n, cap;
-    uint32_t rounds_left; /* until they are noted again, for a flush is no entry; 0: never */
-    struct size of[];
+    struct size *of;
+    uint64_t bytes_max; /* No tablet is larger. */
+    bool is_received;   /* Another node has sent some of the sizes. */
+    /* The changes that the next update must have, unless `is_told` is false. */
+    struct buf untold;
+    bool has_large_change;
+    bool is_told;      /* Other nodes have got all sizes, apart from `untold`. */
+    uint32_t repeated; /* The place from which the next update repeats sizes. */
 };
 
-static struct kv_sizes *make_sizes(void)
+static void destroy_sizes(struct kv_sizes *sizes)
 {
-    enum { FIRST = 16 };
-    struct kv_sizes *sizes = mem_alloc(sizeof *sizes + FIRST * sizeof(struct size));
-    *sizes = (struct kv_sizes){.cap = FIRST};
-    return sizes;
+    if (!sizes)
+        return;
+    buf_done(&sizes->untold);
+    free(sizes->of);
+    free(sizes);
 }
 
-static void add_size(struct kv_sizes **sizes, struct size size)
+static bool is_before(const struct size *size, uint64_t storage, uint16_t shard)
 {
-    if ((*sizes)->n == (*sizes)->cap) {
-        uint32_t cap = 2 * (*sizes)->cap;
-        *sizes = mem_resize(*sizes, sizeof **sizes + cap * sizeof(struct size));
-        (*sizes)->cap = cap;
+    return size->storage < storage || (size->storage == storage && size->shard < shard);
+}
+
+/* Returns the tablet's entry or NULL, and sets *place to where it belongs. */
+static struct size *search_sizes(const struct kv_sizes *sizes, uint64_t storage, uint16_t shard,
+                                 uint32_t *place)
+{
+    uint32_t hi = sizes->n, lo = hi && is_before(&sizes->of[hi - 1], storage, shard) ? hi : 0;
+    while (lo < hi) {
+        uint32_t mid = (lo + hi) / 2;
+        if (is_before(&sizes->of[mid], storage, shard))
+            lo = mid + 1;
+        else
+            hi = mid;
     }
-    (*sizes)->of[(*sizes)->n++] = size;
+    *place = lo;
+    bool is_found =
+        lo < sizes->n && sizes->of[lo].storage == storage && sizes->of[lo].shard == shard;
+    return is_found ? &sizes->of[lo] : NULL;
+}
+
+/* Returns the tablet's previous size. */
+static struct size put_size(struct kv_sizes *sizes, struct size size)
+{
+    uint32_t place;
+    struct size *known = search_sizes(sizes, size.storage, size.shard, &place);
+    struct size previous = known ? *known : (struct size){0};
+    if (!known && !size.rows && !size.bytes)
+        return previous;
+    if (!known) {
+        if (sizes->n == sizes->cap) {
+            sizes->cap = 2 * sizes->cap + 16;
+            sizes->of = mem_resize(sizes->of, sizes->cap * sizeof size);
+        }
+        memmove(sizes->of + place + 1, sizes->of + place, (sizes->n++ - place) * sizeof size);
+    }
+    sizes->of[place] = size;
+    sizes->bytes_max = size.bytes > sizes->bytes_max ? size.bytes : sizes->bytes_max;
+    return previous;
 }
 
 static void replace_sizes(struct kv *kv, uint32_t group, struct kv_sizes *take_sizes)
@@ -49,7 +95,7 @@ static void replace_sizes(struct kv *kv, uint32_t group, struct kv_sizes *take_s
     struct kv_sizes *old = kv->sizes[group];
     kv->sizes[group] = take_sizes;
     lock_give(&kv->sizes_lock);
-    free(old);
+    destroy_sizes(old);
 }
 
 static struct size size_by(uint64_t storage, uint16_t shard, struct lsm_stats s)
@@ -65,66 +111,30 @@ static struct size size_of(uint64_t storage, uint16_t shard, const struct lsm *l
     return size_by(storage, shard, s);
 }
 
-static void note_tablet(void *arg, uint64_t storage, uint16_t shard, struct lsm *lsm)
+/* ---- publishing the sizes on this node ---- */
+
+static void note_tablet(void *sizes, uint64_t storage, uint16_t shard, struct lsm *lsm)
 {
-    enum { ROUNDS = 8 };
-    struct kv_sizes **sizes = arg;
-    struct size size = size_of(storage, shard, lsm);
-    const struct size *last = (*sizes)->n ? &(*sizes)->of[(*sizes)->n - 1] : NULL;
-    assert(!last || last->storage < storage || (last->storage == storage && last->shard < shard));
-    add_size(sizes, size);
-    if (size.unflushed_rows)
-        (*sizes)->rounds_left = ROUNDS;
+    (void)put_size(sizes, size_of(storage, shard, lsm));
 }
 
-static bool may_have_flushed(struct txn_group *g)
+static void publish_all(struct kv *kv, struct group *group)
 {
-    lock_take(&g->kv->sizes_lock);
-    struct kv_sizes *sizes = g->kv->sizes[group_id(g->group)];
-    bool due = sizes && sizes->rounds_left && !--sizes->rounds_left;
-    lock_give(&g->kv->sizes_lock);
-    return due;
-}
-
-/* A node with one core needs this too, because long statements are planned on worker threads. */
-static void publish_sizes(struct kv *kv, struct group *group)
-{
-    struct kv_sizes *sizes = make_sizes();
-    group_tablet_each(group, 0, note_tablet, &sizes);
+    struct kv_sizes *sizes = mem_zalloc(1, sizeof *sizes);
+    struct lsm_set *set = group_lsm_set(group);
+    while (lsm_set_take_changed(set))
+        continue;
+    set->removed_count = 0;
+    group_tablet_each(group, 0, note_tablet, sizes);
     replace_sizes(kv, group_id(group), sizes);
 }
 
-void kv_sizes_note(struct txn_group *g)
+static void encode_size(struct buf *message, const struct size *size)
 {
-    if (g->sized_applied == group_applied(g->group) && !may_have_flushed(g))
-        return;
-    g->sized_applied = group_applied(g->group);
-    publish_sizes(g->kv, g->group);
-}
-
-/* Publishing visits every tablet of the group, which must cost less than the write did. */
-void kv_sizes_note_write(struct txn_group *g, uint64_t row_count)
-{
-    enum { ROWS_MIN = 100, TABLETS_PER_ROW = 4 };
-    struct kv *kv = g->kv;
-    if (row_count < ROWS_MIN || !atomic_load(&kv->ready))
-        return;
-    lock_take(&kv->sizes_lock);
-    const struct kv_sizes *sizes = kv->sizes[group_id(g->group)];
-    uint32_t tablet_count = sizes ? sizes->n : 0;
-    lock_give(&kv->sizes_lock);
-    if (row_count >= tablet_count / TABLETS_PER_ROW)
-        publish_sizes(kv, g->group);
-}
-
-static void put_tablet(void *message, uint64_t storage, uint16_t shard, struct lsm *lsm)
-{
-    struct lsm_stats stats;
-    lsm_stats_get(lsm, &stats);
-    buf_put_varint(message, storage);
-    buf_put_varint(message, shard);
-    buf_put_varint(message, stats.rows_est);
-    buf_put_varint(message, stats.bytes_est);
+    buf_put_varint(message, size->storage);
+    buf_put_varint(message, size->shard);
+    buf_put_varint(message, size->rows);
+    buf_put_varint(message, size->bytes);
 }
 
 /* Keeps the four leading bits, so that the result changes whenever `n` changes by an eighth. */
@@ -134,6 +144,54 @@ static uint64_t round_size(uint64_t n)
     return n >> shift << shift;
 }
 
+static void publish_one(struct kv_sizes *sizes, struct size size)
+{
+    struct size previous = put_size(sizes, size);
+    if (!sizes->is_told || (size.rows == previous.rows && size.bytes == previous.bytes))
+        return;
+    encode_size(&sizes->untold, &size);
+    sizes->has_large_change |= round_size(size.rows) != round_size(previous.rows) ||
+                               round_size(size.bytes) != round_size(previous.bytes);
+    /* A node that has stopped leading sends no more updates. */
+    sizes->is_told = sizes->untold.len <= sizes->n * sizeof size;
+}
+
+/* A node with one core needs this too, because long statements are planned on worker threads. */
+void kv_sizes_refresh(struct kv *kv, struct group *group)
+{
+    enum { SHARE = 4 }; /* All tablets are visited if one in this many has changed or gone. */
+    struct lsm_set *set = group_lsm_set(group);
+    if (!set->changed_count && !set->removed_count)
+        return;
+    lock_take(&kv->sizes_lock);
+    struct kv_sizes *sizes = kv->sizes[group_id(group)];
+    bool is_partial = sizes && !sizes->is_received &&
+                      (set->changed_count + set->removed_count) * SHARE < group_tablet_count(group);
+    for (const struct lsm *lsm; is_partial && (lsm = lsm_set_take_changed(set));) {
+        struct tablet_id id = lsm_id(lsm);
+        bool is_visible = group_tablet(group, id.storage, id.shard) != NULL;
+        publish_one(sizes, is_visible ? size_of(id.storage, id.shard, lsm)
+                                      : (struct size){id.storage, id.shard});
+    }
+    lock_give(&kv->sizes_lock);
+    if (!is_partial)
+        publish_all(kv, group);
+}
+
+void kv_sizes_note(struct txn_group *g)
+{
+    kv_sizes_refresh(g->kv, g->group);
+}
+
+void kv_sizes_note_write(struct txn_group *g, uint64_t row_count)
+{
+    enum { ROWS_MIN = 100 };
+    if (row_count >= ROWS_MIN && atomic_load(&g->kv->ready))
+        kv_sizes_note(g);
+}
+
+/* ---- sending the sizes to nodes without a replica ---- */
+
 /* Chooses who gets the sizes in `message` when heartbeats are sparse. Monitors get every change,
  * because automatic resharding runs on one of them. All nodes get large changes, and everything
  * again after a change of leader, replicas or liveness. A slow repetition replaces lost messages.
@@ -141,7 +199,6 @@ static uint64_t round_size(uint64_t n)
 static struct node_set choose_receivers(struct txn_group *g, const struct store_route *route,
                                         const struct buf *message)
 {
-    enum { REPEAT_ROUNDS = 30 };
     struct store *store = g->kv->store;
     uint64_t exact = hash_bytes(message->data, message->len, 0);
     uint64_t rough = hash_bytes(route->nodes, route->n_replicas * sizeof *route->nodes, g->term);
@@ -164,6 +221,70 @@ static struct node_set choose_receivers(struct txn_group *g, const struct store_
     return receivers;
 }
 
+/* Returns a hash that changes when a node may lack the sizes that were sent before. */
+static uint64_t hash_audience(const struct txn_group *g, struct node_set audience)
+{
+    uint64_t hash = hash_u64(store_support_changes(g->kv->store), g->term);
+    for (uint32_t node = 0; (node = node_set_next(audience, node));)
+        hash = hash_combine(hash, (uint64_t)store_node_epoch(g->kv->store, node) << 32 | node);
+    return hash;
+}
+
+/* Encodes an update, and returns who gets it, by the rules of choose_receivers. */
+static struct node_set encode_update(struct txn_group *g, struct kv_sizes *sizes,
+                                     struct buf *message)
+{
+    enum { REPEATED_SIZES = 64 };
+    struct store *store = g->kv->store;
+    buf_put_varint(message, group_id(g->group) | UPDATE_BIT);
+    buf_put(message, sizes->untold.data, sizes->untold.len);
+    bool is_for_all = !store_is_sparse(store) || sizes->has_large_change ||
+                      (++g->sizes_rounds + group_id(g->group)) % REPEAT_ROUNDS == 0;
+    for (uint32_t i = 0; is_for_all && i < REPEATED_SIZES && i < sizes->n; i++)
+        encode_size(message, &sizes->of[sizes->repeated++ % sizes->n]);
+    return is_for_all          ? store_nodes(store)
+           : sizes->untold.len ? store_monitors(store)
+                               : NODE_SET_EMPTY;
+}
+
+/* Encodes all sizes or an update, and returns which nodes of `audience` get the message. */
+static struct node_set encode_message(struct txn_group *g, const struct store_route *route,
+                                      struct node_set audience, struct buf *message)
+{
+    struct kv *kv = g->kv;
+    uint64_t hash = hash_audience(g, audience);
+    struct node_set receivers = audience;
+    lock_take(&kv->sizes_lock);
+    struct kv_sizes none = {0};
+    struct kv_sizes *sizes = kv->sizes[group_id(g->group)] ? kv->sizes[group_id(g->group)] : &none;
+    bool has_updates = sizes->n >= OPTIMIZATION(size_update_tablets) &&
+                       store_level(kv->store) >= SIZE_UPDATES_LEVEL;
+    if (has_updates && sizes->is_told && hash == g->sizes_audience) {
+        receivers = encode_update(g, sizes, message);
+    } else {
+        buf_put_varint(message, group_id(g->group));
+        for (uint32_t i = 0; i < sizes->n; i++)
+            encode_size(message, &sizes->of[i]);
+    }
+    buf_reset(&sizes->untold);
+    sizes->has_large_change = false;
+    sizes->is_told = has_updates;
+    lock_give(&kv->sizes_lock);
+    g->sizes_audience = hash;
+    if (!has_updates && store_is_sparse(kv->store))
+        receivers = choose_receivers(g, route, message);
+    return node_set_intersect(audience, receivers);
+}
+
+/* A former leader's last message may have replaced the sizes that this node has published. */
+static bool has_received_sizes(struct kv *kv, uint32_t group)
+{
+    lock_take(&kv->sizes_lock);
+    bool is_received = kv->sizes[group] && kv->sizes[group]->is_received;
+    lock_give(&kv->sizes_lock);
+    return is_received;
+}
+
 void kv_sizes_tell(struct txn_group *g, struct core *core)
 {
     struct kv *kv = g->kv;
@@ -176,18 +297,28 @@ void kv_sizes_tell(struct txn_group *g, struct core *core)
         node_set_remove(&without, route.nodes[i]);
     if (node_set_is_empty(without))
         return;
-    buf_put_varint(&message, group_id(g->group));
-    group_tablet_each(g->group, 0, put_tablet, &message);
-    if (store_is_sparse(kv->store))
-        without = node_set_intersect(without, choose_receivers(g, &route, &message));
+    if (has_received_sizes(kv, group_id(g->group)))
+        publish_all(kv, g->group);
+    struct node_set receivers = encode_message(g, &route, without, &message);
     struct rpc_call call = {.method = TXN_METHOD_SIZES,
                             .cls = RPC_STATEMENT,
                             .msg = message.data,
                             .msg_len = message.len};
-    while ((call.to = node_set_next(without, call.to)))
-        if (rpc_version_of(kv->rpc, call.to).level >= STORE_ROSTER_LEVEL)
-            (void)rpc_send(core, kv->rpc, &call); /* else next time */
+    while ((call.to = node_set_next(receivers, call.to))) {
+        bool is_sent = rpc_version_of(kv->rpc, call.to).level >= STORE_ROSTER_LEVEL &&
+                       rpc_send(core, kv->rpc, &call) == RPC_SENT;
+        if (!is_sent && store_node_alive(kv->store, call.to))
+            g->sizes_audience = 0; /* All sizes are sent next time. */
+    }
     buf_done(&message);
+}
+
+static void receive_sizes(struct kv_sizes *sizes, const struct buf *list)
+{
+    const struct size *all = (const struct size *)list->data;
+    for (size_t i = 0; i < list->len / sizeof *all; i++)
+        (void)put_size(sizes, all[i]);
+    sizes->is_received = true;
 }
 
 static int serve_sizes(struct task *task, void *ctx, const struct rpc_in *in, struct rpc_out *out,
@@ -195,22 +326,33 @@ static int serve_sizes(struct task *task, void *ctx, const struct rpc_in *in, st
 {
     struct kv *kv = ctx;
     struct buf_reader r = buf_reader_of(in->msg, in->msg_len);
-    uint64_t group = buf_take_varint(&r);
+    uint64_t head = buf_take_varint(&r), group = head & ~(uint64_t)UPDATE_BIT;
     if (!atomic_load(&kv->ready))
         return 0;
-    struct kv_sizes *sizes = make_sizes();
+    struct buf list = {0};
     while (buf_reader_left(&r) && !r.bad) {
         struct size size = {.storage = buf_take_varint(&r)};
         size.shard = (uint16_t)buf_take_varint(&r);
         size.rows = buf_take_varint(&r);
         size.bytes = buf_take_varint(&r);
-        add_size(&sizes, size);
+        buf_put(&list, &size, sizeof size);
     }
     if (r.bad || group > TXN_GROUP_ID_MAX) {
-        free(sizes);
+        buf_done(&list);
         return err_set(err, ERR_PROTOCOL_VIOLATION, "sizes of tablets are malformed");
     }
-    replace_sizes(kv, (uint32_t)group, sizes);
+    if (head & UPDATE_BIT) {
+        lock_take(&kv->sizes_lock);
+        if (!kv->sizes[group])
+            kv->sizes[group] = mem_zalloc(1, sizeof(struct kv_sizes));
+        receive_sizes(kv->sizes[group], &list);
+        lock_give(&kv->sizes_lock);
+    } else {
+        struct kv_sizes *sizes = mem_zalloc(1, sizeof *sizes);
+        receive_sizes(sizes, &list);
+        replace_sizes(kv, (uint32_t)group, sizes);
+    }
+    buf_done(&list);
     /* Only the leader sends sizes. A node without a replica otherwise learns of a new leader only
      * when it sends a request to the group. */
     store_leader_hint(kv->store, (uint32_t)group, in->from);
@@ -225,36 +367,33 @@ void kv_sizes_register(struct kv *kv)
 void kv_sizes_done(struct kv *kv)
 {
     for (uint32_t id = 0; id < sizeof kv->sizes / sizeof *kv->sizes; id++)
-        free(kv->sizes[id]);
+        destroy_sizes(kv->sizes[id]);
     lock_done(&kv->sizes_lock);
 }
 
+/* ---- estimates ---- */
+
 static struct size find_noted(struct kv *kv, uint32_t group, uint64_t storage, uint16_t shard)
 {
-    struct size found = {0};
+    uint32_t place;
     lock_take(&kv->sizes_lock);
     const struct kv_sizes *sizes = kv->sizes[group];
-    uint32_t lo = 0, hi = sizes ? sizes->n : 0;
-    while (lo < hi) {
-        uint32_t mid = (lo + hi) / 2;
-        const struct size *at = &sizes->of[mid];
-        if (at->storage < storage || (at->storage == storage && at->shard < shard))
-            lo = mid + 1;
-        else
-            hi = mid;
-    }
-    if (sizes && lo < sizes->n && sizes->of[lo].storage == storage && sizes->of[lo].shard == shard)
-        found = sizes->of[lo];
+    const struct size *known = sizes ? search_sizes(sizes, storage, shard, &place) : NULL;
+    struct size found = known ? *known : (struct size){0};
     lock_give(&kv->sizes_lock);
     return found;
 }
 
-void kv_sizes_refresh(struct kv *kv, struct group *group, uint64_t storage, uint16_t shard)
+void kv_list_large_tablets(struct kv *kv, uint64_t bytes_min, struct buf *storages)
 {
-    const struct lsm *lsm = group_tablet(group, storage, shard);
-    if (lsm &&
-        size_of(storage, shard, lsm).rows != find_noted(kv, group_id(group), storage, shard).rows)
-        publish_sizes(kv, group);
+    for (uint32_t group = 1; group <= store_group_count(kv->store); group++) {
+        lock_take(&kv->sizes_lock);
+        const struct kv_sizes *sizes = kv->sizes[group];
+        for (uint32_t i = 0; sizes && sizes->bytes_max >= bytes_min && i < sizes->n; i++)
+            if (sizes->of[i].bytes >= bytes_min)
+                buf_put_le64(storages, sizes->of[i].storage);
+        lock_give(&kv->sizes_lock);
+    }
 }
 
 static struct size find_size(struct kv *kv, const struct kv_schema *schema, uint16_t shard)

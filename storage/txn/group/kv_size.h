@@ -9,18 +9,23 @@
  * Nodes without a replica get their notes from the group's leader:
  *
  *     varint group | for each tablet, in order: varint storage, shard, rows, bytes
+ *
+ * A tablet that is not listed is empty. From cluster version 14 on, a group with many tablets also
+ * sends updates, whose group has bit 20 set. An update lists some tablets in any order, and the
+ * others keep their sizes. It has the changed tablets, and a few others in turn, which makes up for
+ * lost messages. The work therefore follows the tablets that change.
  */
 #ifndef CAIRN_STORAGE_TXN_KV_SIZE_H
 #define CAIRN_STORAGE_TXN_KV_SIZE_H
 
 #include "storage/txn/group/kv_core.h"
 
-/* On the group's core: if anything was applied since the last time. */
+/* Publishes the sizes of the tablets that have changed. It runs on the group's core. */
 void kv_sizes_note(struct txn_group *g);
 /* Publishes the sizes if the entry that is being applied has written enough rows. */
 void kv_sizes_note_write(struct txn_group *g, uint64_t row_count);
-/* Publishes the sizes if that of one tablet is out of date. It runs on the group's core. */
-void kv_sizes_refresh(struct kv *kv, struct group *group, uint64_t storage, uint16_t shard);
+/* Acts as kv_sizes_note. */
+void kv_sizes_refresh(struct kv *kv, struct group *group);
 /* At its leader, now and then. */
 void kv_sizes_tell(struct txn_group *g, struct core *core);
 void kv_sizes_register(struct kv *kv);

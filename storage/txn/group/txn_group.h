@@ -73,9 +73,8 @@ struct txn_group {
     struct txn_outcome *outcomes; /* by hash, the later one stays; NULL until there is one */
     raft_index applied;           /* index of the last entry, since the node started */
     raft_index gc_applied;        /* applied index when the GC threshold was last moved */
-    raft_index sized_applied;     /* ... when its tablets' sizes were last written down */
     /* Hashes of the tablet sizes that were last sent to other nodes (kv_size.c). */
-    uint64_t sizes_exact, sizes_rough, sizes_rounds;
+    uint64_t sizes_exact, sizes_rough, sizes_audience, sizes_rounds;
     /* Traces stamped before traces_old may go; those before traces_mark once it is old enough. */
     hlc_time traces_old, traces_mark;
     uint64_t traces_mark_ns; /* local monotonic; 0 = no mark yet */

@@ -17,6 +17,7 @@
 
 #include "base/runtime/periodic.h"
 #include "storage/kv_availability.h"
+#include "storage/tablet/group_activity.h"
 #include "storage/tablet/store_sparse.h"
 #include "storage/txn/entry/txn_hold.h"
 #include "storage/txn/entry/txn_stage.h"
@@ -494,13 +495,6 @@ static hlc_time find_old_traces(struct txn_group *g)
     return g->traces_old;
 }
 
-static void note_dead_rows(void *awaits, uint64_t storage, uint16_t shard, struct lsm *lsm)
-{
-    struct lsm_stats stats;
-    lsm_stats_get(lsm, &stats);
-    *(bool *)awaits |= stats.awaits_horizon;
-}
-
 /* An idle group moves its threshold only as long as that can free space. Any step is then worth
  * taking, because the snapshot of a waiting VACUUM may be just above the dead rows. */
 static bool needs_new_threshold(struct txn_group *g, hlc_time threshold)
@@ -508,9 +502,8 @@ static bool needs_new_threshold(struct txn_group *g, hlc_time threshold)
     hlc_time current = group_gc_threshold(g->group);
     bool is_needed = group_applied(g->group) != g->gc_applied &&
                      hlc_micros(threshold) >= hlc_micros(current) + GC_STEP_US;
-    if (!is_needed && threshold > current)
-        group_tablet_each(g->group, 0, note_dead_rows, &is_needed);
-    return is_needed || (threshold > current && txn_hold_has_due_changes(g->group, threshold));
+    return is_needed || (threshold > current && (group_awaits_horizon(g->group) ||
+                                                 txn_hold_has_due_changes(g->group, threshold)));
 }
 
 static void tend_threshold(struct task *task, struct txn_group *g)
