@@ -528,6 +528,26 @@ const struct cat_object *catalog_next_of(struct catalog *c, uint32_t class_oid, 
     return obj;
 }
 
+const struct cat_object *catalog_next_by_trait(struct catalog *c, enum catalog_trait trait,
+                                               uint64_t *at)
+{
+    struct catalog_key key = catalog_key_of_trait(trait, *at);
+    uint32_t len = key.len - (uint32_t)sizeof *at;
+    struct trie_entry found;
+    if (!trie_seek(&c->index, key.bytes, key.len, &found) || !begins_with(&found, &key, len))
+        return NULL;
+    *at = load_be64(found.key + len) + 1;
+    return found.value;
+}
+
+const struct cat_object *catalog_view_next_with_trait(const struct catalog_view *v,
+                                                      enum catalog_trait trait, uint64_t value,
+                                                      uint64_t *at)
+{
+    struct catalog_key key = catalog_key_of_trait(trait, value);
+    return next_of(v, &key, at);
+}
+
 static const struct cat_object *seek_in_database(const struct catalog_view *v, uint32_t db_oid,
                                                  uint32_t class_oid, uint32_t from)
 {
@@ -586,6 +606,21 @@ const struct cat_object *catalog_view_next_called(const struct catalog_view *v, 
 {
     struct catalog_key key = catalog_key_called(name);
     return next_of(v, &key, at);
+}
+
+const struct cat_object *catalog_view_next_called_in(const struct catalog_view *v,
+                                                     uint32_t namespace_oid, const char *name,
+                                                     uint64_t *at)
+{
+    const struct cat_object *obj;
+    while ((obj = catalog_view_next_called(v, name, at)) && obj->namespace_oid != namespace_oid) {
+        /* Both lists are in OID order, so the search can skip to the schema's next object. */
+        const struct cat_object *member = catalog_view_next_dependant(v, namespace_oid, at);
+        if (!member)
+            return NULL;
+        *at = member->oid;
+    }
+    return obj;
 }
 
 bool catalog_view_has_changed(const struct catalog_view *v, uint32_t oid)

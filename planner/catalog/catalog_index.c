@@ -4,9 +4,15 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/hash.h"
 #include "planner/catalog/catalog_type.h"
+#include "planner/catalog/collation.h"
+#include "planner/catalog/database.h"
 #include "planner/catalog/dependency.h"
+#include "planner/catalog/index_kind.h"
+#include "planner/catalog/routine.h"
 #include "types/stored/stored_text.h"
+#include "types/type/module/range.h"
 
 /* ---- keys ---- */
 
@@ -62,6 +68,83 @@ struct catalog_key catalog_key_in_database(uint32_t db_oid, uint32_t class_oid, 
     catalog_key_add(&key, class_oid);
     catalog_key_add(&key, oid);
     return key;
+}
+
+struct catalog_key catalog_key_of_trait(enum catalog_trait trait, uint64_t value)
+{
+    struct catalog_key key = {.len = 2, .bytes = {CATALOG_BY_TRAIT, (uint8_t)trait}};
+    catalog_key_add(&key, (uint32_t)(value >> 32));
+    catalog_key_add(&key, (uint32_t)value);
+    return key;
+}
+
+/* ---- uses of ICU ---- */
+
+static bool is_from_icu(uint32_t collation)
+{
+    return collation_is_icu(collation) || collation_is_after_15(collation);
+}
+
+/* A false match costs only a copy of the library. */
+static bool names_collation(const char *sql)
+{
+    static const char word[] = "COLLATE ", bytewise[] = "COLLATE \"C\"";
+    for (; sql && (sql = strcasestr(sql, word)); sql += strlen(word))
+        if (strncasecmp(sql, bytewise, strlen(bytewise)) != 0)
+            return true;
+    return false;
+}
+
+static bool has_collated_check(const struct cat_constraint *constraints, uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++)
+        if (names_collation(constraints[i].check_expr))
+            return true;
+    return false;
+}
+
+static bool is_collated_relation(const struct cat_relation *r)
+{
+    bool any =
+        names_collation(r->view_query) || has_collated_check(r->constraints, r->n_constraints);
+    for (uint32_t i = 0; i < r->n_columns; i++)
+        any |=
+            is_from_icu(r->columns[i].collation) || names_collation(r->columns[i].generated_expr);
+    for (uint32_t i = 0; i < r->partition_key.n; i++)
+        any |= names_collation(r->partition_key.items[i]);
+    for (uint32_t i = 0; i < r->n_indexes; i++) {
+        const struct cat_index *x = &r->indexes[i];
+        any |= names_collation(x->predicate);
+        for (uint32_t k = 0; k < x->n_keys; k++)
+            any |= is_from_icu(x->keys[k].collation) || names_collation(x->keys[k].expr);
+    }
+    return any;
+}
+
+static bool uses_icu(const struct cat_object *obj)
+{
+    if (obj->class_oid == CLASS_DATABASE) {
+        struct database_locale locale = database_locale_get(obj);
+        return locale.library || database_locale_uses_icu(&locale);
+    }
+    if (obj->relation)
+        return is_collated_relation(obj->relation);
+    if (obj->type)
+        return is_from_icu(obj->type->base.collation) ||
+               has_collated_check(obj->type->constraints, obj->type->n_constraints);
+    return obj->function ? names_collation(obj->function->source)
+                         : obj->class_oid == CLASS_COLLATION;
+}
+
+uint64_t catalog_sort_key_id(const struct cat_object *table, const struct cat_index *index,
+                             const struct cat_key_part *key)
+{
+    if (index->form != INDEX_ORDERED || !key->sort_version || !collation_orders_key(key) ||
+        table->relation->partition_key.n)
+        return 0;
+    /* The result is above all OIDs, and below the end of catalog_next_by_trait. */
+    return hash_combine(hash_u64(table->db_oid, key->collation), key->sort_version) >> 2 |
+           UINT64_C(1) << 62;
 }
 
 /* ---- adding and removing the keys of an object ---- */
@@ -151,6 +234,46 @@ static void change_use(void *change, const struct cat_use *use)
     change_pair(change, CATALOG_BY_USED, use->oid);
 }
 
+static void change_trait(const struct change *c, enum catalog_trait trait, uint64_t value)
+{
+    struct catalog_key key = catalog_key_of_trait(trait, value);
+    catalog_key_add(&key, c->object->oid);
+    change_key(c, &key);
+}
+
+static void change_relation_traits(const struct change *c)
+{
+    const struct cat_object *table = c->object;
+    const struct cat_relation *r = table->relation;
+    if (r->schema)
+        change_trait(c, TRAIT_STORAGE, r->schema->id);
+    if (r->distribution_column)
+        change_trait(c, TRAIT_FAMILY, r->colocated_with ? r->colocated_with : table->oid);
+    for (uint32_t i = 0; i < r->n_indexes; i++) {
+        const struct cat_index *index = &r->indexes[i];
+        if (index->form == INDEX_VECTOR)
+            change_trait(c, TRAIT_VECTOR_INDEX, table->oid);
+        for (uint32_t k = 0; k < index->n_keys; k++) {
+            uint64_t id = catalog_sort_key_id(table, index, &index->keys[k]);
+            if (id)
+                change_trait(c, TRAIT_SORT_KEYS, id);
+        }
+    }
+}
+
+static void change_traits(const struct change *c)
+{
+    const struct cat_object *obj = c->object;
+    if (obj->relation)
+        change_relation_traits(c);
+    if (obj->class_oid == CLASS_NAMESPACE && strncmp(obj->name, "pg_", 3) == 0)
+        change_trait(c, TRAIT_PG_SCHEMA, obj->oid);
+    if (obj->type && range_has_strings(obj->oid))
+        change_trait(c, TRAIT_STRING_RANGE, obj->oid);
+    if (uses_icu(obj))
+        change_trait(c, TRAIT_ICU, obj->class_oid == CLASS_DATABASE ? obj->oid : obj->db_oid);
+}
+
 static void change_all(const struct change *c)
 {
     struct catalog_key key = catalog_key_of(CATALOG_BY_OID, c->object->oid);
@@ -166,6 +289,7 @@ static void change_all(const struct change *c)
     if (!c->object->relation || c->object->relation->partition_key.n)
         change_pair(c, CATALOG_BY_PARENT, c->object->parent_oid);
     cat_uses_visit(c->object, change_use, (void *)c);
+    change_traits(c);
     if (c->object->relation)
         change_relation(c);
     for (uint32_t i = 0; c->object->type && i < c->object->type->n_constraints; i++)

@@ -17,6 +17,7 @@
  *     CATALOG_BY_PARENT  OID of an object, OID of one attached to it (catalog_lookup.h)
  *     CATALOG_BY_TARGET  OID of a table, OID of one with a foreign key to it
  *     CATALOG_BY_DB      database, class (each object is also listed under 0), OID
+ *     CATALOG_BY_TRAIT   trait, its value (catalog_trait.h), OID
  *     CATALOG_CHANGED    OID, only in a transaction's changes (the value is NULL if dropped)
  */
 #ifndef CAIRN_PLANNER_CATALOG_CATALOG_INDEX_H
@@ -24,6 +25,7 @@
 
 #include "base/trie.h"
 #include "planner/catalog/catalog.h"
+#include "planner/catalog/catalog_trait.h"
 
 enum catalog_key_kind {
     CATALOG_BY_OID = 1,
@@ -35,6 +37,7 @@ enum catalog_key_kind {
     CATALOG_BY_PARENT,
     CATALOG_BY_TARGET,
     CATALOG_BY_DB,
+    CATALOG_BY_TRAIT,
     CATALOG_CHANGED
 };
 
@@ -51,6 +54,8 @@ struct catalog_key catalog_key_named(uint32_t db_oid, uint32_t class_oid, uint32
 /* Returns the CATALOG_BY_IDENT key prefix for all objects called `name`. */
 struct catalog_key catalog_key_called(const char *name);
 struct catalog_key catalog_key_in_database(uint32_t db_oid, uint32_t class_oid, uint32_t oid);
+/* Returns the CATALOG_BY_TRAIT key prefix for the objects with this value. */
+struct catalog_key catalog_key_of_trait(enum catalog_trait trait, uint64_t value);
 void catalog_key_add(struct catalog_key *key, uint32_t oid);
 /* Returns the OID at the end of a key. */
 uint32_t catalog_key_last(const uint8_t *key, uint32_t len);

@@ -11,6 +11,11 @@
  * end. Set *at to 0 before the first call. */
 const struct cat_object *catalog_view_next_called(const struct catalog_view *v, const char *name,
                                                   uint64_t *at);
+/* The same for the objects of one schema. It visits at most as many objects as the schema holds,
+ * however many other schemas use the name. */
+const struct cat_object *catalog_view_next_called_in(const struct catalog_view *v,
+                                                     uint32_t namespace_oid, const char *name,
+                                                     uint64_t *at);
 /* Iterates over the objects whose parent_oid is `oid`, such as triggers, rules and policies. A
  * table's partitions are returned only if they are partitioned themselves. */
 const struct cat_object *catalog_view_next_attached(const struct catalog_view *v, uint32_t oid,

@@ -11,6 +11,7 @@
 #include "base/utf8.h"
 #include "parser/ast_print.h"
 #include "planner/catalog/catalog_extension.h"
+#include "planner/catalog/catalog_lookup.h"
 #include "planner/catalog/collation.h"
 #include "planner/catalog/search_path.h"
 #include "planner/catalog/system_layout.h"
@@ -230,8 +231,8 @@ const struct cat_object *catalog_domain_constraint(const struct catalog_view *v,
                                                    const struct cat_constraint **out)
 {
     const struct cat_object *obj;
-    for (uint64_t at = 0; (obj = catalog_view_next(v, CLASS_TYPE, &at));)
-        for (uint32_t i = 0; i < obj->type->n_constraints; i++)
+    for (uint64_t at = 0; (obj = catalog_view_next_with_part(v, oid, &at));)
+        for (uint32_t i = 0; obj->type && i < obj->type->n_constraints; i++)
             if (obj->type->constraints[i].oid == oid) {
                 *out = &obj->type->constraints[i];
                 return obj;

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/runtime/compute.h"
+#include "planner/catalog/catalog_trait.h"
 #include "planner/catalog/collation.h"
 #include "planner/catalog/physical.h"
 #include "types/type/type.h"
@@ -42,9 +43,11 @@ const struct cat_object *distribution_next_member(const struct catalog_view *vie
                                                   const struct cat_object *table, uint64_t *at)
 {
     const struct cat_object *other;
-    if (!distribution_family(table))
+    uint32_t family = distribution_family(table);
+    if (!family)
         return NULL;
-    while ((other = catalog_view_next(view, CLASS_RELATION, at)) && !is_other_member(table, other))
+    while ((other = catalog_view_next_with_trait(view, TRAIT_FAMILY, family, at)) &&
+           !is_other_member(table, other))
         compute_tick(1);
     return other;
 }

@@ -60,8 +60,9 @@ static bool is_used_in_schema(const struct catalog_view *view, const struct cat_
                               const char *name)
 {
     const struct cat_object *other;
-    for (uint64_t at = 0; view && (other = catalog_view_next_called(view, name, &at));)
-        if (other->oid != obj->oid && other->namespace_oid == obj->namespace_oid)
+    uint64_t at = 0;
+    while (view && (other = catalog_view_next_called_in(view, obj->namespace_oid, name, &at)))
+        if (other->oid != obj->oid)
             return true;
     return false;
 }

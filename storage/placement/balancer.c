@@ -151,6 +151,15 @@ enum heat balancer_table_load(const struct balancer *b, uint64_t table)
     return table_load_of(&b->heat, table);
 }
 
+void balancer_list_hot_tables(const struct balancer *b, struct buf *tables)
+{
+    for (size_t i = 0; i < b->heat.tables.entry_count; i++) {
+        struct intmap_entry entry = b->heat.tables.entries[i];
+        if (entry.value && table_load_of(&b->heat, entry.key) == TABLE_LOAD_HOT)
+            buf_put_le64(tables, entry.key);
+    }
+}
+
 uint32_t balancer_table_overload(const struct balancer *b, uint64_t table)
 {
     return table_load_overload(&b->heat, table);

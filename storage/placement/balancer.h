@@ -43,6 +43,8 @@ void balancer_set_preferred_zone(struct balancer *b, const char *zone);
  * table becomes cold. */
 void balancer_set_load_limits(struct balancer *b, uint64_t per_second, int64_t cold_ms);
 enum heat balancer_table_load(const struct balancer *b, uint64_t table);
+/* Appends the ID of each hot table, as le64. */
+void balancer_list_hot_tables(const struct balancer *b, struct buf *tables);
 /* Returns table_load_overload of the table. */
 uint32_t balancer_table_overload(const struct balancer *b, uint64_t table);
 /* Returns the size of the group's files, or 0 if it is unknown. */

@@ -7,6 +7,7 @@
 #include "planner/catalog/physical.h"
 #include "server/sql/background/auto_move.h"
 #include "server/sql/background/reshard_statement.h"
+#include "server/sql/background/reshard_candidates.h"
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/ddl/rows/ddl_reshard.h"
 #include "server/sql/ddl/rows/index_hash.h"
@@ -40,6 +41,8 @@ struct resharder {
     struct sql_node *node;
     bool has_failed; /* True if a reshard has failed during the current check. */
     uint32_t n_spread;
+    uint32_t n_spread_before; /* The value of n_spread when the last check began. */
+    uint64_t turn;            /* See reshard_candidates_list. */
     /* A ring buffer of the cooldowns of the most recently resharded tables. */
     struct rest rests[RESTING_MAX];
 };
@@ -203,18 +206,24 @@ static int check_tables(struct task *task, struct resharder *g, struct err *err)
 {
     uint64_t number;
     struct catalog *catalog = node_catalog_get(g->node->catalog, &number);
-    const struct cat_object *obj;
+    struct buf oids = {0};
     int rc = 0;
-    for (uint64_t at = 0; !rc && (obj = catalog_next(catalog, &at));) {
+    /* Small tables may have to follow one that was just resharded. */
+    reshard_candidates_list(task, g->node, catalog, g->n_spread != g->n_spread_before, &g->turn,
+                            &oids);
+    g->n_spread_before = g->n_spread;
+    for (size_t i = 0; !rc && i < oids.len / sizeof(uint32_t); i++) {
+        const struct cat_object *obj = catalog_find(catalog, ((const uint32_t *)oids.data)[i]);
         bool is_stale = false;
         task_tick(task, TICK_TABLE);
-        if (ddl_may_reshard(obj))
+        if (obj && ddl_may_reshard(obj))
             rc = reshard_if_due(task, g, catalog, obj, &is_stale, err);
         if (is_stale) {
             catalog_unref(catalog);
             catalog = node_catalog_get(g->node->catalog, &number);
         }
     }
+    buf_done(&oids);
     catalog_unref(catalog);
     return rc;
 }

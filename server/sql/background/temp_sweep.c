@@ -2,6 +2,7 @@
 #include "server/sql/background/temp_sweep.h"
 
 #include "planner/catalog/catalog_temp.h"
+#include "planner/catalog/catalog_trait.h"
 #include "planner/catalog/deparse/system_def.h"
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/dispatch/internal_session.h"
@@ -76,7 +77,7 @@ static int sweep(struct task *task, struct sweep *w, uint64_t *number, struct er
     uint32_t db_oid = 0, n = 0, most = w->failed ? 1 : DROPS_MAX;
     int rc = 0;
     w->failed = false;
-    for (uint64_t at = 0; !rc && (schema = catalog_next_of(catalog, CLASS_NAMESPACE, &at));) {
+    for (uint64_t at = 0; !rc && (schema = catalog_next_by_trait(catalog, TRAIT_PG_SCHEMA, &at));) {
         task_tick(task, 10);
         if (!is_left_behind(w, schema))
             continue;

@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "base/metric.h"
 #include "executor/vector/vector_maintain.h"
+#include "planner/catalog/catalog_trait.h"
 #include "planner/catalog/index_kind.h"
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/ddl/rows/ddl_vector.h"
@@ -214,8 +215,9 @@ static void list_indexes(struct task *task, struct vector_watch *watch, struct c
 {
     const struct cat_object *table;
     struct buf list = {0};
-    for (uint64_t at = 0; (table = catalog_next(catalog, &at)); task_tick(task, 1)) {
-        for (uint32_t i = 0; table->relation && i < table->relation->n_indexes; i++) {
+    for (uint64_t at = 0; (table = catalog_next_by_trait(catalog, TRAIT_VECTOR_INDEX, &at));
+         task_tick(task, 1)) {
+        for (uint32_t i = 0; i < table->relation->n_indexes; i++) {
             const struct cat_index *index = &table->relation->indexes[i];
             if (index->form != INDEX_VECTOR || !index->valid || !index->schema)
                 continue;

@@ -1,92 +1,33 @@
-/* icu_need.c: searches the catalog for uses of ICU. */
+/* icu_need.c: lists the uses of ICU in the catalog. */
 #include "server/sql/icu/icu_need.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
-#include "base/hash.h"
 #include "base/hashmap.h"
 #include "base/runtime/task.h"
 #include "planner/catalog/catalog_lookup.h"
-#include "planner/catalog/catalog_type.h"
+#include "planner/catalog/catalog_trait.h"
 #include "planner/catalog/cluster_setting.h"
 #include "planner/catalog/collation.h"
 #include "planner/catalog/database.h"
-#include "planner/catalog/routine.h"
 #include "types/type/icu_library.h"
 
 struct search {
     struct catalog_view view;
     struct arena arena;
-    struct intmap seen; /* The needs, by a hash of their database, collation and key version. */
+    struct intmap seen; /* The needs, by database OID or catalog_sort_key_id. */
     struct icu_need *last;
 };
 
-static bool is_from_icu(uint32_t collation)
+/* Adds the need `id` for a key, or for the view's database if `key` is NULL, unless it is known. */
+static void add_need(struct search *s, uint64_t id, const struct cat_key_part *key)
 {
-    return collation_is_icu(collation) || collation_is_after_15(collation);
-}
-
-/* A false match costs only a copy of the library. */
-static bool names_collation(const char *sql)
-{
-    static const char word[] = "COLLATE ", bytewise[] = "COLLATE \"C\"";
-    for (; sql && (sql = strcasestr(sql, word)); sql += strlen(word))
-        if (strncasecmp(sql, bytewise, strlen(bytewise)) != 0)
-            return true;
-    return false;
-}
-
-static bool has_collated_check(const struct cat_constraint *constraints, uint32_t count)
-{
-    for (uint32_t i = 0; i < count; i++)
-        if (names_collation(constraints[i].check_expr))
-            return true;
-    return false;
-}
-
-static bool is_collated_relation(const struct cat_relation *r)
-{
-    bool any =
-        names_collation(r->view_query) || has_collated_check(r->constraints, r->n_constraints);
-    for (uint32_t i = 0; i < r->n_columns; i++)
-        any |=
-            is_from_icu(r->columns[i].collation) || names_collation(r->columns[i].generated_expr);
-    for (uint32_t i = 0; i < r->partition_key.n; i++)
-        any |= names_collation(r->partition_key.items[i]);
-    for (uint32_t i = 0; i < r->n_indexes; i++) {
-        const struct cat_index *x = &r->indexes[i];
-        any |= names_collation(x->predicate);
-        for (uint32_t k = 0; k < x->n_keys; k++)
-            any |= is_from_icu(x->keys[k].collation) || names_collation(x->keys[k].expr);
-    }
-    return any;
-}
-
-static bool uses_icu(const struct cat_object *obj)
-{
-    if (obj->class_oid == CLASS_DATABASE) {
-        struct database_locale locale = database_locale_get(obj);
-        return locale.library || database_locale_uses_icu(&locale);
-    }
-    if (obj->relation)
-        return is_collated_relation(obj->relation);
-    if (obj->type)
-        return is_from_icu(obj->type->base.collation) ||
-               has_collated_check(obj->type->constraints, obj->type->n_constraints);
-    return obj->function ? names_collation(obj->function->source)
-                         : obj->class_oid == CLASS_COLLATION;
-}
-
-/* Returns the need for a key, or for the view's database if `key` is NULL. */
-static struct icu_need *add_need(struct search *s, const struct cat_key_part *key)
-{
-    uint64_t id = key ? hash_combine(hash_u64(s->view.db_oid, key->collation), key->sort_version)
-                      : s->view.db_oid;
-    struct icu_need *need = intmap_get(&s->seen, id);
-    if (need)
-        return need;
-    s->last->next = need = arena_new(&s->arena, struct icu_need);
+    if (intmap_get(&s->seen, id))
+        return;
+    struct icu_need *need = arena_new(&s->arena, struct icu_need);
+    s->last->next = need;
     s->last = need;
     intmap_put(&s->seen, id, need);
     need->database = catalog_find(s->view.catalog, s->view.db_oid);
@@ -97,22 +38,54 @@ static struct icu_need *add_need(struct search *s, const struct cat_key_part *ke
         need->rules = arena_strdup(&s->arena, rules);
         need->key_version = key->sort_version;
     }
-    return need;
 }
 
 static void add_needs_of(struct search *s, const struct cat_object *obj)
 {
     s->view.db_oid = obj->class_oid == CLASS_DATABASE ? obj->oid : obj->db_oid;
-    if (!intmap_get(&s->seen, s->view.db_oid) &&
-        !(uses_icu(obj) && catalog_find(s->view.catalog, s->view.db_oid)))
+    if (!catalog_find(s->view.catalog, s->view.db_oid))
         return;
-    add_need(s, NULL)->has_ranges |= obj->type && collation_range_rules(&s->view, obj->oid);
+    add_need(s, s->view.db_oid, NULL);
     for (uint32_t i = 0; obj->relation && i < obj->relation->n_indexes; i++) {
         const struct cat_index *x = &obj->relation->indexes[i];
-        for (uint32_t k = 0; x->form == INDEX_ORDERED && k < x->n_keys; k++)
-            if (x->keys[k].sort_version && collation_orders_key(&x->keys[k]) &&
-                !obj->relation->partition_key.n)
-                add_need(s, &x->keys[k]);
+        for (uint32_t k = 0; k < x->n_keys; k++) {
+            uint64_t id = catalog_sort_key_id(obj, x, &x->keys[k]);
+            if (id)
+                add_need(s, id, &x->keys[k]);
+        }
+    }
+}
+
+static int compare_oids(const void *a, const void *b)
+{
+    uint32_t x = *(const uint32_t *)a, y = *(const uint32_t *)b;
+    return (x > y) - (x < y);
+}
+
+/* Visits only the first object that has each need. The oldest objects come first. */
+static void add_all_needs(struct task *task, struct search *s)
+{
+    static const enum catalog_trait traits[] = {TRAIT_ICU, TRAIT_SORT_KEYS};
+    struct catalog *catalog = s->view.catalog;
+    const struct cat_object *obj;
+    struct buf list = {0};
+    for (size_t i = 0; i < sizeof traits / sizeof *traits; i++)
+        for (uint64_t at = 0; (obj = catalog_next_by_trait(catalog, traits[i], &at));
+             task_tick(task, 2))
+            buf_put(&list, &obj->oid, sizeof obj->oid);
+    uint32_t *oids = (uint32_t *)list.data;
+    size_t count = list.len / sizeof *oids;
+    if (count)
+        qsort(oids, count, sizeof *oids, compare_oids);
+    for (size_t i = 0; i < count; i++, task_tick(task, 10))
+        add_needs_of(s, catalog_find(catalog, oids[i]));
+    buf_done(&list);
+    for (uint64_t at = 0; (obj = catalog_next_by_trait(catalog, TRAIT_STRING_RANGE, &at));
+         task_tick(task, 10)) {
+        struct icu_need *need = intmap_get(&s->seen, obj->db_oid);
+        s->view.db_oid = obj->db_oid;
+        if (need && collation_range_rules(&s->view, obj->oid))
+            need->has_ranges = true;
     }
 }
 
@@ -122,12 +95,10 @@ const struct icu_need *icu_need_list(struct task *task, struct catalog *catalog)
     if (head)
         return head->next;
     struct search s = {.view.catalog = catalog};
-    const struct cat_object *obj;
     arena_init(&s.arena, NULL);
     intmap_init(&s.seen);
     head = s.last = arena_new(&s.arena, struct icu_need);
-    for (uint64_t at = 0; (obj = catalog_next(catalog, &at)); task_tick(task, 10))
-        add_needs_of(&s, obj);
+    add_all_needs(task, &s);
     intmap_done(&s.seen);
     struct catalog_memo *memo = arena_new(&s.arena, struct catalog_memo);
     *memo = (struct catalog_memo){.oid = OID_CLUSTER, .value = head, .arena = s.arena};

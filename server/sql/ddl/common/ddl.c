@@ -183,8 +183,8 @@ static bool is_constraint_elsewhere(const struct ddl *d, uint32_t namespace_oid,
                                     const struct cat_object *self)
 {
     const struct cat_object *obj;
-    for (uint64_t at = 0; (obj = catalog_view_next_called(d->view, name, &at));) {
-        const struct cat_relation *r = obj->namespace_oid == namespace_oid ? obj->relation : NULL;
+    for (uint64_t at = 0; (obj = catalog_view_next_called_in(d->view, namespace_oid, name, &at));) {
+        const struct cat_relation *r = obj->relation;
         while (r && obj && obj->oid != self->oid)
             obj = obj->parent_oid ? catalog_view_object(d->view, obj->parent_oid) : NULL;
         for (uint32_t i = 0; r && !obj && i < r->n_constraints; i++)
