@@ -5,6 +5,7 @@
 
 #include "base/mem.h"
 #include "base/sort.h"
+#include "storage/lsm/deleted_ranges.h"
 #include "storage/lsm/lsm_int.h"
 #include "storage/lsm/lsm_temp.h"
 
@@ -74,6 +75,7 @@ void lsm_version_unref(struct lsm_version *v)
     }
     if (v->cache_id)
         sst_cache_drop_file(sst_store_cache(v->node->store), v->cache_id);
+    deleted_ranges_destroy(v->deleted_ranges);
     free(v->runs);
     free(v);
 }

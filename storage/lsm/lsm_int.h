@@ -71,6 +71,7 @@ struct lsm_version {
     /* The deleted keys that scans have skipped and the tablet has not yet collected. */
     _Atomic uint64_t skipped_keys;
     _Atomic uint64_t cache_id; /* It names the entries of lsm_span_cache.h, or is 0. */
+    _Atomic(struct deleted_ranges *) deleted_ranges; /* See deleted_ranges.h. It may be NULL. */
 };
 
 struct lsm_snapshot {

@@ -121,6 +121,7 @@ void lsm_scan_close(struct lsm_scan *scan)
     if (!scan)
         return;
     scan_drop_pins(scan);
+    scan_deleted_done(scan);
     sst_value_reader_done(&scan->values);
     for (size_t i = 0; i < scan->n_sources; i++)
         scan_source_done(&scan->sources[i]);
@@ -162,7 +163,10 @@ void lsm_scan_stats_add(const struct lsm_scan *scan, struct kv_scan_stats *to)
 static void note_version(struct lsm_scan *scan, hlc_time ts)
 {
     scan->stats.versions_seen++;
-    if (ts > scan->spec.ts && ts <= scan->spec.uncertain_limit && ts > scan->uncertain)
+    if (ts <= scan->spec.ts)
+        return;
+    scan->deleted.has_newer = true;
+    if (ts <= scan->spec.uncertain_limit && ts > scan->uncertain)
         scan->uncertain = ts;
 }
 
@@ -292,13 +296,18 @@ int scan_look_at_first(struct task *task, struct lsm_scan *scan, struct scan_row
     return code;
 }
 
+static bool is_deleted(const struct scan_row *row)
+{
+    return row->node ? row->node->deleted
+                     : row->block && sst_block_is_deleted(row->block, row->row);
+}
+
 /* Appends the version `best`, which may be empty, and moves the first sources past its key. */
 int scan_take_version(struct task *task, struct lsm_scan *scan, const struct scan_row *best,
                       struct err *err)
 {
     int code = 0;
-    bool deleted = best->node ? best->node->deleted
-                              : best->block && sst_block_is_deleted(best->block, best->row);
+    bool deleted = is_deleted(best);
     if ((best->node || best->block) && (!deleted || scan->spec.with_row))
         code = test_and_append(task, scan, best, err);
     /* A long scan reads a file much faster than a memtable, so repeated scans cause a flush. */
@@ -319,6 +328,8 @@ static int merge_key(struct task *task, struct lsm_scan *scan, struct err *err)
     struct scan_row best = {0};
     hlc_time best_ts = 0;
     int code = scan_look_at_first(task, scan, &best, &best_ts, err);
+    if (!code && is_deleted(&best) && !scan_is_key_private(scan))
+        scan_note_deleted(scan, 1, best_ts);
     return code ? code : scan_take_version(task, scan, &best, err);
 }
 
@@ -345,10 +356,15 @@ static int64_t visible_row(struct lsm_scan *scan, const struct sst_block *b, uin
 static int take_keys(struct task *task, struct lsm_scan *scan, struct scan_source *s, uint32_t lo,
                      uint32_t hi, uint32_t rows_max, struct err *err)
 {
-    bool reverse = scan->spec.reverse;
-    while (s->row >= lo && s->row < hi && !scan_is_batch_full(scan, rows_max)) {
+    bool reverse = scan->spec.reverse, has_live = false;
+    for (uint32_t count = 1; s->row >= lo && s->row < hi && !scan_is_batch_full(scan, rows_max);
+         count++) {
         uint32_t start = s->row, end = sst_block_key_end(s->block, start);
         int64_t seen = visible_row(scan, s->block, start, end);
+        has_live |= seen >= 0 || scan->deleted.has_newer;
+        scan->deleted.step_key_count = 0;
+        if (!has_live)
+            scan_note_deleted(scan, count, s->block->max_ts);
         if (seen >= 0) {
             struct scan_row row = {
                 .block = s->block, .row = (uint32_t)seen, .file = s->run->files[s->file_at]};
@@ -515,6 +531,7 @@ static int take_stretch(struct task *task, struct lsm_scan *scan, struct scan_so
 {
     if (!s->block && may_prune(scan, s, limit) && scan_block_pruned(scan, s)) {
         scan->stats.blocks_pruned++;
+        scan_deleted_note_pruned(scan, s);
         return scan_source_skip_block(task, scan, s, err);
     }
     int code = scan_source_load(task, scan, s, err);
@@ -525,8 +542,10 @@ static int take_stretch(struct task *task, struct lsm_scan *scan, struct scan_so
     uint32_t lo = 0, hi = 0;
     find_stretch(scan, s, limit, &lo, &hi);
     uint32_t live = skip_deleted_keys(scan, s->block, lo, hi);
-    if (live > lo)
+    if (live > lo) {
+        scan_note_deleted(scan, live - lo, s->block->max_ts);
         return scan_source_at(task, scan, s, live, err);
+    }
     if (scan->span.wants_one)
         return take_keys(task, scan, s, lo, hi, scan->n_pending + 1, err);
     uint32_t patched = limit->of_source ? choose_patched_rows(scan, s, hi - lo, rows_max) : 0;
@@ -592,6 +611,7 @@ static int begin_span(struct task *task, struct lsm_scan *scan, struct err *err)
     scan->has_enough = false;
     scan->n_tried = 0;
     scan->span_rows = 0;
+    scan->deleted.range.write_count = deleted_ranges_count_writes(scan->snapshot);
     for (size_t i = 0; i < scan->n_sources; i++) {
         scan->sources[i].ended = false;
         int code = scan_source_seek(task, scan, &scan->sources[i], err);
@@ -660,14 +680,25 @@ static int step_ranges(struct task *task, struct lsm_scan *scan, uint32_t rows_m
         struct limit limit;
         struct scan_source *s = scan->has_enough ? NULL : choose_source(scan, &limit);
         if (!s) {
+            scan_deleted_end_span(scan, !scan->has_enough);
             *ended = !next_span(scan);
             return 0;
         }
+        bool has_jumped = false;
+        scan->deleted.has_newer = false;
+        if (scan->deleted.step_key_count || scan->deleted.is_open)
+            code = scan_deleted_advance(task, scan, s, &has_jumped, err);
+        if (code || has_jumped)
+            return code;
         if (has_stretch(scan, s, &limit))
             return take_stretch(task, scan, s, &limit, rows_max, account, out, err);
         scan->interleaved_rows += limit.of_file && !s->mem && !limit.tie;
-        code = is_tied_long(scan, &limit) ? scan_pass_hidden(task, scan, err)
-                                          : merge_key(task, scan, err);
+        if (is_tied_long(scan, &limit)) {
+            scan_note_deleted(scan, scan->deleted.is_open, 0); /* It passes no key. */
+            code = scan_pass_hidden(task, scan, err);
+        } else {
+            code = merge_key(task, scan, err);
+        }
         if (task->core)
             task_tick(task, 2);
     }

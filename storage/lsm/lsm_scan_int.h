@@ -3,6 +3,7 @@
  *     lsm_scan.c         spans, choosing the next stretch, rows one by one
  *     lsm_scan_source.c  cursors over memtables and runs, forward and backward
  *     lsm_scan_hide.c    passing rows of a run that a newer one hides, many at a time
+ *     lsm_scan_deleted.c jumping over ranges of deleted keys
  *     lsm_scan_slice.c   taking consecutive rows of a block at once
  *     lsm_scan_reverse.c turning a slice around for a backward scan
  *     lsm_scan_patch.c   splicing the rows of other sources into a slice
@@ -17,6 +18,7 @@
 #define CAIRN_STORAGE_LSM_LSM_SCAN_INT_H
 
 #include "base/config/optimization.h"
+#include "storage/lsm/deleted_ranges.h"
 #include "storage/lsm/lsm_read.h"
 #include "storage/sst/sst_keys.h"
 #include "storage/sst/sst_positions.h"
@@ -70,6 +72,20 @@ struct scan_counters {
     _Atomic uint64_t values_decoded;
 };
 
+/* The stretch of deleted keys that a scan is passing. */
+struct scan_deleted {
+    /* The keys of the last step if all of them were deleted, or else 0, and their last change. */
+    uint64_t step_key_count;
+    hlc_time step_ts;
+    bool has_newer; /* The step has met a version above the scan's timestamp. */
+    bool is_open;   /* `range` is the stretch up to the first key of the last step. */
+    struct deleted_range range, known;
+    uint64_t new_key_count; /* The keys of the stretch that no known range covers. */
+    uint64_t lookup_at, lookup_gap;
+    bool has_pruned;
+    struct buf pruned; /* The furthest key of the span's pruned blocks, which may have live rows. */
+};
+
 struct lsm_scan {
     struct lsm_snapshot *snapshot;
     struct lsm_scan_spec spec;
@@ -107,6 +123,7 @@ struct lsm_scan {
     struct kv_scan_stats stats;
     /* The work spent on deleted keys that a purge would save, in units of one merged key. */
     uint64_t skipped_keys;
+    struct scan_deleted deleted;
     uint64_t interleaved_rows; /* Rows that were copied because the keys of files alternate. */
     struct sst_reads reads;
     uint64_t answered_waits;   /* reads.waits when a prefetch was last considered. */
@@ -194,6 +211,27 @@ void scan_prefetch_spans(struct task *task, struct lsm_scan *scan, uint32_t rows
  * *covered to the first row that is left out. */
 void scan_prefetch_values(struct task *task, struct lsm_scan *scan, uint32_t next,
                           sst_columns wanted, uint32_t *covered);
+
+/* ---- lsm_scan_deleted.c ---- */
+/* Reports that the current step has passed nothing but `count` deleted keys, whose versions are at
+ * or below `ts`. A step that does not report this ends the stretch. */
+static inline void scan_note_deleted(struct lsm_scan *scan, uint64_t count, hlc_time ts)
+{
+    if (scan->deleted.has_newer || scan->spec.with_row ||
+        OPTIMIZATION(deleted_range_keys) == OPTIMIZATION_NEVER)
+        return;
+    scan->deleted.step_key_count = count;
+    scan->deleted.step_ts = ts;
+}
+/* Takes the result of the last step into account before the next one, which begins at the key of
+ * `first`. Sets *has_jumped if it has moved the sources instead. */
+int scan_deleted_advance(struct task *task, struct lsm_scan *scan, const struct scan_source *first,
+                         bool *has_jumped, struct err *err) MUST_CHECK;
+/* Reports that the source's block is about to be skipped unread. */
+void scan_deleted_note_pruned(struct lsm_scan *scan, const struct scan_source *s);
+/* Ends the stretch. `is_exhausted` tells that the span has no further key. */
+void scan_deleted_end_span(struct lsm_scan *scan, bool is_exhausted);
+void scan_deleted_done(struct lsm_scan *scan);
 
 /* ---- lsm_scan_hide.c ---- */
 /* Of the sources that stand first, older ones go past what the newest one's block hides, which may

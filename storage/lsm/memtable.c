@@ -180,8 +180,14 @@ bool memtable_insert(struct task *task, struct memtable *m, const void *key, uin
         atomic_store_explicit(&from->prefix, t.prefix, memory_order_release);
         m->before[i] = n;
     }
-    atomic_store_explicit(&m->count, atomic_load_explicit(&m->count, memory_order_relaxed) + 1,
-                          memory_order_release);
+    uint64_t count = atomic_load_explicit(&m->count, memory_order_relaxed) + 1;
+    if (atomic_load_explicit(&m->logs_writes, memory_order_relaxed)) {
+        struct mem_write *write = arena_alloc(&m->arena, sizeof *write);
+        *write = (struct mem_write){atomic_load_explicit(&m->last_write, memory_order_relaxed), n,
+                                    count};
+        atomic_store_explicit(&m->last_write, write, memory_order_release);
+    }
+    atomic_store_explicit(&m->count, count, memory_order_release);
     m->min_ts = ts < m->min_ts ? ts : m->min_ts;
     if (ts > atomic_load_explicit(&m->max_ts, memory_order_relaxed))
         atomic_store_explicit(&m->max_ts, ts, memory_order_relaxed);

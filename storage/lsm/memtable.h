@@ -59,6 +59,13 @@ static inline struct mem_node *mem_node_next(const struct mem_node *n)
     return atomic_load_explicit(&n->links[0].next, memory_order_acquire);
 }
 
+/* One insertion since memtable_log_writes. */
+struct mem_write {
+    const struct mem_write *previous;
+    const struct mem_node *node;
+    uint64_t count; /* The memtable's count with this node. */
+};
+
 struct memtable {
     _Atomic uint32_t refs;
     struct arena arena;
@@ -73,6 +80,8 @@ struct memtable {
     hlc_time min_ts;
     _Atomic hlc_time max_ts;
     bool is_overlay; /* It holds the private rows of a reader (lsm_overlay.h). */
+    _Atomic bool logs_writes;
+    _Atomic(const struct mem_write *) last_write; /* It is set before `count`. */
 };
 
 struct memtable *memtable_create(void);
@@ -91,6 +100,12 @@ struct mem_node *memtable_first(const struct memtable *m);
 /* Last node whose key is < key (its key's oldest version); key NULL: the last of all. NULL:
  * none. */
 struct mem_node *memtable_last_before(const struct memtable *m, const void *key, uint32_t key_len);
+/* Makes the writer list its further insertions in last_write. Any thread may call it. An insertion
+ * that is in progress may be missing, which a reader notices by the counts. */
+static inline void memtable_log_writes(struct memtable *m)
+{
+    atomic_store_explicit(&m->logs_writes, true, memory_order_relaxed);
+}
 /* An empty one counts for nothing: each tablet has it, and no flush would give it back. */
 static inline uint64_t memtable_bytes(const struct memtable *m)
 {

@@ -20,6 +20,9 @@ enum {
     PAUSE_NS = 1000000,
 };
 
+/* Known ranges would save most of the work that causes a purge (test_deleted_ranges.c). */
+#define NO_RANGES "deleted_range_keys=off,"
+
 static struct kv_column columns[1] = {{.id = 1, .kind = PHYS_INT64, .dec_scale = -1}};
 static struct kv_key_part key_parts[1] = {{.column = 0}};
 static uint32_t groups[1] = {1};
@@ -152,7 +155,7 @@ static void run(struct queue *queue)
 
 static void test_work_grows_without_purges(void **state)
 {
-    struct queue queue = {.optimizations = "purge_skipped_keys=off", .periods = 3};
+    struct queue queue = {.optimizations = NO_RANGES "purge_skipped_keys=off", .periods = 3};
     run(&queue);
     assert_true(queue.skipped[2] > 4 * queue.skipped[0]);
     assert_int_equal(queue.stats.flushes, 0);
@@ -160,7 +163,8 @@ static void test_work_grows_without_purges(void **state)
 
 static void test_work_stays_level(void **state)
 {
-    struct queue queue = {.optimizations = "purge_skipped_keys=20000", .periods = PERIODS};
+    struct queue queue = {.optimizations = NO_RANGES "purge_skipped_keys=20000",
+                          .periods = PERIODS};
     run(&queue);
     /* A single period spans too few purges to be compared with another. */
     uint64_t halves[2] = {0};
@@ -174,8 +178,9 @@ static void test_work_stays_level(void **state)
 /* The tablet grows, so purges become rarer. The work for a job grows with the root of its size. */
 static void test_old_snapshot(void **state)
 {
-    struct queue queue = {
-        .optimizations = "purge_skipped_keys=20000", .has_old_snapshot = true, .periods = PERIODS};
+    struct queue queue = {.optimizations = NO_RANGES "purge_skipped_keys=20000",
+                          .has_old_snapshot = true,
+                          .periods = PERIODS};
     run(&queue);
     assert_true(queue.skipped[PERIODS - 1] < 4 * queue.skipped[0]);
     assert_true(queue.stats.compactions < PERIODS * 3);
@@ -183,8 +188,8 @@ static void test_old_snapshot(void **state)
 
 static void test_same_jobs_without_bitmap_skipping(void **state)
 {
-    struct queue queue = {.optimizations = "purge_skipped_keys=eager,skip_deleted_keys=off",
-                          .periods = 2};
+    struct queue queue = {
+        .optimizations = NO_RANGES "purge_skipped_keys=eager,skip_deleted_keys=off", .periods = 2};
     run(&queue);
     assert_true(queue.stats.compactions > 0);
 }
@@ -192,8 +197,9 @@ static void test_same_jobs_without_bitmap_skipping(void **state)
 /* Each request for a purge flushes the memtable, so the flushes count the requests. */
 static void test_no_purge_on_nearly_full_disk(void **state)
 {
-    struct queue queue = {
-        .optimizations = "purge_skipped_keys=20000", .has_little_space = true, .periods = 2};
+    struct queue queue = {.optimizations = NO_RANGES "purge_skipped_keys=20000",
+                          .has_little_space = true,
+                          .periods = 2};
     run(&queue);
     assert_int_equal(queue.stats.compactions, 0);
     assert_in_range(queue.stats.flushes, 1, 3);
