@@ -13,6 +13,7 @@
  * hashes of different keys only add a needless dependency. */
 enum { KEY_HASH, KEY_ROW, KEY_COLUMNS };
 enum { MEMORY_SHARE = 3 };
+enum { BYTES_PER_KEY = 64 };
 
 struct edge {
     uint32_t giver, next;
@@ -76,7 +77,7 @@ static bool charge_edge(struct update_order *order)
     uint64_t more =
         sizeof(struct edge) + (order->links ? 0 : order->row_count * 2 * sizeof(uint32_t));
     uint64_t total = order->charged_bytes + more;
-    if (total > (uint64_t)OPTIMIZATION(capture_order_bytes) ||
+    if (total > (uint64_t)OPTIMIZATION(capture_taken_keys) * BYTES_PER_KEY ||
         (account && account->limit_bytes && total > account->limit_bytes / MEMORY_SHARE) ||
         !mem_charge(account, more))
         return false;

@@ -3,7 +3,7 @@
 # and stores the new definition of each.
 . "$(dirname "$0")/common.sh"
 . "$(dirname "$0")/jobs.sh"
-export OPTIMIZATIONS=online_rewrite_bytes=0,ddl_locks_together=normal,ddl_batch_objects=64
+export OPTIMIZATIONS=online_rewrite_bytes=0,switch_locks_together=normal,switch_batch_tables=64
 PARTITIONS=${PARTITIONS:-150}
 use_ram_disk
 start_cluster "$1"

@@ -648,7 +648,7 @@ int kv_storages_change(struct task *task, struct kv_txn *txn, uint8_t op, bool i
         }
         struct kv_operation *changes = (void *)list.data;
         uint32_t change_count = (uint32_t)(list.len / sizeof *changes);
-        if (i + 1 < count && change_count < OPTIMIZATION(ddl_batch_objects))
+        if (i + 1 < count && change_count < OPTIMIZATION(switch_batch_tables))
             continue;
         code = kv_send_operations(task, txn, changes, change_count, err);
         for (uint32_t k = 0; !code && k < change_count; k++)

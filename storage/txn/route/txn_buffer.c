@@ -102,7 +102,7 @@ bool txn_buffer_has_table(struct kv *kv, const struct txn_call *call, storage_id
         buf_reader_of(part ? part->buffered.data : NULL, part ? part->buffered.len : 0);
     for (struct txn_operation write; txn_operation_take(&in, &write);) {
         struct buf_reader body = buf_reader_of(write.body, write.body_len);
-        if (buf_take_varint(&body) == storage)
+        if (write.op != TXN_OP_WRITE || buf_take_varint(&body) == storage)
             return true;
     }
     return false;

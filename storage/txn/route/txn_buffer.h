@@ -31,7 +31,7 @@ void txn_buffer_roll_back(struct kv_txn *txn, uint32_t savepoint);
 
 /* Returns whether the request must carry buffered writes. */
 bool txn_buffer_precedes(struct kv *kv, const struct txn_call *call);
-/* Returns whether the request's transaction has buffered a write to this table or index. */
+/* Returns whether the request's transaction may have buffered a write to this table or index. */
 bool txn_buffer_has_table(struct kv *kv, const struct txn_call *call, storage_id storage);
 /* Adds the buffered writes to `call`, for which txn_buffer_precedes must be true. The new body is
  * stored in `body`. Returns the number of the last write. */

@@ -13,8 +13,8 @@ enum { BATCH_MIN = 2 };
 static uint32_t limit_batch(uint32_t count)
 {
     count = count < BATCH_ROWS ? count : BATCH_ROWS;
-    return count < OPTIMIZATION(ddl_batch_objects) ? count
-                                                   : (uint32_t)OPTIMIZATION(ddl_batch_objects);
+    return count < OPTIMIZATION(switch_batch_tables) ? count
+                                                     : (uint32_t)OPTIMIZATION(switch_batch_tables);
 }
 
 /* Returns the committed version of an object that other sessions can see, or NULL. */
@@ -67,7 +67,7 @@ int ddl_batch_own(struct ddl *d, const uint32_t *oids, uint32_t count, struct er
 {
     for (uint32_t i = 0; i < count;) {
         uint32_t end = i + limit_batch(count - i);
-        if (OPTIMIZATION(ddl_locks_together) && try_own(d, oids + i, end - i, err))
+        if (OPTIMIZATION(switch_locks_together) && try_own(d, oids + i, end - i, err))
             return err->code;
         for (; i < end; i++)
             if (ddl_own(d, oids[i], err))
@@ -129,7 +129,7 @@ int ddl_batch_try_lock(struct ddl *d, const uint32_t *oids, uint32_t count, enum
                        uint32_t *covered_count, struct err *err)
 {
     struct arena arena;
-    count = OPTIMIZATION(ddl_locks_together) ? limit_batch(count) : 0;
+    count = OPTIMIZATION(switch_locks_together) ? limit_batch(count) : 0;
     arena_init(&arena, &d->s->account);
     struct lock_batch batch = {.oids = arena_array(&arena, uint32_t, count + 1),
                                .tables = arena_array(&arena, const struct kv_schema *, count + 1),
