@@ -530,13 +530,21 @@ static void grant_waiters(struct lock_table *table, struct lock_row *row)
     }
 }
 
+/* Handles a row in which `txn`, which keeps running, has given up a lock or a wait. */
+static void make_way(struct lock_table *table, const struct lock_txn *txn, struct lock_row *row)
+{
+    grant_waiters(table, row);
+    if (txn->is_reported && txn->phase == LOCK_ACTIVE)
+        list_each(struct lock_waiter, w, &row->waiters, link) table->waiter_woken(w);
+}
+
 void lock_wait_cancel(struct lock_table *table, struct lock_waiter *waiter)
 {
     if (waiter->granted || waiter->failed)
         return;
     struct lock_row *row = waiter->row;
     leave_queue(waiter);
-    grant_waiters(table, row);
+    make_way(table, waiter->txn, row);
     drop_row_if_idle(table, row);
 }
 
@@ -548,7 +556,7 @@ static void release_holder(struct lock_table *table, struct lock_holder *holder)
     assert(holder->txn->lock_count && (row->writer != holder->txn || lock_held(row, holder->txn)));
     holder->txn->lock_count--;
     holder->row = NULL;
-    grant_waiters(table, row);
+    make_way(table, holder->txn, row);
     drop_row_if_idle(table, row);
 }
 
@@ -608,7 +616,7 @@ static void weaken(struct lock_table *table, struct lock_holder *h, uint32_t fro
         row->writer = NULL; /* whatever it wrote came with the stronger one */
         row->value = NULL;
     }
-    grant_waiters(table, row);
+    make_way(table, h->txn, row);
 }
 
 static void roll_back_holder(struct lock_table *table, struct lock_holder *h, uint32_t from,

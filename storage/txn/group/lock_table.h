@@ -162,6 +162,9 @@ struct lock_txn {
     bool gated;          /* these are table locks */
     bool dropping;       /* the entry that ends them was asked for */
     bool in_the_way;     /* the driver's: somebody has waited for it for long */
+    /* Set by the caller once a report may name the transaction as a blocker. If it then makes way
+     * without ending, the row's remaining waiters are woken although they are not granted. */
+    bool is_reported;
     uint64_t heard_ns;   /* the driver's: when its gateway was last known to live */
     bool parked;          /* kept with its values, and no gateway knows it: txn_prepared_set.h */
     bool discards;        /* an heir that rolls back */

@@ -78,6 +78,7 @@ static uint32_t check_blockers(struct txn_group *g, struct lock_waiter *waiter,
     uint32_t n = lock_queue_edges(&g->locks, waiter, blockers, TXN_EDGES_MAX);
     bool waits_for_running = list_first(&waiter->row->waiters) != &waiter->link;
     for (uint32_t i = 0; i < n; i++) {
+        blockers[i]->is_reported = true;
         if (is_long_undecided(g, blockers[i]))
             txn_recover_start(g, blockers[i]);
         uint32_t lost_group = find_lost_group(g, blockers[i]);
@@ -122,9 +123,11 @@ static int await_grant(struct task *task, struct txn_group *g, const struct txn_
             lock_wait_cancel(&g->locks, waiter);
             return task_cancel_error(task, err);
         }
-        if (env_mono_ns(env) < tick)
+        /* A reported blocker may have made way. Its edge must be gone before it waits itself. */
+        if (env_mono_ns(env) >= tick)
+            tick = find_next_tick(g->kv);
+        else if (parked != PARK_WOKEN || !report->sent.len)
             continue;
-        tick = find_next_tick(g->kv);
         uint32_t lost_group = check_blockers(g, waiter, report);
         if (lost_group) {
             lock_wait_cancel(&g->locks, waiter);

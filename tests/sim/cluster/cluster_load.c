@@ -177,6 +177,41 @@ static void check_lock_queue(struct task *task, struct load *l)
     expect(l, "waiters that commit", (double)l->done_count, WAITERS, WAITERS);
 }
 
+/* Client 0 holds row 1, and gives it up shortly after the waits of the others have been reported.
+ * Client 1 then gets the row. Client 2 still waits, and holds the row that client 0 needs. */
+static int run_rollback_client(struct task *task, void *arg, uint32_t index, struct err *err)
+{
+    static const char *const scripts[] = {
+        "SAVEPOINT s; UPDATE stock SET n = 0 WHERE id = 1; SELECT pg_sleep(0.125); "
+        "ROLLBACK TO s; UPDATE stock SET n = 0 WHERE id = 2",
+        "SELECT pg_sleep(0.01); UPDATE stock SET n = 0 WHERE id = 1; SELECT pg_sleep(0.3)",
+        "UPDATE stock SET n = 0 WHERE id = 2; SELECT pg_sleep(0.02); "
+        "UPDATE stock SET n = 0 WHERE id = 1",
+    };
+    struct load *l = arg;
+    struct sql_client client = {.answer_ns = 60 * SIM_SECOND};
+    work_ask(task, l->w->work, &client, 0, "SET deadlock_timeout = 1");
+    l->done_count += sql_run(task, &client, "BEGIN; %s; COMMIT", scripts[index]) == SQL_DONE;
+    sql_done(&client);
+    return 0;
+}
+
+/* Each round begins at another distance from the periodic checks of the waiters. */
+static void check_released_blocker(struct task *task, struct load *l)
+{
+    enum { ROUNDS = 10, CLIENTS = 3 };
+    struct env *env = task_core(task)->env;
+    struct err err;
+    l->done_count = 0;
+    for (uint32_t i = 0; i < ROUNDS; i++) {
+        pause_for(task, SIM_SECOND - env_mono_ns(env) % SIM_SECOND + i * (10 * SIM_MS));
+        if (fan_out(task, "client", CLIENTS, run_rollback_client, l, &err))
+            cluster_work_fail(l->w->work, "%s", err.message);
+    }
+    expect(l, "deadlocks with a holder that has rolled back",
+           ROUNDS * CLIENTS - (double)l->done_count, 0, 0);
+}
+
 /* Returns the claims that `workers` workers on the leader's node make in two seconds. */
 static double count_claims(struct task *task, struct load *l, uint32_t workers)
 {
@@ -301,6 +336,7 @@ static void run_checks(struct task *task, void *arg)
     check_sequence(task, l, 2 * SIM_MS);
     check_sequence(task, l, 40 * SIM_MS);
     check_lock_queue(task, l);
+    check_released_blocker(task, l);
     check_claims(task, l);
     check_slow_commit(task, l);
     check_late_resolves(task, l);
