@@ -238,8 +238,10 @@ static int serve_lock_holder(struct serving *s, enum txn_counter_kind kind, stru
     }
     wait_queue_wake_all(&g->counter_news);
     if (kind == TXN_COUNTER_EXTEND) {
-        s->answer = counter_table_extend(&g->counters, g->lull ? NULL : find_counter(s), &call->txn,
-                                         env_mono_ns(g->kv->env));
+        /* A former leader's request can arrive twice, and its writer would miss the extension. */
+        bool may_extend = !g->lull && call->txn.gateway == g->kv->self;
+        s->answer = counter_table_extend(&g->counters, may_extend ? find_counter(s) : NULL,
+                                         &call->txn, env_mono_ns(g->kv->env));
         return 0;
     }
     bool reserves_ahead = OPTIMIZATION(sequence_counter) && !g->lull;
