@@ -124,7 +124,10 @@ static int join_family(struct ddl *d, struct cat_object *table, const struct ast
                 table->name, name->name);
         return 0;
     }
-    if (ddl_find(d, name, "r", KV_ACCESS_SHARE, false, &other, err))
+    /* During an automatic copy, a lock on the other table would hold up its schema changes and all
+     * statements behind them. Correctness does not depend on that table (resharding.md, H1). */
+    if (!(other && d->s->is_background) &&
+        ddl_find(d, name, "r", KV_ACCESS_SHARE, false, &other, err))
         return err->code;
     if (other->oid == table->oid)
         return err_set(err, ERR_INVALID_PARAMETER_VALUE,
