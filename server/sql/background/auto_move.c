@@ -26,7 +26,8 @@ enum {
     /* A step that has moved some of its tables tries each of the others this often. */
     ATTEMPTS_MAX = 3,
     /* A table rests for twice the time of a sustained load, and twice as long after each further
-     * move. That ends any oscillation which wrong predictions could cause. */
+     * attempt. That ends any oscillation which wrong predictions could cause, and keeps a copy that
+     * cannot finish from being repeated with each plan. */
     DOUBLINGS_MAX = 10,
 };
 #define MS UINT64_C(1000000)
@@ -35,10 +36,11 @@ enum {
 
 struct moved_table {
     uint32_t move_count;
+    bool has_failed; /* The last attempt has left the table where it was. */
     mono_ns rests_until, forgotten_at;
 };
 
-static void note_moved(struct auto_move *mover, uint32_t oid)
+static void note_attempt(struct auto_move *mover, uint32_t oid, bool has_failed)
 {
     struct moved_table *moved = intmap_get(&mover->moved, oid);
     uint64_t sustained_ns = move_survey_sustained_ns(mover->node);
@@ -47,6 +49,7 @@ static void note_moved(struct auto_move *mover, uint32_t oid)
         moved = mem_zalloc(1, sizeof *moved);
         intmap_put(&mover->moved, oid, moved);
     }
+    moved->has_failed = has_failed;
     moved->move_count += moved->move_count < DOUBLINGS_MAX;
     moved->rests_until = now + (sustained_ns << moved->move_count);
     moved->forgotten_at = moved->rests_until + (sustained_ns << DOUBLINGS_MAX);
@@ -61,7 +64,10 @@ static void mark_moved(struct auto_move *mover, struct move_survey *s, mono_ns n
     }
     for (uint32_t i = 0; i < s->view.table_count; i++) {
         const struct moved_table *moved = intmap_get(&mover->moved, s->objects[i]->oid);
-        s->view.tables[i].has_moved = moved && now < moved->rests_until;
+        if (!moved || now >= moved->rests_until)
+            continue;
+        s->view.tables[i].has_moved = !moved->has_failed;
+        s->view.tables[i].is_fixed |= moved->has_failed;
     }
 }
 
@@ -80,7 +86,6 @@ struct run {
     struct move_plan plan;
     uint32_t next_step;
     uint64_t copying_bytes; /* The size of the steps that are running. */
-    bool has_failed;
 };
 
 static bool is_follower(const struct move_survey *s, uint32_t table)
@@ -139,8 +144,6 @@ static int move_table(struct task *task, struct run *run, const struct move_step
         log_event(node->log, LOG_WARN, "table_not_spread",
                   LOG_TEXT("database", catalog_find(run->survey->catalog, table->db_oid)->name),
                   LOG_TEXT("table", table->name), LOG_ERR(failure));
-    else if (!rc)
-        note_moved(run->mover, table->oid);
     return rc;
 }
 
@@ -157,9 +160,9 @@ static int run_step(struct task *task, struct run *run, const struct move_step *
         for (uint32_t attempt = 0; !attempt || (failure.code && attempt < attempts_max); attempt++)
             if (move_table(task, run, step, index, &failure, err))
                 return err->code;
+        note_attempt(run->mover, run->survey->objects[index]->oid, failure.code != 0);
         attempts_max = ATTEMPTS_MAX;
     }
-    run->has_failed |= failure.code != 0;
     if (!failure.code)
         log_event(run->mover->node->log, LOG_INFO, "tables_moved",
                   LOG_TEXT("action", move_survey_describe(run->survey, step)),
@@ -228,7 +231,7 @@ static int carry_out(struct task *task, struct run *run, struct balancer *balanc
     return rc;
 }
 
-int auto_move_check(struct task *task, struct auto_move *mover, bool *has_failed, struct err *err)
+int auto_move_check(struct task *task, struct auto_move *mover, struct err *err)
 {
     struct sql_node *node = mover->node;
     struct balancer *balancer = controller_balancer(node->placement_controller);
@@ -248,7 +251,6 @@ int auto_move_check(struct task *task, struct auto_move *mover, bool *has_failed
     buf_reset(balancer_table_plan(balancer));
     move_survey_explain(run.survey, &run.plan, balancer_table_plan(balancer));
     int rc = run.plan.is_due ? carry_out(task, &run, balancer, err) : 0;
-    *has_failed |= run.has_failed;
     move_survey_destroy(run.survey);
     return rc;
 }

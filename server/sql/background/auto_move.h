@@ -17,13 +17,12 @@ struct sql_node;
 struct auto_move {
     struct sql_node *node;
     mono_ns planned_at;
-    struct intmap moved; /* The tables that have moved, by OID. */
+    struct intmap moved; /* The tables that have moved or have failed to, by OID. */
 };
 
-/* Makes a plan if one is due, and carries it out. It must be called on core 0. Sets *has_failed if
- * a table could not be moved, and fails only if the task is canceled. */
-MUST_CHECK int auto_move_check(struct task *task, struct auto_move *mover, bool *has_failed,
-                               struct err *err);
+/* Makes a plan if one is due, and carries it out. It must be called on core 0. It fails only if
+ * the task is canceled. */
+MUST_CHECK int auto_move_check(struct task *task, struct auto_move *mover, struct err *err);
 void auto_move_done(struct auto_move *mover);
 
 #endif

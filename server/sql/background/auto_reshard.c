@@ -236,7 +236,7 @@ void auto_reshard_run(struct task *task, void *arg)
     for (uint64_t ms = CHECK_MS; !task_sleep(task, ms * MS, &err);) {
         g.has_failed = false;
         if (reshard_statement_may_run(g.node) &&
-            (check_tables(task, &g, &err) || auto_move_check(task, &mover, &g.has_failed, &err)))
+            (check_tables(task, &g, &err) || auto_move_check(task, &mover, &err)))
             break;
         ms = !g.has_failed ? CHECK_MS : 2 * ms < CHECK_MS_MAX ? 2 * ms : CHECK_MS_MAX;
     }
