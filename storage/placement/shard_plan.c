@@ -84,8 +84,17 @@ static uint16_t find_main_bucket(const struct sharding *s, const struct load_use
 static bool is_aligned(const struct sharding *s, const struct load_use *use)
 {
     uint16_t bucket = s->main_buckets[use->sample];
-    bool has_row_id = !s->m->view->tables[use->table].key_type && use->flags & KV_ACCESS_WRITES;
+    const struct move_table *t = &s->m->view->tables[use->table];
+    bool has_row_id = !t->key_type && use->flags & KV_ACCESS_WRITES;
+    if (use->flags == (KV_ACCESS_INDEX | KV_ACCESS_WRITES))
+        return !t->has_global_index;
     return !(use->flags & KV_ACCESS_SCATTERS) && (use->bucket == bucket || has_row_id);
+}
+
+static bool is_scattered_read(const struct sharding *s, const struct load_use *use)
+{
+    return !is_aligned(s, use) && !(use->flags & KV_ACCESS_WRITES) &&
+           use->flags & (KV_ACCESS_INDEX | KV_ACCESS_SCATTERS);
 }
 
 static void count_alignment(struct sharding *s)
@@ -174,7 +183,7 @@ static bool assign_sample(struct sharding *s, struct load_use *first, const stru
         *is_distributed |= !is_local && use->flags & KV_ACCESS_WRITES;
         if (!is_member)
             continue;
-        bool is_scattered = !is_local && use->flags & (KV_ACCESS_INDEX | KV_ACCESS_SCATTERS);
+        bool is_scattered = is_scattered_read(s, use);
         uint32_t bucket = is_local ? s->main_buckets[use->sample] : use->bucket;
         struct tablet *tablet = &s->tablets[is_scattered || bucket == NO_BUCKET
                                                 ? use->sample % s->tablet_count

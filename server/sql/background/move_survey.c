@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/distribution.h"
+#include "planner/catalog/physical.h"
 #include "server/sql/background/reshard_statement.h"
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/ddl/rows/ddl_reshard.h"
@@ -62,13 +63,26 @@ static void list_objects(struct task *task, struct move_survey *s)
     buf_done(&objects);
 }
 
+/* Returns whether a unique index lacks the column, and so would not be sharded by it. */
+static bool has_global_index(const struct cat_relation *r, int32_t column)
+{
+    for (const struct cat_index *x = r->indexes; x < r->indexes + r->n_indexes; x++) {
+        bool has_column = false;
+        for (uint32_t k = 0; k < x->n_keys; k++)
+            has_column |= x->keys[k].attnum == column;
+        if (x->unique && !has_column)
+            return true;
+    }
+    return false;
+}
+
 static void add_table(struct move_survey *s, struct kv *kv, uint32_t index, struct buf *keys)
 {
     const struct cat_object *table = s->objects[index];
     const struct cat_relation *r = table->relation;
     const struct catalog_view view = {.catalog = s->catalog, .db_oid = table->db_oid};
     bool has_family = distribution_family(table);
-    int32_t column;
+    int32_t column = phys_primary(r) ? phys_primary(r)->keys[0].attnum : r->distribution_column;
     struct move_table *t = &s->view.tables[index];
     *t = (struct move_table){
         .id = r->schema->id,
@@ -82,6 +96,7 @@ static void add_table(struct move_survey *s, struct kv *kv, uint32_t index, stru
             index_of(s, has_family ? NULL : distribution_inferred_parent(&view, table, &column)),
         .key_type = distribution_key_type(r),
         .is_fixed = distribution_is_declared(r) || ddl_tablets_requested(r)};
+    t->has_global_index = has_global_index(r, column);
     for (uint32_t shard = 0; shard < t->tablet_count; shard++)
         s->view.groups[r->schema->groups[shard]].bytes += t->bytes / t->tablet_count;
     for (const struct cat_constraint *c = r->constraints; c < r->constraints + r->n_constraints;

@@ -85,10 +85,12 @@ void kv_sampler_note_scan(struct kv_txn *txn, const struct kv_scan_spec *spec)
         note_span(txn, spec->schema, &spec->spans[i], 0);
 }
 
-/* Index entries travel with their rows, so they are not counted. */
+/* Index entries travel with their rows, so they are not counted. The exception is a new entry of a
+ * unique index, which may belong to another shard (resharding.md, H2). */
 void kv_sampler_note_write(struct kv_txn *txn, const struct kv_write *write)
 {
-    if (!is_user_data(write->schema) || write->schema->id != write->schema->home)
+    if (!is_user_data(write->schema) ||
+        (write->schema->id != write->schema->home && write->op != KV_INSERT))
         return;
     for (uint32_t i = 0; i < write->n_rows && i < KEYS_PER_CALL_MAX; i++) {
         struct kv_span key = {.start = view_data(&write->keys[i]),

@@ -365,6 +365,24 @@ static void test_no_sharding_without_gain(void **state)
     }
 }
 
+static void transfer_with_unique_index(void)
+{
+    transfer_in_rows();
+    use(1, draw(100000), KV_ACCESS_INDEX | KV_ACCESS_WRITES);
+}
+
+static void test_unique_index_must_have_the_key(void **state)
+{
+    for (uint32_t is_global = 0; is_global < 2; is_global++) {
+        make_cluster(9, 1, 1, 17);
+        add_tables(2, 2);
+        tables[1].has_global_index = is_global;
+        (void)settle(transfer_with_unique_index);
+        assert_int_equal(tables[0].tablet_count > 1, !is_global);
+        assert_int_equal(tables[1].tablet_count > 1, !is_global);
+    }
+}
+
 /* The model then explains less of the leader's CPU time. */
 static void test_busy_spot_is_not_passed_around(void **state)
 {
@@ -503,6 +521,7 @@ int main(void)
         cmocka_unit_test(test_rows_are_sharded_together),
         cmocka_unit_test(test_family_follows_keys_and_foreign_keys),
         cmocka_unit_test(test_no_sharding_without_gain),
+        cmocka_unit_test(test_unique_index_must_have_the_key),
         cmocka_unit_test(test_busy_spot_is_not_passed_around),
         cmocka_unit_test(test_no_moves_without_gain),
         cmocka_unit_test(test_short_load_only_shows_steps),
