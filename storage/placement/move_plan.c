@@ -118,8 +118,8 @@ static void add_move(struct planner *p, const struct piece *piece, uint32_t grou
     for (uint32_t i = 0; i < piece->table_count; i++)
         if (p->view->tables[piece->tables[i]].group != group)
             tables[count++] = piece->tables[i];
-    p->plan.steps[p->plan.step_count++] =
-        (struct move_step){tables, count, arena_memdup(p->arena, &group, sizeof group), 1, reason};
+    p->plan.steps[p->plan.step_count++] = (struct move_step){
+        tables, count, arena_memdup(p->arena, &group, sizeof group), 1, reason, NULL};
 }
 
 static double pressure_of_leader(const struct planner *p, uint32_t group)
@@ -160,10 +160,28 @@ static uint32_t choose_meeting_group(const struct planner *p, const struct piece
     return best->group;
 }
 
+static void extend_family(struct planner *p, const struct shard_plan *family)
+{
+    const struct move_view *v = p->view;
+    uint32_t leader = v->groups[v->tables[family->tables[1]].group].leader;
+    p->plan.is_urgent |= v->nodes[leader].is_sustained;
+    p->plan.steps[p->plan.step_count++] =
+        (struct move_step){.tables = family->tables + 1,
+                           .table_count = family->table_count - 1,
+                           .tablet_count = family->tablet_count,
+                           .reason = "transactions write these tables with the same key",
+                           .root = &v->tables[family->tables[0]]};
+}
+
 static void join_pieces(struct planner *p)
 {
     uint32_t count = list_pieces(p, TIE_WRITES);
-    for (const struct piece *piece = p->pieces; piece < p->pieces + count; piece++) {
+    const struct shard_plan *family = shard_plan_extend(p->m, &p->sets[TIE_WRITES]);
+    for (const struct piece *piece = p->pieces; piece < p->pieces + count; piece++, family++) {
+        if (family->table_count > 1) {
+            extend_family(p, family);
+            continue;
+        }
         if (!piece->is_split || piece->is_fixed)
             continue;
         uint32_t group = choose_meeting_group(p, piece);
@@ -226,7 +244,7 @@ static void shard_busiest(struct planner *p, uint32_t core, uint32_t group_end)
         piece->set->sample_count >= SHARD_SAMPLES_MIN &&
         shard_plan_make(p->m, piece->set, MOVED_COST, group_end, &shards))
         p->plan.steps[p->plan.step_count++] = (struct move_step){
-            shards.tables, shards.table_count, shards.groups, shards.tablet_count, NULL};
+            shards.tables, shards.table_count, shards.groups, shards.tablet_count, NULL, NULL};
 }
 
 /* Returns a lower bound for the pressure on `other` that does not rest on the model's costs. A core

@@ -2,7 +2,8 @@
  * function does no I/O. The rules are tried in this order, and the first that has steps is used:
  *
  * 1. Small tables that transactions write together (table_sets.h) are joined in one group, unless
- *    that would make the group busy or too large.
+ *    that would make the group busy or too large. Those that are written with the key of a sharded
+ *    family join that family instead.
  * 2. A busy core is relieved. Whole schemas move away, or sets of related tables do, or the
  *    busiest set is sharded (shard_plan.h). Each of these remedies, and adding groups for it, must
  *    be considerably better than those before it.
@@ -29,6 +30,8 @@ struct move_step {
     const uint32_t *groups;
     uint32_t tablet_count;
     const char *reason;
+    /* If it is not NULL, the tables join the family of this table, and there are no groups. */
+    const struct move_table *root;
 };
 
 struct move_plan {

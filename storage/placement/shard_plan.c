@@ -23,7 +23,7 @@ enum {
 
 struct candidate {
     bool is_in_set, is_member;
-    double requests, aligned_requests;
+    double requests, aligned_requests, scattered_requests;
 };
 
 struct tablet {
@@ -110,6 +110,7 @@ static void count_alignment(struct sharding *s)
             continue;
         s->tables[use->table].requests += use->requests;
         s->tables[use->table].aligned_requests += is_aligned(s, use) ? use->requests : 0;
+        s->tables[use->table].scattered_requests += is_scattered_read(s, use) ? use->requests : 0;
     }
 }
 
@@ -289,4 +290,54 @@ bool shard_plan_make(struct load_model *m, const struct table_set *set, double f
         if (group_count <= m->view->tables[out->tables[i]].group_count)
             return false;
     return true;
+}
+
+/* ---- joining an existing family ---- */
+
+/* Returns the root of a sharded family that follows the main key, or MOVE_NO_TABLE. */
+static uint32_t find_sharded_root(const struct sharding *s, const struct table_set *set)
+{
+    const struct move_table *tables = s->m->view->tables;
+    for (const uint32_t *t = set->tables; t < set->tables + set->table_count; t++) {
+        uint32_t root = tables[*t].root;
+        if (root != MOVE_NO_TABLE && tables[root].tablet_count > 1 && !tables[root].is_fixed &&
+            follows_main_key(s, *t))
+            return root;
+    }
+    return MOVE_NO_TABLE;
+}
+
+/* The scans of all tablets must cost less than the commits in two groups do now. */
+static bool should_follow(const struct sharding *s, uint32_t table, const struct move_table *root)
+{
+    const struct move_table *t = &s->m->view->tables[table];
+    const struct candidate *c = &s->tables[table];
+    return t->root == MOVE_NO_TABLE && t->tablet_count == 1 && !t->has_moved &&
+           t->key_type == root->key_type && follows_main_key(s, table) &&
+           c->scattered_requests * (root->tablet_count - 1) < c->requests;
+}
+
+struct shard_plan *shard_plan_extend(struct load_model *m, const struct table_sets *sets)
+{
+    struct sharding s = {.m = m,
+                         .tables = arena_array(m->arena, struct candidate, m->view->table_count),
+                         .main_buckets = arena_array(m->arena, uint16_t, m->view->sample_count)};
+    struct shard_plan *plans = arena_array(m->arena, struct shard_plan, sets->count);
+    for (uint32_t i = 0; i < m->view->table_count; i++)
+        s.tables[i].is_in_set = true;
+    count_alignment(&s);
+    for (uint32_t i = 0; i < sets->count; i++) {
+        const struct table_set *set = &sets->sets[i];
+        struct shard_plan *out = &plans[i];
+        uint32_t root = find_sharded_root(&s, set);
+        if (root == MOVE_NO_TABLE)
+            continue;
+        out->tables = arena_array(m->arena, uint32_t, set->table_count);
+        out->tables[out->table_count++] = root;
+        out->tablet_count = m->view->tables[root].tablet_count;
+        for (const uint32_t *t = set->tables; t < set->tables + set->table_count; t++)
+            if (should_follow(&s, *t, &m->view->tables[root]))
+                out->tables[out->table_count++] = *t;
+    }
+    return plans;
 }

@@ -23,5 +23,8 @@ struct shard_plan {
  * if it would not use more groups than now. The prediction must then be restored. */
 bool shard_plan_make(struct load_model *m, const struct table_set *set, double factor,
                      uint32_t group_end, struct shard_plan *out);
+/* Returns a plan without groups for each set. If the set has a sharded family, the plan lists its
+ * root, and then the tables with one tablet that should join it. The model is not changed. */
+struct shard_plan *shard_plan_extend(struct load_model *m, const struct table_sets *sets);
 
 #endif

@@ -109,7 +109,8 @@ static void put_statement(const struct move_survey *s, const struct move_step *s
     const struct cat_object *table = s->objects[index];
     const struct catalog_view view = {.catalog = s->catalog, .db_oid = table->db_oid};
     bool joins_family = step->tablet_count > 1 && !distribution_family(table);
-    bool has_root = joins_family && index != step->tables[0];
+    uint32_t root = step->root ? (uint32_t)(step->root - s->view.tables) : step->tables[0];
+    bool has_root = joins_family && index != root;
     reshard_statement_begin(sql, &view, table);
     if (is_follower(s, index)) {
         buf_put_text(sql, " RESET (tablets)"); /* A member then takes the tablets of its root. */
@@ -118,7 +119,7 @@ static void put_statement(const struct move_survey *s, const struct move_step *s
     buf_put_text(sql, " SET (");
     if (joins_family)
         reshard_statement_put_distribution(sql, &view, choose_column(&view, table),
-                                           has_root ? s->objects[step->tables[0]] : NULL);
+                                           has_root ? s->objects[root] : NULL);
     for (uint32_t i = 0; !has_root && i < step->tablet_count; i++)
         buf_printf(sql, "%s%s%u", !i && joins_family ? ", " : "", i ? " " : "tablet_groups = '",
                    step->groups[i]);

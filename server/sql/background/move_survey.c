@@ -227,6 +227,9 @@ const char *move_survey_describe(struct move_survey *s, const struct move_step *
     if (others)
         tables = arena_printf(&s->arena, "%s and %u related %s", tables, others,
                               others == 1 ? "table" : "tables");
+    if (step->root)
+        return arena_printf(&s->arena, "co-locate %s with %s", tables,
+                            name_table(s, (uint32_t)(step->root - s->view.tables)));
     if (step->tablet_count > 1)
         return arena_printf(&s->arena, "shard %s into %u tablets", tables, step->tablet_count);
     return arena_printf(&s->arena, "move %s from group %u to %u", tables,

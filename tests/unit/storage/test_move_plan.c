@@ -169,20 +169,22 @@ static void apply_step(const struct move_step *step)
 {
     bool is_used[GROUPS_MAX] = {0};
     uint32_t group_count = 0;
+    uint32_t root = step->root ? (uint32_t)(step->root - tables) : step->tables[0];
+    const uint32_t *targets = step->root ? tablet_groups[root] : step->groups;
     assert_non_null(step->reason);
     assert_true(step->table_count > 0);
     for (uint32_t i = 0; i < step->tablet_count; i++) {
-        assert_in_range(step->groups[i], PLACE_DATA_GROUP_FIRST, view.group_end - 1);
-        group_count += !is_used[step->groups[i]];
-        is_used[step->groups[i]] = true;
+        assert_in_range(targets[i], PLACE_DATA_GROUP_FIRST, view.group_end - 1);
+        group_count += !is_used[targets[i]];
+        is_used[targets[i]] = true;
     }
     for (const uint32_t *t = step->tables; t < step->tables + step->table_count; t++) {
         assert_false(tables[*t].is_fixed);
-        memcpy(tablet_groups[*t], step->groups, step->tablet_count * sizeof *step->groups);
-        tables[*t].group = step->groups[0];
+        memcpy(tablet_groups[*t], targets, step->tablet_count * sizeof *targets);
+        tables[*t].group = targets[0];
         tables[*t].tablet_count = step->tablet_count;
         tables[*t].group_count = group_count;
-        tables[*t].root = step->tablet_count > 1 ? step->tables[0] : MOVE_NO_TABLE;
+        tables[*t].root = step->tablet_count > 1 ? root : MOVE_NO_TABLE;
     }
     step_count++;
 }
@@ -478,6 +480,21 @@ static void test_interrupted_move_is_completed(void **state)
     assert_int_equal(tables[0].group, 4);
 }
 
+static void test_interrupted_sharding_is_completed(void **state)
+{
+    transaction_fn *const workloads[] = {transfer_in_rows, write_unrelated_keys};
+    for (uint32_t i = 0; i < sizeof workloads / sizeof *workloads; i++) {
+        make_cluster(9, 1, 1, 18);
+        add_tables(2, 2);
+        (void)measure(transfer_in_rows);
+        struct move_step step = plan().steps[0];
+        step.table_count = 1;
+        apply_step(&step);
+        (void)settle(workloads[i]);
+        assert_int_equal(tables[1].root, i ? MOVE_NO_TABLE : 0);
+    }
+}
+
 static void test_large_group_gives_schemas_away(void **state)
 {
     make_cluster(3, 1, 1, 16);
@@ -529,6 +546,7 @@ int main(void)
         cmocka_unit_test(test_unfit_nodes_get_nothing),
         cmocka_unit_test(test_groups_are_added_for_cores),
         cmocka_unit_test(test_interrupted_move_is_completed),
+        cmocka_unit_test(test_interrupted_sharding_is_completed),
         cmocka_unit_test(test_large_group_gives_schemas_away),
         cmocka_unit_test(test_random_clusters_reach_a_fixed_point),
     };
