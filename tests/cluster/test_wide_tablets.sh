@@ -8,6 +8,11 @@ count_groups() { status tablet ls "$1" --plain | cut -f 4 | sort -u | wc -l; }
 sql "$(node_url 2)" -c 'CREATE TABLE narrow (id int PRIMARY KEY) WITH (tablets = 12)' \
     -c 'INSERT INTO narrow SELECT generate_series(1, 100)' || exit 1
 check 'few tablets use the first groups' 3 "$(count_groups narrow)"
+check 'a SERIALIZABLE transaction can fill its new table' 100 "$(sql_across_elections "$(node_url 2)" \
+    -c 'BEGIN ISOLATION LEVEL SERIALIZABLE' -c 'SELECT FROM narrow LIMIT 0' \
+    -c 'CREATE TABLE serial (id int PRIMARY KEY) WITH (tablets = 24)' \
+    -c 'INSERT INTO serial SELECT * FROM narrow' -c 'SELECT count(*) FROM serial' -c COMMIT)"
+check 'it adds no groups' 3 "$(count_groups serial)"
 sql "$(node_url 3)" -c 'CREATE TABLE wide (id int PRIMARY KEY) WITH (tablets = 48)' \
     -c 'INSERT INTO wide SELECT * FROM narrow' || exit 1
 check 'many tablets use a group for each core' 24 "$(count_groups wide)"

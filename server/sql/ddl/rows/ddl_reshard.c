@@ -304,8 +304,10 @@ static uint32_t choose_first_group(struct ddl *d, const struct cat_object *table
 int ddl_add_groups_for(struct ddl *d, const struct cat_object *table, struct err *err)
 {
     struct sql_node *node = d->s->node;
+    /* A SERIALIZABLE transaction would fail in a group that is newer than its snapshot (V7). */
     if (!node->placement_controller || d->s->is_background ||
-        table->namespace_oid == d->s->temp.oid || store_level(node->store) < WORKLOAD_LEVEL)
+        d->s->txn.isolation == KV_SERIALIZABLE || table->namespace_oid == d->s->temp.oid ||
+        store_level(node->store) < WORKLOAD_LEVEL)
         return 0;
     uint32_t node_count = node_set_count(store_nodes_serving(node->store));
     struct admin_result outcome;
