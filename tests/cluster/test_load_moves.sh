@@ -52,13 +52,15 @@ for t in $tenants; do create "s$t" "$t" 1; done
 create common '' 12
 eventually status rebalance status
 
-# The plan is shown until all its steps have ended.
+# The plan is shown until all its steps have ended. If that takes less than one poll, a later plan
+# must show the CPU time.
 has_moved() {
     sleep 0.4
     count_logged "tables_moved.*$1" >"$DIR/count"
     status rebalance plan >"$DIR/plan"
     cat "$DIR/plan" >>"$DIR/plans"
-    [ "$(cat "$DIR/count")" -gt 0 ] && ! grep -q 'being moved' "$DIR/plan"
+    [ "$(cat "$DIR/count")" -gt 0 ] && ! grep -q 'being moved' "$DIR/plan" &&
+        grep -q '^  node 6 uses [0-9]*% of what it can get' "$DIR/plans"
 }
 run_until 's:s' ':s' 1 has_moved 'move cairn\.s.*% busy'
 [ "$(count_groups account1 account2 account3 account4 account5 account6 account7 account8)" -ge 2 ]
@@ -67,8 +69,6 @@ for t in $tenants; do
     eventually are_together "$t"
     check "the sums in schema $t" t "$(is_consistent "s$t" "$t")"
 done
-grep -q '^  node 6 uses [0-9]*% of what it can get' "$DIR/plans"
-round_is 'the plan shows the CPU time' $?
 
 # Slow transactions that always overlap, as on an overloaded node, must not starve the copy.
 printf '%s\n' '\set ms random(600, 1000)' 'BEGIN;' 'SELECT FROM common.account WHERE tenant = 1 AND id = 1;' \
