@@ -229,6 +229,7 @@ help:
 	@echo 'make sim-bugs        check that the simulators find every injected bug'
 	@echo 'make model           run the model checkers on the small scenarios'
 	@echo 'make model-all       run the model checkers on all scenarios'
+	@echo 'make bench-scaling   chart the throughput against nodes and cores, in 15 minutes; needs root'
 	@echo 'make kubernetes-test test the Helm chart on a real single-node Kubernetes; needs root'
 	@echo 'make tidy            check the conventions for includes, sizes and names'
 	@echo 'make image           build the container image'

@@ -49,7 +49,7 @@ $(B)/tests/bench/bench_%: $(B)/obj/tests/bench/bench_%.o
 	@echo "  LINK  $@"
 	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $< -lpq
 
-.PHONY: model model-all bench-tools bench-test
+.PHONY: model model-all bench-tools bench-test bench-scaling
 model: $(EXPLORERS)
 	@failed=; for e in $^; do $$e check || failed=1; done; [ -z "$$failed" ]
 model-all: $(EXPLORERS)
@@ -59,6 +59,9 @@ bench-tools: $(B)/tests/bench/relay $(B)/tests/bench/relay_connect.so
 include tests/bench/adversity/rules.mk
 include tests/bench/plans/rules.mk
 include tests/bench/soak/rules.mk
+bench-scaling: all
+	@deploy/deps.sh test
+	@tests/bench/scaling.py $(B) $(B)/scaling.svg
 bench-test: $(B)/tests/bench/tpch_gen
 	@tests/bench/tpch_test.sh $<
 
