@@ -51,14 +51,9 @@ static size_t count_overlays(const struct lsm_snapshot *snapshot)
     return count;
 }
 
-static struct memtable *get_live(const struct lsm_snapshot *snapshot)
+struct memtable *deleted_ranges_get_live(const struct lsm_snapshot *snapshot)
 {
     return snapshot->mems[count_overlays(snapshot)];
-}
-
-uint64_t deleted_ranges_count_writes(const struct lsm_snapshot *snapshot)
-{
-    return atomic_load_explicit(&get_live(snapshot)->count, memory_order_acquire);
 }
 
 static void copy_key(struct buf *to, const void *key, size_t len)
@@ -139,7 +134,7 @@ static void release_contained(struct deleted_ranges *ranges, const struct delete
 void deleted_ranges_add(const struct lsm_snapshot *snapshot, const struct deleted_range *range)
 {
     struct deleted_ranges *ranges = need_ranges(snapshot->version);
-    memtable_log_writes(get_live(snapshot));
+    memtable_log_writes(deleted_ranges_get_live(snapshot));
     lock_take(&ranges->lock);
     release_contained(ranges, range);
     struct slot *slot = take_slot(ranges, NULL);
@@ -221,7 +216,7 @@ bool deleted_ranges_find(const struct lsm_snapshot *snapshot, const void *key, s
         if (!best)
             break;
         best->used_at = ++ranges->clock;
-        is_found = validate(ranges, best, get_live(snapshot));
+        is_found = validate(ranges, best, deleted_ranges_get_live(snapshot));
         if (is_found)
             copy_range(out, &best->range);
     }

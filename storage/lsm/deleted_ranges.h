@@ -16,6 +16,7 @@
 #include "storage/lsm/lsm.h"
 
 struct deleted_ranges;
+struct memtable;
 
 struct deleted_range {
     struct buf start, end; /* The end is excluded. */
@@ -27,8 +28,8 @@ struct deleted_range {
 void deleted_range_done(struct deleted_range *range);
 void deleted_ranges_destroy(struct deleted_ranges *ranges);
 
-/* Returns the value for `write_count`. A scan must read it before it positions its cursors. */
-uint64_t deleted_ranges_count_writes(const struct lsm_snapshot *snapshot);
+/* Returns the memtable to which `write_count` refers. */
+struct memtable *deleted_ranges_get_live(const struct lsm_snapshot *snapshot);
 /* Remembers a copy of the range, in place of the one that was used least recently. */
 void deleted_ranges_add(const struct lsm_snapshot *snapshot, const struct deleted_range *range);
 /* Copies to *out the range around `key` that is deleted at `ts` and reaches furthest in the scan's

@@ -386,7 +386,7 @@ struct limit {
     bool none;
     bool of_source;
     bool of_file; /* The other source is a run of files. */
-    bool tie; /* another source stands on the same key */
+    bool tie;     /* another source stands on the same key */
 };
 
 static bool is_beyond(const struct lsm_scan *scan, const void *key, size_t len,
@@ -611,7 +611,7 @@ static int begin_span(struct task *task, struct lsm_scan *scan, struct err *err)
     scan->has_enough = false;
     scan->n_tried = 0;
     scan->span_rows = 0;
-    scan->deleted.range.write_count = deleted_ranges_count_writes(scan->snapshot);
+    scan_deleted_begin_span(scan);
     for (size_t i = 0; i < scan->n_sources; i++) {
         scan->sources[i].ended = false;
         int code = scan_source_seek(task, scan, &scan->sources[i], err);

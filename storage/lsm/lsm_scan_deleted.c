@@ -34,6 +34,17 @@ static bool is_past_pruned(const struct lsm_scan *scan, const void *key, size_t 
     return scan->spec.reverse ? order < 0 : order > 0;
 }
 
+void scan_deleted_begin_span(struct lsm_scan *scan)
+{
+    const struct memtable *live = deleted_ranges_get_live(scan->snapshot);
+    /* A memtable that was empty when the scan was opened has no source, and is not read. */
+    scan->deleted.range.write_count = 0;
+    for (size_t i = 0; i < scan->n_sources && scan->sources[i].mem; i++)
+        if (scan->sources[i].mem == live)
+            scan->deleted.range.write_count =
+                atomic_load_explicit(&live->count, memory_order_acquire);
+}
+
 void scan_deleted_note_pruned(struct lsm_scan *scan, const struct scan_source *s)
 {
     struct sst_index_entry e = sst_index_get(s->index, s->block_at);

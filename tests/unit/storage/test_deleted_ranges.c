@@ -50,6 +50,7 @@ struct query {
     bool is_backward;
     bool wants_ones;     /* It returns only the rows whose value is 1. */
     int64_t private_key; /* If not 0, an overlay has this key with the value 1. */
+    int64_t late_key;    /* If not 0, this key is inserted after the scan has been opened. */
 };
 
 static struct table *open_table(struct task *task)
@@ -184,6 +185,8 @@ static uint64_t run_query(struct table *t, struct query q)
     struct lsm_scan *scan;
     struct err err;
     rt_ok(lsm_scan_open(t->task, overlay ? overlay : snapshot, &spec, &scan, &err), &err);
+    if (q.late_key)
+        write_rows(t, q.late_key, q.late_key + 1, 1);
     compare_rows(t, &q, scan);
     uint64_t seen = scan->stats.versions_seen;
     lsm_scan_close(scan);
@@ -234,6 +237,26 @@ static void test_queue_head_is_passed(void **state)
         rt_test_run_env(NULL, 1, run_queue, &flush_count);
 }
 
+/* A scan ignores a memtable that was empty when the scan was opened. */
+static void run_late_row(struct task *task, void *arg)
+{
+    struct table *t = open_table(task);
+    write_rows(t, 0, KEYS, 1);
+    write_rows(t, 0, KEYS - 1, DELETED);
+    flush(t);
+    run_query(t, (struct query){.end = KEYS, .ts = t->now, .limit = KEYS, .late_key = KEYS / 2});
+    (void)take_first(t, KEYS, false);
+    (void)take_first(t, KEYS, true);
+    close_table(t);
+}
+
+static void test_first_row_of_memtable_is_found(void **state)
+{
+    struct err err;
+    assert_int_equal(optimization_configure("purge_skipped_keys=off", &err), 0);
+    rt_test_run_env(NULL, 1, run_late_row, NULL);
+}
+
 /* The live rows of a block that a test prunes lie between the tombstones that the scan sees. */
 static void run_pruned(struct task *task, void *arg)
 {
@@ -276,6 +299,8 @@ static struct query draw_query(const struct table *t, struct prng *prng)
         q.ts -= prng_below(prng, 300);
     if (!prng_below(prng, 4))
         q.private_key = (int64_t)prng_below(prng, KEYS);
+    if (!prng_below(prng, 8))
+        q.late_key = (int64_t)prng_below(prng, KEYS);
     q.is_backward = !prng_below(prng, 3);
     q.wants_ones = !prng_below(prng, 3);
     return q;
@@ -323,6 +348,7 @@ int main(void)
     columns[0].absent = columns[1].absent = datum_null(PHYS_INT64);
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_queue_head_is_passed),
+        cmocka_unit_test(test_first_row_of_memtable_is_found),
         cmocka_unit_test(test_pruned_rows_are_not_deleted),
         cmocka_unit_test(test_random_scans_match_model),
     };
