@@ -386,7 +386,7 @@ struct limit {
     bool none;
     bool of_source;
     bool of_file; /* The other source is a run of files. */
-    bool tie;     /* another source stands on the same key */
+    bool tie; /* another source stands on the same key */
 };
 
 static bool is_beyond(const struct lsm_scan *scan, const void *key, size_t len,

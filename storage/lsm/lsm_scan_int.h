@@ -106,8 +106,8 @@ struct lsm_scan {
     uint32_t span_at;
     bool in_span;
     bool points;
-    bool has_enough;     /* kv_span.wants_one: that one is there */
-    uint32_t n_tried;    /* keys, for it */
+    bool has_enough;  /* kv_span.wants_one: that one is there */
+    uint32_t n_tried; /* keys, for it */
     struct kv_span span; /* the current one, `everything` included */
     hlc_time uncertain;
     struct scan_row *pending;
@@ -247,7 +247,7 @@ struct scan_patches {
     struct scan_patch {
         uint16_t row;   /* The row of the slice that it replaces or precedes. */
         bool is_insert; /* The slice has no row with its key. */
-    } * items;
+    } *items;
 };
 /* Acts as scan_emit_in_order, but splices the pending rows in and sets the selection. `live` must
  * not be NULL. */
