@@ -57,7 +57,7 @@ bytes=$((($(metric log_appended_bytes) - bytes) / TABLES))
 check "a single lock writes few bytes ($bytes)" 1 $((bytes < 600))
 
 # While the statement waits for a table, it holds the earlier ones and none of the later ones.
-is_waiting() { [ "$(q "SELECT count(*) > 0 FROM pg_stat_activity WHERE query LIKE 'ALTER TABLE p ADD%' AND wait_event_type = 'Lock'")" = t ]; }
+is_waiting() { [ "$(q "SELECT count(*) > 0 FROM pg_stat_activity WHERE query LIKE '$1%' AND wait_event_type = 'Lock'")" = t ]; }
 for mode in 'ACCESS SHARE' 'SHARE UPDATE EXCLUSIVE'; do
     rm -f "$DIR/in" "$DIR/out" && mkfifo "$DIR/in"
     sql "$(node_url $((node % 3 + 1)))" <"$DIR/in" >"$DIR/out" 2>&1 &
@@ -67,10 +67,29 @@ for mode in 'ACCESS SHARE' 'SHARE UPDATE EXCLUSIVE'; do
     eventually grep . "$DIR/out"
     q "ALTER TABLE p ADD \"$mode\" int" >"$DIR/alter" &
     alter=$!
-    eventually is_waiting
+    eventually is_waiting 'ALTER TABLE p ADD'
     printf '%s\n' "LOCK p21, p$TABLES; COMMIT;" '\q' >&8
     wait "$holder" "$alter"
     check "the holder of $mode causes no deadlock" locked "$(cat "$DIR/out" "$DIR/alter")"
+done
+
+# A table that loses its name while the statement waits for an earlier one is not locked.
+for statement in 'LOCK x, y' 'LOCK x, y IN ROW SHARE MODE' 'TRUNCATE x, y' 'DROP TABLE x, y'; do
+    q 'CREATE TABLE x (); CREATE TABLE y ()'
+    rm -f "$DIR/in" "$DIR/out" && mkfifo "$DIR/in"
+    sql "$(node_url $((node % 3 + 1)))" <"$DIR/in" >"$DIR/out" 2>&1 &
+    holder=$!
+    exec 8>"$DIR/in"
+    echo "BEGIN; LOCK x; SELECT 'locked';" >&8
+    eventually grep . "$DIR/out"
+    q "BEGIN; $statement; SELECT count(*) FROM pg_locks
+        WHERE pid = pg_backend_pid() AND relation = $(q "SELECT 'y'::regclass::oid"); ROLLBACK" >"$DIR/count" &
+    waiter=$!
+    eventually is_waiting "BEGIN; $statement"
+    printf '%s\n' 'ALTER TABLE y RENAME TO z; CREATE TABLE y (); COMMIT;' '\q' >&8
+    wait "$holder" "$waiter"
+    check "$statement leaves a renamed table alone" 0 "$(cat "$DIR/count")"
+    q 'DROP TABLE x, y, z'
 done
 
 check 'the catalog and the tablets agree' true "$(q "SELECT cairn_check()::json->>'ok'")"

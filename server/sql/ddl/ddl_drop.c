@@ -771,20 +771,23 @@ static int check_concurrent(struct ddl *d, const struct ast_drop_stmt *stmt, str
     return rc;
 }
 
+static uint32_t needs_ownership(const struct ddl *d, const struct ast_range_var *name)
+{
+    return DDL_NEEDS_OWNER;
+}
+
 /* Locks the leading tables of DROP TABLE together. plan_relation reports what is wrong with a name.
  */
 static int lock_listed_tables(struct ddl *d, const struct ast_drop_stmt *stmt, struct err *err)
 {
-    struct oid_list tables = {0};
+    struct ast_list *names = NULL;
     for (uint32_t i = 0; i < ast_count(stmt->objects); i++) {
-        const struct ast_range_var *rv = name_of(d, stmt->objects->items[i]);
-        const struct cat_object *table = ddl_batch_find(d, rv, 'r', DDL_NEEDS_OWNER);
-        if (table)
-            add_oid(d, &tables, table->oid);
-        else if (!stmt->missing_ok || catalog_view_relation(d->view, rv->schema, rv->name))
-            break;
+        struct ast_range_var *rv = name_of(d, stmt->objects->items[i]);
+        if (!stmt->missing_ok || catalog_view_relation(d->view, rv->schema, rv->name))
+            names = ast_list_add(d->arena, names, rv);
     }
-    return tables.n > 1 ? lock_all(d, &tables, err) : 0;
+    return ddl_batch_lock_named(d, names, KV_ACCESS_EXCLUSIVE, needs_ownership,
+                                &(struct ddl_oids){0}, err);
 }
 
 int ddl_drop(struct ddl *d, const struct ast_drop_stmt *stmt, struct err *err)
@@ -915,7 +918,8 @@ static int truncate_all(struct ddl *d, const struct oid_list *tables, bool resta
 int ddl_truncate(struct ddl *d, const struct ast_truncate_stmt *stmt, struct err *err)
 {
     struct oid_list tables = {0};
-    if (ddl_batch_lock_named(d, stmt->relations, KV_ACCESS_EXCLUSIVE, &(struct ddl_oids){0}, err))
+    if (ddl_batch_lock_named(d, stmt->relations, KV_ACCESS_EXCLUSIVE, ddl_needs_of,
+                             &(struct ddl_oids){0}, err))
         return err->code;
     for (uint32_t i = 0; i < ast_count(stmt->relations); i++) {
         const struct cat_object *table;

@@ -181,7 +181,8 @@ static int lock_together(struct ddl *d, const struct ast_lock_stmt *stmt, struct
                          struct err *err)
 {
     uint32_t n_locks = object_lock_count(d->s), count = 0;
-    int rc = ddl_batch_lock_named(d, stmt->relations, (enum kv_table_lock)stmt->mode, locked, err);
+    int rc = ddl_batch_lock_named(d, stmt->relations, (enum kv_table_lock)stmt->mode, ddl_needs_of,
+                                  locked, err);
     if (rc || stmt->mode > KV_ROW_EXCLUSIVE)
         return rc;
     const struct kv_schema **tables =

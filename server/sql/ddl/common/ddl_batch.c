@@ -150,24 +150,35 @@ int ddl_batch_try_lock(struct ddl *d, const uint32_t *oids, uint32_t count, enum
     return rc;
 }
 
-/* An attempt marks all its objects, even those after one that is in use. The batches therefore
- * shrink while objects are in use, which keeps the number of marks linear. */
+/* Locks the leading unused objects and then waits for the next one. Sets *count to the number that
+ * it has locked, and *size to the size of the next batch. An attempt marks all its objects, even
+ * those after one that is in use. The batches therefore shrink while objects are in use, which
+ * keeps the number of marks linear. */
+static int lock_until_wait(struct ddl *d, const uint32_t *oids, enum kv_table_lock mode,
+                           uint32_t *count, uint32_t *size, struct err *err)
+{
+    uint32_t covered_count = 0;
+    if (task_check(d->task, err) ||
+        (mode > KV_ROW_EXCLUSIVE && ddl_batch_try_lock(d, oids, *count, mode, &covered_count, err)))
+        return err->code;
+    *size = BATCH_MIN + 2 * covered_count;
+    *count = covered_count + (covered_count < *count);
+    for (uint32_t i = 0; i < *count; i++) {
+        task_tick(d->task, 1 + object_lock_count(d->s) / 32);
+        if (ddl_lock_object(d, oids[i], mode, err))
+            return err->code;
+    }
+    return 0;
+}
+
 int ddl_batch_lock(struct ddl *d, const uint32_t *oids, uint32_t count, enum kv_table_lock mode,
                    struct err *err)
 {
     for (uint32_t i = 0, size = BATCH_ROWS; i < count;) {
-        uint32_t asked_count = limit_batch(count - i < size ? count - i : size);
-        uint32_t covered_count = asked_count;
-        if (task_check(d->task, err) ||
-            (mode > KV_ROW_EXCLUSIVE &&
-             ddl_batch_try_lock(d, oids + i, asked_count, mode, &covered_count, err)))
+        uint32_t step_count = limit_batch(count - i < size ? count - i : size);
+        if (lock_until_wait(d, oids + i, mode, &step_count, &size, err))
             return err->code;
-        size = BATCH_MIN + 2 * covered_count;
-        for (uint32_t end = i + covered_count + (covered_count < asked_count); i < end; i++) {
-            task_tick(d->task, 1 + object_lock_count(d->s) / 32);
-            if (ddl_lock_object(d, oids[i], mode, err))
-                return err->code;
-        }
+        i += step_count;
     }
     return 0;
 }
@@ -191,12 +202,14 @@ int ddl_batch_lock_descendants(struct ddl *d, uint32_t oid, enum kv_table_lock m
     return ddl_batch_lock_objects(d, family + 1, count - 1, mode, err);
 }
 
-const struct cat_object *ddl_batch_find(struct ddl *d, const struct ast_range_var *name, char kind,
-                                        uint32_t needs)
+/* Returns the ordinary table that `name` denotes if the user has the privileges `needs`, or else
+ * NULL. It may be locked ahead of ddl_find_for, which reports the errors. */
+static const struct cat_object *find_table(struct ddl *d, const struct ast_range_var *name,
+                                           uint32_t needs)
 {
     const struct cat_object *obj = catalog_view_relation(d->view, name->schema, name->name);
     if (!obj || name->catalog || obj->relation->system || obj->namespace_oid == OID_PG_CATALOG ||
-        cat_relkind(obj->relation) != kind || temp_is_others(d->view, obj->namespace_oid))
+        cat_relkind(obj->relation) != 'r' || temp_is_others(d->view, obj->namespace_oid))
         return NULL;
     bool is_allowed = d->s->who.is_superuser || needs == DDL_NEEDS_NOTHING ||
                       (needs == DDL_NEEDS_OWNER
@@ -205,20 +218,27 @@ const struct cat_object *ddl_batch_find(struct ddl *d, const struct ast_range_va
     return is_allowed ? obj : NULL;
 }
 
+/* Each batch resolves its names anew, because tables may have been renamed during a wait. */
 int ddl_batch_lock_named(struct ddl *d, const struct ast_list *names, enum kv_table_lock mode,
-                         struct ddl_oids *locked, struct err *err)
+                         ddl_needs_fn *needs_of, struct ddl_oids *locked, struct err *err)
 {
-    *locked = (struct ddl_oids){.items = arena_array(d->arena, uint32_t, ast_count(names) + 1)};
-    for (uint32_t i = 0; i < ast_count(names); i++) {
-        const struct ast_range_var *name = ast_to(range_var, names->items[i]);
-        const struct cat_object *table = ddl_batch_find(d, name, 'r', ddl_needs_of(d, name));
-        if (!table)
-            break;
-        locked->items[locked->count++] = table->oid;
+    uint32_t count = ast_count(names) < BATCH_MIN ? 0 : ast_count(names);
+    *locked = (struct ddl_oids){.items = arena_array(d->arena, uint32_t, count + 1)};
+    for (uint32_t size = BATCH_ROWS;;) {
+        uint32_t first = locked->count, step_count = 0;
+        for (; step_count < limit_batch(size) && first + step_count < count; step_count++) {
+            const struct ast_range_var *name = ast_to(range_var, names->items[first + step_count]);
+            const struct cat_object *table = find_table(d, name, needs_of(d, name));
+            if (!table)
+                break;
+            locked->items[first + step_count] = table->oid;
+        }
+        if (!step_count)
+            return 0;
+        if (lock_until_wait(d, locked->items + first, mode, &step_count, &size, err))
+            return err->code;
+        locked->count += step_count;
     }
-    if (locked->count < BATCH_MIN)
-        locked->count = 0;
-    return ddl_batch_lock(d, locked->items, locked->count, mode, err);
 }
 
 /* ---- changes ---- */

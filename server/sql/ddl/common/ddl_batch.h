@@ -2,7 +2,8 @@
  * trip and no WAL sync for each of them (transactions.md, S33 and S34).
  *
  * Locking in batches has the same effect as ddl_lock_object for one object after another. In
- * particular, a statement waits for an object only while it holds no later one of the list.
+ * particular, a statement waits for an object's lock only while it holds no later one of the list.
+ * As in PostgreSQL, it may hold them while it waits for a catalog row that GRANT has changed.
  */
 #ifndef CAIRN_SERVER_SQL_DDL_COMMON_DDL_BATCH_H
 #define CAIRN_SERVER_SQL_DDL_COMMON_DDL_BATCH_H
@@ -29,16 +30,13 @@ MUST_CHECK int ddl_batch_lock_descendants(struct ddl *d, uint32_t oid, enum kv_t
 /* Acts as ddl_own for each object in turn. */
 MUST_CHECK int ddl_batch_own(struct ddl *d, const uint32_t *oids, uint32_t count, struct err *err);
 
-/* Returns the relation that `name` denotes if it has the kind `kind` and the user has the
- * privileges `needs`, or else NULL. A statement may lock such a relation ahead of ddl_find_for,
- * which reports the errors. */
-const struct cat_object *ddl_batch_find(struct ddl *d, const struct ast_range_var *name, char kind,
-                                        uint32_t needs);
+/* Returns the privileges that a statement needs on the table `name`. */
+typedef uint32_t ddl_needs_fn(const struct ddl *d, const struct ast_range_var *name);
 /* Locks the leading ordinary tables of a list of names, if there are several, and returns their
  * OIDs in *locked. The caller must still call ddl_find_for for every name. */
 MUST_CHECK int ddl_batch_lock_named(struct ddl *d, const struct ast_list *names,
-                                    enum kv_table_lock mode, struct ddl_oids *locked,
-                                    struct err *err);
+                                    enum kv_table_lock mode, ddl_needs_fn *needs_of,
+                                    struct ddl_oids *locked, struct err *err);
 
 /* Ends a section that began with kv_buffer_changes, which has returned `outer`. Returns `rc` if
  * that is an error, and otherwise sends the buffered changes unless an outer section goes on. */
