@@ -68,5 +68,6 @@ round_is 'reads through another node' $?
 touch "$DIR/done"
 wait $LOAD_PID
 LOAD_PID=
+# shellcheck disable=SC2154 # common.sh counts the failures.
 [ "$failed" -eq 0 ] || cat "$DIR/pgbench"
 end_rounds
