@@ -218,7 +218,7 @@ static const struct cat_object *find_table(struct ddl *d, const struct ast_range
     return is_allowed ? obj : NULL;
 }
 
-/* Each batch resolves its names anew, because tables may have been renamed during a wait. */
+/* Each batch resolves its names again, because tables may have been renamed during a wait. */
 int ddl_batch_lock_named(struct ddl *d, const struct ast_list *names, enum kv_table_lock mode,
                          ddl_needs_fn *needs_of, struct ddl_oids *locked, struct err *err)
 {
