@@ -7,8 +7,8 @@
  * A shared plan (plan_sharing.h) has the statement's template in place of its text.
  *
  * A plan survives the catalog changes that do not affect it (plan_validity.h).
- * What was the best way into a table of ten rows may be the worst into one of a million: plans
- * whose tables have changed their size by much are made anew, looked at once a second.
+ * The best access path for ten rows can be the worst for a million, so a plan is rebuilt when the
+ * size of one of its tables has changed greatly. The sizes are checked once a second.
  * cache_policy.h chooses the plans to evict when they take too much memory. */
 #include <stdlib.h>
 #include <string.h>
