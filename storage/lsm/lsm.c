@@ -335,13 +335,18 @@ void lsm_horizon_set(struct lsm *lsm, hlc_time horizon)
 
 /* ---- writing ---- */
 
-void lsm_write(struct task *task, struct lsm *lsm, uint64_t index, const struct lsm_write *w)
+bool lsm_has_entry(const struct lsm *lsm, uint64_t index)
 {
-    if (index <= lsm->flushed)
-        return;
     for (size_t i = 0; i < lsm->n_frozen; i++)
         if (index <= lsm->frozen[i]->max_index)
-            return; /* frozen and on its way */
+            return true; /* frozen and on its way */
+    return index <= lsm->flushed;
+}
+
+void lsm_write(struct task *task, struct lsm *lsm, uint64_t index, const struct lsm_write *w)
+{
+    if (lsm_has_entry(lsm, index))
+        return;
     struct memtable *m = lsm->mem;
     memtable_insert(task, m, w->key, w->key_len, w->ts, w->op == LSM_DELETE,
                     w->op == LSM_DELETE && w->row, w->row, w->row ? w->row_len : 0);

@@ -130,6 +130,8 @@ struct lsm_write {
 /* `index`: of the log entry, not falling. Bytes are copied. task: NULL, or who gives way while a
  * long row is copied and holds the memtable (lsm_hold); waits for nothing else. */
 void lsm_write(struct task *task, struct lsm *lsm, uint64_t index, const struct lsm_write *write);
+/* Returns whether files or frozen memtables cover the log entry, so that lsm_write ignores it. */
+bool lsm_has_entry(const struct lsm *lsm, uint64_t index);
 
 /* While held the memtable is not frozen, so that the writes of one (very large) entry may be spread
  * over turns of the core: invariant 4. lsm_flush waits for the release. Drop and close need

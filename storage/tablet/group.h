@@ -108,6 +108,8 @@ struct group_machine_ops {
     /* Returns the garbage collection threshold of one storage, from the state store alone. It never
      * falls, and is at most the group's. If this is NULL, all storages have the group's. */
     hlc_time (*gc_threshold)(const struct group *group, uint64_t storage);
+    /* Returns whether it relies on rows that it has written ahead (group_ahead.h). May be NULL. */
+    bool (*is_ahead)(void *machine);
 };
 
 /* ---- inside apply ---- */

@@ -181,6 +181,7 @@ struct group {
 
     /* mending */
     struct task *mender; /* as long as a tablet is damaged and others have copies */
+    uint32_t repair_count; /* The tablets whose files are being replaced. */
     bool passing;        /* leadership is on its way to somebody who can read */
     uint64_t pass_wait_us, pass_after_us; /* not again before */
 };

@@ -122,6 +122,13 @@ static int check_copy(const struct tablets_in *in, struct tablet_id id, uint64_t
     return err_set(err, ERR_DATA_CORRUPTED, "received a different tablet than was requested");
 }
 
+/* The rows that a leader has written ahead may be in the files that a repair replaces. */
+static bool is_ahead(const struct group *group)
+{
+    const struct group_machine_ops *machine = group->store->config.machine;
+    return machine->is_ahead && machine->is_ahead(group->machine);
+}
+
 static int repair_from(struct task *task, struct group *group, struct lsm *lsm, uint32_t node,
                        struct err *err)
 {
@@ -132,6 +139,7 @@ static int repair_from(struct task *task, struct group *group, struct lsm *lsm, 
     int rc = lsm_mend_begin(task, lsm, &index, err);
     if (rc)
         return rc;
+    group->repair_count++;
     struct tablets_in in;
     tablets_in_init(&in, store);
     tablets_in_expect(&in, 1);
@@ -143,7 +151,8 @@ static int repair_from(struct task *task, struct group *group, struct lsm *lsm, 
     /* Wait until this replica has applied every entry that the received files contain. If the files
      * were installed earlier, the tablet would skip those entries, including their schema changes.
      */
-    while (!rc && group->complete < in.tablets->flushed && !group->stopped && !group->installing)
+    while (!rc && (group->complete < in.tablets->flushed || is_ahead(group)) && !group->stopped &&
+           !group->installing)
         group_pause(task, group, REPAIR_LAG_MS);
     if (!rc && group->stopped)
         rc = err_set(err, ERR_ADMIN_SHUTDOWN, "the store is closing");
@@ -163,6 +172,7 @@ static int repair_from(struct task *task, struct group *group, struct lsm *lsm, 
     if (stream)
         rpc_stream_close(task, stream);
     lsm_mend_end(lsm);
+    group->repair_count--;
     return rc;
 }
 

@@ -9,11 +9,13 @@
 #include "storage/txn/entry/txn_table_hold.h"
 #include "storage/txn/gateway/kv_counter_writer.h"
 #include "storage/txn/gateway/kv_txn.h"
+#include "storage/txn/group/early_release.h"
 #include "storage/txn/group/journal_news.h"
 #include "storage/txn/group/kv_size.h"
 #include "storage/txn/group/read_leases.h"
 #include "storage/txn/group/txn_group.h"
 #include "storage/txn/leader/txn_leader.h"
+#include "storage/txn/recovery/commit_notice.h"
 #include "storage/txn/recovery/txn_recovery.h"
 #include "storage/txn/route/kv_clock.h"
 
@@ -84,6 +86,7 @@ static bool lull(void *machine, bool on, bool anyway)
     hlc_time long_ago = hlc_make(hlc_wall_us(g->kv->hlc) - 1000000, 0);
     bool is_calm = list_is_empty(&g->serial.open); /* marks are in no log (V7) */
     g->lull = on;
+    resolve_queue_flush(&g->resolves);
     if (!is_calm && !anyway) {
         const struct serial_txn *oldest =
             container_of(g->serial.open.head.next, struct serial_txn, link);
@@ -120,6 +123,11 @@ static bool needs_fiber(const uint8_t *bytes, size_t size)
     return txn_command_adopts(bytes, size) || txn_stage_is_compressed(bytes, size);
 }
 
+static bool is_ahead(void *machine)
+{
+    return early_release_is_ahead(machine);
+}
+
 const struct group_machine_ops kv_machine_ops = {
     .create = create_machine,
     .destroy = destroy_machine,
@@ -131,6 +139,7 @@ const struct group_machine_ops kv_machine_ops = {
     .adopts = needs_fiber,
     .may_adopt_from = may_adopt_from,
     .gc_threshold = txn_table_gc_threshold,
+    .is_ahead = is_ahead,
 };
 
 /* ---- the node's life ------------------------------------------------------------------------ */
@@ -176,6 +185,7 @@ int kv_node_create(const struct kv_node_config *config, struct kv **out, struct 
         kv->cores[i] = create_core(kv, config->runtime->cores[i]);
     kv->serve = txn_serve_covered;
     txn_serve_register(kv);
+    commit_notice_register(kv);
     txn_deadlock_register(kv);
     txn_maintenance_register(kv);
     kv_export_register(kv);

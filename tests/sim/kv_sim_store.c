@@ -9,6 +9,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "storage/tablet/group_ahead.h"
 #include "storage/tablet/group_follower.h"
 #include "storage/tablet/group_recovery.h"
 #include "storage/tablet/group_retired.h"
@@ -101,6 +102,18 @@ bool group_tablet_delete(struct group_apply *apply, uint64_t storage, uint16_t s
     if (lsm)
         sim_lsm_put(lsm, key, (uint32_t)key_len, ts, true, moved_to, (uint32_t)moved_to_len);
     return lsm != NULL;
+}
+
+bool group_can_write_ahead(const struct group *group, uint64_t storage, uint16_t shard)
+{
+    return group_tablet(group, storage, shard) != NULL;
+}
+
+void group_write_ahead(struct group *group, uint64_t storage, uint16_t shard,
+                       const struct lsm_write *write)
+{
+    sim_lsm_put(group_tablet(group, storage, shard), write->key, write->key_len, write->ts,
+                write->op == LSM_DELETE, write->row, write->row_len);
 }
 
 bool group_tablet_adopt(struct group_apply *apply, struct group_tablet_name to,

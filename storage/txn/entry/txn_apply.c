@@ -592,7 +592,7 @@ static bool apply_resolve(struct applying *a, const struct txn_finish *f)
                                 .epoch = f->epoch,
                                 .anchor_group = f->anchor_group,
                                 .ts = f->ts,
-                                .stamp = a->c->stamp};
+                                .stamp = a->c->stamp ? a->c->stamp : f->ts};
     struct buf bytes = {0};
     txn_marker_put(&bytes, &marker);
     put_state(a, key, txn_key_make(key, 'M', &f->txn), &bytes);

@@ -4,7 +4,8 @@
 
 #include "base/varint.h"
 
-enum { COMMAND_FORMAT = 1 };
+enum { COMMAND_FORMAT = 1, RESOLVES_FORMAT = 2 };
+enum { FINISH_COMPACT = 0x80, FINISH_AT_ANCHOR = 0x40 };
 
 static void put_txn(struct buf *out, const struct kv_txn_id *txn)
 {
@@ -166,9 +167,43 @@ void txn_finish_put(struct buf *out, const struct txn_finish *finish)
     buf_put_le64(out, finish->ts);
 }
 
+void txn_finish_put_compact(struct buf *out, const struct txn_finish *finish)
+{
+    assert(finish->what >= TXN_RESOLVE && finish->what <= TXN_DROP_KEPT);
+    buf_put_u8(out, finish->what | FINISH_COMPACT | (finish->at_anchor ? FINISH_AT_ANCHOR : 0));
+    buf_put_varint(out, finish->txn.gateway);
+    buf_put_varint(out, finish->txn.boot_epoch);
+    buf_put_varint(out, finish->txn.number << 8 | finish->txn.number >> 56);
+    if (finish->what != TXN_RESOLVE)
+        return;
+    assert((finish->outcome == TXN_COMMITTED) == !!finish->ts);
+    buf_put_varint(out, finish->epoch);
+    buf_put_varint(out, finish->anchor_group);
+    buf_put_le64(out, finish->ts);
+}
+
+static bool take_compact_finish(struct buf_reader *in, uint8_t head, struct txn_finish *finish)
+{
+    *finish = (struct txn_finish){.what = head & ~(FINISH_COMPACT | FINISH_AT_ANCHOR),
+                                  .at_anchor = head & FINISH_AT_ANCHOR};
+    finish->txn.gateway = (uint32_t)varint_take(in);
+    finish->txn.boot_epoch = (uint32_t)varint_take(in);
+    uint64_t rotated = varint_take(in);
+    finish->txn.number = rotated >> 8 | rotated << 56;
+    if (finish->what == TXN_RESOLVE) {
+        finish->epoch = (uint32_t)varint_take(in);
+        finish->anchor_group = (uint32_t)varint_take(in);
+        finish->ts = buf_take_le64(in);
+        finish->outcome = finish->ts ? TXN_COMMITTED : TXN_ABORTED;
+    }
+    return !in->bad;
+}
+
 bool txn_finish_take(struct buf_reader *in, struct txn_finish *finish)
 {
     finish->what = buf_take_u8(in);
+    if (finish->what & FINISH_COMPACT)
+        return take_compact_finish(in, finish->what, finish);
     finish->outcome = buf_take_u8(in);
     finish->at_anchor = buf_take_u8(in);
     take_txn(in, &finish->txn);
@@ -177,6 +212,38 @@ bool txn_finish_take(struct buf_reader *in, struct txn_finish *finish)
     finish->anchor_group = buf_take_le32(in);
     finish->ts = buf_take_le64(in);
     return !in->bad;
+}
+
+bool txn_command_can_carry(const uint8_t *bytes, size_t size)
+{
+    enum { COPIED_BYTES_MAX = 32 * 1024 };
+    uint8_t kind = bytes[AT_KIND];
+    return size <= COPIED_BYTES_MAX &&
+           (kind == TXN_COMMIT || kind == TXN_PREPARE || kind == TXN_FINISH);
+}
+
+void txn_resolves_put(struct buf *out, const struct buf *items, uint32_t count)
+{
+    buf_put_u8(out, RESOLVES_FORMAT);
+    buf_put_u8(out, TXN_FINISH);
+    buf_put_varint(out, count);
+    buf_put_sized(out, items->data, items->len);
+}
+
+bool txn_resolves_take(struct buf_reader *entry, struct txn_command *out)
+{
+    struct buf_reader in = *entry;
+    if (buf_take_u8(&in) != RESOLVES_FORMAT || buf_take_u8(&in) != TXN_FINISH)
+        return false;
+    size_t len;
+    uint32_t count = (uint32_t)varint_take(&in);
+    const uint8_t *items = buf_take_sized(&in, &len);
+    if (in.bad)
+        return false;
+    *out = (struct txn_command){
+        .kind = TXN_FINISH, .n_items = count, .items = buf_reader_of(items, len)};
+    *entry = in;
+    return true;
 }
 
 void txn_answer_put(struct buf *out, const struct txn_answer *answer)

@@ -16,6 +16,13 @@
  *               KEEP (locks alone, but for a parked transaction)
  *     finish := u8 what, u8 outcome, u8 at_anchor, txn id, session, epoch, anchor, ts
  *               FINISH: instead of items
+ *             | u8 what + 0x80 (+ 0x40 if at_anchor), gateway, boot epoch, the number rotated left
+ *               by 8 bits (varints), and for a resolve: epoch, anchor (varints), u64 ts (0: abort)
+ *
+ * From level 14 on, a finish can have the second, compact form, and resolves can precede a command:
+ *
+ *      0  u8 format (2)     1  u8 kind (FINISH)     2  varint count, finish x count (sized),
+ *                                                      then a command of format 1, or nothing
  *
  * A prepared row set is kept in the state store as the very bytes of its PREPARE entry, and behind
  * them the lowest timestamp it was ever prepared at (u64).
@@ -193,7 +200,15 @@ void txn_item_put(struct buf *out, const struct txn_item *item);
 size_t txn_item_begin(struct buf *out, const struct txn_item *item);
 bool txn_item_take(struct buf_reader *in, struct txn_item *item);
 void txn_finish_put(struct buf *out, const struct txn_finish *finish);
+/* Needs COMMIT_NOTICE_LEVEL. It omits the session, which no replica uses. */
+void txn_finish_put_compact(struct buf *out, const struct txn_finish *finish);
 bool txn_finish_take(struct buf_reader *in, struct txn_finish *finish);
+/* Returns whether resolves may precede this command in its log entry. */
+bool txn_command_can_carry(const uint8_t *bytes, size_t size);
+/* Begins a log entry with `count` encoded resolves. */
+void txn_resolves_put(struct buf *out, const struct buf *items, uint32_t count);
+/* If the entry begins with resolves, takes them as a FINISH command and returns true. */
+bool txn_resolves_take(struct buf_reader *entry, struct txn_command *out);
 
 struct txn_answer {
     uint8_t verdict; /* enum txn_verdict */

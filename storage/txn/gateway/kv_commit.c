@@ -264,6 +264,7 @@ static void commit_many(struct task *task, struct commit *c)
                                                .epoch = c->epoch,
                                                .outcome = c->outcome,
                                                .all = true,
+                                               .may_announce = got == ALL_PREPARED,
                                                .n_groups = c->n,
                                                .ts = c->ts},
                          c->groups);

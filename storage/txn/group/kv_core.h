@@ -47,6 +47,7 @@ enum txn_method {
     TXN_METHOD_EXPORT,
     TXN_METHOD_CLOCK = 210,  /* Requests a node's clock (kv_clock.h). */
     TXN_METHOD_JOURNAL_NEWS, /* One-way. Wakes readers of the change journal (journal_news.h). */
+    TXN_METHOD_COMMIT_NOTICE, /* One-way. Tells a leader of a commit (commit_notice.h). */
 };
 
 enum {
@@ -381,10 +382,6 @@ struct kv_core {
     struct clock_rounds clock;
     /* The oldest read timestamp of the core's transactions, or UINT64_MAX if there is none. */
     _Atomic uint64_t oldest_read;
-    struct lazy_resolve *lazy_resolves; /* The entries that wait for a commit (lazy_resolve.h). */
-    uint64_t concurrent_until_ns;       /* Until then, the core's leaders expect further commits. */
-    uint64_t proposal_turn;             /* The last event loop iteration with a proposal. */
-    uint32_t lazy_penalty;              /* It grows when requests wait for held entries. */
     _Atomic uint32_t journal_reader_count;
     struct wait_queue journal_news; /* The core's readers of the change journal wait here. */
     hlc_time journal_ts;            /* The newest commit that they were told of. */

@@ -868,12 +868,12 @@ struct lock_row *lock_restore(struct lock_table *table, struct lock_txn *txn, ui
     return row;
 }
 
-void lock_txn_settle(struct lock_table *table, struct lock_txn *txn, hlc_time ts)
+/* Releases either the table locks or the row locks of a committed transaction. */
+static void release_committed(struct lock_table *table, struct lock_txn *txn, bool is_of_tables)
 {
-    assert(txn->spill && !txn->settling && ts >= txn->prep_ts);
     list_each_safe(struct lock_holder, h, &txn->holders, txn_link)
     {
-        if (!is_table_row(h->row))
+        if (is_table_row(h->row) != is_of_tables)
             continue;
         if (h->row->writer == txn) {
             h->row->writer = NULL;
@@ -881,6 +881,22 @@ void lock_txn_settle(struct lock_table *table, struct lock_txn *txn, hlc_time ts
         }
         release_holder(table, h);
     }
+}
+
+void lock_txn_release_rows(struct lock_table *table, struct lock_txn *txn, hlc_time ts)
+{
+    assert(txn->phase == LOCK_PREPARED && !txn->spill && ts >= txn->prep_ts);
+    release_committed(table, txn, false);
+    set_undecided(table, txn, false);
+    txn->is_released = true;
+    txn->outcome_ts = ts;
+    wake_watchers(table, txn);
+}
+
+void lock_txn_settle(struct lock_table *table, struct lock_txn *txn, hlc_time ts)
+{
+    assert(txn->spill && !txn->settling && ts >= txn->prep_ts);
+    release_committed(table, txn, true);
     txn->settling = true;
     txn->outcome_ts = ts;
     lock_txn_prepared(table, txn);

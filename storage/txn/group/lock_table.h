@@ -129,6 +129,8 @@ struct lock_txn {
     uint32_t lost_group; /* The group without a quorum at which recovery last failed, or 0. */
     bool one_group; /* published by a one-group commit: its outcome has that very timestamp */
     bool is_undecided; /* It is counted in the summary's undecided_count. */
+    bool is_resolve_queued; /* The leader has had its commit notice. */
+    bool is_released;       /* It has committed at outcome_ts, and holds no rows any more. */
     uint32_t epoch; /* staging epoch once published */
     uint32_t seq;   /* of the request served last: locks taken meanwhile are its */
     uint32_t anchor_group;
@@ -249,6 +251,12 @@ static inline bool lock_txn_is_replicating(const struct lock_txn *txn)
     return txn->phase == LOCK_PUBLISHED && (txn->one_group || txn->epoch == 1);
 }
 
+/* Returns whether the transaction has committed at outcome_ts, and readers can find its rows. */
+static inline bool lock_txn_is_visible(const struct lock_txn *txn)
+{
+    return txn->settling || txn->is_released;
+}
+
 /* One of 64, so that most rows of other tables need no look into a side tablet. */
 static inline uint64_t lock_spill_bit(uint64_t storage, uint16_t shard)
 {
@@ -357,6 +365,9 @@ struct lock_row *lock_restore(struct lock_table *table, struct lock_txn *txn, ui
 /* Committed at ts, its rows on their way: nobody has to wait for the outcome any more; the locks
  * stay until lock_txn_end. */
 void lock_txn_settle(struct lock_table *table, struct lock_txn *txn, hlc_time ts);
+/* Releases the row locks and values of a prepared transaction that has committed at `ts`, and wakes
+ * its watchers. Its table locks stay until lock_txn_end. */
+void lock_txn_release_rows(struct lock_table *table, struct lock_txn *txn, hlc_time ts);
 /* Everything of the transaction goes; waiters behind it are granted, watchers woken, its own waits
  * fail with `code`. */
 void lock_txn_end(struct lock_table *table, struct lock_txn *txn, int code);

@@ -128,32 +128,48 @@ static void follow_apply(struct txn_group *g, const struct txn_command *c,
     }
 }
 
-void txn_group_apply(struct txn_group *g, struct group_apply *apply,
-                     const struct group_command *command, struct buf *answer_out)
+/* `bytes` is the encoding of `c`. `answer_out` may be NULL. */
+static void apply_command(struct txn_group *g, struct group_apply *apply, struct txn_command c,
+                          struct buf_reader bytes, struct buf *answer_out)
 {
-    struct txn_command c;
-    struct applied_command applied = {.g = g};
+    struct applied_command applied; /* txn_apply sets the answer, most of which stays unused. */
     struct txn_answer *answer = &applied.answer;
-    if (!txn_command_decode(command->bytes, command->size_bytes, &c)) {
-        group_apply_refuse(apply, "a command");
-        return;
-    }
-    assert(command->index > g->applied);
-    g->applied = c.index = command->index;
+    applied.g = g;
+    c.index = g->applied;
     /* The leader asserts that entries agree with what all groups have logged. That need not hold
      * once a recovered group has lost the end of its log. */
     c.led = g->leading && !store_has_recovered_group(group_store(g->group));
     if (c.kind == TXN_COMMIT || c.kind == TXN_PREPARE)
         hlc_merge_trusted(g->kv->hlc, c.ts);
-    uint64_t item_count = txn_apply(apply, g->kv->faults, &c, command->bytes, command->size_bytes,
+    uint64_t item_count = txn_apply(apply, g->kv->faults, &c, bytes.at, buf_reader_left(&bytes),
                                     answer, follow_finish, &applied);
     kv_sizes_note_write(g, c.kind == TXN_SETTLE && c.flags & TXN_LAST ? UINT64_MAX : item_count);
     if (answer->ts)
         hlc_merge_trusted(g->kv->hlc, answer->ts);
     note_commit(g, answer->verdict == TXN_COMMITTED ? answer->ts : 0, answer->young);
-    txn_answer_put(answer_out, answer);
+    if (answer_out)
+        txn_answer_put(answer_out, answer);
     if (g->leading)
         follow_apply(g, &c, answer);
+}
+
+void txn_group_apply(struct txn_group *g, struct group_apply *apply,
+                     const struct group_command *command, struct buf *answer_out)
+{
+    struct buf_reader entry = buf_reader_of(command->bytes, command->size_bytes);
+    struct txn_command resolves, c;
+    bool has_resolves = txn_resolves_take(&entry, &resolves);
+    bool has_command = !has_resolves || buf_reader_left(&entry);
+    if (has_command && !txn_command_decode(entry.at, buf_reader_left(&entry), &c)) {
+        group_apply_refuse(apply, "a command");
+        return;
+    }
+    assert(command->index > g->applied);
+    g->applied = command->index;
+    if (has_resolves)
+        apply_command(g, apply, resolves, resolves.items, NULL);
+    if (has_command)
+        apply_command(g, apply, c, entry, answer_out);
 }
 
 static void load_spilled(struct txn_group *g, struct lock_txn *txn, const struct txn_held *held)

@@ -6,7 +6,6 @@
 #include "base/config/optimization.h"
 #include "base/hash.h"
 #include "base/mem.h"
-#include "storage/txn/group/lazy_resolve.h"
 #include "storage/txn/group/read_leases.h"
 
 static void wake_waiter(struct lock_waiter *waiter)
@@ -30,6 +29,7 @@ struct txn_group *txn_group_create(struct kv *kv, struct group *group)
     lock_table_init(&g->locks);
     if (kv->n_cores > 1 && OPTIMIZATION(shared_reads))
         g->locks.summary = mem_zalloc(1, sizeof *g->locks.summary);
+    resolve_queue_init(&g->resolves, group);
     replaced_log_init(&g->replaced);
     counter_table_init(&g->counters);
     wait_queue_init(&g->counter_writer.changed);
@@ -46,6 +46,7 @@ struct txn_group *txn_group_create(struct kv *kv, struct group *group)
 
 static void drop_reads(struct txn_group *g)
 {
+    resolve_queue_clear(&g->resolves);
     serial_table_clear(&g->serial);
     counter_table_clear(&g->counters);
     replaced_log_expire(&g->replaced, HLC_MAX);
@@ -222,9 +223,8 @@ static int start_proposal(struct txn_group *g, const struct buf *command, struct
         return err_set(err, ERR_SERIALIZATION_FAILURE,
                        "bulk-loaded rows arrived after their transaction had ended");
     }
-    switch (group_propose_start(g->group, p)) {
+    switch (resolve_queue_propose(&g->resolves, p)) {
     case GROUP_PROPOSE_ACCEPTED:
-        lazy_resolve_release(g);
         break;
     case GROUP_PROPOSE_NOT_LEADER:
     case GROUP_PROPOSE_TRANSFERRING:
@@ -250,41 +250,11 @@ static void await_proposal(struct proposing *p, uint8_t *status)
     *status = p->decoded ? TXN_OK : p->outcome == GROUP_LOST ? TXN_ELSEWHERE : TXN_UNSURE;
 }
 
-struct held_proposal {
-    struct lazy_resolve base;
-    struct proposing *proposing;
-    uint8_t *status;
-    struct err *err;
-    int code;
-};
-
-static void start_held(struct lazy_resolve *base)
-{
-    struct held_proposal *h = container_of(base, struct held_proposal, base);
-    h->code = start_proposal(base->g, base->command, &h->proposing->base, h->status, h->err);
-    if (*h->status != TXN_OK)
-        task_wake(h->proposing->task);
-}
-
-/* Acts as start_proposal, once the command is due (lazy_resolve.h). */
-static int start_lazily(struct txn_group *g, const struct buf *command, struct proposing *p,
-                        uint8_t *status, struct err *err)
-{
-    struct held_proposal held = {.base = {.g = g, .command = command, .propose = start_held},
-                                 .proposing = p,
-                                 .status = status,
-                                 .err = err};
-    lazy_resolve_hold(p->task, &held.base);
-    return held.code;
-}
-
 int txn_group_propose(struct task *task, struct txn_group *g, const struct buf *command,
                       uint8_t *status, struct txn_answer *answer, struct err *err)
 {
     struct proposing p = {.base = {.done = finish_proposal}, .task = task, .answer = answer};
-    int code = lazy_resolve_is_worthwhile(g, command)
-                   ? start_lazily(g, command, &p, status, err)
-                   : start_proposal(g, command, &p.base, status, err);
+    int code = start_proposal(g, command, &p.base, status, err);
     if (*status == TXN_OK)
         await_proposal(&p, status);
     return code;

@@ -34,6 +34,7 @@
 #include "storage/txn/group/kv_core.h"
 #include "storage/txn/group/lock_table.h"
 #include "storage/txn/group/read_cache.h"
+#include "storage/txn/group/resolve_queue.h"
 #include "storage/txn/group/serial_table.h"
 
 enum { TXN_OUTCOMES = 4096 };
@@ -52,6 +53,7 @@ struct txn_group {
     raft_term term;       /* of the leadership: the lock epoch */
     bool lull;            /* the lead is about to move: nobody begins to lock here */
     struct lock_table locks;
+    struct resolve_queue resolves;
     struct read_cache *reads; /* NULL until something is read */
     struct replaced_log replaced;
     struct counter_table counters;

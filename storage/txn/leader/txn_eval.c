@@ -24,6 +24,33 @@ static void note_dropping(struct txn_group *g, const struct txn_command *c)
     }
 }
 
+/* Returns whether applying the item would change nothing, because a notice has resolved it. */
+static bool is_resolved(const struct txn_group *g, const struct txn_finish *f)
+{
+    struct txn_command prepared;
+    struct txn_answer known;
+    return f->what == TXN_RESOLVE && f->outcome == TXN_COMMITTED &&
+           !txn_state_prepared(g->group, &f->txn, &prepared) &&
+           txn_state_outcome(g->group, &f->txn, 0, &known) && known.verdict == TXN_COMMITTED;
+}
+
+/* Copies a FINISH command without those items (C9), and returns whether any are left. */
+static bool copy_unresolved(const struct txn_group *g, struct txn_command c, struct buf *out)
+{
+    uint32_t count = 0;
+    struct txn_finish f;
+    txn_command_begin(out, &(struct txn_command){.kind = TXN_FINISH}, NULL);
+    for (const uint8_t *at = c.items.at; c.n_items-- && txn_finish_take(&c.items, &f);
+         at = c.items.at) {
+        if (is_resolved(g, &f))
+            continue;
+        buf_put(out, at, (size_t)(c.items.at - at));
+        count++;
+    }
+    txn_command_set_items(out, count);
+    return count > 0;
+}
+
 static int eval_propose(struct task *task, struct txn_group *g, const struct txn_call *call,
                         struct txn_result *result, struct err *err)
 {
@@ -37,7 +64,13 @@ static int eval_propose(struct task *task, struct txn_group *g, const struct txn
     bool has_rows = parsed.kind == TXN_BULK || parsed.kind == TXN_CHUNK ||
                     (parsed.kind == TXN_STAGE && parsed.session == TXN_STAGE_WRITE);
     command.task = has_rows ? task : NULL;
-    buf_put(&command, call->body, call->body_len);
+    if (parsed.kind != TXN_FINISH) {
+        buf_put(&command, call->body, call->body_len);
+    } else if (!copy_unresolved(g, parsed, &command)) {
+        buf_done(&command);
+        txn_answer_put(&result->body, &(struct txn_answer){.verdict = TXN_DONE});
+        return 0;
+    }
     txn_command_set_stamp(&command, hlc_now(g->kv->hlc));
     int code = has_rows ? txn_propose_patiently(task, g, &command, &result->status, &answer, err)
                         : txn_group_propose(task, g, &command, &result->status, &answer, err);
@@ -97,7 +130,7 @@ static int eval_open(struct task *task, struct txn_group *g, const struct txn_ca
     bool is_below = call->flags & TXN_CALL_BELOW_COMMITS && g->applied == applied;
     for (size_t i = 0; g->locks.prepared_count && i < g->locks.txns.entry_count; i++) {
         const struct lock_txn *txn = g->locks.txns.entries[i].value;
-        if (!txn || txn->phase == LOCK_ACTIVE || txn->one_group || txn->settling ||
+        if (!txn || txn->phase == LOCK_ACTIVE || txn->one_group || lock_txn_is_visible(txn) ||
             (is_below && lock_txn_is_replicating(txn)))
             continue;
         /* With too many to name, the group does not count as opened. */

@@ -48,9 +48,9 @@ static hlc_time raise_limit(const struct txn_group *g, const struct kv_read *rea
         if (p->group != group_id(g->group))
             continue;
         const struct lock_txn *txn = lock_table_txn(&g->locks, &p->txn);
-        if (txn && txn->phase != LOCK_ACTIVE && !txn->settling)
+        if (txn && txn->phase != LOCK_ACTIVE && !lock_txn_is_visible(txn))
             continue;
-        if (txn && txn->settling)
+        if (txn && lock_txn_is_visible(txn))
             ts = txn->outcome_ts;
         else if (!txn_group_outcome(g, &p->txn, &ts))
             ts = read->uncertain_limit; /* forgotten here: within the clocks' offset */

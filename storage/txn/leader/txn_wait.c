@@ -4,7 +4,6 @@
 #include <assert.h>
 
 #include "storage/kv_availability.h"
-#include "storage/txn/group/lazy_resolve.h"
 #include "storage/txn/group/lock_queue.h"
 #include "storage/txn/group/txn_spill_tablet.h"
 #include "storage/txn/leader/txn_leader.h"
@@ -173,7 +172,8 @@ int txn_wait_lock(struct task *task, struct txn_group *g, const struct txn_call 
                                  .is_only_wait = call->flags & TXN_CALL_ONLY_WAIT};
     struct wait_report report = {.g = g, .waiter = call->txn, .since = waiter.since};
     lock_wait(&g->locks, &waiter, txn, row, mode);
-    lazy_resolve_note_waiter(g);
+    if (row->space->shard == LOCK_SHARD_CHANGES)
+        resolve_queue_flush(&g->resolves);
     int code = await_grant(task, g, call, &waiter, &report, err);
     if (waiter.granted)
         wait_report_withdraw(&report);
@@ -206,7 +206,8 @@ int txn_wait_end(struct task *task, struct txn_group *g, struct lock_txn *other,
     struct lock_watch watch = {.owner = &sleeper};
     uint64_t until = deadline_ns ? deadline_ns : TASK_FOREVER;
     lock_watch_add(&watch, other);
-    lazy_resolve_note_waiter(g);
+    if (other->is_resolve_queued)
+        resolve_queue_flush(&g->resolves);
     while (!watch.ended) {
         uint64_t now = env_mono_ns(env);
         if (now >= until) {

@@ -5,6 +5,9 @@
  * Dropping markers alone is never urgent and waits for company. An aborted transaction keeps
  * record, markers and forbids: a prepare may still be on its way; they expire by age.
  *
+ * A resolve is not urgent either if its leader has been sent a notice. It then only confirms that
+ * the notice has taken effect (transactions.md, C9).
+ *
  * The same way go locks that were kept in the log (txn_keep.c).
  */
 #include <assert.h>
@@ -12,6 +15,7 @@
 
 #include "base/config/optimization.h"
 #include "base/mem.h"
+#include "storage/txn/recovery/commit_notice.h"
 #include "storage/txn/recovery/txn_recovery.h"
 #include "storage/txn/route/txn_route.h"
 
@@ -27,6 +31,7 @@ struct finish_item {
     struct list_node link;
     struct finish_txn *txn;
     uint8_t what; /* enum txn_finish_what */
+    bool is_urgent; /* Others may be waiting for it. */
 };
 
 struct finisher {
@@ -38,6 +43,7 @@ struct finisher {
     uint32_t n_urgent;    /* resolves waiting */
     struct task *lingers; /* its fiber, while that waits for more to come */
     struct list items;
+    uint32_t n_items;
 };
 
 static void run_finisher(struct task *task, void *arg);
@@ -56,10 +62,28 @@ static struct finisher *need_finisher(struct kv_core *core, uint32_t group)
     return f;
 }
 
-/* Others wait for it. */
-static bool is_urgent(uint8_t what)
+static bool is_due(const struct finisher *f)
 {
-    return what == TXN_RESOLVE || what == TXN_DROP_KEPT;
+    return f->n_urgent || f->n_items >= OPTIMIZATION(resolves_per_entry);
+}
+
+static struct txn_finish describe(const struct finisher *f, const struct finish_item *item)
+{
+    const struct txn_decided *d = &item->txn->d;
+    return (struct txn_finish){.what = item->what,
+                               .outcome = d->outcome,
+                               .at_anchor = f->group == d->anchor_group,
+                               .txn = d->txn,
+                               .session = d->session,
+                               .epoch = d->epoch,
+                               .anchor_group = d->anchor_group,
+                               .ts = d->ts};
+}
+
+static bool announce(const struct finisher *f, const struct finish_item *item)
+{
+    struct txn_finish resolve = describe(f, item);
+    return item->txn->d.may_announce && commit_notice_send(f->core, f->group, &resolve);
 }
 
 static void add_item(struct kv_core *core, uint32_t group, struct finish_txn *txn, uint8_t what)
@@ -70,12 +94,13 @@ static void add_item(struct kv_core *core, uint32_t group, struct finish_txn *tx
     item->txn = txn;
     item->what = what;
     list_push_back(&f->items, &item->link);
-    f->n_urgent += is_urgent(what);
-    if (f->n_urgent && f->lingers)
+    item->is_urgent = what == TXN_DROP_KEPT || (what == TXN_RESOLVE && !announce(f, item));
+    f->n_urgent += item->is_urgent;
+    f->n_items++;
+    if (is_due(f) && f->lingers)
         task_wake(f->lingers);
-    /* The leader may hold an earlier entry back (C9), and a new resolve must not wait for that. */
     if (!f->has_collector &&
-        f->running < (f->n_urgent ? OPTIMIZATION(concurrent_resolve_entries) : 1)) {
+        f->running < (is_due(f) ? OPTIMIZATION(concurrent_resolve_entries) : 1)) {
         f->running++;
         f->has_collector = true;
         txn_background(core->kv, core->core, "kv_finish", run_finisher, f);
@@ -155,20 +180,15 @@ static void put_items(struct finisher *f, struct list *taken, struct buf *comman
     txn_command_begin(command, &(struct txn_command){.kind = TXN_FINISH}, NULL);
     while (n < (uint32_t)OPTIMIZATION(resolves_per_entry) && (node = list_pop_front(&f->items))) {
         struct finish_item *item = container_of(node, struct finish_item, link);
-        const struct finish_txn *txn = item->txn;
+        struct txn_finish finish = describe(f, item);
         list_push_back(taken, node);
-        assert(f->n_urgent >= is_urgent(item->what));
-        f->n_urgent -= is_urgent(item->what);
-        txn_finish_put(command, &(struct txn_finish){
-                                    .what = item->what,
-                                    .outcome = txn->d.outcome,
-                                    .at_anchor = f->group == txn->d.anchor_group,
-                                    .txn = txn->d.txn,
-                                    .session = txn->d.session,
-                                    .epoch = txn->d.epoch,
-                                    .anchor_group = txn->d.anchor_group,
-                                    .ts = txn->d.ts,
-                                });
+        assert(f->n_urgent >= item->is_urgent);
+        f->n_urgent -= item->is_urgent;
+        f->n_items--;
+        if (store_level(f->core->kv->store) >= COMMIT_NOTICE_LEVEL)
+            txn_finish_put_compact(command, &finish);
+        else
+            txn_finish_put(command, &finish);
         n++;
     }
     txn_command_set_items(command, n);
@@ -201,7 +221,7 @@ static void run_finisher(struct task *task, void *arg)
         uint8_t status = TXN_BUSY;
         f->has_collector = true;
         f->lingers = task;
-        for (uint32_t ms = 0; !f->n_urgent && ms < FINISH_LAZY_MS && !atomic_load(&kv->stopping);
+        for (uint32_t ms = 0; !is_due(f) && ms < FINISH_LAZY_MS && !atomic_load(&kv->stopping);
              ms += 10)
             task_park(task, env_mono_ns(kv->env) + 10 * TXN_MS);
         f->lingers = NULL;

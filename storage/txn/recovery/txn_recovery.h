@@ -20,6 +20,7 @@ struct txn_decided {
     /* Whether the Raft groups passed with this struct are all of the transaction's participants.
      * Only then can the records that the groups keep of its outcome be deleted afterwards. */
     bool all;
+    bool may_announce; /* The gateway has seen all groups prepare in `epoch` (commit_notice.h). */
     uint32_t n_groups;
     hlc_time ts;
 };
