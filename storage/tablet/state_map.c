@@ -51,6 +51,7 @@ void state_map_init(struct state_map *map)
 {
     memset(map, 0, sizeof *map);
     map->height = 1;
+    hashmap_init(&map->by_key);
     prng_init(&map->prng, 0x73746174656d6170u);
 }
 
@@ -61,6 +62,7 @@ void state_map_clear(struct state_map *map)
         unref_value(n->value);
         free(n);
     }
+    hashmap_done(&map->by_key);
     state_map_init(map);
 }
 
@@ -104,18 +106,19 @@ void state_map_put(struct state_map *map, const void *key, size_t key_len, const
 {
     assert(key_len <= UINT32_MAX && value_len <= UINT32_MAX);
     struct state_node **links[STATE_MAP_HEIGHT_MAX];
-    struct state_node *node = find(map, key, key_len, links);
+    struct state_node *node = hashmap_get(&map->by_key, key, key_len);
     struct state_value *copy = mem_alloc(sizeof *copy + value_len);
     copy->ref_count = 1;
     if (value_len)
         memcpy(copy->bytes, value, value_len);
-    if (node && compare_keys(key_of(node), node->key_len, key, key_len) == 0) {
+    if (node) {
         map->bytes += value_len - node->value_len;
         unref_value(node->value);
         node->value = copy;
         node->value_len = (uint32_t)value_len;
         return;
     }
+    find(map, key, key_len, links);
     uint32_t height = draw_height(map);
     for (; map->height < height; map->height++)
         links[map->height] = &map->heads[map->height];
@@ -130,6 +133,7 @@ void state_map_put(struct state_map *map, const void *key, size_t key_len, const
         node->next[h] = *links[h];
         *links[h] = node;
     }
+    hashmap_put(&map->by_key, key_of(node), key_len, node);
     map->count++;
     map->bytes += key_len + value_len;
 }
@@ -137,9 +141,10 @@ void state_map_put(struct state_map *map, const void *key, size_t key_len, const
 bool state_map_del(struct state_map *map, const void *key, size_t key_len)
 {
     struct state_node **links[STATE_MAP_HEIGHT_MAX];
-    struct state_node *node = find(map, key, key_len, links);
-    if (!node || compare_keys(key_of(node), node->key_len, key, key_len) != 0)
+    struct state_node *node = hashmap_remove(&map->by_key, key, key_len);
+    if (!node)
         return false;
+    find(map, key, key_len, links);
     for (uint32_t h = 0; h < node->height; h++)
         *links[h] = node->next[h];
     map->count--;
@@ -152,8 +157,8 @@ bool state_map_del(struct state_map *map, const void *key, size_t key_len)
 bool state_map_get(const struct state_map *map, const void *key, size_t key_len,
                    const uint8_t **value, size_t *value_len)
 {
-    const struct state_node *node = find(map, key, key_len, NULL);
-    if (!node || compare_keys(key_of(node), node->key_len, key, key_len) != 0)
+    const struct state_node *node = hashmap_get(&map->by_key, key, key_len);
+    if (!node)
         return false;
     *value = node->value->bytes;
     *value_len = node->value_len;

@@ -21,6 +21,7 @@
 #include <stdint.h>
 
 #include "base/buf.h"
+#include "base/hashmap.h"
 #include "base/prng.h"
 
 enum { STATE_MAP_HEIGHT_MAX = 16 };
@@ -29,6 +30,7 @@ struct state_node;
 
 struct state_map {
     struct state_node *heads[STATE_MAP_HEIGHT_MAX];
+    struct hashmap by_key; /* The same nodes. A commit looks up many keys, most of them absent. */
     uint32_t height;
     size_t count;
     size_t bytes; /* keys and values */
