@@ -114,8 +114,6 @@ static void run_cases(struct task *task, void *arg)
     work_ask(task, r->w->work, &client, 0,
              "CREATE TABLE t (id int PRIMARY KEY, n int) WITH (tablets = 6)");
     work_ask(task, r->w->work, &client, 0, "INSERT INTO t SELECT generate_series(0, 999), 0");
-    /* This open transaction makes the leaders hold resolve entries back even for one client. */
-    work_ask(task, r->w->work, &client, 0, "BEGIN; UPDATE t SET n = 1 WHERE id >= 900");
     for (r->c = cases; r->c < cases + sizeof cases / sizeof *cases; r->c++) {
         struct cost plain = measure(task, r, false);
         struct cost batched = measure(task, r, true);

@@ -1,5 +1,5 @@
 /* cluster_load.c: checks that sequences, lock queues and resolves cost no more for each call when
- * there are many clients (transactions.md, S24, L5, R22, R23 and O3).
+ * there are many clients (transactions.md, S24, L5, L7, C9, R22, R23 and O3).
  *
  * Node 1 leads all groups. The checks count messages, rows and log events, and use simulated time.
  */
@@ -10,6 +10,8 @@
 #include "base/metric.h"
 #include "base/runtime/fan_out.h"
 #include "server/node/node.h"
+#include "storage/tablet/group.h"
+#include "storage/tablet/store.h"
 #include "tests/sim/cluster/cluster_world.h"
 
 #define NEAR_NS (50 * SIM_US)
@@ -284,7 +286,7 @@ static void count_recovery(struct log_observer *observer, enum log_level level, 
         strcmp(event, "txn_recovered") == 0;
 }
 
-/* A gateway that sends one resolve in each round trip falls behind its commits. */
+/* Without notices, a gateway that sends one resolve in each round trip falls behind. */
 static void check_late_resolves(struct task *task, struct load *l)
 {
     struct log *log = l->w->machines[0].node->runtime->env->log;
@@ -293,6 +295,7 @@ static void check_late_resolves(struct task *task, struct load *l)
     int64_t *resolves = &optimization_values[OPTIMIZATION_ID_resolves_per_entry];
     int64_t usual_entries = *entries, usual_resolves = *resolves;
     *entries = *resolves = 1;
+    optimization_values[OPTIMIZATION_ID_commit_notices] = 0;
     l->observer.see = count_recovery;
     struct log_observer *usual = atomic_exchange(&log->observer, &l->observer);
     set_delays(l, 20 * SIM_MS, NEAR_NS);
@@ -308,10 +311,40 @@ static void check_late_resolves(struct task *task, struct load *l)
     set_delays(l, NEAR_NS, NEAR_NS);
     expect(l, "commits that are missing",
            (double)l->done_count - (double)ask(task, l, "SELECT count(*) / 20 FROM spread"), 0, 0);
+    optimization_values[OPTIMIZATION_ID_commit_notices] = 1;
     *entries = usual_entries;
     *resolves = usual_resolves;
     atomic_store(&log->observer, usual);
     expect(l, "recoveries without a failure", (double)l->recovery_count, 0, 0);
+}
+
+static double count_entries(const struct load *l)
+{
+    struct store *store = l->w->machines[0].node->store;
+    uint64_t count = 0;
+    for (uint32_t id = 1; id <= store_group_count(store); id++)
+        count += group_applied(store_group(store, id));
+    return (double)count;
+}
+
+/* Each commit updates the same rows in three groups. */
+static void check_hot_rows(struct task *task, struct load *l)
+{
+    enum { ROUND_TRIPS = 100, DELAY_NS = 5 * SIM_MS, ROWS = 20 };
+    ask(task, l, "CREATE TABLE hot (id int PRIMARY KEY, n int) WITH (tablets = 3)");
+    ask(task, l, "INSERT INTO hot SELECT generate_series(1, 20), 0; SELECT pg_sleep(10)");
+    set_delays(l, DELAY_NS, DELAY_NS);
+    double entries = count_entries(l);
+    struct task *clients = start_clients(task, l, "UPDATE hot SET n = n + 1", 4, 0, 1);
+    pause_for(task, UINT64_C(2) * DELAY_NS * ROUND_TRIPS);
+    double commits = (double)l->done_count;
+    entries = count_entries(l) - entries;
+    stop_clients(task, l, clients);
+    set_delays(l, NEAR_NS, NEAR_NS);
+    expect(l, "round trips for which a commit holds its rows", ROUND_TRIPS / commits, 1, 1.5);
+    expect(l, "log entries for each participant", entries / commits / 3, 1, 1.2);
+    expect(l, "updates that are missing",
+           (double)l->done_count * ROWS - (double)ask(task, l, "SELECT sum(n) FROM hot"), 0, 0);
 }
 
 /* The transaction has written the table, so the replicas of its own node cannot serve it. */
@@ -340,6 +373,7 @@ static void run_checks(struct task *task, void *arg)
     check_claims(task, l);
     check_slow_commit(task, l);
     check_late_resolves(task, l);
+    check_hot_rows(task, l);
     check_key_range(task, l);
     fflush(stdout);
     sql_done(&l->admin);
