@@ -246,4 +246,11 @@ ends 0 'job 1' job resume 1
 ends 0 succeeded job wait 1
 check 'its paused rewrite' 'bigint|5990|t' "$(sql "$URLS" \
     -c 'SELECT pg_typeof(amount), count(*), bool_and(amount = id % 10 * 100) FROM price GROUP BY 1')"
+stop_cluster
+
+rm -rf "$DIR/nodes"
+mkdir -m 700 "$DIR/nodes"
+tar -xzSf "$stores/resolves.tar.gz" -C "$DIR/nodes" || exit 1
+NODES=1 start_cluster "$1"
+check 'its commits in several groups' '10|100' "$(sql "$URLS" -c 'SELECT count(*), sum(n) FROM tally')"
 end_rounds
