@@ -3,6 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/config/optimization.h"
+#include "base/hashmap.h"
 #include "planner/catalog/publication/publication.h"
 #include "server/sql/catalog/catalog_lease.h"
 #include "server/sql/catalog/session_catalog.h"
@@ -217,6 +219,41 @@ void object_give_turn(struct session *s, uint32_t oid)
     object_wait_end(s);
 }
 
+/* Adds a lock to the set `locks`, and returns whether it was already there. */
+static bool add_to_set(struct intmap *locks, uint32_t oid, uint8_t mode)
+{
+    return intmap_put(locks, (uint64_t)mode << 32 | oid, locks) != NULL;
+}
+
+/* Takes the locks in order, without waiting. Returns the index of the first one that is blocked, or
+ * `n`. For the many locks of a partitioned table, a hash set avoids a quadratic search. */
+static uint32_t take_unblocked(struct session *s, const uint32_t *oids, const uint8_t *modes,
+                               uint32_t n)
+{
+    bool has_marks = object_marks_any(&s->node->locks->marks);
+    bool is_hashed = n >= OPTIMIZATION(partition_index_partitions);
+    const struct object_locks *l = s->txn.locks;
+    struct intmap held;
+    intmap_init(&held);
+    for (uint32_t k = 0; is_hashed && l && k < l->n; k++)
+        if (!l->held[k].waits)
+            add_to_set(&held, l->held[k].oid, l->held[k].mode);
+    uint32_t i = 0;
+    for (; i < n; i++) {
+        struct object_mark met;
+        if (!modes[i] || (oids[i] < CATALOG_OID_FIRST && oids[i] != OID_PUBLIC))
+            continue;
+        if (is_hashed ? add_to_set(&held, oids[i], modes[i])
+                      : object_modes_held(s->txn.locks, oids[i]) >> modes[i] & 1)
+            continue;
+        if (has_marks && is_blocked_by_mark(s, oids[i], modes[i], &met))
+            break;
+        object_remember(s, oids[i], modes[i]);
+    }
+    intmap_done(&held);
+    return i;
+}
+
 int object_use(struct task *task, struct session *s, const uint32_t *oids, const uint8_t *modes,
                uint32_t n, bool nowait, bool *stale, struct err *err)
 {
@@ -227,20 +264,13 @@ int object_use(struct task *task, struct session *s, const uint32_t *oids, const
     /* Nothing else runs on this core until the last lock is recorded. A transaction that later
      * requests a strong lock on one of the objects therefore finds this session when it searches
      * the core for users of the object. */
-    uint32_t marks = object_marks_any(&s->node->locks->marks);
-    for (uint32_t i = 0; i < n; i++) {
-        struct object_mark met;
-        if (!modes[i] || (oids[i] < CATALOG_OID_FIRST && oids[i] != OID_PUBLIC) ||
-            object_modes_held(s->txn.locks, oids[i]) >> modes[i] & 1)
-            continue;
-        if (marks && is_blocked_by_mark(s, oids[i], modes[i], &met)) {
-            object_unlock_to(task, s, before);
-            *stale = true;
-            if (nowait)
-                return object_refuse_waiting(s, oids[i], err);
-            return wait_for_turn(task, s, oids[i], modes[i], err);
-        }
-        object_remember(s, oids[i], modes[i]);
+    uint32_t blocked = take_unblocked(s, oids, modes, n);
+    if (blocked < n) {
+        object_unlock_to(task, s, before);
+        *stale = true;
+        if (nowait)
+            return object_refuse_waiting(s, oids[blocked], err);
+        return wait_for_turn(task, s, oids[blocked], modes[blocked], err);
     }
     *stale = is_stale(s, oids, modes, n);
     if (*stale)

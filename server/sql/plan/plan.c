@@ -1,6 +1,7 @@
 /* A loaded plan: counted, with what the session must know of it. */
 #include <string.h>
 
+#include "base/hashmap.h"
 #include "base/runtime/compute.h"
 #include "planner/catalog/publication/publication.h"
 #include "planner/catalog/system_layout.h"
@@ -59,14 +60,19 @@ static void fill_locks(struct session *s, const struct plan *plan, struct cached
     const struct kv_schema *const *schemas = exec_plan_schemas(p->exec, &n);
     uint8_t *locks = arena_array(&p->arena, uint8_t, p->n_depends + 1),
             *of_schemas = arena_array(&p->arena, uint8_t, n + 1);
-    memset(of_schemas, KV_ACCESS_SHARE, n);
+    struct intmap by_home;
+    intmap_init(&by_home);
     for (uint32_t i = 0; i < p->n_depends; i++) {
         const struct cat_object *obj = catalog_view_object(&s->view, p->depends[i]);
         locks[i] = (uint8_t)plan_list_get(plan, h->locks, i);
-        for (uint32_t k = 0; k < n && obj && obj->relation && obj->relation->schema; k++)
-            if (locks[i] && schemas[k]->home == obj->relation->schema->home)
-                of_schemas[k] = locks[i];
+        if (locks[i] && obj && obj->relation && obj->relation->schema)
+            intmap_put(&by_home, obj->relation->schema->home, &locks[i]);
     }
+    for (uint32_t k = 0; k < n; k++) {
+        const uint8_t *lock = intmap_get(&by_home, schemas[k]->home);
+        of_schemas[k] = lock ? *lock : KV_ACCESS_SHARE;
+    }
+    intmap_done(&by_home);
     p->locks = locks;
     p->schema_locks = of_schemas;
 }
