@@ -14,6 +14,7 @@
 #include "planner/catalog/index_kind.h"
 #include "planner/catalog/not_null.h"
 #include "planner/catalog/physical.h"
+#include "planner/catalog/routine.h"
 #include "planner/opt/access/index_paths.h"
 #include "planner/opt/emit/emit_capture.h"
 #include "planner/opt/emit/emit_index.h"
@@ -456,7 +457,7 @@ static uint32_t list_checks(struct planner *p, const struct cat_relation *r,
 }
 
 static int emit_checks(struct planner *p, const struct rel *rel, const struct pnode *row,
-                       struct plan_list *out, struct err *err)
+                       bool is_within_bound, struct plan_list *out, struct err *err)
 {
     const struct cat_relation *r = rel->object->relation;
     const struct view_check *views = rel->through ? rel->through->checks : NULL;
@@ -474,7 +475,8 @@ static int emit_checks(struct planner *p, const struct rel *rel, const struct pn
             return rc;
         items[n++] = plan_put(&p->pb, &check, sizeof check);
     }
-    const struct cat_object *table = rel->object;
+    const struct cat_object *table =
+        is_within_bound ? partition_parent(p->b->view, rel->object) : rel->object;
     for (uint32_t up = 0; up < PARTITION_DEPTH_MAX && is_partition(table); up++) {
         struct expr *within;
         if (bind_partition_condition(p->b, rel, table, &within, err) ||
@@ -594,6 +596,22 @@ static struct plan_list emit_places(struct planner *p, const struct cat_relation
     return plan_put_list(&p->pb, places, width);
 }
 
+/* Returns whether routing has tested the rows of an INSERT against the partition's own bound, and
+ * nothing can change them afterwards. A default partition gets its rows without such a test. */
+static bool is_routed_by_bound(struct planner *p, const struct rel *rel)
+{
+    const struct cat_relation *r = rel->object->relation;
+    if (!rel->routed || !is_partition(rel->object) ||
+        partition_kind(&r->partition_bound) == PARTITION_DEFAULT ||
+        OPTIMIZATION(route_search_partitions) == OPTIMIZATION_NEVER)
+        return false;
+    for (uint32_t i = 0; i < r->n_columns; i++)
+        if (r->columns[i].generated_expr)
+            return false;
+    const struct cat_object **triggers;
+    return cat_triggers_of(p->b->view, rel->object->oid, p->arena, &triggers) == 0;
+}
+
 static int emit_target(struct planner *p, const struct rel *rel, uint8_t command,
                        struct expr *const *set, plan_off *out, struct err *err)
 {
@@ -604,7 +622,8 @@ static int emit_target(struct planner *p, const struct rel *rel, uint8_t command
     if (rc == 0 && command != PLAN_DELETE)
         rc = emit_generated(p, rel, row, &t.generated, err);
     if (rc == 0 && command != PLAN_DELETE)
-        rc = emit_checks(p, rel, row, &t.checks, err);
+        rc = emit_checks(p, rel, row, command == PLAN_INSERT && !set && is_routed_by_bound(p, rel),
+                         &t.checks, err);
     if (rc == 0 && !obj->relation->keys_disabled)
         rc =
             emit_foreign_keys(p, rel, command, emit_columns_set(p, obj, set), &t.foreign_keys, err);
@@ -873,7 +892,7 @@ static int emit_fill(struct planner *p, struct pnode *n, const plan_off *kids, p
     if (rc == 0 && n->fill == PLAN_FILL_CONVERTED)
         rc = emit_generated(p, n->rel, row, &t.generated, err);
     if (rc == 0 && n->fill == PLAN_FILL_CONVERTED)
-        rc = emit_checks(p, n->rel, row, &t.checks, err);
+        rc = emit_checks(p, n->rel, row, false, &t.checks, err);
     if (rc)
         return rc;
     f.target = plan_put(&p->pb, &t, sizeof t);
