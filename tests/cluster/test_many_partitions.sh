@@ -1,6 +1,6 @@
 #!/bin/sh
 # An INSERT plans and locks only the partitions of its rows, and a statement that cannot prune needs
-# little memory for each partition.
+# little memory for each partition. COPY reuses its plan for as long as that is valid.
 . "$(dirname "$0")/common.sh"
 export NODES=1 CORES=1
 use_ram_disk
@@ -45,4 +45,50 @@ check "INSERT ... SELECT fits" "" "$(limited 'INSERT INTO r SELECT g, g FROM gen
 check "a search fits" 7 "$(limited 'SELECT k FROM r WHERE id = 7')"
 check "the newest row fits" 399 "$(limited 'SELECT id FROM r ORDER BY k DESC, id DESC LIMIT 1')"
 check "DELETE fits" 7 "$(limited 'DELETE FROM r WHERE id = 7 RETURNING k')"
+
+plans_made() { curl -s "http://$(node_http 1)/metrics" | awk '/^cairn_sql_plans_cached/ { n += $2 } END { print n }'; }
+# copy TARGET ROW [OPTIONS] copies one row as the role $ROLE, and prints the SQLSTATE if that fails.
+copy() {
+    echo "$2" | sql "$URL" -v VERBOSITY=sqlstate -c "SET ROLE ${ROLE:-NONE}" \
+        -c "COPY $1 FROM STDIN (FORMAT csv${3:-})" 2>&1 | sed 's/^ERROR: *//'
+}
+before=$(plans_made)
+check "repeated COPY" "" "$(for k in 1 100 200 300; do copy r "1000,$k"; done)"
+check "repeated COPY is planned once" 1 $(($(plans_made) - before))
+check "each partition is locked once" 400 "$(sql "$URL" -c BEGIN -c 'INSERT INTO r SELECT 1001, generate_series(1, 2)' \
+    -c 'INSERT INTO r SELECT 1002, generate_series(1, 2)' -c "SELECT count(*) FROM pg_locks
+    WHERE pid = pg_backend_pid() AND relation::regclass::text ~ '^r_[0-9]+$'" -c ROLLBACK)"
+
+sql "$URL" <<'EOF' || exit 1
+CREATE TABLE c (k int, v int DEFAULT 7) PARTITION BY RANGE (k);
+CREATE TABLE c_low PARTITION OF c FOR VALUES FROM (0) TO (10) PARTITION BY LIST (k);
+CREATE TABLE c_1 PARTITION OF c_low FOR VALUES IN (1, 11);
+CREATE FUNCTION shift() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN NEW.k = 5; RETURN NEW; END';
+CREATE ROLE loader;
+GRANT INSERT ON c TO loader;
+EOF
+drain() { sql "$URL" -c "WITH d AS (DELETE FROM c RETURNING v) SELECT string_agg(v::text, ' ' ORDER BY v) FROM d"; }
+check "column lists and options have their own plans" "2 3 4 7 7" \
+    "$(copy c 1,2; copy 'c (v, k)' 3,1; copy 'c (k, v)' 1,4; copy 'c (k)' 1; copy c 1,D ", DEFAULT 'D'"; drain)"
+check "the bound of the target itself" 23514 "$(copy c_low 11,1)"
+# changed DDL ROW WANTED: a COPY whose plan was cached before the DDL must see the change.
+changed() {
+    copy c 99,0 >/dev/null
+    sql "$URL" -c "$1" || exit 1
+    check "COPY after $1" "$3" "$(copy c "$2")"
+}
+changed 'CREATE TABLE c_2 PARTITION OF c_low FOR VALUES IN (2)' 2,1 ""
+changed 'CREATE UNIQUE INDEX ON c_2 (v)' 2,1 23505
+changed 'TRUNCATE c_2' 2,1 ""
+changed 'ALTER TABLE c_2 ADD CHECK (v > 0)' 2,0 23514
+changed 'ALTER TABLE c_1 ADD FOREIGN KEY (v) REFERENCES c_2 (v)' 1,9 23503
+changed 'CREATE TRIGGER shift BEFORE INSERT ON c_1 FOR EACH ROW EXECUTE FUNCTION shift()' 1,1 23514
+changed 'DROP TRIGGER shift ON c_1' 1,1 ""
+changed 'ALTER TABLE c_low DETACH PARTITION c_1' 1,1 23514
+changed 'ALTER TABLE c ADD w int' 2,2,2 ""
+sql "$URL" -c 'TRUNCATE c CASCADE' 2>/dev/null
+check "COPY after a new default" "7 8" \
+    "$(copy 'c (k)' 2; sql "$URL" -c 'ALTER TABLE c ALTER v SET DEFAULT 8'; copy 'c (k)' 2; drain)"
+ROLE=loader
+changed 'REVOKE INSERT ON c FROM loader' 2,3,3 42501
 end_rounds

@@ -15,9 +15,11 @@
 #include "planner/bind/write_view.h"
 #include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/catalog_type.h"
+#include "planner/catalog/deparse/partition.h"
 #include "planner/catalog/relkind.h"
 #include "server/sql/copy/copy_int.h"
 #include "server/sql/copy/copy_reader.h"
+#include "server/sql/plan/plan_cache.h"
 #include "storage/kv_bulk.h"
 #include "types/charset/charset.h"
 #include "types/func/input_error.h"
@@ -607,6 +609,38 @@ static int find_table(struct session *s, const struct ast_range_var *rv,
     return temp_check_access(&s->view, table, err);
 }
 
+struct copy_planning {
+    struct copy_in *copy;
+    const struct utility_run *run;
+    const struct ast_copy_stmt *stmt;
+    uint32_t table_oid;
+};
+
+static int make_plan(void *ctx, struct cached_plan **plan, struct err *err)
+{
+    const struct copy_planning *p = ctx;
+    struct session *s = p->run->s;
+    struct type_env *env = &p->copy->host.host.env;
+    struct arena arena;
+    arena_init(&arena, &s->account);
+    struct planner_options options;
+    session_planner_options(s, env, p->run->text, p->run->len, &options);
+    struct plan bytes;
+    bool is_momentary = false;
+    env->read_now = &is_momentary;
+    int rc = plan_copy_from(catalog_view_object(&s->view, p->table_oid), p->stmt->columns,
+                            p->stmt->where, p->copy->o.default_text != NULL, &options, &arena,
+                            &bytes, err);
+    env->read_now = NULL;
+    if (!rc)
+        rc = plan_load(s, &bytes, plan, err);
+    if (!rc)
+        (*plan)->momentary = is_momentary;
+    arena_done(&arena);
+    return rc;
+}
+
+/* The plan for a partitioned table has a writer for every partition, so it is worth caching. */
 static int plan_copy(struct copy_in *c, struct utility_run *u, const struct ast_copy_stmt *stmt,
                      struct cached_plan **plan, struct err *err)
 {
@@ -618,16 +652,16 @@ static int plan_copy(struct copy_in *c, struct utility_run *u, const struct ast_
         u->s->begin_again = true;
         return err_set(err, ERR_OBJECT_IN_USE, "the table has changed");
     }
-    struct arena arena;
-    arena_init(&arena, &u->s->account);
-    struct planner_options options;
-    session_planner_options(u->s, &c->host.host.env, u->text, u->len, &options);
-    struct plan bytes;
-    rc = plan_copy_from(table, stmt->columns, stmt->where, c->o.default_text != NULL, &options,
-                        &arena, &bytes, err);
-    if (!rc)
-        rc = plan_load(u->s, &bytes, plan, err);
-    arena_done(&arena);
+    struct copy_planning planning = {c, u, stmt, table->oid};
+    /* Once rows have been written, a trigger may have changed the settings in the cache's key. */
+    if (!is_partitioned(table) || stmt->where || c->begun)
+        return make_plan(&planning, plan, err);
+    struct buf name = {0};
+    buf_printf(&name, "COPY %u %d", table->oid, c->o.default_text != NULL);
+    for (uint32_t i = 0; stmt->columns && i < c->columns.n; i++)
+        buf_printf(&name, " %d", c->columns.columns[i]->attnum);
+    rc = plan_cache_get(c->task, u->s, &name, make_plan, &planning, plan, err);
+    buf_done(&name);
     return rc;
 }
 

@@ -10,6 +10,8 @@
  * The best access path for ten rows can be the worst for a million, so a plan is rebuilt when the
  * size of one of its tables has changed greatly. The sizes are checked once a second.
  * cache_policy.h chooses the plans to evict when they take too much memory. */
+#include "server/sql/plan/plan_cache.h"
+
 #include <stdlib.h>
 #include <string.h>
 
@@ -321,6 +323,33 @@ static void put_in(struct session *s, struct cached_plan *p, const struct buf *k
     struct cache_item *victim;
     while ((victim = cache_policy_victim(&cache->policy, mem_is_over(p->arena.account))))
         forget(cache, container_of(victim, struct cached_plan, item));
+}
+
+/* ---- plans of commands ---- */
+
+int plan_cache_get(struct task *task, struct session *s, const struct buf *name,
+                   plan_cache_maker *make, void *ctx, struct cached_plan **out, struct err *err)
+{
+    if (!catalog_overlay_empty(s->txn.overlay) || has_own_plans(s) || s->params)
+        return make(ctx, out, err);
+    struct buf key = {0};
+    make_key(s, NULL, "\0\0", 2, NULL, 0, &key); /* No text or template starts like this. */
+    buf_put(&key, name->data, name->len);
+    struct cached_plan *p = look_up(s, &key);
+    int rc = 0;
+    if (p) {
+        *out = cached_plan_ref(p);
+    } else {
+        struct plan_recording recording = plan_validity_begin(s);
+        rc = make(ctx, out, err);
+        plan_validity_end(s, &recording, rc ? NULL : *out);
+        if (!rc && !(*out)->momentary && !(*out)->refusal) {
+            put_in(s, *out, &key);
+            metric_add(task->core->metrics, METRIC_sql_plans_cached, 1);
+        }
+    }
+    buf_done(&key);
+    return rc;
 }
 
 /* ---- plans for parameter values ---- */
