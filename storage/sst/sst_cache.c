@@ -3,14 +3,34 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "base/config/optimization.h"
 #include "base/hash.h"
 #include "base/lock.h"
 #include "base/mem.h"
+#include "base/runtime/thread_number.h"
 
 enum { SHARDS = 16, QUEUE_NONE = 0, QUEUE_SMALL = 1, QUEUE_MAIN = 2, GHOSTS = 1024 };
 
+enum {
+    READERS = 64, /* With more threads than this, some share a reader. */
+    /* A shard admits one reader for this many hits without a change. That limits the cost of
+     * excluding readers from a shard that changes often. */
+    HITS_PER_ADMISSION = 16,
+};
+
+/* One thread's lock for lookups. It may be taken under a shard's lock, but not the reverse. */
+struct reader {
+    _Alignas(64) struct lock lock;
+    uint64_t hits, misses;
+};
+
 struct shard {
     struct lock lock;
+    /* A bit for each reader that may search `table` under its own lock. It changes only under the
+     * shard's lock. */
+    _Atomic uint64_t admitted;
+    uint32_t quiet_hits;    /* The hits since the last change or admission. */
+    struct reader *readers; /* The cache's readers. */
     struct sst_cached **table;
     struct list *files; /* the same entries by the hash of their file alone */
     size_t mask;        /* slots - 1, of both */
@@ -22,6 +42,7 @@ struct shard {
 };
 
 struct sst_cache {
+    struct reader readers[READERS];
     uint64_t shard_bytes_max;
     struct shard shards[SHARDS];
 };
@@ -52,11 +73,14 @@ static void make_tables(struct shard *s, size_t slots)
 
 struct sst_cache *sst_cache_create(uint64_t bytes_max)
 {
-    struct sst_cache *cache = mem_zalloc(1, sizeof *cache);
+    struct sst_cache *cache = mem_zalloc_apart(sizeof *cache);
     cache->shard_bytes_max = bytes_max / SHARDS;
+    for (int i = 0; i < READERS; i++)
+        lock_init(&cache->readers[i].lock);
     for (int i = 0; i < SHARDS; i++) {
         struct shard *s = &cache->shards[i];
         lock_init(&s->lock);
+        s->readers = cache->readers;
         list_init(&s->small);
         list_init(&s->main);
         make_tables(s, 64);
@@ -84,6 +108,25 @@ static struct sst_cached **find_place(struct shard *s, uint64_t hash, uint64_t f
     return at;
 }
 
+/* Gives the holder of the shard's lock exclusive access. A lookup either ends before this function
+ * gets the reader's lock, or starts afterwards and sees that the reader is not admitted. */
+static void exclude_readers(struct shard *s)
+{
+    s->quiet_hits = 0;
+    if (!atomic_load(&s->admitted))
+        return;
+    for (uint64_t bits = atomic_exchange(&s->admitted, 0); bits; bits &= bits - 1) {
+        struct reader *reader = &s->readers[__builtin_ctzll(bits)];
+        lock_take(&reader->lock);
+        lock_give(&reader->lock);
+    }
+}
+
+static void set_hits(struct sst_cached *c, uint8_t hits)
+{
+    atomic_store_explicit(&c->hits, hits, memory_order_relaxed);
+}
+
 static void grow_tables(struct shard *s)
 {
     struct shard old = *s;
@@ -106,7 +149,7 @@ static void grow_tables(struct shard *s)
 static void enqueue(struct shard *s, struct sst_cached *c, uint8_t queue)
 {
     c->queue = queue;
-    c->hits = 0;
+    set_hits(c, 0);
     list_push_back(queue == QUEUE_SMALL ? &s->small : &s->main, &c->link);
     *(queue == QUEUE_SMALL ? &s->small_bytes : &s->main_bytes) += c->size_bytes;
 }
@@ -123,6 +166,7 @@ static void drop_entry(struct shard *s, struct sst_cached *c)
 {
     struct sst_cached **at = find_place(s, hash_place(c->file, c->offset), c->file, c->offset);
     assert(*at == c);
+    exclude_readers(s);
     *at = c->next;
     list_remove(&c->of_file);
     s->count--;
@@ -145,7 +189,7 @@ static void evict_from(struct shard *s, struct list *queue)
         uint8_t hits = c->hits;
         dequeue(s, c);
         enqueue(s, c, was);
-        c->hits = hits && !is_pinned(c) ? (uint8_t)(hits - 1) : hits;
+        set_hits(c, hits && !is_pinned(c) ? (uint8_t)(hits - 1) : hits);
         return;
     }
     if (was == QUEUE_SMALL && c->hits > 0) {
@@ -185,16 +229,60 @@ static void make_room(struct sst_cache *cache, struct shard *s)
     }
 }
 
+/* Two readers may count their hits of an entry as one, which affects only the order of eviction. */
+static struct sst_cached *find_and_pin(struct shard *s, uint64_t hash, uint64_t file,
+                                       uint64_t offset)
+{
+    struct sst_cached *c = *find_place(s, hash, file, offset);
+    if (!c)
+        return NULL;
+    sst_cached_ref(c);
+    uint8_t hits = atomic_load_explicit(&c->hits, memory_order_relaxed);
+    if (hits < 3)
+        set_hits(c, hits + 1);
+    return c;
+}
+
+/* Takes the reader's lock and returns true if the shard has admitted the reader. */
+static bool lock_if_admitted(struct shard *s, uint32_t reader_index)
+{
+    uint64_t bit = UINT64_C(1) << reader_index;
+    if (!(atomic_load(&s->admitted) & bit))
+        return false;
+    lock_take(&s->readers[reader_index].lock);
+    if (atomic_load(&s->admitted) & bit)
+        return true;
+    lock_give(&s->readers[reader_index].lock);
+    return false;
+}
+
+static void admit_if_quiet(struct shard *s, uint32_t reader_index)
+{
+    s->quiet_hits++;
+    if (!OPTIMIZATION_CHOOSES(shared_reads, s->quiet_hits >= HITS_PER_ADMISSION))
+        return;
+    s->quiet_hits = 0;
+    atomic_fetch_or(&s->admitted, UINT64_C(1) << reader_index);
+}
+
 struct sst_cached *sst_cache_get(struct sst_cache *cache, uint64_t file, uint64_t offset)
 {
     uint64_t hash = hash_place(file, offset);
     struct shard *s = shard_of(cache, hash);
+    uint32_t reader_index = thread_number() % READERS;
+    if (lock_if_admitted(s, reader_index)) {
+        struct reader *reader = &cache->readers[reader_index];
+        struct sst_cached *c = find_and_pin(s, hash, file, offset);
+        reader->hits += c != NULL;
+        reader->misses += c == NULL;
+        lock_give(&reader->lock);
+        return c;
+    }
     lock_take(&s->lock);
-    struct sst_cached *c = *find_place(s, hash, file, offset);
+    struct sst_cached *c = find_and_pin(s, hash, file, offset);
     if (c) {
-        sst_cached_ref(c);
-        c->hits = c->hits < 3 ? c->hits + 1 : 3;
         s->hits++;
+        admit_if_quiet(s, reader_index);
     } else {
         s->misses++;
     }
@@ -218,6 +306,7 @@ struct sst_cached *sst_cache_put(struct sst_cache *cache, struct sst_cached *tak
         take->destroy(take);
         return there;
     }
+    exclude_readers(s);
     take->next = NULL;
     *at = take;
     list_push_back(files_slot(s, take->file), &take->of_file);
@@ -266,7 +355,15 @@ void sst_cache_stats_get(struct sst_cache *cache, struct sst_cache_stats *out)
         out->hits += s->hits;
         out->misses += s->misses;
         out->evictions += s->evictions;
+        out->shard_lock_lookups += s->hits + s->misses;
         lock_give(&s->lock);
+    }
+    for (int i = 0; i < READERS; i++) {
+        struct reader *reader = &cache->readers[i];
+        lock_take(&reader->lock);
+        out->hits += reader->hits;
+        out->misses += reader->misses;
+        lock_give(&reader->lock);
     }
 }
 
@@ -281,5 +378,7 @@ void sst_cache_destroy(struct sst_cache *cache)
         free(s->files);
         lock_done(&s->lock);
     }
+    for (int i = 0; i < READERS; i++)
+        lock_done(&cache->readers[i].lock);
     free(cache);
 }

@@ -6,6 +6,11 @@
  * is remembered by its hash for a while and goes to the main queue at once when it returns
  * (S3-FIFO, Yang et al., SOSP '23).
  *
+ * A shard that is not changing admits threads as readers. An admitted thread looks up blocks under
+ * a lock of its own, so cached reads take no lock that the cores share. A thread that changes a
+ * shard first ends all admissions and waits for the lookups in progress. The `shared_reads` switch
+ * controls admission.
+ *
  * An entry belongs to the cache until it is evicted and to everyone who pinned it; the last to let
  * go frees it with its own `destroy`.
  */
@@ -24,8 +29,8 @@ struct sst_cache;
 /* First member of what is cached. */
 struct sst_cached {
     _Atomic uint32_t refs;
-    uint8_t queue; /* 0 none, 1 small, 2 main */
-    uint8_t hits;  /* 0..3 since it was queued */
+    uint8_t queue;        /* 0 none, 1 small, 2 main */
+    _Atomic uint8_t hits; /* 0..3 since it was queued */
     uint64_t file; /* unique per open file object */
     uint64_t offset;
     size_t size_bytes;
@@ -39,6 +44,7 @@ struct sst_cached {
 
 struct sst_cache_stats {
     uint64_t bytes, entries, hits, misses, evictions;
+    uint64_t shard_lock_lookups; /* The hits and misses that took a shard's lock. */
 };
 
 struct sst_cache *sst_cache_create(uint64_t bytes_max);
