@@ -43,6 +43,7 @@ struct model {
     uint64_t blob_every;
     uint32_t delete_one_in; /* 0 = never */
     int next_key;
+    bool writes_ahead; /* The versions are written twice, as by a leader (group_ahead.h). */
     bool calm; /* most keys are written once, blocks become big and settled */
 };
 
@@ -192,7 +193,7 @@ static void write_version(struct lsm *lsm, const struct model *m, uint64_t index
                           .ts = v->ts};
     if (!v->deleted) {
         make_row(key, v->seed, m, &row);
-        if (key % 3 == 0 && index > lsm_flushed(lsm))
+        if (key % 3 == 0 && !m->writes_ahead && index > lsm_flushed(lsm))
             shorten(m->task, lsm, &w, &row);
         w.row = row.data;
         w.row_len = (uint32_t)row.len;
@@ -656,6 +657,27 @@ static void close_node(struct task *task, struct env_of *e)
     lsm_node_close(task, e->node);
 }
 
+/* Writes versions, often moves them into files, and writes them again with a later index. */
+static void write_twice(struct task *task, struct lsm *lsm, struct model *m)
+{
+    struct err err;
+    size_t first = m->n_log;
+    write_some(lsm, m);
+    if (prng_below(&m->prng, 2))
+        rt_ok(lsm_flush(task, lsm, &err), &err);
+    if (prng_below(&m->prng, 8) == 0) {
+        m->horizon = m->now;
+        lsm_horizon_set(lsm, m->horizon);
+        rt_ok(lsm_compact(task, lsm, &err), &err);
+    }
+    m->index++;
+    for (size_t i = first; i < m->n_log; i++) {
+        m->log[i].index = m->index; /* Only the second write is replayed. */
+        write_version(lsm, m, m->index, m->log[i].key, &m->log[i].v);
+    }
+    check_scan(task, lsm, m);
+}
+
 static void run_model(struct task *task, uint64_t seed)
 {
     struct err err;
@@ -669,10 +691,12 @@ static void run_model(struct task *task, uint64_t seed)
     m->now = 10;
     m->blob_every = seed % 2 ? 400 : 0;
     m->calm = seed % 3 == 0;
+    m->writes_ahead = seed > 9;
+    m->index = m->writes_ahead; /* At index 0, draw_constant may find only nulls. */
     m->delete_one_in = m->calm ? 3000 * (seed % 2) : 5;
     struct env_of e = {0};
     open_node(task, dir, &e, m);
-    for (int step = 0; step < 700; step++) {
+    for (int step = 0; step < (m->writes_ahead ? 150 : 700); step++) {
         switch (prng_below(&m->prng, 24)) {
         case 0:
             rt_ok(lsm_flush(task, e.lsm, &err), &err);
@@ -712,7 +736,10 @@ static void run_model(struct task *task, uint64_t seed)
             task_yield(task);
             break;
         default:
-            write_some(e.lsm, m);
+            if (m->writes_ahead)
+                write_twice(task, e.lsm, m);
+            else
+                write_some(e.lsm, m);
         }
     }
     close_node(task, &e);
@@ -723,7 +750,7 @@ static void run_model(struct task *task, uint64_t seed)
 
 static void body_model(struct task *task, void *arg)
 {
-    for (uint64_t seed = 1; seed <= 9; seed++)
+    for (uint64_t seed = 1; seed <= 12; seed++)
         run_model(task, seed);
 }
 
