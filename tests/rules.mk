@@ -84,8 +84,9 @@ tidy: $(B)/tests/tidy/tidy
 	@$< .
 tidy-test: $(B)/tests/tidy/tidy
 	@tests/tidy/tidy_test.sh $<
-# This test intercepts the server's calls to kv_commit.
+# These tests intercept the calls of one function.
 $(B)/tests/unit/server/test_lost_commit: LDFLAGS_ALL += -Wl,--wrap=kv_commit
+$(B)/tests/unit/storage/test_commit_notice: LDFLAGS_ALL += -Wl,--wrap=txn_send_command
 $(B)/tests/unit/raft/test_raft_sim: $(B)/obj/tests/unit/raft/test_raft_sim.o $(OBJ_raft_sim) $(B)/lib/libraft.a \
 		$(B)/lib/libbase.a
 	@mkdir -p $(@D)

@@ -44,6 +44,7 @@ struct finisher {
     struct task *lingers; /* its fiber, while that waits for more to come */
     struct list items;
     uint32_t n_items;
+    node_id notified; /* The leader at the time of the oldest notice among the items, or 0. */
 };
 
 static void run_finisher(struct task *task, void *arg);
@@ -67,6 +68,18 @@ static bool is_due(const struct finisher *f)
     return f->n_urgent || f->n_items >= OPTIMIZATION(resolves_per_entry);
 }
 
+static node_id find_leader(const struct finisher *f)
+{
+    struct store_route route;
+    return store_route(f->core->kv->store, f->group, &route) ? route.leader_node : 0;
+}
+
+/* A leader loses its last notices with the leadership, and its successor finds the rows locked. */
+static bool may_linger(const struct finisher *f)
+{
+    return !is_due(f) && (!f->notified || f->notified == find_leader(f));
+}
+
 static struct txn_finish describe(const struct finisher *f, const struct finish_item *item)
 {
     const struct txn_decided *d = &item->txn->d;
@@ -80,9 +93,11 @@ static struct txn_finish describe(const struct finisher *f, const struct finish_
                                .ts = d->ts};
 }
 
-static bool announce(const struct finisher *f, const struct finish_item *item)
+static bool announce(struct finisher *f, const struct finish_item *item)
 {
     struct txn_finish resolve = describe(f, item);
+    if (!f->notified)
+        f->notified = find_leader(f);
     return item->txn->d.may_announce && commit_notice_send(f->core, f->group, &resolve);
 }
 
@@ -191,6 +206,8 @@ static void put_items(struct finisher *f, struct list *taken, struct buf *comman
             txn_finish_put(command, &finish);
         n++;
     }
+    if (!f->n_items)
+        f->notified = 0;
     txn_command_set_items(command, n);
 }
 
@@ -221,7 +238,7 @@ static void run_finisher(struct task *task, void *arg)
         uint8_t status = TXN_BUSY;
         f->has_collector = true;
         f->lingers = task;
-        for (uint32_t ms = 0; !is_due(f) && ms < FINISH_LAZY_MS && !atomic_load(&kv->stopping);
+        for (uint32_t ms = 0; may_linger(f) && ms < FINISH_LAZY_MS && !atomic_load(&kv->stopping);
              ms += 10)
             task_park(task, env_mono_ns(kv->env) + 10 * TXN_MS);
         f->lingers = NULL;
