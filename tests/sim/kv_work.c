@@ -946,6 +946,9 @@ static void run_check(struct task *task, void *arg)
     struct client c = *(struct client *)arg;
     free(arg);
     c.task = task;
+    /* A transaction that stayed prepared would keep its segment of the change journal. */
+    if (c.w->world.journal && kv_two_phase(task, c.kv, NULL, &c.w->locks.schema, c.prng, &c.err))
+        kv_work_fail(c.w, "the prepared transactions did not end: %s", c.err.message);
     kv_work_check_end(&c);
     c.w->checked = true;
 }
