@@ -155,6 +155,7 @@ static void lose_majority(struct scene *s)
     s->unsafe_from = UINT32_MAX;
     if (s->survivor_lags) {
         s->unsafe_from = s->n_txns > WRITERS ? s->n_txns - WRITERS : 0;
+        pause_ms(s->task, 25); /* The leader logs the earlier outcomes within 20 ms (C9). */
         block(s, s->survivor, s->lost[0], true);
         block(s, s->survivor, s->lost[1], true);
         pause_ms(s->task, 2500);
