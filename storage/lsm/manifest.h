@@ -137,7 +137,8 @@ struct manifest_tablet_info {
 /* In ascending order; return how many there are, fill at most max. */
 size_t manifest_groups(struct manifest *manifest, struct manifest_group_info *out, size_t max);
 size_t manifest_tablets(struct manifest *manifest, struct manifest_tablet_info *out, size_t max);
-/* The state of the last durable checkpoint. *found false: none. */
+/* The state of the last durable checkpoint. *found false: none. With data_corrupted (XX001), *found
+ * tells whether its file exists. */
 int manifest_group_state(struct task *task, struct manifest *manifest, uint32_t group, bool *found,
                          struct buf *out, struct err *err) MUST_CHECK;
 /* One tablet, with its schema's bytes and its info->n_files files. False: no such tablet. *files:

@@ -57,7 +57,7 @@ size_t manifest_tablets(struct manifest *m, struct manifest_tablet_info *out, si
 }
 
 static int read_state_file(struct task *task, struct manifest *m, uint64_t number, uint64_t len,
-                           uint32_t crc, struct buf *out, struct err *err)
+                           uint32_t crc, bool *found, struct buf *out, struct err *err)
 {
     char path[PATH_BYTES];
     struct file *file = NULL;
@@ -66,7 +66,8 @@ static int read_state_file(struct task *task, struct manifest *m, uint64_t numbe
     int code = file_open(task, path, FILE_READ, &result, &file, err);
     if (code)
         return code;
-    if (result != FS_OK)
+    *found = result == FS_OK;
+    if (!*found)
         return err_set(err, ERR_DATA_CORRUPTED, "group checkpoint \"%s\" is missing", path);
     size_t at = out->len, got = 0;
     code = file_pread(task, file, buf_extend(out, len), len, 0, &got, err);
@@ -94,7 +95,7 @@ int manifest_group_state(struct task *task, struct manifest *m, uint32_t group, 
         buf_put(out, g->inline_state.data, g->inline_state.len);
     }
     lock_give(&m->lock);
-    return number ? read_state_file(task, m, number, len, crc, out, err) : 0;
+    return number ? read_state_file(task, m, number, len, crc, found, out, err) : 0;
 }
 
 bool manifest_tablet(struct manifest *m, struct tablet_id id, struct manifest_tablet_info *info,

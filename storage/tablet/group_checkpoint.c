@@ -279,6 +279,40 @@ static int open_tablets(struct task *task, struct group *group, struct err *err)
     return rc;
 }
 
+/* Returns whether the replica can start empty. Its Raft term and vote must be known. */
+static bool can_be_rebuilt(const struct group *group)
+{
+    const struct store *store = group->store;
+    struct node_set others = node_set_without(node_set_load(&group->route->holders), store->node);
+    struct wal_group_info info;
+    return !store_is_alone(store) && !node_set_is_empty(others) &&
+           wal_group_info(store->wal, group->id, &info);
+}
+
+/* Replaces a corrupt checkpoint and its tablets with an empty state. recover_log then replays the
+ * log if that is complete, and otherwise quarantines the replica until it gets a snapshot. */
+static int discard_checkpoint(struct task *task, struct group *group, struct err *err)
+{
+    struct manifest *manifest = lsm_node_manifest(group->store->lsm);
+    if (group->store->log)
+        log_event(group->store->log, LOG_ERROR, "checkpoint_discarded", LOG_U64("group", group->id),
+                  LOG_TEXT("reason", err->message));
+    err_clear(err);
+    size_t count = manifest_tablets(manifest, NULL, 0);
+    struct manifest_tablet_info *tablets = mem_zalloc(count + 1, sizeof *tablets);
+    struct manifest_edit *edit = manifest_edit_create();
+    manifest_tablets(manifest, tablets, count);
+    for (size_t i = 0; i < count; i++)
+        if (tablets[i].group == group->id)
+            manifest_edit_tablet_drop(edit, tablets[i].id);
+    free(tablets);
+    struct buf empty = {0};
+    group_checkpoint_encode(group, &empty);
+    manifest_edit_group_put(edit, group->id, 0, empty.data, empty.len);
+    buf_done(&empty);
+    return manifest_commit(task, manifest, edit, err);
+}
+
 static int load_checkpoint(struct task *task, struct group *group, struct err *err)
 {
     struct buf state = {0};
@@ -286,6 +320,11 @@ static int load_checkpoint(struct task *task, struct group *group, struct err *e
     struct group_checkpoint_head head = {0};
     int rc = manifest_group_state(task, lsm_node_manifest(group->store->lsm), group->id, &found,
                                   &state, err);
+    /* A missing file is more likely an incomplete copy of the store, which must stay as it is. */
+    if (rc == ERR_DATA_CORRUPTED && found && can_be_rebuilt(group)) {
+        rc = discard_checkpoint(task, group, err);
+        found = false;
+    }
     if (!rc && found)
         rc = group_checkpoint_decode(state.data, state.len, &head, &group->state, err);
     if (!rc && found) {
