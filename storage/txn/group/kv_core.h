@@ -45,8 +45,8 @@ enum txn_method {
     TXN_METHOD_SIZES,  /* One-way. Reports table sizes (kv_size.h). */
     /* Requests an exported snapshot from the node that runs the exporting transaction. */
     TXN_METHOD_EXPORT,
-    TXN_METHOD_CLOCK = 210,  /* Requests a node's clock (kv_clock.h). */
-    TXN_METHOD_JOURNAL_NEWS, /* One-way. Wakes readers of the change journal (journal_news.h). */
+    TXN_METHOD_CLOCK = 210,   /* Requests a node's clock (kv_clock.h). */
+    TXN_METHOD_JOURNAL_NEWS,  /* One-way. Wakes readers of the change journal (journal_news.h). */
     TXN_METHOD_COMMIT_NOTICE, /* One-way. Tells a leader of a commit (commit_notice.h). */
 };
 
