@@ -32,6 +32,7 @@ struct check {
     uint32_t index;
     struct exclusion *e;
     enum exclusion_phase phase;
+    bool is_probe;       /* The checked row has no index entries yet (ON CONFLICT). */
     const uint32_t *ids; /* The IDs of all columns of the table. */
     struct kv_read read;
     struct arena arena;
@@ -365,7 +366,7 @@ static int check_row(struct check *c, uint32_t row, struct err *err)
     for (;;) {
         bool stays = true;
         int rc = find_other(c, row, err);
-        if (!rc && c->other && c->phase != EXCLUSION_BUILD)
+        if (!rc && c->other && c->phase != EXCLUSION_BUILD && !c->is_probe)
             rc = wait_for_other(c, &stays, err);
         if (rc || stays)
             return rc;
@@ -413,9 +414,8 @@ static int refuse_empty_periods(const struct check *c, struct err *err)
     return 0;
 }
 
-/* Checks `rows` until the first conflict, which is left in c->row and c->other. `are_written` tells
- * whether the rows already have their index entries. */
-static int check_rows(struct check *c, struct batch *rows, bool are_written, struct err *err)
+/* Checks `rows` until the first conflict, which is left in c->row and c->other. */
+static int check_rows(struct check *c, struct batch *rows, struct err *err)
 {
     struct target *t = c->t;
     c->rows = rows;
@@ -431,9 +431,9 @@ static int check_rows(struct check *c, struct batch *rows, bool are_written, str
     if (c->in.n && c->phase != EXCLUSION_BUILD &&
         !(rc = exclusion_lock(t, c->index, &c->in, &c->arena, err)))
         rc = refresh_snapshot(c, err);
-    if (!rc && are_written && !t->indexes[c->index].plan->items.n)
+    if (!rc && !c->is_probe && !t->indexes[c->index].plan->items.n)
         rc = drop_rows_alone_in_span(c, err);
-    else if (!rc && are_written && c->in.n >= OPTIMIZATION(exclusion_batch_rows))
+    else if (!rc && !c->is_probe && c->in.n >= OPTIMIZATION(exclusion_batch_rows))
         rc = drop_rows_without_conflict(c, err);
     /* Except in an index build, check the last row first. If two new rows conflict, the error then
      * reports the earlier one as the existing row. */
@@ -483,15 +483,24 @@ static void end_check(struct check *c)
 int exclusion_probe(struct target *t, uint32_t index, struct batch *row, bool *conflicts,
                     struct err *err)
 {
-    struct check c;
-    uint32_t since = kv_savepoint(t->x->env.txn);
-    begin_check(&c, t, index, EXCLUSION_STATEMENT);
-    int rc = check_rows(&c, row, false, err);
-    *conflicts = c.other != NULL;
-    if (!rc && *conflicts)
-        kv_unlock_since(t->x->env.task, t->x->env.txn, since);
-    end_check(&c);
-    return rc;
+    const struct exec_env *env = &t->x->env;
+    *conflicts = false;
+    for (;;) {
+        struct check c;
+        uint32_t since = kv_savepoint(env->txn);
+        begin_check(&c, t, index, EXCLUSION_STATEMENT);
+        c.is_probe = true;
+        int rc = check_rows(&c, row, err);
+        bool has_other = !rc && c.other;
+        if (has_other) {
+            /* The writer of the other row may need the same locks, so the wait holds none. */
+            kv_unlock_since(env->task, env->txn, since);
+            rc = wait_for_other(&c, conflicts, err);
+        }
+        end_check(&c);
+        if (rc || !has_other || *conflicts || (rc = task_check(env->task, err)))
+            return rc;
+    }
 }
 
 /* Checks the current versions of the rows with the given keys. A version that has since been
@@ -506,7 +515,7 @@ static int check_written(struct target *t, uint32_t index, enum exclusion_phase 
     if (!rc)
         rc = read_rows(&c, keys, n, &c.arena, &rows, err);
     for (uint32_t b = 0; !rc && b < rows.n; b++)
-        if (!(rc = check_rows(&c, rows.batches[b], true, err)) && c.other)
+        if (!(rc = check_rows(&c, rows.batches[b], err)) && c.other)
             rc = report(&c, err);
     batch_list_clear(&rows);
     end_check(&c);
