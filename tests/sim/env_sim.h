@@ -123,7 +123,17 @@ void sim_net_link_delay(struct sim *sim, uint32_t from, uint32_t to, uint64_t mi
 void sim_net_block(struct sim *sim, uint32_t from, uint32_t to, bool blocked);
 /* Both directions between every node of the bit set `side` and every other. */
 void sim_net_partition(struct sim *sim, uint64_t side);
-void sim_net_heal(struct sim *sim); /* all links; delays stay */
+void sim_net_heal(struct sim *sim); /* all links; delays and rates stay */
+/* From now on, one of the connections that `from` has opened to `to` silently loses everything in
+ * both directions, as when a firewall forgets it. It never heals. `index` counts the working
+ * connections from the oldest. Returns false if there are not that many. */
+bool sim_net_forget(struct sim *sim, uint32_t from, uint32_t to, uint32_t index);
+/* A write of more than `bytes_max` from `from` to `to` does not arrive, and holds up the rest of
+ * its connection, as with a wrong MTU. 0 ends the fault. */
+void sim_net_lose_large(struct sim *sim, uint32_t from, uint32_t to, uint32_t bytes_max);
+/* Limits the bandwidth of each connection in the direction from `from` to `to`. 0 ends the limit.
+ */
+void sim_net_rate(struct sim *sim, uint32_t from, uint32_t to, uint32_t bytes_per_second);
 /* Bytes from `from` to `to` wait until now + ns and then arrive in one burst. */
 void sim_net_clog(struct sim *sim, uint32_t from, uint32_t to, uint64_t ns);
 /* All connections between the two break. */

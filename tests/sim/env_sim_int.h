@@ -31,6 +31,7 @@ struct sim_link {
     uint64_t delay_min, delay_max; /* 0, 0: the default */
     bool blocked;
     uint64_t clogged_until;
+    uint32_t packet_bytes_max, bytes_per_second; /* 0 means no limit. */
 };
 
 struct sim_disk {

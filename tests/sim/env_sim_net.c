@@ -6,6 +6,7 @@
 #include "tests/sim/env_sim_int.h"
 
 enum { RECEIVE_MAX = 256 * 1024, RETRY_MIN_MS = 40, RETRY_MAX_MS = 250, PIECES_MAX = 3 };
+enum { PIECE_BYTES_MAX = 64 * 1024, SLOW_PIECE_BYTES_MAX = 4096 };
 
 /* One end of a connection. The two ends know each other; an end that is gone leaves a NULL. */
 struct sim_sock {
@@ -24,6 +25,7 @@ struct sim_sock {
     bool reset; /* broken */
     bool shut;
     bool fin_sent;
+    bool is_opener, is_forgotten;
     bool blocked_by_window; /* the peer's bytes wait for room here */
     struct task *reader, *writer;
     sock_ready_fn *ready_fn;
@@ -39,6 +41,7 @@ struct piece {
     struct list_node link;
     struct sim_sock *from;
     bool fin;
+    size_t write_bytes; /* The size of the write that it is a part of. */
     size_t len;
     uint8_t data[];
 };
@@ -101,7 +104,30 @@ void sim_net_heal(struct sim *sim)
         for (uint32_t b = 0; b < sim->config.node_count; b++) {
             sim->links[a][b].blocked = false;
             sim->links[a][b].clogged_until = 0;
+            sim->links[a][b].packet_bytes_max = 0;
         }
+}
+
+bool sim_net_forget(struct sim *sim, uint32_t from, uint32_t to, uint32_t index)
+{
+    list_each(struct sim_sock, s, &sim->nodes[from].socks, link)
+    {
+        if (s->remote_node != to || !s->is_opener || !s->peer || s->is_forgotten || index--)
+            continue;
+        s->is_forgotten = s->peer->is_forgotten = true;
+        return true;
+    }
+    return false;
+}
+
+void sim_net_lose_large(struct sim *sim, uint32_t from, uint32_t to, uint32_t bytes_max)
+{
+    sim->links[from][to].packet_bytes_max = bytes_max;
+}
+
+void sim_net_rate(struct sim *sim, uint32_t from, uint32_t to, uint32_t bytes_per_second)
+{
+    sim->links[from][to].bytes_per_second = bytes_per_second;
 }
 
 void sim_net_clog(struct sim *sim, uint32_t from, uint32_t to, uint64_t ns)
@@ -245,19 +271,28 @@ void sim_net_reset(struct sim *sim, uint32_t a, uint32_t b)
 
 static void arrive(struct sim *sim, struct sim_event *event);
 
+static uint64_t transfer_ns(const struct sim *sim, const struct sim_sock *s, size_t len)
+{
+    uint32_t rate = sim->links[s->local_node][s->remote_node].bytes_per_second;
+    return rate ? len * SIM_SECOND / rate : 0;
+}
+
+/* A piece without bytes ends the stream. */
 static void send_piece(struct sim *sim, struct sim_sock *s, const uint8_t *data, size_t len,
-                       bool fin)
+                       size_t write_bytes)
 {
     struct piece *p = must_zalloc(sizeof *p + len);
     sim_event_init(&p->event, arrive);
     p->from = s;
-    p->fin = fin;
+    p->fin = len == 0;
+    p->write_bytes = write_bytes;
     p->len = len;
     if (len)
         memcpy(p->data, data, len);
     uint64_t at = sim->now + draw_delay(sim, s->local_node, s->remote_node);
     if (at <= s->last_arrival)
         at = s->last_arrival + 1;
+    at += transfer_ns(sim, s, len);
     s->last_arrival = at;
     list_push_back(&s->in_flight, &p->link);
     s->in_flight_bytes += len;
@@ -271,7 +306,7 @@ static void postpone(struct sim *sim, struct sim_sock *s, uint64_t by)
     list_each(struct piece, p, &s->in_flight, link)
     {
         sim_event_at(sim, &p->event, NULL, at);
-        at += 1 + sim_draw(sim, 0, 2000);
+        at += 1 + sim_draw(sim, 0, 2000) + transfer_ns(sim, s, p->len);
     }
     s->last_arrival = at;
 }
@@ -292,7 +327,9 @@ static void arrive(struct sim *sim, struct sim_event *event)
 {
     struct piece *p = container_of(event, struct piece, event);
     struct sim_sock *from = p->from, *to = from->peer;
-    if (is_cut(sim, from->local_node, from->remote_node)) {
+    uint32_t bytes_max = sim->links[from->local_node][from->remote_node].packet_bytes_max;
+    if (from->is_forgotten || is_cut(sim, from->local_node, from->remote_node) ||
+        (bytes_max && p->write_bytes > bytes_max)) {
         postpone(sim, from, draw_retry(sim));
         return;
     }
@@ -337,6 +374,7 @@ int sim_sock_queue(struct sock *sock, const struct file_iov *iov, int iov_count,
     if (s->reset || s->shut)
         return broken(s, "send data to", err);
     bool may_cut = !sim->config.sends_whole_writes;
+    size_t piece_max = transfer_ns(sim, s, 1) ? SLOW_PIECE_BYTES_MAX : PIECE_BYTES_MAX;
     for (int i = 0; i < iov_count; i++) {
         const uint8_t *data = iov[i].data;
         size_t left = iov[i].len;
@@ -344,9 +382,9 @@ int sim_sock_queue(struct sock *sock, const struct file_iov *iov, int iov_count,
             size_t n = may_cut && cut < PIECES_MAX && prng_below(&sim->prng, 4) == 0
                            ? 1 + prng_below(&sim->prng, left)
                            : left;
-            if (n > 64 * 1024)
-                n = 64 * 1024;
-            send_piece(sim, s, data, n, false);
+            if (n > piece_max)
+                n = piece_max;
+            send_piece(sim, s, data, n, iov[i].len);
             sim_note(sim, SIM_TRACE_SEND, (uint64_t)s->local_node << 32 | s->remote_node,
                      crc32c((uint32_t)n, data, n));
             data += n;
@@ -440,7 +478,7 @@ static void send_fin(struct sim *sim, struct sim_sock *s)
     if (s->fin_sent || s->reset)
         return;
     s->fin_sent = true;
-    send_piece(sim, s, NULL, 0, true);
+    send_piece(sim, s, NULL, 0, 0);
 }
 
 void sim_sock_shutdown(struct sock *sock)
@@ -456,7 +494,7 @@ void sim_sock_close(struct sock *sock)
     struct sim *sim = s->node->sim;
     assert(!s->reader && !s->writer);
     sim_event_cancel(sim, &s->ready_event);
-    if (s->reset || !s->peer) {
+    if (s->reset || !s->peer || s->is_forgotten) {
         free_sock(sim, s);
         return;
     }
@@ -483,7 +521,7 @@ void sim_net_crash(struct sim_node *n)
     }
     for (struct list_node *node; (node = list_first(&n->socks));) {
         struct sim_sock *s = container_of(node, struct sim_sock, link);
-        bool silent = n->vanished || is_cut(sim, s->local_node, s->remote_node);
+        bool silent = n->vanished || s->is_forgotten || is_cut(sim, s->local_node, s->remote_node);
         if (silent && s->peer)
             s->peer->peer = NULL; /* it learns when it next sends */
         else
@@ -609,6 +647,7 @@ static void accept_there(struct sim *sim, struct connect *c, struct sim_listener
 {
     struct sim_sock *mine = make_sock(c->core, c->to);
     struct sim_sock *theirs = make_sock(l->core, c->node->index);
+    mine->is_opener = true;
     mine->peer = theirs;
     theirs->peer = mine;
     snprintf(mine->name, sizeof mine->name, "10.0.0.%u:%u", c->to + 1, c->port);
