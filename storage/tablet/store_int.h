@@ -70,6 +70,7 @@ struct store_peer {
     uint64_t probed_at_us;    /* When this node last had a reason to check on it. */
     uint64_t ping_turn;       /* The first heartbeat turn in which it may be pinged again. */
     _Atomic uint8_t pressure; /* Its write pressure (store_stall.h). */
+    _Atomic uint64_t round_trip_us; /* See store_link.h. */
 };
 
 struct store_out {

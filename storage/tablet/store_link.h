@@ -1,0 +1,17 @@
+/* store_link.h: what a node has measured about its links to the other nodes.
+ *
+ * Any core may call these functions.
+ */
+#ifndef CAIRN_STORAGE_TABLET_STORE_LINK_H
+#define CAIRN_STORAGE_TABLET_STORE_LINK_H
+
+#include "storage/tablet/store.h"
+
+/* Returns the round trip of heartbeats to `node` on the path in use. The value falls at once and
+ * rises slowly, so a late answer hardly changes it. It is 0 for this node, for an unknown node and
+ * before the first answer. */
+uint64_t store_round_trip_us(const struct store *store, uint32_t node);
+/* Returns the longest round trip to a live node. */
+uint64_t store_round_trip_us_max(const struct store *store);
+
+#endif
