@@ -23,6 +23,7 @@
 #include "base/os/env_uv_key.h"
 #include "base/os/env_uv_notify.h"
 #include "base/os/env_uv_shell.h"
+#include "base/os/mem_trim.h"
 #include "server/config/addresses.h"
 #include "server/config/config.h"
 #include "server/node/node.h"
@@ -254,6 +255,15 @@ struct startup {
     struct env *env;
 };
 
+static void open_budget(const struct startup *s)
+{
+    struct env_memory memory;
+    uint64_t wanted = (uint64_t)s->settings->s.process_mem_limit * 1024;
+    env_memory(s->env, &memory);
+    bool is_lower = wanted && wanted < memory.system_total_bytes;
+    mem_trim_open(is_lower ? wanted : memory.system_total_bytes);
+}
+
 /* Adds the environment and the settings files to the command line. Returns an exit status. */
 static int load_config(struct startup *s)
 {
@@ -271,6 +281,7 @@ static int load_config(struct startup *s)
         say_why(&err);
         return 1;
     }
+    open_budget(s);
     return 0;
 }
 

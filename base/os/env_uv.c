@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "base/mem_budget.h"
 #include "base/os/cpu_clock.h"
 #include "base/os/env_uv_int.h"
 #include "base/os/process_clock.h"
@@ -127,6 +128,8 @@ static void get_memory(struct env *env, struct env_memory *out)
     uint64_t allowed = of(env)->limits.memory_bytes;
     if (allowed && allowed < out->system_total_bytes)
         out->system_total_bytes = allowed;
+    if (mem_budget_limit() && mem_budget_limit() < out->system_total_bytes)
+        out->system_total_bytes = mem_budget_limit();
     struct rlimit space; /* ulimit -v */
     if (getrlimit(RLIMIT_AS, &space) == 0 && usable_bytes(space.rlim_cur) < out->system_total_bytes)
         out->system_total_bytes = usable_bytes(space.rlim_cur);

@@ -32,10 +32,18 @@ static void *prefer_huge_pages(void *p, size_t n)
     return p;
 }
 
+static inline void announce(size_t n)
+{
+    static __thread size_t unmeasured_room;
+    if (__builtin_expect(n < unmeasured_room, 1))
+        unmeasured_room -= n;
+    else
+        unmeasured_room = (size_t)mem_trim_before(n);
+}
+
 void *__wrap_malloc(size_t n)
 {
-    if (n >= MEM_TRIM_BYTES_MIN)
-        mem_trim_before(n);
+    announce(n);
     void *p = __real_malloc(n);
     if (!p && may_try_again(n))
         p = __real_malloc(n);
@@ -44,8 +52,7 @@ void *__wrap_malloc(size_t n)
 
 void *__wrap_calloc(size_t count, size_t n)
 {
-    if (count * n >= MEM_TRIM_BYTES_MIN)
-        mem_trim_before(count * n);
+    announce(count * n);
     void *p = __real_calloc(count, n);
     bool fits = !n || count <= RESERVE_BYTES / n;
     return p || !fits || !may_try_again(count * n) ? p : __real_calloc(count, n);
@@ -53,8 +60,7 @@ void *__wrap_calloc(size_t count, size_t n)
 
 void *__wrap_realloc(void *p, size_t n)
 {
-    if (n >= MEM_TRIM_BYTES_MIN)
-        mem_trim_before(n);
+    announce(n);
     void *q = __real_realloc(p, n);
     return q || !n || !may_try_again(n) ? q : __real_realloc(p, n);
 }

@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "base/os/mem_trim.h"
 #include "planner/catalog/database_template.h"
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/catalog/session_catalog.h"
@@ -66,9 +65,6 @@ uint64_t session_memtable_limit(const struct sql_node *node)
 void sql_memory_open(struct sql_node *node)
 {
     uint32_t slots = (uint32_t)node->defaults->s.max_active_statements;
-    struct env_memory memory;
-    env_memory(node->env, &memory);
-    mem_trim_open(memory.system_total_bytes);
     node->memory.limit_bytes = memory_limit(node) - session_cache_limit(node);
     node->admit_queue = admit_queue_create(
         &node->memory, slots ? slots : SLOTS_PER_CORE * node->runtime->core_count);
