@@ -27,7 +27,12 @@
 /* The memory that the top accounts of several cores share. */
 struct mem_pool {
     _Atomic uint64_t used_bytes; /* Less what admit_queue.h exempts. It lags a little. */
-    uint64_t limit_bytes;
+    _Atomic uint64_t limit_bytes;
+};
+
+struct mem_owner {
+    char name[96];       /* For example: role "shop" */
+    const char *setting; /* The setting that determines the limit. */
 };
 
 struct mem_account {
@@ -35,9 +40,11 @@ struct mem_account {
     uint64_t used_bytes;
     uint64_t peak_bytes;
     uint64_t limit_bytes; /* 0 = unlimited */
-    /* If a top account has a pool, its limit applies to all accounts of the pool together. */
+    /* If an account has a pool, its limit applies to all accounts of the pool together. */
     struct mem_pool *pool;
     uint64_t pooled_bytes; /* The part of used_bytes that the pool has been told of. */
+    /* The text for errors if several statements share the limit, which is not that of the node. */
+    const struct mem_owner *owner;
 };
 
 enum { MEM_SMALL_SHARE = 64 };

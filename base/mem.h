@@ -43,6 +43,12 @@ bool mem_has_room(const struct mem_account *account, uint64_t bytes);
 /* mem_is_over as an error: 53200 with what to do about it. */
 MUST_CHECK int mem_check(const struct mem_account *account, struct err *err);
 
+/* Returns true if `bytes` more would fill most of a limit that has an owner (struct mem_owner). */
+bool mem_owner_is_short(const struct mem_account *account, uint64_t bytes);
+/* Explains a refused charge. If the tightest limit has an owner, fails with out_of_memory (53200)
+ * and names it. Returns 0 otherwise. */
+MUST_CHECK int mem_blame_owner(const struct mem_account *account, struct err *err);
+
 /* Takes the reserve. Without this call there is none. */
 void mem_reserve_open(void);
 /* False after it was needed and could not yet be taken again. From any thread. */

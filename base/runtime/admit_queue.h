@@ -6,8 +6,8 @@
  * memory has grown beyond a small allowance. compute_check (compute.h) makes these tests, so a
  * statement waits only where it could also be descheduled or canceled.
  *
- * CPU. An expensive statement needs one of a few slots to start. It gives the slot back when it
- * ends, when it waits for something else, or after a quantum of CPU time. After the quantum it
+ * CPU. An expensive statement needs one of its tenant's slots to start. It gives the slot back when
+ * it ends, when it waits for something else, or after a quantum of CPU time. After the quantum it
  * continues in a lower scheduling class.
  *
  * Memory. The need of a statement is not known in advance, so memory is granted as it grows. One
@@ -17,6 +17,9 @@
  * Otherwise it waits until it fits or becomes the primary. While there is a primary, what the
  * others hold is exempt from the pool's limit, up to a quarter of that limit. What blocked
  * statements hold beyond that, and what plan fragments hold, is not available to the primary.
+ *
+ * A role or database with a memory limit has a queue of its own, which grants only memory. Its
+ * statements have a further ticket for that queue, and need the grants of all their tickets.
  *
  * Order. Waiters are served by their arrival time plus a bounded delay that grows with their cost.
  * Short statements go first, and no statement is overtaken for longer than that bound.
@@ -46,6 +49,7 @@ enum admit_wait { ADMIT_WAIT_NONE, ADMIT_WAIT_CPU, ADMIT_WAIT_MEMORY };
  * ticket is not in use. */
 struct admit_ticket {
     struct admit_queue *queue;
+    struct admit_ticket *next; /* The statement's ticket for another queue, or NULL. */
     struct task *task; /* The fiber that runs the statement, or NULL between statements. */
     const struct mem_account *account;
     uint64_t base_bytes; /* The memory account's usage when the statement started. */
@@ -60,6 +64,7 @@ struct admit_ticket {
     bool made_progress; /* The statement has passed an admission check since the last timer tick. */
     bool is_delegating; /* The statement's fiber is waiting for its own parallel workers. */
     uint64_t peak_bytes;
+    mono_ns wait_counted_at; /* The current wait is in the tenant's statistics up to this time. */
     mono_ns grown_at, progressed_at;
     struct core_timer timer;
     struct core_msg wake_msg;
@@ -73,12 +78,13 @@ struct admit_ticket {
     uint64_t granted_bytes, wanted_bytes, limit_bytes;
     bool in_transaction; /* Earlier statements of the same transaction may hold locks. */
     bool is_expensive;
+    uint32_t *used_slots;
     bool needs_slot, has_slot;
     _Atomic uint8_t wait; /* What the statement is waiting for, as an enum admit_wait. */
 };
 
-/* Creates a node's admission queue, which lets `slot_count` expensive statements (at least 1) start
- * at a time. The memory pool must outlive the queue. */
+/* Creates an admission queue, which lets `slot_count` expensive statements of each tenant start at
+ * a time. The memory pool must outlive the queue. */
 struct admit_queue *admit_queue_create(struct mem_pool *pool, uint32_t slot_count);
 /* Frees the queue, in which no ticket may be in use. Does nothing if `queue` is NULL. */
 void admit_queue_destroy(struct admit_queue *queue);
@@ -89,6 +95,9 @@ struct admit_statement {
     const struct mem_account *account;
     uint64_t limit_bytes; /* The statement's memory limit. */
     bool in_transaction;
+    /* The number of slots that the statement's tenant holds, which only the queue may access. The
+     * statements for which it is NULL count as one tenant. */
+    uint32_t *used_slots;
 };
 
 /* Puts the running fiber's statement under admission control until admit_end, by attaching the
@@ -96,6 +105,10 @@ struct admit_statement {
  * not enter the queue yet. */
 void admit_begin(struct task *task, struct admit_queue *queue, struct admit_ticket *ticket,
                  const struct admit_statement *statement);
+/* Makes the statement that has just begun also obtain its memory from `queue`. */
+void admit_add_queue(struct task *task, struct admit_queue *queue, struct admit_ticket *ticket);
+/* Returns what the statement with this first ticket waits for, in any of its queues. */
+enum admit_wait admit_waits_for(const struct admit_ticket *ticket);
 /* Ends admission control for a statement, and releases the CPU slot and the memory that were
  * granted to it. Does nothing if `ticket` is not in use. */
 void admit_end(struct admit_ticket *ticket);

@@ -105,7 +105,10 @@ struct core {
     struct task *current;
 
     struct list run_queue[TASK_CLASS_COUNT];
-    uint64_t class_vtime[TASK_CLASS_COUNT];
+    struct fair_queue *fair; /* The ready fibers of tenants, which count as one further class. */
+    uint64_t class_vtime[TASK_CLASS_COUNT + 1];
+    uint64_t ran_ns;   /* The total run time of all fibers. */
+    uint32_t slice_ns; /* The running fiber should yield after this time. */
     uint64_t vtime; /* of the class that ran last */
     uint32_t ready_count;
     struct heap timers; /* parked tasks with a bound and core_timers */
@@ -170,6 +173,7 @@ struct runtime {
     struct core **cores;
     struct runtime_config config;
     struct metrics *metrics;
+    struct tenant_registry *tenants;
     _Atomic bool stopping;
     void *user; /* the node */
 };

@@ -143,8 +143,8 @@ static struct task *alloc_task(struct core *core)
     return node ? container_of(node, struct task, run_link) : mem_alloc(sizeof(struct task));
 }
 
-static struct task *start_task(struct core *core, enum task_class cls, const char *name,
-                               task_fn *fn, void *arg)
+struct task *task_spawn_tagged(struct core *core, enum task_class cls, const char *name,
+                               task_fn *fn, void *arg, struct task_tag tag)
 {
     assert(stack_thread()->core == core || stack_thread()->core == NULL);
     struct task *task = alloc_task(core);
@@ -161,6 +161,7 @@ static struct task *start_task(struct core *core, enum task_class cls, const cha
         .slice_left = TASK_SLICE_UNITS,
         .deadline = TASK_FOREVER,
         .id = ++core->next_task_id,
+        .tag = tag,
     };
     list_push_back(&core->all_tasks, &task->all_link);
     core->stats.spawned++;
@@ -173,13 +174,13 @@ static struct task *start_task(struct core *core, enum task_class cls, const cha
 struct task *task_spawn(struct core *core, enum task_class cls, const char *name, task_fn *fn,
                         void *arg)
 {
-    return start_task(core, cls, name, fn, arg);
+    return task_spawn_tagged(core, cls, name, fn, arg, (struct task_tag){0});
 }
 
 struct task *task_spawn_joinable(struct core *core, enum task_class cls, const char *name,
                                  task_fn *fn, void *arg)
 {
-    struct task *task = start_task(core, cls, name, fn, arg);
+    struct task *task = task_spawn(core, cls, name, fn, arg);
     task->joinable = true;
     return task;
 }
@@ -381,8 +382,9 @@ void task_group_init(struct task_group *group, struct core *core)
 struct task *task_group_spawn(struct task_group *group, enum task_class cls, const char *name,
                               task_fn *fn, void *arg)
 {
-    struct task *task = start_task(group->core, cls, name, fn, arg);
     const struct task *parent = task_running();
+    struct task *task = task_spawn_tagged(group->core, cls, name, fn, arg,
+                                          parent ? parent->tag : (struct task_tag){0});
     task->round_trips = parent ? parent->round_trips : 0;
     task->group = group;
     list_push_back(&group->children, &task->group_link);

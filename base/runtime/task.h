@@ -19,8 +19,9 @@
  *    task_wake_from_thread and core_post are what other threads may use.
  * 2. task_wake before task_park is not lost: the next park returns at once. Parks may return
  *    spuriously: loop on the condition.
- * 3. Ready tasks of one class run in FIFO order (the simulator shuffles on purpose); classes share
- *    the core by weight, so a lower class always makes progress.
+ * 3. Classes share the core by weight, so a lower class always makes progress. The node's own tasks
+ *    of one class run in FIFO order (the simulator shuffles on purpose). Tasks that work for
+ *    sessions run in the order of their shares.
  * 4. A detached task's pointer is valid until its function returns, not longer.
  */
 #ifndef CAIRN_BASE_RUNTIME_TASK_H
@@ -73,6 +74,13 @@ struct task_stop {
 
 enum task_state { TASK_READY, TASK_RUNNING, TASK_PARKED, TASK_ENDED };
 
+/* Whom a task works for. Children in task groups, and calls to other cores and nodes inherit it. */
+struct task_tag {
+    uint64_t tenant_id; /* A role in a database, or 0 for the node's own work. */
+    uint32_t recent_ns; /* The CPU time of the statement, plus a part of that of earlier ones. */
+    bool holds_locks;
+};
+
 /* Fields are read by the inline functions below; only base/ writes them. */
 struct task {
     struct task_head head;
@@ -117,6 +125,13 @@ struct task {
     void *local;              /* free for the owner of the fiber (a session, a statement) */
     uint64_t id;              /* unique on its core, for logs */
     struct core_msg wake_msg; /* task_wake_from_thread */
+    struct task_tag tag;
+    struct tenant *tenant; /* A reference to the tenant of `tag` on this core, or NULL. */
+    uint64_t ready_at_ns;  /* core.ran_ns when the task became ready. */
+    uint32_t turn_ns;      /* How long it has run since it last went to the end of its queue. */
+    uint8_t band;          /* The queue of its tenant that it was last put into. */
+    bool has_yielded;      /* Its last run ended because its slice was over. */
+    bool is_awaited;       /* It holds a mutex that another task waits for. */
 };
 
 /* ---- life ---- */
@@ -125,7 +140,10 @@ struct task {
  * stacks are exhausted (20,000 a process) the fiber starts as soon as one is free. */
 struct task *task_spawn(struct core *core, enum task_class cls, const char *name, task_fn *fn,
                         void *arg);
-/* The same; the task stays until someone calls task_join. */
+/* Starts a fiber like task_spawn that works for the session that `tag` describes. */
+struct task *task_spawn_tagged(struct core *core, enum task_class cls, const char *name,
+                               task_fn *fn, void *arg, struct task_tag tag);
+/* Like task_spawn, but the task stays until someone calls task_join. */
 struct task *task_spawn_joinable(struct core *core, enum task_class cls, const char *name,
                                  task_fn *fn, void *arg);
 /* Waits (not cancelable) until `child` ended, and frees it. */
@@ -149,7 +167,7 @@ int task_cancel_error(struct task *task, struct err *err);
 
 MUST_CHECK int task_sleep(struct task *task, uint64_t ns, struct err *err);
 MUST_CHECK int task_sleep_until(struct task *task, mono_ns until, struct err *err);
-/* Lets every other ready task of the core go first. */
+/* Lets other ready tasks of the core go first. */
 void task_yield(struct task *task);
 
 /* ---- computing ---- */
@@ -210,6 +228,7 @@ struct task_group {
     struct task *waiter;
     uint32_t running;
     uint32_t round_trips; /* The largest count of a child that has ended. */
+    uint32_t recent_ns;   /* The largest task_tag.recent_ns of a child that has ended. */
     struct err first;
 };
 

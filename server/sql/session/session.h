@@ -278,6 +278,7 @@ struct session {
 
     struct mem_account account;
     struct admit_ticket ticket;
+    struct session_share *share; /* session_admission.h */
     struct spill_space spill; /* see session_spill */
     struct arena message_arena; /* reset at every message */
     struct prng random;
