@@ -83,6 +83,8 @@ struct kv_schema {
     uint32_t *groups; /* [n_shards] initial placement, filled by kv_storage_create; opaque above */
     struct kv_column *columns;
     struct kv_key_part *key;
+    /* A plan's copy names the columns whose long values it does not need. It is never encoded. */
+    uint64_t unread_columns;
 };
 
 /* Versions of one form differ in what only writers must know: that there is another index. Readings

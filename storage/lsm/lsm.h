@@ -211,6 +211,12 @@ struct lsm_scan_spec {
     hlc_time
         /* > ts: versions in (ts, limit] of keys in the spans are noticed. 0 = no */
         uncertain_limit;
+    uint64_t unread_columns; /* Placeholders may stand for the long values of these columns. */
+    bool may_pause;          /* The scan gives up its snapshot between batches. */
+    bool keeps_snapshot;     /* The caller needs the scan's snapshot even after the last row. */
+    bool waits_for_memory;   /* The scan waits, or fails with 53200, if long values do not fit. */
+    uint16_t peer_count;     /* So many other scans share the allowance for long values. */
+    uint64_t granted_bytes;  /* If it is not 0, a batch with more bytes of long values fails. */
 };
 /* Rows come in key order (points: in the order of the spans). spec and what it points to must
  * outlive the scan; the scan holds its own reference on the snapshot. */

@@ -153,6 +153,7 @@ struct known {
     double referenced; /* The fraction of its key range that a join can reach, or 0 for all. */
     /* mark_used's */
     bool is_in_from;
+    uint64_t named_columns;      /* A bit for each column that an expression names, modulo 64. */
     uint32_t n_reads;            /* places that name a column of it, or more */
     struct join_node *left_join; /* whose right side it is alone; NULL = none */
     struct query *query;         /* The query in whose FROM it is. */
@@ -199,6 +200,7 @@ struct planner {
     uint32_t *subplans, n_subplans, cap_subplans;
     struct kv_schema const **schemas;
     uint32_t n_schemas, cap_schemas;
+    struct value_needs *value_needs; /* What the writers need of their tables' long values. */
     bool writes, is_volatile, in_fragment;
     bool uses_session; /* The plan has something that rules out PLAN_PLAIN_INSERT. */
     uint32_t pipeline;

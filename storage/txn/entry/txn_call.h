@@ -133,6 +133,8 @@ enum txn_call_flags {
     /* UNLOCK: the answer ends with one more byte, which is 1 if no write from the savepoint on is
      * left at the leader. */
     TXN_CALL_ASKS_REMOVED = 2,
+    /* LOCK: the keys are followed by the columns (u64) whose long values the sender ignores. */
+    TXN_CALL_UNREAD_COLUMNS = 0x10,
     /* LOCK: the body ends with the statement's sequence number (u32), for
      * kv_lock_request.skips_rewritten. */
     TXN_CALL_SKIPS_REWRITTEN = 0x20,
