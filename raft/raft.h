@@ -155,11 +155,14 @@ struct raft_event {
     uint8_t kind; /* enum raft_event_kind */
     bool ok;
     bool ended; /* SUPPORT: this moment, whatever until_us said before */
+    bool is_paced; /* The leader follows raft_flow.h, which all members must support. */
     uint64_t now_us;
     uint64_t read_limit;   /* HLC + max_clock_offset, sent with heartbeats; 0 = as before */
     uint64_t last_read;    /* HLC: no read served here lies above; 0 = successors are not told */
     uint64_t patience_us;  /* Added to the timeouts that end a leadership (invariant 11). */
     uint64_t log_alive_us; /* when the log's writer last got on; 0 = as before */
+    uint64_t round_trip_us; /* To the farthest member. It only delays, as patience does. */
+    uint64_t link_alive_us; /* MESSAGE: when its node last confirmed entries of any group. */
     raft_term term_min;    /* A lower term is raised to this one before the event is handled. */
 
     raft_replica_id peer;

@@ -61,7 +61,8 @@ enum raft_msg_flag {
     RAFT_FLAG_BUSY = 16,       /* APPEND_RESP: installing a snapshot */
     RAFT_FLAG_LEADER = 32,     /* REFILL_RESP: from the leader; index says how far to refill */
     RAFT_FLAG_WAKE = 64,       /* APPEND_RESP: the group is needed, say you are there */
-    RAFT_FLAG_ALL = 127,
+    RAFT_FLAG_RENEWAL = 128,   /* APPEND and its answer: they may overtake entries (raft_flow.h). */
+    RAFT_FLAG_ALL = 255,
 };
 
 struct raft_message {

@@ -76,10 +76,10 @@ int kv_table_lock_drain(struct task *task, struct kv_txn *txn, const struct kv_s
  * lock was replicated. The caller must then start over.
  */
 int kv_session_lock_persist(struct task *task, struct kv_txn *txn, struct err *err) MUST_CHECK;
-/* kv_session_locks_check checks whether the session locks of the `n` transactions are still held,
- * and stores the answers in held[0] to held[n - 1]. A lock is lost if the other nodes have declared
- * this node dead. All the locks must be in the same Raft group. The caller may rely on an answer
- * for KV_SESSION_LOCK_CHECK_MS milliseconds. */
+/* kv_session_locks_check renews the advisory locks of the `n` transactions, and stores in held[0]
+ * to held[n - 1] whether they are still held. The transactions with a session lock come first. All
+ * the locks must be in the same Raft group, which is the system group for transaction-level locks.
+ * The transactions may end during the call. It is due every KV_SESSION_LOCK_CHECK_MS. */
 enum { KV_SESSION_LOCK_CHECK_MS = 1000 };
 int kv_session_locks_check(struct task *task, struct kv_txn *const *txns, uint32_t n, bool *held,
                            struct err *err) MUST_CHECK;
@@ -96,6 +96,10 @@ struct kv_client {
      * detail. The callback may be NULL. */
     void (*on_deadlock)(struct kv_client *client, const char *report);
     const struct buf *first_record; /* If not NULL, each of its change sets starts with it. */
+    /* When the session's advisory locks were last known to be held, on the store's clock, or 0 if
+     * it has none. Its transactions commit only while that is recent (transactions.md, L9). */
+    uint64_t locks_renewed_us;
+    bool has_lost_lock;
 };
 
 /* Returns whether the session is waiting for a lock that another transaction holds. A wait becomes

@@ -293,6 +293,7 @@ struct session {
     struct portal *running;                /* the innermost that computes; see portal.caller */
     struct advisory_lock *advisory;            /* server/sql/advisory's: locks the session holds */
     const struct advisory_wish *advisory_wish; /* the lock it waits for */
+    struct advisory_lease *advisory_lease;     /* It is NULL until the first advisory lock. */
     uint64_t advisory_asked_ns;                /* when they were last known to stand */
 
     /* For pg_stat_activity. */

@@ -189,6 +189,7 @@ struct txn_call {
      * of FIRST_SCAN, and it is never sent. */
     const struct buf *answer_prefix;
     uint64_t lease_since_us; /* From kv_txn_require_lease, or 0. It is never sent. */
+    const struct kv_client *lock_holder; /* The session whose locks fence the commit, or NULL. */
 };
 
 struct txn_result {

@@ -162,6 +162,7 @@ struct lock_txn {
     bool settling;       /* committed at outcome_ts; rows are on their way out of the side tablet */
     bool kept;           /* its locks are in the log, or on their way there: they end by an entry */
     bool gated;          /* these are table locks */
+    bool is_leased;      /* It has a transaction-level advisory lock (transactions.md, L9). */
     bool dropping;       /* the entry that ends them was asked for */
     bool in_the_way;     /* the driver's: somebody has waited for it for long */
     /* Set by the caller once a report may name the transaction as a blocker. If it then makes way
