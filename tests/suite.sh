@@ -161,6 +161,9 @@ list_simulations() {
         --changes concurrently,primary,tablets,retype,column,truncate,foreign
     simulation cluster_lists_eager cluster --seeds 5..7 --lists --optimizations eager
     simulation cluster_recovery cluster --seeds 1..12 --recovery
+    simulation cluster_failovers cluster --seeds 1..2 --failovers
+    simulation cluster_handovers cluster --seeds 3..4 --failovers \
+        --optimizations lock_log_bytes=eager,transaction_spill_bytes=eager
     simulation cluster_freeze cluster --seeds 1..1 --freeze
     simulation cluster_round_trips cluster --round-trips
     simulation cluster_scale cluster --scale 12,24

@@ -100,6 +100,8 @@ struct group_machine_ops {
      * with it; unless it goes `anyway`, only while that promises a lull. True: nothing of the kind
      * is under way. May be NULL. */
     bool (*lull)(void *machine, bool on, bool anyway);
+    /* Returns whether the successor has yet to fetch state from this replica. May be NULL. */
+    bool (*has_handover)(void *machine);
     /* Its apply calls group_tablet_adopt or is slow, so it runs like a large one. May be NULL. */
     bool (*adopts)(const uint8_t *bytes, size_t size_bytes);
     /* Whether this or a later command may adopt files from a tablet of this storage, as far as the

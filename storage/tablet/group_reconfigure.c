@@ -4,8 +4,8 @@
  * The Raft module decides which configuration change is safe to make next (raft_change_next). This
  * file keeps no progress state, so a new leader continues where the old one stopped.
  *
- * Locks exist only in the leader's memory and are lost when leadership changes. Before a planned
- * transfer, the leader therefore pauses new transactions briefly so that running ones can finish.
+ * Before a planned transfer, the leader pauses new transactions briefly, until its successor can
+ * restore all running ones (failover.md).
  */
 #include <assert.h>
 
@@ -15,9 +15,11 @@ enum {
     /* The time between two attempts to transfer leadership. New transactions are served during it.
      */
     PAUSE_APART_MS = 750,
-    /* After this many attempts the leadership transfer is forced, and transactions that are still
-     * running lose their locks. */
-    PAUSE_TRIES = 30
+    /* After this many attempts the leadership transfer is forced, and transactions that cannot be
+     * restored lose their locks. */
+    PAUSE_TRIES = 30,
+    /* A former leader stays for this long at most, until its successor has fetched its state. */
+    HANDOVER_MS = 1000,
 };
 #define MS UINT64_C(1000000)
 
@@ -37,6 +39,10 @@ bool group_hand_over(struct task *task, struct group *group, uint32_t to_node, u
         moved = false;
     if (ops->lull)
         ops->lull(group->machine, false, anyway);
+    until = env_mono_ns(group->store->env) + HANDOVER_MS * MS;
+    while (moved && ops->has_handover && ops->has_handover(group->machine) &&
+           env_mono_ns(group->store->env) < until && !task_sleep(task, MS, &err))
+        continue;
     return moved;
 }
 

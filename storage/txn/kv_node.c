@@ -12,9 +12,11 @@
 #include "storage/txn/group/early_release.h"
 #include "storage/txn/group/journal_news.h"
 #include "storage/txn/group/kv_size.h"
+#include "storage/txn/group/leader_handover.h"
 #include "storage/txn/group/read_leases.h"
 #include "storage/txn/group/txn_group.h"
 #include "storage/txn/leader/txn_leader.h"
+#include "storage/txn/leader/txn_reclaim.h"
 #include "storage/txn/recovery/commit_notice.h"
 #include "storage/txn/recovery/txn_recovery.h"
 #include "storage/txn/route/kv_clock.h"
@@ -70,6 +72,7 @@ static void leader_started(void *machine, raft_term term)
 {
     kv_sizes_note(machine); /* After a restart, statements can come before the first upkeep. */
     txn_group_started(machine, term);
+    txn_reclaim_start(machine);
 }
 
 static void leader_stopped(void *machine, raft_term term)
@@ -78,13 +81,14 @@ static void leader_stopped(void *machine, raft_term term)
     txn_group_stopped(machine);
 }
 
-/* What is published or kept stands in the log: the next leader has it. A transaction that has
- * lasted a second will hardly end in a lull, so nobody is kept waiting for it. */
+/* The next leader finds what is published or kept in the log, and restores most other locks. A
+ * transaction that it would lose, and that has lasted a second, will hardly end during the pause,
+ * so nobody is kept waiting for it. */
 static bool lull(void *machine, bool on, bool anyway)
 {
     struct txn_group *g = machine;
     hlc_time long_ago = hlc_make(hlc_wall_us(g->kv->hlc) - 1000000, 0);
-    bool is_calm = list_is_empty(&g->serial.open); /* marks are in no log (V7) */
+    bool is_calm = list_is_empty(&g->serial.open) || handover_preserves_predicates(g);
     g->lull = on;
     resolve_queue_flush(&g->resolves);
     if (!is_calm && !anyway) {
@@ -95,13 +99,20 @@ static bool lull(void *machine, bool on, bool anyway)
     }
     for (size_t i = 0; g->leading && i < g->locks.txns.entry_count; i++) {
         const struct lock_txn *txn = g->locks.txns.entries[i].value;
-        if (!txn || txn->phase != LOCK_ACTIVE || (txn->kept && !txn->gated))
+        if (!txn || txn->phase != LOCK_ACTIVE || (txn->kept && !txn->gated) ||
+            handover_preserves(g, txn))
             continue;
         is_calm = false;
-        if (txn->started < long_ago && !anyway)
+        if (txn->started < long_ago && !anyway && !txn->is_unlogged && !txn->unlogged_requests)
             g->lull = false;
     }
-    return kv_counter_writer_prepare_transfer(g) && is_calm;
+    return kv_counter_writer_prepare_transfer(g) && is_calm && g->grace == GRACE_OVER;
+}
+
+static bool has_handover(void *machine)
+{
+    const struct txn_group *g = machine;
+    return g->handover.is_awaited;
 }
 
 /* Files are adopted from annexes, which share the storage of their side tablet. */
@@ -136,6 +147,7 @@ const struct group_machine_ops kv_machine_ops = {
     .leader_started = leader_started,
     .leader_stopped = leader_stopped,
     .lull = lull,
+    .has_handover = has_handover,
     .adopts = needs_fiber,
     .may_adopt_from = may_adopt_from,
     .gc_threshold = txn_table_gc_threshold,
@@ -154,6 +166,7 @@ static struct kv_core *create_core(struct kv *kv, struct core *core)
     intmap_init(&c->txns);
     intmap_init(&c->resolving);
     list_init(&c->active);
+    list_init(&c->lock_logs);
     mutex_init(&c->id_mutex);
     wait_queue_init(&c->clock.finished);
     wait_queue_init(&c->journal_news);
@@ -185,6 +198,7 @@ int kv_node_create(const struct kv_node_config *config, struct kv **out, struct 
         kv->cores[i] = create_core(kv, config->runtime->cores[i]);
     kv->serve = txn_serve_covered;
     txn_serve_register(kv);
+    txn_reclaim_register(kv);
     commit_notice_register(kv);
     txn_deadlock_register(kv);
     txn_maintenance_register(kv);
@@ -197,12 +211,25 @@ int kv_node_create(const struct kv_node_config *config, struct kv **out, struct 
     return 0;
 }
 
+/* A replica can become the leader before the node is ready. */
+static void start_grace_periods(struct task *task, void *arg)
+{
+    struct kv *kv = arg;
+    for (uint32_t id = 1; id <= TXN_GROUP_ID_MAX; id++) {
+        struct txn_group *g = atomic_load(&kv->groups[id]);
+        if (g && txn_group_is_here(g))
+            txn_reclaim_start(g);
+    }
+}
+
 int kv_node_start(struct task *task, struct kv *kv, struct store *store, struct err *err)
 {
     assert(!atomic_load(&kv->ready));
     know_store(kv, store);
     assert(kv->self <= TXN_NODES_MAX); /* kv->oldest_read has room for it */
     atomic_store(&kv->ready, true);
+    for (uint32_t i = 0; i < kv->n_cores; i++)
+        core_call(task, kv->cores[i]->core, TASK_TXN, start_grace_periods, kv);
     txn_maintenance_start(task, kv);
     return 0;
 }

@@ -415,6 +415,10 @@ void kv_sim_run(const struct kv_sim_config *config, struct kv_sim_result *result
         abort();
     optimization_values[OPTIMIZATION_ID_inherited_value_bytes] =
         !config->faults && config->seed % 3 == 0 ? 1 : OPTIMIZATION_NEVER;
+    /* Some runs lose their locks with each leader, and some depend on its handover. */
+    optimization_values[OPTIMIZATION_ID_lock_reclaim] = config->seed % 5 != 0;
+    if (config->seed % 5 == 1)
+        optimization_values[OPTIMIZATION_ID_lock_log_bytes] = 64;
     sim->result = result;
     sim->n_nodes = config->n_nodes ? config->n_nodes : 3;
     sim->now_ns = 1000 * SIM_MS;

@@ -29,6 +29,8 @@ static const struct {
     {"locked-ahead-unchanged", TXN_FAULT_LOCKED_AHEAD_UNCHANGED},
     {"prepared-dropped", TXN_FAULT_PREPARED_DROPPED},
     {"void-kept", TXN_FAULT_VOID_KEPT},
+    {"gateway-unfenced", TXN_FAULT_GATEWAY_UNFENCED},
+    {"stale-grant-accepted", TXN_FAULT_STALE_GRANT_ACCEPTED},
     {"kept-dropped", TXN_FAULT_KEPT_DROPPED},
     {"lost-spill", TXN_FAULT_LOST_SPILL},
     {"spill-unseen", TXN_FAULT_SPILL_UNSEEN},

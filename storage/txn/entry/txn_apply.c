@@ -8,6 +8,7 @@
 #include "storage/txn/entry/txn_copy.h"
 #include "storage/txn/entry/txn_expire.h"
 #include "storage/txn/entry/txn_fault.h"
+#include "storage/txn/entry/txn_fence.h"
 #include "storage/txn/entry/txn_hold.h"
 #include "storage/txn/entry/txn_ingest.h"
 #include "storage/txn/entry/txn_journal.h"
@@ -893,6 +894,15 @@ static void apply_alloc(struct applying *a)
     a->answer->first = first;
 }
 
+static void apply_gc(struct applying *a)
+{
+    assert(a->c->ts >= group_gc_threshold(a->group) || !is_judged(a)); /* R5 */
+    group_gc_threshold_set(a->apply, a->c->ts);
+    txn_expire(a->apply, a->c);
+    txn_hold_complete_changes(a->apply, a->c->flags & TXN_FREES ? HLC_MAX : a->c->ts);
+    a->answer->verdict = TXN_DONE;
+}
+
 uint64_t txn_apply(struct group_apply *apply, uint64_t faults, const struct txn_command *command,
                    const uint8_t *bytes, size_t size, struct txn_answer *answer,
                    txn_apply_seen *seen, void *arg)
@@ -943,6 +953,10 @@ uint64_t txn_apply(struct group_apply *apply, uint64_t faults, const struct txn_
     case TXN_LEASE:
         apply_lease(&a);
         break;
+    case TXN_FENCE:
+        txn_fence_apply(apply, command);
+        answer->verdict = TXN_DONE;
+        break;
     case TXN_STAGE:
         return txn_stage_apply(apply, command, answer);
     case TXN_HOLD:
@@ -956,11 +970,7 @@ uint64_t txn_apply(struct group_apply *apply, uint64_t faults, const struct txn_
         apply_alloc(&a);
         break;
     case TXN_GC:
-        assert(command->ts >= group_gc_threshold(a.group) || !is_judged(&a)); /* R5 */
-        group_gc_threshold_set(apply, command->ts);
-        txn_expire(apply, command);
-        txn_hold_complete_changes(apply, command->flags & TXN_FREES ? HLC_MAX : command->ts);
-        answer->verdict = TXN_DONE;
+        apply_gc(&a);
         break;
     }
     return a.item_count;

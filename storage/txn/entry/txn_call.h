@@ -30,7 +30,9 @@
  *     COPY     as BULK; they replace those of earlier fillings, no data deletes. No answer
  *     VOID     schema bytes: the rows of this filling (seq) are taken back
  *     LOOK     nothing: record and outcome as a lease read.                 Answer: a txn_answer
- *     ABORT    nothing: unprepared locks of the transaction go
+ *     ABORT    nothing: unprepared locks of the transaction go. With one byte, the answer is
+ *              whether they lasted until now (u8). A second byte says that the gateway has reported
+ *              them to every new leader
  *     CANCEL   TXN_CANCEL_DEADLOCK (u32): ends its waits there, 40P01
  *     UNLOCK   savepoint (u32): locks taken since go; the number of its table locks (u64), if it
  *              has one. Answer: as GATE, or nothing
@@ -133,6 +135,8 @@ enum txn_call_flags {
     /* UNLOCK: the answer ends with one more byte, which is 1 if no write from the savepoint on is
      * left at the leader. */
     TXN_CALL_ASKS_REMOVED = 2,
+    /* The gateway no longer logs the transaction's locks in this group (failover.md, G6). */
+    TXN_CALL_UNLOGGED = 4,
     /* LOCK: the keys are followed by the columns (u64) whose long values the sender ignores. */
     TXN_CALL_UNREAD_COLUMNS = 0x10,
     /* LOCK: the body ends with the statement's sequence number (u32), for
@@ -189,6 +193,7 @@ struct txn_call {
      * of FIRST_SCAN, and it is never sent. */
     const struct buf *answer_prefix;
     uint64_t lease_since_us; /* From kv_txn_require_lease, or 0. It is never sent. */
+    bool is_replay; /* A new leader repeats an operation that has succeeded. It is never sent. */
     const struct kv_client *lock_holder; /* The session whose locks fence the commit, or NULL. */
 };
 
@@ -201,6 +206,13 @@ struct txn_result {
     uint64_t incarnation;
     struct buf body;
 };
+
+/* Returns whether the effects of the operation exist only in the leader's lock table. */
+static inline bool txn_op_changes_locks(uint8_t op)
+{
+    return op == TXN_OP_WRITE || op == TXN_OP_LOCK || op == TXN_OP_CHANGE || op == TXN_OP_BATCH ||
+           op == TXN_OP_FIRST_SCAN || op == TXN_OP_UNLOCK;
+}
 
 /* Returns the highest timestamp at which the call may take effect. */
 hlc_time txn_call_expiry(const struct txn_call *call);

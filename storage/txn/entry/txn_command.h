@@ -42,6 +42,7 @@
  *     'V' + storage: the table from which resharding copied it (txn_copy.h)
  *     'J' + job: its fence and its garbage collection hold (txn_stage.h)
  *     'U' + storage, job: a hold on one table (txn_table_hold.h)
+ *     'N' + node: the fence of a gateway (txn_fence.h)
  *     'W', 'X', 'Z': the change journal (txn_journal.h)
  *
  * Table locks (gates) are kept locks with TXN_GATES. All that a transaction has in a group lie in
@@ -78,7 +79,8 @@ enum txn_kind {
     TXN_HOLD,       /* Writes a hold of a backup (txn_hold.h). Level 13. */
     TXN_CHUNK,      /* Stores a part of a change set (txn_journal.h). Level 13. */
     TXN_TRIM,       /* Drops old segments of the change journal. Level 13. */
-    TXN_KIND_LAST = TXN_TRIM,
+    TXN_FENCE,      /* Sets the fences of gateways (txn_fence.h). Level 14. */
+    TXN_KIND_LAST = TXN_FENCE,
 };
 
 enum { LOCK_SHARD_CHANGES = 0xffff };

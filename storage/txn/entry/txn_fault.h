@@ -36,6 +36,8 @@ enum txn_fault {
     TXN_FAULT_ADOPTS_VOID = 1 << 24,   /* an annex is adopted with rows that were rolled back */
     TXN_FAULT_ADOPTS_OUTDATED = 1 << 25, /* ... with rows that were written again */
     TXN_FAULT_TRAIL_UNREAD = 1 << 26, /* a reading does not wait for its own rows that trail */
+    TXN_FAULT_GATEWAY_UNFENCED = 1 << 27, /* Locks that a leader has dropped are restored (G4). */
+    TXN_FAULT_STALE_GRANT_ACCEPTED = 1 << 28, /* A deposed leader's response counts (G3). */
 };
 
 /* An enumerator has only 31 bits, so the further bugs are macros. */

@@ -103,6 +103,7 @@ static int send_commit(struct task *task, struct commit *c, struct kv_part *part
     call.deadline_ns = c->deadline_ns;
     call.body = body.data;
     call.body_len = body.len;
+    lock_log_begin_commit(part->log, c->session, c->anchor);
     int repeats = (int)OPTIMIZATION(commit_repeated);
     do { /* A repeat is answered from the first. */
         code = txn_send(task, c->txn->kv, &call, true, &result, err);
@@ -111,6 +112,8 @@ static int send_commit(struct task *task, struct commit *c, struct kv_part *part
     if (!code && result.status == TXN_OK &&
         !txn_answer_decode(result.body.data, result.body.len, answer))
         code = err_set(err, ERR_PROTOCOL_VIOLATION, "answer to a commit is malformed");
+    if (!code && result.status == TXN_OK && answer->verdict != TXN_STALE)
+        lock_log_close(part);
     buf_done(&body);
     buf_done(&result.body);
     return code;
@@ -327,8 +330,9 @@ static void release_part(struct task *task, void *arg)
     struct err err;
     kv_txn_call_init(r->txn, r->part, TXN_OP_ABORT, r->part->group, &call);
     call.deadline_ns = env_mono_ns(r->txn->kv->env) + (r->asks ? TXN_COMMIT_NS : TXN_RELEASE_NS);
-    call.body = (const uint8_t *)"?";
-    call.body_len = r->asks;
+    call.body = (const uint8_t *)"??";
+    bool was_reported = lock_log_withdraw(r->part->log);
+    call.body_len = r->asks ? 1 + was_reported : 0;
     task_mask(task);
     int code = txn_send(task, r->txn->kv, &call, true, &result, &err);
     task_unmask(task);

@@ -77,6 +77,36 @@ static void encode_request(const struct kv_stream *s, bool acquires, uint32_t ro
     txn_scan_request_encode(&scan->read, &s->spec, rows_max, body);
 }
 
+/* Logs the locks of the response as those of a separate lock request. */
+static void log_locks(const struct kv_stream *s, uint16_t flags, const struct buf *response)
+{
+    const struct kv_scan *scan = s->scan;
+    struct txn_first_scan_answer answer;
+    if (!txn_first_scan_answer_decode(response->data, response->len, &answer) || !answer.keys_len)
+        return;
+    struct buf_reader keys = buf_reader_of(answer.keys, answer.keys_len);
+    uint64_t key_count = 0;
+    for (size_t len; buf_reader_left(&keys) && !keys.bad; key_count++) {
+        (void)buf_take_varint(&keys);
+        (void)buf_take_sized(&keys, &len);
+    }
+    struct buf body = {0};
+    buf_put_varint(&body, scan->spec->schema->id);
+    buf_put_varint(&body, scan->spec->schema->version);
+    buf_put_u8(&body, scan->lock_ahead_mode);
+    buf_put_u8(&body, KV_WAIT);
+    buf_put_varint(&body, key_count);
+    buf_put(&body, answer.keys, answer.keys_len);
+    struct txn_call lock = {.op = TXN_OP_LOCK,
+                            .flags = flags,
+                            .seq = scan->txn->seq,
+                            .body = body.data,
+                            .body_len = body.len};
+    lock_log_add_request(kv_txn_part(scan->txn, s->group)->log, &lock,
+                         buf_reader_of(answer.results, answer.results_len));
+    buf_done(&body);
+}
+
 static int send_request(struct task *task, const struct kv_stream *s, const struct buf *body,
                         struct txn_result *result, struct err *err)
 {
@@ -92,9 +122,11 @@ static int send_request(struct task *task, const struct kv_stream *s, const stru
             kv_txn_request(task, txn, kv_txn_part(txn, s->group), TXN_OP_FIRST_SCAN,
                            flags | below | TXN_CALL_SAME_ROW, body, &scan->read, result, err);
         /* If the scan has locked no row, kv_lock sends its own request before any write. */
-        if (!code)
-            kv_note_lock(txn, s->group, table, scan->lock_ahead_mode, flags);
-        return code;
+        if (code)
+            return code;
+        kv_note_lock(txn, s->group, table, scan->lock_ahead_mode, flags);
+        log_locks(s, flags, &result->body);
+        return 0;
     }
     struct txn_call call;
     kv_txn_call_init(txn, NULL, TXN_OP_FIRST_SCAN, s->group, &call);

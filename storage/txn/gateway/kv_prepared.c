@@ -63,10 +63,14 @@ static int prepare_in_group(struct task *task, struct kv_txn *txn, uint32_t grou
     call.deadline_ns = env_mono_ns(txn->kv->env) + TXN_COMMIT_NS;
     call.body = note->data;
     call.body_len = note->len;
+    /* Another session may finish the transaction at once, and it must not be prepared again. */
+    if (group == txn->anchor_group)
+        lock_log_close(kv_txn_part(txn, group));
     do {
         code = txn_send(task, txn->kv, &call, false, &result, err);
         *unsure |= result.status == TXN_UNSURE;
     } while (!code && result.status == TXN_UNSURE && !(code = task_sleep(task, 10 * TXN_MS, err)));
+    lock_log_close(kv_txn_part(txn, group));
     buf_done(&result.body);
     return code;
 }

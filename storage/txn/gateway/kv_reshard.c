@@ -479,6 +479,7 @@ int kv_copy_forget_lost_locks(struct task *task, struct kv_txn *txn, bool *is_lo
         return code;
     err_clear(err);
     part->incarnation = part->lock_epoch = 0;
+    lock_log_close(part);
     *is_lost = true;
     return 0;
 }

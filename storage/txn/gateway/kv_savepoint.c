@@ -158,6 +158,7 @@ static bool unlock_part(struct task *task, struct kv_txn *txn, struct kv_part *p
     struct txn_result result = {0};
     struct err err;
     uint8_t body[12];
+    lock_log_truncate(part->log, savepoint);
     if (!part->incarnation && (part->rows || part->has_abandoned_request) &&
         kv_group_has_quorum(txn->kv, part->group))
         fetch_incarnation(task, txn, part);

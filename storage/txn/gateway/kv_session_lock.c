@@ -20,6 +20,7 @@ int kv_session_lock_persist(struct task *task, struct kv_txn *txn, struct err *e
             /* Retrying is safe, because the leader answers a duplicate from the replicated state.
              */
         } while (!code && result.status == TXN_UNSURE);
+        lock_log_close(&txn->parts[i]);
     }
     buf_done(&result.body);
     return code;

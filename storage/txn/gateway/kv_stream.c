@@ -66,7 +66,7 @@ static void open_on_any_core(struct task *task, struct local_open *o)
                              o);
     }
     if (needs_writes && s->local)
-        txn_buffer_acknowledge(kv, &o->writes, last_write);
+        txn_buffer_acknowledge(kv, &o->writes, last_write, o->result.lock_epoch);
     buf_done(&body);
 }
 

@@ -53,6 +53,7 @@ void kv_txn_free(struct kv_txn *txn)
     for (uint32_t i = 0; i < txn->n_parts; i++) {
         assert(!txn->parts[i].asking); /* its answer would be written into freed memory */
         buf_done(&txn->parts[i].buffered);
+        lock_log_close(&txn->parts[i]);
     }
     assert(txn->core->core == core_running());
     if (txn->sample)
@@ -205,6 +206,8 @@ int kv_txn_request(struct task *task, struct kv_txn *txn, struct kv_part *part, 
     txn->used_seq = txn->seq;
     call.request = ++part->request;
     call.flags = flags | (is_only_wait(txn, op) ? TXN_CALL_ONLY_WAIT : 0);
+    if (op != TXN_OP_ADOPT) /* The locks of a prepared transaction are in the Raft log. */
+        call.flags |= lock_log_begin_request(txn, part, body->len);
     if (read) {
         call.read_ts = read->read_ts;
         call.isolation = read->isolation;
@@ -215,22 +218,22 @@ int kv_txn_request(struct task *task, struct kv_txn *txn, struct kv_part *part, 
     result->retry = KV_RETRY_NONE;
     part->asking = true;
     part->wait.n = 0;
-    int code = txn_send(task, txn->kv, &call, true, result, err);
+    int code;
+    do { /* The request ended with the leadership, so the successor has none of its rows. */
+        code = txn_send(task, txn->kv, &call, true, result, err);
+    } while (!code && result->status == TXN_UNSURE && !(code = task_check(task, err)));
     part = kv_txn_part(txn, group); /* requests in parallel may have moved the array */
     assert(part->asking && part->request == call.request);
     part->asking = false;
     part->wait.n = 0; /* A blocker that has only rolled back to a savepoint may wait for it next. */
     part->has_abandoned_request |= locks_rows && code && result->status != TXN_FAILED;
-    if (result->incarnation) {
+    if (result->incarnation && !part->incarnation &&
+        (!code || !lock_log_is_stale(txn->kv, &call, result->lock_epoch))) {
         part->incarnation = result->incarnation;
         part->lock_epoch = result->lock_epoch;
     }
-    if (!code && result->status == TXN_UNSURE) {
-        result->retry = KV_RETRY_TXN;
-        err_set(err, ERR_SERIALIZATION_FAILURE,
-                "could not serialize access: the leader of group %u changed during a write", group);
-        code = err_hint(err, "The transaction might succeed if retried.");
-    }
+    if (!code && result->status == TXN_OK)
+        lock_log_add_request(part->log, &call, buf_reader_of(result->body.data, result->body.len));
     if (!code && result->status != TXN_OK)
         code = err_set(err, ERR_SYSTEM_ERROR, "group %u did not answer", group);
     if (code == ERR_DEADLOCK_DETECTED)

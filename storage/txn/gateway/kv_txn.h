@@ -15,6 +15,7 @@
 #include "storage/txn/entry/row_size.h"
 #include "storage/txn/gateway/kv_temp_int.h"
 #include "storage/txn/recovery/txn_recovery.h"
+#include "storage/txn/route/lock_log.h"
 #include "storage/txn/route/txn_route.h"
 
 void kv_txn_free(struct kv_txn *txn);

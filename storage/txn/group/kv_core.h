@@ -48,6 +48,7 @@ enum txn_method {
     TXN_METHOD_CLOCK = 210,   /* Requests a node's clock (kv_clock.h). */
     TXN_METHOD_JOURNAL_NEWS,  /* One-way. Wakes readers of the change journal (journal_news.h). */
     TXN_METHOD_COMMIT_NOTICE, /* One-way. Tells a leader of a commit (commit_notice.h). */
+    TXN_METHOD_RECLAIM,       /* Requests the locks of a group (txn_lock_report.h). */
 };
 
 enum {
@@ -180,6 +181,7 @@ struct kv_part {
     struct kv_write_lock write_lock;
     struct buf buffered;     /* The writes that the leader may not have yet (txn_buffer.h). */
     uint64_t buffered_count; /* The number of writes that were ever buffered for this group. */
+    struct lock_log *log;    /* What a new leader restores (lock_log.h), or NULL. */
 };
 
 /* A strong table lock that was granted to the transaction. */
@@ -385,6 +387,10 @@ struct kv_core {
     _Atomic uint32_t journal_reader_count;
     struct wait_queue journal_news; /* The core's readers of the change journal wait here. */
     hlc_time journal_ts;            /* The newest commit that they were told of. */
+    struct list lock_logs;          /* The logs of the core's transactions (lock_log.h). */
+    uint64_t lock_log_count;        /* The number of logs that were ever created. */
+    /* For each Raft group, the highest term whose leader has asked for these logs. */
+    uint64_t reported_terms[TXN_GROUP_ID_MAX + 1];
 };
 
 static inline uint64_t kv_txn_table_bit(const struct kv_schema *schema)

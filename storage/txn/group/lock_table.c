@@ -57,6 +57,8 @@ void lock_txn_renumber(struct lock_table *table, struct lock_txn *txn)
     if (table->summary)
         lock_summary_end_txn(table->summary, txn->incarnation);
     txn->incarnation = table->incarnation_next++;
+    txn->first_epoch = txn->first_incarnation = txn->unlogged_requests = 0;
+    txn->is_unlogged = false;
     if (table->summary)
         lock_summary_begin_txn(table->summary, txn->incarnation);
 }

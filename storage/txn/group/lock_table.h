@@ -120,6 +120,10 @@ struct lock_txn {
     struct kv_txn_id id;
     uint64_t
         incarnation;  /* unique in the table: a transaction whose locks were dropped gets another */
+    /* The lock epoch and incarnation by which the gateway knows restored locks, or zeros. */
+    uint64_t first_epoch, first_incarnation;
+    bool is_unlogged;           /* Its gateway cannot restore it (failover.md, G6). */
+    uint32_t unlogged_requests; /* The requests in progress that a handover must not interrupt. */
     uint64_t started; /* age: smaller is older */
     uint64_t session;
     uint8_t isolation;

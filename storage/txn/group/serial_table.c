@@ -104,6 +104,21 @@ struct serial_txn *serial_enroll(struct serial_table *table, const struct kv_txn
     return txn;
 }
 
+void serial_table_append(struct serial_table *table, const struct serial_txn *take_txn)
+{
+    struct serial_txn *txn = mem_zalloc(1, sizeof *txn);
+    *txn = *take_txn;
+    if (txn->phase == SERIAL_ENDED) {
+        list_push_back(&table->ended, &txn->link);
+        table->n_ended++;
+        table->ended_bytes += txn_size_bytes(txn);
+        return;
+    }
+    list_push_back(&table->open, &txn->link);
+    hashmap_put(&table->txns, &txn->id, sizeof txn->id, txn);
+    table->n_applied += txn->end != 0;
+}
+
 void serial_roll_back(struct serial_table *table, const struct kv_txn_id *id, uint32_t since)
 {
     struct serial_txn *txn = serial_find(table, id);

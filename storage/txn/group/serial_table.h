@@ -140,6 +140,8 @@ struct serial_txn *serial_find(const struct serial_table *table, const struct kv
  * already has one, and otherwise SERIAL_NEVER. */
 struct serial_txn *serial_enroll(struct serial_table *table, const struct kv_txn_id *id,
                                  bool read_only, hlc_time now, hlc_time snapshot);
+/* Adds a copy of the transaction behind those of its phase, and takes its predicate locks. */
+void serial_table_append(struct serial_table *table, const struct serial_txn *take_txn);
 /* Releases the predicate locks of a running transaction's writes from sequence number `since` on,
  * which ROLLBACK TO SAVEPOINT has undone. Those of its reads stay (V2). */
 void serial_roll_back(struct serial_table *table, const struct kv_txn_id *id, uint32_t since);

@@ -114,6 +114,7 @@ static void follow_apply(struct txn_group *g, const struct txn_command *c,
     case TXN_FINISH:
     case TXN_KEEP:
     case TXN_LEASE:
+    case TXN_FENCE:
     case TXN_STAGE:
     case TXN_HOLD:
     case TXN_CHUNK:
@@ -318,6 +319,7 @@ void txn_group_started(struct txn_group *g, raft_term term)
     assert(!g->locks.txns.count && !g->reads);
     g->leading = true;
     g->term = term;
+    g->grace = GRACE_DUE;
     g->read_floor = group_read_floor(g->group);
     serial_table_raise(&g->serial, g->read_floor > g->newest_ts ? g->read_floor : g->newest_ts);
     g->serial.untracked_ts = hlc_last(g->kv->hlc);

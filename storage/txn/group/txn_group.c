@@ -6,6 +6,7 @@
 #include "base/config/optimization.h"
 #include "base/hash.h"
 #include "base/mem.h"
+#include "storage/txn/group/leader_handover.h"
 #include "storage/txn/group/read_leases.h"
 
 static void wake_waiter(struct lock_waiter *waiter)
@@ -62,6 +63,7 @@ static void drop_reads(struct txn_group *g)
 
 void txn_group_destroy(struct txn_group *g)
 {
+    handover_discard(g);
     lock_table_done(&g->locks);
     free(g->locks.summary);
     drop_reads(g);
@@ -98,11 +100,31 @@ bool txn_group_outcome(const struct txn_group *g, const struct kv_txn_id *txn, h
     return true;
 }
 
+bool txn_group_end_serial(struct txn_group *g, const struct kv_txn_id *id, struct buf_reader body)
+{
+    hlc_time end = buf_take_le64(&body), out = buf_take_le64(&body);
+    struct serial_txn *txn = serial_find(&g->serial, id);
+    if (body.bad || !txn)
+        return !body.bad;
+    if (end) {
+        /* Advance the clock, so that every SERIALIZABLE transaction that registers from now on sees
+         * this commit. */
+        hlc_merge_trusted(g->kv->hlc, end);
+        serial_commit(&g->serial, txn, end, out);
+    } else {
+        serial_abort(&g->serial, txn);
+    }
+    wait_queue_wake_all(&g->serial_news);
+    return true;
+}
+
 /* ---- leading -------------------------------------------------------------------------------- */
 
 void txn_group_stopped(struct txn_group *g)
 {
+    handover_save(g);
     g->leading = false;
+    g->grace = GRACE_OVER;
     lock_table_clear(&g->locks, TXN_WAIT_LOST);
     assert(!g->locks.txns.count); /* invariant 1 */
     wait_queue_wake_all(&g->serial_news);

@@ -8,7 +8,7 @@
  * the state store and starts its read cache at the limit its voters returned.
  *
  * Invariants
- *  1. One leadership, one lock epoch: the Raft term. Locks of another epoch do not exist.
+ *  1. One leadership, one lock epoch: the Raft term. Restored locks also keep their first name.
  *  2. A timestamp is published on the lock table's transaction before the entry is proposed,
  * without a yield between choosing and proposing, and stays until the entry is applied or surely
  * lost.
@@ -45,6 +45,18 @@ struct txn_outcome {
     hlc_time ts; /* 0 = aborted */
 };
 
+/* A new leader grants no lock until its grace period is over (failover.md, G2). */
+enum grace { GRACE_OVER, GRACE_DUE, GRACE_RUNNING };
+
+/* The state of leader_handover.h. */
+struct handover {
+    struct buf bytes; /* What this replica saved when it stopped leading in `term`. */
+    raft_term term;
+    uint64_t saved_ns, charged_bytes;
+    bool is_awaited;       /* No successor has asked yet. */
+    struct buf early_ends; /* The ends of transactions that arrived in the grace period. */
+};
+
 struct txn_group {
     struct kv *kv;
     struct group *group;
@@ -52,6 +64,8 @@ struct txn_group {
     _Atomic bool leading; /* written by the group's core; others take it for a hint */
     raft_term term;       /* of the leadership: the lock epoch */
     bool lull;            /* the lead is about to move: nobody begins to lock here */
+    enum grace grace;
+    struct handover handover;
     struct lock_table locks;
     struct resolve_queue resolves;
     struct read_cache *reads; /* NULL until something is read */
@@ -110,6 +124,9 @@ void txn_group_note_read(struct txn_group *g, uint64_t storage, uint16_t shard,
 hlc_time txn_group_choose_ts(struct txn_group *g);
 /* Returns a readable timestamp at or above every commit that the group has applied (F10). */
 hlc_time txn_group_find_floor(const struct txn_group *g);
+
+/* Applies the body of a TXN_OP_END, and returns false if it is malformed. */
+bool txn_group_end_serial(struct txn_group *g, const struct kv_txn_id *id, struct buf_reader body);
 
 /* What became of a transaction that was prepared here. False: not known any more. *ts 0 = aborted.
  */

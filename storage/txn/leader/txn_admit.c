@@ -60,19 +60,27 @@ int txn_fail_locks_lost(struct txn_result *result, struct err *err)
                          "node. The transaction might succeed if retried.");
 }
 
+bool txn_is_named(const struct txn_group *g, const struct lock_txn *txn, uint64_t lock_epoch,
+                  uint64_t incarnation)
+{
+    if (!txn || !incarnation)
+        return false;
+    return lock_epoch == g->term
+               ? incarnation == txn->incarnation
+               : lock_epoch == txn->first_epoch && incarnation == txn->first_incarnation;
+}
+
 bool txn_has_locks(const struct txn_group *g, const struct kv_txn_id *id, uint64_t lock_epoch,
                    uint64_t incarnation)
 {
-    const struct lock_txn *txn = lock_table_txn(&g->locks, id);
-    return txn && g->term == lock_epoch && txn->incarnation == incarnation;
+    return txn_is_named(g, lock_table_txn(&g->locks, id), lock_epoch, incarnation);
 }
 
 struct lock_txn *txn_find_or_add(struct txn_group *g, const struct txn_call *call,
                                  struct txn_result *result, struct err *err)
 {
     struct lock_txn *txn = lock_table_txn(&g->locks, &call->txn);
-    bool lost = call->incarnation &&
-                (!txn || txn->incarnation != call->incarnation || call->lock_epoch != g->term);
+    bool lost = call->incarnation && !txn_is_named(g, txn, call->lock_epoch, call->incarnation);
     /* Reject a delayed duplicate of the first request of a transaction that has since run PREPARE
      * TRANSACTION. Its locks may now be listed under the ID of the transaction that runs COMMIT
      * PREPARED or ROLLBACK PREPARED. */

@@ -180,6 +180,8 @@ int txn_apply_buffered_writes(struct task *task, struct txn_group *g, struct txn
     call->body = in.at;
     call->body_len = buf_reader_left(&in);
     int code = in.bad ? fail_malformed(err) : 0;
+    if (g->grace != GRACE_OVER)
+        inner.status = TXN_BUSY;
     /* A repeated commit finds its outcome without the locks, and a first one is refused. */
     if (!code && txn_is_serving(g, &inner) &&
         (find_locks(g, &carrier) || !txn_op_logs_rows(call->op)))

@@ -4,10 +4,12 @@
 #include "base/config/optimization.h"
 #include "storage/txn/entry/txn_stage.h"
 #include "storage/txn/group/clock_service.h"
+#include "storage/txn/group/gateway_fence.h"
 #include "storage/txn/leader/txn_backfill.h"
 #include "storage/txn/leader/txn_combined.h"
 #include "storage/txn/leader/txn_copy_conflicts.h"
 #include "storage/txn/leader/txn_prepared.h"
+#include "storage/txn/leader/txn_reclaim.h"
 #include "storage/txn/leader/txn_serial.h"
 #include "storage/txn/leader/txn_spill_direct.h"
 
@@ -192,9 +194,12 @@ static int eval_abort(struct task *task, struct txn_group *g, const struct txn_c
                       struct txn_result *result, struct err *err)
 {
     struct lock_txn *txn = lock_table_txn(&g->locks, &call->txn);
+    struct lock_name name = {call->lock_epoch, call->incarnation};
+    /* Locks that no fence covers have lasted until the gateway withdrew them (failover.md, G4). */
     if (call->body_len)
         buf_put_u8(&result->body,
-                   txn_has_locks(g, &call->txn, call->lock_epoch, call->incarnation));
+                   txn_is_named(g, txn, name.epoch, name.incarnation) ||
+                       (call->body_len > 1 && gateway_fence_admits(g, call->txn.gateway, name)));
     if (txn && txn->phase == LOCK_ACTIVE && txn->gated)
         return txn_drop_table_locks(task, g, txn, result, err);
     if (txn && txn->kept)
@@ -340,12 +345,11 @@ static int dispatch_call(struct task *task, struct txn_group *g, const struct tx
         return txn_eval_certify(task, g, call, result, err);
     case TXN_OP_DEFER:
         return txn_eval_defer(task, g, call, result, err);
-    case TXN_OP_END:
-        return txn_eval_end(g, call, err);
     case TXN_OP_PARK:
     case TXN_OP_ADOPT:
     case TXN_OP_PARKED:
         return eval_prepared(task, g, call, result, err);
+    case TXN_OP_END:
     case TXN_OP_SCAN:
     case TXN_OP_FIRST_SCAN:
         break;
@@ -361,13 +365,15 @@ int txn_eval(struct task *task, struct txn_group *g, const struct txn_call *call
     result->retry = KV_RETRY_NONE;
     result->hint = 0;
     result->clock = 0;
+    if (call->op == TXN_OP_END) /* It is not repeated, so it also counts without a lease. */
+        return txn_eval_end(g, call, err);
     if (!txn_is_serving(g, result))
         return 0;
     /* These have no number: nothing keeps a late write out while they wait. */
     if ((call->op == TXN_OP_COMMIT || call->op == TXN_OP_PREPARE || call->op == TXN_OP_UNLOCK) &&
         txn_claim_await(task, g, &call->txn, UINT32_MAX) && !txn_is_serving(g, result))
         return 0;
-    if (is_serving_another(g, call) || is_kept_out(g, call)) {
+    if (txn_reclaim_delays(g, call) || is_serving_another(g, call) || is_kept_out(g, call)) {
         result->status = TXN_BUSY;
         return 0;
     }

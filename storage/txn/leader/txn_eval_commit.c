@@ -190,9 +190,7 @@ static struct lock_txn *find_locks(const struct committing *c)
         return txn ? txn : lock_table_txn_add(&c->g->locks, &c->call->txn);
     if (txn && !c->call->incarnation && c->gates)
         return txn;
-    if (!txn || c->call->lock_epoch != c->g->term || txn->incarnation != c->call->incarnation)
-        return NULL;
-    return txn;
+    return txn_is_named(c->g, txn, c->call->lock_epoch, c->call->incarnation) ? txn : NULL;
 }
 
 /* Its clock passes the floor by itself within max_clock_offset. A point further ahead is left from

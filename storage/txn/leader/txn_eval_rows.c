@@ -55,7 +55,8 @@ static int need_tablet(struct serving *s, uint16_t shard, struct err *err)
                           .version = s->version,
                           .shard = shard,
                           .mode = is_write || for_write ? KV_ROW_EXCLUSIVE : KV_ROW_SHARE,
-                          .notes = true};
+                          .notes = true,
+                          .is_replay = s->call->is_replay};
     if (is_write && for_write && s->txn)
         use.version = txn_buffered_write_version(s->g, s->txn, &use);
     int code = txn_check_schema(s->task, s->g, &use, &s->lsm, s->result, err);
@@ -823,7 +824,7 @@ int txn_eval_lock(struct task *task, struct txn_group *g, const struct txn_call 
     struct buf bytes = {.task = task};
     int code = begin_serving(&s, &in, err);
     uint8_t mode = buf_take_u8(&in);
-    bool without_row = mode & TXN_LOCK_WITHOUT_ROW;
+    bool without_row = mode & TXN_LOCK_WITHOUT_ROW || call->is_replay;
     s.wait = buf_take_u8(&in);
     uint64_t n = buf_take_varint(&in);
     s.claim.mode = without_row ? KV_LOCK_NONE : mode;

@@ -111,6 +111,9 @@ int txn_fail_restart(struct txn_result *result, struct err *err);
 /* Reports that the transaction's locks were lost, as serialization_failure (40001) with
  * KV_RETRY_TXN. Returns the code. */
 int txn_fail_locks_lost(struct txn_result *result, struct err *err);
+/* Returns whether `txn`, which may be NULL, has this name now or had it before it was restored. */
+bool txn_is_named(const struct txn_group *g, const struct lock_txn *txn, uint64_t lock_epoch,
+                  uint64_t incarnation);
 /* Returns whether the transaction still holds its locks in this group. It does if the leader's term
  * still equals `lock_epoch` and the transaction's lock table entry still has the number
  * `incarnation`. */
@@ -144,6 +147,7 @@ struct txn_use {
     uint8_t mode; /* An enum kv_table_lock. */
     /* Whether to record that the transaction holds `mode`, because it is about to lock rows. */
     bool notes;
+    bool is_replay; /* An earlier leader admitted the write, perhaps under an older minor version. */
 };
 /* Checks that no table lock of another transaction conflicts with the access, and fails with
  * KV_RETRY_GATE if one does. If the conflicting holder is already committing or aborting, it waits

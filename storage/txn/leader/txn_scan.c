@@ -482,6 +482,8 @@ static int open_on_own_core(struct task *task, struct txn_group *g, const struct
     if (read->has_writes && !(g->kv->faults & TXN_FAULT_TRAIL_UNREAD))
         (void)txn_claim_await(task, g, &read->txn, read->read_seq);
     int code = txn_check_read(task, g, read, spec->schema->id, result, err);
+    if (!code && g->grace != GRACE_OVER && (hold || read->isolation == KV_SERIALIZABLE))
+        result->status = TXN_BUSY;
     if (!code && result->status == TXN_OK && hold && !has_locks(g, read, hold))
         return txn_fail_locks_lost(result, err);
     struct txn_use use = {.txn = &read->txn,

@@ -106,7 +106,7 @@ int txn_check_schema(struct task *task, struct txn_group *g, struct txn_use *use
             return code;
     }
     bool fits = schema && kv_version_form(schema->version) == kv_version_form(use->version);
-    bool writes = use->mode >= KV_ROW_EXCLUSIVE;
+    bool writes = use->mode >= KV_ROW_EXCLUSIVE && !use->is_replay;
     if ((!fits || (writes && schema->version != use->version)) && !is_changing(g, use))
         return txn_fail_schema(use->storage, result, err);
     *lsm = group_tablet(g->group, use->storage, use->shard);

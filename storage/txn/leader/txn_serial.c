@@ -2,6 +2,7 @@
 #include "storage/txn/leader/txn_serial.h"
 
 #include "storage/txn/entry/txn_copy.h"
+#include "storage/txn/group/leader_handover.h"
 #include "storage/txn/leader/txn_leader.h"
 
 int txn_fail_dependencies(struct err *err)
@@ -246,21 +247,8 @@ int txn_eval_defer(struct task *task, struct txn_group *g, const struct txn_call
 
 int txn_eval_end(struct txn_group *g, const struct txn_call *call, struct err *err)
 {
-    struct buf_reader in = buf_reader_of(call->body, call->body_len);
-    hlc_time end = buf_take_le64(&in), out = buf_take_le64(&in);
-    struct serial_txn *txn = serial_find(&g->serial, &call->txn);
-    if (in.bad)
-        return fail_malformed(err);
-    if (!txn)
-        return 0;
-    if (end) {
-        /* Advance the clock, so that every SERIALIZABLE transaction that registers from now on sees
-         * this commit. */
-        hlc_merge_trusted(g->kv->hlc, end);
-        serial_commit(&g->serial, txn, end, out);
-    } else {
-        serial_abort(&g->serial, txn);
-    }
-    wait_queue_wake_all(&g->serial_news);
-    return 0;
+    struct buf_reader body = buf_reader_of(call->body, call->body_len);
+    if (!g->leading || g->grace != GRACE_OVER)
+        handover_note_end(g, call);
+    return txn_group_end_serial(g, &call->txn, body) ? 0 : fail_malformed(err);
 }

@@ -2,6 +2,7 @@
  * duplicate requests. */
 #include <assert.h>
 
+#include "storage/txn/group/leader_handover.h"
 #include "storage/txn/leader/txn_combined.h"
 #include "storage/txn/leader/txn_first_scan.h"
 #include "storage/txn/leader/txn_leader.h"
@@ -17,7 +18,7 @@ static bool answer_duplicate(struct txn_group *g, const struct txn_call *call,
                              struct txn_result *result, int *code, struct err *err)
 {
     struct lock_txn *txn = call->request ? lock_table_txn(&g->locks, &call->txn) : NULL;
-    if (!txn || (call->incarnation && call->incarnation != txn->incarnation))
+    if (!txn || (call->incarnation && !txn_is_named(g, txn, call->lock_epoch, call->incarnation)))
         return false;
     if (txn->running == call->request || call->request < txn->request ||
         call->request < txn->running) {
@@ -93,9 +94,13 @@ static int serve_with_writes(struct task *task, struct txn_group *g, const struc
 {
     struct txn_call rest = *call;
     int code = txn_apply_buffered_writes(task, g, &rest, result, err);
-    if (!code && result->status == TXN_OK)
-        return txn_serve(task, g, &rest, result, err);
-    return redirect_if_unreadable(task, g, result, code);
+    if (code || result->status != TXN_OK)
+        return redirect_if_unreadable(task, g, result, code);
+    raft_term term = g->term;
+    code = txn_serve(task, g, &rest, result, err);
+    if (!result->lock_epoch) /* The gateway must know which leader has the writes. */
+        result->lock_epoch = term;
+    return code;
 }
 
 static int serve_scans(struct task *task, struct txn_group *g, const struct txn_call *call,
@@ -169,10 +174,59 @@ static bool reads_newest_rows(const struct txn_call *call)
            call->op == TXN_OP_READ_INDEX || call->op == TXN_OP_DRAIN || call->op == TXN_OP_JOURNAL;
 }
 
+/* Returns whether a change of leader during the request would end its transaction (G6). */
+static bool needs_stable_leader(const struct txn_group *g, const struct txn_call *call)
+{
+    if (call->flags & TXN_CALL_UNLOGGED || call->op == TXN_OP_BULK || call->op == TXN_OP_COPY)
+        return true;
+    bool commits = g->lull && (call->op == TXN_OP_COMMIT || call->op == TXN_OP_PREPARE);
+    const struct lock_txn *txn = commits ? lock_table_txn(&g->locks, &call->txn) : NULL;
+    return txn && txn->is_unlogged && txn->spill;
+}
+
+/* Serves such a request, unless a transfer of the leadership is about to begin. */
+static int serve_unlogged(struct task *task, struct txn_group *g, const struct txn_call *call,
+                          struct txn_result *result, struct err *err)
+{
+    struct lock_txn *txn = lock_table_txn(&g->locks, &call->txn);
+    uint64_t incarnation = txn ? txn->incarnation : 0;
+    if (txn && g->lull && handover_preserves(g, txn)) {
+        result->status = TXN_BUSY;
+        return 0;
+    }
+    if (txn)
+        txn->unlogged_requests++;
+    int code = txn_serve(task, g, call, result, err);
+    txn = lock_table_txn(&g->locks, &call->txn);
+    if (txn && txn->incarnation == incarnation)
+        txn->unlogged_requests--;
+    if (txn && !code && result->status == TXN_OK && call->flags & TXN_CALL_UNLOGGED)
+        txn->is_unlogged = true;
+    return code;
+}
+
+static int serve_on_own_core(struct task *task, struct txn_group *g, const struct txn_call *call,
+                             struct txn_result *result, struct err *err)
+{
+    raft_term term = g->term;
+    int code = needs_stable_leader(g, call) ? serve_unlogged(task, g, call, result, err)
+                                            : txn_serve(task, g, call, result, err);
+    if (code != ERR_SERIALIZATION_FAILURE || result->retry != KV_RETRY_TXN ||
+        txn_group_is_leading(g, term))
+        return code;
+    /* The locks were lost with the leadership, and the successor may restore them. */
+    if (err)
+        err_clear(err);
+    result->retry = KV_RETRY_NONE;
+    txn_result_elsewhere(g, result);
+    return 0;
+}
+
 int txn_serve_covered(struct task *task, struct txn_group *g, const struct txn_call *call,
                       struct txn_result *result, struct err *err)
 {
-    int code = txn_serve(task, g, call, result, err);
+    int code = txn_group_is_here(g) ? serve_on_own_core(task, g, call, result, err)
+                                    : txn_serve(task, g, call, result, err);
     if (reads_newest_rows(call) && (code || result->status == TXN_OK))
         kv_clock_cover_read(task, g, UINT64_MAX);
     return code;

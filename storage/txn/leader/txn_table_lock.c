@@ -362,7 +362,7 @@ int txn_eval_unlock(struct task *task, struct txn_group *g, const struct txn_cal
     uint32_t since = buf_take_le32(&in);
     uint64_t known = buf_reader_left(&in) ? buf_take_le64(&in) : 0;
     if (!txn || is_stale_unlock(txn, call) || txn->dropping || in.bad ||
-        (call->incarnation && txn->incarnation != call->incarnation) ||
+        (call->incarnation && !txn_is_named(g, txn, call->lock_epoch, call->incarnation)) ||
         (known && known != txn_state_gates(g->group, &call->txn, NULL)))
         return 0; /* If locks were lost, COMMIT will detect that. */
     int code = 0;
@@ -373,6 +373,7 @@ int txn_eval_unlock(struct task *task, struct txn_group *g, const struct txn_cal
     if (code || result->status != TXN_OK || !txn || is_stale_unlock(txn, call))
         return code;
     lock_release_since(&g->locks, txn, since, call->seq);
+    result->lock_epoch = g->term;
     txn_end_announced_writes(txn);
     serial_roll_back(&g->serial, &call->txn, since);
     answer_number(g, &call->txn, result);

@@ -161,7 +161,7 @@ int txn_wait_lock(struct task *task, struct txn_group *g, const struct txn_call 
                    !(call->flags & TXN_CALL_SAME_ROW && is_held_by_replicating(txn, row, mode));
     if (wait == KV_SKIP_LOCKED && !settles)
         return 0;
-    if (wait == KV_NOWAIT && !settles)
+    if ((wait == KV_NOWAIT || call->is_replay) && !settles)
         return err_set(err, ERR_LOCK_NOT_AVAILABLE, "could not obtain lock on %s",
                        row->space->shard == LOCK_SHARD_CHANGES ? "relation" : "row");
     raft_term term = g->term;

@@ -22,7 +22,9 @@
 #include "storage/txn/entry/txn_hold.h"
 #include "storage/txn/entry/txn_stage.h"
 #include "storage/txn/group/clock_service.h"
+#include "storage/txn/group/gateway_fence.h"
 #include "storage/txn/group/kv_size.h"
+#include "storage/txn/group/leader_handover.h"
 #include "storage/txn/group/read_leases.h"
 #include "storage/txn/group/txn_prepared_set.h"
 #include "storage/txn/recovery/txn_recovery.h"
@@ -96,7 +98,8 @@ static uint32_t tend_some_locks(struct task *task, struct txn_group *g, raft_ter
     struct kv_txn_id ids[UPKEEP_BATCH];
     uint32_t n = list_txns(g, true, ids), ended = 0;
     for (uint32_t i = 0; i < n && txn_group_is_leading(g, term); i++) {
-        bool keep = !is_gateway_gone(g->kv, &ids[i]) && txn_gateway_knows(task, g->kv, &ids[i]);
+        bool keep = is_gateway_gone(g->kv, &ids[i]) ? !gateway_fence_exclude(task, g, &ids[i])
+                                                    : txn_gateway_knows(task, g->kv, &ids[i]);
         struct lock_txn *txn = keep ? NULL : lock_table_txn(&g->locks, &ids[i]);
         if (!txn || txn->parked || txn->phase != LOCK_ACTIVE || !txn_group_is_leading(g, term))
             continue;
@@ -545,6 +548,8 @@ static void tend_group(struct task *task, struct txn_group *g, uint32_t turn)
     if (g->serial.expects_late)
         serial_table_set_horizon(&g->serial, choose_threshold(g->kv));
     tend_prepared(g);
+    if (g->grace != GRACE_OVER || !gateway_fence_raise(task, g, gateway_fence_missing(g)))
+        return;
     tend_locks(task, g, term);
     tend_parked(task, g, term);
     tend_enrolled(task, g, term);
@@ -580,6 +585,7 @@ static void run_upkeep(struct task *task, void *arg)
             if (!g || store_group_core(kv->store, id) != core->core)
                 continue;
             kv_sizes_note(g);
+            handover_expire(g);
             if (g->leading)
                 tend_group(task, g, turn);
         }

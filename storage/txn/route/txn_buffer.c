@@ -4,6 +4,7 @@
 #include <assert.h>
 
 #include "storage/txn/entry/txn_operation.h"
+#include "storage/txn/route/lock_log.h"
 
 struct kv_txn *txn_find_on_core(struct kv *kv, const struct kv_txn_id *id)
 {
@@ -125,13 +126,17 @@ uint64_t txn_buffer_attach(struct kv *kv, struct txn_call *call, struct buf *bod
     return part->buffered_count;
 }
 
-void txn_buffer_acknowledge(struct kv *kv, const struct txn_call *call, uint64_t last)
+void txn_buffer_acknowledge(struct kv *kv, const struct txn_call *call, uint64_t last,
+                            uint64_t term)
 {
     struct kv_part *part = find_buffering_part(kv, call);
-    if (!part || txn_op_logs_rows(call->op))
+    if (!part || txn_op_logs_rows(call->op) || lock_log_is_stale(kv, call, term))
         return;
     struct buf *writes = &part->buffered;
     size_t applied = measure_prefix(writes, last, UINT32_MAX);
+    struct buf_reader in = buf_reader_of(writes->data, applied);
+    for (struct txn_operation write; part->log && txn_operation_take(&in, &write);)
+        lock_log_add_buffered(part->log, &write);
     memmove(writes->data, writes->data + applied, writes->len - applied);
     writes->len -= applied;
 }

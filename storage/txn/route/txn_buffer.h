@@ -7,9 +7,8 @@
  * that carry the same writes may be repeated, abandoned or sent concurrently.
  *
  * Invariants:
- * 1. A group has buffered writes only if the transaction holds locks at a leader on another node or
- *    core. Any other leader reports these locks as lost.
- * 2. A write leaves the buffer only if that leader has applied it, or if it is rolled back.
+ * 1. A group has buffered writes only if the transaction holds locks there.
+ * 2. A write leaves the buffer only if a leader has applied it, or if it is rolled back.
  */
 #ifndef CAIRN_STORAGE_TXN_TXN_BUFFER_H
 #define CAIRN_STORAGE_TXN_TXN_BUFFER_H
@@ -36,8 +35,10 @@ bool txn_buffer_has_table(struct kv *kv, const struct txn_call *call, storage_id
 /* Adds the buffered writes to `call`, for which txn_buffer_precedes must be true. The new body is
  * stored in `body`. Returns the number of the last write. */
 uint64_t txn_buffer_attach(struct kv *kv, struct txn_call *call, struct buf *body);
-/* Removes the writes up to the number `last`, after the request that carried them has succeeded. */
-void txn_buffer_acknowledge(struct kv *kv, const struct txn_call *call, uint64_t last);
+/* Removes the writes up to the number `last`, after the request that carried them has succeeded
+ * in `term`, and adds them to the lock log. */
+void txn_buffer_acknowledge(struct kv *kv, const struct txn_call *call, uint64_t last,
+                            uint64_t term);
 
 /* Returns whether the operation makes the transaction's rows durable. A repeat of such a request is
  * answered from the replicated state even if the locks are gone. Its success therefore does not

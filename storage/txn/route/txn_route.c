@@ -10,6 +10,7 @@
 #include "storage/tablet/store_requests.h"
 #include "storage/tablet/store_stall.h"
 #include "storage/txn/group/txn_group.h"
+#include "storage/txn/route/lock_log.h"
 #include "storage/txn/route/txn_buffer.h"
 
 struct core_eval {
@@ -168,7 +169,11 @@ static int send_with_writes(struct task *task, struct kv *kv, struct txn_group *
     buf_done(&body);
     if (code || result->status != TXN_OK)
         return code;
-    txn_buffer_acknowledge(kv, &carrier, last);
+    txn_buffer_acknowledge(kv, &carrier, last, result->lock_epoch);
+    if (is_long && lock_log_is_stale(kv, call, result->lock_epoch)) {
+        result->status = TXN_BUSY;
+        return 0;
+    }
     return is_long ? send_plain(task, kv, g, to, call, left_ns, result, maybe, err) : 0;
 }
 
@@ -177,6 +182,7 @@ static int send_to(struct task *task, struct kv *kv, node_id to, const struct tx
 {
     struct txn_group *g = to == kv->self || !to ? txn_local_group(kv, call->group) : NULL;
     *maybe = false;
+    result->lock_epoch = result->incarnation = 0;
     if (!g && (!to || to == kv->self)) {
         result->status = TXN_ELSEWHERE;
         result->hint = 0;
@@ -188,6 +194,18 @@ static int send_to(struct task *task, struct kv *kv, node_id to, const struct tx
     if (!(g && call->op == TXN_OP_OPEN) && txn_buffer_precedes(kv, call))
         return send_with_writes(task, kv, g, to, call, left_ns, result, maybe, err);
     return send_plain(task, kv, g, to, call, left_ns, result, maybe, err);
+}
+
+/* Turns the response of a deposed leader into a reason to repeat the request (failover.md, G3). */
+static bool discard_if_stale(struct kv *kv, const struct txn_call *call, struct txn_result *result,
+                             struct err *err)
+{
+    if (!txn_op_changes_locks(call->op) || !lock_log_is_stale(kv, call, result->lock_epoch))
+        return false;
+    if (err && result->status == TXN_FAILED)
+        err_clear(err);
+    *result = (struct txn_result){.status = TXN_ELSEWHERE, .body = result->body};
+    return true;
 }
 
 /* May wait for another transaction at the leader, for as long as it takes. */
@@ -275,6 +293,8 @@ int txn_send(struct task *task, struct kv *kv, struct txn_call *call, bool repea
         result->hint = 0;
         result->clock = 0; /* only who leads tells it */
         int code = may_send ? send_to(task, kv, to, call, left, result, &maybe, err) : 0;
+        if (repeatable && may_send && discard_if_stale(kv, call, result, err))
+            code = 0;
         if (code)
             return code;
         if (result->clock)

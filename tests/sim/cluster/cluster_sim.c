@@ -588,6 +588,10 @@ void cluster_sim_run(const struct cluster_config *config, struct cluster_result 
                                              .cores_per_node = config->lanes ? 2 : 1,
                                              .log = config->verbose ? stderr : NULL});
     prepare(w);
+    if (config->failovers) {
+        failover_scene_run(w);
+        return;
+    }
     if (config->recovery || config->queries) {
         (config->queries ? queries_scene_run : recovery_scene_run)(w);
         return;

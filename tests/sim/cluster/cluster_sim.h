@@ -52,6 +52,7 @@ struct cluster_config {
     bool round_trips; /* Round trips are measured instead: cluster_round_trips.c. */
     bool forwarding;  /* Statements run at the leader instead: cluster_forward.h. */
     bool freeze;      /* With `forwarding`, a node is frozen instead: cluster_freeze.c. */
+    bool failovers;   /* Clients that never retry run instead: cluster_failover.c. */
     bool recovery;    /* A lost group is recovered instead: cluster_recovery.c. */
     bool queries;     /* Distributed queries run instead: cluster_queries.c. */
     bool calm;        /* nothing breaks */

@@ -26,6 +26,7 @@
  *       --high-numbers N           forms a cluster of N nodes, and uses the last one
  *       --forwarding               statements run at the leader; with --calm, like local ones
  *       --freeze                   a node is frozen until its commits are forgotten
+ *       --failovers                open transactions must survive the loss of their leader
  *       --recovery                 a group loses its majority and is recovered
  *       --queries                  distributed queries run while nodes fail
  *       --optimizations TEXT       the value of debug_optimizations, such as eager or off
@@ -105,7 +106,7 @@ static int usage(void)
                     "[--lanes] [--starved] [--duplicates] "
                     "[--sequence] "
                     "[--slow-disk] [--damage] [--versions] [--backup] [--everything] "
-                    "[--lists] [--round-trips] [--forwarding] [--optimizations TEXT] "
+                    "[--lists] [--failovers] [--round-trips] [--forwarding] [--optimizations TEXT] "
                     "[--scale N,...] [--high-numbers N] [--recovery] [--queries] [--freeze] "
                     "[--commit-costs] [--load] [--verbose]\n");
     return 2;
@@ -219,6 +220,8 @@ static bool take_flag(struct orders *o, const char *name)
             return *flags[i].is_set = true;
     if (!strcmp(name, "--forwarding"))
         return c->forwarding = true;
+    if (!strcmp(name, "--failovers"))
+        return c->failovers = c->calm = true;
     if (!strcmp(name, "--freeze"))
         return c->freeze = c->forwarding = c->calm = true;
     if (!strcmp(name, "--commit-costs"))

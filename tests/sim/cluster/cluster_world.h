@@ -61,6 +61,8 @@ void round_trips_run(struct world *w);
 void commit_costs_run(struct world *w);
 /* Measures what many clients cost one another, instead of running the workload. */
 void load_scene_run(struct world *w);
+/* Stops and crashes a leader under open transactions, instead of running the workload. */
+void failover_scene_run(struct world *w);
 /* Loses and recovers a Raft group, instead of running the workload. */
 void recovery_scene_run(struct world *w);
 /* Runs distributed queries while nodes fail, instead of running the workload. */
