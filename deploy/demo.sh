@@ -1,8 +1,8 @@
 #!/bin/sh
 # demo.sh: `make demo`. Installs what is missing, builds, starts three nodes on loopback and loads a
 # small sample (sample.sql). At a terminal it then opens a SQL shell, and the data is there again next
-# time; without one it gives a short tour: the node that leads a table is killed, writing goes on, the
-# node comes back, all three agree.
+# time; without one it gives a short tour: the node that leads a table is killed under an open
+# transaction, the transaction commits, the node comes back, all three agree.
 #
 #   deploy/demo.sh [BUILD_DIR]
 #
@@ -104,13 +104,16 @@ tour() {
 
     victim=$(leader_of peaks)
     other=$((victim % 3 + 1)) third=$(((victim + 1) % 3 + 1))
-    say "2. Node $victim leads the table peaks: kill -9 $(of "$victim" pid)"
-    kill -KILL "$(of "$victim" pid)"
+    say "2. Node $victim leads the table peaks, and is killed during a transaction on node $other"
+    transaction="BEGIN;
+INSERT INTO peaks VALUES (13, 'Rigi', 'Switzerland', 1798);
+\\! kill -9 $(of "$victim" pid)
+INSERT INTO climbs VALUES (5001, 13, 'Ada', '2026-01-01', 2.5);
+COMMIT;"
+    printf '%s\n' "$transaction" | sed "s/^/node $other> /"
+    printf '%s\n' "$transaction" | sql $other -v ON_ERROR_STOP=1 || fail "the transaction failed"
 
-    say "3. Writes continue on the other two nodes"
-    soon "the next write" sql $other -c \
-        "INSERT INTO peaks VALUES (13, 'Rigi', 'Switzerland', 1798) ON CONFLICT DO NOTHING"
-    show $other "INSERT INTO climbs VALUES (5001, 13, 'Ada', '2026-01-01', 2.5)"
+    say "3. The transaction has committed without a retry"
     show $third 'SELECT name, climber, hours FROM climbs JOIN peaks ON peaks.id = peak WHERE peak = 13'
     "$B/cairnctl" status --plain --url "$(of $other http)" || true # its status says "degraded"
 
