@@ -65,10 +65,13 @@ static void update_pool(struct mem_account *account)
 static const struct mem_account *find_full(const struct mem_account *account, uint64_t bytes)
 {
     const struct mem_account *below = account;
-    for (const struct mem_account *p = account->parent; p; below = p, p = p->parent) {
+    for (const struct mem_account *p = account->parent; p; p = p->parent) {
+        uint64_t mine = below->used_bytes + bytes;
+        if (!p->pool) /* A session does not answer for the other sessions of its role. */
+            below = p;
         if (!p->limit_bytes)
             continue;
-        uint64_t all = mem_used(p) + bytes, mine = below->used_bytes + bytes;
+        uint64_t all = mem_used(p) + bytes;
         if (all <= p->limit_bytes)
             continue;
         if (mine > p->limit_bytes / MEM_SMALL_SHARE ||
@@ -84,10 +87,48 @@ bool mem_is_over(const struct mem_account *account)
                        find_full(account, 0));
 }
 
+bool mem_owner_is_short(const struct mem_account *account, uint64_t bytes)
+{
+    for (const struct mem_account *a = account; a; a = a->parent)
+        if (a->owner && a->limit_bytes && mem_used(a) + bytes > a->limit_bytes / 8 * 5)
+            return true;
+    return false;
+}
+
+static const struct mem_account *find_tightest(const struct mem_account *account)
+{
+    const struct mem_account *tightest = NULL;
+    int64_t least = INT64_MAX;
+    for (const struct mem_account *a = account; a; a = a->parent) {
+        int64_t room = (int64_t)(a->limit_bytes - mem_used(a));
+        /* The limit of a role or database is also that of each of its statements. */
+        bool is_source = tightest && a->pool && !tightest->pool && a->owner &&
+                         a->limit_bytes == tightest->limit_bytes;
+        if (a->limit_bytes && (room < least || is_source)) {
+            tightest = a;
+            least = room;
+        }
+    }
+    return tightest;
+}
+
+int mem_blame_owner(const struct mem_account *account, struct err *err)
+{
+    const struct mem_account *full = find_tightest(account);
+    if (!full || !full->owner)
+        return 0;
+    err_set(err, ERR_OUT_OF_MEMORY, "out of memory: %s would exceed %s (%llu MB)",
+            full->owner->name, full->owner->setting, (unsigned long long)(full->limit_bytes >> 20));
+    return err_hint(err, "Close unused cursors, process less data at a time, or raise %s.",
+                    full->owner->setting);
+}
+
 int mem_check(const struct mem_account *account, struct err *err)
 {
     if (!mem_is_over(account))
         return 0;
+    if (mem_blame_owner(account, err))
+        return ERR_OUT_OF_MEMORY;
     err_set(err, ERR_OUT_OF_MEMORY, "out of memory");
     const struct mem_account *full = find_full(account, 0);
     bool own = !full || (account->limit_bytes && account->used_bytes > account->limit_bytes &&

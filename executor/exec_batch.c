@@ -26,6 +26,8 @@ static bool is_node_full(const struct mem_account *account)
 
 int exec_no_memory(struct exec *x, const char *what, struct err *err)
 {
+    if (mem_blame_owner(x->env.account, err))
+        return ERR_OUT_OF_MEMORY;
     if (is_node_full(x->env.account)) {
         err_set(err, ERR_OUT_OF_MEMORY, "out of memory");
         err_detail(err,

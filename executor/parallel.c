@@ -260,6 +260,8 @@ static int raise_error(struct lanes *all, const struct exec_worker *lane, struct
 {
     struct exec *x = all->top->x;
     if (lane->err.code == ERR_OUT_OF_MEMORY) {
+        if (mem_blame_owner(x->env.account, err))
+            return err->code;
         exec_no_memory(x, "A query that runs on several cores", err);
         return err_hint(err,
                         "Raise statement_mem_limit, or lower max_parallel_workers_per_gather.");

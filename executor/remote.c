@@ -18,6 +18,7 @@
 #include "base/mem.h"
 #include "base/rpc/rpc.h"
 #include "base/runtime/compute.h"
+#include "base/runtime/tenant.h"
 #include "executor/fragment_codec.h"
 #include "executor/fragment_value.h"
 #include "executor/rows/batch_codec.h"
@@ -482,6 +483,8 @@ static int serve_instance(struct task *task, struct exec_remote *r, struct exec_
                           struct start *s, struct rpc_stream *stream, struct err *err)
 {
     s->account.parent = &core_of(r, task)->account;
+    if (task->tenant)
+        s->account.parent = tenant_account(task->tenant, TENANT_FRAGMENTS, s->account.parent);
     s->fragment.types = r->types;
     s->fragment.instance.remote = r;
     s->fragment.instance.add_filter = r->hooks.add_filter;
@@ -496,6 +499,8 @@ static int serve_instance(struct task *task, struct exec_remote *r, struct exec_
         rc = acquire_snapshot(task, r, s, stream, err);
     if (!rc)
         rc = run_fragment(task, r, plan, s, stream, err);
+    if (rc)
+        tenant_explain_error(&s->account, err);
     fragment_drop_inputs(task, s->fragment.instance.inputs);
     arena_done(&s->arena);
     if (!rc && s->output)

@@ -77,6 +77,8 @@ bool spill_wanted(const struct exec *x, uint64_t own_bytes, uint64_t more_bytes)
         return true;
     if (!a || !a->limit_bytes)
         return false;
+    if (own_bytes + more_bytes > SHARE_BYTES_MIN && mem_owner_is_short(a, more_bytes))
+        return true;
     uint64_t free_bytes = a->used_bytes < a->limit_bytes ? a->limit_bytes - a->used_bytes : 0;
     uint64_t share = free_bytes / 8 > SHARE_BYTES_MIN ? free_bytes / 8 : SHARE_BYTES_MIN;
     if (own_bytes + more_bytes <= (share < a->limit_bytes / 16 ? share : a->limit_bytes / 16))

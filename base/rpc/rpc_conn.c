@@ -6,6 +6,7 @@
 #include "base/fault.h"
 #include "base/mem.h"
 #include "base/rpc/rpc_int.h"
+#include "base/rpc/rpc_tenant.h"
 
 enum {
     BACKOFF_FIRST_NS = 20 * 1000 * 1000,
@@ -250,6 +251,7 @@ static int send_part(struct task *task, struct rpc_conn *conn, const struct rpc_
     int rc = mutex_lock(task, &conn->writing, err);
     if (rc)
         return rc;
+    rpc_tenant_announce(task, conn, whole);
     flush_now(conn);
     if (conn->state == RPC_UP) {
         struct file_iov iov[3] = {{head, sizeof head}, {msg, h.msg_len}, {bytes, len}};
@@ -275,6 +277,7 @@ int rpc_conn_send_long(struct task *task, struct rpc_conn *conn, const struct rp
         if (wait_queue_wait(task, &conn->greeted, TASK_FOREVER) == PARK_CANCELED)
             return task_cancel_error(task, err);
     if (total <= RPC_PART_BYTES || !conn->takes_parts) {
+        rpc_tenant_announce(task, conn, h);
         rpc_conn_send(conn, h, msg, payload);
         return 0;
     }
@@ -368,8 +371,9 @@ static void start_service(struct rpc_conn *conn, struct rpc_frame *take_frame)
     rpc_conn_ref(conn);
     rc->fibers++;
     intmap_put(&conn->services, take_frame->header.corr, s);
-    s->task = task_spawn(rc->core, rpc_task_class(conn->cls),
-                         rpc_method_name(rc->rpc, take_frame->header.method), run_service, s);
+    s->task = task_spawn_tagged(rc->core, rpc_task_class(conn->cls),
+                                rpc_method_name(rc->rpc, take_frame->header.method), run_service, s,
+                                conn->tag);
 }
 
 /* Whatever the handler answers is thrown away. */
@@ -456,6 +460,9 @@ static void dispatch(struct task *task, struct rpc_conn *conn, const struct rpc_
     case RPC_ONEWAY:
         if (serves && !rpc_replay(conn, h, body))
             run_oneway(task, conn, h, body);
+        break;
+    case RPC_TENANT:
+        rpc_tenant_receive(conn, h);
         break;
     case RPC_CANCEL:
         if (serves)

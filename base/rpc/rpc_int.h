@@ -54,6 +54,7 @@ enum rpc_kind {
     RPC_STREAM_END,    /* nothing more from this side */
     RPC_STREAM_ERROR,  /* the handler failed */
     RPC_PART,          /* a piece of a long frame */
+    RPC_TENANT = 40,   /* rpc_tenant.h */
 };
 
 struct rpc_header {
@@ -119,6 +120,7 @@ struct rpc_conn {
     struct intmap streams;  /* corr -> struct rpc_stream */
     struct intmap parts;    /* corr -> struct rpc_parts */
     uint64_t next_corr;
+    struct task_tag tag;       /* That of the last RPC_TENANT frame. */
     bool takes_parts;          /* the other side knows them */
     struct mutex writing;      /* who waits for the socket to take a part; its fiber at the end */
     struct wait_queue greeted; /* no longer RPC_DIALLING */

@@ -4,6 +4,7 @@
 
 #include "base/mem.h"
 #include "base/rpc/rpc_int.h"
+#include "base/rpc/rpc_tenant.h"
 #include "base/runtime/wait_event.h"
 
 /* Both ends are a struct rpc_stream. Between nodes they talk in frames over the opener's
@@ -239,11 +240,12 @@ static void run_stream(struct task *task, void *arg)
     end_serving(s, rc, &err);
 }
 
-static void start_serving(struct rpc_stream *s)
+static void start_serving(struct rpc_stream *s, struct task_tag tag)
 {
     s->rc->fibers++;
-    s->handler = task_spawn(s->rc->core, rpc_task_class(s->cls),
-                            rpc_method_name(s->rc->rpc, s->open->header.method), run_stream, s);
+    s->handler =
+        task_spawn_tagged(s->rc->core, rpc_task_class(s->cls),
+                          rpc_method_name(s->rc->rpc, s->open->header.method), run_stream, s, tag);
 }
 
 void rpc_stream_accept(struct rpc_conn *conn, struct rpc_frame *take_frame)
@@ -254,7 +256,7 @@ void rpc_stream_accept(struct rpc_conn *conn, struct rpc_frame *take_frame)
     s->corr = take_frame->header.corr;
     s->open = take_frame;
     intmap_put(&conn->streams, s->corr, s);
-    start_serving(s);
+    start_serving(s, conn->tag);
 }
 
 /* ---- the opening side ---- */
@@ -274,7 +276,7 @@ static int open_self(struct rpc_core *rc, const struct rpc_call *call, struct rp
     theirs->twin = mine;
     struct rpc_header h = rpc_call_header(call, RPC_STREAM_OPEN, 0, call->timeout_ns);
     theirs->open = rpc_frame_make(&h, call->msg, call->payload);
-    start_serving(theirs);
+    start_serving(theirs, rc->core->current->tag);
     *out = mine;
     return 0;
 }
@@ -298,6 +300,7 @@ int rpc_stream_open(struct task *task, struct rpc *rpc, const struct rpc_call *c
     s->corr = ++conn->next_corr;
     intmap_put(&conn->streams, s->corr, s);
     struct rpc_header h = rpc_call_header(call, RPC_STREAM_OPEN, s->corr, call->timeout_ns);
+    rpc_tenant_announce(task, conn, &h);
     rpc_conn_send(conn, &h, call->msg, call->payload);
     task->round_trips++;
     *out = s;

@@ -8,6 +8,7 @@
 #include "base/lock.h"
 #include "base/mem.h"
 #include "base/metric.h"
+#include "base/runtime/tenant.h"
 
 #define MS UINT64_C(1000000)
 
@@ -44,7 +45,8 @@ struct admit_queue {
     uint64_t granted_bytes; /* The total memory granted to all statements, including `primary`. */
     /* The granted memory that currently does not count toward the pool's limit. */
     uint64_t exempt_bytes;
-    uint32_t free_slots;
+    uint32_t slot_count; /* The number of slots of each tenant. */
+    uint32_t used_slots; /* The slots of the statements that have no tenant. */
 };
 
 struct admit_queue *admit_queue_create(struct mem_pool *pool, uint32_t slot_count)
@@ -55,7 +57,7 @@ struct admit_queue *admit_queue_create(struct mem_pool *pool, uint32_t slot_coun
     share = share > STEP_BYTES_MIN ? share : STEP_BYTES_MIN;
     queue->pool = pool;
     queue->allowance_bytes = share < most ? share : most;
-    queue->free_slots = slot_count;
+    queue->slot_count = slot_count;
     lock_init(&queue->lock);
     list_init(&queue->waiters);
     return queue;
@@ -122,9 +124,9 @@ static void unlock(struct admit_queue *queue)
     lock_give(&queue->lock);
 }
 
-static void give_slot(struct admit_queue *queue, struct admit_ticket *ticket)
+static void give_slot(struct admit_ticket *ticket)
 {
-    queue->free_slots += ticket->has_slot;
+    *ticket->used_slots -= ticket->has_slot;
     ticket->has_slot = false;
 }
 
@@ -138,8 +140,8 @@ static enum admit_wait try_grant(struct admit_queue *queue, struct admit_ticket 
             return ADMIT_WAIT_MEMORY;
         queue->primary = ticket;
     }
-    if (ticket->needs_slot && queue->free_slots) {
-        queue->free_slots--;
+    if (ticket->needs_slot && *ticket->used_slots < queue->slot_count) {
+        ++*ticket->used_slots;
         ticket->has_slot = true;
     } else if (ticket->needs_slot && queue->primary != ticket) {
         return ADMIT_WAIT_CPU;
@@ -225,18 +227,30 @@ static void set_next_check(struct admit_ticket *ticket, uint64_t bytes)
     ticket->check_bytes = ticket->base_bytes + bytes + (step > least ? step : least);
 }
 
+static void count_wait(struct admit_ticket *ticket, enum admit_wait wait)
+{
+    struct tenant *tenant = ticket->task->tenant;
+    uint64_t waited_ns = ticket->core->now - ticket->wait_counted_at;
+    ticket->wait_counted_at = ticket->core->now;
+    if (tenant && wait != ADMIT_WAIT_NONE)
+        *(wait == ADMIT_WAIT_CPU ? &tenant->cpu_wait_ns : &tenant->memory_wait_ns) += waited_ns;
+}
+
 static void tick(struct core *core, struct core_timer *timer)
 {
     struct admit_ticket *ticket = container_of(timer, struct admit_ticket, timer);
     struct admit_queue *queue = ticket->queue;
     bool is_parked = ticket->task->state == TASK_PARKED;
     uint64_t held = held_bytes(ticket);
-    if (ticket->made_progress || ticket->is_delegating || !is_parked)
+    const struct admit_ticket *first = ticket->task->ticket;
+    count_wait(ticket, ticket->wait);
+    if (first->is_delegating || first->wait == ADMIT_WAIT_CPU || ticket->made_progress ||
+        !is_parked)
         ticket->progressed_at = core->now;
     ticket->made_progress = false;
     lock_take(&queue->lock);
     if (is_parked)
-        give_slot(queue, ticket);
+        give_slot(ticket);
     if (with_uncharged(ticket, held) < ticket->granted_bytes && ticket->is_woken) {
         set_granted(queue, ticket, with_uncharged(ticket, held));
         set_next_check(ticket, held);
@@ -271,13 +285,16 @@ static bool await_grant(struct task *task, struct admit_ticket *ticket)
     return is_granted;
 }
 
-static int wait_in_queue(struct task *task, struct admit_ticket *ticket, struct err *err)
+static int wait_in_queue(struct task *task, struct admit_ticket *ticket, enum admit_wait wait,
+                         struct err *err)
 {
     struct core *core = task->core;
     mono_ns start = env_mono_ns(task->env);
     ticket->is_woken = false;
     metric_add(core->metrics, METRIC_sql_statements_queued, 1);
+    ticket->wait_counted_at = core->now;
     bool is_granted = await_grant(task, ticket);
+    count_wait(ticket, wait);
     metric_add(core->metrics, METRIC_sql_statements_queued, -1);
     metric_observe(core->metrics, METRIC_sql_queue_wait_us,
                    (env_mono_ns(task->env) - start) / 1000);
@@ -300,9 +317,9 @@ static void enter(struct admit_ticket *ticket)
 
 /* Requests a total of `bytes` of memory for the task's statement and waits for the grant. A nonzero
  * `cost_ns` marks the statement as expensive, so that it also needs a CPU slot. */
-static int request(struct task *task, uint64_t bytes, uint64_t cost_ns, struct err *err)
+static int request(struct task *task, struct admit_ticket *ticket, uint64_t bytes, uint64_t cost_ns,
+                   struct err *err)
 {
-    struct admit_ticket *ticket = task->ticket;
     struct admit_queue *queue = ticket->queue;
     enter(ticket);
     if (bytes > ticket->peak_bytes) {
@@ -324,13 +341,13 @@ static int request(struct task *task, uint64_t bytes, uint64_t cost_ns, struct e
         /* Count the memory that the statement has already allocated as granted. */
         if (held_bytes(ticket) > ticket->granted_bytes)
             set_granted(queue, ticket, held_bytes(ticket));
-        give_slot(queue, ticket);
+        give_slot(ticket);
         add_waiter(queue, ticket);
         serve_waiters(queue);
     }
     unlock(queue);
     set_next_check(ticket, bytes);
-    return wait == ADMIT_WAIT_NONE ? 0 : wait_in_queue(task, ticket, err);
+    return wait == ADMIT_WAIT_NONE ? 0 : wait_in_queue(task, ticket, wait, err);
 }
 
 static void end_quantum(struct task *task)
@@ -340,7 +357,7 @@ static void end_quantum(struct task *task)
     if (task->cls < TASK_ANALYTICS)
         task->cls = TASK_ANALYTICS;
     lock_take(&ticket->queue->lock);
-    give_slot(ticket->queue, ticket);
+    give_slot(ticket);
     serve_waiters(ticket->queue);
     unlock(ticket->queue);
 }
@@ -353,6 +370,8 @@ void admit_begin(struct task *task, struct admit_queue *queue, struct admit_tick
     task->ticket = ticket;
     ticket->task = task;
     ticket->queue = queue;
+    ticket->next = NULL;
+    ticket->used_slots = statement->used_slots ? statement->used_slots : &queue->used_slots;
     ticket->account = statement->account;
     ticket->limit_bytes = statement->limit_bytes;
     ticket->in_transaction = statement->in_transaction;
@@ -363,26 +382,54 @@ void admit_begin(struct task *task, struct admit_queue *queue, struct admit_tick
     ticket->check_ran_ns = task->ran_ns + (uint64_t)OPTIMIZATION(admission_cpu_us) * 1000;
 }
 
-void admit_end(struct admit_ticket *ticket)
+void admit_add_queue(struct task *task, struct admit_queue *queue, struct admit_ticket *ticket)
+{
+    struct admit_ticket *first = task->ticket;
+    *ticket = (struct admit_ticket){.queue = queue,
+                                    .next = first->next,
+                                    .task = task,
+                                    .account = first->account,
+                                    .base_bytes = first->base_bytes,
+                                    .check_bytes = first->base_bytes + queue->allowance_bytes,
+                                    .limit_bytes = first->limit_bytes,
+                                    .in_transaction = first->in_transaction,
+                                    .used_slots = &queue->used_slots};
+    first->next = ticket;
+}
+
+enum admit_wait admit_waits_for(const struct admit_ticket *ticket)
+{
+    while (ticket->next && ticket->wait == ADMIT_WAIT_NONE)
+        ticket = ticket->next;
+    return ticket->wait;
+}
+
+static void leave(struct admit_ticket *ticket)
 {
     struct admit_queue *queue = ticket->queue;
-    if (!ticket->task)
-        return;
-    ticket->task->ticket = NULL;
-    ticket->task->cls = ticket->base_class;
     ticket->task = NULL;
     if (!ticket->has_entered)
         return;
     core_timer_stop(ticket->core, &ticket->timer);
     lock_take(&queue->lock);
     assert(ticket->wait == ADMIT_WAIT_NONE);
-    give_slot(queue, ticket);
+    give_slot(ticket);
     set_granted(queue, ticket, 0);
     if (queue->primary == ticket)
         queue->primary = NULL;
     ticket->has_entered = ticket->is_expensive = ticket->needs_slot = false;
     serve_waiters(queue);
     unlock(queue);
+}
+
+void admit_end(struct admit_ticket *ticket)
+{
+    if (!ticket->task)
+        return;
+    ticket->task->ticket = NULL;
+    ticket->task->cls = ticket->base_class;
+    for (; ticket; ticket = ticket->next)
+        leave(ticket);
 }
 
 int admit_expect(struct task *task, double cost_us, struct err *err)
@@ -392,7 +439,7 @@ int admit_expect(struct task *task, double cost_us, struct err *err)
         task->mask_depth)
         return 0;
     double cost_ns = cost_us * 1000;
-    return request(task, held_bytes(ticket),
+    return request(task, ticket, held_bytes(ticket),
                    cost_ns < (double)DELAY_NS_MAX ? (uint64_t)cost_ns : DELAY_NS_MAX, err);
 }
 
@@ -405,11 +452,29 @@ static bool is_runaway(const struct admit_ticket *ticket)
            mem_pool_used(pool) > pool->limit_bytes + pool->limit_bytes / 4;
 }
 
+/* Waits for the memory of the role and the database. They come first, so that a statement that must
+ * wait for them does not become the primary of the whole node. */
+static int check_other_queues(struct task *task, uint64_t more_bytes, struct err *err)
+{
+    int rc = 0;
+    if (more_bytes > task->ticket->limit_bytes)
+        more_bytes = 0;
+    for (struct admit_ticket *ticket = task->ticket->next; ticket && !rc; ticket = ticket->next) {
+        ticket->made_progress = true;
+        if (ticket->account->used_bytes + more_bytes > ticket->check_bytes)
+            rc = request(task, ticket, held_bytes(ticket) + more_bytes, 0, err);
+    }
+    return rc;
+}
+
 int admit_check(struct task *task, uint64_t more_bytes, struct err *err)
 {
     struct admit_ticket *ticket = task->ticket;
     if (!ticket || task->mask_depth)
         return 0;
+    int rc = ticket->next ? check_other_queues(task, more_bytes, err) : 0;
+    if (rc)
+        return rc;
     ticket->made_progress = true;
     bool ran_long = task->ran_ns > ticket->check_ran_ns;
     if (!ran_long && ticket->account->used_bytes + more_bytes <= ticket->check_bytes)
@@ -424,7 +489,7 @@ int admit_check(struct task *task, uint64_t more_bytes, struct err *err)
     if (more_bytes > ticket->limit_bytes)
         more_bytes = 0; /* The allocation will be refused, so there is nothing to wait for. */
     uint64_t cost_ns = ran_long && !ticket->is_expensive ? task->ran_ns - ticket->base_ran_ns : 0;
-    return request(task, held_bytes(ticket) + more_bytes, cost_ns, err);
+    return request(task, ticket, held_bytes(ticket) + more_bytes, cost_ns, err);
 }
 
 int admit_buffer(struct task *task, uint64_t bytes, const char *what, struct err *err)
@@ -448,11 +513,8 @@ void admit_set_delegating(struct task *task, bool is_delegating)
         task->ticket->is_delegating = is_delegating;
 }
 
-uint64_t admit_room_bytes(struct task *task)
+static uint64_t room_bytes(const struct admit_ticket *ticket)
 {
-    struct admit_ticket *ticket = task->ticket;
-    if (!ticket)
-        return UINT64_MAX;
     struct admit_queue *queue = ticket->queue;
     uint64_t room = UINT64_MAX;
     lock_take(&queue->lock);
@@ -460,6 +522,16 @@ uint64_t admit_room_bytes(struct task *task)
         room = subtract(share_bytes(queue, ticket), with_uncharged(ticket, held_bytes(ticket)));
     lock_give(&queue->lock);
     return room;
+}
+
+uint64_t admit_room_bytes(struct task *task)
+{
+    uint64_t least = UINT64_MAX;
+    for (const struct admit_ticket *ticket = task->ticket; ticket; ticket = ticket->next) {
+        uint64_t room = room_bytes(ticket);
+        least = room < least ? room : least;
+    }
+    return least;
 }
 
 bool admit_should_spill(struct task *task, uint64_t more_bytes)

@@ -13,7 +13,6 @@ enum {
     LOOK_UNITS = 100,
     SHORT_BYTES = 4096,
     COPY_BYTES = 256 * 1024,
-    HELD_NS_MAX = 500 * 1000,
     HELD_NS_MAX_WITH_MESSAGE = 100 * 1000
 };
 
@@ -22,7 +21,9 @@ static uint64_t held_ns_max(const struct task *task)
 {
     bool is_in_the_way = task->cls == TASK_ANALYTICS &&
                          atomic_load_explicit(&task->core->inbox, memory_order_relaxed);
-    return is_in_the_way ? HELD_NS_MAX_WITH_MESSAGE : HELD_NS_MAX;
+    uint64_t slice_ns = task->core->slice_ns;
+    return is_in_the_way && slice_ns > HELD_NS_MAX_WITH_MESSAGE ? HELD_NS_MAX_WITH_MESSAGE
+                                                                : slice_ns;
 }
 
 /* Small amounts add up, over all fibers of the thread. Units are estimates: the clock has the last

@@ -10,12 +10,16 @@
 #include "base/runtime/log.h"
 #include "base/runtime/stall.h"
 #include "base/runtime/task_int.h"
+#include "base/runtime/tenant.h"
 
 enum {
     TURN_SWITCHES_MAX = 128,
     TURN_NS_MAX = 500 * 1000,
+    SHORT_TURN_NS = 100 * 1000,
     CHARGE_BASE = 20, /* units a switch costs whatever the fiber did */
     STALL_LOG_NS = 1000 * 1000 * 1000,
+    UNIT_NS = 100,
+    TENANT_CLASS = TASK_CLASS_COUNT,
     KIND_TASK = 0,
     KIND_TIMER = 1,
 };
@@ -23,8 +27,11 @@ enum {
 #define STALL_NS_DEFAULT UINT64_C(10000000)
 
 /* Cost of one unit in virtual time: the inverse of a class's share. */
-static const uint64_t class_price[TASK_CLASS_COUNT] = {
-    [TASK_CONSENSUS] = 1, [TASK_TXN] = 2, [TASK_ANALYTICS] = 10, [TASK_BACKGROUND] = 20};
+static const uint64_t class_price[TENANT_CLASS + 1] = {[TASK_CONSENSUS] = 1,
+                                                       [TASK_TXN] = 2,
+                                                       [TASK_ANALYTICS] = 10,
+                                                       [TASK_BACKGROUND] = 20,
+                                                       [TENANT_CLASS] = 2};
 
 struct core *core_create(struct runtime *runtime, uint32_t index)
 {
@@ -34,6 +41,7 @@ struct core *core_create(struct runtime *runtime, uint32_t index)
     core->index = index;
     for (int c = 0; c < TASK_CLASS_COUNT; c++)
         list_init(&core->run_queue[c]);
+    core->fair = fair_queue_create(runtime->core_count);
     list_init(&core->all_tasks);
     list_init(&core->stackless);
     list_init(&core->free_tasks);
@@ -49,42 +57,95 @@ void core_destroy(struct core *core)
 {
     for (struct list_node *n; (n = list_pop_front(&core->free_tasks));)
         free(container_of(n, struct task, run_link));
+    tenant_destroy_all(core);
+    fair_queue_destroy(core->fair);
     heap_done(&core->timers);
     free(core);
 }
 
 /* ---- run queues ---- */
 
+/* Returns the task's class, or TENANT_CLASS if the fair queue decides when it runs. */
+static int queue_of(const struct task *task)
+{
+    bool is_statement = task->cls == TASK_TXN || task->cls == TASK_ANALYTICS;
+    return task->tenant && is_statement && !task->is_awaited ? TENANT_CLASS : task->cls;
+}
+
+static bool has_ready(const struct core *core, int cls)
+{
+    return cls == TENANT_CLASS ? !fair_queue_is_empty(core->fair)
+                               : !list_is_empty(&core->run_queue[cls]);
+}
+
+static void enqueue(struct core *core, struct task *task, bool is_first)
+{
+    int cls = queue_of(task);
+    if (core->class_vtime[cls] < core->vtime && !has_ready(core, cls))
+        core->class_vtime[cls] = core->vtime; /* no credit for having slept */
+    task->state = TASK_READY;
+    task->ready_at_ns = core->ran_ns;
+    if (cls == TENANT_CLASS)
+        fair_queue_push(task, is_first);
+    else if (is_first)
+        list_push_front(&core->run_queue[cls], &task->run_link);
+    else
+        list_push_back(&core->run_queue[cls], &task->run_link);
+    core->ready_count++;
+}
+
+static void dequeue(struct core *core, struct task *task)
+{
+    if (queue_of(task) == TENANT_CLASS)
+        fair_queue_remove(task);
+    else
+        list_remove(&task->run_link);
+    core->ready_count--;
+}
+
 void core_make_ready(struct core *core, struct task *task)
 {
-    struct list *queue = &core->run_queue[task->cls];
-    if (list_is_empty(queue) && core->class_vtime[task->cls] < core->vtime)
-        core->class_vtime[task->cls] = core->vtime; /* no credit for having slept */
-    task->state = TASK_READY;
-    if (core->shuffle && (prng_next(core->shuffle) & 3) == 0)
-        list_push_front(queue, &task->run_link);
-    else
-        list_push_back(queue, &task->run_link);
-    core->ready_count++;
+    task->turn_ns = 0;
+    enqueue(core, task, core->shuffle && (prng_next(core->shuffle) & 3) == 0);
+}
+
+void core_mark_awaited(struct task *task)
+{
+    bool is_moved = task->state == TASK_READY && queue_of(task) == TENANT_CLASS;
+    if (is_moved)
+        dequeue(task->core, task);
+    task->is_awaited = true;
+    if (is_moved)
+        core_make_ready(task->core, task);
+}
+
+/* While light sessions are active, the others get short slices, and the core polls between them. */
+static bool has_short_slice(const struct core *core, const struct task *task)
+{
+    return task->band != FAIR_BAND_LIGHT && core->now < core->fair->short_slices_until;
 }
 
 /* Returns the next fiber to run, or NULL if the turn is over. */
 static struct task *take_next(struct core *core, bool is_first)
 {
     int best = -1;
-    for (int c = 0; c < TASK_CLASS_COUNT; c++)
-        if (!list_is_empty(&core->run_queue[c]) &&
-            (best < 0 || core->class_vtime[c] < core->class_vtime[best]))
+    for (int c = 0; c <= TENANT_CLASS; c++)
+        if (has_ready(core, c) && (best < 0 || core->class_vtime[c] < core->class_vtime[best]))
             best = c;
     if (best < 0)
         return NULL;
+    struct task *task = best == TENANT_CLASS ? fair_queue_choose(core->fair)
+                                             : container_of(list_first(&core->run_queue[best]),
+                                                            struct task, run_link);
+    if (!is_first && task->has_yielded && has_short_slice(core, task))
+        return NULL;
     /* An analytical fiber uses its whole slice. Replies and messages do not wait for that. */
-    if (best == TASK_ANALYTICS && !is_first &&
+    if (task->cls == TASK_ANALYTICS && !is_first &&
         (core->defer_head || atomic_load_explicit(&core->inbox, memory_order_relaxed)))
         return NULL;
     core->vtime = core->class_vtime[best];
-    core->ready_count--;
-    return container_of(list_pop_front(&core->run_queue[best]), struct task, run_link);
+    dequeue(core, task);
+    return task;
 }
 
 static void report_stall(struct core *core, struct task *task, uint64_t ns)
@@ -143,6 +204,19 @@ static void retry_stackless(struct core *core)
         core_make_ready(core, container_of(node, struct task, run_link));
 }
 
+/* A fiber whose slice was shortened keeps its place for the rest of a full slice, so that fibers do
+ * not evict each other from the CPU caches more often. */
+static void requeue(struct core *core, struct task *task, uint64_t ran_ns)
+{
+    ran_ns = ran_ns > FAIR_SHORT_SLICE_NS ? ran_ns : FAIR_SHORT_SLICE_NS;
+    if (core->slice_ns < FAIR_SLICE_NS && task->turn_ns + ran_ns < FAIR_SLICE_NS) {
+        task->turn_ns += (uint32_t)ran_ns;
+        enqueue(core, task, true);
+    } else {
+        core_make_ready(core, task);
+    }
+}
+
 static void run_one(struct core *core, struct task *task)
 {
     if (!task->stack && !task_get_stack(task)) {
@@ -150,9 +224,12 @@ static void run_one(struct core *core, struct task *task)
         return;
     }
     mono_ns start = core->now;
-    uint8_t cls = task->cls;
+    int cls = queue_of(task);
     if (task->slice_left <= 0)
         task->slice_left = TASK_SLICE_UNITS;
+    core->slice_ns = has_short_slice(core, task) ? FAIR_SHORT_SLICE_NS : FAIR_SLICE_NS;
+    if (task->slice_left > (int32_t)(core->slice_ns / UNIT_NS))
+        task->slice_left = (int32_t)(core->slice_ns / UNIT_NS);
     int32_t slice = task->slice_left;
     watch(core, start);
     task->resumed = start;
@@ -162,6 +239,15 @@ static void run_one(struct core *core, struct task *task)
     core->class_vtime[cls] += units * class_price[cls];
     uint64_t held = core->now - start;
     task->ran_ns += held;
+    task->has_yielded = task->state == TASK_READY;
+    uint64_t ran_ns = held ? held : units * UNIT_NS; /* A simulated clock stands still. */
+    if (task->tenant) {
+        task->tenant->cpu_wait_ns += core->ran_ns - task->ready_at_ns;
+        fair_queue_charge(core->fair, task, ran_ns, core->now);
+    }
+    core->ran_ns += ran_ns;
+    if (task->has_yielded)
+        requeue(core, task, ran_ns);
     uint64_t allowed = core->runtime->config.stall_ns;
     if (__builtin_expect(held > (allowed ? allowed : stall_log_ns()), 0))
         report_stall(core, task, held);
@@ -173,7 +259,8 @@ static void run_one(struct core *core, struct task *task)
 
 static void run_ready(struct core *core)
 {
-    mono_ns end = core->now + TURN_NS_MAX;
+    bool is_short = core->now < core->fair->short_turns_until;
+    mono_ns end = core->now + (is_short ? SHORT_TURN_NS : TURN_NS_MAX);
     for (int n = 0; n < TURN_SWITCHES_MAX && core->now < end; n++) {
         struct task *task = take_next(core, n == 0);
         if (!task)
@@ -229,6 +316,7 @@ struct call_msg {
     enum task_class cls;
     bool done;
     uint32_t round_trips;
+    struct task_tag tag;
     struct task *callee; /* the target core's; NULL: not begun, or fn returned */
 };
 
@@ -238,6 +326,8 @@ static void finish_call(struct core *core, struct core_msg *msg)
     struct call_msg *call = container_of(msg, struct call_msg, msg);
     call->done = true;
     call->caller->round_trips += call->round_trips;
+    if (call->tag.recent_ns > call->caller->tag.recent_ns)
+        call->caller->tag.recent_ns = call->tag.recent_ns;
     task_wake(call->caller);
 }
 
@@ -246,6 +336,7 @@ static void run_call(struct task *task, void *arg)
     struct call_msg *call = arg;
     call->fn(task, call->arg);
     call->round_trips = task->round_trips;
+    call->tag = task->tag;
     call->callee = NULL;
     core_post(call->caller->core, &call->msg, finish_call);
 }
@@ -253,7 +344,7 @@ static void run_call(struct task *task, void *arg)
 static void start_call(struct core *core, struct core_msg *msg)
 {
     struct call_msg *call = container_of(msg, struct call_msg, msg);
-    call->callee = task_spawn(core, call->cls, "core_call", run_call, call);
+    call->callee = task_spawn_tagged(core, call->cls, "core_call", run_call, call, call->tag);
 }
 
 void core_call(struct task *task, struct core *target, enum task_class cls, task_fn *fn, void *arg)
@@ -262,7 +353,7 @@ void core_call(struct task *task, struct core *target, enum task_class cls, task
         fn(task, arg);
         return;
     }
-    struct call_msg call = {.fn = fn, .arg = arg, .caller = task, .cls = cls};
+    struct call_msg call = {.fn = fn, .arg = arg, .caller = task, .cls = cls, .tag = task->tag};
     core_post(target, &call.msg, start_call);
     while (!call.done)
         task_park_always(task);
@@ -303,7 +394,7 @@ void core_call_cancelable(struct task *task, struct core *target, enum task_clas
         fn(task, arg);
         return;
     }
-    struct call_msg call = {.fn = fn, .arg = arg, .caller = task, .cls = cls};
+    struct call_msg call = {.fn = fn, .arg = arg, .caller = task, .cls = cls, .tag = task->tag};
     core_post(target, &call.msg, start_call);
     while (!call.done && task_park(task, TASK_FOREVER) != PARK_CANCELED)
         ;
@@ -485,6 +576,7 @@ static void free_runtime(struct runtime *rt)
     for (uint32_t i = 0; i < rt->core_count; i++)
         if (rt->cores[i])
             core_destroy(rt->cores[i]);
+    tenant_registry_destroy(rt->tenants);
     metrics_destroy(rt->metrics);
     free(rt->cores);
     free(rt);
@@ -530,6 +622,7 @@ int runtime_start(struct env *env, const struct runtime_config *config, task_fn 
         rt->config.stack_depth_max_bytes = STACK_DEPTH_DEFAULT_BYTES;
     rt->core_count = rt->config.core_count;
     rt->cores = mem_zalloc_apart(rt->core_count * sizeof *rt->cores);
+    rt->tenants = tenant_registry_create();
     rt->metrics = metrics_create(rt->core_count);
     for (uint32_t i = 0; i < rt->core_count; i++)
         rt->cores[i] = core_create(rt, i);

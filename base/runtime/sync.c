@@ -2,6 +2,8 @@
 
 #include <assert.h>
 
+#include "base/runtime/task_int.h"
+
 struct waiter {
     struct list_node link;
     struct task *task;
@@ -82,6 +84,7 @@ int mutex_lock(struct task *task, struct mutex *mutex, struct err *err)
     assert(mutex->owner != task);
     if (mutex_try_lock(task, mutex))
         return 0;
+    core_mark_awaited(mutex->owner);
     if (wait_queue_wait(task, &mutex->queue, TASK_FOREVER) == PARK_WOKEN)
         return 0;
     return task_cancel_error(task, err);
@@ -90,8 +93,10 @@ int mutex_lock(struct task *task, struct mutex *mutex, struct err *err)
 void mutex_lock_always(struct task *task, struct mutex *mutex)
 {
     assert(mutex->owner != task);
-    if (!mutex_try_lock(task, mutex))
-        wait_queue_wait_always(task, &mutex->queue);
+    if (mutex_try_lock(task, mutex))
+        return;
+    core_mark_awaited(mutex->owner);
+    wait_queue_wait_always(task, &mutex->queue);
 }
 
 void mutex_unlock(struct task *task, struct mutex *mutex)
@@ -99,6 +104,9 @@ void mutex_unlock(struct task *task, struct mutex *mutex)
     assert(mutex->owner == task);
     struct list_node *node = list_first(&mutex->queue.waiters);
     mutex->owner = node ? container_of(node, struct waiter, link)->task : NULL;
+    task->is_awaited = false;
+    if (node && node != list_last(&mutex->queue.waiters))
+        core_mark_awaited(mutex->owner);
     wait_queue_wake_one(&mutex->queue);
 }
 

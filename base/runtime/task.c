@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "base/runtime/core.h"
 #include "base/runtime/task_int.h"
+#include "base/runtime/tenant.h"
 
 _Static_assert(offsetof(struct task, head) == 0, "yield.h reaches the head through the task");
 
@@ -118,12 +119,15 @@ void task_release(struct task *task)
 {
     stack_give(&stack_thread()->stacks, task->stack);
     task->stack = NULL;
+    tenant_unref(task->tenant);
     if (task->group) {
         struct task_group *group = task->group;
         list_remove(&task->group_link);
         group->running--;
         if (task->round_trips > group->round_trips)
             group->round_trips = task->round_trips;
+        if (task->tag.recent_ns > group->recent_ns)
+            group->recent_ns = task->tag.recent_ns;
         if (group->waiter)
             task_wake(group->waiter);
     }
@@ -162,6 +166,7 @@ struct task *task_spawn_tagged(struct core *core, enum task_class cls, const cha
         .deadline = TASK_FOREVER,
         .id = ++core->next_task_id,
         .tag = tag,
+        .tenant = tag.tenant_id ? tenant_ref(core, tag.tenant_id) : NULL,
     };
     list_push_back(&core->all_tasks, &task->all_link);
     core->stats.spawned++;
@@ -324,7 +329,7 @@ void task_yield(struct task *task)
     if (!task->core)
         return;
     task->core->stats.yields++;
-    core_make_ready(task->core, task);
+    task->state = TASK_READY; /* The scheduler queues the task when it has charged this run. */
     switch_to_scheduler(task);
 }
 
@@ -425,6 +430,8 @@ int task_group_wait(struct task *task, struct task_group *group, struct err *err
     group->waiter = NULL;
     if (group->round_trips > task->round_trips)
         task->round_trips = group->round_trips;
+    if (group->recent_ns > task->tag.recent_ns)
+        task->tag.recent_ns = group->recent_ns;
     if (own.code) {
         if (err)
             *err = own;

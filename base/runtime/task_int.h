@@ -7,6 +7,8 @@
 
 /* Puts a task at the end of its class's run queue. */
 void core_make_ready(struct core *core, struct task *task);
+/* Lets the holder of a mutex run outside its tenant's share, because another task waits for it. */
+void core_mark_awaited(struct task *task);
 
 /* False when there is no stack to be had. */
 bool task_get_stack(struct task *task);

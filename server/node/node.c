@@ -8,6 +8,7 @@
 #include "base/metric.h"
 #include "base/rpc/rpc_generation.h"
 #include "base/runtime/stall.h"
+#include "base/runtime/tenant.h"
 #include "executor/op/exchange.h"
 #include "executor/remote.h"
 #include "executor/vector/vector_directory.h"
@@ -500,7 +501,7 @@ static void init_shared(struct node *node)
     sql->zones = zone_cache_create(node->env);
     node->settings = node_settings_create(sql);
     node_settings_set_files(node->settings, file_settings_add_rows, node->config.command_line);
-    sql->catalog = node_catalog_create(node->settings);
+    sql->catalog = node_catalog_create(node->settings, node->runtime->tenants);
     sql->boot_us = env_wall_us(node->env);
     atomic_store(&sql->loaded_us, sql->boot_us);
     sql->store_path = node->config.store;
@@ -703,6 +704,7 @@ static void free_parts(struct node *node)
     ledger_destroy(&node->sql);
     journal_destroy(&node->sql);
     backup_status_destroy(node->sql.backups);
+    tenant_registry_configure(node->runtime->tenants, NULL, NULL);
     node_catalog_destroy(node->sql.catalog);
     node_settings_destroy(node->settings);
     zone_cache_destroy(node->sql.zones);

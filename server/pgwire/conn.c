@@ -240,7 +240,8 @@ static void wake_conn(struct sock *sock, void *arg)
 {
     struct pg_conn *c = arg;
     if (!c->task)
-        c->task = task_spawn(c->core, TASK_TXN, "session", run_conn, c);
+        c->task = task_spawn_tagged(c->core, TASK_TXN, "session", run_conn, c,
+                                    c->session ? c->session->share->tag : (struct task_tag){0});
 }
 
 void conn_notified(struct session_client *client)

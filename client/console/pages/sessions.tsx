@@ -13,6 +13,7 @@ import { Sql } from "../ui/sql_text";
 import { type Column, Listing, numberColumn, Table } from "../ui/table";
 import type { Context } from "./context";
 import { StopButton } from "./stop_session";
+import { usageCard } from "./usage_card";
 
 const REFRESH_MS = 3_000;
 const CHAINS_SHOWN = 10;
@@ -221,6 +222,7 @@ export function sessionsPage(context: Context): JSX.Element {
       >
         {live(context.signal, sessions, render)}
       </Card>
+      {usageCard(context.signal, REFRESH_MS)}
     </Page>
   );
 }

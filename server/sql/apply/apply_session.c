@@ -10,6 +10,7 @@
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/dispatch/sql.h"
 #include "server/sql/session/run_as_owner.h"
+#include "server/sql/session/session_admission.h"
 #include "types/change/change.h"
 
 static struct apply_session *get_session(struct session_client *c)
@@ -167,6 +168,7 @@ int apply_session_open(struct task *task, struct sql_node *node,
         return err->code;
     /* Users' triggers run here, and must not get the exemptions of the node's own sessions. */
     a->s->is_background = false;
+    session_share_join(a->s);
     return 0;
 }
 

@@ -63,6 +63,7 @@ static const struct {
     {"pg_stat_progress_copy", view_progress, 0, 1 << PROGRESS_COPY_FROM | 1 << PROGRESS_COPY_TO},
     {"pg_stat_progress_create_index", view_progress, 0,
      1 << PROGRESS_CREATE_INDEX | 1 << PROGRESS_CREATE_INDEX_CONCURRENTLY | 1 << PROGRESS_REINDEX},
+    {"cairn_stat_usage", view_usage, VIEW_BY_NODE},
     {"cairn_stat_progress", view_progress, 0, UINT32_MAX},
     {"cairn_jobs", job_sql_view},
     {"cairn_stat_job_errors", job_sql_errors_view},

@@ -7,13 +7,16 @@
 #include "server/sql/catalog/catalog_store.h"
 #include "server/sql/session/node_settings.h"
 #include "server/sql/session/session.h"
+#include "server/sql/session/tenant_setting.h"
 #include "storage/tablet/store.h"
 
-struct node_catalog *node_catalog_create(struct node_settings *settings)
+struct node_catalog *node_catalog_create(struct node_settings *settings,
+                                         struct tenant_registry *tenants)
 {
     struct node_catalog *nc = mem_zalloc(1, sizeof *nc);
     lock_init(&nc->lock);
     nc->settings = settings;
+    nc->tenants = tenants;
     return nc;
 }
 
@@ -41,12 +44,23 @@ static void swap_locked(struct node_catalog *nc, struct catalog *next)
     catalog_unref(old);
 }
 
+static bool read_tenant(void *nc, uint64_t id, enum tenant_scope scope,
+                        struct tenant_config *config)
+{
+    uint64_t number;
+    struct catalog *current = node_catalog_get(nc, &number);
+    bool is_found = current && tenant_setting_read(current, id, scope, config);
+    catalog_unref(current);
+    return is_found;
+}
+
 static void follow_settings(struct node_catalog *nc)
 {
     uint64_t number;
     struct catalog *current = node_catalog_get(nc, &number);
     if (current)
         node_settings_follow(nc->settings, current);
+    tenant_registry_configure(nc->tenants, read_tenant, nc);
     catalog_unref(current);
 }
 

@@ -33,9 +33,11 @@ struct node_catalog {
     uint32_t dropped[NODE_CATALOG_DROPPED]; /* the last OIDs dropped, a ring */
     uint32_t n_dropped;
     struct node_settings *settings; /* It is told of each new version. */
+    struct tenant_registry *tenants;
 };
 
-struct node_catalog *node_catalog_create(struct node_settings *settings);
+struct node_catalog *node_catalog_create(struct node_settings *settings,
+                                         struct tenant_registry *tenants);
 void node_catalog_destroy(struct node_catalog *nc);
 /* A counted reference and its number. */
 struct catalog *node_catalog_get(struct node_catalog *nc, uint64_t *number);

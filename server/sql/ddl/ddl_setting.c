@@ -11,6 +11,7 @@
 #include "server/sql/ddl/common/ddl_int.h"
 #include "server/sql/session/session_above.h"
 #include "server/sql/session/session_setting.h"
+#include "server/sql/session/tenant_setting.h"
 #include "storage/kv_cluster_version.h"
 
 /* Reads the value for the setting `role`. As in PostgreSQL, the value is checked at each login, so
@@ -37,6 +38,25 @@ static int read_role(struct ddl *d, const struct ast_variable_set_stmt *set, con
     return 0;
 }
 
+/* Reads and validates a CPU weight or memory limit. *value stays NULL for RESET. */
+static int read_share(struct ddl *d, const struct ast_variable_set_stmt *set,
+                      const struct setting_info *info, const char **value, struct err *err)
+{
+    struct buf text = {0};
+    char plain[SETTING_TEXT_MAX];
+    if (session_need_setting(d->s, info->name, err))
+        return err->code;
+    if (set->kind != AST_SET_VALUE)
+        return set->kind == AST_SET_CURRENT ? tenant_setting_refuse(info->name, err) : 0;
+    int rc = d->s->above->setting_text(d->s, set, &text, err);
+    *value = arena_strdup(d->arena, buf_text(&text));
+    buf_done(&text);
+    if (rc || setting_check(info, *value, plain, err))
+        return err->code;
+    return kv_level_known(d->task, d->s->node->kv, TENANT_LEVEL,
+                          "store CPU weights and memory limits", err);
+}
+
 /* Reads the name and value of a SET clause, and validates them on a copy of the session's settings.
  * *name receives the canonical spelling. *value is NULL for RESET. */
 static int read_value(struct ddl *d, const struct ast_variable_set_stmt *set, const char **name,
@@ -47,7 +67,10 @@ static int read_value(struct ddl *d, const struct ast_variable_set_stmt *set, co
     int rc = 0;
     if (strcasecmp(set->name, "role") == 0)
         return read_role(d, set, name, value, err);
-    *name = set->name;
+    const struct setting_info *share = tenant_setting_find(set->name);
+    *name = share ? share->name : set->name;
+    if (share)
+        return read_share(d, set, share, value, err);
     bool known = session_settings_show(d->s->settings, set->name, &now, name);
     if (set->kind == AST_SET_CURRENT && !known)
         rc = err_set(err, ERR_UNDEFINED_OBJECT, "unrecognized configuration parameter \"%s\"",
@@ -78,6 +101,8 @@ static int change_settings(struct ddl *d, const struct cat_object *old, uint32_t
     if (set->kind == AST_SET_MULTI)
         return session_unsupported(err, "this form of SET for a role or database");
     int rc = set->kind == AST_SET_RESET_ALL ? 0 : read_value(d, set, &name, &value, err);
+    if (!rc && value && db_oid && strcmp(name, TENANT_MEMORY_SETTING) == 0)
+        return session_unsupported(err, TENANT_MEMORY_SETTING " for a role in one database");
     if (!rc && value)
         rc = kv_level_known(d->task, d->s->node->kv, KV_LEVEL_OBJECTS,
                             "store settings for roles and databases", err);

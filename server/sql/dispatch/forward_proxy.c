@@ -16,6 +16,7 @@
 #include "server/sql/dispatch/forward_int.h"
 #include "server/sql/dispatch/statement.h"
 #include "server/sql/sequence/sequence.h"
+#include "server/sql/session/session_admission.h"
 #include "storage/kv_savepoint.h"
 #include "storage/tablet/store.h"
 #include "types/type/collator.h"
@@ -441,7 +442,10 @@ static bool take_message(struct task *task, struct proxy *p, const struct rpc_in
         buf_reset(&p->request);
         buf_put(&p->request, in->msg + 1, in->msg_len - 1);
         p->is_running = true;
-        p->worker = task_spawn_joinable(task->core, TASK_TXN, "proxy", run_worker, p);
+        p->worker =
+            task_spawn_tagged(task->core, TASK_TXN, "proxy", run_worker, p, p->s->share->tag);
+        p->worker->joinable = true;
+        task->tag.recent_ns = 0; /* The receiver serves many statements, and is always quick. */
     } else if (kind != FORWARD_CONFIRM) { /* A CONFIRM is late if the commit was canceled. */
         return false;
     }

@@ -28,6 +28,7 @@
 #include "server/sql/session/activity.h"
 #include "server/sql/session/advisory.h"
 #include "server/sql/session/replication_hooks.h"
+#include "server/sql/session/session_admission.h"
 #include "server/sql/session/session_role.h"
 #include "server/sql/session/start_settings.h"
 #include "storage/kv_temp.h"
@@ -229,8 +230,10 @@ int session_create(struct task *task, struct sql_node *node, const struct sessio
         rc = find_role(s, start->user, err);
     if (!rc)
         rc = find_database(s, start->database, err);
-    if (!rc)
+    if (!rc) {
+        session_share_create(s);
         rc = start_settings_apply(s, start->options, start->n_options, err);
+    }
     if (rc) {
         session_destroy(task, s);
         return rc;
@@ -280,6 +283,7 @@ void session_destroy(struct task *task, struct session *s)
     zone_cache_destroy(s->zones);
     for (size_t i = 0; i < sizeof s->reported / sizeof *s->reported; i++)
         free(s->reported[i]);
+    session_share_destroy(s);
     atomic_fetch_sub(&s->node->n_sessions, 1);
     free(s);
 }

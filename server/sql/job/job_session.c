@@ -5,6 +5,7 @@
  */
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/job/job_int.h"
+#include "server/sql/session/session_admission.h"
 #include "server/sql/session/session_role.h"
 
 static void ignore_parameter(struct session_client *c, const char *name, const char *value)
@@ -161,6 +162,7 @@ static int become_creator(struct session *s, const struct job_record *record, st
         return err->code;
     s->is_background = record->is_internal;
     s->who.login_role_oid = record->role_oid;
+    session_share_join(s);
     s->monitor.progress =
         (struct session_progress){commands[record->kind], .table_oid = record->object_oid};
     (void)session_role_follow(s);
@@ -200,6 +202,7 @@ int job_session_open_worker(struct task *task, struct session *parent, struct jo
     s->is_background = parent->is_background;
     s->who = parent->who;
     s->who.usable_sequence = 0;
+    session_share_join(s);
     (void)session_role_follow(s);
     show_activity(task, s, parent->statement_text, parent->monitor.query_id);
     return 0;

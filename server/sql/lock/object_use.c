@@ -68,6 +68,8 @@ const char *object_mode_name(uint8_t mode)
 void object_awaits(struct session *s, uint32_t oid, uint8_t mode)
 {
     s->awaits = (struct object_awaited){oid, mode, oid ? env_wall_us(s->node->env) : 0};
+    if (mode >= KV_SHARE && s->task)
+        s->task->tag.holds_locks = true;
 }
 
 void object_wait_begin(struct session *s, uint32_t oid, uint8_t mode, struct object_wait *w)

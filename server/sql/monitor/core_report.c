@@ -5,6 +5,7 @@
 #include "server/sql/monitor/counters.h"
 #include "server/sql/monitor/record_codec.h"
 #include "server/sql/session/advisory.h"
+#include "server/sql/session/session_admission.h"
 #include "server/sql/session/session_forward.h"
 #include "storage/kv_inspect.h"
 
@@ -97,6 +98,38 @@ static void add_node(struct record_set *set, struct core *core)
             values[i] -= at_reset[i];
 }
 
+static double *get_tenant_values(struct record_set *set, const struct tenant *tenant)
+{
+    struct record_key key = {RECORD_TENANT, .db_oid = tenant_oid(tenant->id, TENANT_DATABASE),
+                             .role_oid = tenant_oid(tenant->id, TENANT_ROLE)};
+    return record_get(set, key)->values;
+}
+
+static void add_tenants(struct record_set *set, struct core *core)
+{
+    const double ns_per_ms = 1e6;
+    const struct intmap *tenants = &core->fair->tenants;
+    for (size_t i = 0; i < tenants->entry_count; i++) {
+        const struct tenant *tenant = tenants->entries[i].value;
+        if (!tenant || !tenant->database)
+            continue;
+        double *values = get_tenant_values(set, tenant);
+        values[TENANT_CPU_MS] = (double)tenant->share.cpu_ns / ns_per_ms;
+        values[TENANT_CPU_WAIT_MS] = (double)tenant->cpu_wait_ns / ns_per_ms;
+        values[TENANT_MEMORY_WAIT_MS] = (double)tenant->memory_wait_ns / ns_per_ms;
+        for (int use = 0; use < TENANT_USE_COUNT; use++)
+            values[TENANT_MEMORY_BYTES] += (double)tenant->accounts[use][TENANT_ROLE].used_bytes;
+    }
+    list_each(struct session, s, &sql_core_of(core)->sessions, link)
+    {
+        if (!s->share || !s->share->tenant)
+            continue;
+        double *values = get_tenant_values(set, s->share->tenant);
+        values[TENANT_SESSION_COUNT] += !session_is_proxy(s);
+        values[TENANT_WAITING_COUNT] += admit_waits_for(&s->ticket) != ADMIT_WAIT_NONE;
+    }
+}
+
 static void add_current_state(struct task *task, uint32_t parts, struct record_set *set)
 {
     const struct sql_core *core = sql_core_of(task->core);
@@ -111,6 +144,8 @@ static void add_current_state(struct task *task, uint32_t parts, struct record_s
     }
     if (parts & GATHER(RECORD_DATABASE))
         counters_list_backends(core, set);
+    if (parts & GATHER(RECORD_TENANT))
+        add_tenants(set, task->core);
     if (parts & GATHER(RECORD_NODE))
         add_node(set, task->core);
     if (parts & GATHER_LOCKS)

@@ -26,6 +26,7 @@ static const struct {
     [RECORD_WAIT] = {EDGE_VALUE_COUNT, 0, UINT32_MAX},
     [RECORD_ROW_LOCKS] = {ROW_LOCKS_VALUE_COUNT, 0, 0},
     [RECORD_TABLET] = {TABLET_VALUE_COUNT, 0, UINT32_MAX},
+    [RECORD_TENANT] = {TENANT_VALUE_COUNT, 0, 0},
 };
 
 uint32_t record_value_count(enum stat_record_kind kind)

@@ -24,6 +24,7 @@ enum stat_record_kind {
     RECORD_WAIT,      /* waiting transaction and blocking transaction */
     RECORD_ROW_LOCKS, /* transaction and storage ID */
     RECORD_TABLET,    /* storage ID and shard */
+    RECORD_TENANT,    /* db_oid and role_oid */
     RECORD_KIND_COUNT
 };
 
@@ -165,6 +166,16 @@ enum edge_value {
 enum { ROW_LOCKS_VALUE_COUNT = 5 };
 
 enum tablet_value { TABLET_BYTES, TABLET_LIVE_ROWS, TABLET_DEAD_ROWS, TABLET_VALUE_COUNT };
+
+enum tenant_value {
+    TENANT_SESSION_COUNT,
+    TENANT_WAITING_COUNT,
+    TENANT_CPU_MS,
+    TENANT_CPU_WAIT_MS,
+    TENANT_MEMORY_WAIT_MS,
+    TENANT_MEMORY_BYTES,
+    TENANT_VALUE_COUNT
+};
 
 /* Keys are compared as bytes, so this struct must have no padding. */
 struct record_key {

@@ -9,6 +9,7 @@ int view_statements_info(struct view *v, struct err *err) MUST_CHECK;
 int view_tables(struct view *v, struct err *err) MUST_CHECK;
 int view_indexes(struct view *v, struct err *err) MUST_CHECK;
 int view_databases(struct view *v, struct err *err) MUST_CHECK;
+int view_usage(struct view *v, struct err *err) MUST_CHECK;
 int view_wal(struct view *v, struct err *err) MUST_CHECK;
 int view_bgwriter(struct view *v, struct err *err) MUST_CHECK;
 int view_checkpointer(struct view *v, struct err *err) MUST_CHECK;

@@ -29,6 +29,7 @@
 #include "server/sql/portal/row_current.h"
 #include "server/sql/sequence/sequence.h"
 #include "server/sql/session/row_id.h"
+#include "server/sql/session/session_admission.h"
 #include "storage/kv_bulk.h"
 
 /* ---- making and dropping ---- */
@@ -61,7 +62,11 @@ int portal_create(struct task *task, struct session *s, const char *name, struct
         return err_set(err, ERR_DUPLICATE_CURSOR, "cursor \"%s\" already exists", name);
     if (old)
         portal_drop(task, s, old);
+    if (*name && session_admit_cursor(s, err))
+        return err->code;
     struct portal *p = new_portal(s, name);
+    if (*name)
+        p->account.parent = &s->share->cursors;
     p->created_us = env_wall_us(s->node->env);
     hashmap_put(&s->portals, p->name, strlen(p->name), p);
     *out = p;
@@ -489,12 +494,16 @@ static int pull(struct task *task, struct portal *p, uint64_t most, struct batch
         p->state = PORTAL_FAILED;
         return err->code;
     }
+    if (s->task && !(head->flags & PLAN_READ_ONLY))
+        s->task->tag.holds_locks = true;
     p->computes = p->pinned = true;
     p->caller = s->running;
     s->running = p;
     int rc = auto_explain_next(p, most < BATCH_ROWS ? (uint32_t)most : BATCH_ROWS, out, err);
     if (!rc && p->snapshot.is_unconfirmed)
         rc = portal_confirm_batch(task, s, p, out, err);
+    if (rc)
+        tenant_explain_error(&p->account, err);
     s->running = p->caller;
     p->computes = false;
     p->pinned = pinned;
@@ -512,6 +521,8 @@ static int check_memory(struct portal *p, struct err *err)
     if (!mem_is_over(&p->account))
         return 0;
     p->state = PORTAL_FAILED;
+    if (mem_blame_owner(&p->account, err))
+        return err->code;
     return err_set(err, ERR_OUT_OF_MEMORY,
                    "out of memory: the statement's memory limit was reached");
 }

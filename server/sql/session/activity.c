@@ -156,7 +156,7 @@ void activity_describe(const struct session *s, struct session_info *out)
     snprintf(out->wait_event, sizeof out->wait_event, "%s", active ? lock : "ClientRead");
     if (active && !*lock && s->task)
         describe_wait_event(s->task->wait_event, out);
-    enum admit_wait wait = s->ticket.wait;
+    enum admit_wait wait = admit_waits_for(&s->ticket);
     if (wait != ADMIT_WAIT_NONE) {
         snprintf(out->wait_type, sizeof out->wait_type, "Admission");
         snprintf(out->wait_event, sizeof out->wait_event, "%s",

@@ -5,6 +5,8 @@
 #include <string.h>
 #include <strings.h>
 
+#include "server/sql/session/tenant_setting.h"
+
 static const struct pg_group auto_explain = {
     "Customized Options", "logged plans have a fixed severity and level of detail"};
 static const struct pg_group pg_trgm = {"Customized Options"};
@@ -230,7 +232,7 @@ bool pg_setting_is_for_superusers(const char *name)
     for (size_t i = 0; i < sizeof limits / sizeof *limits; i++)
         if (strcasecmp(name, limits[i]) == 0)
             return true;
-    if (setting_find(name) == SETTING_ID_track_statements)
+    if (setting_find(name) == SETTING_ID_track_statements || tenant_setting_find(name))
         return true;
     const struct pg_setting *known = pg_setting_find(name);
     return known && strcmp(known->context, "superuser") == 0;

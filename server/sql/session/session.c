@@ -271,14 +271,14 @@ static void log_if_slow(const struct session *s, uint64_t us)
 void session_activity_end(struct session *s)
 {
     transaction_timeout_update(s);
-    admit_end(&s->ticket);
+    uint64_t now_us = env_wall_us(s->node->env);
+    session_admission_end(s, now_us - s->statement_us);
     s->deadline = 0;
     if (s->task) {
         if (s->task->deadline != TASK_FOREVER)
             task_deadline_set(s->task, TASK_FOREVER, ERR_QUERY_CANCELED, "");
         task_cancel_clear(s->task);
     }
-    uint64_t now_us = env_wall_us(s->node->env);
     if (s->task && s->activity == SESSION_ACTIVE && now_us >= s->statement_us &&
         !session_is_proxy(s)) {
         metric_observe(s->task->core->metrics, METRIC_sql_statement_us, now_us - s->statement_us);

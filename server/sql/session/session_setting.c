@@ -14,6 +14,7 @@
 #include "server/sql/session/session.h"
 #include "server/sql/session/session_role.h"
 #include "server/sql/session/setting_restore.h"
+#include "server/sql/session/tenant_setting.h"
 #include "types/charset/charset.h"
 #include "types/type/datetime/abbrev_set.h"
 #include "types/type/datetime/tz.h"
@@ -290,6 +291,8 @@ static void put_custom(struct session_settings *s, const char *name, const char 
 static int set_custom(const struct session_settings *from, const char *name, const char *value,
                       struct session_settings **out, struct err *err)
 {
+    if (tenant_setting_refuse(name, err))
+        return ERR_CANT_CHANGE_RUNTIME_PARAM;
     if (!strchr(name, '.'))
         return err_set(err, ERR_UNDEFINED_OBJECT, "unrecognized configuration parameter \"%s\"",
                        name);

@@ -6,6 +6,7 @@
 #include "base/config/tool_session.h"
 #include "server/sql/session/pg_setting.h"
 #include "server/sql/session/session_role.h"
+#include "server/sql/session/tenant_setting.h"
 
 enum start_kind { START_ORDINARY, START_ADMINISTRATIVE, START_DATA };
 
@@ -86,7 +87,7 @@ static bool is_imposed(const char *name)
 static bool is_inherited(const struct session *s, enum start_kind kind, const char *name,
                          enum setting_source source)
 {
-    if (strcasecmp(name, TOOL_SESSION_PLANS_ONLY) == 0)
+    if (strcasecmp(name, TOOL_SESSION_PLANS_ONLY) == 0 || tenant_setting_find(name))
         return false;
     /* Index expressions, triggers and policies may need the application's custom settings. */
     if (kind == START_ORDINARY || strchr(name, '.'))

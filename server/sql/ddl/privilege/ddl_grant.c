@@ -13,6 +13,7 @@
 #include "server/sql/ddl/common/ddl_batch.h"
 #include "server/sql/ddl/common/ddl_builtin.h"
 #include "server/sql/ddl/common/ddl_class.h"
+#include "server/sql/session/tenant_setting.h"
 #include "storage/kv_cluster_version.h"
 #include "types/func/builtin_version.h"
 
@@ -512,7 +513,8 @@ static int change_parameter(const struct grant *g, const char *name, struct err 
 {
     struct acl_subject subject;
     struct buf value = {0};
-    bool is_known = strchr(name, '.') || setting_value(g->d->s, name, &value, NULL);
+    bool is_known = strchr(name, '.') || tenant_setting_find(name) ||
+                    setting_value(g->d->s, name, &value, NULL);
     buf_done(&value);
     if (!is_known || strlen(name) + 2 > ACL_NAME_BYTES)
         return err_set(err, ERR_INVALID_NAME, "invalid parameter name \"%s\"", name);
