@@ -1,6 +1,6 @@
 #!/bin/sh
-# A transaction locks a row without writing it, and the row's leader dies. COMMIT must fail, because
-# other transactions could have locked the row in the meantime.
+# A transaction locks a row without writing it. The lock survives the death of the row's leader. If
+# the session's own node is paused and loses the lock, COMMIT must fail.
 . "$(dirname "$0")/common.sh"
 export FIXED_LEADERS=1
 start_cluster "$1"
@@ -26,9 +26,19 @@ wait "$taker"
 check 'a lock that stood' 1 "$(cat "$DIR/taker")"
 
 take_job $((leader % 3 + 1))
-kill_node "$leader"
+kill -STOP "$(node_pid $((leader % 3 + 1)))"
 check 'another takes the job' 1 "$(sql "$(node_url $(((leader + 1) % 3 + 1)))" -c 'UPDATE job SET taken = 1 RETURNING taken')"
+kill -CONT "$(node_pid $((leader % 3 + 1)))"
 touch "$DIR/go"
 wait "$taker"
 check 'a lock that was lost' '1 ERROR: 40001' "$(xargs <"$DIR/taker")"
+
+wait_healthy || exit 1
+leader=$(leader_of job)
+take_job $((leader % 3 + 1))
+kill_node "$leader"
+check 'the new leader has the lock' '' "$(sql "$(node_url $(((leader + 1) % 3 + 1)))" -c 'SELECT id FROM job FOR UPDATE SKIP LOCKED' 2>&1)"
+touch "$DIR/go"
+wait "$taker"
+check 'a lock that survived its leader' 1 "$(cat "$DIR/taker")"
 end_rounds

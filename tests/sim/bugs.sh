@@ -52,6 +52,8 @@ txn trail-unread 300
 txn stamps-unawaited 100
 txn marks-forgiven 200
 txn heir-releases 400
+txn gateway-unfenced 400
+txn stale-grant-accepted 800
 txn commit-uncovered 300
 txn read-uncovered 2000
 txn untracked-writers-ignored 300

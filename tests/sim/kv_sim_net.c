@@ -105,6 +105,14 @@ void sim_net_crashed(struct sim *sim, uint32_t node)
     }
 }
 
+/* In some worlds, an answer can arrive after its sender's successor has begun to lead. */
+static uint64_t draw_answer_delay(struct sim *sim)
+{
+    bool is_late = sim->config.seed % 4 == 3 && !sim->calm && !sim->config.no_nemesis &&
+                   prng_chance(&sim->rng, 0.03);
+    return sim_delay(sim) + (is_late ? prng_below(&sim->rng, 600 * SIM_MS) : 0);
+}
+
 static void run_handler(struct task *task, void *arg)
 {
     struct message *m = arg;
@@ -129,7 +137,7 @@ static void run_handler(struct task *task, void *arg)
     m->out = out;
     m->code = code;
     m->err = err;
-    sim_at(node->sim, &m->event, node->sim->now_ns + sim_delay(node->sim), arrive_answer);
+    sim_at(node->sim, &m->event, node->sim->now_ns + draw_answer_delay(node->sim), arrive_answer);
 }
 
 static void start_handler(struct sim_node *node, void *arg)
