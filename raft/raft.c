@@ -331,7 +331,7 @@ static void answer_old_term(struct raft *r, struct raft_effects *out,
         /* A leader that cannot hear of the newer term otherwise (its candidate was refused by the
          * supporters) must learn it here, or that replica would be stuck for good. */
         resp = raft_message_to(r, msg->from, RAFT_MSG_APPEND_RESP);
-        resp.flags = RAFT_FLAG_REJECT;
+        resp.flags = RAFT_FLAG_REJECT | (msg->flags & RAFT_FLAG_RENEWAL);
         break;
     case RAFT_MSG_VOTE:
     case RAFT_MSG_PREVOTE:
@@ -369,7 +369,7 @@ static bool is_for_members_only(const struct raft_message *msg)
 static bool is_waking(const struct raft *r, const struct raft_message *msg)
 {
     switch (msg->kind) {
-    case RAFT_MSG_APPEND: return !(msg->flags & RAFT_FLAG_QUIESCE);
+    case RAFT_MSG_APPEND: return !(msg->flags & (RAFT_FLAG_QUIESCE | RAFT_FLAG_RENEWAL));
     case RAFT_MSG_APPEND_RESP:
         return (msg->flags & (RAFT_FLAG_WAKE | RAFT_FLAG_REJECT)) || msg->match != r->log.last;
     case RAFT_MSG_PREVOTE: return !is_stranger(r, msg->from);
@@ -432,7 +432,7 @@ static void step_tick(struct raft *r, struct raft_effects *out)
         raft_refill_tick(r, out);
         return;
     }
-    if (raft_is_stalled(r) || raft_is_outrun(r) || !raft_has_contact(r)) {
+    if (raft_is_stalled(r) || raft_is_outrun(r) || !raft_has_contact(r) || raft_flow_is_stuck(r)) {
         raft_step_down(r, out);
         return;
     }
@@ -530,6 +530,9 @@ void raft_step(struct raft *r, const struct raft_event *event, struct raft_effec
         r->own_read_limit = event->read_limit;
     r->last_read = event->last_read;
     r->patience_us = event->patience_us;
+    r->round_trip_us = event->round_trip_us;
+    r->link_alive_us = event->link_alive_us;
+    r->is_paced = event->is_paced;
     if (event->log_alive_us > r->log_alive_us)
         r->log_alive_us = event->log_alive_us;
     if (event->term_min > r->hs.term)

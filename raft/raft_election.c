@@ -6,9 +6,10 @@
 
 #define RETRY_US_MAX 1200000
 
+/* Every wait in an election is a multiple of this, so that the votes have time to come back. */
 static uint64_t jitter_us(const struct raft *r)
 {
-    return ms_to_us(r->config.election_jitter_ms);
+    return ms_to_us(r->config.election_jitter_ms) + r->round_trip_us;
 }
 
 void raft_schedule_election(struct raft *r, uint64_t from_us)

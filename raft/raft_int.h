@@ -55,6 +55,8 @@ enum { PEER_PROBE, PEER_REPLICATE, PEER_SNAPSHOT };
 struct raft_inflight {
     raft_index last;
     uint64_t bytes;
+    uint64_t sent_us;
+    bool fills_window; /* With it, at least half of the window was in transit. */
 };
 
 /* A leader's view of a member (itself included); parallel to conf.members. */
@@ -83,6 +85,13 @@ struct raft_progress {
     struct raft_inflight *inflight; /* ring */
     uint32_t inflight_head, inflight_count, inflight_cap;
     uint64_t inflight_bytes;
+    /* The rest belongs to raft_flow.c. The newest appends of the ring are still in transit. */
+    uint32_t transit_count;
+    uint64_t transit_bytes, window_bytes;
+    uint64_t filled_us;   /* When half of the window was last in use. */
+    raft_index received;  /* The highest entry that has reached it, durable or not. */
+    uint64_t advanced_us; /* When its link last made progress or had nothing to deliver. */
+    uint64_t echoed_us;   /* When the newest append that it has answered was sent. */
 };
 
 struct raft_write { /* submitted, not yet known durable */
@@ -125,7 +134,9 @@ struct raft {
     uint64_t election_at_us;
     uint8_t tries; /* campaigns since a leader was heard */
     uint64_t woken_us;        /* When quiescence last ended. */
-    uint64_t patience_us;     /* From the last event. */
+    uint64_t patience_us;     /* This and the next three members are from the last event. */
+    uint64_t round_trip_us, link_alive_us;
+    bool is_paced;
     uint64_t silent_until_us; /* no vote or campaign before: support given in an earlier boot */
     int8_t votes[RAFT_MEMBERS_MAX];
     bool campaign_transfer;
@@ -275,6 +286,15 @@ void raft_on_append_resp(struct raft *r, struct raft_effects *out, const struct 
 void raft_on_loaded(struct raft *r, struct raft_effects *out, const struct raft_event *event);
 void raft_on_propose(struct raft *r, struct raft_effects *out, const struct raft_event *event);
 void raft_acknowledge(struct raft *r, struct raft_effects *out, uint8_t flags);
+
+/* raft_flow.c */
+uint64_t raft_flow_window_bytes(const struct raft *r, const struct raft_progress *pr);
+/* Records that the entries up to `index` have reached the follower. */
+void raft_flow_receive(struct raft *r, struct raft_progress *pr, raft_index index);
+void raft_flow_note_idle(const struct raft *r, struct raft_progress *pr);
+/* Returns whether uncommitted entries have made no progress toward a quorum for too long. */
+bool raft_flow_is_stuck(const struct raft *r);
+bool raft_flow_needs_renewal(const struct raft *r, const struct raft_progress *pr);
 
 /* raft_persist.c */
 void raft_log_push(struct raft *r, struct raft_effects *out, struct raft_entry *entry);

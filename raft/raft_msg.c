@@ -253,7 +253,7 @@ static void decode_header(struct raft_wire_in *in, struct raft_message *msg)
         in->bad = true;
     msg->kind = read_u8(in);
     msg->flags = read_u8(in);
-    if (msg->kind == 0 || msg->kind >= RAFT_MSG_KIND_END || (msg->flags & ~RAFT_FLAG_ALL))
+    if (msg->kind == 0 || msg->kind >= RAFT_MSG_KIND_END)
         in->bad = true;
     msg->group_id = read_varint(in);
     msg->from = read_varint(in);

@@ -7,6 +7,8 @@
 #include "raft/raft_int.h"
 
 #define ENTRY_OVERHEAD 16 /* counted for each entry besides its bytes */
+/* Such an entry is confirmed before it is durable, so that the window need not wait for a sync. */
+#define RECEIPT_BYTES (32u << 10)
 
 /* ---- progress ---- */
 
@@ -81,6 +83,8 @@ void raft_progress_probe(struct raft *r, struct raft_progress *pr)
     pr->next = pr->match + 1;
     pr->inflight_count = 0;
     pr->inflight_bytes = 0;
+    pr->transit_count = 0;
+    pr->transit_bytes = 0;
 }
 
 /* What it once acknowledged it may have lost; every boot may have lost some again. */
@@ -90,13 +94,14 @@ void raft_progress_quarantine(struct raft *r, struct raft_progress *pr, uint64_t
         return;
     pr->quarantined = true;
     pr->epoch = epoch;
-    pr->match = 0;
+    pr->match = pr->received = 0;
     pr->level_us = 0;
     raft_progress_probe(r, pr);
     pr->next = r->log.last + 1;
 }
 
-static void push_inflight(struct raft_progress *pr, raft_index last, uint64_t bytes)
+static void push_inflight(const struct raft *r, struct raft_progress *pr, raft_index last,
+                          uint64_t bytes)
 {
     if (pr->inflight_count == pr->inflight_cap) {
         uint32_t cap = pr->inflight_cap == 0 ? 8 : pr->inflight_cap * 2;
@@ -109,8 +114,11 @@ static void push_inflight(struct raft_progress *pr, raft_index last, uint64_t by
         pr->inflight_cap = cap;
         pr->inflight_head = 0;
     }
+    pr->transit_count++;
+    pr->transit_bytes += bytes;
     pr->inflight[(pr->inflight_head + pr->inflight_count) & (pr->inflight_cap - 1)] =
-        (struct raft_inflight){last, bytes};
+        (struct raft_inflight){last, bytes, r->now_us,
+                               pr->transit_bytes >= raft_flow_window_bytes(r, pr) / 2};
     pr->inflight_count++;
     pr->inflight_bytes += bytes;
 }
@@ -165,13 +173,15 @@ static void send_append(struct raft *r, struct raft_effects *out, struct raft_pr
 static void send_entries(struct raft *r, struct raft_effects *out, struct raft_progress *pr,
                          struct raft_entry *const *entries, size_t available)
 {
-    uint64_t bytes = 0;
+    uint64_t bytes = 0, bytes_max = raft_flow_window_bytes(r, pr) - pr->transit_bytes;
     uint32_t count = 0;
 
+    if (bytes_max > r->config.append_bytes_max)
+        bytes_max = r->config.append_bytes_max;
     while (count < available && count < RAFT_MSG_ENTRIES_MAX) {
         uint64_t cost = ENTRY_OVERHEAD + entries[count]->size_bytes;
 
-        if (count > 0 && bytes + cost > r->config.append_bytes_max)
+        if (count > 0 && bytes + cost > bytes_max)
             break;
         bytes += cost;
         count++;
@@ -182,7 +192,7 @@ static void send_entries(struct raft *r, struct raft_effects *out, struct raft_p
         return;
     }
     pr->next += count;
-    push_inflight(pr, pr->next - 1, bytes);
+    push_inflight(r, pr, pr->next - 1, bytes);
 }
 
 /* By a configuration that may yet prevail a learner is a voter. With the longest log it would
@@ -201,7 +211,8 @@ static bool can_send(const struct raft *r, const struct raft_progress *pr)
     if (pr->state == PEER_PROBE)
         return !pr->probe_sent;
     return pr->inflight_count < r->config.inflight_count_max &&
-           pr->inflight_bytes < r->config.inflight_bytes_max;
+           pr->inflight_bytes < r->config.inflight_bytes_max &&
+           pr->transit_bytes < raft_flow_window_bytes(r, pr);
 }
 
 static void ask_load(struct raft *r, struct raft_effects *out, struct raft_progress *pr)
@@ -258,7 +269,12 @@ void raft_heartbeat_all(struct raft *r, struct raft_effects *out, uint8_t flags)
          * */
         if (pr->state == PEER_REPLICATE && pr->next <= r->log.start)
             raft_progress_probe(r, pr);
-        pr->probe_sent = false;
+        raft_flow_note_idle(r, pr);
+        if (!flags && raft_flow_needs_renewal(r, pr))
+            send_append(r, out, pr, 0, NULL, 0, RAFT_FLAG_RENEWAL);
+        /* The probe's entries may still be in transit, and an empty append probes as well. */
+        if (!r->is_paced || pr->next <= r->log.start)
+            pr->probe_sent = false;
         if (pr->state == PEER_PROBE && pr->next <= r->log.last && can_send(r, pr)) {
             raft_replicate(r, out, pr); /* repeats the probe; as good as a heartbeat */
             if (pr->probe_sent)
@@ -445,7 +461,7 @@ void raft_on_append(struct raft *r, struct raft_effects *out, const struct raft_
     if (msg->commit > r->leader_commit)
         r->leader_commit = msg->commit;
     if (r->installing) {
-        raft_acknowledge(r, out, 0);
+        raft_acknowledge(r, out, msg->flags & RAFT_FLAG_RENEWAL);
         return;
     }
     if (msg->index < r->hs.commit && msg->index + msg->entries_count <= r->hs.commit) {
@@ -467,8 +483,9 @@ void raft_on_append(struct raft *r, struct raft_effects *out, const struct raft_
     if ((msg->flags & RAFT_FLAG_QUIESCE) && r->hs.commit == r->log.last &&
         r->match_leader == r->log.last && r->hs.quarantine == RAFT_HEALTHY)
         r->quiescent = true;
-    if (!r->entries_dirty)
-        raft_acknowledge(r, out, 0);
+    if (!r->entries_dirty ||
+        (r->is_paced && msg->entries_count && msg->entries[0]->size_bytes >= RECEIPT_BYTES))
+        raft_acknowledge(r, out, msg->flags & RAFT_FLAG_RENEWAL);
     else if (has_bug(r, RAFT_BUG_ACK_BEFORE_SYNC))
         raft_acknowledge(r, out, 0);
     raft_refill_ask(r, out);
@@ -517,6 +534,7 @@ static void handle_match(struct raft *r, struct raft_effects *out, struct raft_p
 {
     if (msg->match > r->log.last || msg->index > r->log.last || msg->match > msg->index)
         return; /* no entry of this term's log: an answer we cannot have asked for */
+    raft_flow_receive(r, pr, msg->index);
     if (msg->match > pr->match) {
         pr->match = msg->match;
         free_inflight(pr);
@@ -542,6 +560,7 @@ static void note_epoch(struct raft *r, struct raft_progress *pr, const struct ra
     if (pr->epoch != 0 && pr->state == PEER_REPLICATE)
         raft_progress_probe(r, pr);
     pr->epoch = msg->from_epoch;
+    pr->received = pr->match;
 }
 
 void raft_on_append_resp(struct raft *r, struct raft_effects *out, const struct raft_message *msg)
@@ -556,8 +575,12 @@ void raft_on_append_resp(struct raft *r, struct raft_effects *out, const struct 
     pr->quarantined = quarantined;
     note_epoch(r, pr, msg);
     raft_hear_answer(r, pr, msg);
+    if (r->link_alive_us > pr->advanced_us)
+        pr->advanced_us = r->link_alive_us;
     if (msg->flags & RAFT_FLAG_BUSY) {
-        /* nothing to learn about its log */
+        pr->advanced_us = r->now_us; /* nothing to learn about its log */
+    } else if (msg->flags & RAFT_FLAG_RENEWAL && pr->state != PEER_REPLICATE) {
+        /* It may have overtaken rejections, each of which would start the probing again. */
     } else if (msg->flags & RAFT_FLAG_REJECT) {
         handle_reject(r, out, pr, msg);
     } else {

@@ -202,6 +202,8 @@ void raft_hear_answer(struct raft *r, struct raft_progress *pr, const struct raf
     pr->last_heard_us = r->now_us;
     if (msg->sent_us < r->elected_us || msg->sent_us > r->now_us)
         from_us = 0;
+    if (from_us > pr->echoed_us)
+        pr->echoed_us = from_us;
     if (msg->match >= r->term_start) {
         pr->acked_epoch = msg->from_epoch;
         if (from_us > pr->acked_sent_us)
@@ -237,7 +239,7 @@ uint64_t raft_read_limit(const struct raft *r)
 bool raft_has_contact(const struct raft *r)
 {
     uint64_t values[RAFT_MEMBERS_MAX];
-    uint64_t grace_us = ms_to_us(r->config.support_ms) + r->patience_us;
+    uint64_t grace_us = ms_to_us(r->config.support_ms) + r->patience_us + r->round_trip_us;
 
     if (r->now_us < r->elected_us + grace_us)
         return true;

@@ -54,7 +54,7 @@ void raft_on_transfer(struct raft *r, struct raft_effects *out, raft_replica_id 
         return;
     r->transfer_to = pr->id;
     r->transfer_sent = false;
-    r->transfer_until_us = r->now_us + ms_to_us(r->config.transfer_ms);
+    r->transfer_until_us = r->now_us + ms_to_us(r->config.transfer_ms) + r->round_trip_us;
     raft_transfer_try(r, out);
 }
 
@@ -68,7 +68,8 @@ void raft_transfer_try(struct raft *r, struct raft_effects *out)
     if (pr->match != r->log.last || !may_lead(r, pr))
         return;
     r->transfer_sent = true;
-    r->transfer_until_us = r->now_us + ms_to_us(r->config.transfer_ms) + r->patience_us;
+    r->transfer_until_us =
+        r->now_us + ms_to_us(r->config.transfer_ms) + r->patience_us + r->round_trip_us;
     send_timeout_now(r, out, pr->id);
 }
 

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "raft/raft_spare.h"
+#include "storage/tablet/group_flow.h"
 #include "storage/tablet/group_int.h"
 
 static void fire_timer(struct core *core, struct core_timer *timer);
@@ -25,6 +26,7 @@ void group_step(struct group *group, struct raft_event *event)
         event->read_limit = store_read_limit_now(group->store);
     if (group->role == RAFT_LEADER && store_level(group->store) >= STORE_LAST_READ_LEVEL)
         event->last_read = hlc_last(&group->store->hlc); /* it has taken in every read's time */
+    group_flow_prepare(group, event);
     raft_step(group->raft, event, &group->effects);
     group->role = group->effects.role;
     group->term = group->effects.term;
@@ -117,9 +119,12 @@ static void answer_reads(struct group *group, const struct raft_effects *effects
 static void act_on_effects(struct group *group)
 {
     struct raft_effects *effects = &group->effects;
-    for (size_t i = 0; i < effects->messages.count; i++)
-        store_send(group->sc, &effects->messages.items[i],
-                   raft_spare_may_delay(group->raft, &effects->messages.items[i]));
+    for (size_t i = 0; i < effects->messages.count; i++) {
+        struct raft_message *message = &effects->messages.items[i];
+        if (message->kind == RAFT_MSG_APPEND_RESP)
+            group_flow_limit_ack(group, message);
+        store_send(group->sc, message, raft_spare_may_delay(group->raft, message));
+    }
     if (effects->persist.needed)
         group_persist(group);
     group_queue(group, effects->apply.entries, effects->apply.count);
@@ -474,7 +479,8 @@ int group_transfer(struct task *task, struct group *group, uint32_t to_node, boo
     struct raft_event event = {.kind = RAFT_EV_TRANSFER,
                                .peer = store_replica_id(group->store, to_node)};
     group_step(group, &event);
-    mono_ns until = env_mono_ns(group->store->env) + GROUP_TRANSFER_MS * UINT64_C(1000000);
+    mono_ns until = env_mono_ns(group->store->env) + GROUP_TRANSFER_MS * UINT64_C(1000000) +
+                    3 * group->flow.round_trip_us * 1000;
     int rc = 0;
     group->busy++;
     while (!rc && !group->stopped && !(group->term > term && group->leader_node)) {

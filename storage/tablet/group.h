@@ -10,7 +10,7 @@
  * Life of a command: group_propose_start hands bytes to raft_step at once (no yield), the log write
  * and the messages to the followers leave in parallel, the entry commits, `apply` runs on every
  * replica in log order, and the proposer's callback gets the answer `apply` wrote. Commands longer
- * than 1 MiB travel as several log entries and are applied as one (group_chunk.h).
+ * than 64 KiB travel as several log entries and are applied as one (group_chunk.h).
  *
  * Invariants
  *  1. A group belongs to one core (store_group_core); every function here is called there, every

@@ -34,8 +34,10 @@ void group_queue(struct group *group, struct raft_entry **entries, size_t count)
     if (!count)
         return;
     grow_queue(group, count);
-    for (size_t i = 0; i < count; i++)
+    for (size_t i = 0; i < count; i++) {
         *slot_at(group, group->queue_count++) = raft_entry_ref(entries[i]);
+        group->queue_bytes += entries[i]->size_bytes;
+    }
 }
 
 void group_queue_clear(struct group *group)
@@ -43,6 +45,7 @@ void group_queue_clear(struct group *group)
     for (uint32_t i = 0; i < group->queue_count; i++)
         raft_entry_unref(*slot_at(group, i));
     group->queue_count = 0;
+    group->queue_bytes = 0;
     group->queue_head = 0;
 }
 
@@ -295,6 +298,7 @@ bool group_apply_queue(struct group *group)
         struct raft_entry *entry = *slot_at(group, 0);
         group->queue_head = (group->queue_head + 1) & (group->queue_cap - 1);
         group->queue_count--;
+        group->queue_bytes -= entry->size_bytes;
         bytes += entry->size_bytes + 1024;
         if (entry->index > group->applied) /* a snapshot may have gone past it */
             apply_entry(group, entry);

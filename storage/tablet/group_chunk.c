@@ -1,12 +1,11 @@
 /* group_chunk.c: see group_chunk.h. */
 #include "storage/tablet/group_chunk.h"
 
-#include <assert.h>
-
 #include "storage/tablet/group.h"
 
 enum { FLAG_FIRST = 1, FLAG_LAST = 2, FLAG_VERSION_1 = 0x10, FLAG_VERSION_MASK = 0xf0 };
 enum { FLAGS_ROSTER = 0xe0 | FLAG_FIRST | FLAG_LAST };
+enum { PENDING_BYTES_KEPT = 256 << 10 };
 /* What a part can hold beside its largest header. */
 enum { PART_BYTES = (int)GROUP_CHUNK_BYTES_MAX - 1 - VARINT_BYTES_MAX };
 
@@ -42,8 +41,9 @@ void group_chunk_split(const void *bytes, size_t size_bytes, struct raft_entry *
 
 struct raft_entry *group_chunk_roster(const void *bytes, size_t size_bytes)
 {
-    assert(group_chunk_count(size_bytes) == 1);
-    struct raft_entry *entry = group_chunk_part(bytes, size_bytes, 0);
+    struct raft_entry *entry =
+        raft_entry_create(RAFT_ENTRY_COMMAND, NULL, (uint32_t)(1 + size_bytes));
+    memcpy(entry->bytes + 1, bytes, size_bytes);
     entry->bytes[0] = FLAGS_ROSTER;
     return entry;
 }
@@ -62,7 +62,7 @@ void group_chunks_done(struct group_chunks *chunks)
 static void close_pending(struct group_chunks *chunks)
 {
     chunks->open = false;
-    if (chunks->pending.cap > 2 * GROUP_CHUNK_BYTES_MAX) {
+    if (chunks->pending.cap > PENDING_BYTES_KEPT) {
         buf_done(&chunks->pending);
         buf_init(&chunks->pending);
     }

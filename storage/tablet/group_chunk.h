@@ -1,4 +1,6 @@
-/* group_chunk.h: commands of any size as log entries of at most 1 MiB.
+/* group_chunk.h: commands of any size as log entries of at most 64 KiB.
+ *
+ * Entries are small so that a leader sees its progress on a slow link. Any size can be read.
  *
  * A command travels as one or more consecutive log entries of one term, proposed in one raft step:
  *
@@ -27,7 +29,7 @@
 #include "base/buf.h"
 #include "raft/raft_entry.h"
 
-#define GROUP_CHUNK_BYTES_MAX (1u << 20) /* of one entry, header included */
+#define GROUP_CHUNK_BYTES_MAX (64u << 10) /* of one entry, header included */
 
 /* Number of entries a command of this size takes (>= 1). */
 size_t group_chunk_count(size_t size_bytes);

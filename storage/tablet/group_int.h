@@ -56,7 +56,6 @@ struct group_write {
     struct raft_hard_state hard_state;
     struct task *waiter; /* of a truncation */
     bool finished;
-    uint8_t delays; /* How often it has waited for the replica to work off its backlog. */
 };
 
 struct group_tablet {
@@ -112,6 +111,14 @@ struct group {
     uint32_t busy;
     struct wait_queue idle;
 
+    struct { /* group_flow.c */
+        bool is_paced;
+        uint64_t round_trip_us, measure_at_us;
+        raft_index acked;       /* The highest entry that this replica has acknowledged. */
+        raft_index timed_index; /* An entry that has been pending since timed_since_us. */
+        uint64_t timed_since_us;
+    } flow;
+
     /* log */
     struct group_write *writes_head, **writes_tail; /* not accepted yet */
     uint32_t writes_out;                            /* accepted, not answered */
@@ -121,6 +128,7 @@ struct group {
     /* applying */
     struct raft_entry **queue; /* ring of entries to apply */
     uint32_t queue_head, queue_count, queue_cap;
+    uint64_t queue_bytes;
     struct group_chunks chunks;
     raft_index applied; /* last entry fed to the chunks */
     raft_term applied_term;

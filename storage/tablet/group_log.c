@@ -5,7 +5,7 @@
 #include "storage/tablet/group_int.h"
 
 enum { RETRY_BUSY_NS = 500000, RETRY_FULL_NS = 100000000, LOAD_ENTRIES_MAX = 4096 };
-enum { BACKLOG_BYTES = 8 << 20, BACKLOG_DELAY_NS = 10000000, BACKLOG_DELAYS_MAX = 100 };
+enum { WRITE_BYTES_MAX = 1 << 20 };
 
 static void send_writes(struct group *group);
 
@@ -62,37 +62,16 @@ static void wait_for_log(struct group *group, uint64_t delay_ns)
                      env_mono_ns(group->store->env) + delay_ns);
 }
 
-/* A replica that catches up can receive entries faster than it applies and flushes them, which
- * would fill its memory. It then delays their write, because the leader sends only a little beyond
- * what is durable. The entries are already committed. The delay is limited, so that a replica that
- * cannot apply anything still gets to vote. */
-static bool must_delay(const struct group *group, const struct group_write *write)
-{
-    if (group->role != RAFT_FOLLOWER || group->stopped || write->delays == BACKLOG_DELAYS_MAX ||
-        bytes_of(write) < GROUP_THROTTLED_BYTES)
-        return false;
-    struct raft_status status;
-    raft_status(group->raft, &status);
-    return status.known_commit >= write->wal.entries[write->wal.n_entries - 1]->index &&
-           ((group->queue_count && status.cache_bytes > BACKLOG_BYTES) ||
-            lsm_node_is_throttling(group->store->lsm));
-}
-
 /* The reasons to wait: true when the write found its place in the log's buffer. */
 static bool give_write(struct group *group, struct group_write *write)
 {
     struct store *store = group->store;
-    if (must_delay(group, write)) {
-        write->delays++;
-        wait_for_log(group, BACKLOG_DELAY_NS);
-        return false;
-    }
     enum wal_append_result result = wal_append(store->wal, &write->wal);
     if (result == WAL_ACCEPTED) {
         group->writes_out++;
         if (atomic_load_explicit(&store->disk_full, memory_order_relaxed))
             atomic_store(&store->disk_full, false);
-        if (bytes_of(write) >= GROUP_CHUNK_BYTES_MAX / 2)
+        if (bytes_of(write) >= WRITE_BYTES_MAX / 2)
             wait_for_log(group, 0); /* enough copied for this turn */
         return true;
     }
@@ -144,7 +123,7 @@ static uint32_t count_piece(struct raft_entry *const *entries, size_t n)
 {
     uint64_t bytes = 0;
     uint32_t i = 0;
-    while (i < n && (!i || bytes + entries[i]->size_bytes <= GROUP_CHUNK_BYTES_MAX))
+    while (i < n && (!i || bytes + entries[i]->size_bytes <= WRITE_BYTES_MAX))
         bytes += entries[i++]->size_bytes;
     return i;
 }

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "storage/tablet/group_flow.h"
 #include "storage/tablet/group_int.h"
 #include "storage/tablet/store_stall.h"
 
@@ -33,6 +34,8 @@ static enum group_propose_result check_room(struct group *group, size_t size_byt
         return refuse_full(group);
     if (group->proposed_bytes &&
         group->proposed_bytes + size_bytes > GROUP_PROPOSED_BYTES_MAX)
+        return GROUP_PROPOSE_OVERLOADED;
+    if (size_bytes >= GROUP_THROTTLED_BYTES && group_flow_is_congested(group))
         return GROUP_PROPOSE_OVERLOADED;
     if (size_bytes >= GROUP_THROTTLED_BYTES && lsm_node_is_throttling(store->lsm) &&
         !store_stall_covers(store, group->id))

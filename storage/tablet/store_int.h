@@ -79,6 +79,8 @@ struct store_out {
     bool has_entries; /* The node will sync its WAL for `bytes`. */
     struct buf spare; /* This turn's appends for spare followers on that node (store_net.c). */
     struct buf held;  /* Such appends from that node, which have not been delivered yet. */
+    struct buf urgent;   /* This turn's renewals and votes, which must not wait behind entries. */
+    uint64_t receipt_us; /* When that node last confirmed entries of a group of this core. */
 };
 
 struct store_core {
@@ -196,6 +198,8 @@ struct store {
         _Atomic uint64_t waited_ns;
         uint32_t turns; /* Core 0: recent heartbeat turns with pressure, less those without. */
         bool is_lasting;
+        _Atomic bool has_slow_command; /* Since the last heartbeat turn (group_flow.c). */
+        _Atomic uint32_t slow_turns;   /* For so many more turns, that counts as pressure. */
     } stall;
     mono_ns handover_until; /* closing: leaderships are moved until then, dropped afterwards */
     _Atomic mono_ns save_until; /* closing: checkpoints end then, the log has the rest; 0 = no */

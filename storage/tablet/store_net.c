@@ -10,6 +10,9 @@
  * sender's next ordinary request, or for SPARE_DELAY_NS, and then syncs and acknowledges them
  * together (transactions.md, C10). Once in that interval, the sender treats no follower as spare,
  * so that all of them compete and the fastest ones form the quorum.
+ *
+ * Lease renewals (raft_flow.h) travel on the liveness connection. Votes travel on both connections,
+ * so that an election needs only one of them to be open and free.
  */
 #include <stdlib.h>
 
@@ -17,7 +20,7 @@
 #include "base/mem.h"
 #include "storage/tablet/group_int.h"
 
-enum { FRAME_BYTES_HIGH = 1 << 20, FRAME_BYTES_KEPT = 2 << 20 };
+enum { FRAME_BYTES_HIGH = 60 << 10, FRAME_BYTES_KEPT = 2 << 20 };
 enum { SPARE_DELAY_NS = 10 * 1000 * 1000 };
 
 static void end_turn(struct core *core, struct core_defer *defer);
@@ -127,12 +130,32 @@ static void send_spare_frame(struct store_core *sc, uint32_t node)
     buf_reset(spare);
 }
 
+static void send_urgent_frame(struct store_core *sc, uint32_t node)
+{
+    struct buf *urgent = &sc->out[node].urgent;
+    struct rpc_call message = {.to = node,
+                               .method = STORE_METHOD_RAFT,
+                               .cls = RPC_LIVENESS,
+                               .payload = urgent->data,
+                               .payload_len = urgent->len};
+    if (atomic_load(&sc->store->peers[node].was_alive)) /* Otherwise it gets no entries either. */
+        (void)rpc_send(sc->core, sc->store->rpc, &message);
+    buf_reset(urgent);
+}
+
+static bool is_vote(const struct raft_message *message)
+{
+    return message->kind >= RAFT_MSG_VOTE && message->kind <= RAFT_MSG_PREVOTE_RESP;
+}
+
 void store_flush(struct store_core *sc)
 {
     mono_ns now = sc->core->now;
     bool all_compete = now >= sc->compete_at && !OPTIMIZATION_IS_FORCED(batched_spare_appends);
     for (uint32_t node = 1; node <= sc->store->n_nodes; node++) {
         struct store_out *out = &sc->out[node];
+        if (out->urgent.len)
+            send_urgent_frame(sc, node);
         if (all_compete && out->spare.len)
             sc->compete_at = now + SPARE_DELAY_NS;
         if (all_compete || out->has_entries)
@@ -151,6 +174,10 @@ void store_send(struct store_core *sc, const struct raft_message *message, bool 
         return;
     struct store_out *out = &sc->out[node];
     size_t size = raft_message_encoded_size(message);
+    if (message->flags & RAFT_FLAG_RENEWAL || is_vote(message))
+        raft_message_encode(message, buf_extend(&out->urgent, size));
+    if (message->flags & RAFT_FLAG_RENEWAL)
+        return;
     if (may_delay && OPTIMIZATION(batched_spare_appends) && store_level(sc->store) >= SPARE_LEVEL &&
         out->spare.len + size < (size_t)OPTIMIZATION(spare_append_bytes)) {
         raft_message_encode(message, buf_extend(&out->spare, size));
@@ -291,6 +318,7 @@ void store_core_done(struct store_core *sc)
         buf_done(&sc->out[node].bytes);
         buf_done(&sc->out[node].spare);
         buf_done(&sc->out[node].held);
+        buf_done(&sc->out[node].urgent);
     }
     free(sc->out);
 }

@@ -13,13 +13,16 @@ enum {
     LARGE_WRITE_BYTES = 64 << 10,
     PAUSE_MS_MAX = 10,
     NS_PER_MS = 1000000,
+    SLOW_COMMAND_TURNS = 3000 / STORE_HEARTBEAT_MS,
     LASTING_TURNS = 2000 / STORE_HEARTBEAT_MS,
 };
 
 static uint8_t node_pressure(const struct store *store, uint32_t node)
 {
-    if (node == store->node)
-        return lsm_backlog_pressure(store->lsm);
+    if (node == store->node) {
+        uint8_t pressure = lsm_backlog_pressure(store->lsm);
+        return pressure ? pressure : atomic_load(&store->stall.slow_turns) != 0;
+    }
     const struct store_peer *peer = &store->peers[node];
     return atomic_load(&peer->was_alive) ? atomic_load(&peer->pressure) : 0;
 }
@@ -31,8 +34,12 @@ bool store_stall_covers(const struct store *store, uint32_t group)
 
 void store_stall_update(struct store *store)
 {
-    uint8_t own = node_pressure(store, store->node);
-    atomic_store(&store->peers[store->node].pressure, own);
+    if (atomic_exchange(&store->stall.has_slow_command, false))
+        atomic_store(&store->stall.slow_turns, SLOW_COMMAND_TURNS);
+    else if (atomic_load(&store->stall.slow_turns))
+        atomic_fetch_sub(&store->stall.slow_turns, 1);
+    atomic_store(&store->peers[store->node].pressure, node_pressure(store, store->node));
+    uint8_t own = lsm_backlog_pressure(store->lsm);
     if (own && store->stall.turns < LASTING_TURNS)
         store->stall.turns++;
     else if (!own && store->stall.turns)

@@ -6,6 +6,9 @@
  * A leader stops large writes at nine tenths of the maximum, and all writes at the maximum. A
  * follower only slows them, because one bad disk must not make a group unavailable. The reports
  * are advice, on which neither isolation nor durability depends.
+ *
+ * A leader whose commands wait for a slow link reports the lowest pressure. That hardly delays
+ * writers, but their requests do not time out while there is pressure.
  */
 #ifndef CAIRN_STORAGE_TABLET_STORE_STALL_H
 #define CAIRN_STORAGE_TABLET_STORE_STALL_H

@@ -108,6 +108,8 @@ static int send_commit(struct task *task, struct commit *c, struct kv_part *part
     do { /* A repeat is answered from the first. */
         code = txn_send(task, c->txn->kv, &call, true, &result, err);
     } while (!code && (result.status == TXN_UNSURE || repeats-- > 0));
+    if (call.deadline_ns > c->deadline_ns) /* It was extended for a slow link. */
+        c->deadline_ns = call.deadline_ns;
     *status = code ? TXN_FAILED : result.status;
     if (!code && result.status == TXN_OK &&
         !txn_answer_decode(result.body.data, result.body.len, answer))

@@ -12,6 +12,8 @@
 #include "storage/txn/route/kv_clock.h"
 #include "storage/txn/route/txn_route.h"
 
+enum { LEASE_WAIT_MS = 1000 };
+
 /* Returns true if the request is a duplicate. In that case `result` holds the saved response of the
  * original, or the status TXN_BUSY if that is not available. */
 static bool answer_duplicate(struct txn_group *g, const struct txn_call *call,
@@ -133,6 +135,16 @@ static int serve_on_other_core(struct task *task, struct txn_group *g, const str
     return 0;
 }
 
+/* The group may have become quiescent while a long request was in transit. A refusal would have the
+ * gateway send it again, with the same result. */
+static void await_lease(struct task *task, const struct txn_group *g)
+{
+    struct err canceled;
+    for (int ms = 0; ms < LEASE_WAIT_MS && g->leading && !group_lease_ok(g->group); ms++)
+        if (task_sleep(task, TXN_MS, &canceled))
+            return;
+}
+
 int txn_serve(struct task *task, struct txn_group *g, const struct txn_call *call,
               struct txn_result *result, struct err *err)
 {
@@ -141,6 +153,8 @@ int txn_serve(struct task *task, struct txn_group *g, const struct txn_call *cal
     result->status = TXN_OK;
     if (!txn_group_is_here(g))
         return serve_on_other_core(task, g, call, result, err);
+    if (call->body_len > BUF_LONG)
+        await_lease(task, g);
     if (call->flags & TXN_CALL_WITH_WRITES)
         return serve_with_writes(task, g, call, result, err);
     if (call->op == TXN_OP_SCAN)
@@ -242,6 +256,7 @@ static int serve_call(struct task *task, void *ctx, const struct rpc_in *in, str
     struct err failed;
     arena_init(&arena, NULL);
     err_clear(&failed);
+    task->cls = TASK_TXN; /* Some requests arrive on the connections of other classes. */
     int code = txn_call_decode(in->msg, in->msg_len, env_mono_ns(kv->env), &arena, &call, err);
     /* A gateway never repeats a bulk request (L6), so no copy can overtake the one that counts. */
     if (!code && !(in->is_early_copy && call.op == TXN_OP_BULK)) {

@@ -13,6 +13,8 @@
 #include "storage/txn/route/lock_log.h"
 #include "storage/txn/route/txn_buffer.h"
 
+enum { ROWS_BODY_BYTES = 32 << 10 };
+
 struct core_eval {
     struct txn_group *g;
     const struct txn_call *call;
@@ -242,7 +244,9 @@ static uint64_t attempt_timeout_ns(const struct kv *kv, const struct txn_call *c
 {
     uint64_t usual = TXN_CALL_NS / 2 + store_patience_any_us(kv->store) * 1000;
     uint64_t left = call->deadline_ns ? call->deadline_ns - now : RPC_NO_TIMEOUT;
-    return may_wait(call->op) || left < usual ? left : usual;
+    /* Rows take as long as the links need. A leader that cannot replicate them resigns. */
+    bool has_rows = call->op == TXN_OP_BULK || call->body_len > ROWS_BODY_BYTES;
+    return may_wait(call->op) || has_rows || left < usual ? left : usual;
 }
 
 /* Lets the call expire, and sets *may_send if this node has its lease (R20). The clock is read
@@ -314,8 +318,11 @@ int txn_send(struct task *task, struct kv *kv, struct txn_call *call, bool repea
             heard = running_ns(kv);
         /* A write stall may last for any time. */
         if ((result->status == TXN_BUSY || (maybe && store_node_alive(kv->store, to))) &&
-            store_stall_pressure(kv->store, call->group))
+            store_stall_pressure(kv->store, call->group)) {
             heard = running_ns(kv);
+            if (call->op == TXN_OP_COMMIT || call->op == TXN_OP_PREPARE || call->op == TXN_OP_PARK)
+                until = call->deadline_ns = env_mono_ns(kv->env) + TXN_COMMIT_NS;
+        }
         hint = learn_route(kv, call, to, result);
         if (hint && attempt < 3)
             continue;

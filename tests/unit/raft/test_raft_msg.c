@@ -238,7 +238,7 @@ static void test_hostile(void **unused)
     static const uint8_t huge_count[] = {1, 1, 0, 7, 1, 2, 1, 2, 0, 0, 1, 0, 5,
                                          9, 4, 8, 0, 1, 0, 0xff, 0xff, 0x03, 1, 0, 0};
     static const uint8_t long_varint[] = {1, 8, 0, 0x87, 0x00, 1, 2, 1, 2, 0, 0, 1, 0, 5};
-    static const uint8_t unknown_flag[] = {1, 8, 0x80, 7, 1, 2, 1, 2, 0, 0, 1, 0, 5};
+    static const uint8_t unknown_kind[] = {1, 99, 0, 7, 1, 2, 1, 2, 0, 0, 1, 0, 5};
     static const uint8_t other_version[] = {2, 8, 0, 7, 1, 2, 1, 2, 0, 0, 1, 0, 5};
     struct raft_message msg;
     struct err err = {0};
@@ -250,7 +250,7 @@ static void test_hostile(void **unused)
     assert_int_not_equal(
         raft_message_decode(long_varint, sizeof(long_varint), &msg, &consumed, NULL), 0);
     assert_int_not_equal(
-        raft_message_decode(unknown_flag, sizeof(unknown_flag), &msg, &consumed, NULL), 0);
+        raft_message_decode(unknown_kind, sizeof(unknown_kind), &msg, &consumed, NULL), 0);
     assert_int_not_equal(
         raft_message_decode(other_version, sizeof(other_version), &msg, &consumed, NULL), 0);
     assert_string_equal(raft_msg_kind_name(RAFT_MSG_TIMEOUT_NOW), "timeout_now");

@@ -43,7 +43,7 @@ static void drop_all(struct raft_entry **entries, size_t count)
 static void test_round_trip(void **state)
 {
     const size_t sizes[] = {0,           1,           1000, GROUP_CHUNK_BYTES_MAX - 11,
-                            GROUP_CHUNK_BYTES_MAX - 10, GROUP_CHUNK_BYTES_MAX, 5u << 20};
+                            GROUP_CHUNK_BYTES_MAX - 10, GROUP_CHUNK_BYTES_MAX, 5u << 16};
     struct group_chunks chunks;
     group_chunks_init(&chunks);
     raft_index index = 1;
@@ -72,13 +72,13 @@ static void test_round_trip(void **state)
 /* A new leader's entries end what the old one left half done. */
 static void test_cut_by_new_term(void **state)
 {
-    uint8_t *bytes = make_bytes(3u << 20, 1);
+    uint8_t *bytes = make_bytes(3u << 16, 1);
     struct raft_entry *entries[8], *next[8];
-    size_t count = group_chunk_count(3u << 20), len;
+    size_t count = group_chunk_count(3u << 16), len;
     const uint8_t *got;
     struct group_chunks chunks;
     group_chunks_init(&chunks);
-    split_at(bytes, 3u << 20, 10, 5, entries);
+    split_at(bytes, 3u << 16, 10, 5, entries);
     assert_int_equal(group_chunks_add(&chunks, entries[0], &got, &len), GROUP_CHUNK_NONE);
     assert_int_equal(group_chunks_add(&chunks, entries[1], &got, &len), GROUP_CHUNK_NONE);
     assert_int_equal(group_chunk_boundary(&chunks, 11), 9);
@@ -104,14 +104,14 @@ static void test_cut_by_new_term(void **state)
 
 static void test_gap_and_wrong_term(void **state)
 {
-    uint8_t *bytes = make_bytes(2u << 20, 1);
+    uint8_t *bytes = make_bytes(2u << 16, 1);
     struct raft_entry *entries[8];
-    size_t count = group_chunk_count(2u << 20), len;
+    size_t count = group_chunk_count(2u << 16), len;
     const uint8_t *got;
     for (int wrong = 0; wrong < 2; wrong++) {
         struct group_chunks chunks;
         group_chunks_init(&chunks);
-        split_at(bytes, 2u << 20, 1, 1, entries);
+        split_at(bytes, 2u << 16, 1, 1, entries);
         assert_int_equal(group_chunks_add(&chunks, entries[0], &got, &len), GROUP_CHUNK_NONE);
         if (wrong)
             entries[1]->term = 2;
