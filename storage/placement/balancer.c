@@ -15,12 +15,16 @@
 #include "storage/kv_cluster_version.h"
 #include "storage/placement/node_stats.h"
 #include "storage/tablet/node_fan_out.h"
+#include "storage/tablet/store_link.h"
 
 enum {
     STATS_TIMEOUT_MS = 500, /* The timeout of a request for statistics. */
     /* The timeout of a request that makes a leader pause new transactions and transfer its
      * leadership. */
     TRANSFER_TIMEOUT_MS = 2000,
+    STATS_ROUND_TRIPS = 2, /* Those timeouts grow by these many round trips. */
+    TRANSFER_ROUND_TRIPS = 12,
+    WAITED_US_PER_SECOND = 250000, /* A load whose round trips take this long is substantial. */
     SLOW_SYNC_MS = 20,
     SLOW_PER_MEDIAN = 8,
     SLOW_POLLS = 3,
@@ -72,6 +76,7 @@ struct group_watch {
 };
 
 struct watch {
+    uint64_t round_trip_us; /* To the farthest live node. */
     struct node_set nodes; /* The nodes that were eligible for replicas at the last check. */
     mono_ns nodes_since;   /* When `nodes` last changed, or 0 before the first check. */
     bool is_at_rest;
@@ -268,6 +273,8 @@ static void poll_node(struct task *task, struct balancer *b, uint32_t node,
                             .msg_len = msg.len,
                             .timeout_ns =
                                 (advice->group ? TRANSFER_TIMEOUT_MS : STATS_TIMEOUT_MS) * MS};
+    call.timeout_ns += (advice->group ? TRANSFER_ROUND_TRIPS : STATS_ROUND_TRIPS) *
+                       b->seen.round_trip_us * 1000;
     int rc = rpc_call(task, b->rpc, &call, &reply, &ignored);
     buf_done(&msg);
     if (rc)
@@ -415,6 +422,10 @@ static void end_request_round(struct watch *seen, struct store *store, struct no
         .now = now,
         .elapsed_ns = is_complete && seen->round_started ? now - seen->round_started : 0,
         .requests_min = (uint64_t)OPTIMIZATION(leader_follow_requests)};
+    /* A distant client sends few requests, so the time that it waits counts too. */
+    uint64_t round_trip_us = seen->round_trip_us = store_round_trip_us_max(store);
+    if (round_trip_us && round.requests_min > WAITED_US_PER_SECOND / round_trip_us)
+        round.requests_min = WAITED_US_PER_SECOND / round_trip_us + 1;
     for (uint32_t group = 1; group <= store_group_count(store); group++) {
         struct group_watch *w = &seen->of_group[group];
         leader_affinity_end_round(&w->affinity, &round, w->leader);

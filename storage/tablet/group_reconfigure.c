@@ -20,6 +20,8 @@ enum {
     PAUSE_TRIES = 30,
     /* A former leader stays for this long at most, until its successor has fetched its state. */
     HANDOVER_MS = 1000,
+    /* A pause gets one more round trip for each such part of it, since transactions need them. */
+    PAUSE_MS_PER_ROUND_TRIP = 32,
 };
 #define MS UINT64_C(1000000)
 
@@ -27,7 +29,8 @@ bool group_hand_over(struct task *task, struct group *group, uint32_t to_node, u
                      bool anyway)
 {
     const struct group_machine_ops *ops = group->store->config.machine;
-    mono_ns until = env_mono_ns(group->store->env) + lull_ms * MS;
+    mono_ns until = env_mono_ns(group->store->env) + lull_ms * MS +
+                    lull_ms * group->flow.round_trip_us * 1000 / PAUSE_MS_PER_ROUND_TRIP;
     struct err err;
     bool is_idle = !ops->lull, moved = false;
     while (!is_idle && group_is_leader(group) && env_mono_ns(group->store->env) < until) {
@@ -39,7 +42,7 @@ bool group_hand_over(struct task *task, struct group *group, uint32_t to_node, u
         moved = false;
     if (ops->lull)
         ops->lull(group->machine, false, anyway);
-    until = env_mono_ns(group->store->env) + HANDOVER_MS * MS;
+    until = env_mono_ns(group->store->env) + HANDOVER_MS * MS + 2 * group->flow.round_trip_us * 1000;
     while (moved && ops->has_handover && ops->has_handover(group->machine) &&
            env_mono_ns(group->store->env) < until && !task_sleep(task, MS, &err))
         continue;

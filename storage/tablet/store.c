@@ -12,9 +12,10 @@
 #include "storage/tablet/group_retention.h"
 #include "storage/tablet/place.h"
 #include "storage/tablet/snapshot_inbox.h"
+#include "storage/tablet/store_link.h"
 #include "storage/tablet/store_lsm.h"
 
-enum { PINS_MAX = 32, TURN_NS = 1000000 };
+enum { PINS_MAX = 32, TURN_NS = 1000000, HANDOVER_ROUND_TRIPS = 16 };
 enum { QUIET_TURNS = 2, QUIET_SHARE = 4096 }; /* of log_bytes_max, in a turn of upkeep */
 enum { TABLET_TURNS = 5 };                    /* Idle tablets are looked for this rarely. */
 enum { ROOM_SHARE = 32 };                     /* of log_bytes_max, between two shrinks for room */
@@ -346,7 +347,8 @@ void store_leave(struct task *task, struct store *store)
     task_cancel(store->keeper, ERR_ADMIN_SHUTDOWN, "the store is closing");
     task_join(task, store->keeper);
     /* While commands are still taken: transactions that are under way shall end here. */
-    store->handover_until = env_mono_ns(store->env) + STORE_HANDOVER_MS * UINT64_C(1000000);
+    store->handover_until = env_mono_ns(store->env) + STORE_HANDOVER_MS * UINT64_C(1000000) +
+                            HANDOVER_ROUND_TRIPS * store_round_trip_us_max(store) * 1000;
     if (!atomic_load(&store->failed))
         call_groups(task, store, hand_over);
     atomic_store(&store->stopping, true);

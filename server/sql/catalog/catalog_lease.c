@@ -4,6 +4,7 @@
 #include "server/sql/catalog/node_catalog.h"
 #include "storage/tablet/node_fan_out.h"
 #include "storage/tablet/store.h"
+#include "storage/tablet/store_link.h"
 
 #define MS UINT64_C(1000000)
 #define CALL_NS (1000 * MS)
@@ -12,7 +13,7 @@
 #define WATCH_NS (100 * MS)
 #define LOAD_NS (UINT64_C(10000) * MS)
 
-enum { GRACE_US = 1000000, CUT_OFF_MS = 3000 };
+enum { GRACE_US = 1000000, CUT_OFF_MS = 3000, CALL_ROUND_TRIPS = 8 };
 
 /* What a node that was asked to pass a message on answers. */
 enum forwarded { NOT_REACHED, SUPPORT_OVER, ANSWERED, ANSWERED_YES };
@@ -114,6 +115,12 @@ void catalog_lease_watch(struct task *task, struct sql_node *node)
 
 /* ---- other nodes' leases -------------------------------------------------------------------- */
 
+/* The other node may have to read the catalog before it answers. */
+static uint64_t allow_for_distance_ns(const struct sql_node *node)
+{
+    return node->store ? CALL_ROUND_TRIPS * store_round_trip_us_max(node->store) * 1000 : 0;
+}
+
 static bool call_directly(struct task *task, struct sql_node *node, const struct catalog_call *c,
                           uint64_t timeout_ns, bool *granted, struct err *err)
 {
@@ -123,7 +130,7 @@ static bool call_directly(struct task *task, struct sql_node *node, const struct
                             .cls = RPC_STATEMENT,
                             .msg = c->msg->data,
                             .msg_len = c->msg->len,
-                            .timeout_ns = timeout_ns};
+                            .timeout_ns = timeout_ns + allow_for_distance_ns(node)};
     if (rpc_call(task, node->rpc, &call, &reply, err))
         return false;
     *granted = reply.msg_len && reply.msg[0];
@@ -182,7 +189,7 @@ static enum forwarded ask(struct task *task, struct sql_node *node, node_id othe
                             .cls = RPC_STATEMENT,
                             .msg = msg.data,
                             .msg_len = msg.len,
-                            .timeout_ns = CALL_NS};
+                            .timeout_ns = CALL_NS + 2 * allow_for_distance_ns(node)};
     enum forwarded answer = NOT_REACHED;
     if (!rpc_call(task, node->rpc, &call, &reply, &err)) {
         if (reply.msg_len)

@@ -5,6 +5,7 @@
 
 #include "base/config/optimization.h"
 #include "storage/kv_deferred_snapshot.h"
+#include "storage/tablet/store_link.h"
 #include "storage/txn/gateway/kv_first_scan.h"
 #include "storage/txn/leader/txn_follower_check.h"
 
@@ -44,7 +45,10 @@ static uint32_t list_tables(const struct kv_txn *txn, const struct kv_follower_s
 static hlc_time use_leases(struct txn_group *g, const struct table_list *tables)
 {
     struct table_list wanted;
-    hlc_time ts = closed_use_leases(&g->closed, tables, read_index_clock_us(g->kv), &wanted);
+    struct store_route route = {0};
+    store_route(g->kv->store, group_id(g->group), &route);
+    hlc_time ts = closed_use_leases(&g->closed, tables, read_index_clock_us(g->kv),
+                                    store_round_trip_us(g->kv->store, route.leader_node), &wanted);
     if (wanted.n)
         read_index_request_leases(g, &wanted);
     return ts;

@@ -128,27 +128,29 @@ bool closed_is_paused(struct closed_timestamps *c, const struct table_list *tabl
     return is_paused;
 }
 
-/* Counts one read, and returns whether to request the table's lease now. */
-static bool count_read(struct closed_table *table, uint64_t now_us)
+/* Counts one read, and returns whether to request the table's lease now. Far from the leader, a
+ * few reads that have waited long are enough, and a renewal must start earlier. */
+static bool count_read(struct closed_table *table, uint64_t now_us, uint64_t round_trip_us)
 {
     if (now_us > table->counted_since_us + COUNTING_US) {
         table->counted_since_us = now_us;
         table->reads = 0;
     }
     table->reads++;
+    bool has_waited = (table->reads - 1) * round_trip_us >= COUNTING_US / 4;
     bool is_due = now_us < table->lease_until_us
-                      ? table->lease_until_us - now_us < READ_LEASE_US / 2
-                      : table->reads >= OPTIMIZATION(read_lease_reads);
+                      ? table->lease_until_us - now_us < READ_LEASE_US / 2 + round_trip_us
+                      : has_waited || table->reads >= OPTIMIZATION(read_lease_reads);
     if (!is_due || now_us < table->lease_request_after_us)
         return false;
+    uint64_t pause_us = LEASE_REQUEST_PAUSE_US / (round_trip_us > READ_LEASE_US / 2 ? 2 : 1);
     table->lease_request_after_us =
-        now_us + (OPTIMIZATION_IS_FORCED(read_leases) ? FORCED_LEASE_REQUEST_PAUSE_US
-                                                      : LEASE_REQUEST_PAUSE_US);
+        now_us + (OPTIMIZATION_IS_FORCED(read_leases) ? FORCED_LEASE_REQUEST_PAUSE_US : pause_us);
     return true;
 }
 
 hlc_time closed_use_leases(struct closed_timestamps *c, const struct table_list *tables,
-                           uint64_t now_us, struct table_list *wanted)
+                           uint64_t now_us, uint64_t round_trip_us, struct table_list *wanted)
 {
     hlc_time ts = 0;
     bool are_leased = true;
@@ -156,7 +158,7 @@ hlc_time closed_use_leases(struct closed_timestamps *c, const struct table_list 
     lock_take(&c->lock);
     for (uint32_t i = 0; i < tables->n; i++) {
         struct closed_table *table = use_table(c, tables->ids[i], now_us);
-        if (count_read(table, now_us))
+        if (count_read(table, now_us, round_trip_us))
             table_list_add(wanted, table->id);
         are_leased &= now_us < table->lease_until_us;
         raise_to(&ts, table->ts);

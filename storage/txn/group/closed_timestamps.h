@@ -94,7 +94,7 @@ bool closed_is_paused(struct closed_timestamps *c, const struct table_list *tabl
  * they have their current contents, and otherwise 0. *wanted receives the tables whose leases the
  * caller should request or renew. */
 hlc_time closed_use_leases(struct closed_timestamps *c, const struct table_list *tables,
-                           uint64_t now_us, struct table_list *wanted);
+                           uint64_t now_us, uint64_t round_trip_us, struct table_list *wanted);
 void closed_revoke_lease(struct closed_timestamps *c, uint64_t table);
 
 /* Announces stale reads that accept an age of `bound_us`. Returns the timestamp for them, or 0.

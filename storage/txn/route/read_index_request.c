@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "storage/kv_cluster_version.h"
 #include "storage/tablet/group_follower.h"
+#include "storage/tablet/store_link.h"
 #include "storage/txn/entry/txn_read_index.h"
 #include "storage/txn/route/txn_route.h"
 
@@ -141,6 +142,7 @@ static void try_request(struct task *task, struct request *r)
     struct txn_call call = {.group = group_id(r->g->group),
                             .txn = {.gateway = kv->self, .boot_epoch = kv->boot_epoch},
                             .deadline_ns = env_mono_ns(kv->env) + REQUEST_NS};
+    call.deadline_ns += 3 * store_round_trip_us_max(kv->store) * 1000;
     err_clear(&err);
     (void)!send_request(task, r, call, &result, &err);
     buf_done(&result.body);

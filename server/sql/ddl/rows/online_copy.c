@@ -8,6 +8,7 @@
 #include "server/sql/job/job.h"
 #include "server/sql/lock/object_users.h"
 #include "storage/kv_history.h"
+#include "storage/tablet/store_link.h"
 
 enum {
     /* After a round that is this short, the next one will be short enough to be the last. */
@@ -37,8 +38,24 @@ enum {
     WAIT_SLICES_PER_ROUND = 20,
     PHASE_BYTES = 200,
     HOLD_RENEWAL_MS = 10000,
+    /* These many round trips between nodes are added to the times above. */
+    LOCK_ROUND_TRIPS = 6,
+    SHORT_ROUND_TRIPS = 8,
+    SWITCH_ROUND_TRIPS = 24,
 };
 #define MS UINT64_C(1000000)
+
+static uint64_t round_trip_ms(const struct online_copy *copy)
+{
+    return store_round_trip_us_max(copy->d->s->node->store) / 1000;
+}
+
+/* The number of round trips depends on the relations, so each overrun allows some more. */
+static uint64_t switch_ns(const struct online_copy *copy)
+{
+    uint64_t round_trips = SWITCH_ROUND_TRIPS + ((uint64_t)copy->overrun_count * SHORT_ROUND_TRIPS);
+    return (copy->switch_ms + (round_trips * round_trip_ms(copy))) * MS;
+}
 
 static mono_ns now_ns(const struct online_copy *copy)
 {
@@ -175,11 +192,11 @@ static int catch_up(struct online_copy *copy, struct err *err)
         if (copy->has_other_work)
             continue;
         uint64_t took_ns = now_ns(copy) - began;
-        if (took_ns < SHORT_ROUND_MS * MS)
+        if (took_ns < (SHORT_ROUND_MS + (SHORT_ROUND_TRIPS * round_trip_ms(copy))) * MS)
             break;
         stalled_count += took_ns > previous_ns - previous_ns / 8;
         previous_ns = took_ns;
-        if (stalled_count == STALLED_ROUNDS_MAX && took_ns > copy->switch_ms * MS &&
+        if (stalled_count == STALLED_ROUNDS_MAX && took_ns > switch_ns(copy) &&
             raise_throttle(copy))
             stalled_count--;
     }
@@ -250,6 +267,7 @@ static int request_locks(struct online_copy *copy, uint64_t timeout_ms, struct e
     bool is_long = timeout_ms > LOCK_TIMEOUT_MS_MAX;
     mono_ns began = now_ns(copy);
     int rc = 0;
+    timeout_ms = cap_wait(copy, timeout_ms + (LOCK_ROUND_TRIPS * round_trip_ms(copy)));
     copy->lock_count = object_lock_count(d->s);
     copy->own_count = ddl_txn_need(d->s)->n_own;
     copy->savepoint = kv_savepoint(d->txn);
@@ -275,7 +293,7 @@ static int request_locks(struct online_copy *copy, uint64_t timeout_ms, struct e
     }
     limit_waits(copy, 0);
     copy->is_locked = !rc;
-    copy->unlock_at = (is_long ? now_ns(copy) : began) + copy->switch_ms * MS;
+    copy->unlock_at = (is_long ? now_ns(copy) : began) + switch_ns(copy);
     return rc;
 }
 
