@@ -10,6 +10,7 @@
 #include "server/sql/notify/notify.h"
 #include "server/sql/session/statement_log.h"
 #include "server/sql/session/transaction_timeout.h"
+#include "storage/kv_lock_lease.h"
 #include "types/type/scalar/text.h"
 
 /* ---- out ---- */
@@ -211,6 +212,8 @@ static void client_terminate(struct session_client *client)
     c->ending = true;
     if (c->session && c->session->has_transaction_timed_out)
         err_set(&c->end_error, ERR_TRANSACTION_TIMEOUT, TRANSACTION_TIMEOUT_MESSAGE);
+    else if (c->session && c->session->kv_client.has_lost_lock)
+        kv_lock_lease_fail(&c->end_error);
     else
         err_set(&c->end_error, ERR_ADMIN_SHUTDOWN,
                 "terminating connection due to administrator command");

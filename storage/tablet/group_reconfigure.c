@@ -42,7 +42,8 @@ bool group_hand_over(struct task *task, struct group *group, uint32_t to_node, u
         moved = false;
     if (ops->lull)
         ops->lull(group->machine, false, anyway);
-    until = env_mono_ns(group->store->env) + HANDOVER_MS * MS + 2 * group->flow.round_trip_us * 1000;
+    until =
+        env_mono_ns(group->store->env) + HANDOVER_MS * MS + 2 * group->flow.round_trip_us * 1000;
     while (moved && ops->has_handover && ops->has_handover(group->machine) &&
            env_mono_ns(group->store->env) < until && !task_sleep(task, MS, &err))
         continue;

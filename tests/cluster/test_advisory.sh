@@ -2,7 +2,7 @@
 # A session keeps an advisory lock until it releases it, even if the node that stores the lock
 # fails. The leader of the system group is killed ROUNDS times while a session on another node holds
 # a lock. If the session's own node is paused until it is considered dead, another session gets the
-# lock, and the first session gets an error at its next statement.
+# lock, and the first session is ended.
 . "$(dirname "$0")/common.sh"
 ROUNDS=${ROUNDS:-1}
 start_cluster "$1"
@@ -57,7 +57,7 @@ kill -STOP "$(node_pid "$mine")"
 tried=$(take "$leader")
 kill -CONT "$(node_pid "$mine")"
 told=$(say 'SELECT 7;')
-[ "$took $tried" = "1 1" ] && [ "$told" = 'ERROR:  1 advisory lock of this session was lost' ]
+[ "$took $tried" = "1 1" ] && [ "$told" = 'FATAL:  terminating connection because an advisory lock was lost' ]
 round_is "node $mine paused: taken, taken by another: $took $tried; told: $told" $?
 close_session
 end_rounds

@@ -10,7 +10,7 @@
 #include "planner/catalog/deparse/partition.h"
 #include "server/sql/catalog/catalog_lease.h"
 #include "server/sql/catalog/session_catalog.h"
-#include "server/sql/session/advisory.h"
+#include "server/sql/session/advisory_lease.h"
 #include "server/sql/session/session.h"
 #include "server/sql/session/session_locks.h"
 #include "server/sql/session/session_role.h"
@@ -164,7 +164,7 @@ int session_view_take(struct task *task, struct session *s, struct err *err)
     struct session_txn *t = &s->txn;
     int rc = catalog_lease_hold_for(task, s, err);
     if (!rc)
-        rc = advisory_check(task, s, err);
+        rc = advisory_lease_check(task, s, err);
     if (rc)
         return rc;
     uint64_t number = session_catalog_number(s);

@@ -27,6 +27,7 @@
 #include "server/sql/routine/routine.h"
 #include "server/sql/session/activity.h"
 #include "server/sql/session/advisory.h"
+#include "server/sql/session/advisory_lease.h"
 #include "server/sql/session/replication_hooks.h"
 #include "server/sql/session/session_admission.h"
 #include "server/sql/session/session_role.h"
@@ -254,6 +255,7 @@ void session_destroy(struct task *task, struct session *s)
     txn_abort(task, s);
     portal_drop_all(task, s);
     advisory_release_all(task, s);
+    advisory_lease_destroy(task, s);
     if (s->slot_changes)
         s->node->replication->release_slots(task, s);
     host_session_done(s);

@@ -24,6 +24,7 @@
 #include "server/sql/routine/routine.h"
 #include "server/sql/sequence/sequence.h"
 #include "server/sql/session/advisory.h"
+#include "server/sql/session/advisory_lease.h"
 #include "server/sql/session/prepared_txn.h"
 #include "server/sql/session/replication_hooks.h"
 #include "server/sql/session/session_txid.h"
@@ -100,6 +101,8 @@ int txn_commit(struct task *task, struct session *s, struct err *err)
         rc = ddl_temp_commit(task, s, err);
     if (!rc)
         rc = sequence_settle(task, s, err);
+    if (!rc && s->advisory_lease)
+        rc = advisory_lease_check(task, s, err);
     if (!rc && s->forward)
         rc = forward_before_commit(task, s, err);
     if (!rc && t->kv && kv_txn_wrote(t->kv))

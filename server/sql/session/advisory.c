@@ -5,6 +5,8 @@
 #include "base/encoding/key.h"
 #include "base/mem.h"
 #include "base/runtime/task.h"
+#include "server/sql/session/advisory_lease.h"
+#include "storage/tablet/store.h"
 
 struct advisory_lock {
     struct advisory_lock *next;
@@ -19,6 +21,7 @@ struct advisory_held {
     const struct advisory_held *next;
     struct advisory_wish lock;
     bool is_borrowed; /* The session's lock on the key stands for it in storage. */
+    uint64_t txn_number; /* Otherwise, the storage transaction that has it. */
 };
 
 struct advisory_step {
@@ -176,6 +179,17 @@ static void note_step(struct session *s, const struct advisory_wish *wish, bool 
     s->txn.advisory_steps = step;
 }
 
+static void release(struct task *task, struct session *s, struct advisory_lock **at)
+{
+    struct advisory_lock *lock = *at;
+    *at = lock->next;
+    advisory_lease_update(s);
+    task_mask(task);
+    kv_abort(task, lock->txn);
+    task_unmask(task);
+    free(lock);
+}
+
 int advisory_lock_session(struct task *task, struct session *s, const struct advisory_wish *wish,
                           bool *taken, struct err *err)
 {
@@ -190,7 +204,7 @@ int advisory_lock_session(struct task *task, struct session *s, const struct adv
     if (*at || (held && !(held->shared && wish->shared)))
         return refuse_own(wish, err);
     struct kv_txn *txn = NULL;
-    uint64_t before = env_mono_ns(s->node->env);
+    uint64_t asked_us = store_clock_us(s->node->store);
     int rc;
     do {
         rc = task_check(task, err);
@@ -199,14 +213,16 @@ int advisory_lock_session(struct task *task, struct session *s, const struct adv
     } while (rc == ERR_SERIALIZATION_FAILURE);
     if (rc || !*taken)
         return rc;
-    if (!s->advisory)
-        s->advisory_asked_ns = before;
     struct advisory_lock *lock = mem_zalloc(1, sizeof *lock);
     *lock = (struct advisory_lock){.key = wish->key, .shared = wish->shared, .txn = txn};
     lock->counts[wish->shared] = 1;
-    note_step(s, wish, true);
     *at = lock;
-    return 0;
+    rc = advisory_lease_add(task, s, asked_us, err);
+    if (rc)
+        release(task, s, at);
+    else
+        note_step(s, wish, true);
+    return rc;
 }
 
 int advisory_lock_txn(struct task *task, struct session *s, const struct advisory_wish *wish,
@@ -220,61 +236,36 @@ int advisory_lock_txn(struct task *task, struct session *s, const struct advisor
         return 0;
     if (own && own->shared && !wish->shared)
         return refuse_own(wish, err);
+    uint64_t asked_us = store_clock_us(s->node->store);
     int rc = own ? 0 : lock_key(task, s, session_kv(s), wish, taken, err);
     if (!rc && *taken) {
         struct advisory_held *new = arena_new(&s->txn.arena, struct advisory_held);
-        *new = (struct advisory_held){s->txn.advisory, *wish, own != NULL};
+        *new = (struct advisory_held){s->txn.advisory, *wish, own != NULL,
+                                      own ? 0 : kv_txn_id_of(s->txn.kv).number};
         s->txn.advisory = new;
+        rc = advisory_lease_add(task, s, asked_us, err);
     }
     return rc;
 }
 
-static void release(struct task *task, struct advisory_lock **at)
+struct kv_txn **advisory_list_txns(const struct session *s, uint32_t *count)
 {
-    struct advisory_lock *lock = *at;
-    *at = lock->next;
-    task_mask(task);
-    kv_abort(task, lock->txn);
-    task_unmask(task);
-    free(lock);
-}
-
-int advisory_check(struct task *task, struct session *s, struct err *err)
-{
-    if (!s->advisory)
-        return 0;
-    uint64_t now = env_mono_ns(s->node->env);
-    uint32_t n = 0, i = 0;
-    if (now - s->advisory_asked_ns < KV_SESSION_LOCK_CHECK_MS * UINT64_C(1000000))
-        return 0;
-    for (struct advisory_lock *lock = s->advisory; lock; lock = lock->next)
+    uint32_t n = 0;
+    for (const struct advisory_lock *lock = s->advisory; lock; lock = lock->next)
         n++;
-    struct kv_txn **txns = mem_zalloc(n, sizeof *txns);
-    bool *held = mem_zalloc(n, sizeof *held);
-    for (struct advisory_lock *lock = s->advisory; lock; lock = lock->next)
-        txns[i++] = lock->txn;
-    int rc = kv_session_locks_check(task, txns, n, held, err);
-    struct advisory_lock **at = &s->advisory;
-    uint32_t lost = 0;
-    for (i = 0; !rc && i < n; i++) {
-        if (held[i]) {
-            at = &(*at)->next;
-            continue;
-        }
-        release(task, at);
-        lost++;
-    }
-    free(txns);
-    free(held);
-    if (rc)
-        return rc;
-    s->advisory_asked_ns = now;
-    if (!lost)
-        return 0;
-    err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "%u advisory lock%s of this session %s lost",
-            lost, lost == 1 ? "" : "s", lost == 1 ? "was" : "were");
-    return err_hint(err, "This node was out of contact with the other nodes for too long. Another "
-                         "session may have acquired the lock since then.");
+    struct kv_txn **txns = mem_zalloc(n + 1, sizeof *txns);
+    n = 0;
+    for (const struct advisory_lock *lock = s->advisory; lock; lock = lock->next)
+        txns[n++] = lock->txn;
+    const struct advisory_held *held = s->txn.advisory;
+    while (held && held->is_borrowed)
+        held = held->next;
+    /* A commit that has begun checks the transaction's locks itself (L3). */
+    if (held && s->txn.kv && kv_txn_id_of(s->txn.kv).number == held->txn_number &&
+        store_level(s->node->store) >= LOCK_LEASE_LEVEL)
+        txns[n++] = s->txn.kv;
+    *count = n;
+    return txns;
 }
 
 void advisory_release_unused(struct task *task, struct session *s)
@@ -283,8 +274,9 @@ void advisory_release_unused(struct task *task, struct session *s)
         if (is_in_use(s, *at))
             at = &(*at)->next;
         else
-            release(task, at);
+            release(task, s, at);
     }
+    advisory_lease_update(s);
 }
 
 void advisory_release_all(struct task *task, struct session *s)
@@ -298,7 +290,7 @@ static void give_back(struct task *task, struct session *s, struct advisory_lock
 {
     (*at)->counts[shared]--;
     if (!is_in_use(s, *at))
-        release(task, at);
+        release(task, s, at);
 }
 
 void advisory_undo(struct task *task, struct session *s, const struct advisory_step *since)

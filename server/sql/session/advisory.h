@@ -38,9 +38,8 @@ void advisory_undo(struct task *task, struct session *s, const struct advisory_s
 /* What the session holds, for itself or its transaction, and what it waits for: one a call. */
 typedef void advisory_visit(void *arg, const struct advisory_wish *lock);
 void advisory_each(const struct session *s, advisory_visit *visit, void *arg);
-/* Before a statement: 55000 when the session has lost a lock, because the other nodes took this one
- * for dead. */
-int advisory_check(struct task *task, struct session *s, struct err *err) MUST_CHECK;
+/* Returns the storage transactions whose locks need renewal. The caller frees the array. */
+struct kv_txn **advisory_list_txns(const struct session *s, uint32_t *count) MUST_CHECK;
 /* All of the session's own locks: pg_advisory_unlock_all, DISCARD ALL, the end of the session. */
 void advisory_release_all(struct task *task, struct session *s);
 /* Releases the session's locks that were kept only for a transaction or a savepoint that has ended.

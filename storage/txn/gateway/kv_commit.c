@@ -420,16 +420,16 @@ static int send_writes_and_commit(struct task *task, struct commit *c, struct tx
     struct kv_part *part = c->parts[0];
     struct buf body = {0}, commit_body = {0};
     struct txn_call call;
-    uint16_t flags = txn->lease_since_us ? TXN_CALL_EXPIRES : 0;
+    kv_txn_call_init(txn, part, TXN_OP_BATCH, part->group, &call);
+    /* An expired COMMIT is sent again alone (R20). */
+    uint16_t flags = txn_call_fence(txn, &call) ? TXN_CALL_EXPIRES : 0;
     encode_body(c, part, &commit_body);
     buf_put(&body, txn->postponed->operations, txn->postponed->operations_len);
     txn_operation_put(&body, &(struct txn_operation){.op = TXN_OP_COMMIT,
                                                      .flags = flags,
                                                      .body = commit_body.data,
                                                      .body_len = commit_body.len});
-    kv_txn_call_init(txn, part, TXN_OP_BATCH, part->group, &call);
     call.session = c->session;
-    call.lease_since_us = txn->lease_since_us; /* An expired COMMIT is sent again alone (R20). */
     call.request = ++part->request;
     call.body = body.data;
     call.body_len = body.len;

@@ -2,6 +2,7 @@
  * leader. This code runs on the session's node. The leader's side is in leader/txn_keep.c. */
 #include <assert.h>
 
+#include "storage/kv_lock_lease.h"
 #include "storage/txn/gateway/kv_txn.h"
 
 int kv_session_lock_persist(struct task *task, struct kv_txn *txn, struct err *err)
@@ -29,14 +30,19 @@ int kv_session_lock_persist(struct task *task, struct kv_txn *txn, struct err *e
 int kv_session_locks_check(struct task *task, struct kv_txn *const *txns, uint32_t n, bool *held,
                            struct err *err)
 {
-    struct txn_call call;
     struct txn_result result = {0};
     struct buf numbers = {0};
     if (!n)
         return 0;
     for (uint32_t i = 0; i < n; i++)
         buf_put_le64(&numbers, txns[i]->id.number);
-    kv_txn_call_init(txns[0], NULL, TXN_OP_KEPT, txns[0]->parts[0].group, &call);
+    /* The deadline is short, because an answer counts only from the start of this call. */
+    struct txn_call call = {.op = TXN_OP_KEPT,
+                            .class_ = TASK_TXN,
+                            .group = txns[0]->kept ? txns[0]->parts[0].group : PLACE_SYSTEM_GROUP,
+                            .txn = txns[0]->id,
+                            .deadline_ns =
+                                env_mono_ns(task->env) + (KV_LOCK_FRESH_US * UINT64_C(1000))};
     call.body = numbers.data;
     call.body_len = numbers.len;
     int code = txn_send(task, txns[0]->kv, &call, true, &result, err);

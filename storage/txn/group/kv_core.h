@@ -77,9 +77,6 @@ enum {
 #define TXN_EDGE_NS (UINT64_C(100) * TXN_MS)
 /* How long the session's node keeps trying to notify a leader that a transaction has ended. */
 #define TXN_RELEASE_NS (UINT64_C(1000) * TXN_MS)
-/* How long the session locks of an unresponsive node are retained. A session checks its locks every
- * KV_SESSION_LOCK_CHECK_MS, so it learns of their loss before another session can acquire them. */
-#define TXN_SESSION_LOCK_TIMEOUT_NS (2 * KV_SESSION_LOCK_CHECK_MS * TXN_MS)
 
 struct kv_core;
 struct finisher;

@@ -816,6 +816,14 @@ static uint8_t mark_wait(const struct serving *s, uint8_t mode, uint8_t answer)
     return is_marked ? answer | TXN_ROW_WAITED : answer;
 }
 
+/* In the system group, a lock on a key without a row is an advisory lock (L9). */
+static uint8_t grant_key(const struct serving *s)
+{
+    s->txn->is_leased = s->call->group == PLACE_SYSTEM_GROUP;
+    s->txn->heard_ns = 0;
+    return KV_ROW_OK;
+}
+
 int txn_eval_lock(struct task *task, struct txn_group *g, const struct txn_call *call,
                   struct txn_result *result, struct err *err)
 {
@@ -851,7 +859,7 @@ int txn_eval_lock(struct task *task, struct txn_group *g, const struct txn_call 
                             &fresh, &own, err);
         buf_reset(&bytes);
         if (row && without_row)
-            answer = KV_ROW_OK;
+            answer = grant_key(&s);
         else if (!code && (row || (s.claimed && result->status == TXN_OK)))
             code = judge_row(&s, own, key, (uint32_t)key_len, &bytes, &answer, err);
         if (code || result->status != TXN_OK)

@@ -4,8 +4,7 @@
  * of it at its commit. A session that holds an advisory lock may never write anything, so nobody
  * could tell it. Its locks are entries in the group's log (TXN_KEEP) as long as it has them, and a
  * new leader begins with them. They end by an entry too: when the session gives them back, or when
- * its node has not been heard of for TXN_SESSION_LOCK_TIMEOUT_NS. A session on a node that is cut
- * off cannot take them for its own any more by then, because it asks more often.
+ * its node is down and their lease has run out (kv_lock_lease.h).
  */
 #include <assert.h>
 
@@ -40,6 +39,7 @@ int txn_eval_keep(struct task *task, struct txn_group *g, const struct txn_call 
     if (txn->lock_count != 1 || txn->spill)
         return err_set(err, ERR_INTERNAL_ERROR, "a session lock must consist of a single lock");
     txn->kept = true; /* from now on it ends by an entry behind this one */
+    txn->heard_ns = 0;
     build_entry(txn, &entry);
     int code = txn_group_propose(task, g, &entry, &result->status, &answer, err);
     buf_done(&entry);
@@ -53,9 +53,11 @@ void txn_eval_kept(struct txn_group *g, const struct txn_call *call, struct txn_
     while (buf_reader_left(&in) >= 8) {
         id.number = buf_take_le64(&in);
         struct lock_txn *txn = lock_table_txn(&g->locks, &id);
-        bool held = txn && txn->kept && !txn->dropping;
+        bool held = txn && (txn->kept || txn->is_leased) && !txn->dropping;
         if (held)
             txn->heard_ns = env_mono_ns(g->kv->env);
+        else if (g->grace != GRACE_OVER) /* The lock may yet be restored (failover.md). */
+            result->status = TXN_BUSY;
         buf_put_u8(&result->body, held);
     }
 }

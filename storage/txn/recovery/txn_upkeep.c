@@ -17,6 +17,7 @@
 
 #include "base/runtime/periodic.h"
 #include "storage/kv_availability.h"
+#include "storage/kv_lock_lease.h"
 #include "storage/tablet/group_activity.h"
 #include "storage/tablet/store_sparse.h"
 #include "storage/txn/entry/txn_hold.h"
@@ -33,6 +34,7 @@
 
 #define UPKEEP_NS (500 * TXN_MS)
 #define LOCK_ASK_NS (UINT64_C(5000) * TXN_MS)
+#define SILENT_NS (2000 * TXN_MS)
 #define READ_REPORT_NS (UINT64_C(10000) * TXN_MS)
 #define RECORD_OLD_US (UINT64_C(10) * 1000000)
 #define GC_STEP_US UINT64_C(1000000)
@@ -54,15 +56,31 @@ static bool is_gateway_gone(struct kv *kv, const struct kv_txn_id *id)
            store_node_epoch(kv->store, id->gateway) > id->boot_epoch;
 }
 
-/* Kept locks stay as long as a session that is cut off may take them for its own; those of a node
- * that has just started, until it is heard of. */
+/* Returns whether a session may still rely on the transaction's advisory lock (L9). The commit of
+ * a session can also arrive after its node has restarted, unless there is no other node. */
+static bool has_lease(struct kv *kv, const struct lock_txn *txn, uint64_t now)
+{
+    bool has_restarted = store_node_epoch(kv->store, txn->id.gateway) > txn->id.boot_epoch;
+    bool is_session_lock = txn->kept && !txn->gated;
+    if (has_restarted ? !is_session_lock || node_set_count(store_nodes(kv->store)) == 1
+                      : !is_session_lock && !txn->is_leased)
+        return false;
+    uint64_t lease_us = KV_LOCK_DROP_US + 2 * store_max_clock_offset_us(kv->store) +
+                        store_patience_any_us(kv->store);
+    return !txn->heard_ns || now - txn->heard_ns < lease_us * 1000;
+}
+
+/* Table locks stay for a while, and so do the locks of a node that has just started, until it is
+ * heard of. */
 static bool is_silent_long(struct kv *kv, struct lock_txn *txn, uint64_t now)
 {
     uint32_t epoch = store_node_epoch(kv->store, txn->id.gateway);
     if (!txn->heard_ns)
         txn->heard_ns = now;
+    if (has_lease(kv, txn, now))
+        return false;
     return (!txn->kept && epoch == txn->id.boot_epoch) || epoch > txn->id.boot_epoch ||
-           now - txn->heard_ns >= TXN_SESSION_LOCK_TIMEOUT_NS;
+           now - txn->heard_ns >= SILENT_NS;
 }
 
 /* Copies the ids, since asking waits and the table moves meanwhile. */
@@ -98,10 +116,15 @@ static uint32_t tend_some_locks(struct task *task, struct txn_group *g, raft_ter
     struct kv_txn_id ids[UPKEEP_BATCH];
     uint32_t n = list_txns(g, true, ids), ended = 0;
     for (uint32_t i = 0; i < n && txn_group_is_leading(g, term); i++) {
-        bool keep = is_gateway_gone(g->kv, &ids[i]) ? !gateway_fence_exclude(task, g, &ids[i])
-                                                    : txn_gateway_knows(task, g->kv, &ids[i]);
+        bool is_gone = is_gateway_gone(g->kv, &ids[i]);
+        bool keep = is_gone ? !gateway_fence_exclude(task, g, &ids[i])
+                            : txn_gateway_knows(task, g->kv, &ids[i]);
         struct lock_txn *txn = keep ? NULL : lock_table_txn(&g->locks, &ids[i]);
         if (!txn || txn->parked || txn->phase != LOCK_ACTIVE || !txn_group_is_leading(g, term))
+            continue;
+        /* Since the list was made, the gateway may have gone, or renewed the lock. */
+        if ((is_gone || is_gateway_gone(g->kv, &ids[i])) &&
+            has_lease(g->kv, txn, env_mono_ns(g->kv->env)))
             continue;
         assert(txn->kept || !txn->gated); /* what is in the log goes by an entry (S20) */
         if (!txn->kept) {

@@ -6,6 +6,7 @@
 #include "storage/kv_availability.h"
 #include "storage/kv_commit_lease.h"
 #include "storage/kv_commit_ticket.h"
+#include "storage/kv_lock_lease.h"
 #include "storage/tablet/group_recovery.h"
 #include "storage/tablet/store_requests.h"
 #include "storage/tablet/store_stall.h"
@@ -53,6 +54,14 @@ bool txn_body_is_payload(const struct kv *kv, node_id node, size_t body_len)
 
 /* ---- sending -------------------------------------------------------------------------------- */
 
+/* On a slow link, requests must not queue behind long ones, and renewals of locks behind any. */
+static enum rpc_class choose_class(const struct txn_call *call)
+{
+    if (call->op == TXN_OP_KEPT)
+        return RPC_CONSENSUS;
+    return call->body_len > BUF_LONG ? RPC_BULK : RPC_STATEMENT;
+}
+
 /* One try at one node. *maybe: it may have been executed though no answer came. */
 static int send_once(struct task *task, struct kv *kv, node_id to, const struct txn_call *call,
                      uint64_t timeout_ns, struct txn_result *result, bool *maybe, struct err *err)
@@ -69,7 +78,7 @@ static int send_once(struct task *task, struct kv *kv, node_id to, const struct 
     struct rpc_call rpc = {
         .to = to,
         .method = TXN_METHOD_CALL,
-        .cls = RPC_STATEMENT,
+        .cls = choose_class(call),
         .msg = message.data,
         .msg_len = message.len,
         .payload = aside ? call->body : NULL,
@@ -249,8 +258,8 @@ static uint64_t attempt_timeout_ns(const struct kv *kv, const struct txn_call *c
     return may_wait(call->op) || has_rows || left < usual ? left : usual;
 }
 
-/* Lets the call expire, and sets *may_send if this node has its lease (R20). The clock is read
- * first, so that a pause after the check cannot extend the call's life. */
+/* Lets the call expire, and sets *may_send if this node has its lease (R20) and the session its
+ * locks (L9). The clock is read first, so that a pause after the check cannot extend its life. */
 static int check_lease(struct kv *kv, struct txn_call *call, uint32_t attempt,
                        hlc_time leader_clock, bool *may_send, struct err *err)
 {
@@ -260,6 +269,13 @@ static int check_lease(struct kv *kv, struct txn_call *call, uint32_t attempt,
     if (!attempt && OPTIMIZATION(commit_expired))
         call->clock = 0;
     uint64_t asked_us = store_clock_us(kv->store);
+    const struct kv_client *holder = call->lock_holder;
+    if (holder && holder->has_lost_lock)
+        return kv_lock_lease_fail(err);
+    *may_send = !holder || !holder->locks_renewed_us ||
+                asked_us <= holder->locks_renewed_us + KV_LOCK_FRESH_US;
+    if (!*may_send || !call->lease_since_us)
+        return 0;
     *may_send = store_is_unrevoked_since(kv->store, call->lease_since_us);
     if (*may_send || !store_has_quorum_since(kv->store, asked_us + 1))
         return 0;
@@ -290,7 +306,8 @@ int txn_send(struct task *task, struct kv *kv, struct txn_call *call, bool repea
         bool maybe = false, may_send = true;
         node_id to = choose_node(kv, call->group, attempt, hint);
         call->clock = hlc_last(kv->hlc);
-        if (call->lease_since_us && check_lease(kv, call, attempt, result->clock, &may_send, err))
+        if ((call->lease_since_us || call->lock_holder) &&
+            check_lease(kv, call, attempt, result->clock, &may_send, err))
             return err->code;
         if (!may_send)
             result->status = TXN_BUSY;
@@ -392,6 +409,15 @@ int txn_send_command(struct task *task, struct kv *kv, uint32_t group, const str
     return code;
 }
 
+bool txn_call_fence(const struct kv_txn *txn, struct txn_call *call)
+{
+    const struct kv_client *client = txn->options.client;
+    call->lease_since_us = txn->lease_since_us;
+    if (client && (client->locks_renewed_us || client->has_lost_lock))
+        call->lock_holder = client;
+    return call->lease_since_us || call->lock_holder;
+}
+
 void kv_txn_call_init(const struct kv_txn *txn, const struct kv_part *part, uint8_t op,
                       uint32_t group, struct txn_call *call)
 {
@@ -411,7 +437,7 @@ void kv_txn_call_init(const struct kv_txn *txn, const struct kv_part *part, uint
         .voided = txn->voided,
     };
     if (op == TXN_OP_COMMIT || op == TXN_OP_PREPARE || op == TXN_OP_PARK)
-        call->lease_since_us = txn->lease_since_us;
+        txn_call_fence(txn, call);
     if (part) {
         call->lock_epoch = part->lock_epoch;
         call->incarnation = part->incarnation;
