@@ -165,6 +165,8 @@ list_simulations() {
     simulation cluster_handovers cluster --seeds 3..4 --failovers \
         --optimizations lock_log_bytes=eager,transaction_spill_bytes=eager
     simulation cluster_freeze cluster --seeds 1..1 --freeze
+    simulation cluster_fence cluster --seeds 1..2 --fence
+    simulation cluster_slow_links cluster --seeds 1..1 --slow-links --optimizations follower_backlog_bytes=65536
     simulation cluster_round_trips cluster --round-trips
     simulation cluster_scale cluster --scale 12,24
     simulation cluster_sparse cluster --seeds 9..11 --members --ms 4000 \

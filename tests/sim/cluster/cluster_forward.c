@@ -12,6 +12,7 @@
 #include "base/metric.h"
 #include "server/node/node.h"
 #include "storage/tablet/place.h"
+#include "storage/tablet/store.h"
 
 enum { ROUNDS = 24, CALLS_MAX = ROUNDS * (FORWARD_WARM_UP_RUNS + 1), CALL_US_MAX = 2500 };
 
@@ -35,6 +36,22 @@ void forward_scene_pause(struct forward_scene *f, uint64_t ns)
 {
     struct err err;
     (void)!task_sleep(f->task, ns, &err);
+}
+
+void forward_scene_send(struct forward_scene *f, struct sql_client *c, const char *text)
+{
+    if (!sql_send(f->task, c, 'Q', text, strlen(text) + 1))
+        cluster_work_fail(f->w->work, "could not send %s", text);
+}
+
+void forward_scene_gather(struct forward_scene *f)
+{
+    for (uint32_t group = 1; group <= store_group_count(f->leader->node->store); group++) {
+        while (!f->w->result->failed && leaders_find(f->w, group) != f->leader) {
+            leaders_move(f->w, group, f->leader, true);
+            forward_scene_pause(f, 500 * SIM_MS);
+        }
+    }
 }
 
 /* Connects the clients to the current leader and to another node. */
@@ -153,6 +170,10 @@ static void run_clients(struct task *task, void *arg)
     take_places(f);
     if (f->w->config->freeze)
         forward_check_freeze(f);
+    else if (f->w->config->slow_links)
+        forward_check_slow_links(f);
+    else if (f->w->config->fence)
+        forward_check_fence(f);
     else if (f->w->config->calm)
         forward_check_behavior(f);
     else

@@ -22,6 +22,10 @@ void forward_scene_run(struct world *w);
 
 /* Runs a statement that must succeed. */
 void forward_scene_must(struct forward_scene *f, struct sql_client *c, const char *text);
+/* Sends a statement without waiting for its answer. */
+void forward_scene_send(struct forward_scene *f, struct sql_client *c, const char *text);
+/* Moves the leadership of every group to f->leader. */
+void forward_scene_gather(struct forward_scene *f);
 /* Returns how many statements the origin's node has forwarded. */
 int64_t forward_scene_count(const struct forward_scene *f);
 void forward_scene_pause(struct forward_scene *f, uint64_t ns);
@@ -29,5 +33,9 @@ void forward_scene_pause(struct forward_scene *f, uint64_t ns);
 void forward_check_behavior(struct forward_scene *f);
 /* Checks that statements take effect once if their node is frozen until their outcomes expire. */
 void forward_check_freeze(struct forward_scene *f);
+/* Checks that the cluster makes progress over slow and distant links. */
+void forward_check_slow_links(struct forward_scene *f);
+/* Checks that a session that has lost an advisory lock is ended and commits nothing. */
+void forward_check_fence(struct forward_scene *f);
 
 #endif

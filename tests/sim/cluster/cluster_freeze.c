@@ -29,12 +29,6 @@ static void connect_to(struct forward_scene *f, struct sql_client *c, uint32_t m
     work_ask(f->task, f->w->work, c, machine, "SELECT 1");
 }
 
-static void send_query(struct forward_scene *f, struct sql_client *c, const char *text)
-{
-    if (!sql_send(f->task, c, 'Q', text, strlen(text) + 1))
-        cluster_work_fail(f->w->work, "could not send %s", text);
-}
-
 static void check_journal(struct forward_scene *f, const char *when)
 {
     forward_scene_must(f, &f->near, "SELECT string_agg(id::text, ' ' ORDER BY id) FROM journal");
@@ -69,7 +63,7 @@ static void freeze_origin(struct forward_scene *f)
 static void check_long_wait(struct forward_scene *f)
 {
     forward_scene_must(f, &f->near, "BEGIN; INSERT INTO keys VALUES (1)");
-    send_query(f, &f->far, "INSERT INTO keys VALUES (1)");
+    forward_scene_send(f, &f->far, "INSERT INTO keys VALUES (1)");
     forward_scene_pause(f, 60 * SIM_SECOND * WAIT_MINUTES);
     forward_scene_must(f, &f->near, "COMMIT");
     expect_error(f, &f->far, "the INSERT that waited", "23505");
@@ -95,7 +89,7 @@ void forward_check_freeze(struct forward_scene *f)
 
     sim_net_block(f->w->sim, f->leader->i, f->origin->i, true);
     for (int i = 0; i < STATEMENTS; i++)
-        send_query(f, &clients[i], statements[i].text);
+        forward_scene_send(f, &clients[i], statements[i].text);
     forward_scene_pause(f, 100 * SIM_MS);
     freeze_origin(f);
     for (int i = 0; i < STATEMENTS; i++) {

@@ -53,6 +53,8 @@ struct cluster_config {
     bool forwarding;  /* Statements run at the leader instead: cluster_forward.h. */
     bool freeze;      /* With `forwarding`, a node is frozen instead: cluster_freeze.c. */
     bool failovers;   /* Clients that never retry run instead: cluster_failover.c. */
+    bool slow_links;  /* With `forwarding`, the links are slow instead: cluster_slow.c. */
+    bool fence;       /* With `forwarding`, advisory locks are lost instead: cluster_fence.c. */
     bool recovery;    /* A lost group is recovered instead: cluster_recovery.c. */
     bool queries;     /* Distributed queries run instead: cluster_queries.c. */
     bool calm;        /* nothing breaks */

@@ -27,6 +27,8 @@
  *       --forwarding               statements run at the leader; with --calm, like local ones
  *       --freeze                   a node is frozen until its commits are forgotten
  *       --failovers                open transactions must survive the loss of their leader
+ *       --slow-links               the links are slow or long
+ *       --fence                    the holder of an advisory lock is cut off or paused
  *       --recovery                 a group loses its majority and is recovered
  *       --queries                  distributed queries run while nodes fail
  *       --optimizations TEXT       the value of debug_optimizations, such as eager or off
@@ -108,6 +110,7 @@ static int usage(void)
                     "[--slow-disk] [--damage] [--versions] [--backup] [--everything] "
                     "[--lists] [--failovers] [--round-trips] [--forwarding] [--optimizations TEXT] "
                     "[--scale N,...] [--high-numbers N] [--recovery] [--queries] [--freeze] "
+                    "[--slow-links] [--fence] "
                     "[--commit-costs] [--load] [--verbose]\n");
     return 2;
 }
@@ -222,6 +225,10 @@ static bool take_flag(struct orders *o, const char *name)
         return c->forwarding = true;
     if (!strcmp(name, "--failovers"))
         return c->failovers = c->calm = true;
+    if (!strcmp(name, "--slow-links"))
+        return c->slow_links = c->forwarding = c->calm = true;
+    if (!strcmp(name, "--fence"))
+        return c->fence = c->forwarding = c->calm = true;
     if (!strcmp(name, "--freeze"))
         return c->freeze = c->forwarding = c->calm = true;
     if (!strcmp(name, "--commit-costs"))
