@@ -164,6 +164,7 @@ list_simulations() {
     simulation cluster_failovers cluster --seeds 1..2 --failovers
     simulation cluster_handovers cluster --seeds 3..4 --failovers \
         --optimizations lock_log_bytes=eager,transaction_spill_bytes=eager
+    simulation cluster_links cluster --seeds 1..2 --links --lanes
     simulation cluster_freeze cluster --seeds 1..1 --freeze
     simulation cluster_fence cluster --seeds 1..2 --fence
     simulation cluster_slow_links cluster --seeds 1..1 --slow-links --optimizations follower_backlog_bytes=65536

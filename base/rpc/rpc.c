@@ -38,6 +38,7 @@ struct rpc *rpc_create(struct runtime *runtime, const struct rpc_config *config)
         list_init(&rc->strangers);
         list_init(&rc->local);
         cond_init(&rc->ended);
+        rpc_watch_init(rc);
         uint64_t seed;
         env_random(rpc->env, &seed, sizeof seed);
         prng_init(&rc->jitter, seed);
@@ -53,6 +54,7 @@ void rpc_destroy(struct rpc *rpc)
         for (size_t k = 0; k < rc->peers.entry_count; k++)
             free(rc->peers.entries[k].value);
         intmap_done(&rc->peers);
+        buf_done(&rc->wanted);
         free(rc);
     }
     for (size_t k = 0; k < rpc->versions.entry_count; k++)
@@ -149,17 +151,26 @@ static void stop_core(struct task *task, void *arg)
     while (rc->fibers)
         cond_wait(task, &rc->ended, TASK_FOREVER);
     task_unmask(task);
+    core_timer_stop(rc->core, &rc->watch_timer);
+}
+
+/* Returns after the messages that were posted to the core before it. */
+static void flush_core(struct task *task, void *arg)
+{
+    task_yield(task);
 }
 
 void rpc_stop(struct task *task, struct rpc *rpc)
 {
     for (uint32_t i = 0; i < rpc->runtime->core_count; i++)
         core_call(task, rpc->runtime->cores[i], TASK_CONSENSUS, stop_core, rpc);
+    for (uint32_t i = 0; i < rpc->runtime->core_count; i++)
+        core_call(task, rpc->runtime->cores[i], TASK_CONSENSUS, flush_core, NULL);
 }
 
 /* ---- peers ---- */
 
-enum peer_op { PEER_SET, PEER_DOWN, PEER_UP, PEER_SILENT, PEER_PROBE };
+enum peer_op { PEER_SET, PEER_DOWN, PEER_UP, PEER_SILENT, PEER_PROBE, PEER_PATH, PEER_DOUBT };
 
 struct peer_msg {
     struct core_msg msg;
@@ -168,6 +179,7 @@ struct peer_msg {
     node_id id;
     uint16_t port;
     char host[RPC_HOST_MAX];
+    struct rpc_path path;
 };
 
 static void end_backoff(struct rpc_peer *peer)
@@ -178,11 +190,17 @@ static void end_backoff(struct rpc_peer *peer)
     }
 }
 
-static void break_peer(struct rpc_peer *peer, const char *why)
+/* The search for a path goes on. */
+static void break_peer(struct rpc_core *rc, struct rpc_peer *peer, const char *why)
 {
     for (int c = 0; c < RPC_CLASS_COUNT; c++)
         if (peer->conns[c])
             rpc_conn_break(peer->conns[c], why);
+    list_each_safe(struct rpc_conn, conn, &rc->conns, link)
+    {
+        if (conn->owner == peer && (!conn->is_probe || conn->twin))
+            rpc_conn_break(conn, why);
+    }
     end_backoff(peer);
 }
 
@@ -196,7 +214,7 @@ static void set_peer(struct rpc_core *rc, const struct peer_msg *m)
     } else if (peer->port == m->port && strcmp(peer->host, m->host) == 0) {
         return;
     } else {
-        break_peer(peer, "its address changed");
+        break_peer(rc, peer, "its address changed");
     }
     peer->port = m->port;
     snprintf(peer->host, sizeof peer->host, "%s", m->host);
@@ -225,8 +243,13 @@ static void probe_streams(struct rpc_core *rc, node_id id)
 static void apply_peer(struct rpc_core *rc, const struct peer_msg *m)
 {
     struct rpc_peer *peer = intmap_get(&rc->peers, m->id);
-    if (m->op == PEER_PROBE) {
+    if (peer && m->op == PEER_PATH)
+        rpc_link_set_path(peer, &m->path);
+    if (m->op == PEER_PROBE || m->op == PEER_PATH) {
         probe_streams(rc, m->id);
+        for (int c = 0; peer && c < RPC_CLASS_COUNT; c++)
+            if (peer->conns[c])
+                rpc_watch_ping(peer->conns[c], false);
         if (peer)
             end_backoff(peer);
         return;
@@ -241,11 +264,15 @@ static void apply_peer(struct rpc_core *rc, const struct peer_msg *m)
     }
     if (!peer)
         return;
+    if (m->op == PEER_DOUBT) {
+        rpc_link_doubt(rc, peer);
+        return;
+    }
     if (m->op == PEER_UP) {
         peer->down = false;
         return;
     }
-    break_peer(peer, "the node is down");
+    break_peer(rc, peer, "the node is down");
     peer->down = true;
 }
 
@@ -293,6 +320,18 @@ void rpc_peer_silent(struct rpc *rpc, node_id id)
 void rpc_peer_probe(struct rpc *rpc, node_id id)
 {
     struct peer_msg m = {.rpc = rpc, .op = PEER_PROBE, .id = id};
+    tell_cores(rpc, &m);
+}
+
+void rpc_peer_set_path(struct rpc *rpc, node_id id, const struct rpc_path *path)
+{
+    struct peer_msg m = {.rpc = rpc, .op = PEER_PATH, .id = id, .path = *path};
+    tell_cores(rpc, &m);
+}
+
+void rpc_peer_doubt(struct rpc *rpc, node_id id)
+{
+    struct peer_msg m = {.rpc = rpc, .op = PEER_DOUBT, .id = id};
     tell_cores(rpc, &m);
 }
 
@@ -463,7 +502,10 @@ static int await_answer(struct task *task, struct rpc_conn *conn, const struct r
             give_up(conn, call, corr);
             return task_cancel_error(task, err);
         }
-        if (r == PARK_TIMEOUT) {
+        /* A long answer may take any time while its connection makes progress. */
+        if (r == PARK_TIMEOUT && conn->watch.is_on && intmap_get(&conn->parts, corr)) {
+            until = TASK_FOREVER;
+        } else if (r == PARK_TIMEOUT) {
             give_up(conn, call, corr);
             return err_set(err, ERR_CONNECTION_FAILURE,
                            "call \"%s\" to node %u timed out after %llu ms",

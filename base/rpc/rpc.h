@@ -27,11 +27,15 @@
  * timeout is the handler's deadline. A machine without power says nothing of the kind: what runs
  * for it ends with rpc_peer_silent.
  *
+ * A connection that makes no progress is replaced, and a broken link is bypassed through other
+ * nodes (links.md). Callers see either as a broken connection at most.
+ *
  * Streams carry many messages each way under one correlation id, with credit: a sender waits when
  * RPC_STREAM_WINDOW bytes are not yet consumed by the other side's rpc_stream_recv.
  *
  * Invariants
  * 1. One-way messages of one core to one peer on one class arrive in order, each at most once.
+ * Those on a new connection can overtake those on the connection that it replaces.
  * 2. A handler of a request runs in a fiber of its own; of a one-way message in the connection's
  * fiber, one after the other (it should not wait long); of a stream in a fiber of its own.
  * 3. Request bytes live until the handler returns; response bytes until rpc_reply_done.

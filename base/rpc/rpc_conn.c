@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/config/optimization.h"
 #include "base/fault.h"
 #include "base/mem.h"
 #include "base/rpc/rpc_int.h"
@@ -13,7 +14,11 @@ enum {
     BACKOFF_MAX_NS = 1000 * 1000 * 1000,
     HELLO_TIMEOUT_NS = 2000 * 1000 * 1000,
     OUT_KEEP_BYTES = 256 * 1024,
+    ROUND_TRIP_FIRST_NS_MAX = 500 * 1000 * 1000,
 };
+
+/* The kernel ends idle connections and tunnels whose other end is gone. */
+static const struct sock_keepalive keepalive = {.idle_s = 60, .interval_s = 10, .count = 3};
 
 enum task_class rpc_task_class(uint8_t cls)
 {
@@ -142,6 +147,8 @@ void rpc_conn_break(struct rpc_conn *conn, const char *why)
             peer->dial_after[c] = conn->rc->core->now + peer->backoff_ns[c] / 2 +
                                   prng_below(&conn->rc->jitter, peer->backoff_ns[c] / 2 + 1);
     }
+    rpc_watch_broken(conn);
+    rpc_relay_broken(conn);
     if (was_up)
         metric_add(conn->rc->core->metrics, METRIC_rpc_connections, -1);
     buf_reset(&conn->out);
@@ -207,6 +214,10 @@ void rpc_conn_send(struct rpc_conn *conn, const struct rpc_header *header, const
 {
     if (conn->state == RPC_BROKEN)
         return;
+    if (!conn->watch.has_sent && !rpc_kind_is_control(header->kind)) {
+        conn->watch.has_sent = true;
+        rpc_watch_start(conn);
+    }
     struct fault_set *faults = conn->rc->rpc->env->faults;
     if (FAULT(faults, rpc_drop_frame))
         return;
@@ -282,6 +293,7 @@ int rpc_conn_send_long(struct task *task, struct rpc_conn *conn, const struct rp
         return 0;
     }
     int rc = 0;
+    rpc_watch_start(conn);
     for (uint32_t at = 0; at < total && !rc && conn->state == RPC_UP; at += n) {
         bool in_msg = at < h->msg_len;
         const uint8_t *from =
@@ -482,6 +494,7 @@ static void dispatch(struct task *task, struct rpc_conn *conn, const struct rpc_
         break;
     }
     default:
+        rpc_watch_receive(conn, h, body);
         break; /* kinds of later versions */
     }
     free(owned);
@@ -558,6 +571,13 @@ static int check_hello(struct rpc *rpc, const struct rpc_hello *mine,
     return rpc_check_generation(rpc, theirs->self, theirs->generation, err);
 }
 
+static bool may_watch(const struct rpc *rpc)
+{
+    return rpc->config.version.level >= RPC_LINK_LEVEL && OPTIMIZATION(connection_probes);
+}
+
+/* A hello with a correlation id offers or agrees to watch the connection, and is padded. An older
+ * program ignores both. */
 static void send_hello(struct rpc_conn *conn, enum rpc_kind kind, const struct rpc_hello *hello,
                        const struct err *refusal)
 {
@@ -568,7 +588,15 @@ static void send_hello(struct rpc_conn *conn, enum rpc_kind kind, const struct r
     else
         rpc_hello_store(&msg, hello);
     struct rpc_header h = {.kind = (uint8_t)kind, .cls = conn->cls, .msg_len = (uint32_t)msg.len};
-    rpc_header_store(buf_extend(&frame, RPC_HEADER_BYTES), &h, msg.data, NULL);
+    if (kind == RPC_HELLO_RELAY) {
+        buf_put_le16(&msg, (uint16_t)conn->route.target);
+        rpc_path_put(&msg, &conn->route.path);
+    } else if (!refusal && conn->watch.id) {
+        h.corr = conn->watch.id;
+        buf_put(&msg, rpc_padding, RPC_PADDING_BYTES);
+    }
+    h.payload_len = (uint32_t)msg.len - h.msg_len;
+    rpc_header_store(buf_extend(&frame, RPC_HEADER_BYTES), &h, msg.data, msg.data + h.msg_len);
     buf_put(&frame, msg.data, msg.len);
     struct file_iov iov = {frame.data, frame.len};
     struct err err;
@@ -590,6 +618,14 @@ static int read_hello(struct task *task, struct rpc_conn *conn, struct rpc_hello
         return rc;
     if (ended)
         return err_set(err, ERR_CONNECTION_FAILURE, "the other side closed the connection");
+    conn->watch.id = may_watch(conn->rc->rpc) ? h.corr : 0;
+    if (h.kind == RPC_HELLO_RELAY && !conn->dialled) {
+        struct buf_reader route = buf_reader_of(body + h.msg_len, h.payload_len);
+        conn->route.target = buf_take_le16(&route);
+        conn->route.path = rpc_path_take(&route);
+        if (!route.bad && conn->route.target)
+            h.kind = RPC_HELLO;
+    }
     if (h.kind == RPC_HELLO_REFUSED)
         rc = rpc_err_load(body, h.msg_len, err);
     else if (h.kind != (conn->dialled ? RPC_HELLO_OK : RPC_HELLO) ||
@@ -605,8 +641,13 @@ static int greet(struct task *task, struct rpc_conn *conn, struct err *err)
 {
     struct rpc_hello mine, theirs;
     own_hello(conn->rc->rpc, conn, &mine);
-    send_hello(conn, RPC_HELLO, &mine, NULL);
+    if (conn->owner && may_watch(conn->rc->rpc))
+        conn->watch.id = 1 + prng_below(&conn->rc->jitter, INT64_MAX);
+    mono_ns start = task->core->now;
+    send_hello(conn, conn->route.target ? RPC_HELLO_RELAY : RPC_HELLO, &mine, NULL);
     int rc = read_hello(task, conn, &theirs, err);
+    uint64_t took = task->core->now - start;
+    conn->watch.round_trip_ns = took < ROUND_TRIP_FIRST_NS_MAX ? took : ROUND_TRIP_FIRST_NS_MAX;
     if (rc == ERR_OBJECT_NOT_IN_PREREQUISITE_STATE) { /* The peer's rpc_check_generation failed. */
         /* This node will stop and may erase its store, so the peer must prove that it is a node. */
         if (rpc_guard_judge(conn, &(struct rpc_hello){0}, err))
@@ -631,22 +672,33 @@ static int greet(struct task *task, struct rpc_conn *conn, struct err *err)
     return rc;
 }
 
-static int dial(struct task *task, struct rpc_conn *conn, struct err *err)
+int rpc_conn_connect(struct task *task, struct rpc_conn *conn, struct err *err)
 {
-    uint64_t timeout = conn->rc->rpc->config.connect_timeout_ns;
-    task_deadline_set(task, env_mono_ns(task->env) + timeout, ERR_CONNECTION_FAILURE,
-                      "connection attempt timed out");
-    struct sock *sock;
-    int rc = sock_connect(task, conn->host, conn->port, &sock, err);
-    if (rc)
-        return rc;
-    conn->sock = sock;
+    int rc = sock_connect(task, conn->host, conn->port, &conn->sock, err);
+    if (!rc)
+        sock_keepalive(conn->sock, &keepalive);
+    return rc;
+}
+
+int rpc_conn_handshake(struct task *task, struct rpc_conn *conn, struct err *err)
+{
     if (conn->state != RPC_BROKEN && rpc_guard_dial(task, conn, err))
         return err->code;
     if (conn->state == RPC_BROKEN)
         return err_set(err, ERR_CONNECTION_FAILURE, "connection attempt was canceled");
+    conn->in_start = conn->in_end = 0; /* Nothing that a relay has sent counts as the peer's. */
+    return greet(task, conn, err);
+}
+
+static int dial(struct task *task, struct rpc_conn *conn, struct err *err)
+{
+    uint64_t timeout = conn->rc->rpc->config.connect_timeout_ns * (1 + conn->path.count);
+    task_deadline_set(task, env_mono_ns(task->env) + timeout, ERR_CONNECTION_FAILURE,
+                      "connection attempt timed out");
     conn->in = mem_alloc(RPC_READ_BYTES);
-    rc = greet(task, conn, err);
+    int rc = rpc_relay_connect(task, conn, err);
+    if (!rc && !conn->is_tunnel)
+        rc = rpc_conn_handshake(task, conn, err);
     task_deadline_set(task, TASK_FOREVER, ERR_OK, NULL);
     return rc;
 }
@@ -654,6 +706,8 @@ static int dial(struct task *task, struct rpc_conn *conn, struct err *err)
 static void mark_up(struct rpc_conn *conn)
 {
     conn->state = RPC_UP;
+    conn->watch.is_on = conn->watch.id != 0;
+    conn->watch.unreported_bytes = 0;
     wait_queue_wake_all(&conn->greeted);
     metric_add(conn->rc->core->metrics, METRIC_rpc_connects, 1);
     metric_add(conn->rc->core->metrics, METRIC_rpc_connections, 1);
@@ -701,12 +755,20 @@ static void run_dialled(struct task *task, void *arg)
     int rc = conn->state == RPC_BROKEN
                  ? err_set(&err, ERR_CONNECTION_FAILURE, "connection attempt was canceled")
                  : dial(task, conn, &err);
-    if (!rc && conn->state == RPC_DIALLING) {
+    if (conn->is_tunnel) {
+        if (!rc)
+            rpc_relay_copy(task, conn, &err);
+        end_conn_fiber(task, conn, &err);
+        return;
+    }
+    if (!rc && conn->state == RPC_DIALLING)
         mark_up(conn);
+    rpc_watch_dialed(conn);
+    if (conn->state == RPC_UP) {
         flush_now(conn);
         rc = serve_frames(task, conn, &err);
     }
-    if (rc == ERR_PROTOCOL_VIOLATION)
+    if (rc == ERR_PROTOCOL_VIOLATION && !conn->is_probe)
         log_event(task->env->log, LOG_WARN, "rpc_refused", LOG_U64("node", conn->remote),
                   LOG_ERR(&err));
     if (conn->state == RPC_DIALLING)
@@ -719,14 +781,26 @@ struct rpc_conn *rpc_conn_dial(struct rpc_core *rc, struct rpc_peer *peer, enum 
 {
     struct rpc_conn *conn = make_conn(rc, (uint8_t)cls, true);
     conn->state = RPC_DIALLING;
-    conn->peer = peer;
+    conn->peer = conn->owner = peer;
     conn->remote = expected;
     conn->port = port;
     snprintf(conn->host, sizeof conn->host, "%s", host);
-    if (peer)
+    if (peer) {
         peer->conns[cls] = conn;
+        conn->path = peer->path;
+    }
     conn->fiber =
         task_spawn(rc->core, rpc_task_class((uint8_t)cls), "rpc_dialled", run_dialled, conn);
+    return conn;
+}
+
+struct rpc_conn *rpc_conn_probe(struct rpc_core *rc, struct rpc_peer *peer, enum rpc_class cls,
+                                const struct rpc_path *path)
+{
+    struct rpc_conn *conn = rpc_conn_dial(rc, NULL, cls, peer->host, peer->port, peer->id);
+    conn->owner = peer;
+    conn->path = *path;
+    conn->is_probe = true;
     return conn;
 }
 
@@ -736,7 +810,24 @@ struct accepted {
     struct rpc *rpc;
     struct sock *sock;
     struct rpc_hello hello;
+    struct rpc_route route;
+    uint64_t watch_id;
 };
+
+static void run_tunnel(struct task *task, void *arg)
+{
+    struct rpc_conn *conn = arg;
+    struct err err = {0};
+    struct rpc_hello mine;
+    own_hello(conn->rc->rpc, conn, &mine);
+    if (rpc_relay_accept(conn, &err)) {
+        send_hello(conn, RPC_HELLO_REFUSED, NULL, &err);
+    } else {
+        send_hello(conn, RPC_HELLO_OK, &mine, NULL);
+        rpc_relay_copy(task, conn, &err);
+    }
+    end_conn_fiber(task, conn, &err);
+}
 
 static void run_accepted(struct task *task, void *arg)
 {
@@ -744,7 +835,8 @@ static void run_accepted(struct task *task, void *arg)
     struct err err = {0};
     struct rpc_hello mine;
     own_hello(conn->rc->rpc, conn, &mine);
-    mark_up(conn);
+    if (conn->state != RPC_BROKEN)
+        mark_up(conn);
     send_hello(conn, RPC_HELLO_OK, &mine, NULL);
     if (conn->cls == RPC_LIVENESS && conn->remote)
         rpc_peer_probe(conn->rc->rpc, conn->remote);
@@ -768,8 +860,11 @@ static void adopt_conn(struct task *task, void *arg)
     conn->sock = a->sock;
     rpc_guard_set_bearer(conn);
     conn->in = mem_alloc(RPC_READ_BYTES);
-    conn->fiber =
-        task_spawn(rc->core, rpc_task_class(conn->cls), "rpc_accepted", run_accepted, conn);
+    conn->route = a->route;
+    conn->watch.id = a->watch_id;
+    sock_keepalive(conn->sock, &keepalive);
+    conn->fiber = task_spawn(rc->core, rpc_task_class(conn->cls), "rpc_accepted",
+                             conn->route.target ? run_tunnel : run_accepted, conn);
 }
 
 static int judge_hello(struct rpc_conn *conn, const struct rpc_hello *theirs, struct err *err)
@@ -814,6 +909,8 @@ static void run_greeter(struct task *task, void *arg)
     leave_strangers(conn);
     if (!bad && conn->state != RPC_BROKEN) {
         rpc_version_note(rc->rpc, &a.hello);
+        a.route = conn->route;
+        a.watch_id = conn->watch.id;
         struct sock *sock = conn->sock;
         conn->sock = NULL;
         struct core *to = rc->rpc->runtime->cores[a.hello.core % rc->rpc->runtime->core_count];

@@ -35,6 +35,12 @@ int rpc_guard_dial(struct task *task, struct rpc_conn *conn, struct err *err)
     if (!guard || (guard->plain == RPC_PLAIN_ANYBODY && !tls_has_certificate(guard->tls)))
         return 0;
     int rc = tls_connect(task, guard->tls, NULL, &conn->sock, err);
+    /* A tunnel never falls back to plaintext, because the relay's certificate would then be taken
+     * for the peer's. */
+    if (rc && conn->path.count && !conn->route.target)
+        return err_set(err, ERR_CONNECTION_FAILURE,
+                       "could not establish TLS with node %u through node %u", conn->remote,
+                       conn->path.nodes[0]);
     if (rc == ERR_PROTOCOL_VIOLATION && guard->plain == RPC_PLAIN_NOBODY)
         return err_set(err, rc, "%s:%u runs with --insecure", conn->host, conn->port);
     /* While a cluster is switching to TLS, the peer may not have a certificate yet, so any
@@ -44,7 +50,7 @@ int rpc_guard_dial(struct task *task, struct rpc_conn *conn, struct err *err)
         return rc;
     sock_close(conn->sock);
     conn->sock = NULL;
-    return sock_connect(task, conn->host, conn->port, &conn->sock, err);
+    return rpc_conn_connect(task, conn, err);
 }
 
 int rpc_guard_accept(struct task *task, struct rpc_conn *conn, bool *over, struct err *err)
@@ -173,7 +179,8 @@ int rpc_guard_frame(const struct rpc_conn *conn, const struct rpc_header *header
 {
     const struct rpc_guard *guard = conn->rc->rpc->guard;
     bool is_gone = rpc_holder_is_removed(conn->rc->rpc, conn->bearer, conn->bearer_generation);
-    if (!is_gone || header->method == guard->for_gone[0] || header->method == guard->for_gone[1])
+    if (!is_gone || rpc_kind_is_control(header->kind) || header->method == guard->for_gone[0] ||
+        header->method == guard->for_gone[1])
         return 0;
     return err_set(err, ERR_INVALID_AUTHORIZATION_SPECIFICATION, "node %u has left the cluster",
                    conn->bearer);

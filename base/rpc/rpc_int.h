@@ -25,6 +25,7 @@
 #include "base/metric.h"
 #include "base/rpc/rpc.h"
 #include "base/rpc/rpc_generation.h"
+#include "base/rpc/rpc_link_int.h"
 #include "base/runtime/log.h"
 #include "base/runtime/sync.h"
 
@@ -54,8 +55,21 @@ enum rpc_kind {
     RPC_STREAM_END,    /* nothing more from this side */
     RPC_STREAM_ERROR,  /* the handler failed */
     RPC_PART,          /* a piece of a long frame */
-    RPC_TENANT = 40,   /* rpc_tenant.h */
+    RPC_HELLO_RELAY,   /* See rpc_relay.c. */
+    RPC_PING,          /* See rpc_watch.c. */
+    RPC_PONG,
+    RPC_PROGRESS,
+    RPC_ABANDON,
+    RPC_PATH_ASK, /* See rpc_link.c. */
+    RPC_PATH_OFFER,
+    RPC_TENANT = 40, /* rpc_tenant.h */
 };
+
+/* Returns whether a frame is about the connection itself, and belongs to no method. */
+static inline bool rpc_kind_is_control(uint8_t kind)
+{
+    return kind >= RPC_PING && kind <= RPC_PATH_OFFER;
+}
 
 struct rpc_header {
     uint8_t kind, cls;
@@ -124,6 +138,15 @@ struct rpc_conn {
     bool takes_parts;          /* the other side knows them */
     struct mutex writing;      /* who waits for the socket to take a part; its fiber at the end */
     struct wait_queue greeted; /* no longer RPC_DIALLING */
+    struct rpc_watch watch;
+    struct rpc_peer *owner;   /* The peer that was dialed, even if `peer` is NULL. */
+    struct rpc_path path;     /* The relays through which it was dialed. */
+    bool is_probe;            /* It was dialed outside of the peer's table. */
+    struct rpc_conn *suspect; /* The silent connection that this probe may replace. */
+    struct rpc_route route;   /* What the hello that is sent or was received asks a relay for. */
+    struct rpc_conn *twin;    /* At a relay, the other side of the tunnel. */
+    bool is_tunnel;           /* It was dialed as the far side of a tunnel. */
+    bool is_copying;          /* At a relay, this side is connected. */
 };
 
 struct rpc_peer {
@@ -135,6 +158,9 @@ struct rpc_peer {
     uint64_t backoff_ns[RPC_CLASS_COUNT];
     mono_ns dial_after[RPC_CLASS_COUNT];
     char why[RPC_WHY_MAX]; /* the last attempt of liveness failed so; "" = it is there */
+    uint64_t abandoned[RPC_CLASS_COUNT]; /* The IDs of closed connections, yet to be reported. */
+    struct rpc_path path;                /* The path of new connections. */
+    struct rpc_link link;
 };
 
 /* A call waiting for its answer; on the caller's stack. */
@@ -171,6 +197,11 @@ struct rpc_core {
     uint32_t fibers;   /* connections' and handlers' */
     struct cond ended; /* a fiber ended */
     struct prng jitter;
+    struct list watched; /* The connections that are checked for progress. */
+    struct core_timer watch_timer;
+    uint32_t tunnel_count;
+    struct buf wanted; /* The message of this turn's RPC_PATH_ASK. */
+    mono_ns asked_at, newest_search_at;
     bool stopping;
 };
 
@@ -231,6 +262,12 @@ int rpc_err_load(const uint8_t *at, size_t len, struct err *err);
 /* ---- rpc_conn.c ---- */
 struct rpc_conn *rpc_conn_dial(struct rpc_core *rc, struct rpc_peer *peer, enum rpc_class cls,
                                const char *host, uint16_t port, node_id expected);
+/* Dials the peer through `path`, without entering the connection in the peer's table. */
+struct rpc_conn *rpc_conn_probe(struct rpc_core *rc, struct rpc_peer *peer, enum rpc_class cls,
+                                const struct rpc_path *path);
+/* The two steps of dialing: a TCP connection to conn->host, and then TLS and the hello. */
+MUST_CHECK int rpc_conn_connect(struct task *task, struct rpc_conn *conn, struct err *err);
+MUST_CHECK int rpc_conn_handshake(struct task *task, struct rpc_conn *conn, struct err *err);
 void rpc_conn_ref(struct rpc_conn *conn);
 void rpc_conn_unref(struct rpc_conn *conn);
 /* Ends it: calls fail, handlers are cancelled, its fiber leaves. */
@@ -294,9 +331,13 @@ struct rpc_header rpc_call_header(const struct rpc_call *call, enum rpc_kind kin
 void rpc_in_fill(struct rpc_in *in, const struct rpc_header *header, const uint8_t *body,
                  node_id from, struct core *core);
 
-/* Writes to each connection with a node that has open streams. If the node has lost power and
+/* Checks each connection to a node, and each that has open streams. If the node has lost power and
  * restarted, it resets those connections, and the streams end instead of waiting forever. The node
  * has just connected to this one, so the backoff of attempts to connect to it ends too. */
 void rpc_peer_probe(struct rpc *rpc, node_id id);
+/* Calls rpc_link_set_path on every core, and then acts like rpc_peer_probe. */
+void rpc_peer_set_path(struct rpc *rpc, node_id id, const struct rpc_path *path);
+/* Calls rpc_link_doubt on core 0. */
+void rpc_peer_doubt(struct rpc *rpc, node_id id);
 
 #endif

@@ -13,10 +13,17 @@
 static int wire_read(struct task *task, struct rpc_conn *conn, void *out, size_t len, size_t *got,
                      struct err *err)
 {
+    struct rpc_watch *watch = &conn->watch;
+    watch->is_reading = true;
     int rc = sock_read(task, conn->sock, out, len, got, err);
-    if (!rc)
-        metric_add(task->core->metrics, METRIC_rpc_bytes_received, (int64_t)*got);
-    return rc;
+    watch->is_reading = false;
+    if (rc)
+        return rc;
+    metric_add(task->core->metrics, METRIC_rpc_bytes_received, (int64_t)*got);
+    watch->silent_ticks = watch->last_tick = 0;
+    watch->unreported_bytes += *got;
+    rpc_watch_start(conn);
+    return 0;
 }
 
 /* Reads until at least `want` bytes are buffered at conn->in_start. Sets *ended if the stream ends

@@ -71,6 +71,8 @@ struct store_peer {
     uint64_t ping_turn;       /* The first heartbeat turn in which it may be pinged again. */
     _Atomic uint8_t pressure; /* Its write pressure (store_stall.h). */
     _Atomic uint64_t round_trip_us; /* See store_link.h. */
+    uint64_t unanswered_us;         /* Core 0: the time of the first ping since its last pong. */
+    _Atomic bool is_switching;      /* The path to it is being replaced (links.md, N6). */
 };
 
 struct store_out {

@@ -1,7 +1,11 @@
 /* store_link.c: what a node has measured about its links to the other nodes. */
 #include "storage/tablet/store_link.h"
 
+#include "base/rpc/rpc_link.h"
 #include "storage/tablet/store_int.h"
+
+/* HEARD_US is longer than the interval between the sparse heartbeats that a monitor receives. */
+enum { OVERDUE_US = 90000, HEARD_US = 220000 };
 
 uint64_t store_round_trip_us(const struct store *store, uint32_t node)
 {
@@ -15,4 +19,21 @@ uint64_t store_round_trip_us_max(const struct store *store)
         if (store_round_trip_us(store, node) > longest_us && store_node_alive(store, node))
             longest_us = store_round_trip_us(store, node);
     return longest_us;
+}
+
+void store_link_update(struct store *store, uint64_t now_us)
+{
+    for (uint32_t node = 1; node <= store->n_nodes; node++) {
+        struct store_peer *peer = &store->peers[node];
+        uint64_t round_trip_us = atomic_load(&peer->round_trip_us);
+        struct rpc_heartbeats heartbeats = {
+            .round_trip_ns = round_trip_us * 1000,
+            .is_overdue =
+                peer->unanswered_us && now_us > peer->unanswered_us + OVERDUE_US + round_trip_us,
+            .is_heard = peer->heard_us && now_us < peer->heard_us + HEARD_US};
+        bool is_switching = rpc_link_update(store->rpc, node, &heartbeats);
+        if (is_switching != atomic_load(&peer->is_switching))
+            atomic_store(&peer->is_switching, is_switching);
+    }
+    rpc_link_ask(store->rpc);
 }

@@ -1,6 +1,6 @@
 /* store_link.h: what a node has measured about its links to the other nodes.
  *
- * Any core may call these functions.
+ * Any core may ask for round trips.
  */
 #ifndef CAIRN_STORAGE_TABLET_STORE_LINK_H
 #define CAIRN_STORAGE_TABLET_STORE_LINK_H
@@ -13,5 +13,9 @@
 uint64_t store_round_trip_us(const struct store *store, uint32_t node);
 /* Returns the longest round trip to a live node. */
 uint64_t store_round_trip_us_max(const struct store *store);
+
+/* Reports the state of the heartbeats to the RPC layer, which searches for paths (rpc_link.h). Core
+ * 0 calls this in each heartbeat turn, after it has sent the pings. */
+void store_link_update(struct store *store, uint64_t now_us);
 
 #endif

@@ -34,6 +34,7 @@
  */
 #include "base/runtime/periodic.h"
 #include "storage/tablet/group_int.h"
+#include "storage/tablet/store_link.h"
 #include "storage/tablet/store_sparse.h"
 #include "storage/tablet/store_stall.h"
 
@@ -138,6 +139,8 @@ static void send_heartbeat(struct store *store, uint32_t node, const struct hear
         call.payload = store->roster_bytes.data;
         call.payload_len = store->roster_bytes.len;
     }
+    if (hb->kind == PING && !store->peers[node].unanswered_us)
+        store->peers[node].unanswered_us = hb->sent_us;
     (void)rpc_send(store->runtime->cores[0], store->rpc, &call);
     buf_done(&msg);
 }
@@ -249,6 +252,8 @@ static void fire_heartbeat(struct core *core, struct core_timer *timer)
             rpc_peer_silent(store->rpc, node);
         }
     }
+    if (!late)
+        store_link_update(store, now_us);
     if (store_has_quorum(store))
         store->cut_off_ms = 0;
     else if (!awaits_slow_majority(store))
@@ -346,6 +351,7 @@ static void hear_pong(struct store *store, struct store_peer *peer, const struct
     if (hb->sent_us > now_us || hb->sent_us < store->boot_us)
         return; /* to an earlier boot of ours */
     sample_round_trip(peer, now_us - hb->sent_us);
+    peer->unanswered_us = 0;
     /* membership.md, M3 */
     if (hb->report.roster_version <= store_roster_version(store) && until > peer->counts_until_us) {
         peer->counts_until_us = until;

@@ -6,10 +6,12 @@
  * down, declaring a node dead and revoking its lease. It never extends a lease, so a wrong value
  * only costs time. A node that refuses connections gets no grace period, because a slow process
  * still accepts connections and a dead one does not.
+ *
+ * A node that others still reach also gets a grace period while the path to it is replaced.
  */
 #include "storage/tablet/store_int.h"
 
-enum { PAUSE_US_MIN = 4 * STORE_HEARTBEAT_MS * 1000 };
+enum { PAUSE_US_MIN = 4 * STORE_HEARTBEAT_MS * 1000, SWITCH_PATIENCE_MS = 2000 };
 
 static uint64_t larger(uint64_t a, uint64_t b)
 {
@@ -39,6 +41,12 @@ static uint64_t recent_pause_us(const struct store *store)
 static bool deserves_patience(const struct store_peer *peer)
 {
     return atomic_load(&peer->was_alive) && !atomic_load(&peer->is_unreachable);
+}
+
+static uint64_t switch_patience_ms(const struct store_peer *peer)
+{
+    return atomic_load(&peer->is_switching) && atomic_load(&peer->was_alive) ? SWITCH_PATIENCE_MS
+                                                                             : 0;
 }
 
 static uint32_t sample_cores(struct store *store, uint64_t now_us)
@@ -75,6 +83,7 @@ bool store_patience_update(struct store *store, uint64_t now_us)
     for (uint32_t node = 1; node <= store->n_nodes; node++) {
         struct store_peer *peer = &store->peers[node];
         atomic_store(&peer->is_unreachable, rpc_peer_is_unreachable(store->rpc, node));
+        any_ms = larger(any_ms, switch_patience_ms(peer));
         if (deserves_patience(peer))
             any_ms = larger(any_ms, atomic_load(&peer->patience_ms));
     }
@@ -86,8 +95,12 @@ uint64_t store_patience_us(const struct store *store, uint32_t node)
 {
     uint64_t patience_ms = atomic_load(&store->patience_ms);
     if (node != store->node) {
-        if (node == 0 || node > store->n_nodes || !deserves_patience(&store->peers[node]))
+        if (node == 0 || node > store->n_nodes)
             return 0;
+        uint64_t switch_ms = switch_patience_ms(&store->peers[node]);
+        if (!deserves_patience(&store->peers[node]))
+            return switch_ms * 1000;
+        patience_ms = larger(patience_ms, switch_ms);
         patience_ms = larger(patience_ms, atomic_load(&store->peers[node].patience_ms));
     }
     return larger(patience_ms * 1000, recent_pause_us(store));

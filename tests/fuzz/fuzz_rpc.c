@@ -24,12 +24,23 @@ static void check_header(const uint8_t *data, size_t size)
     assert(second.corr == h.corr && second.msg_len == h.msg_len && second.method == h.method);
 }
 
+static void check_path(const uint8_t *data, size_t size)
+{
+    struct buf_reader in = buf_reader_of(data, size);
+    struct rpc_path path = rpc_path_take(&in);
+    struct buf out = {0};
+    rpc_path_put(&out, &path);
+    assert(in.bad || (out.len <= size && memcmp(out.data, data, out.len) == 0));
+    buf_done(&out);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct rpc_hello hello;
     struct err err;
     struct buf out = {0};
     check_header(data, size);
+    check_path(data, size);
     if (rpc_hello_load(data, size, &hello)) {
         rpc_hello_store(&out, &hello);
         /* Programs below level 11 omit the generation, and those of level 1 also their version. */
@@ -51,7 +62,10 @@ void fuzz_draw(struct prng *prng, struct buf *out)
 {
     struct buf msg = {0};
     struct err err;
-    switch (prng_below(prng, 3)) {
+    switch (prng_below(prng, 4)) {
+    case 3:
+        rpc_path_put(out, &(struct rpc_path){3, {1, 2, RPC_NODES_MAX}});
+        break;
     case 0: {
         struct rpc_hello hello = {.self = 1, .target = 2, .version = RPC_VERSION};
         rpc_hello_store(out, &hello);

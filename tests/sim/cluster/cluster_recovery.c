@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/config/optimization.h"
 #include "server/node/node.h"
 #include "storage/tablet/store_int.h"
 #include "tests/sim/cluster/cluster_audit.h"
@@ -328,6 +329,8 @@ void recovery_scene_run(struct world *w)
         abort();
     s->w = w;
     s->survivor_lags = w->config->seed % 2;
+    if (s->survivor_lags) /* Otherwise the survivor would catch up through a bystander. */
+        optimization_values[OPTIMIZATION_ID_link_relay] = 0;
     s->is_partition = w->config->seed / 2 % 2;
     s->c.answer_ns = 60 * SIM_SECOND;
     s->c.log = w->config->verbose ? stderr : NULL;

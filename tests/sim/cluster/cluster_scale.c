@@ -75,6 +75,8 @@ static int count_and_queue(struct sock *sock, const struct file_iov *iov, int io
         if (h.kind < RPC_REQUEST)
             continue;
         m->sent++;
+        if (rpc_kind_is_control(h.kind)) /* These follow the clock, like heartbeats. */
+            continue;
         counted_world->sent_by_method[h.method % RPC_METHOD_MAX]++;
         if (h.method == STORE_METHOD_RAFT && iov_count == 1)
             count_appends(bytes + at + RPC_HEADER_BYTES + h.msg_len, h.payload_len);

@@ -255,7 +255,15 @@ static void cut_links(struct world *w, struct prng *prng)
 
 static void spoil_network(struct world *w, struct prng *prng)
 {
-    if (prng_chance(prng, 0.5)) {
+    uint32_t i = (uint32_t)prng_below(prng, w->n);
+    uint32_t other = (i + 1 + (uint32_t)prng_below(prng, w->n - 1)) % w->n;
+    if (!w->config->versions && OPTIMIZATION(connection_probes) && prng_chance(prng, 0.2)) {
+        world_say(w, "a connection from node %u to node %u dies", i + 1, other + 1);
+        sim_net_forget(w->sim, i, other, (uint32_t)prng_below(prng, 3));
+    } else if (prng_chance(prng, 0.2)) {
+        world_say(w, "large packets from node %u to node %u are lost", i + 1, other + 1);
+        sim_net_lose_large(w->sim, i, other, 1400);
+    } else if (prng_chance(prng, 0.5)) {
         world_say(w, "the network is slow");
         sim_net_delay(w->sim, SIM_MS, (5 + prng_below(prng, 60)) * SIM_MS);
     } else {
@@ -577,7 +585,7 @@ void cluster_sim_run(const struct cluster_config *config, struct cluster_result 
     w->result = result;
     w->work = work;
     w->n = config->members ? CLUSTER_NODES + (uint32_t)(config->seed % 3) : CLUSTER_NODES;
-    w->n = config->recovery ? CLUSTER_NODES_MAX : w->n;
+    w->n = config->recovery || (config->links && config->seed % 2 == 0) ? CLUSTER_NODES_MAX : w->n;
     w->evens_out = config->members && config->seed % 4;
     /* An Execute is forwarded only if its Sync has arrived with it, and these checks assert where
      * each statement runs. */
@@ -588,8 +596,8 @@ void cluster_sim_run(const struct cluster_config *config, struct cluster_result 
                                              .cores_per_node = config->lanes ? 2 : 1,
                                              .log = config->verbose ? stderr : NULL});
     prepare(w);
-    if (config->failovers) {
-        failover_scene_run(w);
+    if (config->failovers || config->links) {
+        (config->links ? links_scene_run : failover_scene_run)(w);
         return;
     }
     if (config->recovery || config->queries) {

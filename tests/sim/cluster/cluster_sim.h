@@ -55,6 +55,7 @@ struct cluster_config {
     bool failovers;   /* Clients that never retry run instead: cluster_failover.c. */
     bool slow_links;  /* With `forwarding`, the links are slow instead: cluster_slow.c. */
     bool fence;       /* With `forwarding`, advisory locks are lost instead: cluster_fence.c. */
+    bool links;       /* Links and connections fail partly instead: cluster_links.c. */
     bool recovery;    /* A lost group is recovered instead: cluster_recovery.c. */
     bool queries;     /* Distributed queries run instead: cluster_queries.c. */
     bool calm;        /* nothing breaks */

@@ -29,6 +29,7 @@
  *       --failovers                open transactions must survive the loss of their leader
  *       --slow-links               the links are slow or long
  *       --fence                    the holder of an advisory lock is cut off or paused
+ *       --links                    links and connections fail partly
  *       --recovery                 a group loses its majority and is recovered
  *       --queries                  distributed queries run while nodes fail
  *       --optimizations TEXT       the value of debug_optimizations, such as eager or off
@@ -111,7 +112,7 @@ static int usage(void)
                     "[--lists] [--failovers] [--round-trips] [--forwarding] [--optimizations TEXT] "
                     "[--scale N,...] [--high-numbers N] [--recovery] [--queries] [--freeze] "
                     "[--slow-links] [--fence] "
-                    "[--commit-costs] [--load] [--verbose]\n");
+                    "[--links] [--commit-costs] [--load] [--verbose]\n");
     return 2;
 }
 
@@ -214,6 +215,7 @@ static bool take_flag(struct orders *o, const char *name)
                  {"--lanes", &c->lanes},         {"--big", &c->big},
                  {"--members", &c->members},     {"--slow-disk", &c->slow_disk},
                  {"--sequence", &c->sequence},   {"--queries", &c->queries},
+                 {"--links", &c->links},
                  {"--damage", &c->damage},       {"--versions", &c->versions},
                  {"--backup", &c->backup},       {"--verbose", &c->verbose},
                  {"--starved", &c->starved},     {"--duplicates", &c->duplicates},

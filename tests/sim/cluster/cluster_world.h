@@ -63,6 +63,8 @@ void commit_costs_run(struct world *w);
 void load_scene_run(struct world *w);
 /* Stops and crashes a leader under open transactions, instead of running the workload. */
 void failover_scene_run(struct world *w);
+/* Checks the service during partial network faults, instead of running the workload. */
+void links_scene_run(struct world *w);
 /* Loses and recovers a Raft group, instead of running the workload. */
 void recovery_scene_run(struct world *w);
 /* Runs distributed queries while nodes fail, instead of running the workload. */

@@ -1,0 +1,237 @@
+/* cluster_links.c: checks that the cluster keeps serving while a partial network fault lasts.
+ *
+ * A client on each node updates rows in all groups, with values that need large packets. Each fault
+ * lasts for FAULT_NS. A node that reaches a majority by some path must commit every LIMIT_NS, and
+ * any other node must stop being ready within that time. Afterwards, all paths must be direct
+ * again. Odd seeds have three nodes and even seeds five, and half of each have distant nodes.
+ */
+#include "base/metric.h"
+#include "base/rpc/rpc_link.h"
+#include "server/node/node.h"
+#include "storage/tablet/place.h"
+#include "storage/tablet/store.h"
+#include "tests/sim/cluster/cluster_world.h"
+
+#define LIMIT_NS (5 * SIM_SECOND)
+#define FAULT_NS (7 * SIM_SECOND)
+#define STEP_NS (20 * SIM_MS)
+
+enum { VALUE_BYTES = 2000, PACKET_BYTES = 1400, SLOW_BYTES_PER_SECOND = 300000 };
+
+struct scene {
+    struct world *w;
+    uint32_t order[CLUSTER_NODES_MAX]; /* A leader, and then the other machines at random. */
+    uint32_t n_clients;
+    uint64_t committed_at[CLUSTER_NODES_MAX];
+};
+
+enum expectation {
+    SERVES,    /* All nodes serve. */
+    STAYS_UP,  /* Besides, no node takes another for dead. */
+    UNTOUCHED, /* Besides, no connection is replaced and no relay is used. */
+    ISOLATED,  /* The first machine of `order` is not ready, and the others serve. */
+};
+
+static void run_client(struct task *task, void *arg)
+{
+    struct scene *s = arg;
+    uint32_t node = s->n_clients++;
+    struct sql_client c = {.answer_ns = 60 * SIM_SECOND};
+    struct err err;
+    while (!task_sleep(task, 200 * SIM_MS, &err)) {
+        if (!c.sock && !work_connect(task, &c, node))
+            continue;
+        enum sql_result result =
+            sql_run(task, &c, "UPDATE t SET v = rpad('', %d, random()::text) WHERE id %% 10 = %u",
+                    VALUE_BYTES, node);
+        if (result == SQL_DONE)
+            s->committed_at[node] = sim_now(s->w->sim);
+        else if (result == SQL_REFUSED)
+            work_judge(s->w->work, &c, "update");
+        s->w->result->committed += result == SQL_DONE;
+        s->w->result->refused += result == SQL_REFUSED;
+    }
+}
+
+static void start_clients(struct task *task, void *arg)
+{
+    struct scene *s = arg;
+    struct sql_client c = {.answer_ns = 60 * SIM_SECOND};
+    work_insist(task, s->w->work, &c,
+                "CREATE TABLE t (id int PRIMARY KEY, v text) WITH (tablets = 6);"
+                "INSERT INTO t SELECT generate_series(0, 39)",
+                "42P07");
+    sql_done(&c);
+    for (uint32_t i = 0; i < s->w->n; i++)
+        task_spawn(task_core(task), TASK_TXN, "client", run_client, s);
+}
+
+/* ---- faults; each function treats the direction between two positions in `order` ---- */
+
+static void forget_one(struct scene *s, uint32_t from, uint32_t to)
+{
+    if (from == 0)
+        sim_net_forget(s->w->sim, s->order[from], s->order[to],
+                       (uint32_t)prng_below(sim_prng(s->w->sim), 3));
+}
+
+static void forget_all(struct scene *s, uint32_t from, uint32_t to)
+{
+    while (sim_net_forget(s->w->sim, s->order[from], s->order[to], 0))
+        continue;
+}
+
+static void cut_link(struct scene *s, uint32_t from, uint32_t to)
+{
+    sim_net_block(s->w->sim, s->order[from], s->order[to], from + to == 1);
+}
+
+static void cut_one_way(struct scene *s, uint32_t from, uint32_t to)
+{
+    sim_net_block(s->w->sim, s->order[from], s->order[to], from == 0 && to == 1);
+}
+
+static void keep_line(struct scene *s, uint32_t from, uint32_t to)
+{
+    sim_net_block(s->w->sim, s->order[from], s->order[to], from + 1 != to && to + 1 != from);
+}
+
+static void deafen(struct scene *s, uint32_t from, uint32_t to)
+{
+    sim_net_block(s->w->sim, s->order[from], s->order[to], to == 0);
+}
+
+static void narrow_one_way(struct scene *s, uint32_t from, uint32_t to)
+{
+    if (from == 0 && to == 1)
+        sim_net_lose_large(s->w->sim, s->order[from], s->order[to], PACKET_BYTES);
+}
+
+static void narrow_node(struct scene *s, uint32_t from, uint32_t to)
+{
+    if (from == 0 || to == 0)
+        sim_net_lose_large(s->w->sim, s->order[from], s->order[to], PACKET_BYTES);
+}
+
+static void slow_down(struct scene *s, uint32_t from, uint32_t to)
+{
+    sim_net_rate(s->w->sim, s->order[from], s->order[to], SLOW_BYTES_PER_SECOND);
+}
+
+static const struct partial_fault {
+    const char *name;
+    void (*apply)(struct scene *s, uint32_t from, uint32_t to);
+    enum expectation expectation;
+} faults[] = {
+    {"a broken link", cut_link, STAYS_UP},
+    {"dead connections of one node", forget_one, SERVES},
+    {"a one-way link", cut_one_way, STAYS_UP},
+    {"a node that loses large packets", narrow_node, ISOLATED},
+    {"a link that loses large packets", narrow_one_way, STAYS_UP},
+    {"nodes in a line", keep_line, SERVES},
+    {"a node that hears nothing", deafen, ISOLATED},
+    {"slow links", slow_down, UNTOUCHED},
+    {"the death of all connections", forget_all, SERVES},
+};
+
+/* ---- checks ---- */
+
+struct tally {
+    uint32_t lost, relayed;
+    int64_t stuck, tunnels;
+};
+
+static struct tally count_links(const struct world *w)
+{
+    struct tally tally = {0};
+    for (const struct machine *m = w->machines; m < w->machines + w->n; m++) {
+        tally.stuck += metric_total(m->node->runtime->metrics, METRIC_rpc_connections_stuck);
+        tally.tunnels += metric_total(m->node->runtime->metrics, METRIC_rpc_tunnels);
+        for (uint32_t peer = 1; peer <= w->n; peer++) {
+            tally.lost += !store_node_alive(m->node->store, peer);
+            tally.relayed += rpc_link_status(m->node->rpc, peer).path.count != 0;
+        }
+    }
+    return tally;
+}
+
+static void await_health(struct scene *s, const char *after)
+{
+    struct world *w = s->w;
+    uint64_t start = sim_now(w->sim);
+    for (bool is_well = false; !is_well && !w->result->failed;) {
+        sim_run_for(w->sim, SIM_SECOND);
+        is_well = true;
+        for (uint32_t i = 0; i < w->n; i++)
+            is_well &= s->committed_at[i] > start;
+        struct tally tally = is_well ? count_links(w) : (struct tally){0};
+        is_well &= !tally.lost && !tally.relayed && !tally.tunnels;
+        if (sim_now(w->sim) > start + 60 * SIM_SECOND)
+            cluster_work_fail(w->work, "after %s, %u links stay down and %u relayed in %d tunnels",
+                              after, tally.lost, tally.relayed, (int)tally.tunnels);
+    }
+}
+
+static void watch_fault(struct scene *s, const struct partial_fault *fault)
+{
+    struct world *w = s->w;
+    uint64_t start = sim_now(w->sim), gap_max = 0;
+    int64_t stuck = count_links(w).stuck;
+    bool is_isolated = fault->expectation == ISOLATED;
+    while (sim_now(w->sim) < start + FAULT_NS && !w->result->failed) {
+        sim_run_for(w->sim, STEP_NS);
+        uint64_t now = sim_now(w->sim);
+        for (uint32_t i = is_isolated; i < w->n; i++) {
+            uint64_t last = s->committed_at[s->order[i]], gap = now - (last > start ? last : start);
+            gap_max = gap > gap_max ? gap : gap_max;
+            if (gap > LIMIT_NS)
+                cluster_work_fail(w->work, "%s stops node %u", fault->name, s->order[i] + 1);
+        }
+        struct tally tally = count_links(w);
+        if (is_isolated && now > start + LIMIT_NS &&
+            store_has_quorum(w->machines[s->order[0]].node->store))
+            cluster_work_fail(w->work, "%s stays ready", fault->name);
+        if (!is_isolated && fault->expectation >= STAYS_UP && tally.lost)
+            cluster_work_fail(w->work, "%s looks like a dead node", fault->name);
+        if (fault->expectation == UNTOUCHED && (tally.relayed || tally.stuck != stuck))
+            cluster_work_fail(w->work, "%s are taken for broken ones", fault->name);
+    }
+    world_say(w, "%s: the longest time without a commit was %u ms", fault->name,
+              (unsigned)(gap_max / SIM_MS));
+}
+
+static void run_fault(struct scene *s, const struct partial_fault *fault)
+{
+    struct world *w = s->w;
+    const struct machine *leader = leaders_find(w, PLACE_DATA_GROUP_FIRST);
+    s->order[0] = leader ? leader->i : 0;
+    for (uint32_t i = 1; i < w->n; i++) {
+        uint64_t other = 1 + prng_below(sim_prng(w->sim), i);
+        s->order[i] = s->order[other];
+        s->order[other] = (s->order[0] + i) % w->n;
+    }
+    sim_run_for(w->sim, prng_below(sim_prng(w->sim), SIM_SECOND));
+    world_say(w, "%s, with nodes %u and %u first", fault->name, s->order[0] + 1, s->order[1] + 1);
+    for (uint32_t pair = 0; pair < w->n * w->n; pair++)
+        if (pair / w->n != pair % w->n)
+            fault->apply(s, pair / w->n, pair % w->n);
+    watch_fault(s, fault);
+    sim_net_heal(w->sim);
+    for (uint32_t pair = 0; pair < w->n * w->n; pair++)
+        sim_net_rate(w->sim, pair / w->n, pair % w->n, 0);
+    await_health(s, fault->name);
+}
+
+void links_scene_run(struct world *w)
+{
+    struct scene s = {.w = w};
+    if (w->config->seed / 2 % 2)
+        sim_net_delay(w->sim, 8 * SIM_MS, 10 * SIM_MS);
+    sim_run_for(w->sim, SIM_SECOND);
+    sim_node_start(w->sim, w->n, start_clients, &s);
+    await_health(&s, "the start");
+    for (size_t i = 0; i < sizeof faults / sizeof *faults && !w->result->failed; i++)
+        run_fault(&s, &faults[i]);
+    w->result->trace_hash = sim_trace_hash(w->sim);
+    w->result->virtual_ms = sim_now(w->sim) / SIM_MS;
+}
