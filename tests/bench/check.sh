@@ -10,6 +10,8 @@ export NODE_PATH=/usr/share/nodejs:/usr/lib/nodejs
 pyflakes3 plans failovers.py scaling.py shares.py vectors.py vector_classes.py regress
 mypy --config-file plans/mypy.ini --cache-dir=/dev/null plans/*.py failovers.py scaling.py shares.py vectors.py vector_classes.py
 mypy --config-file plans/mypy.ini --cache-dir=/dev/null regress/*.py
+pyflakes3 partial_faults
+mypy --config-file plans/mypy.ini --cache-dir=/dev/null partial_faults/*.py
 
 tsc --allowJs --checkJs --strict --skipLibCheck --typeRoots "$OUT" --target es2018 --module es2022 \
     --lib es2022,webworker --outDir "$OUT" node.d.ts analytics.mjs

@@ -6,6 +6,7 @@
  * STOP_FILE exists. It prints a line for every 100 commits. Then it checks the history
  * (list_history.h) and compares the lists of all nodes, which must be running by then. The exit
  * status is 1 after an anomaly, or an error that the failure of a node does not explain.
+ * LISTS_PAUSE_MS sets a client's pause between transactions, which is 5 ms by default.
  */
 #include <signal.h>
 #include <stdlib.h>
@@ -74,6 +75,8 @@ static void run_client(struct task *task, void *arg)
 {
     struct run *r = arg;
     struct sql_client c = {0};
+    const char *pause_text = getenv("LISTS_PAUSE_MS");
+    uint64_t pause_ms = pause_text ? strtoul(pause_text, NULL, 10) : 5;
     uint32_t node = r->clients++ % r->n_ports;
     while (access(r->stop_file, F_OK) != 0 && !has_failed(r)) {
         if (connect_to(task, r, &c, node))
@@ -83,7 +86,7 @@ static void run_client(struct task *task, void *arg)
             printf("%u\n", r->reported);
             fflush(stdout);
         }
-        pause_for(task, c.sock ? 5 : 100);
+        pause_for(task, c.sock ? pause_ms : 100);
     }
     sql_done(&c);
 }
