@@ -124,6 +124,41 @@ static void take_group(struct ctl_cluster *c, struct ctl_node *node, const char 
     }
 }
 
+/* For a node that has its majority, a link that is down says something only about the peer. */
+static void take_links(struct ctl_node *node, const char *status)
+{
+    const char *links = json_member(status, "links");
+    bool has_quorum = json_true(status, "quorum");
+    char state[16];
+    memset(node->broken_links, 0, sizeof node->broken_links);
+    for (const char *link = json_next(links, NULL); link; link = json_next(links, link)) {
+        uint64_t peer = json_number(link, "peer");
+        json_text(link, "state", state, sizeof state);
+        if (peer <= CTL_NODES_MAX && strcmp(state, "direct") != 0 &&
+            (!has_quorum || strcmp(state, "down") != 0))
+            node->broken_links[peer / 8] |= (uint8_t)(1 << peer % 8);
+    }
+}
+
+static bool reports_broken(const struct ctl_node *node, uint32_t peer)
+{
+    return peer <= CTL_NODES_MAX && node->broken_links[peer / 8] >> peer % 8 & 1;
+}
+
+bool cluster_link_is_broken(const struct ctl_node *a, const struct ctl_node *b)
+{
+    return a->ready && b->ready && (reports_broken(a, b->id) || reports_broken(b, a->id));
+}
+
+int cluster_count_broken_links(const struct ctl_cluster *c)
+{
+    int count = 0;
+    for (int i = 0; i < c->n_nodes; i++)
+        for (int k = 0; k < i; k++)
+            count += cluster_link_is_broken(&c->nodes[i], &c->nodes[k]);
+    return count;
+}
+
 void cluster_take(struct ctl_cluster *c, const char *status)
 {
     struct ctl_node *node = find_node(c, cluster_answer_of(status));
@@ -137,6 +172,7 @@ void cluster_take(struct ctl_cluster *c, const char *status)
     node->uptime_us = json_number(status, "uptime_us");
     node->memory_bytes = json_number(status, "memory_bytes");
     node->sessions = 0;
+    take_links(node, status);
     const char *sessions = json_member(status, "sessions"), *groups = json_member(status, "groups");
     for (const char *s = json_next(sessions, NULL); s; s = json_next(sessions, s))
         node->sessions++;
@@ -220,6 +256,7 @@ static void judge_group(struct ctl_cluster *c, struct ctl_group *g)
 struct tally {
     int down, starting, silent, troubled;
     int idle; /* of the troubled: they serve nothing */
+    int broken_links;
 };
 
 static void append(struct ctl_cluster *c, const char *text)
@@ -257,6 +294,11 @@ static void summarise(struct ctl_cluster *c, const struct tally *t, size_t group
     else
         snprintf(part, sizeof part, ", every replica in place");
     append(c, part);
+    if (t->broken_links) {
+        snprintf(part, sizeof part, "; %d %s broken", t->broken_links,
+                 t->broken_links == 1 ? "link is" : "links are");
+        append(c, part);
+    }
 }
 
 /* A damaged file costs its rows there, not the node; one that drains serves too. */
@@ -272,7 +314,7 @@ static bool is_idle(const struct ctl_node *node)
 
 void cluster_judge(struct ctl_cluster *c)
 {
-    struct tally t = {0};
+    struct tally t = {.broken_links = cluster_count_broken_links(c)};
     size_t groups[3] = {0};
     for (int i = 0; i < c->n_nodes; i++) {
         struct ctl_node *node = &c->nodes[i];
@@ -283,7 +325,8 @@ void cluster_judge(struct ctl_cluster *c)
         t.idle += node->ready && is_idle(node);
         node->leads = 0;
     }
-    c->state = t.down || t.starting || t.silent || t.troubled ? CTL_DEGRADED : CTL_OK;
+    c->state =
+        t.down || t.starting || t.silent || t.troubled || t.broken_links ? CTL_DEGRADED : CTL_OK;
     if (t.idle > (c->n_nodes - 1) / 2) /* too few are left to do the others' work */
         c->state = CTL_DOWN;
     if (t.idle && t.idle + t.down + t.starting == c->n_nodes)

@@ -44,6 +44,7 @@ struct ctl_node {
     const char *warnings; /* likewise, of trouble to come */
     uint64_t uptime_us, memory_bytes;
     uint32_t sessions, leads;
+    uint8_t broken_links[CTL_NODES_MAX / 8 + 1]; /* A bit for the ID of each such peer. */
 };
 
 struct ctl_replica {
@@ -90,6 +91,9 @@ void cluster_take(struct ctl_cluster *c, const char *status);
 void cluster_take_starting(struct ctl_cluster *c, uint32_t id, const char *status);
 /* Has a replica that answered not yet applied what was committed in the first round? */
 bool cluster_is_behind(const struct ctl_cluster *c, uint32_t node);
+/* Returns whether both nodes have answered, and one of them cannot reach the other directly. */
+bool cluster_link_is_broken(const struct ctl_node *a, const struct ctl_node *b);
+int cluster_count_broken_links(const struct ctl_cluster *c);
 void cluster_judge(struct ctl_cluster *c);
 void cluster_done(struct ctl_cluster *c);
 

@@ -50,8 +50,16 @@ groups:
         annotations:
           summary: "Node {{ $labels.follower }} is more than 1,000 log entries behind."
           description: "Check that node's disk and network."
+      - alert: CairnLinkBroken
+        expr: cairn_link_broken > 0
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} cannot reach node {{ $labels.peer }} directly."
+          description: "Check the firewalls, the routes and the MTU between the two nodes."
       - alert: CairnNodeProblem
-        expr: cairn_trouble{kind!="replication"} > 0
+        expr: cairn_trouble{kind!~"replication|link"} > 0
         for: 5m
         labels:
           severity: warning

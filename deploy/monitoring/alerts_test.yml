@@ -296,3 +296,16 @@ tests:
             exp_annotations:
               summary: "The replication slot feed is lost."
               description: "Drop it, and let its consumer copy the tables again."
+  - interval: 1m
+    input_series:
+      - series: 'cairn_link_broken{job="cairn",instance="n1",peer="2"}'
+        values: 0x29 1x60
+    alert_rule_test:
+      - {alertname: CairnLinkBroken, eval_time: 31m, exp_alerts: []}
+      - alertname: CairnLinkBroken
+        eval_time: 34m
+        exp_alerts:
+          - exp_labels: {job: cairn, instance: n1, peer: "2", severity: warning}
+            exp_annotations:
+              summary: "n1 cannot reach node 2 directly."
+              description: "Check the firewalls, the routes and the MTU between the two nodes."

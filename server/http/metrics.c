@@ -10,6 +10,7 @@
 #include "server/sql/login/login.h"
 #include "server/sql/replication/slot_watch.h"
 #include "server/sql/status/backup_status.h"
+#include "server/sql/status/link_status.h"
 #include "server/sql/status/replication_status.h"
 #include "server/sql/status/storage_status.h"
 #include "server/sql/status/trouble.h"
@@ -147,6 +148,7 @@ static void put_store(struct task *task, const struct sql_node *node, struct buf
     put_log(&log, out);
     put_tablets(&tablets, out);
     storage_status_put_metrics(task, node, out);
+    link_status_put_metrics(node, out);
     struct store_scrub scrub;
     store_scrub_get(node->store, &scrub);
     put_counter(out, "scrubbed_files", "Table files read by the weekly check", scrub.files);

@@ -29,6 +29,7 @@
 #include "server/sql/background/vector_watch.h"
 #include "server/sql/builtin/host.h"
 #include "server/sql/builtin/host_snapshot.h"
+#include "server/sql/builtin/link_view.h"
 #include "server/sql/catalog/catalog_store.h"
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/ddl/common/ddl.h"
@@ -307,6 +308,7 @@ static int open_rpc(struct task *task, struct node *node, struct err *err)
     node->ddl_ready = !rc;
     activity_serve(&node->sql);
     gather_serve(&node->sql);
+    link_view_serve(&node->sql);
     ledger_create(&node->sql);
     journal_create(&node->sql);
     history_fetch_serve(&node->sql);

@@ -69,6 +69,15 @@ await runSteps({
     );
   },
 
+  "broken link"() {
+    const three = cluster("abc", [[1, 2, 3]]);
+    const five = cluster("abcde", [[1, 2, 3, 4, 5]]);
+    for (const { nodes } of [three, five]) nodes[1].status.links = [{ peer: 1, state: "relayed" }];
+    assert.match(judge(three).sentence, /The link between nodes 1 and 2 is broken, but all data/);
+    assert.match(describeSurvival(three), /not survive the loss of node 3/);
+    assert.match(describeSurvival(five), /survives the loss of any one node/);
+  },
+
   "lock chains"() {
     assert.deepEqual(chains("6>5 2>1 3>2 4>1"), ["1 .2 ..3 .4", "5 .6"]);
     assert.deepEqual(chains("2>1 3>2 3>1"), ["1 .2 .3"]);

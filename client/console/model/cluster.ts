@@ -61,6 +61,13 @@ export interface Subscription {
   lag_seconds: number;
 }
 
+export interface Link {
+  peer: number;
+  state: "direct" | "relayed" | "blocked" | "down";
+  round_trip_us: number;
+  relays: number[];
+}
+
 export interface NodeStatus {
   node?: number;
   version: string;
@@ -90,6 +97,7 @@ export interface NodeStatus {
   >;
   subscriptions?: Subscription[];
   nodes?: Member[];
+  links?: Link[];
   groups?: GroupStatus[];
   leaderless?: { id: number; replicas: number[] }[];
 }

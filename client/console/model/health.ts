@@ -42,11 +42,29 @@ function isRefusing({ status }: ClusterNode): boolean {
   return status?.troubles.some(({ kind }) => !partial.includes(kind)) ?? false;
 }
 
+function nameLink(a: number, b: number): string {
+  return `${Math.min(a, b)} and ${Math.max(a, b)}`;
+}
+
+/** Returns the pairs of running nodes without a direct link, as texts such as "1 and 2". */
+function brokenLinks(nodes: ClusterNode[]): Set<string> {
+  return new Set(
+    nodes.flatMap(({ id, status }) =>
+      (status?.links ?? [])
+        .filter(({ state }) => state === "relayed" || state === "blocked")
+        .map(({ peer }) => nameLink(id, peer)),
+    ),
+  );
+}
+
 function findCause({ nodes, groups }: Cluster): string | undefined {
   const silent = nodes.filter(({ status }) => !status);
   const troubled = nodes.filter(({ status }) => status?.troubles.length);
   if (silent.length) return nameNodes(silent, "is not answering", "are not answering");
   if (troubled.length) return nameNodes(troubled, "has a problem", "have problems");
+  const broken = [...brokenLinks(nodes)];
+  if (broken.length > 1) return `${broken.length} links between nodes are broken`;
+  if (broken.length) return `The link between nodes ${broken.join()} is broken`;
   if (groups.some(({ leader }) => !leader)) return "An election is in progress";
   if (groups.some((group) => groupState(group).tone !== "good")) return "Replicas are being copied";
   return undefined;
@@ -74,13 +92,30 @@ export function judge(cluster: Cluster): State & { sentence: string } {
   return { label: "Healthy", tone: "good", sentence };
 }
 
-/** Returns how many more nodes may fail after a zone is lost. It is negative without a quorum. */
-function margin({ nodes, groups }: Cluster, lostZone?: string): number {
-  const remaining = new Set(
-    nodes
-      .filter((node) => node.status && (!lostZone || node.zone !== lostZone))
-      .map(({ id }) => id),
-  );
+/** Returns the IDs in the connected part of the nodes that has the most votes. */
+function findServing(nodes: ClusterNode[]): Set<number> {
+  const broken = brokenLinks(nodes);
+  const unvisited = new Set(nodes);
+  const countVotes = (part: ClusterNode[]): number => part.filter(({ votes }) => votes).length;
+  let best: ClusterNode[] = [];
+  for (const first of unvisited) {
+    const part = [first];
+    unvisited.delete(first);
+    for (const { id } of part) {
+      for (const other of unvisited) {
+        if (broken.has(nameLink(id, other.id))) continue;
+        unvisited.delete(other);
+        part.push(other);
+      }
+    }
+    if (countVotes(part) >= countVotes(best)) best = part;
+  }
+  return new Set(best.map(({ id }) => id));
+}
+
+/** Returns how many more nodes may fail after some are lost. It is negative without a quorum. */
+function margin({ nodes, groups }: Cluster, isLost?: (node: ClusterNode) => boolean): number {
+  const remaining = findServing(nodes.filter((node) => node.status && !isLost?.(node)));
   const spare = (all: number[], usable: number[]): number =>
     usable.filter((id) => remaining.has(id)).length - Math.floor(all.length / 2) - 1;
   const voters = nodes.filter(({ votes }) => votes).map(({ id }) => id);
@@ -96,10 +131,23 @@ export function describeSurvival(cluster: Cluster): string {
   if (spare === 0) {
     return `The cluster may not survive the loss of ${cluster.nodes.every(({ status }) => status) ? "a" : "another"} node.`;
   }
-  const text = `The cluster survives the loss of any ${spare === 1 ? "one node" : `${spare} nodes`}`;
+  // With broken links, only single losses are examined.
+  const isRelayed = brokenLinks(cluster.nodes).size > 0;
+  const relay = cluster.nodes.find(
+    (lost) => isRelayed && margin(cluster, (node) => node === lost) < 0,
+  );
+  if (relay)
+    return `The cluster would not survive the loss of node ${relay.id}, which relays for others.`;
+  const text = `The cluster survives the loss of any ${spare === 1 || isRelayed ? "one node" : `${spare} nodes`}`;
   if (!cluster.nodes.some(({ zone }) => zone)) return `${text}.`;
+  const survivesZone = new Map(
+    [...new Set(cluster.nodes.map(({ zone }) => zone))].map((zone) => [
+      zone,
+      margin(cluster, (node) => node.zone === zone) >= 0,
+    ]),
+  );
   const weak = cluster.nodes.find(({ zone, leaving }) =>
-    zone ? margin(cluster, zone) < 0 : !leaving,
+    zone ? !survivesZone.get(zone) : !leaving,
   );
   if (!weak) return `${text}, or of any one zone.`;
   return weak.zone

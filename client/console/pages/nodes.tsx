@@ -10,6 +10,7 @@ import {
   consoleAddress,
   diskShare,
   type Group,
+  type Link,
   replicaBytes,
 } from "../model/cluster";
 import { describeSurvival, groupState, nodeState } from "../model/health";
@@ -210,12 +211,40 @@ function storageCard({ status }: ClusterNode): Child {
   );
 }
 
+function linkCard({ status }: ClusterNode): Child {
+  if (!status?.links?.length) return null;
+  const tones = {
+    direct: "good",
+    relayed: "warning",
+    blocked: "critical",
+    down: "critical",
+  } as const;
+  const columns: Column<Link>[] = [
+    { title: "To", cell: ({ peer }) => <a href={link("node", { id: peer })}>Node {peer}</a> },
+    {
+      title: "State",
+      cell: ({ state }) => <Badge label={capitalize(state)} tone={tones[state]} />,
+    },
+    { title: "Relays", cell: ({ relays }) => relays.map((id) => `n${id}`).join(", ") || "None" },
+    {
+      title: "Round trip",
+      style: "number",
+      cell: (row) => (row.round_trip_us ? duration(row.round_trip_us / 1000) : UNKNOWN),
+    },
+  ];
+  return (
+    <Card title="Links" note="Other nodes relay the traffic of a broken link.">
+      <Table columns={columns} rows={status.links} />
+    </Card>
+  );
+}
+
 export function nodePage({ signal, cluster }: Context): JSX.Element {
   const id = Number(getParam("id")) || 0;
   const render = ({ nodes }: Cluster): Child => {
     const node = nodes.find((candidate) => candidate.id === id);
     return node ? (
-      [problems(node), nodeDetails(node), storageCard(node)]
+      [problems(node), nodeDetails(node), linkCard(node), storageCard(node)]
     ) : (
       <Empty icon="nodes" title="There is no such node">
         It may have been decommissioned.

@@ -1,5 +1,6 @@
 /* host_stat_views.c: finds the function that makes the rows of a statistics view. */
 #include "server/sql/builtin/host_stat.h"
+#include "server/sql/builtin/link_view.h"
 #include "server/sql/job/job_sql.h"
 #include "server/sql/learn/view_plan_changes.h"
 #include "server/sql/monitor/view_rows.h"
@@ -55,6 +56,7 @@ static const struct {
     {"pg_statio_all_indexes", view_indexes, VIEW_USER},
     {"pg_statio_user_indexes", view_indexes, VIEW_USER},
     {"cairn_node_stat_indexes", view_indexes, VIEW_USER | VIEW_BY_NODE},
+    {"cairn_stat_links", link_view_add_rows},
     {"pg_locks", view_transaction_locks},
     {"cairn_lock_waits", view_lock_waits},
     {"cairn_row_locks", view_row_locks},

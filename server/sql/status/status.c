@@ -9,6 +9,7 @@
 #include "server/sql/session/activity.h"
 #include "server/sql/status/backup_status.h"
 #include "server/sql/status/group_tables.h"
+#include "server/sql/status/link_status.h"
 #include "server/sql/status/replication_status.h"
 #include "server/sql/status/storage_status.h"
 #include "server/sql/status/trouble.h"
@@ -314,6 +315,7 @@ static void put_status(struct task *task, struct sql_node *node, bool is_summary
         replication_status_put_json(node, out);
         storage_status_put_json(task, node, out);
         put_nodes(task, node, &arena, out);
+        link_status_put_json(node, out);
         put_groups(task, node, is_summary, &arena, out);
         if (is_summary)
             put_disk(task, node, out);

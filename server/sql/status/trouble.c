@@ -9,6 +9,7 @@
 #include "server/sql/icu/icu_need.h"
 #include "server/sql/login/login.h"
 #include "server/sql/status/backup_status.h"
+#include "server/sql/status/link_status.h"
 #include "server/sql/status/replication_status.h"
 #include "storage/lsm/lsm.h"
 #include "storage/placement/placement.h"
@@ -25,8 +26,8 @@ const char *trouble_name(enum trouble_kind kind)
 {
     static const char *const names[TROUBLE_KINDS] = {
         "waiting",  "starting", "majority",   "clock",    "disk_full",   "damage", "joining",
-        "draining", "claimed",  "disk_stall", "icu", "disk_low", "clock_drift", "lag",
-        "certificate", "backup", "write_stall", "replication"};
+        "draining", "claimed",  "disk_stall", "icu", "unreachable", "disk_low", "clock_drift",
+        "lag", "link", "certificate", "backup", "write_stall", "replication"};
     return names[kind];
 }
 
@@ -268,6 +269,18 @@ static void list_icu(struct task *task, struct sql_node *node, struct troubles *
     catalog_unref(catalog);
 }
 
+static void list_links(struct sql_node *node, struct troubles *t)
+{
+    char text[sizeof t->list->text];
+    for (uint32_t peer = 0; (peer = node_set_next(store_nodes(node->store), peer));) {
+        if (!link_status_describe(node, peer, text, sizeof text))
+            continue;
+        bool is_fatal = link_status_hides_leader(node, peer);
+        snprintf(add(t, is_fatal ? TROUBLE_UNREACHABLE : TROUBLE_LINK)->text, sizeof text, "%s",
+                 text);
+    }
+}
+
 static void list_backups(struct sql_node *node, struct troubles *t)
 {
     char text[sizeof t->list->text];
@@ -304,6 +317,7 @@ size_t trouble_list(struct task *task, struct sql_node *node, struct arena *aren
             snprintf(add(&t, TROUBLE_WRITE_STALL)->text, sizeof t.list->text,
                      "writes are slowed down because flushes or compactions are behind");
         if (atomic_load(&node->accepting)) {
+            list_links(node, &t);
             list_icu(task, node, &t);
             list_replicas(task, node, &t);
             list_backups(node, &t);

@@ -14,12 +14,14 @@
  *     claimed     it is a cluster of its own at the address of another cluster's node
  *     disk_stall  the log waits for its disk: the node has fallen silent, and others lead
  *     icu         an ICU library is missing: the node serves the statements that do not need it
+ *     unreachable no path leads to a running node that leads a group
  *
  * Warnings tell of trouble to come. The node is ready and healthy with them.
  *
  *     disk_low    the disk is nine tenths full
  *     clock_drift the clock is off by more than half of what is allowed
  *     lag         a replica has many entries to catch up on
+ *     link        the direct link to a running node is broken
  *     certificate the node's runs out within four weeks, and it cannot renew it itself
  *     backup      scheduled backups fail, are overdue or are corrupt
  *     write_stall flushes or compactions are behind, so writers are slowed down
@@ -42,9 +44,11 @@ enum trouble_kind {
     TROUBLE_CLAIMED,
     TROUBLE_DISK_STALL,
     TROUBLE_ICU,
+    TROUBLE_UNREACHABLE,
     TROUBLE_DISK_LOW, /* the first of the warnings */
     TROUBLE_CLOCK_DRIFT,
     TROUBLE_LAG,
+    TROUBLE_LINK,
     TROUBLE_CERTIFICATE,
     TROUBLE_BACKUP,
     TROUBLE_WRITE_STALL,

@@ -22,6 +22,7 @@ struct scene {
     struct world *w;
     uint32_t order[CLUSTER_NODES_MAX]; /* A leader, and then the other machines at random. */
     uint32_t n_clients;
+    int64_t relayed_rows; /* In cairn_stat_links. A client replaces -1 with the count. */
     uint64_t committed_at[CLUSTER_NODES_MAX];
 };
 
@@ -41,6 +42,11 @@ static void run_client(struct task *task, void *arg)
     while (!task_sleep(task, 200 * SIM_MS, &err)) {
         if (!c.sock && !work_connect(task, &c, node))
             continue;
+        if (s->relayed_rows < 0 &&
+            sql_run(task, &c,
+                    "SELECT count(*) FROM cairn_stat_links WHERE state = 'relayed' "
+                    "AND relays[1] NOT IN (node_id, peer_id) AND round_trip_time > 0") == SQL_DONE)
+            s->relayed_rows = sql_number(&c, 0);
         enum sql_result result =
             sql_run(task, &c, "UPDATE t SET v = rpad('', %d, random()::text) WHERE id %% 10 = %u",
                     VALUE_BYTES, node);
@@ -216,6 +222,12 @@ static void run_fault(struct scene *s, const struct partial_fault *fault)
         if (pair / w->n != pair % w->n)
             fault->apply(s, pair / w->n, pair % w->n);
     watch_fault(s, fault);
+    if (fault->apply == cut_link) {
+        s->relayed_rows = -1;
+        sim_run_for(w->sim, SIM_SECOND);
+        if (s->relayed_rows != 2)
+            cluster_work_fail(w->work, "SQL shows %d relayed links", (int)s->relayed_rows);
+    }
     sim_net_heal(w->sim);
     for (uint32_t pair = 0; pair < w->n * w->n; pair++)
         sim_net_rate(w->sim, pair / w->n, pair % w->n, 0);

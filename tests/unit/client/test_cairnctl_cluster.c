@@ -187,6 +187,25 @@ static void test_survival(void **state)
     free(c);
 }
 
+static void test_broken_link(void **state)
+{
+    struct scene s = {0};
+    struct ctl_survival survival;
+    for (int node = 1; node <= 3; node++)
+        hear(&s, answer_of(node, "111", 2, 1, 10, 10));
+    cluster_take(&s.c, "{\"node\":1,\"ready\":true,\"quorum\":true,\"links\":["
+                       "{\"peer\":2,\"state\":\"relayed\"},{\"peer\":3,\"state\":\"direct\"}]}");
+    cluster_judge(&s.c);
+    cluster_survival(&s.c, &survival);
+    assert_string_equal(s.c.summary,
+                        "DEGRADED: 3 of 3 nodes up, every replica in place; 1 link is broken");
+    assert_non_null(strstr(survival.text, "would not survive the loss of node 3"));
+    assert_int_equal(survival.nodes, 0);
+    cluster_done(&s.c);
+    while (s.n)
+        free(s.texts[--s.n]);
+}
+
 static void test_node_names(void **state)
 {
     static const struct ctl_cluster c = {.first = 7,
@@ -229,7 +248,7 @@ int main(void)
         cmocka_unit_test(test_catching_up),     cmocka_unit_test(test_killed_a_moment_ago),
         cmocka_unit_test(test_in_trouble),      cmocka_unit_test(test_sql_addresses),
         cmocka_unit_test(test_survival),        cmocka_unit_test(test_node_names),
-        cmocka_unit_test(test_largest_cluster),
+        cmocka_unit_test(test_largest_cluster), cmocka_unit_test(test_broken_link),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
