@@ -335,8 +335,6 @@ void rpc_in_fill(struct rpc_in *in, const struct rpc_header *header, const uint8
  * restarted, it resets those connections, and the streams end instead of waiting forever. The node
  * has just connected to this one, so the backoff of attempts to connect to it ends too. */
 void rpc_peer_probe(struct rpc *rpc, node_id id);
-/* Calls rpc_link_set_path on every core, and then acts like rpc_peer_probe. */
-void rpc_peer_set_path(struct rpc *rpc, node_id id, const struct rpc_path *path);
 /* Calls rpc_link_doubt on core 0. */
 void rpc_peer_doubt(struct rpc *rpc, node_id id);
 

@@ -28,5 +28,7 @@ bool rpc_link_update(struct rpc *rpc, node_id id, const struct rpc_heartbeats *h
 /* Ends a turn, and asks some other nodes for the paths that are needed. */
 void rpc_link_ask(struct rpc *rpc);
 struct rpc_link_status rpc_link_status(struct rpc *rpc, node_id id);
+/* Makes all cores use `path` for new calls to a peer, and check their connections to it. */
+void rpc_peer_set_path(struct rpc *rpc, node_id id, const struct rpc_path *path);
 
 #endif

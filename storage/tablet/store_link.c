@@ -16,7 +16,7 @@ uint64_t store_round_trip_us_max(const struct store *store)
 {
     uint64_t longest_us = 0;
     for (uint32_t node = 1; node <= store->n_nodes; node++)
-        if (store_round_trip_us(store, node) > longest_us && store_node_alive(store, node))
+        if (store_round_trip_us(store, node) > longest_us && store->peers[node].was_alive)
             longest_us = store_round_trip_us(store, node);
     return longest_us;
 }

@@ -7,7 +7,9 @@
 
 #include <cmocka.h>
 
-#include "base/rpc/rpc_int.h"
+#include "base/metric.h"
+#include "base/rpc/rpc_generation.h"
+#include "base/rpc/rpc_link.h"
 #include "tests/sim/env_sim.h"
 
 enum { NODES = 3, PORT = 7500, ECHO = 1, WAIT, LONG_BYTES = 2 << 20, RATE = 100000 };
