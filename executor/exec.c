@@ -13,6 +13,7 @@
 #include "executor/exec_timing.h"
 #include "executor/parallel.h"
 #include "executor/trigger_host.h"
+#include "planner/plan/plan_unread.h"
 #include "storage/kv_deferred_snapshot.h"
 #include "storage/kv_retry.h"
 #include "storage/kv_write_many.h"
@@ -30,6 +31,7 @@ static int decode_schemas(struct exec_plan *p, struct err *err)
         int rc = kv_schema_decode(p->plan.data + b->at, b->len, &p->arena, &schema, err);
         if (rc)
             return rc;
+        schema->unread_columns = plan_unread_decode(p->plan.data + b->at, b->len);
         p->schemas[i] = schema;
     }
     return 0;

@@ -19,6 +19,7 @@
 #include "planner/opt/join_removal.h"
 #include "planner/opt/node/learned_rows.h"
 #include "planner/opt/node/opt.h"
+#include "planner/opt/node/value_needs.h"
 #include "planner/opt/shared_cte.h"
 #include "planner/rewrite/used.h"
 #include "planner/rule_plan.h"
@@ -89,6 +90,7 @@ static int plan_here(void *arg)
             return err->code;
         prune(&p, q);
     }
+    value_needs_begin(&p, q);
     learned_begin(&p);
     if (p.opt->advice)
         advice_assume(&p);

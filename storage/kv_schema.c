@@ -3,6 +3,7 @@
 #include <assert.h>
 
 #include "base/buf.h"
+#include "base/config/optimization.h"
 #include "base/encoding/key_bucket.h"
 #include "base/hash.h"
 #include "storage/kv_row.h"
@@ -185,6 +186,18 @@ struct row_columns kv_row_columns(const struct kv_schema *schema, const struct v
             out.items[out.n++] = (struct row_column){schema->columns[c].id, columns++};
     row_columns_sort(&out);
     return out;
+}
+
+uint64_t kv_unread_columns(const struct kv_schema *schema, const uint32_t *column_ids,
+                           uint32_t count)
+{
+    uint64_t unread = 0;
+    for (uint32_t c = 0; OPTIMIZATION(unread_values) && c < schema->n_columns; c++)
+        if (schema->columns[c].kind == PHYS_BYTES)
+            unread |= row_column_bit(schema->columns[c].id);
+    for (uint32_t i = 0; i < count; i++)
+        unread &= ~row_column_bit(column_ids[i]);
+    return unread | schema->unread_columns;
 }
 
 bool kv_schema_row_decode(const struct kv_schema *schema, const uint8_t *key, uint32_t key_len,

@@ -8,6 +8,10 @@
  * seeded with the preceding result or 0. The origin is the timestamp of a row version since which
  * the value has not changed. The decoders of row.h reject version 2, so they never mistake a
  * reference for a value.
+ *
+ * From UNREAD_VALUES_LEVEL on, the hash can instead be the value's CRC-32C, followed by the bytes
+ * "CRC1". A table file has that checksum beside the value's address. In a write request, the listed
+ * columns hold placeholders instead of references (long-values.md).
  */
 #ifndef CAIRN_BASE_ENCODING_ROW_INHERIT_H
 #define CAIRN_BASE_ENCODING_ROW_INHERIT_H
@@ -29,6 +33,22 @@ void row_reference_write(const struct row_reference *reference, uint8_t out[ROW_
 bool row_reference_read(const struct datum *stored, struct row_reference *out);
 bool row_reference_matches(struct task *task, const struct row_reference *reference,
                            const struct datum *value);
+
+struct row_reference row_reference_of_checksum(uint32_t len, uint32_t checksum, uint64_t origin);
+/* Returns the CRC-32C of a value. The task, which may be NULL, yields meanwhile. */
+uint32_t row_value_checksum(struct task *task, const struct bytes_view *value);
+
+/* Returns a column's bit in a set such as kv_schema.unread_columns. */
+static inline uint64_t row_column_bit(uint32_t column_id)
+{
+    return UINT64_C(1) << column_id % 64;
+}
+/* Returns what an unread column can have in place of a long value. */
+struct bytes_view row_placeholder(void);
+bool row_is_placeholder(const struct datum *value);
+/* Acts as row_encode, but lists the columns of `unread` that hold a placeholder as inherited. */
+void row_encode_unread(const struct row_columns *columns, uint32_t at, uint64_t unread,
+                       struct buf *out);
 
 static inline bool row_inherits(const uint8_t *row, size_t len)
 {

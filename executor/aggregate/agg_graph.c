@@ -157,7 +157,7 @@ static int add_functions(struct builder *b, struct err *err)
     for (uint32_t i = 0; i < count; i++)
         if (add_function(b, call_at(b, i), &functions->items[i], err))
             return err->code;
-    agg_functions_lay_out(functions, b->arena);
+    agg_functions_lay_out(functions, b->aggregate->groups.n != 0, b->arena);
     return 0;
 }
 
@@ -240,7 +240,7 @@ static void add_shared_stage(struct builder *b)
     for (uint32_t i = 0; i < b->distinct_count; i++) {
         struct agg_functions *none = arena_new(b->arena, struct agg_functions);
         struct agg_feed *feed = make_input_feed(b, AGG_INPUT_KEYS, NULL, &b->distinct[i]);
-        agg_functions_lay_out(none, b->arena);
+        agg_functions_lay_out(none, false, b->arena);
         connect_feed(&graph->feeds, feed, add_stage(b, none, feed->columns, feed->column_count));
     }
     struct agg_feed *rows = make_input_feed(b, b->main_input, NULL, &b->rows);

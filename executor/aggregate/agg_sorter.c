@@ -27,7 +27,7 @@ struct agg_sorter {
     uint32_t selector_count;
     struct selector *selectors;
     struct sorter rows;
-    bool is_sorted;
+    bool has_groups, is_sorted;
     struct batch *batch; /* The sorted rows that are being read, or NULL. */
     uint32_t next_row;
 };
@@ -61,13 +61,14 @@ struct agg_sorter *agg_sorter_create(struct op *op, const struct agg_spec *spec,
     s->columns = arena_array(&s->arena, uint32_t, function->call.n_args + function->order_count);
     s->column_count = s->selector_count ? 1 : function->call.n_args;
     memcpy(s->columns, function->arguments, s->column_count * sizeof *s->columns);
-    uint32_t first = spec->key_count ? 1 : 0, key_count = first + function->order_count;
+    s->has_groups = spec->key_count || !function->order_count; /* A sorter needs a key. */
+    uint32_t first = s->has_groups ? 1 : 0, key_count = first + function->order_count;
     struct plan_sort_key *keys = arena_array(&s->arena, struct plan_sort_key, key_count);
     for (uint32_t k = first; k < key_count; k++) {
         keys[k] = function->order[k - first];
         keys[k].column = place_column(s, keys[k].column);
     }
-    if (spec->key_count)
+    if (s->has_groups)
         keys[0] =
             (struct plan_sort_key){.column = (uint16_t)s->column_count, .type_oid = TYPE_INT4};
     sorter_init(&s->rows, op->x, s->column_count + first, (struct sort_keys){keys, key_count});
@@ -125,7 +126,7 @@ int agg_sorter_add(struct agg_sorter *sorter, struct batch *batch, const uint32_
         view.cols[c] = batch->cols[sorter->spec->key_count + sorter->columns[c]];
         vec_flatten(&view.cols[c], batch->sel, batch->n_sel, view.arena);
     }
-    if (sorter->spec->key_count)
+    if (sorter->has_groups)
         vec_alloc(&view.cols[view.n_cols++], PHYS_INT32, view.n_rows, view.arena);
     for (uint32_t i = 0; i < live; i++) {
         uint32_t row = batch_row(batch, i);
@@ -135,8 +136,8 @@ int agg_sorter_add(struct agg_sorter *sorter, struct batch *batch, const uint32_
         state->row_count++;
         for (uint32_t c = 0; c < measured_count; c++)
             state->size_bytes += value_bytes(&view.cols[c], row);
-        if (groups)
-            ((uint32_t *)view.cols[sorter->column_count].data)[row] = groups[i];
+        if (sorter->has_groups)
+            ((uint32_t *)view.cols[sorter->column_count].data)[row] = groups ? groups[i] : 0;
         sel[view.n_sel++] = (uint16_t)row;
     }
     return sorter_add(&sorter->rows, &view, err);

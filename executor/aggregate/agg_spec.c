@@ -1,6 +1,7 @@
 /* agg_spec.c: lays out the keys and the states of a group. */
 #include "executor/aggregate/agg_spec.h"
 
+#include "base/config/optimization.h"
 #include "types/func/aggregate/agg_combine.h"
 #include "types/func/aggregate/agg_sorted_value.h"
 #include "types/type/type.h"
@@ -18,7 +19,7 @@ static bool has_same_order(const struct agg_function *a, const struct agg_functi
 /* The sum and the average of a column need only one state, and its percentiles only one sort. */
 static bool may_share_state(const struct agg_function *a, const struct agg_function *b)
 {
-    bool is_alike = a->order_count
+    bool is_alike = a->uses_sorter
                         ? agg_is_sorted_value(a->call.agg) && agg_is_sorted_value(b->call.agg)
                         : agg_is_state_alike(a->call.agg, b->call.agg);
     return is_alike && a->input == b->input && a->input >= AGG_INPUT_ROWS &&
@@ -27,7 +28,7 @@ static bool may_share_state(const struct agg_function *a, const struct agg_funct
 
 static uint32_t state_size(const struct agg_function *function)
 {
-    return function->order_count ? sizeof(struct agg_sorted_state)
+    return function->uses_sorter ? sizeof(struct agg_sorted_state)
                                  : agg_packed_state_bytes(function->call.agg);
 }
 
@@ -50,8 +51,24 @@ static void place_states(struct agg_functions *functions, uint32_t remainder)
     }
 }
 
-void agg_functions_lay_out(struct agg_functions *functions, struct arena *arena)
+/* A group with rows in a sorter cannot move to a file. Its other collected values therefore go to
+ * sorters too, which are stable and sort them by group alone. */
+static void choose_sorters(struct agg_functions *functions, bool has_groups)
 {
+    bool has_order = false;
+    for (uint32_t i = 0; i < functions->count; i++)
+        has_order |= functions->items[i].order_count != 0;
+    bool sorts_collectors = has_order && has_groups && OPTIMIZATION(sorted_collectors);
+    for (uint32_t i = 0; i < functions->count; i++) {
+        struct agg_function *function = &functions->items[i];
+        function->uses_sorter =
+            function->order_count || (sorts_collectors && function->call.agg->order_matters);
+    }
+}
+
+void agg_functions_lay_out(struct agg_functions *functions, bool has_groups, struct arena *arena)
+{
+    choose_sorters(functions, has_groups);
     place_states(functions, 0);
     bool needs_alignment = functions->state_bytes != 0;
     place_states(functions, 8);
@@ -61,10 +78,10 @@ void agg_functions_lay_out(struct agg_functions *functions, struct arena *arena)
     functions->may_combine = true;
     for (uint32_t i = 0; i < functions->count; i++) {
         const struct agg_function *function = &functions->items[i];
-        functions->has_order |= function->order_count != 0;
-        functions->has_collector |= !function->order_count && function->call.agg->order_matters;
-        functions->may_combine &= !function->order_count && agg_may_combine(&function->call);
-        if (!function->order_count)
+        functions->has_order |= function->uses_sorter;
+        functions->has_collector |= !function->uses_sorter && function->call.agg->order_matters;
+        functions->may_combine &= !function->uses_sorter && agg_may_combine(&function->call);
+        if (!function->uses_sorter)
             agg_init(&function->call, (uint8_t *)functions->initial_states + function->offset);
     }
 }

@@ -29,12 +29,13 @@ struct agg_function {
     uint32_t filter; /* A Boolean column without nulls, or AGG_NO_FILTER. */
     uint32_t order_count;
     struct plan_sort_key *order;
+    bool uses_sorter; /* Its state is a struct agg_sorted_state. */
     uint32_t offset; /* The position of its state among the states of a group. */
     /* The earlier function that maintains the same state, or NULL if this one has its own. */
     const struct agg_function *state_owner;
 };
 
-/* The state of a function with ORDER BY. The rows themselves are in a struct agg_sorter. */
+/* The state of a function that uses a sorter. The rows themselves are in a struct agg_sorter. */
 struct agg_sorted_state {
     uint64_t row_count;
     uint64_t size_bytes;
@@ -51,7 +52,7 @@ struct agg_functions {
 };
 
 /* Assigns the offsets of the states and computes the fields that follow `items`. */
-void agg_functions_lay_out(struct agg_functions *functions, struct arena *arena);
+void agg_functions_lay_out(struct agg_functions *functions, bool has_groups, struct arena *arena);
 
 struct agg_spec {
     const struct agg_functions *functions;

@@ -217,7 +217,7 @@ static int step_function(struct group_table *table, uint32_t index, struct group
     struct vec *payload = batch->cols + table->spec->key_count;
     uint32_t count = batch_count(batch);
     const uint16_t *sel = count == batch->n_rows ? NULL : batch->sel;
-    if (function->order_count)
+    if (function->uses_sorter)
         return agg_sorter_add(sorter_of(table, index), batch, rows->groups, row_states(table, rows),
                               err);
     struct vec *args = arena_array(batch->arena, struct vec, call.n_args + 1);
@@ -424,7 +424,7 @@ static int finalize_states(struct group_table *table, struct batch *batch, struc
         struct agg_call call = call_of(table, i);
         uint32_t count = batch->n_rows;
         int rc = 0;
-        if (!function->order_count)
+        if (!function->uses_sorter)
             rc = agg_final(&call, states, function->offset, count, &results[i], batch->arena, err);
         else if (!function->state_owner)
             rc = agg_sorter_results(sorter_of(table, i), states, count, results, batch->arena, err);
@@ -444,7 +444,7 @@ static uint32_t count_sorted_results(const struct group_table *table, uint32_t f
         const uint8_t *states = table->states + states_bytes(table, first + count);
         for (uint32_t i = 0; i < functions->count; i++) {
             const void *state = states + functions->items[i].offset;
-            if (functions->items[i].order_count)
+            if (functions->items[i].uses_sorter)
                 bytes += ((const struct agg_sorted_state *)state)->size_bytes;
         }
     }

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/encoding/row_inherit.h"
 #include "base/runtime/compute.h"
 #include "executor/write/after_queue.h"
 #include "types/type/numeric/numeric.h"
@@ -337,7 +338,9 @@ static int is_unchanged(struct target *t, const struct kv_read *read, const stru
     for (uint32_t c = 0; *same && c < t->n_row; c++) {
         struct datum was = vec_datum(&old->cols[c], row),
                      is = vec_datum(&now->cols[c], batch_row(now, 0));
-        *same = is_same_value(t->cols[c]->type_oid, &was, &is);
+        bool is_unread = (spec.schema->unread_columns & row_column_bit(t->ids[c])) &&
+                         (row_is_placeholder(&was) || row_is_placeholder(&is));
+        *same = is_unread || is_same_value(t->cols[c]->type_oid, &was, &is);
     }
     batch_destroy(now);
     kv_scan_close(x->env.task, scan);

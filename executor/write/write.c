@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/encoding/key_bucket.h"
+#include "base/encoding/row_inherit.h"
 #include "base/runtime/compute.h"
 #include "base/utf8.h"
 #include "executor/write/index_ops.h"
@@ -36,6 +37,11 @@ void target_row_text(struct target *t, struct batch *rows, uint32_t row, struct 
             plan_list_get(&t->x->plan->plan, t->plan->virtuals, n_virtuals) == c) {
             n_virtuals++;
             buf_put_text(out, "virtual");
+            continue;
+        }
+        if (t->checks_updates && row_is_placeholder(&d) &&
+            !target_fetch_unread(t, rows, row, c, &d)) {
+            buf_put_text(out, "...");
             continue;
         }
         size_t at = out->len;
@@ -223,13 +229,19 @@ int target_check_views(struct target *t, struct batch *rows, struct err *err)
 
 int target_complete(struct target *t, struct batch *rows, struct err *err)
 {
+    t->checks_updates = true;
     int rc = check_new(t, rows, PLAN_CHECK_POLICY_UPDATE, err);
-    return rc ? rc : target_check_views(t, rows, err);
+    if (!rc)
+        rc = target_check_views(t, rows, err);
+    t->checks_updates = false;
+    return rc;
 }
 
 int target_complete_upsert(struct target *t, struct batch *rows, struct err *err)
 {
+    t->checks_updates = true;
     int rc = run_checks(t, rows, rows->n_rows, 1 << PLAN_CHECK_PARTITION, err);
+    t->checks_updates = false;
     if (rc != ERR_CHECK_VIOLATION || *err->constraint_name)
         return rc ? rc : target_complete(t, rows, err);
     err_clear(err);

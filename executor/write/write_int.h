@@ -41,6 +41,7 @@ struct target {
     uint32_t first_index; /* of target_replace; 1: the table has been written */
     bool gathers;         /* nobody reads new entries of items before target_write_gathered */
     bool skips_locked;    /* target_write answers KV_ROW_SKIPPED instead of waiting for a lock */
+    bool checks_updates;  /* The rows being checked may have placeholders for unread values. */
     uint32_t failed_row; /* the one an error tells about */
     /* Of the rows that were noted, when the statement ends (exclusion_end_statement). */
     int (*check_rows)(struct target *t, struct err *err);
@@ -149,6 +150,10 @@ int target_delete_entries(struct target *t, uint32_t index, struct batch *old,
                           const struct bytes_view *leaving, struct err *err) MUST_CHECK;
 /* Stable column id of each full-row position. */
 uint32_t *target_ids(struct target *t);
+/* Returns the stored value for which a placeholder in an updated row stands, for an error's detail.
+ * Returns false if it cannot be read. */
+bool target_fetch_unread(struct target *t, struct batch *rows, uint32_t row, uint32_t column,
+                         struct datum *value);
 /* The row a key of an index leads to: its newest version, locked (enum kv_lock_mode; KEY SHARE does
  * not wait). *row NULL: gone. key: the table's key of it, in the row's arena. */
 int target_fetch(struct target *t, uint32_t index, const struct bytes_view *index_key, uint8_t lock,

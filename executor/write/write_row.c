@@ -1,6 +1,8 @@
 /* write_row.c: replacing, removing and fetching whole rows of a target through all its indexes. */
 #include <string.h>
 
+#include "base/encoding/row_inherit.h"
+#include "base/runtime/compute.h"
 #include "executor/write/index_ops.h"
 #include "executor/write/write_invalid.h"
 #include "types/type/type.h"
@@ -440,6 +442,32 @@ static int check_entry(struct target *t, uint32_t index, const struct bytes_view
                  memcmp(key.data, view_data(row_key), key.len) == 0;
     buf_done(&key);
     return rc;
+}
+
+bool target_fetch_unread(struct target *t, struct batch *rows, uint32_t row, uint32_t column,
+                         struct datum *value)
+{
+    struct exec *x = t->x;
+    struct kv_schema whole = *t->indexes[0].schema;
+    struct bytes_view *keys = arena_array(rows->arena, struct bytes_view, rows->n_rows + 1);
+    struct kv_read reads[] = {x->read, x->read}; /* An unlocked row may have been deleted since. */
+    struct batch *found = NULL;
+    struct err ignored;
+    uint32_t id = target_ids(t)[column];
+    if (!(whole.unread_columns & row_column_bit(id)))
+        return true;
+    whole.unread_columns = 0;
+    int rc = target_keys(t, 0, rows, NULL, keys, rows->arena, &ignored);
+    if (!rc && x->read.isolation == KV_READ_COMMITTED)
+        rc = kv_read_latest(x->env.task, x->env.txn, &t->indexes[0].schema, 1, reads, &ignored);
+    for (size_t i = 0; i < 2 && !rc && !found; i++)
+        rc = scan_one(t, &whole, &reads[i], &keys[row], &id, 1, &found, &ignored);
+    if (!found)
+        return false;
+    struct datum stored = vec_datum(found->cols, batch_row(found, 0));
+    *value = compute_copy_datum(&stored, rows->arena);
+    batch_destroy(found);
+    return true;
 }
 
 int target_fetch(struct target *t, uint32_t index, const struct bytes_view *index_key, uint8_t lock,

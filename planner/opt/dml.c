@@ -4,6 +4,7 @@
 #include "planner/bind/bind_returning.h"
 #include "planner/bind/write_view.h"
 #include "planner/opt/key_hints.h"
+#include "planner/opt/node/value_needs.h"
 #include "planner/opt/partitioned.h"
 #include "planner/rewrite/recheck.h"
 #include "types/expr/setting_reader.h"
@@ -405,6 +406,10 @@ static void note_triggers(struct planner *p, const struct query *q)
     for (uint32_t i = 0; q->set_exprs && i < rel->n_visible; i++)
         if (q->set_exprs[i])
             expr_walk(q->set_exprs[i], find_setting_reader, &reads);
+    /* The triggers of a view or of a partitioned table do not belong to an operator's target. */
+    if (p->value_needs &&
+        (is_view(rel) || (rel->partitioned && dispatch_has_triggers(p, rel->object))))
+        value_needs_add_all(p);
     if (reads && dispatch_has_triggers(p, rel->object))
         p->statement_traits |= EXPR_SEES_WRITES;
 }

@@ -24,6 +24,7 @@ static bool visit(const struct expr *e, void *arg, bool *stop)
     if (e->op == EXPR_COLUMN && e->rel < p->b->n_rels) {
         p->used[e->rel][e->index / 64] |= (uint64_t)1 << (e->index % 64);
         p->known[e->rel].n_reads++;
+        p->known[e->rel].named_columns |= (uint64_t)1 << (e->index % 64);
         note_use(arg, e);
     }
     if (e->op == EXPR_SUBQUERY)

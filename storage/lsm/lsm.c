@@ -7,6 +7,7 @@
 #include "base/sort.h"
 #include "storage/lsm/deleted_ranges.h"
 #include "storage/lsm/lsm_int.h"
+#include "storage/lsm/lsm_readers.h"
 #include "storage/lsm/lsm_temp.h"
 
 /* ---- schemas ---- */
@@ -76,6 +77,7 @@ void lsm_version_unref(struct lsm_version *v)
     if (v->cache_id)
         sst_cache_drop_file(sst_store_cache(v->node->store), v->cache_id);
     deleted_ranges_destroy(v->deleted_ranges);
+    lsm_readers_unref(v->readers);
     free(v->runs);
     free(v);
 }
@@ -166,6 +168,20 @@ void lsm_note_change(struct lsm *lsm)
         atomic_store(&lsm->horizon, horizon);
 }
 
+static struct lsm_snapshot *create_snapshot(const struct lsm *lsm);
+
+static void leave_readers(struct lsm *lsm)
+{
+    lsm_readers_advance(lsm->readers, NULL, lsm_snapshot_release);
+    lsm_readers_unref(lsm->readers);
+}
+
+void lsm_restart_readers(struct lsm *lsm)
+{
+    leave_readers(lsm);
+    lsm->readers = lsm_readers_create();
+}
+
 void lsm_install(struct lsm *lsm, struct lsm_version *take_version)
 {
     struct lsm_version *old = lsm->version;
@@ -174,6 +190,8 @@ void lsm_install(struct lsm *lsm, struct lsm_version *take_version)
         lsm->set->file_bytes += take_version->bytes - old->bytes;
     lsm_note_change(lsm);
     lsm->version = take_version;
+    take_version->readers = lsm_readers_ref(lsm->readers);
+    lsm_readers_advance(lsm->readers, create_snapshot(lsm), lsm_snapshot_release);
     lsm_version_unref(old);
     lsm_publish_backlog(lsm);
 }
@@ -196,6 +214,7 @@ void lsm_unref(struct lsm *lsm)
         memtable_unref(lsm->frozen[i]);
     }
     memtable_unref(lsm->mem);
+    leave_readers(lsm);
     lsm_version_unref(lsm->version);
     lsm_schema_unref(lsm->schema);
     free(lsm);
@@ -214,6 +233,8 @@ static struct lsm *alloc_lsm(struct lsm_node *node, struct core *core, struct ta
     lsm->schema = take_schema;
     lsm->mem = memtable_create();
     lsm->version = alloc_version(node, 0);
+    lsm->readers = lsm_readers_create();
+    lsm->version->readers = lsm_readers_ref(lsm->readers);
     wait_queue_init(&lsm->idle);
     lsm->mem_charged = memtable_bytes(lsm->mem);
     atomic_fetch_add(&node->mem_bytes, lsm->mem_charged);
@@ -438,6 +459,11 @@ bool lsm_may_hold(struct lsm *lsm, const void *first, uint32_t first_len, const 
 struct lsm_snapshot *lsm_snapshot_take(struct lsm *lsm)
 {
     lsm_account_skipped_keys(lsm);
+    return create_snapshot(lsm);
+}
+
+static struct lsm_snapshot *create_snapshot(const struct lsm *lsm)
+{
     size_t n = 1 + lsm->n_frozen;
     struct lsm_snapshot *s = mem_alloc(sizeof *s + n * sizeof s->mems[0]);
     *s = (struct lsm_snapshot){.node = lsm->node, .version = lsm->version};

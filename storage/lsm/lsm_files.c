@@ -353,8 +353,9 @@ int lsm_replace(struct task *task, struct lsm *lsm, const struct manifest_file *
     lsm_log_tombstones(lsm, edit, &(struct tombstone_log){.forgotten_ts = lsm->received_ts});
     int code = manifest_commit(task, lsm->node->manifest, edit, err);
     if (code == 0) {
-        lsm_install_received(lsm, files, n_files, old, n_old);
         drop_memtables(lsm);
+        lsm_restart_readers(lsm);
+        lsm_install_received(lsm, files, n_files, old, n_old);
         lsm->excess_rows = 0;
         lsm->flushed = index;
     }

@@ -263,19 +263,18 @@ static void install_flush(struct lsm *lsm, struct flush_job *job, uint64_t max_i
         atomic_fetch_add(&lsm->node->flushed_bytes, add[i]->meta.size_bytes);
     }
     int64_t counted = (int64_t)lsm->version->live_keys;
-    for (size_t i = 0; i < job->n_mems; i++)
-        counted += lsm->frozen[i]->added_rows;
-    lsm_install(lsm, lsm_version_edit(lsm->version, add, job->out.n_files, NULL, 0));
-    lsm_count_add_excess(lsm, (int64_t)lsm->version->live_keys - counted);
-    for (size_t i = 0; i < job->out.n_files; i++)
-        lsm_file_unref(add[i]);
-    free(add);
     for (size_t i = 0; i < job->n_mems; i++) {
+        counted += lsm->frozen[i]->added_rows;
         atomic_fetch_sub(&lsm->node->frozen_bytes, memtable_bytes(lsm->frozen[i]));
         memtable_unref(lsm->frozen[i]);
     }
     lsm->n_frozen -= job->n_mems;
     memmove(lsm->frozen, lsm->frozen + job->n_mems, lsm->n_frozen * sizeof(struct memtable *));
+    lsm_install(lsm, lsm_version_edit(lsm->version, add, job->out.n_files, NULL, 0));
+    lsm_count_add_excess(lsm, (int64_t)lsm->version->live_keys - counted);
+    for (size_t i = 0; i < job->out.n_files; i++)
+        lsm_file_unref(add[i]);
+    free(add);
     lsm->flushed = max_index > lsm->flushed ? max_index : lsm->flushed;
     lsm_purge_note_carry(lsm, &job->out.carry);
     lsm->stats.flushes++;

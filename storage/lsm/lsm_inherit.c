@@ -2,6 +2,7 @@
 #include "storage/lsm/lsm_inherit.h"
 
 #include "base/config/optimization.h"
+#include "base/runtime/scan_memory.h"
 #include "storage/kv_schema.h"
 #include "storage/lsm/lsm_read.h"
 #include "storage/sst/sst_bloom.h"
@@ -16,6 +17,7 @@ struct search {
     struct row_reference reference;
     struct datum value; /* What the last inspected version has in the column. */
     bool is_reference;
+    bool is_borrowed; /* `value` points into the snapshot. */
     bool is_done; /* `value` matches `reference`. */
 };
 
@@ -33,6 +35,7 @@ static int read_column(struct search *s, const struct lsm_found *f, struct err *
     int at = kv_schema_column(schema, s->column_id);
     s->value = at < 0 ? datum_null(PHYS_BYTES) : schema->columns[at].absent;
     s->is_reference = false;
+    s->is_borrowed = true;
     if (f->node) {
         struct row_parts row = row_split(mem_node_row(f->node), f->node->row_len);
         s->is_reference = row_inherits_column(&row, s->column_id);
@@ -42,6 +45,7 @@ static int read_column(struct search *s, const struct lsm_found *f, struct err *
     const struct enc_chunk *c = sst_block_column(f->block, s->column_id);
     if (!c)
         return 0;
+    s->is_borrowed = false;
     struct sst_value_reader reader = {.reads = s->version->reads};
     int code = sst_file_value(s->task, &reader, f->file->sst, f->block, c, f->row, s->arena,
                               &s->value, err);
@@ -197,6 +201,9 @@ int lsm_inherit_resolve(struct task *task, const struct lsm_inherit *version, ui
         return fail_corrupt(version, err);
     value->null = !s.is_done;
     value->u.bytes = s.is_done ? s.value.u.bytes : (struct bytes_view){0};
+    if (s.is_done && s.is_borrowed)
+        value->u.bytes =
+            view_copy_slowly(task, arena, view_data(&s.value.u.bytes), s.value.u.bytes.len);
     task_tick(task, 20);
     return 0;
 }
@@ -237,7 +244,10 @@ int lsm_inherit_expand(struct task *task, const struct lsm_inherit *version, str
             if (at < 0 || (wanted && !wanted[at]))
                 continue;
             arena_reset(&arena);
-            code = lsm_inherit_resolve(task, version, id, &arena, &value, err);
+            if (schema->unread_columns & row_column_bit(id))
+                value.u.bytes = row_placeholder();
+            else
+                code = lsm_inherit_resolve(task, version, id, &arena, &value, err);
         }
         row_append(out, id, &value);
     }
@@ -311,8 +321,12 @@ static int shorten_row(struct task *task, const struct lsm_inherit *version,
             kv_schema_column(version->snapshot->schema->schema, id) < 0)
             continue;
         struct search s = {.task = task, .version = version, .column_id = id, .arena = &arena};
-        code = compare_with(&s, previous, &value.u.bytes, err);
+        uint64_t charged_bytes = 0;
+        code = scan_memory_reserve(task, value.u.bytes.len, &charged_bytes, err);
+        if (!code)
+            code = compare_with(&s, previous, &value.u.bytes, err);
         arena_reset(&arena);
+        scan_memory_set(&charged_bytes, 0);
         if (!s.is_done)
             continue;
         uint8_t reference[ROW_REFERENCE_BYTES];

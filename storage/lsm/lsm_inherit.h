@@ -38,13 +38,13 @@ int lsm_inherit_shorten(struct task *task, const struct lsm_inherit *version, co
 
 /* Appends `row` to `out` with values in place of its references. It omits the inherited columns
  * that are not in `schema` or not `wanted`, which has a flag for each column, or is NULL for all.
- * */
+ * An inherited column that the schema marks as unread gets a placeholder. */
 int lsm_inherit_expand(struct task *task, const struct lsm_inherit *version, struct row_parts row,
                        const struct kv_schema *schema, const bool *wanted, struct buf *out,
                        struct err *err) MUST_CHECK;
 
-/* Replaces the reference in *value by the value, which is in the arena or borrows from the
- * snapshot. Fails with data_corrupted (XX001) if no version holds the value. */
+/* Replaces the reference in *value by the value, which is in the arena. Fails with
+ * data_corrupted (XX001) if no version holds the value. */
 int lsm_inherit_resolve(struct task *task, const struct lsm_inherit *version, uint32_t column_id,
                         struct arena *arena, struct datum *value, struct err *err) MUST_CHECK;
 

@@ -72,6 +72,7 @@ struct lsm_version {
     _Atomic uint64_t skipped_keys;
     _Atomic uint64_t cache_id; /* It names the entries of lsm_span_cache.h, or is 0. */
     _Atomic(struct deleted_ranges *) deleted_ranges; /* See deleted_ranges.h. It may be NULL. */
+    struct lsm_readers *readers;                     /* See lsm_readers.h. */
 };
 
 struct lsm_snapshot {
@@ -99,6 +100,7 @@ struct lsm {
     struct memtable *frozen[LSM_FROZEN_MAX]; /* oldest first */
     size_t n_frozen;
     struct lsm_version *version;
+    struct lsm_readers *readers; /* Those that the next version will serve. */
     uint64_t flushed;
     uint64_t run_floor; /* runs to come are numbered above it */
     uint64_t mend_run, flushed_mending; /* lsm_repair.c: newest run that will go, what is in it */
@@ -202,6 +204,9 @@ void lsm_version_unref(struct lsm_version *v);
  * run in meta.run; references are taken. */
 struct lsm_version *lsm_version_edit(const struct lsm_version *old, struct lsm_file **add,
                                      size_t n_add, const uint64_t *remove, size_t n_remove);
+/* Keeps the next version from the readers so far, because it may lack what they need. */
+void lsm_restart_readers(struct lsm *lsm);
+/* The memtables whose rows the version has taken over must have left the tablet. */
 void lsm_install(struct lsm *lsm, struct lsm_version *take_version);
 /* Makes the tablet active and changed (lsm_set.h). */
 void lsm_note_change(struct lsm *lsm);

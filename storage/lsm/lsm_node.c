@@ -3,6 +3,7 @@
 
 #include "base/config/optimization.h"
 #include "base/mem.h"
+#include "base/mem_budget.h"
 #include "storage/lsm/lsm_int.h"
 
 enum { PATH_BYTES = 600 };
@@ -205,7 +206,9 @@ void lsm_post_freeze(struct lsm *lsm)
 
 void lsm_enforce_budget(struct lsm_node *node)
 {
-    if (atomic_load(&node->mem_bytes) <= node->config.memtable_bytes_max)
+    uint64_t bytes_max =
+        node->config.memtable_bytes_max / (mem_budget_should_shrink(BUDGET_MEMTABLES) ? 4 : 1);
+    if (atomic_load(&node->mem_bytes) <= bytes_max)
         return;
     lock_take(&node->lock);
     struct lsm *biggest = NULL;
@@ -220,7 +223,7 @@ void lsm_enforce_budget(struct lsm_node *node)
         biggest = lsm;
         most = bytes;
     }
-    if (biggest && atomic_load(&node->mem_bytes) > node->config.memtable_bytes_max + leaving)
+    if (biggest && atomic_load(&node->mem_bytes) > bytes_max + leaving)
         lsm_post_freeze(biggest);
     lock_give(&node->lock);
 }

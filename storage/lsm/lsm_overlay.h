@@ -13,5 +13,7 @@ struct lsm_snapshot *lsm_overlay_create(const struct lsm_snapshot *base);
 /* Copies a row or a deletion into the overlay, once for each key. For a range scan at row->ts, it
  * supersedes every stored version of the key. */
 void lsm_overlay_put(struct task *task, struct lsm_snapshot *overlay, const struct lsm_write *row);
+/* Returns a reference to `base`, with the private rows of `from` if that is an overlay. */
+struct lsm_snapshot *lsm_overlay_move(const struct lsm_snapshot *from, struct lsm_snapshot *base);
 
 #endif

@@ -2,11 +2,12 @@
 #include "storage/lsm/lsm_prefetch.h"
 
 #include "storage/lsm/lsm_scan_int.h"
+#include "storage/lsm/lsm_scan_pause.h"
 #include "storage/sst/sst_index.h"
 
 /* Loads the `wanted` values of a row that are stored outside its block. */
 static int fetch_values(struct task *task, const struct lsm_found *at, sst_columns wanted,
-                        struct sst_reads *reads, struct err *err)
+                        sst_columns unread, struct sst_reads *reads, struct err *err)
 {
     const struct sst_block *b = at->block;
     if (!b || sst_block_is_deleted(b, at->row))
@@ -18,6 +19,8 @@ static int fetch_values(struct task *task, const struct lsm_found *at, sst_colum
     arena_init(&arena, NULL);
     for (const struct enc_chunk *c = b->cols; code == 0 && c < b->cols + b->n_cols; c++) {
         if (!(wanted & sst_column_bit(c->column_id)) || !(c->in_pages || enc_is_blob(c, at->row)))
+            continue;
+        if (enc_is_blob(c, at->row) && (unread & sst_column_bit(c->column_id)))
             continue;
         code = sst_file_value(task, &reader, at->file->sst, b, c, at->row, &arena, &value, err);
         arena_reset(&arena);
@@ -43,7 +46,7 @@ static int fetch_key(struct task *task, void *arg, uint32_t item, struct sst_rea
     int code =
         lsm_find(task, k->snapshot, k->key, k->key_len, HLC_MAX, list->wanted, reads, &found, err);
     if (code == 0)
-        code = fetch_values(task, &found, list->wanted, reads, err);
+        code = fetch_values(task, &found, list->wanted, SST_ALL_COLUMNS, reads, err);
     lsm_found_done(&found);
     return code;
 }
@@ -115,7 +118,7 @@ static int fetch_span(struct task *task, const struct lsm_scan *scan, uint32_t n
     code = lsm_find(task, scan->snapshot, span->start, span->start_len, scan->spec.ts, scan->wanted,
                     reads, &found, err);
     if (code == 0 && values && found.block && may_match(scan, &found))
-        code = fetch_values(task, &found, values, reads, err);
+        code = fetch_values(task, &found, values, scan->spec.unread_columns, reads, err);
     lsm_found_done(&found);
     return code;
 }
@@ -177,8 +180,10 @@ uint32_t lsm_prefetch_scans(struct task *task, struct lsm_scan *const *scans, ui
     struct lsm_scan *first = NULL;
     uint32_t n = 0;
     for (uint32_t i = 0; i < count; i++) {
-        for (uint32_t k = 0; scans[i] && k < scans[i]->spec.n_spans && n < SST_PREFETCH_ITEMS_MAX;
-             k++) {
+        if (!scans[i] || scan_has_ended(scans[i]))
+            continue;
+        scan_resume(scans[i]);
+        for (uint32_t k = 0; k < scans[i]->spec.n_spans && n < SST_PREFETCH_ITEMS_MAX; k++) {
             first = first ? first : scans[i];
             list.items[n].scan = i;
             list.items[n++].span = in_scan_order(scans[i], k);
@@ -188,6 +193,8 @@ uint32_t lsm_prefetch_scans(struct task *task, struct lsm_scan *const *scans, ui
         return count;
     n = sst_prefetch_run(task, first->snapshot->node->store, n, fetch_listed_span, &list,
                          &first->reads);
+    for (uint32_t i = 0; i < count; i++)
+        lsm_scan_pause(scans[i]);
     return list.items[n - 1].scan + 1;
 }
 
@@ -195,7 +202,7 @@ uint32_t lsm_prefetch_scans(struct task *task, struct lsm_scan *const *scans, ui
 
 struct row_list {
     const struct scan_row *rows;
-    sst_columns wanted;
+    sst_columns wanted, unread;
 };
 
 static int fetch_row(struct task *task, void *arg, uint32_t item, struct sst_reads *reads,
@@ -204,13 +211,13 @@ static int fetch_row(struct task *task, void *arg, uint32_t item, struct sst_rea
     const struct row_list *list = arg;
     const struct scan_row *row = &list->rows[item];
     struct lsm_found at = {.block = row->block, .row = row->row, .file = row->file};
-    return fetch_values(task, &at, list->wanted, reads, err);
+    return fetch_values(task, &at, list->wanted, list->unread, reads, err);
 }
 
 void scan_prefetch_values(struct task *task, struct lsm_scan *scan, uint32_t next,
                           sst_columns wanted, uint32_t *covered)
 {
-    struct row_list list = {scan->pending + next, wanted};
+    struct row_list list = {scan->pending + next, wanted, scan->spec.unread_columns};
     scan->answered_waits = scan->reads.waits;
     if (next >= *covered && next < scan->n_pending)
         *covered = next + sst_prefetch_run(task, scan->snapshot->node->store,

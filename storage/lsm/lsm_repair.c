@@ -131,6 +131,7 @@ int lsm_mend_finish(struct task *task, struct lsm *lsm, struct manifest_file *fi
     lsm_log_tombstones(lsm, edit, &(struct tombstone_log){.forgotten_ts = lsm->received_ts});
     code = manifest_commit(task, lsm->node->manifest, edit, err);
     if (code == 0) {
+        lsm_restart_readers(lsm);
         lsm_install_received(lsm, files, n_files, old, n_old);
         lsm->flushed = index > lsm->flushed ? index : lsm->flushed;
     } else {

@@ -5,6 +5,7 @@
 #include "base/config/optimization.h"
 #include "base/mem.h"
 #include "storage/kv_schema.h"
+#include "storage/lsm/lsm_scan_pause.h"
 #include "storage/lsm/lsm_span_cache.h"
 
 enum { STEP_KEYS = 64 }; /* merged between two looks at the clock */
@@ -34,10 +35,12 @@ static void set_up_columns(struct lsm_scan *scan)
 {
     const struct lsm_scan_spec *spec = &scan->spec;
     scan->columns = arena_array(&scan->arena, struct scan_column, spec->n_columns + 1u);
-    scan->wanted = spec->with_row ? SST_ALL_COLUMNS : 0;
+    scan->wanted = scan->returned_bytes = spec->with_row ? SST_ALL_COLUMNS : 0;
     for (uint16_t i = 0; i < spec->n_columns; i++) {
         scan->columns[i] = describe_column(spec->schema, spec->column_ids[i]);
         scan->wanted |= sst_column_bit(spec->column_ids[i]);
+        if (scan->columns[i].kind == PHYS_BYTES && scan->columns[i].key_part < 0)
+            scan->returned_bytes |= sst_column_bit(spec->column_ids[i]);
     }
     scan->tests = arena_array(&scan->arena, struct enc_test, spec->n_tests + 1u);
     scan->test_columns = arena_array(&scan->arena, struct scan_column, spec->n_tests + 1u);
@@ -49,14 +52,29 @@ static void set_up_columns(struct lsm_scan *scan)
             scan->test_columns[kept++] = describe_column(spec->schema, spec->tests[i].column_id);
     }
     scan->wanted |= scan->whole;
+    scan->spec.unread_columns &= ~scan->whole;
     scan->spec.n_tests = kept;
 }
 
-static void set_up_sources(struct lsm_scan *scan)
+static void clear_sources(struct lsm_scan *scan)
+{
+    while (scan->n_sources)
+        scan_source_done(&scan->sources[--scan->n_sources]);
+}
+
+/* Replaces the sources by those of the scan's snapshot. They have no position yet. */
+void scan_set_up_sources(struct lsm_scan *scan)
 {
     const struct lsm_snapshot *s = scan->snapshot;
-    scan->sources =
-        arena_array(&scan->arena, struct scan_source, s->n_mems + s->version->n_runs + 1);
+    size_t count = s->n_mems + s->version->n_runs + 1;
+    if (scan->points)
+        return;
+    clear_sources(scan);
+    if (count > scan->cap_sources) {
+        scan->sources = arena_alloc(&scan->arena, count * sizeof *scan->sources);
+        scan->cap_sources = count;
+    }
+    memset(scan->sources, 0, count * sizeof *scan->sources);
     for (size_t i = 0; i < s->n_mems; i++)
         if (memtable_first(s->mems[i]))
             scan->sources[scan->n_sources++].mem = s->mems[i];
@@ -85,6 +103,7 @@ int lsm_scan_open(struct task *task, struct lsm_snapshot *snapshot,
     struct lsm_scan *scan = mem_zalloc(1, sizeof *scan);
     scan->snapshot = lsm_snapshot_ref(snapshot);
     scan->spec = *spec;
+    scan->spec.may_pause = spec->may_pause && OPTIMIZATION(paused_scans);
     scan->values.reads = &scan->reads;
     scan->pinned_bytes_max = choose_pinned_bytes(snapshot->node);
     arena_init(&scan->arena, NULL);
@@ -93,8 +112,7 @@ int lsm_scan_open(struct task *task, struct lsm_snapshot *snapshot,
     atomic_init(&scan->counters->refs, 1);
     set_up_columns(scan);
     scan->points = spec->n_spans && spec->spans[0].point;
-    if (!scan->points)
-        set_up_sources(scan);
+    scan_set_up_sources(scan);
     scan->span_at = spec->reverse && !scan->points && spec->n_spans ? spec->n_spans - 1 : 0;
     *out = scan;
     return 0;
@@ -116,19 +134,29 @@ static uint64_t weigh_interleaved_rows(const struct lsm_scan *scan)
     return scan->interleaved_rows * (scan->sources[0].mem ? 1 : QUIET_WEIGHT);
 }
 
+/* Gives up everything of the tablet, once the scan needs no further row. */
+void scan_release_snapshot(struct lsm_scan *scan)
+{
+    scan_drop_pins(scan);
+    scan_deleted_done(scan);
+    sst_value_reader_done(&scan->values);
+    clear_sources(scan);
+    scan->skipped_keys += weigh_interleaved_rows(scan);
+    if (scan->skipped_keys)
+        atomic_fetch_add(&scan->snapshot->version->skipped_keys, scan->skipped_keys);
+    scan_unregister(&scan->reader);
+    lsm_snapshot_release(scan->snapshot);
+    scan->snapshot = NULL;
+}
+
 void lsm_scan_close(struct lsm_scan *scan)
 {
     if (!scan)
         return;
-    scan_drop_pins(scan);
-    scan_deleted_done(scan);
-    sst_value_reader_done(&scan->values);
-    for (size_t i = 0; i < scan->n_sources; i++)
-        scan_source_done(&scan->sources[i]);
-    scan->skipped_keys += weigh_interleaved_rows(scan);
-    if (scan->skipped_keys)
-        atomic_fetch_add(&scan->snapshot->version->skipped_keys, scan->skipped_keys);
-    lsm_snapshot_release(scan->snapshot);
+    scan_resume(scan);
+    if (scan->snapshot)
+        scan_release_snapshot(scan);
+    buf_done(&scan->resume_key);
     scan_counters_unref(scan->counters);
     buf_done(&scan->bytes);
     free(scan->pending);
@@ -177,11 +205,13 @@ static int row_matches(struct task *task, struct lsm_scan *scan, const struct sc
     *matches = true;
     for (uint16_t i = 0; i < scan->spec.n_tests && *matches; i++) {
         struct datum d;
+        uint64_t charged_bytes = 0;
+        int code = scan_value(task, scan, row, &scan->test_columns[i], &charged_bytes, &d, err);
+        *matches = !code && enc_test_match(&scan->tests[i], &d);
         arena_reset(&scan->scratch);
-        int code = scan_value(task, scan, row, &scan->test_columns[i], &scan->scratch, &d, err);
+        scan_memory_set(&charged_bytes, 0);
         if (code)
             return code;
-        *matches = enc_test_match(&scan->tests[i], &d);
     }
     return 0;
 }
@@ -195,8 +225,8 @@ void scan_append_row(struct lsm_scan *scan, const struct scan_row *row)
     scan->pending[scan->n_pending] = *row;
     scan->pending[scan->n_pending++].span = scan->span_at;
     scan->has_enough = scan->span.wants_one;
-    if (row->node && mem_node_inherits(row->node))
-        scan->long_bytes += scan_inherited_bytes(scan, row->node);
+    if (row->node && scan->returned_bytes)
+        scan->long_bytes += scan_node_bytes(scan, row->node);
     if (!row->block)
         return;
     scan_pin_block(scan, row->block);
@@ -211,6 +241,8 @@ static int test_and_append(struct task *task, struct lsm_scan *scan, const struc
 {
     bool matches = false;
     int code = row_matches(task, scan, row, &matches, err);
+    if (code == 0 && matches && row->block && row->block->has_blobs)
+        code = scan_add_paged_bytes(task, scan, row, err);
     if (code == 0 && matches)
         scan_append_row(scan, row);
     return code;
@@ -751,13 +783,11 @@ static int step_points(struct task *task, struct lsm_scan *scan, bool *ended, st
     return code;
 }
 
-int lsm_scan_next(struct task *task, struct lsm_scan *scan, uint32_t rows_max,
-                  struct mem_account *account, struct batch **out, struct err *err)
+static int read_batch(struct task *task, struct lsm_scan *scan, uint32_t rows_max,
+                      struct mem_account *account, struct batch **out, struct err *err)
 {
-    *out = NULL;
     rows_max = rows_max == 0 || rows_max > BATCH_ROWS ? BATCH_ROWS : rows_max;
-    uint32_t n_spans = scan->spec.n_spans ? scan->spec.n_spans : 1;
-    bool ended = !scan->in_span && (scan->span_at >= n_spans || scan->span_at == UINT32_MAX);
+    bool ended = false;
     while (!*out && !ended) {
         if (scan_is_batch_full(scan, rows_max))
             break;
@@ -783,4 +813,29 @@ int lsm_scan_next(struct task *task, struct lsm_scan *scan, uint32_t rows_max,
     if (!*out && scan->n_pending)
         return scan_emit_pending(task, scan, account, out, err);
     return 0;
+}
+
+/* A batch ends with the row that exceeds this size, so a grant must leave room for that row. */
+static uint64_t choose_long_bytes(const struct lsm_scan *scan)
+{
+    if (!scan->returned_bytes || (scan->points && scan->spec.n_spans == 1))
+        return UINT64_MAX;
+    uint64_t bytes = scan_memory_allowance(scan->spec.peer_count), most = scan->spec.granted_bytes;
+    return most && most / 2 < bytes ? most / 2 + 1 : bytes;
+}
+
+int lsm_scan_next(struct task *task, struct lsm_scan *scan, uint32_t rows_max,
+                  struct mem_account *account, struct batch **out, struct err *err)
+{
+    *out = NULL;
+    if (scan_has_ended(scan))
+        return 0;
+    scan_resume(scan);
+    scan->long_bytes_max = choose_long_bytes(scan);
+    int code = scan->must_seek ? scan_restore_position(task, scan, err) : 0;
+    if (!code)
+        code = read_batch(task, scan, rows_max, account, out, err);
+    if (!code)
+        lsm_scan_pause(scan);
+    return code;
 }

@@ -10,7 +10,8 @@
 /* ---- pins ---- */
 
 struct batch_pins {
-    struct lsm_snapshot *snapshot;
+    struct lsm_snapshot *snapshot; /* It is NULL if nothing points into a memtable. */
+    uint64_t charged_bytes;
     struct scan_counters *counters;
     size_t n_blocks;
     struct sst_cached *blocks[];
@@ -28,6 +29,7 @@ static void unpin_batch(void *arg)
     for (size_t i = 0; i < pins->n_blocks; i++)
         sst_cached_unref(pins->blocks[i]);
     lsm_snapshot_release(pins->snapshot);
+    scan_memory_set(&pins->charged_bytes, 0);
     scan_counters_unref(pins->counters);
     free(pins);
 }
@@ -54,46 +56,23 @@ void scan_drop_pins(struct lsm_scan *scan)
     scan->n_pins = 0;
 }
 
-uint64_t scan_long_bytes(const struct lsm_scan *scan, const struct sst_block *block, uint32_t row)
+/* Charges the long values of a new batch before they are fetched. */
+static int reserve_batch(struct task *task, struct lsm_scan *scan, struct batch *b, uint64_t bytes,
+                         struct err *err)
 {
-    uint64_t bytes = 0;
-    for (const struct enc_chunk *c = block->cols; c < block->cols + block->n_cols; c++) {
-        if (!enc_is_blob(c, row) || !(scan->wanted & sst_column_bit(c->column_id)))
-            continue;
-        struct sst_blob_ref ref = {.len = SST_BLOB_CHUNK_BYTES}; /* A guess, if it is in a page. */
-        if (!c->in_pages) {
-            struct datum d = enc_get(c, row);
-            struct row_reference inherited;
-            if (row_reference_read(&d, &inherited))
-                ref.len = inherited.len;
-            else
-                (void)sst_blob_ref_read(view_data(&d.u.bytes), d.u.bytes.len, &ref);
-        }
-        bytes += ref.len;
-    }
-    return bytes;
+    struct batch_pins *pins = b->pins;
+    if (!scan->spec.granted_bytes || bytes <= scan->spec.granted_bytes)
+        return bytes ? scan_reserve(task, scan, bytes, &pins->charged_bytes, err) : 0;
+    scan->refused_bytes = bytes;
+    return err_set(err, ERR_OUT_OF_MEMORY, "a batch exceeds its reader's memory grant");
 }
 
-uint64_t scan_inherited_bytes(const struct lsm_scan *scan, const struct mem_node *node)
+/* Returns bytes of a memtable in a form that lasts as long as the batch. */
+static struct bytes_view keep_bytes(struct task *task, const struct lsm_scan *scan, struct batch *b,
+                                    const uint8_t *data, uint32_t len)
 {
-    struct row_parts row = row_split(mem_node_row(node), node->row_len);
-    uint64_t bytes = 0;
-    for (size_t i = 0; i < row.count; i++) {
-        uint32_t id = load_le32(row.ids + 4 * i);
-        struct row_reference reference;
-        struct datum d;
-        if ((scan->wanted & sst_column_bit(id)) && row_find(row.body, row.body_len, id, &d) > 0 &&
-            row_reference_read(&d, &reference))
-            bytes += reference.len;
-    }
-    return bytes;
-}
-
-static int resolve(struct task *task, struct lsm_scan *scan, const struct scan_row *row,
-                   uint32_t column_id, struct arena *arena, struct datum *value, struct err *err)
-{
-    struct lsm_found f = {.node = row->node, .block = row->block, .row = row->row};
-    return lsm_found_resolve(task, scan->snapshot, &f, column_id, &scan->reads, arena, value, err);
+    return scan->spec.may_pause && len > VIEW_INLINE ? view_copy_slowly(task, b->arena, data, len)
+                                                     : view_of(data, len);
 }
 
 /* The batch takes over the scan's pins. */
@@ -106,7 +85,8 @@ static struct batch *begin_batch(struct lsm_scan *scan, uint32_t n_rows,
     struct batch *b = batch_create(n_cols, account);
     b->n_rows = n_rows;
     struct batch_pins *pins = mem_alloc(sizeof *pins + scan->n_pins * sizeof pins->blocks[0]);
-    pins->snapshot = lsm_snapshot_ref(scan->snapshot);
+    pins->snapshot = spec->may_pause ? NULL : lsm_snapshot_ref(scan->snapshot);
+    pins->charged_bytes = 0;
     pins->counters = scan->counters;
     atomic_fetch_add(&scan->counters->refs, 1);
     pins->n_blocks = scan->n_pins;
@@ -193,11 +173,9 @@ static int set_fetched(struct task *task, struct lsm_scan *scan, struct vec *v,
             data[k] = d.u.bytes;
             continue;
         }
-        struct scan_row row = {.block = s->block, .row = first + k};
-        int code = sst_is_inherited(c, row.row, &d)
-                       ? resolve(task, scan, &row, c->column_id, arena, &d, err)
-                       : sst_file_blob(task, s->run->files[s->file_at]->sst, &d, arena,
-                                       &scan->reads, &d.u.bytes, err);
+        struct scan_row row = {
+            .block = s->block, .row = first + k, .file = s->run->files[s->file_at]};
+        int code = scan_fetch(task, scan, &row, c->column_id, arena, &d, err);
         if (code)
             return code;
         data[k] = d.u.bytes;
@@ -280,6 +258,11 @@ int scan_emit_slice(struct task *task, struct lsm_scan *scan, struct scan_source
         return code;
     scan_pin_block(scan, s->block);
     struct batch *b = begin_batch(scan, n, account);
+    uint64_t long_bytes = 0;
+    for (uint32_t k = 0; s->block->has_blobs && scan->returned_bytes && k < n; k++)
+        if (!live || bit_get(live, k))
+            long_bytes += scan_long_bytes(scan, s->block, first + k);
+    code = reserve_batch(task, scan, b, long_bytes, err);
     for (uint32_t i = 0; i < scan->spec.n_columns && code == 0; i++)
         code = set_slice_column(task, scan, s, i, first, n, live, b, err);
     if (code) {
@@ -306,24 +289,27 @@ static void store_value(struct vec *v, uint32_t at, const struct datum *d, struc
         vec_set_null(v, at, arena);
         return;
     }
-    /* Bytes stay where they are: the batch pins blocks and memtables. */
+    /* Bytes stay where they are: the batch pins their blocks. */
     memcpy((char *)v->data + (size_t)at * phys_width[v->kind], &d->u, phys_width[v->kind]);
 }
 
-static int value_of_block(struct task *task, struct lsm_scan *scan, const struct scan_row *row,
-                          const struct scan_column *col, struct arena *arena, struct datum *out,
-                          struct err *err)
+/* charged_bytes: NULL if a blob has been charged already. */
+static int read_block_value(struct task *task, struct lsm_scan *scan, const struct scan_row *row,
+                            const struct scan_column *col, uint64_t *charged_bytes,
+                            struct arena *arena, struct datum *out, struct err *err)
 {
     const struct enc_chunk *c = sst_block_column(row->block, col->id);
     if (!c) {
         *out = col->absent;
         return 0;
     }
-    int code = sst_file_value(task, &scan->values, row->file->sst, row->block, c, row->row, arena,
-                              out, err);
-    if (code || !sst_is_inherited(c, row->row, out))
+    int code = sst_file_stored(task, &scan->values, row->file->sst, row->block, c, row->row, arena,
+                               out, err);
+    if (code || out->null || !enc_is_blob(c, row->row))
         return code;
-    return resolve(task, scan, row, col->id, arena, out, err);
+    if (charged_bytes && scan_reserve(task, scan, sst_blob_length(out), charged_bytes, err))
+        return err->code;
+    return scan_fetch(task, scan, row, col->id, arena, out, err);
 }
 
 static int malformed(struct lsm_scan *scan, struct err *err)
@@ -344,12 +330,13 @@ static bool key_value(struct lsm_scan *scan, const struct mem_node *n, int32_t p
 }
 
 int scan_value(struct task *task, struct lsm_scan *scan, const struct scan_row *row,
-               const struct scan_column *col, struct arena *arena, struct datum *out,
+               const struct scan_column *col, uint64_t *charged_bytes, struct datum *out,
                struct err *err)
 {
+    struct arena *arena = &scan->scratch;
     const struct mem_node *node = row->node;
     if (row->block)
-        return value_of_block(task, scan, row, col, arena, out, err);
+        return read_block_value(task, scan, row, col, charged_bytes, arena, out, err);
     if (col->key_part >= 0)
         return key_value(scan, node, col->key_part, arena, out) ? 0 : malformed(scan, err);
     task_tick(task, (col->id < node->row_len ? col->id : node->row_len) / 8);
@@ -359,9 +346,10 @@ int scan_value(struct task *task, struct lsm_scan *scan, const struct scan_row *
         return malformed(scan, err);
     if (got == 0)
         *out = col->absent;
-    if (parts.count && row_inherits_column(&parts, col->id))
-        return resolve(task, scan, row, col->id, arena, out, err);
-    return 0;
+    if (!parts.count || !row_inherits_column(&parts, col->id))
+        return 0;
+    int code = scan_reserve(task, scan, sst_blob_length(out), charged_bytes, err);
+    return code ? code : scan_fetch(task, scan, row, col->id, arena, out, err);
 }
 
 /* How many pending rows from `at` on lie in one block, or in memory. */
@@ -433,7 +421,7 @@ static int gather_column(struct task *task, struct lsm_scan *scan, uint32_t colu
             }
         }
         struct datum d;
-        int code = value_of_block(task, scan, row, col, b->arena, &d, err);
+        int code = read_block_value(task, scan, row, col, NULL, b->arena, &d, err);
         if (code)
             return code;
         store_value(v, k, &d, b->arena);
@@ -460,7 +448,8 @@ static int gather_paged(struct task *task, struct lsm_scan *scan, struct batch *
             if (!c || !c->in_pages)
                 continue;
             struct datum d;
-            int code = value_of_block(task, scan, row, &scan->columns[i], b->arena, &d, err);
+            int code =
+                read_block_value(task, scan, row, &scan->columns[i], NULL, b->arena, &d, err);
             if (code)
                 return code;
             store_value(&b->cols[i], k, &d, b->arena);
@@ -513,12 +502,19 @@ static int gather_nodes(struct task *task, struct lsm_scan *scan, struct batch *
         if (!decode_key(scan, &keys, k, b->arena) ||
             (values.n && !row_decode(&values, k, parts.body, parts.body_len, b->arena)))
             return malformed(scan, err);
-        for (uint32_t i = 0; parts.count && i < values.n; i++) {
+        for (uint32_t i = 0; scan->returned_bytes && i < values.n; i++) {
             const struct row_column *c = &values.items[i];
-            if (!row_inherits_column(&parts, c->id))
+            if (c->to->kind != PHYS_BYTES || vec_is_null(c->to, k))
                 continue;
+            if (!parts.count || !row_inherits_column(&parts, c->id)) {
+                struct bytes_view *view = (struct bytes_view *)c->to->data + k;
+                /* A column's default is not in the memtable. */
+                if (c->absent->null || view_data(view) != view_data(&c->absent->u.bytes))
+                    scan_detach_value(task, scan, node, c->id, b->arena, view);
+                continue;
+            }
             struct datum d = vec_datum(c->to, k);
-            if (resolve(task, scan, &scan->pending[k], c->id, b->arena, &d, err))
+            if (scan_fetch(task, scan, &scan->pending[k], c->id, b->arena, &d, err))
                 return err->code;
             store_value(c->to, k, &d, b->arena);
         }
@@ -527,7 +523,7 @@ static int gather_nodes(struct task *task, struct lsm_scan *scan, struct batch *
     return 0;
 }
 
-static void gather_key(struct lsm_scan *scan, struct vec *v, struct batch *b)
+static void gather_key(struct task *task, struct lsm_scan *scan, struct vec *v, struct batch *b)
 {
     vec_alloc(v, PHYS_BYTES, b->n_rows, b->arena);
     struct bytes_view *data = v->data;
@@ -536,7 +532,7 @@ static void gather_key(struct lsm_scan *scan, struct vec *v, struct batch *b)
     for (uint32_t k = 0; k < b->n_rows; k++) {
         const struct scan_row *r = &scan->pending[k];
         if (r->node) {
-            data[k] = view_of(mem_node_key(r->node), r->node->key_len);
+            data[k] = keep_bytes(task, scan, b, mem_node_key(r->node), r->node->key_len);
             continue;
         }
         if (r->block != block)
@@ -548,11 +544,11 @@ static void gather_key(struct lsm_scan *scan, struct vec *v, struct batch *b)
     sst_keys_done(&keys);
 }
 
-static void gather_extras(struct lsm_scan *scan, struct batch *b)
+static void gather_extras(struct task *task, struct lsm_scan *scan, struct batch *b)
 {
     uint32_t at = scan->spec.n_columns;
     if (scan->spec.with_key)
-        gather_key(scan, &b->cols[at++], b);
+        gather_key(task, scan, &b->cols[at++], b);
     if (scan->spec.with_span) {
         struct vec *v = &b->cols[at++];
         vec_alloc(v, PHYS_INT32, b->n_rows, b->arena);
@@ -584,7 +580,7 @@ static int gather_rows(struct task *task, struct lsm_scan *scan, struct batch *b
         struct bytes_view *view = (struct bytes_view *)rows->data + k;
         ((bool *)deleted->data)[k] = lsm_found_deleted(&f);
         if (r->node && !mem_node_inherits(r->node)) {
-            *view = view_of(mem_node_row(r->node), r->node->row_len);
+            *view = keep_bytes(task, scan, b, mem_node_row(r->node), r->node->row_len);
             continue;
         }
         buf_reset(&row);
@@ -600,8 +596,9 @@ static int gather_rows(struct task *task, struct lsm_scan *scan, struct batch *b
 int scan_emit_pending(struct task *task, struct lsm_scan *scan, struct mem_account *account,
                       struct batch **out, struct err *err)
 {
+    uint64_t long_bytes = scan->long_bytes;
     struct batch *b = begin_batch(scan, scan->n_pending, account);
-    int code = 0;
+    int code = reserve_batch(task, scan, b, long_bytes, err);
     uint32_t *rows = arena_alloc(b->arena, b->n_rows * sizeof *rows), in_blocks = 0;
     for (uint32_t k = 0; k < b->n_rows; k++) {
         rows[k] = scan->pending[k].row;
@@ -624,7 +621,7 @@ int scan_emit_pending(struct task *task, struct lsm_scan *scan, struct mem_accou
         batch_destroy(b);
         return code;
     }
-    gather_extras(scan, b);
+    gather_extras(task, scan, b);
     scan->stats.rows_out += scan->n_pending;
     scan->n_pending = 0;
     *out = b;

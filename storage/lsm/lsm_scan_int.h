@@ -7,6 +7,8 @@
  *     lsm_scan_slice.c   taking consecutive rows of a block at once
  *     lsm_scan_reverse.c turning a slice around for a backward scan
  *     lsm_scan_patch.c   splicing the rows of other sources into a slice
+ *     lsm_scan_pause.c   giving up the snapshot between batches
+ *     lsm_scan_value.c   measuring and fetching long values
  *     lsm_scan_batch.c   batches: slices of a block as they lie, or rows gathered from many places
  *
  * A source stands on a key: all sources of a snapshot (memtables newest first, then runs newest
@@ -18,8 +20,10 @@
 #define CAIRN_STORAGE_LSM_LSM_SCAN_INT_H
 
 #include "base/config/optimization.h"
+#include "base/runtime/scan_memory.h"
 #include "storage/lsm/deleted_ranges.h"
 #include "storage/lsm/lsm_read.h"
+#include "storage/lsm/lsm_readers.h"
 #include "storage/sst/sst_keys.h"
 #include "storage/sst/sst_positions.h"
 
@@ -87,7 +91,11 @@ struct scan_deleted {
 };
 
 struct lsm_scan {
-    struct lsm_snapshot *snapshot;
+    struct lsm_snapshot *snapshot; /* It is NULL while the scan is paused. */
+    struct lsm_reader reader;
+    uint64_t generation;   /* That of the reader's snapshot into which the sources point. */
+    struct buf resume_key; /* The bound of the span's remaining keys. Empty if there are none. */
+    bool must_seek;
     struct lsm_scan_spec spec;
     struct arena arena;          /* of the scan */
     struct arena scratch;        /* of one step */
@@ -99,7 +107,7 @@ struct lsm_scan {
     uint64_t span_rows; /* The rows that were gathered one by one in the current span. */
     struct enc_test *tests;
     struct scan_source *sources;
-    size_t n_sources;
+    size_t n_sources, cap_sources;
     const struct scan_source *last_first;
     uint32_t keys_alone; /* steps in a row in which that one stood first alone */
     uint32_t keys_tied;  /* ... in which several stood first */
@@ -116,7 +124,8 @@ struct lsm_scan {
     size_t n_pins, cap_pins;
     /* The sizes of these blocks without the first, and of the long values of the pending rows. */
     uint64_t pinned_bytes, long_bytes;
-    uint64_t pinned_bytes_max;
+    uint64_t pinned_bytes_max, long_bytes_max, refused_bytes;
+    sst_columns returned_bytes; /* The returned columns of variable length, outside the key. */
     uint32_t patch_delay, patch_backoff; /* The stretches to take before patching is tried again. */
     struct scan_patch *patches;          /* Room for BATCH_ROWS, allocated on first use. */
     struct sst_value_reader values;
@@ -136,7 +145,12 @@ struct lsm_scan {
 static inline bool scan_is_batch_full(const struct lsm_scan *scan, uint32_t rows_max)
 {
     return scan->n_pending >= rows_max || scan->pinned_bytes >= scan->pinned_bytes_max ||
-           scan->long_bytes >= (uint64_t)OPTIMIZATION(batch_value_bytes);
+           scan->long_bytes >= scan->long_bytes_max;
+}
+
+static inline bool scan_has_ended(const struct lsm_scan *scan)
+{
+    return !scan->in_span && scan->span_at >= (scan->spec.n_spans ? scan->spec.n_spans : 1);
 }
 
 /* Returns whether the next key comes from an overlay, so that no purge would save its cost. */
@@ -146,6 +160,8 @@ static inline bool scan_is_key_private(const struct lsm_scan *scan)
 }
 
 /* ---- lsm_scan.c, where these are described ---- */
+void scan_set_up_sources(struct lsm_scan *scan);
+void scan_release_snapshot(struct lsm_scan *scan);
 void scan_append_row(struct lsm_scan *scan, const struct scan_row *row);
 struct scan_source *scan_mark_first(struct lsm_scan *scan, struct scan_source **second);
 int scan_look_at_first(struct task *task, struct lsm_scan *scan, struct scan_row *best,
@@ -255,11 +271,35 @@ int scan_emit_patched(struct task *task, struct lsm_scan *scan, struct scan_sour
                       const uint64_t *live, const struct scan_patches *patches,
                       struct mem_account *account, struct batch **out, struct err *err) MUST_CHECK;
 
-/* ---- lsm_scan_batch.c ---- */
-/* Returns the size of the long values that the scan would fetch for a row. */
+/* ---- lsm_scan_pause.c ---- */
+/* Gives a paused scan a snapshot again, and sets `must_seek` if its position is lost. */
+void scan_resume(struct lsm_scan *scan);
+void scan_unregister(struct lsm_reader *reader);
+int scan_restore_position(struct task *task, struct lsm_scan *scan, struct err *err) MUST_CHECK;
+
+/* ---- lsm_scan_value.c ---- */
+/* Returns the size of the blobs that a batch would fetch for a row, apart from those whose
+ * references are in pages. */
 uint64_t scan_long_bytes(const struct lsm_scan *scan, const struct sst_block *block, uint32_t row);
-/* Returns the size of the inherited values that the scan would fetch for a row in memory. */
-uint64_t scan_inherited_bytes(const struct lsm_scan *scan, const struct mem_node *node);
+/* Returns whether a returned column of the block has such references. */
+bool scan_has_paged_blobs(const struct lsm_scan *scan, const struct sst_block *block);
+/* Adds the size of a row's blobs whose references are in pages to scan->long_bytes. */
+int scan_add_paged_bytes(struct task *task, struct lsm_scan *scan, const struct scan_row *row,
+                         struct err *err) MUST_CHECK;
+/* Returns about how many bytes a batch would copy or fetch for a row in memory. */
+uint64_t scan_node_bytes(const struct lsm_scan *scan, const struct mem_node *node);
+/* Charges `bytes` that are about to be fetched, and waits for them if the scan may. */
+int scan_reserve(struct task *task, struct lsm_scan *scan, uint64_t bytes, uint64_t *charged_bytes,
+                 struct err *err) MUST_CHECK;
+/* Replaces the reference in *value by the blob or inherited value, or by a placeholder. */
+int scan_fetch(struct task *task, struct lsm_scan *scan, const struct scan_row *row,
+               uint32_t column_id, struct arena *arena, struct datum *value,
+               struct err *err) MUST_CHECK;
+/* Replaces a value in a memtable by a placeholder or a copy, if the scan needs one. */
+void scan_detach_value(struct task *task, const struct lsm_scan *scan, const struct mem_node *node,
+                       uint32_t column_id, struct arena *arena, struct bytes_view *value);
+
+/* ---- lsm_scan_batch.c ---- */
 /* Sets the selection of a batch of `n` rows from a bitmap. */
 void scan_set_selection(struct batch *b, const uint64_t *live, uint32_t n);
 void scan_pin_block(struct lsm_scan *scan, struct sst_block *block);
@@ -272,9 +312,9 @@ int scan_emit_slice(struct task *task, struct lsm_scan *scan, struct scan_source
 /* The pending rows. */
 int scan_emit_pending(struct task *task, struct lsm_scan *scan, struct mem_account *account,
                       struct batch **out, struct err *err) MUST_CHECK;
-/* A column's value of one row (a blob is fetched into the arena). */
+/* Returns a value to be tested. A long one is fetched into scan->scratch, and charged. */
 int scan_value(struct task *task, struct lsm_scan *scan, const struct scan_row *row,
-               const struct scan_column *column, struct arena *arena, struct datum *out,
+               const struct scan_column *column, uint64_t *charged_bytes, struct datum *out,
                struct err *err) MUST_CHECK;
 void scan_counters_unref(struct scan_counters *c);
 

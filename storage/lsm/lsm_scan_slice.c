@@ -104,9 +104,9 @@ static void append_live(struct lsm_scan *scan, struct slice *slice, uint32_t end
 static void limit_long_values(const struct lsm_scan *scan, struct slice *slice)
 {
     const struct scan_source *s = slice->source;
-    uint64_t bytes = 0;
+    uint64_t bytes = scan->long_bytes;
     for (uint32_t k = 0; k < slice->n; k++) {
-        if (k && bytes >= (uint64_t)OPTIMIZATION(batch_value_bytes) &&
+        if (k && bytes >= scan->long_bytes_max &&
             sst_block_is_first(s->block, to_block_row(slice, k, 0)))
             slice->n = k;
         else if (bit_get(slice->live, k))
@@ -291,6 +291,9 @@ int scan_take_slice(struct task *task, struct lsm_scan *scan, struct scan_source
     struct slice slice = {
         .source = s, .is_backward = scan->spec.reverse, .n = n, .rows_max = rows_max};
     slice.edge = slice.is_backward ? sst_block_key_end(s->block, s->row) : s->row;
+    if (s->block->has_blobs && scan_has_paged_blobs(scan, s->block) &&
+        scan_source_load_whole(task, scan, s, err))
+        return err->code;
     mark_live(scan, &slice);
     if (task->core)
         task_tick(task, n * (1U + scan->spec.n_tests) / 256);

@@ -104,7 +104,8 @@ static int collect_rows(struct task *task, struct lsm_scan *scan, struct kv_span
 {
     struct lsm_scan_spec spec = scan->spec;
     struct lsm_scan *inner;
-    span.is_hot = span.wants_one = spec.with_span = false;
+    span.is_hot = span.wants_one = spec.with_span = spec.may_pause = false;
+    spec.granted_bytes = spec.unread_columns = 0;
     spec.spans = &span;
     spec.n_spans = 1;
     spec.uncertain_limit = HLC_MAX;

@@ -5,6 +5,7 @@
 #include "base/config/optimization.h"
 #include "base/encoding/key.h"
 #include "base/mem.h"
+#include "base/mem_budget.h"
 #include "base/runtime/task.h"
 
 /* Returns the oldest version that the node's key had when the node was linked. */
@@ -18,6 +19,7 @@ static struct mem_node *create_node(struct memtable *m, uint8_t height, uint32_t
 {
     size_t bytes = sizeof(struct mem_node) + height * sizeof(struct mem_link) + key_len + row_len;
     const struct mem_node **start = arena_alloc(&m->arena, bytes + (oldest ? sizeof *start : 0));
+    mem_budget_track(BUDGET_MEMTABLES, &m->charged_bytes, m->arena.total_bytes);
     if (oldest)
         *start++ = oldest;
     struct mem_node *n = (struct mem_node *)start;
@@ -53,6 +55,7 @@ void memtable_unref(struct memtable *m)
 {
     if (atomic_fetch_sub_explicit(&m->refs, 1, memory_order_acq_rel) != 1)
         return;
+    mem_budget_track(BUDGET_MEMTABLES, &m->charged_bytes, 0);
     arena_done(&m->arena);
     free(m);
 }

@@ -72,6 +72,7 @@ struct memtable {
     struct mem_node *head;                        /* no key; full height */
     struct mem_node *before[MEMTABLE_HEIGHT_MAX]; /* the last insertion's path (writer only) */
     struct prng prng;
+    uint64_t charged_bytes; /* Its part of BUDGET_MEMTABLES, until the last reference goes. */
     _Atomic uint64_t count;
     /* The change in live rows, assuming that the first version of a key here inserts or deletes a
      * row. Only the writer may read it. */

@@ -161,6 +161,12 @@ struct sst_value_reader {
     struct sst_bytes *page;
 };
 void sst_value_reader_done(struct sst_value_reader *reader);
+/* Acts as sst_file_value, but returns the reference to a blob instead of reading the blob. */
+int sst_file_stored(struct task *task, struct sst_value_reader *reader, struct sst_file *f,
+                    const struct sst_block *block, const struct enc_chunk *column, uint32_t row,
+                    struct arena *arena, struct datum *out, struct err *err) MUST_CHECK;
+/* Returns the length of the blob or inherited value that `ref` names, or 0 if it is malformed. */
+uint64_t sst_blob_length(const struct datum *ref);
 /* Returns a value of a block of `f`, wherever it is stored. A value from a page or a blob is copied
  * into the arena. Any other value borrows from the block. */
 int sst_file_value(struct task *task, struct sst_value_reader *reader, struct sst_file *f,

@@ -75,17 +75,34 @@ static int read_from_page(struct task *task, struct sst_value_reader *reader, st
     return 0;
 }
 
+uint64_t sst_blob_length(const struct datum *ref)
+{
+    struct row_reference inherited;
+    struct sst_blob_ref blob;
+    if (row_reference_read(ref, &inherited))
+        return inherited.len;
+    return sst_blob_ref_read(view_data(&ref->u.bytes), ref->u.bytes.len, &blob) ? blob.len : 0;
+}
+
+int sst_file_stored(struct task *task, struct sst_value_reader *reader, struct sst_file *f,
+                    const struct sst_block *block, const struct enc_chunk *column, uint32_t row,
+                    struct arena *arena, struct datum *out, struct err *err)
+{
+    if (!column->in_pages || enc_is_null(column, row)) {
+        *out = enc_get(column, row);
+        return 0;
+    }
+    *out = (struct datum){.kind = PHYS_BYTES, .dec_scale = column->dec_scale};
+    return read_from_page(task, reader, f, block, sst_pages_find(block, column, row), arena,
+                          &out->u.bytes, err);
+}
+
 int sst_file_value(struct task *task, struct sst_value_reader *reader, struct sst_file *f,
                    const struct sst_block *block, const struct enc_chunk *column, uint32_t row,
                    struct arena *arena, struct datum *out, struct err *err)
 {
-    struct datum value = {.kind = PHYS_BYTES, .dec_scale = column->dec_scale};
-    int code = 0;
-    if (!column->in_pages || enc_is_null(column, row))
-        value = enc_get(column, row);
-    else
-        code = read_from_page(task, reader, f, block, sst_pages_find(block, column, row), arena,
-                              &value.u.bytes, err);
+    struct datum value;
+    int code = sst_file_stored(task, reader, f, block, column, row, arena, &value, err);
     if (!code && !value.null && enc_is_blob(column, row))
         code = sst_file_blob(task, f, &value, arena, reader->reads, &value.u.bytes, err);
     if (!code)

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Tests that updates do not log the long values that they leave unchanged, and that those values survive
+# Tests that updates neither send nor log the long values that they leave unchanged, and that those values survive
 # rollbacks, compaction, schema changes, a change of leader, resharding and a backup.
 # shellcheck source=tests/cluster/common.sh
 . "$(dirname "$0")/common.sh"
@@ -19,6 +19,30 @@ logs_little() {
     bytes=$(($(logged) - before))
     check "node $node logs little for $2" yes "$([ "$before" -gt 0 ] && [ "$bytes" -lt "$1" ] && echo yes || echo "$bytes")"
 }
+# Prints the bytes that all nodes have read from files and sockets.
+count_read() {
+    for n in 1 2 3; do cat "/proc/$(node_pid "$n")/io"; done | awk '/^rchar/ { n += $2 } END { printf "%.0f\n", n }'
+}
+# reads_little COMMAND...: checks that no node reads or receives a value of the table "file".
+reads_little() {
+    local before bytes
+    # Background work may read them meanwhile. They are too long to be cached, so any quiet run is proof.
+    for _ in 1 2 3 4 5; do
+        before=$(count_read)
+        "$@" >/dev/null || exit 1
+        bytes=$(($(count_read) - before))
+        [ "$bytes" -lt 1500000 ] && break
+        sleep 1
+    done
+    check "node $node reads little for $*" yes "$([ "$bytes" -lt 1500000 ] && echo yes || echo "$bytes")"
+}
+# after_update STATEMENT: runs the statement while another transaction updates a row of "file".
+after_update() {
+    run -c BEGIN -c 'UPDATE file SET n = n + 1 WHERE id = 1' -c "PREPARE TRANSACTION 'u'" || return
+    run -c "$1" &
+    sleep 0.1
+    run -c "COMMIT PREPARED 'u'" && wait $!
+}
 INTACT='SELECT count(*) FROM doc WHERE body = document(seed)'
 
 run <<'SQL' || exit 1
@@ -36,6 +60,33 @@ for node in 1 2 3; do
     logs_little 16384 'INSERT INTO doc VALUES (2, 1) ON CONFLICT (id) DO UPDATE SET views = doc.views + 1'
     logs_little 16384 'UPDATE doc SET views = 7, body = document(3) WHERE id = 3'
 done
+
+run <<'SQL' || exit 1
+CREATE TABLE file (id int PRIMARY KEY, n int, name text UNIQUE, body text) WITH (tablets = 2);
+CREATE INDEX ON file (length(body));
+CREATE TABLE link (file int REFERENCES file);
+INSERT INTO file SELECT id, 0, id, body FROM generate_series(1, 5) id,
+    (SELECT string_agg(md5(g::text), '') AS body FROM generate_series(1, 100000) g) b;
+VACUUM FULL file;
+SQL
+FILES='SELECT DISTINCT md5(body) FROM file'
+before=$(count_read)
+digest=$(run -c "$FILES")
+check 'reads are counted' 1 $(($(count_read) - before > 5 * 1500000))
+# The planner samples the table once.
+for node in 1 2 3; do run -c 'ANALYZE file' -c "EXPLAIN SELECT FROM file, link WHERE n = file AND name > ''" >/dev/null; done
+for node in 1 2 3; do
+    reads_little run -c 'UPDATE file SET n = n + 1' -c "UPDATE file SET n = 0 WHERE name = '2' RETURNING name"
+    reads_little run -c 'INSERT INTO file VALUES (1) ON CONFLICT (id) DO UPDATE SET n = file.n + 1' \
+        -c 'INSERT INTO file VALUES (1), (2) ON CONFLICT (id) DO UPDATE SET n = file.n + 1'
+    reads_little run -c 'MERGE INTO file USING (VALUES (1)) v (k) ON id = k WHEN MATCHED THEN UPDATE SET n = 5'
+    reads_little after_update 'UPDATE file SET n = n + 1 WHERE id = 1; UPDATE file SET n = n + 1'
+    reads_little after_update 'SELECT n FROM file WHERE id = 1 FOR UPDATE; INSERT INTO link VALUES (1)'
+done
+run -c 'DROP INDEX file_length_idx' || exit 1
+reads_little run -c 'BEGIN; DELETE FROM file WHERE id > 3; ROLLBACK'
+for node in 1 2 3; do check "the files on node $node" "$digest" "$(run -c "$FILES")"; done
+
 run -c 'CREATE TRIGGER touch BEFORE UPDATE ON doc FOR EACH ROW EXECUTE FUNCTION touch()' || exit 1
 logs_little 65536 'UPDATE doc SET views = views + 1'
 
@@ -78,6 +129,14 @@ kill_node "$leader"
 node=$((leader % 3 + 1))
 eventually run -c "$INTACT"
 check 'a prepared update under a new leader' 30 "$(run -c "COMMIT PREPARED 'p'" -c "$INTACT AND views = 4")"
+start_node "$leader"
+wait_healthy
+
+leader=$(leader_of file)
+node=$((leader % 3 + 1))
+check 'an open update under a new leader' "$digest $digest" "$(run -c BEGIN -c 'UPDATE file SET n = 1' \
+    -c 'UPDATE file SET n = 2' -c "\\! kill -KILL $(node_pid "$leader")" -c 'UPDATE file SET n = n + 1' \
+    -c "$FILES" -c COMMIT -c "$FILES WHERE n = 3" | xargs)"
 start_node "$leader"
 wait_healthy
 ends 0 'findings: 0, skipped: 0' check

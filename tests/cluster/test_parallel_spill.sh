@@ -80,6 +80,12 @@ for count in 40 9000; do
         sum(1 / i::float8), stddev(i::float8), avg(i), max(s)
         FROM generate_series(1, 200000) i, LATERAL (SELECT md5(i::text) s) s GROUP BY i % $count")"
 done
+collect() {
+    groups "SELECT string_agg(s, ',' $1), array_agg(s $1) FILTER (WHERE i % 3 > 0), array_agg(i ORDER BY -i)
+        FROM generate_series(1, 60000) i, LATERAL (SELECT repeat(md5(i::text), 12) s) s GROUP BY i % 200"
+}
+check 'collected values spill beside a sorted aggregate' "$(sql -c "$(collect 'ORDER BY i')" "$URLS")" \
+    "$(ask "$limit; $(collect '')")"
 
 alike "$(groups "SELECT k % 999, count(DISTINCT a / 2), count(DISTINCT b), sum(a) FROM t GROUP BY 1")"
 alike "SELECT md5(string_agg(a::text, '')) FROM (SELECT a FROM t ORDER BY s, a, b) g"

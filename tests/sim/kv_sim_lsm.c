@@ -14,6 +14,8 @@
 #include "storage/lsm/lsm_inherit.h"
 #include "storage/lsm/lsm_overlay.h"
 #include "storage/lsm/lsm_purge.h"
+#include "storage/lsm/lsm_scan_pause.h"
+#include "storage/lsm/lsm_unread.h"
 
 static void *must_alloc(size_t bytes)
 {
@@ -169,6 +171,12 @@ int lsm_get(struct task *task, struct lsm *lsm, const void *key, uint32_t key_le
     return code;
 }
 
+int lsm_unread_get(struct task *task, struct lsm *lsm, const struct lsm_unread *request,
+                   struct lsm_version_info *info, struct buf *row, struct err *err)
+{
+    return lsm_get(task, lsm, request->key, request->key_len, HLC_MAX, info, row, err);
+}
+
 /* The simulated rows have no long values. In place of column IDs, a shortened row has the timestamp
  * of the version that must precede it. */
 int lsm_inherit_shorten(struct task *task, const struct lsm_inherit *version, const uint8_t *row,
@@ -259,6 +267,7 @@ struct found_row {
 struct lsm_scan {
     struct arena arena;
     struct lsm *lsm;
+    struct lsm_snapshot *snapshot;
     const struct lsm_scan_spec *spec;
     struct found_row *found;
     uint32_t n_found, at;
@@ -331,6 +340,7 @@ int lsm_scan_open(struct task *task, struct lsm_snapshot *snapshot,
     struct lsm_scan *scan = must_alloc(sizeof *scan);
     arena_init(&scan->arena, NULL);
     scan->lsm = lsm;
+    scan->snapshot = lsm_snapshot_take(lsm);
     scan->spec = spec;
     scan->found = must_alloc((size_t)(lsm->n_rows + 1) * (spec->n_spans + 1) * sizeof *scan->found);
     bool points = true;
@@ -427,6 +437,21 @@ int lsm_scan_next(struct task *task, struct lsm_scan *scan, uint32_t rows_max,
     return 0;
 }
 
+void lsm_scan_pause(struct lsm_scan *scan)
+{
+    /* A modeled tablet has no memtables or files to give up. */
+}
+
+struct lsm_snapshot *lsm_scan_snapshot(const struct lsm_scan *scan)
+{
+    return lsm_snapshot_take(scan->lsm);
+}
+
+uint64_t lsm_scan_refused_bytes(const struct lsm_scan *scan)
+{
+    return 0;
+}
+
 hlc_time lsm_scan_uncertain(const struct lsm_scan *scan)
 {
     return scan->uncertain;
@@ -441,6 +466,7 @@ void lsm_scan_close(struct lsm_scan *scan)
 {
     if (!scan)
         return;
+    lsm_snapshot_release(scan->snapshot);
     arena_done(&scan->arena);
     free(scan->found);
     free(scan);

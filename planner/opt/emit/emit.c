@@ -15,7 +15,9 @@
 #include "planner/opt/emit/subquery_batch.h"
 #include "planner/opt/node/learned_rows.h"
 #include "planner/opt/node/row_hints.h"
+#include "planner/opt/node/value_needs.h"
 #include "planner/plan/plan_subplan.h"
+#include "planner/plan/plan_unread.h"
 #include "types/expr/leaf.h"
 
 /* ---- small parts ---- */
@@ -865,6 +867,7 @@ static struct plan_list emit_schemas(struct planner *p)
         struct buf bytes;
         buf_init(&bytes);
         kv_schema_encode(p->schemas[i], &bytes);
+        plan_unread_encode(value_needs_find_unread(p, p->schemas[i]), &bytes);
         struct plan_bytes b = {.len = (uint32_t)bytes.len,
                                .at = plan_put(&p->pb, bytes.data, (uint32_t)bytes.len)};
         items[i] = plan_put(&p->pb, &b, sizeof b);

@@ -20,6 +20,7 @@
 #include "planner/opt/emit/emit_index.h"
 #include "planner/opt/emit/emit_trigger.h"
 #include "planner/opt/emit/slots.h"
+#include "planner/opt/node/value_needs.h"
 #include "planner/opt/partitioned.h"
 
 static const struct cat_column *live_column(const struct cat_relation *r, uint32_t at)
@@ -42,6 +43,14 @@ static struct pnode *row_input(struct planner *p, const struct rel *rel)
     return n;
 }
 
+/* Emits an expression that the writer evaluates for each new row. */
+static int emit_row_program(struct planner *p, const struct pnode *row, struct expr *e, bool filter,
+                            plan_off *out, struct err *err)
+{
+    value_needs_add_expr(p, e);
+    return emit_program(p, row, NULL, &e, 1, filter, out, err);
+}
+
 static int emit_stored(struct planner *p, const struct rel *rel, const struct pnode *row,
                        const char *bound, bool filter, plan_off *out, struct err *err)
 {
@@ -49,7 +58,7 @@ static int emit_stored(struct planner *p, const struct rel *rel, const struct pn
     int rc = bind_stored(p->b, rel->object, rel->number, bound, &e, err);
     if (!rc)
         rc = bind_virtual_expand(p->b, rel, &e, err);
-    return rc ? rc : emit_program(p, row, NULL, &e, 1, filter, out, err);
+    return rc ? rc : emit_row_program(p, row, e, filter, out, err);
 }
 
 /* ---- foreign keys ---- */
@@ -415,7 +424,7 @@ static int emit_condition(struct planner *p, const struct pnode *row, enum plan_
                           const char *name, struct expr *condition, uint32_t *out, struct err *err)
 {
     struct plan_check check = {.kind = (uint8_t)kind, .name = plan_put_str(&p->pb, name)};
-    int rc = emit_program(p, row, NULL, &condition, 1, false, &check.program, err);
+    int rc = emit_row_program(p, row, condition, false, &check.program, err);
     *out = plan_put(&p->pb, &check, sizeof check);
     return rc;
 }
@@ -507,7 +516,7 @@ static int emit_generated(struct planner *p, const struct rel *rel, const struct
         const char *value = c->is_virtual ? "NULL" : c->generated_expr;
         int rc = bind_stored_value(p->b, rel->object, rel->number, value, c, &e, err);
         if (rc == 0)
-            rc = emit_program(p, row, NULL, &e, 1, false, &g.program, err);
+            rc = emit_row_program(p, row, e, false, &g.program, err);
         if (rc)
             return rc;
         items[n++] = plan_put(&p->pb, &g, sizeof g);
@@ -633,6 +642,9 @@ static int emit_target(struct planner *p, const struct rel *rel, uint8_t command
     if (rc == 0)
         rc = emit_publishing(p, rel, row, &t.capture, err);
     t.identity_error = emit_identity_error(p, rel, command, set != NULL);
+    value_needs_add_table(p, rel, command, set);
+    if (rc || t.triggers.n || t.capture || rel->whole)
+        value_needs_add_all(p);
     t.has_whole = rel->whole != NULL;
     if (rel->whole)
         t.whole = emit_places(p, rel->whole->relation, obj->relation);
@@ -729,6 +741,8 @@ static int emit_modify(struct planner *p, struct pnode *n, const plan_off *kids,
     struct plan_modify m = {
         .role = role_of(q), .command = q->command, .n_carried = (uint16_t)n->n_carried};
     emit_base(p, n, kids, &m.op);
+    if (q->leaves)
+        value_needs_add_all(p);
     int rc = emit_target(p, n->rel, q->command, q->set_exprs, &m.target, err);
     if (rc == 0 && (q->command == PLAN_UPDATE || q->leaves)) {
         m.key_changes = q->command == PLAN_UPDATE && sets_key(n->rel, q->set_exprs);
@@ -808,6 +822,7 @@ static void emit_lock_table(struct lock_rels *l, const struct rel *rel, uint32_t
              *keys = arena_array(p->arena, uint32_t, rel->n_columns + 1);
     uint32_t n = 0, n_keys = 0;
     bool has_key = false;
+    value_needs_add_table(p, rel, PLAN_SELECT, NULL);
     x.schema = (uint16_t)emit_schema(p, rel->object->relation->schema);
     for (uint32_t i = 0; i < rel->n_columns; i++) {
         struct expr *e =

@@ -66,6 +66,9 @@ void session_planner_options(struct session *s, const struct type_env *env, cons
                                         s->txn.validation_depth == s->routine_depth + 1,
                                     .kept_partitions = object_locks_kept(s->txn.locks),
                                     .serializable = s->txn.isolation == KV_SERIALIZABLE,
+                                    .may_leave_unread =
+                                        s->node->store &&
+                                        store_level(s->node->store) >= UNREAD_VALUES_LEVEL,
                                     .has_older_nodes =
                                         s->node->store &&
                                         store_level(s->node->store) < KV_LEVEL_LIVE_DATA,

@@ -6,6 +6,7 @@
 #include "base/encoding/key.h"
 #include "base/encoding/row.h"
 #include "base/mem.h"
+#include "storage/lsm/lsm_scan_pause.h"
 #include "storage/txn/entry/kv_read.h"
 #include "storage/txn/entry/txn_ingest.h"
 
@@ -187,7 +188,11 @@ static struct txn_spill_scan *create_scan(struct lsm_snapshot *take_snapshot,
 static int start_scan(struct task *task, struct txn_spill_scan *take_scan,
                       struct txn_spill_scan **out, struct err *err)
 {
+    take_scan->spec.may_pause = take_scan->spec.keeps_snapshot = true;
     int code = lsm_scan_open(task, take_scan->snapshot, &take_scan->spec, &take_scan->lsm, err);
+    lsm_snapshot_release(take_scan->snapshot);
+    take_scan->snapshot = NULL;
+    lsm_scan_pause(take_scan->lsm);
     if (code)
         txn_spill_scan_close(take_scan);
     else
@@ -242,7 +247,6 @@ void txn_spill_scan_close(struct txn_spill_scan *scan)
     batch_destroy(scan->batch);
     if (scan->lsm)
         lsm_scan_close(scan->lsm);
-    lsm_snapshot_release(scan->snapshot);
     arena_done(&scan->arena);
     arena_done(&scan->row_arena);
     free(scan);
@@ -327,7 +331,9 @@ static int find_older(struct task *task, struct txn_spill_scan *scan, hlc_time t
         init_spec(scan, ts - 1, &spec);
         spec.spans = &span;
         spec.n_spans = 1;
-        int code = lsm_scan_open(task, scan->snapshot, &spec, &lsm, err);
+        struct lsm_snapshot *snapshot = lsm_scan_snapshot(scan->lsm);
+        int code = lsm_scan_open(task, snapshot, &spec, &lsm, err);
+        lsm_snapshot_release(snapshot);
         if (code)
             return code;
         code = take_batch(task, lsm, &batch, err);

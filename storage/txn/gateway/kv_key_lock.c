@@ -108,6 +108,9 @@ static const struct asked_key *put_list(const struct key_locking *locking,
 {
     size_t begun = buf_begin_sized(body);
     const struct asked_key *end = put_keys(locking, first, body);
+    const struct kv_key_list *list = &locking->lists[first->list];
+    if (list->n_columns)
+        buf_put_le64(body, list->schema->unread_columns);
     buf_end_sized(body, begun);
     return end;
 }
@@ -185,7 +188,9 @@ static int send_request(struct task *task, const struct group_request *request, 
     const struct key_locking *locking = request->locking;
     if (locking->mode == KV_LOCK_NONE)
         return ask_for_writers(task, request, err);
-    uint16_t flags = TXN_CALL_KEY_LISTS | (locking->lists[0].n_columns ? TXN_CALL_WITH_ROWS : 0);
+    uint16_t flags = TXN_CALL_KEY_LISTS;
+    if (locking->lists[0].n_columns)
+        flags |= TXN_CALL_WITH_ROWS | TXN_CALL_UNREAD_COLUMNS;
     struct buf body = {0};
     struct txn_result result = {0};
     const struct kv_schema *table = locking->lists[request->first->list].schema;

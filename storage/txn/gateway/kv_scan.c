@@ -5,6 +5,7 @@
 
 #include "base/config/optimization.h"
 #include "base/mem.h"
+#include "base/runtime/scan_memory.h"
 #include "storage/kv_lock_order.h"
 #include "storage/kv_scan_fill.h"
 #include "storage/lsm/lsm_prefetch.h"
@@ -187,6 +188,8 @@ int kv_scan_open(struct task *task, struct kv *kv, struct kv_txn *txn, const str
         kv_sampler_note_scan(txn, spec);
     add_streams(scan, n);
     scan->merges &= scan->n_streams > 1;
+    for (uint32_t i = 0; scan->merges && i < scan->n_streams; i++)
+        scan->streams[i].spec.peer_count = (uint16_t)(scan->n_streams - 1);
     int code = txn && txn->deferred_read == read ? kv_first_scan_prepare(task, scan, err) : 0;
     if (!code && txn && txn->serial && !kv_is_temp(spec->schema->id))
         code = enroll_streams(task, scan, err);
@@ -472,7 +475,7 @@ static int next_merged(struct task *task, struct kv_scan *scan, uint32_t rows_ma
     if (!code && !first && !scan->heap)
         code = begin_merge(task, scan, rows, err);
     struct batch *batch = make_output(scan, rows);
-    size_t bytes_max = batch->arena->total_bytes + (size_t)OPTIMIZATION(batch_value_bytes);
+    size_t bytes_max = batch->arena->total_bytes + scan_memory_allowance(0);
     while (!code && n < rows && batch->arena->total_bytes < bytes_max) {
         struct kv_stream *s = first;
         code = first ? 0 : choose_stream(task, scan, &s, err);
@@ -630,6 +633,7 @@ int kv_scan_next(struct task *task, struct kv_scan *scan, uint32_t rows_max, str
         break;
     }
     strip_key(scan, batch);
+    scan_memory_charge_batch(batch);
     if (batch)
         scan->stats.rows_out += batch_count(batch);
     *out = batch;

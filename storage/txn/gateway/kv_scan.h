@@ -24,6 +24,7 @@ struct kv_fetch {
     struct err *err; /* in the scan's arena, from the first request on */
     uint8_t retry;
     struct buf body;
+    uint64_t charged_bytes; /* See scan_memory.h. */
     struct txn_scan_answer answer;
 };
 

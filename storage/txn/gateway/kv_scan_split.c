@@ -4,6 +4,7 @@
 #include "base/encoding/key.h"
 #include "base/mem.h"
 #include "storage/kv_scan_narrow.h"
+#include "storage/lsm/lsm_scan_pause.h"
 #include "storage/txn/gateway/kv_scan.h"
 
 struct scan_part {
@@ -39,6 +40,11 @@ static void split_span(struct kv_scan *scan, struct kv_scan_parts *cut, const st
     }
 }
 
+static struct lsm_scan *get_tablet_scan(const struct kv_stream *s)
+{
+    return s->local ? txn_scan_tablet(s->local) : s->temp.rows;
+}
+
 static int split_stream(struct task *task, struct kv_scan *scan, struct kv_scan_parts *cut,
                         const struct kv_stream *s, uint32_t n_wanted, struct err *err)
 {
@@ -50,9 +56,9 @@ static int split_stream(struct task *task, struct kv_scan *scan, struct kv_scan_
     }
     struct buf keys = {0};
     uint32_t *ends = arena_array(&scan->arena, uint32_t, n_wanted), n = 0;
-    int code = s->local ? txn_scan_split(task, s->local, n_wanted, &keys, ends, &n, err)
-                        : lsm_snapshot_split(task, s->temp.snapshot, s->spans, n_wanted, &keys,
-                                             ends, &n, err);
+    struct lsm_snapshot *snapshot = lsm_scan_snapshot(get_tablet_scan(s));
+    int code = lsm_snapshot_split(task, snapshot, s->spans, n_wanted, &keys, ends, &n, err);
+    lsm_snapshot_release(snapshot);
     /* If a file is unreadable, leave the span in one part. Reading that part falls back to a
      * healthy replica. */
     if (!code || lsm_is_unreadable(code)) {
@@ -73,6 +79,7 @@ int kv_scan_split(struct task *task, struct kv_scan *scan, uint32_t n_wanted,
     for (uint32_t i = 0; i < scan->n_streams; i++) {
         struct kv_stream *s = &scan->streams[i];
         int code = kv_stream_open(task, s, err);
+        lsm_scan_pause(get_tablet_scan(s));
         if (code || !(s->local ? txn_scan_may_split(s->local) : s->temp.rows && !s->spans->point))
             return code;
     }

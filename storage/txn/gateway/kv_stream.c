@@ -1,6 +1,7 @@
 #include <assert.h>
 
 #include "base/config/optimization.h"
+#include "base/runtime/scan_memory.h"
 #include "storage/kv_commit_ticket.h"
 #include "storage/tablet/store_requests.h"
 #include "storage/txn/entry/txn_batch.h"
@@ -223,6 +224,15 @@ static uint32_t count_rows_max(const struct kv_stream *s)
     return s->limit && s->limit < UINT32_MAX ? (uint32_t)s->limit : s->spec.rows_wanted;
 }
 
+/* Sets how many bytes of long values the next answer may have in one batch. All remote streams of a
+ * scan hold an answer at the same time. */
+static void set_grant(struct kv_stream *s, uint64_t wanted_bytes)
+{
+    uint64_t bytes = 2 * scan_memory_allowance(s->scan->n_streams - 1);
+    uint64_t most = (uint64_t)OPTIMIZATION(scan_grant_bytes);
+    s->spec.granted_bytes = (bytes < most ? bytes : most) + wanted_bytes;
+}
+
 static int send_request(struct task *task, const struct kv_stream *s, uint16_t flags,
                         struct buf *take_request, struct txn_result *result, struct err *err)
 {
@@ -260,7 +270,8 @@ static void send_list(struct task *task, struct kv_scan_list *list, struct err *
     struct txn_result result = {0};
     struct buf request = {0};
     for (uint32_t i = 0; i < list->count; i++) {
-        const struct kv_stream *s = list->streams[i];
+        struct kv_stream *s = list->streams[i];
+        set_grant(s, 0);
         size_t begun = buf_begin_sized(&request);
         txn_scan_request_encode(&s->scan->read, &s->spec, count_rows_max(s), &request);
         buf_end_sized(&request, begun);
@@ -327,13 +338,24 @@ static void fetch_answer(struct task *task, struct kv_stream *s)
     if (!f->err)
         f->err = arena_alloc(&s->scan->arena, sizeof *f->err);
     err_clear(f->err);
-    f->code = send_scan(task, s, &result, f->err);
+    uint64_t wanted_bytes = s->now.answer.wanted_bytes;
+    f->code = scan_memory_reserve(task, wanted_bytes, &f->charged_bytes, f->err);
+    set_grant(s, wanted_bytes);
+    if (!f->code)
+        f->code = send_scan(task, s, &result, f->err);
+    scan_memory_set(&f->charged_bytes, result.body.len);
     f->retry = result.retry;
     s->scan->stats.remote_bytes += result.body.len;
     buf_done(&f->body);
     f->body = result.body;
     if (!f->code && !txn_scan_answer_decode(f->body.data, f->body.len, &f->answer))
         f->code = err_set(f->err, ERR_PROTOCOL_VIOLATION, "answer to a scan is malformed");
+}
+
+static void free_answer(struct kv_fetch *f)
+{
+    buf_done(&f->body);
+    scan_memory_set(&f->charged_bytes, 0);
 }
 
 static void run_fetch(struct task *task, void *arg)
@@ -440,7 +462,7 @@ static int need_answer(struct task *task, struct kv_stream *s, struct err *err)
         s->done = true;
     else
         go_on_behind(s, &s->now.answer);
-    if (!s->done && !s->limit && !s->spec.rows_wanted)
+    if (!s->done && !s->limit && !s->spec.rows_wanted && !s->now.answer.wanted_bytes)
         start_fetch(task, s);
     uint32_t growth = s->scan->merges ? 4 : 16; /* A merge has the rows of other streams too. */
     bool grows = s->spec.rows_wanted < BATCH_ROWS / growth;
@@ -462,7 +484,12 @@ static int next_remote(struct task *task, struct kv_stream *s, struct batch **ou
     size_t len;
     const uint8_t *bytes = buf_take_sized(&s->now.answer.batches, &len);
     s->at_batch++;
-    return txn_batch_decode(task, bytes, len, out, err);
+    int code = txn_batch_decode(task, bytes, len, out, err);
+    if (!code)
+        scan_memory_charge_batch(*out);
+    if (s->at_batch == s->now.answer.n_batches)
+        free_answer(&s->now);
+    return code;
 }
 
 /* The first rows of a batch go. */
@@ -580,6 +607,6 @@ void kv_stream_close(struct task *task, struct kv_stream *s)
     temp_scan_close(&s->temp);
     batch_destroy(s->batch);
     buf_done(&s->listed_answer);
-    buf_done(&s->now.body);
-    buf_done(&s->next.body);
+    free_answer(&s->now);
+    free_answer(&s->next);
 }

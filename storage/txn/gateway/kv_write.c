@@ -4,6 +4,7 @@
 
 #include "base/buf.h"
 #include "base/config/optimization.h"
+#include "base/runtime/scan_memory.h"
 #include "storage/kv_cluster_version.h"
 #include "storage/kv_lock_order.h"
 #include "storage/kv_row.h"
@@ -189,7 +190,8 @@ static void put_row(const struct share_work *work, uint32_t i, uint16_t shard, s
     buf_put_sized(body, view_data(&write->keys[i]), write->keys[i].len);
     if (has_values(write)) {
         size_t begun = buf_begin_sized(body);
-        row_encode(&work->values, i, body);
+        row_encode_unread(&work->values, i, write->op == KV_PUT ? write->schema->unread_columns : 0,
+                          body);
         buf_end_sized(body, begun);
     } else if (write->moved_to) {
         buf_put_sized(body, view_data(&write->moved_to[i]), write->moved_to[i].len);
@@ -547,6 +549,11 @@ static int lock_share(struct task *task, const struct share_work *work, const st
     uint16_t flags =
         kv_lock_flags(txn, request->read, share->group, request->schema, request->mode) |
         (request->same_row ? TXN_CALL_SAME_ROW : 0);
+    uint64_t unread = kv_unread_columns(request->schema, request->column_ids, request->n_columns);
+    if (unread) {
+        flags |= TXN_CALL_UNREAD_COLUMNS;
+        buf_put_le64(&body, unread);
+    }
     if (skips_rewritten) {
         flags |= TXN_CALL_SKIPS_REWRITTEN;
         buf_put_le32(&body, request->read->read_seq);
@@ -583,6 +590,7 @@ int kv_lock(struct task *task, struct kv_txn *txn, const struct kv_lock_request 
     if (!code)
         code = do_shares(task, &work, &shares, err);
     arena_done(&arena);
+    scan_memory_charge_batch(batch);
     if (code)
         batch_destroy(batch);
     else

@@ -7,7 +7,6 @@
 
 struct temp_scan {
     /* NULL if the table has no rows, in which case `rows` is NULL too. */
-    struct lsm_snapshot *snapshot;
     struct lsm_scan_spec spec;
     struct lsm_scan *rows;
 };

@@ -2,12 +2,14 @@
 #include <assert.h>
 
 #include "base/config/optimization.h"
+#include "storage/lsm/lsm_unread.h"
 #include "storage/txn/leader/txn_backfill.h"
 #include "storage/txn/leader/txn_combined.h"
 #include "storage/txn/leader/txn_inherit.h"
 #include "storage/txn/leader/txn_prefetch.h"
 #include "storage/txn/leader/txn_serial.h"
 #include "storage/txn/leader/txn_spill_direct.h"
+#include "storage/txn/leader/txn_unread.h"
 
 /* A request for rows of one storage, being served. */
 struct serving {
@@ -238,7 +240,8 @@ static int find_newest(struct serving *s, const uint8_t *key, uint32_t key_len,
     uint64_t incarnation = s->txn ? s->txn->incarnation : 0;
     raft_term term = s->g->term;
     mono_ns resumed = s->task->resumed;
-    int code = bytes ? lsm_get(s->task, s->lsm, key, key_len, HLC_MAX, info, bytes, err)
+    struct lsm_unread row = {key, key_len, txn_unread_columns(s->call)};
+    int code = bytes ? lsm_unread_get(s->task, s->lsm, &row, info, bytes, err)
                      : lsm_newest(s->task, s->lsm, key, key_len, info, err);
     if (!code && txn_group_is_leading(s->g, term))
         txn_prefetch_rows(s->task, &s->prefetch, resumed, s->g->group, s->storage, bytes != NULL);
@@ -410,11 +413,11 @@ static void note_reinsert(struct serving *s, const struct lock_row *row, struct 
     replaced_rows_add(&s->txn->replaced, key, replaced, call->voided, call->n_void);
 }
 
-static int shorten_row(struct serving *s, const struct txn_item *row, struct err *err)
+static int shorten_row(struct serving *s, const struct txn_item *row, bool is_own, struct err *err)
 {
     uint64_t incarnation = s->txn->incarnation;
     raft_term term = s->g->term;
-    int code = txn_inherit_shorten(s->task, s->g, row, &s->shortened, err);
+    int code = txn_unread_complete(s->task, s->g, s->call, row, is_own, &s->shortened, err);
     s->lsm_known = false;
     check_still_there(s, term, incarnation);
     return code;
@@ -467,10 +470,11 @@ static int write_row(struct serving *s, uint8_t op, uint16_t shard, const uint8_
         *answer = KV_ROW_CHANGED;
         return 0;
     }
-    if (op == KV_PUT && row && data_len > OPTIMIZATION(inherited_value_bytes)) {
+    if (op == KV_PUT && row &&
+        (data_len > OPTIMIZATION(inherited_value_bytes) || row_inherits(data, data_len))) {
         struct txn_item item = {.storage = s->storage, .shard = shard, .key = key,
                                 .key_len = key_len, .data = data, .data_len = data_len};
-        if ((code = shorten_row(s, &item, err)) || s->result->status != TXN_OK)
+        if ((code = shorten_row(s, &item, own, err)) || s->result->status != TXN_OK)
             return code;
     }
     code = mark_row(s, key, key_len, 0, err);

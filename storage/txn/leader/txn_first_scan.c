@@ -126,6 +126,8 @@ static int run_lock(struct first_scan *f, struct err *err)
     buf_put_varint(&body, f->found.count);
     buf_put(&body, f->found.keys.data, f->found.keys.len);
     struct txn_call lock = *f->call;
+    buf_put_le64(&body, f->request.spec.schema->unread_columns);
+    lock.flags |= TXN_CALL_UNREAD_COLUMNS;
     lock.op = TXN_OP_LOCK;
     lock.read_ts = f->request.read.read_ts;
     lock.body = body.data;

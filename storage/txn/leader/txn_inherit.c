@@ -3,6 +3,7 @@
 
 #include "base/config/optimization.h"
 #include "storage/kv_cluster_version.h"
+#include "storage/lsm/lsm_scan_pause.h"
 #include "storage/tablet/place.h"
 
 /* Bulk loads write and remove rows without row locks. */
@@ -14,14 +15,18 @@ static bool is_being_loaded(const struct txn_group *g, uint64_t storage)
     return group_state_get(g->group, key, txn_key_storage(key, 'B', storage), &value, &len);
 }
 
+bool txn_inherit_is_allowed(const struct txn_group *g, const struct lsm *lsm)
+{
+    const struct kv_schema *schema = lsm ? lsm_schema(lsm) : NULL;
+    return schema && schema->home == schema->id && schema->id >= PLACE_SYSTEM_STORAGES &&
+           store_level(g->kv->store) >= KV_LEVEL_LIVE_DATA && !is_being_loaded(g, schema->id);
+}
+
 int txn_inherit_shorten(struct task *task, struct txn_group *g, const struct txn_item *row,
                         struct buf *out, struct err *err)
 {
     struct lsm *lsm = group_tablet(g->group, row->storage, row->shard);
-    bool is_user_table =
-        lsm && lsm_schema(lsm)->home == row->storage && row->storage >= PLACE_SYSTEM_STORAGES;
-    if (!is_user_table || store_level(g->kv->store) < KV_LEVEL_LIVE_DATA ||
-        is_being_loaded(g, row->storage))
+    if (!txn_inherit_is_allowed(g, lsm))
         return 0;
     struct lsm_snapshot *snapshot = lsm_snapshot_take(lsm);
     struct lsm_inherit version = {snapshot, row->key, row->key_len, HLC_MAX, NULL};
@@ -43,6 +48,13 @@ void txn_inherit_reader_init(struct txn_inherit_reader *reader, struct txn_group
                                           .schema = schema};
 }
 
+void txn_inherit_reader_follow(struct txn_inherit_reader *reader, const struct lsm_scan *scan)
+{
+    lsm_snapshot_release(reader->snapshot);
+    reader->snapshot = NULL;
+    reader->scan = scan;
+}
+
 void txn_inherit_reader_done(struct txn_inherit_reader *reader)
 {
     lsm_snapshot_release(reader->snapshot);
@@ -52,13 +64,17 @@ void txn_inherit_reader_done(struct txn_inherit_reader *reader)
 int txn_inherit_expand(struct task *task, struct txn_inherit_reader *reader, const uint8_t *key,
                        uint32_t key_len, const uint8_t **row, uint32_t *len, struct err *err)
 {
-    struct lsm_inherit version = {reader->snapshot, key, key_len, HLC_MAX, NULL};
+    if (bug_if(!reader->snapshot && !reader->scan, err))
+        return err->code;
+    struct lsm_snapshot *pinned = reader->scan ? lsm_scan_snapshot(reader->scan) : NULL;
+    struct lsm_inherit version = {pinned ? pinned : reader->snapshot, key, key_len, HLC_MAX, NULL};
     buf_reset(&reader->row);
     reader->row.task = task;
-    if (bug_if(!reader->snapshot, err) ||
-        lsm_inherit_expand(task, &version, row_split(*row, *len), reader->schema, reader->wanted,
-                           &reader->row, err))
-        return err->code;
+    int code = lsm_inherit_expand(task, &version, row_split(*row, *len), reader->schema,
+                                  reader->wanted, &reader->row, err);
+    lsm_snapshot_release(pinned);
+    if (code)
+        return code;
     *row = reader->row.data;
     *len = (uint32_t)reader->row.len;
     return 0;

@@ -12,6 +12,8 @@
 #include "storage/lsm/lsm_inherit.h"
 #include "storage/txn/group/txn_group.h"
 
+/* Returns whether new rows of the tablet, which may be NULL, can have references. */
+bool txn_inherit_is_allowed(const struct txn_group *g, const struct lsm *lsm);
 /* Appends the shortened form of a locked row to `out`, or nothing if the row inherits no value. */
 int txn_inherit_shorten(struct task *task, struct txn_group *g, const struct txn_item *row,
                         struct buf *out, struct err *err) MUST_CHECK;
@@ -23,6 +25,7 @@ bool txn_inherit_is_preferred(const struct buf_reader *rows, uint64_t count);
 /* Completes the rows that a scan takes from the lock table or from a spill tablet. */
 struct txn_inherit_reader {
     struct lsm_snapshot *snapshot;
+    const struct lsm_scan *scan; /* If it is not NULL, it supplies the snapshot. */
     const struct kv_schema *schema;
     const bool *wanted; /* The columns of the schema that the scan needs, or NULL for all. */
     struct buf row;
@@ -31,6 +34,8 @@ struct txn_inherit_reader {
 /* Pins the tablet. The caller must not have yielded since it collected the rows. */
 void txn_inherit_reader_init(struct txn_inherit_reader *reader, struct txn_group *g,
                              const struct kv_schema *schema, uint16_t shard);
+/* Unpins the tablet. The reader uses the snapshot of a scan from now on, which may pause. */
+void txn_inherit_reader_follow(struct txn_inherit_reader *reader, const struct lsm_scan *scan);
 /* Releases the reader, which may be zeroed. */
 void txn_inherit_reader_done(struct txn_inherit_reader *reader);
 /* Replaces *row and *len by a row without references, which is valid until the next call. */

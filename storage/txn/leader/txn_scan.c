@@ -6,6 +6,8 @@
 #include "base/config/optimization.h"
 #include "base/encoding/row.h"
 #include "base/mem.h"
+#include "base/runtime/scan_memory.h"
+#include "storage/lsm/lsm_scan_pause.h"
 #include "storage/txn/entry/txn_spill.h"
 #include "storage/txn/entry/txn_table_hold.h"
 #include "storage/txn/group/txn_spill_tablet.h"
@@ -374,6 +376,8 @@ static void pin_rows(struct txn_scan *scan, struct txn_group *g, const struct kv
         txn_inherit_reader_init(&scan->inherited, g, scan->spec.schema, scan->spec.shard);
     if (lsm && read->has_writes)
         scan->bulk_ts = find_bulk_ts(g, read, scan->spec.schema->id);
+    if (lsm && read->has_writes && scan->spec.schema->unread_columns)
+        scan->must_read_values = !txn_inherit_is_allowed(g, lsm);
     if (lsm)
         scan->snapshot = lsm_snapshot_take(lsm);
 }
@@ -391,6 +395,15 @@ static const bool *list_wanted(struct txn_scan *scan)
             wanted[at] = true;
     }
     return wanted;
+}
+
+int txn_scan_open_tablet(struct task *task, struct txn_scan *scan, struct err *err)
+{
+    int code = lsm_scan_open(task, scan->snapshot, &scan->lsm_spec, &scan->lsm, err);
+    lsm_snapshot_release(scan->snapshot);
+    scan->snapshot = NULL;
+    txn_inherit_reader_follow(&scan->inherited, scan->lsm);
+    return code;
 }
 
 static int open_lsm(struct task *task, struct txn_scan *scan, const struct kv_read *read,
@@ -423,12 +436,18 @@ static int open_lsm(struct task *task, struct txn_scan *scan, const struct kv_re
         .may_cut = !has_own,
         .ts = scan->bulk_ts ? scan->bulk_ts : read->read_ts,
         .uncertain_limit = limit > read->read_ts && !scan->bulk_ts ? limit : 0,
+        .unread_columns = scan->must_read_values ? 0 : spec->schema->unread_columns,
+        .may_pause = true,
+        .keeps_snapshot = has_own,
+        .waits_for_memory = true,
+        .peer_count = spec->peer_count,
+        .granted_bytes = spec->granted_bytes,
     };
     if (!scan->snapshot)
         return 0;
     if (scan->is_overlaid)
         return txn_scan_open_overlay(task, scan, err);
-    return lsm_scan_open(task, scan->snapshot, &scan->lsm_spec, &scan->lsm, err);
+    return txn_scan_open_tablet(task, scan, err);
 }
 
 /* R2, V2 */
@@ -566,12 +585,6 @@ bool txn_scan_may_split(const struct txn_scan *scan)
            !scan->n_sides && !scan->all_points;
 }
 
-int txn_scan_split(struct task *task, const struct txn_scan *scan, uint32_t n, struct buf *keys,
-                   uint32_t *ends, uint32_t *n_keys, struct err *err)
-{
-    return lsm_snapshot_split(task, scan->snapshot, scan->spec.spans, n, keys, ends, n_keys, err);
-}
-
 int txn_scan_open_part(struct task *task, const struct txn_scan *whole,
                        const struct txn_scan_spec *spec, struct txn_scan **out, struct err *err)
 {
@@ -581,8 +594,8 @@ int txn_scan_open_part(struct task *task, const struct txn_scan *whole,
     scan->lsm_spec.n_spans = spec->n_spans;
     scan->lsm_spec.tests = spec->tests;
     scan->lsm_spec.n_tests = spec->n_tests;
-    struct lsm_snapshot *snapshot = whole->overlay ? whole->overlay : whole->snapshot;
-    int code = lsm_scan_open(task, snapshot, &scan->lsm_spec, &scan->lsm, err);
+    scan->snapshot = lsm_scan_snapshot(whole->lsm);
+    int code = txn_scan_open_tablet(task, scan, err);
     if (code)
         txn_scan_close(scan);
     else
@@ -602,7 +615,6 @@ void txn_scan_close(struct txn_scan *scan)
     for (uint32_t i = 0; i < scan->n_sides; i++)
         close_side(&scan->sides[i]);
     lsm_snapshot_release(scan->snapshot);
-    lsm_snapshot_release(scan->overlay);
     txn_inherit_reader_done(&scan->inherited);
     batch_destroy(scan->pending);
     buf_done(&scan->window_start);
@@ -829,7 +841,8 @@ static int fill_merged(struct task *task, struct merging *m, uint32_t rows, enum
                        struct err *err)
 {
     struct txn_scan *scan = m->scan;
-    while (m->n < rows) {
+    uint64_t bytes_max = m->out->arena->total_bytes + scan_memory_allowance(scan->spec.peer_count);
+    while (m->n < rows && m->out->arena->total_bytes < bytes_max) {
         if (!scan->pending) {
             int code = next_lsm_batch(task, scan, scan->lsm_rows, &scan->pending, retry, err);
             if (code)
@@ -886,6 +899,7 @@ int txn_scan_next(struct task *task, struct txn_scan *scan, uint32_t rows_max, s
     m.out->n_rows = m.n;
     for (uint32_t c = 0; c < m.out->n_cols; c++)
         m.out->cols[c].n = m.n;
+    scan_memory_charge_batch(m.out);
     *out = m.out;
     return 0;
 }

@@ -18,9 +18,12 @@
  *     request := read (sized, kv_read_encode) shard (varint)
  *                flags (u8: 1 reverse, 2 with_key, 4 with_span) rows_max (varint) schema (sized)
  *                columns: n, id x n; tests: n, (id op n values as a row) x n;
- *                spans: n, (flags: 1 point, 2 open end, 4 wants one; start end sized) x n
+ *                spans: n, (flags: 1 point, 2 open end, 4 wants one; start end sized) x n;
+ *                unread columns, granted bytes (varints)
  *     answer  := u8 done, resume span (varint), resume key (sized; empty: span not begun),
- *                counters, n batches, batch (sized) x n
+ *                counters, n batches, batch (sized) x n, wanted bytes (varint)
+ *
+ * Earlier releases neither send nor read the fields behind the spans and the batches.
  */
 #ifndef CAIRN_STORAGE_TXN_TXN_SCAN_H
 #define CAIRN_STORAGE_TXN_TXN_SCAN_H
@@ -43,6 +46,9 @@ struct txn_scan_spec {
     bool with_key, with_span, reverse;
     uint16_t shard;
     uint32_t rows_wanted; /* 0 = all. See txn_scan_is_partial. */
+    uint16_t peer_count;  /* As in lsm_scan_spec. */
+    /* The bytes of long values for which the sender of a request has memory, or 0 for any size. */
+    uint64_t granted_bytes;
 };
 
 /* result->status OK: *out is open. ELSEWHERE, BUSY: nothing happened. On a core other than the
@@ -70,9 +76,6 @@ void txn_scan_close(struct txn_scan *scan);
 
 /* Its rows are the tablet's alone. */
 bool txn_scan_may_split(const struct txn_scan *scan);
-/* As lsm_snapshot_split, of its first span. */
-int txn_scan_split(struct task *task, const struct txn_scan *scan, uint32_t n, struct buf *keys,
-                   uint32_t *ends, uint32_t *n_keys, struct err *err) MUST_CHECK;
 /* spec: the whole's, with spans that lie within its spans. From any core. */
 int txn_scan_open_part(struct task *task, const struct txn_scan *whole,
                        const struct txn_scan_spec *spec, struct txn_scan **out,
@@ -114,6 +117,7 @@ struct txn_scan_answer {
     struct kv_scan_stats stats;
     uint32_t n_batches;
     struct buf_reader batches; /* sized, one after the other: txn_batch_decode */
+    uint64_t wanted_bytes;     /* If it is not 0, the next batch needs so large a grant. */
 };
 bool txn_scan_answer_decode(const uint8_t *body, size_t len, struct txn_scan_answer *out);
 

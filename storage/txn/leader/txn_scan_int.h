@@ -30,7 +30,8 @@ struct txn_scan {
     struct arena arena;
     struct txn_scan_spec spec;
     struct lsm_scan_spec lsm_spec;
-    struct lsm_snapshot *snapshot;
+    struct lsm_snapshot *snapshot; /* It is NULL once `lsm` is open. */
+    bool must_read_values;         /* The tablet's rows cannot inherit values. */
     struct txn_inherit_reader inherited;
     struct lsm_scan *lsm; /* NULL: the tablet is not there yet */
     bool all_points;
@@ -53,7 +54,6 @@ struct txn_scan {
     /* These members belong to txn_scan_overlay.c. */
     bool is_overlaid; /* The tablet's scan returns the own rows too. */
     bool has_next_window;
-    struct lsm_snapshot *overlay;
     uint64_t overlaid_rows;
     struct kv_span window;
     struct buf window_start, window_end;
@@ -84,6 +84,9 @@ static inline bool is_row_in_span(const struct lock_row *row, const struct kv_sp
         return row->key_len == span->start_len && !memcmp(row->key, span->start, span->start_len);
     return !span->end || key_compare(row->key, row->key_len, span->end, span->end_len) < 0;
 }
+
+/* Opens scan->lsm on scan->snapshot, which it releases. */
+int txn_scan_open_tablet(struct task *task, struct txn_scan *scan, struct err *err) MUST_CHECK;
 
 /* ---- txn_scan_own.c ---- */
 /* Fills scan->own with the rows that the read sees of its own transaction. */

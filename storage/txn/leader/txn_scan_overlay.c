@@ -7,6 +7,7 @@
 #include "base/config/optimization.h"
 #include "base/runtime/task.h"
 #include "storage/lsm/lsm_overlay.h"
+#include "storage/lsm/lsm_scan_pause.h"
 #include "storage/txn/leader/txn_scan_int.h"
 
 bool txn_scan_may_overlay(const struct txn_scan *scan)
@@ -28,6 +29,7 @@ static void begin_window(struct txn_scan *scan)
     if (!scan->earlier_stats)
         scan->earlier_stats = arena_new(&scan->arena, struct kv_scan_stats);
     lsm_scan_stats_add(scan->lsm, scan->earlier_stats);
+    scan->snapshot = lsm_scan_snapshot(scan->lsm);
     lsm_scan_close(scan->lsm);
     scan->lsm = NULL;
     scan->has_next_window = false;
@@ -103,12 +105,13 @@ int txn_scan_open_overlay(struct task *task, struct txn_scan *scan, struct err *
     if (is_mostly_own(scan)) { /* txn_scan.c merges the rest of the span row by row. */
         scan->is_overlaid = false;
         scan->lsm_spec.with_key = scan->lsm_spec.with_span = true;
-        return lsm_scan_open(task, scan->snapshot, &scan->lsm_spec, &scan->lsm, err);
+        return txn_scan_open_tablet(task, scan, err);
     }
-    lsm_snapshot_release(scan->overlay);
-    scan->overlay = lsm_overlay_create(scan->snapshot);
-    int code = fill_overlay(task, scan, scan->overlay, err);
-    return code ? code : lsm_scan_open(task, scan->overlay, &scan->lsm_spec, &scan->lsm, err);
+    struct lsm_snapshot *base = scan->snapshot;
+    scan->snapshot = lsm_overlay_create(base);
+    lsm_snapshot_release(base);
+    int code = fill_overlay(task, scan, scan->snapshot, err);
+    return code ? code : txn_scan_open_tablet(task, scan, err);
 }
 
 void txn_scan_add_earlier_stats(const struct txn_scan *scan, struct kv_scan_stats *to)

@@ -3,6 +3,7 @@
 
 #include "base/config/optimization.h"
 #include "base/encoding/row.h"
+#include "storage/lsm/lsm_scan_pause.h"
 #include "storage/txn/entry/txn_batch.h"
 #include "storage/txn/leader/txn_leader.h"
 #include "storage/txn/leader/txn_scan.h"
@@ -63,6 +64,8 @@ void txn_scan_request_encode(const struct kv_read *read, const struct txn_scan_s
         buf_put_sized(out, span->start, span->start_len);
         buf_put_sized(out, span->end, span->end ? span->end_len : 0);
     }
+    buf_put_varint(out, spec->schema->unread_columns);
+    buf_put_varint(out, spec->granted_bytes);
 }
 
 static void take_test(struct buf_reader *in, struct kv_test *test, struct arena *arena)
@@ -145,6 +148,10 @@ int txn_scan_request_decode(const uint8_t *body, size_t body_len, struct arena *
     struct kv_span *spans = arena_array(arena, struct kv_span, in.bad ? 0 : n_spans);
     for (uint64_t i = 0; i < n_spans && !in.bad; i++)
         take_span(&in, &spans[i]);
+    if (buf_reader_left(&in)) {
+        schema->unread_columns = buf_take_varint(&in);
+        spec->granted_bytes = buf_take_varint(&in);
+    }
     spec->column_ids = ids;
     spec->n_columns = (uint16_t)n_columns;
     spec->tests = tests;
@@ -216,9 +223,10 @@ static int fill_answer(struct task *task, struct txn_scan *scan,
     bool whole = true;
     int code = 0;
     *done = false;
-    for (uint32_t turn = 0; whole && turn < SCAN_ANSWER_TURNS &&
-                            batches->len < (size_t)OPTIMIZATION(scan_answer_bytes);
-         turn++) {
+    uint64_t bytes_max = (uint64_t)OPTIMIZATION(scan_answer_bytes);
+    if (request->spec.granted_bytes && request->spec.granted_bytes < bytes_max)
+        bytes_max = request->spec.granted_bytes;
+    for (uint32_t turn = 0; whole && turn < SCAN_ANSWER_TURNS && batches->len < bytes_max; turn++) {
         struct batch *batch;
         uint32_t want = request->rows_max ? request->rows_max - rows : BATCH_ROWS;
         code =
@@ -278,6 +286,12 @@ int txn_scan_serve_request(struct task *task, struct txn_group *g,
         struct kv_scan_stats stats = {0};
         code = fill_answer(task, scan, request, found, &batches, &n_batches, &done, &span, &key,
                            result, err);
+        uint64_t wanted_bytes =
+            txn_scan_tablet(scan) ? lsm_scan_refused_bytes(txn_scan_tablet(scan)) : 0;
+        if (wanted_bytes) {
+            code = 0;
+            err_clear(err);
+        }
         txn_scan_stats_add(scan, &stats);
         buf_put_u8(&result->body, done);
         buf_put_varint(&result->body, span);
@@ -285,6 +299,7 @@ int txn_scan_serve_request(struct task *task, struct txn_group *g,
         put_stats(&stats, &result->body);
         buf_put_varint(&result->body, n_batches);
         result->body.task = task;
+        buf_put_varint(&batches, wanted_bytes);
         buf_put(&result->body, batches.data, batches.len);
         result->body.task = NULL;
     }
@@ -325,5 +340,8 @@ bool txn_scan_answer_decode(const uint8_t *body, size_t len, struct txn_scan_ans
     take_stats(&in, &out->stats);
     out->n_batches = (uint32_t)buf_take_varint(&in);
     out->batches = in;
+    for (size_t i = 0, batch_len; i < out->n_batches && !in.bad; i++)
+        (void)buf_take_sized(&in, &batch_len);
+    out->wanted_bytes = buf_reader_left(&in) ? buf_take_varint(&in) : 0;
     return !in.bad;
 }

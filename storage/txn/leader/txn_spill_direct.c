@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "base/config/optimization.h"
+#include "base/encoding/row_inherit.h"
 #include "base/mem.h"
 #include "base/sort.h"
 #include "storage/txn/entry/txn_spill.h"
@@ -83,6 +84,8 @@ static void take_rows(struct txn_claim *c, struct buf_reader in, uint64_t left)
         if (in.bad || key_len + data_len > CLAIM_ROW_BYTES || row->shard == LOCK_SHARD_CHANGES ||
             lock_table_find(&c->g->locks, c->storage, row->shard, row->key, row->key_len))
             return;
+        if (c->mode == KV_LOCK_NO_KEY_UPDATE && row_inherits(row->data, data_len))
+            return; /* Its placeholders must be replaced first (txn_unread.h). */
         bytes += key_len + data_len;
     }
 }

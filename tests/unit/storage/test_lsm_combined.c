@@ -11,11 +11,14 @@
 #include "base/config/optimization.h"
 #include "base/encoding/key.h"
 #include "base/mem.h"
+#include "base/mem_budget.h"
 #include "storage/lsm/lsm_inherit.h"
 #include "storage/lsm/lsm_int.h"
 #include "storage/lsm/lsm_overlay.h"
 #include "storage/lsm/lsm_purge.h"
+#include "storage/lsm/lsm_scan_pause.h"
 #include "storage/lsm/lsm_steps.h"
+#include "storage/lsm/lsm_unread.h"
 #include "tests/support/rt_test.h"
 
 enum { KEYS = 1500, ROUNDS = 150, HOT_STRIDE = 400, LONG_BYTES = 2500, ID_KEY = 1, ID_TEXT };
@@ -85,6 +88,12 @@ static struct lsm_write make_write(struct tablet *t, int64_t id, hlc_time ts, ui
     buf_reset(&t->shortened);
     rt_ok(lsm_inherit_shorten(t->task, &version, t->row.data, t->row.len, &t->shortened, &err),
           &err);
+    if (t->shortened.len && (id + (int64_t)ts) % 2) { /* The writer has not read the value. */
+        struct lsm_unread unread = {version.key, version.key_len, row_column_bit(ID_TEXT), true};
+        struct lsm_version_info info;
+        buf_reset(&t->shortened);
+        rt_ok(lsm_unread_get(t->task, t->lsm, &unread, &info, &t->shortened, &err), &err);
+    }
     lsm_snapshot_release(snapshot);
     t->inherited_count += t->shortened.len > 0;
     const struct buf *row = t->shortened.len ? &t->shortened : &t->row;
@@ -105,6 +114,22 @@ static void write_round(struct tablet *t, double share)
     }
 }
 
+/* Flushes and at times compacts the tablet, and checks that the paused scan keeps nothing old. */
+static void disturb_scan(struct tablet *t, const struct lsm_scan *scan)
+{
+    struct err err;
+    struct memtable *flushed = t->lsm->mem;
+    memtable_ref(flushed);
+    rt_ok(lsm_flush(t->task, t->lsm, &err), &err);
+    rt_check(flushed->refs == 1);
+    memtable_unref(flushed);
+    if (t->now % 5 == 0)
+        rt_ok(lsm_compact(t->task, t->lsm, &err), &err);
+    struct lsm_snapshot *snapshot = lsm_scan_snapshot(scan);
+    rt_check(snapshot->version == t->lsm->version);
+    lsm_snapshot_release(snapshot);
+}
+
 /* Checks that the scan returns the rows of `wanted` in order, and clears them there. */
 static void check_rows(struct tablet *t, struct lsm_scan *scan, bool is_backward, uint16_t *wanted)
 {
@@ -115,6 +140,8 @@ static void check_rows(struct tablet *t, struct lsm_scan *scan, bool is_backward
               &err);
         if (!b)
             return;
+        if (t->now > ROUNDS / 2 && t->lsm->mem->count && prng_chance(&t->prng, 0.2))
+            disturb_scan(t, scan);
         for (uint32_t c = 0; c < b->n_cols; c++)
             vec_flatten(&b->cols[c], b->sel, b->n_sel, b->arena);
         for (uint32_t i = 0; i < batch_count(b); i++) {
@@ -148,6 +175,8 @@ static void check_scan(struct tablet *t, int64_t from, int64_t to)
                                  .spans = &span,
                                  .n_spans = 1,
                                  .reverse = prng_chance(&t->prng, 0.5),
+                                 .may_pause = true,
+                                 .keeps_snapshot = true,
                                  .ts = ts,
                                  .uncertain_limit = ts + 1};
     struct lsm_snapshot *stored = lsm_snapshot_take(t->lsm), *overlay = lsm_overlay_create(stored);
@@ -163,13 +192,13 @@ static void check_scan(struct tablet *t, int64_t from, int64_t to)
     }
     struct lsm_scan *scan;
     rt_ok(lsm_scan_open(t->task, overlay, &spec, &scan, &err), &err);
+    lsm_snapshot_release(overlay);
+    lsm_snapshot_release(stored);
     check_rows(t, scan, spec.reverse, wanted);
     for (int64_t id = from; id < to; id++)
         rt_check(!wanted[id]);
     rt_check(!is_uncertain || lsm_scan_uncertain(scan) == ts + 1);
     lsm_scan_close(scan);
-    lsm_snapshot_release(overlay);
-    lsm_snapshot_release(stored);
     buf_done(&start);
     buf_done(&end);
 }
@@ -207,6 +236,24 @@ static void run_round(struct tablet *t)
     check_scan(t, HOT_STRIDE, HOT_STRIDE + 1);
 }
 
+/* A scan must keep its files once a compaction may drop the versions that it sees. */
+static void check_scan_below_horizon(struct tablet *t)
+{
+    struct err err;
+    struct lsm_scan *scan;
+    struct lsm_scan_spec spec = {.schema = &schema, .may_pause = true, .ts = t->now - 1};
+    struct lsm_snapshot *before = lsm_snapshot_take(t->lsm);
+    rt_ok(lsm_scan_open(t->task, before, &spec, &scan, &err), &err);
+    lsm_scan_pause(scan);
+    lsm_horizon_set(t->lsm, t->now);
+    rt_ok(lsm_compact(t->task, t->lsm, &err), &err);
+    struct lsm_snapshot *after = lsm_scan_snapshot(scan);
+    rt_check(after == before && after->version != t->lsm->version);
+    lsm_snapshot_release(after);
+    lsm_snapshot_release(before);
+    lsm_scan_close(scan);
+}
+
 static void run_model(struct task *task, void *arg)
 {
     static const _Atomic uint32_t level = LSM_LEVEL_PAGED;
@@ -227,6 +274,7 @@ static void run_model(struct task *task, void *arg)
     while (t->now < ROUNDS)
         run_round(t);
     rt_check(t->inherited_count && t->aligned_count);
+    check_scan_below_horizon(t);
     lsm_close(task, t->lsm);
     lsm_node_close(task, t->node);
     buf_done(&t->key);
@@ -241,6 +289,7 @@ static void test_model(void **optimizations)
     struct err err;
     assert_int_equal(optimization_configure(*optimizations, &err), 0);
     rt_test_run(run_model, NULL);
+    assert_true(mem_budget_used(BUDGET_SCANS) + mem_budget_used(BUDGET_MEMTABLES) < 256 << 10);
 }
 
 int main(void)

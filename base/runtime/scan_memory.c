@@ -1,0 +1,89 @@
+/* scan_memory.c: sizes batches by the free memory, and lets readers wait for it. */
+#include "base/runtime/scan_memory.h"
+
+#include <stdatomic.h>
+
+#include "base/column.h"
+#include "base/config/optimization.h"
+#include "base/runtime/task.h"
+
+enum {
+    POLL_MS = 10,
+    STALLED_MS = 250,
+    FAILED_MS = 10000,
+    COPIES = 3, /* A reader's expressions and messages need about this multiple of its values. */
+};
+
+/* Returns the number of grants so far of about this size or more. The counters belong to the
+ * process, like the budget. */
+static _Atomic uint64_t *get_grant_count(uint64_t bytes)
+{
+    static _Atomic uint64_t counts[64];
+    return &counts[__builtin_clzll(bytes)];
+}
+
+uint64_t scan_memory_allowance(uint32_t peer_count)
+{
+    enum { FREE_SHARE = 16 };
+    uint64_t bytes = (uint64_t)OPTIMIZATION(batch_value_bytes);
+    uint64_t share = mem_budget_share(BUDGET_SCANS), used = mem_budget_used(BUDGET_SCANS);
+    if (used > share || mem_budget_pressure() != MEM_PRESSURE_NONE)
+        return SCAN_MEMORY_BYTES_MIN;
+    if (bytes > (share - used) / FREE_SHARE)
+        bytes = (share - used) / FREE_SHARE;
+    bytes /= peer_count + 1;
+    return bytes > SCAN_MEMORY_BYTES_MIN ? bytes : SCAN_MEMORY_BYTES_MIN;
+}
+
+/* Values that are charged may not be resident yet, and their copies certainly are not. */
+static bool has_room(uint64_t bytes, bool is_stalled)
+{
+    uint64_t used = mem_budget_used(BUDGET_SCANS);
+    if (is_stalled || used < bytes / 2)
+        return mem_budget_stays_below(MEM_PRESSURE_REFUSE, bytes);
+    if (used + bytes <= mem_budget_share(BUDGET_SCANS))
+        return mem_budget_stays_below(MEM_PRESSURE_REFUSE, COPIES * bytes);
+    /* Paused readers may fill the share for a long time. That must not slow down small batches. */
+    uint64_t expected = COPIES * (used + bytes), small = 64 * bytes;
+    return mem_budget_resident() + (small < expected ? small : expected) <
+           mem_budget_threshold(MEM_PRESSURE_SHRINK);
+}
+
+static int wait_for_room(struct task *task, uint64_t bytes, struct err *err)
+{
+    _Atomic uint64_t *grant_count = get_grant_count(bytes);
+    for (uint32_t idle_ms = 0; !has_room(bytes, idle_ms >= STALLED_MS);) {
+        if (idle_ms >= FAILED_MS)
+            return mem_budget_check(BUDGET_SCANS, bytes, "a long value", err);
+        uint64_t seen = atomic_load(grant_count);
+        if (task_sleep(task, POLL_MS * UINT64_C(1000000), err))
+            return err->code;
+        idle_ms = seen == atomic_load(grant_count) ? idle_ms + POLL_MS : 0;
+    }
+    for (; bytes >= SCAN_MEMORY_BYTES_MIN; bytes /= 2)
+        atomic_fetch_add(get_grant_count(bytes), 1);
+    return 0;
+}
+
+int scan_memory_reserve(struct task *task, uint64_t bytes, uint64_t *charged_bytes, struct err *err)
+{
+    if (bytes >= SCAN_MEMORY_BYTES_MIN && task->core && mem_budget_limit() &&
+        wait_for_room(task, bytes, err))
+        return err->code;
+    scan_memory_set(charged_bytes, *charged_bytes + bytes);
+    return 0;
+}
+
+static void release_charge(void *charged_bytes)
+{
+    scan_memory_set(charged_bytes, 0);
+}
+
+void scan_memory_charge_batch(struct batch *batch)
+{
+    if (!batch || batch->unpin || batch->arena->total_bytes < SCAN_MEMORY_BYTES_MIN)
+        return;
+    batch->pins = arena_new(batch->arena, uint64_t);
+    batch->unpin = release_charge;
+    scan_memory_set(batch->pins, batch->arena->total_bytes);
+}
