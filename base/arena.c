@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/mem_budget.h"
 
 enum { MEM_SMALL_BYTES = 1024 * 1024, POOL_LAG_BYTES = 128 * 1024 };
 enum { CHUNK_FIRST = 1024, CHUNK_MAX = 1024 * 1024, KEEP_MAX = 64 * 1024, ALIGN = 16 };
@@ -14,6 +15,41 @@ struct arena_chunk {
     struct arena_chunk *next;
     size_t size_bytes; /* of the whole chunk, header included */
 };
+
+/* Only the addresses of these accounts matter. They are never written. */
+static const struct mem_account budget_accounts[BUDGET_ACCOUNT_COUNT];
+
+struct mem_account *mem_budget_for_arena(enum budget_account account)
+{
+    return (struct mem_account *)&budget_accounts[account];
+}
+
+static bool is_of_budget(const struct mem_account *account)
+{
+    return (uintptr_t)account - (uintptr_t)budget_accounts < sizeof budget_accounts;
+}
+
+/* Passes a change on to the node's budget. Returns false if the account keeps no count itself. */
+static bool tell_budget(const struct mem_account *account, int64_t bytes)
+{
+    if (is_of_budget(account))
+        mem_budget_add((enum budget_account)(account - budget_accounts), bytes);
+    else if (!account->parent && account->pool)
+        mem_budget_add(BUDGET_STATEMENTS, bytes);
+    return !is_of_budget(account);
+}
+
+/* Near the limit of the process, only small statements get more memory. */
+static bool has_process_room(const struct mem_account *account, uint64_t bytes)
+{
+    uint64_t total = account->used_bytes + bytes;
+    if (total <= MEM_SMALL_BYTES / 16 || is_of_budget(account))
+        return true;
+    if (total <= MEM_SMALL_BYTES)
+        return mem_budget_pressure() < MEM_PRESSURE_BRINK;
+    return mem_budget_stays_below(MEM_PRESSURE_CANCEL, bytes) &&
+           (bytes <= MEM_SMALL_BYTES || mem_reserve_is_whole());
+}
 
 struct mem_account mem_pool_account(struct mem_pool *pool)
 {
@@ -145,7 +181,7 @@ bool mem_has_room(const struct mem_account *account, uint64_t bytes)
 {
     return !account ||
            ((!account->limit_bytes || account->used_bytes + bytes <= account->limit_bytes) &&
-            !find_full(account, bytes) && (bytes <= MEM_SMALL_BYTES || mem_reserve_is_whole()));
+            !find_full(account, bytes) && has_process_room(account, bytes));
 }
 
 bool mem_charge(struct mem_account *account, uint64_t bytes)
@@ -158,7 +194,7 @@ bool mem_charge(struct mem_account *account, uint64_t bytes)
 
 void mem_charge_always(struct mem_account *account, uint64_t bytes)
 {
-    for (struct mem_account *a = account; a; a = a->parent) {
+    for (struct mem_account *a = account; a && tell_budget(a, (int64_t)bytes); a = a->parent) {
         a->used_bytes += bytes;
         if (a->used_bytes > a->peak_bytes)
             a->peak_bytes = a->used_bytes;
@@ -169,7 +205,7 @@ void mem_charge_always(struct mem_account *account, uint64_t bytes)
 
 void mem_release(struct mem_account *account, uint64_t bytes)
 {
-    for (struct mem_account *a = account; a; a = a->parent) {
+    for (struct mem_account *a = account; a && tell_budget(a, -(int64_t)bytes); a = a->parent) {
         a->used_bytes -= bytes;
         if (a->pool)
             update_pool(a);

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "base/mem_tag.h"
 #include "base/varint.h"
 #include "base/yield.h"
 
@@ -18,6 +19,9 @@ void buf_grow(struct buf *buf, size_t more)
     if (buf->task && buf->len > BUF_LONG) {
         uint8_t *data = mem_alloc(cap);
         task_copy(buf->task, data, buf->data, buf->len);
+        enum budget_account tag = mem_tag_remove(buf->data);
+        if (tag != BUDGET_ACCOUNT_COUNT)
+            mem_tag_add(tag, data);
         free(buf->data);
         buf->data = data;
     } else {

@@ -102,8 +102,10 @@ uint64_t mem_budget_share(enum budget_account account)
 
 uint64_t mem_budget_threshold(enum mem_pressure pressure)
 {
-    static const uint8_t free_percent[] = {
-        [MEM_PRESSURE_SHRINK] = 30, [MEM_PRESSURE_REFUSE] = 22, [MEM_PRESSURE_CANCEL] = 16};
+    static const uint8_t free_percent[] = {[MEM_PRESSURE_SHRINK] = 32,
+                                           [MEM_PRESSURE_REFUSE] = 25,
+                                           [MEM_PRESSURE_CANCEL] = 20,
+                                           [MEM_PRESSURE_BRINK] = 14};
     uint64_t limit = mem_budget_limit();
     uint64_t scaled = limit < SCALED_BYTES_MAX ? limit : SCALED_BYTES_MAX;
     if (pressure == MEM_PRESSURE_NONE)
@@ -141,20 +143,25 @@ bool mem_budget_should_shrink(enum budget_account account)
            mem_budget_used(account) > mem_budget_share(account) / 2;
 }
 
-int mem_budget_check(enum budget_account account, uint64_t bytes, const char *what, struct err *err)
+int mem_budget_refuse(enum budget_account account, const char *what, struct err *err)
 {
-    if (fits_share(account, bytes) && mem_budget_stays_below(MEM_PRESSURE_REFUSE, bytes))
-        return 0;
     get_budget()->accounts[account].refusals++;
     err_set(err, ERR_OUT_OF_MEMORY, "out of memory: the node has no memory for %s", what);
-    if (fits_share(account, bytes))
-        err_detail(err, "The node uses %llu MB of its %llu MB.",
-                   (unsigned long long)(mem_budget_resident() >> 20),
-                   (unsigned long long)(mem_budget_limit() >> 20));
-    else
-        err_detail(err, "The memory account \"%s\" is limited to %llu MB.", accounts[account].name,
-                   (unsigned long long)(mem_budget_share(account) >> 20));
+    err_detail(err, "The memory account \"%s\" is limited to %llu MB.", accounts[account].name,
+               (unsigned long long)(mem_budget_share(account) >> 20));
     return err_hint(err, "See cairn_memory for what holds the memory, or give the node more.");
+}
+
+int mem_budget_check(enum budget_account account, uint64_t bytes, const char *what, struct err *err)
+{
+    if (!fits_share(account, bytes))
+        return mem_budget_refuse(account, what, err);
+    if (mem_budget_stays_below(MEM_PRESSURE_REFUSE, bytes))
+        return 0;
+    mem_budget_refuse(account, what, err);
+    return err_detail(err, "The node uses %llu MB of its %llu MB.",
+                      (unsigned long long)(mem_budget_resident() >> 20),
+                      (unsigned long long)(mem_budget_limit() >> 20));
 }
 
 void mem_budget_set_limit(uint64_t limit_bytes)
@@ -170,12 +177,12 @@ uint64_t mem_budget_limit(void)
 
 void mem_budget_set_resident(uint64_t resident_bytes)
 {
-    enum mem_pressure pressure = MEM_PRESSURE_CANCEL;
+    enum mem_pressure pressure = MEM_PRESSURE_BRINK;
     while (resident_bytes < mem_budget_threshold(pressure))
         pressure--;
     get_budget()->resident_bytes = resident_bytes;
-    get_budget()->pressure = (int)pressure;
-    struct budget_alarm *alarm = pressure ? atomic_exchange(&get_budget()->alarm, NULL) : NULL;
+    bool has_risen = atomic_exchange(&get_budget()->pressure, (int)pressure) < (int)pressure;
+    struct budget_alarm *alarm = has_risen ? atomic_exchange(&get_budget()->alarm, NULL) : NULL;
     if (alarm)
         alarm->ring(alarm);
 }

@@ -34,6 +34,7 @@ enum mem_pressure {
     MEM_PRESSURE_SHRINK, /* Caches shrink, and whatever can spill to disk does so. */
     MEM_PRESSURE_REFUSE, /* No account has room. */
     MEM_PRESSURE_CANCEL, /* The largest holder is canceled. */
+    MEM_PRESSURE_BRINK,  /* All statements are canceled, and small sessions are not spared. */
 };
 
 /* ---- for the holders of memory ---- */
@@ -54,6 +55,8 @@ void *mem_budget_alloc(enum budget_account account, size_t bytes);
 void *mem_budget_zalloc(enum budget_account account, size_t count, size_t bytes);
 void *mem_budget_resize(enum budget_account account, void *old, size_t bytes);
 void mem_budget_free(enum budget_account account, void *block);
+/* Returns an account for arena_init that charges the budget directly and never refuses. */
+struct mem_account *mem_budget_for_arena(enum budget_account account);
 
 /* Returns true if `bytes` more fit into the account's share and keep the process below
  * MEM_PRESSURE_REFUSE. It charges nothing. */
@@ -61,6 +64,8 @@ bool mem_budget_has_room(enum budget_account account, uint64_t bytes);
 /* Fails with out_of_memory (53200) if there is no room. `what` completes "has no memory for". */
 MUST_CHECK int mem_budget_check(enum budget_account account, uint64_t bytes, const char *what,
                                 struct err *err);
+/* Fails like mem_budget_check for an account that has used up its share. */
+int mem_budget_refuse(enum budget_account account, const char *what, struct err *err);
 /* Returns true if `bytes` more keep the process below a level of pressure. It measures again before
  * it returns false. */
 bool mem_budget_stays_below(enum mem_pressure pressure, uint64_t bytes);
@@ -81,8 +86,8 @@ uint64_t mem_budget_limit(void);
 void mem_budget_set_meter(void (*measure)(uint64_t more_bytes));
 /* Measures now, which takes some microseconds. Does nothing without a meter. */
 void mem_budget_measure(uint64_t more_bytes);
-/* Arms a function that is called once, by the next measurement that finds pressure. It runs inside
- * malloc on any thread. NULL disarms it. Returns false if none was armed before. */
+/* Arms a function that is called once, by the measurement that next raises the pressure. It runs
+ * inside malloc on any thread. NULL disarms it. Returns false if none was armed before. */
 struct budget_alarm {
     void (*ring)(struct budget_alarm *alarm);
 };
@@ -96,7 +101,7 @@ uint64_t mem_budget_threshold(enum mem_pressure pressure);
 uint64_t mem_budget_used(enum budget_account account);
 const char *mem_budget_name(enum budget_account account);
 const char *mem_budget_description(enum budget_account account);
-/* Returns how often mem_budget_check has failed for the account. */
+/* Returns how often a request for the account was refused. */
 uint64_t mem_budget_refusals(enum budget_account account);
 
 #endif

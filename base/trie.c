@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/mem_budget.h"
 
 /* The value of `bit` in a leaf. It is greater than every real bit position. */
 enum { LEAF = 0xffffffff };
@@ -61,14 +62,14 @@ static void release(const struct trie *t, struct trie_node *n)
                 continue;
             }
             t->drop(((struct leaf *)n)->value);
-            free(n);
+            mem_budget_free(BUDGET_DEFINITIONS, n);
         }
         if (!chain)
             return;
         struct inner *done = chain;
         chain = (struct inner *)done->half[0];
         n = done->half[1];
-        free(done);
+        mem_budget_free(BUDGET_DEFINITIONS, done);
     }
 }
 
@@ -182,7 +183,7 @@ static struct inner *unshare(const struct trie *t, struct trie_node **at)
     struct inner *in = (struct inner *)*at;
     if (!is_shared(&in->node))
         return in;
-    struct inner *copy = mem_alloc(sizeof *copy);
+    struct inner *copy = mem_budget_alloc(BUDGET_DEFINITIONS, sizeof *copy);
     *copy = (struct inner){.node = {.refs = 1, .bit = in->node.bit},
                            .half = {ref_node(in->half[0]), ref_node(in->half[1])}};
     release(t, *at);
@@ -192,7 +193,7 @@ static struct inner *unshare(const struct trie *t, struct trie_node **at)
 
 static struct trie_node *make_leaf(const uint8_t *key, uint32_t len, const void *value)
 {
-    struct leaf *l = mem_alloc(sizeof *l + len);
+    struct leaf *l = mem_budget_alloc(BUDGET_DEFINITIONS, sizeof *l + len);
     l->node = (struct trie_node){.refs = 1, .bit = LEAF};
     l->len = len;
     l->value = value;
@@ -219,7 +220,7 @@ void trie_put(struct trie *t, const void *key, uint32_t len, const void *value)
         *at = fresh;
         return;
     }
-    struct inner *fork = mem_alloc(sizeof *fork);
+    struct inner *fork = mem_budget_alloc(BUDGET_DEFINITIONS, sizeof *fork);
     int side = bit_at(key, len, bit);
     fork->node = (struct trie_node){.refs = 1, .bit = bit};
     fork->half[side] = fresh;
@@ -245,7 +246,7 @@ void trie_remove(struct trie *t, const void *key, uint32_t len)
     struct inner *fork = (struct inner *)*above;
     *above = fork->half[at == &fork->half[0]];
     release(t, *at);
-    free(fork);
+    mem_budget_free(BUDGET_DEFINITIONS, fork);
 }
 
 /* Counts the unshared nodes of a subtree. The recursion depth is at most the number of bits in a

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/mem_budget.h"
 
 struct raft_entry *raft_entry_create(enum raft_entry_kind kind, const void *bytes,
                                      uint32_t size_bytes)
@@ -12,7 +13,7 @@ struct raft_entry *raft_entry_create(enum raft_entry_kind kind, const void *byte
     struct raft_entry *entry;
 
     assert(size_bytes <= RAFT_ENTRY_BYTES_MAX);
-    entry = mem_alloc(sizeof(*entry) + size_bytes);
+    entry = mem_budget_alloc(BUDGET_RAFT, sizeof(*entry) + size_bytes);
     entry->refs = 1;
     entry->size_bytes = size_bytes;
     entry->index = 0;
@@ -32,5 +33,5 @@ struct raft_entry *raft_entry_ref(struct raft_entry *entry)
 void raft_entry_unref(struct raft_entry *entry)
 {
     if (entry != NULL && __atomic_sub_fetch(&entry->refs, 1, __ATOMIC_ACQ_REL) == 0)
-        free(entry);
+        mem_budget_free(BUDGET_RAFT, entry);
 }

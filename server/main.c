@@ -26,6 +26,7 @@
 #include "base/os/mem_trim.h"
 #include "server/config/addresses.h"
 #include "server/config/config.h"
+#include "server/node/library_memory.h"
 #include "server/node/node.h"
 #include "server/sql/session/zone_cache.h"
 #include "storage/tablet/zone_map.h"
@@ -408,6 +409,7 @@ static int start_server(struct startup *s, char **argv)
     sigaddset(&signals, SIGHUP);
     pthread_sigmask(SIG_BLOCK, &signals, NULL);
     mem_reserve_open();
+    library_memory_open();
     if (load_config(s))
         return 1;
     const struct options *o = &s->config.options;

@@ -1,5 +1,5 @@
 # The server program. Its small allocations do not fail: base/mem.h.
-RESERVE_LD := -Wl,--wrap=malloc,--wrap=calloc,--wrap=realloc
+RESERVE_LD := -Wl,--wrap=malloc,--wrap=calloc,--wrap=realloc,--wrap=free
 # SASLprep, for passwords.
 LIBS_SYS += -lidn
 $(B)/obj/server/main.o: | $(foreach n,server $(NEEDS_server),$(GEN_HDR_$(n)))

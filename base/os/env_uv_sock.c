@@ -10,6 +10,8 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "base/mem_budget.h"
+#include "base/mem_tag.h"
 #include "base/os/env_uv_int.h"
 #include "base/runtime/env_local.h"
 
@@ -120,6 +122,7 @@ static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
         s->read_got = (size_t)n;
     } else {
         buf_put(&s->pending, buf->base, (size_t)n);
+        mem_tag_buf(BUDGET_CONNECTIONS, &s->pending);
         if (s->pending.len >= PENDING_STOP) {
             uv_read_stop(stream);
             s->reading = false;
@@ -233,6 +236,7 @@ static void on_written(uv_write_t *req, int status)
     struct write_req *w = container_of(req, struct write_req, req);
     struct uv_sock *s = req->data;
     s->queued -= w->len;
+    mem_budget_add(BUDGET_CONNECTIONS, -(int64_t)w->len);
     free(w);
     if (status < 0 && !s->write_error)
         s->write_error = status;
@@ -265,6 +269,8 @@ static int queue_rest(struct uv_sock *s, const struct file_iov *iov, int iov_cou
     if (rc) {
         s->queued -= left;
         free(w);
+    } else {
+        mem_budget_add(BUDGET_CONNECTIONS, (int64_t)left);
     }
     return rc;
 }
@@ -484,7 +490,7 @@ void uv_sock_close(struct sock *sock)
     if (s->reading)
         uv_read_stop((uv_stream_t *)&s->tcp);
     s->reading = false;
-    if (s->queued == 0 || s->write_error) {
+    if (s->queued == 0 || s->write_error || mem_budget_pressure() >= MEM_PRESSURE_REFUSE) {
         close_now(s);
         return;
     }

@@ -4,6 +4,7 @@
 #include <sys/mman.h>
 
 #include "base/mem.h"
+#include "base/mem_tag.h"
 #include "base/os/mem_trim.h"
 
 enum { HUGE_PAGE_BYTES = 2 * 1024 * 1024 };
@@ -14,6 +15,8 @@ void *__real_realloc(void *p, size_t n);
 void *__wrap_malloc(size_t n);
 void *__wrap_calloc(size_t count, size_t n);
 void *__wrap_realloc(void *p, size_t n);
+void __real_free(void *p);
+void __wrap_free(void *p);
 
 /* More than one thread may fail at once: who comes late tries again as well. */
 static bool may_try_again(size_t n)
@@ -58,9 +61,27 @@ void *__wrap_calloc(size_t count, size_t n)
     return p || !fits || !may_try_again(count * n) ? p : __real_calloc(count, n);
 }
 
+static inline enum budget_account remove_tag(void *p)
+{
+    return (uintptr_t)p % MEM_TAG_ALIGNMENT ? BUDGET_ACCOUNT_COUNT : mem_tag_remove(p);
+}
+
 void *__wrap_realloc(void *p, size_t n)
 {
     announce(n);
+    enum budget_account tag = remove_tag(p);
     void *q = __real_realloc(p, n);
-    return q || !n || !may_try_again(n) ? q : __real_realloc(p, n);
+    if (!q && n && may_try_again(n))
+        q = __real_realloc(p, n);
+    if (tag != BUDGET_ACCOUNT_COUNT)
+        mem_tag(tag, q ? q : p, n);
+    return q;
+}
+
+void __wrap_free(void *p)
+{
+    if (!p)
+        return;
+    remove_tag(p);
+    __real_free(p);
 }

@@ -6,6 +6,7 @@
 #include "base/config/optimization.h"
 #include "base/fault.h"
 #include "base/mem.h"
+#include "base/mem_tag.h"
 #include "base/rpc/rpc_int.h"
 #include "base/rpc/rpc_tenant.h"
 
@@ -230,6 +231,7 @@ void rpc_conn_send(struct rpc_conn *conn, const struct rpc_header *header, const
     } else {
         uint8_t *at =
             buf_extend(&conn->out, RPC_HEADER_BYTES + header->msg_len + header->payload_len);
+        mem_tag_buf(BUDGET_RPC, &conn->out);
         memcpy(at, head, RPC_HEADER_BYTES);
         if (header->msg_len)
             memcpy(at + RPC_HEADER_BYTES, msg, header->msg_len);
@@ -320,6 +322,8 @@ static void send_answer(struct task *task, struct rpc_service *s, struct rpc_out
         rpc_err_store(&out->msg, err);
         h.kind = RPC_ANSWER_ERROR;
     }
+    mem_tag_buf(BUDGET_RPC, &out->msg);
+    mem_tag_buf(BUDGET_RPC, &out->payload);
     h.msg_len = (uint32_t)out->msg.len;
     h.payload_len = (uint32_t)out->payload.len;
     struct err ignored; /* masked: the end of the connection alone ends it */

@@ -3,6 +3,7 @@
 #include "base/crc32c.h"
 #include "base/err_text.h"
 #include "base/mem.h"
+#include "base/mem_tag.h"
 #include "base/rpc/rpc_int.h"
 
 void rpc_header_fill(uint8_t out[RPC_HEADER_BYTES], const struct rpc_header *h)
@@ -58,6 +59,7 @@ struct rpc_frame *rpc_frame_make(const struct rpc_header *header, const void *ms
 {
     struct rpc_frame *f = mem_alloc(sizeof *f + header->msg_len + header->payload_len);
     list_node_init(&f->link);
+    mem_tag(BUDGET_RPC, f, (size_t)header->msg_len + header->payload_len);
     f->header = *header;
     if (msg && header->msg_len)
         memcpy(f->bytes, msg, header->msg_len);

@@ -7,6 +7,7 @@
 #include "base/config/optimization.h"
 #include "base/lock.h"
 #include "base/mem.h"
+#include "base/mem_budget.h"
 #include "base/metric.h"
 #include "base/runtime/tenant.h"
 
@@ -82,7 +83,11 @@ static uint64_t subtract(uint64_t a, uint64_t b)
 static uint64_t free_bytes(const struct admit_queue *queue)
 {
     uint64_t limit = queue->pool->limit_bytes;
-    return subtract(limit - limit / 8, mem_pool_used(queue->pool));
+    uint64_t in_pool = subtract(limit - limit / 8, mem_pool_used(queue->pool));
+    /* What a statement holds is often copied a few times on its way to the client or the log. */
+    uint64_t in_process =
+        subtract(mem_budget_threshold(MEM_PRESSURE_REFUSE), mem_budget_resident()) / 4;
+    return in_pool < in_process ? in_pool : in_process;
 }
 
 /* Returns the most memory that may be granted to the ticket's statement, unless it is
@@ -499,7 +504,8 @@ int admit_buffer(struct task *task, uint64_t bytes, const char *what, struct err
     const struct mem_pool *pool = task->ticket->queue->pool;
     if (admit_check(task, bytes, err))
         return err->code;
-    if (mem_pool_used(pool) + bytes <= pool->limit_bytes + pool->limit_bytes / 4)
+    if (mem_pool_used(pool) + bytes <= pool->limit_bytes + pool->limit_bytes / 4 &&
+        mem_budget_stays_below(MEM_PRESSURE_CANCEL, bytes))
         return 0;
     err_set(err, ERR_OUT_OF_MEMORY, "out of memory");
     err_detail(err, "The buffers for %s need %llu MB, which is more than the node has available.",

@@ -9,6 +9,8 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "base/lock.h"
+#include "base/mem_budget.h"
 #include "base/runtime/stack_int.h"
 
 #if defined(__SANITIZE_ADDRESS__)
@@ -61,6 +63,38 @@ static size_t page_bytes(void)
     return (size_t)getpagesize();
 }
 
+struct stack_registry {
+    struct lock lock;
+    struct list stacks;
+};
+
+static struct stack_registry *lock_registry(void)
+{
+    static struct stack_registry registry = {.lock = {PTHREAD_MUTEX_INITIALIZER}};
+    lock_take(&registry.lock);
+    if (!registry.stacks.head.next)
+        list_init(&registry.stacks);
+    return &registry;
+}
+
+size_t stack_resident_bytes(void)
+{
+    unsigned char flags[256];
+    size_t pages = 0, step = sizeof flags * page_bytes();
+    struct stack_registry *registry = lock_registry();
+    list_each(struct stack, stack, &registry->stacks, all_link)
+    {
+        for (size_t at = 0; at < stack->bytes; at += step) {
+            size_t bytes = stack->bytes - at < step ? stack->bytes - at : step;
+            size_t count = mincore(stack->lo + at, bytes, flags) ? 0 : bytes / page_bytes();
+            for (size_t i = 0; i < count; i++)
+                pages += flags[i] & 1;
+        }
+    }
+    lock_give(&registry->lock);
+    return pages * page_bytes();
+}
+
 static struct stack *map_stack(size_t bytes)
 {
     size_t guard = page_bytes();
@@ -81,6 +115,9 @@ static struct stack *map_stack(size_t bytes)
 #if defined(VALGRIND_STACK_REGISTER)
     stack->valgrind_id = VALGRIND_STACK_REGISTER(stack->lo, stack->top);
 #endif
+    struct stack_registry *registry = lock_registry();
+    list_push_back(&registry->stacks, &stack->all_link);
+    lock_give(&registry->lock);
     return stack;
 out:
     atomic_fetch_sub_explicit(&stack_count, 1, memory_order_relaxed);
@@ -96,6 +133,9 @@ static void unmap_stack(struct stack *stack)
     free(stack->context);
 #endif
     stack_san_fiber_destroy(stack->san_fiber);
+    struct stack_registry *registry = lock_registry();
+    list_remove(&stack->all_link);
+    lock_give(&registry->lock);
     char *lo = stack->lo;
     size_t bytes = stack->bytes;
     munmap(lo - page_bytes(), bytes + page_bytes());
@@ -117,7 +157,7 @@ void stack_give(struct stack_pool *pool, struct stack *stack)
 #if defined(__SANITIZE_ADDRESS__)
     __asan_unpoison_memory_region(stack->lo, (size_t)(stack->top - stack->lo));
 #endif
-    if (pool->count >= pool->keep_max) {
+    if (pool->count >= pool->keep_max || (pool->count && mem_budget_pressure() > MEM_PRESSURE_SHRINK)) {
         unmap_stack(stack);
         return;
     }
@@ -549,6 +589,11 @@ static int call_on_new_segment(stack_fn *fn, void *arg, struct err *err)
     if (t->segment_bytes + STACK_SEGMENT_BYTES > t->segment_bytes_max) {
         report_too_deep(t->segment_bytes_max, err);
         return ERR_STATEMENT_TOO_COMPLEX;
+    }
+    if (!t->segments.free) {
+        mem_budget_measure(STACK_SEGMENT_BYTES); /* Stacks grow without a call of malloc. */
+        if (mem_budget_check(BUDGET_STACKS, STACK_SEGMENT_BYTES, "a deeper stack", err))
+            return ERR_OUT_OF_MEMORY;
     }
     struct stack *segment = stack_take(&t->segments, STACK_SEGMENT_BYTES);
     if (!segment)

@@ -43,12 +43,16 @@ struct stack {
     char *top;
     size_t bytes;
     struct stack *next; /* in a pool */
+    struct list_node all_link;
     void *san_fiber; /* ThreadSanitizer's idea of it: costly to make, so it stays with the stack */
 #if defined(CAIRN_STACK_UCONTEXT)
     void *context;
 #endif
     unsigned valgrind_id;
 };
+
+/* Returns the resident memory of all stacks and segments of the process. */
+size_t stack_resident_bytes(void);
 
 struct stack_pool {
     struct stack *free;

@@ -160,6 +160,22 @@ groups:
         annotations:
           summary: "The subscription {{ $labels.subscription }} is disabled."
           description: "Its publisher may be keeping its log. Enable the subscription or drop it."
+      - alert: CairnMemoryShort
+        expr: increase(cairn_memory_cancellations_total[10m]) + sum without (account) (increase(cairn_memory_refusals_total[10m])) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} refuses or cancels work because it is short of memory."
+          description: "See the view cairn_memory for what holds the memory, or give the node more."
+      - alert: CairnMemoryUnexplained
+        expr: cairn_memory_unexplained_bytes > 0.1 * cairn_memory_limit_bytes
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "More than a tenth of the memory of {{ $labels.instance }} belongs to no account."
+          description: "This may be a leak. Report it with the rows of cairn_memory, and restart the node if it grows."
       - alert: CairnSlotStalled
         expr: max by (namespace, job, slot) (cairn_replication_slot_stalled) > 0
         for: 5m

@@ -268,6 +268,36 @@ tests:
               description: "Its publisher may be keeping its log. Enable the subscription or drop it."
   - interval: 1m
     input_series:
+      - series: 'cairn_memory_cancellations_total{job="cairn",instance="n1"}'
+        values: 0x90
+      - series: 'cairn_memory_refusals_total{job="cairn",instance="n1",account="locks"}'
+        values: 0x29 1+1x60
+    alert_rule_test:
+      - {alertname: CairnMemoryShort, eval_time: 34m, exp_alerts: []}
+      - alertname: CairnMemoryShort
+        eval_time: 38m
+        exp_alerts:
+          - exp_labels: {job: cairn, instance: n1, severity: warning}
+            exp_annotations:
+              summary: "n1 refuses or cancels work because it is short of memory."
+              description: "See the view cairn_memory for what holds the memory, or give the node more."
+  - interval: 1m
+    input_series:
+      - series: 'cairn_memory_limit_bytes{job="cairn",instance="n1"}'
+        values: 100x90
+      - series: 'cairn_memory_unexplained_bytes{job="cairn",instance="n1"}'
+        values: 5x29 20x60
+    alert_rule_test:
+      - {alertname: CairnMemoryUnexplained, eval_time: 34m, exp_alerts: []}
+      - alertname: CairnMemoryUnexplained
+        eval_time: 38m
+        exp_alerts:
+          - exp_labels: {job: cairn, instance: n1, severity: warning}
+            exp_annotations:
+              summary: "More than a tenth of the memory of n1 belongs to no account."
+              description: "This may be a leak. Report it with the rows of cairn_memory, and restart the node if it grows."
+  - interval: 1m
+    input_series:
       - series: 'cairn_replication_slot_stalled{job="cairn",instance="n1",slot="feed"}'
         values: 0x29 1x60
       - series: 'cairn_replication_slot_stalled{job="cairn2",instance="n2"}'

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/mem_budget.h"
 #include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/catalog_index.h"
 #include "planner/catalog/catalog_lookup.h"
@@ -19,7 +20,7 @@ struct cat_object *cat_object_create(uint32_t class_oid, uint32_t oid, uint32_t 
                                      const char *name)
 {
     struct arena first;
-    arena_init(&first, NULL);
+    arena_init(&first, mem_budget_for_arena(BUDGET_DEFINITIONS));
     struct cat_object *obj = arena_new(&first, struct cat_object);
     obj->arena = arena_new(&first, struct arena);
     obj->class_oid = class_oid;

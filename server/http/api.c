@@ -8,6 +8,7 @@
 
 #include "base/hash.h"
 #include "base/json_writer.h"
+#include "base/mem_budget.h"
 #include "base/runtime/compute.h"
 #include "server/http/api_body.h"
 #include "server/http/http_int.h"
@@ -106,7 +107,7 @@ void api_login(struct task *task, const struct http_request *r, struct http_answ
 {
     struct api_body body;
     struct arena arena;
-    arena_init(&arena, NULL);
+    arena_init(&arena, mem_budget_for_arena(BUDGET_CONNECTIONS));
     if (parse_body(task, r, API_BODY_LOGIN, &arena, &body, a))
         log_in(task, r, &body, a);
     arena_done(&arena);
@@ -125,7 +126,7 @@ void api_sql(struct task *task, const struct http_request *r, struct http_answer
     struct http_client client;
     struct api_body body;
     struct arena arena;
-    arena_init(&arena, NULL);
+    arena_init(&arena, mem_budget_for_arena(BUDGET_CONNECTIONS));
     if (parse_body(task, r, API_BODY_SQL, &arena, &body, a)) {
         access_identify(r, &client);
         client.database = body.database;

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "base/mem_tag.h"
 #include "server/http/http_int.h"
 #include "server/sql/login/login.h"
 #include "storage/placement/join_list.h"
@@ -66,7 +67,11 @@ static struct http_error decode_body(struct http_request *r, size_t bytes_max)
         return error;
     conn->http->large_body_bytes += r->body.len - HTTP_SMALL_BODY_BYTES - r->charged_bytes;
     r->charged_bytes = r->body.len - HTTP_SMALL_BODY_BYTES;
-    if (conn->http->large_body_bytes > LARGE_BODIES_BYTES_MAX)
+    mem_tag_buf(BUDGET_CONNECTIONS, &r->body);
+    /* A body is copied several times before its statement reaches admission control. */
+    enum { COPIES = 4 };
+    if (conn->http->large_body_bytes > LARGE_BODIES_BYTES_MAX ||
+        !mem_budget_stays_below(MEM_PRESSURE_REFUSE, COPIES * conn->http->large_body_bytes))
         return (struct http_error){429, "too many large requests are in progress"};
     return error;
 }

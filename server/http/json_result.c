@@ -5,6 +5,7 @@
 
 #include "base/err_text.h"
 #include "base/json_writer.h"
+#include "base/mem_tag.h"
 #include "base/metric.h"
 #include "base/runtime/compute.h"
 #include "planner/catalog/catalog_type.h"
@@ -102,6 +103,7 @@ static int flush_if_full(struct task *task, struct session_client *client, struc
     size_t len = result->out->len;
     if (len < FLUSH_BYTES)
         return 0;
+    mem_tag_buf(BUDGET_CONNECTIONS, result->out);
     int rc = result->flush(task, result, err);
     result->flushed_bytes += rc ? 0 : len;
     return rc;

@@ -8,6 +8,7 @@
 #include "server/http/http_int.h"
 #include "server/sql/job/job_node.h"
 #include "server/sql/login/login.h"
+#include "server/sql/monitor/memory_report.h"
 #include "server/sql/replication/slot_watch.h"
 #include "server/sql/status/backup_status.h"
 #include "server/sql/status/link_status.h"
@@ -222,6 +223,7 @@ void metrics_page(struct task *task, struct sql_node *node, struct buf *out)
     if (node->login && ready)
         put_gauge(out, "certificate_left_seconds", "Seconds until the node's certificate expires",
                   left_s > 0 ? (uint64_t)left_s : 0);
+    memory_report_put_metrics(out);
     put_troubles(task, node, out);
     if (ready)
         backup_status_put_metrics(node, out);

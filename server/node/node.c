@@ -18,6 +18,7 @@
 #include "server/http/http.h"
 #include "server/node/backup_scheduler.h"
 #include "server/node/first_start.h"
+#include "server/node/memory_watch.h"
 #include "server/node/node_security.h"
 #include "server/node/removal.h"
 #include "server/node/session_cores.h"
@@ -42,6 +43,7 @@
 #include "server/sql/learn/learning.h"
 #include "server/sql/monitor/gather.h"
 #include "server/sql/monitor/ledger.h"
+#include "server/sql/monitor/memory_report.h"
 #include "server/sql/monitor/reset.h"
 #include "server/sql/notify/notify.h"
 #include "server/sql/plan/calibration.h"
@@ -309,6 +311,7 @@ static int open_rpc(struct task *task, struct node *node, struct err *err)
     activity_serve(&node->sql);
     gather_serve(&node->sql);
     link_view_serve(&node->sql);
+    memory_report_serve(&node->sql);
     ledger_create(&node->sql);
     journal_create(&node->sql);
     history_fetch_serve(&node->sql);
@@ -474,6 +477,7 @@ static int skip_foreign_ids(struct task *task, struct node *node, struct err *er
 
 static int open_catalog(struct task *task, struct node *node, struct err *err)
 {
+    node->memory_watch = memory_watch_start(task, &node->sql);
     int rc = load_catalog(task, node, err);
     if (!rc)
         rc = wait_to_serve(task, node, err); /* by now it has heard from the others */
@@ -747,6 +751,7 @@ static void stop_all(struct task *task, struct node *node)
         rpc_stop(task, node->rpc);
     while (!drain_sessions(task, node, 1000))
         ; /* nothing is left that they could wait for */
+    memory_watch_stop(task, node->memory_watch);
     monitor_history_close(task, &node->sql);
     learning_close(task, &node->sql);
     temp_sweep_stop(task, &node->sql);

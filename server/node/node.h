@@ -92,6 +92,7 @@ struct node {
     struct placement *placement;
     struct store *store;
     struct vector_cache *vector_cache;
+    struct memory_watch *memory_watch;
     struct icu_watch *icu_watch;
     struct vector_watch *vector_watch;
     struct apply_launcher *subscriptions;

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/mem_budget.h"
 #include "base/metric.h"
 #include "base/runtime/wait_event.h"
 #include "server/pgwire/pgwire_int.h"
@@ -13,6 +14,38 @@
 
 static void run_conn(struct task *task, void *arg);
 
+/* ---- memory ---- */
+
+static void track_buffers(struct pg_conn *c)
+{
+    size_t in_bytes = c->in_cap > c->charged_bytes ? c->in_cap - c->charged_bytes : 0;
+    mem_budget_track(BUDGET_CONNECTIONS, &c->budgeted_bytes, in_bytes + c->out.cap);
+}
+
+static struct pg_conn *find_conn(const struct session *s)
+{
+    return s->client->ops == &conn_client_ops ? container_of(s->client, struct pg_conn, client)
+                                              : NULL;
+}
+
+uint64_t pgwire_buffered_bytes(const struct session *s)
+{
+    const struct pg_conn *c = find_conn(s);
+    return c ? c->budgeted_bytes + sock_queued_bytes(c->sock) : 0;
+}
+
+void pgwire_end_for_memory(struct session *s, const char *message)
+{
+    struct pg_conn *c = find_conn(s);
+    if (!c)
+        return;
+    err_set(&c->end_error, ERR_OUT_OF_MEMORY, "%s", message);
+    if (c->is_writing)
+        sock_shutdown(c->sock);
+    if (c->task)
+        task_cancel(c->task, ERR_OUT_OF_MEMORY, message);
+}
+
 /* ---- bytes ---- */
 
 int conn_flush(struct task *task, struct pg_conn *c, struct err *err)
@@ -22,6 +55,7 @@ int conn_flush(struct task *task, struct pg_conn *c, struct err *err)
     size_t unsent = c->out.len - c->out_sent;
     if (!unsent)
         return 0;
+    track_buffers(c);
     c->is_writing = true;
     uint8_t outer = wait_event_begin(task, WAIT_EVENT_CLIENT_WRITE);
     int rc = sock_write(task, c->sock, c->out.data + c->out_sent, unsent, err);
@@ -37,6 +71,7 @@ int conn_flush(struct task *task, struct pg_conn *c, struct err *err)
     buf_reset(&c->out);
     if (c->out.cap > 4 * FLUSH_BYTES)
         buf_done(&c->out);
+    track_buffers(c);
     return rc;
 }
 
@@ -66,6 +101,7 @@ static void make_room(struct task *task, struct pg_conn *c, size_t n)
         free(c->in);
         c->in = in;
         c->in_cap = cap;
+        track_buffers(c);
     }
     c->in_len = pending;
     c->in_at = 0;
@@ -193,12 +229,13 @@ static void close_conn(struct task *task, struct pg_conn *c)
     buf_done(&c->out);
     buf_done(&c->sent_description);
     free(c->in);
+    mem_budget_track(BUDGET_CONNECTIONS, &c->budgeted_bytes, 0);
     free(c->facts);
     conn_leave_strangers(c);
     struct sql_core *core = sql_core_of(c->core);
     core->n_connections--;
     list_remove(&c->link);
-    free(c);
+    mem_budget_free(BUDGET_CONNECTIONS, c);
 }
 
 static void fatal(struct pg_conn *c, const struct err *err)
@@ -355,11 +392,15 @@ static void keep_alive(struct pg_conn *c)
 /* Leaves the connection without a fiber until something can be read. */
 static void go_idle(struct pg_conn *c)
 {
-    if (c->in_cap > 4 * READ_BYTES && !conn_pending(c)) {
+    bool is_short = mem_budget_pressure() != MEM_PRESSURE_NONE;
+    if ((is_short || c->in_cap > 4 * READ_BYTES) && !conn_pending(c)) {
         free(c->in);
         c->in = NULL;
         c->in_cap = c->in_len = c->in_at = 0;
     }
+    if (is_short && !c->out.len)
+        buf_done(&c->out);
+    track_buffers(c);
     const struct settings *set = &c->session->settings->s;
     keep_alive(c);
     int64_t ms = session_status(c->session) == 'I' ? set->idle_session_timeout
@@ -429,7 +470,7 @@ static void run_conn(struct task *task, void *arg)
 
 void pgwire_accept(struct core *core, struct sql_node *node, struct sock *take_sock)
 {
-    struct pg_conn *c = mem_zalloc(1, sizeof *c);
+    struct pg_conn *c = mem_budget_zalloc(BUDGET_CONNECTIONS, 1, sizeof *c);
     c->client.ops = &conn_client_ops;
     c->node = node;
     c->core = core;

@@ -34,5 +34,11 @@ void pgwire_accept(struct core *core, struct sql_node *node, struct sock *take_s
 /* Asks every connection of the running core to end; true when none is left. One that is at work
  * has a moment to end its transaction: call again. */
 bool pgwire_stop_core(struct core *core);
+/* The following functions do nothing for a session with another kind of client. */
+/* Returns the memory of the connection's buffers that is not in the session's account. */
+uint64_t pgwire_buffered_bytes(const struct session *s);
+/* Gives a session that is being terminated the error out_of_memory (53200) with a static message,
+ * and stops waiting for its client. */
+void pgwire_end_for_memory(struct session *s, const char *message);
 
 #endif

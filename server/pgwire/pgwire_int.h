@@ -44,6 +44,7 @@ struct pg_conn {
     uint8_t *in;
     size_t in_len, in_at, in_cap;
     size_t charged_bytes; /* of a large message, to the session */
+    uint64_t budgeted_bytes; /* What the node's memory budget knows of the buffers. */
     uint8_t *kept; /* the bytes of a message that reads others while it is handled */
     struct buf out;
     uint64_t flushed; /* bytes that left before out.data[0] */

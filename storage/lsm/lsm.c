@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "base/mem_budget.h"
 #include "base/sort.h"
 #include "storage/lsm/deleted_ranges.h"
 #include "storage/lsm/lsm_int.h"
@@ -28,9 +29,9 @@ static struct sst_key_schema *make_keys(const struct kv_schema *s, struct arena 
 
 struct lsm_schema *lsm_schema_create(const struct kv_schema *schema)
 {
-    struct lsm_schema *s = mem_zalloc(1, sizeof *s);
+    struct lsm_schema *s = mem_budget_zalloc(BUDGET_TABLETS, 1, sizeof *s);
     atomic_init(&s->refs, 1);
-    arena_init(&s->arena, NULL);
+    arena_init(&s->arena, mem_budget_for_arena(BUDGET_TABLETS));
     kv_schema_encode(schema, &s->bytes);
     struct err err;
     int code = kv_schema_decode(s->bytes.data, s->bytes.len, &s->arena, &s->schema, &err);
@@ -45,7 +46,7 @@ void lsm_schema_unref(struct lsm_schema *s)
         return;
     buf_done(&s->bytes);
     arena_done(&s->arena);
-    free(s);
+    mem_budget_free(BUDGET_TABLETS, s);
 }
 
 struct lsm_schema *lsm_schema_ref(struct lsm_schema *s)
@@ -58,10 +59,10 @@ struct lsm_schema *lsm_schema_ref(struct lsm_schema *s)
 
 static struct lsm_version *alloc_version(struct lsm_node *node, size_t n_runs)
 {
-    struct lsm_version *v = mem_zalloc(1, sizeof *v);
+    struct lsm_version *v = mem_budget_zalloc(BUDGET_TABLETS, 1, sizeof *v);
     atomic_init(&v->refs, 1);
     v->node = node;
-    v->runs = mem_zalloc(n_runs + 1, sizeof *v->runs);
+    v->runs = mem_budget_zalloc(BUDGET_TABLETS, n_runs + 1, sizeof *v->runs);
     return v;
 }
 
@@ -78,8 +79,8 @@ void lsm_version_unref(struct lsm_version *v)
         sst_cache_drop_file(sst_store_cache(v->node->store), v->cache_id);
     deleted_ranges_destroy(v->deleted_ranges);
     lsm_readers_unref(v->readers);
-    free(v->runs);
-    free(v);
+    mem_budget_free(BUDGET_TABLETS, v->runs);
+    mem_budget_free(BUDGET_TABLETS, v);
 }
 
 static int compare_files(const void *a, const void *b, void *arg)
@@ -217,14 +218,14 @@ void lsm_unref(struct lsm *lsm)
     leave_readers(lsm);
     lsm_version_unref(lsm->version);
     lsm_schema_unref(lsm->schema);
-    free(lsm);
+    mem_budget_free(BUDGET_TABLETS, lsm);
     atomic_fetch_sub(&node->n_alive, 1);
 }
 
 static struct lsm *alloc_lsm(struct lsm_node *node, struct core *core, struct tablet_id id,
                              uint32_t group, struct lsm_schema *take_schema)
 {
-    struct lsm *lsm = mem_zalloc(1, sizeof *lsm);
+    struct lsm *lsm = mem_budget_zalloc(BUDGET_TABLETS, 1, sizeof *lsm);
     atomic_init(&lsm->refs, 1);
     lsm->node = node;
     lsm->core = core;

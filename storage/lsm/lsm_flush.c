@@ -4,6 +4,7 @@
 #include "base/config/optimization.h"
 #include "base/encoding/backup_wire.h"
 #include "base/mem.h"
+#include "base/mem_budget.h"
 #include "storage/lsm/lsm_int.h"
 #include "storage/sst/sst_rows.h"
 
@@ -176,7 +177,7 @@ static void run_flush(struct task *task, void *arg)
         at[i] = memtable_first(job->mems[i]);
     job->is_inherited = mem_zalloc(job->schema->schema->n_columns + 1u, sizeof(bool));
     struct pending *pending = mem_zalloc(1, sizeof *pending);
-    arena_init(&pending->arena, NULL);
+    arena_init(&pending->arena, mem_budget_for_arena(BUDGET_COMPACTION));
     job->code = merge_mems(task, job, at, pending, values);
     arena_done(&pending->arena);
     free(pending);

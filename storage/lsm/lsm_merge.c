@@ -4,6 +4,7 @@
 
 #include "base/config/optimization.h"
 #include "base/mem.h"
+#include "base/mem_budget.h"
 
 void lsm_merge_init(struct lsm_merge *m, const struct kv_schema *schema, size_t n_sources)
 {
@@ -14,7 +15,7 @@ void lsm_merge_init(struct lsm_merge *m, const struct kv_schema *schema, size_t 
     m->in_key = mem_zalloc(schema->n_columns + 1u, sizeof *m->in_key);
     for (uint16_t i = 0; i < schema->n_columns; i++)
         m->in_key[i] = sst_schema_in_key(schema, i);
-    arena_init(&m->arena, NULL);
+    arena_init(&m->arena, mem_budget_for_arena(BUDGET_COMPACTION));
 }
 
 void lsm_merge_add(struct lsm_merge *m, struct lsm_file **files, size_t n_files)
@@ -23,7 +24,7 @@ void lsm_merge_add(struct lsm_merge *m, struct lsm_file **files, size_t n_files)
     *s = (struct lsm_merge_source){.files = files, .n_files = n_files};
     s->chunks = mem_zalloc(m->schema->n_columns + 1u, sizeof *s->chunks);
     s->flat = mem_zalloc(m->schema->n_columns + 1u, sizeof *s->flat);
-    arena_init(&s->decoded, NULL);
+    arena_init(&s->decoded, mem_budget_for_arena(BUDGET_COMPACTION));
 }
 
 static void drop_block(struct lsm_merge_source *s)

@@ -4,6 +4,7 @@
 #include "base/config/optimization.h"
 #include "base/mem.h"
 #include "base/mem_budget.h"
+#include "storage/lsm/lsm_cache_size.h"
 #include "storage/lsm/lsm_int.h"
 
 enum { PATH_BYTES = 600 };
@@ -131,7 +132,7 @@ static struct lsm_stored *get_stored(struct lsm_node *node, const struct manifes
 
 struct lsm_file *lsm_file_get(struct lsm_node *node, const struct manifest_file *meta)
 {
-    struct lsm_file *f = mem_zalloc(1, sizeof *f);
+    struct lsm_file *f = mem_budget_zalloc(BUDGET_TABLETS, 1, sizeof *f);
     f->node = node;
     f->refs = 1;
     f->meta = *meta;
@@ -172,7 +173,7 @@ void lsm_file_unref(struct lsm_file *f)
         free(f->stored);
     }
     free((void *)(uintptr_t)f->meta.min_key);
-    free(f);
+    mem_budget_free(BUDGET_TABLETS, f);
 }
 
 /* ---- the memtable budget: above it the biggest memtable is frozen, on its own core ---- */
@@ -316,6 +317,11 @@ void lsm_slot_give(struct lsm_node *node)
     lock_give(&node->lock);
     if (lsm)
         core_post(lsm->core, &lsm->slot_msg, grant_slot);
+}
+
+void lsm_cache_size_set(struct lsm_node *node, uint32_t percent)
+{
+    sst_cache_resize(sst_store_cache(node->store), percent);
 }
 
 void lsm_node_stats_get(struct lsm_node *node, struct lsm_node_stats *out)

@@ -10,6 +10,8 @@
 #include "base/encoding/row.h"
 #include "base/hash.h"
 #include "base/mem.h"
+#include "base/mem_budget.h"
+#include "base/mem_tag.h"
 #include "base/sort.h"
 #include "storage/kv_schema.h"
 #include "storage/sst/enc_build.h"
@@ -154,7 +156,7 @@ int sst_builder_open(struct task *task, const char *path, const struct sst_build
     b->compressor.codec = config->codec;
     b->info =
         (struct sst_info){.uid = config->uid, .generation = config->generation, .min_ts = HLC_MAX};
-    arena_init(&b->scratch, NULL);
+    arena_init(&b->scratch, mem_budget_for_arena(BUDGET_COMPACTION));
     set_up_columns(b);
     sst_header_write(version_of(b), config->uid, config->generation,
                      buf_extend(&b->out, SST_HEADER_BYTES));
@@ -194,6 +196,9 @@ void sst_builder_abort(struct task *task, struct sst_builder *take_b)
 
 static int flush_out(struct task *task, struct sst_builder *b, size_t keep, struct err *err)
 {
+    mem_tag_buf(BUDGET_COMPACTION, &b->out);
+    mem_tag_buf(BUDGET_COMPACTION, &b->body);
+    mem_tag_buf(BUDGET_COMPACTION, &b->hashes);
     if (b->out.len <= keep)
         return 0;
     int code = file_pwrite(task, b->file, b->out.data, b->out.len, b->written, err);

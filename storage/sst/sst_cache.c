@@ -7,6 +7,7 @@
 #include "base/hash.h"
 #include "base/lock.h"
 #include "base/mem.h"
+#include "base/mem_budget.h"
 #include "base/runtime/thread_number.h"
 
 enum { SHARDS = 16, QUEUE_NONE = 0, QUEUE_SMALL = 1, QUEUE_MAIN = 2, GHOSTS = 1024 };
@@ -43,7 +44,8 @@ struct shard {
 
 struct sst_cache {
     struct reader readers[READERS];
-    uint64_t shard_bytes_max;
+    uint64_t configured_bytes;
+    _Atomic uint64_t shard_bytes_max;
     struct shard shards[SHARDS];
 };
 
@@ -74,6 +76,7 @@ static void make_tables(struct shard *s, size_t slots)
 struct sst_cache *sst_cache_create(uint64_t bytes_max)
 {
     struct sst_cache *cache = mem_zalloc_apart(sizeof *cache);
+    cache->configured_bytes = bytes_max;
     cache->shard_bytes_max = bytes_max / SHARDS;
     for (int i = 0; i < READERS; i++)
         lock_init(&cache->readers[i].lock);
@@ -152,12 +155,14 @@ static void enqueue(struct shard *s, struct sst_cached *c, uint8_t queue)
     set_hits(c, 0);
     list_push_back(queue == QUEUE_SMALL ? &s->small : &s->main, &c->link);
     *(queue == QUEUE_SMALL ? &s->small_bytes : &s->main_bytes) += c->size_bytes;
+    mem_budget_add(BUDGET_BLOCK_CACHE, (int64_t)c->size_bytes);
 }
 
 static void dequeue(struct shard *s, struct sst_cached *c)
 {
     list_remove(&c->link);
     *(c->queue == QUEUE_SMALL ? &s->small_bytes : &s->main_bytes) -= c->size_bytes;
+    mem_budget_add(BUDGET_BLOCK_CACHE, -(int64_t)c->size_bytes);
     c->queue = QUEUE_NONE;
 }
 
@@ -226,6 +231,16 @@ static void make_room(struct sst_cache *cache, struct shard *s)
         if (!has_unpinned(queue))
             return;
         evict_from(s, queue);
+    }
+}
+
+void sst_cache_resize(struct sst_cache *cache, uint32_t percent)
+{
+    cache->shard_bytes_max = cache->configured_bytes * percent / 100 / SHARDS;
+    for (struct shard *s = cache->shards; s < cache->shards + SHARDS; s++) {
+        lock_take(&s->lock);
+        make_room(cache, s);
+        lock_give(&s->lock);
     }
 }
 

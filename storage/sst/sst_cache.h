@@ -49,6 +49,8 @@ struct sst_cache_stats {
 
 struct sst_cache *sst_cache_create(uint64_t bytes_max);
 void sst_cache_destroy(struct sst_cache *cache); /* nothing may be pinned */
+/* Limits the cache to a percentage of the size that it was created with. */
+void sst_cache_resize(struct sst_cache *cache, uint32_t percent);
 /* Pinned, or NULL. */
 struct sst_cached *sst_cache_get(struct sst_cache *cache, uint64_t file, uint64_t offset);
 /* Takes over one reference's worth and pins it for the caller (refs 2 afterwards); when another

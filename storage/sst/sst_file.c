@@ -6,6 +6,7 @@
 #include "base/config/optimization.h"
 #include "base/lock.h"
 #include "base/mem.h"
+#include "base/mem_budget.h"
 #include "base/runtime/read_ahead.h"
 #include "base/runtime/wait_event.h"
 #include "storage/sst/sst_bloom.h"
@@ -74,7 +75,7 @@ void sst_store_stats_get(struct sst_store *store, struct sst_store_stats *out)
 struct sst_file *sst_file_create(struct sst_store *store, const char *path, uint64_t size_bytes,
                                  uint64_t uid, uint32_t generation)
 {
-    struct sst_file *f = mem_zalloc(1, sizeof *f);
+    struct sst_file *f = mem_budget_zalloc(BUDGET_TABLETS, 1, sizeof *f);
     atomic_init(&f->refs, 1);
     f->store = store;
     f->id = sst_store_next_id(store);
@@ -124,7 +125,7 @@ static void free_file(struct task *task, struct sst_file *f, bool is_paced)
     free((void *)f->props.max_key);
     free(f->directory.data);
     free(f->path);
-    free(f);
+    mem_budget_free(BUDGET_TABLETS, f);
 }
 
 static void free_released_files(struct task *task, void *arg)

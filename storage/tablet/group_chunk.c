@@ -1,6 +1,7 @@
 /* group_chunk.c: see group_chunk.h. */
 #include "storage/tablet/group_chunk.h"
 
+#include "base/mem_tag.h"
 #include "storage/tablet/group.h"
 
 enum { FLAG_FIRST = 1, FLAG_LAST = 2, FLAG_VERSION_1 = 0x10, FLAG_VERSION_MASK = 0xf0 };
@@ -82,6 +83,7 @@ static enum group_chunk_result begin_pending(struct group_chunks *chunks,
     chunks->size_bytes = size;
     if (size <= GROUP_COMMAND_BYTES_MAX) /* a buffer that grows copies what it has */
         buf_reserve(&chunks->pending, size);
+    mem_tag_buf(BUDGET_RAFT, &chunks->pending);
     buf_put(&chunks->pending, in->at, buf_reader_left(in));
     return GROUP_CHUNK_NONE;
 }

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "base/mem_budget.h"
 #include "storage/tablet/group_flow.h"
 #include "storage/tablet/group_int.h"
 #include "storage/tablet/store_stall.h"
@@ -35,7 +36,9 @@ static enum group_propose_result check_room(struct group *group, size_t size_byt
     if (group->proposed_bytes &&
         group->proposed_bytes + size_bytes > GROUP_PROPOSED_BYTES_MAX)
         return GROUP_PROPOSE_OVERLOADED;
-    if (size_bytes >= GROUP_THROTTLED_BYTES && group_flow_is_congested(group))
+    if (size_bytes >= GROUP_THROTTLED_BYTES &&
+        (group_flow_is_congested(group) ||
+         group->proposed_bytes > mem_budget_share(BUDGET_RAFT) / 4))
         return GROUP_PROPOSE_OVERLOADED;
     if (size_bytes >= GROUP_THROTTLED_BYTES && lsm_node_is_throttling(store->lsm) &&
         !store_stall_covers(store, group->id))

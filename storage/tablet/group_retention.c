@@ -2,6 +2,7 @@
 #include "storage/tablet/group_retention.h"
 
 #include "base/config/optimization.h"
+#include "base/mem_budget.h"
 #include "storage/kv_cluster_version.h"
 #include "storage/tablet/group_int.h"
 
@@ -9,8 +10,6 @@ enum { REQUEST_VERSION = 1, REQUEST_BYTES = 5, REQUEST_TIMEOUT_MS = 500 };
 enum {
     FREE_SPACE_RATIO = 3,        /* The free space must be this many times the size of the WAL. */
     SEGMENTS_MAX = 512,          /* Each segment is an open file, and a restart reads them all. */
-    INDEX_MEMORY_SHARE = 8,      /* The WAL's index may take this fraction of the memory. */
-    INDEX_BYTES_SMALL = 4 << 20, /* An index of this size fits on every node. */
 };
 
 static bool do_followers_retain(const struct store *store)
@@ -120,13 +119,9 @@ int group_retention_on_request(struct task *task, void *ctx, const struct rpc_in
 
 /* ---- What the node can afford ---- */
 
-static bool has_memory(const struct store *store, const struct wal_stats *wal)
+static bool has_memory(const struct wal_stats *wal)
 {
-    if (wal->index_bytes <= INDEX_BYTES_SMALL)
-        return true;
-    struct env_memory memory;
-    env_memory(store->env, &memory);
-    return wal->index_bytes <= memory.system_total_bytes / INDEX_MEMORY_SHARE;
+    return wal->index_bytes <= mem_budget_share(BUDGET_WAL);
 }
 
 static bool has_disk_space(struct task *task, struct store *store, const struct wal_stats *wal)
@@ -160,8 +155,8 @@ static bool may_retain(struct task *task, struct group *group)
         return false;
     if (group->role != RAFT_LEADER)
         return do_followers_retain(store) && wal_is_renewed(store->wal) &&
-               has_memory(store, &wal) && has_disk_space(task, store, &wal);
-    if (has_memory(store, &wal) && (!wal_is_long(store->wal) || has_disk_space(task, store, &wal)))
+               has_memory(&wal) && has_disk_space(task, store, &wal);
+    if (has_memory(&wal) && (!wal_is_long(store->wal) || has_disk_space(task, store, &wal)))
         return true;
     return forget_sent(group); /* Giving up those entries may be enough. */
 }

@@ -15,6 +15,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "base/mem_budget.h"
 #include "storage/lsm/lsm_ingest.h"
 #include "storage/tablet/group_activity.h"
 #include "storage/tablet/group_int.h"
@@ -76,7 +77,7 @@ struct group_tablet *group_tablet_add(struct group *group, struct lsm *lsm, stru
         group->cap_tablets = group->cap_tablets ? group->cap_tablets * 2 : 16;
         group->tablets = mem_resize(group->tablets, group->cap_tablets * sizeof *group->tablets);
     }
-    struct group_tablet *tablet = mem_zalloc(1, sizeof *tablet);
+    struct group_tablet *tablet = mem_budget_zalloc(BUDGET_TABLETS, 1, sizeof *tablet);
     tablet->id = id;
     tablet->lsm = lsm;
     tablet->durable_version = durable_version;
@@ -106,7 +107,7 @@ void group_tablet_remove(struct group *group, struct tablet_id id)
     list_remove(&tablet->requested_link);
     lsm_drop(tablet->lsm);
     if (!tablet->users)
-        free(tablet);
+        mem_budget_free(BUDGET_TABLETS, tablet);
 }
 
 void group_tablet_use(struct group_tablet *tablet)
@@ -117,7 +118,7 @@ void group_tablet_use(struct group_tablet *tablet)
 void group_tablet_unuse(struct group_tablet *tablet)
 {
     if (--tablet->users == 0 && tablet->dropped)
-        free(tablet);
+        mem_budget_free(BUDGET_TABLETS, tablet);
 }
 
 /* ---- inside apply ---- */

@@ -7,6 +7,8 @@
 #include "base/config/optimization.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/mem_budget.h"
+#include "base/mem_tag.h"
 #include "base/runtime/task.h"
 
 /* A value outlives its key while state_map_encode_slowly still has to copy it. */
@@ -31,7 +33,7 @@ static uint8_t *key_of(const struct state_node *node)
 static void unref_value(struct state_value *value)
 {
     if (!--value->ref_count)
-        free(value);
+        mem_budget_free(BUDGET_PREPARED, value);
 }
 
 static int compare_keys(const void *a, size_t a_len, const void *b, size_t b_len)
@@ -60,7 +62,7 @@ void state_map_clear(struct state_map *map)
     for (struct state_node *n = map->heads[0], *next; n; n = next) {
         next = n->next[0];
         unref_value(n->value);
-        free(n);
+        mem_budget_free(BUDGET_PREPARED, n);
     }
     hashmap_done(&map->by_key);
     state_map_init(map);
@@ -107,7 +109,7 @@ void state_map_put(struct state_map *map, const void *key, size_t key_len, const
     assert(key_len <= UINT32_MAX && value_len <= UINT32_MAX);
     struct state_node **links[STATE_MAP_HEIGHT_MAX];
     struct state_node *node = hashmap_get(&map->by_key, key, key_len);
-    struct state_value *copy = mem_alloc(sizeof *copy + value_len);
+    struct state_value *copy = mem_budget_alloc(BUDGET_PREPARED, sizeof *copy + value_len);
     copy->ref_count = 1;
     if (value_len)
         memcpy(copy->bytes, value, value_len);
@@ -122,7 +124,7 @@ void state_map_put(struct state_map *map, const void *key, size_t key_len, const
     uint32_t height = draw_height(map);
     for (; map->height < height; map->height++)
         links[map->height] = &map->heads[map->height];
-    node = mem_alloc(sizeof *node + height * sizeof node->next[0] + key_len);
+    node = mem_budget_alloc(BUDGET_PREPARED, sizeof *node + height * sizeof node->next[0] + key_len);
     node->height = height;
     node->key_len = (uint32_t)key_len;
     node->value = copy;
@@ -150,7 +152,7 @@ bool state_map_del(struct state_map *map, const void *key, size_t key_len)
     map->count--;
     map->bytes -= node->key_len + node->value_len;
     unref_value(node->value);
-    free(node);
+    mem_budget_free(BUDGET_PREPARED, node);
     return true;
 }
 
@@ -198,6 +200,7 @@ void state_map_encode_slowly(struct task *task, const struct state_map *map, str
 {
     struct buf late = {0};
     buf_reserve(out, map->bytes + map->count * 8 + VARINT_BYTES_MAX);
+    mem_tag_buf(BUDGET_WAL, out);
     buf_put_varint(out, map->count);
     for (const struct state_node *n = map->heads[0]; n; n = n->next[0]) {
         buf_put_sized(out, key_of(n), n->key_len);

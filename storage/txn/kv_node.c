@@ -184,7 +184,6 @@ int kv_node_create(const struct kv_node_config *config, struct kv **out, struct 
     kv->rpc = config->rpc;
     kv->self = config->self;
     kv->faults = config->faults;
-    kv->lock_bytes_max = config->lock_bytes_max ? config->lock_bytes_max : UINT64_C(256) << 20;
     kv->spill_bytes =
         config->spill_bytes ? config->spill_bytes : (uint64_t)OPTIMIZATION(transaction_spill_bytes);
     kv->retention_us = config->retention_us ? config->retention_us : 5000000;

@@ -25,7 +25,6 @@ struct kv_node_config {
     struct runtime *runtime;
     struct rpc *rpc;
     uint32_t self;           /* node id */
-    uint64_t lock_bytes_max; /* of one group's lock table; 0 = 256 MiB: beyond it 53200 */
     uint64_t spill_bytes;    /* rows of one transaction in one group beyond which they leave the
                                 leader's memory; 0 = 2 MiB */
     uint64_t retention_us;   /* versions younger than this are kept for readers; 0 = 5 s */

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "base/mem_tag.h"
 #include "storage/wal/wal_int.h"
 
 enum { PATH_BYTES = 512, CHUNK_KEEP_MAX = 1 << 20, PIECE_BYTES = 4 << 20, CUT_BYTES = 1024 };
@@ -82,6 +83,7 @@ static wal_pos encode_here(struct wal *wal, struct wal_rec *rec, struct wal_grou
     rec->durable = wal->durable;
     rec->previous = g ? g->last_pos : 0;
     wal_rec_write(rec, pos, &chunk->data);
+    mem_tag_buf(BUDGET_WAL, &chunk->data);
     wal->tail_offset += size;
     wal->pending_bytes += size;
     wal->stats.appended_bytes += size;
@@ -783,6 +785,9 @@ static void set_defaults(struct wal_config *c)
     c->cache_bytes_max = c->cache_bytes_max ? c->cache_bytes_max : 8ull << 20;
     c->log_bytes_max = c->log_bytes_max ? c->log_bytes_max : 256ull << 20;
     c->pending_bytes_max = c->pending_bytes_max ? c->pending_bytes_max : 64ull << 20;
+    uint64_t share = mem_budget_share(BUDGET_WAL);
+    c->pending_bytes_max = c->pending_bytes_max < share / 3 ? c->pending_bytes_max : share / 3;
+    c->cache_bytes_max = c->cache_bytes_max < share / 8 ? c->cache_bytes_max : share / 8;
     c->ballast_bytes = c->ballast_bytes ? c->ballast_bytes : 16ull << 20;
     c->spare_segments_max = c->spare_segments_max ? c->spare_segments_max : 2;
 }

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "base/mem_budget.h"
 #include "storage/wal/wal_int.h"
 
 struct wal_segment *wal_segment_find(struct wal *wal, uint64_t id)
@@ -53,7 +54,7 @@ struct wal_group *wal_group_need(struct wal *wal, uint64_t id)
 
 void wal_group_free(struct wal_group *g)
 {
-    free(g->slots);
+    mem_budget_free(BUDGET_WAL, g->slots);
     free(g);
 }
 
@@ -75,10 +76,10 @@ void wal_group_state_at(struct wal *wal, struct wal_group *g, wal_pos pos)
 
 static void resize_slots(struct wal *wal, struct wal_group *g, size_t cap)
 {
-    struct wal_slot *slots = mem_zalloc(cap, sizeof *slots);
+    struct wal_slot *slots = mem_budget_zalloc(BUDGET_WAL, cap, sizeof *slots);
     for (size_t i = 0; i < g->count; i++)
         slots[i] = g->slots[(g->head + i) & (g->cap - 1)];
-    free(g->slots);
+    mem_budget_free(BUDGET_WAL, g->slots);
     wal->slot_bytes += (cap - g->cap) * sizeof *slots;
     g->slots = slots;
     g->head = 0;

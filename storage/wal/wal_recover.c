@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "base/mem_tag.h"
 #include "storage/wal/wal_int.h"
 
 /* Two passes over the segments. The first finds what is damaged and how far the log was proven
@@ -175,6 +176,7 @@ static int read_segment(struct task *task, struct recovery *r, struct seg_file *
     if (result != FS_OK)
         return err_set(err, ERR_IO_ERROR, "WAL segment \"%s\" disappeared", path);
     uint8_t *bytes = mem_alloc(seg->size);
+    mem_tag(BUDGET_WAL, bytes, seg->size);
     size_t got = 0;
     code = seg->has_unread ? ERR_IO_ERROR : file_pread(task, file, bytes, seg->size, 0, &got, err);
     if (code == ERR_IO_ERROR)

@@ -12,6 +12,7 @@ const PAGES = {
   nodes: "Replicated",
   "node?id=1": "RPC address",
   "node?id=1&part=storage": "Compaction debt",
+  "node?id=1&part=memory": "Memory accounts",
   tables: MARKUP,
   statements: MARKUP,
   sessions: MARKUP,

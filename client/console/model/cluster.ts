@@ -91,6 +91,11 @@ export interface NodeStatus {
     | "oldest_snapshot_age_seconds",
     number
   >;
+  memory?: {
+    resident_bytes: number;
+    limit_bytes: number;
+    accounts: { name: string; description: string; bytes: number }[];
+  };
   backup?: { schedule: string | null; problem: string | null } & Record<
     "last_backup" | "last_verified" | "last_failure",
     BackupEvent | null

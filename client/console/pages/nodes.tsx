@@ -239,12 +239,36 @@ function linkCard({ status }: ClusterNode): Child {
   );
 }
 
+function memoryCard({ status }: ClusterNode): Child {
+  if (!status?.memory?.limit_bytes) return null;
+  const { accounts, resident_bytes: resident, limit_bytes: limit } = status.memory;
+  const columns: Column<(typeof accounts)[number]>[] = [
+    { title: "Account", cell: ({ name }) => name },
+    { title: "Holds", style: "wide", cell: ({ description }) => description },
+    {
+      title: "Size",
+      style: "number",
+      cell: (account) => (
+        <Meter share={account.bytes / limit} tone="info">
+          {bytes(account.bytes)}
+        </Meter>
+      ),
+    },
+  ];
+  const rows = accounts.filter((account) => account.bytes > 0).sort((a, b) => b.bytes - a.bytes);
+  return (
+    <Card title="Memory accounts" note={`The node uses ${bytes(resident)} of ${bytes(limit)}.`}>
+      <Table columns={columns} rows={rows} />
+    </Card>
+  );
+}
+
 export function nodePage({ signal, cluster }: Context): JSX.Element {
   const id = Number(getParam("id")) || 0;
   const render = ({ nodes }: Cluster): Child => {
     const node = nodes.find((candidate) => candidate.id === id);
     return node ? (
-      [problems(node), nodeDetails(node), linkCard(node), storageCard(node)]
+      [problems(node), nodeDetails(node), linkCard(node), storageCard(node), memoryCard(node)]
     ) : (
       <Empty icon="nodes" title="There is no such node">
         It may have been decommissioned.

@@ -49,7 +49,7 @@ static bool is_closed_table(const char *name)
                                              "cairn_lock_waits", "cairn_row_locks",
                                              "cairn_jobs",       NULL};
     static const char *const history[] = {"cairn_history_", "cairn_statement_history",
-                                          "cairn_insights", NULL};
+                                          "cairn_insights", "cairn_memory", NULL};
     if (begins_with(name, history))
         return false; /* They require pg_read_all_stats themselves. */
     if (begins_with(name, statistics))

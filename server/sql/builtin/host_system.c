@@ -16,6 +16,7 @@
 #include "server/sql/builtin/host_statistics.h"
 #include "server/sql/history/history_view.h"
 #include "server/sql/lock/object_lock.h"
+#include "server/sql/monitor/memory_report.h"
 #include "server/sql/monitor/stat_snapshot.h"
 #include "server/sql/session/activity.h"
 #include "server/sql/session/pg_setting.h"
@@ -367,6 +368,8 @@ int host_system_rows(void *ctx, uint32_t table_oid, struct system_rows *rows, st
         return 0;
     if (session_require_origin(ctx, err))
         return err->code;
+    if (table_oid == MEMORY_VIEW_OID)
+        return memory_report_add_rows(task_running(), ctx, rows, err);
     if (history_view_exists(table_oid))
         return history_view_add_rows(task_running(), ctx, table_oid, rows, err);
     if (table_oid != PG_LOCKS && host_stat_rows(ctx, table_oid, rows, err))

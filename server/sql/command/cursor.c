@@ -4,6 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/mem_budget.h"
 #include "planner/bind/bind_dml.h"
 #include "server/sql/command/command.h"
 #include "types/stored/stored_name.h"
@@ -155,6 +156,8 @@ int prepare_statement(struct task *task, struct utility_run *u, const struct ast
                        "prepared statement \"%s\" already exists", stmt->name);
     if (!statement_is_plannable(stmt->query))
         return session_unsupported(err, "PREPARE of this statement");
+    if (mem_budget_check(BUDGET_PLANS, 0, "another prepared statement", err))
+        return err->code;
     struct prepared *pr = prepare_node(u, stmt->name, stmt->query);
     pr->source = arena_strndup(&pr->arena, u->text, u->len);
     pr->from_sql = pr->promised = true;

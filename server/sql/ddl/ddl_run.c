@@ -7,6 +7,7 @@
 #include "server/sql/ddl/common/ddl_access.h"
 #include "server/sql/ddl/common/ddl_batch.h"
 #include "server/sql/ddl/common/ddl_int.h"
+#include "server/sql/ddl/common/ddl_memory.h"
 #include "server/sql/ddl/common/ddl_temp.h"
 #include "server/sql/ddl/ddl_rewrite.h"
 #include "server/sql/ddl/event/event_collect.h"
@@ -86,6 +87,8 @@ int ddl_run(struct task *task, struct session *s, const struct ast_node *stmt, c
     int rc = ddl_begin(&d, err);
     if (!rc)
         rc = ddl_access_begin(&d, stmt, err);
+    if (!rc && !s->is_background)
+        rc = ddl_memory_check(result->tag, err);
     /* Binding modifies names in the syntax tree. Run the command on a copy, so that the statement
      * can be executed again. */
     if (!rc && ddl_rewrite_handles(stmt))

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/err_text.h"
+#include "base/mem_budget.h"
 #include "base/runtime/compute.h"
 #include "base/utf8.h"
 #include "server/sql/backup/backup_call.h"
@@ -348,6 +349,11 @@ int session_parse(struct task *task, struct session *s, const char *name, const 
     if (*name && hashmap_get(&s->prepared, name, strlen(name)))
         return err_set(err, ERR_DUPLICATE_PREPARED_STATEMENT,
                        "prepared statement \"%s\" already exists", name);
+    /* Some drivers name every statement, so the first few of a session are never refused. */
+    enum { UNCHECKED_STATEMENTS = 16 };
+    if (*name && s->prepared.count >= UNCHECKED_STATEMENTS &&
+        mem_budget_check(BUDGET_PLANS, 0, "another prepared statement", err))
+        return err->code;
     int rc = refresh_view(task, s, text, len, err);
     if (rc)
         return rc;

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/mem_budget.h"
 #include "planner/catalog/database_template.h"
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/catalog/session_catalog.h"
@@ -194,7 +195,7 @@ static const struct session_above above = {.foreign_event = foreign_event,
 int session_create(struct task *task, struct sql_node *node, const struct session_start *start,
                    struct session **out, struct err *err)
 {
-    struct session *s = mem_zalloc(1, sizeof *s);
+    struct session *s = mem_budget_zalloc(BUDGET_CONNECTIONS, 1, sizeof *s);
     s->node = node;
     s->core = task->core;
     s->sql_core = sql_core_of(task->core);
@@ -287,5 +288,5 @@ void session_destroy(struct task *task, struct session *s)
         free(s->reported[i]);
     session_share_destroy(s);
     atomic_fetch_sub(&s->node->n_sessions, 1);
-    free(s);
+    mem_budget_free(BUDGET_CONNECTIONS, s);
 }

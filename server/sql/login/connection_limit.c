@@ -1,5 +1,6 @@
 #include "server/sql/login/connection_limit.h"
 
+#include "base/mem_budget.h"
 #include "planner/catalog/database.h"
 #include "planner/catalog/role.h"
 #include "server/sql/session/activity.h"
@@ -50,5 +51,9 @@ static int check_limits(struct task *task, const struct session *s, struct err *
 
 int connection_limit_check(struct task *task, const struct session *s, struct err *err)
 {
+    /* An administrator must be able to log in and free memory. */
+    if (!role_is_superuser(&s->view, s->session_role_oid) &&
+        mem_budget_check(BUDGET_CONNECTIONS, 0, "another connection", err))
+        return err->code;
     return check_reserve(s, err) ? err->code : check_limits(task, s, err);
 }

@@ -6,8 +6,14 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/mem_budget.h"
 
-enum { HELD_BYTES_MAX = 128 << 20 };
+static uint64_t held_bytes_max(void)
+{
+    enum { BYTES_MAX = 128 << 20 };
+    uint64_t share = mem_budget_share(BUDGET_NOTIFICATIONS);
+    return share < BYTES_MAX ? share : BYTES_MAX;
+}
 
 struct held_copy {
     struct list_node link;
@@ -40,8 +46,8 @@ void notify_pending_init(struct held *h, struct runtime *runtime)
 
 static void free_txn(struct held_txn *t)
 {
-    free(t->data);
-    free(t);
+    mem_budget_free(BUDGET_NOTIFICATIONS, t->data);
+    mem_budget_free(BUDGET_NOTIFICATIONS, t);
 }
 
 static struct held_txn *first_txn(const struct held *h)
@@ -70,13 +76,14 @@ int notify_pending_add(struct held *h, const uint8_t *data, size_t len, mono_ns 
                        struct err *err)
 {
     size_t own = sizeof(struct held_txn) + h->runtime->core_count * sizeof(struct held_copy);
-    struct held_txn *t = mem_zalloc(1, own);
-    t->data = memcpy(mem_alloc(len + 1), data, len);
+    struct held_txn *t = mem_budget_zalloc(BUDGET_NOTIFICATIONS, 1, own);
+    t->data = memcpy(mem_budget_alloc(BUDGET_NOTIFICATIONS, len + 1), data, len);
     t->bytes = own + len;
     t->since = now;
     int rc = notify_codec_decode(t->data, len, &t->notes, err);
     lock_take(&h->lock);
-    bool is_new = !rc && !find_txn(h, &t->notes.id), fits = h->bytes + t->bytes <= HELD_BYTES_MAX;
+    bool is_new = !rc && !find_txn(h, &t->notes.id);
+    bool fits = h->bytes + t->bytes <= held_bytes_max();
     if (is_new && fits) {
         h->bytes += t->bytes;
         list_push_back(&h->queue, &t->link);
@@ -174,5 +181,5 @@ double notify_pending_usage(struct held *h)
     lock_take(&h->lock);
     uint64_t bytes = h->bytes;
     lock_give(&h->lock);
-    return (double)bytes / HELD_BYTES_MAX;
+    return (double)bytes / (double)held_bytes_max();
 }

@@ -1,6 +1,8 @@
 /* cache_policy.c: moves items between the cold and the hot segment. */
 #include "server/sql/plan/cache_policy.h"
 
+#include "server/sql/plan/cache_shrink.h"
+
 enum {
     /* A statement uses an item several times, so a use this soon after another is not a reuse. */
     CORRELATED_USES = 64,
@@ -121,4 +123,10 @@ struct cache_item *cache_policy_victim(const struct cache_policy *policy, bool i
 struct cache_item *cache_policy_any(const struct cache_policy *policy)
 {
     return find_first(list_is_empty(&policy->cold.items) ? &policy->hot : &policy->cold);
+}
+
+struct cache_item *cache_policy_surplus(struct cache_policy *policy)
+{
+    uint64_t size_bytes = policy->cold.size_bytes + policy->hot.size_bytes;
+    return cache_policy_victim(policy, size_bytes > policy->limits.bytes_max / 8);
 }

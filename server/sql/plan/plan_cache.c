@@ -19,9 +19,11 @@
 #include "base/config/tool_session.h"
 #include "base/hash.h"
 #include "base/mem.h"
+#include "base/mem_budget.h"
 #include "base/metric.h"
 #include "planner/bind/variable.h"
 #include "planner/catalog/privilege/acl.h"
+#include "server/sql/plan/cache_shrink.h"
 #include "server/sql/plan/plan_guard.h"
 #include "server/sql/plan/plan_shape.h"
 #include "server/sql/plan/plan_sharing.h"
@@ -52,14 +54,28 @@ struct plan_cache *plan_cache_create(const struct sql_node *node, struct mem_acc
     return cache;
 }
 
+/* A cached plan takes its room from the statements' pool, but is reported separately. */
+static void count_as_cached(int64_t bytes)
+{
+    mem_budget_add(BUDGET_PLANS, bytes);
+    mem_budget_add(BUDGET_STATEMENTS, -bytes);
+}
+
 static void forget(struct plan_cache *cache, struct cached_plan *p)
 {
     if (!p->cached)
         return;
     p->cached = false;
     hashmap_remove(&cache->by_key, p->key, p->key_len);
+    count_as_cached(-(int64_t)p->item.size_bytes);
     cache_policy_remove(&cache->policy, &p->item);
     cached_plan_unref(p);
+}
+
+void plan_cache_shrink(struct plan_cache *cache)
+{
+    for (struct cache_item *item; (item = cache_policy_surplus(&cache->policy));)
+        forget(cache, container_of(item, struct cached_plan, item));
 }
 
 void plan_cache_destroy(struct plan_cache *cache)
@@ -320,6 +336,7 @@ static void put_in(struct session *s, struct cached_plan *p, const struct buf *k
     hashmap_put(&cache->by_key, p->key, p->key_len, p);
     cache_policy_add(&cache->policy, &p->item, hash_bytes(key->data, key->len, 0),
                      p->arena.total_bytes + exec_plan_memory(p->exec));
+    count_as_cached((int64_t)p->item.size_bytes);
     struct cache_item *victim;
     while ((victim = cache_policy_victim(&cache->policy, mem_is_over(p->arena.account))))
         forget(cache, container_of(victim, struct cached_plan, item));

@@ -4,6 +4,7 @@
 
 #include "base/config/optimization.h"
 #include "base/mem.h"
+#include "base/mem_budget.h"
 #include "base/runtime/compute.h"
 #include "base/utf8.h"
 #include "server/sql/plan/planning.h"
@@ -31,8 +32,12 @@ static void run_parse(struct task *task, void *arg)
 void session_job(struct task *task, struct arena *arena, task_fn *fn, void *arg)
 {
     struct mem_account *account = arena->account, own = {.limit_bytes = mem_room(account) + 1};
+    own.parent = mem_budget_for_arena(BUDGET_STATEMENTS);
     arena->account = &own;
+    admit_set_delegating(task, true);
     job_run_cancelable(task, fn, arg);
+    admit_set_delegating(task, false);
+    mem_release(own.parent, own.used_bytes);
     arena->account = account;
     mem_charge_always(account, own.used_bytes);
 }

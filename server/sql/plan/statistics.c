@@ -13,12 +13,14 @@
 #include "base/config/optimization.h"
 #include "base/hash.h"
 #include "base/mem.h"
+#include "base/mem_budget.h"
 #include "base/runtime/compute.h"
 #include "base/runtime/core.h"
 #include "base/runtime/sync.h"
 #include "planner/bind/variable.h"
 #include "planner/catalog/physical.h"
 #include "planner/stat/stat_missing.h"
+#include "server/sql/plan/cache_shrink.h"
 #include "server/sql/plan/planning.h"
 #include "server/sql/plan/statistics_keyed.h"
 #include "server/sql/plan/statistics_sample.h"
@@ -108,6 +110,12 @@ static void forget(struct stat_cache *c, struct entry *e)
     e->gone_after = c->planning_count;
     list_push_back(&c->gone, &e->gone);
     free_gone(c);
+}
+
+void stat_cache_shrink(struct stat_cache *cache)
+{
+    for (struct cache_item *item; (item = cache_policy_surplus(&cache->policy));)
+        forget(cache, container_of(item, struct entry, item));
 }
 
 void stat_cache_destroy(struct stat_cache *c)
@@ -321,7 +329,7 @@ static void sample_into(struct task *task, struct session *s, const struct cat_o
 {
     struct arena arena;
     struct err ignored;
-    arena_init(&arena, NULL);
+    arena_init(&arena, mem_budget_for_arena(BUDGET_PLANS));
     struct entry *e = arena_new(&arena, struct entry);
     e->storage = table->relation->storage;
     e->changes = statistics_changes(s->node, table->relation->schema->home);
@@ -346,7 +354,7 @@ static void read_keyed_into(struct task *task, struct session *s, const struct s
     struct arena arena;
     struct err ignored;
     uint64_t bytes;
-    arena_init(&arena, NULL);
+    arena_init(&arena, mem_budget_for_arena(BUDGET_PLANS));
     struct entry *e = arena_new(&arena, struct entry);
     e->storage = name_keys(keys);
     e->changes = statistics_changes(s->node, schema->home);

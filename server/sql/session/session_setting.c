@@ -8,6 +8,7 @@
 
 #include "base/hash.h"
 #include "base/mem.h"
+#include "base/mem_budget.h"
 #include "base/utf8.h"
 #include "server/sql/session/pg_setting.h"
 #include "server/sql/session/plpgsql_setting.h"
@@ -77,7 +78,7 @@ static void derive(struct session_settings *s, const struct tz *zone)
 
 struct session_settings *session_settings_create(void)
 {
-    struct session_settings *s = mem_zalloc(1, sizeof *s);
+    struct session_settings *s = mem_budget_zalloc(BUDGET_CONNECTIONS, 1, sizeof *s);
     s->refs = 1;
     settings_init(&s->s);
     derive(s, NULL);
@@ -95,16 +96,22 @@ void session_settings_unref(struct session_settings *s)
     if (!s || atomic_fetch_sub_explicit(&s->refs, 1, memory_order_acq_rel) > 1)
         return;
     for (uint32_t i = 0; i < s->n_custom; i++) {
-        free(s->custom[i].name);
-        free(s->custom[i].value);
+        mem_budget_free(BUDGET_CONNECTIONS, s->custom[i].name);
+        mem_budget_free(BUDGET_CONNECTIONS, s->custom[i].value);
     }
-    free(s->custom);
-    free(s);
+    mem_budget_free(BUDGET_CONNECTIONS, s->custom);
+    mem_budget_free(BUDGET_CONNECTIONS, s);
+}
+
+static char *copy_text(const char *text)
+{
+    size_t bytes = strlen(text) + 1;
+    return memcpy(mem_budget_alloc(BUDGET_CONNECTIONS, bytes), text, bytes);
 }
 
 static struct session_settings *copy_settings(const struct session_settings *from)
 {
-    struct session_settings *s = mem_zalloc(1, sizeof *s);
+    struct session_settings *s = mem_budget_zalloc(BUDGET_CONNECTIONS, 1, sizeof *s);
     s->refs = 1;
     s->s = from->s;
     s->env = from->env;
@@ -114,11 +121,11 @@ static struct session_settings *copy_settings(const struct session_settings *fro
     s->session_role_oid = from->session_role_oid;
     memcpy(s->source, from->source, sizeof s->source);
     s->n_custom = from->n_custom;
-    s->custom = mem_zalloc(from->n_custom + 1, sizeof *s->custom);
+    s->custom = mem_budget_zalloc(BUDGET_CONNECTIONS, from->n_custom + 1, sizeof *s->custom);
     for (uint32_t i = 0; i < from->n_custom; i++)
         s->custom[i] =
-            (struct session_custom){mem_strdup(from->custom[i].name),
-                                    mem_strdup(from->custom[i].value), from->custom[i].source};
+            (struct session_custom){copy_text(from->custom[i].name),
+                                    copy_text(from->custom[i].value), from->custom[i].source};
     return s;
 }
 
@@ -277,15 +284,15 @@ static void put_custom(struct session_settings *s, const char *name, const char 
 {
     struct session_custom *at = (struct session_custom *)find_custom(s, name);
     if (at) {
-        free(at->value);
-        at->value = mem_strdup(value);
+        mem_budget_free(BUDGET_CONNECTIONS, at->value);
+        at->value = copy_text(value);
         return;
     }
-    s->custom = mem_resize(s->custom, (s->n_custom + 1) * sizeof *s->custom);
+    s->custom = mem_budget_resize(BUDGET_CONNECTIONS, s->custom, (s->n_custom + 1) * sizeof *s->custom);
     uint32_t i = s->n_custom++;
     for (; i > 0 && strcasecmp(s->custom[i - 1].name, name) > 0; i--)
         s->custom[i] = s->custom[i - 1];
-    s->custom[i] = (struct session_custom){mem_strdup(name), mem_strdup(value)};
+    s->custom[i] = (struct session_custom){copy_text(name), copy_text(value)};
 }
 
 static int set_custom(const struct session_settings *from, const char *name, const char *value,
@@ -301,6 +308,10 @@ static int set_custom(const struct session_settings *from, const char *name, con
                        (int)utf8_cut(name, strlen(name), 63), name);
     if (from->n_custom >= 256 && !find_custom(from, name))
         return err_set(err, ERR_CONFIGURATION_LIMIT_EXCEEDED, "too many configuration parameters");
+    enum { UNCHECKED_BYTES = 4096 };
+    if (value && strlen(value) > UNCHECKED_BYTES &&
+        mem_budget_check(BUDGET_CONNECTIONS, strlen(value), "a long setting", err))
+        return err->code;
     int rc = value ? plpgsql_setting_read(name, value, &(struct plpgsql_settings){0}, err) : 0;
     if (rc)
         return rc;

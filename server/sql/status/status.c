@@ -6,6 +6,7 @@
 #include "raft/raft.h"
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/job/job_store.h"
+#include "server/sql/monitor/memory_report.h"
 #include "server/sql/session/activity.h"
 #include "server/sql/status/backup_status.h"
 #include "server/sql/status/group_tables.h"
@@ -313,6 +314,7 @@ static void put_status(struct task *task, struct sql_node *node, bool is_summary
                     (unsigned long long)scrub.damaged);
         backup_status_put_json(node, out);
         replication_status_put_json(node, out);
+        memory_report_put_json(out);
         storage_status_put_json(task, node, out);
         put_nodes(task, node, &arena, out);
         link_status_put_json(node, out);

@@ -2,6 +2,7 @@
 
 #include <assert.h>
 
+#include "base/mem_tag.h"
 #include "base/varint.h"
 
 enum { COMMAND_FORMAT = 1, RESOLVES_FORMAT = 2 };
@@ -131,11 +132,13 @@ void txn_item_put(struct buf *out, const struct txn_item *item)
 {
     put_place(out, item);
     buf_put_sized(out, item->data, item->data_len);
+    mem_tag_buf(BUDGET_RAFT, out);
 }
 
 size_t txn_item_begin(struct buf *out, const struct txn_item *item)
 {
     put_place(out, item);
+    mem_tag_buf(BUDGET_RAFT, out);
     return buf_begin_sized(out);
 }
 

@@ -5,6 +5,7 @@
 
 #include "base/config/optimization.h"
 #include "base/mem.h"
+#include "base/mem_budget.h"
 #include "storage/kv_deferred_snapshot.h"
 #include "storage/kv_retry.h"
 #include "storage/kv_statement_snapshot.h"
@@ -18,7 +19,7 @@ struct kv_txn *kv_txn_begin(struct kv *kv, const struct kv_txn_options *options)
 {
     struct kv_core *core = kv->cores[core_running()->index];
     struct kv_txn *txn = mem_zalloc(1, sizeof *txn);
-    arena_init(&txn->arena, NULL);
+    arena_init(&txn->arena, mem_budget_for_arena(BUDGET_WRITES));
     intmap_init(&txn->table_locks_by_table);
     intmap_init(&txn->privates_by_id);
     intmap_init(&txn->watches);

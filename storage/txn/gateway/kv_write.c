@@ -4,6 +4,7 @@
 
 #include "base/buf.h"
 #include "base/config/optimization.h"
+#include "base/mem_tag.h"
 #include "base/runtime/scan_memory.h"
 #include "storage/kv_cluster_version.h"
 #include "storage/kv_lock_order.h"
@@ -193,6 +194,7 @@ static void put_row(const struct share_work *work, uint32_t i, uint16_t shard, s
         row_encode_unread(&work->values, i, write->op == KV_PUT ? write->schema->unread_columns : 0,
                           body);
         buf_end_sized(body, begun);
+        mem_tag_buf(BUDGET_RPC, body);
     } else if (write->moved_to) {
         buf_put_sized(body, view_data(&write->moved_to[i]), write->moved_to[i].len);
     } else {

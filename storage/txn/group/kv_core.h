@@ -91,7 +91,6 @@ struct kv {
     uint32_t self;
     uint32_t boot_epoch;
     uint64_t faults;
-    uint64_t lock_bytes_max;
     /* When a transaction's writes in one Raft group exceed this size, they are moved from the
      * leader's memory to a private tablet (txn_spill). */
     uint64_t spill_bytes;

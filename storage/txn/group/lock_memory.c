@@ -1,4 +1,5 @@
 /* lock_memory.c: copies a transaction's values and lock holders into its own arena. */
+#include "base/mem_budget.h"
 #include "storage/txn/group/lock_table.h"
 
 void lock_txn_copy_values(struct lock_txn *txn)
@@ -42,7 +43,7 @@ void lock_txn_shrink(struct lock_table *table, struct lock_txn *txn)
     list_init(&holders);
     while ((node = list_pop_front(&txn->holders)))
         list_push_back(&holders, node);
-    arena_init(&txn->arena, NULL);
+    arena_init(&txn->arena, mem_budget_for_arena(BUDGET_LOCKS));
     buf_reset(&txn->journal);
     txn->journal_from = 0;
     if (txn->n_uses)

@@ -5,6 +5,7 @@
 
 #include "base/config/optimization.h"
 #include "base/mem.h"
+#include "base/mem_budget.h"
 #include "storage/txn/entry/kv_read.h"
 
 void lock_table_init(struct lock_table *table)
@@ -35,7 +36,7 @@ void lock_table_done(struct lock_table *table)
 {
     lock_table_clear(table, ERR_ADMIN_SHUTDOWN);
     for (size_t i = 0; i < table->spaces.entry_count; i++)
-        free(table->spaces.entries[i].value);
+        mem_budget_free(BUDGET_LOCKS, table->spaces.entries[i].value);
     intmap_done(&table->spaces);
     hashmap_done(&table->txns);
 }
@@ -65,14 +66,14 @@ void lock_txn_renumber(struct lock_table *table, struct lock_txn *txn)
 
 struct lock_txn *lock_table_txn_add(struct lock_table *table, const struct kv_txn_id *id)
 {
-    struct lock_txn *txn = mem_zalloc(1, sizeof *txn);
+    struct lock_txn *txn = mem_budget_zalloc(BUDGET_LOCKS, 1, sizeof *txn);
     assert(id->gateway && !lock_table_txn(table, id));
     txn->id = *id;
     lock_txn_renumber(table, txn);
     list_init(&txn->holders);
     list_init(&txn->watchers);
     list_init(&txn->waits);
-    arena_init(&txn->arena, NULL);
+    arena_init(&txn->arena, mem_budget_for_arena(BUDGET_LOCKS));
     hashmap_put(&table->txns, &txn->id, sizeof txn->id, txn);
     return txn;
 }
@@ -90,7 +91,7 @@ static struct lock_space *need_space(struct lock_table *table, uint64_t storage,
     struct lock_space *space = find_space(table, storage, shard);
     if (space)
         return space;
-    space = mem_zalloc(1, sizeof *space);
+    space = mem_budget_zalloc(BUDGET_LOCKS, 1, sizeof *space);
     space->table = table;
     space->storage = storage;
     space->shard = shard;
@@ -181,7 +182,7 @@ static struct lock_row *need_row(struct lock_table *table, uint64_t storage, uin
     uint8_t level = 1;
     for (uint64_t bits = prng_next(&table->prng); !(bits & 3) && level < LOCK_LEVELS; bits >>= 2)
         level++;
-    row = mem_zalloc(1, sizeof *row + level * sizeof row->next[0] + key_len);
+    row = mem_budget_zalloc(BUDGET_LOCKS, 1, sizeof *row + level * sizeof row->next[0] + key_len);
     uint8_t *copy = (uint8_t *)&row->next[level];
     if (key_len)
         memcpy(copy, key, key_len);
@@ -224,7 +225,7 @@ static void drop_row_if_idle(struct lock_table *table, struct lock_row *row)
     row->space->count--;
     table->row_count--;
     table->bytes -= row_bytes(row);
-    free(row);
+    mem_budget_free(BUDGET_LOCKS, row);
 }
 
 /* ---- granting ------------------------------------------------------------------------------- */
@@ -961,7 +962,8 @@ void lock_txn_end(struct lock_table *table, struct lock_txn *txn, int code)
         *txn->heir = txn->arena;
     else
         arena_done(&txn->arena);
-    free(txn);
+    mem_budget_free(BUDGET_LOCKS, txn->spill_filter);
+    mem_budget_free(BUDGET_LOCKS, txn);
 }
 
 void lock_watch_add(struct lock_watch *watch, struct lock_txn *txn)

@@ -160,6 +160,8 @@ struct lock_txn {
     uint32_t spill_batches;
     struct buf released; /* u32 from, u32 to: statements whose locks there were given back */
     uint64_t spill_mask; /* which (storage, shard) it may hold: lock_spill_bit */
+    struct spill_filter *spill_filter; /* See spill_filter.h. It may be NULL. */
+    bool has_spilled_early; /* It first spilled because the node was short of memory. */
     bool spilling;       /* rows are on their way there */
     const struct txn_claim *claim; /* the driver's: rows it holds on their way there (B7) */
     struct arena *heir;  /* takes the memory of the values when the transaction ends, if set */

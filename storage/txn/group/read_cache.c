@@ -5,6 +5,7 @@
 
 #include "base/hash.h"
 #include "base/mem.h"
+#include "base/mem_budget.h"
 #include "storage/txn/entry/kv_read.h"
 
 void read_cache_init(struct read_cache *cache, hlc_time low_water)
@@ -14,8 +15,8 @@ void read_cache_init(struct read_cache *cache, hlc_time low_water)
 
 static void free_span(struct read_cache_span *span)
 {
-    free(span->start);
-    free(span->end);
+    mem_budget_free(BUDGET_CONFLICTS, span->start);
+    mem_budget_free(BUDGET_CONFLICTS, span->end);
     *span = (struct read_cache_span){0};
 }
 
@@ -58,7 +59,7 @@ static bool same_bytes(const uint8_t *a, uint32_t a_len, const uint8_t *b, uint3
 
 static uint8_t *copy_bytes(const uint8_t *data, uint32_t len)
 {
-    uint8_t *copy = mem_alloc(len);
+    uint8_t *copy = mem_budget_alloc(BUDGET_CONFLICTS, len);
     if (len)
         memcpy(copy, data, len);
     return copy;

@@ -7,6 +7,7 @@
 #include "base/buf.h"
 #include "base/hashmap.h"
 #include "base/mem.h"
+#include "base/mem_budget.h"
 #include "storage/txn/entry/kv_read.h"
 
 enum { ROWS_BYTES_MAX = 8 << 20, LOG_BYTES_MAX = 16 << 20, MAP_ENTRY_BYTES = 48 };
@@ -34,8 +35,8 @@ void replaced_rows_add(struct replaced_rows **rows, struct replaced_key key,
                        struct replaced_row row, const struct kv_seq_range *voided, uint32_t n_void)
 {
     if (!*rows) {
-        *rows = mem_zalloc(1, sizeof **rows);
-        arena_init(&(*rows)->arena, NULL);
+        *rows = mem_budget_zalloc(BUDGET_CONFLICTS, 1, sizeof **rows);
+        arena_init(&(*rows)->arena, mem_budget_for_arena(BUDGET_CONFLICTS));
         hashmap_init(&(*rows)->keys);
     }
     if (measure_rows(*rows) >= ROWS_BYTES_MAX)
@@ -73,7 +74,7 @@ void replaced_rows_destroy(struct replaced_rows *rows)
         return;
     hashmap_done(&rows->keys);
     arena_done(&rows->arena);
-    free(rows);
+    mem_budget_free(BUDGET_CONFLICTS, rows);
 }
 
 void replaced_log_init(struct replaced_log *log)
@@ -87,11 +88,17 @@ static struct replaced_rows *rows_at(const struct replaced_log *log, const struc
     return node == &log->commits.head ? NULL : container_of(node, struct replaced_rows, link);
 }
 
+static bool is_too_long(const struct replaced_log *log)
+{
+    return log->size_bytes > LOG_BYTES_MAX ||
+           (log->size_bytes > LOG_BYTES_MAX / 16 && !mem_budget_has_room(BUDGET_CONFLICTS, 0));
+}
+
 void replaced_log_expire(struct replaced_log *log, hlc_time ts)
 {
     struct replaced_rows *oldest;
     while ((oldest = rows_at(log, log->commits.head.next)) &&
-           (oldest->ts <= ts || log->size_bytes > LOG_BYTES_MAX)) {
+           (oldest->ts <= ts || is_too_long(log))) {
         list_remove(&oldest->link);
         log->size_bytes -= measure_rows(oldest);
         replaced_rows_destroy(oldest);

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "base/mem_budget.h"
 
 enum {
     /* This many ended transactions are kept although all snapshots see them. Forgetting one raises
@@ -54,7 +55,7 @@ static void destroy(struct serial_txn *txn)
     list_remove(&txn->link);
     span_set_done(&txn->reads);
     span_set_done(&txn->writes);
-    free(txn);
+    mem_budget_free(BUDGET_CONFLICTS, txn);
 }
 
 void serial_table_init(struct serial_table *table)
@@ -88,7 +89,7 @@ struct serial_txn *serial_enroll(struct serial_table *table, const struct kv_txn
 {
     struct serial_txn *txn = serial_find(table, id);
     if (!txn) {
-        txn = mem_zalloc(1, sizeof *txn);
+        txn = mem_budget_zalloc(BUDGET_CONFLICTS, 1, sizeof *txn);
         *txn = (struct serial_txn){.id = *id, .ticket = now, .since = earlier(now, snapshot)};
         txn->safe_snapshot = snapshot < table->safe_snapshot ? table->safe_snapshot : 0;
         hashmap_put(&table->txns, &txn->id, sizeof txn->id, txn);
@@ -407,7 +408,9 @@ static void forget_some(struct serial_table *table)
     while (table->n_ended > 1) {
         struct serial_txn *first = txn_at(&table->ended, table->ended.head.next);
         assert(first);
-        bool full = table->ended_bytes > SERIAL_ENDED_BYTES;
+        bool full = table->ended_bytes > SERIAL_ENDED_BYTES ||
+                    (table->ended_bytes > SERIAL_ENDED_BYTES / 32 &&
+                     mem_budget_should_shrink(BUDGET_CONFLICTS));
         if (first->end <= seen && (full || table->n_ended > SEEN_KEPT)) {
             serial_table_raise(table, first->stamp);
             if (first->writes.n)

@@ -7,6 +7,7 @@
 
 #include "base/buf.h"
 #include "base/mem.h"
+#include "base/mem_budget.h"
 
 static int compare(const uint8_t *a, const uint8_t *b)
 {
@@ -90,7 +91,7 @@ static void add_range(struct span_set *set, struct span_range range)
         extend(&range, &set->ranges[to++]);
     if (to == from && set->n == set->cap) {
         set->cap = set->cap ? 2 * set->cap : 1;
-        set->ranges = mem_resize(set->ranges, set->cap * sizeof *set->ranges);
+        set->ranges = mem_budget_resize(BUDGET_CONFLICTS, set->ranges, set->cap * sizeof *set->ranges);
     }
     if (to != from + 1)
         memmove(&set->ranges[from + 1], &set->ranges[to], (set->n - to) * sizeof range);
@@ -106,7 +107,7 @@ static void add_range(struct span_set *set, struct span_range range)
 
 void span_set_done(struct span_set *set)
 {
-    free(set->ranges);
+    mem_budget_free(BUDGET_CONFLICTS, set->ranges);
     *set = (struct span_set){0};
 }
 

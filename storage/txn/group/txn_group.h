@@ -66,6 +66,7 @@ struct txn_group {
     bool lull;            /* the lead is about to move: nobody begins to lock here */
     enum grace grace;
     struct handover handover;
+    uint32_t settling_count; /* The transactions that txn_settle.c is working on. */
     struct lock_table locks;
     struct resolve_queue resolves;
     struct read_cache *reads; /* NULL until something is read */

@@ -13,6 +13,7 @@
 
 #include "base/config/optimization.h"
 #include "base/mem.h"
+#include "base/mem_budget.h"
 #include "storage/kv_schema.h"
 #include "storage/tablet/group_retired.h"
 #include "storage/tablet/store_stall.h"
@@ -332,12 +333,24 @@ static int settle(struct task *task, struct settling *s, bool *done, struct err 
     return code;
 }
 
+/* Each transaction needs buffers for reading its rows and for several log entries. */
+static void await_turn(struct task *task, const struct settling *s)
+{
+    enum { BYTES_EACH = 8 * SETTLE_ROUND_BYTES };
+    struct err err;
+    while (s->g->settling_count > mem_budget_share(BUDGET_RAFT) / BYTES_EACH &&
+           !atomic_load(&s->g->kv->stopping) && !task_sleep(task, 10 * TXN_MS, &err))
+        continue;
+    s->g->settling_count++;
+}
+
 static void run_settle(struct task *task, void *arg)
 {
     struct settling *s = arg;
     struct kv *kv = s->g->kv;
     uint64_t wait_ns = 20 * TXN_MS; /* longer each time it cannot be read */
     bool done = false;
+    await_turn(task, s);
     while (!done && !atomic_load(&kv->stopping) && txn_group_is_leading(s->g, s->term) &&
            txn_state_held(s->g->group, &s->txn, &s->held)) {
         struct err err;
@@ -355,6 +368,7 @@ static void run_settle(struct task *task, void *arg)
         if (!done)
             (void)!task_sleep(task, wait_ns, &err);
     }
+    s->g->settling_count--;
     free(s);
     txn_background_done(kv);
 }

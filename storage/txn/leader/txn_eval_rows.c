@@ -6,6 +6,7 @@
 #include "storage/txn/leader/txn_backfill.h"
 #include "storage/txn/leader/txn_combined.h"
 #include "storage/txn/leader/txn_inherit.h"
+#include "storage/txn/leader/txn_memory.h"
 #include "storage/txn/leader/txn_prefetch.h"
 #include "storage/txn/leader/txn_serial.h"
 #include "storage/txn/leader/txn_spill_direct.h"
@@ -204,7 +205,7 @@ static int end_claims(struct serving *s, int code, struct err *err)
     }
     /* Where rows of the lock table are to be spilled next, they wait for it anyway. */
     const struct lock_txn *txn = lock_table_txn(&s->g->locks, &s->call->txn);
-    code = txn && txn->bytes < s->g->kv->spill_bytes
+    code = txn && !txn_memory_should_spill(s->g, txn)
                ? txn_claim_end_last(s->task, &s->claim, code, s->result, err)
                : txn_claim_end(s->task, &s->claim, code, s->result, err);
     txn_claim_done(&s->claim);
@@ -266,18 +267,11 @@ static int fail_concurrent(struct serving *s, const uint8_t *key, uint32_t key_l
                    deleted ? "delete" : "update");
 }
 
-static int check_memory(struct serving *s, struct err *err)
-{
-    if (s->g->locks.bytes <= s->g->kv->lock_bytes_max + s->g->locks.parked_bytes)
-        return 0;
-    return err_set(err, ERR_OUT_OF_MEMORY, "lock table of group %u is full", group_id(s->g->group));
-}
-
 /* At the end of a request, so that the rest of a transaction always fits into one entry. */
 static int spill_if_big(struct serving *s, struct err *err)
 {
     const struct lock_txn *txn = lock_table_txn(&s->g->locks, &s->call->txn);
-    if (s->result->status != TXN_OK || !txn || txn->bytes < s->g->kv->spill_bytes || txn->claim)
+    if (s->result->status != TXN_OK || !txn || !txn_memory_should_spill(s->g, txn) || txn->claim)
         return 0;
     return txn_spill(s->task, s->g, s->call, s->result, err);
 }
@@ -485,7 +479,7 @@ static int write_row(struct serving *s, uint8_t op, uint16_t shard, const uint8_
     s->txn->moved_rows |= op == KV_DELETE && data_len;
     put_value(s, row, choose_lock_op(op), data, data_len);
     *answer = KV_ROW_OK;
-    return check_memory(s, err);
+    return txn_memory_check(s->g, &s->call->txn, err);
 }
 
 static int begin_serving(struct serving *s, struct buf_reader *in, struct err *err)
@@ -879,7 +873,7 @@ int txn_eval_lock(struct task *task, struct txn_group *g, const struct txn_call 
             put_changed(&s, &bytes);
         if (result->status != TXN_OK)
             break;
-        code = check_memory(&s, err);
+        code = txn_memory_check(g, &call->txn, err);
         if (code || !pace(&s, i))
             break;
     }
@@ -997,5 +991,5 @@ int txn_eval_change(struct task *task, struct txn_group *g, const struct txn_cal
     rewritten |= own && own->rewritten;
     lock_value_put(&g->locks, s.txn, row, call->seq, op, in.at, (uint32_t)buf_reader_left(&in));
     row->value->rewritten = rewritten;
-    return check_memory(&s, err);
+    return op == LOCK_OP_DROP ? 0 : txn_memory_check(g, &call->txn, err);
 }

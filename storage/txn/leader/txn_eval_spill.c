@@ -6,7 +6,9 @@
 #include "base/config/optimization.h"
 #include "base/encoding/row.h"
 #include "base/mem.h"
+#include "base/mem_budget.h"
 #include "storage/txn/entry/txn_spill.h"
+#include "storage/txn/group/spill_filter.h"
 #include "storage/txn/group/txn_spill_tablet.h"
 #include "storage/txn/leader/txn_spill_direct.h"
 
@@ -35,6 +37,8 @@ static void put_version(struct spilling *s, const struct lock_holder *h,
 {
     const struct lock_space *space = h->row->space;
     h->txn->spill_mask |= lock_spill_bit(space->storage, space->shard);
+    spill_filter_add(h->txn->spill_filter,
+                     spill_filter_hash(space->storage, h->row->key, h->row->key_len));
     buf_reset(&s->key);
     buf_put(&s->key, h->row->key, h->row->key_len);
     txn_spill_entry_put(e, &(struct txn_spilled_row){.storage = space->storage,
@@ -128,6 +132,9 @@ int txn_spill(struct task *task, struct txn_group *g, const struct txn_call *cal
     arena_init(&s.heir, NULL);
     if (!s.txn->spill) {
         storage_id side;
+        s.txn->has_spilled_early = s.txn->bytes < g->kv->spill_bytes;
+        if (!s.txn->spill_filter && OPTIMIZATION(spill_unchecked_rows))
+            s.txn->spill_filter = mem_budget_zalloc(BUDGET_LOCKS, 1, sizeof(struct spill_filter));
         code = kv_storage_id_next(task, g->kv, &side, err);
         look_again(&s);
         if (!code && s.txn)
@@ -277,16 +284,20 @@ int txn_spill_meet(struct task *task, struct txn_group *g, const struct txn_call
     *waited = false;
     if (list_is_empty(&g->locks.spilled) || (g->kv->faults & TXN_FAULT_SPILL_UNSEEN))
         return 0;
+    uint64_t hash = spill_filter_hash(storage, key, key_len);
     do { /* rows may leave the table while this one is looked for */
-        uint32_t n = 0, i = 0;
+        struct buf others = {0};
         moves = g->locks.moves;
-        list_each(struct lock_txn, t, &g->locks.spilled, spill_link) n++;
-        struct kv_txn_id *ids = mem_zalloc(n, sizeof *ids);
-        list_each(struct lock_txn, t, &g->locks.spilled, spill_link) ids[i++] = t->id;
-        for (i = 0; i < n && !code; i++)
-            if (!kv_txn_id_equal(&ids[i], &call->txn))
-                code = meet_one(task, g, &ids[i], storage, shard, key, key_len, waited, err);
-        free(ids);
+        list_each(struct lock_txn, t, &g->locks.spilled, spill_link)
+        {
+            if (spill_filter_may_have(t->spill_filter, hash) &&
+                !kv_txn_id_equal(&t->id, &call->txn))
+                buf_put(&others, &t->id, sizeof t->id);
+        }
+        const struct kv_txn_id *ids = (const void *)others.data;
+        for (size_t i = 0; i < others.len / sizeof *ids && !code; i++)
+            code = meet_one(task, g, &ids[i], storage, shard, key, key_len, waited, err);
+        buf_done(&others);
     } while (!code && moves != g->locks.moves && g->leading);
     return code;
 }

@@ -4,6 +4,7 @@
 
 #include "storage/kv_prepared.h"
 #include "storage/txn/leader/txn_leader.h"
+#include "storage/txn/leader/txn_memory.h"
 
 /* Returns the number of prepared transactions whose outcome this Raft group records (as their
  * anchor group). If `out` is not NULL, it appends the ID of each and the opaque note that was
@@ -71,23 +72,12 @@ static void build_entry(const struct txn_call *call, struct lock_txn *txn, struc
 static int check_room(const struct txn_group *g, const struct txn_call *call,
                       const struct lock_txn *txn, size_t bytes, struct err *err)
 {
-    /* This limits the number of rows, because a new leader rebuilds the lock of each row without
-     * yielding. */
-    enum { ROW_BYTES_MIN = 160 };
-    uint64_t rows_max = g->kv->lock_bytes_max / ROW_BYTES_MIN;
-    uint64_t bytes_max = 2 * g->kv->lock_bytes_max;
-    if (txn->spill)
+    if (txn->spill && !txn->has_spilled_early)
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                        "PREPARE of a transaction with over %llu kB in one group is not supported",
                        (unsigned long long)g->kv->spill_bytes >> 10);
-    if (g->locks.parked_bytes + bytes > bytes_max || g->locks.row_count > rows_max) {
-        err_set(err, ERR_OUT_OF_MEMORY,
-                "prepared transactions would exceed their limit of %llu MB or %llu rows in "
-                "group %u",
-                (unsigned long long)bytes_max >> 20, (unsigned long long)rows_max,
-                group_id(g->group));
-        return err_hint(err, "Commit or roll back some of the transactions in pg_prepared_xacts.");
-    }
+    if (txn_memory_check_prepare(g, txn, bytes, err))
+        return err->code;
     if (!call->body_len || list_prepared(g, NULL) < KV_PREPARED_XACTS_MAX)
         return 0;
     err_set(err, ERR_OUT_OF_MEMORY, "maximum number of prepared transactions reached");

@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "base/sort.h"
 #include "storage/txn/entry/txn_spill.h"
+#include "storage/txn/group/spill_filter.h"
 #include "storage/txn/group/txn_spill_tablet.h"
 
 /* Limits on the work done without yielding, and on the size of a log entry. */
@@ -175,7 +176,8 @@ static void exclude_rows_held_by(struct txn_claim *c, const struct lock_txn *oth
         const struct txn_claim_row *row = &c->rows[n];
         if (txn_claim_mode(other->claim, c->storage, row->shard, row->key, row->key_len))
             break;
-        if (!side)
+        if (!side || !spill_filter_may_have(other->spill_filter,
+                                            spill_filter_hash(c->storage, row->key, row->key_len)))
             continue;
         buf_reset(&key);
         txn_spill_key(&key, c->storage, row->shard, row->key, row->key_len);
@@ -209,8 +211,11 @@ bool txn_claim_begin(struct txn_claim *c, struct lock_txn *txn, struct buf_reade
     c->term = c->g->term;
     c->seq = c->call->seq;
     c->incarnation = txn->incarnation;
-    for (uint32_t i = 0; i < c->n; i++)
-        txn->spill_mask |= lock_spill_bit(c->storage, c->rows[i].shard);
+    for (uint32_t i = 0; i < c->n; i++) {
+        const struct txn_claim_row *row = &c->rows[i];
+        txn->spill_mask |= lock_spill_bit(c->storage, row->shard);
+        spill_filter_add(txn->spill_filter, spill_filter_hash(c->storage, row->key, row->key_len));
+    }
     txn->claim = c;
     txn->spilling = true;
     locks->moves++;

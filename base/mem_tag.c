@@ -1,0 +1,65 @@
+/* mem_tag.c: the table of tagged blocks. */
+#include "base/mem_tag.h"
+
+#include <malloc.h>
+#include <stdatomic.h>
+
+enum { SET_BITS = 12, WAYS = 4 };
+_Static_assert((int)BUDGET_ACCOUNT_COUNT < (int)MEM_TAG_ALIGNMENT, "an account fits the low bits");
+
+struct tags {
+    /* A slot holds a block's address plus its account, or 0. */
+    _Alignas(64) _Atomic uintptr_t sets[1 << SET_BITS][WAYS];
+    _Atomic bool is_open;
+};
+
+static struct tags *get_tags(void)
+{
+    static struct tags tags;
+    return &tags;
+}
+
+static _Atomic uintptr_t *set_of(const void *block)
+{
+    return get_tags()->sets[(uintptr_t)block * UINT64_C(0x9e3779b97f4a7c15) >> (64 - SET_BITS)];
+}
+
+static _Atomic uintptr_t *find_slot(const void *block)
+{
+    _Atomic uintptr_t *set = set_of(block);
+    for (int i = 0; i < WAYS; i++) {
+        uintptr_t tag = atomic_load_explicit(&set[i], memory_order_relaxed);
+        if (tag - tag % MEM_TAG_ALIGNMENT == (uintptr_t)block)
+            return &set[i];
+    }
+    return NULL;
+}
+
+void mem_tag_open(void)
+{
+    get_tags()->is_open = true;
+}
+
+void mem_tag_add(enum budget_account account, void *block)
+{
+    if (!get_tags()->is_open || !block || (uintptr_t)block % MEM_TAG_ALIGNMENT || find_slot(block))
+        return;
+    _Atomic uintptr_t *set = set_of(block);
+    for (int i = 0; i < WAYS; i++) {
+        uintptr_t empty = 0;
+        if (atomic_compare_exchange_strong(&set[i], &empty, (uintptr_t)block + account)) {
+            mem_budget_add(account, (int64_t)malloc_usable_size(block));
+            return;
+        }
+    }
+}
+
+enum budget_account mem_tag_remove(void *block)
+{
+    _Atomic uintptr_t *slot = block ? find_slot(block) : NULL;
+    if (!slot)
+        return BUDGET_ACCOUNT_COUNT;
+    enum budget_account account = atomic_exchange(slot, 0) % MEM_TAG_ALIGNMENT;
+    mem_budget_add(account, -(int64_t)malloc_usable_size(block));
+    return account;
+}
