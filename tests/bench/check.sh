@@ -12,6 +12,8 @@ mypy --config-file plans/mypy.ini --cache-dir=/dev/null plans/*.py failovers.py 
 mypy --config-file plans/mypy.ini --cache-dir=/dev/null regress/*.py
 pyflakes3 partial_faults
 mypy --config-file plans/mypy.ini --cache-dir=/dev/null partial_faults/*.py
+pyflakes3 memory
+mypy --config-file plans/mypy.ini --cache-dir=/dev/null memory/*.py
 
 tsc --allowJs --checkJs --strict --skipLibCheck --typeRoots "$OUT" --target es2018 --module es2022 \
     --lib es2022,webworker --outDir "$OUT" node.d.ts analytics.mjs
