@@ -288,6 +288,7 @@ struct start {
     uint64_t hash;
     const uint8_t *plan;
     uint32_t plan_len;
+    bool is_local;
     struct fragment_start fragment;
     struct buf_reader rest; /* The part of the request that has not been decoded. */
     struct mem_account account;
@@ -497,8 +498,14 @@ static int serve_instance(struct task *task, struct exec_remote *r, struct exec_
         rc = receive_broadcasts(task, r, plan, s, stream, err);
     if (!rc)
         rc = acquire_snapshot(task, r, s, stream, err);
+    struct admit_ticket tickets[TENANT_SCOPE_COUNT];
+    /* A fragment on the gateway's node would wait for its own statement. */
+    if (!s->is_local)
+        tenant_admit_fragment(task, &s->account, tickets);
     if (!rc)
         rc = run_fragment(task, r, plan, s, stream, err);
+    if (task->ticket)
+        admit_end(task->ticket);
     if (rc)
         tenant_explain_error(&s->account, err);
     fragment_drop_inputs(task, s->fragment.instance.inputs);
@@ -523,6 +530,7 @@ static int serve_fragment(struct task *task, void *ctx, const struct rpc_in *in,
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                        "this node runs a different version of Cairn than the session's node: "
                        "connect to a node with the newer version, or upgrade all nodes");
+    s.is_local = in->from == kv_self(r->kv);
     s.hash = buf_take_le64(&s.rest);
     s.plan = buf_take_sized(&s.rest, &plan_len);
     s.plan_len = (uint32_t)plan_len;

@@ -46,7 +46,8 @@ struct admit_queue {
     uint64_t granted_bytes; /* The total memory granted to all statements, including `primary`. */
     /* The granted memory that currently does not count toward the pool's limit. */
     uint64_t exempt_bytes;
-    uint32_t slot_count; /* The number of slots of each tenant. */
+    uint32_t
+        slot_count; /* The number of slots of each tenant, or 0 if this is not a node's queue. */
     uint32_t used_slots; /* The slots of the statements that have no tenant. */
 };
 
@@ -385,6 +386,8 @@ void admit_begin(struct task *task, struct admit_queue *queue, struct admit_tick
     ticket->check_bytes = ticket->base_bytes + queue->allowance_bytes;
     ticket->base_ran_ns = task->ran_ns;
     ticket->check_ran_ns = task->ran_ns + (uint64_t)OPTIMIZATION(admission_cpu_us) * 1000;
+    if (!queue->slot_count)
+        ticket->check_ran_ns = UINT64_MAX;
 }
 
 void admit_add_queue(struct task *task, struct admit_queue *queue, struct admit_ticket *ticket)
@@ -484,7 +487,7 @@ int admit_check(struct task *task, uint64_t more_bytes, struct err *err)
     bool ran_long = task->ran_ns > ticket->check_ran_ns;
     if (!ran_long && ticket->account->used_bytes + more_bytes <= ticket->check_bytes)
         return 0;
-    if (is_runaway(ticket)) {
+    if (ticket->queue->slot_count && is_runaway(ticket)) {
         task_cancel(task, ERR_OUT_OF_MEMORY,
                     "out of memory: the statement needs more than node_mem_limit allows");
         return task_cancel_error(task, err);

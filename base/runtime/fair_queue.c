@@ -157,7 +157,7 @@ static void report_usage(const struct fair_queue *queue, struct fair_share *shar
     fair_share_set_weight(share, share->weight);
 }
 
-/* Returns true if the node has run out of work with credit left, while others keep the core busy. */
+/* Returns true if the node has run out of work with credit left, while others still have work. */
 static bool is_left_behind(const struct fair_node *node)
 {
     return node->parent->children.count && !heap_node_is_in(&node->link) &&

@@ -194,6 +194,23 @@ struct mem_account *tenant_account(struct tenant *tenant, enum tenant_use use,
     return &tenant->accounts[use][TENANT_ROLE];
 }
 
+void tenant_admit_fragment(struct task *task, const struct mem_account *account,
+                           struct admit_ticket tickets[TENANT_SCOPE_COUNT])
+{
+    struct admit_statement fragment = {
+        .account = account, .limit_bytes = account->limit_bytes, .in_transaction = true};
+    for (int scope = TENANT_SCOPE_COUNT; task->tenant && scope-- > 0;) {
+        struct admit_queue *queue = task->tenant->scopes[scope]->queue;
+        if (!task->tenant->config[scope].limit_bytes)
+            continue;
+        tickets[scope] = (struct admit_ticket){0};
+        if (task->ticket)
+            admit_add_queue(task, queue, &tickets[scope]);
+        else
+            admit_begin(task, queue, &tickets[scope], &fragment);
+    }
+}
+
 int tenant_explain_error(const struct mem_account *account, struct err *err)
 {
     static const char start[] = "out of memory";

@@ -91,6 +91,10 @@ void tenant_refresh(struct tenant *tenant);
  * charges on to `top`, which must be the same in all calls for one use. */
 struct mem_account *tenant_account(struct tenant *tenant, enum tenant_use use,
                                    struct mem_account *top);
+/* Makes a plan fragment wait for the memory of its role and database, if they have limits. If this
+ * gives the task a ticket, the caller must pass that to admit_end. */
+void tenant_admit_fragment(struct task *task, const struct mem_account *account,
+                           struct admit_ticket tickets[TENANT_SCOPE_COUNT]);
 /* If `err` reports a lack of memory without a cause, names the shared limit that `account` has
  * reached, if there is one. Returns the error's code. */
 int tenant_explain_error(const struct mem_account *account, struct err *err);

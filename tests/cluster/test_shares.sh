@@ -47,10 +47,12 @@ expect bob 'out of memory: database "cairn" would exceed total_mem_limit (12 MB)
     $large"
 expect cairn '' 'ALTER DATABASE cairn RESET total_mem_limit'
 
-# Each statement fits by itself and cannot spill, so the statements must take turns.
-echo "SELECT length(string_agg(repeat(md5(g::text), 4), '')) FROM generate_series(1, 24000) g" |
-    pgbench -n -f - -c 10 -t 2 "$(url_of ann)" >"$DIR/out" 2>&1
-check "concurrent statements: $(cat "$DIR/out")" 1 "$(grep -c 'processed: 20/20' "$DIR/out")"
+# Each statement fits by itself and cannot spill, so they take turns. The second runs on another node.
+for query in "SELECT length(string_agg(repeat(md5(g::text), 4), '')) FROM generate_series(1, 24000) g" \
+    "SELECT count(*) FROM t WHERE id < 2 AND md5(repeat(h, 120000)) = ''"; do
+    echo "$query" | pgbench -n -f - -c 10 -t 2 "$(url_of ann)" >"$DIR/out" 2>&1
+    check "$query: $(cat "$DIR/out")" 1 "$(grep -c 'processed: 20/20' "$DIR/out")"
+done
 
 expect cairn '' "ALTER ROLE bob SET statement_mem_limit = '8MB'"
 cursors() { seq "$1" | sed "s/.*/DECLARE c& CURSOR WITH HOLD FOR SELECT * FROM t WHERE id <= $2;/"; }
