@@ -103,7 +103,7 @@ static bool lull(void *machine, bool on, bool anyway)
             handover_preserves(g, txn))
             continue;
         is_calm = false;
-        if (txn->started < long_ago && !anyway && !txn->is_unlogged && !txn->unlogged_requests)
+        if (txn->started < long_ago && !anyway && !txn->is_unlogged)
             g->lull = false;
     }
     return kv_counter_writer_prepare_transfer(g) && is_calm && g->grace == GRACE_OVER;

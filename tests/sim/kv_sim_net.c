@@ -195,19 +195,11 @@ static struct message *post_message(struct rpc *rpc, const struct rpc_call *call
     return m;
 }
 
-/* Returns whether the message is a request of a bulk load, which is never sent twice
- * (transactions.md, L6). The second byte of a request is its operation. */
-static bool is_bulk_load(const struct rpc_call *call)
-{
-    return call->method == TXN_METHOD_CALL && ((const uint8_t *)call->msg)[1] == TXN_OP_BULK;
-}
-
 /* A second copy arrives some time later, and nobody waits for its answer. */
 static void maybe_duplicate(struct rpc *rpc, const struct rpc_call *call)
 {
     struct sim *sim = rpc->node->sim;
-    if (has_stragglers(sim) && call->to != rpc->node->id && prng_chance(&sim->rng, 0.05) &&
-        !is_bulk_load(call))
+    if (has_stragglers(sim) && call->to != rpc->node->id && prng_chance(&sim->rng, 0.05))
         post_message(rpc, call, true);
 }
 

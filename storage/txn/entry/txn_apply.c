@@ -658,6 +658,15 @@ static void apply_bulk(struct applying *a)
         a->answer->verdict = TXN_STALE;
         return;
     }
+    if (known)
+        memcpy(now.receipts, old.receipts, sizeof now.receipts);
+    uint64_t receipt = a->c->session, *last = &now.receipts[TXN_RECEIPT_LANE(receipt)];
+    if (receipt && receipt <= (*last | TXN_RECEIPT_ALL_NEW)) {
+        a->answer->first = *last;
+        a->answer->verdict = TXN_DONE;
+        return;
+    }
+    *last = receipt ? receipt : *last;
     if (drops)
         now.filling = TXN_BULK_DROPPED;
     struct buf bytes = {0};

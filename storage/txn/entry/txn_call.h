@@ -27,6 +27,8 @@
  *              number (u64) of its table locks, with TXN_CHANGE_SET that. Answer: a txn_answer
  *     PROPOSE  a command (txn_command.h), stamped and proposed.             Answer: a txn_answer
  *     BULK     storage, version, n_rows, schema (sized); shard key data x n. Answer: result x n
+ *              `session` is a receipt (txn_command.h) or 0. A repeat gets no results if the first
+ *              request has found an existing key
  *     COPY     as BULK; they replace those of earlier fillings, no data deletes. No answer
  *     VOID     schema bytes: the rows of this filling (seq) are taken back
  *     LOOK     nothing: record and outcome as a lease read.                 Answer: a txn_answer

@@ -58,6 +58,12 @@ void txn_command_set_stamp(struct buf *command, hlc_time stamp)
     store_le64(command->data + AT_STAMP, stamp);
 }
 
+void txn_command_set_session(struct buf *command, uint64_t session)
+{
+    enum { AT_SESSION = 24 };
+    store_le64(command->data + AT_SESSION, session);
+}
+
 void txn_command_set_items(struct buf *command, uint32_t n_items)
 {
     assert(command->len >= TXN_COMMAND_HEADER);
@@ -311,8 +317,13 @@ void txn_bulk_put(struct buf *out, const struct txn_bulk *bulk)
     put_txn(out, &bulk->txn);
     buf_put_le32(out, bulk->filling);
     buf_put_le64(out, bulk->stamp);
-    if (bulk->has_versions)
-        buf_put_u8(out, 1);
+    uint32_t lane_count = TXN_BULK_LANES;
+    while (lane_count && !bulk->receipts[lane_count - 1])
+        lane_count--;
+    if (bulk->has_versions || lane_count)
+        buf_put_u8(out, bulk->has_versions);
+    for (uint32_t lane = 0; lane < lane_count; lane++)
+        buf_put_varint(out, bulk->receipts[lane]);
 }
 
 bool txn_bulk_decode(const uint8_t *bytes, size_t size, struct txn_bulk *out)
@@ -322,6 +333,8 @@ bool txn_bulk_decode(const uint8_t *bytes, size_t size, struct txn_bulk *out)
     out->filling = buf_take_le32(&in);
     out->stamp = buf_take_le64(&in);
     out->has_versions = buf_reader_left(&in) && buf_take_u8(&in);
+    for (uint32_t lane = 0; lane < TXN_BULK_LANES; lane++)
+        out->receipts[lane] = buf_reader_left(&in) ? buf_take_varint(&in) : 0;
     return !in.bad;
 }
 

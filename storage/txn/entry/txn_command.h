@@ -188,6 +188,7 @@ void txn_command_begin(struct buf *out, const struct txn_command *command, const
 /* What is known later than the rest of the header, into bytes already encoded. */
 void txn_command_set_ts(struct buf *command, hlc_time ts);
 void txn_command_set_stamp(struct buf *command, hlc_time stamp);
+void txn_command_set_session(struct buf *command, uint64_t session);
 void txn_command_set_items(struct buf *command, uint32_t n_items);
 uint16_t txn_command_flags(const struct buf *command);
 /* Its apply has annexes adopted. */
@@ -217,7 +218,7 @@ struct txn_answer {
     uint32_t epoch;
     hlc_time ts;
     uint32_t generation;
-    uint64_t first; /* ALLOC */
+    uint64_t first; /* ALLOC, and a repeated BULK */
     hlc_time young; /* when the newest storage appeared that the entry made; not among its bytes */
     uint16_t n_groups;
     uint32_t groups[TXN_GROUPS_MAX];
@@ -230,13 +231,21 @@ bool txn_answer_decode(const uint8_t *bytes, size_t size, struct txn_answer *out
 
 enum { TXN_KEY_MAX = 17 };
 
+/* From level 14 on, the `session` of a BULK entry is a receipt that makes it idempotent: an
+ * increasing number, the sender's lane, and a bit that says that no key existed. A lane has one
+ * request in flight. The answer to a repeated entry has the lane's last receipt in `first`. */
+enum { TXN_BULK_LANES = 16, TXN_RECEIPT_ALL_NEW = 1 };
+#define TXN_RECEIPT(number, lane) (((uint64_t)(number) * TXN_BULK_LANES + (lane)) << 1)
+#define TXN_RECEIPT_LANE(receipt) (((receipt) >> 1) % TXN_BULK_LANES)
+
 /* Value of a 'B' key: whose bulk rows a storage holds. Rows of filling f have the timestamp 2 f,
  * below every reading; what rolls them back has 2 f + 1. */
 struct txn_bulk {
     struct kv_txn_id txn;
     uint32_t filling; /* TXN_BULK_DROPPED: the tablets are gone and may not come again */
     hlc_time stamp;
-    bool has_versions; /* The rows have commit timestamps instead. It is stored only if true. */
+    bool has_versions; /* The rows have commit timestamps instead. It may be omitted if false. */
+    uint64_t receipts[TXN_BULK_LANES]; /* Those of the last entries. Trailing zeros are omitted. */
 };
 #define TXN_BULK_DROPPED UINT32_MAX
 void txn_bulk_put(struct buf *out, const struct txn_bulk *bulk);

@@ -8,7 +8,7 @@
 #include "storage/txn/gateway/kv_journal_watch.h"
 #include "storage/txn/gateway/kv_txn.h"
 
-/* Sent again, its own rows would look like duplicates (L6). A statement that was ended while it
+/* It is not known which rows of a request were written (L6). A statement that was ended while it
  * waited for the answer says so, and is not tried again. */
 static int fail_unsure(struct task *task, struct kv_txn *txn, struct err *err)
 {
@@ -20,6 +20,24 @@ static int fail_unsure(struct task *task, struct kv_txn *txn, struct err *err)
     kv_txn_fail(txn, KV_RETRY_TXN);
     return err_set(err, ERR_SERIALIZATION_FAILURE,
                    "bulk-loaded rows were lost in transit because the leader of a group changed");
+}
+
+/* Sends the request, and repeats it if a receipt makes that safe. */
+static int send_with_receipt(struct task *task, struct kv_txn *txn, struct txn_call *call,
+                             struct txn_result *result, struct err *err)
+{
+    uint32_t lane = (uint32_t)__builtin_ctz(~(uint32_t)txn->busy_bulk_lanes);
+    if (lane >= TXN_BULK_LANES || store_level(txn->kv->store) < LOCK_RECLAIM_LEVEL)
+        return txn_send(task, txn->kv, call, false, result, err);
+    txn->busy_bulk_lanes |= 1u << lane;
+    call->session = TXN_RECEIPT(++txn->bulk_request_count, lane);
+    int code = txn_send(task, txn->kv, call, false, result, err);
+    while (!code && result->status == TXN_UNSURE && !task_is_cancelled(task)) {
+        code = txn_send(task, txn->kv, call, true, result, err);
+        txn->doomed |= code != 0; /* The first attempt may still arrive. */
+    }
+    txn->busy_bulk_lanes &= ~(1u << lane);
+    return code;
 }
 
 /* The tablets are made as the storage was created: what was changed since may be rolled back, the
@@ -49,8 +67,8 @@ int kv_bulk_send(struct task *task, struct kv_txn *txn, uint8_t op, const struct
     call.seq = p->bulk_seq;
     call.body = body.data;
     call.body_len = body.len;
-    int code = txn_send(task, txn->kv, &call, false, &result, err);
-    if (!code && result.status == TXN_UNSURE)
+    int code = send_with_receipt(task, txn, &call, &result, err);
+    if (!code && (result.status == TXN_UNSURE || (results && !result.body.len)))
         code = fail_unsure(task, txn, err);
     if (!code && results && result.body.len != bulk->n)
         code = err_set(err, ERR_PROTOCOL_VIOLATION, "response to a bulk load is malformed");

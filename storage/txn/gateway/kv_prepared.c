@@ -44,6 +44,9 @@ static int lock_name(struct task *task, struct kv_txn *txn, const struct kv_sche
     struct batch *changed;
     uint8_t result = KV_ROW_SKIPPED;
     txn->seq++;
+    /* Another session may finish the transaction before this one learns that it is prepared. A
+     * replay of this lock would then let it be prepared again. */
+    lock_log_forgo(txn, kv_txn_part(txn, PLACE_SYSTEM_GROUP));
     int code = kv_lock(task, txn, &request, &result, &changed, err);
     if (code || result == KV_ROW_OK)
         return code;
@@ -63,9 +66,6 @@ static int prepare_in_group(struct task *task, struct kv_txn *txn, uint32_t grou
     call.deadline_ns = env_mono_ns(txn->kv->env) + TXN_COMMIT_NS;
     call.body = note->data;
     call.body_len = note->len;
-    /* Another session may finish the transaction at once, and it must not be prepared again. */
-    if (group == txn->anchor_group)
-        lock_log_close(kv_txn_part(txn, group));
     do {
         code = txn_send(task, txn->kv, &call, false, &result, err);
         *unsure |= result.status == TXN_UNSURE;

@@ -280,6 +280,8 @@ struct kv_txn {
     /* Set if a bulk load request with an unknown outcome may still reach a leader. The transaction
      * can then only abort. */
     bool doomed;
+    uint16_t busy_bulk_lanes; /* A bit for each bulk request in flight (txn_command.h). */
+    uint64_t bulk_request_count;
     uint32_t statements; /* The number of statements begun so far. */
     /* The wait outside the storage layer that kv_txn_waits_for has reported. */
     struct txn_wait outside;

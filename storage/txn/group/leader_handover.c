@@ -45,7 +45,7 @@ static void put_predicates(struct txn_group *g, struct buf *out)
 {
     if ((list_is_empty(&g->serial.open) && !g->serial.n_ended) || !handover_preserves_predicates(g))
         return;
-    /* A commit that drops a table may be applied while nobody leads (transactions.md, V8). */
+    /* A commit that drops a table may be applied between two leaders (transactions.md, V8). */
     for (size_t i = 0; i < g->locks.txns.entry_count; i++) {
         const struct lock_txn *txn = g->locks.txns.entries[i].value;
         if (txn && txn->phase == LOCK_PUBLISHED && txn->table_lock_seq)

@@ -396,6 +396,18 @@ static void note_use(struct lock_txn *txn, uint64_t storage, uint32_t version, u
     txn->uses[txn->n_uses++] = (struct lock_use){storage, version, txn->seq, mode};
 }
 
+/* A restored transaction gets its strong table locks first, and may roll them back later. */
+static bool has_table_lock_by(const struct lock_row *row, const struct lock_txn *txn, uint8_t mode,
+                              uint32_t seq)
+{
+    list_each(struct lock_holder, h, &row->holders, row_link)
+    {
+        if (h->txn == txn && h->seq <= seq && lock_tables_include(h->mode, mode))
+            return true;
+    }
+    return false;
+}
+
 bool lock_use(struct lock_table *table, struct lock_txn *txn, struct lock_row *row,
               uint64_t storage, uint32_t version, uint8_t mode)
 {
@@ -409,6 +421,8 @@ bool lock_use(struct lock_table *table, struct lock_txn *txn, struct lock_row *r
     }
     if (row && !lock_acquire(table, txn, storage, LOCK_SHARD_CHANGES, "", 0, mode, &row))
         return false;
+    if (row && !has_table_lock_by(row, txn, mode, txn->seq))
+        add_holder(table, txn, row, mode);
     note_use(txn, storage, version, mode);
     return true;
 }

@@ -78,6 +78,21 @@ static void put_copied_row(const struct bulk_serving *s, struct buf *command, st
     ++*n_items;
 }
 
+/* A repeated request has found its own rows, so the receipt of the first one decides (L6). */
+static int judge_answer(const struct txn_call *call, const struct txn_answer *answer,
+                        struct txn_result *result, struct err *err)
+{
+    if (answer->verdict != TXN_DONE)
+        return txn_fail_locks_lost(result, err);
+    if (!answer->first || !result->body.len)
+        return 0;
+    if (answer->first == (call->session | TXN_RECEIPT_ALL_NEW))
+        memset(result->body.data, KV_ROW_OK, result->body.len);
+    else
+        buf_reset(&result->body);
+    return 0;
+}
+
 int txn_eval_bulk(struct task *task, struct txn_group *g, const struct txn_call *call,
                   struct txn_result *result, struct err *err)
 {
@@ -126,10 +141,12 @@ int txn_eval_bulk(struct task *task, struct txn_group *g, const struct txn_call 
     if (!code && in.bad)
         code = err_set(err, ERR_PROTOCOL_VIOLATION, "bulk request is malformed");
     txn_command_set_items(&command, n_items);
+    if (call->session)
+        txn_command_set_session(&command, call->session | (n_items > n ? TXN_RECEIPT_ALL_NEW : 0));
     if (!code)
         code = txn_propose_patiently(task, g, &command, &result->status, &answer, err);
-    if (!code && result->status == TXN_OK && answer.verdict != TXN_DONE)
-        code = txn_fail_locks_lost(result, err);
+    if (!code && result->status == TXN_OK)
+        code = judge_answer(call, &answer, result, err);
     buf_done(&command);
     return code;
 }

@@ -147,7 +147,7 @@ struct txn_use {
     uint8_t mode; /* An enum kv_table_lock. */
     /* Whether to record that the transaction holds `mode`, because it is about to lock rows. */
     bool notes;
-    bool is_replay; /* An earlier leader admitted the write, perhaps under an older minor version. */
+    bool is_replay; /* An earlier leader admitted it, perhaps under an older minor version. */
 };
 /* Checks that no table lock of another transaction conflicts with the access, and fails with
  * KV_RETRY_GATE if one does. If the conflicting holder is already committing or aborting, it waits

@@ -10,10 +10,12 @@
 #include "storage/txn/group/gateway_fence.h"
 #include "storage/txn/group/leader_handover.h"
 
-/* How long the leader waits for a gateway that seems alive, or for a commit that is in the way. */
+/* How long the leader waits for a gateway that seems alive. */
 #define PATIENCE_NS (UINT64_C(2500) * TXN_MS)
 /* How long it waits for a node that it has not heard of since its own start. */
 #define STRANGER_PATIENCE_NS (UINT64_C(200) * TXN_MS)
+/* After this time, it restores only small transactions, because all writers are waiting. */
+#define BUDGET_NS (UINT64_C(4000) * TXN_MS)
 #define RETRY_NS (UINT64_C(10) * TXN_MS)
 enum { PATIENCE_ROUND_TRIPS = 8 };
 
@@ -175,7 +177,7 @@ static void run_reclaim(struct task *task, void *arg)
     struct err ignored; /* The steps do not fail. */
     uint64_t began_ns = env_mono_ns(kv->env);
     task_mask(task);
-    r->deadline_ns = choose_deadline(kv, PATIENCE_NS);
+    r->deadline_ns = choose_deadline(kv, BUDGET_NS);
     (void)!fan_out(task, "kv_reclaim", r->gateway_count, collect, r, &ignored);
     r->has_predicates = is_running(r) && handover_restore_predicates(r->g, &r->handover);
     (void)!fan_out(task, "kv_reclaim", r->gateway_count, conclude, r, &ignored);

@@ -21,7 +21,7 @@ enum txn_restored {
 };
 
 /* txn_restore.c. Restores one transaction from its report, or from the predecessor's `handover` if
- * the report has no operations. It waits for other transactions until `deadline_ns` at most. */
+ * the report has no operations. After `deadline_ns`, it neither waits nor replays a large log. */
 enum txn_restored txn_restore(struct task *task, struct txn_group *g,
                               const struct txn_lock_report *report, const struct buf *handover,
                               uint64_t deadline_ns);

@@ -8,7 +8,7 @@
 #include "storage/txn/leader/txn_reclaim.h"
 #include "storage/txn/route/txn_route.h"
 
-enum { OPERATION_WORK_UNITS = 100 };
+enum { OPERATION_WORK_UNITS = 100, SMALL_LOG_BYTES = 32 * 1024 };
 
 struct restore {
     struct task *task;
@@ -105,11 +105,13 @@ static bool replay(const struct restore *r, struct lock_txn *txn)
 {
     const struct txn_lock_report *report = r->report;
     struct buf_reader in = report->operations;
+    bool is_large = buf_reader_left(&in) > SMALL_LOG_BYTES;
     uint32_t seq = txn->seq; /* That of its table locks, which came from the log. */
     txn->seq = 0;
     for (struct txn_operation operation; txn_operation_take(&in, &operation);) {
         task_tick(r->task, OPERATION_WORK_UNITS);
-        if (!replay_operation(r, &operation))
+        if ((is_large && env_mono_ns(r->g->kv->env) > r->deadline_ns) ||
+            !replay_operation(r, &operation))
             return false;
     }
     txn = find_txn(r);

@@ -191,7 +191,7 @@ static bool reads_newest_rows(const struct txn_call *call)
 /* Returns whether a change of leader during the request would end its transaction (G6). */
 static bool needs_stable_leader(const struct txn_group *g, const struct txn_call *call)
 {
-    if (call->flags & TXN_CALL_UNLOGGED || call->op == TXN_OP_BULK || call->op == TXN_OP_COPY)
+    if (call->flags & TXN_CALL_UNLOGGED)
         return true;
     bool commits = g->lull && (call->op == TXN_OP_COMMIT || call->op == TXN_OP_PREPARE);
     const struct lock_txn *txn = commits ? lock_table_txn(&g->locks, &call->txn) : NULL;
@@ -258,7 +258,7 @@ static int serve_call(struct task *task, void *ctx, const struct rpc_in *in, str
     err_clear(&failed);
     task->cls = TASK_TXN; /* Some requests arrive on the connections of other classes. */
     int code = txn_call_decode(in->msg, in->msg_len, env_mono_ns(kv->env), &arena, &call, err);
-    /* A gateway never repeats a bulk request (L6), so no copy can overtake the one that counts. */
+    /* A gateway repeats a bulk request only if the response is lost (L6), so no copy is early. */
     if (!code && !(in->is_early_copy && call.op == TXN_OP_BULK)) {
         if (in->payload_len) {
             call.body = in->payload;

@@ -6,6 +6,7 @@
 #include "base/config/optimization.h"
 #include "base/mem_budget.h"
 #include "storage/txn/entry/txn_lock_report.h"
+#include "storage/txn/entry/txn_rows.h"
 #include "storage/txn/route/txn_buffer.h"
 
 enum {
@@ -27,7 +28,7 @@ struct lock_log {
     enum log_state state;
     uint64_t ordinal; /* It increases along the core's list. */
     uint64_t slot, commit_began_ns;
-    struct buf operations; /* Each is followed by its own offset (u32). */
+    struct buf operations; /* Each is followed by its length (u32). */
     uint64_t charged_bytes;
     struct list_node link;
 };
@@ -69,64 +70,91 @@ uint16_t lock_log_begin_request(struct kv_txn *txn, struct kv_part *part, size_t
 
 /* ---- logging ---- */
 
-static void append(struct lock_log *log, const struct txn_operation *from)
+static void put_entry(struct buf *out, const struct txn_operation *from)
 {
-    uint32_t offset = (uint32_t)log->operations.len;
+    size_t start = out->len;
     struct txn_operation operation = {.op = from->op,
                                       .flags = from->flags & TXN_CALL_FOR_WRITE,
                                       .seq = from->seq,
                                       .body = from->body,
                                       .body_len = from->body_len};
-    txn_operation_put(&log->operations, &operation);
-    buf_put_le32(&log->operations, offset);
+    txn_operation_put(out, &operation);
+    buf_put_le32(out, (uint32_t)(out->len - start));
+}
+
+/* Decodes the entry that ends at the offset `end`, and returns its start. */
+static size_t read_entry_before(const struct lock_log *log, size_t end, struct txn_operation *out)
+{
+    uint32_t len = load_le32(log->operations.data + end - sizeof len);
+    size_t start = end - sizeof len - len;
+    struct buf_reader in = buf_reader_of(log->operations.data + start, len);
+    bool is_valid = txn_operation_take(&in, out);
+    assert(is_valid);
+    return start;
+}
+
+static void append(struct lock_log *log, const struct txn_operation *operation)
+{
+    put_entry(&log->operations, operation);
     mem_budget_track(BUDGET_WRITES, &log->charged_bytes, log->operations.cap);
 }
 
-/* Takes the result of one row, and returns whether the transaction may rely on its lock. */
-static bool take_result(uint8_t op, struct buf_reader *results)
+/* Removes the rows that a KV_UNDO has taken back, because their locks have ended too. */
+static void remove_undone(struct lock_log *log, const struct txn_operation *undo)
 {
-    uint8_t result = buf_take_u8(results) & ~TXN_ROW_WAITED;
-    if (op == TXN_OP_WRITE)
-        return result == KV_ROW_OK;
-    if (result == KV_ROW_CHANGED || result == KV_ROW_MOVED)
-        (void)txn_take_nested(results);
-    return result != KV_ROW_GONE && result != KV_ROW_SKIPPED;
+    struct txn_rows undone = txn_rows_open(undo);
+    struct buf *all = &log->operations;
+    struct hashmap keys;
+    hashmap_init(&keys);
+    txn_rows_collect_keys(undone, &keys);
+    for (size_t end = all->len, start; keys.count && end; end = start) {
+        struct txn_operation write;
+        start = read_entry_before(log, end, &write);
+        if (write.seq < undo->seq)
+            break;
+        if (write.op != TXN_OP_WRITE || txn_rows_open(&write).storage != undone.storage)
+            continue;
+        struct buf body = {0}, tail = {0};
+        if (txn_rows_select_keys(txn_rows_open(&write), &keys, false, &body)) {
+            write.body = body.data;
+            write.body_len = body.len;
+            put_entry(&tail, &write);
+        }
+        buf_put(&tail, all->data + end, all->len - end);
+        all->len = start;
+        buf_put(all, tail.data, tail.len);
+        buf_done(&body);
+        buf_done(&tail);
+    }
+    if (keys.count) { /* The leader has deleted these rows instead, and keeps their locks. */
+        struct buf body = {0};
+        (void)txn_rows_select_keys(undone, &keys, true, &body);
+        append(log, &(struct txn_operation){
+                        .op = undo->op, .seq = undo->seq, .body = body.data, .body_len = body.len});
+        buf_done(&body);
+    }
+    hashmap_done(&keys);
 }
 
 /* Logs a WRITE or LOCK without the rows that it did not get. */
 static void add_rows(struct lock_log *log, struct txn_operation operation,
                      struct buf_reader *results)
 {
-    struct buf_reader in = buf_reader_of(operation.body, operation.body_len), again = *results;
-    (void)buf_take_varint(&in); /* The table, its version, the mode and the way to wait stay. */
-    (void)buf_take_varint(&in);
-    (void)buf_take_le16(&in);
-    size_t header_len = (size_t)(in.at - operation.body);
-    uint64_t row_count = buf_take_varint(&in), kept_count = 0;
-    for (uint64_t i = 0; i < row_count; i++)
-        kept_count += take_result(operation.op, results);
-    if (!kept_count)
-        return;
-    if (kept_count == row_count) {
+    struct txn_rows rows = txn_rows_open(&operation);
+    struct buf_reader again = *results;
+    uint64_t granted_count = txn_rows_count_granted(rows, results);
+    if (rows.has_data && rows.action == KV_UNDO) {
+        remove_undone(log, &operation);
+    } else if (granted_count && granted_count == rows.count) {
         append(log, &operation);
-        return;
+    } else if (granted_count) {
+        struct buf body = {0};
+        txn_rows_keep_granted(rows, again, &body);
+        operation.body = body.data;
+        operation.body_len = body.len;
+        append(log, &operation);
+        buf_done(&body);
     }
-    struct buf body = {0};
-    buf_put(&body, operation.body, header_len);
-    buf_put_varint(&body, kept_count);
-    for (uint64_t i = 0; i < row_count; i++) {
-        const uint8_t *row = in.at;
-        (void)buf_take_varint(&in);
-        (void)txn_take_nested(&in);
-        if (operation.op == TXN_OP_WRITE)
-            (void)txn_take_nested(&in);
-        if (take_result(operation.op, &again))
-            buf_put(&body, row, (size_t)(in.at - row));
-    }
-    operation.body = body.data;
-    operation.body_len = body.len;
-    append(log, &operation);
-    buf_done(&body);
 }
 
 static void add_operation(struct lock_log *log, struct txn_operation operation,
@@ -177,14 +205,19 @@ void lock_log_add_buffered(struct lock_log *log, const struct txn_operation *wri
 void lock_log_truncate(struct lock_log *log, uint32_t since)
 {
     while (log && log->operations.len) {
-        struct buf *all = &log->operations;
-        uint32_t offset = load_le32(all->data + all->len - sizeof offset);
-        struct buf_reader in = buf_reader_of(all->data + offset, all->len - offset);
         struct txn_operation last;
-        if (txn_operation_take(&in, &last) && last.seq < since)
+        size_t start = read_entry_before(log, log->operations.len, &last);
+        if (last.seq < since)
             return;
-        all->len = offset;
+        log->operations.len = start;
     }
+}
+
+void lock_log_forgo(struct kv_txn *txn, struct kv_part *part)
+{
+    (void)lock_log_begin_request(txn, part, 0);
+    if (has_operations(part->log))
+        part->log->state = LOG_IS_FULL;
 }
 
 void lock_log_begin_commit(struct lock_log *log, uint64_t slot, uint32_t anchor_group)

@@ -3,7 +3,8 @@
  *
  * Invariants:
  * 1. A response is logged in the same step in which it is accepted, without a wait in between.
- * 2. A lock leaves the log before the request that releases it is sent.
+ * 2. A lock leaves the log before the request that releases it is sent. That of a KV_UNDO leaves
+ *    with the response, because the request may be repeated. The replay detects a new owner.
  * 3. After the core has reported to a leader, no response from an earlier term is logged.
  *
  * A log belongs to its transaction's core. Functions that take a log accept NULL, which stands for
@@ -24,6 +25,8 @@ void lock_log_add_request(struct lock_log *log, const struct txn_call *call,
 void lock_log_add_buffered(struct lock_log *log, const struct txn_operation *write);
 /* Removes what was logged with a sequence number of at least `since`. */
 void lock_log_truncate(struct lock_log *log, uint32_t since);
+/* Makes the next request end the log, so that only a handover can preserve the locks (G6). */
+void lock_log_forgo(struct kv_txn *txn, struct kv_part *part);
 /* Records where the outcome of the transaction's commit will be. */
 void lock_log_begin_commit(struct lock_log *log, uint64_t slot, uint32_t anchor_group);
 /* Precedes the release of all locks. Returns whether every leader so far could restore them. */

@@ -1,0 +1,30 @@
+/* txn_rows.h: selects rows of a WRITE or LOCK operation that this node has encoded (txn_call.h). */
+#ifndef CAIRN_STORAGE_TXN_ENTRY_TXN_ROWS_H
+#define CAIRN_STORAGE_TXN_ENTRY_TXN_ROWS_H
+
+#include "base/hashmap.h"
+#include "storage/txn/entry/txn_operation.h"
+
+/* It points into the operation's body. */
+struct txn_rows {
+    uint64_t storage, count;
+    bool has_data;  /* Whether the operation is a WRITE. */
+    uint8_t action; /* Its enum kv_write_op, or the mode of a LOCK. */
+    const uint8_t *header;
+    size_t header_len; /* The length of the body before the count. */
+    struct buf_reader in;
+};
+
+struct txn_rows txn_rows_open(const struct txn_operation *operation);
+/* Takes the results of all rows, and returns how many of them were written or locked. */
+uint64_t txn_rows_count_granted(struct txn_rows rows, struct buf_reader *results);
+/* Encodes the body with only those rows. */
+void txn_rows_keep_granted(struct txn_rows rows, struct buf_reader results, struct buf *body);
+/* Adds the keys of the rows to the set, which borrows them. */
+void txn_rows_collect_keys(struct txn_rows rows, struct hashmap *keys);
+/* Encodes the body with only the rows in `keys`, or only the others if `is_wanted` is false.
+ * Removes the keys that it finds from the set, and returns the number of encoded rows. */
+uint64_t txn_rows_select_keys(struct txn_rows rows, struct hashmap *keys, bool is_wanted,
+                              struct buf *body);
+
+#endif
