@@ -10,6 +10,7 @@
 #include "base/rpc/rpc_int.h"
 
 #define ANSWER_NS (90 * RPC_MS)
+#define LATE_ANSWER_NS (500 * RPC_MS)
 #define HEAD_START_NS (40 * RPC_MS)
 #define ROUND_NS_MIN (290 * RPC_MS)
 #define ROUND_NS_MAX (1000 * RPC_MS)
@@ -17,11 +18,12 @@
 #define OFFER_NS (1000 * RPC_MS)
 #define SWITCH_NS (300 * RPC_MS)
 #define BLOCKED_NS (3000 * RPC_MS)
+#define DOUBTED_NS (10000 * RPC_MS)
 #define HOLD_NS_MAX (16000 * RPC_MS)
 #define PADDED_NS_MIN (2000 * RPC_MS)
 #define PADDED_NS_PER_PEER (500 * RPC_MS)
 
-enum { ASKED_NODES_MAX = 6, HANDSHAKE_ROUND_TRIPS = 10 };
+enum { ASKED_NODES_MAX = 6, HANDSHAKE_ROUND_TRIPS = 10, RELAYED_PROBES_MAX = 2 };
 
 static const struct rpc_path direct;
 
@@ -42,12 +44,16 @@ static struct rpc_conn *find_connection(const struct rpc_peer *peer)
     return conn && conn->state == RPC_UP ? conn : NULL;
 }
 
+/* Probes add to a congestion, so late answers make the search start later. */
 static bool is_stuck(const struct rpc_conn *conn, mono_ns now)
 {
+    const struct rpc_watch *watch = &conn->watch;
+    const struct rpc_heartbeats *heartbeats = &conn->owner->link.heartbeats;
     /* On a new path, only the connection knows the round trip. */
-    uint64_t round_trip_ns =
-        clamp(conn->watch.round_trip_ns, conn->owner->link.heartbeats.round_trip_ns, ROUND_NS_MAX);
-    return conn->watch.awaits_pong && now > conn->watch.pinged_at + ANSWER_NS + 2 * round_trip_ns;
+    uint64_t round_trip_ns = clamp(watch->round_trip_ns, heartbeats->round_trip_ns, ROUND_NS_MAX);
+    uint64_t wait_ns = clamp(2 * round_trip_ns, watch->slowest_ns, UINT64_MAX) +
+                       (heartbeats->is_overdue ? ANSWER_NS : LATE_ANSWER_NS);
+    return watch->awaits_pong && now > watch->pinged_at + wait_ns;
 }
 
 static bool is_failing(const struct rpc_peer *peer, mono_ns now)
@@ -110,6 +116,8 @@ void rpc_link_dialed(struct rpc_conn *conn)
     struct rpc_peer *peer = conn->owner;
     struct rpc_link *link = &peer->link;
     mono_ns now = rc->core->now;
+    if (conn->is_probe)
+        --*(conn->path.count ? &link->relayed_probes : &link->direct_probes);
     if (conn->state == RPC_DIALLING && conn->peer && conn->path.count)
         rpc_peer_set_path(rc->rpc, peer->id, &direct);
     if (conn->state != RPC_UP)
@@ -141,13 +149,23 @@ void rpc_link_doubt(struct rpc_core *rc, struct rpc_peer *peer)
     rpc_watch_ping(conn, true);
 }
 
+static void probe_directly(struct rpc_core *rc, struct rpc_peer *peer)
+{
+    if (peer->link.direct_probes)
+        return;
+    peer->link.direct_probes++;
+    rpc_conn_probe(rc, peer, RPC_LIVENESS, &direct);
+}
+
 /* Without a connection, the heartbeats dial by themselves until another node reaches the peer. */
 static void search(struct rpc_core *rc, struct rpc_peer *peer, mono_ns now)
 {
     struct rpc_link *link = &peer->link;
     uint64_t round_trip_ns = link->heartbeats.round_trip_ns;
     bool is_offered = has_offer(link, now);
-    if (is_offered && link->relay_at && now >= link->relay_at && now <= link->direct_at) {
+    if (is_offered && link->relay_at && now >= link->relay_at && now <= link->direct_at &&
+        link->relayed_probes < RELAYED_PROBES_MAX) {
+        link->relayed_probes++;
         rpc_conn_probe(rc, peer, RPC_LIVENESS, &link->offer);
         link->relay_at = 0;
         link->relay_tries++;
@@ -155,7 +173,7 @@ static void search(struct rpc_core *rc, struct rpc_peer *peer, mono_ns now)
     }
     if (now < link->direct_at || !(is_offered || find_connection(peer) || peer->path.count))
         return;
-    rpc_conn_probe(rc, peer, RPC_LIVENESS, &direct);
+    probe_directly(rc, peer);
     link->relay_at = now + HEAD_START_NS + round_trip_ns;
     link->direct_at =
         now + clamp((now - link->wanted_since) / 4 + HANDSHAKE_ROUND_TRIPS * round_trip_ns,
@@ -204,7 +222,7 @@ bool rpc_link_update(struct rpc *rpc, node_id id, const struct rpc_heartbeats *h
         search(rc, peer, now);
     } else if (peer->path.count && now >= link->direct_at) {
         link->direct_at = now + ROUND_NS_MAX;
-        rpc_conn_probe(rc, peer, RPC_LIVENESS, &direct);
+        probe_directly(rc, peer);
     }
     return now < link->switching_until;
 }
@@ -216,9 +234,11 @@ struct rpc_link_status rpc_link_status(struct rpc *rpc, node_id id)
     if (!peer)
         return (struct rpc_link_status){0};
     const struct rpc_link *link = &peer->link;
-    mono_ns since = has_offer(link, now) ? link->offered_since : link->doubted_at;
-    return (struct rpc_link_status){.path = peer->path,
-                                    .is_blocked = since && now > since + BLOCKED_NS};
+    bool is_hidden = (peer->down || !find_connection(peer)) && has_offer(link, now) &&
+                     now > link->offered_since + BLOCKED_NS;
+    bool is_closed =
+        link->doubted_at && now > link->doubted_at + DOUBTED_NS && !link->heartbeats.is_overdue;
+    return (struct rpc_link_status){.path = peer->path, .is_blocked = is_hidden || is_closed};
 }
 
 /* ---- offers ---- */

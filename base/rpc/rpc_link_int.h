@@ -28,6 +28,7 @@ struct rpc_watch {
     uint32_t last_tick;        /* If not 0, the connection ends at this value of `silent_ticks`. */
     uint64_t unreported_bytes; /* Bytes read since the last pong or report of progress. */
     uint64_t round_trip_ns;
+    uint64_t slowest_ns; /* The time of the slowest recent ping. It decays with each pong. */
     mono_ns pinged_at;
 };
 
@@ -40,6 +41,7 @@ struct rpc_link {
     mono_ns direct_at;    /* When the next direct probe may start. */
     mono_ns relay_at;     /* When the round's relayed probe may start, or 0 if it has. */
     uint32_t relay_tries; /* The relayed probes of this search. */
+    uint32_t direct_probes, relayed_probes; /* Those that are in their handshake. */
     struct rpc_path offer;
     uint32_t offer_rank;               /* The offer with the lowest rank is tried. */
     mono_ns offered_since, offered_at; /* The first and the last offer of an unbroken series. */

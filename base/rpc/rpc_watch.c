@@ -76,6 +76,9 @@ static void take_pong(struct rpc_watch *watch, mono_ns now)
 {
     uint64_t sample_ns = now - watch->pinged_at, most_ns = 2 * watch->round_trip_ns + RPC_MS;
     watch->round_trip_ns = sample_ns < most_ns ? sample_ns : most_ns;
+    watch->slowest_ns -= watch->slowest_ns / 4;
+    if (sample_ns > watch->slowest_ns)
+        watch->slowest_ns = sample_ns < SUSPECT_NS ? sample_ns : SUSPECT_NS;
     watch->awaits_pong = false;
 }
 

@@ -49,7 +49,7 @@ bool link_status_describe(const struct sql_node *node, uint32_t peer, char *text
 
 bool link_status_hides_leader(const struct sql_node *node, uint32_t peer)
 {
-    if (link_status_get(node, peer).state != LINK_BLOCKED)
+    if (link_status_get(node, peer).state != LINK_BLOCKED || store_node_alive(node->store, peer))
         return false;
     for (uint32_t group = 1; group <= store_group_count(node->store); group++) {
         struct store_route route;

@@ -59,7 +59,14 @@ class Cluster:
             for name, value in options.items():
                 command += [f"--{name}", str(value)]
             with open(f"{store}.log", "wb") as log, self.network.inside(host):
-                self.processes.append(subprocess.Popen(command, stdout=log, stderr=log))
+                # In a session of its own, a node does not share its CPU time with the network.
+                self.processes.append(
+                    subprocess.Popen(command, stdout=log, stderr=log, start_new_session=True))
+
+    def is_starved(self) -> bool:
+        """Returns whether a node has lengthened its timeouts because it lacks CPU time."""
+        logs = [path.read_bytes() for path in self.folder.glob("n*.log")]
+        return any(log.rfind(b"=cpu_starved") > log.rfind(b"=cpu_starvation_ended") for log in logs)
 
     def stop(self) -> None:
         for process in self.processes:

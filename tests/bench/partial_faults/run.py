@@ -145,7 +145,8 @@ def run_faults(cluster: Cluster, kinds: list[str], rng: random.Random) -> list[t
         results.append((gap_s, unready_s))
         print(f"{began} {len(writers)} nodes, {kind:16}  commit {gap_s:4.1f} s  not ready",
               f"{unready_s:4.1f} s" if unready_s else "   -  ",
-              *(f"{a}>{b}" for a, b in sorted(fault.size_max)), flush=True)
+              *(f"{a}>{b}" for a, b in sorted(fault.size_max)),
+              "(starved of CPU)" if cluster.is_starved() else "", flush=True)
     await_service(cluster, writers)
     stop.touch()
     print(lists.communicate(timeout=300)[0].decode().splitlines()[-1])
