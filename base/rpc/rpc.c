@@ -244,7 +244,7 @@ static void apply_peer(struct rpc_core *rc, const struct peer_msg *m)
 {
     struct rpc_peer *peer = intmap_get(&rc->peers, m->id);
     if (peer && m->op == PEER_PATH)
-        rpc_link_set_path(peer, &m->path);
+        rpc_link_set_path(rc, peer, &m->path);
     if (m->op == PEER_PROBE || m->op == PEER_PATH) {
         probe_streams(rc, m->id);
         for (int c = 0; peer && c < RPC_CLASS_COUNT; c++)

@@ -20,10 +20,11 @@
 #define BLOCKED_NS (3000 * RPC_MS)
 #define DOUBTED_NS (10000 * RPC_MS)
 #define HOLD_NS_MAX (16000 * RPC_MS)
+#define RECHECK_NS (500 * RPC_MS)
 #define PADDED_NS_MIN (2000 * RPC_MS)
 #define PADDED_NS_PER_PEER (500 * RPC_MS)
 
-enum { ASKED_NODES_MAX = 6, HANDSHAKE_ROUND_TRIPS = 10, RELAYED_PROBES_MAX = 2 };
+enum { ASKED_NODES_MAX = 6, HANDSHAKE_ROUND_TRIPS = 10 };
 
 static const struct rpc_path direct;
 
@@ -73,18 +74,32 @@ static bool has_offer(const struct rpc_link *link, mono_ns now)
     return link->offered_at && now < link->offered_at + OFFER_NS;
 }
 
+static struct rpc_path *find_probe(struct rpc_link *link, const struct rpc_path *path)
+{
+    for (uint32_t i = 0; i < link->probe_count; i++)
+        if (rpc_path_equal(&link->probes[i], path))
+            return &link->probes[i];
+    return NULL;
+}
+
 /* ---- changing the path ---- */
 
-void rpc_link_set_path(struct rpc_peer *peer, const struct rpc_path *path)
+void rpc_link_set_path(struct rpc_core *rc, struct rpc_peer *peer, const struct rpc_path *path)
 {
+    if (rpc_path_equal(&peer->path, path))
+        return;
     peer->path = *path;
+    list_each(struct rpc_conn, conn, &rc->conns, link)
+    {
+        if (conn->owner == peer) /* Do not wait for a probe on the old path. */
+            conn->watch.has_probe = false;
+    }
     for (int cls = 0; cls < RPC_CLASS_COUNT; cls++) {
         struct rpc_conn *conn = peer->conns[cls];
         if (!conn || rpc_path_equal(&conn->path, path))
             continue;
         rpc_watch_retire(conn);
         rpc_watch_ping(conn, false);
-        conn->watch.has_probe = false; /* A probe on the old path proves nothing. */
         if (conn->state == RPC_DIALLING && path->count)
             rpc_conn_break(conn, "the path to the node has changed");
     }
@@ -116,8 +131,9 @@ void rpc_link_dialed(struct rpc_conn *conn)
     struct rpc_peer *peer = conn->owner;
     struct rpc_link *link = &peer->link;
     mono_ns now = rc->core->now;
-    if (conn->is_probe)
-        --*(conn->path.count ? &link->relayed_probes : &link->direct_probes);
+    struct rpc_path *tried = conn->is_probe ? find_probe(link, &conn->path) : NULL;
+    if (tried)
+        *tried = link->probes[--link->probe_count];
     if (conn->state == RPC_DIALLING && conn->peer && conn->path.count)
         rpc_peer_set_path(rc->rpc, peer->id, &direct);
     if (conn->state != RPC_UP)
@@ -149,12 +165,16 @@ void rpc_link_doubt(struct rpc_core *rc, struct rpc_peer *peer)
     rpc_watch_ping(conn, true);
 }
 
-static void probe_directly(struct rpc_core *rc, struct rpc_peer *peer)
+/* Returns false if the path is being tried already, or too many others are. */
+static bool start_probe(struct rpc_core *rc, struct rpc_peer *peer, const struct rpc_path *path)
 {
-    if (peer->link.direct_probes)
-        return;
-    peer->link.direct_probes++;
-    rpc_conn_probe(rc, peer, RPC_LIVENESS, &direct);
+    struct rpc_link *link = &peer->link;
+    uint32_t relayed = link->probe_count - (find_probe(link, &direct) != NULL);
+    if (find_probe(link, path) || (path->count && relayed == RPC_RELAYED_PROBES_MAX))
+        return false;
+    link->probes[link->probe_count++] = *path;
+    rpc_conn_probe(rc, peer, RPC_LIVENESS, path);
+    return true;
 }
 
 /* Without a connection, the heartbeats dial by themselves until another node reaches the peer. */
@@ -164,16 +184,14 @@ static void search(struct rpc_core *rc, struct rpc_peer *peer, mono_ns now)
     uint64_t round_trip_ns = link->heartbeats.round_trip_ns;
     bool is_offered = has_offer(link, now);
     if (is_offered && link->relay_at && now >= link->relay_at && now <= link->direct_at &&
-        link->relayed_probes < RELAYED_PROBES_MAX) {
-        link->relayed_probes++;
-        rpc_conn_probe(rc, peer, RPC_LIVENESS, &link->offer);
+        start_probe(rc, peer, &link->offer)) {
         link->relay_at = 0;
         link->relay_tries++;
         link->offer_rank = UINT32_MAX;
     }
     if (now < link->direct_at || !(is_offered || find_connection(peer) || peer->path.count))
         return;
-    probe_directly(rc, peer);
+    start_probe(rc, peer, &direct);
     link->relay_at = now + HEAD_START_NS + round_trip_ns;
     link->direct_at =
         now + clamp((now - link->wanted_since) / 4 + HANDSHAKE_ROUND_TRIPS * round_trip_ns,
@@ -222,7 +240,7 @@ bool rpc_link_update(struct rpc *rpc, node_id id, const struct rpc_heartbeats *h
         search(rc, peer, now);
     } else if (peer->path.count && now >= link->direct_at) {
         link->direct_at = now + ROUND_NS_MAX;
-        probe_directly(rc, peer);
+        start_probe(rc, peer, &direct);
     }
     return now < link->switching_until;
 }
@@ -270,17 +288,28 @@ void rpc_link_ask(struct rpc *rpc)
     buf_reset(&rc->wanted);
 }
 
+/* The links of an offered path may have begun to lose large packets with the one that failed. */
+static void recheck(struct rpc_peer *peer, mono_ns now)
+{
+    struct rpc_conn *conn = find_connection(peer);
+    if (!conn || conn->watch.awaits_pong || now < peer->link.padded_at + RECHECK_NS)
+        return;
+    peer->link.padded_at = now;
+    rpc_watch_ping(conn, true);
+}
+
 void rpc_link_answer(struct rpc_conn *conn, struct buf_reader question)
 {
     struct buf offers = {0};
     if (!rpc_relay_member(conn->rc, conn->remote))
         return;
     for (int i = 0; i < RPC_NODES_MAX && buf_reader_left(&question) >= 2; i++) {
-        const struct rpc_peer *peer = rpc_relay_member(conn->rc, buf_take_le16(&question));
+        struct rpc_peer *peer = rpc_relay_member(conn->rc, buf_take_le16(&question));
         if (!peer || !is_working(peer))
             continue;
         buf_put_le16(&offers, (uint16_t)peer->id);
         rpc_path_put(&offers, &peer->path);
+        recheck(peer, conn->rc->core->now);
     }
     send_message(conn, RPC_PATH_OFFER, &offers);
     buf_done(&offers);
@@ -299,7 +328,8 @@ static void take_offer(struct rpc_conn *from, struct rpc_link *link, const struc
     }
     link->offered_at = now;
     link->switching_until = clamp(now + SWITCH_NS, link->switching_until, UINT64_MAX);
-    if (rank < link->offer_rank) {
+    recheck(from->owner, now);
+    if (rank < link->offer_rank && !find_probe(link, path)) {
         link->offer = *path;
         link->offer_rank = rank;
     }

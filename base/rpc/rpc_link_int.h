@@ -8,6 +8,8 @@
 
 /* A frame with this much padding needs a packet of full size, even with jumbo frames. */
 enum { RPC_PADDING_BYTES = 9000 };
+/* A search has one direct probe in flight, and at most this many on different relayed paths. */
+enum { RPC_RELAYED_PROBES_MAX = 4 };
 extern const uint8_t rpc_padding[RPC_PADDING_BYTES];
 
 struct rpc_conn;
@@ -41,7 +43,8 @@ struct rpc_link {
     mono_ns direct_at;    /* When the next direct probe may start. */
     mono_ns relay_at;     /* When the round's relayed probe may start, or 0 if it has. */
     uint32_t relay_tries; /* The relayed probes of this search. */
-    uint32_t direct_probes, relayed_probes; /* Those that are in their handshake. */
+    uint32_t probe_count;
+    struct rpc_path probes[1 + RPC_RELAYED_PROBES_MAX]; /* The paths of the probes in flight. */
     struct rpc_path offer;
     uint32_t offer_rank;               /* The offer with the lowest rank is tried. */
     mono_ns offered_since, offered_at; /* The first and the last offer of an unbroken series. */
@@ -80,7 +83,7 @@ void rpc_link_dialed(struct rpc_conn *conn);
 /* Starts a search although heartbeats may work, because another connection has failed. */
 void rpc_link_doubt(struct rpc_core *rc, struct rpc_peer *peer);
 /* Moves a core's connections with the peer to `path`. */
-void rpc_link_set_path(struct rpc_peer *peer, const struct rpc_path *path);
+void rpc_link_set_path(struct rpc_core *rc, struct rpc_peer *peer, const struct rpc_path *path);
 void rpc_link_answer(struct rpc_conn *conn, struct buf_reader question);
 void rpc_link_take_offers(struct rpc_conn *conn, struct buf_reader offers);
 

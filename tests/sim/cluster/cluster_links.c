@@ -119,6 +119,15 @@ static void narrow_node(struct scene *s, uint32_t from, uint32_t to)
         sim_net_lose_large(s->w->sim, s->order[from], s->order[to], PACKET_BYTES);
 }
 
+/* The neighbors' first offers lead over links that only seem to work. */
+static void keep_wide_line(struct scene *s, uint32_t from, uint32_t to)
+{
+    bool is_reversed = prng_chance(sim_prng(s->w->sim), 0.5);
+    if (to > from + 1)
+        sim_net_lose_large(s->w->sim, s->order[is_reversed ? to : from],
+                           s->order[is_reversed ? from : to], PACKET_BYTES);
+}
+
 static void slow_down(struct scene *s, uint32_t from, uint32_t to)
 {
     sim_net_rate(s->w->sim, s->order[from], s->order[to], SLOW_BYTES_PER_SECOND);
@@ -136,6 +145,7 @@ static const struct partial_fault {
     {"a link that loses large packets", narrow_one_way, STAYS_UP},
     {"nodes in a line", keep_line, SERVES},
     {"a node that hears nothing", deafen, ISOLATED},
+    {"a line among links that lose large packets", keep_wide_line, SERVES},
     {"slow links", slow_down, UNTOUCHED},
     {"the death of all connections", forget_all, SERVES},
 };
