@@ -8,6 +8,8 @@
 #include "base/runtime/task.h"
 
 enum {
+    /* The smallest batch of rows without long values never waits. */
+    WAITING_BYTES_MIN = SCAN_MEMORY_BYTES_MIN + 4096,
     POLL_MS = 10,
     STALLED_MS = 250,
     FAILED_MS = 10000,
@@ -67,7 +69,7 @@ static int wait_for_room(struct task *task, uint64_t bytes, struct err *err)
 
 int scan_memory_reserve(struct task *task, uint64_t bytes, uint64_t *charged_bytes, struct err *err)
 {
-    if (bytes >= SCAN_MEMORY_BYTES_MIN && task->core && mem_budget_limit() &&
+    if (bytes >= WAITING_BYTES_MIN && task->core && mem_budget_limit() &&
         wait_for_room(task, bytes, err))
         return err->code;
     scan_memory_set(charged_bytes, *charged_bytes + bytes);

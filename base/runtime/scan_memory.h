@@ -14,7 +14,7 @@
 struct batch;
 struct task;
 
-/* A reservation below this size never waits, and no allowance is smaller. */
+/* No allowance is smaller. */
 enum { SCAN_MEMORY_BYTES_MIN = 64 * 1024 };
 
 /* Returns the size of long values at which a batch should end. `peer_count` other scans of the same

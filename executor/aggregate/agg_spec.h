@@ -30,7 +30,7 @@ struct agg_function {
     uint32_t order_count;
     struct plan_sort_key *order;
     bool uses_sorter; /* Its state is a struct agg_sorted_state. */
-    uint32_t offset; /* The position of its state among the states of a group. */
+    uint32_t offset;  /* The position of its state among the states of a group. */
     /* The earlier function that maintains the same state, or NULL if this one has its own. */
     const struct agg_function *state_owner;
 };

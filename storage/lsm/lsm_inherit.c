@@ -15,10 +15,11 @@ struct search {
     uint32_t column_id;
     struct arena *arena;
     struct row_reference reference;
-    struct datum value; /* What the last inspected version has in the column. */
+    struct datum value;     /* What the last inspected version has in the column. */
+    uint64_t charged_bytes; /* For a value that is fetched to be compared. */
     bool is_reference;
     bool is_borrowed; /* `value` points into the snapshot. */
-    bool is_done; /* `value` matches `reference`. */
+    bool is_done;     /* `value` matches `reference`. */
 };
 
 static int fail_corrupt(const struct lsm_inherit *version, struct err *err)
@@ -287,7 +288,12 @@ static int compare_with(struct search *s, const struct lsm_found *previous,
 {
     if (has_other_length(previous, s->column_id, value->len))
         return 0;
-    if (read_column(s, previous, err))
+    const struct enc_chunk *c =
+        previous->block ? sst_block_column(previous->block, s->column_id) : NULL;
+    bool may_fetch =
+        previous->node ? mem_node_inherits(previous->node) : c && enc_is_blob(c, previous->row);
+    if ((may_fetch && scan_memory_reserve(s->task, value->len, &s->charged_bytes, err)) ||
+        read_column(s, previous, err))
         return err->code;
     if (s->is_reference) {
         if (row_reference_read(&s->value, &s->reference) && s->reference.len != value->len)
@@ -321,12 +327,9 @@ static int shorten_row(struct task *task, const struct lsm_inherit *version,
             kv_schema_column(version->snapshot->schema->schema, id) < 0)
             continue;
         struct search s = {.task = task, .version = version, .column_id = id, .arena = &arena};
-        uint64_t charged_bytes = 0;
-        code = scan_memory_reserve(task, value.u.bytes.len, &charged_bytes, err);
-        if (!code)
-            code = compare_with(&s, previous, &value.u.bytes, err);
+        code = compare_with(&s, previous, &value.u.bytes, err);
         arena_reset(&arena);
-        scan_memory_set(&charged_bytes, 0);
+        scan_memory_set(&s.charged_bytes, 0);
         if (!s.is_done)
             continue;
         uint8_t reference[ROW_REFERENCE_BYTES];

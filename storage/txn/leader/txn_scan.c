@@ -439,7 +439,7 @@ static int open_lsm(struct task *task, struct txn_scan *scan, const struct kv_re
         .unread_columns = scan->must_read_values ? 0 : spec->schema->unread_columns,
         .may_pause = true,
         .keeps_snapshot = has_own,
-        .waits_for_memory = true,
+        .waits_for_memory = spec->schema->id >= PLACE_SYSTEM_STORAGES, /* DROP must work. */
         .peer_count = spec->peer_count,
         .granted_bytes = spec->granted_bytes,
     };
