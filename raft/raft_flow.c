@@ -46,8 +46,8 @@ static void adapt_window(const struct raft *r, struct raft_progress *pr,
                          const struct raft_inflight *append)
 {
     uint64_t window = raft_flow_window_bytes(r, pr);
-    uint64_t due_us = append->sent_us + r->round_trip_us +
-                      (QUEUE_HEARTBEATS * ms_to_us(r->config.heartbeat_ms));
+    uint64_t due_us =
+        append->sent_us + r->round_trip_us + (QUEUE_HEARTBEATS * ms_to_us(r->config.heartbeat_ms));
     if (append->fills_window)
         pr->filled_us = r->now_us;
     if (r->now_us > due_us)

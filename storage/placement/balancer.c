@@ -77,8 +77,8 @@ struct group_watch {
 
 struct watch {
     uint64_t round_trip_us; /* To the farthest live node. */
-    struct node_set nodes; /* The nodes that were eligible for replicas at the last check. */
-    mono_ns nodes_since;   /* When `nodes` last changed, or 0 before the first check. */
+    struct node_set nodes;  /* The nodes that were eligible for replicas at the last check. */
+    mono_ns nodes_since;    /* When `nodes` last changed, or 0 before the first check. */
     bool is_at_rest;
     bool has_prepared;      /* Whether the last batch moved leaders off replicas that will move. */
     uint32_t groups_needed; /* The number of data groups that resharding has asked for. */
@@ -273,8 +273,8 @@ static void poll_node(struct task *task, struct balancer *b, uint32_t node,
                             .msg_len = msg.len,
                             .timeout_ns =
                                 (advice->group ? TRANSFER_TIMEOUT_MS : STATS_TIMEOUT_MS) * MS};
-    call.timeout_ns += (advice->group ? TRANSFER_ROUND_TRIPS : STATS_ROUND_TRIPS) *
-                       b->seen.round_trip_us * 1000;
+    call.timeout_ns +=
+        (advice->group ? TRANSFER_ROUND_TRIPS : STATS_ROUND_TRIPS) * b->seen.round_trip_us * 1000;
     int rc = rpc_call(task, b->rpc, &call, &reply, &ignored);
     buf_done(&msg);
     if (rc)

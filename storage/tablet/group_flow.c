@@ -62,9 +62,9 @@ static bool must_withhold(const struct group *group, raft_index match)
 {
     const struct store *store = group->store;
     uint64_t limit = (uint64_t)OPTIMIZATION(follower_backlog_bytes);
-    bool has_backlog = group->queue_bytes > limit ||
-                       (group->queue_bytes > GROUP_INFLIGHT_BYTES &&
-                        !mem_budget_has_room(BUDGET_RAFT, GROUP_INFLIGHT_BYTES));
+    bool has_backlog =
+        group->queue_bytes > limit || (group->queue_bytes > GROUP_INFLIGHT_BYTES &&
+                                       !mem_budget_has_room(BUDGET_RAFT, GROUP_INFLIGHT_BYTES));
     if (!has_backlog && !lsm_node_is_throttling(store->lsm))
         return false;
     struct raft_status status;
