@@ -88,6 +88,15 @@ static void check_waiting_commit(struct forward_scene *f)
         cluster_work_fail(f->w->work, "a commit that had expired got \"%s\"", f->far.message);
 }
 
+static void check_broken_link(struct forward_scene *f)
+{
+    take_lock(f, session_lock);
+    forward_scene_must(f, &f->far, "BEGIN; SELECT pg_advisory_xact_lock(8)");
+    sim_net_block(f->w->sim, f->origin->i, f->leader->i, true);
+    expect_held(f);
+    sim_net_heal(f->w->sim);
+}
+
 static void check_failover(struct forward_scene *f, const char *lock)
 {
     const struct machine *third = &f->w->machines[(f->origin->i + 1) % f->w->n];
@@ -109,6 +118,7 @@ void forward_check_fence(struct forward_scene *f)
         check_loss(f, lock, i % 2, false);
     }
     check_waiting_commit(f);
+    check_broken_link(f);
     check_failover(f, session_lock);
     check_failover(f, transaction_lock);
 }
