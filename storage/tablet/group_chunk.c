@@ -6,7 +6,7 @@
 
 enum { FLAG_FIRST = 1, FLAG_LAST = 2, FLAG_VERSION_1 = 0x10, FLAG_VERSION_MASK = 0xf0 };
 enum { FLAGS_ROSTER = 0xe0 | FLAG_FIRST | FLAG_LAST };
-enum { PENDING_BYTES_KEPT = 256 << 10 };
+enum { PENDING_BYTES_KEPT = 2 << 20 };
 /* What a part can hold beside its largest header. */
 enum { PART_BYTES = (int)GROUP_CHUNK_BYTES_MAX - 1 - VARINT_BYTES_MAX };
 
