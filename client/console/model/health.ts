@@ -102,11 +102,9 @@ function findServing(nodes: ClusterNode[]): Set<number> {
     const part = [first];
     unvisited.delete(first);
     for (const { id } of part) {
-      for (const other of unvisited) {
-        if (broken.has(nameLink(id, other.id))) continue;
-        unvisited.delete(other);
-        part.push(other);
-      }
+      const reached = [...unvisited].filter((other) => !broken.has(nameLink(id, other.id)));
+      for (const other of reached) unvisited.delete(other);
+      part.push(...reached);
     }
     if (countVotes(part) >= countVotes(best)) best = part;
   }

@@ -4,6 +4,8 @@
  */
 #include "server/sql/builtin/link_view.h"
 
+#include <stdlib.h>
+
 #include "base/mem.h"
 #include "server/sql/monitor/gather.h"
 #include "server/sql/status/link_status.h"

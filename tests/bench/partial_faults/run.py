@@ -26,7 +26,7 @@ KINDS = ["dead connections", "broken link", "one-way link", "narrow link", "narr
 
 def draw_fault(kind: str, cluster: Cluster, rng: random.Random) -> Fault:
     hosts = rng.sample(cluster.hosts, len(cluster.hosts))
-    pairs = list(itertools.permutations(hosts, 2))
+    pairs = [(a, b) for a in hosts for b in hosts if a != b]
     link = [(hosts[0], hosts[1]), (hosts[1], hosts[0])]
     side = rng.randrange(2)
     one_way = [pair for pair in pairs if pair[side] == hosts[0]]
