@@ -157,7 +157,8 @@ void stack_give(struct stack_pool *pool, struct stack *stack)
 #if defined(__SANITIZE_ADDRESS__)
     __asan_unpoison_memory_region(stack->lo, (size_t)(stack->top - stack->lo));
 #endif
-    if (pool->count >= pool->keep_max || (pool->count && mem_budget_pressure() > MEM_PRESSURE_SHRINK)) {
+    if (pool->count >= pool->keep_max ||
+        (pool->count && mem_budget_pressure() > MEM_PRESSURE_SHRINK)) {
         unmap_stack(stack);
         return;
     }

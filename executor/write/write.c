@@ -325,7 +325,7 @@ static void pick_vectors(struct vec *columns, uint32_t n_columns, const uint32_t
 int target_ask_for_copies(const struct vec *columns, uint32_t n_columns, uint32_t n_rows,
                           struct err *err)
 {
-    enum { COPIES = 6, LONG_BYTES = 16 * 1024 * 1024 };
+    enum { COPIES = 6, LONG_ROW_BYTES = 512 * 1024, LONG_BYTES = 16 * 1024 * 1024 };
     size_t bytes = 0;
     for (uint32_t c = 0; c < n_columns; c++) {
         const struct vec *v = &columns[c];
@@ -333,6 +333,9 @@ int target_ask_for_copies(const struct vec *columns, uint32_t n_columns, uint32_
             if (!vec_is_null(v, i))
                 bytes += ((const struct bytes_view *)v->data)[v->form == VEC_CONST ? 0 : i].len;
     }
+    /* Writers of very long rows take turns if the copies of all of them would not fit. */
+    if (bytes > (size_t)n_rows * LONG_ROW_BYTES && compute_reserve(COPIES * bytes, err))
+        return err->code;
     if (bytes < LONG_BYTES)
         return 0;
     struct arena copies;

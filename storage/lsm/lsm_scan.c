@@ -1,3 +1,4 @@
+#include "base/mem_budget.h"
 #include "storage/lsm/lsm_scan_int.h"
 
 #include <stdlib.h>
@@ -100,13 +101,13 @@ int lsm_scan_open(struct task *task, struct lsm_snapshot *snapshot,
         if (kv_schema_column(spec->schema, spec->column_ids[i]) < 0)
             return err_set(err, ERR_INTERNAL_ERROR, "physical table %llu has no column %u",
                            (unsigned long long)spec->schema->id, spec->column_ids[i]);
-    struct lsm_scan *scan = mem_zalloc(1, sizeof *scan);
+    struct lsm_scan *scan = mem_budget_zalloc(BUDGET_STATEMENTS, 1, sizeof *scan);
     scan->snapshot = lsm_snapshot_ref(snapshot);
     scan->spec = *spec;
     scan->spec.may_pause = spec->may_pause && OPTIMIZATION(paused_scans);
     scan->values.reads = &scan->reads;
     scan->pinned_bytes_max = choose_pinned_bytes(snapshot->node);
-    arena_init(&scan->arena, NULL);
+    arena_init(&scan->arena, mem_budget_for_arena(BUDGET_STATEMENTS));
     arena_init(&scan->scratch, NULL);
     scan->counters = mem_zalloc(1, sizeof *scan->counters);
     atomic_init(&scan->counters->refs, 1);
@@ -159,12 +160,12 @@ void lsm_scan_close(struct lsm_scan *scan)
     buf_done(&scan->resume_key);
     scan_counters_unref(scan->counters);
     buf_done(&scan->bytes);
-    free(scan->pending);
+    mem_budget_free(BUDGET_STATEMENTS, scan->pending);
     free(scan->pins);
     free(scan->scratch_mask);
     arena_done(&scan->arena);
     arena_done(&scan->scratch);
-    free(scan);
+    mem_budget_free(BUDGET_STATEMENTS, scan);
 }
 
 hlc_time lsm_scan_uncertain(const struct lsm_scan *scan)
@@ -220,7 +221,8 @@ void scan_append_row(struct lsm_scan *scan, const struct scan_row *row)
 {
     if (scan->n_pending == scan->cap_pending) {
         scan->cap_pending = scan->cap_pending ? scan->cap_pending * 4 : 8;
-        scan->pending = mem_resize(scan->pending, scan->cap_pending * sizeof *scan->pending);
+        scan->pending = mem_budget_resize(BUDGET_STATEMENTS, scan->pending,
+                                          scan->cap_pending * sizeof *scan->pending);
     }
     scan->pending[scan->n_pending] = *row;
     scan->pending[scan->n_pending++].span = scan->span_at;

@@ -622,6 +622,9 @@ int scan_emit_pending(struct task *task, struct lsm_scan *scan, struct mem_accou
         return code;
     }
     gather_extras(task, scan, b);
+    struct batch_pins *pins = b->pins;
+    if (!account && b->arena->total_bytes > pins->charged_bytes)
+        scan_memory_set(&pins->charged_bytes, b->arena->total_bytes);
     scan->stats.rows_out += scan->n_pending;
     scan->n_pending = 0;
     *out = b;

@@ -1,6 +1,8 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "base/mem_budget.h"
+#include "base/mem_tag.h"
 #include "base/sort.h"
 #include "storage/lsm/manifest_int.h"
 
@@ -19,7 +21,7 @@ static void free_tablet(struct mf_tablet *t)
     free(t->files);
     buf_done(&t->schema);
     buf_done(&t->tombstones.versions);
-    free(t);
+    mem_budget_free(BUDGET_TABLETS, t);
 }
 
 static void free_group(struct mf_group *g)
@@ -103,7 +105,7 @@ static struct mf_tablet *need_tablet(struct manifest_state *s, struct tablet_id 
     struct mf_tablet *t = manifest_state_tablet(s, id);
     if (t)
         return t;
-    t = mem_zalloc(1, sizeof *t);
+    t = mem_budget_zalloc(BUDGET_TABLETS, 1, sizeof *t);
     t->id = id;
     name_tablet(id, t->name);
     hashmap_put(&s->tablets, t->name, sizeof t->name, t);
@@ -461,6 +463,7 @@ void manifest_edit_group_put_slowly(struct task *task, struct manifest_edit *edi
         blob->state.task = task;
         buf_put(&blob->state, state, state_len);
         blob->state.task = NULL;
+        mem_tag_buf(BUDGET_WAL, &blob->state);
         blob->next = edit->blobs;
         edit->blobs = blob;
         return;

@@ -124,7 +124,8 @@ void state_map_put(struct state_map *map, const void *key, size_t key_len, const
     uint32_t height = draw_height(map);
     for (; map->height < height; map->height++)
         links[map->height] = &map->heads[map->height];
-    node = mem_budget_alloc(BUDGET_PREPARED, sizeof *node + height * sizeof node->next[0] + key_len);
+    node =
+        mem_budget_alloc(BUDGET_PREPARED, sizeof *node + height * sizeof node->next[0] + key_len);
     node->height = height;
     node->key_len = (uint32_t)key_len;
     node->value = copy;

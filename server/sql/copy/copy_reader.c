@@ -1,5 +1,6 @@
 #include "server/sql/copy/copy_reader.h"
 
+#include "base/mem_tag.h"
 #include "base/runtime/admit_queue.h"
 #include "types/charset/charset.h"
 
@@ -48,6 +49,8 @@ static int read_more(struct copy_reader *r, struct err *err)
     if (rc)
         return rc;
     r->bytes += to->len - before;
+    mem_tag_buf(BUDGET_CONNECTIONS, &r->raw);
+    mem_tag_buf(BUDGET_CONNECTIONS, &r->data);
     if (!binary && r->bytes == r->raw.len)
         r->looks_utf16 = looks_like_utf16(&r->raw);
     if (!binary)

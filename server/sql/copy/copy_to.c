@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/mem_tag.h"
 #include "base/runtime/compute.h"
 #include "planner/catalog/deparse/partition.h"
 #include "planner/catalog/privilege/acl.h"
@@ -26,6 +27,8 @@ struct copy_out {
 static int send_line(struct copy_out *c, struct err *err)
 {
     const struct buf *line = &c->line;
+    mem_tag_buf(BUDGET_CONNECTIONS, line);
+    mem_tag_buf(BUDGET_CONNECTIONS, &c->value);
     if (c->o.format != COPY_BINARY && c->o.charset != CHARSET_UTF8) {
         buf_reset(&c->converted);
         int rc = charset_encode(c->o.charset, line->data, line->len, &c->converted, err);

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/mem_budget.h"
 
 enum { WAITING_BYTES_MAX = 64 << 20 };
 
@@ -66,8 +67,15 @@ struct subscriber *subscriber_create(struct subscribers *of, struct session *s, 
     return l;
 }
 
+/* The session's account has the waiting bytes, but not the rest of their buffer. */
+static int64_t spare_bytes(const struct subscriber *l)
+{
+    return (int64_t)(l->waiting.cap - l->waiting.len);
+}
+
 static void drop_waiting(struct subscriber *l)
 {
+    mem_budget_add(BUDGET_NOTIFICATIONS, -spare_bytes(l));
     mem_release(&l->session->account, l->waiting.len);
     buf_done(&l->waiting);
     l->taken = 0;
@@ -149,8 +157,10 @@ static void give(struct subscriber *l, uint32_t pid, const char *channel, const 
     if (l->state != SUBSCRIBER_WHOLE)
         return;
     if (l->waiting.len + bytes <= WAITING_BYTES_MAX && mem_charge(&l->session->account, bytes)) {
+        int64_t spare = spare_bytes(l);
         buf_put_le32(&l->waiting, pid);
         notify_codec_add(&l->waiting, channel, payload);
+        mem_budget_add(BUDGET_NOTIFICATIONS, spare_bytes(l) - spare);
     } else {
         l->state = SUBSCRIBER_FULL;
         drop_waiting(l);

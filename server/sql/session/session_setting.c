@@ -288,7 +288,8 @@ static void put_custom(struct session_settings *s, const char *name, const char 
         at->value = copy_text(value);
         return;
     }
-    s->custom = mem_budget_resize(BUDGET_CONNECTIONS, s->custom, (s->n_custom + 1) * sizeof *s->custom);
+    s->custom =
+        mem_budget_resize(BUDGET_CONNECTIONS, s->custom, (s->n_custom + 1) * sizeof *s->custom);
     uint32_t i = s->n_custom++;
     for (; i > 0 && strcasecmp(s->custom[i - 1].name, name) > 0; i--)
         s->custom[i] = s->custom[i - 1];

@@ -6,6 +6,7 @@
 #include "base/encoding/key.h"
 #include "base/encoding/row.h"
 #include "base/mem.h"
+#include "base/mem_budget.h"
 #include "storage/lsm/lsm_scan_pause.h"
 #include "storage/txn/entry/kv_read.h"
 #include "storage/txn/entry/txn_ingest.h"
@@ -177,8 +178,8 @@ static struct txn_spill_scan *create_scan(struct lsm_snapshot *take_snapshot,
                                           const struct txn_spill_read *read, hlc_time *ts)
 {
     struct txn_spill_scan *scan = mem_zalloc(1, sizeof *scan);
-    arena_init(&scan->arena, NULL);
-    arena_init(&scan->row_arena, NULL);
+    arena_init(&scan->arena, mem_budget_for_arena(BUDGET_STATEMENTS));
+    arena_init(&scan->row_arena, mem_budget_for_arena(BUDGET_STATEMENTS));
     scan->snapshot = take_snapshot;
     scan->read = *read;
     *ts = read->read_seq == UINT32_MAX ? HLC_MAX : txn_spill_ts(read->read_seq, 0) - 1;

@@ -5,6 +5,7 @@
 
 #include "base/config/optimization.h"
 #include "base/mem.h"
+#include "base/mem_budget.h"
 #include "base/runtime/scan_memory.h"
 #include "storage/kv_lock_order.h"
 #include "storage/kv_scan_fill.h"
@@ -173,7 +174,7 @@ int kv_scan_open(struct task *task, struct kv *kv, struct kv_txn *txn, const str
     uint32_t n = spec->shards ? spec->n_shards : spec->schema->n_shards;
     assert(read->read_ts); /* kv_stmt_begin gave it */
     struct kv_scan *scan = mem_zalloc(1, sizeof *scan);
-    arena_init(&scan->arena, NULL);
+    arena_init(&scan->arena, mem_budget_for_arena(BUDGET_STATEMENTS));
     scan->kv = kv;
     scan->txn = txn;
     scan->read = *read;

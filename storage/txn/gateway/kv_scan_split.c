@@ -1,4 +1,5 @@
 /* kv_scan_split.c: splits a scan into parts for parallel workers (storage/kv_scan_split.h). */
+#include "base/mem_budget.h"
 #include "storage/kv_scan_split.h"
 
 #include "base/encoding/key.h"
@@ -155,7 +156,7 @@ int kv_scan_part_open_narrowed(struct task *task, const struct kv_scan_parts *cu
     const struct kv_scan *whole = cut->whole;
     const struct scan_part *p = &cut->parts[part];
     struct kv_scan *scan = mem_zalloc(1, sizeof *scan);
-    arena_init(&scan->arena, NULL);
+    arena_init(&scan->arena, mem_budget_for_arena(BUDGET_STATEMENTS));
     scan->kv = whole->kv;
     scan->read = whole->read;
     scan->spec = whole->spec;

@@ -4,6 +4,7 @@
 
 #include "base/buf.h"
 #include "base/config/optimization.h"
+#include "base/mem_budget.h"
 #include "base/mem_tag.h"
 #include "base/runtime/scan_memory.h"
 #include "storage/kv_cluster_version.h"
@@ -412,7 +413,7 @@ static int write_rows(struct task *task, struct kv_txn *txn, const struct kv_wri
     if (kv_is_temp(write->schema->id))
         return kv_temp_write(task, txn, write, flags & TXN_WRITE_UNCHANGED, results, err);
     kv_write_note_start(txn, write);
-    arena_init(&arena, NULL);
+    arena_init(&arena, mem_budget_for_arena(BUDGET_STATEMENTS));
     code = split_rows(txn, write->schema, write->keys, write->n_rows, &arena, &shares);
     struct share_work work = {.txn = txn, .write = write, .flags = flags, .results = results};
     work.values = kv_row_columns(write->schema, has_values(write) ? write->columns : NULL, &arena);
@@ -585,7 +586,7 @@ int kv_lock(struct task *task, struct kv_txn *txn, const struct kv_lock_request 
         return err_set(err, ERR_INTERNAL_ERROR, "kv_lock of more than a batch of rows");
     if (kv_is_temp(request->schema->id))
         return kv_temp_lock(task, txn, request, results, err);
-    arena_init(&arena, NULL);
+    arena_init(&arena, mem_budget_for_arena(BUDGET_STATEMENTS));
     int code = split_rows(txn, request->schema, request->keys, request->n_rows, &arena, &shares);
     struct share_work work = {
         .txn = txn, .request = request, .results = results, .changed = &batch};

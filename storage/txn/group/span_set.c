@@ -91,7 +91,8 @@ static void add_range(struct span_set *set, struct span_range range)
         extend(&range, &set->ranges[to++]);
     if (to == from && set->n == set->cap) {
         set->cap = set->cap ? 2 * set->cap : 1;
-        set->ranges = mem_budget_resize(BUDGET_CONFLICTS, set->ranges, set->cap * sizeof *set->ranges);
+        set->ranges =
+            mem_budget_resize(BUDGET_CONFLICTS, set->ranges, set->cap * sizeof *set->ranges);
     }
     if (to != from + 1)
         memmove(&set->ranges[from + 1], &set->ranges[to], (set->n - to) * sizeof range);

@@ -2,6 +2,7 @@
 #include <assert.h>
 
 #include "base/config/optimization.h"
+#include "base/mem_tag.h"
 #include "storage/lsm/lsm_unread.h"
 #include "storage/txn/leader/txn_backfill.h"
 #include "storage/txn/leader/txn_combined.h"
@@ -762,6 +763,8 @@ static void put_changed(struct serving *s, const struct buf *bytes)
     raft_term term = s->g->term;
     s->result->body.task = s->task;
     buf_put_sized(&s->result->body, bytes->data, bytes->len);
+    mem_tag_buf(BUDGET_RPC, bytes);
+    mem_tag_buf(BUDGET_RPC, &s->result->body);
     s->result->body.task = NULL;
     if (s->result->body.len > BUF_LONG)
         check_still_there(s, term, incarnation);

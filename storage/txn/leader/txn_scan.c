@@ -6,6 +6,7 @@
 #include "base/config/optimization.h"
 #include "base/encoding/row.h"
 #include "base/mem.h"
+#include "base/mem_budget.h"
 #include "base/runtime/scan_memory.h"
 #include "storage/lsm/lsm_scan_pause.h"
 #include "storage/txn/entry/txn_spill.h"
@@ -238,8 +239,8 @@ static void init_columns(struct txn_scan *scan)
 static struct txn_scan *create_scan(const struct txn_scan_spec *spec)
 {
     struct txn_scan *scan = mem_zalloc(1, sizeof *scan);
-    arena_init(&scan->arena, NULL);
-    arena_init(&scan->row_arena, NULL);
+    arena_init(&scan->arena, mem_budget_for_arena(BUDGET_STATEMENTS));
+    arena_init(&scan->row_arena, mem_budget_for_arena(BUDGET_STATEMENTS));
     scan->spec = *spec;
     scan->all_points = true;
     scan->lsm_rows =

@@ -2,6 +2,7 @@
  * duplicate requests. */
 #include <assert.h>
 
+#include "base/mem_tag.h"
 #include "storage/txn/group/leader_handover.h"
 #include "storage/txn/leader/txn_combined.h"
 #include "storage/txn/leader/txn_first_scan.h"
@@ -43,6 +44,7 @@ static void save_response(struct task *task, struct txn_group *g, const struct t
     if (call->request && result->body.len > BUF_LONG)
         txn_result_encode(result, err, &reply);
     reply.task = NULL;
+    mem_tag_buf(BUDGET_LOCKS, &reply);
     struct lock_txn *txn = call->request ? lock_table_txn(&g->locks, &call->txn) : NULL;
     if (!txn || txn->running != call->request) {
         buf_done(&reply);

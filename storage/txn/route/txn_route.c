@@ -3,6 +3,7 @@
 #include <assert.h>
 
 #include "base/config/optimization.h"
+#include "base/mem_tag.h"
 #include "storage/kv_availability.h"
 #include "storage/kv_commit_lease.h"
 #include "storage/kv_commit_ticket.h"
@@ -75,6 +76,7 @@ static int send_once(struct task *task, struct kv *kv, node_id to, const struct 
     if (aside)
         head.body_len = 0;
     txn_call_encode(&head, env_mono_ns(kv->env), &message);
+    mem_tag_buf(BUDGET_RPC, &message);
     struct rpc_call rpc = {
         .to = to,
         .method = TXN_METHOD_CALL,
@@ -98,6 +100,8 @@ static int send_once(struct task *task, struct kv *kv, node_id to, const struct 
     code = txn_result_decode(reply.msg, reply.msg_len, result, err);
     if (reply.payload_len)
         buf_put(&result->body, reply.payload, reply.payload_len);
+    if (call->op == TXN_OP_LOCK)
+        mem_tag_buf(BUDGET_RPC, &result->body);
     result->body.task = NULL;
     rpc_reply_done(&reply);
     return code;
