@@ -257,7 +257,9 @@ static void tick(struct core *core, struct core_timer *timer)
     lock_take(&queue->lock);
     if (is_parked)
         give_slot(ticket);
-    if (with_uncharged(ticket, held) < ticket->granted_bytes && ticket->is_woken) {
+    /* The memory of workers reaches the account only when they return. */
+    if (with_uncharged(ticket, held) < ticket->granted_bytes && ticket->is_woken &&
+        !ticket->is_delegating) {
         set_granted(queue, ticket, with_uncharged(ticket, held));
         set_next_check(ticket, held);
     }

@@ -5,6 +5,8 @@
 
 #include "base/column.h"
 #include "base/config/optimization.h"
+#include "base/metric.h"
+#include "base/runtime/admit_queue.h"
 #include "base/runtime/task.h"
 
 enum {
@@ -51,10 +53,22 @@ static bool has_room(uint64_t bytes, bool is_stalled)
            mem_budget_threshold(MEM_PRESSURE_SHRINK);
 }
 
+/* Statements that are queued for memory keep their batches, so the one statement that they wait for
+ * must not wait for those batches in turn. */
+static bool may_overtake(struct task *task, uint64_t bytes)
+{
+    return task->ticket && task->ticket->has_entered && task->ticket->peak_bytes >= bytes &&
+           admit_room_bytes(task) == UINT64_MAX &&
+           metric_total(task->core->runtime->metrics, METRIC_sql_statements_queued) > 0 &&
+           mem_budget_stays_below(MEM_PRESSURE_CANCEL, bytes);
+}
+
 static int wait_for_room(struct task *task, uint64_t bytes, struct err *err)
 {
     _Atomic uint64_t *grant_count = get_grant_count(bytes);
     for (uint32_t idle_ms = 0; !has_room(bytes, idle_ms >= STALLED_MS);) {
+        if (may_overtake(task, bytes))
+            break;
         if (idle_ms >= FAILED_MS)
             return mem_budget_check(BUDGET_SCANS, bytes, "a long value", err);
         uint64_t seen = atomic_load(grant_count);

@@ -33,18 +33,23 @@ void vector_sample_done(struct vector_sample *sample)
     sample->capacity = 0;
 }
 
-/* The array has its full size from the start, but its pages are charged as they come into use. If
- * other statements have taken the memory meanwhile, the sample stays smaller. */
+/* A large array gets its full size at once, so that it is never copied, but its pages are charged
+ * as they come into use. If other statements have taken the memory, the sample stays smaller. */
 static void grow(struct vector_sample *sample)
 {
+    enum { LARGE_BYTES = 8 << 20 };
+    bool was_large = sample->capacity * point_bytes(sample) > LARGE_BYTES;
     if (!sample->points) {
-        sample->points = mem_alloc((sample->count_max + POINTS_MIN) * point_bytes(sample));
         mem_charge_always(sample->account, POINTS_MIN * point_bytes(sample));
     } else if (!mem_charge(sample->account, POINTS_MIN * point_bytes(sample))) {
         sample->count_max = sample->capacity;
         return;
     }
     sample->capacity += POINTS_MIN;
+    bool is_large = sample->capacity * point_bytes(sample) > LARGE_BYTES;
+    size_t count = is_large ? sample->count_max + POINTS_MIN : sample->capacity;
+    if (!was_large)
+        sample->points = mem_resize(sample->points, count * point_bytes(sample));
 }
 
 int vector_sample_add(void *arg, const struct bytes_view *row_key, const float *point,

@@ -569,6 +569,21 @@ static bool is_refresh(const struct ast_node *statement)
            stored_name_is_marker(ast_to(insert_stmt, statement)->relation->name);
 }
 
+/* The planner copies a long constant many times, and a job can neither wait for memory nor do
+ * without it. The memory is therefore reserved first. */
+static int plan_in_job(struct task *task, struct plan_job *job, const struct ast_node *statement,
+                       struct arena *arena, struct err *err)
+{
+    enum { COPIES = 8 };
+    int64_t len = (int64_t)statement->end - statement->start;
+    uint64_t bytes = len > ADMIT_BUFFER_BYTES_MIN ? COPIES * (uint64_t)len : 0;
+    if (bytes && (admit_check(task, bytes, err) ||
+                  mem_budget_check(BUDGET_STATEMENTS, bytes, "planning a long statement", err)))
+        return err->code;
+    session_job(task, arena, run_plan_job, job);
+    return job->rc;
+}
+
 int session_plan(struct task *task, struct session *s, const struct ast_node *statement,
                  const struct planner_options *options, struct arena *arena, struct plan *out,
                  struct err *err)
@@ -579,8 +594,7 @@ int session_plan(struct task *task, struct session *s, const struct ast_node *st
         return err->code;
     if (options->text_len > PLAN_INLINE_BYTES) {
         struct plan_job job = {statement, *options, arena, out, err};
-        session_job(task, arena, run_plan_job, &job);
-        return job.rc;
+        return plan_in_job(task, &job, statement, arena, err);
     }
     uint32_t n_sampled = 0;
     for (int round = 0;; round++) {

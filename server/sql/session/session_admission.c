@@ -4,6 +4,8 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "base/mem_budget.h"
+#include "base/metric.h"
 
 static const struct mem_owner cursor_owner = {"the session's cursors", "statement_mem_limit"};
 
@@ -71,6 +73,24 @@ static void add_queues(struct task *task, struct session_share *share)
     }
 }
 
+/* An administrator must be able to inspect an overloaded node and to end sessions. While statements
+ * are queued, one statement of each superuser on a core gets some memory without waiting. */
+static void favor_administrator(struct session *s)
+{
+    enum { POOL_SHARE = 16 };
+    if (!s->who.is_superuser || s->is_background ||
+        !(mem_budget_pressure() || s->core->metrics->values[METRIC_sql_statements_queued]))
+        return;
+    list_each(struct session, other, &s->sql_core->sessions, link)
+    {
+        if (other != s && other->ticket.task && other->role_oid == s->role_oid &&
+            !other->is_background)
+            return;
+    }
+    s->ticket.base_bytes += s->node->memory.limit_bytes / POOL_SHARE;
+    s->ticket.check_bytes += s->node->memory.limit_bytes / POOL_SHARE;
+}
+
 void session_admission_begin(struct task *task, struct session *s)
 {
     struct tenant *tenant = s->share->tenant;
@@ -85,6 +105,7 @@ void session_admission_begin(struct task *task, struct session *s)
                                         .in_transaction = txn_in_block(s) && s->txn.kv,
                                         .used_slots = tenant ? &tenant->shared->used_slots : NULL};
     admit_begin(task, s->node->admit_queue, &s->ticket, &statement);
+    favor_administrator(s);
     if (tenant)
         add_queues(task, s->share);
 }

@@ -116,6 +116,16 @@ LOADS = {
                               "pg_logical_slot_get_changes('{i}', NULL, NULL)"),
     'catalogs': Load('SELECT (SELECT count(a::text) FROM pg_attribute a), (SELECT count(*) FROM '
                      'pg_locks), (SELECT count(*) FROM pg_stat_activity)', step_bytes=ONCE),
+    'session_locks': Load('SELECT count(pg_advisory_lock(g)) FROM {series}', clients_max=40),
+    'channels': Load(repeated(4000, "EXECUTE 'LISTEN {i}_' || k"), clients_max=40),
+    'notices': Load(repeated(200, "RAISE NOTICE '%', repeat('x', 8000)"), via='unread'),
+    'numerics': Load('SELECT length(factorial(25000)::text)', step_bytes=ONCE),
+    'collations': Load('SELECT id FROM (TABLE doc LIMIT 2 * {rows}) d ORDER BY body COLLATE '
+                       '"en-x-icu" LIMIT 1', step_bytes=ONCE),
+    'recursive_queries': Load('WITH RECURSIVE r (g, v) AS (SELECT g, {value} FROM {series} UNION '
+                              'SELECT g / 2, v FROM r) SELECT count(*) FROM r', step_bytes=ONCE),
+    'long_expressions': Load("DO $$ BEGIN EXECUTE 'SELECT 1 FROM doc WHERE id = 0' || "
+                             "repeat(' + n', 3000) || ' LIMIT 0'; END $$", step_bytes=ONCE),
     'http': Load('SELECT length({literal}), body FROM doc LIMIT {rows}', via='http'),
     'backups': Load('', clients_max=2, step_bytes=ONCE, via='backup'),
 }
