@@ -224,6 +224,8 @@ static uint64_t held_bytes(const struct admit_ticket *ticket)
 
 static uint64_t with_uncharged(const struct admit_ticket *ticket, uint64_t bytes)
 {
+    if (!bytes && ticket->account->used_bytes < ticket->base_bytes)
+        return 0; /* The statement is within the memory that it was given in advance. */
     return bytes + (ticket->is_expensive || bytes > UNCHARGED_BYTES ? UNCHARGED_BYTES : bytes);
 }
 

@@ -9,6 +9,7 @@
 #include "base/mem_budget.h"
 
 enum { WAITING_BYTES_MAX = 64 << 20 };
+enum { MAP_ENTRIES_BYTES = 128 }; /* A subscription is in two hash maps. */
 
 struct channel_key {
     size_t len;
@@ -107,7 +108,7 @@ void subscriber_add(struct subscriber *l, const char *channel)
     sub->subscriber = l;
     list_push_back(&c->subscriptions, &sub->link);
     hashmap_put(&l->channels, name_of(c), strlen(channel), sub);
-    mem_charge_always(&l->session->account, sizeof *sub + sizeof *c);
+    mem_charge_always(&l->session->account, sizeof *sub + sizeof *c + MAP_ENTRIES_BYTES);
 }
 
 static void unsubscribe(struct subscriber *l, struct subscription *sub)
@@ -115,7 +116,7 @@ static void unsubscribe(struct subscriber *l, struct subscription *sub)
     if (!sub)
         return;
     struct channel *c = sub->channel;
-    mem_release(&l->session->account, sizeof *sub + sizeof *c);
+    mem_release(&l->session->account, sizeof *sub + sizeof *c + MAP_ENTRIES_BYTES);
     list_remove(&sub->link);
     free(sub);
     if (!list_is_empty(&c->subscriptions))

@@ -18,7 +18,7 @@
 struct kv_txn *kv_txn_begin(struct kv *kv, const struct kv_txn_options *options)
 {
     struct kv_core *core = kv->cores[core_running()->index];
-    struct kv_txn *txn = mem_zalloc(1, sizeof *txn);
+    struct kv_txn *txn = mem_budget_zalloc(BUDGET_WRITES, 1, sizeof *txn);
     arena_init(&txn->arena, mem_budget_for_arena(BUDGET_WRITES));
     intmap_init(&txn->table_locks_by_table);
     intmap_init(&txn->privates_by_id);
@@ -76,7 +76,7 @@ void kv_txn_free(struct kv_txn *txn)
     buf_done(&txn->named);
     buf_done(&txn->named_groups);
     arena_done(&txn->arena);
-    free(txn);
+    mem_budget_free(BUDGET_WRITES, txn);
 }
 
 struct kv_txn_id kv_txn_id_of(const struct kv_txn *txn)
