@@ -13,6 +13,7 @@ enum {
     /* The smallest batch of rows without long values never waits. */
     WAITING_BYTES_MIN = SCAN_MEMORY_BYTES_MIN + 4096,
     POLL_MS = 10,
+    MEASURE_MS = 250,
     STALLED_MS = 250,
     FAILED_MS = 10000,
     COPIES = 3, /* A reader's expressions and messages need about this multiple of its values. */
@@ -39,14 +40,22 @@ uint64_t scan_memory_allowance(uint32_t peer_count)
     return bytes > SCAN_MEMORY_BYTES_MIN ? bytes : SCAN_MEMORY_BYTES_MIN;
 }
 
+/* A measurement is expensive, so most polls rely on those of other tasks. */
+static bool fits_process(uint64_t bytes, uint32_t idle_ms)
+{
+    if (idle_ms % MEASURE_MS == 0)
+        return mem_budget_stays_below(MEM_PRESSURE_REFUSE, bytes);
+    return mem_budget_resident() + bytes < mem_budget_threshold(MEM_PRESSURE_REFUSE);
+}
+
 /* Values that are charged may not be resident yet, and their copies certainly are not. */
-static bool has_room(uint64_t bytes, bool is_stalled)
+static bool has_room(uint64_t bytes, uint32_t idle_ms)
 {
     uint64_t used = mem_budget_used(BUDGET_SCANS);
-    if (is_stalled || used < bytes / 2)
-        return mem_budget_stays_below(MEM_PRESSURE_REFUSE, bytes);
+    if (idle_ms >= STALLED_MS || used < bytes / 2)
+        return fits_process(bytes, idle_ms);
     if (used + bytes <= mem_budget_share(BUDGET_SCANS))
-        return mem_budget_stays_below(MEM_PRESSURE_REFUSE, COPIES * bytes);
+        return fits_process(COPIES * bytes, idle_ms);
     /* Paused readers may fill the share for a long time. That must not slow down small batches. */
     uint64_t expected = COPIES * (used + bytes), small = 64 * bytes;
     return mem_budget_resident() + (small < expected ? small : expected) <
@@ -66,9 +75,10 @@ static bool may_overtake(struct task *task, uint64_t bytes)
 static int wait_for_room(struct task *task, uint64_t bytes, struct err *err)
 {
     _Atomic uint64_t *grant_count = get_grant_count(bytes);
-    for (uint32_t idle_ms = 0; !has_room(bytes, idle_ms >= STALLED_MS);) {
-        if (may_overtake(task, bytes))
-            break;
+    /* A statement would otherwise hold a very long value while it waits for admission. */
+    if (bytes > mem_budget_share(BUDGET_SCANS) / 8 && admit_check(task, 2 * bytes, err))
+        return err->code;
+    for (uint32_t idle_ms = 0; !has_room(bytes, idle_ms) && !may_overtake(task, bytes);) {
         if (idle_ms >= FAILED_MS)
             return mem_budget_check(BUDGET_SCANS, bytes, "a long value", err);
         uint64_t seen = atomic_load(grant_count);
