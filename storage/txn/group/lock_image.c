@@ -40,6 +40,7 @@ void lock_image_put(const struct lock_txn *txn, struct buf *out)
     buf_put_varint(out, txn->rollback_count);
     buf_put_varint(out, txn->lasting_seq);
     buf_put_varint(out, txn->moved_rows);
+    buf_put_varint(out, txn->is_leased);
     buf_put_varint(out, txn->spill);
     buf_put_varint(out, txn->spill_batches);
     buf_put_varint(out, txn->spill_mask);
@@ -139,6 +140,7 @@ bool lock_image_take(struct lock_table *table, struct lock_txn *txn, struct buf_
     txn->rollback_count = (uint32_t)buf_take_varint(&in);
     txn->lasting_seq = (uint32_t)buf_take_varint(&in);
     txn->moved_rows = buf_take_varint(&in);
+    txn->is_leased = buf_take_varint(&in);
     uint64_t spill = buf_take_varint(&in);
     if (spill)
         lock_txn_spill(table, txn, spill);
