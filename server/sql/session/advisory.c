@@ -250,12 +250,15 @@ int advisory_lock_txn(struct task *task, struct session *s, const struct advisor
 
 struct kv_txn **advisory_list_txns(const struct session *s, uint32_t *count)
 {
+    /* The only node cannot lose a lock that is in its log, even while it does not lead. */
+    const struct advisory_lock *first =
+        node_set_count(store_nodes(s->node->store)) == 1 ? NULL : s->advisory;
     uint32_t n = 0;
-    for (const struct advisory_lock *lock = s->advisory; lock; lock = lock->next)
+    for (const struct advisory_lock *lock = first; lock; lock = lock->next)
         n++;
     struct kv_txn **txns = mem_zalloc(n + 1, sizeof *txns);
     n = 0;
-    for (const struct advisory_lock *lock = s->advisory; lock; lock = lock->next)
+    for (const struct advisory_lock *lock = first; lock; lock = lock->next)
         txns[n++] = lock->txn;
     const struct advisory_held *held = s->txn.advisory;
     while (held && held->is_borrowed)

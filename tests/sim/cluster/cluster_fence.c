@@ -1,9 +1,13 @@
 /* cluster_fence.c: an advisory lock survives short faults, and never has two holders
  * (transactions.md, L9). The far client holds the lock, and the near one wants it. */
+#include <stdio.h>
 #include <string.h>
 
+#include "base/config/optimization.h"
 #include "storage/tablet/place.h"
 #include "tests/sim/cluster/cluster_forward.h"
+
+enum { SMALL_LOG_BYTES = 64 << 10 };
 
 static const char session_lock[] = "SELECT pg_advisory_lock(7)";
 static const char transaction_lock[] = "BEGIN; SELECT pg_advisory_xact_lock(7)";
@@ -108,9 +112,43 @@ static void check_failover(struct forward_scene *f, const char *lock)
     sim_node_pause(f->w->sim, third->i, false);
 }
 
+/* The transaction is too large for its lock log, so only a handover can restore it (G6). */
+static void check_large_transaction(struct forward_scene *f, bool is_planned)
+{
+    const struct machine *third = &f->w->machines[(f->origin->i + 1) % f->w->n];
+    char lock[100];
+    (void)snprintf(lock, sizeof lock,
+                   "BEGIN; SELECT count(pg_advisory_xact_lock(i)) FROM generate_series(1, %d) i",
+                   (int)(OPTIMIZATION(lock_log_bytes) / 16));
+    take_lock(f, lock);
+    if (is_planned) {
+        leaders_move(f->w, PLACE_SYSTEM_GROUP, third, true);
+        expect_held(f);
+        return;
+    }
+    sim_node_pause(f->w->sim, f->leader->i, true);
+    expect_ended(f);
+    sim_node_pause(f->w->sim, f->leader->i, false);
+}
+
+/* The only node stops leading while its disk stalls, but nobody else can get the lock. */
+static void check_single_node(struct forward_scene *f)
+{
+    take_lock(f, session_lock);
+    sim_disk_stall(f->w->sim, f->leader->i, 12 * SIM_SECOND);
+    (void)sql_run(f->task, &f->near, "SELECT pg_advisory_lock(8)");
+    expect_held(f);
+}
+
 void forward_check_fence(struct forward_scene *f)
 {
     forward_scene_must(f, &f->near, "CREATE TABLE payouts (id int PRIMARY KEY)");
+    if (f->w->n == 1) {
+        check_single_node(f);
+        return;
+    }
+    if (OPTIMIZATION(lock_log_bytes) <= SMALL_LOG_BYTES)
+        check_large_transaction(f, f->w->config->seed % 2);
     for (int i = 0; i < 4 && !f->w->result->failed; i++) {
         const char *lock = i < 2 ? session_lock : transaction_lock;
         check_short_fault(f, lock, i % 2);

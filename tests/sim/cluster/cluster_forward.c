@@ -58,7 +58,7 @@ void forward_scene_gather(struct forward_scene *f)
 static void take_places(struct forward_scene *f)
 {
     struct world *w = f->w;
-    while (!w->result->failed &&
+    while (!w->result->failed && w->n > 1 &&
            (world_count_settled(w) != w->n || !leaders_find(w, PLACE_DATA_GROUP_FIRST)))
         forward_scene_pause(f, 100 * SIM_MS);
     struct machine *leader = leaders_find(w, PLACE_DATA_GROUP_FIRST);

@@ -586,6 +586,7 @@ void cluster_sim_run(const struct cluster_config *config, struct cluster_result 
     w->work = work;
     w->n = config->members ? CLUSTER_NODES + (uint32_t)(config->seed % 3) : CLUSTER_NODES;
     w->n = config->recovery || (config->links && config->seed % 2 == 0) ? CLUSTER_NODES_MAX : w->n;
+    w->n = config->fence && config->seed % 3 == 0 ? 1 : w->n;
     w->evens_out = config->members && config->seed % 4;
     /* An Execute is forwarded only if its Sync has arrived with it, and these checks assert where
      * each statement runs. */

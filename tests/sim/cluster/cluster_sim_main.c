@@ -28,7 +28,8 @@
  *       --freeze                   a node is frozen until its commits are forgotten
  *       --failovers                open transactions must survive the loss of their leader
  *       --slow-links               the links are slow or long
- *       --fence                    the holder of an advisory lock is cut off or paused
+ *       --fence                    the holder of an advisory lock is cut off or paused; every
+ *                                  third seed runs a single node whose disk stalls
  *       --links                    links and connections fail partly
  *       --recovery                 a group loses its majority and is recovered
  *       --queries                  distributed queries run while nodes fail
