@@ -9,13 +9,14 @@
 #include "storage/kv_commit_ticket.h"
 #include "storage/kv_lock_lease.h"
 #include "storage/tablet/group_recovery.h"
+#include "storage/tablet/store_link.h"
 #include "storage/tablet/store_requests.h"
 #include "storage/tablet/store_stall.h"
 #include "storage/txn/group/txn_group.h"
 #include "storage/txn/route/lock_log.h"
 #include "storage/txn/route/txn_buffer.h"
 
-enum { ROWS_BODY_BYTES = 32 << 10 };
+enum { ROWS_BODY_BYTES = 32 << 10, NEAR_ROUND_TRIP_US = 5000 };
 
 struct core_eval {
     struct txn_group *g;
@@ -55,11 +56,15 @@ bool txn_body_is_payload(const struct kv *kv, node_id node, size_t body_len)
 
 /* ---- sending -------------------------------------------------------------------------------- */
 
-/* On a slow link, requests must not queue behind long ones, and renewals of locks behind any. */
-static enum rpc_class choose_class(const struct txn_call *call)
+/* On a slow link, requests must not queue behind long ones, and renewals of locks behind any.
+ * Shorter rows avoid the low CPU priority of the bulk connection if the node is near. */
+static enum rpc_class choose_class(const struct kv *kv, node_id to, const struct txn_call *call)
 {
     if (call->op == TXN_OP_KEPT)
         return RPC_CONSENSUS;
+    if (call->body_len > ROWS_BODY_BYTES && OPTIMIZATION(paced_replication) &&
+        store_round_trip_us(kv->store, to) > NEAR_ROUND_TRIP_US)
+        return RPC_BULK;
     return call->body_len > BUF_LONG ? RPC_BULK : RPC_STATEMENT;
 }
 
@@ -80,7 +85,7 @@ static int send_once(struct task *task, struct kv *kv, node_id to, const struct 
     struct rpc_call rpc = {
         .to = to,
         .method = TXN_METHOD_CALL,
-        .cls = choose_class(call),
+        .cls = choose_class(kv, to, call),
         .msg = message.data,
         .msg_len = message.len,
         .payload = aside ? call->body : NULL,

@@ -131,7 +131,7 @@ static void check_large_transaction(struct forward_scene *f, bool is_planned)
     sim_node_pause(f->w->sim, f->leader->i, false);
 }
 
-/* The only node stops leading while its disk stalls, but nobody else can get the lock. */
+/* The only node stops leading while its disk stalls, but no other session can get the lock. */
 static void check_single_node(struct forward_scene *f)
 {
     take_lock(f, session_lock);

@@ -1,5 +1,8 @@
 /* cluster_slow.c: the cluster keeps serving over slow and distant links (slow-links.md). */
+#include <stdlib.h>
+
 #include "base/config/optimization.h"
+#include "base/mem.h"
 #include "base/metric.h"
 #include "server/node/node.h"
 #include "storage/tablet/group_int.h"
@@ -73,10 +76,33 @@ static void check_load(struct forward_scene *f, const char *text, uint64_t bytes
                    3 * bytes / RATE);
 }
 
+/* Together, the rows need longer than a short request may wait behind them. */
+static void check_many_writers(struct forward_scene *f)
+{
+    enum { WRITERS = 40 };
+    struct sql_client *clients = mem_zalloc(WRITERS, sizeof *clients);
+    for (struct sql_client *c = clients; c < clients + WRITERS; c++) {
+        c->answer_ns = f->far.answer_ns;
+        work_ask(f->task, f->w->work, c, f->origin->i, "INSERT INTO heap VALUES ('')");
+    }
+    for (struct sql_client *c = clients; c < clients + WRITERS; c++)
+        forward_scene_send(f, c, "INSERT INTO heap VALUES (repeat('x', 200000))");
+    forward_scene_pause(f, SIM_SECOND);
+    forward_scene_must(f, &f->far, "SELECT pg_advisory_xact_lock(3)");
+    expect_at_most(f, "ms for a lock beside many writers", f->far.took_ns / SIM_MS, 1500);
+    for (struct sql_client *c = clients; c < clients + WRITERS; c++) {
+        if (sql_await(f->task, c, 'Z', NULL) != SQL_DONE)
+            cluster_work_fail(f->w->work, "a writer got %s %s", c->sqlstate, c->message);
+        sql_done(c);
+    }
+    free(clients);
+}
+
 static void check_slow_links(struct forward_scene *f)
 {
     set_links(f, 30, RATE);
     forward_scene_must(f, &f->far, "SELECT pg_advisory_lock(2)"); /* Its commits now expire. */
+    check_many_writers(f);
     check_load(f, "INSERT INTO files VALUES (0, repeat('x', 3000000))", UINT64_C(3) * MB);
     check_load(f, "INSERT INTO files VALUES (1, repeat('x', 17000000))", UINT64_C(17) * MB);
     check_load(f, "CREATE TABLE loaded AS SELECT repeat('x', 10000) FROM generate_series(1, 800)",
