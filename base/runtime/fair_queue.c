@@ -132,6 +132,10 @@ void fair_queue_remove(struct task *task)
 static void advance(struct fair_node *node, uint64_t ns)
 {
     struct heap *siblings = &node->parent->children;
+    /* Only a fiber that runs outside the tree can find its node ahead of the others. Charging it
+     * further would build up a debt, during which the tenant's statements could not run. */
+    if (node->vtime > node->parent->child_vtime)
+        return;
     node->vtime += to_vtime(node, ns);
     if (!heap_node_is_in(&node->link) || siblings->count == 1) {
         node->link.key = node->vtime;

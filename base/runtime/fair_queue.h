@@ -8,7 +8,7 @@
  *
  * Invariants
  * 1. A node is in its parent's heap exactly if a ready fiber is below it.
- * 2. Every weight is positive, and an idle node saves only a bounded credit, so no fiber starves.
+ * 2. Every weight is positive, and a node's credit and debt are bounded, so no fiber starves.
  */
 #ifndef CAIRN_BASE_RUNTIME_FAIR_QUEUE_H
 #define CAIRN_BASE_RUNTIME_FAIR_QUEUE_H

@@ -229,6 +229,21 @@ static void test_idleness_saves_no_time(void **state)
     assert_in_range(percent(&early, &late), 47, 51);
 }
 
+static void test_background_work_leaves_no_debt(void **state)
+{
+    struct world world;
+    struct load upkeep = {.work_us = LONG_US};
+    struct load own = {SHOP, .work_us = LONG_US}, other = {REPORTS, .work_us = LONG_US};
+    open_world(&world, 1);
+    task_spawn_tagged(world.runtime->cores[0], TASK_BACKGROUND, "upkeep", work, &upkeep,
+                      (struct task_tag){.tenant_id = tenant_id(SHOP, MAIN_DB)});
+    run_for(&world, 1000);
+    start(&world, &other, 1);
+    start(&world, &own, 1);
+    finish(&world, 200);
+    assert_in_range(percent(&own, &other), 42, 52);
+}
+
 static void test_raft_and_lock_holders_go_first(void **state)
 {
     struct world world;
@@ -283,6 +298,7 @@ int main(void)
         cmocka_unit_test(test_databases_share_before_roles),
         cmocka_unit_test(test_shares_span_cores),
         cmocka_unit_test(test_idleness_saves_no_time),
+        cmocka_unit_test(test_background_work_leaves_no_debt),
         cmocka_unit_test(test_raft_and_lock_holders_go_first),
         cmocka_unit_test(test_mutex_holder_is_not_held_up),
         cmocka_unit_test(test_dropped_tenants_are_freed),
