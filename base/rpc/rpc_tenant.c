@@ -6,7 +6,8 @@
 void rpc_tenant_announce(const struct task *task, struct rpc_conn *conn,
                          const struct rpc_header *next)
 {
-    if (conn->cls != RPC_STATEMENT || (next->kind != RPC_REQUEST && next->kind != RPC_STREAM_OPEN))
+    if ((conn->cls != RPC_STATEMENT && conn->cls != RPC_BULK) ||
+        (next->kind != RPC_REQUEST && next->kind != RPC_STREAM_OPEN))
         return;
     struct task_tag tag = fair_queue_round(task->tag);
     if (tag.tenant_id == conn->tag.tenant_id && tag.recent_ns == conn->tag.recent_ns &&
