@@ -69,6 +69,22 @@ expect bob '' 'ALTER ROLE bob SET cpu_weight = 1'
 expect cairn '' 'CREATE ROLE eve LOGIN'
 expect eve 20000 'SELECT count(md5(h)) FROM t'
 eventually gives cairn t "SELECT sum(cpu_time) > 0 FROM cairn_stat_usage WHERE usename = 'eve' AND node_id <> $gateway"
+# Large writes use other connections. Their leader needs many times the CPU time that is asserted.
+expect cairn '' 'CREATE ROLE loader LOGIN'
+expect loader '' 'INSERT INTO t SELECT -g, repeat(md5(g::text), 30) FROM generate_series(1, 10000) g'
+expect cairn t "SELECT sum(cpu_time) > 1 FROM cairn_stat_usage WHERE usename = 'loader' AND node_id = $(leader_of t)"
 eventually gives cairn '0|0|0' "SELECT sum(sessions), sum(waiting), sum(memory_bytes) FROM cairn_stat_usage
     WHERE usename <> 'cairn'"
+
+# ---- an explicit max_active_statements limits all roles together ----
+stop_cluster
+SETTINGS='max_active_statements = 1'
+start_cluster "$1"
+eventually wait_healthy
+echo 'SELECT max(md5(g::text)) FROM generate_series(1, 300000) g' >"$DIR/report"
+for role in bob eve loader; do
+    pgbench -n -f "$DIR/report" -T 900 "$(url_of $role)" >/dev/null 2>&1 &
+    STARTED="$STARTED $!"
+done
+eventually gives cairn t "SELECT count(*) > 0 FROM pg_stat_activity WHERE wait_event = 'CPU' AND usename <> 'cairn'"
 end_rounds

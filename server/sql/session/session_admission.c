@@ -102,8 +102,10 @@ void session_admission_begin(struct task *task, struct session *s)
         assign_task(task, s->share);
     struct admit_statement statement = {.account = &s->account,
                                         .limit_bytes = session_statement_limit(s),
-                                        .in_transaction = txn_in_block(s) && s->txn.kv,
-                                        .used_slots = tenant ? &tenant->shared->used_slots : NULL};
+                                        .in_transaction = txn_in_block(s) && s->txn.kv};
+    /* A number of slots that the operator has chosen applies to the whole node. */
+    if (tenant && !s->settings->s.max_active_statements)
+        statement.used_slots = &tenant->shared->used_slots;
     admit_begin(task, s->node->admit_queue, &s->ticket, &statement);
     favor_administrator(s);
     if (tenant)
