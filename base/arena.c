@@ -1,5 +1,6 @@
 #include "base/arena.h"
 
+#include <malloc.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -7,6 +8,7 @@
 
 #include "base/mem.h"
 #include "base/mem_budget.h"
+#include "base/mem_tag.h"
 
 enum { MEM_SMALL_BYTES = 1024 * 1024, POOL_LAG_BYTES = 128 * 1024 };
 enum { CHUNK_FIRST = 1024, CHUNK_MAX = 1024 * 1024, KEEP_MAX = 64 * 1024, ALIGN = 16 };
@@ -217,12 +219,21 @@ void arena_init(struct arena *arena, struct mem_account *account)
     *arena = (struct arena){.chunk_bytes = CHUNK_FIRST, .account = account};
 }
 
+/* The allocator rounds a chunk up by as much as a quarter, unless its size is a power of two. */
+static void count_rounding(struct arena_chunk *chunk, int sign)
+{
+    size_t size = chunk->size_bytes;
+    if (size & (size - 1))
+        mem_budget_add(BUDGET_ALLOCATOR, sign * (int64_t)(malloc_usable_size(chunk) - size));
+}
+
 static void free_chunks(struct arena *arena, struct arena_chunk *chunk)
 {
     while (chunk) {
         struct arena_chunk *next = chunk->next;
         mem_release(arena->account, chunk->size_bytes);
         arena->total_bytes -= chunk->size_bytes;
+        count_rounding(chunk, -1);
         free(chunk);
         chunk = next;
     }
@@ -299,6 +310,7 @@ static void *take_from_new_chunk(struct arena *arena, size_t bytes, bool refusab
         return NULL;
     }
     chunk->size_bytes = size;
+    count_rounding(chunk, 1);
     arena->total_bytes += size;
     if (dedicated && arena->chunks) {
         link_behind(arena, chunk);
@@ -343,6 +355,7 @@ void *arena_block(size_t bytes)
 {
     struct arena_chunk *chunk = mem_alloc(sizeof *chunk + bytes);
     chunk->size_bytes = sizeof *chunk + bytes;
+    mem_tag(BUDGET_STATEMENTS, chunk, bytes);
     return chunk + 1;
 }
 
@@ -355,6 +368,8 @@ void arena_block_free(void *block)
 void arena_take(struct arena *arena, void *take_block)
 {
     struct arena_chunk *chunk = (struct arena_chunk *)take_block - 1;
+    mem_tag_remove(chunk);
+    count_rounding(chunk, 1);
     mem_charge_always(arena->account, chunk->size_bytes);
     arena->total_bytes += chunk->size_bytes;
     link_behind(arena, chunk);

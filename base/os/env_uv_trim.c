@@ -137,8 +137,12 @@ int64_t mem_trim_before(size_t bytes)
  * Only what is resident beyond all live blocks counts, so the overhead hides no uncharged block. */
 static uint64_t measure_overhead(uint64_t heap_resident_bytes)
 {
-    uint64_t beyond = subtract(heap_resident_bytes, read_live_bytes());
-    uint64_t most = subtract(read_statistic("stats.resident"), read_statistic("stats.allocated"));
+    uint64_t live = read_live_bytes();
+    uint64_t idle =
+        read_statistic("stats.arenas.4096.tcache_bytes") + mem_budget_used(BUDGET_ALLOCATOR);
+    uint64_t beyond = subtract(heap_resident_bytes, subtract(live, idle));
+    uint64_t most =
+        subtract(read_statistic("stats.resident"), read_statistic("stats.allocated")) + idle;
     return beyond < most ? beyond : most;
 }
 
@@ -150,7 +154,7 @@ static void raise_to_accounts(struct mem_usage *usage)
     }
 }
 
-/* Other threads allocate and free meanwhile, so the accounts are read before and afterwards. */
+/* Other threads allocate and free meanwhile, so the figures are read before and afterwards. */
 struct mem_usage mem_trim_usage(void)
 {
     struct mem_usage usage = {0};
@@ -158,10 +162,12 @@ struct mem_usage mem_trim_usage(void)
         return usage;
     uint64_t stacks = usage.bytes[BUDGET_STACKS] = stack_resident_bytes();
     raise_to_accounts(&usage);
-    if (get_trim()->statm_fd) {
-        usage.resident_bytes = read_resident_bytes();
-        usage.bytes[BUDGET_ALLOCATOR] = measure_overhead(subtract(usage.resident_bytes, stacks));
-    }
+    if (!get_trim()->statm_fd)
+        return usage;
+    uint64_t before = read_resident_bytes(), overhead = measure_overhead(subtract(before, stacks));
     raise_to_accounts(&usage);
+    uint64_t after = read_resident_bytes();
+    usage.resident_bytes = before < after ? before : after;
+    usage.bytes[BUDGET_ALLOCATOR] = overhead;
     return usage;
 }

@@ -718,6 +718,18 @@ static void free_parts(struct node *node)
     free(node->listeners);
 }
 
+/* Ends the background work that had to outlast the sessions. */
+static void stop_watches(struct task *task, struct node *node)
+{
+    memory_watch_stop(task, node->memory_watch);
+    monitor_history_close(task, &node->sql);
+    learning_close(task, &node->sql);
+    temp_sweep_stop(task, &node->sql);
+    icu_watch_stop(task, node->icu_watch);
+    notify_stop(task, &node->sql);
+    encryption_close(task, node->encryption);
+}
+
 static void stop_all(struct task *task, struct node *node)
 {
     task_cancel_clear(task);
@@ -751,13 +763,7 @@ static void stop_all(struct task *task, struct node *node)
         rpc_stop(task, node->rpc);
     while (!drain_sessions(task, node, 1000))
         ; /* nothing is left that they could wait for */
-    memory_watch_stop(task, node->memory_watch);
-    monitor_history_close(task, &node->sql);
-    learning_close(task, &node->sql);
-    temp_sweep_stop(task, &node->sql);
-    icu_watch_stop(task, node->icu_watch);
-    notify_stop(task, &node->sql);
-    encryption_close(task, node->encryption);
+    stop_watches(task, node);
     if (node->grower)
         task_join(task, node->grower);
     apply_launcher_destroy(task, node->subscriptions);

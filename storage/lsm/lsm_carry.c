@@ -5,11 +5,12 @@
 
 #include "base/encoding/key.h"
 #include "base/encoding/row_inherit.h"
+#include "base/mem_budget.h"
 
 void lsm_carry_init(struct lsm_carry *carry, const struct kv_schema *schema)
 {
     *carry = (struct lsm_carry){.schema = schema};
-    arena_init(&carry->arena, NULL);
+    arena_init(&carry->arena, mem_budget_for_arena(BUDGET_COMPACTION));
 }
 
 void lsm_carry_done(struct lsm_carry *carry)

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "base/encoding/row.h"
+#include "base/mem_budget.h"
 #include "storage/kv_schema.h"
 #include "storage/lsm/lsm_inherit.h"
 #include "storage/lsm/lsm_read.h"
@@ -143,7 +144,7 @@ static int append_block_row(struct task *task, const struct lsm_snapshot *s,
                             const bool *wanted, struct buf *row, struct err *err)
 {
     struct arena arena;
-    arena_init(&arena, NULL);
+    arena_init(&arena, mem_budget_for_arena(BUDGET_STATEMENTS));
     struct sst_value_reader values = {0};
     size_t from = row->len;
     int code = 0;
@@ -269,7 +270,7 @@ static hlc_time span_newest_block(const struct sst_block *b, const struct kv_spa
     struct arena arena;
     struct buf scratch = {0};
     struct sst_probe from, to;
-    arena_init(&arena, NULL);
+    arena_init(&arena, mem_budget_for_arena(BUDGET_STATEMENTS));
     sst_probe_init(&from, keys, span->start, span->start_len, &arena);
     uint32_t row = sst_block_seek(b, 0, &from, &scratch), end = b->n_rows;
     if (span->end_len) {

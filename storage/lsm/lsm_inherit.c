@@ -2,6 +2,7 @@
 #include "storage/lsm/lsm_inherit.h"
 
 #include "base/config/optimization.h"
+#include "base/mem_budget.h"
 #include "base/runtime/scan_memory.h"
 #include "storage/kv_schema.h"
 #include "storage/lsm/lsm_read.h"
@@ -237,7 +238,7 @@ int lsm_inherit_expand(struct task *task, const struct lsm_inherit *version, str
     int code = 0, got = 0;
     if (!row_reader_init(&reader, row.body, row.body_len))
         return fail_corrupt(version, err);
-    arena_init(&arena, NULL);
+    arena_init(&arena, mem_budget_for_arena(BUDGET_STATEMENTS));
     row_begin(out);
     while (!code && (got = row_next(&reader, &id, &value)) > 0) {
         if (row_inherits_column(&row, id)) {

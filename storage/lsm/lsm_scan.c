@@ -1,10 +1,10 @@
-#include "base/mem_budget.h"
 #include "storage/lsm/lsm_scan_int.h"
 
 #include <stdlib.h>
 
 #include "base/config/optimization.h"
 #include "base/mem.h"
+#include "base/mem_budget.h"
 #include "storage/kv_schema.h"
 #include "storage/lsm/lsm_scan_pause.h"
 #include "storage/lsm/lsm_span_cache.h"

@@ -8,8 +8,8 @@
 
 enum { REQUEST_VERSION = 1, REQUEST_BYTES = 5, REQUEST_TIMEOUT_MS = 500 };
 enum {
-    FREE_SPACE_RATIO = 3,        /* The free space must be this many times the size of the WAL. */
-    SEGMENTS_MAX = 512,          /* Each segment is an open file, and a restart reads them all. */
+    FREE_SPACE_RATIO = 3, /* The free space must be this many times the size of the WAL. */
+    SEGMENTS_MAX = 512,   /* Each segment is an open file, and a restart reads them all. */
 };
 
 static bool do_followers_retain(const struct store *store)
@@ -154,8 +154,8 @@ static bool may_retain(struct task *task, struct group *group)
     if (wal_is_short(store->wal))
         return false;
     if (group->role != RAFT_LEADER)
-        return do_followers_retain(store) && wal_is_renewed(store->wal) &&
-               has_memory(&wal) && has_disk_space(task, store, &wal);
+        return do_followers_retain(store) && wal_is_renewed(store->wal) && has_memory(&wal) &&
+               has_disk_space(task, store, &wal);
     if (has_memory(&wal) && (!wal_is_long(store->wal) || has_disk_space(task, store, &wal)))
         return true;
     return forget_sent(group); /* Giving up those entries may be enough. */

@@ -9,6 +9,7 @@
 #include "base/encoding/key.h"
 #include "base/hash.h"
 #include "base/mem.h"
+#include "base/mem_tag.h"
 #include "base/runtime/compute.h"
 #include "base/runtime/task.h"
 #include "base/utf8.h"
@@ -299,6 +300,7 @@ static int units_read(struct units *u, const uint8_t *text, uint32_t len, struct
 {
     UErrorCode status = U_ZERO_ERROR;
     units_init(u, len <= COLLATOR_TEXT_MAX ? len + 1 : 0);
+    mem_tag(BUDGET_STATEMENTS, u->at, len <= COLLATOR_TEXT_MAX ? len : 0);
     if (len > COLLATOR_TEXT_MAX)
         return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED,
                        "a string of %u bytes is too long for an ICU collation (the maximum is %d)",
@@ -329,6 +331,7 @@ static int put_icu_key(const struct collator *c, const struct bytes_view *text, 
     int rc = units_read(&u, view_data(text), (uint32_t)sorted, err);
     for (int32_t room = 2 * u.n + 32, need = 0; !rc; room = need) {
         buf_reserve(out, (size_t)room);
+        mem_tag_buf(BUDGET_STATEMENTS, out);
         need = c->library->ucol_getSortKey(c->icu, u.at, u.n, out->data + out->len, room);
         if (need == 0)
             rc = report(U_INTERNAL_PROGRAM_ERROR, "create a sort key", err);

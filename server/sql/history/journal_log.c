@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "base/mem_budget.h"
 #include "base/utf8.h"
 
 /* A lengthened step is at most this fraction of its age. */
@@ -79,7 +80,7 @@ static void insert(struct journal_log *log, const struct journal_entry *entry, u
         old->sampled_us += entry->sampled_us;
         return;
     }
-    struct journal_entry *copy = mem_alloc(size_of(entry));
+    struct journal_entry *copy = mem_budget_alloc(BUDGET_HISTORY, size_of(entry));
     *copy = *entry;
     copy->fields = memcpy(copy + 1, entry->fields, entry->len);
     buf_put(&log->entries, (const void *)&copy, sizeof(struct journal_entry *));
@@ -157,7 +158,7 @@ void journal_log_add(struct journal_log *log, const struct journal_entry *entry)
 void journal_log_done(struct journal_log *log)
 {
     for (size_t i = 0; i < journal_log_count(log); i++)
-        free(journal_log_at(log, i));
+        mem_budget_free(BUDGET_HISTORY, journal_log_at(log, i));
     buf_done(&log->entries);
     hashmap_done(&log->latest);
 }

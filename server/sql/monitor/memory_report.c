@@ -36,9 +36,9 @@ static uint64_t measure(struct line lines[LINE_COUNT])
     uint64_t explained = 0;
     for (enum budget_account account = 0; account < BUDGET_ACCOUNT_COUNT; account++) {
         uint64_t share = mem_budget_share(account);
-        lines[account] = (struct line){
-            mem_budget_name(account), mem_budget_description(account), usage.bytes[account],
-            share < mem_budget_limit() ? share : 0, mem_budget_refusals(account)};
+        lines[account] = (struct line){mem_budget_name(account), mem_budget_description(account),
+                                       usage.bytes[account], share < mem_budget_limit() ? share : 0,
+                                       mem_budget_refusals(account)};
         explained += usage.bytes[account];
     }
     lines[LINE_UNEXPLAINED] =

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "base/mem_budget.h"
 
 _Static_assert(sizeof(struct record_key) == 32, "record keys must have no padding");
 
@@ -39,17 +40,22 @@ static size_t size_of_record(enum stat_record_kind kind)
     return sizeof(struct stat_record) + record_value_count(kind) * sizeof(double);
 }
 
+static struct mem_account *account_of(const struct record_set *set)
+{
+    return set->account ? set->account : mem_budget_for_arena(BUDGET_HISTORY);
+}
+
 static void *allocate(struct record_set *set, size_t bytes)
 {
     set->size_bytes += bytes;
-    mem_charge_always(set->account, bytes);
+    mem_charge_always(account_of(set), bytes);
     return mem_zalloc(1, bytes);
 }
 
 static void release(struct record_set *set, void *take_memory, size_t bytes)
 {
     set->size_bytes -= bytes;
-    mem_release(set->account, bytes);
+    mem_release(account_of(set), bytes);
     free(take_memory);
 }
 

@@ -4,6 +4,7 @@
 
 #include "base/encoding/key.h"
 #include "base/mem.h"
+#include "base/mem_budget.h"
 #include "base/runtime/task.h"
 #include "server/sql/session/advisory_lease.h"
 #include "storage/tablet/store.h"
@@ -203,6 +204,8 @@ int advisory_lock_session(struct task *task, struct session *s, const struct adv
     }
     if (*at || (held && !(held->shared && wish->shared)))
         return refuse_own(wish, err);
+    if (s->advisory && mem_budget_check(BUDGET_CONNECTIONS, 0, "another advisory lock", err))
+        return err->code;
     struct kv_txn *txn = NULL;
     uint64_t asked_us = store_clock_us(s->node->store);
     int rc;

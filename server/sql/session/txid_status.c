@@ -6,6 +6,7 @@
 #include "base/hashmap.h"
 #include "base/lock.h"
 #include "base/mem.h"
+#include "base/mem_budget.h"
 
 enum { FATE_BITS = 2 };
 /* Replication streams have the low 32 bits of an ID, and lower values have special meanings. */
@@ -76,8 +77,8 @@ void txid_table_destroy(struct txid_table *book)
         free(book->open.entries[i].value);
     intmap_done(&book->open);
     lock_done(&book->lock);
-    free(book->ended);
-    free(book->requested);
+    mem_budget_free(BUDGET_HISTORY, book->ended);
+    mem_budget_free(BUDGET_HISTORY, book->requested);
     free(book);
 }
 
@@ -123,8 +124,9 @@ void txid_table_end(struct txid_table *book, uint64_t txid, enum txid_outcome fa
 {
     lock_take(&book->lock);
     if (!book->ended) {
-        book->ended = mem_zalloc(TXID_TABLE_ENDED_MAX, sizeof *book->ended);
-        book->requested = mem_zalloc(TXID_TABLE_ENDED_MAX, sizeof *book->requested);
+        book->ended = mem_budget_zalloc(BUDGET_HISTORY, TXID_TABLE_ENDED_MAX, sizeof *book->ended);
+        book->requested =
+            mem_budget_zalloc(BUDGET_HISTORY, TXID_TABLE_ENDED_MAX, sizeof *book->requested);
     }
     const struct open_txn *txn = intmap_get(&book->open, txid);
     if (!txn || !txn->is_implicit)

@@ -6,6 +6,7 @@
 #include "base/config/optimization.h"
 #include "base/hash.h"
 #include "base/mem.h"
+#include "base/mem_budget.h"
 #include "storage/txn/group/leader_handover.h"
 #include "storage/txn/group/read_leases.h"
 
@@ -52,7 +53,7 @@ static void drop_reads(struct txn_group *g)
     counter_table_clear(&g->counters);
     replaced_log_expire(&g->replaced, HLC_MAX);
     read_leases_stop(g);
-    free(g->outcomes);
+    mem_budget_free(BUDGET_HISTORY, g->outcomes);
     g->outcomes = NULL;
     if (g->reads) {
         read_cache_done(g->reads);
@@ -83,7 +84,7 @@ void txn_group_keep_outcome(struct txn_group *g, const struct kv_txn_id *txn, hl
 {
     assert(g->leading);
     if (!g->outcomes)
-        g->outcomes = mem_zalloc(TXN_OUTCOMES, sizeof *g->outcomes);
+        g->outcomes = mem_budget_zalloc(BUDGET_HISTORY, TXN_OUTCOMES, sizeof *g->outcomes);
     *outcome_slot(g, txn) = (struct txn_outcome){*txn, ts};
 }
 

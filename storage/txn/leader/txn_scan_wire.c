@@ -3,6 +3,7 @@
 
 #include "base/config/optimization.h"
 #include "base/encoding/row.h"
+#include "base/mem_tag.h"
 #include "storage/lsm/lsm_scan_pause.h"
 #include "storage/txn/entry/txn_batch.h"
 #include "storage/txn/leader/txn_leader.h"
@@ -243,6 +244,7 @@ static int fill_answer(struct task *task, struct txn_scan *scan,
         strip_batch(request, batch, span, key);
         size_t begun = buf_begin_sized(batches);
         txn_batch_encode(batch, batches);
+        mem_tag_buf(BUDGET_RPC, batches);
         buf_end_sized(batches, begun);
         ++*n_batches;
         batch_destroy(batch);
@@ -300,6 +302,8 @@ int txn_scan_serve_request(struct task *task, struct txn_group *g,
         buf_put_varint(&result->body, n_batches);
         result->body.task = task;
         buf_put_varint(&batches, wanted_bytes);
+        buf_reserve(&result->body, batches.len);
+        mem_tag_buf(BUDGET_RPC, &result->body);
         buf_put(&result->body, batches.data, batches.len);
         result->body.task = NULL;
     }

@@ -33,6 +33,7 @@ class Run:
     def __init__(self, options: argparse.Namespace, nodes: list[Node]) -> None:
         self.options, self.nodes = options, nodes
         self.limit = options.memory * MB
+        self.logins = asyncio.Semaphore(80)  # A node drops slow logins if many are pending.
         self.keys = itertools.count(10_000, 10_000)
         self.errors: collections.Counter[str] = collections.Counter()
         self.steps: collections.Counter[str] = collections.Counter()
@@ -114,7 +115,8 @@ class Run:
         with contextlib.ExitStack() as stack:
             try:
                 try:
-                    client = stack.enter_context(contextlib.closing(await node.connect('app')))
+                    async with self.logins:
+                        client = stack.enter_context(contextlib.closing(await node.connect('app')))
                     await client.run(self.fill(load.begin, key, index))
                     for _ in itertools.takewhile(lambda _: not end.is_set(), range(steps)):
                         await self.step(load, node, client,

@@ -2,6 +2,7 @@
  * and every num, row by row: in 128 bits (small_numeric.h) or with arbitrary precision. */
 #include <math.h>
 
+#include "base/mem_budget.h"
 #include "base/runtime/compute.h"
 #include "types/func/kern.h"
 #include "types/func/math/small_numeric.h"
@@ -526,7 +527,7 @@ KERNEL(numeric_fac)
                 call, i,
                 err_set(err, ERR_NUMERIC_VALUE_OUT_OF_RANGE, "value overflows numeric format"));
         struct arena scratch;
-        arena_init(&scratch, NULL);
+        arena_init(&scratch, mem_budget_for_arena(BUDGET_STATEMENTS));
         struct numeric r;
         int rc = multiply_all(1, n, &scratch, &r, err);
         if (!rc)

@@ -4,6 +4,7 @@
  * patterns is compiled once too.
  */
 #include "base/config/optimization.h"
+#include "base/mem_budget.h"
 #include "types/func/kern.h"
 #include "types/func/string/regex_matches.h"
 #include "types/type/array.h"
@@ -262,7 +263,7 @@ static int replace_rows(struct func_call *call, struct places at, struct err *er
 {
     struct buf text = compute_buf();
     struct arena scratch;
-    arena_init(&scratch, NULL);
+    arena_init(&scratch, mem_budget_for_arena(BUDGET_STATEMENTS));
     int rc = 0;
     for (uint32_t i = 0; i < call->n && rc == 0; i++) {
         uint32_t row = call_row(call, i);
@@ -321,7 +322,7 @@ static int use_matches(struct func_call *call, struct places at, bool groups, ma
                        struct err *err)
 {
     struct arena scratch;
-    arena_init(&scratch, NULL);
+    arena_init(&scratch, mem_budget_for_arena(BUDGET_STATEMENTS));
     int rc = 0;
     for (uint32_t i = 0; i < call->n && rc == 0; i++) {
         uint32_t row = call_row(call, i);
@@ -464,7 +465,7 @@ KERNEL(textsimilarsubstr)
 {
     struct buf pattern = compute_buf();
     struct arena scratch;
-    arena_init(&scratch, NULL);
+    arena_init(&scratch, mem_budget_for_arena(BUDGET_STATEMENTS));
     int rc = 0;
     for (uint32_t i = 0; i < call->n && rc == 0; i++) {
         uint32_t row = call_row(call, i);
