@@ -39,6 +39,7 @@ class Run:
         self.steps: collections.Counter[str] = collections.Counter()
         self.peaks: dict[str, float] = collections.defaultdict(float)
         self.round_peaks: dict[str, float] = collections.defaultdict(float)
+        self.literal = ''
         self.kills = self.size = self.tablets = self.rows = self.busy = 0
 
     def note(self, figures: dict[str, float]) -> None:
@@ -65,7 +66,7 @@ class Run:
         return sql.format(c=client, clients=clients, i=f'o{key}', rows=self.rows, size=self.size,
                           tablets=self.tablets, value=f'repeat(md5(g::text), {self.size // 32})',
                           series=f'generate_series({key}::bigint, {key + self.rows - 1}) g',
-                          literal=repr('x' * self.size) if '{literal}' in sql else '')
+                          literal=self.literal)
 
     async def administer(self, sql: str, user: str = 'cairn') -> list[str]:
         """Repeats a statement until it works, because a node may be starting or still busy."""
@@ -149,6 +150,7 @@ class Run:
         self.size, self.tablets = rng.choice(VALUE_SIZES), rng.choice([1, 1, 4, 16, 64])
         self.size = options.value_size or self.size
         self.rows = max(1, MB // (self.size + 200))
+        self.literal = repr('x' * self.size)
         self.round_peaks.clear()
         names = rng.sample(options.loads, min(len(options.loads), rng.randint(2, 5)))
         counts = [max(1, LOADS[name].clients_max // rng.choice([1, 1, 2, 4, 20])) for name in names]
@@ -191,8 +193,9 @@ class Run:
                               'GRANT ALL ON SCHEMA public TO app')
         deadline = time.monotonic() + self.options.seconds
         for seed in range(self.options.seed, self.options.seed + self.options.rounds):
-            if time.monotonic() < deadline:
-                await self.round(seed)
+            if time.monotonic() >= deadline:
+                break
+            await self.round(seed)
         for watcher in watchers:
             watcher.cancel()
 
