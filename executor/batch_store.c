@@ -11,6 +11,7 @@
 
 #include "base/config/optimization.h"
 #include "base/mem.h"
+#include "base/mem_tag.h"
 #include "base/runtime/admit_queue.h"
 #include "base/runtime/compute.h"
 #include "base/runtime/env.h"
@@ -143,6 +144,7 @@ static int add_records(struct task *task, struct batch_store *store, struct batc
         size_t at = tail->len;
         buf_extend(tail, HEADER_BYTES);
         uint32_t end = batch_encode_part(batch, row, tail);
+        mem_tag_buf(BUDGET_STATEMENTS, tail);
         if (compute_check(0, err)) {
             tail->len = at;
             return err->code;
@@ -236,6 +238,8 @@ static int read_segment(struct task *task, struct batch_store *store, struct bat
     size_t size = (size_t)piece->size_bytes, got = 0;
     bool is_last = piece + 1 == store->pieces + store->piece_count;
     uint64_t first_row = piece->first_row, end_row = is_last ? store->tail_row : piece[1].first_row;
+    buf_reserve(&reader->bytes, size);
+    mem_tag_buf(BUDGET_STATEMENTS, &reader->bytes);
     if (file_pread(task, store->file, buf_extend(&reader->bytes, size), size, piece->offset, &got,
                    err))
         return err->code;

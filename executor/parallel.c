@@ -10,6 +10,7 @@
 
 #include "base/config/optimization.h"
 #include "base/mem.h"
+#include "base/mem_budget.h"
 #include "base/runtime/admit_queue.h"
 #include "base/runtime/compute.h"
 #include "base/runtime/core.h"
@@ -187,6 +188,12 @@ static void charge_statement(struct exec_worker *lane)
 {
     struct mem_account *account = lane->all->top->x->env.account;
     mem_release(account, lane->charged_bytes);
+    /* The node's budget has seen this memory grow, and must not count it twice. */
+    if (!lane->account.parent) {
+        lane->account.parent = mem_budget_for_arena(BUDGET_STATEMENTS);
+        mem_charge_always(lane->account.parent, lane->account.used_bytes);
+    }
+    mem_budget_add(BUDGET_STATEMENTS, (int64_t)(lane->charged_bytes - lane->account.used_bytes));
     lane->charged_bytes = lane->account.used_bytes;
     mem_charge_always(account, lane->charged_bytes);
 }
@@ -296,6 +303,7 @@ static struct batch *take_batch(struct lanes *all, struct part *part)
     lane->kept_bytes -= b->arena->total_bytes;
     lane->charged_bytes -= b->arena->total_bytes;
     mem_release(&lane->account, b->arena->total_bytes);
+    mem_charge_always(lane->account.parent, b->arena->total_bytes);
     b->arena->account = all->top->x->env.account;
     return b;
 }
@@ -742,6 +750,9 @@ static void close_lane(struct lanes *all, struct exec_worker *lane)
         exec_close(lane->x);
     }
     mem_release(all->top->x->env.account, lane->charged_bytes);
+    mem_charge_always(lane->account.parent, lane->charged_bytes);
+    mem_release(lane->account.parent, lane->account.used_bytes);
+    lane->account.parent = NULL;
     free(lane);
 }
 

@@ -16,6 +16,7 @@
 #include "base/config/optimization.h"
 #include "base/hashmap.h"
 #include "base/mem.h"
+#include "base/mem_tag.h"
 #include "base/rpc/rpc.h"
 #include "base/runtime/compute.h"
 #include "base/runtime/tenant.h"
@@ -359,6 +360,7 @@ static int send_batch(struct task *task, struct rpc_stream *stream, struct batch
         buf_reset(bytes);
         bool computes = compute_open(task);
         at = batch_encode_part(b, at, bytes);
+        mem_tag_buf(BUDGET_RPC, bytes);
         compute_close(task, computes);
         rc = rpc_stream_send(task, stream, "B", 1, bytes->data, bytes->len, err);
     }

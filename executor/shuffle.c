@@ -8,6 +8,7 @@
 #include "base/encoding/key_vec.h"
 #include "base/hashmap.h"
 #include "base/mem.h"
+#include "base/mem_tag.h"
 #include "base/rpc/rpc.h"
 #include "base/runtime/compute.h"
 #include "executor/fragment_codec.h"
@@ -135,6 +136,7 @@ static int add_rows(struct task *task, struct shuffle_output *output, struct par
     for (uint32_t at = 0; at < batch_count(rows);) {
         buf_reset(&output->scratch);
         at = batch_encode_part(rows, at, &output->scratch);
+        mem_tag_buf(BUDGET_RPC, &output->scratch);
         struct message *message =
             arena_alloc(&output->arena, sizeof *message + output->scratch.len);
         *message = (struct message){.len = output->scratch.len};

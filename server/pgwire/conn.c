@@ -263,6 +263,7 @@ static int handle_messages(struct task *task, struct pg_conn *c, bool *over, str
         rc = message_handle(task, c, type, &body, over, err);
         metric_add(c->core->metrics, METRIC_sql_round_trips, task->round_trips);
         let_message_go(c);
+        track_buffers(c);
         if (c->charged_bytes) {
             release_message(c);
             admit_end(&c->session->ticket); /* A message that was skipped has not ended it. */
