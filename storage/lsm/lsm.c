@@ -33,6 +33,7 @@ struct lsm_schema *lsm_schema_create(const struct kv_schema *schema)
     atomic_init(&s->refs, 1);
     arena_init(&s->arena, mem_budget_for_arena(BUDGET_TABLETS));
     kv_schema_encode(schema, &s->bytes);
+    mem_budget_add(BUDGET_TABLETS, (int64_t)s->bytes.cap);
     struct err err;
     int code = kv_schema_decode(s->bytes.data, s->bytes.len, &s->arena, &s->schema, &err);
     assert(code == 0); /* what was just encoded */
@@ -44,6 +45,7 @@ void lsm_schema_unref(struct lsm_schema *s)
 {
     if (atomic_fetch_sub(&s->refs, 1) != 1)
         return;
+    mem_budget_add(BUDGET_TABLETS, -(int64_t)s->bytes.cap);
     buf_done(&s->bytes);
     arena_done(&s->arena);
     mem_budget_free(BUDGET_TABLETS, s);

@@ -19,6 +19,7 @@ static void free_tablet(struct mf_tablet *t)
     for (size_t i = 0; i < t->n_files; i++)
         free((void *)(uintptr_t)t->files[i].min_key);
     free(t->files);
+    mem_budget_add(BUDGET_TABLETS, -(int64_t)t->schema.cap);
     buf_done(&t->schema);
     buf_done(&t->tombstones.versions);
     mem_budget_free(BUDGET_TABLETS, t);
@@ -124,7 +125,9 @@ static void apply_tablet(struct manifest_state *s, struct buf_reader *in)
     t->group = (uint32_t)group;
     t->flushed = flushed > t->flushed ? flushed : t->flushed;
     buf_reset(&t->schema);
+    uint64_t charged_bytes = t->schema.cap;
     buf_put(&t->schema, schema, len);
+    mem_budget_track(BUDGET_TABLETS, &charged_bytes, t->schema.cap);
 }
 
 static void apply_tablet_drop(struct manifest_state *s, struct buf_reader *in)

@@ -32,6 +32,10 @@ hog | psql -Xq -v ON_ERROR_STOP=1 "$url" >/dev/null 2>&1 && hog_result=finished 
 check 'the last defense stops a session that nothing refuses' stopped "$hog_result"
 eventually is_small connections
 
+check 'tablets count before their commit' 'ERROR:  53200' "$({ echo 'BEGIN;' && seq 400 |
+    sed 's/.*/CREATE TABLE w& (id int PRIMARY KEY) WITH (tablets = 256);/'; } | first_error)"
+eventually is_small tablets
+
 check 'definitions are bounded' 'ERROR:  53200' "$(seq 1000 | sed "s/.*/SELECT format('CREATE FUNCTION \
     many.f&() RETURNS int LANGUAGE sql AS %L', 'SELECT 1 --' || repeat('x', 200000)) \\\\gexec/" | first_error)"
 check 'DROP works' '' "$(echo 'DROP SCHEMA many CASCADE' | first_error)"

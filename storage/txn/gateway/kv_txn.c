@@ -76,6 +76,7 @@ void kv_txn_free(struct kv_txn *txn)
     buf_done(&txn->named);
     buf_done(&txn->named_groups);
     arena_done(&txn->arena);
+    mem_budget_track(BUDGET_TABLETS, &txn->new_tablet_bytes, 0);
     mem_budget_free(BUDGET_WRITES, txn);
 }
 

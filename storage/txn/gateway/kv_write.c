@@ -627,6 +627,20 @@ static uint32_t enlist_groups(struct kv_txn *txn, const struct kv_schema *schema
     return n;
 }
 
+/* Tablets come into being at the commit, which cannot refuse them. Their memory is therefore
+ * reserved beforehand, and the next CREATE sees it as used. */
+static void reserve_tablets(struct kv_txn *txn, uint8_t op, const struct kv_schema *schema)
+{
+    enum { TABLET_BYTES = 4096, SIBLING_BYTES = 24 }; /* A tablet's schema lists all others. */
+    uint64_t count = schema->n_shards, bytes = count * (TABLET_BYTES + count * SIBLING_BYTES);
+    uint64_t total = txn->new_tablet_bytes;
+    if (op == LOCK_OP_CREATE)
+        total += bytes;
+    else if (op == LOCK_OP_DROP)
+        total -= bytes < total ? bytes : total;
+    mem_budget_track(BUDGET_TABLETS, &txn->new_tablet_bytes, total);
+}
+
 static int change_storage(struct task *task, struct kv_txn *txn, uint8_t op, bool rewritten,
                           const struct kv_schema *schema, struct err *err)
 {
@@ -634,6 +648,7 @@ static int change_storage(struct task *task, struct kv_txn *txn, uint8_t op, boo
     uint32_t groups[TXN_GROUP_ID_MAX];
     int code = check_writable(txn, err);
     txn->retry = KV_RETRY_NONE;
+    reserve_tablets(txn, op, schema);
     encode_change(op, rewritten, schema, &body);
     if (!code)
         code = kv_change_buffer_submit(task, txn, groups, enlist_groups(txn, schema, groups),
