@@ -346,7 +346,7 @@ struct kv_txn {
     struct buf named_groups;      /* The Raft groups of the tables in `named`, as a u32 each. */
     struct kv_txn_sample *sample; /* What it has used, or NULL if it is not sampled. */
     struct list_node link;        /* The link in the core's `active` list of transactions. */
-    uint64_t new_tablet_bytes; /* Reserved for the tablets that its commit will create. */
+    uint64_t new_tablet_bytes;    /* Reserved for the tablets that its commit will create. */
 };
 
 /* The sample of a core's transactions since its last report (storage/kv_workload.h). */
