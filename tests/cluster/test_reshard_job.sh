@@ -39,16 +39,17 @@ job_await_state "$JOB" succeeded
 compare 'after a restart of all nodes' 4
 check 'it kept its work' 't|t' "$(job_field "$JOB" "resumptions > 0, work_repeated < $ROWS")"
 
-# A snapshot from before the job reads the new tablets. PAUSE=30 outlasts garbage collection.
+# A snapshot from before the job reads the new tablets. The pause outlasts garbage collection.
 reshard 3
 control pause paused
 change_rows 3
-sleep "${PAUSE:-0}"
+for _ in $(seq "${PAUSE:-15}"); do on_both 'UPDATE @ SET n = n + 1 WHERE id < 40' && sleep 1; done
 wanted=$(job_sql "$(digest twin)")
 check 'an older snapshot' "$wanted" "$(sql "$(node_url 3)" -c 'BEGIN ISOLATION LEVEL REPEATABLE READ' -c 'SELECT FROM twin LIMIT 0' \
     -c "\\! psql -Xq -o /dev/null $(node_url 1) -c 'DELETE FROM item WHERE id < 9; DELETE FROM twin WHERE id < 9' \
         -c 'SELECT cairn_job_resume($JOB)' -c 'SELECT cairn_job_wait($JOB)'" -c "$(digest item)")"
 compare 'after a pause' 3
+check 'the old versions of the index were kept too' t "$(job_field "$JOB" "work_repeated < $ROWS / 2")"
 
 before=$(stored_tablets)
 reshard 7

@@ -348,9 +348,13 @@ int reshard_copy_run(struct ddl *d, struct reshard_copy *copy, const struct cat_
                              .attempts_max = d->s->is_background ? DDL_RESHARD_TRIES : 0};
     if (reshard_copy_can_resume(copy, old, new) ? resume(copy, new, err) : start(copy, new, err))
         return err->code;
+    const struct kv_schema **sources =
+        arena_array(d->arena, const struct kv_schema *, copy->copy_count);
     for (uint32_t i = 0; i < copy->copy_count; i++)
-        copy->copies[i].from = schema_at(old->relation, i);
-    copy->driver.held = copy->driver.sources = (struct kv_tables){&copy->copies[0].from, 1};
+        sources[i] = copy->copies[i].from = schema_at(old->relation, i);
+    /* The indexes share the table's groups, but each needs its own hold. */
+    copy->driver.sources = (struct kv_tables){sources, 1};
+    copy->driver.held = (struct kv_tables){sources, copy->copy_count};
     progress_set_phase(d->s, PHASE_COPYING, old->oid, 0, NULL);
     if (online_copy_run(&copy->driver, err))
         return err->code;
