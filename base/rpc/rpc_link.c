@@ -145,7 +145,6 @@ void rpc_link_dialed(struct rpc_conn *conn)
     rpc_watch_adopt(conn);
     if (old && (old->state != RPC_UP || is_stuck(old, now)))
         rpc_conn_break(old, "it made no progress");
-    peer->why[0] = 0;
     link->doubted_at = 0;
     if (link->heartbeats.is_overdue)
         link->switching_until = now + SWITCH_NS + 2 * conn->watch.round_trip_ns;
@@ -204,8 +203,11 @@ static void send_ping(struct rpc_conn *conn, struct rpc_link *link, mono_ns now)
         clamp(conn->rc->peers.count * PADDED_NS_PER_PEER, PADDED_NS_MIN, UINT64_MAX);
     if (conn->watch.awaits_pong)
         return;
-    /* In a large cluster, an unused connection waits for its next heartbeat. */
-    bool is_padded = conn->out.len && now >= link->padded_at + padded_ns;
+    /* The peers take turns, so that a large cluster does not test all its links at once. There, an
+     * unused connection also waits for its next heartbeat. */
+    uint64_t phase_ns = (atomic_load(&conn->rc->rpc->self) + conn->remote) * PADDED_NS_PER_PEER;
+    bool is_padded =
+        conn->out.len && (now + phase_ns) / padded_ns != (link->padded_at + phase_ns) / padded_ns;
     if (is_padded)
         link->padded_at = now;
     if (is_padded || (link->heartbeats.is_overdue && now > conn->watch.pinged_at + ANSWER_NS))

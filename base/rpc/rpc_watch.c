@@ -116,6 +116,8 @@ void rpc_watch_adopt(struct rpc_conn *probe)
         rpc_watch_retire(peer->conns[probe->cls]);
     peer->conns[probe->cls] = probe;
     peer->dial_after[probe->cls] = 0;
+    if (probe->cls == RPC_LIVENESS)
+        peer->why[0] = 0;
     probe->peer = peer;
     probe->is_probe = false;
 }
