@@ -392,6 +392,17 @@ static void hear_roster(struct store *store, const struct heard *h)
     wait_queue_wake_all(&store->roster_news);
 }
 
+/* Returns whether a member keeps sending although no connection to it can be opened (links.md, N8).
+ * Its first message after a silence or a restart does not count, as it may be reachable again. */
+static bool is_deaf(const struct store *store, const struct heard *h)
+{
+    const struct store_peer *peer = &store->peers[h->from];
+    return !peer->was_alive && h->hb.boot_epoch == atomic_load(&peer->boot_epoch) &&
+           store_now_us(store) < peer->heard_us + SUPPORT_US &&
+           node_set_has(store_nodes(store), h->from) &&
+           rpc_peer_is_unreachable(store->rpc, h->from);
+}
+
 /* On core 0: it owns the peers' liveness and the clock's samples. */
 static void hear(struct task *task, void *arg)
 {
@@ -403,6 +414,7 @@ static void hear(struct task *task, void *arg)
     hear_roster(store, h);
     if (h->from > store->n_nodes)
         return;
+    bool may_answer = !is_deaf(store, h);
     peer->heard_us = store_now_us(store);
     peer->report = h->hb.report;
     store_sparse_hear(store, h->from, h->hb.suspects);
@@ -429,7 +441,7 @@ static void hear(struct task *task, void *arg)
     struct heartbeat pong = make_heartbeat(store, PONG);
     pong.sent_us = h->hb.sent_us;
     pong.sent_wall_us = h->hb.sent_wall_us;
-    if (log_is_stuck(store, store_now_us(store)))
+    if (log_is_stuck(store, store_now_us(store)) || !may_answer)
         return;
     atomic_store(&peer->promised_us, store_now_us(store) + SUPPORT_US);
     pong.revocations = atomic_load(&peer->revocations); /* After the promise, never before it. */
