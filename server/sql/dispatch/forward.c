@@ -38,7 +38,7 @@ struct forward_core *forward_core_create(void)
 {
     struct forward_core *core = mem_zalloc(1, sizeof *core);
     intmap_init(&core->hints);
-    list_init(&core->channels);
+    forward_channels_init(core);
     list_init(&core->proxies);
     list_init(&core->closed_proxies);
     return core;

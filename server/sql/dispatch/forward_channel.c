@@ -11,6 +11,7 @@
 
 #include "base/config/optimization.h"
 #include "base/mem.h"
+#include "base/rpc/rpc_replaced.h"
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/dispatch/forward_int.h"
 #include "server/sql/sequence/sequence.h"
@@ -18,6 +19,7 @@
 
 /* After a cancel, the origin waits this long for the proxy before it looks up the outcome. */
 #define CANCEL_WAIT_NS FORWARD_SECOND
+#define SWEEP_NS (5 * FORWARD_SECOND)
 
 struct channel {
     struct list_node link;
@@ -66,8 +68,29 @@ static void close_idle_channels(struct task *task, struct forward_core *core, ui
     }
 }
 
+/* An open channel keeps its connection in use, and the tunnels of that connection too. */
+static void sweep_channels(struct core *core, struct core_timer *timer)
+{
+    struct forward_core *forward = container_of(timer, struct forward_core, sweep_timer);
+    list_each_safe(struct channel, c, &forward->channels, link)
+    {
+        if (core->now - c->idle_since >= FORWARD_CHANNEL_IDLE_NS ||
+            rpc_stream_is_outdated(c->stream))
+            close_channel(NULL, c);
+    }
+    if (!list_is_empty(&forward->channels))
+        core_timer_start(core, timer, core->now + SWEEP_NS);
+}
+
+void forward_channels_init(struct forward_core *core)
+{
+    list_init(&core->channels);
+    core_timer_init(&core->sweep_timer, sweep_channels);
+}
+
 void forward_channels_close(struct task *task, struct forward_core *core)
 {
+    core_timer_stop(task->core, &core->sweep_timer);
     close_idle_channels(task, core, 0);
 }
 
@@ -104,13 +127,17 @@ static struct channel *take_channel(struct task *task, struct session *s, node_i
 static void release_channel(struct exchange *x)
 {
     struct channel *c = x->channel;
-    if (!x->is_done || !x->done.next.slot || atomic_load(&x->s->node->stopping)) {
+    struct forward_core *core = x->s->sql_core->forward;
+    if (!x->is_done || !x->done.next.slot || atomic_load(&x->s->node->stopping) ||
+        rpc_stream_is_outdated(c->stream)) {
         close_channel(x->task, c);
         return;
     }
     c->ticket = x->done.next;
     c->idle_since = x->task->core->now;
-    list_push_front(&x->s->sql_core->forward->channels, &c->link);
+    list_push_front(&core->channels, &c->link);
+    if (!core_timer_is_armed(&core->sweep_timer))
+        core_timer_start(x->task->core, &core->sweep_timer, c->idle_since + SWEEP_NS);
 }
 
 /* ---- the request ---- */

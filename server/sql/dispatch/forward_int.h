@@ -16,6 +16,7 @@ struct forward_core {
     uint64_t catalog_number;  /* The hints are valid for this version of the node's catalog. */
     mono_ns hints_used_until; /* After this time no hint is looked up until one is updated. */
     struct list channels;     /* The idle channels, most recently used first. */
+    struct core_timer sweep_timer;
     mono_ns declined_until[NODE_SET_MAX + 1];
 
     /* The state of this core as a leader. */
@@ -41,6 +42,7 @@ struct forward_answer {
 void forward_channel_run(struct task *task, struct session *s, const struct forward_run *run,
                          node_id leader, uint32_t group, struct forward_answer *answer,
                          struct err *err);
+void forward_channels_init(struct forward_core *core);
 void forward_channels_close(struct task *task, struct forward_core *core);
 
 /* Returns true if no proxy of the core is running a statement. Others are told to return theirs. */

@@ -4,7 +4,7 @@
 
 #include <stdlib.h>
 
-#include "base/rpc/rpc.h"
+#include "base/rpc/rpc_replaced.h"
 #include "storage/kv_commit_lease.h"
 #include "storage/tablet/store.h"
 #include "storage/tablet/store_generation.h"
@@ -111,7 +111,7 @@ static int ask_fate(struct task *task, struct sql_node *node, node_id owner_node
                             .msg = msg,
                             .msg_len = sizeof msg};
     store_le64(msg, txid);
-    if (rpc_call(task, node->rpc, &call, &reply, err))
+    if (rpc_call_idempotent(task, node->rpc, &call, &reply, err))
         return err_hint(err, "Only node %u knows the outcome of this transaction.", owner_node);
     *fate = reply.msg_len == 1 && reply.msg[0] <= TXID_NOT_ASSIGNED ? reply.msg[0] : TXID_UNKNOWN;
     rpc_reply_done(&reply);

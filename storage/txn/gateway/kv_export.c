@@ -9,6 +9,7 @@
  */
 #include <assert.h>
 
+#include "base/rpc/rpc_replaced.h"
 #include "storage/kv_export.h"
 #include "storage/txn/gateway/kv_lazy_snapshot.h"
 
@@ -119,7 +120,7 @@ int kv_import(struct task *task, struct kv_txn *txn, const struct kv_export *exp
     store_le64(request, exported->txn.number);
     store_le32(request + 8, exported->txn.boot_epoch);
     store_le32(request + 12, exported->number);
-    if (rpc_call(task, txn->kv->rpc, &call, &reply, err))
+    if (rpc_call_idempotent(task, txn->kv->rpc, &call, &reply, err))
         return err->code;
     uint32_t n_groups = reply.msg_len == 16 ? load_le32(reply.msg + 12) : UINT32_MAX;
     if (n_groups <= TXN_GROUP_ID_MAX || n_groups == EXPORT_EVERY_GROUP)

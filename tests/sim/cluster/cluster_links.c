@@ -5,6 +5,8 @@
  * any other node must stop being ready within that time. Afterwards, all paths must be direct
  * again. Odd seeds have three nodes and even seeds five, and half of each have distant nodes.
  */
+#include <stdio.h>
+
 #include "base/metric.h"
 #include "base/rpc/rpc_link.h"
 #include "server/node/node.h"
@@ -16,6 +18,7 @@
 #define FAULT_NS (7 * SIM_SECOND)
 #define STEP_NS (20 * SIM_MS)
 
+enum { RPC_PORT = 7500, CLOSED_PORT = 7599 };
 enum { VALUE_BYTES = 2000, PACKET_BYTES = 1400, SLOW_BYTES_PER_SECOND = 300000 };
 
 struct scene {
@@ -24,6 +27,7 @@ struct scene {
     uint32_t n_clients;
     int64_t relayed_rows; /* In cairn_stat_links. A client replaces -1 with the count. */
     uint64_t committed_at[CLUSTER_NODES_MAX];
+    bool is_script_done;
 };
 
 enum expectation {
@@ -59,6 +63,8 @@ static void run_client(struct task *task, void *arg)
     }
 }
 
+static void run_script(struct task *task, struct scene *s);
+
 static void start_clients(struct task *task, void *arg)
 {
     struct scene *s = arg;
@@ -68,6 +74,7 @@ static void start_clients(struct task *task, void *arg)
                 "INSERT INTO t SELECT generate_series(0, 39)",
                 "42P07");
     sql_done(&c);
+    run_script(task, s);
     for (uint32_t i = 0; i < s->w->n; i++)
         task_spawn(task_core(task), TASK_TXN, "client", run_client, s);
 }
@@ -244,6 +251,82 @@ static void run_fault(struct scene *s, const struct partial_fault *fault)
     await_health(s, fault->name);
 }
 
+/* ---- single statements of clients that never retry; `c` has a client for each machine ---- */
+
+static void must_run(struct task *task, struct world *w, struct sql_client *c, const char *sql)
+{
+    if (!w->result->failed && sql_run(task, c, "%s", sql) != SQL_DONE)
+        cluster_work_fail(w->work, "%s failed: %s %s", sql, c->sqlstate, c->message);
+}
+
+static void pause_for(struct task *task, uint64_t ns)
+{
+    struct err err;
+    (void)!task_sleep(task, ns, &err);
+}
+
+static void ask_on_dead_connection(struct task *task, struct world *w, struct sql_client *c)
+{
+    char sql[64];
+    must_run(task, w, &c[0], "SELECT txid_current()");
+    (void)snprintf(sql, sizeof sql, "SELECT txid_status(%lld)", (long long)sql_number(&c[0], 0));
+    must_run(task, w, &c[1], sql);
+    while (sim_net_forget(w->sim, 1, 0, 0))
+        continue;
+    must_run(task, w, &c[1], sql);
+}
+
+/* The procedure runs at the leader, through a stream that is kept for the next statement. */
+static void forward_through_relay(struct task *task, struct world *w, struct sql_client *c)
+{
+    must_run(task, w, c,
+             "CREATE TABLE one WITH (tablets = 1) AS SELECT 0 AS n;"
+             "CREATE PROCEDURE bump() LANGUAGE plpgsql AS "
+             "'BEGIN FOR i IN 1..4 LOOP UPDATE one SET n = n + 1; END LOOP; END'");
+    const struct machine *leader = leaders_find(w, PLACE_DATA_GROUP_FIRST);
+    uint32_t to = leader ? leader->i : 0, from = (to + 1) % w->n;
+    sim_net_block(w->sim, from, to, true);
+    for (int i = 0; i < 8; i++)
+        must_run(task, w, &c[from], "CALL bump()");
+    sim_net_heal(w->sim); /* await_health checks that the tunnels are closed. */
+}
+
+static void set_port(struct world *w, uint32_t machine, uint16_t port)
+{
+    char host[16];
+    (void)snprintf(host, sizeof host, "node%u", machine + 1);
+    node_id id = store_node_id(w->machines[machine].node->store);
+    for (uint32_t i = 0; i < w->n; i++)
+        if (i != machine)
+            rpc_peer_set(w->machines[i].node->rpc, id, host, port);
+}
+
+static void alter_beside_closed_port(struct task *task, struct world *w, struct sql_client *c)
+{
+    set_port(w, 2, CLOSED_PORT);
+    pause_for(task, 3 * SIM_SECOND);
+    must_run(task, w, c, "ALTER TABLE t ADD extra int");
+    set_port(w, 2, RPC_PORT);
+    pause_for(task, 3 * SIM_SECOND);
+}
+
+static void run_script(struct task *task, struct scene *s)
+{
+    struct world *w = s->w;
+    struct sql_client c[CLUSTER_NODES_MAX] = {0};
+    for (uint32_t i = 0; i < w->n; i++) {
+        c[i].answer_ns = 2 * LIMIT_NS;
+        while (!work_connect(task, &c[i], i))
+            pause_for(task, 100 * SIM_MS);
+    }
+    ask_on_dead_connection(task, w, c);
+    alter_beside_closed_port(task, w, c);
+    forward_through_relay(task, w, c);
+    for (uint32_t i = 0; i < w->n; i++)
+        sql_done(&c[i]);
+    s->is_script_done = true;
+}
+
 void links_scene_run(struct world *w)
 {
     struct scene s = {.w = w};
@@ -251,6 +334,8 @@ void links_scene_run(struct world *w)
         sim_net_delay(w->sim, 8 * SIM_MS, 10 * SIM_MS);
     sim_run_for(w->sim, SIM_SECOND);
     sim_node_start(w->sim, w->n, start_clients, &s);
+    while (!s.is_script_done && !w->result->failed && sim_now(w->sim) < 300 * SIM_SECOND)
+        sim_run_for(w->sim, SIM_SECOND);
     await_health(&s, "the start");
     for (size_t i = 0; i < sizeof faults / sizeof *faults && !w->result->failed; i++)
         run_fault(&s, &faults[i]);
