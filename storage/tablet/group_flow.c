@@ -58,6 +58,15 @@ void group_flow_prepare(struct group *group, struct raft_event *event)
     event->link_alive_us = link->receipt_us;
 }
 
+static bool has_dead_member(const struct group *group)
+{
+    const struct raft_conf *conf = raft_conf_of(group->raft);
+    for (uint32_t i = 0; i < conf->count; i++)
+        if (!store_node_alive(group->store, conf->members[i].node_id))
+            return true;
+    return false;
+}
+
 static bool must_withhold(const struct group *group, raft_index match)
 {
     const struct store *store = group->store;
@@ -67,13 +76,15 @@ static bool must_withhold(const struct group *group, raft_index match)
                                        !mem_budget_has_room(BUDGET_RAFT, GROUP_INFLIGHT_BYTES));
     if (!has_backlog && !lsm_node_is_throttling(store->lsm))
         return false;
+    /* The entry that frees disk space may need this replica for its quorum. */
+    bool needs_room = atomic_load(&store->wants_room) || store_disk_is_full(store);
+    if (needs_room && has_dead_member(group))
+        return false;
     struct raft_status status;
     raft_status(group->raft, &status);
     if (status.known_commit >= match) /* No commit waits for this acknowledgment. */
         return has_backlog || (status.known_commit > status.last && !lsm_node_is_full(store->lsm));
-    /* The entry that frees disk space may need this replica for its quorum. */
-    return group->queue_bytes > HARD_BACKLOG_FACTOR * limit && !atomic_load(&store->wants_room) &&
-           !store_disk_is_full(store);
+    return group->queue_bytes > HARD_BACKLOG_FACTOR * limit && !needs_room;
 }
 
 void group_flow_limit_ack(struct group *group, struct raft_message *ack)
