@@ -294,7 +294,6 @@ struct session {
     struct advisory_lock *advisory;            /* server/sql/advisory's: locks the session holds */
     const struct advisory_wish *advisory_wish; /* the lock it waits for */
     struct advisory_lease *advisory_lease;     /* It is NULL until the first advisory lock. */
-    uint64_t advisory_asked_ns;                /* when they were last known to stand */
 
     /* For pg_stat_activity. */
     uint64_t activity_us, statement_us, transaction_us; /* wall clock */
