@@ -1,6 +1,6 @@
 #!/bin/sh
 # Clients write through one node, which comes to lead their table, and no statement fails. Then a
-# preferred node takes the leadership, but not from a transaction that holds locks. The route /leader
+# preferred node takes the leadership, and an open transaction keeps its locks. The route /leader
 # follows each change.
 . "$(dirname "$0")/common.sh"
 # The lower threshold lets the test pass on a slow machine.
@@ -38,14 +38,10 @@ preferred=$((gateway % 3 + 1))
 echo "preferred_leader_node = $preferred" >>"$DIR/settings"
 for n in 1 2 3; do kill -HUP "$(node_pid $n)"; done
 eventually was_asked $preferred 'is the preferred'
-# A later step shows that the attempt has ended.
-asked_again() { [ "$(cat "$DIR"/nodes/n?.log | grep -ac 'group 2 .*is the preferred')" -ge 2 ]; }
-eventually asked_again
-check 'an open transaction keeps the leader in place' $gateway "$(leader_of acked)"
+eventually leads $preferred
 echo 'COMMIT;' >&8
 exec 8>&-
 wait $session
 round_is 'the open transaction committed' $?
-eventually leads $preferred
 eventually only_passes $preferred
 end_rounds

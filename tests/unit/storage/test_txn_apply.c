@@ -628,6 +628,7 @@ static uint8_t run_item(struct group *g, uint8_t kind, uint8_t op)
     struct txn_command head = {
         .kind = kind, .generation = 1, .txn = t1, .session = slot(1), .epoch = 3, .n_items = 1};
     head.ts = kind == TXN_COMMIT ? 100 : 0;
+    head.session = kind == TXN_COMMIT ? head.session : 0;
     txn_command_begin(&entry, &head, NULL);
     struct txn_item row = {.storage = 9, .op = op, .key = (const uint8_t *)"k", .key_len = 1};
     struct txn_item change = {.storage = 9, .op = op, .data = (const uint8_t *)"s", .data_len = 1};
