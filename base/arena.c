@@ -1,6 +1,5 @@
 #include "base/arena.h"
 
-#include <malloc.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -219,12 +218,13 @@ void arena_init(struct arena *arena, struct mem_account *account)
     *arena = (struct arena){.chunk_bytes = CHUNK_FIRST, .account = account};
 }
 
-/* The allocator rounds a chunk up by as much as a quarter, unless its size is a power of two. */
+/* jemalloc rounds a chunk up to one of four sizes for each power of two. */
 static void count_rounding(struct arena_chunk *chunk, int sign)
 {
     size_t size = chunk->size_bytes;
-    if (size & (size - 1))
-        mem_budget_add(BUDGET_ALLOCATOR, sign * (int64_t)(malloc_usable_size(chunk) - size));
+    size_t step = (size_t)1 << (61 - __builtin_clzll(size)), rounding = -size & (step - 1);
+    if (rounding)
+        mem_budget_add(BUDGET_ALLOCATOR, sign * (int64_t)rounding);
 }
 
 static void free_chunks(struct arena *arena, struct arena_chunk *chunk)

@@ -4,12 +4,14 @@
 #include <malloc.h>
 #include <stdatomic.h>
 
-enum { SET_BITS = 12, WAYS = 4 };
+enum { SET_BITS = 12, WAYS = 4, SETS_PER_COUNT = 8 };
 _Static_assert((int)BUDGET_ACCOUNT_COUNT < (int)MEM_TAG_ALIGNMENT, "an account fits the low bits");
 
 struct tags {
     /* A slot holds a block's address plus its account, or 0. */
     _Alignas(64) _Atomic uintptr_t sets[1 << SET_BITS][WAYS];
+    /* The number of tags in adjacent sets. Most calls of free read only this small array. */
+    _Atomic uint8_t counts[(1 << SET_BITS) / SETS_PER_COUNT];
     _Atomic bool is_open;
 };
 
@@ -19,13 +21,25 @@ static struct tags *get_tags(void)
     return &tags;
 }
 
-static _Atomic uintptr_t *set_of(const void *block)
+static size_t index_of(const void *block)
 {
-    return get_tags()->sets[(uintptr_t)block * UINT64_C(0x9e3779b97f4a7c15) >> (64 - SET_BITS)];
+    return (uintptr_t)block * UINT64_C(0x9e3779b97f4a7c15) >> (64 - SET_BITS);
 }
 
-static _Atomic uintptr_t *find_slot(const void *block)
+static _Atomic uintptr_t *set_of(const void *block)
 {
+    return get_tags()->sets[index_of(block)];
+}
+
+static _Atomic uint8_t *count_of(const void *block)
+{
+    return &get_tags()->counts[index_of(block) / SETS_PER_COUNT];
+}
+
+static inline _Atomic uintptr_t *find_slot(const void *block)
+{
+    if (!atomic_load_explicit(count_of(block), memory_order_relaxed))
+        return NULL;
     _Atomic uintptr_t *set = set_of(block);
     for (int i = 0; i < WAYS; i++) {
         uintptr_t tag = atomic_load_explicit(&set[i], memory_order_relaxed);
@@ -48,6 +62,7 @@ void mem_tag_add(enum budget_account account, void *block)
     for (int i = 0; i < WAYS; i++) {
         uintptr_t empty = 0;
         if (atomic_compare_exchange_strong(&set[i], &empty, (uintptr_t)block + account)) {
+            atomic_fetch_add(count_of(block), 1);
             mem_budget_add(account, (int64_t)malloc_usable_size(block));
             return;
         }
@@ -60,6 +75,7 @@ enum budget_account mem_tag_remove(void *block)
     if (!slot)
         return BUDGET_ACCOUNT_COUNT;
     enum budget_account account = atomic_exchange(slot, 0) % MEM_TAG_ALIGNMENT;
+    atomic_fetch_sub(count_of(block), 1);
     mem_budget_add(account, -(int64_t)malloc_usable_size(block));
     return account;
 }
