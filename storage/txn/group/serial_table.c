@@ -107,7 +107,7 @@ struct serial_txn *serial_enroll(struct serial_table *table, const struct kv_txn
 
 void serial_table_append(struct serial_table *table, const struct serial_txn *take_txn)
 {
-    struct serial_txn *txn = mem_zalloc(1, sizeof *txn);
+    struct serial_txn *txn = mem_budget_zalloc(BUDGET_CONFLICTS, 1, sizeof *txn);
     *txn = *take_txn;
     if (txn->phase == SERIAL_ENDED) {
         list_push_back(&table->ended, &txn->link);
