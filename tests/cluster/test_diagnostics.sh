@@ -17,7 +17,7 @@ eventually reports 'cairn_nodes_live 3'
 eventually reports 'cairn_groups_under_replicated 0'
 metrics 1 | grep -o '^cairn_[a-z_]*' >"$DIR/served"
 check 'the alerts and the dashboard use existing metrics' '' \
-    "$(grep -oh 'cairn_[a-z_]*' deploy/monitoring/alerts.yml deploy/monitoring/dashboard.json | grep -vxFf "$DIR/served")"
+    "$(grep -hv description: deploy/monitoring/alerts.yml deploy/monitoring/dashboard.json | grep -o 'cairn_[a-z_]*' | grep -vxFf "$DIR/served")"
 
 sql "$url" -c "CREATE TABLE item (id int, note text DEFAULT 'hidden' CHECK (note <> 'hidden!'))" \
     -c "CREATE INDEX partial ON item (id) WHERE note = 'hidden'" -c "INSERT INTO item VALUES (1, 'hidden')" -c ANALYZE
