@@ -28,6 +28,9 @@ void buf_grow(struct buf *buf, size_t more)
         buf->data = mem_resize(buf->data, cap);
     }
     buf->cap = cap;
+    /* Its fiber gives way while it builds a long value, so many such buffers can exist at once. */
+    if (buf->task)
+        mem_tag_buf(BUDGET_STATEMENTS, buf);
 }
 
 void buf_put_long(struct buf *buf, const void *data, size_t n)

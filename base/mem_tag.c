@@ -56,8 +56,14 @@ void mem_tag_open(void)
 
 void mem_tag_add(enum budget_account account, void *block)
 {
-    if (!get_tags()->is_open || !block || (uintptr_t)block % MEM_TAG_ALIGNMENT || find_slot(block))
+    if (!get_tags()->is_open || !block || (uintptr_t)block % MEM_TAG_ALIGNMENT)
         return;
+    _Atomic uintptr_t *slot = find_slot(block);
+    if (slot) {
+        if (account == BUDGET_STATEMENTS || *slot % MEM_TAG_ALIGNMENT != BUDGET_STATEMENTS)
+            return;
+        mem_tag_remove(block);
+    }
     _Atomic uintptr_t *set = set_of(block);
     for (int i = 0; i < WAYS; i++) {
         uintptr_t empty = 0;

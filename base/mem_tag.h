@@ -18,7 +18,8 @@ enum { MEM_TAG_BYTES_MIN = 16 * 1024, MEM_TAG_ALIGNMENT = 64 };
 
 /* Enables tags. The program must then call mem_tag_remove before it frees or resizes a block. */
 void mem_tag_open(void);
-/* Charges a block from malloc that the caller owns. A block keeps its first tag. */
+/* Charges a block from malloc that the caller owns. A block keeps its first tag, unless that is
+ * BUDGET_STATEMENTS, which a buffer with a task gets when it grows. */
 void mem_tag_add(enum budget_account account, void *block);
 /* Ends the block's charge. Returns its account, or BUDGET_ACCOUNT_COUNT if it had no tag. */
 enum budget_account mem_tag_remove(void *block);
@@ -33,6 +34,13 @@ static inline void mem_tag(enum budget_account account, void *block, size_t byte
 static inline void mem_tag_buf(enum budget_account account, const struct buf *buf)
 {
     mem_tag(account, buf->data, buf->cap);
+}
+
+/* An owner that charges a buffer in another way calls this, so that it is not counted twice. */
+static inline void mem_untag_buf(const struct buf *buf)
+{
+    if (buf->cap >= MEM_TAG_BYTES_MIN)
+        mem_tag_remove(buf->data);
 }
 
 #endif

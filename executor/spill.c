@@ -6,6 +6,7 @@
 
 #include "base/config/optimization.h"
 #include "base/mem.h"
+#include "base/mem_budget.h"
 #include "base/runtime/admit_queue.h"
 #include "base/runtime/env.h"
 #include "executor/exec_int.h"
@@ -27,7 +28,13 @@ struct spill {
     struct buf cache; /* The part of the file that spill_read_at read last. */
     uint64_t cache_offset;
     uint64_t record_bytes_max;
+    uint64_t budgeted_bytes; /* What the node's memory budget knows of the buffers. */
 };
+
+static void track_buffers(struct spill *s)
+{
+    mem_budget_track(BUDGET_STATEMENTS, &s->budgeted_bytes, sizeof *s + s->buf.cap + s->cache.cap);
+}
 
 int spill_space_open(struct task *task, struct spill_space *space, const char *dir, struct err *err)
 {
@@ -121,6 +128,10 @@ static int write_out(struct task *task, struct spill *s, struct err *err)
 {
     int rc = write_records(task, s, &s->buf, err);
     buf_reset(&s->buf);
+    /* An operator has dozens of files, and each would keep the memory of its longest record. */
+    if (s->record_bytes_max > BLOCK || mem_budget_pressure() != MEM_PRESSURE_NONE)
+        buf_done(&s->buf);
+    track_buffers(s);
     return rc;
 }
 
@@ -143,13 +154,15 @@ static void measure_records(struct spill *s, const struct buf *records, size_t a
 
 static bool fills_buffer(size_t bytes)
 {
-    return bytes >= (size_t)OPTIMIZATION(spill_buffer_bytes);
+    return bytes >= (size_t)OPTIMIZATION(spill_buffer_bytes) ||
+           (bytes >= BLOCK / 8 && mem_budget_pressure() != MEM_PRESSURE_NONE);
 }
 
 int spill_put(struct spill *s, struct batch *b, struct err *err)
 {
     size_t at = s->buf.len;
     spill_encode(b, &s->buf);
+    track_buffers(s);
     measure_records(s, &s->buf, at);
     return fills_buffer(s->buf.len) ? write_out(s->x->env.task, s, err) : 0;
 }
@@ -159,6 +172,7 @@ int spill_append(struct task *task, struct spill *s, const struct buf *records, 
     measure_records(s, records, 0);
     if (!fills_buffer(records->len)) {
         buf_put(&s->buf, records->data, records->len);
+        track_buffers(s);
         return fills_buffer(s->buf.len) ? write_out(task, s, err) : 0;
     }
     if (s->buf.len && write_out(task, s, err))
@@ -178,6 +192,8 @@ static int need(struct spill *s, size_t n, struct err *err)
     s->taken = 0;
     uint64_t more = s->size - s->read, wanted = n - left > BLOCK ? n - left : BLOCK;
     size_t count = (size_t)(more < wanted ? more : wanted), got = 0;
+    buf_reserve(&s->buf, count);
+    track_buffers(s);
     int rc =
         file_pread(s->x->env.task, s->file, buf_extend(&s->buf, count), count, s->read, &got, err);
     s->read += got;
@@ -234,6 +250,8 @@ static int cache_range(struct spill *s, uint64_t start, uint64_t end, struct err
         end = end + BLOCK < s->size ? end + BLOCK : s->size;
     size_t count = (size_t)(end - start), got = 0;
     buf_reset(&s->cache);
+    buf_reserve(&s->cache, count);
+    track_buffers(s);
     s->cache_offset = start;
     int rc =
         file_pread(s->x->env.task, s->file, buf_extend(&s->cache, count), count, start, &got, err);
@@ -274,6 +292,7 @@ void spill_destroy(struct spill *s)
     spill_space_release(s->space, &s->charged_bytes);
     buf_done(&s->buf);
     buf_done(&s->cache);
+    mem_budget_track(BUDGET_STATEMENTS, &s->budgeted_bytes, 0);
     free(s);
 }
 

@@ -4,6 +4,7 @@
 
 #include "base/mem.h"
 #include "base/mem_budget.h"
+#include "base/mem_tag.h"
 #include "base/metric.h"
 #include "base/runtime/wait_event.h"
 #include "server/pgwire/pgwire_int.h"
@@ -16,9 +17,10 @@ static void run_conn(struct task *task, void *arg);
 
 /* ---- memory ---- */
 
-static void track_buffers(struct pg_conn *c)
+void conn_track_buffers(struct pg_conn *c)
 {
     size_t in_bytes = c->in_cap > c->charged_bytes ? c->in_cap - c->charged_bytes : 0;
+    mem_untag_buf(&c->out);
     mem_budget_track(BUDGET_CONNECTIONS, &c->budgeted_bytes, in_bytes + c->out.cap);
 }
 
@@ -55,7 +57,7 @@ int conn_flush(struct task *task, struct pg_conn *c, struct err *err)
     size_t unsent = c->out.len - c->out_sent;
     if (!unsent)
         return 0;
-    track_buffers(c);
+    conn_track_buffers(c);
     c->is_writing = true;
     uint8_t outer = wait_event_begin(task, WAIT_EVENT_CLIENT_WRITE);
     int rc = sock_write(task, c->sock, c->out.data + c->out_sent, unsent, err);
@@ -71,7 +73,7 @@ int conn_flush(struct task *task, struct pg_conn *c, struct err *err)
     buf_reset(&c->out);
     if (c->out.cap > 4 * FLUSH_BYTES)
         buf_done(&c->out);
-    track_buffers(c);
+    conn_track_buffers(c);
     return rc;
 }
 
@@ -101,7 +103,7 @@ static void make_room(struct task *task, struct pg_conn *c, size_t n)
         free(c->in);
         c->in = in;
         c->in_cap = cap;
-        track_buffers(c);
+        conn_track_buffers(c);
     }
     c->in_len = pending;
     c->in_at = 0;
@@ -263,7 +265,7 @@ static int handle_messages(struct task *task, struct pg_conn *c, bool *over, str
         rc = message_handle(task, c, type, &body, over, err);
         metric_add(c->core->metrics, METRIC_sql_round_trips, task->round_trips);
         let_message_go(c);
-        track_buffers(c);
+        conn_track_buffers(c);
         if (c->charged_bytes) {
             release_message(c);
             admit_end(&c->session->ticket); /* A message that was skipped has not ended it. */
@@ -401,7 +403,7 @@ static void go_idle(struct pg_conn *c)
     }
     if (is_short && !c->out.len)
         buf_done(&c->out);
-    track_buffers(c);
+    conn_track_buffers(c);
     const struct settings *set = &c->session->settings->s;
     keep_alive(c);
     int64_t ms = session_status(c->session) == 'I' ? set->idle_session_timeout

@@ -45,6 +45,7 @@ void notice_send_soon(struct pg_conn *c)
 {
     uint64_t delay_ns = (uint64_t)OPTIMIZATION(notice_delay_ms) * 1000000;
     c->notice_end = c->out.len;
+    conn_track_buffers(c);
     if (!core_timer_is_armed(&c->notice_timer))
         core_timer_start(c->core, &c->notice_timer, env_mono_ns(c->node->env) + delay_ns);
 }

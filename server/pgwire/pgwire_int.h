@@ -66,6 +66,8 @@ extern const struct session_client_ops conn_client_ops;
 int conn_need(struct task *task, struct pg_conn *c, size_t n, bool *got,
               struct err *err) MUST_CHECK;
 int conn_flush(struct task *task, struct pg_conn *c, struct err *err) MUST_CHECK;
+/* Reports the sizes of the connection's buffers to the node's memory budget. */
+void conn_track_buffers(struct pg_conn *c);
 /* Sends the output up to offset `end` without waiting. The bytes stay in the buffer until the next
  * conn_flush that has more to send, which limits what a client that does not read can queue. */
 void conn_send_early(struct pg_conn *c, size_t end);

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "base/mem_budget.h"
 #include "storage/lsm/lsm_int.h"
 #include "storage/lsm/lsm_temp.h"
 
@@ -12,7 +13,7 @@ void lsm_out_init(struct lsm_out *out, struct lsm_node *node, const struct kv_sc
                   bool large, uint64_t run)
 {
     *out = (struct lsm_out){.node = node, .schema = schema, .large = large, .run = run};
-    arena_init(&out->arena, NULL);
+    arena_init(&out->arena, mem_budget_for_arena(BUDGET_COMPACTION));
     lsm_carry_init(&out->carry, schema);
 }
 

@@ -32,7 +32,7 @@ static struct mem_node *create_node(struct memtable *m, uint8_t height, uint32_t
 
 struct memtable *memtable_create(void)
 {
-    struct memtable *m = mem_zalloc(1, sizeof *m);
+    struct memtable *m = mem_budget_zalloc(BUDGET_TABLETS, 1, sizeof *m);
     atomic_init(&m->refs, 1);
     arena_init(&m->arena, NULL);
     prng_init(&m->prng, 0x6d656d);
@@ -57,7 +57,7 @@ void memtable_unref(struct memtable *m)
         return;
     mem_budget_track(BUDGET_MEMTABLES, &m->charged_bytes, 0);
     arena_done(&m->arena);
-    free(m);
+    mem_budget_free(BUDGET_TABLETS, m);
 }
 
 /* 64 bits that order like keys, as far as they tell: a key begins with the marker of its first

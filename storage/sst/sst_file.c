@@ -1,6 +1,7 @@
 #include "storage/sst/sst_file.h"
 
 #include <assert.h>
+#include <malloc.h>
 #include <stdlib.h>
 
 #include "base/config/optimization.h"
@@ -589,9 +590,18 @@ bool sst_zones_get(const struct sst_zones *zones, uint32_t column_id, uint32_t b
     return true;
 }
 
+/* The allocator rounds the parts of long values up by as much as a quarter. */
+static void count_rounding(const struct sst_bytes *x, int sign)
+{
+    size_t usable = malloc_usable_size(x->data), counted = x->cached.size_bytes;
+    if (counted && usable > counted)
+        mem_budget_add(BUDGET_ALLOCATOR, sign * (int64_t)(usable - counted));
+}
+
 static void destroy_bytes(struct sst_cached *cached)
 {
     struct sst_bytes *x = container_of(cached, struct sst_bytes, cached);
+    count_rounding(x, -1);
     free(x->data);
     free(x);
 }
@@ -616,6 +626,7 @@ int sst_file_bytes(struct task *task, struct sst_file *f, struct sst_extent exte
                                         .offset = extent.offset,
                                         .size_bytes = sst_block_size(x->len) + sizeof *x,
                                         .destroy = destroy_bytes};
+        count_rounding(x, 1);
         c = uses_cache ? sst_cache_put(f->store->cache, &x->cached) : &x->cached;
     }
     if (c->destroy != destroy_bytes) {

@@ -23,18 +23,24 @@ struct copy_out {
     uint64_t start; /* where the rows begin in the client's output */
 };
 
+/* The statement may wait at each check, so its buffers must be charged before. */
+static void charge_buffers(const struct copy_out *c)
+{
+    mem_tag_buf(BUDGET_CONNECTIONS, &c->line);
+    mem_tag_buf(BUDGET_CONNECTIONS, &c->value);
+}
+
 /* c->line, in the file's encoding. */
 static int send_line(struct copy_out *c, struct err *err)
 {
     const struct buf *line = &c->line;
-    mem_tag_buf(BUDGET_CONNECTIONS, line);
-    mem_tag_buf(BUDGET_CONNECTIONS, &c->value);
     if (c->o.format != COPY_BINARY && c->o.charset != CHARSET_UTF8) {
         buf_reset(&c->converted);
         int rc = charset_encode(c->o.charset, line->data, line->len, &c->converted, err);
         if (rc)
             return rc;
         line = &c->converted;
+        mem_tag_buf(BUDGET_CONNECTIONS, line);
     }
     if (sequence_before_output(c->task, c->s, err))
         return err->code;
@@ -79,6 +85,7 @@ static int put_binary_row(struct copy_out *c, struct batch *batch, uint32_t row,
             return rc;
         store_be32(c->line.data + at, (uint32_t)(c->line.len - at - 4));
     }
+    charge_buffers(c);
     int late = compute_check(1, err);
     return late ? late : send_line(c, err);
 }
@@ -101,6 +108,8 @@ static int put_line(struct copy_out *c, struct batch *batch, uint32_t row, struc
         int rc = type_out(c->env, c->shape->columns[i].type_oid, &d, &c->value, err);
         if (rc)
             return rc;
+        buf_reserve(&c->line, c->value.len + 16); /* The line's end must not double the buffer. */
+        charge_buffers(c);
         copy_put(&c->o, (const char *)c->value.data, c->value.len, c->force_quote[i],
                  c->shape->n == 1, &c->line);
         rc = compute_check(1, err);

@@ -2,6 +2,7 @@
 #include "server/sql/replication/plugin.h"
 
 #include "base/mem.h"
+#include "base/mem_tag.h"
 #include "base/runtime/compute.h"
 #include "base/sqlstate.h"
 #include "planner/catalog/catalog_type.h"
@@ -32,6 +33,8 @@ enum capture_level plugin_capture_level(const char *name)
 void plugin_charge_buffers(struct plugin_context *c)
 {
     uint64_t bytes = c->out.cap + c->scratch.cap;
+    mem_untag_buf(&c->out);
+    mem_untag_buf(&c->scratch);
     if (bytes == c->charged_bytes)
         return;
     mem_release(&c->s->account, c->charged_bytes);
@@ -42,6 +45,8 @@ void plugin_charge_buffers(struct plugin_context *c)
 int plugin_check_memory(const struct plugin_context *c, struct err *err)
 {
     const struct mem_account *own = &c->s->account, *node = own->parent;
+    while (node->parent) /* The accounts of the role and the database are in between. */
+        node = node->parent;
     return mem_used(node) > own->used_bytes + node->limit_bytes / 2 ? mem_check(own, err) : 0;
 }
 

@@ -2,6 +2,7 @@
 #include <assert.h>
 
 #include "base/config/optimization.h"
+#include "base/mem_budget.h"
 #include "storage/kv_bulk.h"
 #include "storage/kv_row.h"
 #include "storage/tablet/store_stall.h"
@@ -153,7 +154,7 @@ int kv_bulk_write(struct task *task, struct kv_txn *txn, const struct kv_write *
     assert(!p->bulk_seq || p->bulk_seq == p->filling); /* what was taken back is filled anew */
     if (!p->bulk_seq)
         p->bulk_seq = p->filling = txn->used_seq = ++txn->seq;
-    arena_init(&arena, NULL);
+    arena_init(&arena, mem_budget_for_arena(BUDGET_STATEMENTS));
     struct kv_bulk *bulks = arena_array(&arena, struct kv_bulk, schema->n_shards);
     struct row_columns values = kv_row_columns(schema, write->columns, &arena);
     for (uint32_t i = 0; i < write->n_rows && !code; i++) {

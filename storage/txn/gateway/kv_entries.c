@@ -4,6 +4,7 @@
 
 #include "base/encoding/row.h"
 #include "base/mem.h"
+#include "base/mem_budget.h"
 #include "storage/kv_entries.h"
 #include "storage/tablet/store_stall.h"
 #include "storage/txn/gateway/kv_txn.h"
@@ -56,7 +57,7 @@ static int load_decoded(struct task *task, struct kv_txn *txn, const struct kv_s
         struct kv_write write = {
             .schema = schema, .op = KV_INSERT, .n_rows = left < BATCH_ROWS ? left : BATCH_ROWS};
         struct arena arena;
-        arena_init(&arena, NULL);
+        arena_init(&arena, mem_budget_for_arena(BUDGET_STATEMENTS));
         bool is_valid = decode_entries(&in, &write, &arena);
         code = bug_if(!is_valid, err) ? (int)err->code
                                       : kv_bulk_write(task, txn, &write, results + at, err);

@@ -1,6 +1,7 @@
 #include <assert.h>
 
 #include "base/config/optimization.h"
+#include "base/mem_tag.h"
 #include "base/runtime/scan_memory.h"
 #include "storage/kv_commit_ticket.h"
 #include "storage/tablet/store_requests.h"
@@ -343,6 +344,7 @@ static void fetch_answer(struct task *task, struct kv_stream *s)
     set_grant(s, wanted_bytes);
     if (!f->code)
         f->code = send_scan(task, s, &result, f->err);
+    mem_untag_buf(&result.body);
     scan_memory_set(&f->charged_bytes, result.body.len);
     f->retry = result.retry;
     s->scan->stats.remote_bytes += result.body.len;

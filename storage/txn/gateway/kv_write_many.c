@@ -3,6 +3,7 @@
 #include <assert.h>
 
 #include "base/config/optimization.h"
+#include "base/mem_budget.h"
 #include "storage/kv_cluster_version.h"
 #include "storage/tablet/store_stall.h"
 #include "storage/txn/gateway/kv_batch.h"
@@ -293,7 +294,7 @@ int kv_write_many(struct task *task, struct kv_txn *txn, const struct kv_listed_
     int code = kv_postponed_send(task, txn, err);
     if (code || !count)
         return code;
-    arena_init(&list.arena, NULL);
+    arena_init(&list.arena, mem_budget_for_arena(BUDGET_STATEMENTS));
     encode_writes(&list, count);
     note_announced_writes(&list, statement_seq);
     if (list.count == count && may_buffer(&list, statement_seq))

@@ -4,6 +4,7 @@
 #include <assert.h>
 
 #include "base/config/optimization.h"
+#include "base/mem_budget.h"
 #include "base/runtime/core.h"
 #include "storage/kv_row.h"
 #include "storage/kv_schema.h"
@@ -312,7 +313,7 @@ int temp_rows_write(struct task *task, struct temp_rows *r, const struct kv_writ
     if (begin_writing(task, r, err))
         return err->code;
     ensure_tablet(task, r);
-    arena_init(&arena, NULL);
+    arena_init(&arena, mem_budget_for_arena(BUDGET_STATEMENTS));
     bool has_values = write->op == KV_INSERT || write->op == KV_PUT;
     /* A row that the statement has read can be missing only if this transaction has deleted a row,
      * so an update otherwise skips the existence check. */

@@ -129,7 +129,7 @@ int txn_spill(struct task *task, struct txn_group *g, const struct txn_call *cal
     s.txn->spilling = true;
     s.txn->lasting_seq = call->seq;
     s.txn->heir = &s.heir;
-    arena_init(&s.heir, NULL);
+    arena_init(&s.heir, mem_budget_for_arena(BUDGET_LOCKS));
     if (!s.txn->spill) {
         storage_id side;
         s.txn->has_spilled_early = s.txn->bytes < g->kv->spill_bytes;

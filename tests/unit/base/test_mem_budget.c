@@ -3,11 +3,13 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdlib.h>
 
 #include <cmocka.h>
 
 #include "base/mem.h"
 #include "base/mem_budget.h"
+#include "base/mem_tag.h"
 
 #define MB (INT64_C(1) << 20)
 
@@ -43,6 +45,20 @@ static void test_blocks(void **state)
     assert_int_equal(mem_budget_used(BUDGET_RPC), 0);
 }
 
+static void test_tagged_buffer_counts_once(void **state)
+{
+    struct buf buf = {.data = aligned_alloc(MEM_TAG_ALIGNMENT, MB), .cap = MB};
+    mem_tag_open();
+    mem_tag_buf(BUDGET_STATEMENTS, &buf);
+    mem_tag_buf(BUDGET_RPC, &buf);
+    mem_tag_buf(BUDGET_STATEMENTS, &buf);
+    assert_int_equal(mem_budget_used(BUDGET_STATEMENTS), 0);
+    assert_in_range(mem_budget_used(BUDGET_RPC), MB, 2 * MB - 1);
+    mem_untag_buf(&buf);
+    assert_int_equal(mem_budget_used(BUDGET_RPC), 0);
+    buf_done(&buf);
+}
+
 static void test_unexplained_memory_causes_pressure(void **state)
 {
     mem_budget_set_limit(100 * MB);
@@ -62,6 +78,7 @@ int main(void)
         cmocka_unit_test(test_no_limit),
         cmocka_unit_test(test_share),
         cmocka_unit_test(test_blocks),
+        cmocka_unit_test(test_tagged_buffer_counts_once),
         cmocka_unit_test(test_unexplained_memory_causes_pressure),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -12,6 +12,7 @@
 
 #include "base/config/optimization.h"
 #include "base/mem.h"
+#include "base/mem_tag.h"
 #include "base/runtime/compute.h"
 #include "executor/rows/key_sort.h"
 #include "executor/spill.h"
@@ -27,6 +28,7 @@ enum {
     SORT_BYTES = sizeof(struct bytes_view) + 2 * sizeof(struct key_ref), /* For each record. */
     BLOCK_BYTES_MIN = 32 * 1024,
     BLOCK_BYTES_MAX = 256 * 1024,
+    RUNS_PER_NODE = 64, /* This many runs fit into the memory of the node. */
 };
 
 struct record {
@@ -81,6 +83,8 @@ struct entry_sorter *entry_sorter_create(struct session *s, const struct kv_sche
 {
     struct entry_sorter *sorter = mem_alloc(sizeof *sorter);
     uint64_t bytes = (uint64_t)OPTIMIZATION(index_build_run_bytes);
+    if (bytes > mem_budget_share(BUDGET_STATEMENTS) / RUNS_PER_NODE)
+        bytes = mem_budget_share(BUDGET_STATEMENTS) / RUNS_PER_NODE;
     for (const struct mem_account *a = &s->account; a; a = a->parent)
         if (a->limit_bytes && a->limit_bytes / 4 / share < bytes)
             bytes = a->limit_bytes / 4 / share;
@@ -348,10 +352,14 @@ static inline uint64_t used_bytes(const struct entry_sorter *s)
 
 static void charge(struct entry_sorter *s)
 {
-    if (used_bytes(s) <= s->charged_bytes)
+    /* The unfilled part of a run is resident if the allocator has used its pages before. */
+    uint64_t reserved = s->records.cap < s->budget_bytes ? s->records.cap : s->budget_bytes;
+    uint64_t bytes = used_bytes(s) > reserved ? used_bytes(s) : reserved;
+    mem_untag_buf(&s->records);
+    if (bytes <= s->charged_bytes)
         return;
-    mem_charge_always(s->account, used_bytes(s) - s->charged_bytes);
-    s->charged_bytes = used_bytes(s);
+    mem_charge_always(s->account, bytes - s->charged_bytes);
+    s->charged_bytes = bytes;
 }
 
 static inline int put_record(struct entry_sorter *s, const struct bytes_view *key,
@@ -398,7 +406,7 @@ int entry_sorter_add(struct task *task, struct entry_sorter *sorter, const struc
     struct row_columns values = kv_row_columns(sorter->schema, write->columns, &arena);
     sorter->has_tags = tags != NULL;
     sorter->records.task = task;
-    /* Doubling would copy the run and touch its memory twice. Unused pages cost nothing. */
+    /* Doubling would copy the run and touch its memory twice. */
     if (sorter->records.len > BLOCK_BYTES_MAX && sorter->records.len < sorter->budget_bytes)
         buf_reserve(&sorter->records, sorter->budget_bytes - sorter->records.len);
     for (uint32_t i = 0; !rc && i < write->n_rows; i++) {
