@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/mem_budget.h"
 #include "base/runtime/compute.h"
 #include "executor/exec_int.h"
 #include "types/type/numeric/numeric_vec.h"
@@ -65,7 +66,8 @@ static void destroy_inner(void *batch)
 
 struct batch *batch_charged(struct exec *x, struct batch *take_batch)
 {
-    if (!x->has_impure || take_batch->arena->account)
+    const struct mem_account *account = take_batch->arena->account;
+    if (!x->has_impure || (account && account != mem_budget_for_arena(BUDGET_SCANS)))
         return take_batch;
     struct batch *b = batch_for(x, 0);
     struct arena *arena = b->arena;

@@ -160,7 +160,10 @@ static void run_lane(struct task *task, void *arg)
             lane->err = err;
             atomic_store(&all->failed, true);
         }
-        if (enough || lane->kept_bytes >= lane->grant_bytes ||
+        /* Statements that start together are all granted the same free memory. */
+        bool is_short = lane->account.used_bytes > before + ADMIT_BUFFER_BYTES_MIN &&
+                        mem_budget_pressure() != MEM_PRESSURE_NONE;
+        if (enough || is_short || lane->kept_bytes >= lane->grant_bytes ||
             (all->take && lane->account.used_bytes > before + lane->grant_bytes))
             atomic_store(&all->pause, true);
         if (atomic_load_explicit(&all->pause, memory_order_relaxed))
@@ -189,10 +192,6 @@ static void charge_statement(struct exec_worker *lane)
     struct mem_account *account = lane->all->top->x->env.account;
     mem_release(account, lane->charged_bytes);
     /* The node's budget has seen this memory grow, and must not count it twice. */
-    if (!lane->account.parent) {
-        lane->account.parent = mem_budget_for_arena(BUDGET_STATEMENTS);
-        mem_charge_always(lane->account.parent, lane->account.used_bytes);
-    }
     mem_budget_add(BUDGET_STATEMENTS, (int64_t)(lane->charged_bytes - lane->account.used_bytes));
     lane->charged_bytes = lane->account.used_bytes;
     mem_charge_always(account, lane->charged_bytes);
@@ -536,6 +535,7 @@ static int open_lane(struct lanes *all, uint32_t index, struct err *err)
     struct exec_worker *lane = all->lanes[index] = mem_zalloc_apart(sizeof *lane);
     lane->all = all;
     lane->index = index;
+    lane->account.parent = mem_budget_for_arena(BUDGET_STATEMENTS);
     lane->core = own->runtime->cores[(own->index + cores - index) % cores];
     all->n++;
     struct exec_env env = {.task = x->env.task,
@@ -752,7 +752,6 @@ static void close_lane(struct lanes *all, struct exec_worker *lane)
     mem_release(all->top->x->env.account, lane->charged_bytes);
     mem_charge_always(lane->account.parent, lane->charged_bytes);
     mem_release(lane->account.parent, lane->account.used_bytes);
-    lane->account.parent = NULL;
     free(lane);
 }
 

@@ -27,6 +27,7 @@ struct trim {
     _Atomic uint64_t lowest_bytes; /* The smallest resident size since the last purge. */
     /* What was allocated but not resident at the last purge, and the large blocks since then. */
     _Atomic uint64_t unfilled_bytes, unchecked_bytes;
+    _Atomic uint64_t begun_purges, ended_purges;
 };
 
 static struct trim *get_trim(void)
@@ -65,6 +66,13 @@ static uint64_t read_live_bytes(void)
     return subtract(read_statistic("stats.allocated"), RESERVE_BYTES);
 }
 
+static void purge(struct trim *trim)
+{
+    trim->begun_purges++;
+    mallctl("arena.4096.purge", NULL, NULL, NULL, 0); /* 4096 is MALLCTL_ARENAS_ALL. */
+    trim->ended_purges++;
+}
+
 /* Near the limit, asks the allocator if the process with `more_bytes` may have grown by
  * `slack_bytes` since it was last asked. */
 static void measure(uint64_t more_bytes, uint64_t slack_bytes)
@@ -79,7 +87,7 @@ static void measure(uint64_t more_bytes, uint64_t slack_bytes)
         trim->unchecked_bytes = 0;
         uint64_t live = read_live_bytes();
         if ((live > resident ? live : resident) + more_bytes > near)
-            mallctl("arena.4096.purge", NULL, NULL, NULL, 0); /* 4096 is MALLCTL_ARENAS_ALL. */
+            purge(trim);
         trim->lowest_bytes = resident = read_resident_bytes();
         trim->unfilled_bytes = subtract(live, resident);
     }
@@ -137,13 +145,16 @@ int64_t mem_trim_before(size_t bytes)
  * Only what is resident beyond all live blocks counts, so the overhead hides no uncharged block. */
 static uint64_t measure_overhead(uint64_t heap_resident_bytes)
 {
+    uint64_t ended_purges = get_trim()->ended_purges;
     uint64_t live = read_live_bytes();
     uint64_t idle =
         read_statistic("stats.arenas.4096.tcache_bytes") + mem_budget_used(BUDGET_ALLOCATOR);
     uint64_t beyond = subtract(heap_resident_bytes, subtract(live, idle));
     uint64_t most =
         subtract(read_statistic("stats.resident"), read_statistic("stats.allocated")) + idle;
-    return beyond < most ? beyond : most;
+    /* A purge removes all free pages from the statistics before it returns the first of them. */
+    bool is_purging = get_trim()->begun_purges != ended_purges;
+    return beyond < most || is_purging ? beyond : most;
 }
 
 static void raise_to_accounts(struct mem_usage *usage)

@@ -100,16 +100,11 @@ int scan_memory_reserve(struct task *task, uint64_t bytes, uint64_t *charged_byt
     return 0;
 }
 
-static void release_charge(void *charged_bytes)
-{
-    scan_memory_set(charged_bytes, 0);
-}
-
+/* The charge follows the arena, which grows when the reader decodes columns. */
 void scan_memory_charge_batch(struct batch *batch)
 {
-    if (!batch || batch->unpin || batch->arena->total_bytes < SCAN_MEMORY_BYTES_MIN)
+    if (!batch || batch->arena->account)
         return;
-    batch->pins = arena_new(batch->arena, uint64_t);
-    batch->unpin = release_charge;
-    scan_memory_set(batch->pins, batch->arena->total_bytes);
+    batch->arena->account = mem_budget_for_arena(BUDGET_SCANS);
+    mem_charge_always(batch->arena->account, batch->arena->total_bytes);
 }

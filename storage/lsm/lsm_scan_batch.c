@@ -67,6 +67,16 @@ static int reserve_batch(struct task *task, struct lsm_scan *scan, struct batch 
     return err_set(err, ERR_OUT_OF_MEMORY, "a batch exceeds its reader's memory grant");
 }
 
+/* Replaces the reservation of a complete batch with a charge for its real size. */
+static void settle_batch(struct batch *b)
+{
+    struct batch_pins *pins = b->pins;
+    if (b->arena->account)
+        return;
+    scan_memory_charge_batch(b);
+    scan_memory_set(&pins->charged_bytes, 0);
+}
+
 /* Returns bytes of a memtable in a form that lasts as long as the batch. */
 static struct bytes_view keep_bytes(struct task *task, const struct lsm_scan *scan, struct batch *b,
                                     const uint8_t *data, uint32_t len)
@@ -276,6 +286,7 @@ int scan_emit_slice(struct task *task, struct lsm_scan *scan, struct scan_source
         set_span(scan, &b->cols[at++], n, b->arena);
     if (scan->spec.with_ts)
         set_encoded(scan, &b->cols[at++], s->block->ts, first, n, 63, b->arena);
+    settle_batch(b);
     scan->stats.rows_out += live ? simd()->count_marked(live, n) : n;
     *out = b;
     return 0;
@@ -622,9 +633,7 @@ int scan_emit_pending(struct task *task, struct lsm_scan *scan, struct mem_accou
         return code;
     }
     gather_extras(task, scan, b);
-    struct batch_pins *pins = b->pins;
-    if (!account && b->arena->total_bytes > pins->charged_bytes)
-        scan_memory_set(&pins->charged_bytes, b->arena->total_bytes);
+    settle_batch(b);
     scan->stats.rows_out += scan->n_pending;
     scan->n_pending = 0;
     *out = b;

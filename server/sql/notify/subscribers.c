@@ -122,6 +122,8 @@ static void unsubscribe(struct subscriber *l, struct subscription *sub)
     if (!list_is_empty(&c->subscriptions))
         return;
     hashmap_remove(&l->of->channels, c->key.bytes, c->key.len);
+    if (!l->of->channels.count)
+        hashmap_done(&l->of->channels); /* A map never shrinks by itself. */
     free(c);
 }
 

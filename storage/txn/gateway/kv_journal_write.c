@@ -2,6 +2,7 @@
 #include <assert.h>
 
 #include "base/config/optimization.h"
+#include "base/mem_tag.h"
 #include "storage/txn/entry/txn_journal.h"
 #include "storage/txn/gateway/kv_batch.h"
 #include "storage/txn/gateway/kv_change_set.h"
@@ -76,6 +77,7 @@ static int append(struct task *task, struct kv_txn *txn, uint32_t scope, const v
         }
         size_t room = chunk_bytes - set->tail.len, part = len - at < room ? len - at : room;
         buf_put(&set->tail, (const uint8_t *)record + at, part);
+        mem_tag_buf(BUDGET_STATEMENTS, &set->tail);
         set->len += part;
         at += part;
     }

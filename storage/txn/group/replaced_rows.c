@@ -15,6 +15,7 @@ enum { ROWS_BYTES_MAX = 8 << 20, LOG_BYTES_MAX = 16 << 20, MAP_ENTRY_BYTES = 48 
 struct replaced_rows {
     struct arena arena;
     struct hashmap keys; /* Maps a physical table ID and key to a struct replaced_row. */
+    uint64_t map_bytes;  /* What the memory budget knows of `keys`. */
     hlc_time ts;
     hlc_time ts_max; /* The largest timestamp of this commit and those before it in the log. */
     struct list_node link;
@@ -54,6 +55,8 @@ void replaced_rows_add(struct replaced_rows **rows, struct replaced_key key,
             hashmap_put(&(*rows)->keys, arena_memdup(arena, name.data, name.len), name.len,
                         arena_memdup(arena, &row, sizeof row));
     }
+    mem_budget_track(BUDGET_CONFLICTS, &(*rows)->map_bytes,
+                     (*rows)->keys.entry_cap * (sizeof(struct hashmap_entry) + sizeof(uint32_t)));
     buf_done(&name);
 }
 
@@ -73,6 +76,7 @@ void replaced_rows_destroy(struct replaced_rows *rows)
     if (!rows)
         return;
     hashmap_done(&rows->keys);
+    mem_budget_track(BUDGET_CONFLICTS, &rows->map_bytes, 0);
     arena_done(&rows->arena);
     mem_budget_free(BUDGET_CONFLICTS, rows);
 }
