@@ -6,7 +6,7 @@
 
 #include "base/config/optimization.h"
 #include "base/mem.h"
-#include "base/mem_budget.h"
+#include "base/mem_tag.h"
 #include "base/runtime/admit_queue.h"
 #include "base/runtime/env.h"
 #include "executor/exec_int.h"
@@ -33,6 +33,7 @@ struct spill {
 
 static void track_buffers(struct spill *s)
 {
+    mem_untag_buf(&s->buf);
     mem_budget_track(BUDGET_STATEMENTS, &s->budgeted_bytes, sizeof *s + s->buf.cap + s->cache.cap);
 }
 

@@ -27,6 +27,7 @@
 #include "server/config/addresses.h"
 #include "server/config/config.h"
 #include "server/node/library_memory.h"
+#include "server/node/memory_defense.h"
 #include "server/node/node.h"
 #include "server/sql/session/zone_cache.h"
 #include "storage/tablet/zone_map.h"
@@ -410,6 +411,7 @@ static int start_server(struct startup *s, char **argv)
     pthread_sigmask(SIG_BLOCK, &signals, NULL);
     mem_reserve_open();
     library_memory_open();
+    mem_trim_set_exemption(memory_defense_spares);
     if (load_config(s))
         return 1;
     const struct options *o = &s->config.options;

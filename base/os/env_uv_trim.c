@@ -28,6 +28,7 @@ struct trim {
     /* What was allocated but not resident at the last purge, and the large blocks since then. */
     _Atomic uint64_t unfilled_bytes, unchecked_bytes;
     _Atomic uint64_t begun_purges, ended_purges;
+    bool (*_Atomic is_exempt)(struct task *task);
 };
 
 static struct trim *get_trim(void)
@@ -114,13 +115,19 @@ void mem_trim_open(uint64_t limit_bytes)
         prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0);
 }
 
+void mem_trim_set_exemption(bool (*is_exempt)(struct task *task))
+{
+    get_trim()->is_exempt = is_exempt;
+}
+
 /* Many statements can each allocate megabytes before any other fiber gets to react. A statement
  * that takes the process to the brink therefore cancels itself. */
 static void stop_at_brink(size_t bytes)
 {
     struct task *task = task_running();
     if (task && task->ticket && !task->cancel_code &&
-        !mem_budget_stays_below(MEM_PRESSURE_BRINK, bytes))
+        !mem_budget_stays_below(MEM_PRESSURE_BRINK, bytes) &&
+        !(get_trim()->is_exempt && get_trim()->is_exempt(task)))
         task_cancel(task, ERR_OUT_OF_MEMORY, MEM_CANCEL_MESSAGE);
 }
 

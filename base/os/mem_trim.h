@@ -27,6 +27,10 @@ void mem_trim_open(uint64_t limit_bytes);
 /* Measures before an allocation of `bytes`. Returns how much the calling thread may allocate until
  * its next call. At the brink it cancels the calling statement. It does not allocate. */
 int64_t mem_trim_before(size_t bytes);
+/* Sets the function that exempts the running statement from that cancellation. It must not
+ * allocate. */
+struct task;
+void mem_trim_set_exemption(bool (*is_exempt)(struct task *task));
 
 struct mem_usage {
     uint64_t resident_bytes;

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "base/mem_tag.h"
 #include "base/runtime/compute.h"
 #include "base/simd/simd.h"
 #include "executor/rows/vector.h"
@@ -68,7 +69,10 @@ static void put_strings(struct buf *out, const struct vec *v, const uint16_t *se
             memcpy(to + 1, view->ptr, view->len);
         } else {
             buf_put_varint(out, view->len);
-            compute_copy(buf_extend(out, view->len), view->ptr, view->len);
+            uint8_t *to = buf_extend(out, view->len);
+            if (view->len >= BUF_LONG) /* The copy gives way before the caller can charge it. */
+                mem_tag_buf(BUDGET_STATEMENTS, out);
+            compute_copy(to, view->ptr, view->len);
             compute_tick(COMPUTE_BYTES(view->len));
         }
     }

@@ -7,6 +7,7 @@
 #include "base/os/mem_trim.h"
 #include "base/runtime/wait_event.h"
 #include "server/pgwire/pgwire.h"
+#include "server/sql/session/session_admission.h"
 
 #define TERMINATE_MESSAGE "terminating connection because the node is out of memory"
 
@@ -34,6 +35,25 @@ struct round {
 static bool is_running(const struct session *s)
 {
     return s->task && s->activity == SESSION_ACTIVE;
+}
+
+static bool is_spared(const struct session *s)
+{
+    uint64_t limit = mem_budget_limit(), margin = limit - mem_budget_threshold(MEM_PRESSURE_BRINK);
+    /* An administrator needs the time to send a first statement. */
+    bool is_new = !s->statement_count && s->who.is_superuser && s->account.used_bytes < SMALL_BYTES;
+    return (is_running(s) ? s->share->is_dropping : is_new) &&
+           mem_budget_resident() < limit - margin / 4;
+}
+
+bool memory_defense_spares(struct task *task)
+{
+    list_each(struct session, s, &sql_core_of(task->core)->sessions, link)
+    {
+        if (&s->ticket == task->ticket)
+            return s->started && is_spared(s);
+    }
+    return false;
 }
 
 static uint64_t measure_session(const struct session *s)
@@ -97,7 +117,7 @@ static void list_victims(struct task *task, void *arg)
     uint64_t now_us = env_wall_us(task->env);
     list_each(struct session, s, &sql_core_of(task->core)->sessions, link)
     {
-        if (!s->started)
+        if (!s->started || is_spared(s))
             continue;
         if (is_running(s) && mem_budget_pressure() == MEM_PRESSURE_BRINK)
             evict(s, true);
@@ -123,7 +143,7 @@ static void evict_chosen(struct task *task, void *arg)
     for (size_t i = 0; i < round->chosen_count; i++) {
         struct session *s = intmap_get(&sql_core_of(task->core)->by_pid, victims[i].pid);
         /* The session may have finished its statement since it was chosen. */
-        if (s && victims[i].core == task->core->index)
+        if (s && victims[i].core == task->core->index && !is_spared(s))
             evict(s, round->ends_small || is_running(s) || measure_session(s) >= SMALL_BYTES);
     }
 }

@@ -5,6 +5,8 @@
  * account knows. The defense then guesses, and doubles the number of guesses in each round. It
  * takes long statements first, then open transactions, and then the sessions that were active last.
  * It ends small, idle sessions only if the node stays at MEM_PRESSURE_BRINK.
+ *
+ * DROP is the only way to free definitions, so it is spared until the memory is all but used up.
  */
 #ifndef CAIRN_SERVER_NODE_MEMORY_DEFENSE_H
 #define CAIRN_SERVER_NODE_MEMORY_DEFENSE_H
@@ -19,5 +21,7 @@ struct memory_defense {
 
 /* Runs one round. Below MEM_PRESSURE_CANCEL it only resets the state. */
 void memory_defense_run(struct task *task, struct memory_defense *defense);
+/* Returns true if the task, which must run on the calling core, has a statement that is spared. */
+bool memory_defense_spares(struct task *task);
 
 #endif

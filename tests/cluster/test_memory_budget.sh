@@ -38,6 +38,14 @@ eventually is_small tablets
 
 check 'definitions are bounded' 'ERROR:  53200' "$(seq 1000 | sed "s/.*/SELECT format('CREATE FUNCTION \
     many.f&() RETURNS int LANGUAGE sql AS %L', 'SELECT 1 --' || repeat('x', 200000)) \\\\gexec/" | first_error)"
+
+# With less memory, the definitions alone keep the node where it cancels statements.
+restart() { stop_node 1 && start_node 1 -c "process_mem_limit=$1"; }
+restart 76MB
+eventually sql "$url" -c 'DROP FUNCTION IF EXISTS many.f1'
+check 'DROP is not canceled' '' "$(q "DROP FUNCTION $(seq -s , -f many.f%g 2 40)")"
+restart 128MB
+eventually sql "$url" -c 'SELECT 1'
 check 'DROP works' '' "$(echo 'DROP SCHEMA many CASCADE' | first_error)"
 eventually sql "$url" -c 'CREATE TABLE again (id int)'
 stop_cluster

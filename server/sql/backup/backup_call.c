@@ -6,6 +6,7 @@
 
 #include "base/config/optimization.h"
 #include "base/encoding/backup_wire.h"
+#include "base/mem_tag.h"
 #include "base/runtime/fan_out.h"
 #include "base/runtime/wait_event.h"
 #include "server/sql/backup/backup_sources.h"
@@ -220,7 +221,9 @@ static int serve_read(struct call *c, struct buf_reader *in, struct err *err)
 static int read_lane(struct task *task, void *reads, uint32_t index, struct err *err)
 {
     struct read *r = (struct read *)reads + index;
-    return kv_hold_read(task, r->txn, r->schema, r->shard, &r->range, &r->page, err);
+    int rc = kv_hold_read(task, r->txn, r->schema, r->shard, &r->range, &r->page, err);
+    mem_tag_buf(BUDGET_STATEMENTS, &r->page);
+    return rc;
 }
 
 static int serve_read_held(struct call *c, struct buf_reader *in, struct err *err)

@@ -15,6 +15,7 @@
 #include "server/sql/ddl/privilege/ddl_large_object.h"
 #include "server/sql/ddl/table/ddl_matview.h"
 #include "server/sql/ddl/type/ddl_type.h"
+#include "server/sql/session/session_admission.h"
 #include "types/stored/stored_text.h"
 
 static int dispatch(struct ddl *d, const struct ast_node *stmt, struct err *err)
@@ -84,6 +85,7 @@ int ddl_run(struct task *task, struct session *s, const struct ast_node *stmt, c
                     .changes_nothing = ast_is(lock_stmt, stmt),
                     .result = result};
     (void)statement_tag(stmt, result->tag);
+    s->share->is_dropping = strncmp(result->tag, "DROP", 4) == 0;
     int rc = ddl_begin(&d, err);
     if (!rc)
         rc = ddl_access_begin(&d, stmt, err);

@@ -146,9 +146,9 @@ int decoder_run(struct task *task, struct decoder *d, struct err *err)
         if (!rc)
             rc = pass_record(d, &record, err);
         plugin_charge_buffers(c);
-        mem_release(&c->s->account, record.len);
         if (!rc)
             rc = compute_check(RECORD_WORK_UNITS + TASK_BYTES(record.len), err);
+        mem_release(&c->s->account, record.len);
         compute_close(task, computes);
         d->slot->progress.bytes += record.len;
         if (c->skips_origins && c->origin.len)

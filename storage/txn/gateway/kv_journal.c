@@ -4,6 +4,7 @@
 
 #include "base/config/optimization.h"
 #include "base/mem.h"
+#include "base/mem_tag.h"
 #include "base/runtime/fan_out.h"
 #include "storage/kv_commit_ticket.h"
 #include "storage/kv_full_disk.h"
@@ -404,7 +405,9 @@ static const uint8_t *take_bytes(struct task *task, struct kv_journal_reader *r,
         if (part == len)
             return bytes;
         buf_put(&r->joined, bytes, part);
+        mem_tag_buf(BUDGET_STATEMENTS, &r->joined);
     }
+    mem_untag_buf(&r->joined); /* The caller charges a complete record. */
     return r->joined.data;
 }
 
@@ -412,6 +415,8 @@ int kv_journal_take(struct task *task, struct kv_journal_reader *reader,
                     struct kv_journal_record *out, struct err *err)
 {
     *out = (struct kv_journal_record){.lsn = reader->record_lsn};
+    if (reader->joined.cap > BUF_LONG)
+        buf_done(&reader->joined);
     if (out->lsn + KV_JOURNAL_MARGIN == reader->position.lsn)
         return 0;
     const uint8_t *len = take_bytes(task, reader, sizeof out->len, err);
