@@ -5,6 +5,7 @@
 
 #include "base/config/optimization.h"
 #include "base/mem.h"
+#include "base/mem_budget.h"
 #include "base/runtime/compute.h"
 #include "executor/parallel_spill.h"
 #include "executor/parallel_tasks.h"
@@ -133,7 +134,7 @@ static int put_block(void *ctx, uint32_t index, struct spill_buffer *buffer, str
 {
     const struct sorter *s = ctx;
     uint32_t size = count_block_rows(s), first = index * size, left = count_left(s) - first;
-    struct batch *block = batch_create(s->rows.n_cols, NULL);
+    struct batch *block = batch_create(s->rows.n_cols, mem_budget_for_arena(BUDGET_STATEMENTS));
     sorter_gather(s, first, left < size ? left : size, block);
     int rc = compute_check(block->n_rows / 8, err);
     if (!rc)

@@ -238,7 +238,7 @@ static void init_columns(struct txn_scan *scan)
 
 static struct txn_scan *create_scan(const struct txn_scan_spec *spec)
 {
-    struct txn_scan *scan = mem_zalloc(1, sizeof *scan);
+    struct txn_scan *scan = mem_budget_zalloc(BUDGET_STATEMENTS, 1, sizeof *scan);
     arena_init(&scan->arena, mem_budget_for_arena(BUDGET_STATEMENTS));
     arena_init(&scan->row_arena, mem_budget_for_arena(BUDGET_STATEMENTS));
     scan->spec = *spec;
@@ -622,7 +622,7 @@ void txn_scan_close(struct txn_scan *scan)
     buf_done(&scan->window_end);
     arena_done(&scan->row_arena);
     arena_done(&scan->arena);
-    free(scan);
+    mem_budget_free(BUDGET_STATEMENTS, scan);
 }
 
 bool txn_scan_is_partial(const struct txn_scan *scan)
