@@ -61,9 +61,11 @@ void group_flow_prepare(struct group *group, struct raft_event *event)
 static bool has_dead_member(const struct group *group)
 {
     const struct raft_conf *conf = raft_conf_of(group->raft);
-    for (uint32_t i = 0; i < conf->count; i++)
-        if (!store_node_alive(group->store, conf->members[i].node_id))
+    for (uint32_t i = 0; i < conf->count; i++) {
+        uint32_t node = conf->members[i].node_id;
+        if (node != group->store->node && !atomic_load(&group->store->peers[node].was_alive))
             return true;
+    }
     return false;
 }
 
