@@ -61,6 +61,9 @@ sevens() { sql "$URL" -c 'EXPLAIN SELECT id FROM u WHERE k = 7' | sed -n '1s/.* 
 sql "$URL" -c 'CREATE TABLE u (id int PRIMARY KEY, k int)' -c 'INSERT INTO u SELECT g, g % 1000 FROM generate_series(1, 30000) g' -c 'ANALYZE u'
 check "few by ANALYZE" 1 "$(($(sevens) < 100))"
 sql "$URL" -c 'UPDATE u SET k = 7 WHERE id > 9000'
+# The rows of a large transaction reach their table, and so its sample, some time after the commit.
+are_many() { [ "$(sevens)" -gt 10000 ]; }
+eventually are_many
 check "many without another" 1 "$(($(sevens) > 10000))"
 
 sql "$URL" -c 'CREATE TABLE names (id int PRIMARY KEY, name text)' -c "INSERT INTO names SELECT g, 'n' || g FROM generate_series(0, 9999) g" \
