@@ -129,6 +129,7 @@ void message_notifications(struct pg_conn *c)
         encoding_put(c, note.channel);
         encoding_put(c, note.payload);
         message_end(c, at);
+        conn_track_buffers(c);
         task_tick(c->task, 1 + TASK_BYTES(c->out.len - at));
     }
 }

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/mem_tag.h"
 #include "server/sql/notify/relay.h"
 #include "storage/kv_cluster_version.h"
 
@@ -138,6 +139,7 @@ static int write_notes(struct task *task, const struct notify_step *step, struct
         task_tick(task, 2 + TASK_BYTES(step->len));
         if (step->kind == STEP_NOTIFY && !hashmap_put(&seen, step->text, step->len, out))
             notify_codec_add(out, step->text, payload_of(step));
+        mem_tag_buf(BUDGET_STATEMENTS, out);
     }
     hashmap_done(&seen);
     if (out->len <= NOTIFY_MESSAGE_BYTES_MAX)
