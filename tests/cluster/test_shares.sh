@@ -78,7 +78,7 @@ eventually gives cairn '0|0|0' "SELECT sum(sessions), sum(waiting), sum(memory_b
 
 # ---- an explicit max_active_statements limits all roles together ----
 stop_cluster
-SETTINGS='max_active_statements = 1'
+export SETTINGS='max_active_statements = 1'
 start_cluster "$1"
 eventually wait_healthy
 echo 'SELECT max(md5(g::text)) FROM generate_series(1, 300000) g' >"$DIR/report"

@@ -55,7 +55,7 @@ static void take_spans(struct buf_reader *in, struct span_set *set)
     for (uint64_t count = buf_take_varint(in); count && !in->bad; count--) {
         const uint8_t *places = buf_take(in, (size_t)2 * SPAN_PLACE_BYTES);
         struct span_range range = {.seq = (uint32_t)buf_take_varint(in)};
-        if (in->bad)
+        if (!places || in->bad)
             return;
         memcpy(range.first, places, SPAN_PLACE_BYTES);
         memcpy(range.last, places + SPAN_PLACE_BYTES, SPAN_PLACE_BYTES);

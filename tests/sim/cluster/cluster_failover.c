@@ -32,8 +32,8 @@ static const struct workload {
 } workloads[] = {
     {{"BEGIN", "UPDATE counter SET n = n + 1 WHERE id = #",
       "INSERT INTO entry (client, code) VALUES (#, '#/@')",
-      "SELECT 1 / (count(*) = @ + 1)::int FROM entry JOIN counter c ON c.id = client WHERE c.id = "
-      "#",
+      ("SELECT 1 / (count(*) = @ + 1)::int FROM entry JOIN counter c ON c.id = client"
+       " WHERE c.id = #"),
       "SELECT 1 / (n = @ + 1)::int FROM counter WHERE id = #", "COMMIT"},
      "SELECT count(*) FROM entry WHERE client = #"},
     {{"BEGIN ISOLATION LEVEL REPEATABLE READ", "UPDATE counter SET n = n + 1 WHERE id = #",
