@@ -21,7 +21,7 @@ struct uv_file {
     struct file file;
     int fd;
     unsigned flags;
-    bool cache_only_unsupported; /* by the file system */
+    _Atomic bool cache_only_unsupported; /* by the file system */
     char *path;
 };
 
