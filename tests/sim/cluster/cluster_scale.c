@@ -72,7 +72,7 @@ static int count_and_queue(struct sock *sock, const struct file_iov *iov, int io
     struct rpc_header h;
     for (size_t at = 0; at + RPC_HEADER_BYTES <= iov[0].len && rpc_header_load(bytes + at, &h);
          at += (size_t)RPC_HEADER_BYTES + h.msg_len + h.payload_len) {
-        if (h.kind < RPC_REQUEST)
+        if (h.kind < RPC_REQUEST || h.kind == RPC_TENANT) /* A tag travels with its request. */
             continue;
         m->sent++;
         if (rpc_kind_is_control(h.kind)) /* These follow the clock, like heartbeats. */
