@@ -50,7 +50,7 @@ enum admit_wait { ADMIT_WAIT_NONE, ADMIT_WAIT_CPU, ADMIT_WAIT_MEMORY };
 struct admit_ticket {
     struct admit_queue *queue;
     struct admit_ticket *next; /* The statement's ticket for another queue, or NULL. */
-    struct task *task; /* The fiber that runs the statement, or NULL between statements. */
+    struct task *task;         /* The fiber that runs the statement, or NULL between statements. */
     const struct mem_account *account;
     uint64_t base_bytes; /* The memory account's usage when the statement started. */
     /* The admission queue is consulted when the memory account's usage exceeds this. */
