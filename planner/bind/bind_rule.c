@@ -36,7 +36,12 @@ uint32_t rules_of_statement(struct binder *b, const struct query *q, const struc
 {
     if (q->command == PLAN_SELECT)
         return 0;
-    return rules_in_force(b, b->rels[q->target_rel]->object, q->command, out);
+    const struct cat_object *target = b->rels[q->target_rel]->object;
+    uint32_t n = rules_in_force(b, target, q->command, out);
+    /* An upsert would bypass the UPDATE rules, so bind_rule_check must see them and reject it. */
+    if (!n && q->conflict && q->conflict->action == PLAN_CONFLICT_UPDATE)
+        return rules_in_force(b, target, PLAN_UPDATE, out);
+    return n;
 }
 
 /* ---- OLD and NEW ---- */
