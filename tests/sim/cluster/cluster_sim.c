@@ -431,11 +431,14 @@ static void stall_leader(struct world *w)
         i++;
     world_say(w, "the disk of node %u stalls", i + 1);
     sim_disk_stall(w->sim, i, STALL_MS * SIM_MS);
+    /* Statements on that node wait for its disk, so it would soon collect all clients. */
+    w->work->avoided_node = i + 1;
     for (uint32_t ms = 0; ms < STALL_MS && gap_ms <= GAP_MS_MAX; ms += 10) {
         sim_run_for(w->sim, 10 * SIM_MS);
         gap_ms = committed == w->result->committed ? gap_ms + 10 : 0;
         committed = w->result->committed;
     }
+    w->work->avoided_node = 0;
     if (gap_ms > GAP_MS_MAX)
         cluster_work_fail(w->work, "no commit for %u ms beside a disk that stands still", gap_ms);
 }

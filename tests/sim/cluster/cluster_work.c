@@ -380,11 +380,17 @@ static void do_look_up(struct client *cl)
 
 /* ---- tables that come and go ---------------------------------------------------------------- */
 
+static uint32_t draw_node(struct client *cl)
+{
+    uint32_t node = (uint32_t)client_draw(cl, cl->w->n_nodes);
+    return node + 1 == cl->w->avoided_node ? (node + 1) % cl->w->n_nodes : node;
+}
+
 bool client_change_node(struct client *cl)
 {
     sql_close(&cl->c);
     for (int tries = 0; tries < 3; tries++)
-        if (work_connect(cl->task, &cl->c, (uint32_t)client_draw(cl, cl->w->n_nodes)))
+        if (work_connect(cl->task, &cl->c, draw_node(cl)))
             return true;
     return false;
 }
@@ -477,7 +483,7 @@ static void run_client(struct task *task, void *arg)
             continue;
         }
         sql_close(&cl->c);
-        uint32_t node = (uint32_t)client_draw(cl, cl->w->n_nodes);
+        uint32_t node = draw_node(cl);
         if (w->favorite_node && client_chance(cl, 0.7))
             node = w->favorite_node - 1;
         if (!work_connect(task, &cl->c, node))

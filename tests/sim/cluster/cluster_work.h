@@ -56,6 +56,7 @@ struct cluster_work {
     bool over;
     uint32_t favorite_node; /* Clients connect mostly to this node, counted from 1. 0 is none. */
     bool is_leisurely;      /* Clients pause after every transaction, and use only that node. */
+    uint32_t avoided_node;  /* Clients open no new connection to this node, counted from 1. */
     /* progress */
     bool ready;
     uint32_t running, checked;
