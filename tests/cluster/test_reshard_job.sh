@@ -49,7 +49,9 @@ check 'an older snapshot' "$wanted" "$(sql "$(node_url 3)" -c 'BEGIN ISOLATION L
     -c "\\! psql -Xq -o /dev/null $(node_url 1) -c 'DELETE FROM item WHERE id < 9; DELETE FROM twin WHERE id < 9' \
         -c 'SELECT cairn_job_resume($JOB)' -c 'SELECT cairn_job_wait($JOB)'" -c "$(digest item)")"
 compare 'after a pause' 3
-check 'the old versions of the index were kept too' t "$(job_field "$JOB" "work_repeated < $ROWS / 2")"
+# Each worker repeats its last page, which can be a whole tablet of the index. A new start would repeat
+# 80 percent of the table and of the index.
+check 'the old versions of the index were kept too' t "$(job_field "$JOB" "work_repeated < $ROWS")"
 
 before=$(stored_tablets)
 reshard 7
