@@ -45,6 +45,15 @@ static double columns_share(const struct column_facts *a, const struct column_fa
     return fmax(share + fmax(left_x, 0) * fmax(left_y, 0) / others, 1 / (a->rows * b->rows));
 }
 
+double present_share(struct planner *p, const struct expr *key)
+{
+    struct column_facts f;
+    if (!column_facts_of(p, key, &f) || f.stats.null_frac <= 0 || f.stats.null_frac >= 1)
+        return 1;
+    restrict_key_facts(p, key, &f);
+    return (1 - f.stats.null_frac) / f.kept;
+}
+
 /* If `referring` covers only a part of the range of `key`, assumes that the `rows` rows which the
  * query selects lie in that part as far as possible, because queries ask for data that exists. */
 static void narrow_key(struct column_facts *key, const struct column_facts *referring, double rows)
@@ -64,13 +73,13 @@ static double key_share(struct planner *p, const struct join_size *j, uint32_t k
     bool knows_l = column_facts_of(p, j->left_keys[k], &l);
     bool knows_r = column_facts_of(p, j->right_keys[k], &r);
     if (knows_l)
-        l.distinct = fmax(derived_distinct(p, j->left_keys[k], &l), 1);
+        restrict_key_facts(p, j->left_keys[k], &l);
     if (knows_r)
-        r.distinct = fmax(derived_distinct(p, j->right_keys[k], &r), 1);
+        restrict_key_facts(p, j->right_keys[k], &r);
     if (knows_l && knows_r) {
         narrow_key(&l, &r, j->left);
         narrow_key(&r, &l, j->right);
-        return columns_share(&l, &r);
+        return columns_share(&l, &r) / (l.kept * r.kept);
     }
     if (knows_l || knows_r)
         return 1 / (knows_l ? l.distinct : r.distinct);
@@ -152,11 +161,14 @@ double key_skew(struct planner *p, const struct expr *column, double rows)
 static double share_matched(struct planner *p, const struct join_size *j, double equal, double rest)
 {
     double values = 1;
-    struct column_facts ignored;
-    if (j->n_keys)
-        values = column_facts_of(p, j->right_keys[0], &ignored)
-                     ? exprs_distinct(p, j->right_keys, j->n_keys, j->right)
-                     : j->right;
+    struct column_facts f;
+    if (j->n_keys && column_facts_of(p, j->right_keys[0], &f)) {
+        values = exprs_distinct(p, j->right_keys, j->n_keys, j->right);
+        /* `values` leaves out the NULLs on the right, so `equal` must not count them again. */
+        equal /= present_share(p, j->right_keys[0]);
+    } else if (j->n_keys) {
+        values = j->right;
+    }
     return fmin(values * equal, 1) * (1 - pow(1 - rest, fmax(j->right / values, 1)));
 }
 

@@ -10,9 +10,7 @@
 #include <string.h>
 
 #include "planner/bind/collate.h"
-#include "planner/bind/leakproof.h"
 #include "planner/catalog/database.h"
-#include "planner/catalog/privilege/policy.h"
 #include "planner/opt/node/access_term.h"
 #include "planner/opt/node/param_probe.h"
 #include "types/expr/imply.h"
@@ -54,7 +52,8 @@ static const struct expr *strip(const struct expr *e)
 /* The table column that an expression is, through subqueries; NULL = it is none. The first arm of
  * a set operation stands for all of them. */
 static const struct rel_column *trace_column(struct planner *p, const struct expr *e,
-                                             bool takes_expressions, const struct rel **rel)
+                                             bool takes_expressions, const struct rel **rel,
+                                             bool *is_grouped)
 {
     for (int depth = 0; depth < 16; depth++) {
         if (takes_expressions && strip(e)->op != EXPR_COLUMN)
@@ -71,6 +70,9 @@ static const struct rel_column *trace_column(struct planner *p, const struct exp
             q = q->arms[0];
         if (!q || q->command != PLAN_SELECT || e->index >= q->n_targets)
             return NULL;
+        if (is_grouped)
+            *is_grouped |= (q->distinct && q->n_targets == 1) ||
+                           (q->n_group == 1 && expr_equal(*q->group, q->targets[e->index].expr));
         e = q->targets[e->index].expr;
     }
     return NULL;
@@ -79,14 +81,14 @@ static const struct rel_column *trace_column(struct planner *p, const struct exp
 static const struct rel_column *base_column(struct planner *p, const struct expr *e,
                                             const struct rel **rel)
 {
-    return trace_column(p, e, false, rel);
+    return trace_column(p, e, false, rel, NULL);
 }
 
 /* Returns the column or pseudo column whose statistics describe `e`, or NULL. */
 static const struct rel_column *described_column(struct planner *p, const struct expr *e,
                                                  const struct rel **rel)
 {
-    return trace_column(p, e, true, rel);
+    return trace_column(p, e, true, rel, NULL);
 }
 
 static bool is_unique(const struct cat_relation *r, int32_t attnum)
@@ -123,18 +125,21 @@ static bool fill_facts(struct planner *p, const struct rel_column *c, struct col
     const struct stat_column *s = column_stats(p, out->rel, c, &room);
     out->stats = s ? *s : (struct stat_column){.attnum = c->attnum, .type = c->type};
     out->rows = rel_known(p, out->rel)->rows;
+    out->kept = 1;
     out->distinct = stat_distinct(s, out->rows, out->rows);
     return true;
 }
 
 bool column_facts_of(struct planner *p, const struct expr *e, struct column_facts *out)
 {
-    return fill_facts(p, base_column(p, e, &out->rel), out);
+    out->is_grouped = false;
+    return fill_facts(p, trace_column(p, e, false, &out->rel, &out->is_grouped), out);
 }
 
 bool value_facts_of(struct planner *p, const struct expr *e, struct column_facts *out)
 {
-    return fill_facts(p, described_column(p, e, &out->rel), out);
+    out->is_grouped = false;
+    return fill_facts(p, trace_column(p, e, true, &out->rel, &out->is_grouped), out);
 }
 
 /* The number of arms of a set operation that has a constant in this column in its first arm: such a
@@ -356,38 +361,6 @@ static double comparison_share(struct planner *p, const struct comparison *c)
 
 /* ---- predicates no formula knows ---- */
 
-struct probe {
-    const struct expr *column;
-    const struct datum *value;
-    struct planner *p;
-};
-
-static struct expr *put_value(struct expr *e, void *arg, struct err *err)
-{
-    struct probe *b = arg;
-    return e->op == EXPR_COLUMN ? expr_const(b->p->arena, e->type, e->typmod, b->value) : e;
-}
-
-static bool is_true_for(struct probe *b, struct expr *e, const struct datum *value)
-{
-    struct err ignored;
-    b->value = value;
-    struct expr *out;
-    return expr_rewrite(b->p->arena, e, put_value, b, &out, &ignored) == 0 &&
-           expr_fold(b->p->arena, out, b->p->opt->env, false, &out, &ignored) == 0 &&
-           out->op == EXPR_CONST && !out->value.null && out->value.u.b;
-}
-
-static bool same_column(const struct expr *e, void *arg, bool *stop)
-{
-    struct probe *b = arg;
-    if (e->op != EXPR_COLUMN)
-        return true;
-    *stop = b->column && (b->column->rel != e->rel || b->column->index != e->index);
-    b->column = *stop ? NULL : e;
-    return true;
-}
-
 /* Of a term that no bound of the histogram fulfils: a quarter of a bucket. Texts with one beginning
  * lie within a bucket. Its bytes say how wide that range is, but too little, for most of them never
  * occur; so the middle of the two is taken. */
@@ -404,45 +377,24 @@ static double unseen_share(struct planner *p, const struct expr *e, const struct
 }
 
 /* Share of the rows for which the term is true, by its column's statistics; < 0 = cannot tell. */
-static double try_values(struct planner *p, struct expr *e)
-{
-    struct probe b = {.p = p};
-    const struct rel *rel;
-    if (!(expr_traits(e) & EXPR_HAS_COLUMN) || (expr_traits(e) & TRAITS_NOT_TRIED))
-        return -1;
-    expr_walk(e, same_column, &b);
-    const struct rel_column *c = b.column ? base_column(p, b.column, &rel) : NULL;
-    const struct stat_column *s = c && !rel->object->relation->system
-                                      ? stat_column_of(rel_known(p, rel)->stats, c->attnum)
-                                      : NULL;
-    if (!s || s->type != b.column->type || s->n_common + s->n_bounds < 2)
-        return -1;
-    if (!term_is_leakproof(e) && !statistics_are_visible(p->b->view, rel->object, c->attnum))
-        return -1;
-    double share = 0, common = 0, hits = 0;
-    for (uint32_t i = 0; i < s->n_common; i++) {
-        common += (double)s->common_frac[i];
-        if (is_true_for(&b, e, &s->common[i]))
-            share += (double)s->common_frac[i];
-    }
-    for (uint32_t i = 0; i < s->n_bounds; i++)
-        hits += is_true_for(&b, e, &s->bounds[i]);
-    double rest = 1 - s->null_frac - common;
-    if (s->n_bounds && rest > 0)
-        share += hits > 0 ? rest * hits / s->n_bounds
-                          : unseen_share(p, e, s, rest, rel_known(p, rel)->rows);
-    return share;
-}
-
 static double probe_share(struct planner *p, struct expr *e)
 {
-    enum { KEPT = sizeof p->probed / sizeof *p->probed };
-    for (uint32_t i = 0; i < KEPT; i++)
-        if (p->probed[i].term == e)
-            return p->probed[i].share;
-    uint32_t at = p->n_probed++ % KEPT;
-    p->probed[at].term = e;
-    return p->probed[at].share = try_values(p, e);
+    struct column_facts f;
+    const struct expr *column = find_only_column(e);
+    const struct column_trial *trial =
+        column && column_facts_of(p, column, &f) ? try_column(p, e, column, &f) : NULL;
+    if (!trial)
+        return -1;
+    const struct stat_column *s = &f.stats;
+    double share = 0, rest = 1 - s->null_frac;
+    for (uint32_t i = 0; i < s->n_common; i++) {
+        rest -= (double)s->common_frac[i];
+        share += trial->common >> i & 1 ? (double)s->common_frac[i] : 0;
+    }
+    if (s->n_bounds && rest > 0)
+        share += trial->bound_count ? rest * trial->bound_count / s->n_bounds
+                                    : unseen_share(p, e, s, rest, f.rows);
+    return share;
 }
 
 /* ---- terms ---- */

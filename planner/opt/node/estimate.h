@@ -3,6 +3,7 @@
  *
  *     estimate.c           relations, columns, and conditions on one relation
  *     estimate_param.c     ranges and prefixes that parameters give
+ *     estimate_trial.c     conditions that are evaluated on values from the statistics
  *     estimate_sample.c    correlated columns, estimated from sampled rows
  *     estimate_domain.c    the values that are left after conditions and joins
  *     ../estimate_join.c   joins
@@ -21,6 +22,11 @@ struct column_facts {
     /* The column's statistics. If the table has not been sampled, only stats.distinct is
      * meaningful. */
     struct stat_column stats;
+    /* Whether a subquery on the way from the table returns each value only once. */
+    bool is_grouped;
+    /* The fraction of the table's rows that is left once its conditions have removed the NULLs of
+     * this column. It is 1 unless restrict_key_facts has set it. */
+    double kept;
 };
 /* Fills in *out if `e` is a column of a stored table, and returns whether it is. */
 bool column_facts_of(struct planner *p, const struct expr *e, struct column_facts *out);
@@ -56,8 +62,34 @@ const struct datum *known_value(struct planner *p, const struct expr *e, uint32_
 enum {
     TRAITS_NOT_TRIED = EXPR_HAS_VOLATILE | EXPR_HAS_STABLE | EXPR_HAS_PARAM | EXPR_HAS_OUTER |
                        EXPR_HAS_SUBQUERY | EXPR_HAS_SUBPLAN | EXPR_HAS_HOST | EXPR_WAITS |
-                       EXPR_HAS_AGG | EXPR_HAS_WINDOW
+                       EXPR_HAS_AGG | EXPR_HAS_WINDOW | EXPR_HAS_SRF
 };
+
+/* ---- estimate_trial.c ---- */
+
+enum { TRIAL_COLUMNS_MAX = 8 };
+
+/* Rows of one relation. values[c] has the values of the relation's column indexes[c]. */
+struct trial_rows {
+    uint32_t n_rows, n_columns;
+    uint32_t indexes[TRIAL_COLUMNS_MAX];
+    const struct datum *values[TRIAL_COLUMNS_MAX];
+};
+/* Sets passes[i] to whether row i passes all `terms`, which have no TRAITS_NOT_TRIED. A row that
+ * raises an error does not pass. Returns false if the terms cannot be evaluated. The caller must
+ * check that the user may see the values. */
+bool try_rows(struct planner *p, struct expr *const *terms, uint32_t n_terms,
+              const struct trial_rows *rows, bool *passes);
+
+/* The result of a condition on one column for the values in that column's statistics. */
+struct column_trial {
+    uint64_t common;      /* A bitmap of the most common values that pass. */
+    uint32_t bound_count; /* The number of histogram bounds that pass. */
+};
+/* Evaluates `term` on `f`, the statistics of the only column that it reads. Returns NULL if that is
+ * impossible, or if it could reveal values that the user may not see. */
+const struct column_trial *try_column(struct planner *p, struct expr *term,
+                                      const struct expr *column, const struct column_facts *f);
 
 /* ---- estimate_param.c: both functions return 0 if the parameters have no class ---- */
 
@@ -86,8 +118,10 @@ const struct expr *find_only_column(const struct expr *e);
 /* Corrects `share`, the selectivity of `term` in a whole table, if the term reads the column
  * through a subquery that has already restricted it. */
 double derived_selectivity(struct planner *p, const struct expr *term, double share);
-/* Corrects the number of distinct values of `column`, which `f` describes, in the same way. */
-double derived_distinct(struct planner *p, const struct expr *column, const struct column_facts *f);
+/* Corrects `f`, the facts of the join key `column`, for the rows that reach the join. The table's
+ * conditions may have removed the NULLs, and a subquery may have restricted or grouped the column.
+ */
+void restrict_key_facts(struct planner *p, const struct expr *column, struct column_facts *f);
 /* Returns the number of groups that `keys` form among `rows` rows of a planned FROM. */
 double estimate_groups(struct planner *p, struct expr *const *keys, uint32_t n, double rows);
 
@@ -96,6 +130,8 @@ double estimate_groups(struct planner *p, struct expr *const *keys, uint32_t n, 
 /* Returns the fraction of all pairs of rows whose join keys are equal. Other conditions on the
  * inputs are not taken into account. */
 double keys_share(struct planner *p, const struct join_size *j);
+/* Returns the fraction of a join input's rows in which `key` is not NULL. It is above 0. */
+double present_share(struct planner *p, const struct expr *key);
 /* Returns the factor, at least 1, by which a join of `rows` rows with distinct keys to `column` can
  * exceed the average number of matches. The worst case is that those rows hold the column's most
  * frequent values. */

@@ -7,6 +7,7 @@
 #include <math.h>
 
 #include "planner/opt/node/estimate.h"
+#include "types/expr/imply.h"
 
 enum {
     ROWS_LEAST = 1000, /* Smaller inputs are not worth the planning time. */
@@ -66,39 +67,97 @@ const struct expr *find_only_column(const struct expr *e)
     return s.has_several ? NULL : s.column;
 }
 
-/* Returns the selectivity of what `terms` demand of the column `f` alone. */
-static double column_selectivity(struct planner *p, const struct column_facts *f,
-                                 struct expr *const *terms, uint32_t n, bool enters_or)
+static bool is_column_of(const struct expr *column, const struct column_facts *f)
+{
+    return column && column->rel == f->rel->number && column->index < f->rel->n_columns &&
+           f->rel->columns[column->index].attnum == f->stats.attnum;
+}
+
+/* Returns whether no row with a NULL in the column `f` passes `terms`. */
+static bool rejects_nulls(const struct column_facts *f, struct expr *const *terms, uint32_t n)
+{
+    for (uint32_t i = 0; i < n && i < TERMS_MAX; i++) {
+        const struct expr *found = find_only_column(terms[i]);
+        if (!is_column_of(found, f))
+            continue;
+        struct expr column = *found, *args[] = {&column};
+        struct expr claim = {
+            .op = EXPR_IS_NULL, .sub = 1, .type = TYPE_BOOL, .n_args = 1, .args = args};
+        if (expr_implies(&terms[i], 1, &claim))
+            return true;
+    }
+    return false;
+}
+
+/* Converts `share`, the fraction of the rows that pass `terms` on the column `f`, to the fraction
+ * of its values. NULL is not a value, and a most common value counts once for all of its rows. */
+static double share_of_values(struct planner *p, const struct column_facts *f,
+                              struct expr *const *terms, uint32_t n, double share)
+{
+    const struct stat_column *s = &f->stats;
+    double rest = 1 - s->null_frac, values = 0;
+    if (s->null_frac > 0 && !rejects_nulls(f, terms, n))
+        share -= s->null_frac;
+    uint64_t passing = UINT64_MAX;
+    uint32_t n_common = s->n_common;
+    for (uint32_t i = 0; i < n && n_common; i++) {
+        const struct column_trial *trial = try_column(p, terms[i], find_only_column(terms[i]), f);
+        passing &= trial ? trial->common : 0;
+        n_common = trial ? n_common : 0;
+    }
+    for (uint32_t i = 0; i < n_common; i++) {
+        rest -= (double)s->common_frac[i];
+        share -= passing >> i & 1 ? (double)s->common_frac[i] : 0;
+        values += (double)(passing >> i & 1);
+    }
+    if (rest > 0)
+        values += fmax(f->distinct - n_common, 0) * fmin(fmax(share / rest, 0), 1);
+    return fmin(values / f->distinct, 1);
+}
+
+/* What is left of a column, as fractions of its table's rows and of its distinct values. */
+struct domain {
+    double rows, values;
+};
+
+/* Returns what is left of the column `f` by the demands of `terms` on that column alone. */
+static struct domain column_domain(struct planner *p, const struct column_facts *f,
+                                   struct expr *const *terms, uint32_t n, bool enters_or)
 {
     struct expr *own[TERMS_MAX];
     uint32_t n_own = 0;
-    double share = 1;
+    struct domain left = {1, 1};
     for (uint32_t i = 0; i < n && i < TERMS_MAX; i++) {
         const struct expr *column = find_only_column(terms[i]);
-        if (column && column->rel == f->rel->number && column->index < f->rel->n_columns &&
-            f->rel->columns[column->index].attnum == f->stats.attnum)
+        if (is_column_of(column, f))
             own[n_own++] = terms[i];
         if (column || !enters_or || terms[i]->op != EXPR_OR)
             continue;
-        double any = 0;
-        for (uint32_t k = 0; k < terms[i]->n_args && any < 1; k++) {
+        struct domain any = {0, 0};
+        for (uint32_t k = 0; k < terms[i]->n_args && fmin(any.rows, any.values) < 1; k++) {
             struct expr *arm = terms[i]->args[k];
-            any += arm->op == EXPR_AND ? column_selectivity(p, f, arm->args, arm->n_args, false)
-                                       : column_selectivity(p, f, &arm, 1, false);
+            struct domain one = arm->op == EXPR_AND
+                                    ? column_domain(p, f, arm->args, arm->n_args, false)
+                                    : column_domain(p, f, &arm, 1, false);
+            any = (struct domain){any.rows + one.rows, any.values + one.values};
         }
-        share *= fmin(any, 1);
+        left = (struct domain){left.rows * fmin(any.rows, 1), left.values * fmin(any.values, 1)};
     }
-    return n_own ? share * terms_selectivity(p, own, n_own) : share;
+    if (!n_own)
+        return left;
+    double share = terms_selectivity(p, own, n_own);
+    return (struct domain){left.rows * share,
+                           left.values * share_of_values(p, f, own, n_own, share)};
 }
 
-/* Returns the fraction of the column's values that the conditions and joins of its table leave. */
-static double domain_share(struct planner *p, const struct column_facts *f)
+/* Returns what the conditions and joins of its table leave of the column. */
+static struct domain domain_of(struct planner *p, const struct column_facts *f)
 {
     const struct known *k = &p->known[f->rel->number];
-    double share = column_selectivity(p, f, k->terms, k->n_terms, true);
-    if (k->referenced > 0 && follows_key(f))
-        share = fmin(share, k->referenced);
-    return fmax(share, 1 / f->distinct);
+    struct domain left = column_domain(p, f, k->terms, k->n_terms, true);
+    double most = k->referenced > 0 && follows_key(f) ? k->referenced : 1;
+    return (struct domain){fmax(fmin(left.rows, most), 1 / f->distinct),
+                           fmax(fmin(left.values, most), 1 / f->distinct)};
 }
 
 double derived_selectivity(struct planner *p, const struct expr *term, double share)
@@ -108,13 +167,20 @@ double derived_selectivity(struct planner *p, const struct expr *term, double sh
     const struct rel *rel = column ? bind_rel(p->b, column->rel) : NULL;
     if (!rel || rel->kind == REL_TABLE || !column_facts_of(p, column, &f))
         return share;
-    return fmin(share / domain_share(p, &f), 1);
+    return fmin(share / domain_of(p, &f).rows, 1);
 }
 
-double derived_distinct(struct planner *p, const struct expr *column, const struct column_facts *f)
+void restrict_key_facts(struct planner *p, const struct expr *column, struct column_facts *f)
 {
-    bool is_derived = column->op == EXPR_COLUMN && column->rel != f->rel->number;
-    return is_derived ? f->distinct * domain_share(p, f) : f->distinct;
+    const struct known *k = &p->known[f->rel->number];
+    if (column->op == EXPR_COLUMN && column->rel != f->rel->number)
+        f->distinct = fmax(f->distinct * domain_of(p, f).values, 1);
+    if (f->is_grouped) {
+        f->stats.n_common = 0;
+        f->stats.null_frac = 0;
+    }
+    if (f->stats.null_frac > 0 && f->stats.null_frac < 1 && rejects_nulls(f, k->terms, k->n_terms))
+        f->kept = 1 - f->stats.null_frac;
 }
 
 /* Returns how many rows of a table can appear in the result of its query. */
@@ -151,7 +217,7 @@ double estimate_groups(struct planner *p, struct expr *const *keys, uint32_t n, 
             tables[at].values = 1;
             tables[at].rows = rows_left(p, &f);
         }
-        tables[at].values *= f.distinct * domain_share(p, &f);
+        tables[at].values *= f.distinct * domain_of(p, &f).values;
     }
     for (uint32_t i = 0; i < n_tables; i++)
         groups *= fmin(tables[i].values, tables[i].rows);

@@ -185,12 +185,7 @@ struct planner {
     const struct search *key_hints; /* See ../key_hints.h. It is usually NULL. */
     /* A bit for the slot of each WITH query that is spooled only because it has several readers. */
     uint64_t shared_ctes;
-    /* Terms that were last tried on a column's values: each way to the rows asks again. */
-    struct {
-        const struct expr *term;
-        double share;
-    } probed[4];
-    uint32_t n_probed;
+    struct trial_cache *trials; /* The conditions that were evaluated on statistics, or NULL. */
     /* emission */
     uint32_t statement_traits; /* enum expr_traits of all that the statement computes */
     struct plan_builder pb;
