@@ -1,4 +1,4 @@
-/* rpc_link.c: finds a working path to each peer (links.md, N3 to N6).
+/* rpc_link.c: finds a working path to each peer (links.md, N3 to N6 and N9).
  *
  *     RPC_PATH_ASK    message: a u16 node ID for each peer that the sender cannot reach
  *     RPC_PATH_OFFER  message: a u16 node ID and a path for each of those that the sender reaches
@@ -19,6 +19,8 @@
 #define SWITCH_NS (300 * RPC_MS)
 #define BLOCKED_NS (3000 * RPC_MS)
 #define DOUBTED_NS (10000 * RPC_MS)
+#define CLOSED_NS (1500 * RPC_MS)
+#define PORT_TEST_NS (1000 * RPC_MS)
 #define HOLD_NS_MAX (16000 * RPC_MS)
 #define RECHECK_NS (500 * RPC_MS)
 #define PADDED_NS_MIN (2000 * RPC_MS)
@@ -136,9 +138,16 @@ void rpc_link_dialed(struct rpc_conn *conn)
         *tried = link->probes[--link->probe_count];
     if (conn->state == RPC_DIALLING && conn->peer && conn->path.count)
         rpc_peer_set_path(rc->rpc, peer->id, &direct);
-    if (conn->state != RPC_UP)
+    if (conn->state != RPC_UP) {
+        if (link->probed_since && tried && rpc_path_equal(&conn->path, &peer->path)) {
+            link->is_refused = true;
+            rpc_link_doubt(rc, peer);
+        }
         return;
-    link->padded_at = now;
+    }
+    link->padded_at = link->connected_at = now;
+    link->probed_since = 0;
+    link->is_refused = false;
     if (!conn->is_probe || !(is_failing(peer, now) || conn->path.count < peer->path.count))
         return;
     struct rpc_conn *old = peer->conns[RPC_LIVENESS];
@@ -172,6 +181,8 @@ static bool start_probe(struct rpc_core *rc, struct rpc_peer *peer, const struct
     if (find_probe(link, path) || (path->count && relayed == RPC_RELAYED_PROBES_MAX))
         return false;
     link->probes[link->probe_count++] = *path;
+    if (!link->probed_since && rpc_path_equal(path, &peer->path))
+        link->probed_since = rc->core->now;
     rpc_conn_probe(rc, peer, RPC_LIVENESS, path);
     return true;
 }
@@ -261,6 +272,56 @@ struct rpc_link_status rpc_link_status(struct rpc *rpc, node_id id)
     return (struct rpc_link_status){.path = peer->path, .is_blocked = is_hidden || is_closed};
 }
 
+/* ---- peers that accept no new connection (N9) ---- */
+
+bool rpc_link_is_closed(struct rpc *rpc, node_id id)
+{
+    const struct rpc_peer *peer = rpc_relay_member(rpc->cores[0], id);
+    return peer && peer->link.is_refused && find_connection(peer) &&
+           !peer->link.heartbeats.is_overdue &&
+           rpc->cores[0]->core->now > peer->link.probed_since + CLOSED_NS;
+}
+
+/* A failed probe starts a search, which repeats the test from then on. */
+static bool test_port(struct rpc_core *rc, struct rpc_peer *peer)
+{
+    const struct rpc_conn *conn = find_connection(peer);
+    if (!conn || !conn->watch.is_on || peer->link.is_refused)
+        return false;
+    if (rc->core->now < peer->link.connected_at + PORT_TEST_NS)
+        return true;
+    start_probe(rc, peer, &peer->path);
+    return false;
+}
+
+bool rpc_link_test_port(struct rpc *rpc, node_id id)
+{
+    struct rpc_peer *peer = rpc_relay_member(rpc->cores[0], id);
+    return peer && !rpc->cores[0]->stopping && test_port(rpc->cores[0], peer);
+}
+
+void rpc_link_give_up(struct rpc *rpc, node_id id)
+{
+    const struct rpc_peer *peer = rpc_relay_member(rpc->cores[0], id);
+    struct rpc_conn *conn = peer ? find_connection(peer) : NULL;
+    if (!conn)
+        return;
+    log_event(rpc->env->log, LOG_WARN, "link_given_up", LOG_U64("peer", id));
+    rpc_conn_break(conn, "the node accepts no new connections");
+}
+
+/* An asking node that has not used an offer for a whole round may be unable to. */
+static void note_asked(struct rpc_core *rc, struct rpc_peer *peer)
+{
+    struct rpc_link *link = &peer->link;
+    mono_ns now = rc->core->now;
+    if (now > link->asked_at + OFFER_NS)
+        link->asked_since = now;
+    link->asked_at = now;
+    if (now > link->asked_since + ROUND_NS_MIN)
+        (void)test_port(rc, peer);
+}
+
 /* ---- offers ---- */
 
 static void send_message(struct rpc_conn *conn, enum rpc_kind kind, const struct buf *message)
@@ -312,6 +373,7 @@ void rpc_link_answer(struct rpc_conn *conn, struct buf_reader question)
         buf_put_le16(&offers, (uint16_t)peer->id);
         rpc_path_put(&offers, &peer->path);
         recheck(peer, conn->rc->core->now);
+        note_asked(conn->rc, peer);
     }
     send_message(conn, RPC_PATH_OFFER, &offers);
     buf_done(&offers);

@@ -51,6 +51,11 @@ struct rpc_link {
     mono_ns switching_until;
     mono_ns returned_at; /* When the path last became direct. */
     uint64_t hold_ns;    /* For how long a new relayed path is kept. */
+    /* The first and the last time, in an unbroken series, that this node offered its own path. */
+    mono_ns asked_since, asked_at;
+    mono_ns connected_at; /* When a handshake with the peer last succeeded. */
+    mono_ns probed_since; /* When the first later probe of the current path started, or 0. */
+    bool is_refused;      /* One of these probes has failed. */
 };
 
 /* The destination that a relay is asked to connect to. A `target` of 0 means none. */

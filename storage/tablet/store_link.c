@@ -21,6 +21,25 @@ uint64_t store_round_trip_us_max(const struct store *store)
     return longest_us;
 }
 
+/* Returns whether this node and the live peers that accept new connections are a majority. */
+static bool has_accepting_majority(struct store *store)
+{
+    struct node_set counted = store_nodes_counted(store), accepting = node_set_of(store->node);
+    for (uint32_t node = 0; (node = node_set_next(counted, node));)
+        if (store_node_alive(store, node) && rpc_link_test_port(store->rpc, node))
+            node_set_add(&accepting, node);
+    return node_set_is_majority(accepting, counted);
+}
+
+/* Old connections would let such a peer lead groups that some nodes cannot reach (links.md, N9).
+ * A failed handshake proves nothing while either node is starved of CPU. */
+static void give_up_if_closed(struct store *store, uint32_t node)
+{
+    if (rpc_link_is_closed(store->rpc, node) && !atomic_load(&store->patience_ms) &&
+        !atomic_load(&store->peers[node].patience_ms) && has_accepting_majority(store))
+        rpc_link_give_up(store->rpc, node);
+}
+
 void store_link_update(struct store *store, uint64_t now_us)
 {
     for (uint32_t node = 1; node <= store->n_nodes; node++) {
@@ -34,6 +53,7 @@ void store_link_update(struct store *store, uint64_t now_us)
         bool is_switching = rpc_link_update(store->rpc, node, &heartbeats);
         if (is_switching != atomic_load(&peer->is_switching))
             atomic_store(&peer->is_switching, is_switching);
+        give_up_if_closed(store, node);
     }
     rpc_link_ask(store->rpc);
 }

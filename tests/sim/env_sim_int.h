@@ -30,6 +30,7 @@ struct sim_core {
 struct sim_link {
     uint64_t delay_min, delay_max; /* 0, 0: the default */
     bool blocked;
+    enum sim_port port;
     uint64_t clogged_until;
     uint32_t packet_bytes_max, bytes_per_second; /* 0 means no limit. */
 };

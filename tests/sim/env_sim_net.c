@@ -98,11 +98,17 @@ void sim_net_partition(struct sim *sim, uint64_t side)
             sim->links[a][b].blocked = ((side >> a) & 1) != ((side >> b) & 1);
 }
 
+void sim_net_port(struct sim *sim, uint32_t from, uint32_t to, enum sim_port port)
+{
+    sim->links[from][to].port = port;
+}
+
 void sim_net_heal(struct sim *sim)
 {
     for (uint32_t a = 0; a < sim->config.node_count; a++)
         for (uint32_t b = 0; b < sim->config.node_count; b++) {
             sim->links[a][b].blocked = false;
+            sim->links[a][b].port = SIM_PORT_OPEN;
             sim->links[a][b].clogged_until = 0;
             sim->links[a][b].packet_bytes_max = 0;
         }
@@ -664,7 +670,8 @@ static void step_connect(struct sim *sim, struct sim_event *event)
     struct connect *c = container_of(event, struct connect, event);
     uint32_t here = c->node->index;
     bool there = !c->answered;
-    if (there ? is_cut(sim, here, c->to) : is_cut(sim, c->to, here)) {
+    enum sim_port port = sim->links[here][c->to].port;
+    if (there ? is_cut(sim, here, c->to) || port == SIM_PORT_DROPS : is_cut(sim, c->to, here)) {
         sim_event_at(sim, &c->event, c->node, sim->now + draw_retry(sim) * 4);
         return;
     }
@@ -674,7 +681,7 @@ static void step_connect(struct sim *sim, struct sim_event *event)
     }
     c->answered = true;
     struct sim_listener *l = find_listener(&sim->nodes[c->to], c->port);
-    if (l && sim->nodes[c->to].state == SIM_UP)
+    if (l && sim->nodes[c->to].state == SIM_UP && port == SIM_PORT_OPEN)
         accept_there(sim, c, l);
     else
         c->refused = true;

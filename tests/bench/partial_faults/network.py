@@ -19,6 +19,7 @@ TUNSETIFF = 0x400454CA
 TUN_WITHOUT_HEADER = 0x1001
 IPV4_WITHOUT_OPTIONS = 0x45
 MTU = 1500
+TCP_FLAGS_OFFSET, TCP_SYN = 33, 0x02
 
 Direction = tuple[int, int]
 Connection = frozenset[tuple[int, int]]  # The host and the port of both ends.
@@ -29,6 +30,7 @@ class Fault:
     size_max: dict[Direction, int] = field(default_factory=dict)  # Larger packets are lost.
     rate: dict[Direction, int] = field(default_factory=dict)  # Bytes a second for each connection.
     dead: set[Connection] = field(default_factory=set)
+    closed_host: int = 0  # It keeps its connections, but no new one reaches it.
 
 
 def address(host: int) -> str:
@@ -88,6 +90,8 @@ class Network:
                 connection = frozenset(zip((source, target), struct.unpack_from("!HH", packet, 20)))
                 due = self.last_seen[connection] = time.monotonic()
                 if connection in fault.dead or len(packet) > fault.size_max.get((source, target), MTU):
+                    continue
+                if target == fault.closed_host and packet[TCP_FLAGS_OFFSET] == TCP_SYN:
                     continue
                 if rate := fault.rate.get((source, target)):
                     due = max(due, busy_until.get((source, connection), 0)) + len(packet) / rate

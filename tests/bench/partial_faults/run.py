@@ -21,7 +21,7 @@ LIMIT_S = 5
 FAULT_S_MIN, FAULT_S_MAX = 6, 30
 SMALL_PACKET_BYTES = 1400
 KINDS = ["dead connections", "broken link", "one-way link", "narrow link", "narrow node",
-         "one-way node", "line", "random links", "minority", "slow links"]
+         "one-way node", "line", "random links", "minority", "slow links", "closed port"]
 
 
 def draw_fault(kind: str, cluster: Cluster, rng: random.Random) -> Fault:
@@ -34,6 +34,9 @@ def draw_fault(kind: str, cluster: Cluster, rng: random.Random) -> Fault:
     if kind == "dead connections":
         share = rng.choice([0.2, 0.5, 1])
         return Fault(dead={c for c in cluster.network.connections() if random.random() < share})
+    if kind == "closed port":
+        return Fault(closed_host=hosts[0], dead={
+            c for c in cluster.network.connections() if {host for host, _ in c} == set(link[0])})
     if kind == "slow links":
         return Fault(rate={pair: 500_000 for pair in pairs if hosts[0] in pair})
     if kind == "random links":
@@ -52,7 +55,9 @@ def draw_fault(kind: str, cluster: Cluster, rng: random.Random) -> Fault:
 
 
 def reaches_majority(host: int, hosts: list[int], fault: Fault) -> bool:
-    """TCP needs both directions of a link."""
+    """TCP needs both directions of a link. The others give up a node whose port is closed."""
+    if host == fault.closed_host:
+        return False
     reached = {host}
     for _ in hosts:
         reached |= {b for a in reached for b in hosts if not {(a, b), (b, a)} & set(fault.size_max)}

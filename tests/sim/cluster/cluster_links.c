@@ -135,6 +135,25 @@ static void keep_wide_line(struct scene *s, uint32_t from, uint32_t to)
                            s->order[is_reversed ? from : to], PACKET_BYTES);
 }
 
+/* The second node needs new connections to the first, as it would after a restart. */
+static void close_port(struct scene *s, uint32_t from, uint32_t to, enum sim_port port)
+{
+    if (to == 0)
+        sim_net_port(s->w->sim, s->order[from], s->order[to], port);
+    if (to == 0 && from == 1)
+        sim_net_reset(s->w->sim, s->order[from], s->order[to]);
+}
+
+static void refuse_new(struct scene *s, uint32_t from, uint32_t to)
+{
+    close_port(s, from, to, SIM_PORT_REFUSES);
+}
+
+static void drop_new(struct scene *s, uint32_t from, uint32_t to)
+{
+    close_port(s, from, to, SIM_PORT_DROPS);
+}
+
 static void slow_down(struct scene *s, uint32_t from, uint32_t to)
 {
     sim_net_rate(s->w->sim, s->order[from], s->order[to], SLOW_BYTES_PER_SECOND);
@@ -155,6 +174,8 @@ static const struct partial_fault {
     {"a line among links that lose large packets", keep_wide_line, SERVES},
     {"slow links", slow_down, UNTOUCHED},
     {"the death of all connections", forget_all, SERVES},
+    {"a node that refuses new connections", refuse_new, ISOLATED},
+    {"a node that ignores new connections", drop_new, ISOLATED},
 };
 
 /* ---- checks ---- */
