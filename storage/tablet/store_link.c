@@ -26,7 +26,7 @@ static bool has_accepting_majority(struct store *store)
 {
     struct node_set counted = store_nodes_counted(store), accepting = node_set_of(store->node);
     for (uint32_t node = 0; (node = node_set_next(counted, node));)
-        if (store_node_alive(store, node) && rpc_link_test_port(store->rpc, node))
+        if (store->peers[node].was_alive && rpc_link_test_port(store->rpc, node))
             node_set_add(&accepting, node);
     return node_set_is_majority(accepting, counted);
 }

@@ -123,7 +123,7 @@ void sim_net_link_delay(struct sim *sim, uint32_t from, uint32_t to, uint64_t mi
 void sim_net_block(struct sim *sim, uint32_t from, uint32_t to, bool blocked);
 /* Both directions between every node of the bit set `side` and every other. */
 void sim_net_partition(struct sim *sim, uint64_t side);
-/* What a firewall does with new connections from `from` to `to`. Established ones are unaffected. */
+/* What a firewall does with new connections from `from` to `to`. Established ones stay. */
 enum sim_port { SIM_PORT_OPEN, SIM_PORT_REFUSES, SIM_PORT_DROPS };
 void sim_net_port(struct sim *sim, uint32_t from, uint32_t to, enum sim_port port);
 void sim_net_heal(struct sim *sim); /* all links; delays and rates stay */
