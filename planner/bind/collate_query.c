@@ -252,24 +252,11 @@ static int order_windows(struct binder *b, struct query *q, struct err *err)
     return rc;
 }
 
-/* Returns true if an index can supply the locale's sort keys of the column `text`. DISTINCT may
- * include these keys, since equal texts have equal keys, and a LIMIT can then stop the scan. */
-static bool has_sorted_index(struct binder *b, const struct expr *text)
-{
-    const struct rel *rel =
-        b->has_locale && text->op == EXPR_COLUMN ? bind_rel(b, text->rel) : NULL;
-    const struct cat_relation *table = rel && rel->kind == REL_TABLE ? rel->object->relation : NULL;
-    for (uint32_t i = 0; table && i < table->n_indexes; i++)
-        if (table->indexes[i].keys->collation == COLLATION_DATABASE &&
-            table->indexes[i].keys->attnum == rel->columns[text->index].attnum)
-            return text->collation == COLLATION_DEFAULT;
-    return false;
-}
-
 /* Returns true if sorting by `text` needs a wrapping query. That is the case if the sort key cannot
  * be added as a target (DISTINCT and set operations), or if adding it would evaluate a volatile
  * function, set-returning function or subquery twice. A query must keep its form if it locks rows
- * or may be an updatable view. The planner then computes the text before the key. */
+ * or may be an updatable view. The planner then computes the text before the key. DISTINCT of a
+ * column keeps its form under a LIMIT, which may then stop the scan of an index. */
 static bool needs_outside(struct binder *b, const struct query *q, struct expr *text)
 {
     bool may_be_updated = b->view_depth && !q->set && !q->distinct && !q->has_srf && !q->has_agg &&
@@ -277,7 +264,7 @@ static bool needs_outside(struct binder *b, const struct query *q, struct expr *
     if (q->locks || may_be_updated)
         return false;
     return collation_is_icu(collate_order_of(b, text)) && !q->n_distinct_on &&
-           (q->set || (q->distinct && !(q->limit && has_sorted_index(b, text))) ||
+           (q->set || (q->distinct && !(q->limit && text->op == EXPR_COLUMN)) ||
             (expr_traits(text) & (EXPR_HAS_VOLATILE | EXPR_HAS_SRF | EXPR_HAS_SUBQUERY)));
 }
 

@@ -1,79 +1,18 @@
-/* limit_pushdown.c: pushes a LIMIT into subqueries and below joins, groups and windows. */
+/* limit_pushdown.c: chooses how a query's LIMIT reduces the rows that its FROM clause gives. */
 #include "planner/opt/limit_pushdown.h"
 
 #include <math.h>
 
 #include "base/config/optimization.h"
-#include "planner/bind/collate.h"
 #include "planner/opt/access/access_nearest.h"
 #include "planner/opt/join_int.h"
 #include "planner/opt/key_hints.h"
-#include "planner/opt/node/param_probe.h"
+#include "planner/opt/limit_int.h"
+#include "planner/opt/node/order_key.h"
 #include "planner/opt/parameterized_path.h"
 #include "planner/opt/subquery_cache.h"
 
-enum { PREFIX_MAX = 3 };
-enum { FUNC_ROW_NUMBER = 3100, FUNC_RANK = 3101, FUNC_DENSE_RANK = 3102, FUNC_LAG = 3106 };
-enum { FUNC_LEAD = 3109, FUNC_LEAD_WITH_DEFAULT = 3111 };
-
-/* The minimum cost in microseconds of processing one row in the operators above FROM. */
-#define ROW_ABOVE 0.01
-
-struct limited {
-    struct planner *p;
-    struct query *q;
-    struct expr **terms;
-    uint32_t n_terms;
-    const struct expr_order *order;
-    struct expr *taken; /* LIMIT + OFFSET, or NULL if all rows must be assumed to be needed. */
-};
-
-/* Returns ROW_ABOVE, or more if each row needs a vector distance as its sort key. */
-static double sorted_row_cost(const struct limited *l)
-{
-    enum { DISTANCE_FACTOR = 10 };
-    return l->q->n_sort && nearest_distance(l->order) ? DISTANCE_FACTOR * ROW_ABOVE : ROW_ABOVE;
-}
-
-static struct expr *int8_const(struct planner *p, int64_t value)
-{
-    struct datum d = datum_i64(value);
-    return expr_const(p->arena, TYPE_INT8, -1, &d);
-}
-
-/* Returns LEAST(count, INT64_MAX / 2). This turns a NULL into a count larger than any table, and
- * keeps LIMIT + OFFSET from overflowing. */
-static struct expr *capped(struct planner *p, struct expr *count)
-{
-    struct expr *e = expr_new(p->arena, EXPR_LEAST, TYPE_INT8, -1, 2);
-    e->args[0] = count;
-    e->args[1] = int8_const(p, INT64_MAX / 2);
-    return e;
-}
-
-static struct expr *count_taken(struct planner *p, const struct query *q)
-{
-    struct expr *sum;
-    struct err ignored;
-    if (!OPTIMIZATION(limit_pushdown) || limit_value(q->limit, NULL) <= 0 || q->locks ||
-        q->has_srf || q->command != PLAN_SELECT || !is_for_all(q->limit) ||
-        (q->offset && !is_for_all(q->offset)) || (query_traits(p->b, q) & EXPR_HAS_VOLATILE))
-        return NULL;
-    if (!q->offset)
-        return q->limit;
-    if (resolve_oper_name(p->b, "+", capped(p, q->limit), capped(p, q->offset), NULL, &sum,
-                          &ignored) ||
-        expr_fold(p->arena, sum, p->opt->env, false, &sum, &ignored))
-        return NULL;
-    param_probe_set_size(sum, limit_value(q->limit, q->offset), p->arena);
-    return sum;
-}
-
-static bool is_plain(const struct query *q)
-{
-    return !q->has_agg && !q->has_window && !q->distinct && !q->has_srf;
-}
-
+/* Plans `from` with the query's conditions, for the first `n_order` sort keys and a LIMIT. */
 static int plan_under(struct limited *l, struct join_node *from, struct expr *limit,
                       struct expr *offset, uint32_t n_order, struct pnode **out, struct err *err)
 {
@@ -99,238 +38,37 @@ static int plan_nearest(struct limited *l, struct join_node *from, struct expr *
     return rc;
 }
 
-static struct pnode *node_limit(struct limited *l, struct pnode *rows, double n_rows)
-{
-    struct pnode *n = node_new(l->p, PLAN_OP_LIMIT, rows, NULL);
-    n->limit = l->taken;
-    n->rows = fmin(n->rows, n_rows);
-    node_price(l->p, n);
-    n->cost = cost_of_part(rows, n_rows);
-    return n;
-}
-
-/* Adds an ORDER BY to a query that has none. */
-static void set_order(struct planner *p, struct query *q, const struct expr_order *keys,
-                      uint32_t n_keys)
-{
-    struct target *targets = arena_array(p->arena, struct target, q->n_targets + n_keys);
-    for (uint32_t i = 0; i < q->n_targets; i++)
-        targets[i] = q->targets[i];
-    q->targets = targets;
-    q->sort = arena_array(p->arena, struct sort_item, n_keys + 1);
-    for (uint32_t i = 0; i < n_keys; i++) {
-        q->sort[q->n_sort++] = (struct sort_item){q->n_targets, keys[i].desc, keys[i].nulls_first};
-        targets[q->n_targets++] = (struct target){.expr = keys[i].expr, .junk = true};
-    }
-}
-
-/* ---- into a subquery ---- */
-
-static bool has_own_order(const struct query *q)
-{
-    return q->limit || q->offset || q->n_sort;
-}
-
-/* Gives the subquery `sub`, or each arm of a UNION ALL, the ORDER BY and LIMIT of the outer query
- * where that is safe. columns[i] is the position of sort key i in the target list of `sub`. */
-static void limit_query(struct limited *l, struct query *sub, const uint32_t *columns)
-{
-    if (has_own_order(sub) || sub->n_distinct_on || sub->has_srf || sub->locks ||
-        sub->command != PLAN_SELECT)
-        return;
-    for (uint32_t i = 0; sub->set == SET_UNION_ALL && i < sub->n_arms; i++)
-        limit_query(l, sub->arms[i], columns);
-    if (sub->set)
-        return;
-    sub->limit = l->taken;
-    sub->n_sort = l->q->n_sort;
-    sub->sort = arena_array(l->p->arena, struct sort_item, sub->n_sort);
-    for (uint32_t i = 0; i < sub->n_sort; i++)
-        sub->sort[i] = (struct sort_item){columns[i], l->order[i].desc, l->order[i].nulls_first};
-}
-
-/* Returns the position of each ORDER BY key among the columns of the subquery `rel`, or NULL if a
- * key is not one of its columns. */
-static uint32_t *find_columns(struct limited *l, const struct rel *rel)
-{
-    uint32_t *columns = arena_array(l->p->arena, uint32_t, l->q->n_sort + 1);
-    for (uint32_t i = 0; i < l->q->n_sort; i++) {
-        const struct expr *e = l->order[i].expr;
-        if (e->op != EXPR_COLUMN || e->rel != rel->number || e->index >= rel->query->n_targets)
-            return NULL;
-        columns[i] = e->index;
-    }
-    return columns;
-}
-
-/* If FROM is a subquery behind the conditions of pulled-up views, moves those conditions to WHERE.
- * The innermost ones stay first. */
-static void expose_subquery(struct limited *l)
-{
-    struct join_node *j = l->q->from;
-    struct expr *where = l->q->where;
-    uint32_t capacity = 0;
-    for (; !j->is_leaf && j->type == PLAN_JOIN_INNER && j->left && !j->right; j = j->left)
-        if (j->on)
-            where = where ? expr_and(l->p->arena, (struct expr *[]){j->on, where}, 2) : j->on;
-    if (j == l->q->from || !j->is_leaf || l->p->b->rels[j->rel]->kind != REL_SUBQUERY ||
-        l->q->n_params)
-        return;
-    l->q->from = j;
-    l->q->where = where;
-    l->terms = NULL;
-    l->n_terms = 0;
-    split_terms(l->p->arena, where, &l->terms, &l->n_terms, &capacity);
-}
-
-/* Returns whether the first rows of `sub`, as it is written, are also the first of the query. */
-static bool takes_first_rows(const struct limited *l, const struct query *sub,
-                             const uint32_t *columns)
-{
-    if (sub->limit || sub->offset || sub->locks || sub->may_lock || sub->command != PLAN_SELECT ||
-        l->q->n_params || l->q->n_sort > sub->n_sort || !(sub->n_sort || sub->n_group))
-        return false;
-    for (uint32_t i = 0; i < l->q->n_sort; i++)
-        if (sub->sort[i].target != columns[i] || sub->sort[i].desc != l->order[i].desc ||
-            sub->sort[i].nulls_first != l->order[i].nulls_first)
-            return false;
-    return true;
-}
-
-static int limit_subquery(struct limited *l, struct err *err)
-{
-    const struct rel *rel = l->q->from->is_leaf ? l->p->b->rels[l->q->from->rel] : NULL;
-    if (!rel || rel->kind != REL_SUBQUERY || (expr_traits(l->taken) & EXPR_HAS_OUTER))
-        return 0;
-    uint32_t *columns = find_columns(l, rel);
-    bool keeps_order = columns && takes_first_rows(l, rel->query, columns);
-    if (!columns || !(keeps_order || l->q->n_sort))
-        return 0;
-    int rc = push_terms(l->p, rel, &l->terms, &l->n_terms, err);
-    if (rc || l->n_terms)
-        return rc;
-    if (keeps_order)
-        rel->query->limit = l->taken;
-    else
-        limit_query(l, rel->query, columns);
-    return 0;
-}
-
-/* If `term` compares a row_number() or rank() column of the subquery `rel` with a value n using <=,
- * < or =, returns the row limit GREATEST(1, n). Otherwise returns NULL. */
-static struct expr *read_last_number(struct planner *p, const struct rel *rel,
-                                     const struct expr *term)
-{
-    if (term->op != EXPR_FUNC || !term->oper || term->n_args != 2)
-        return NULL;
-    const struct expr *column = term->args[0];
-    enum opclass_strategy op = oper_strategy(term->oper);
-    if (op == STRATEGY_NONE || op > STRATEGY_EQ || column->op != EXPR_COLUMN ||
-        column->rel != rel->number || column->index >= rel->query->n_targets ||
-        !is_for_all(term->args[1]) ||
-        (expr_traits(term->args[1]) & (EXPR_HAS_OUTER | EXPR_FALLIBLE)))
-        return NULL;
-    const struct expr *call = rel->query->targets[column->index].expr;
-    struct expr *e = expr_new(p->arena, EXPR_GREATEST, TYPE_INT8, -1, 2);
-    struct err ignored;
-    e->args[0] = int8_const(p, 1);
-    if (call->op != EXPR_WINDOW || (call->func != FUNC_ROW_NUMBER && call->func != FUNC_RANK) ||
-        !(e->args[1] = fit_value(p, term->args[1], TYPE_INT8)) ||
-        expr_fold(p->arena, e, p->opt->env, false, &e, &ignored))
-        return NULL;
-    return e;
-}
-
-/* Turns a filter on a subquery's row_number() or rank(), as used for pagination, into ORDER BY and
- * LIMIT WITH TIES inside the subquery. */
-static void limit_numbered(struct limited *l)
-{
-    const struct rel *rel = l->q->from->is_leaf ? l->p->b->rels[l->q->from->rel] : NULL;
-    struct query *sub = rel && rel->kind == REL_SUBQUERY ? rel->query : NULL;
-    if (!sub || sub->n_windows != 1 || sub->windows->n_partition || !sub->windows->n_order ||
-        has_own_order(sub) || sub->distinct || sub->has_srf ||
-        (query_traits(l->p->b, sub) & EXPR_HAS_VOLATILE))
-        return;
-    for (uint32_t i = 0; i < l->n_terms && !sub->limit; i++)
-        sub->limit = read_last_number(l->p, rel, l->terms[i]);
-    if (!sub->limit)
-        return;
-    sub->with_ties = true;
-    set_order(l->p, sub, sub->windows->order, sub->windows->n_order);
-}
-
-/* Returns whether the window only ranks rows, and has a sort by exactly its keys below it. */
-static bool ranks_sorted_rows(const struct pnode *window)
-{
-    const struct pnode *sort = window->child[0];
-    if (sort->kind != PLAN_OP_SORT || sort->own || sort->limit || sort->n_sort != window->n_sort)
-        return false;
-    for (uint32_t i = 0; i < sort->n_sort; i++)
-        if (!expr_equal(sort->sort[i].expr, window->sort[i].expr))
-            return false;
-    for (uint32_t i = 0; i < window->n_calls; i++)
-        if (window->calls[i]->func < FUNC_ROW_NUMBER || window->calls[i]->func > FUNC_DENSE_RANK)
-            return false;
-    return true;
-}
-
-void limit_ranks(struct planner *p, const struct rel *rel, struct expr *const *terms,
-                 uint32_t n_terms, struct pnode *rows)
-{
-    const struct query *q = rel->query;
-    while (rows->kind == PLAN_OP_PROJECT)
-        rows = rows->child[0];
-    if (!OPTIMIZATION(partition_top_n) || rows->kind != PLAN_OP_WINDOW || !rows->n_partition ||
-        rows->n_sort == rows->n_partition || !ranks_sorted_rows(rows) ||
-        (query_traits(p->b, q) & EXPR_HAS_VOLATILE))
-        return;
-    for (uint32_t i = 0; i < n_terms && !rows->limit; i++) {
-        struct expr *last = read_last_number(p, rel, terms[i]);
-        if (last && rows->window == &q->windows[q->targets[terms[i]->args[0]->index].expr->index])
-            rows->limit = last;
-    }
-}
-
-void limit_arms(struct planner *p, struct query *q, const struct expr_order *order)
-{
-    struct limited l = {.p = p, .q = q, .order = order, .taken = count_taken(p, q)};
-    uint32_t *columns = arena_array(p->arena, uint32_t, q->n_sort + 1);
-    if (!l.taken || q->with_ties || q->set != SET_UNION_ALL || !q->n_sort ||
-        (expr_traits(l.taken) & EXPR_HAS_OUTER))
-        return;
-    for (uint32_t i = 0; i < q->n_sort; i++) {
-        columns[i] = q->sort[i].target;
-        if (q->targets[columns[i]].junk || order[i].expr->op != EXPR_COLUMN)
-            return;
-    }
-    for (uint32_t i = 0; i < q->n_arms; i++)
-        limit_query(&l, q->arms[i], columns);
-}
-
 /* ---- only the order into a subquery ---- */
 
 struct ordered_read {
     struct planner *p;
     const struct pnode *plain; /* The first plan, whose columns the new plan must have. */
-    struct expr_order *order;  /* Its keys are columns of the subquery. */
+    struct expr_order *order;  /* Its keys sort columns of the subquery. */
     uint32_t n_order;
     const struct rel *searched; /* If set, the order is p->nearest over this subquery instead. */
     bool may_sort;              /* An arm that does not have the order is sorted. */
 };
+
+/* Returns the target of `q` that key `i` sorts. */
+static struct expr *find_target(const struct ordered_read *r, const struct query *q, uint32_t i)
+{
+    return q->targets[order_key_column(r->order[i].expr)->index].expr;
+}
 
 static bool may_stream(const struct ordered_read *r, const struct query *q)
 {
     if (q->has_agg || q->has_window || q->has_srf || q->distinct || q->n_sort > r->n_order ||
         q->locks || (q->set && (q->set != SET_UNION_ALL || r->p->opt->has_older_nodes)))
         return false;
-    for (uint32_t i = 0; i < q->n_sort; i++)
-        if (q->sort[i].target != r->order[i].expr->index) /* It would decide the order of ties. */
+    for (uint32_t i = 0; i < q->n_sort; i++) /* Another key would decide the order of ties. */
+        if (!order_key_is_moved(q->targets[q->sort[i].target].expr, r->order[i].expr,
+                                find_target(r, q, i)))
             return false;
     for (uint32_t i = 0; i < q->n_arms; i++)
         if (!may_stream(r, q->arms[i]))
             return false;
     for (uint32_t i = 0; i < r->n_order; i++)
-        if (q->targets[r->order[i].expr->index].expr->op != EXPR_COLUMN)
+        if (find_target(r, q, i)->op != EXPR_COLUMN)
             return false;
     return true;
 }
@@ -345,7 +83,7 @@ static int plan_arm(const struct ordered_read *r, const struct query *q, struct 
     uint32_t n_terms = 0, capacity = 0;
     struct pnode *rows;
     for (uint32_t i = 0; i < r->n_order; i++)
-        order[i].expr = q->targets[order[i].expr->index].expr;
+        order[i].expr = order_key_move(p, order[i].expr, find_target(r, q, i), false);
     split_terms(p->arena, q->where, &terms, &n_terms, &capacity);
     *out = NULL;
     int rc = plan_from(p, q->from, terms, n_terms, order, r->n_order, &rows, err);
@@ -354,11 +92,19 @@ static int plan_arm(const struct ordered_read *r, const struct query *q, struct 
     if (rc || !node_ordered_by(rows, order, r->n_order))
         return rc;
     struct pnode *n = *out = node_new(p, PLAN_OP_PROJECT, rows, NULL);
-    n->outs = r->plain->outs;
     n->n_outs = r->plain->n_outs;
-    n->defs = arena_array(p->arena, struct expr *, n->n_outs);
-    for (uint32_t i = 0; i < n->n_outs; i++)
+    n->outs = arena_array(p->arena, struct expr *, n->n_outs + r->n_order);
+    n->defs = arena_array(p->arena, struct expr *, n->n_outs + r->n_order);
+    for (uint32_t i = 0; i < n->n_outs; i++) {
+        n->outs[i] = r->plain->outs[i];
         n->defs[i] = q->targets[i].expr;
+    }
+    for (uint32_t i = 0; i < r->n_order; i++) { /* The arms are merged by their collation keys. */
+        if (node_find(n, r->order[i].expr) >= 0)
+            continue;
+        n->defs[n->n_outs] = order[i].expr;
+        n->outs[n->n_outs++] = r->order[i].expr;
+    }
     n->order = r->order;
     n->n_order = r->n_order;
     node_price(p, n);
@@ -433,7 +179,8 @@ int try_ordered_subquery(struct planner *p, const struct rel *rel, const struct 
     bool is_nearest = order->expr == p->nearest &&
                       (!rel->query->set || (!p->b->has_guards && may_copy_expr(order->expr)));
     for (uint32_t i = 0; !is_nearest && i < n_order; i++)
-        if (order[i].expr->op != EXPR_COLUMN || node_find(u->node, order[i].expr) < 0)
+        if (!order_key_column(order[i].expr) ||
+            node_find(u->node, order_key_column(order[i].expr)) < 0)
             return 0;
     struct ordered_read r = {p, u->node, arena_memdup(p->arena, order, n_order * sizeof *order),
                              is_nearest ? 0 : n_order, is_nearest ? rel : NULL};
@@ -488,7 +235,7 @@ static int join_first_rows(struct limited *l, struct join_node *deciding, struct
     struct planned_join outer = p->planned;
     struct limited joins = {.p = p};
     *rows = node_sort(p, *rows, l->order, l->q->n_sort, l->taken, NULL);
-    *rows = node_limit(l, *rows, limit_value(l->taken, NULL));
+    *rows = limit_add_node(l, *rows, limit_value(l->taken, NULL));
     (*rows)->n_order = 0; /* The join may return unmatched rows last, so the order is lost. */
     p->planned = (struct planned_join){deciding, *rows};
     int rc = plan_under(&joins, l->q->from, NULL, NULL, 0, rows, err);
@@ -498,99 +245,11 @@ static int join_first_rows(struct limited *l, struct join_node *deciding, struct
 
 /* ---- by a prefix of the ORDER BY keys ---- */
 
-static bool is_grouped_by(const struct query *q, const struct expr *e)
+/* Returns ROW_ABOVE, or more if each row needs a vector distance as its sort key. */
+static double sorted_row_cost(const struct limited *l)
 {
-    for (uint32_t i = 0; i < q->n_group; i++)
-        if (expr_equal(q->group[i], e))
-            return true;
-    return false;
-}
-
-static bool is_distinct_on(const struct query *q, uint32_t target)
-{
-    for (uint32_t i = 0; i < q->n_distinct_on; i++)
-        if (q->distinct_on[i] == target)
-            return true;
-    return !q->n_distinct_on;
-}
-
-struct window_sight {
-    const struct query *q;
-    uint32_t window;
-    bool looks_ahead;   /* A call reads an unknown number of later rows. */
-    int64_t rows_ahead; /* The most later rows that any other call reads. */
-};
-
-static void note_shift(struct window_sight *s, const struct expr *call)
-{
-    const struct expr *offset = call->n_args > 1 ? call->args[1] : NULL;
-    if (offset && (offset->op != EXPR_CONST || offset->value.null)) {
-        s->looks_ahead = true;
-        return;
-    }
-    int64_t rows = offset ? offset->value.u.i32 : 1;
-    rows = call->func < FUNC_LEAD ? -rows : rows;
-    if (rows > s->rows_ahead)
-        s->rows_ahead = rows;
-    s->looks_ahead |= rows > 0 && s->q->windows[s->window].n_partition;
-}
-
-static bool find_look_ahead(const struct expr *e, void *arg, bool *stop)
-{
-    enum { CURRENT_ROW = 2 };
-    struct window_sight *s = arg;
-    if (e->op != EXPR_WINDOW || e->index != s->window)
-        return true;
-    if (func_info(e->func)->kind == 'a')
-        s->looks_ahead |= s->q->windows[s->window].end_kind > CURRENT_ROW;
-    else if (e->func >= FUNC_LAG && e->func <= FUNC_LEAD_WITH_DEFAULT)
-        note_shift(s, e);
-    else
-        s->looks_ahead |= e->func < FUNC_ROW_NUMBER || e->func > FUNC_DENSE_RANK;
-    return true;
-}
-
-/* Returns how many rows lead() and lag() read beyond the last row of the result. */
-static int64_t count_rows_ahead(const struct query *q)
-{
-    struct window_sight sight = {.q = q};
-    for (; sight.window < q->n_windows; sight.window++)
-        for (uint32_t i = 0; !q->windows[sight.window].n_partition && i < q->n_targets; i++)
-            expr_walk(q->targets[i].expr, find_look_ahead, &sight);
-    return sight.rows_ahead;
-}
-
-/* Returns whether the functions over `window` depend on no rows that sort later by ORDER BY key
- * number `at`, apart from those that count_rows_ahead counts. */
-static bool window_ends_with(const struct limited *l, uint32_t window, uint32_t at)
-{
-    const struct window_spec *w = &l->q->windows[window];
-    const struct expr_order *key = &l->order[at];
-    struct window_sight sight = {.q = l->q, .window = window};
-    for (uint32_t i = 0; i < w->n_partition; i++)
-        if (expr_equal(w->partition[i], collate_peel_locale(key->expr)))
-            return true;
-    if (at || !w->n_order || !expr_equal(w->order->expr, key->expr) ||
-        w->order->desc != key->desc || w->order->nulls_first != key->nulls_first)
-        return false;
-    for (uint32_t i = 0; i < l->q->n_targets; i++)
-        expr_walk(l->q->targets[i].expr, find_look_ahead, &sight);
-    return !sight.looks_ahead;
-}
-
-/* Returns whether the input can be cut off where ORDER BY key number `at` changes. This requires
- * that grouping, DISTINCT and windows never combine rows that first differ in this key. */
-static bool may_cut_by(const struct limited *l, uint32_t at)
-{
-    const struct query *q = l->q;
-    bool is_search = nearest_distance(&l->order[at]) && may_copy_expr(l->order[at].expr);
-    uint32_t refused = EXPR_HAS_AGG | EXPR_HAS_WINDOW | (is_search ? 0 : EXPR_HAS_SUBQUERY);
-    bool may = !(expr_traits(l->order[at].expr) & refused) &&
-               (!q->has_agg || is_grouped_by(q, collate_peel_locale(l->order[at].expr))) &&
-               is_distinct_on(q, q->sort[at].target);
-    for (uint32_t w = 0; may && w < q->n_windows; w++)
-        may = window_ends_with(l, w, at);
-    return may;
+    enum { DISTANCE_FACTOR = 10 };
+    return l->q->n_sort && nearest_distance(l->order) ? DISTANCE_FACTOR * ROW_ABOVE : ROW_ABOVE;
 }
 
 /* Tries a plan that reads rows in the order of the first `n_keys` ORDER BY keys and stops early.
@@ -599,15 +258,11 @@ static int try_prefix(struct limited *l, struct join_node *from, uint32_t n_keys
                       struct pnode **best, struct err *err)
 {
     struct planner *p = l->p;
-    struct expr *keys[PREFIX_MAX];
     struct pnode *rows;
-    for (uint32_t i = 0; i < n_keys; i++)
-        keys[i] = l->order[i].expr;
     /* Each further run has at least one of the rows ahead, whatever the order within the runs. */
-    int64_t ahead = count_rows_ahead(l->q);
+    int64_t ahead = limit_count_rows_ahead(l->q);
     bool by_runs = l->q->has_agg || l->q->distinct || ahead;
-    double run =
-        nearest_distance(l->order) ? 1 : all_rows / exprs_distinct(p, keys, n_keys, all_rows);
+    double run = nearest_distance(l->order) ? 1 : limit_count_run(l, n_keys, all_rows);
     double taken = limit_value(l->taken, NULL) + (double)ahead;
     double needed = by_runs ? taken * run : taken + run;
     if (!OPTIMIZATION_CHOOSES(limit_prefix, needed <= all_rows / 2))
@@ -615,15 +270,15 @@ static int try_prefix(struct limited *l, struct join_node *from, uint32_t n_keys
     /* An approximate order can separate the rows of a run, which only DISTINCT tolerates. */
     bool needs_whole_runs = by_runs && (l->q->has_agg || l->q->has_window);
     int rc = (needs_whole_runs ? plan_under : plan_nearest)(
-        l, from, int8_const(p, (int64_t)needed + 1), NULL, n_keys, &rows, err);
+        l, from, limit_constant(p, (int64_t)needed + 1), NULL, n_keys, &rows, err);
     if (rc || !node_ordered_by(rows, l->order, n_keys))
         return rc;
-    struct pnode *n = node_limit(l, node_with(p, rows, keys, n_keys), needed);
+    struct pnode *n = limit_add_node(l, node_with_keys(p, rows, l->order, n_keys), needed);
     n->with_ties = true;
     n->by_runs = by_runs;
     n->n_order = nearest_is_approximate(rows) ? 0 : n->n_order;
-    if (ahead && (resolve_oper_name(p->b, "+", capped(p, l->taken), int8_const(p, ahead), NULL,
-                                    &n->limit, err) ||
+    if (ahead && (resolve_oper_name(p->b, "+", limit_capped(p, l->taken), limit_constant(p, ahead),
+                                    NULL, &n->limit, err) ||
                   expr_fold(p->arena, n->limit, p->opt->env, false, &n->limit, err)))
         return err->code;
     n->sort = arena_memdup(p->arena, l->order, n_keys * sizeof *l->order);
@@ -636,21 +291,9 @@ static int try_prefix(struct limited *l, struct join_node *from, uint32_t n_keys
 
 /* ---- groups that HAVING may reject ---- */
 
-/* Returns how many leading ORDER BY keys are also grouping keys, so that groups could be produced
- * in their order. Returns 0 unless the query has HAVING and LIMIT and allows such streaming. */
-static uint32_t count_group_keys(const struct query *q)
-{
-    uint32_t n = 0;
-    if (!q->having || !q->limit || q->n_sets || q->has_window || q->distinct || q->has_srf)
-        return 0;
-    while (n < q->n_sort && is_grouped_by(q, q->targets[q->sort[n].target].expr))
-        n++;
-    return n;
-}
-
 uint32_t count_streaming_keys(struct planner *p, const struct query *q, const struct pnode *rows)
 {
-    uint32_t n = count_group_keys(q);
+    uint32_t n = limit_count_group_keys(q);
     while (n && !node_ordered_by(rows, sort_keys(p, q), n))
         n--;
     return n;
@@ -659,10 +302,11 @@ uint32_t count_streaming_keys(struct planner *p, const struct query *q, const st
 struct pnode *limit_groups(struct planner *p, struct query *q, struct pnode *groups,
                            uint32_t n_keys)
 {
-    struct limited l = {.p = p, .q = q, .taken = n_keys ? count_taken(p, q) : NULL};
+    struct limited l = {.p = p, .q = q, .taken = n_keys ? limit_count_taken(p, q) : NULL};
     if (!l.taken || n_keys == q->n_sort)
         return groups;
-    struct pnode *n = node_limit(&l, groups, limit_value(l.taken, NULL));
+    groups = node_with_keys(p, groups, sort_keys(p, q), n_keys);
+    struct pnode *n = limit_add_node(&l, groups, limit_value(l.taken, NULL));
     n->with_ties = true;
     n->sort = sort_keys(p, q);
     n->n_sort = n_keys;
@@ -691,18 +335,16 @@ static int try_streaming(struct limited *l, struct join_node *from, struct pnode
     enum { GROUPS_A_RESULT = 10, LOSS_MAX = 8 };
     struct planner *p = l->p;
     const struct query *q = l->q;
-    struct expr *keys[PREFIX_MAX];
     double all_rows = (*best)->rows, least = (*best)->cost + all_rows * ROW_ABOVE;
     double worst = least * LOSS_MAX;
     double group = all_rows / exprs_distinct(p, q->group, q->n_group, all_rows);
-    for (uint32_t n = 1; n <= count_group_keys(q) && n <= PREFIX_MAX; n++) {
+    for (uint32_t n = 1; n <= limit_count_group_keys(q) && n <= PREFIX_MAX; n++) {
         struct pnode *rows;
-        keys[n - 1] = l->order[n - 1].expr;
-        double needed = limit_value(l->taken, NULL) * GROUPS_A_RESULT * group +
-                        all_rows / exprs_distinct(p, keys, n, all_rows);
+        double needed =
+            limit_value(l->taken, NULL) * GROUPS_A_RESULT * group + limit_count_run(l, n, all_rows);
         if (!OPTIMIZATION_CHOOSES(streaming_groups, needed <= all_rows / 2))
             continue;
-        int rc = plan_under(l, from, int8_const(p, (int64_t)needed + 1), NULL, n, &rows, err);
+        int rc = plan_under(l, from, limit_constant(p, (int64_t)needed + 1), NULL, n, &rows, err);
         if (rc)
             return rc;
         double cost = cost_of_part(rows, needed) + needed * ROW_ABOVE;
@@ -716,7 +358,7 @@ static int try_streaming(struct limited *l, struct join_node *from, struct pnode
     return 0;
 }
 
-/* ---- entry point ---- */
+/* ---- choosing among the orders ---- */
 
 /* Returns the rows of `n` without the limits that a partitioned table gives to its partitions. */
 static double count_unlimited(const struct pnode *n)
@@ -751,12 +393,13 @@ static bool may_plan_again(const struct planner *p, const struct join_node *j, u
            !q->reads_varying && q->from && q->from->is_leaf && may_plan_again(p, q->from, count);
 }
 
+/* Replaces *rows, the plan that reads all of `from`, if one that stops early is cheaper. */
 static int try_prefixes(struct limited *l, struct join_node *from, struct pnode **rows,
                         struct err *err)
 {
     const struct query *q = l->q;
     double all_rows = (*rows)->rows;
-    uint32_t n_tables = 0, most = q->n_sort - (is_plain(q) && q->n_sort && !q->with_ties);
+    uint32_t n_tables = 0, most = q->n_sort - (limit_is_plain(q) && q->n_sort && !q->with_ties);
     if ((*rows)->n_order ||
         (*rows)->cost + all_rows * sorted_row_cost(l) < OPTIMIZATION(limit_prefix_cost) ||
         q->n_sets || !may_plan_again(l->p, from, &n_tables))
@@ -765,11 +408,12 @@ static int try_prefixes(struct limited *l, struct join_node *from, struct pnode 
         return try_streaming(l, from, rows, err);
     int rc = 0;
     all_rows = fmax(all_rows, count_unlimited(*rows));
-    for (uint32_t n = 0; !rc && n < most && n < PREFIX_MAX && may_cut_by(l, n); n++)
+    for (uint32_t n = 0; !rc && n < most && n < PREFIX_MAX && limit_may_cut_by(l, n); n++)
         rc = try_prefix(l, from, n + 1, all_rows, rows, err);
     return rc;
 }
 
+/* Returns whether try_incremental_sort applies to the query, whose plan so far is `all`. */
 static bool may_sort_incrementally(const struct limited *l, const struct pnode *all)
 {
     const struct query *q = l->q;
@@ -778,7 +422,7 @@ static bool may_sort_incrementally(const struct limited *l, const struct pnode *
         return false;
     struct query unlocked = *q;
     unlocked.locks = false; /* The locks themselves count as volatile. */
-    return q->n_sort > 1 && !all->n_order && q->command == PLAN_SELECT && is_plain(q) &&
+    return q->n_sort > 1 && !all->n_order && q->command == PLAN_SELECT && limit_is_plain(q) &&
            limit_value(q->limit, q->offset) > 0 &&
            OPTIMIZATION_CHOOSES(incremental_sort, all->cost + all->rows * ROW_ABOVE >=
                                                       OPTIMIZATION(limit_prefix_cost)) &&
@@ -792,16 +436,14 @@ static int try_incremental_sort(struct limited *l, struct pnode **best, struct e
 {
     struct planner *p = l->p;
     const struct query *q = l->q;
-    struct expr *keys[PREFIX_MAX];
     double all_rows = (*best)->rows, taken = limit_value(q->limit, q->offset);
     double least = cost_of_part(node_sort(p, *best, l->order, q->n_sort, NULL, NULL), taken);
-    for (uint32_t n = 1; n < q->n_sort && n <= PREFIX_MAX && may_cut_by(l, n - 1); n++) {
+    for (uint32_t n = 1; n < q->n_sort && n <= PREFIX_MAX && limit_may_cut_by(l, n - 1); n++) {
         struct pnode *rows;
-        keys[n - 1] = l->order[n - 1].expr;
-        double needed = fmin(taken + all_rows / exprs_distinct(p, keys, n, all_rows), INT32_MAX);
+        double needed = fmin(taken + limit_count_run(l, n, all_rows), INT32_MAX);
         if (!OPTIMIZATION_CHOOSES(incremental_sort, needed <= all_rows / 2))
             continue;
-        if (plan_under(l, q->from, int8_const(p, (int64_t)needed + 1), NULL, n, &rows, err))
+        if (plan_under(l, q->from, limit_constant(p, (int64_t)needed + 1), NULL, n, &rows, err))
             return err->code;
         double cost = cost_of_part(rows, needed) + needed * ROW_ABOVE;
         if (!node_ordered_by(rows, l->order, n) ||
@@ -824,7 +466,7 @@ static int try_order(const struct limited *l, const struct expr_order *keys, uin
     const struct pnode *all = *rows;
     struct query sorted = *l->q;
     struct limited trial = *l;
-    set_order(l->p, &sorted, keys, n_keys);
+    limit_set_order(l->p, &sorted, keys, n_keys);
     trial.q = &sorted;
     trial.order = sort_keys(l->p, &sorted);
     int rc = try_prefixes(&trial, sorted.from, rows, err);
@@ -833,7 +475,21 @@ static int try_order(const struct limited *l, const struct expr_order *keys, uin
     return rc;
 }
 
-/* Without ORDER BY, rows may come in the order of the only window, or of any grouping column. */
+/* An index may sort the column by its own collation, or bytewise. */
+static int try_group_order(const struct limited *l, struct expr *column, struct pnode **rows,
+                           struct err *err)
+{
+    const struct pnode *all = *rows;
+    struct expr_order key = {.expr = order_key_make(l->p, column)};
+    int rc = try_order(l, &key, 1, rows, err);
+    if (rc || *rows != all || key.expr == column)
+        return rc;
+    key.expr = column;
+    return try_order(l, &key, 1, rows, err);
+}
+
+/* Works like try_prefixes for a query without ORDER BY. Its rows may come in the order of the
+ * only window, or of any grouping column. */
 static int try_free_orders(const struct limited *l, struct pnode **rows, struct err *err)
 {
     const struct query *q = l->q;
@@ -847,22 +503,25 @@ static int try_free_orders(const struct limited *l, struct pnode **rows, struct 
     int rc = 0;
     for (uint32_t i = 0; !rc && *rows == all && i < q->n_group && i < PREFIX_MAX; i++)
         if (q->group[i]->op == EXPR_COLUMN)
-            rc = try_order(l, &(struct expr_order){.expr = q->group[i]}, 1, rows, err);
+            rc = try_group_order(l, q->group[i], rows, err);
     return rc;
 }
+
+/* ---- entry point ---- */
 
 /* Returns whether WHERE equates the sort key `key` with a constant or a parameter. */
 static bool has_one_value(const struct limited *l, const struct expr *key)
 {
-    for (uint32_t i = 0; key->op == EXPR_COLUMN && i < l->n_terms; i++) {
+    const struct expr *column = order_key_column(key);
+    for (uint32_t i = 0; column && i < l->n_terms; i++) {
         const struct expr *term = l->terms[i];
         if (term->op != EXPR_FUNC || !term->oper || term->n_args != 2 ||
             oper_strategy(term->oper) != STRATEGY_EQ)
             continue;
         const struct expr *value = expr_bare(term->args[1]);
         if ((value->op == EXPR_CONST || value->op == EXPR_PARAM) &&
-            expr_equal(expr_bare(term->args[0]), key) &&
-            type_is_equal_alike(key->type, term->args[1]->type))
+            expr_equal(expr_bare(term->args[0]), column) &&
+            type_is_equal_alike(column->type, term->args[1]->type))
             return true;
     }
     return false;
@@ -883,7 +542,7 @@ bool may_order_before_sets(const struct query *q)
         q->has_agg || q->has_window || q->distinct || q->n_params || !OPTIMIZATION(limit_pushdown))
         return false;
     for (uint32_t i = 0; i < q->n_sort; i++)
-        if (q->targets[q->sort[i].target].expr->op != EXPR_COLUMN)
+        if (!order_key_column(q->targets[q->sort[i].target].expr))
             return false;
     return true;
 }
@@ -904,7 +563,7 @@ static bool find_only_call(const struct expr *e, void *arg, bool *stop)
 }
 
 /* Returns the only aggregate of `q` if it is min or max of a UNION ALL's column, or else NULL. */
-static const struct expr *find_union_extreme(const struct planner *p, const struct query *q)
+static const struct expr *find_union_extreme(struct planner *p, const struct query *q)
 {
     const struct rel *rel = q->from && q->from->is_leaf ? p->b->rels[q->from->rel] : NULL;
     struct only_call found = {0};
@@ -915,7 +574,8 @@ static const struct expr *find_union_extreme(const struct planner *p, const stru
     for (uint32_t i = 0; i < q->n_targets; i++)
         expr_walk(q->targets[i].expr, find_only_call, &found);
     const struct expr *call = found.has_others ? NULL : found.call;
-    return call && is_extreme(call) && call->args[0]->op == EXPR_COLUMN ? call : NULL;
+    return call && is_extreme(call) && order_key_column(order_key_of_extreme(p, call).expr) ? call
+                                                                                            : NULL;
 }
 
 /* Reads only the first value that is not NULL, if the arms have indexes for the order of `call`. */
@@ -927,34 +587,35 @@ static int plan_union_extreme(struct limited *l, const struct expr *call, struct
     struct expr **terms = arena_array(p->arena, struct expr *, l->n_terms + 1);
     struct expr *has_value = expr_new(p->arena, EXPR_IS_NULL, TYPE_BOOL, -1, 1);
     has_value->sub = 1;
-    has_value->args[0] = key->expr = call->args[0];
-    key->desc = key->nulls_first = oper_strategy(agg_info(call->func)->sort_oper) == STRATEGY_GT;
+    *key = order_key_of_extreme(p, call);
+    key->nulls_first = key->desc;
+    has_value->args[0] = key->expr;
     for (uint32_t i = 0; i < l->n_terms; i++)
         terms[i] = l->terms[i];
     terms[l->n_terms++] = has_value;
     l->terms = terms;
     l->order = key;
-    l->taken = int8_const(p, 1);
+    l->taken = limit_constant(p, 1);
     int rc = plan_under(l, l->q->from, l->taken, NULL, 1, out, err);
     if (!rc && node_ordered_by(*out, key, 1))
-        *out = node_limit(l, *out, 1);
+        *out = limit_add_node(l, *out, 1);
     return rc;
 }
 
 int plan_rows_needed(struct planner *p, struct query *q, struct expr **terms, uint32_t n_terms,
                      const struct expr_order *order, struct pnode **out, struct err *err)
 {
-    struct limited l = {p, q, terms, n_terms, order, q->from ? count_taken(p, q) : NULL};
-    bool plain = is_plain(q), is_exact = l.taken && plain && !q->with_ties;
+    struct limited l = {p, q, terms, n_terms, order, q->from ? limit_count_taken(p, q) : NULL};
+    bool plain = limit_is_plain(q), is_exact = l.taken && plain && !q->with_ties;
     const struct expr *extreme = find_union_extreme(p, q);
     if (extreme)
         return plan_union_extreme(&l, extreme, out, err);
     if (may_order_before_sets(q)) { /* The count is only an estimate, because a set can be empty. */
         double rows = fmin(limit_value(q->limit, q->offset), INT32_MAX);
-        return plan_under(&l, q->from, int8_const(p, (int64_t)rows), NULL, q->n_sort, out, err);
+        return plan_under(&l, q->from, limit_constant(p, (int64_t)rows), NULL, q->n_sort, out, err);
     }
     if (is_exact) {
-        expose_subquery(&l);
+        limit_expose_subquery(&l);
         drop_fixed_keys(&l);
     }
     struct join_node *from = is_exact && !q->n_params ? find_deciding(&l) : q->from;

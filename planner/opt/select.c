@@ -9,6 +9,7 @@
 #include "planner/opt/limit_pushdown.h"
 #include "planner/opt/node/estimate.h"
 #include "planner/opt/node/learned_rows.h"
+#include "planner/opt/node/order_key.h"
 #include "planner/opt/partitioned.h"
 #include "planner/opt/sum_offsets.h"
 #include "planner/opt/window_order.h"
@@ -283,6 +284,8 @@ static int plan_grouping(struct planner *p, struct query *q, struct pnode **node
     struct expr **shown = calls.items;
     calls.items = guard_calls(p, shown, calls.n, node);
     uint32_t n_sorted = count_streaming_keys(p, q, *node);
+    if (n_sorted)
+        *node = node_with_keys(p, *node, sort_keys(p, q), n_sorted);
     struct pnode *a = make_aggregate(p, q, *node, &calls, shown);
     if (n_sorted) {
         a->order = a->sort = sort_keys(p, q);
@@ -781,6 +784,8 @@ static struct pnode *plan_limit(struct planner *p, const struct query *q, struct
         node_price(p, lookup);
         return lookup;
     }
+    if (q->with_ties)
+        rows = node_with_keys(p, rows, keys, q->n_sort);
     struct pnode *l = node_new(p, PLAN_OP_LIMIT, rows, NULL);
     l->limit = q->limit;
     l->offset = q->offset;
@@ -810,6 +815,19 @@ static struct pnode *add_sorted_texts(struct planner *p, const struct query *q, 
     return node;
 }
 
+/* Returns how many targets DISTINCT needs. The collation keys of its columns are computed later,
+ * for the rows that remain. */
+static uint32_t count_distinct_columns(const struct query *q, uint32_t n_visible)
+{
+    uint32_t n = q->n_targets;
+    for (bool follows = !q->n_distinct_on; follows && n > n_visible; n -= follows) {
+        follows = false;
+        for (uint32_t i = 0; i < n_visible; i++)
+            follows |= order_key_follows(q->targets[n - 1].expr, q->targets[i].expr);
+    }
+    return n;
+}
+
 /* Targets that may fail or are volatile are computed after sorting and only for rows that are
  * taken, unless sorting needs them. */
 static int plan_output(struct planner *p, struct query *q, struct pnode *node, bool keep_junk,
@@ -833,7 +851,7 @@ static int plan_output(struct planner *p, struct query *q, struct pnode *node, b
     node = add_sorted_texts(p, q, node);
     if (q->distinct) {
         if (early || !q->has_srf)
-            node = node_project(p, node, all, q->n_targets);
+            node = node_project(p, node, all, count_distinct_columns(q, n_visible));
         if (plan_eager_distinct(p, q, &node, err))
             return err->code;
         node = plan_distinct(p, q, node, keys);

@@ -1,12 +1,21 @@
 # shellcheck shell=sh disable=SC2034
 # Starts a cluster for tests that count the rows that statements read. Source it after common.sh.
-# It sets $url to a node that does not lead, and $sharded to a table option.
+# It sets $url to a node that does not lead, and $sharded to a table option. With LOCALE in the
+# environment, the database has that locale.
+
+# use_locale NAME points $url to a new database with that locale.
+use_locale() {
+    sql "$url" -c "CREATE DATABASE \"$1\" LOCALE '$1'" || exit 1
+    url=${url%/*}/$1
+}
+
 if [ -n "${REFERENCE:-}" ]; then
     url=$REFERENCE sharded=
 else
     use_ram_disk
     FIXED_LEADERS=1 start_cluster "$1"
     url=${URLS##*,} sharded='WITH (tablets = 3)'
+    [ -z "${LOCALE:-}" ] || use_locale "$LOCALE"
 fi
 
 # reads ROWS_MAX ANSWER STATEMENT... runs the statements in a transaction that it rolls back.

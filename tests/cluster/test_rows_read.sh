@@ -128,7 +128,7 @@ ALTER TABLE task ENABLE ROW LEVEL SECURITY;
 CREATE POLICY visible ON task USING (id IN (SELECT n FROM pair));
 ANALYZE event;
 SQL
-reads 50 'T1 T15001 a2 k1' 'SELECT label FROM timeline t JOIN item i ON i.id = t.item WHERE rank = 7919 ORDER BY 1'
+reads 50 'T1 T15001 a2 k1' 'SELECT label FROM timeline t JOIN item i ON i.id = t.item WHERE rank = 7919 ORDER BY label COLLATE "C"'
 reads 50 '1 15001' 'SELECT id FROM event WHERE item IN (SELECT id FROM item WHERE rank = 7919) ORDER BY 1'
 reads $ALL '7 15007' 'SELECT id FROM event WHERE item IN (SELECT owner FROM item WHERE id IN (7, 2007)) ORDER BY 1'
 reads 50 'k7 k6007 -' 'SET ROLE reader' "SELECT coalesce(label, '-') FROM item i LEFT JOIN keyless k ON k.n = i.id

@@ -8,6 +8,7 @@
 #include "base/config/optimization.h"
 #include "planner/bind/collate.h"
 #include "planner/opt/node/opt.h"
+#include "planner/opt/node/order_key.h"
 #include "types/expr/imply.h"
 #include "types/type/array.h"
 #include "types/type/user_type.h"
@@ -70,17 +71,10 @@ int plan_first_by_index(struct planner *p, struct rel *rel, struct expr *const *
     return plan_first_with(p, plan_rel, rel, terms, n_terms, by, out, err);
 }
 
-static struct expr_order order_of(const struct expr *call)
-{
-    return (struct expr_order){.expr = call->args[0],
-                               .desc =
-                                   oper_strategy(agg_info(call->func)->sort_oper) == STRATEGY_GT};
-}
-
 int plan_extreme(struct planner *p, struct rel *rel, struct expr *const *terms, uint32_t n_terms,
                  const struct expr *call, struct pnode **out, struct err *err)
 {
-    return plan_first_by_index(p, rel, terms, n_terms, order_of(call), out, err);
+    return plan_first_by_index(p, rel, terms, n_terms, order_key_of_extreme(p, call), out, err);
 }
 
 struct pnode *plan_first_of(struct planner *p, struct pnode *rows, struct expr_order by)
@@ -163,8 +157,8 @@ static struct pnode *keep_extreme_text(struct planner *p, const struct expr *cal
 {
     const struct expr *text = is_extreme(call) ? collate_peel_locale(call->args[0]) : NULL;
     bool is_column = text && text != call->args[0] && text->op == EXPR_COLUMN;
-    return is_column && OPTIMIZATION(collation_without_keys)
-               ? plan_first_of(p, rows, order_of(call))
+    return is_column && rows->rows > 1 && OPTIMIZATION(collation_without_keys)
+               ? plan_first_of(p, rows, order_key_of_extreme(p, call))
                : rows;
 }
 
@@ -188,7 +182,7 @@ int plan_extremes(struct planner *p, const struct query *q, struct expr *const *
     int rc = 0;
     for (uint32_t i = 0; i < n && possible; i++) {
         rc = plan_first_with(p, rel->partitioned ? plan_partitions : plan_rel, rel, where, n_where,
-                             order_of(calls[i]), &first, err);
+                             order_key_of_extreme(p, calls[i]), &first, err);
         possible = !rc && first;
         found = possible ? append_row(p, found, first, values, n) : NULL;
     }

@@ -4,6 +4,7 @@
 #include "base/runtime/compute.h"
 #include "planner/bind/leakproof.h"
 #include "planner/opt/node/opt.h"
+#include "planner/opt/node/order_key.h"
 #include "planner/opt/node/param_probe.h"
 #include "types/type/array.h"
 
@@ -228,6 +229,15 @@ struct pnode *node_with(struct planner *p, struct pnode *child, struct expr **wa
     return node_project(p, child, outs, count);
 }
 
+struct pnode *node_with_keys(struct planner *p, struct pnode *child, const struct expr_order *keys,
+                             uint32_t n_keys)
+{
+    struct expr **wanted = arena_array(p->arena, struct expr *, n_keys + 1);
+    for (uint32_t i = 0; i < n_keys; i++)
+        wanted[i] = keys[i].expr;
+    return node_with(p, child, wanted, n_keys);
+}
+
 bool node_ordered_by(const struct pnode *n, const struct expr_order *keys, uint32_t n_keys)
 {
     if (n->n_order < n_keys)
@@ -252,16 +262,28 @@ double limit_value(const struct expr *limit, const struct expr *offset)
     return n;
 }
 
+/* Returns the sort key `key` of `n` in terms of the new names `outs`, or NULL if they lack it. */
+static struct expr *rename_key(struct planner *p, const struct pnode *n, const struct expr *key,
+                               struct expr **outs, uint32_t n_outs)
+{
+    int32_t at = node_find(n, key);
+    if (at >= 0 && (uint32_t)at < n_outs)
+        return outs[at];
+    for (uint32_t i = 0; order_key_value(key) != key && i < n_outs && i < n->n_outs; i++)
+        if (order_key_is_moved(key, key, n->outs[i]))
+            return order_key_move(p, key, outs[i], false);
+    return NULL;
+}
+
 void node_rename(struct planner *p, struct pnode *n, struct expr **outs, uint32_t n_outs)
 {
     struct expr_order *order = arena_array(p->arena, struct expr_order, n->n_order + 1);
     uint32_t kept = 0;
     for (; kept < n->n_order; kept++) {
-        int32_t at = node_find(n, n->order[kept].expr);
-        if (at < 0 || (uint32_t)at >= n_outs)
-            break;
         order[kept] = n->order[kept];
-        order[kept].expr = outs[at];
+        order[kept].expr = rename_key(p, n, order[kept].expr, outs, n_outs);
+        if (!order[kept].expr)
+            break;
     }
     n->order = order;
     n->n_order = kept;
@@ -274,10 +296,7 @@ struct pnode *node_sort(struct planner *p, struct pnode *child, const struct exp
 {
     if (n == 0 || node_ordered_by(child, keys, n))
         return child;
-    struct expr **wanted = arena_array(p->arena, struct expr *, n);
-    for (uint32_t i = 0; i < n; i++)
-        wanted[i] = keys[i].expr;
-    child = node_with(p, child, wanted, n);
+    child = node_with_keys(p, child, keys, n);
     struct pnode *s = node_new(p, PLAN_OP_SORT, child, NULL);
     s->sort = arena_memdup(p->arena, keys, n * sizeof *keys);
     s->n_sort = n;

@@ -1,0 +1,60 @@
+/* limit_int.h: what the files that implement limit_pushdown.h share. */
+#ifndef CAIRN_PLANNER_OPT_LIMIT_INT_H
+#define CAIRN_PLANNER_OPT_LIMIT_INT_H
+
+#include "planner/opt/node/opt.h"
+
+enum { PREFIX_MAX = 3 };
+enum { FUNC_ROW_NUMBER = 3100, FUNC_RANK = 3101, FUNC_DENSE_RANK = 3102, FUNC_LAG = 3106 };
+enum { FUNC_LEAD = 3109, FUNC_LEAD_WITH_DEFAULT = 3111 };
+
+/* The minimum cost in microseconds of processing one row in the operators above FROM. */
+#define ROW_ABOVE 0.01
+
+struct limited {
+    struct planner *p;
+    struct query *q;
+    struct expr **terms;
+    uint32_t n_terms;
+    const struct expr_order *order;
+    struct expr *taken; /* LIMIT + OFFSET, or NULL if all rows must be assumed to be needed. */
+};
+
+/* ---- limit_cut.c ---- */
+
+struct expr *limit_constant(struct planner *p, int64_t value);
+/* Returns LEAST(count, INT64_MAX / 2). This turns a NULL into a count larger than any table, and
+ * keeps LIMIT + OFFSET from overflowing. */
+struct expr *limit_capped(struct planner *p, struct expr *count);
+/* Returns the value for limited.taken. */
+struct expr *limit_count_taken(struct planner *p, const struct query *q);
+/* Returns whether each row of FROM that passes WHERE is a row of the result. */
+bool limit_is_plain(const struct query *q);
+/* Returns a Limit of l->taken above `rows`, which is estimated to read `n_rows` of them. */
+struct pnode *limit_add_node(struct limited *l, struct pnode *rows, double n_rows);
+/* Adds an ORDER BY to a query that has none. */
+void limit_set_order(struct planner *p, struct query *q, const struct expr_order *keys,
+                     uint32_t n_keys);
+/* Returns how many rows lead() and lag() read beyond the last row of the result. */
+int64_t limit_count_rows_ahead(const struct query *q);
+/* Returns whether the input can be cut off where ORDER BY key number `at` changes. This requires
+ * that grouping, DISTINCT and windows never combine rows that first differ in this key. */
+bool limit_may_cut_by(const struct limited *l, uint32_t at);
+/* Estimates how many of `rows` rows have the same values of the first `n_keys` sort keys. */
+double limit_count_run(const struct limited *l, uint32_t n_keys, double rows);
+/* Returns how many leading ORDER BY keys are also grouping keys, so that groups could be produced
+ * in their order. Returns 0 unless the query has HAVING and LIMIT and allows such streaming. */
+uint32_t limit_count_group_keys(const struct query *q);
+
+/* ---- limit_subquery.c ---- */
+
+/* If FROM is a subquery behind the conditions of pulled-up views, moves those conditions to WHERE.
+ * The innermost ones stay first. */
+void limit_expose_subquery(struct limited *l);
+/* Gives the LIMIT to the subquery that is all of FROM, if all conditions can move there too. */
+int limit_subquery(struct limited *l, struct err *err) MUST_CHECK;
+/* Turns a filter on a subquery's row_number() or rank(), as used for pagination, into ORDER BY and
+ * LIMIT WITH TIES inside the subquery. */
+void limit_numbered(struct limited *l);
+
+#endif
