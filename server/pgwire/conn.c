@@ -93,8 +93,8 @@ static void make_room(struct task *task, struct pg_conn *c, size_t n)
     size_t pending = conn_pending(c), cap = c->in_cap ? c->in_cap : FIRST_READ_BYTES;
     if (c->in && cap - c->in_len >= n)
         return;
-    while (cap - pending < n)
-        cap *= 2;
+    if (cap - pending < n)
+        cap = 2 * cap > pending + n ? 2 * cap : pending + n;
     if (cap == c->in_cap) {
         memmove(c->in, c->in + c->in_at, pending);
     } else {
@@ -184,6 +184,9 @@ static int admit_message(struct task *task, struct pg_conn *c, size_t len, struc
         return err->code;
     c->charged_bytes = len;
     mem_charge_always(&c->session->account, len);
+    /* Growing in steps would take up to three times the memory that was charged. */
+    if (conn_pending(c) <= len)
+        make_room(task, c, len + 1 - conn_pending(c) + READ_BYTES);
     return 0;
 }
 
