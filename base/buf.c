@@ -18,6 +18,7 @@ void buf_grow(struct buf *buf, size_t more)
         cap = SIZE_MAX;
     if (buf->task && buf->len > BUF_LONG) {
         uint8_t *data = mem_alloc(cap);
+        mem_tag_add(BUDGET_STATEMENTS, data); /* Both blocks exist while the copy gives way. */
         task_copy(buf->task, data, buf->data, buf->len);
         enum budget_account tag = mem_tag_remove(buf->data);
         if (tag != BUDGET_ACCOUNT_COUNT)

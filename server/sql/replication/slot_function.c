@@ -168,7 +168,7 @@ static int add_row(struct plugin_context *c, bool is_preamble, struct err *err)
     struct reading *r = container_of(c, struct reading, decoder.context);
     /* The row must fail here if it cannot be returned, because the slot moves before it is. */
     enum { ROW_COPIES = 4 };
-    struct buf row = {0};
+    struct buf row = compute_buf();
     if (type_check_size(2 * c->out.len, err) || compute_reserve(c->out.len * ROW_COPIES, err) ||
         (!r->is_binary && text_check(c->out.data, c->out.len, err)))
         return err->code;

@@ -404,6 +404,8 @@ static const uint8_t *take_bytes(struct task *task, struct kv_journal_reader *r,
         r->piece.at += part;
         if (part == len)
             return bytes;
+        /* Doubling would allocate more than the caller charges. */
+        buf_reserve(&r->joined, missing);
         buf_put(&r->joined, bytes, part);
         mem_tag_buf(BUDGET_STATEMENTS, &r->joined);
     }
@@ -423,7 +425,7 @@ int kv_journal_take(struct task *task, struct kv_journal_reader *reader,
     if (!len)
         return err->code;
     out->len = load_le32(len);
-    if (!out->len)
+    if (!out->len || out->len > reader->set.size)
         return fail_malformed(err);
     out->data = take_bytes(task, reader, out->len, err);
     return out->data ? 0 : (int)err->code;
