@@ -92,16 +92,18 @@ static int plan_here(void *arg)
     }
     value_needs_begin(&p, q);
     learned_begin(&p);
-    if (p.opt->advice)
-        advice_assume(&p);
+    if (p.opt->advice && advice_assume(&p, err))
+        return err->code;
     struct pnode *root;
     if (q->command == PLAN_SELECT)
         rc = plan_query(&p, q, false, &root, err);
     else
         rc = plan_dml(&p, q, &root, err);
+    if (rc == 0)
+        rc = emit_plan(&p, q, narrow_plan(&p, root), a->out, err);
     if (rc == 0 && p.opt->advice)
-        advice_collect(&p, root);
-    return rc ? rc : emit_plan(&p, q, narrow_plan(&p, root), a->out, err);
+        advice_collect(&p, q, root, a->out);
+    return rc;
 }
 
 /* Rewriting and optimizing recurse over queries and joins without asking for the stack that is

@@ -1,8 +1,8 @@
 /* cairnctl_advise.h: the commands `cairnctl index advise` and `cairnctl index try`.
  *
- * Both run EXPLAIN (ADVISE) on the statements from standard input, and print the indexes that would
- * help with their predicted savings. `try` also builds each index in a transaction that is rolled
- * back, and times the statements without and with the index.
+ * Both choose a set of indexes for a workload (advice_choice.h), and print them with their
+ * predicted savings. `try` also builds each index in a transaction that is rolled back, and times
+ * the statements without and with the index.
  */
 #ifndef CAIRN_CLIENT_CAIRNCTL_CAIRNCTL_ADVISE_H
 #define CAIRN_CLIENT_CAIRNCTL_CAIRNCTL_ADVISE_H

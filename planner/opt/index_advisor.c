@@ -1,178 +1,229 @@
-/* index_advisor.c: candidate and hypothetical indexes. */
+/* index_advisor.c: adds assumed indexes to tables, and predicts the time of the resulting plan. */
 #include "planner/opt/index_advisor.h"
 
+#include <math.h>
 #include <string.h>
 
 #include "planner/bind/collate.h"
+#include "planner/catalog/catalog_type.h"
 #include "planner/catalog/deparse/partition.h"
-#include "planner/opt/node/estimate.h"
+#include "planner/catalog/index_kind.h"
+#include "planner/opt/node/opt.h"
+#include "planner/plan/plan_subplan.h"
 
-enum { ROWS_LEAST = 1000, DEPTH_MAX = 100 };
+/* ---- the definition of an assumed index ---- */
 
-/* `to` is the table of the index, or one of its partitions. */
-static const struct cat_object *add_index(struct planner *p, const struct assumed_index *a,
-                                          const struct cat_object *to)
+struct defining {
+    const struct planner_options *options;
+    struct arena *arena;
+    const struct cat_object *table;
+    struct cat_index *index;
+};
+
+static int refuse(const char *feature, struct err *err)
 {
-    struct cat_object *table = arena_memdup(p->arena, to, sizeof *table);
-    const struct cat_relation *old = table->relation;
-    struct cat_relation *r = table->relation = arena_memdup(p->arena, old, sizeof *r);
-    r->indexes = arena_array(p->arena, struct cat_index, old->n_indexes + 1);
-    if (old->n_indexes)
-        memcpy(r->indexes, old->indexes, old->n_indexes * sizeof *r->indexes);
-    struct cat_index *x = &r->indexes[r->n_indexes++];
-    *x = (struct cat_index){.oid = table->oid,
-                            .name = "assumed",
-                            .storage = r->storage,
-                            .valid = true,
-                            .n_keys = a->n_keys,
-                            .keys = arena_array(p->arena, struct cat_key_part, a->n_keys)};
-    for (uint32_t k = 0; k < a->n_keys; k++) {
-        const struct cat_column *c =
-            cat_column_named(r, cat_column_at(a->table->relation, a->attnums[k])->name);
-        x->keys[k] = (struct cat_key_part){
-            .attnum = c->attnum, .type_oid = c->type_oid, .typmod = c->typmod};
-        if (c->collation == COLLATION_DEFAULT)
-            collation_resolve_key(p->b->view, x, &x->keys[k]);
-    }
-    /* The hypothetical index is never read, so it can borrow the table's storage schema. Size
-     * estimates then use the table's size, which is an upper bound. */
-    x->schema = r->schema;
-    return table;
+    return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "%s in an assumed index is not supported",
+                   feature);
 }
 
-void advice_assume(struct planner *p)
+static int find_column(const struct defining *d, const char *name, const struct cat_column **out,
+                       struct err *err)
 {
-    const struct assumed_index *a = p->opt->advice->assumed;
-    const struct cat_object *table = a ? add_index(p, a, a->table) : NULL;
-    for (uint32_t i = 0; a && i < p->b->n_rels; i++)
-        if (p->b->rels[i]->kind == REL_TABLE && p->b->rels[i]->object == a->table &&
-            !p->b->rels[i]->partitioned)
-            p->b->rels[i]->object = table;
+    *out = name ? cat_column_named(d->table->relation, name) : NULL;
+    return *out ? 0
+                : err_set(err, ERR_UNDEFINED_COLUMN, "column \"%s\" does not exist",
+                          name ? name : "expr");
+}
+
+static int define_class(const struct defining *d, const struct ast_list *names,
+                        struct cat_key_part *key, struct err *err)
+{
+    uint32_t count, method = index_method(d->index);
+    const struct item_class *classes = item_class_table(&count);
+    if (!names && (method == INDEX_BTREE ? catalog_type_is_ordered(d->options->view, key->type_oid)
+                                         : item_class_default(method, key->type_oid) != NULL))
+        return 0;
+    for (uint32_t i = 0; names && i < count; i++) {
+        if (classes[i].method == method && item_class_accepts(&classes[i], key->type_oid) &&
+            strcmp(classes[i].name, ast_string_at(names, ast_count(names) - 1)) == 0) {
+            key->opclass = classes[i].oid;
+            return 0;
+        }
+    }
+    return refuse(names ? "this operator class" : "a key of this type", err);
+}
+
+static int define_key(const struct defining *d, const struct ast_index_elem *element,
+                      struct cat_key_part *key, struct err *err)
+{
+    const struct cat_column *column;
+    struct expr *tree;
+    if (element->collation)
+        return refuse("COLLATE", err);
+    if (element->expr) {
+        /* Binding changes the tree, and the definition is bound again for each plan. */
+        if (bind_table_expr(d->options, ast_copy(d->arena, element->expr), d->table, 0, "INDEX",
+                            d->arena, &key->expr, &tree, err))
+            return err->code;
+        key->type_oid = tree->type;
+        key->typmod = tree->typmod;
+        key->collation = tree->collation;
+    } else {
+        if (find_column(d, element->name, &column, err))
+            return err->code;
+        *key = (struct cat_key_part){.attnum = column->attnum,
+                                     .type_oid = column->type_oid,
+                                     .typmod = column->typmod,
+                                     .collation = column->collation};
+    }
+    key->desc = element->dir == AST_SORT_DESC;
+    key->nulls_first =
+        element->nulls == AST_NULLS_FIRST || (element->nulls == AST_NULLS_DEFAULT && key->desc);
+    if (define_class(d, element->opclass, key, err))
+        return err->code;
+    collation_resolve_key(d->options->view, d->index, key);
+    return 0;
+}
+
+static int define_index(const struct defining *d, const struct ast_index_stmt *statement,
+                        struct err *err)
+{
+    enum { KEYS_MAX = 32 };
+    const char *method = statement->access_method ? statement->access_method : "btree";
+    bool is_inverted = strcmp(method, "gin") == 0;
+    uint32_t key_count = ast_count(statement->params);
+    if (!is_inverted && strcmp(method, "btree") != 0)
+        return refuse("an access method other than btree and gin", err);
+    if (statement->unique || statement->including || statement->where)
+        return refuse("UNIQUE, INCLUDE or WHERE", err);
+    if (key_count > KEYS_MAX)
+        return err_set(err, ERR_TOO_MANY_COLUMNS, "cannot use more than %d columns in an index",
+                       KEYS_MAX);
+    /* The index is never read, so it can borrow the table's storage. Size estimates then use the
+     * table's size, which is an upper bound. */
+    *d->index = (struct cat_index){.oid = d->table->oid,
+                                   .name = statement->name ? statement->name : "assumed",
+                                   .storage = d->table->relation->storage,
+                                   .schema = d->table->relation->schema,
+                                   .valid = true,
+                                   .method = is_inverted ? INDEX_GIN : 0,
+                                   .n_keys = key_count,
+                                   .keys = arena_array(d->arena, struct cat_key_part, key_count)};
+    for (uint32_t k = 0; k < key_count; k++)
+        if (define_key(d, ast_to(index_elem, statement->params->items[k]), &d->index->keys[k], err))
+            return err->code;
+    d->index->form = index_choose_form(d->index);
+    return 0;
+}
+
+int advice_add_assumed(const struct planner_options *options, const struct ast_node *statement,
+                       struct arena *arena, const struct assumed_index **assumed, struct err *err)
+{
+    if (!ast_is(index_stmt, statement))
+        return err_set(err, ERR_INVALID_PARAMETER_VALUE,
+                       "only CREATE INDEX statements can be assumed");
+    const struct ast_index_stmt *definition = ast_to(index_stmt, statement);
+    const struct ast_range_var *name = definition->relation;
+    const struct cat_object *table = catalog_view_relation(options->view, name->schema, name->name);
+    struct cat_index index;
+    if (!table)
+        return err_set(err, ERR_UNDEFINED_TABLE, "relation \"%s\" does not exist", name->name);
+    if (!table->relation || table->relation->system || !table->relation->schema)
+        return err_set(err, ERR_WRONG_OBJECT_TYPE, "cannot create index on relation \"%s\"",
+                       name->name);
+    if (define_index(&(struct defining){options, arena, table, &index}, definition, err))
+        return err->code;
+    struct assumed_index *added = arena_new(arena, struct assumed_index);
+    *added = (struct assumed_index){*assumed, table->oid, definition};
+    *assumed = added;
+    return 0;
+}
+
+/* ---- planning with assumed indexes ---- */
+
+/* Replaces *table by a copy that has the assumed indexes of itself and of `parent_oid`. */
+static int add_indexes(struct planner *p, uint32_t parent_oid, const struct cat_object **table,
+                       struct err *err)
+{
+    for (const struct assumed_index *a = p->opt->advice->assumed; a; a = a->next) {
+        if (a->table_oid != (*table)->oid && a->table_oid != parent_oid)
+            continue;
+        const struct cat_relation *old = (*table)->relation;
+        struct cat_index *indexes = arena_array(p->arena, struct cat_index, old->n_indexes + 1);
+        if (old->n_indexes)
+            memcpy(indexes, old->indexes, old->n_indexes * sizeof *indexes);
+        struct defining defining = {p->opt, p->arena, *table, &indexes[old->n_indexes]};
+        if (define_index(&defining, a->definition, err))
+            return err->code;
+        struct cat_object *copy = arena_memdup(p->arena, *table, sizeof *copy);
+        copy->relation = arena_memdup(p->arena, old, sizeof *old);
+        copy->relation->indexes = indexes;
+        copy->relation->n_indexes++;
+        *table = copy;
+    }
+    return 0;
+}
+
+int advice_assume(struct planner *p, struct err *err)
+{
+    struct advice *advice = p->opt->advice;
+    *advice = (struct advice){advice->assumed, advice->wants_candidates};
+    for (uint32_t i = 0; i < p->b->n_rels; i++) {
+        struct rel *rel = p->b->rels[i];
+        if (rel->kind != REL_TABLE)
+            continue;
+        const struct cat_object *before = rel->object;
+        if (add_indexes(p, 0, &rel->object, err))
+            return err->code;
+        if (rel->object != before && p->known)
+            p->known[i].indexes = NULL; /* That array has a place for each index. */
+    }
+    return 0;
 }
 
 const struct cat_object *advice_assume_partition(struct planner *p, const struct cat_object *parent,
                                                  const struct cat_object *partition)
 {
-    const struct assumed_index *a = p->opt->advice ? p->opt->advice->assumed : NULL;
-    bool has_index = a && (a->table == partition || (a->table == parent && is_partitioned(parent)));
-    return has_index ? add_index(p, a, partition) : partition;
+    struct err ignored; /* A definition that fits the parent fits its partitions. */
+    if (p->opt->advice && partition != parent)
+        (void)!add_indexes(p, is_partitioned(parent) ? parent->oid : 0, &partition, &ignored);
+    return partition;
 }
 
-/* ---- candidates ---- */
+/* ---- results ---- */
 
-static struct assumed_index with_key(struct assumed_index x, int32_t attnum)
+static const struct plan_subplan *find_subplan(const struct plan *plan, uint32_t index)
 {
-    bool is_new = attnum > 0 && x.n_keys < ADVICE_KEYS_MAX;
-    for (uint32_t k = 0; k < x.n_keys; k++)
-        is_new &= x.attnums[k] != attnum;
-    if (is_new)
-        x.attnums[x.n_keys++] = attnum;
-    return x;
+    return plan_at(plan, plan_list_get(plan, plan_head(plan)->subplans, index),
+                   struct plan_subplan);
 }
 
-static void propose(struct planner *p, const struct rel *rel, struct assumed_index x)
+static double predict_run_us(const struct plan *plan, const struct plan_subplan *subplan)
 {
-    struct advice *a = p->opt->advice;
-    x.table = rel->object;
-    if (!x.n_keys || a->n_candidates == ADVICE_MAX || !x.table->relation->schema ||
-        rel_known(p, rel)->rows < ROWS_LEAST)
-        return;
-    for (const struct assumed_index *c = a->candidates; c < a->candidates + a->n_candidates; c++)
-        if (c->table == x.table && memcmp(c->attnums, x.attnums, sizeof x.attnums) == 0)
-            return;
-    a->candidates[a->n_candidates++] = x;
+    return (double)plan_at(plan, subplan->root, struct plan_op)->cost_est;
 }
 
-struct filtered {
-    struct assumed_index equal;
-    int32_t range;
-};
-
-static void note_filter(struct planner *p, const struct rel *rel, int32_t attnum, bool equal,
-                        struct filtered *f)
+void advice_collect(struct planner *p, const struct query *q, const struct pnode *root,
+                    const struct plan *plan)
 {
-    propose(p, rel, with_key((struct assumed_index){0}, attnum));
-    if (equal)
-        f->equal = with_key(f->equal, attnum);
-    else if (!f->range)
-        f->range = attnum;
-}
-
-/* One index can serve an OR only if it serves its first arm. */
-static const struct expr *first_arm(const struct expr *e)
-{
-    while (e->op == EXPR_OR)
-        e = e->args[0];
-    return e;
-}
-
-/* A partition can number its columns differently. Returns 0 for a column that `to` lacks. */
-static int32_t map_column(const struct rel *from, int32_t attnum, const struct rel *to)
-{
-    for (uint32_t i = 0; from != to && i < to->n_visible; i++)
-        if (from->columns[i].attnum == attnum)
-            return to->columns[i].attnum;
-    return from == to ? attnum : 0;
-}
-
-/* Proposes indexes for the filters of the scan `n`. `sort` is the Sort with a LIMIT that consumes
- * the scan's rows, or NULL if there is none. */
-static void collect_scan(struct planner *p, const struct pnode *n, const struct pnode *sort)
-{
-    /* The scan of a partition asks for an index on the table that the statement names. */
-    const struct rel *named = p->b->rels[n->rel->number];
-    const struct rel *rel = is_partitioned(named->object) ? named : n->rel;
-    struct filtered f = {0};
-    struct column_facts facts;
-    for (uint32_t i = 0; i < n->n_tests; i++)
-        note_filter(p, rel, map_column(n->rel, (int32_t)n->tests[i].column_id, rel),
-                    n->tests[i].op == PLAN_TEST_EQ, &f);
-    for (uint32_t i = 0; i < n->n_terms; i++) {
-        const struct expr *e = first_arm(n->terms[i]);
-        struct comparison c;
-        if (read_comparison(p, e, &c) && !c.negated && c.rel == rel && c.column->attnum > 0)
-            note_filter(p, rel, c.column->attnum, c.op == STRATEGY_EQ, &f);
-        else if ((e->op == EXPR_IN || e->op == EXPR_ANY_ARRAY) && !e->sub &&
-                 column_facts_of(p, e->args[0], &facts) && facts.rel == rel)
-            note_filter(p, rel, facts.stats.attnum, true, &f);
+    struct advice *advice = p->opt->advice;
+    advice->predicted_us = (double)plan_head(plan)->cost_est;
+    for (const struct noted_subplan *note = advice->subplans; note; note = note->next) {
+        const struct plan_subplan *each = find_subplan(plan, note->index);
+        double us = note->run_count * predict_run_us(plan, each);
+        /* The executor switches to the plan for all keys once it has spent that plan's time. */
+        if (each->many)
+            us = fmin(us, 2 * predict_run_us(plan, find_subplan(plan, each->many - 1)));
+        advice->predicted_us += us;
     }
-    propose(p, rel, with_key(f.equal, f.range));
-    if (sort && column_facts_of(p, collate_peel_locale(sort->sort->expr), &facts) &&
-        facts.rel == rel)
-        propose(p, rel, with_key(f.equal, facts.stats.attnum));
-}
-
-static void collect_keys(struct planner *p, struct expr *const *keys, uint32_t n)
-{
-    struct column_facts facts;
-    for (uint32_t k = 0; k < n; k++)
-        if (column_facts_of(p, keys[k], &facts))
-            propose(p, facts.rel, with_key((struct assumed_index){0}, facts.stats.attnum));
-}
-
-static void collect(struct planner *p, const struct pnode *n, const struct pnode *sort,
-                    uint32_t depth)
-{
-    if (!n || depth == DEPTH_MAX)
-        return;
-    if (n->kind == PLAN_OP_SCAN)
-        collect_scan(p, n, sort);
-    if (n->kind == PLAN_OP_HASH_JOIN) {
-        collect_keys(p, n->left_keys, n->n_keys);
-        collect_keys(p, n->right_keys, n->n_keys);
+    if (q->command != PLAN_SELECT) {
+        const struct pnode *changed = root;
+        while (changed->child[0] && !changed->query)
+            changed = changed->child[0];
+        changed = changed->child[0] ? changed->child[0] : changed;
+        advice->written_oid = p->b->rels[q->target_rel]->object->oid;
+        advice->written_count = (q->command == PLAN_UPDATE ? 2 : 1) * changed->rows;
     }
-    /* An index can answer min and max. Other calls gain nothing from their candidate. */
-    if (n->kind == PLAN_OP_AGGREGATE && !n->n_group && n->n_calls)
-        collect_keys(p, n->calls[0]->args, n->calls[0]->n_args);
-    sort = n->kind == PLAN_OP_SORT && n->limit ? n : sort;
-    collect(p, n->child[0], sort, depth + 1);
-    collect(p, n->child[1], sort, depth + 1);
-}
-
-void advice_collect(struct planner *p, const struct pnode *root)
-{
-    if (p->opt->advice->assumed)
-        return;
-    p->opt->advice->n_candidates = 0;
-    collect(p, root, NULL, 0);
+    if (advice->wants_candidates)
+        advice_list_candidates(p, root);
 }

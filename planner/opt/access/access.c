@@ -15,6 +15,7 @@
 #include "planner/bind/collate.h"
 #include "planner/catalog/index_kind.h"
 #include "planner/opt/access/access_nearest.h"
+#include "planner/opt/node/advice.h"
 #include "planner/opt/node/estimate.h"
 #include "planner/opt/node/guided_search.h"
 #include "planner/opt/node/learned_rows.h"
@@ -792,7 +793,8 @@ static struct pnode *try_either(struct planner *p, const struct choice *choice)
     enum { QUERIES_MAX = 4, ENTRIES_MAX = 1 << 20 };
     struct pnode *table = choice->best, *index = choice->unsure;
     uint32_t traits = 0;
-    if (guided_search_penalty(p, index) > 0)
+    /* Advice must rest on the estimates, and not on a guess that an index halves the time. */
+    if (guided_search_penalty(p, index) > 0 || (p->opt->advice && !p->opt->is_seen_scanning))
         return table;
     if (!index || table->kind != PLAN_OP_SCAN || table->n_spans || table->ordered ||
         table->cost < OPTIMIZATION(adaptive_scan_cost))
@@ -903,6 +905,7 @@ int plan_rel(struct planner *p, struct rel *rel, struct expr **terms, uint32_t n
     }
     struct key_scans by_keys;
     read_bounds(p, &s);
+    advice_note_search(p, &s);
     plan_key_scans(p, &s, &by_keys);
     struct choice choice = {.row_cost = by_keys.row_cost};
     try_access(p, &s, phys_primary(r), &choice);
@@ -963,6 +966,7 @@ void find_lookups(struct planner *p, struct rel *rel, struct expr **terms, uint3
     struct search s = {.rel = rel, .n_terms = n_terms, .terms = terms};
     memset(ways, 0, LOOKUP_WAYS * sizeof *ways);
     read_join_bounds(p, &s, left);
+    advice_note_search(p, &s);
     for (uint32_t i = 0; s.n_bounds && i < r->n_indexes && !ways[LOOKUP_COVERING].unique; i++) {
         const struct cat_index *x = &r->indexes[i];
         index_lookup_fn *offer_lookup = index_paths_of(x)->offer_lookup;

@@ -12,6 +12,7 @@
 #include "planner/opt/emit/portable.h"
 #include "planner/opt/emit/subquery_batch.h"
 #include "planner/opt/hashed_exists.h"
+#include "planner/opt/node/advice.h"
 #include "planner/opt/subquery_minmax.h"
 #include "planner/plan/plan_subplan.h"
 #include "types/expr/expr.h"
@@ -149,7 +150,10 @@ static int add_subplan(struct planner *p, const struct sub_link *link, double as
     int rc = plan_query(p, q, false, &root, err);
     if (!rc && (link->kind == PLAN_SUB_SCALAR || link->kind == PLAN_SUB_EXISTS))
         rc = emit_subquery_batch(p, q, link->kind == PLAN_SUB_EXISTS, asked, &sub.many, NULL, err);
-    return rc ? rc : emit_subplan(p, q, root, &sub, index, err);
+    if (rc || emit_subplan(p, q, root, &sub, index, err))
+        return err->code;
+    advice_note_subplan(p, root, *index, q->n_params ? asked : 1);
+    return 0;
 }
 
 static double count_asking(const struct map_args *a)
@@ -201,8 +205,7 @@ static const struct sub_link *for_one_row(struct planner *p, const struct sub_li
 {
     const struct query *q = link->query;
     struct datum one = datum_i64(1);
-    if (link->kind != PLAN_SUB_EXISTS || q->limit || !q->from ||
-        (q->from->is_leaf && q->n_params))
+    if (link->kind != PLAN_SUB_EXISTS || q->limit || !q->from || (q->from->is_leaf && q->n_params))
         return link;
     struct sub_link *first = arena_memdup(p->arena, link, sizeof *link);
     first->query = arena_memdup(p->arena, q, sizeof *q);

@@ -449,7 +449,7 @@ int find_ctid_side(const struct planner *p, const struct rel *rel, const struct 
 static void read_terms(struct planner *p, struct search *s, const struct relset *left)
 {
     const struct cat_relation *table = s->rel->object->relation;
-    struct reader r = {.p = p, .s = s, .left = left};
+    struct reader r = {.p = p, .s = s, .left = left, .has_expressions = p->opt->advice != NULL};
     for (uint32_t i = 0; i < table->n_indexes; i++)
         r.has_expressions |= index_has_expressions(&table->indexes[i]);
     s->bounds = arena_array(p->arena, struct bound, 2 * s->n_terms + 1);

@@ -20,6 +20,8 @@
 struct explain {
     struct explain_options show;
     bool analyze, summary, cost_model, advise, sets, pin, unpin, generic_plan, memory;
+    bool lists_candidates; /* ADVISE CANDIDATES */
+    const char *assumed;   /* The argument of ASSUME, or NULL. */
     const char *serialize; /* "text", "binary" or NULL. */
     uint64_t plan_id;      /* The argument of PIN, or 0. */
     const char *rows;      /* NULL: none are given */
@@ -108,6 +110,34 @@ void explain_shape(const struct ast_explain_stmt *stmt, struct arena *arena,
     shape->columns[0].type_oid = explain_type(stmt);
 }
 
+/* Reads an option that takes a word or a text. Returns false if `e` is no such option. */
+static bool read_worded(const struct ast_def_elem *e, struct explain *x)
+{
+    if (strcmp(e->name, "cost") == 0 && strcasecmp(option_word(e), "model") == 0)
+        x->cost_model = true;
+    else if (strcmp(e->name, "advise") == 0 && strcasecmp(option_word(e), "candidates") == 0)
+        x->lists_candidates = true;
+    else if (strcmp(e->name, "assume") == 0)
+        x->assumed = option_word(e);
+    else if (strcmp(e->name, "rows") == 0)
+        x->rows = option_word(e);
+    else
+        return false;
+    return true;
+}
+
+static int check_advice(const struct explain *x, struct err *err)
+{
+    bool assumes = x->assumed || x->lists_candidates;
+    if ((x->cost_model || x->advise || assumes) && x->show.format != EXPLAIN_TEXT)
+        return session_unsupported(err, "COST MODEL, ADVISE or ASSUME in a format other than text");
+    if (((x->advise || assumes) && x->analyze) || (assumes && (x->pin || x->unpin)))
+        return err_set(err, ERR_INVALID_PARAMETER_VALUE,
+                       "EXPLAIN options %s and %s cannot be used together",
+                       x->assumed ? "ASSUME" : "ADVISE", x->analyze ? "ANALYZE" : "PIN or UNPIN");
+    return 0;
+}
+
 /* BUFFERS, SETTINGS, VERBOSE and WAL have nothing to add: what storage read is always told. */
 static int read_explain_options(const struct ast_explain_stmt *stmt, struct explain *x,
                                 struct err *err)
@@ -121,14 +151,8 @@ static int read_explain_options(const struct ast_explain_stmt *stmt, struct expl
     for (uint32_t i = 0; i < ast_count(stmt->options); i++) {
         const struct ast_def_elem *e = ast_to(def_elem, stmt->options->items[i]);
         int which = 0;
-        if (strcmp(e->name, "cost") == 0 && strcasecmp(option_word(e), "model") == 0) {
-            x->cost_model = true;
+        if (read_worded(e, x))
             continue;
-        }
-        if (strcmp(e->name, "rows") == 0) {
-            x->rows = option_word(e);
-            continue;
-        }
         while (which < OPTIONS && strcmp(e->name, names[which]))
             which++;
         int rc =
@@ -153,11 +177,6 @@ static int read_explain_options(const struct ast_explain_stmt *stmt, struct expl
     if (on[ANALYZE] && x->generic_plan)
         return err_set(err, ERR_INVALID_PARAMETER_VALUE,
                        "EXPLAIN options ANALYZE and GENERIC_PLAN cannot be used together");
-    if ((x->cost_model || on[ADVISE]) && x->show.format != EXPLAIN_TEXT)
-        return session_unsupported(err, "COST MODEL or ADVISE in a format other than text");
-    if (on[ADVISE] && on[ANALYZE])
-        return err_set(err, ERR_INVALID_PARAMETER_VALUE,
-                       "EXPLAIN options ADVISE and ANALYZE cannot be used together");
     if (x->pin + on[UNPIN] + on[ANALYZE] > 1)
         return err_set(err, ERR_INVALID_PARAMETER_VALUE,
                        "EXPLAIN options PIN, UNPIN and ANALYZE cannot be used together");
@@ -170,7 +189,7 @@ static int read_explain_options(const struct ast_explain_stmt *stmt, struct expl
     x->show.costs = on[COSTS];
     x->show.timing = given[TIMING] ? on[TIMING] : on[ANALYZE];
     x->summary = given[SUMMARY] ? on[SUMMARY] : on[ANALYZE];
-    return 0;
+    return check_advice(x, err);
 }
 
 bool explain_executes(const struct ast_explain_stmt *stmt)
@@ -378,6 +397,20 @@ static int plan_as_executed(struct task *task, struct utility_run *u, const stru
     return plan_guard_plan(task, guard, out, err);
 }
 
+/* A plan with assumed indexes is made without pins and history, which know only real indexes. */
+static int assume_indexes(struct task *task, const struct explain *o,
+                          struct guarded_planning *guard, struct planner_options *options,
+                          struct err *err)
+{
+    if (!o->assumed && !o->lists_candidates)
+        return 0;
+    guard->text = NULL;
+    options->advice = arena_new(guard->arena, struct advice);
+    options->advice->wants_candidates = o->lists_candidates;
+    return explain_advice_assume(task, guard->judge->session, o->assumed ? o->assumed : "", options,
+                                 guard->arena, options->advice, err);
+}
+
 static int explain_plan(struct task *task, struct utility_run *u, const struct explained *x,
                         const struct explain *o, struct buf *out, struct err *err)
 {
@@ -406,6 +439,7 @@ static int explain_plan(struct task *task, struct utility_run *u, const struct e
                                      .is_explain = true};
     guard.text = own_text(u, x, &guard.len);
     int rc = give_rows(o, &arena, &judge.judge, err);
+    rc = rc ? rc : assume_indexes(task, o, &guard, &options, err);
     if (!rc)
         rc = o->pin            ? explain_pin(task, &guard, o->plan_id, &bytes, err)
              : o->generic_plan ? plan_guard_plan(task, &guard, &bytes, err)
@@ -425,6 +459,8 @@ static int explain_plan(struct task *task, struct utility_run *u, const struct e
             buf_printf(out, "Plan Choice: %s\n", guard.remark);
         put_model(o, &bytes, NULL, &judge.judge, out);
         rc = o->advise ? explain_advice(task, s, x->query, &options, out, err) : 0;
+        if (!rc && options.advice)
+            explain_advice_put_results(options.advice, out);
     } else if (!rc) {
         rc = plan_load(s, &bytes, &p->plan, err);
         if (!rc) {

@@ -5,54 +5,29 @@
 #include <math.h>
 #include <string.h>
 
-#include "base/control_character.h"
-#include "planner/catalog/deparse/system_def.h"
-#include "planner/opt/index_advisor.h"
 #include "server/sql/history/index_question.h"
 #include "server/sql/portal/portal.h"
 
-enum { SHOWN_MAX = 3 };
+enum { SHOWN_MAX = 3, DEFINITION_WORK_UNITS = 200 };
 
 /* An index is suggested only if it reduces the estimated time to less than WORTH of the current
  * time. When candidates are ranked, each key column multiplies the cost by KEY_PRICE. */
 #define WORTH 0.8
 #define KEY_PRICE 1.1
 
-static int plan_cost(struct task *task, struct session *s, const struct ast_node *query,
-                     const struct planner_options *options, double *us, struct err *err)
+int explain_advice_assume(struct task *task, struct session *s, const char *sql,
+                          const struct planner_options *options, struct arena *arena,
+                          struct advice *advice, struct err *err)
 {
-    struct arena arena;
-    struct plan plan;
-    arena_init(&arena, &s->account);
-    int rc = session_plan(task, s, query, options, &arena, &plan, err);
-    if (!rc)
-        *us = (double)plan_head(&plan)->cost_est;
-    arena_done(&arena);
+    struct parse_result parsed;
+    int rc = statement_parse(task, s, arena, sql, strlen(sql), &parsed, err);
+    for (uint32_t i = 0; !rc && i < parsed.count; i++) {
+        rc = advice_add_assumed(options, parsed.statements[i].node, arena, &advice->assumed, err);
+        task_tick(task, DEFINITION_WORK_UNITS);
+    }
+    if (rc)
+        err->position = 0; /* It would count in `sql`, and not in the client's statement. */
     return rc;
-}
-
-/* Appends an identifier, quoted as needed. A name with a control character is written with Unicode
- * escapes, so that it stays on one line. */
-static void put_name(struct buf *out, const char *name)
-{
-    size_t len = strlen(name);
-    size_t at = 0;
-    while (at < len && !control_character_size(name + at, len - at))
-        at++;
-    if (at == len) {
-        system_def_name(out, name);
-        return;
-    }
-    buf_put_text(out, "U&\"");
-    for (at = 0; at < len; at++) {
-        size_t size = control_character_size(name + at, len - at);
-        at += size > 1;
-        if (size || name[at] == '"' || name[at] == '\\')
-            buf_printf(out, "\\%04X", (uint8_t)name[at]);
-        else
-            buf_put_u8(out, (uint8_t)name[at]);
-    }
-    buf_put_text(out, "\"");
 }
 
 /* Indents every line of the plan that starts with "Advice:". Programs treat such a line as a
@@ -72,66 +47,100 @@ static void indent_false_advice(struct buf *plan)
     buf_done(&safe);
 }
 
-static void put_index(const struct session *s, const struct assumed_index *x, struct buf *out)
+void explain_advice_put_results(const struct advice *advice, struct buf *out)
 {
-    buf_put_text(out, "CREATE INDEX ON ");
-    put_name(out, catalog_view_namespace_name(&s->view, x->table->namespace_oid));
-    buf_put_text(out, ".");
-    put_name(out, x->table->name);
-    for (uint32_t k = 0; k < x->n_keys; k++) {
-        buf_put_text(out, k ? ", " : " (");
-        put_name(out, cat_column_at(x->table->relation, x->attnums[k])->name);
-    }
-    buf_put_text(out, ")\n");
+    uint32_t set = 1;
+    if (advice->wants_candidates)
+        indent_false_advice(out);
+    for (const struct index_candidate *first = advice->candidates; first;
+         first = first->next, set++)
+        for (const struct index_candidate *c = first; c; c = c->partner)
+            buf_printf(out, "Advice: candidate set=%u table=%u lead=%llu keys=%u entries=%u %s\n",
+                       set, c->table_oid, (unsigned long long)c->lead, c->key_count,
+                       c->entries_per_row, c->sql);
+    if (advice->wants_candidates && advice->written_oid)
+        buf_printf(out, "Advice: writes table=%u entries=%.0f\n", advice->written_oid,
+                   advice->written_count);
+    buf_printf(out, "Predicted Time: %.3f ms\n", advice->predicted_us / 1e3);
 }
 
-struct trial {
-    struct advice advice;
-    double now_us, costs_us[ADVICE_MAX];
+struct suggestion {
+    const struct index_candidate *index;
+    double us;
 };
 
-static int try_candidates(struct task *task, struct session *s, const struct ast_node *query,
-                          struct planner_options options, struct trial *t, struct err *err)
+struct trial {
+    struct task *task;
+    struct session *session;
+    const struct ast_node *query;
+    struct planner_options options;
+    struct arena *arena;
+    bool wants_plain; /* Only indexes on plain columns are tried. */
+    double now_us;
+    uint32_t count;
+    struct suggestion best[SHOWN_MAX + 1]; /* The last place is for sorting. */
+};
+
+static double weigh(const struct suggestion *suggestion)
 {
-    options.advice = &t->advice;
-    options.judge = NULL;
-    options.explain = false;
-    int rc = plan_cost(task, s, query, &options, &t->now_us, err);
-    for (uint32_t i = 0; !rc && i < t->advice.n_candidates; i++) {
-        t->advice.assumed = &t->advice.candidates[i];
-        rc = plan_cost(task, s, query, &options, &t->costs_us[i], err);
-    }
-    return rc;
+    return suggestion->us * pow(KEY_PRICE, suggestion->index->key_count);
 }
 
-/* Returns false if no candidate is worth an index. */
-static bool find_best(const struct trial *t, uint32_t *best)
+static int try_candidate(struct trial *t, const struct assumed_index *assumed,
+                         const struct index_candidate *index, struct err *err)
 {
-    double least = HUGE_VAL;
-    for (uint32_t i = 0; i < t->advice.n_candidates; i++) {
-        double weighed = t->costs_us[i] * pow(KEY_PRICE, t->advice.candidates[i].n_keys);
-        if (t->costs_us[i] < WORTH * t->now_us && weighed < least) {
-            *best = i;
-            least = weighed;
-        }
-    }
-    return least < HUGE_VAL;
+    struct advice advice = {assumed};
+    struct planner_options options = t->options;
+    struct arena arena;
+    struct plan plan;
+    arena_init(&arena, &t->session->account);
+    options.advice = &advice;
+    int rc = explain_advice_assume(t->task, t->session, index->sql, &options, &arena, &advice, err);
+    /* A candidate is only a guess, and some functions cannot be called by their names. */
+    bool is_valid = !rc;
+    rc = is_valid ? session_plan(t->task, t->session, t->query, &options, &arena, &plan, err)
+                  : task_check(t->task, err);
+    arena_done(&arena);
+    if (rc || !is_valid || advice.predicted_us >= WORTH * t->now_us)
+        return rc;
+    struct suggestion suggestion = {index, advice.predicted_us};
+    uint32_t at = t->count;
+    for (; at > 0 && weigh(&suggestion) < weigh(&t->best[at - 1]); at--)
+        t->best[at] = t->best[at - 1];
+    t->best[at] = suggestion;
+    t->count += t->count < SHOWN_MAX;
+    return 0;
+}
+
+static int try_candidates(struct trial *t, struct err *err)
+{
+    struct advice advice = {t->options.advice ? t->options.advice->assumed : NULL, true};
+    struct plan plan;
+    t->options.judge = NULL;
+    t->options.explain = false;
+    struct planner_options options = t->options;
+    options.advice = &advice;
+    if (session_plan(t->task, t->session, t->query, &options, t->arena, &plan, err))
+        return err->code;
+    t->now_us = advice.predicted_us;
+    for (const struct index_candidate *c = advice.candidates; c; c = c->next)
+        if (!c->partner && (c->is_plain || !t->wants_plain) &&
+            try_candidate(t, advice.assumed, c, err))
+            return err->code;
+    return 0;
 }
 
 int explain_advice(struct task *task, struct session *s, const struct ast_node *query,
                    const struct planner_options *options, struct buf *out, struct err *err)
 {
-    struct trial t = {0};
-    uint32_t shown = 0, best = 0;
-    if (try_candidates(task, s, query, *options, &t, err))
+    struct trial t = {task, s, query, *options, &s->message_arena};
+    if (try_candidates(&t, err))
         return err->code;
     indent_false_advice(out);
-    for (; shown < SHOWN_MAX && find_best(&t, &best); shown++) {
-        buf_printf(out, "Advice: %.3f ms -> %.3f ms with ", t.now_us / 1e3, t.costs_us[best] / 1e3);
-        put_index(s, &t.advice.candidates[best], out);
-        t.costs_us[best] = t.now_us;
-    }
-    buf_put_text(out, shown ? "" : "Advice: no new index would help\n");
+    for (uint32_t i = 0; i < t.count; i++)
+        buf_printf(out, "Advice: %.3f ms -> %.3f ms with %s\n", t.now_us / 1e3, t.best[i].us / 1e3,
+                   t.best[i].index->sql);
+    buf_put_text(out, t.count ? "" : "Advice: no new index would help\n");
     return 0;
 }
 
@@ -141,26 +150,25 @@ int explain_advice_answer(struct task *task, struct session *s, struct index_que
     const char *text = question->statement;
     struct parse_result parsed;
     struct session_host host;
-    struct planner_options options;
-    struct trial t = {0};
-    uint32_t best = 0;
+    struct trial t = {task, s, .arena = &s->message_arena, .wants_plain = true};
     if (session_view_refresh(task, s, err) ||
         statement_parse(task, s, &s->message_arena, text, strlen(text), &parsed, err))
         return err->code;
     if (parsed.count != 1 || !statement_is_plannable(parsed.statements[0].node))
         return 0;
     session_host_init(&host, s, &s->view, session_clock(s));
-    session_planner_options(s, &host.host.env, text, strlen(text), &options);
-    options.params_extend = true;
-    options.is_seen_scanning = true;
-    if (try_candidates(task, s, parsed.statements[0].node, options, &t, err))
+    session_planner_options(s, &host.host.env, text, strlen(text), &t.options);
+    t.options.params_extend = true;
+    t.options.is_seen_scanning = true;
+    t.query = parsed.statements[0].node;
+    if (try_candidates(&t, err))
         return err->code;
-    if (!find_best(&t, &best))
+    if (!t.count)
         return 0;
-    const struct assumed_index *index = &t.advice.candidates[best];
-    question->table_oid = index->table->oid;
-    question->key_count = index->n_keys;
+    const struct index_candidate *index = t.best->index;
+    question->table_oid = index->table_oid;
+    question->key_count = index->key_count;
     memcpy(question->attnums, index->attnums, sizeof index->attnums);
-    question->speedup = t.now_us / fmax(t.costs_us[best], 1);
+    question->speedup = t.now_us / fmax(t.best->us, 1);
     return 0;
 }

@@ -3,6 +3,7 @@
 
 #include "base/hash.h"
 #include "server/sql/monitor/counters.h"
+#include "server/sql/monitor/example.h"
 #include "server/sql/monitor/record_codec.h"
 #include "server/sql/session/advisory.h"
 #include "server/sql/session/session_admission.h"
@@ -168,6 +169,8 @@ void core_report_put(struct task *task, uint32_t parts, struct buf *out)
     const struct counters *counters = sql_core_of(task->core)->counters;
     if (parts & GATHER(RECORD_STATEMENT))
         put_set(&counters->statements, parts, out);
+    if (parts & GATHER(RECORD_EXAMPLE))
+        example_report(&counters->statements, out);
     if (parts & GATHER(RECORD_RELATION))
         put_set(&counters->relations, parts, out);
     if (parts & GATHER(RECORD_DATABASE))

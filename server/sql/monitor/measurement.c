@@ -227,6 +227,9 @@ static void record_call(struct session *s, const struct measurement *m, const ch
                           (const char *)m->sample.data, m->sample.len);
         values[STATEMENT_SAMPLED_US] = now_us;
     }
+    if (m->example.len)
+        record_set_string(&s->sql_core->counters->statements, &record->examples[m->example_index],
+                          (const char *)m->example.data, m->example.len);
     if (m->has_failed) {
         values[STATEMENT_ERRORS]++;
         return;
@@ -251,5 +254,6 @@ void measurement_finish(struct session *s, struct measurement *m, const char *te
     if (m->key.id && !session_must_return(s) && !is_console_polling(s, m))
         record_call(s, m, text, len);
     buf_done(&m->sample);
+    buf_done(&m->example);
     *m = (struct measurement){0};
 }

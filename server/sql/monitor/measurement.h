@@ -25,7 +25,9 @@ struct measurement {
     bool keeps_constants;
     uint64_t started_ns, elapsed_ns, rows;
     struct work_counts work;
-    struct buf sample; /* The plan as JSON, if this call was sampled. */
+    struct buf sample;  /* The plan as JSON, if this call was sampled. */
+    struct buf example; /* The call with its values (example.h), if it is to be kept. */
+    uint32_t example_index;
 };
 
 /* Starts the clock. Returns false if it runs already or if the settings exclude the statement.

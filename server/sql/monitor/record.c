@@ -63,6 +63,8 @@ static void destroy_record(struct record_set *set, struct stat_record *take_reco
 {
     record_set_string(set, &take_record->text, NULL, 0);
     record_set_string(set, &take_record->plan, NULL, 0);
+    for (int i = 0; i < EXAMPLE_COUNT; i++)
+        record_set_string(set, &take_record->examples[i], NULL, 0);
     release(set, take_record, size_of_record(take_record->key.kind));
 }
 

@@ -25,10 +25,11 @@ enum stat_record_kind {
     RECORD_ROW_LOCKS, /* transaction and storage ID */
     RECORD_TABLET,    /* storage ID and shard */
     RECORD_TENANT,    /* db_oid and role_oid */
+    RECORD_EXAMPLE,   /* As for a statement, but is_nested numbers its examples (example.h). */
     RECORD_KIND_COUNT
 };
 
-enum { LATENCY_BUCKET_COUNT = 128 };
+enum { LATENCY_BUCKET_COUNT = 128, EXAMPLE_COUNT = 3 };
 
 enum statement_value {
     STATEMENT_CALLS,
@@ -191,7 +192,9 @@ struct stat_record {
     struct record_key key;
     struct list_node link;
     char *text, *plan; /* A statement's text and its plan as JSON. Each may be NULL. */
-    uint32_t tag;      /* It is free for the owner of the set, and is neither sent nor merged. */
+    /* Some calls of a statement with their values (example.h). The codec leaves them out. */
+    char *examples[EXAMPLE_COUNT];
+    uint32_t tag; /* It is free for the owner of the set, and is neither sent nor merged. */
     double values[];
 };
 
@@ -211,7 +214,7 @@ const double *record_values(const struct record_set *set, struct record_key key)
 /* Finds the record, or adds it with zeros. */
 struct stat_record *record_get(struct record_set *set, struct record_key key);
 void record_remove(struct record_set *set, struct stat_record *take_record);
-/* Replaces a record's `text` or `plan` by a copy of `text`, or by NULL if `len` is 0. */
+/* Replaces a string of a record by a copy of `text`, or by NULL if `len` is 0. */
 void record_set_string(struct record_set *set, char **field, const char *text, size_t len);
 
 uint32_t record_value_count(enum stat_record_kind kind);

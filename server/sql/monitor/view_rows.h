@@ -5,6 +5,7 @@
 #include "server/sql/monitor/view.h"
 
 int view_statements(struct view *v, struct err *err) MUST_CHECK;
+int view_statement_examples(struct view *v, struct err *err) MUST_CHECK;
 int view_statements_info(struct view *v, struct err *err) MUST_CHECK;
 int view_tables(struct view *v, struct err *err) MUST_CHECK;
 int view_indexes(struct view *v, struct err *err) MUST_CHECK;

@@ -1,4 +1,4 @@
-/* view_statements.c: pg_stat_statements, its form by node, and cairn_stat_plans. */
+/* view_statements.c: pg_stat_statements, its form by node, its plans and its examples. */
 #include <math.h>
 
 #include "planner/catalog/role_predefined.h"
@@ -142,6 +142,27 @@ int view_statements(struct view *v, struct err *err)
     {
         if (plan->key.sub_id)
             add_row(v, plan, plan);
+    }
+    return 0;
+}
+
+/* The values can belong to any user of a role, and can be hidden by row security. */
+int view_statement_examples(struct view *v, struct err *err)
+{
+    const struct cat_object *role = catalog_view_object(&v->session->view, v->session->role_oid);
+    const struct record_set *examples;
+    if (!role || !role->role || !role->role->superuser)
+        return 0;
+    if (view_gather(v, GATHER(RECORD_EXAMPLE), &examples, err))
+        return err->code;
+    list_each(struct stat_record, example, &examples->records, link)
+    {
+        view_begin_row(v, 0);
+        view_set_int(v, "userid", (int64_t)example->key.role_oid);
+        view_set_int(v, "dbid", example->key.db_oid);
+        view_set_int(v, "queryid", (int64_t)example->key.id);
+        view_set_int(v, "planid", (int64_t)example->key.sub_id);
+        view_set_text(v, "example", example->text);
     }
     return 0;
 }

@@ -1,6 +1,7 @@
 /* portal_measure.c: measures the statements that have a plan. */
 #include "server/sql/portal/portal_measure.h"
 
+#include "server/sql/monitor/example.h"
 #include "server/sql/monitor/plan_outline.h"
 
 bool portal_measure_start(struct session *s, struct portal *p, const struct row_target *target)
@@ -47,6 +48,17 @@ void portal_measure_execution(struct task *task, struct portal *p)
     exec_stop(p->exec);
     task_unmask(task);
     measurement_add_execution(s, &p->measurement, p->plan->outline, exec_actuals(p->exec));
+    if (!p->prepared || !example_is_due(s, &p->measurement))
+        return;
+    /* The parameters of a shared plan stand for constants, which the text still has. */
+    struct example_call call = {.text = p->prepared->text,
+                                .len = p->prepared->len,
+                                .env = &p->host.host.env,
+                                .param_count = p->plan->literal_typmods ? 0 : p->plan->n_params,
+                                .types = p->plan->params,
+                                .values = p->params};
+    if (call.param_count <= p->n_params)
+        example_write(s, &call, &p->measurement.example);
 }
 
 void portal_measure_finish(struct session *s, struct portal *p)

@@ -1,0 +1,34 @@
+/* example.h: keeps a few calls of each recorded statement with their values, for index advice.
+ *
+ * The examples of a plan are a uniform sample of its calls. Each is a JSON object:
+ *
+ *     {"query": "SELECT ...", "search_path": "public", "parameters": [{"type": 23, "value": "7"}]}
+ *
+ * Invariants:
+ * 1. Examples exist only in memory. They are not part of the ledger, the history or any file.
+ * 2. They leave a core only as records of the kind RECORD_EXAMPLE, which only superusers can read.
+ * 3. A call is not kept if it has read at most one row, or if it may contain a password.
+ */
+#ifndef CAIRN_SERVER_SQL_MONITOR_EXAMPLE_H
+#define CAIRN_SERVER_SQL_MONITOR_EXAMPLE_H
+
+#include "server/sql/monitor/measurement.h"
+
+struct example_call {
+    const char *text;
+    size_t len;
+    const struct type_env *env;
+    uint32_t param_count;
+    const uint32_t *types;
+    const struct datum *values;
+};
+
+/* Returns whether the call that `m` has measured is to be kept, and then sets m->example_index. */
+bool example_is_due(const struct session *s, struct measurement *m);
+/* Replaces the contents of `out` by the example. It leaves `out` empty if the call is too large or
+ * must not be kept. */
+void example_write(const struct session *s, const struct example_call *call, struct buf *out);
+/* Appends the examples of a core's statements to `out` (record_codec.h). */
+void example_report(const struct record_set *statements, struct buf *out);
+
+#endif
