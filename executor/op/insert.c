@@ -6,6 +6,7 @@
 #include "base/runtime/compute.h"
 #include "executor/batch_queue.h"
 #include "executor/exec_snapshot.h"
+#include "executor/op/short_batch.h"
 #include "executor/op/upsert_batch.h"
 #include "executor/write/after_queue.h"
 #include "executor/write/capture.h"
@@ -632,6 +633,18 @@ static bool is_worth_bulk(const struct insert_op *ins, const struct batch *first
            ins->op.child[0]->plan->rows_est >= OPTIMIZATION(bulk_insert_rows);
 }
 
+/* Returns whether a bulk load should wait for more rows than those of `in`, because each of its
+ * writes waits for the log. COPY reports errors by their position in a batch, and long rows are not
+ * worth copying. */
+static bool should_extend(const struct insert_op *ins, const struct batch *in)
+{
+    enum { BATCH_BYTES_MAX = 128 << 10 };
+    const struct op *child = ins->op.child[0];
+    return ins->bulk && !ins->op.x->env.source && !ins->plan->role.shares &&
+           (child->actual.batches > 1 || child->plan->rows_est > batch_count(in)) &&
+           in->arena->total_bytes < BATCH_BYTES_MAX;
+}
+
 /* Until all is written, or by row: until there is one to return. */
 static int run_insert(struct insert_op *ins, struct err *err)
 {
@@ -664,6 +677,8 @@ static int run_insert(struct insert_op *ins, struct err *err)
             ins->done = true;
             break;
         }
+        if (!single && should_extend(ins, in))
+            in = short_batch_extend(ins->op.child[0], in);
         ins->bulk &= x->wrote || is_worth_bulk(ins, in);
         if (ins->target.triggers)
             rc = run_triggers(ins, &in, err);
