@@ -6,8 +6,8 @@
  * smaller portions. The answers of a single outer row are read in pages, in key order. Each page is
  * a scan of its own, because a parallel worker cannot keep a scan open between its rounds.
  *
- * When far more rows have come than expected, and looking them up has cost about what reading the
- * whole table would, the join reads it once and continues as a hash join (lookup_hash.h). */
+ * When the lookups cost far more than expected, the join reads the whole table once and continues
+ * as a hash join (lookup_hash.h). It can switch before any outer row that has no answer yet. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -18,12 +18,12 @@
 #include "executor/exec_int.h"
 #include "executor/key_ranges.h"
 #include "executor/op/lookup_hash.h"
+#include "executor/op/short_batch.h"
 #include "executor/parallel.h"
 #include "executor/rows/key_sort.h"
-#include "executor/rows/row_store.h"
 #include "types/type/type.h"
 
-enum { JOINED_BYTES_MAX = 256 << 10, FIRST_PAGE_ROWS = 256, ANSWER_BYTES_MIN = 64 << 10 };
+enum { FIRST_PAGE_ROWS = 256, ANSWER_BYTES_MIN = 64 << 10 };
 
 /* The outer rows from lookup_op.at to `end`, whose answers are in memory. */
 struct portion {
@@ -58,11 +58,14 @@ struct lookup_op {
     uint32_t n_wants;
     struct portion portion;
     uint32_t at, cursor;
+    uint32_t seek_count; /* The separate key ranges of the last scan. */
     bool row_started, left_done;
-    uint64_t taken;                  /* outer rows, since it was started */
-    struct lookup_hash own_hash;     /* Unused in a parallel worker. */
-    struct lookup_hash *hash;        /* That of the statement's own operator. */
-    const struct join_table *hashed; /* If set, the answers to this outer batch are its rows. */
+    uint64_t taken;              /* outer rows, since it was started */
+    struct vec *key_values;      /* The keys of the outer rows, as columns. */
+    struct lookup_hash own_hash; /* A parallel worker uses it only if it cannot wait. */
+    struct lookup_hash *hash;    /* That of the statement's own operator. */
+    const struct join_table
+        *hashed; /* If set, it has the answers to the rest of this outer batch. */
 };
 
 struct want {
@@ -191,6 +194,7 @@ static int collect_answers(struct lookup_op *l, const struct kv_scan_spec *spec,
                           &scan, err);
     if (rc)
         return rc;
+    l->seek_count = by_runs ? near.spec.n_spans : spec->n_spans;
     while (!l->portion.is_too_large && (!spec->limit_hint || out->rows < spec->limit_hint)) {
         struct batch *b;
         uint64_t rest = spec->limit_hint ? spec->limit_hint - out->rows : BATCH_ROWS;
@@ -264,6 +268,86 @@ static int follow_entries(struct lookup_op *l, const struct batch *entries, stru
     return rc;
 }
 
+static void drop_answers(struct lookup_op *l)
+{
+    batch_list_clear(&l->found);
+    arena_reset(&l->portion.arena);
+    l->portion.is_too_large = l->portion.has_next_page = false;
+}
+
+/* ---- the whole table instead ---- */
+
+static int switch_if_due(struct op *op, struct err *err)
+{
+    struct lookup_op *l = (struct lookup_op *)op;
+    return lookup_hash_is_due(l->hash) ? lookup_hash_build(l->hash, err) : 0;
+}
+
+/* Returns the hash table to which the join has switched, or NULL. */
+static const struct lookup_hash *find_built(const struct lookup_op *l)
+{
+    return l->own_hash.table ? &l->own_hash : l->hash->table ? l->hash : NULL;
+}
+
+/* Fetches the rows of index entries, unless a batch of them shows that switching costs less than
+ * fetching the others. An outer row that has had a page of answers must get the rest in pages. */
+static int fetch_or_switch(struct lookup_op *l, const struct batch_list *entries, struct err *err)
+{
+    uint64_t done = 0, seeks = 0;
+    for (uint32_t b = 0; b < entries->n && !l->portion.is_too_large; b++) {
+        if (done && !l->portion.page_start.len &&
+            lookup_hash_beats_fetches(&l->own_hash, entries->rows - done,
+                                      (double)seeks / (double)done)) {
+            if (lookup_hash_build(&l->own_hash, err))
+                return err->code;
+            if (l->own_hash.table)
+                return 0;
+        }
+        if (follow_entries(l, entries->batches[b], err))
+            return err->code;
+        lookup_hash_count_fetches(l->hash, entries->batches[b]->n_rows, l->seek_count);
+        done += entries->batches[b]->n_rows;
+        seeks += l->seek_count;
+    }
+    return 0;
+}
+
+static int probe_by_integers(struct lookup_op *l, const struct lookup_hash *hash, struct err *err)
+{
+    struct batch keys = *l->left;
+    keys.cols = l->key_values;
+    keys.n_cols = l->n_keys;
+    l->first = arena_alloc(&l->arena, batch_count(&keys) * sizeof *l->first);
+    for (uint32_t i = 0; i < batch_count(&keys); i++)
+        l->ordinal[i] = (int32_t)i;
+    return lookup_hash_find(hash, &keys, l->first, err);
+}
+
+static int probe_by_bytes(struct lookup_op *l, const struct lookup_hash *hash, struct err *err)
+{
+    uint32_t n = l->n_wants;
+    struct vec bytes;
+    struct batch keys = {.n_rows = n, .n_cols = 1, .cols = &bytes, .arena = &l->arena};
+    vec_alloc(&bytes, PHYS_BYTES, n, &l->arena);
+    l->first = arena_alloc(&l->arena, n * sizeof *l->first);
+    for (uint32_t i = 0; i < n; i++) {
+        l->ordinal[l->wants[i].row] = (int32_t)i;
+        ((struct bytes_view *)bytes.data)[i] = view_of(l->wants[i].key, l->wants[i].len);
+    }
+    return lookup_hash_find(hash, &keys, l->first, err);
+}
+
+/* Answers the rest of the outer batch from a hash table. */
+static int probe(struct lookup_op *l, const struct lookup_hash *hash, struct err *err)
+{
+    drop_answers(l);
+    l->hashed = hash->table;
+    l->portion.end = batch_count(l->left);
+    return hash->has_integer_keys ? probe_by_integers(l, hash, err) : probe_by_bytes(l, hash, err);
+}
+
+/* ---- requests ---- */
+
 /* If one key has most of the rows of an abandoned request, its outer rows will use pages. */
 static void find_common_key(struct lookup_op *l, const struct batch_list *rows, uint32_t n_spans)
 {
@@ -298,8 +382,8 @@ static int find_rows(struct lookup_op *l, const struct kv_span *spans, uint32_t 
     spec.with_key |= spec.ordered;
     int rc = collect_answers(l, &spec, arena, rows, err);
     p->has_next_page = p->page_rows && rows->rows >= p->page_rows;
-    for (uint32_t b = 0; b < entries.n && !rc && !p->is_too_large; b++)
-        rc = follow_entries(l, entries.batches[b], err);
+    if (!rc && through)
+        rc = fetch_or_switch(l, &entries, err);
     if (!rc && p->is_too_large)
         find_common_key(l, rows, n_spans);
     batch_list_clear(&entries);
@@ -336,13 +420,6 @@ static void chain_answers(struct lookup_op *l, uint32_t n_spans, struct arena *a
 }
 
 /* ---- portions and pages ---- */
-
-static void drop_answers(struct lookup_op *l)
-{
-    batch_list_clear(&l->found);
-    arena_reset(&l->portion.arena);
-    l->portion.is_too_large = l->portion.has_next_page = false;
-}
 
 static uint64_t limit_answer_bytes(const struct lookup_op *l)
 {
@@ -383,6 +460,8 @@ static int request_answers(struct lookup_op *l, struct err *err)
     p->bytes_max = limit_answer_bytes(l);
     if (n_spans && find_rows(l, spans, n_spans, arena, err))
         return err->code;
+    if (l->own_hash.table)
+        return probe(l, &l->own_hash, err);
     if (!p->is_too_large)
         chain_answers(l, n_spans, arena);
     return compute_check(0, err);
@@ -422,6 +501,10 @@ static int read_portion(struct lookup_op *l, struct err *err)
     struct portion *p = &l->portion;
     uint32_t live = batch_count(l->left);
     buf_reset(&p->page_start);
+    if (l->at && !l->op.x->env.lane_of && switch_if_due(&l->op, err))
+        return err->code;
+    if (find_built(l))
+        return probe(l, find_built(l), err);
     do {
         p->end = live - l->at < p->rows_max ? live : l->at + p->rows_max;
         for (uint32_t i = l->at; p->is_paged && i < p->end; i++)
@@ -440,61 +523,27 @@ static int read_portion(struct lookup_op *l, struct err *err)
     return 0;
 }
 
-/* ---- the whole table instead ---- */
-
-static int switch_if_due(struct op *op, struct err *err)
-{
-    struct lookup_op *l = (struct lookup_op *)op;
-    return lookup_hash_is_due(l->hash) ? lookup_hash_build(l->hash, err) : 0;
-}
-
-static int probe_by_integers(struct lookup_op *l, struct vec *values, struct err *err)
-{
-    struct batch keys = *l->left;
-    keys.cols = values;
-    keys.n_cols = l->n_keys;
-    l->first = arena_alloc(&l->arena, batch_count(&keys) * sizeof *l->first);
-    for (uint32_t i = 0; i < batch_count(&keys); i++)
-        l->ordinal[i] = (int32_t)i;
-    return lookup_hash_find(l->hash, &keys, l->first, err);
-}
-
-static int probe_by_bytes(struct lookup_op *l, const struct want *wants, uint32_t n,
-                          struct err *err)
-{
-    struct vec bytes;
-    struct batch keys = {.n_rows = n, .n_cols = 1, .cols = &bytes, .arena = &l->arena};
-    vec_alloc(&bytes, PHYS_BYTES, n, &l->arena);
-    l->first = arena_alloc(&l->arena, n * sizeof *l->first);
-    for (uint32_t i = 0; i < n; i++) {
-        l->ordinal[wants[i].row] = (int32_t)i;
-        ((struct bytes_view *)bytes.data)[i] = view_of(wants[i].key, wants[i].len);
-    }
-    return lookup_hash_find(l->hash, &keys, l->first, err);
-}
-
 /* ---- outer rows ---- */
 
 static int answer_left(struct lookup_op *l, struct err *err)
 {
-    uint32_t live = batch_count(l->left), n_wants = 0;
-    struct vec *values = arena_array(&l->arena, struct vec, l->n_keys + 1);
     bool is_worker = l->op.x->env.lane_of != NULL;
-    if (evaluate_keys(l, values, err) || (!is_worker && switch_if_due(&l->op, err)))
+    l->key_values = arena_array(&l->arena, struct vec, l->n_keys + 1);
+    l->hashed = NULL;
+    if (evaluate_keys(l, l->key_values, err) || (!is_worker && switch_if_due(&l->op, err)))
         return err->code;
-    l->hashed = l->hash->table;
-    if (l->hashed && l->hash->has_integer_keys)
-        return probe_by_integers(l, values, err);
-    struct want *wants = arena_array(&l->arena, struct want, live + 1);
-    if (make_keys(l, values, wants, &n_wants, err))
-        return err->code;
-    if (l->hashed)
-        return probe_by_bytes(l, wants, n_wants, err);
-    l->wants = wants;
-    l->n_wants = n_wants;
+    const struct lookup_hash *built = find_built(l);
+    l->n_wants = 0;
+    if (!built || !built->has_integer_keys) {
+        l->wants = arena_array(&l->arena, struct want, batch_count(l->left) + 1);
+        if (make_keys(l, l->key_values, l->wants, &l->n_wants, err))
+            return err->code;
+    }
     if (read_portion(l, err))
         return err->code;
-    atomic_fetch_add_explicit(&l->hash->key_count, n_wants, memory_order_relaxed);
+    if (l->hashed)
+        return 0;
+    atomic_fetch_add_explicit(&l->hash->key_count, l->n_wants, memory_order_relaxed);
     if (is_worker && lookup_hash_is_due(l->hash))
         parallel_request_change(&l->op, switch_if_due);
     return 0;
@@ -503,30 +552,6 @@ static int answer_left(struct lookup_op *l, struct err *err)
 static uint32_t next_answer(const struct lookup_op *l, uint32_t answer)
 {
     return l->hashed ? join_table_next(l->hashed, answer) : l->next[answer];
-}
-
-/* A request may wait for another core or node: where all rows are wanted anyway, short batches go
- * together. An error among them is the child's again when their rows are through. */
-static void lengthen_left(struct lookup_op *l)
-{
-    struct op *child = l->op.child[0];
-    struct batch *b = l->left;
-    struct row_store rows;
-    struct err err;
-    if (!OPTIMIZATION(batch_merging) || (!l->op.drained && !l->op.x->env.lane_of) ||
-        l->op.in_turn || batch_count(b) >= BATCH_ROWS / 4)
-        return;
-    row_store_init(&rows, l->n_left, l->op.x->env.account);
-    while (b) {
-        row_store_add(&rows, b, NULL);
-        batch_destroy(b);
-        b = NULL;
-        if (rows.n < BATCH_ROWS / 2 && row_store_bytes(&rows) < JOINED_BYTES_MAX &&
-            op_next(child, BATCH_ROWS - rows.n, &b, &err))
-            op_fail_later(child, &err);
-    }
-    l->left = row_store_batch(&rows, 0, rows.n, true, l->op.x->env.account);
-    row_store_clear(&rows);
 }
 
 /* Under a LIMIT as many as it wants, then half of all so far. */
@@ -548,7 +573,9 @@ static int load_left(struct lookup_op *l, uint32_t rows_max, struct err *err)
         l->left_done = true;
         return 0;
     }
-    lengthen_left(l);
+    /* A request may wait for another core or node. */
+    if ((l->op.drained || l->op.x->env.lane_of) && !l->op.in_turn)
+        l->left = short_batch_extend(l->op.child[0], l->left);
     uint32_t live = batch_count(l->left);
     l->taken += live;
     l->ordinal = arena_array(&l->arena, int32_t, live + 1);
@@ -777,6 +804,7 @@ int op_plan_lookup_join(struct exec *x, const struct plan_lookup_join *plan, str
     l->portion.rows_max = BATCH_ROWS;
     struct lookup_op *original = (struct lookup_op *)op_original(&l->op);
     l->own_hash.join = &l->op;
+    l->own_hash.filter = &l->residual;
     l->hash = original ? original->hash : &l->own_hash;
     for (uint32_t k = 0; k < plan->key.n; k++)
         l->parts[k] = plan_at(bytes, plan_list_get(bytes, plan->key, k), struct plan_key_part);
