@@ -615,6 +615,41 @@ static void trim_view(const struct bytes_view *padded, struct bytes_view *out)
     store_le64(out->inl + 4, load_le64(text + 4) & load_le64(mask + 4));
 }
 
+/* Converts a flat vector of float8 values, or of numerics in 64 bits. Such numerics often repeat,
+ * as those of EXTRACT do, so recent results are reused. Returns false for any other vector. */
+static bool canon_numbers(uint32_t oid, const struct vec *in, const uint16_t *sel, uint32_t count,
+                          struct arena *arena, struct vec *out)
+{
+    enum { RECENT = 64 };
+    if (in->form != VEC_FLAT || in->valid)
+        return false;
+    if (oid == TYPE_FLOAT8) {
+        const double *floats = in->data;
+        int64_t *orders = out->data;
+        for (uint32_t i = 0; i < count; i++) {
+            uint32_t row = sel ? sel[i] : i;
+            orders[row] = float_order(floats[row]);
+        }
+        return true;
+    }
+    if (oid != TYPE_NUMERIC || in->kind != PHYS_INT64 || out->kind != PHYS_BYTES)
+        return false;
+    const int64_t *values = in->data;
+    struct bytes_view *keys = out->data;
+    uint32_t recent[RECENT] = {0}; /* The number of a row, plus one. */
+    for (uint32_t i = 0; i < count; i++) {
+        uint32_t row = sel ? sel[i] : i, *seen = &recent[(uint64_t)values[row] % RECENT];
+        if (*seen && values[*seen - 1] == values[row]) {
+            keys[row] = keys[*seen - 1];
+            continue;
+        }
+        struct datum value = vec_datum(in, row);
+        keys[row] = type_key_bytes(oid, &value, arena).u.bytes;
+        *seen = row + 1;
+    }
+    return true;
+}
+
 void type_canon(uint32_t oid, int32_t typmod, struct vec *in, const uint16_t *sel, uint32_t n_sel,
                 struct arena *arena, struct vec *out)
 {
@@ -631,6 +666,10 @@ void type_canon(uint32_t oid, int32_t typmod, struct vec *in, const uint16_t *se
     vec_alloc(&v, (enum phys_kind)canon_kind(oid, st, in->kind), in->form == VEC_CONST ? 1 : in->n,
               arena);
     uint32_t count = in->form == VEC_CONST ? 1 : sel ? n_sel : in->n;
+    if (canon_numbers(oid, in, sel, count, arena, &v)) {
+        *out = v;
+        return;
+    }
     for (uint32_t i = 0; i < count; i++) {
         uint32_t row = in->form == VEC_CONST ? 0 : sel ? sel[i] : i;
         if (vec_is_null(in, row)) {

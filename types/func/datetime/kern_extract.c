@@ -428,6 +428,153 @@ static const char *type_text(uint32_t type)
     }
 }
 
+/* ---- a batch at a time --------------------------------------------------------------------- */
+
+#define INLINED static inline __attribute__((always_inline))
+
+/* The batch kernels count from 0000-03-01, so that their arithmetic is unsigned and a leap day ends
+ * its year. They take the years 2 to 9999, and leave other batches to the kernels for rows. */
+enum { MARCH_DAYS = 730425, FIRST_DAY = -729754, END_DAY = 2921940 };
+#define MARCH_US (MARCH_DAYS * US_PER_DAY)
+
+struct civil {
+    uint32_t year, month, day;
+};
+
+/* See Neri and Schneider, "Euclidean affine functions and their application to calendar
+ * algorithms". */
+INLINED struct civil civil_of(uint32_t days)
+{
+    uint32_t century = (4 * days + 3) / 146097, of_century = (4 * days + 3) % 146097 | 3;
+    uint32_t of_year = of_century % 1461 / 4, packed = 2141 * of_year + 197913;
+    bool is_next_year = of_year >= 306;
+    return (struct civil){100 * century + of_century / 1461 + is_next_year,
+                          (packed >> 16) - (is_next_year ? 12 : 0), (packed & 0xffff) / 2141 + 1};
+}
+
+static bool is_batch_of(const struct func_call *call, uint32_t type)
+{
+    return OPTIMIZATION(calendar_kernels) && call->n > 1 && call->n <= BATCH_ROWS &&
+           call->args[0].form == VEC_CONST && call->args[1].form == VEC_FLAT &&
+           (type == TYPE_DATE || type == TYPE_TIMESTAMP || type == TYPE_TIMESTAMPTZ);
+}
+
+/* Returns the local time of each row, in microseconds from 0000-03-01. Returns NULL if one of them
+ * is outside the range of the batch kernels. */
+static uint64_t *read_local_times(struct func_call *call, uint32_t type)
+{
+    const struct tz *zone = type == TYPE_TIMESTAMPTZ ? call->env->zone : NULL;
+    const void *values = call->args[1].data;
+    const uint16_t *sel = call->sel;
+    uint32_t n = call->n;
+    uint64_t *times = arena_alloc(call->arena, n * sizeof *times);
+    bool is_outside = false;
+    for (uint32_t i = 0; type == TYPE_DATE && i < n; i++) {
+        int64_t days = ((const int32_t *)values)[sel ? sel[i] : i];
+        is_outside |= days < FIRST_DAY || days >= END_DAY;
+        times[i] = (uint64_t)(days + MARCH_DAYS) * US_PER_DAY;
+    }
+    for (uint32_t i = 0; type != TYPE_DATE && i < n; i++) {
+        int64_t us = ((const int64_t *)values)[sel ? sel[i] : i];
+        is_outside |= us < FIRST_DAY * US_PER_DAY || us >= END_DAY * US_PER_DAY;
+        times[i] = (uint64_t)us + MARCH_US;
+    }
+    if (is_outside)
+        return NULL;
+    bool is_fixed = tz_is_fixed(zone);
+    int64_t seconds = tz_at(zone, 0).seconds;
+    for (uint32_t i = 0; (seconds || !is_fixed) && i < n; i++) {
+        if (!is_fixed)
+            seconds = tz_at(zone, (int64_t)times[i] - MARCH_US).seconds;
+        times[i] += (uint64_t)(seconds * US_PER_SEC);
+    }
+    return times;
+}
+
+/* Returns a field of a day. */
+INLINED uint64_t field_of_day(enum field f, uint32_t days)
+{
+    struct civil c = civil_of(days);
+    if (f == F_YEAR || f == F_MONTH || f == F_DAY)
+        return f == F_YEAR ? c.year : f == F_MONTH ? c.month : c.day;
+    if (f == F_DOW || f == F_ISODOW) /* The first day is a Wednesday. */
+        return f == F_DOW ? (days + 3) % 7 : (days + 2) % 7 + 1;
+    struct datetime t = {.year = (int32_t)c.year, .month = (int32_t)c.month, .day = (int32_t)c.day};
+    struct value v = {0};
+    calendar_field(f, &t, &v);
+    return (uint64_t)v.v;
+}
+
+/* Returns a field of each row, or NULL if the batch needs the kernel for rows. */
+static const uint64_t *extract_batch(struct func_call *call, uint32_t type)
+{
+    enum field f = is_batch_of(call, type) ? field_of(arg_bytes(call, 0, 0)) : F_NONE;
+    if (f < (type == TYPE_DATE ? F_DAY : F_MINUTE) || f > F_DOY)
+        return NULL;
+    uint64_t *values = read_local_times(call, type), last_day = UINT64_MAX, last = 0;
+    for (uint32_t i = 0, n = call->n; values && f < F_DAY && i < n; i++)
+        values[i] = f == F_HOUR ? values[i] / US_PER_HOUR % 24 : values[i] / US_PER_MIN % 60;
+    for (uint32_t i = 0, n = call->n; values && f >= F_DAY && i < n; i++) {
+        uint64_t day = values[i] / US_PER_DAY;
+        if (day != last_day)
+            last = field_of_day(f, (uint32_t)(last_day = day));
+        values[i] = last;
+    }
+    return values;
+}
+
+/* Writes the results of date_part. Returns false if the batch needs the kernel for rows. */
+static bool part_batch(struct func_call *call, uint32_t type)
+{
+    const uint64_t *values = extract_batch(call, type);
+    const uint16_t *sel = call->sel;
+    double *out = call->out->data;
+    for (uint32_t i = 0, n = values ? call->n : 0; i < n; i++)
+        out[sel ? sel[i] : i] = (double)(int32_t)values[i];
+    return values != NULL;
+}
+
+/* Returns the first day of the week, month, quarter or year of a day, or the day itself. */
+INLINED uint32_t truncate_day(enum field f, uint32_t days)
+{
+    if (f <= F_WEEK)
+        return f == F_WEEK ? days - (days + 2) % 7 : days;
+    struct civil c = civil_of(days);
+    if (f == F_MONTH)
+        return days - (c.day - 1);
+    uint32_t month = f == F_YEAR ? 1 : c.month - (c.month - 1) % 3;
+    return (uint32_t)(date_from_ymd((int32_t)c.year, (int32_t)month, 1) + MARCH_DAYS);
+}
+
+/* Writes the results of date_trunc. Returns false if the batch needs the kernel for rows. */
+static bool trunc_batch(struct func_call *call, uint32_t type)
+{
+    enum field f = is_batch_of(call, type) ? field_of(arg_bytes(call, 0, 0)) : F_NONE;
+    const uint64_t *times = f >= F_SECOND && f <= F_YEAR ? read_local_times(call, type) : NULL;
+    uint64_t last_day = UINT64_MAX;
+    int64_t last = 0;
+    /* Below a day, the result keeps the offset of the original instant. */
+    for (uint32_t i = 0; times && f < F_DAY && i < call->n; i++) {
+        uint32_t row = call_row(call, i);
+        uint64_t rest = f == F_HOUR     ? times[i] % US_PER_HOUR
+                        : f == F_MINUTE ? times[i] % US_PER_MIN
+                                        : times[i] % US_PER_SEC;
+        out_i64(call, row, arg_i64(call, 1, row) - (int64_t)rest);
+    }
+    for (uint32_t i = 0; times && f >= F_DAY && i < call->n; i++) {
+        uint64_t day = times[i] / US_PER_DAY;
+        if (day != last_day) {
+            last = truncate_day(f, (uint32_t)(last_day = day)) * US_PER_DAY - MARCH_US;
+            if (type == TYPE_TIMESTAMPTZ)
+                last -= tz_at_local(call->env->zone, last).seconds * US_PER_SEC;
+        }
+        out_i64(call, call_row(call, i), last);
+    }
+    return times != NULL;
+}
+
+/* ---- extract and date_part ----------------------------------------------------------------- */
+
 /* Extracts a constant field as 64-bit values of one scale. Returns false, without changing the
  * output, if a row has another kind of result or an error. */
 static bool extract_fixed_point(struct func_call *call, uint32_t type)
@@ -435,16 +582,15 @@ static bool extract_fixed_point(struct func_call *call, uint32_t type)
     if (!OPTIMIZATION(extract_fixed_point) || !call->n || call->args[0].form != VEC_CONST)
         return false;
     enum field f = field_of(arg_bytes(call, 0, 0));
-    bool is_clock = type == TYPE_TIMESTAMP && (f == F_HOUR || f == F_MINUTE);
+    const uint64_t *values = extract_batch(call, type);
     bool is_epoch = (type == TYPE_TIMESTAMP || type == TYPE_TIMESTAMPTZ) && f == F_EPOCH;
     struct vec out;
     vec_alloc(&out, PHYS_INT64, call->out->n, call->arena);
     for (uint32_t i = 0; i < call->n; i++) {
         uint32_t row = call_row(call, i);
         struct value v = {0};
-        if (is_clock && datetime_finite(arg_i64(call, 1, row))) {
-            int64_t us = (arg_i64(call, 1, row) % US_PER_DAY + US_PER_DAY) % US_PER_DAY;
-            v.v = f == F_HOUR ? us / US_PER_HOUR : us / US_PER_MIN % 60;
+        if (values) {
+            v.v = values[i];
         } else if (is_epoch && datetime_finite(arg_i64(call, 1, row))) {
             v.v = (int128)arg_i64(call, 1, row) - DATETIME_UNIX_EPOCH_US;
             v.scale = 6;
@@ -529,6 +675,8 @@ static int part_rows(struct func_call *call, uint32_t type, struct err *err)
     static const double unit[] = {1, 10, 100, 1e3, 1e4, 1e5, 1e6};
     const struct bytes_view *name = NULL; /* mostly a constant */
     enum field f = F_NONE;
+    if (part_batch(call, type))
+        return 0;
     for (uint32_t i = 0; i < call->n; i++) {
         uint32_t row = call_row(call, i);
         if (name != arg_bytes(call, 0, row))
@@ -574,6 +722,8 @@ KERNEL(interval_part)
 KERNEL(sql_1384)
 {
     static const double unit[] = {1, 10, 100, 1e3, 1e4, 1e5, 1e6};
+    if (part_batch(call, TYPE_DATE))
+        return 0;
     for (uint32_t i = 0; i < call->n; i++) {
         uint32_t row = call_row(call, i);
         enum field f = field_of(arg_bytes(call, 0, row));
@@ -670,6 +820,8 @@ static int trunc_point(const struct bytes_view *unit, int64_t us, const struct t
 
 static int trunc_rows(struct func_call *call, bool instant, struct err *err)
 {
+    if (trunc_batch(call, instant ? TYPE_TIMESTAMPTZ : TYPE_TIMESTAMP))
+        return 0;
     for (uint32_t i = 0; i < call->n; i++) {
         uint32_t row = call_row(call, i);
         int64_t us = 0;
