@@ -15,6 +15,7 @@
 #include "planner/opt/node/row_hints.h"
 #include "planner/opt/parameterized_path.h"
 #include "planner/opt/partitioned.h"
+#include "planner/opt/year_range.h"
 
 static int plan_tree(struct planner *p, struct join_node *from, struct expr **terms,
                      uint32_t n_terms, const struct expr_order *order, uint32_t n_order,
@@ -211,7 +212,8 @@ static void add_term(struct planner *p, struct group *g, struct expr *e)
         if (terms[i]->op == EXPR_OR && OPTIMIZATION(or_factoring))
             factor_or(p, terms[i], &g->terms, &g->n_terms, &g->cap_terms);
         else
-            split_terms(p->arena, terms[i], &g->terms, &g->n_terms, &g->cap_terms);
+            split_terms(p->arena, year_range_rewrite(p, terms[i]), &g->terms, &g->n_terms,
+                        &g->cap_terms);
     }
 }
 
@@ -657,10 +659,9 @@ static double cost_of_page(const struct planner *p, const struct join_node *from
                            const struct pnode *n, double taken, double other_cost)
 {
     enum { VISIBLE_ONE_IN = 4, LOSS_MAX = 8 };
-    const struct known *table =
-        from->type == PLAN_JOIN_SEMI && from->left && from->left->is_leaf
-            ? &p->known[from->left->rel]
-            : NULL;
+    const struct known *table = from->type == PLAN_JOIN_SEMI && from->left && from->left->is_leaf
+                                    ? &p->known[from->left->rel]
+                                    : NULL;
     if (table && table->n_terms && p->b->has_guards && table->query && table->query->is_barrier &&
         n->cost <= LOSS_MAX * other_cost)
         taken *= fmin(n->rows * VISIBLE_ONE_IN / fmax(table->rows_kept, 1), 1);
