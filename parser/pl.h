@@ -33,7 +33,7 @@ struct pl_name {
     uint32_t var;
     /* The block or loop that the label belongs to. NULL for the name of the routine or of a cursor.
      */
-    const struct pl_stmt *labelled;
+    struct pl_stmt *labelled;
 };
 
 /* An embedded SQL statement, or an expression stored as the SELECT that computes it. */
@@ -176,6 +176,7 @@ struct pl_stmt {
     uint8_t kind;      /* An enum pl_kind. */
     uint8_t direction; /* An enum ast_fetch_dir. */
     bool strict, reverse, stacked, scroll, chain;
+    bool may_end_early; /* An EXIT, CONTINUE or RETURN in its body leaves this loop or block. */
     uint32_t line; /* The line in the body. In an SQL function, the statement's number instead. */
     const char *what; /* The statement's name in an error's CONTEXT, such as "RAISE". */
     const struct pl_sql *value, *upper, *step;

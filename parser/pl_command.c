@@ -133,6 +133,19 @@ static void read_call(struct pl_reader *r, struct pl_stmt *stmt)
 
 /* ---- EXIT, CONTINUE and RETURN ---- */
 
+/* Marks the enclosing loops and blocks that an EXIT, CONTINUE or RETURN leaves. */
+static void mark_left(const struct pl_reader *r, const struct pl_stmt *jump)
+{
+    for (const struct pl_name *n = r->scope; n; n = n->outer) {
+        if (!n->labelled)
+            continue;
+        bool is_target = n->labelled == jump->leaves;
+        n->labelled->may_end_early |= !is_target || jump->kind == PL_EXIT;
+        if (is_target)
+            return;
+    }
+}
+
 static void read_exit(struct pl_reader *r, struct pl_stmt *stmt)
 {
     const struct pl_token *word = &r->tokens[r->at - 1], *named = pl_peek(r, 0);
@@ -151,6 +164,7 @@ static void read_exit(struct pl_reader *r, struct pl_stmt *stmt)
                                       : "CONTINUE cannot be used outside a loop");
     else if (stmt->kind == PL_CONTINUE && stmt->leaves->kind == PL_BLOCK)
         pl_fail(r, named, ERR_SYNTAX_ERROR, "block label \"%s\" cannot be used in CONTINUE", label);
+    mark_left(r, stmt);
     if (pl_take(r, "when"))
         stmt->value = pl_expression(r, ";");
 }
@@ -181,6 +195,7 @@ static void read_return(struct pl_reader *r, struct pl_stmt *stmt)
         read_return_rows(r, stmt);
         return;
     }
+    mark_left(r, stmt);
     const char *none = head->returns_set    ? "function returning set"
                        : head->is_procedure ? "a procedure"
                        : head->returns_void ? "function returning void"

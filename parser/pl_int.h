@@ -62,7 +62,7 @@ uint32_t pl_add_var(struct pl_reader *r, const char *name, enum pl_type_kind typ
 /* Adds a variable of the built-in type `type`, puts it in scope and returns its number. */
 uint32_t pl_add_typed(struct pl_reader *r, const char *name, const char *type);
 void pl_add_name(struct pl_reader *r, const char *name, uint32_t var);
-void pl_add_label(struct pl_reader *r, const char *name, const struct pl_stmt *labelled);
+void pl_add_label(struct pl_reader *r, const char *name, struct pl_stmt *labelled);
 
 /* Returns the index of the next token outside parentheses and brackets that is in `until`, without
  * consuming any tokens. */

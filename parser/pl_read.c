@@ -177,7 +177,7 @@ void pl_add_name(struct pl_reader *r, const char *name, uint32_t var)
     r->scope = added;
 }
 
-void pl_add_label(struct pl_reader *r, const char *name, const struct pl_stmt *labelled)
+void pl_add_label(struct pl_reader *r, const char *name, struct pl_stmt *labelled)
 {
     struct pl_name *added = arena_new(r->arena, struct pl_name);
     *added = (struct pl_name){r->scope, name, .is_label = true, .labelled = labelled};

@@ -1,5 +1,6 @@
 #!/bin/sh
-# A cursor over a join gets its first rows without the whole result being sent to its node.
+# A cursor over a join gets its first rows without the whole result being sent to its node. So does a
+# PL/pgSQL loop that can end early.
 . "$(dirname "$0")/common.sh"
 use_ram_disk
 export FIXED_LEADERS=1
@@ -17,6 +18,11 @@ for tablets in 1 6; do
         bytes=$(($(received $node) - before))
         [ "$bytes" -lt 1000000 ]
         round_is "node $node receives $bytes bytes with $tablets tablets" $?
+        before=$(received $node)
+        sql "$(node_url $node)" -c "DO 'DECLARE r record; BEGIN FOR r IN SELECT a.id, b.id AS other FROM t$tablets a
+            JOIN t$tablets b ON a.g = b.g AND (a.id + b.id) % 20 = 0 AND a.id % 2 = b.g + a.g LOOP EXIT; END LOOP; END'" &&
+            [ $(($(received $node) - before)) -lt 1000000 ]
+        round_is "a loop that exits on node $node receives few rows with $tablets tablets" $?
     done
 done
 end_rounds

@@ -288,6 +288,9 @@ static int run_for_rows(struct frame *f, const struct pl_stmt *loop, struct err 
 {
     struct sink sink = {run_row, loop, .is_loop = true,
                         .may_commit = f->may_commit && f->routine->pl.may_commit};
+    /* A query with a row limit returns its first rows early, as a cursor does. */
+    if (loop->may_end_early && !sink.may_commit)
+        sink.rows_max = INT64_MAX;
     if (run_query(f, &loop->query, &sink, err))
         return err->code;
     if (!sink.has_rows)
