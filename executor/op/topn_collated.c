@@ -7,12 +7,14 @@
 #include "base/mem.h"
 #include "types/type/collator_order.h"
 
-/* A longer text does not enter the heap, which only makes the bound weaker. */
-enum { KEEP_MAX = 1024, TEXT_BYTES_MAX = 256 };
+/* A text that is longer than its share of HEAP_BYTES_MAX does not enter the heap, which only makes
+ * the bound weaker. */
+enum { KEEP_MAX = 1024, TEXT_BYTES_MIN = 256, HEAP_BYTES_MAX = 4 << 20 };
 
 struct entry {
     struct bytes_view text;
-    uint8_t bytes[TEXT_BYTES_MAX];
+    uint8_t *bytes;
+    uint32_t capacity;
 };
 
 struct topn_collated {
@@ -60,6 +62,10 @@ static int replace_worst(struct topn_collated *top, const struct bytes_view *tex
 {
     struct entry **heap = top->heap,
                  *entry = heap[0] ? heap[0] : arena_new(&top->arena, struct entry);
+    if (!entry->bytes || entry->capacity < text->len) {
+        entry->capacity = text->len < TEXT_BYTES_MIN / 2 ? TEXT_BYTES_MIN : 2 * text->len;
+        entry->bytes = arena_alloc(&top->arena, entry->capacity);
+    }
     entry->text = view_of(memcpy(entry->bytes, view_data(text), text->len), text->len);
     heap[0] = entry;
     for (size_t at = 0, child; (child = 2 * at + 1) < top->spec.keep; at = child) {
@@ -94,7 +100,8 @@ int topn_collated_apply(struct topn_collated *top, struct batch *b, struct err *
         const struct bytes_view *text = (const struct bytes_view *)texts.data + row;
         int32_t order = 0;
         if ((!vec_is_null(&texts, row) && compare(top, text, top->heap[0], &order, err)) ||
-            (order < 0 && text->len <= TEXT_BYTES_MAX && replace_worst(top, text, err)))
+            (order < 0 && text->len <= HEAP_BYTES_MAX / top->spec.keep &&
+             replace_worst(top, text, err)))
             return err->code;
         sel[kept] = (uint16_t)row;
         kept += order <= 0;

@@ -7,6 +7,7 @@
 #include "planner/opt/access/access_nearest.h"
 #include "planner/opt/eager_aggregation.h"
 #include "planner/opt/limit_pushdown.h"
+#include "planner/opt/long_texts.h"
 #include "planner/opt/node/estimate.h"
 #include "planner/opt/node/learned_rows.h"
 #include "planner/opt/node/order_key.h"
@@ -283,6 +284,7 @@ static int plan_grouping(struct planner *p, struct query *q, struct pnode **node
         return rc;
     struct expr **shown = calls.items;
     calls.items = guard_calls(p, shown, calls.n, node);
+    calls.items = long_texts_replace_extremes(p, calls.items, calls.n, *node);
     uint32_t n_sorted = count_streaming_keys(p, q, *node);
     if (n_sorted)
         *node = node_with_keys(p, *node, sort_keys(p, q), n_sorted);

@@ -131,6 +131,20 @@ void collator_close(struct collator *c)
     c->icu = NULL;
 }
 
+struct UCollator *collator_copy_primary(const struct collator *c)
+{
+    UErrorCode status = U_ZERO_ERROR;
+    const struct icu_library *library = c->library;
+    UCollator *copy = library->clone ? library->clone(c->icu, &status)
+                                     : library->safe_clone(c->icu, NULL, NULL, &status);
+    library->ucol_setAttribute(copy, UCOL_STRENGTH, UCOL_PRIMARY, &status);
+    library->ucol_setAttribute(copy, UCOL_CASE_LEVEL, UCOL_OFF, &status);
+    if (U_SUCCESS(status))
+        return copy;
+    library->ucol_close(copy);
+    return NULL;
+}
+
 static uint32_t version_of(const struct collator *c)
 {
     UVersionInfo version;
@@ -188,6 +202,7 @@ static struct shared_collator *create_shared(const char *rules)
     struct shared_collator *shared = mem_alloc(sizeof *shared);
     c.is_shared = true;
     c.latin = collator_latin_create(&c);
+    c.primary = collator_copy_primary(&c);
     *shared = (struct shared_collator){c, key_version_of(&c, rules)};
     memcpy(shared->rules, rules, strlen(rules) + 1);
     return shared;
@@ -208,6 +223,7 @@ static const struct shared_collator *find_shared(const char *rules)
             if (!made || atomic_compare_exchange_strong(&slots[i], &shared, made))
                 return made;
             made->collator.library->ucol_close(made->collator.icu);
+            made->collator.library->ucol_close(made->collator.primary);
             free((void *)made->collator.latin);
             free(made);
         }

@@ -42,6 +42,7 @@ struct collator {
     bool is_of_database;
     bool is_shared; /* The process keeps `icu` open, and its attributes must not be changed. */
     const struct collator_latin *latin; /* Only a shared collator may have this table. */
+    struct UCollator *primary;          /* A shared collator's copy for base letters, or NULL. */
     const char *fields; /* The collations of a row's fields (collator_nested.h), or NULL. */
 };
 
@@ -59,6 +60,8 @@ bool collator_lacks_library(const struct err *err);
  * as collator_find_library does, and with invalid_parameter_value (22023) if ICU rejects the
  * rules. */
 int collator_open(struct collator *c, const char *rules, struct err *err) MUST_CHECK;
+/* Returns a copy of c->icu that compares only base letters, or NULL if ICU fails. */
+struct UCollator *collator_copy_primary(const struct collator *c);
 void collator_close(struct collator *c);
 /* Returns the collator version that ICU reports for these rules, or 0 if ICU rejects them. */
 uint32_t collator_version(const char *rules);

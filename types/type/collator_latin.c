@@ -10,8 +10,14 @@
 #include "types/type/scalar/text.h"
 
 enum {
-    CHAR_COUNT = 0x250,
-    TEXT_BYTES_MAX = 512,
+    LETTER_COUNT = 0x250,
+    /* Dashes, quotation marks and bullets follow the letters in the table. */
+    MARK_FIRST = 0x2010,
+    MARK_COUNT = 0x18,
+    CHAR_COUNT = LETTER_COUNT + MARK_COUNT,
+    TEXT_BYTES_MAX = 16384,
+    LEVEL_BYTES_MAX = 2048,
+    SAMPLE_UNITS_MAX = 512,
     PRIMARY_BYTES_MAX = 4,
     WEIGHTS_MAX = 3,
     KEY_GROWTH_MAX = PRIMARY_BYTES_MAX + 2 * WEIGHTS_MAX,
@@ -34,6 +40,33 @@ struct collator_latin {
     struct entry entries[CHAR_COUNT];
 };
 
+/* Returns the position of a character in the table, or CHAR_COUNT if it has none. */
+static inline uint32_t slot_of(uint32_t code)
+{
+    if (code < LETTER_COUNT)
+        return code;
+    return code - MARK_FIRST < MARK_COUNT ? code - MARK_FIRST + LETTER_COUNT : CHAR_COUNT;
+}
+
+static UChar code_at(uint32_t slot)
+{
+    return (UChar)(slot < LETTER_COUNT ? slot : slot - LETTER_COUNT + MARK_FIRST);
+}
+
+/* Reads the rest of the character that starts with the byte `first`, and returns its slot. */
+static inline uint32_t read_slot(uint32_t first, const uint8_t **text, const uint8_t *end)
+{
+    const uint8_t *at = *text;
+    if (first < 0xe0 && at < end) {
+        *text += 1;
+        return slot_of((first - 0xc0) << 6 | (at[0] & 0x3f));
+    }
+    if (first != 0xe2 || end - at < 2)
+        return CHAR_COUNT;
+    *text += 2;
+    return slot_of(0x2000u | (at[0] & 0x3fu) << 6 | (at[1] & 0x3fu));
+}
+
 /* ---- building keys ---- */
 
 struct level {
@@ -51,6 +84,13 @@ static inline void end_run(struct level *level, bool is_last)
         *level->at++ = (uint8_t)(COMMON + level->span);
     *level->at++ = (uint8_t)(is_last ? COMMON + left : COMMON + 2 * level->span - left);
     level->run = 0;
+}
+
+/* Returns whether the level that starts at `start` has room for the weights of a character. */
+static inline bool has_room(const struct level *level, const uint8_t *start)
+{
+    return (size_t)(level->at - start) + level->run / SECONDARY_SPAN + 2 * WEIGHTS_MAX + 2 <=
+           LEVEL_BYTES_MAX;
 }
 
 static inline void add_weight(struct level *level, uint8_t weight)
@@ -79,16 +119,15 @@ bool collator_latin_put_key(const struct collator_latin *table, const uint8_t *t
 {
     if (len > TEXT_BYTES_MAX)
         return false;
-    uint8_t accents[TEXT_BYTES_MAX * WEIGHTS_MAX], cases[TEXT_BYTES_MAX * WEIGHTS_MAX];
+    uint8_t accents[LEVEL_BYTES_MAX], cases[LEVEL_BYTES_MAX];
     struct level second = {accents, 0, SECONDARY_SPAN}, third = {cases, 0, TERTIARY_SPAN};
     buf_reserve(out, (size_t)len * (KEY_GROWTH_MAX + 1) + SEPARATOR_COUNT);
     uint8_t *to = out->data + out->len;
     for (const uint8_t *end = text + len; text < end;) {
-        uint32_t code = *text++;
-        if (code >= 0x80 &&
-            (text == end || (code = (code - 0xc0) << 6 | (*text++ & 0x3f)) >= CHAR_COUNT))
+        uint32_t slot = *text++;
+        if (slot >= 0x80 && (slot = read_slot(slot, &text, end)) == CHAR_COUNT)
             return false;
-        const struct entry *e = &table->entries[code];
+        const struct entry *e = &table->entries[slot];
         memcpy(to, e->primary, PRIMARY_BYTES_MAX);
         to += e->primary_len;
         if (e->kind == ENTRY_COMMON) {
@@ -96,7 +135,7 @@ bool collator_latin_put_key(const struct collator_latin *table, const uint8_t *t
             third.run++;
             continue;
         }
-        if (e->kind == ENTRY_ABSENT)
+        if (e->kind == ENTRY_ABSENT || !has_room(&second, accents) || !has_room(&third, cases))
             return false;
         for (uint32_t i = 0; i < e->weight_count; i++) {
             add_weight(&second, e->secondary[i]);
@@ -150,8 +189,8 @@ static struct entry read_entry(const struct collator *c, UChar code)
 static bool agrees_with_icu(const struct collator_latin *table, const struct collator *c,
                             UChar code, int32_t gap)
 {
-    UChar units[TEXT_BYTES_MAX];
-    uint8_t text[TEXT_BYTES_MAX], wanted[2 * TEXT_BYTES_MAX];
+    UChar units[SAMPLE_UNITS_MAX];
+    uint8_t text[SAMPLE_UNITS_MAX], wanted[2 * SAMPLE_UNITS_MAX];
     int32_t count = 3 * (gap + 1);
     uint32_t len = 0;
     for (int32_t i = 0; i < count; i++) {
@@ -172,15 +211,15 @@ static bool omit_contractions(struct collator_latin *table, const struct collato
     USet *all = c->library->uset_openEmpty();
     c->library->ucol_getContractionsAndExpansions(c->icu, all, NULL, true, &status);
     for (int32_t i = 0; U_SUCCESS(status) && i < c->library->uset_getItemCount(all); i++) {
-        UChar units[TEXT_BYTES_MAX];
+        UChar units[SAMPLE_UNITS_MAX];
         UChar32 first, last;
-        int32_t len =
-                    c->library->uset_getItem(all, i, &first, &last, units, TEXT_BYTES_MAX, &status),
+        int32_t len = c->library->uset_getItem(all, i, &first, &last, units, SAMPLE_UNITS_MAX,
+                                               &status),
                 at = 0;
-        while (U_SUCCESS(status) && at < len && units[at] < CHAR_COUNT)
+        while (U_SUCCESS(status) && at < len && slot_of(units[at]) < CHAR_COUNT)
             at++;
         if (at && at == len)
-            table->entries[units[at - 1]].kind = ENTRY_ABSENT;
+            table->entries[slot_of(units[at - 1])].kind = ENTRY_ABSENT;
     }
     c->library->uset_close(all);
     return U_SUCCESS(status);
@@ -204,12 +243,12 @@ struct collator_latin *collator_latin_create(const struct collator *c)
     if (!has_default_options(c))
         return NULL;
     struct collator_latin *table = mem_zalloc(1, sizeof *table);
-    for (int code = 1; code < CHAR_COUNT; code++)
-        table->entries[code] = read_entry(c, (UChar)code);
-    for (int code = 1; code < CHAR_COUNT; code++)
-        if (!agrees_with_icu(table, c, (UChar)code, 0) ||
-            !agrees_with_icu(table, c, (UChar)code, TERTIARY_SPAN + 2))
-            table->entries[code].kind = ENTRY_ABSENT;
+    for (uint32_t slot = 1; slot < CHAR_COUNT; slot++)
+        table->entries[slot] = read_entry(c, code_at(slot));
+    for (uint32_t slot = 1; slot < CHAR_COUNT; slot++)
+        if (!agrees_with_icu(table, c, code_at(slot), 0) ||
+            !agrees_with_icu(table, c, code_at(slot), TERTIARY_SPAN + 2))
+            table->entries[slot].kind = ENTRY_ABSENT;
     if (omit_contractions(table, c))
         return table;
     free(table);

@@ -1,4 +1,4 @@
-/* collator_latin.h: builds ICU's sort keys for short Latin texts from a table.
+/* collator_latin.h: builds ICU's sort keys for Latin texts from a table.
  *
  * A sort key has three levels, which hold the weights of the base letters, accents and cases:
  *
@@ -21,7 +21,7 @@ struct collator_latin;
  * which keys have another form. This takes some milliseconds. */
 struct collator_latin *collator_latin_create(const struct collator *c);
 /* Appends the sort key of a text, and reserves `len` more bytes. Returns false and appends nothing
- * if the text is long or has a character that the table lacks. */
+ * if the text is very long or has a character that the table lacks. */
 bool collator_latin_put_key(const struct collator_latin *table, const uint8_t *text, uint32_t len,
                             struct buf *out);
 

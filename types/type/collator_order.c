@@ -38,14 +38,12 @@ int collator_order_open(struct collator_order *order, const struct bytes_view *r
     if (collator_open(&order->exact, order->rules, err))
         return err->code;
     order->needs_keys = needs_keys(&order->exact);
-    UErrorCode status = U_ZERO_ERROR;
-    const struct icu_library *library = order->primary.library = order->exact.library;
-    order->primary.icu = library->clone
-                             ? library->clone(order->exact.icu, &status)
-                             : library->safe_clone(order->exact.icu, NULL, NULL, &status);
-    library->ucol_setAttribute(order->primary.icu, UCOL_STRENGTH, UCOL_PRIMARY, &status);
-    library->ucol_setAttribute(order->primary.icu, UCOL_CASE_LEVEL, UCOL_OFF, &status);
-    return bug_if(U_FAILURE(status), err) ? (int)err->code : 0;
+    struct UCollator *shared = order->exact.primary;
+    order->primary =
+        (struct collator){.library = order->exact.library,
+                          .icu = shared ? shared : collator_copy_primary(&order->exact),
+                          .is_shared = shared != NULL};
+    return bug_if(!order->primary.icu, err) ? (int)err->code : 0;
 }
 
 void collator_order_close(struct collator_order *order)

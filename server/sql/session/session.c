@@ -52,35 +52,32 @@ static void estimate_unflushed(void *ctx, const struct kv_schema *schema, uint64
 void session_planner_options(struct session *s, const struct type_env *env, const char *text,
                              size_t len, struct planner_options *out)
 {
-    *out = (struct planner_options){.view = &s->view,
-                                    .env = env,
-                                    .text = text,
-                                    .text_len = len,
-                                    .unnest = s->settings->s.unnest_subqueries,
-                                    .remote = s->node->remote != NULL,
-                                    .node_count = exec_remote_node_count(s->node->remote),
-                                    .is_replica = session_triggers(s)->is_replica,
-                                    .applies_rows = session_triggers(s)->is_rows_only,
-                                    .tables_only = s->txn.tables_only,
-                                    .validates_rows =
-                                        s->txn.validation_depth == s->routine_depth + 1,
-                                    .kept_partitions = object_locks_kept(s->txn.locks),
-                                    .serializable = s->txn.isolation == KV_SERIALIZABLE,
-                                    .may_leave_unread =
-                                        s->node->store &&
-                                        store_level(s->node->store) >= UNREAD_VALUES_LEVEL,
-                                    .has_older_nodes =
-                                        s->node->store &&
-                                        store_level(s->node->store) < KV_LEVEL_LIVE_DATA,
-                                    .size_est = estimate_size,
-                                    .unflushed_est = estimate_unflushed,
-                                    .n_param_types = s->params ? s->params->n : 0,
-                                    .param_types = s->params ? s->params->types : NULL,
-                                    .variables = s->params ? s->params->variables : NULL,
-                                    .ctx = s,
-                                    .role_name = s->role,
-                                    .database_name = s->database,
-                                    .session_role_name = s->session_role};
+    *out = (struct planner_options){
+        .view = &s->view,
+        .env = env,
+        .text = text,
+        .text_len = len,
+        .unnest = s->settings->s.unnest_subqueries,
+        .remote = s->node->remote != NULL,
+        .node_count = exec_remote_node_count(s->node->remote),
+        .is_replica = session_triggers(s)->is_replica,
+        .applies_rows = session_triggers(s)->is_rows_only,
+        .tables_only = s->txn.tables_only,
+        .validates_rows = s->txn.validation_depth == s->routine_depth + 1,
+        .kept_partitions = object_locks_kept(s->txn.locks),
+        .serializable = s->txn.isolation == KV_SERIALIZABLE,
+        .cluster_version = s->node->store ? store_level(s->node->store) : 0,
+        .may_leave_unread = s->node->store && store_level(s->node->store) >= UNREAD_VALUES_LEVEL,
+        .has_older_nodes = s->node->store && store_level(s->node->store) < KV_LEVEL_LIVE_DATA,
+        .size_est = estimate_size,
+        .unflushed_est = estimate_unflushed,
+        .n_param_types = s->params ? s->params->n : 0,
+        .param_types = s->params ? s->params->types : NULL,
+        .variables = s->params ? s->params->variables : NULL,
+        .ctx = s,
+        .role_name = s->role,
+        .database_name = s->database,
+        .session_role_name = s->session_role};
 }
 
 struct trigger_host *session_triggers(struct session *s)

@@ -117,11 +117,16 @@ static void latin_keys_equal_those_of_icu(void **state)
             buf_reset(&text);
             buf_reset(&fast);
             buf_reset(&wanted);
-            for (uint64_t left = prng_below(&p, round % 8 ? 8 : 300); left; left--) {
+            uint64_t length_max = round % 8 ? 8 : round % 500 ? 300 : 20000;
+            for (uint64_t left = prng_below(&p, length_max); left; left--) {
                 uint8_t bytes[4];
                 uint64_t code = prng_below(&p, round % 8 ? 2 : 60)
                                     ? 'a' + prng_below(&p, 8)
                                     : 1 + prng_below(&p, round % 3 ? 0x260 : 0x7f);
+                if (length_max > 300 && code > 'h') /* Few of them would otherwise be built. */
+                    code = round % 3 ? 0xe9 : 'A';
+                if (!prng_below(&p, length_max > 8 ? 200 : 20))
+                    code = 0x2010 + prng_below(&p, 0x18);
                 buf_put(&text, bytes, text_encode((uint32_t)code, bytes));
             }
             struct bytes_view view = view_of(buf_text(&text), (uint32_t)text.len);

@@ -15,7 +15,8 @@ bool agg_may_combine(const struct agg_call *call)
     return agg->step == agg_step_count || agg->step == agg_step_isum ||
            agg->step == agg_step_nsum || agg->step == agg_step_nvar ||
            agg->step == agg_step_least || agg->step == agg_step_greatest ||
-           agg->step == agg_step_boolean || agg->step == agg_step_bits;
+           agg->step == agg_step_collated || agg->step == agg_step_boolean ||
+           agg->step == agg_step_bits;
 }
 
 static void detach_sum(struct agg_nsum *sum, struct arena *arena)

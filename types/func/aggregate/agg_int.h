@@ -62,6 +62,10 @@ struct agg_state_greatest {
 struct agg_state_least {
     struct agg_state_greatest picked;
 };
+struct agg_state_collated {
+    struct agg_state_greatest best;
+    const struct bytes_view *rules; /* They are set together with the first text. */
+};
 struct agg_state_boolean {
     uint8_t has, all, any;
 };
@@ -130,6 +134,7 @@ AGG_FAMILY(fvar)
 AGG_FAMILY(regr)
 AGG_FAMILY(least)
 AGG_FAMILY(greatest)
+AGG_FAMILY(collated)
 AGG_FAMILY(boolean)
 AGG_FAMILY(bits)
 AGG_FAMILY(collect)
@@ -143,6 +148,7 @@ AGG_FAMILY(vector)
 AGG_FAMILY(sorted_value)
 
 AGG_FINAL(count)
+AGG_FINAL(collated)
 AGG_FINAL(isum)
 AGG_FINAL(nsum)
 AGG_FINAL(navg)
@@ -213,6 +219,9 @@ bool agg_small_variance(const struct agg_state_nvar *state, bool is_sample, stru
 bool agg_final_small_averages(uint8_t *const *states, uint32_t at, uint32_t n, struct vec *out,
                               struct arena *arena);
 
+/* Copies the value `d` into the state, whose memory it reuses. */
+void agg_keep_value(const struct agg_call *call, struct agg_state_greatest *st,
+                    const struct datum *d);
 int agg_collect_append(const struct agg_call *call, struct agg_state_collect *st, const void *data,
                        size_t len, struct err *err) MUST_CHECK;
 

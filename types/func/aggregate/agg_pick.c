@@ -14,8 +14,8 @@ static int bad_state(struct err *err)
 
 /* A value kept beyond its batch. Room grows by doubling: a maximum that every row raises must not
  * leave every row's value in the arena. */
-static void keep_value(const struct agg_call *call, struct agg_state_greatest *st,
-                       const struct datum *d)
+void agg_keep_value(const struct agg_call *call, struct agg_state_greatest *st,
+                    const struct datum *d)
 {
     st->value = *d;
     st->has = true;
@@ -61,7 +61,7 @@ void agg_pick_value(const struct agg_call *call, struct agg_state_greatest *stat
                     const struct datum *value, bool is_max)
 {
     if (!state->has || (!keeps_first(call) && better(call, state, value, is_max)))
-        keep_value(call, state, value);
+        agg_keep_value(call, state, value);
 }
 
 static int step_pick(const struct agg_call *call, const struct vec *v, const uint16_t *sel,
