@@ -609,6 +609,7 @@ static int plan_tree(struct planner *p, struct join_node *from, struct expr **te
 {
     if (from == p->planned.join) {
         out->node = node_filter(p, p->planned.rows, terms, n_terms);
+        out->leads = p->limit && out->node->n_order;
         relset_add_join(&out->rels, from);
         return 0;
     }

@@ -2,6 +2,7 @@
 #include <math.h>
 
 #include "base/config/optimization.h"
+#include "planner/catalog/deparse/partition.h"
 #include "planner/opt/access/access_nearest.h"
 #include "planner/opt/limit_int.h"
 #include "planner/opt/node/order_key.h"
@@ -51,6 +52,17 @@ struct pnode *limit_add_node(struct limited *l, struct pnode *rows, double n_row
     n->rows = fmin(n->rows, n_rows);
     node_price(l->p, n);
     n->cost = cost_of_part(rows, n_rows);
+    return n;
+}
+
+struct pnode *limit_add_cut(struct limited *l, struct pnode *rows, uint32_t n_keys, bool by_runs,
+                            double n_rows)
+{
+    struct pnode *n = limit_add_node(l, node_with_keys(l->p, rows, l->order, n_keys), n_rows);
+    n->with_ties = true;
+    n->by_runs = by_runs;
+    n->sort = arena_memdup(l->p->arena, l->order, n_keys * sizeof *l->order);
+    n->n_sort = n_keys;
     return n;
 }
 
@@ -164,7 +176,7 @@ bool limit_may_cut_by(const struct limited *l, uint32_t at)
 
 double limit_count_run(const struct limited *l, uint32_t n_keys, double rows)
 {
-    struct expr *values[PREFIX_MAX];
+    struct expr **values = arena_array(l->p->arena, struct expr *, n_keys);
     for (uint32_t i = 0; i < n_keys; i++)
         values[i] = order_key_value(l->order[i].expr);
     return rows / exprs_distinct(l->p, values, n_keys, rows);
@@ -178,4 +190,46 @@ uint32_t limit_count_group_keys(const struct query *q)
     while (n < q->n_sort && is_grouped_by(q, q->targets[q->sort[n].target].expr))
         n++;
     return n;
+}
+
+/* ---- rows that no group combines ---- */
+
+static bool is_group_column(const struct query *q, const struct rel *rel, int32_t attnum)
+{
+    for (uint32_t i = 0; i < q->n_group; i++) {
+        const struct expr *e = q->group[i];
+        if (e->op == EXPR_COLUMN && e->rel == rel->number &&
+            rel->columns[e->index].attnum == attnum)
+            return true;
+    }
+    return false;
+}
+
+/* The key of a table with children does not cover their rows. A deferrable key, which can have
+ * duplicates during a transaction, has no primary index. */
+static bool groups_by_primary_key(const struct query *q, const struct rel *rel)
+{
+    if (rel->kind != REL_TABLE || rel->object->relation->system ||
+        (rel->partitioned && !is_partitioned(rel->object)))
+        return false;
+    const struct cat_relation *table = rel->object->relation;
+    for (const struct cat_index *x = table->indexes; x < table->indexes + table->n_indexes; x++) {
+        bool is_grouped = x->primary;
+        for (uint32_t k = 0; is_grouped && k < x->n_keys; k++)
+            is_grouped = is_group_column(q, rel, x->keys[k].attnum);
+        if (is_grouped)
+            return true;
+    }
+    return false;
+}
+
+bool limit_keeps_apart(const struct limited *l, const struct join_node *j)
+{
+    if (l->q->distinct)
+        return false;
+    if (j->is_leaf)
+        return groups_by_primary_key(l->q, l->p->b->rels[j->rel]);
+    bool only_filters = !j->right || j->type == PLAN_JOIN_SEMI || j->type == PLAN_JOIN_ANTI;
+    return j->left && j->type != PLAN_JOIN_FULL && limit_keeps_apart(l, j->left) &&
+           (only_filters || limit_keeps_apart(l, j->right));
 }

@@ -32,6 +32,10 @@ struct expr *limit_count_taken(struct planner *p, const struct query *q);
 bool limit_is_plain(const struct query *q);
 /* Returns a Limit of l->taken above `rows`, which is estimated to read `n_rows` of them. */
 struct pnode *limit_add_node(struct limited *l, struct pnode *rows, double n_rows);
+/* Works like limit_add_node for rows that are sorted by the first `n_keys` keys. The Limit also
+ * returns the ties of its last row. With `by_runs`, it counts the keys' values instead of rows. */
+struct pnode *limit_add_cut(struct limited *l, struct pnode *rows, uint32_t n_keys, bool by_runs,
+                            double n_rows);
 /* Adds an ORDER BY to a query that has none. */
 void limit_set_order(struct planner *p, struct query *q, const struct expr_order *keys,
                      uint32_t n_keys);
@@ -45,6 +49,8 @@ double limit_count_run(const struct limited *l, uint32_t n_keys, double rows);
 /* Returns how many leading ORDER BY keys are also grouping keys, so that groups could be produced
  * in their order. Returns 0 unless the query has HAVING and LIMIT and allows such streaming. */
 uint32_t limit_count_group_keys(const struct query *q);
+/* Returns whether the query's grouping never combines two rows of the part `j` of its FROM. */
+bool limit_keeps_apart(const struct limited *l, const struct join_node *j);
 
 /* ---- limit_subquery.c ---- */
 

@@ -8,7 +8,9 @@
 #include "planner/opt/join_int.h"
 #include "planner/opt/key_hints.h"
 #include "planner/opt/limit_int.h"
+#include "planner/opt/node/cost_inputs.h"
 #include "planner/opt/node/order_key.h"
+#include "planner/opt/node/speculation.h"
 #include "planner/opt/parameterized_path.h"
 #include "planner/opt/subquery_cache.h"
 
@@ -206,12 +208,12 @@ int try_ordered_subquery(struct planner *p, const struct rel *rel, const struct 
 
 /* ---- below LEFT JOINs ---- */
 
-static bool decides_alone(const struct limited *l, const struct join_node *j)
+static bool decides_alone(const struct limited *l, const struct join_node *j, uint32_t n_keys)
 {
     struct relset rels = {0};
     bool alone = true;
     relset_add_join(&rels, j);
-    for (uint32_t i = 0; i < l->q->n_sort; i++)
+    for (uint32_t i = 0; i < n_keys; i++)
         alone &= reads_only(l->order[i].expr, &rels);
     for (uint32_t i = 0; i < l->n_terms; i++)
         alone &= reads_only(l->terms[i], &rels);
@@ -219,23 +221,60 @@ static bool decides_alone(const struct limited *l, const struct join_node *j)
 }
 
 /* Returns the smallest part of FROM that determines which rows come first. It descends into the
- * left side of LEFT JOINs as long as ORDER BY and WHERE read only that side. */
-static struct join_node *find_deciding(const struct limited *l)
+ * left side of LEFT JOINs as long as WHERE and the first `n_keys` sort keys read only that side. */
+static struct join_node *find_deciding(const struct limited *l, uint32_t n_keys)
 {
     struct join_node *j = l->q->from;
-    while (!j->is_leaf && j->type == PLAN_JOIN_LEFT && decides_alone(l, j->left))
+    while (!j->is_leaf && j->type == PLAN_JOIN_LEFT && decides_alone(l, j->left, n_keys))
         j = j->left;
     return j;
 }
 
-static int join_first_rows(struct limited *l, struct join_node *deciding, struct pnode **rows,
-                           struct err *err)
+/* Returns whether `j` can be planned once more. Planning rewrites WITH queries, grouping sets and
+ * groups over joins. *count is the number of join nodes so far, and bounds the planning time. */
+static bool may_plan_again(const struct planner *p, const struct join_node *j, uint32_t *count)
+{
+    if (!j)
+        return true;
+    if (++*count >= 2 * DP_MAX)
+        return false;
+    if (!j->is_leaf)
+        return may_plan_again(p, j->left, count) && may_plan_again(p, j->right, count);
+    const struct rel *rel = p->b->rels[j->rel];
+    if (rel->kind != REL_SUBQUERY)
+        return rel->kind == REL_TABLE;
+    const struct query *q = rel->query;
+    if (!q->n_params)
+        return !q->has_agg && !q->distinct && count_parameterized_tables(p, rel);
+    return !q->set && !q->n_ctes && !q->n_sets && !q->locks && !q->has_window &&
+           !q->reads_varying && q->from && q->from->is_leaf && may_plan_again(p, q->from, count);
+}
+
+/* Returns how many leading sort keys can cut off *parents, which it sets to the left side of the
+ * query's LEFT JOINs. */
+static uint32_t find_parents(const struct limited *l, struct join_node **parents)
+{
+    const struct query *q = l->q;
+    uint32_t n = 0;
+    if (!q->n_sort || q->having || q->n_sets || q->n_params || nearest_distance(l->order) ||
+        !OPTIMIZATION(limit_parents))
+        return 0;
+    *parents = find_deciding(l, 1);
+    if (*parents == q->from || limit_count_rows_ahead(q) ||
+        !may_plan_again(l->p, *parents, &(uint32_t){0}))
+        return 0;
+    while (n < q->n_sort && limit_may_cut_by(l, n) && decides_alone(l, *parents, n + 1))
+        n++;
+    return n;
+}
+
+/* Replaces *rows, the rows that are needed of `deciding`, by their join with the rest of FROM. */
+static int join_rest(struct limited *l, struct join_node *deciding, struct pnode **rows,
+                     struct err *err)
 {
     struct planner *p = l->p;
     struct planned_join outer = p->planned;
     struct limited joins = {.p = p};
-    *rows = node_sort(p, *rows, l->order, l->q->n_sort, l->taken, NULL);
-    *rows = limit_add_node(l, *rows, limit_value(l->taken, NULL));
     (*rows)->n_order = 0; /* The join may return unmatched rows last, so the order is lost. */
     p->planned = (struct planned_join){deciding, *rows};
     int rc = plan_under(&joins, l->q->from, NULL, NULL, 0, rows, err);
@@ -243,13 +282,75 @@ static int join_first_rows(struct limited *l, struct join_node *deciding, struct
     return rc;
 }
 
+static struct pnode *take_first_rows(struct limited *l, struct pnode *rows)
+{
+    rows = node_sort(l->p, rows, l->order, l->q->n_sort, l->taken, NULL);
+    return limit_add_node(l, rows, limit_value(l->taken, NULL));
+}
+
 /* ---- by a prefix of the ORDER BY keys ---- */
 
-/* Returns ROW_ABOVE, or more if each row needs a vector distance as its sort key. */
-static double sorted_row_cost(const struct limited *l)
+/* Returns the cost of `rows` and the least that the operators above them add. A row costs more if
+ * it needs a vector distance as its sort key. */
+static double price_with_rest(const struct limited *l, const struct pnode *rows)
 {
     enum { DISTANCE_FACTOR = 10 };
-    return l->q->n_sort && nearest_distance(l->order) ? DISTANCE_FACTOR * ROW_ABOVE : ROW_ABOVE;
+    bool has_distance = l->q->n_sort && nearest_distance(l->order);
+    return rows->cost + rows->rows * (has_distance ? DISTANCE_FACTOR * ROW_ABOVE : ROW_ABOVE);
+}
+
+/* Returns the table in `j` whose rows the query's groups stand for, if the first `n_keys` sort keys
+ * read only that table and no outer join pads it. Otherwise returns NULL. */
+static struct join_node *find_grouped_table(const struct limited *l, struct join_node *j,
+                                            uint32_t n_keys)
+{
+    if (!j || (!j->is_leaf && j->type == PLAN_JOIN_FULL))
+        return NULL;
+    if (!j->is_leaf) {
+        struct join_node *left = find_grouped_table(l, j->left, n_keys);
+        return left || j->type != PLAN_JOIN_INNER ? left : find_grouped_table(l, j->right, n_keys);
+    }
+    struct relset rels = {0};
+    relset_add(&rels, j->rel);
+    for (uint32_t i = 0; i < n_keys; i++)
+        if (!reads_only(l->order[i].expr, &rels) || !may_speculate(l->order[i].expr))
+            return NULL;
+    return limit_keeps_apart(l, j) ? j : NULL;
+}
+
+/* Plans `from` for its first `needed` rows in the order of `n_keys` sort keys. If no index gives
+ * that order, tries to sort the table that the groups stand for, and to join the others to its rows
+ * in turn. *out may still lack the order. */
+static int plan_in_order(struct limited *l, struct join_node *from, double needed, uint32_t n_keys,
+                         struct pnode **out, struct err *err)
+{
+    struct planner *p = l->p;
+    struct expr *limit = limit_constant(p, (int64_t)needed + 1);
+    int rc = plan_under(l, from, limit, NULL, n_keys, out, err);
+    if (rc || (*out)->n_order || from->is_leaf || p->b->has_guards ||
+        !OPTIMIZATION(limit_sorted_parents))
+        return rc;
+    struct join_node *table = find_grouped_table(l, from, n_keys), *parents;
+    if (!table || (find_parents(l, &parents) && parents == table)) /* try_parents sorts less. */
+        return 0;
+    struct limited own = {.p = p}, rest = {.p = p, .order = l->order};
+    struct relset rels = {0};
+    own.terms = arena_array(p->arena, struct expr *, l->n_terms + 1);
+    rest.terms = arena_array(p->arena, struct expr *, l->n_terms + 1);
+    relset_add(&rels, table->rel);
+    for (uint32_t i = 0; i < l->n_terms; i++) { /* A view's conditions stay above the sort. */
+        struct expr *term = l->terms[i];
+        struct limited *to = reads_only(term, &rels) && may_speculate(term) ? &own : &rest;
+        to->terms[to->n_terms++] = term;
+    }
+    struct planned_join outer = p->planned;
+    struct pnode *rows;
+    if (plan_under(&own, table, NULL, NULL, 0, &rows, err))
+        return err->code;
+    p->planned = (struct planned_join){table, node_sort(p, rows, l->order, n_keys, NULL, NULL)};
+    rc = plan_under(&rest, from, limit, NULL, n_keys, out, err);
+    p->planned = outer;
+    return rc;
 }
 
 /* Tries a plan that reads rows in the order of the first `n_keys` ORDER BY keys and stops early.
@@ -269,22 +370,18 @@ static int try_prefix(struct limited *l, struct join_node *from, uint32_t n_keys
         return 0;
     /* An approximate order can separate the rows of a run, which only DISTINCT tolerates. */
     bool needs_whole_runs = by_runs && (l->q->has_agg || l->q->has_window);
-    int rc = (needs_whole_runs ? plan_under : plan_nearest)(
-        l, from, limit_constant(p, (int64_t)needed + 1), NULL, n_keys, &rows, err);
+    int rc = needs_whole_runs ? plan_in_order(l, from, needed, n_keys, &rows, err)
+                              : plan_nearest(l, from, limit_constant(p, (int64_t)needed + 1), NULL,
+                                             n_keys, &rows, err);
     if (rc || !node_ordered_by(rows, l->order, n_keys))
         return rc;
-    struct pnode *n = limit_add_node(l, node_with_keys(p, rows, l->order, n_keys), needed);
-    n->with_ties = true;
-    n->by_runs = by_runs;
+    struct pnode *n = limit_add_cut(l, rows, n_keys, by_runs, needed);
     n->n_order = nearest_is_approximate(rows) ? 0 : n->n_order;
     if (ahead && (resolve_oper_name(p->b, "+", limit_capped(p, l->taken), limit_constant(p, ahead),
                                     NULL, &n->limit, err) ||
                   expr_fold(p->arena, n->limit, p->opt->env, false, &n->limit, err)))
         return err->code;
-    n->sort = arena_memdup(p->arena, l->order, n_keys * sizeof *l->order);
-    n->n_sort = n_keys;
-    if (OPTIMIZATION_CHOOSES(limit_prefix, n->cost + n->rows * sorted_row_cost(l) <
-                                               (*best)->cost + (*best)->rows * sorted_row_cost(l)))
+    if (OPTIMIZATION_CHOOSES(limit_prefix, price_with_rest(l, n) < price_with_rest(l, *best)))
         *best = n;
     return 0;
 }
@@ -305,24 +402,34 @@ struct pnode *limit_groups(struct planner *p, struct query *q, struct pnode *gro
     struct limited l = {.p = p, .q = q, .taken = n_keys ? limit_count_taken(p, q) : NULL};
     if (!l.taken || n_keys == q->n_sort)
         return groups;
-    groups = node_with_keys(p, groups, sort_keys(p, q), n_keys);
-    struct pnode *n = limit_add_node(&l, groups, limit_value(l.taken, NULL));
-    n->with_ties = true;
-    n->sort = sort_keys(p, q);
-    n->n_sort = n_keys;
-    return n;
+    l.order = sort_keys(p, q);
+    return limit_add_cut(&l, groups, n_keys, false, limit_value(l.taken, NULL));
+}
+
+/* Returns whether a lookup join can switch to a hash table of its rows when it runs for long. */
+static bool may_switch_to_hashing(const struct pnode *lookup)
+{
+    const struct cat_index *x = lookup->index;
+    bool may = OPTIMIZATION(lookup_join_switch) && !(x && x->predicate);
+    for (uint32_t k = 0; may && x && k < lookup->n_keys && k < x->n_keys; k++)
+        may = x->keys[k].attnum && is_integer_key(lookup->left_keys[k]);
+    return may;
 }
 
 /* Returns whether reading all of the ordered plan `n` costs at most `worst`. Its lookup joins may
- * cost more, because stopping early also saves the hash tables of the ordinary plan. */
+ * cost more, because stopping early also saves the hash tables of the ordinary plan. Those that can
+ * switch to such a table limit their loss themselves. */
 static bool is_risk_acceptable(const struct pnode *n, double worst)
 {
     enum { JOIN_FACTOR = 4 };
     const struct pnode *first = n;
-    while (first->kind == PLAN_OP_PROJECT ||
-           (first->kind == PLAN_OP_LOOKUP_JOIN && !follows_entries(first)))
-        first = first->child[0];
-    return first->cost <= worst && n->cost <= worst * JOIN_FACTOR;
+    double cost = n->cost;
+    for (; first->kind == PLAN_OP_PROJECT ||
+           (first->kind == PLAN_OP_LOOKUP_JOIN && !follows_entries(first));
+         first = first->child[0])
+        if (first->kind == PLAN_OP_LOOKUP_JOIN && may_switch_to_hashing(first))
+            cost -= first->cost - first->child[0]->cost;
+    return first->cost <= worst && cost <= worst * JOIN_FACTOR;
 }
 
 /* Tries plans that read rows in group order, so that execution can stop once enough groups have
@@ -344,7 +451,7 @@ static int try_streaming(struct limited *l, struct join_node *from, struct pnode
             limit_value(l->taken, NULL) * GROUPS_A_RESULT * group + limit_count_run(l, n, all_rows);
         if (!OPTIMIZATION_CHOOSES(streaming_groups, needed <= all_rows / 2))
             continue;
-        int rc = plan_under(l, from, limit_constant(p, (int64_t)needed + 1), NULL, n, &rows, err);
+        int rc = plan_in_order(l, from, needed, n, &rows, err);
         if (rc)
             return rc;
         double cost = cost_of_part(rows, needed) + needed * ROW_ABOVE;
@@ -373,24 +480,14 @@ static double count_unlimited(const struct pnode *n)
     return n->rows;
 }
 
-/* Returns whether `j` can be planned once more. Planning rewrites WITH queries, grouping sets and
- * groups over joins. *count is the number of join nodes so far, and bounds the planning time. */
-static bool may_plan_again(const struct planner *p, const struct join_node *j, uint32_t *count)
+/* Returns whether `from` can be planned again, and its plan `all` costs enough to try that. */
+static bool may_try_other_plans(const struct limited *l, const struct join_node *from,
+                                const struct pnode *all)
 {
-    if (!j)
-        return true;
-    if (++*count >= 2 * DP_MAX)
-        return false;
-    if (!j->is_leaf)
-        return may_plan_again(p, j->left, count) && may_plan_again(p, j->right, count);
-    const struct rel *rel = p->b->rels[j->rel];
-    if (rel->kind != REL_SUBQUERY)
-        return rel->kind == REL_TABLE;
-    const struct query *q = rel->query;
-    if (!q->n_params)
-        return !q->has_agg && !q->distinct && count_parameterized_tables(p, rel);
-    return !q->set && !q->n_ctes && !q->n_sets && !q->locks && !q->has_window &&
-           !q->reads_varying && q->from && q->from->is_leaf && may_plan_again(p, q->from, count);
+    uint32_t n_tables = 0;
+    return l->taken && !all->n_order && !l->q->n_sets &&
+           price_with_rest(l, all) >= OPTIMIZATION(limit_prefix_cost) &&
+           may_plan_again(l->p, from, &n_tables);
 }
 
 /* Replaces *rows, the plan that reads all of `from`, if one that stops early is cheaper. */
@@ -399,10 +496,8 @@ static int try_prefixes(struct limited *l, struct join_node *from, struct pnode 
 {
     const struct query *q = l->q;
     double all_rows = (*rows)->rows;
-    uint32_t n_tables = 0, most = q->n_sort - (limit_is_plain(q) && q->n_sort && !q->with_ties);
-    if ((*rows)->n_order ||
-        (*rows)->cost + all_rows * sorted_row_cost(l) < OPTIMIZATION(limit_prefix_cost) ||
-        q->n_sets || !may_plan_again(l->p, from, &n_tables))
+    uint32_t most = q->n_sort - (limit_is_plain(q) && q->n_sort && !q->with_ties);
+    if (!may_try_other_plans(l, from, *rows))
         return 0;
     if (q->having)
         return try_streaming(l, from, rows, err);
@@ -505,6 +600,46 @@ static int try_free_orders(const struct limited *l, struct pnode **rows, struct 
         if (q->group[i]->op == EXPR_COLUMN)
             rc = try_group_order(l, q->group[i], rows, err);
     return rc;
+}
+
+/* ---- parents before their children ---- */
+
+/* Tries to cut off the left side of LEFT JOINs below groups, DISTINCT, windows or more sort keys.
+ * Each of its rows gives at least one row of the join, so its first rows decide the result. *best
+ * is the plan that joins all rows, or NULL if the join can be planned only once. In that case the
+ * cut is made only if it needs no full sort, and *best otherwise stays NULL. */
+static int try_parents(struct limited *l, struct pnode **best, struct err *err)
+{
+    struct planner *p = l->p;
+    const struct query *q = l->q;
+    struct join_node *parents = NULL;
+    struct pnode *rows;
+    uint32_t n_keys = find_parents(l, &parents);
+    if (!n_keys)
+        return 0;
+    double taken = fmin(limit_value(l->taken, NULL), INT32_MAX);
+    bool by_runs = (q->has_agg || q->distinct) && !limit_keeps_apart(l, parents);
+    bool is_exact = !by_runs && n_keys == q->n_sort && !q->with_ties && !q->has_window;
+    if (plan_under(l, parents, limit_constant(p, (int64_t)taken + 1), NULL, n_keys, &rows, err))
+        return err->code;
+    double run = is_exact ? 0 : limit_count_run(l, n_keys, rows->rows);
+    double needed = fmin(by_runs ? taken * run : taken + run, INT32_MAX);
+    if (!OPTIMIZATION_CHOOSES(limit_parents, needed <= rows->rows / 2))
+        return 0;
+    if (rows->n_order && needed > 2 * taken && /* The index may not be worth it for so many. */
+        plan_under(l, parents, limit_constant(p, (int64_t)needed + 1), NULL, n_keys, &rows, err))
+        return err->code;
+    if (!*best && !is_exact && !node_ordered_by(rows, l->order, n_keys))
+        return 0;
+    rows = is_exact ? take_first_rows(l, rows)
+                    : limit_add_cut(l, node_sort(p, rows, l->order, n_keys, NULL, NULL), n_keys,
+                                    by_runs, needed);
+    if (join_rest(l, parents, &rows, err))
+        return err->code;
+    if (!*best ||
+        OPTIMIZATION_CHOOSES(limit_parents, price_with_rest(l, rows) < price_with_rest(l, *best)))
+        *best = rows;
+    return 0;
 }
 
 /* ---- entry point ---- */
@@ -618,13 +753,17 @@ int plan_rows_needed(struct planner *p, struct query *q, struct expr **terms, ui
         limit_expose_subquery(&l);
         drop_fixed_keys(&l);
     }
-    struct join_node *from = is_exact && !q->n_params ? find_deciding(&l) : q->from;
+    struct join_node *from = is_exact && !q->n_params ? find_deciding(&l, q->n_sort) : q->from;
     if (q->from && OPTIMIZATION(row_number_limit))
         limit_numbered(&l);
     int rc = is_exact ? limit_subquery(&l, err) : 0;
-    if (!rc)
-        rc = plan_nearest(&l, from, plain && !q->with_ties ? q->limit : NULL, q->offset,
-                          plain ? q->n_sort : 0, out, err);
+    *out = NULL;
+    if (!rc && from == q->from && l.taken && !may_plan_again(p, from, &(uint32_t){0}))
+        rc = try_parents(&l, out, err);
+    if (rc || *out)
+        return rc;
+    rc = plan_nearest(&l, from, plain && !q->with_ties ? q->limit : NULL, q->offset,
+                      plain ? q->n_sort : 0, out, err);
     if (rc)
         return rc;
     const struct pnode *all = *out;
@@ -632,8 +771,12 @@ int plan_rows_needed(struct planner *p, struct query *q, struct expr **terms, ui
         rc = q->n_sort ? try_prefixes(&l, from, out, err) : try_free_orders(&l, out, err);
     else if (may_sort_incrementally(&l, all))
         rc = try_incremental_sort(&l, out, err);
-    if (!rc && from != q->from)
-        return join_first_rows(&l, from, out, err);
+    if (!rc && from != q->from) {
+        *out = take_first_rows(&l, *out);
+        return join_rest(&l, from, out, err);
+    }
+    if (!rc && *out == all && may_try_other_plans(&l, from, all))
+        rc = try_parents(&l, out, err);
     return rc || *out != all || nearest_is_approximate(all)
                ? rc
                : plan_kept(p, q, l.terms, l.n_terms, out, err);

@@ -7,6 +7,7 @@
  *     a window with the same order             the first n rows, and their peers or partition
  *     a subquery filtered by row_number() <= n the first n rows, and their peers
  *     t LEFT JOIN ... ORDER BY t.a             the first n rows of t (each yields a row or more)
+ *     the same with GROUP BY t.id              the first n rows of t, or its first n values of a
  *     a subquery, or UNION ALL                 the first n rows of each
  *     groups or a window without ORDER BY      as above, in an order that an index gives
  *     min or max over UNION ALL                the first value of the merged arms

@@ -58,6 +58,16 @@ reads $ALL '-19999' 'SELECT unnest(tags) FROM post ORDER BY 1 LIMIT 1'
 reads 500 '30000 1' 'SELECT max(rank) FROM feed' 'SELECT min(rank) + 1 FROM feed'
 reads $ALL '0|30000 -1' 'SELECT min(rank), max(rank) FROM feed' 'SELECT coalesce(max(rank), -1) FROM feed WHERE topic < 0'
 
+# ---- Parents without an index for the order, of which only the first are joined ----
+
+page='SELECT d.id, count(p.state) FROM doc d LEFT JOIN post p ON p.topic = d.id'
+reads 5500 '4000|4 3999|4' "$page WHERE d.id <= 4000 GROUP BY d.id, d.id % 9999 ORDER BY d.id % 9999 DESC LIMIT 2"
+reads 5500 '1000|4 2000|4' "$page GROUP BY d.id, d.id % 1000 ORDER BY d.id % 1000, 2 DESC, 1 LIMIT 2"
+reads 5500 '0|16 1|20' 'SELECT d.id % 1000, count(p.state) FROM doc d LEFT JOIN post p ON p.topic = d.id GROUP BY 1 ORDER BY 1 LIMIT 2'
+reads 5500 '4999|4 4998|4' 'SELECT d.id, count(p.state) FROM doc d JOIN post p ON p.topic = d.id GROUP BY d.id, d.id::float8
+    ORDER BY d.id::float8 DESC LIMIT 2'
+reads 500 '4' 'SELECT count(b.state) FROM post a JOIN post b ON b.topic = a.id GROUP BY a.id HAVING count(*) > 1 LIMIT 1'
+
 # ---- Joins with subqueries ----
 
 reads 500 '3|4 2|4' 'SELECT id, n FROM post p, LATERAL (SELECT count(*) n FROM post WHERE topic = p.id) c ORDER BY topic, id DESC LIMIT 2'
