@@ -375,6 +375,7 @@ int op_next(struct op *op, uint32_t rows_max, struct batch **out, struct err *er
     rc = pull(op, rows_max, out, err);
     op->actual.executed = true;
     op->actual.batches++;
+    op->has_returned_all = !rc && !*out;
     if (*out) {
         op->actual.rows += batch_count(*out);
         /* An estimate: it looks at the clock now and then. */
@@ -402,6 +403,7 @@ static void reset_tree(struct op *op, bool counts_loop)
     parallel_close(op);
     op->ended = op->failed = op->started = op->lanes_tried = false;
     op->actual.loops += counts_loop;
+    op->has_returned_all &= !counts_loop;
     if (op->vt->rewind)
         op->vt->rewind(op);
     for (int i = 0; i < 2; i++)

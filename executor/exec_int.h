@@ -65,6 +65,7 @@ struct op {
     bool lanes_tried;
     struct lanes *lanes; /* they run it, and what streams into it */
     bool ended;
+    bool has_returned_all;  /* Unlike `ended`, it excludes errors and outlasts op_release. */
     uint32_t rows_expected; /* SCAN: a LIMIT above will probably do with so many; 0 = unknown */
     bool rows_suffice;      /* and surely */
     struct batch *pending;  /* overproduced: the rest of it */
@@ -147,6 +148,7 @@ struct exec {
     enum kv_retry retry;
     struct exec_limit *limit; /* See exec_limit.h. It is usually NULL, and workers share it. */
     struct cpu_clock limit_clock;
+    uint64_t limit_check_count;
 };
 
 struct exec_plan {

@@ -16,6 +16,7 @@
 #include "base/runtime/core.h"
 #include "executor/fragment.h"
 #include "executor/portable_env.h"
+#include "planner/learn/row_counts.h"
 #include "storage/kv_retry.h"
 #include "storage/kv_write_many.h"
 #include "types/type/type.h"
@@ -726,6 +727,31 @@ static void add_actuals(const struct lanes *all, const struct exec_worker *lane)
         if (from->memory_bytes > to->memory_bytes)
             to->memory_bytes = from->memory_bytes;
         to->executed |= from->executed;
+    }
+}
+
+void parallel_add_progress(const struct lanes *all, struct plan_progress *progress)
+{
+    for (uint32_t i = 0; i < all->n; i++) {
+        const struct exec_worker *lane = all->lanes[i];
+        for (uint32_t id = 0; id < lane->x->n_ops; id++) {
+            const struct op *op = lane->x->ops[id];
+            if (!op)
+                continue;
+            /* The statement's own top operator counts the gathered rows. */
+            progress->actual[id].rows += op->actual.rows - (op == lane->x->root) * lane->kept_rows;
+            progress->actual[id].batches += op->actual.batches;
+            progress->actual[id].scanned += op->actual.scanned;
+            progress->actual[id].key_filtered += op->actual.key_filtered;
+            progress->actual[id].executed |= op->actual.executed;
+        }
+    }
+    for (uint32_t i = 0, first = 0; i < all->pipeline.count; first = all->part_ends[i++]) {
+        double read = 0;
+        for (uint32_t k = first; k < all->part_ends[i]; k++)
+            read += all->parts[k].done ? 1 : all->parts[k].lane ? 0.5 : 0;
+        progress->ops[all->pipeline.scans[i]->plan->id].read_share =
+            read / (all->part_ends[i] - first);
     }
 }
 

@@ -58,6 +58,11 @@ void parallel_close(struct op *op);
 typedef int parallel_change_fn(struct op *original, struct err *err);
 void parallel_request_change(const struct op *op, parallel_change_fn *change);
 
+struct plan_progress;
+
+/* Adds the counts of paused workers, and sets the share of each scan that they have read. */
+void parallel_add_progress(const struct lanes *all, struct plan_progress *progress);
+
 /* Returns how much more memory the statement can use without failing or waiting. */
 uint64_t parallel_free_bytes(const struct exec *x);
 /* Returns how many workers a pipeline would get now. */

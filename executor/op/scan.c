@@ -588,11 +588,10 @@ static int filter_held(struct scan_op *s, uint32_t rows_max, struct batch **out,
     return 0;
 }
 
-void scan_count(struct op *op, const struct kv_scan *scan)
+static void add_counts(struct plan_actual *a, const struct kv_scan *scan)
 {
     struct kv_scan_stats stats;
     kv_scan_stats_get(scan, &stats);
-    struct plan_actual *a = &op->actual;
     a->executed = true;
     a->scanned += stats.versions_seen > stats.rows_out ? stats.versions_seen : stats.rows_out;
     a->blocks_read += stats.blocks_read;
@@ -604,6 +603,18 @@ void scan_count(struct op *op, const struct kv_scan *scan)
     a->network_bytes += stats.remote_bytes;
     a->remote_requests += stats.remote_requests;
     a->tablets = stats.tablets;
+}
+
+void scan_count(struct op *op, const struct kv_scan *scan)
+{
+    add_counts(&op->actual, scan);
+}
+
+void scan_add_open_counts(const struct op *op, struct plan_actual *actual)
+{
+    const struct scan_op *s = (const struct scan_op *)op;
+    if (s->scan)
+        add_counts(actual, s->scan);
 }
 
 static void close_scan(struct scan_op *s)
@@ -670,8 +681,9 @@ static void done_scan(struct op *op)
     arena_done(&s->arena);
 }
 
-static const struct op_vtable scan_vtable = {next_scan, rewind_scan, done_scan, .cut = cut_scan,
-                                             .set_part = set_part, .align_parts = align_parts};
+static const struct op_vtable scan_vtable = {
+    next_scan,       rewind_scan,          done_scan,
+    .cut = cut_scan, .set_part = set_part, .align_parts = align_parts};
 
 static int open_span_programs(struct scan_op *s, const struct plan_span *p,
                               struct span_programs *out, struct err *err)

@@ -47,4 +47,9 @@ int scan_make_span(struct op *op, struct arena *arena, struct kv_span *out, bool
 /* Adds the statistics of `scan`, which another operator ran on this SCAN's behalf, to its own. */
 void scan_count(struct op *op, const struct kv_scan *scan);
 
+struct plan_actual;
+
+/* Adds to `actual` what the SCAN has read but has not counted yet, because it is still open. */
+void scan_add_open_counts(const struct op *op, struct plan_actual *actual);
+
 #endif

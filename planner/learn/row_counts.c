@@ -8,11 +8,16 @@
 
 enum { DEPTH_MAX = 64 };
 
+/* A source of unknown size is taken to have as many rows left as it has returned. */
+#define GUESSED_SHARE 0.5
+
 struct walk {
     const struct plan *plan;
     const struct op_relations *relations;
     const struct plan_actual *actual;
-    struct row_count *counts;
+    const struct op_progress *progress;
+    bool is_complete;
+    struct row_counts counts;
 };
 
 /* What the operators above have done to an operator. */
@@ -20,7 +25,16 @@ struct demand {
     bool is_incremental; /* The operator is a sort that reads only as far as it is read. */
     uint32_t depth;
     bool is_drained;
+    bool is_thinned; /* The operator may end without having returned all of its rows. */
+    bool is_limited; /* Its rows stream into a LIMIT. */
     uint64_t filtered;
+};
+
+/* What an operator has given to its consumer. */
+struct supply {
+    bool is_replicated; /* Every instance of the operator's fragment computes all of its rows. */
+    bool is_measured;   /* The share is more than a guess. */
+    double share; /* The share of its pipeline's source that is done, or 0 before it starts. */
 };
 
 static const struct plan_op *child_of(const struct walk *w, const struct plan_op *op, int child)
@@ -76,54 +90,136 @@ static bool drains_child(const struct walk *w, const struct plan_op *op, int chi
     }
 }
 
-/* Returns whether every instance of the operator's fragment computes all of its rows. */
-static bool visit(const struct walk *w, const struct plan_op *op, struct demand demand)
+/* Returns whether the operator makes its input drop rows, so that the input's end proves nothing. */
+static bool thins_child(const struct walk *w, const struct plan_op *op)
 {
-    const struct plan_actual *actual = &w->actual[op->id];
-    bool is_replicated = op->n_children > 0;
-    if (++demand.depth > DEPTH_MAX)
-        return false;
-    for (int i = 0; i < op->n_children; i++) {
-        struct demand below = demand;
-        below.is_drained =
-            demand.is_incremental ? demand.is_drained : drains_child(w, op, i, demand.is_drained);
-        below.is_incremental =
-            op->kind == PLAN_OP_LOCK_ROWS && ((const struct plan_lock_rows *)op)->presorted_keys;
-        below.filtered |= i == 0 ? w->relations[op->id].filtered : 0;
-        if (!is_repeated(op, i))
-            is_replicated &= visit(w, child_of(w, op, i), below);
-    }
-    if (op->kind == PLAN_OP_SCAN)
-        is_replicated = ((const struct plan_scan *)op)->reads_all_shards;
-    if (op->kind == PLAN_OP_EXCHANGE) {
-        const struct plan_exchange *exchange = (const struct plan_exchange *)op;
-        visit(w, fragment_root(w->plan, exchange->fragment), demand);
-        is_replicated = exchange->exchange == PLAN_EXCHANGE_BROADCAST;
-    }
-    /* The join of an empty input says nothing about the join's selectivity. */
-    if (!actual->executed || has_empty_input(w, op))
-        return is_replicated;
-    bool is_exact = demand.is_drained && !(demand.filtered & w->relations[op->id].read);
-    double copies = is_replicated && actual->elsewhere ? fmax((double)actual->loops, 1) : 1;
-    w->counts[op->id] = (struct row_count){is_exact ? ROW_COUNT_EXACT : ROW_COUNT_LOWER_BOUND,
-                                           (double)actual->rows / copies};
-    return is_replicated;
+    return (op->kind == PLAN_OP_SORT || op->kind == PLAN_OP_EITHER ||
+            op->kind == PLAN_OP_VECTOR_SCAN) &&
+           !drains_child(w, op, 0, true);
 }
 
-struct row_count *row_counts_of(const struct plan *plan, const struct op_relations *relations,
-                                const struct plan_actual *actual, struct arena *arena)
+static struct demand pass_demand(const struct walk *w, const struct plan_op *op, int child,
+                                 struct demand demand)
+{
+    struct demand below = demand;
+    /* In an unfinished execution, only an operator's first row proves that its build is over. */
+    bool has_built = w->is_complete || demand.is_drained || w->actual[op->id].rows;
+    below.is_drained = demand.is_incremental
+                           ? demand.is_drained
+                           : has_built && drains_child(w, op, child, demand.is_drained);
+    below.is_incremental =
+        op->kind == PLAN_OP_LOCK_ROWS && ((const struct plan_lock_rows *)op)->presorted_keys;
+    below.filtered |= child == 0 ? w->relations[op->id].filtered : 0;
+    bool is_built = cost_is_breaker(op->kind, child);
+    below.is_thinned = thins_child(w, op) || (demand.is_thinned && !is_built);
+    below.is_limited = op->kind == PLAN_OP_LIMIT || (demand.is_limited && !is_built);
+    return below;
+}
+
+/* Returns whether the rows of the operator grow in step with those of its first input. */
+static bool streams(const struct plan_op *op)
+{
+    if (op->kind == PLAN_OP_HASH_JOIN)
+        return ((const struct plan_hash_join *)op)->join_type < PLAN_JOIN_RIGHT_SEMI;
+    return op->kind == PLAN_OP_FILTER || op->kind == PLAN_OP_PROJECT ||
+           op->kind == PLAN_OP_LOOKUP_JOIN || op->kind == PLAN_OP_NESTED_JOIN ||
+           op->kind == PLAN_OP_APPLY || op->kind == PLAN_OP_EXCHANGE;
+}
+
+/* Sets the share of an operator that does not stream, or that has ended. */
+static void measure_source(const struct walk *w, const struct plan_op *op, struct supply *supply)
+{
+    const struct op_progress *progress = &w->progress[op->id];
+    double share = progress->has_ended ? 1 : progress->read_share;
+    supply->is_measured = share > 0;
+    supply->share = share > 0 ? share : w->actual[op->id].rows ? GUESSED_SHARE : 0;
+}
+
+static void extrapolate(struct row_count *count, struct supply supply, bool may_reduce)
+{
+    /* A LIMIT makes an estimate that is too high expensive. The margin covers rows that a sample of
+     * this size misses by chance. */
+    enum { MARGIN_ROWS = 3, MARGIN_FACTOR = 2 };
+    if (may_reduce && supply.is_measured)
+        count->rows_max = (MARGIN_FACTOR * count->rows + MARGIN_ROWS) / supply.share;
+    count->rows /= supply.share;
+}
+
+static struct supply visit(struct walk *w, const struct plan_op *op, struct demand demand);
+
+/* Visits the inputs, and returns the supply of the first one. */
+static struct supply visit_inputs(struct walk *w, const struct plan_op *op, struct demand demand)
+{
+    if (op->kind == PLAN_OP_EXCHANGE) {
+        const struct plan_exchange *exchange = (const struct plan_exchange *)op;
+        struct supply supply = visit(w, fragment_root(w->plan, exchange->fragment), demand);
+        supply.is_replicated = exchange->exchange == PLAN_EXCHANGE_BROADCAST;
+        return supply;
+    }
+    struct supply first = {0};
+    bool is_replicated = op->n_children > 0;
+    for (int i = 0; i < op->n_children; i++) {
+        if (is_repeated(op, i))
+            continue;
+        struct supply supply = visit(w, child_of(w, op, i), pass_demand(w, op, i, demand));
+        is_replicated &= supply.is_replicated;
+        first = i == 0 ? supply : first;
+    }
+    first.is_replicated =
+        op->kind == PLAN_OP_SCAN ? ((const struct plan_scan *)op)->reads_all_shards : is_replicated;
+    return first;
+}
+
+static struct supply visit(struct walk *w, const struct plan_op *op, struct demand demand)
+{
+    const struct plan_actual *actual = &w->actual[op->id];
+    if (++demand.depth > DEPTH_MAX)
+        return (struct supply){0};
+    bool has_ended = w->progress[op->id].has_ended;
+    demand.is_drained |= has_ended && !demand.is_thinned;
+    struct supply supply = visit_inputs(w, op, demand);
+    bool is_source = !streams(op) || has_ended;
+    if (is_source)
+        measure_source(w, op, &supply);
+    bool is_running = !w->is_complete && !demand.is_drained && supply.share > 0;
+    if (is_running)
+        w->counts.done_share = fmin(w->counts.done_share, supply.share);
+    /* The join of an empty input says nothing about the join's selectivity. */
+    if ((actual->executed || is_running) && !has_empty_input(w, op)) {
+        bool is_whole = !(demand.filtered & w->relations[op->id].read);
+        bool has_copies = supply.is_replicated && actual->elsewhere;
+        struct row_count *count = &w->counts.ops[op->id];
+        count->kind = demand.is_drained && is_whole ? ROW_COUNT_EXACT : ROW_COUNT_LOWER_BOUND;
+        count->rows = (double)actual->rows / (has_copies ? fmax((double)actual->loops, 1) : 1);
+        if (is_running)
+            extrapolate(count, supply, demand.is_limited && is_whole && !demand.is_thinned);
+    }
+    /* The consumer is taken to be halfway through the last batch. */
+    if (is_source)
+        supply.share *= 1 - 0.5 / fmax((double)actual->batches - has_ended, 1);
+    return supply;
+}
+
+struct row_counts row_counts_of(const struct plan *plan, const struct op_relations *relations,
+                                const struct plan_progress *progress, bool is_complete,
+                                struct arena *arena)
 {
     const struct plan_header *head = plan_head(plan);
-    struct walk w = {plan, relations, actual, arena_array(arena, struct row_count, head->n_ops)};
-    visit(&w, fragment_root(plan, 0), (struct demand){.is_drained = true});
+    struct walk w = {.plan = plan,
+                     .relations = relations,
+                     .actual = progress->actual,
+                     .progress = progress->ops,
+                     .is_complete = is_complete,
+                     .counts = {arena_array(arena, struct row_count, head->n_ops), 1}};
+    visit(&w, fragment_root(plan, 0), (struct demand){.is_drained = is_complete});
     for (uint32_t i = 0; i < head->subplans.n; i++) {
         const struct plan_subplan *sub =
             plan_at(plan, plan_list_get(plan, head->subplans, i), struct plan_subplan);
         const struct plan_op *root = plan_at(plan, sub->root, struct plan_op);
         bool is_drained = sub->kind == PLAN_SUB_IN || sub->kind == PLAN_SUB_ARRAY;
         /* A subplan is rewound before its first run too, which counts as a loop. */
-        if (!sub->outer.n && sub->kind != PLAN_SUB_MANY && actual[root->id].loops <= 2)
-            visit(&w, root, (struct demand){.is_drained = is_drained});
+        if (!sub->outer.n && sub->kind != PLAN_SUB_MANY && w.actual[root->id].loops <= 2)
+            visit(&w, root, (struct demand){.is_drained = is_drained && is_complete});
     }
     return w.counts;
 }

@@ -1,8 +1,9 @@
-/* row_counts.h: decides what the counters of a finished execution say about true row counts.
+/* row_counts.h: decides what the counters of an execution say about true row counts.
  *
  * An operator's count is only a lower bound if its consumer may have stopped early, or if the
  * runtime filter of a join above it may have removed rows. It is unknown if the operator ran once
- * for each row of another one.
+ * for each row of another one. If the execution is unfinished, the counts of a running pipeline are
+ * extrapolated by the share of its source that has been read.
  */
 #ifndef CAIRN_PLANNER_LEARN_ROW_COUNTS_H
 #define CAIRN_PLANNER_LEARN_ROW_COUNTS_H
@@ -16,9 +17,26 @@ struct op_relations {
     uint64_t filtered; /* Those that the runtime filters of a hash join can reach. */
 };
 
-/* Returns the counts of an execution that ran to its end. All arrays are indexed by operator ID. */
-struct row_count *row_counts_of(const struct plan *plan, const struct op_relations *relations,
-                                const struct plan_actual *actual, struct arena *arena);
+struct op_progress {
+    bool has_ended;    /* The operator has reported the end of its rows. */
+    double read_share; /* The share of its input that a scan has read, or 0 if that is unknown. */
+};
+
+/* The arrays are indexed by operator ID. */
+struct plan_progress {
+    struct plan_actual *actual;
+    struct op_progress *ops;
+};
+
+struct row_counts {
+    struct row_count *ops; /* It is indexed by operator ID. */
+    double done_share;     /* The progress of the running pipeline that is furthest from its end. */
+};
+
+/* Classifies the counts of an execution. `is_complete` tells whether it has returned all rows. */
+struct row_counts row_counts_of(const struct plan *plan, const struct op_relations *relations,
+                                const struct plan_progress *progress, bool is_complete,
+                                struct arena *arena);
 /* Returns the rows that all operators read and returned, which measures work without a clock. */
 uint64_t row_counts_total(const struct plan *plan, const struct plan_actual *actual);
 

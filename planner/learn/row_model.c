@@ -129,6 +129,33 @@ static uint32_t *order_by_size(const struct row_model *model, struct arena *aren
     return order;
 }
 
+/* Returns the distance from an estimate to the nearest value that the count allows. An empty result
+ * cannot raise an estimate. */
+static double find_error(struct row_count count, double log_rows)
+{
+    double error = log(fmax(count.rows, 1)) - log_rows;
+    if (error > 0)
+        return count.rows > 0 ? error : 0;
+    if (count.kind == ROW_COUNT_EXACT)
+        return error;
+    return count.rows_max > 0 ? fmin(log(count.rows_max) - log_rows, 0) : 0;
+}
+
+struct row_errors row_model_find_errors(const struct row_model *model,
+                                        const struct row_count *counts)
+{
+    struct row_errors errors = {0};
+    for (uint32_t i = 0; i < model->estimate_count; i++) {
+        struct row_count count = counts[model->estimates[i].op_id];
+        double error = find_error(count, fmax(model->estimates[i].log_rows, 0));
+        if (count.kind == ROW_COUNT_UNKNOWN || fabs(error) <= M_LN2)
+            continue;
+        errors.has_any = true;
+        errors.exceeds_upper_bound |= error < 0 && count.kind != ROW_COUNT_EXACT;
+    }
+    return errors;
+}
+
 void row_model_learn(struct learned_store *store, const struct row_model *model,
                      const struct row_count *counts, uint64_t now_us, struct arena *arena)
 {
@@ -139,12 +166,12 @@ void row_model_learn(struct learned_store *store, const struct row_model *model,
         struct row_count count = counts[estimate->op_id];
         if (count.kind == ROW_COUNT_UNKNOWN)
             continue;
-        double error = log(fmax(count.rows, 1)) - estimate_again(store, model, estimate, states);
+        double log_rows = estimate_again(store, model, estimate, states);
+        double error = find_error(count, log_rows);
         bool is_exact = count.kind == ROW_COUNT_EXACT;
-        /* An empty result cannot raise an estimate, and a lower bound cannot reduce one. */
-        if (error > 0 ? count.rows > 0 : is_exact)
+        if (error != 0 || (is_exact && count.rows > 0))
             divide_error(estimate, error, is_exact, states);
-        if (count.rows > 0 && error > -NEAR_BOUND)
+        if (count.rows > 0 && log(count.rows) - log_rows > -NEAR_BOUND)
             for (uint32_t k = 0; k < estimate->factor_count; k++)
                 states[estimate->factors[k]].is_at_lower_bound = true;
     }

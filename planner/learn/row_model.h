@@ -56,12 +56,22 @@ enum row_count_kind { ROW_COUNT_UNKNOWN, ROW_COUNT_LOWER_BOUND, ROW_COUNT_EXACT 
 struct row_count {
     enum row_count_kind kind;
     double rows;
+    double rows_max; /* If it is not 0, a lower bound comes with this upper bound. */
+};
+
+/* Whether counts contradict an estimate by a factor of two. */
+struct row_errors {
+    bool has_any;
+    bool exceeds_upper_bound;
 };
 
 struct row_belief row_model_predict(struct learned_store *store, const struct row_factor *factor);
 /* Updates the store with an execution's counts, which are indexed by operator ID. */
 void row_model_learn(struct learned_store *store, const struct row_model *model,
                      const struct row_count *counts, uint64_t now_us, struct arena *arena);
+/* Compares the counts with the estimates as they were planned. */
+struct row_errors row_model_find_errors(const struct row_model *model,
+                                        const struct row_count *counts);
 /* Returns whether the store now puts some estimate at more than twice or less than half its planned
  * value. */
 bool row_model_has_moved(struct learned_store *store, const struct row_model *model);

@@ -472,8 +472,7 @@ static int explain_plan(struct task *task, struct utility_run *u, const struct e
             if (!rc)
                 put_model(o, &bytes, o->show.timing ? exec_actuals(p->exec) : NULL, &judge.judge,
                           out);
-            if (!rc)
-                learning_note_execution(task, s->node, p->plan->learned, p->exec);
+            learning_note_execution(task, s->node, p->plan->learned, p->exec, rc ? err : NULL);
         }
     }
     portal_drop(task, s, p);

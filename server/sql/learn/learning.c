@@ -4,9 +4,11 @@
 #include <math.h>
 #include <stdatomic.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/config/optimization.h"
 #include "base/mem.h"
+#include "executor/exec_progress.h"
 #include "server/sql/learn/cost_training.h"
 #include "server/sql/learn/learned_sync.h"
 
@@ -166,11 +168,17 @@ bool learning_plan_is_current(const struct sql_node *node, struct learned_plan *
     return true;
 }
 
+static bool may_teach(const struct err *failure)
+{
+    return !failure || failure->code == ERR_QUERY_CANCELED ||
+           strncmp(err_sqlstate(failure->code), "53", 2) == 0;
+}
+
 void learning_note_execution(struct task *task, struct sql_node *node, struct learned_plan *learned,
-                             struct exec *x)
+                             struct exec *x, const struct err *failure)
 {
     struct learning *learning = node->learning;
-    if (!x || !learning || !learned || !learned->model.estimate_count)
+    if (!x || !learning || !learned || !learned->model.estimate_count || !may_teach(failure))
         return;
     exec_set_task(x, task);
     task_mask(task);
@@ -187,12 +195,14 @@ void learning_note_execution(struct task *task, struct sql_node *node, struct le
     if (rows < (uint64_t)OPTIMIZATION(learning_warmup_rows) &&
         !learned_store_version(learning->store, LEARNED_ROWS))
         return;
-    if (++learned->execution_count > SAMPLE_INTERVAL && learned->execution_count % SAMPLE_INTERVAL)
+    if (!failure && ++learned->execution_count > SAMPLE_INTERVAL &&
+        learned->execution_count % SAMPLE_INTERVAL)
         return;
     struct arena arena;
     arena_init(&arena, NULL);
-    row_model_learn(learning->store, &learned->model,
-                    row_counts_of(bytes, learned->relations, actual, &arena),
-                    env_wall_us(node->env), &arena);
+    struct plan_progress progress = exec_progress(x, &arena);
+    struct row_counts counts =
+        row_counts_of(bytes, learned->relations, &progress, !failure, &arena);
+    row_model_learn(learning->store, &learned->model, counts.ops, env_wall_us(node->env), &arena);
     arena_done(&arena);
 }

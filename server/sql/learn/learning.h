@@ -34,8 +34,9 @@ struct learned_plan *learning_keep(const struct plan_learning *planning, const s
                                    struct arena *arena);
 /* Returns false if so much has been learned that the statement should be planned again. */
 bool learning_plan_is_current(const struct sql_node *node, struct learned_plan *learned);
-/* Stops an execution that has returned all of its rows, and learns from its row counts. */
+/* Stops an execution that has returned all of its rows or has failed with `failure`, and learns from
+ * its row counts. Only cancellations and a lack of resources are failures that teach. */
 void learning_note_execution(struct task *task, struct sql_node *node, struct learned_plan *learned,
-                             struct exec *x);
+                             struct exec *x, const struct err *failure);
 
 #endif

@@ -12,7 +12,6 @@
 #include "executor/exec_timing.h"
 #include "planner/catalog/catalog_temp.h"
 #include "server/sql/catalog/node_catalog.h"
-#include "server/sql/learn/learning.h"
 #include "server/sql/lock/object_lock.h"
 #include "server/sql/monitor/counters.h"
 #include "server/sql/plan/plan_guard.h"
@@ -596,7 +595,6 @@ int portal_store_until(struct task *task, struct portal *p, uint64_t rows, struc
         if (rc)
             return rc;
         if (!batch) {
-            learning_note_execution(task, p->host.session->node, p->plan->learned, p->exec);
             close_run(task, p);
             p->state = PORTAL_DONE;
             break;
@@ -720,7 +718,6 @@ int portal_run(struct task *task, struct session *s, struct portal *p, struct ro
         if (rc)
             return rc;
     }
-    learning_note_execution(task, p->host.session->node, p->plan->learned, p->exec);
     portal_release_run(task, p);
     p->state = PORTAL_DONE;
     return 0;

@@ -209,9 +209,9 @@ static void record(struct task *task, struct portal *p, bool is_expensive,
         report_decision(task, s, guarded, memory.trials);
 }
 
-void portal_trial_note(struct task *task, struct portal *p, const struct err *failure)
+static void note_time(struct task *task, struct portal *p, const struct err *failure)
 {
-    if (!p->exec || !p->plan->guarded || !learning_store(p->host.session->node))
+    if (!p->plan->guarded || !learning_store(p->host.session->node))
         return;
     /* A forced retry says nothing about the plan. */
     if (exec_limit_exceeded_ns(p->exec) ? OPTIMIZATION(abandoned_plan) != 0
@@ -224,4 +224,12 @@ void portal_trial_note(struct task *task, struct portal *p, const struct err *fa
     if (is_expensive || p->plan->guarded->is_timed || failure)
         record(task, p, is_expensive, failure);
     task_unmask(task);
+}
+
+void portal_trial_note(struct task *task, struct portal *p, const struct err *failure)
+{
+    if (!p->exec)
+        return;
+    note_time(task, p, failure);
+    learning_note_execution(task, p->host.session->node, p->plan->learned, p->exec, failure);
 }

@@ -9,7 +9,8 @@
  * the time of its known plan before its first rows, this asks for a retry, which gets that plan. */
 int portal_trial_run(struct task *task, struct session *s, struct portal *p,
                      struct row_target *target, struct err *err) MUST_CHECK;
-/* Stops and records an execution that has returned all rows, or has failed with `failure`. */
+/* Records the time and the row counts of an execution that has returned all rows, or has failed with
+ * `failure`. This may stop the execution. */
 void portal_trial_note(struct task *task, struct portal *p, const struct err *failure);
 
 #endif
