@@ -4,14 +4,20 @@
 #include <stdatomic.h>
 
 #include "executor/exec_int.h"
+#include "executor/parallel.h"
 
 /* The watchdog sleeps in steps, so that a busy core, which wakes it late, extends the limit. */
 enum { WATCH_STEPS = 16, STEP_NS_MIN = 1000000 };
+/* Nearly every query has a budget, so only some of its checks read the clock. */
+enum { BUDGET_CHECK_INTERVAL = 4 };
+/* After a review, the execution runs at least this many times as long before the next one. */
+enum { REVIEW_TIME_FACTOR = 4 };
 
 static const char message[] = "canceling statement because its plan is slower than a known plan";
 
 struct exec_limit {
     uint64_t cpu_ns, elapsed_ns;
+    struct exec_budget budget;
     _Atomic uint64_t used_ns;
     _Atomic bool is_exceeded, has_ended;
     struct task *task, *watchdog;
@@ -26,6 +32,18 @@ void exec_limit_set(struct exec *x, uint64_t cpu_ns, uint64_t elapsed_ns)
     x->limit = arena_new(&x->arena, struct exec_limit);
     x->limit->cpu_ns = cpu_ns;
     x->limit->elapsed_ns = elapsed_ns;
+}
+
+void exec_limit_set_budget(struct exec *x, struct exec_budget budget)
+{
+    exec_limit_set(x, budget.check_count ? EXEC_LIMIT_NEVER : budget.cpu_ns, 0);
+    x->limit->budget = budget;
+}
+
+void exec_limit_lift(struct exec *x)
+{
+    if (x->limit)
+        x->limit->has_ended = true;
 }
 
 uint64_t exec_limit_exceeded_ns(const struct exec *x)
@@ -63,25 +81,75 @@ void exec_limit_begin(struct exec *x)
     limit->watchdog = task_spawn_joinable(task->core, TASK_ANALYTICS, "plan limit", watch, limit);
 }
 
+/* Returns the CPU time of the execution's own fiber since the last call. */
+static uint64_t read_clock(struct exec *x)
+{
+    uint64_t before_ns = x->limit_clock.ns;
+    return cpu_clock_read(&x->limit_clock, x->env.task, env_mono_ns(x->env.task->env)) - before_ns;
+}
+
+static int stop(struct exec_limit *limit, struct err *err)
+{
+    limit->is_exceeded = true;
+    return err_set(err, ERR_QUERY_CANCELED, "%s", message);
+}
+
+static int review(struct exec *x, struct err *err)
+{
+    struct exec_limit *limit = x->limit;
+    limit->used_ns += read_clock(x) + 1; /* A simulated clock may stand still. */
+    uint64_t next_ns = limit->budget.review(x->env.task, limit->budget.ctx, limit->used_ns);
+    if (next_ns == EXEC_LIMIT_STOP)
+        return stop(limit, err);
+    uint64_t least_ns = limit->used_ns + REVIEW_TIME_FACTOR * read_clock(x);
+    limit->cpu_ns = next_ns > least_ns ? next_ns : least_ns;
+    return task_check(x->env.task, err);
+}
+
+/* Several workers may have asked for the same review. */
+static int review_for_workers(struct op *top, struct err *err)
+{
+    struct exec_limit *limit = top->x->limit;
+    if (limit->is_exceeded)
+        return stop(limit, err);
+    return limit->has_ended || limit->used_ns < limit->cpu_ns ? 0 : review(top->x, err);
+}
+
 int exec_limit_check(struct exec *x, struct err *err)
 {
     struct exec_limit *limit = x->limit;
     if (limit->has_ended)
         return 0;
-    uint64_t before_ns = x->limit_clock.ns;
-    limit->used_ns +=
-        cpu_clock_read(&x->limit_clock, x->env.task, env_mono_ns(x->env.task->env)) - before_ns;
-    if (limit->used_ns < limit->cpu_ns && !limit->is_exceeded)
+    if (limit->is_exceeded)
+        return stop(limit, err);
+    if (limit->budget.review && !x->env.lane_of) {
+        if (++x->limit_check_count == limit->budget.check_count)
+            return review(x, err);
+        if (x->limit_check_count % BUDGET_CHECK_INTERVAL)
+            return 0;
+    }
+    limit->used_ns += read_clock(x);
+    if (limit->used_ns < limit->cpu_ns)
         return 0;
-    limit->is_exceeded = true;
-    return err_set(err, ERR_QUERY_CANCELED, "%s", message);
+    if (!limit->budget.review)
+        return stop(limit, err);
+    if (!x->env.lane_of)
+        return review(x, err);
+    parallel_request_change(x->root, review_for_workers);
+    return 0;
+}
+
+void exec_limit_pause(struct exec *x)
+{
+    x->limit->used_ns += read_clock(x);
 }
 
 int exec_limit_end(struct exec *x, int rc, struct err *err)
 {
     struct exec_limit *limit = x->limit;
-    if (x->env.lane_of || atomic_exchange(&limit->has_ended, true))
+    if (x->env.lane_of || limit->has_ended)
         return rc;
+    limit->has_ended = !limit->budget.review;
     if (limit->watchdog) {
         if (limit->task->cancel_message == message) /* compute_over has converted the deadline. */
             task_cancel_clear(limit->task);

@@ -3,7 +3,9 @@
  * Operators count CPU time between batches, including that of parallel workers, so other load does
  * not bring the limit closer. A watchdog fiber bounds the elapsed time, which covers disks and
  * other nodes. A task deadline cannot do that, because remote fragments inherit it and would keep
- * it after the first rows. */
+ * it after the first rows.
+ *
+ * A budget is a limit on the CPU time whose owner decides whether the execution continues. */
 #ifndef CAIRN_EXECUTOR_EXEC_LIMIT_H
 #define CAIRN_EXECUTOR_EXEC_LIMIT_H
 
@@ -12,12 +14,30 @@
 /* Makes the first exec_next fail if it takes longer than this. An `elapsed_ns` of 0 sets no bound
  * on the elapsed time. */
 void exec_limit_set(struct exec *x, uint64_t cpu_ns, uint64_t elapsed_ns);
+
+#define EXEC_LIMIT_STOP UINT64_C(0)
+#define EXEC_LIMIT_NEVER UINT64_MAX
+
+struct exec_budget {
+    uint64_t cpu_ns;
+    uint64_t check_count; /* If it is not 0, the review is due at this check instead. */
+    /* Runs on the statement's fiber while all workers pause, and may wait. Returns the total CPU
+     * time at which the next review is due, or one of the two values above. */
+    uint64_t (*review)(struct task *task, void *ctx, uint64_t used_ns);
+    void *ctx;
+};
+
+/* Takes the place of exec_limit_set. A budget outlasts the first rows, until exec_limit_lift. */
+void exec_limit_set_budget(struct exec *x, struct exec_budget budget);
+void exec_limit_lift(struct exec *x);
 /* Returns the CPU limit if the execution has exceeded one of its limits, and otherwise 0. */
 uint64_t exec_limit_exceeded_ns(const struct exec *x);
 
 /* exec.c calls these if x->limit is set. They fail with query_canceled (57014). */
 void exec_limit_begin(struct exec *x);
 int exec_limit_check(struct exec *x, struct err *err) MUST_CHECK;
+/* Counts the time of a parallel worker at the end of its round. */
+void exec_limit_pause(struct exec *x);
 /* Lifts the limits. Returns `rc`, the result of the execution so far, unless that is 0. */
 int exec_limit_end(struct exec *x, int rc, struct err *err) MUST_CHECK;
 

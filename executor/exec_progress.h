@@ -3,7 +3,7 @@
 #define CAIRN_EXECUTOR_EXEC_PROGRESS_H
 
 #include "executor/exec.h"
-#include "planner/learn/row_counts.h"
+#include "planner/plan/plan_progress.h"
 
 /* Returns the counters of an execution that is stopped, or that waits for the review of its budget
  * (exec_limit.h). They include open scans and parallel workers, but no fragment that still runs. */

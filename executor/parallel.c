@@ -14,9 +14,10 @@
 #include "base/runtime/admit_queue.h"
 #include "base/runtime/compute.h"
 #include "base/runtime/core.h"
+#include "executor/exec_limit.h"
 #include "executor/fragment.h"
 #include "executor/portable_env.h"
-#include "planner/learn/row_counts.h"
+#include "planner/plan/plan_progress.h"
 #include "storage/kv_retry.h"
 #include "storage/kv_write_many.h"
 #include "types/type/type.h"
@@ -170,6 +171,8 @@ static void run_lane(struct task *task, void *arg)
         if (atomic_load_explicit(&all->pause, memory_order_relaxed))
             break;
     }
+    if (lane->x->limit)
+        exec_limit_pause(lane->x);
     lane->round_cpu_ns = cpu_clock_read(&clock, task, env_mono_ns(task->env));
     compute_close(task, computes);
 }
@@ -740,7 +743,6 @@ void parallel_add_progress(const struct lanes *all, struct plan_progress *progre
                 continue;
             /* The statement's own top operator counts the gathered rows. */
             progress->actual[id].rows += op->actual.rows - (op == lane->x->root) * lane->kept_rows;
-            progress->actual[id].batches += op->actual.batches;
             progress->actual[id].scanned += op->actual.scanned;
             progress->actual[id].key_filtered += op->actual.key_filtered;
             progress->actual[id].executed |= op->actual.executed;

@@ -174,8 +174,23 @@ static void put_pipelines(const struct plan *plan, const struct plan_actual *act
     arena_done(&arena);
 }
 
+static void put_restart(const struct explain_restart *r, bool timing, struct buf *out)
+{
+    buf_put_text(out, "Planned Again: ");
+    if (timing)
+        buf_printf(out, "after %.3f ms, predicted=%.3f ms, extrapolated=%.3f ms\n", r->used_ms,
+                   r->predicted_ms, r->total_ms);
+    else
+        buf_put_text(out, "the plan overran its predicted time\n");
+    if (r->operation)
+        buf_printf(out, "  Cause: %s (estimated rows=%.0f, extrapolated rows=%.0f)\n", r->operation,
+                   r->estimated_rows, r->found_rows);
+}
+
 static void put_summary(const struct explain_summary *s, bool timing, struct buf *out)
 {
+    for (uint32_t i = 0; i < s->restart_count; i++)
+        put_restart(&s->restarts[i], timing, out);
     unsigned long long planning_kb = (s->planning_bytes + 1023) / 1024;
     if (planning_kb)
         buf_printf(out, "Planning:\n  Memory: allocated=%llukB\n", planning_kb);
@@ -193,6 +208,8 @@ static void put_summary(const struct explain_summary *s, bool timing, struct buf
     buf_printf(out, "Peak Memory: %llu kB\n", (unsigned long long)s->peak_kb);
     if (s->round_trips)
         buf_printf(out, "Round Trips: %u\n", s->round_trips);
+    if (s->predicted_ms > 0)
+        buf_printf(out, "Predicted Time: %.3f ms\n", s->predicted_ms);
     buf_printf(out, "Execution Time: %.3f ms\n", s->execution_ms);
 }
 

@@ -321,6 +321,27 @@ static int put_op(void *arg)
     return 0;
 }
 
+static void put_restarts(struct tree *t, struct group *query, const struct explain_summary *summary)
+{
+    struct group all = open_group(t, query, "Planned Again", true);
+    for (uint32_t i = 0; i < summary->restart_count; i++) {
+        const struct explain_restart *r = &summary->restarts[i];
+        struct group restart = open_group(t, &all, "Restart", false);
+        if (t->options->timing) {
+            put_number(t, &restart, "Used Time", 3, r->used_ms);
+            put_number(t, &restart, "Predicted Time", 3, r->predicted_ms);
+            put_number(t, &restart, "Extrapolated Time", 3, r->total_ms);
+        }
+        if (r->operation) {
+            put_text(t, &restart, "Cause", r->operation, strlen(r->operation));
+            put_number(t, &restart, "Estimated Rows", 0, r->estimated_rows);
+            put_number(t, &restart, "Extrapolated Rows", 0, r->found_rows);
+        }
+        close_group(t, &restart, "Restart");
+    }
+    close_group(t, &all, "Planned Again");
+}
+
 void plan_explain_tree(const struct plan *plan, const struct plan_actual *actual,
                        const struct explain_options *options, const struct explain_summary *summary,
                        struct buf *out)
@@ -338,6 +359,8 @@ void plan_explain_tree(const struct plan *plan, const struct plan_actual *actual
             ->root;
     struct visit first = {&t, &query, root, NULL, NULL};
     put_op(&first);
+    if (summary->restart_count)
+        put_restarts(&t, &query, summary);
     if (summary->planning_bytes) {
         struct group planning = open_group(&t, &query, "Planning", false);
         put_number(&t, &planning, "Memory Allocated", 0,
@@ -358,6 +381,8 @@ void plan_explain_tree(const struct plan *plan, const struct plan_actual *actual
         put_number(&t, &query, "Peak Memory", 0, (double)summary->peak_kb);
         if (summary->round_trips)
             put_number(&t, &query, "Round Trips", 0, summary->round_trips);
+        if (summary->predicted_ms > 0)
+            put_number(&t, &query, "Predicted Time", 3, summary->predicted_ms);
         put_number(&t, &query, "Execution Time", 3, summary->execution_ms);
     }
     close_group(&t, &query, "Query");

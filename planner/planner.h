@@ -40,6 +40,13 @@ struct explain_options {
     enum explain_format format;
     bool costs, timing;
 };
+/* Why an execution has started again with another plan. */
+struct explain_restart {
+    double used_ms, predicted_ms;
+    double total_ms;       /* The extrapolated time of the plan that was given up. */
+    const char *operation; /* The title of the operator with the worst estimate, or NULL. */
+    double estimated_rows, found_rows;
+};
 struct explain_summary {
     bool planning, execution; /* which of them are told */
     double planning_ms, execution_ms;
@@ -49,6 +56,9 @@ struct explain_summary {
     const char *serialize;   /* The format that the rows were converted to, or NULL. */
     uint64_t output_bytes;
     double serialize_ms;
+    double predicted_ms; /* The predicted time of the plan that is shown, or 0. */
+    const struct explain_restart *restarts;
+    uint32_t restart_count;
 };
 /* EXPLAIN's text: lines, or one document. actual: per operator id, NULL = estimates only. Lines
  * with costs and timing of a plan that ran also tell what each pipeline was predicted to take and

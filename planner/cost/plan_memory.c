@@ -463,6 +463,54 @@ static enum memory_change note_waiting(struct plan_memory *memory, const struct 
     return MEMORY_CHANGED;
 }
 
+static struct trial_candidate make_candidate(const struct plan_guide *guide, uint64_t plan_id,
+                                             float us)
+{
+    return (struct trial_candidate){
+        .guide = *guide, .plan_id = plan_id, .run_count = 1, .us = {us}};
+}
+
+/* Both plans have run with the same constants, so the execution takes the place of a trial. */
+static enum memory_change note_rescue(struct plan_trial *trial, const struct plan_run *run)
+{
+    const struct plan_overrun *overrun = run->overrun;
+    struct trial_candidate *all = trial->candidates;
+    enum candidate_kind winner = overrun->needs_guide ? CANDIDATE_EARLIER : CANDIDATE_PROPOSED;
+    enum candidate_kind first = overrun->kinds >> CANDIDATE_FORMULAS & 1
+                                    ? CANDIDATE_FORMULAS
+                                    : (enum candidate_kind)__builtin_ctz(overrun->kinds);
+    all[first] = make_candidate(&overrun->guide, overrun->plan_id, overrun->total_us);
+    if (run->us < overrun->total_us)
+        all[winner] = make_candidate(run->guide, run->plan_id, run->us);
+    else
+        winner = first;
+    for (enum candidate_kind kind = 0; kind < CANDIDATE_KINDS; kind++)
+        all[kind].is_excluded = kind != winner;
+    trial->node_id = run->node_id;
+    trial->data_version = run->data_version;
+    int64_t saved_us = trial->saved_us; /* The list of rescues has the gain of this execution. */
+    decide(trial, run->now_us);
+    trial->saved_us = saved_us;
+    trial->changed_at_us = run->now_us;
+    return MEMORY_CHANGED;
+}
+
+void plan_memory_list_rescue(struct plan_memory *rescues, const struct plan_run *run)
+{
+    const struct plan_overrun *overrun = run->overrun;
+    rescues->trial_count += rescues->trial_count < TRIALS_MAX;
+    struct plan_trial *last = &rescues->trials[rescues->trial_count - 1];
+    *last = (struct plan_trial){
+        .state = TRIAL_DECIDED,
+        .winner = CANDIDATE_PROPOSED,
+        .candidates = {[CANDIDATE_PROPOSED] = make_candidate(run->guide, run->plan_id, run->us)},
+        .former_plan_id = overrun->plan_id,
+        .former_us = overrun->total_us,
+        .changed_at_us = run->now_us,
+        .saved_us = (int64_t)(overrun->total_us - overrun->lost_us - run->us)};
+    move_to_front(rescues, last);
+}
+
 static enum memory_change note_by_state(struct plan_memory *memory, const struct plan_run *run)
 {
     struct plan_trial *trial = memory->trials;
@@ -484,6 +532,8 @@ enum memory_change plan_memory_note(struct plan_memory *memory, const struct pla
     if (!trial && run->kinds >> CANDIDATE_EARLIER & 1)
         return MEMORY_UNCHANGED;
     trial = move_to_front(memory, trial ? trial : add_trial(memory, run));
+    if (run->overrun)
+        return note_rescue(trial, run);
     if (run->is_abandoned)
         return note_abandoned(memory, run);
     bool has_aged = age_other_trials(memory, false, run->now_us);

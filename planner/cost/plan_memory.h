@@ -64,9 +64,20 @@ struct plan_memory {
     struct plan_trial trials[TRIALS_MAX]; /* The most recently used one comes first. */
 };
 
+/* A plan that was given up during an execution, because it overran its predicted time. */
+struct plan_overrun {
+    unsigned kinds;
+    struct plan_guide guide;
+    uint64_t plan_id;
+    float total_us;   /* Its extrapolated time. */
+    float lost_us;    /* The time before the last restart. */
+    bool needs_guide; /* Learned row counts alone would not lead to the new plan again. */
+};
+
 struct plan_run {
-    uint64_t baseline; /* The ID of the guide of the formulas' plan. */
-    unsigned kinds;    /* A bit for each candidate that the executed plan stands for. */
+    const struct plan_overrun *overrun; /* The plan that this one has replaced, or NULL. */
+    uint64_t baseline;                  /* The ID of the guide of the formulas' plan. */
+    unsigned kinds; /* A bit for each candidate that the executed plan stands for. */
     const struct plan_guide *guide;
     uint64_t plan_id, data_version, now_us;
     uint32_t node_id;
@@ -85,6 +96,9 @@ enum memory_change { MEMORY_UNCHANGED, MEMORY_CHANGED, MEMORY_DECIDED };
 struct plan_trial *plan_memory_find(struct plan_memory *memory, uint64_t baseline);
 /* Records an execution. Unless nothing has changed, its trial is the first one afterwards. */
 enum memory_change plan_memory_note(struct plan_memory *memory, const struct plan_run *run);
+/* Adds a run that has an overrun to a list of the latest ones. Each has the form of a trial, with
+ * the new plan as its proposal and the other one as its former plan. */
+void plan_memory_list_rescue(struct plan_memory *rescues, const struct plan_run *run);
 
 /* Returns the candidate to execute next. `trial` is a result of plan_memory_find. */
 enum candidate_kind plan_memory_next(const struct plan_memory *memory,

@@ -9,7 +9,8 @@ struct kv_schema;
 
 /* The planner resets this for each statement. Its arrays are in the planner's arena. */
 struct learning_result {
-    bool has_large_table; /* Without one, nothing learned is applied. */
+    bool
+        is_qualified; /* The statement reads a large table or is slow. Otherwise nothing applies. */
     bool learns_rows;
     bool is_corrected; /* Some estimate in the search differs from that of the statistics. */
     const struct cost_scales *scales; /* The trained costs that were used, or NULL. */
@@ -22,7 +23,8 @@ struct learning_result {
 struct plan_learning {
     struct learned_store *store; /* If it is NULL, only the shipped costs are used. */
     bool only_observes;          /* Nothing learned is applied, but the plan can be learned from. */
-    bool starts_with_formulas;   /* A statement that reads a large table sets only_observes. */
+    bool starts_with_formulas;   /* A statement that qualifies sets only_observes. */
+    bool is_slow;                /* The statement has overrun its budget, now or earlier. */
     uint64_t cache_bytes, memory_bytes; /* The block cache, and the statement's memory limit. */
     /* Returns the share of outdated row versions. `ctx` is planner_options.ctx. It may be NULL. */
     float (*changed_share)(void *ctx, const struct kv_schema *schema);

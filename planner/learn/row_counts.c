@@ -35,6 +35,7 @@ struct supply {
     bool is_replicated; /* Every instance of the operator's fragment computes all of its rows. */
     bool is_measured;   /* The share is more than a guess. */
     double share; /* The share of its pipeline's source that is done, or 0 before it starts. */
+    double source_share; /* The share that the source has read. */
 };
 
 static const struct plan_op *child_of(const struct walk *w, const struct plan_op *op, int child)
@@ -90,7 +91,7 @@ static bool drains_child(const struct walk *w, const struct plan_op *op, int chi
     }
 }
 
-/* Returns whether the operator makes its input drop rows, so that the input's end proves nothing. */
+/* Returns whether the operator makes its input drop rows, so that its end proves nothing. */
 static bool thins_child(const struct walk *w, const struct plan_op *op)
 {
     return (op->kind == PLAN_OP_SORT || op->kind == PLAN_OP_EITHER ||
@@ -123,7 +124,7 @@ static bool streams(const struct plan_op *op)
         return ((const struct plan_hash_join *)op)->join_type < PLAN_JOIN_RIGHT_SEMI;
     return op->kind == PLAN_OP_FILTER || op->kind == PLAN_OP_PROJECT ||
            op->kind == PLAN_OP_LOOKUP_JOIN || op->kind == PLAN_OP_NESTED_JOIN ||
-           op->kind == PLAN_OP_APPLY || op->kind == PLAN_OP_EXCHANGE;
+           op->kind == PLAN_OP_APPLY || op->kind == PLAN_OP_EXCHANGE || op->kind == PLAN_OP_LIMIT;
 }
 
 /* Sets the share of an operator that does not stream, or that has ended. */
@@ -133,6 +134,7 @@ static void measure_source(const struct walk *w, const struct plan_op *op, struc
     double share = progress->has_ended ? 1 : progress->read_share;
     supply->is_measured = share > 0;
     supply->share = share > 0 ? share : w->actual[op->id].rows ? GUESSED_SHARE : 0;
+    supply->source_share = supply->share;
 }
 
 static void extrapolate(struct row_count *count, struct supply supply, bool may_reduce)
@@ -189,14 +191,15 @@ static struct supply visit(struct walk *w, const struct plan_op *op, struct dema
         bool is_whole = !(demand.filtered & w->relations[op->id].read);
         bool has_copies = supply.is_replicated && actual->elsewhere;
         struct row_count *count = &w->counts.ops[op->id];
+        count->op = op;
         count->kind = demand.is_drained && is_whole ? ROW_COUNT_EXACT : ROW_COUNT_LOWER_BOUND;
         count->rows = (double)actual->rows / (has_copies ? fmax((double)actual->loops, 1) : 1);
         if (is_running)
             extrapolate(count, supply, demand.is_limited && is_whole && !demand.is_thinned);
     }
-    /* The consumer is taken to be halfway through the last batch. */
-    if (is_source)
-        supply.share *= 1 - 0.5 / fmax((double)actual->batches - has_ended, 1);
+    /* The consumer is taken to be halfway through its last batch, which may join short ones. */
+    double last_half = 0.5 / fmax((double)actual->rows / BATCH_ROWS, 1);
+    supply.share = fmin(supply.share, supply.source_share * (1 - last_half));
     return supply;
 }
 

@@ -10,22 +10,12 @@
 
 #include "planner/cost/pipeline.h"
 #include "planner/learn/row_model.h"
+#include "planner/plan/plan_progress.h"
 
 /* Sets of relations, with one bit for each relation number. */
 struct op_relations {
     uint64_t read;     /* Those that the operator and its inputs read. */
     uint64_t filtered; /* Those that the runtime filters of a hash join can reach. */
-};
-
-struct op_progress {
-    bool has_ended;    /* The operator has reported the end of its rows. */
-    double read_share; /* The share of its input that a scan has read, or 0 if that is unknown. */
-};
-
-/* The arrays are indexed by operator ID. */
-struct plan_progress {
-    struct plan_actual *actual;
-    struct op_progress *ops;
 };
 
 struct row_counts {

@@ -145,13 +145,19 @@ struct row_errors row_model_find_errors(const struct row_model *model,
                                         const struct row_count *counts)
 {
     struct row_errors errors = {0};
+    double worst = 0;
     for (uint32_t i = 0; i < model->estimate_count; i++) {
         struct row_count count = counts[model->estimates[i].op_id];
-        double error = find_error(count, fmax(model->estimates[i].log_rows, 0));
+        double log_rows = fmax(model->estimates[i].log_rows, 0);
+        double error = find_error(count, log_rows);
         if (count.kind == ROW_COUNT_UNKNOWN || fabs(error) <= M_LN2)
             continue;
-        errors.has_any = true;
         errors.exceeds_upper_bound |= error < 0 && count.kind != ROW_COUNT_EXACT;
+        if (fabs(error) <= worst)
+            continue;
+        worst = fabs(error);
+        errors.worst = &model->estimates[i];
+        errors.rows = exp(log_rows + error);
     }
     return errors;
 }
@@ -184,14 +190,25 @@ bool row_model_has_moved(struct learned_store *store, const struct row_model *mo
 {
     struct arena arena;
     arena_init(&arena, NULL);
-    struct factor_state *states = arena_array(&arena, struct factor_state, model->factor_count + 1);
+    const double *changes = row_model_find_changes(store, model, &arena);
     bool has_moved = false;
     for (uint32_t i = 0; i < model->estimate_count && !has_moved; i++) {
-        double log_rows = estimate_again(store, model, &model->estimates[i], states);
+        double log_rows = model->estimates[i].log_rows + changes[i];
         has_moved = fabs(fmax(log_rows, 0) - fmax(model->estimates[i].log_rows, 0)) > M_LN2;
     }
     arena_done(&arena);
     return has_moved;
+}
+
+double *row_model_find_changes(struct learned_store *store, const struct row_model *model,
+                               struct arena *arena)
+{
+    struct factor_state *states = arena_array(arena, struct factor_state, model->factor_count + 1);
+    double *changes = arena_array(arena, double, model->estimate_count + 1);
+    for (uint32_t i = 0; i < model->estimate_count; i++)
+        changes[i] = estimate_again(store, model, &model->estimates[i], states) -
+                     model->estimates[i].log_rows;
+    return changes;
 }
 
 struct row_model row_model_copy(const struct row_model *model, struct arena *arena)

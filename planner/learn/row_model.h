@@ -53,15 +53,19 @@ struct row_model {
 
 enum row_count_kind { ROW_COUNT_UNKNOWN, ROW_COUNT_LOWER_BOUND, ROW_COUNT_EXACT };
 
+struct plan_op;
+
 struct row_count {
     enum row_count_kind kind;
     double rows;
     double rows_max; /* If it is not 0, a lower bound comes with this upper bound. */
+    const struct plan_op *op;
 };
 
-/* Whether counts contradict an estimate by a factor of two. */
+/* The estimates that counts contradict by more than a factor of two. */
 struct row_errors {
-    bool has_any;
+    const struct row_estimate *worst; /* It is NULL if there are none. */
+    double rows;                      /* The nearest value to `worst` that its count allows. */
     bool exceeds_upper_bound;
 };
 
@@ -75,6 +79,9 @@ struct row_errors row_model_find_errors(const struct row_model *model,
 /* Returns whether the store now puts some estimate at more than twice or less than half its planned
  * value. */
 bool row_model_has_moved(struct learned_store *store, const struct row_model *model);
+/* Returns for each estimate what the store now adds to its planned value. */
+double *row_model_find_changes(struct learned_store *store, const struct row_model *model,
+                               struct arena *arena);
 struct row_model row_model_copy(const struct row_model *model, struct arena *arena);
 
 #endif

@@ -2,7 +2,7 @@
 # A query whose trial plan is far slower than its known plan starts again with the known plan.
 # Statements with side effects never do. The plans differ by a factor of about 20 in CPU time.
 . "$(dirname "$0")/common.sh"
-export NODES="${NODES:-1}" OPTIMIZATIONS=normal
+export NODES="${NODES:-1}" OPTIMIZATIONS=plan_budget_us=off
 start_cluster "$1"
 q() { sql "$(node_url 1)" -c "$1" 2>&1; }
 abandoned() { cat "$DIR"/nodes/*.log | grep -c plan_abandoned; }
@@ -31,7 +31,7 @@ check 'because that query is not abandoned' 2 "$(abandoned)"
 check 'all trials have ended' 0 "$(q "SELECT count(*) FROM cairn_stat_plan_changes WHERE status = 'testing'")"
 
 stop_cluster
-OPTIMIZATIONS=abandoned_plan=retry start_cluster "$BUILD"
+OPTIMIZATIONS=plan_budget_us=off,abandoned_plan=retry start_cluster "$BUILD"
 before=$(abandoned)
 join='SELECT count(*) FROM t a JOIN t b ON b.v = a.w'
 check 'a forced retry sees the writes of its transaction' 119990 "$(q "BEGIN; DELETE FROM t WHERE id < 10; $join")"

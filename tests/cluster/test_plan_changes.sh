@@ -3,7 +3,8 @@
 # pinned, both survive a restart, and the index advisor reads the recorded workload.
 # One node compares CPU times, which other load does not disturb. NODES=3 also checks the sharing.
 . "$(dirname "$0")/common.sh"
-export NODES="${NODES:-1}"
+# A budget would replace the slow plan before a trial could.
+export NODES="${NODES:-1}" OPTIMIZATIONS="${OPTIMIZATIONS:-normal},plan_budget_us=off"
 start_cluster "$1"
 URL=$(node_url 1)
 OTHER=$(node_url "$NODES")

@@ -703,7 +703,9 @@ static bool is_full_scan(const struct pnode *n)
 static bool offer(struct planner *p, const struct search *s, struct pnode *n, double rows_asked,
                   struct choice *choice)
 {
-    double cost = cost_in_order(p, n, s->order, s->n_order);
+    /* Under a LIMIT, the rows decide how much of an ordered path is read. */
+    struct pnode *priced = p->limit ? learned_preview_path(p, n, s->rel, s->terms, s->n_terms) : n;
+    double cost = cost_in_order(p, priced, s->order, s->n_order);
     double taken = limit_value(p->limit, p->offset);
     if (taken > 0 && taken < n->rows && (!s->n_order || n->n_order))
         rows_asked *= taken / n->rows;

@@ -52,10 +52,10 @@ void learned_begin(struct planner *p)
     if (!learning)
         return;
     struct learning_result *result = &learning->result;
-    *result = (struct learning_result){0};
-    for (uint32_t i = 0; p->opt->size_est && i < p->b->n_rels && !result->has_large_table; i++)
-        result->has_large_table = is_large_table(p, p->b->rels[i]);
-    if (!result->has_large_table)
+    *result = (struct learning_result){.is_qualified = learning->is_slow};
+    for (uint32_t i = 0; p->opt->size_est && i < p->b->n_rels && !result->is_qualified; i++)
+        result->is_qualified = is_large_table(p, p->b->rels[i]);
+    if (!result->is_qualified)
         return;
     learning->only_observes |= learning->starts_with_formulas;
     const struct row_hints *hints = p->opt->judge->given;
@@ -251,13 +251,28 @@ static void correct_derived(struct planner *p, struct pnode *n, const struct pno
     correct(p, n, input, sized, VARIANCE_GUESSED)->signature = signature;
 }
 
+static bool is_stored_table(const struct rel *rel)
+{
+    return rel->kind == REL_TABLE && !rel->partitioned && rel->object->relation->schema;
+}
+
+struct pnode *learned_preview_path(struct planner *p, struct pnode *n, const struct rel *rel,
+                                   struct expr *const *terms, uint32_t term_count)
+{
+    if (!term_count || !learned_state(p) || learning_of(p)->only_observes || !is_stored_table(rel))
+        return n;
+    struct pnode *copy = arena_memdup(p->arena, n, sizeof *n);
+    correct_table(p, copy, rel, terms, term_count);
+    return copy;
+}
+
 void learned_correct_relation(struct planner *p, struct pnode *n, const struct rel *rel,
                               struct expr *const *terms, uint32_t term_count)
 {
     bool is_point_query = p->b->n_rels == 1 && n->kind == PLAN_OP_SCAN && n->scanned <= 1;
     if (is_point_query || !learned_state(p))
         return;
-    if (rel->kind == REL_TABLE && !rel->partitioned && rel->object->relation->schema) {
+    if (is_stored_table(rel)) {
         correct_table(p, n, rel, terms, term_count);
     } else if (!n->learned) {
         struct signature signature = signature_of_relation(p, rel);

@@ -56,6 +56,10 @@ void learned_inherit(struct planner *p, struct learned_scope *scope, uint64_t me
 /* Returns the node with a scope from which the rows of `n` come, or NULL. */
 const struct pnode *learned_source(const struct pnode *n);
 
+/* Returns an access path, or a copy of it with the rows that it will have once it is corrected. */
+struct pnode *learned_preview_path(struct planner *p, struct pnode *n, const struct rel *rel,
+                                   struct expr *const *terms, uint32_t term_count);
+
 /* These functions correct the rows of a node that was just planned. */
 void learned_correct_relation(struct planner *p, struct pnode *n, const struct rel *rel,
                               struct expr *const *terms, uint32_t term_count);

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/config/optimization.h"
 #include "planner/explain_model.h"
 #include "planner/opt/node/row_hints.h"
 #include "server/sql/command/command.h"
@@ -14,6 +15,8 @@
 #include "server/sql/plan/cost_models.h"
 #include "server/sql/plan/plan_variant.h"
 #include "server/sql/portal/portal_access.h"
+#include "server/sql/portal/portal_budget.h"
+#include "server/sql/portal/portal_trial.h"
 #include "server/sql/portal/retry_point.h"
 #include "server/sql/session/session_role.h"
 
@@ -229,6 +232,7 @@ static int serialize_rows(struct portal *p, struct batch *batch, struct explain_
 static int discard_rows(struct portal *p, struct explain_summary *summary, struct err *err)
 {
     summary->output_bytes = 0;
+    p->position = 0;
     for (;;) {
         struct batch *batch;
         struct session *s = p->host.session;
@@ -238,6 +242,7 @@ static int discard_rows(struct portal *p, struct explain_summary *summary, struc
         s->running = p->caller;
         if (rc || !batch)
             return rc;
+        p->position += batch_count(batch);
         rc = summary->serialize ? serialize_rows(p, batch, summary, err) : 0;
         batch_destroy(batch);
         if (rc)
@@ -273,6 +278,26 @@ static int reopen(struct task *task, struct session *s, struct portal *p,
     return portal_open_waiting(task, s, p, err);
 }
 
+/* Runs an open portal, and starts again whenever a review of its budget finds another plan. */
+static int discard_within_budget(struct task *task, struct session *s, struct portal *p,
+                                 const struct retry_point *point, struct explain_summary *summary,
+                                 struct err *err)
+{
+    for (;;) {
+        portal_budget_start(p);
+        int rc = discard_rows(p, summary, err);
+        if (!rc || !portal_budget_wants_restart(p))
+            return rc;
+        struct cached_plan *next = portal_budget_take_plan(p);
+        if (next) { /* The execution has its own reference to the plan's operators. */
+            cached_plan_unref(p->plan);
+            p->plan = next;
+        }
+        if (task_check(task, err) || reopen(task, s, p, point, KV_RETRY_STATEMENT, err))
+            return err->code;
+    }
+}
+
 /* Runs the portal to its end and leaves its execution open. The snapshot is acquired as it would be
  * without EXPLAIN, so that the number of round trips is the same. */
 static int run_discarding(struct task *task, struct session *s, struct portal *p,
@@ -284,7 +309,7 @@ static int run_discarding(struct task *task, struct session *s, struct portal *p
     p->snapshot.must_be_current = p->plan && p->plan->flags & PLAN_CALLS_STABLE;
     int rc = portal_open(task, s, p, true, err);
     if (!rc)
-        rc = discard_rows(p, summary, err);
+        rc = discard_within_budget(task, s, p, &point, summary, err);
     enum kv_retry retry = KV_RETRY_NONE;
     if (rc == ERR_SERIALIZATION_FAILURE && s->txn.kv)
         retry = kv_txn_retry(s->txn.kv);
@@ -294,15 +319,15 @@ static int run_discarding(struct task *task, struct session *s, struct portal *p
         s->portal_count == point.portal_count && retry_point_is_reachable(&point, s, p)) {
         rc = reopen(task, s, p, &point, retry, err);
         if (!rc)
-            rc = discard_rows(p, summary, err);
+            rc = discard_within_budget(task, s, p, &point, summary, err);
     }
     retry_point_done(&point);
     return rc;
 }
 
 static int run_for_actuals(struct task *task, struct session *s, struct portal *p,
-                           const struct explain *x, const struct plan *bytes,
-                           struct explain_summary *summary, struct buf *out, struct err *err)
+                           const struct explain *x, struct explain_summary *summary,
+                           struct buf *out, struct err *err)
 {
     uint64_t start = env_mono_ns(s->node->env);
     uint32_t earlier_round_trips = task->round_trips;
@@ -316,6 +341,12 @@ static int run_for_actuals(struct task *task, struct session *s, struct portal *
     summary->execution_ms = (double)(env_mono_ns(s->node->env) - start) / 1e6;
     summary->round_trips = task->round_trips - earlier_round_trips;
     summary->peak_kb = p->account.peak_bytes / 1024;
+    const struct plan *bytes = exec_plan_bytes(p->plan->exec);
+    summary->predicted_ms = x->show.costs ? (double)plan_guard_predict_us(bytes) / 1e3 : 0;
+    if (p->budget && !OPTIMIZATION(plan_budget_retry)) {
+        summary->restarts = p->budget->restarts;
+        summary->restart_count = p->budget->restart_count;
+    }
     plan_explain(bytes, exec_actuals(p->exec), &x->show, summary, out);
     return 0;
 }
@@ -411,6 +442,56 @@ static int assume_indexes(struct task *task, const struct explain *o,
                                  guard->arena, options->advice, err);
 }
 
+struct explain_planner {
+    struct portal_planner planner;
+    const struct guarded_planning *first;
+};
+
+static int replan_explained(struct task *task, struct portal_planner *planner,
+                            const struct replanning *how, struct cached_plan **out, struct err *err)
+{
+    const struct guarded_planning *first =
+        container_of(planner, struct explain_planner, planner)->first;
+    struct session *s = first->judge->session;
+    struct planner_options options = *first->options;
+    struct session_judge judge;
+    struct plan bytes;
+    session_judge_open(task, s, &judge, &options);
+    struct guarded_planning guard = {&judge,   first->statement, first->text, first->len,
+                                     &options, first->arena,     .again = how};
+    int rc = plan_guard_plan(task, &guard, &bytes, err);
+    if (!rc)
+        rc = plan_load(s, &bytes, out, err);
+    session_judge_close(&judge, rc ? NULL : *out);
+    if (!rc)
+        plan_guard_keep(&guard, *out);
+    return rc;
+}
+
+/* Runs the loaded plan, which the portal has. The time of such a run does not count in trials. */
+static int analyze_plan(struct task *task, const struct guarded_planning *guard, struct portal *p,
+                        const struct explain *o, struct explain_summary *summary, struct buf *out,
+                        struct err *err)
+{
+    struct session *s = guard->judge->session;
+    struct explain_planner again = {{replan_explained, guard->text, guard->len}, guard};
+    p->planner = &again.planner;
+    p->plan->learned =
+        learning_keep(&guard->judge->learning, exec_plan_bytes(p->plan->exec), &p->plan->arena);
+    plan_guard_keep(guard, p->plan);
+    int rc = run_for_actuals(task, s, p, o, summary, out, err);
+    if (!rc)
+        put_model(o, exec_plan_bytes(p->plan->exec), o->show.timing ? exec_actuals(p->exec) : NULL,
+                  &guard->judge->judge, out);
+    if (p->budget && p->budget->is_rescuing)
+        portal_trial_note(task, p, rc ? err : NULL);
+    else
+        learning_note_execution(task, s->node, portal_budget_find_estimates(p), p->exec,
+                                rc ? err : NULL);
+    p->planner = NULL;
+    return rc;
+}
+
 static int explain_plan(struct task *task, struct utility_run *u, const struct explained *x,
                         const struct explain *o, struct buf *out, struct err *err)
 {
@@ -463,17 +544,10 @@ static int explain_plan(struct task *task, struct utility_run *u, const struct e
             explain_advice_put_results(options.advice, out);
     } else if (!rc) {
         rc = plan_load(s, &bytes, &p->plan, err);
-        if (!rc) {
-            p->plan->learned =
-                learning_keep(&judge.learning, exec_plan_bytes(p->plan->exec), &p->plan->arena);
+        if (!rc)
             rc = take_values(task, u, x, p, err);
-            if (!rc)
-                rc = run_for_actuals(task, s, p, o, &bytes, &summary, out, err);
-            if (!rc)
-                put_model(o, &bytes, o->show.timing ? exec_actuals(p->exec) : NULL, &judge.judge,
-                          out);
-            learning_note_execution(task, s->node, p->plan->learned, p->exec, rc ? err : NULL);
-        }
+        if (!rc)
+            rc = analyze_plan(task, &guard, p, o, &summary, out, err);
     }
     portal_drop(task, s, p);
     session_judge_close(&judge, NULL);

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/config/optimization.h"
+#include "base/hash.h"
 #include "base/mem.h"
 #include "executor/exec_progress.h"
 #include "server/sql/learn/cost_training.h"
@@ -138,7 +139,7 @@ struct learned_plan *learning_keep(const struct plan_learning *planning, const s
                                    struct arena *arena)
 {
     const struct learning_result *result = &planning->result;
-    if (!result->has_large_table)
+    if (!result->is_qualified)
         return NULL;
     struct learned_plan *learned = arena_new(arena, struct learned_plan);
     learned->plan = plan;
@@ -151,6 +152,26 @@ struct learned_plan *learning_keep(const struct plan_learning *planning, const s
     learned->relations =
         arena_memdup(arena, result->relations, result->op_count * sizeof *result->relations);
     return learned;
+}
+
+void learning_revise_estimates(const struct plan_learning *planning, struct plan *plan,
+                               struct arena *arena)
+{
+    const struct row_model *model = &planning->result.model;
+    if (!model->estimate_count || planning->result.op_count != plan_head(plan)->n_ops)
+        return;
+    plan->data = arena_memdup(arena, plan->data, plan->size);
+    struct cost_shape shape;
+    cost_shape_init(plan, arena, &shape);
+    const double *changes = row_model_find_changes(planning->store, model, arena);
+    for (uint32_t i = 0; i < model->estimate_count; i++) {
+        struct plan_op *op = (struct plan_op *)shape.nodes[model->estimates[i].op_id].op;
+        double log_rows = model->estimates[i].log_rows;
+        if (op)
+            op->rows_est = (float)fmax(
+                (double)op->rows_est * exp(fmax(log_rows + changes[i], 0) - fmax(log_rows, 0)), 1);
+    }
+    plan->hash = hash_bytes(plan->data, plan->size, 0);
 }
 
 bool learning_plan_is_current(const struct sql_node *node, struct learned_plan *learned)
@@ -205,4 +226,39 @@ void learning_note_execution(struct task *task, struct sql_node *node, struct le
         row_counts_of(bytes, learned->relations, &progress, !failure, &arena);
     row_model_learn(learning->store, &learned->model, counts.ops, env_wall_us(node->env), &arena);
     arena_done(&arena);
+}
+
+bool learning_is_worth_review(const struct plan *plan, struct exec *x)
+{
+    struct arena arena;
+    arena_init(&arena, NULL);
+    int64_t rows = (int64_t)row_counts_total(plan, exec_progress(x, &arena).actual);
+    arena_done(&arena);
+    return rows >= OPTIMIZATION(plan_budget_rows) && rows >= OPTIMIZATION(learning_execution_rows);
+}
+
+struct overrun_counts learning_note_overrun(struct sql_node *node,
+                                            const struct learned_plan *learned, struct exec *x)
+{
+    struct overrun_counts result = {.done_share = 1};
+    if (!learned || !learned->model.estimate_count)
+        return result;
+    struct arena arena;
+    arena_init(&arena, NULL);
+    struct plan_progress progress = exec_progress(x, &arena);
+    struct row_counts counts =
+        row_counts_of(learned->plan, learned->relations, &progress, false, &arena);
+    struct row_errors errors = row_model_find_errors(&learned->model, counts.ops);
+    if (errors.worst) {
+        row_model_learn(learning_store(node), &learned->model, counts.ops, env_wall_us(node->env),
+                        &arena);
+        result = (struct overrun_counts){.done_share = counts.done_share,
+                                         .plan = learned->plan,
+                                         .op = counts.ops[errors.worst->op_id].op,
+                                         .estimated_rows = fmax(exp(errors.worst->log_rows), 1),
+                                         .found_rows = errors.rows,
+                                         .exceeds_upper_bound = errors.exceeds_upper_bound};
+    }
+    arena_done(&arena);
+    return result;
 }

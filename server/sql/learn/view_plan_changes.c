@@ -1,4 +1,4 @@
-/* view_plan_changes.c: cairn_stat_plan_changes, which lists plan memory and pinned plans. */
+/* view_plan_changes.c: cairn_stat_plan_changes, which lists plan memory, rescues and pins. */
 #include "server/sql/learn/view_plan_changes.h"
 
 #include "planner/catalog/role_predefined.h"
@@ -27,6 +27,14 @@ static struct plan_change describe_change(const struct plan_trial *trial)
     bool has_changed = trial->former_plan_id && trial->former_plan_id != all[trial->winner].plan_id;
     return (struct plan_change){has_changed || trial->saved_us ? "replanned" : NULL,
                                 trial->former_plan_id, trial->former_us};
+}
+
+static struct plan_change describe_entry(enum learned_kind kind, const struct plan_trial *trial)
+{
+    if (kind == LEARNED_PLAN_RESCUES)
+        return (struct plan_change){"rescued", trial->former_plan_id, trial->former_us};
+    return kind == LEARNED_PLAN_PINS ? (struct plan_change){.status = "pinned"}
+                                     : describe_change(trial);
 }
 
 static void set_milliseconds(struct view *v, const char *column, float us)
@@ -77,9 +85,7 @@ static void add_rows(struct view *v, struct learned_store *store, enum learned_k
         const uint8_t *value = buf_take_sized(&in, &size);
         plan_memory_decode(value, size, &memory);
         for (uint32_t i = 0; i < memory.trial_count; i++)
-            add_row(v, &memory, &memory.trials[i],
-                    kind == LEARNED_PLAN_PINS ? (struct plan_change){.status = "pinned"}
-                                              : describe_change(&memory.trials[i]));
+            add_row(v, &memory, &memory.trials[i], describe_entry(kind, &memory.trials[i]));
     }
     buf_done(&copies);
 }
@@ -104,6 +110,7 @@ int view_plan_changes(struct view *v, struct err *err)
     if (store) {
         add_rows(v, store, LEARNED_PLAN_PINS);
         add_rows(v, store, LEARNED_PLAN_HISTORY);
+        add_rows(v, store, LEARNED_PLAN_RESCUES);
     }
     return task_check(v->task, err);
 }

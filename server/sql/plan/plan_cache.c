@@ -201,8 +201,7 @@ static bool has_own_plans(const struct session *s)
 static bool plan_is_cached(struct session *s, const char *text, size_t len, const uint32_t *types,
                            uint32_t n_types)
 {
-    if (!is_text_cacheable(text, len) || !catalog_overlay_empty(s->txn.overlay) ||
-        has_own_plans(s))
+    if (!is_text_cacheable(text, len) || !catalog_overlay_empty(s->txn.overlay) || has_own_plans(s))
         return false;
     struct buf key = {0};
     make_key(s, NULL, text, len, types, n_types, &key);
@@ -215,7 +214,7 @@ static bool plan_is_cached(struct session *s, const char *text, size_t len, cons
 
 static int plan_and_load(struct task *task, struct session *s, struct prepared *pr,
                          struct planner_pruning *pruning, struct param_probes *classified,
-                         struct cached_plan **out, struct err *err)
+                         const struct replanning *again, struct cached_plan **out, struct err *err)
 {
     int rc = prepared_need_ast(task, s, pr, err);
     if (rc)
@@ -265,7 +264,8 @@ static int plan_and_load(struct task *task, struct session *s, struct prepared *
                                      .text = pr->is_trusted || !pr->len ? NULL : pr->text,
                                      .len = pr->len,
                                      .options = &options,
-                                     .arena = &arena};
+                                     .arena = &arena,
+                                     .again = again};
     rc = plan_guard_plan(task, &guard, &plan, err);
     if (!rc)
         rc = plan_load(s, &plan, out, err);
@@ -288,9 +288,9 @@ static int make_pruned_plan(struct task *task, struct session *s, struct prepare
                             struct cached_plan **out, struct err *err)
 {
     if (pruning && pruning->values) /* The plan is used once. */
-        return plan_and_load(task, s, pr, pruning, classified, out, err);
+        return plan_and_load(task, s, pr, pruning, classified, NULL, out, err);
     struct plan_recording recording = plan_validity_begin(s);
-    int rc = plan_and_load(task, s, pr, pruning, classified, out, err);
+    int rc = plan_and_load(task, s, pr, pruning, classified, NULL, out, err);
     plan_validity_end(s, &recording, rc ? NULL : *out);
     return rc;
 }
@@ -410,6 +410,23 @@ int plan_for_values(struct task *task, struct session *s, struct prepared *pr,
         rc = find_or_make_variant(task, s, pr, &probes, &key, out, err);
     buf_done(&key);
     return rc;
+}
+
+int plan_again(struct task *task, struct session *s, struct prepared *pr,
+               const struct datum *values, uint32_t n_values, const struct replanning *how,
+               struct cached_plan **out, struct err *err)
+{
+    static const struct datum none;
+    struct planner_pruning pruning = {.values = n_values ? values : &none, .n_values = n_values};
+    struct param_probes probes = {.is_classified = true};
+    struct buf key = {0};
+    const struct cached_plan *described = pr->plan;
+    bool is_variant =
+        described->variants && plan_variant_choose(s, described->variants, values, n_values,
+                                                   &probes, &key) != VARIANT_GENERIC;
+    buf_done(&key);
+    return plan_and_load(task, s, pr, described->needs_values ? &pruning : NULL,
+                         is_variant || described->needs_values ? &probes : NULL, how, out, err);
 }
 
 /* ---- shared plans ---- */

@@ -80,6 +80,20 @@ void plan_guard_save(const struct session *s, enum learned_kind kind, uint64_t k
     buf_done(&bytes);
 }
 
+void plan_guard_note_rescue(const struct session *s, const struct guarded_plan *guarded,
+                            const struct plan_run *run, const char *text, size_t len)
+{
+    struct plan_memory memory;
+    plan_guard_load(s->node, LEARNED_PLAN_HISTORY, guarded->key, &memory);
+    memory.query_id = guarded->query_id;
+    plan_memory_note(&memory, run);
+    plan_guard_save(s, LEARNED_PLAN_HISTORY, guarded->key, &memory, text, len);
+    plan_guard_load(s->node, LEARNED_PLAN_RESCUES, guarded->key, &memory);
+    memory.query_id = guarded->query_id;
+    plan_memory_list_rescue(&memory, run);
+    plan_guard_save(s, LEARNED_PLAN_RESCUES, guarded->key, &memory, text, len);
+}
+
 /* ---- planning ---- */
 
 static int run_planner(struct task *task, struct guarded_planning *g, struct plan *out,
@@ -174,7 +188,7 @@ static int plan_earlier(struct task *task, struct guarded_planning *g, struct pl
     return 0;
 }
 
-static float predict_us(const struct plan *plan)
+float plan_guard_predict_us(const struct plan *plan)
 {
     const struct plan_header *head = plan_head(plan);
     float us = head->cost_est;
@@ -185,6 +199,26 @@ static float predict_us(const struct plan *plan)
     return us;
 }
 
+uint32_t plan_guard_count_operators(const struct plan *plan)
+{
+    struct arena arena;
+    struct cost_shape shape;
+    arena_init(&arena, NULL);
+    cost_shape_init(plan, &arena, &shape);
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < shape.n_order; i++)
+        count += shape.nodes[shape.order[i]].op->kind != PLAN_OP_PROJECT;
+    arena_done(&arena);
+    return count;
+}
+
+static bool is_same_plan(const struct guarded_planning *g, const struct plan *plan,
+                         const struct planned *other)
+{
+    return g->judge->judge.taken.id == other->judge.taken.id &&
+           plan_guard_count_operators(plan) == plan_guard_count_operators(&other->plan);
+}
+
 /* Sets *us to the time that the learned model predicts for the formulas' plan. */
 static int predict_formulas(struct task *task, struct guarded_planning *g,
                             const struct planned *formulas, const struct planned *proposal,
@@ -193,14 +227,15 @@ static int predict_formulas(struct task *task, struct guarded_planning *g,
     const struct cost_choice *choice = &proposal->judge.choice;
     struct plan plan;
     if (choice->dispute) { /* The forest has compared the two, and plans lack its predictions. */
-        *us = predict_us(&proposal->plan) * (float)(choice->runner_up_us / choice->chosen_us);
+        *us = plan_guard_predict_us(&proposal->plan) *
+              (float)(choice->runner_up_us / choice->chosen_us);
         return 0;
     }
     g->judge->judge.guide = &formulas->judge.taken;
     int rc = run_planner(task, g, &plan, err);
     g->judge->judge.guide = NULL;
     if (!rc)
-        *us = predict_us(&plan);
+        *us = plan_guard_predict_us(&plan);
     return rc;
 }
 
@@ -221,12 +256,14 @@ static int weigh_proposal(struct task *task, struct guarded_planning *g,
                           const struct planned *proposal, bool *is_better, struct err *err)
 {
     const struct trial_candidate *all = trial ? trial->candidates : NULL;
-    float us = predict_us(&proposal->plan), formulas_us = 0;
+    float us = plan_guard_predict_us(&proposal->plan), formulas_us = 0;
     *is_better = false;
-    /* A guide cannot reproduce how a plan moves rows, so only a trial can compare two ways. */
+    /* A guide cannot reproduce how a plan moves or groups rows, so only runs can compare them. */
     if (proposal->judge.taken.id == g->result.baseline) {
-        *is_better = all && plan_head(&proposal->plan)->fragments.n !=
-                                plan_head(&formulas->plan)->fragments.n;
+        bool moves_otherwise =
+            plan_head(&proposal->plan)->fragments.n != plan_head(&formulas->plan)->fragments.n;
+        *is_better = all && (moves_otherwise || (trial->winner == CANDIDATE_PROPOSED &&
+                                                 !is_same_plan(g, &proposal->plan, formulas)));
         return 0;
     }
     *is_better = all && (all[CANDIDATE_FORMULAS].failure_count ||
@@ -240,7 +277,8 @@ static int weigh_proposal(struct task *task, struct guarded_planning *g,
         return err->code;
     /* A guide does not steer every rewrite, so the model may have priced another plan. */
     if (!proposal->judge.choice.dispute && g->judge->judge.taken.id != g->result.baseline)
-        formulas_us = all ? plan_trial_us(trial, CANDIDATE_FORMULAS) : predict_us(&formulas->plan);
+        formulas_us =
+            all ? plan_trial_us(trial, CANDIDATE_FORMULAS) : plan_guard_predict_us(&formulas->plan);
     float gain = (float)OPTIMIZATION(learned_plan_gain_percent) / 100;
     *is_better = formulas_us > us * (1 + (all ? gain : UNMEASURED_GAIN_FACTOR * gain));
     if (*is_better && !all) {
@@ -272,17 +310,24 @@ uint32_t plan_guard_proposal_runs(const struct plan_trial *trial)
     return (uint32_t)proposed->run_count + proposed->failure_count;
 }
 
-/* Shows the formulas' plan with learned estimates if the model agrees with it. */
+/* Shows the formulas' plan with learned estimates, even if the model prefers another plan. */
 static int explain_formulas(struct task *task, struct guarded_planning *g,
                             const struct plan_trial *trial, struct plan *out, struct err *err)
 {
     struct planned formulas = keep_planned(g, out);
     if (plan_freely(task, g, out, err))
         return err->code;
-    if (g->judge->judge.taken.id == g->result.baseline &&
-        plan_head(out)->n_ops == plan_head(&formulas.plan)->n_ops)
+    if (is_same_plan(g, out, &formulas))
         return 0;
-    use_planned(g, &formulas, out);
+    g->judge->judge.guide = &formulas.judge.taken;
+    int rc = run_planner(task, g, out, err);
+    g->judge->judge.guide = NULL;
+    if (rc)
+        return rc;
+    if (!is_same_plan(g, out, &formulas)) { /* A guide does not steer every rewrite. */
+        use_planned(g, &formulas, out);
+        learning_revise_estimates(&g->judge->learning, out, g->arena);
+    }
     if (!trial || trial->state != TRIAL_DECIDED || trial->winner != CANDIDATE_FORMULAS ||
         !plan_guard_proposal_runs(trial))
         return 0;
@@ -292,11 +337,31 @@ static int explain_formulas(struct task *task, struct guarded_planning *g,
     return 0;
 }
 
-static bool is_worth_guarding(const struct guarded_planning *g)
+static bool has_choices(const struct guarded_planning *g)
 {
     const struct cost_judge *judge = &g->judge->judge;
-    return (g->judge->learning.result.has_large_table || judge->choice.dispute) &&
-           judge->taken.id && !judge->is_point_query && !is_only_described(g);
+    return judge->taken.id && !judge->is_point_query && !is_only_described(g);
+}
+
+static void identify_statement(struct guarded_planning *g)
+{
+    const struct session *s = g->judge->session;
+    if (!g->result.query_id)
+        g->result.query_id = measurement_query_id(s, g->text, g->len);
+    g->result.key = memory_key(s, g->result.query_id);
+}
+
+/* Returns whether a statement on small tables has overrun its budget before. */
+static bool was_rescued(struct guarded_planning *g)
+{
+    const struct session *s = g->judge->session;
+    if (!g->judge->learning.store || !plan_guard_store_version(s->node, LEARNED_PLAN_RESCUES))
+        return false;
+    if (!g->result.query_id)
+        g->result.query_id = measurement_query_id(s, g->text, g->len);
+    uint8_t bytes[LEARNED_VALUE_BYTES_MAX];
+    return learned_store_get(g->judge->learning.store, LEARNED_PLAN_RESCUES,
+                             memory_key(s, g->result.query_id), bytes, sizeof bytes) > 0;
 }
 
 static void set_limit(struct guarded_plan *guarded, const struct plan_trial *trial)
@@ -326,9 +391,7 @@ static int consult_memory(struct task *task, struct guarded_planning *g, float p
         if (run_planner(task, g, out, err))
             return err->code;
     }
-    if (!g->result.query_id)
-        g->result.query_id = measurement_query_id(s, g->text, g->len);
-    g->result.key = memory_key(s, g->result.query_id);
+    identify_statement(g);
     g->result.store_version = plan_guard_store_version(s->node, LEARNED_PLAN_HISTORY);
     g->result.baseline = g->judge->judge.taken.id;
     g->result.kinds = 1u << CANDIDATE_FORMULAS;
@@ -356,11 +419,43 @@ bool plan_guard_find_pin(const struct session *s, uint64_t query_id, struct plan
                            out);
 }
 
+static int plan_for_review(struct task *task, struct guarded_planning *g, struct plan *out,
+                           struct err *err)
+{
+    struct session_judge *j = g->judge;
+    j->learning.is_slow = true;
+    j->learning.only_observes = g->again->only_observes;
+    j->judge.guide = g->again->guide;
+    if (run_planner(task, g, out, err))
+        return err->code;
+    identify_statement(g);
+    g->has_budget = true;
+    g->result.baseline = j->judge.taken.id;
+    g->result.kinds = 1u << (g->again->only_observes ? CANDIDATE_FORMULAS : CANDIDATE_PROPOSED);
+    return 0;
+}
+
+static int plan_first(struct task *task, struct guarded_planning *g, struct plan *out,
+                      struct err *err)
+{
+    struct plan_learning *learning = &g->judge->learning;
+    learning->starts_with_formulas = true;
+    int rc = run_planner(task, g, out, err);
+    if (!rc && !learning->result.is_qualified && has_choices(g) && was_rescued(g)) {
+        learning->is_slow = true;
+        rc = run_planner(task, g, out, err);
+    }
+    learning->starts_with_formulas = false;
+    return rc;
+}
+
 int plan_guard_plan(struct task *task, struct guarded_planning *g, struct plan *out,
                     struct err *err)
 {
     const struct session *s = g->judge->session;
     g->pins_version = plan_guard_store_version(s->node, LEARNED_PLAN_PINS);
+    if (g->again)
+        return plan_for_review(task, g, out, err);
     if (!g->text || g->options->seed || g->judge->judge.given || !learning_store(s->node))
         return run_planner(task, g, out, err);
     if ((g->pins_version || plan_pin_exists(&s->view)) && !g->ignores_pin) {
@@ -374,11 +469,12 @@ int plan_guard_plan(struct task *task, struct guarded_planning *g, struct plan *
         return run_planner(task, g, out, err);
     struct cpu_clock clock = {0};
     cpu_clock_read(&clock, task, env_mono_ns(task->env));
-    g->judge->learning.starts_with_formulas = true;
-    int rc = run_planner(task, g, out, err);
-    g->judge->learning.starts_with_formulas = false;
-    if (rc || !is_worth_guarding(g))
+    int rc = plan_first(task, g, out, err);
+    if (rc || !has_choices(g))
         return rc;
+    g->has_budget = g->judge->learning.store != NULL;
+    if (!g->judge->learning.result.is_qualified && !g->judge->judge.choice.dispute)
+        return 0;
     float planning_us = (float)cpu_clock_read(&clock, task, env_mono_ns(task->env)) / 1000;
     return consult_memory(task, g, planning_us, out, err);
 }
@@ -386,6 +482,9 @@ int plan_guard_plan(struct task *task, struct guarded_planning *g, struct plan *
 void plan_guard_keep(const struct guarded_planning *g, struct cached_plan *plan)
 {
     plan->pins_version = g->pins_version;
+    if (g->has_budget && plan->flags & PLAN_READ_ONLY)
+        plan->budget_us = 1 + plan_guard_predict_us(exec_plan_bytes(plan->exec)) *
+                                  (float)OPTIMIZATION(plan_budget_percent) / 100;
     if (!g->result.key)
         return;
     plan->guarded = arena_memdup(&plan->arena, &g->result, sizeof g->result);

@@ -22,6 +22,12 @@ struct guarded_plan {
     float limit_us;   /* An execution is abandoned after this long, or never if this is 0. */
 };
 
+/* Asks for one planning of a statement that has overrun its budget (portal/portal_budget.h). */
+struct replanning {
+    bool only_observes;             /* The formulas' plan is wanted. */
+    const struct plan_guide *guide; /* The steps that the plan should have, or NULL. */
+};
+
 struct guarded_planning {
     struct session_judge *judge;
     const struct ast_node *statement;
@@ -31,10 +37,12 @@ struct guarded_planning {
     struct arena *arena;
     bool is_explain; /* Trials that are still open are ignored. */
     bool ignores_pin;
+    const struct replanning *again; /* It is usually NULL. */
     /* plan_guard_plan sets the remaining fields. */
     struct guarded_plan result;
     struct plan_memory *memory; /* It is NULL until it is needed. */
     uint64_t pins_version;
+    bool has_budget;    /* An execution may replace the plan. */
     const char *remark; /* Tells why the plan is not the planner's own choice, or is NULL. */
 };
 
@@ -45,6 +53,14 @@ int plan_guard_plan(struct task *task, struct guarded_planning *g, struct plan *
 int plan_guard_follow(struct task *task, struct guarded_planning *g, const struct plan_guide *guide,
                       struct plan *out, struct err *err) MUST_CHECK;
 void plan_guard_keep(const struct guarded_planning *g, struct cached_plan *plan);
+/* Returns the predicted CPU time of a plan and its subplans. */
+float plan_guard_predict_us(const struct plan *plan);
+/* Counts the operators other than projections, whose number depends on estimates alone. Two plans
+ * with the same guide are taken to be the same if this count is equal. */
+uint32_t plan_guard_count_operators(const struct plan *plan);
+/* Makes the plan of a run with an overrun the statement's current one, and lists the rescue. */
+void plan_guard_note_rescue(const struct session *s, const struct guarded_plan *guarded,
+                            const struct plan_run *run, const char *text, size_t len);
 /* Returns false if the statement should now run another plan. */
 bool plan_guard_is_current(const struct sql_node *node, const struct cached_plan *plan);
 

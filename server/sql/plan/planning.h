@@ -43,8 +43,9 @@ struct cached_plan {
     uint64_t *changes;            /* statistics_changes of its storages, when it was made */
     uint64_t models_stamp;        /* cost_models.h: 0 = no trained model was asked */
     uint64_t pins_version;        /* The version of the pinned plans when it was made. */
-    struct learned_plan *learned; /* learn/learning.h; NULL if it reads only small tables. */
+    struct learned_plan *learned; /* learn/learning.h; NULL if it does not qualify. */
     struct guarded_plan *guarded; /* plan_guard.h; NULL if its executions are not compared. */
+    float budget_us;              /* portal/portal_budget.h; 0 if it is never replaced. */
     bool serializable;            /* made for that level, or for the others */
     bool momentary;               /* holds a constant read from the clock ('now'): never shared */
     /* It only describes the statement, which is planned for each execution (planner_pruning). */
@@ -82,6 +83,11 @@ int plan_get(struct task *task, struct session *s, struct prepared *p, struct ca
 int plan_for_values(struct task *task, struct session *s, struct prepared *p,
                     struct cached_plan *described, const struct datum *values, uint32_t n_values,
                     struct cached_plan **out, struct err *err) MUST_CHECK;
+struct replanning;
+/* Makes an uncached plan for a statement that is running with these values. One reference. */
+int plan_again(struct task *task, struct session *s, struct prepared *p, const struct datum *values,
+               uint32_t n_values, const struct replanning *how, struct cached_plan **out,
+               struct err *err) MUST_CHECK;
 /* The plan will be used: its objects cannot change any more. The first one settles parameters and
  * shape; 0A000 when a later one's rows are not what the client was promised. */
 int plan_promise(struct session *s, struct prepared *p, struct cached_plan *plan,

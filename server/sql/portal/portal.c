@@ -17,6 +17,7 @@
 #include "server/sql/plan/plan_guard.h"
 #include "server/sql/portal/auto_explain.h"
 #include "server/sql/portal/portal_access.h"
+#include "server/sql/portal/portal_budget.h"
 #include "server/sql/portal/portal_confirm.h"
 #include "server/sql/portal/portal_follower.h"
 #include "server/sql/portal/portal_key.h"
@@ -164,6 +165,7 @@ static void release_portal(struct task *task, struct session *s, struct portal *
     portal_release_run(task, p);
     portal_measure_finish(s, p);
     close_exec(task, &p->before);
+    portal_budget_release(p);
     cached_plan_unref(p->plan);
     if (p->prepared)
         prepared_unref(p->prepared);
@@ -332,7 +334,7 @@ static int check_params(struct task *task, struct session *s, const struct porta
 
 /* Gives the portal the plan of its prepared statement, or one for its own parameter values, with
  * locks on what that plan uses. */
-static int plan_prepared(struct task *task, struct session *s, struct portal *p, struct err *err)
+static int plan_as_usual(struct task *task, struct session *s, struct portal *p, struct err *err)
 {
     for (bool stale = true; stale;) {
         cached_plan_unref(p->plan);
@@ -354,6 +356,22 @@ static int plan_prepared(struct task *task, struct session *s, struct portal *p,
             return err->code;
     }
     return 0;
+}
+
+/* Works like plan_as_usual, but prefers the plan that the review of a budget has chosen. */
+static int plan_prepared(struct task *task, struct session *s, struct portal *p, struct err *err)
+{
+    if (plan_as_usual(task, s, p, err))
+        return err->code;
+    struct cached_plan *next = portal_budget_take_plan(p);
+    if (!next)
+        return 0;
+    bool stale;
+    cached_plan_unref(p->plan);
+    p->plan = next;
+    if (use_objects(task, s, next, &stale, err))
+        return err->code;
+    return stale ? plan_prepared(task, s, p, err) : 0;
 }
 
 /* A STABLE routine reads with its caller's snapshot, which may be older than an index
@@ -830,7 +848,7 @@ static int run_once(struct task *task, struct session *s, struct portal *p,
         *began = p->state == PORTAL_OPEN;
         if (!rc && target->describe && p->shape.has_rows)
             s->client->ops->describe(s->client, &p->shape);
-        if (!rc && p->plan->guarded && !p->is_retried)
+        if (!rc && (p->plan->guarded || p->plan->budget_us > 0))
             return portal_trial_run(task, s, p, target, err);
     } else {
         *began = true;
@@ -845,6 +863,8 @@ static int run_attempts(struct task *task, struct session *s, struct portal *p,
     bool fresh = p->state == PORTAL_NEW, stores = p->stores;
     if (fresh)
         p->position = 0;
+    p->is_sent_to_client = target->to_client;
+    p->output_mark = point->output;
     for (int attempt = 0;; attempt++) {
         bool began;
         enum kv_retry retry = KV_RETRY_NONE;

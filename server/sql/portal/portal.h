@@ -54,6 +54,12 @@ struct portal {
     uint32_t read_seq;
     int64_t statement_us;
     struct portal_snapshot snapshot;
+    /* For portal_budget.h. The budget is NULL until the first review. The planner is NULL unless a
+     * command has made the plan and can make it again. */
+    struct portal_budget *budget;
+    struct portal_planner *planner;
+    bool is_sent_to_client;
+    uint64_t output_mark;   /* The client's output is rewound to this mark for a retry. */
     bool is_retried;        /* this is not its first attempt */
     bool used_older_cursor; /* a function that it called has moved or closed such a cursor */
     uint64_t first_inner;   /* portals from this number on were made while it ran; 0: unknown */

@@ -10,6 +10,7 @@
 #include "server/sql/monitor/measurement.h"
 #include "server/sql/monitor/plan_outline.h"
 #include "server/sql/plan/plan_guard.h"
+#include "server/sql/portal/portal_budget.h"
 #include "server/sql/portal/portal_snapshot.h"
 #include "storage/tablet/store.h"
 
@@ -25,19 +26,6 @@ enum {
 
 /* ---- abandoning ---- */
 
-/* Even an immutable routine can send a notice or catch the cancellation. */
-static bool may_abandon(const struct portal *p)
-{
-    const struct cached_plan *plan = p->plan;
-    for (uint32_t i = 0; i < plan->n_depends; i++) {
-        const struct cat_object *object = catalog_view_object(&p->view, plan->depends[i]);
-        if (object && object->function)
-            return false;
-    }
-    return p->prepared && plan->flags & PLAN_READ_ONLY &&
-           !(plan->flags & (PLAN_VOLATILE | PLAN_CALLS_STABLE));
-}
-
 /* The current plan has no limit on its elapsed time, or overload would bring slower plans back. */
 static void limit_execution(const struct session *s, struct portal *p)
 {
@@ -51,15 +39,22 @@ static void limit_execution(const struct session *s, struct portal *p)
 int portal_trial_run(struct task *task, struct session *s, struct portal *p,
                      struct row_target *target, struct err *err)
 {
-    if (OPTIMIZATION(abandoned_plan) && may_abandon(p))
+    bool has_known_plan = p->plan->guarded && !p->is_retried;
+    if (has_known_plan && OPTIMIZATION(abandoned_plan) && portal_may_abandon(p))
         exec_limit_set(p->exec, 1, 1);
-    else if (p->plan->guarded->limit_us > 0 &&
-             OPTIMIZATION(abandoned_plan_us) != OPTIMIZATION_NEVER && may_abandon(p))
+    else if (has_known_plan && p->plan->guarded->limit_us > 0 &&
+             OPTIMIZATION(abandoned_plan_us) != OPTIMIZATION_NEVER && portal_may_abandon(p))
         limit_execution(s, p);
+    else
+        portal_budget_start(p);
     int rc = portal_run(task, s, p, target, err);
+    if (p->exec) /* A portal that is resumed later cannot restart. */
+        exec_limit_lift(p->exec);
     if (!rc || !p->exec || !exec_limit_exceeded_ns(p->exec) ||
         kv_txn_retry(session_kv(s)) != KV_RETRY_NONE)
         return rc;
+    if (portal_budget_wants_restart(p))
+        return portal_request_restart(s, "its plan has overrun the predicted time", err);
     log_event(s->node->log, LOG_INFO, "plan_abandoned",
               LOG_I64("queryid", (int64_t)p->plan->guarded->query_id),
               LOG_U64("limit_us", exec_limit_exceeded_ns(p->exec) / 1000));
@@ -101,7 +96,7 @@ static uint64_t find_data_version(const struct sql_node *node, const struct cach
     uint32_t count;
     uint64_t version = 0;
     const struct kv_schema *const *schemas = exec_plan_schemas(plan->exec, &count);
-    for (uint32_t i = 0; i < count; i++) {
+    for (uint32_t i = 0; plan->rows && i < count; i++) { /* EXPLAIN notes no sizes. */
         uint64_t step = DATA_CHANGES_MIN;
         while (step < plan->rows[i] / 4)
             step *= 2;
@@ -189,6 +184,11 @@ static void record(struct task *task, struct portal *p, bool is_expensive,
     if (run.us <= 0 && (!failure || run.is_canceled)) /* It started without timing. */
         return;
     run.is_before_learning = !plan_guard_store_version(s->node, LEARNED_ROWS);
+    if (p->budget && p->budget->is_rescuing) {
+        if (!failure && !OPTIMIZATION(plan_budget_retry))
+            portal_budget_note_rescue(p, &run);
+        return;
+    }
     run.weight = draw_weight(s, run.us);
     struct plan_memory memory;
     plan_guard_load(s->node, LEARNED_PLAN_HISTORY, guarded->key, &memory);
@@ -228,8 +228,9 @@ static void note_time(struct task *task, struct portal *p, const struct err *fai
 
 void portal_trial_note(struct task *task, struct portal *p, const struct err *failure)
 {
-    if (!p->exec)
+    if (!p->exec || portal_budget_wants_restart(p))
         return;
     note_time(task, p, failure);
-    learning_note_execution(task, p->host.session->node, p->plan->learned, p->exec, failure);
+    learning_note_execution(task, p->host.session->node, portal_budget_find_estimates(p), p->exec,
+                            failure);
 }

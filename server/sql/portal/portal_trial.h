@@ -5,12 +5,12 @@
 
 #include "server/sql/portal/portal.h"
 
-/* Works like portal_run for the first attempt of a portal that was just opened. If a query overruns
- * the time of its known plan before its first rows, this asks for a retry, which gets that plan. */
+/* Works like portal_run for a portal that was just opened. If a query overruns the time of its
+ * known plan or its budget, this may ask for a retry, which gets another plan. */
 int portal_trial_run(struct task *task, struct session *s, struct portal *p,
                      struct row_target *target, struct err *err) MUST_CHECK;
-/* Records the time and the row counts of an execution that has returned all rows, or has failed with
- * `failure`. This may stop the execution. */
+/* Records the time and the row counts of an execution that has returned all rows, or has failed
+ * with `failure`. This may stop the execution. */
 void portal_trial_note(struct task *task, struct portal *p, const struct err *failure);
 
 #endif

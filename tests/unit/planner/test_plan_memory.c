@@ -273,6 +273,34 @@ static void test_model_is_rejected(void **state)
     assert_false(plan_trials_reject_model(4, 4));
 }
 
+static void test_rescue_decides_at_once(void **state)
+{
+    struct statement *s = start(100, 90000);
+    struct plan_overrun overrun = {.kinds = 1u << CANDIDATE_FORMULAS,
+                                   .guide = {.id = FORMULAS},
+                                   .plan_id = FORMULAS,
+                                   .total_us = 90000,
+                                   .lost_us = 10000};
+    struct plan_run run = {.overrun = &overrun,
+                           .baseline = FORMULAS,
+                           .kinds = 1u << CANDIDATE_PROPOSED,
+                           .guide = &(struct plan_guide){.id = NEW},
+                           .plan_id = NEW,
+                           .us = 100};
+    assert_int_equal(plan_memory_note(&s->memory, &run), MEMORY_CHANGED);
+    assert_int_equal(count_runs(s, 100, NEW), 100);
+    run.us = 2 * overrun.total_us;
+    plan_memory_note(&s->memory, &run);
+    assert_int_equal(count_runs(s, 1, FORMULAS), 1);
+
+    struct plan_memory rescues = {0};
+    for (run.now_us = 0; run.now_us <= TRIALS_MAX; run.now_us++)
+        plan_memory_list_rescue(&rescues, &run);
+    assert_int_equal(rescues.trial_count, TRIALS_MAX);
+    assert_int_equal(rescues.trials[0].changed_at_us, TRIALS_MAX);
+    assert_int_equal(rescues.trials[TRIALS_MAX - 1].changed_at_us, 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -289,6 +317,7 @@ int main(void)
         cmocka_unit_test(test_slow_plan_is_abandoned_once),
         cmocka_unit_test(test_expensive_constants_do_not_lose_a_trial),
         cmocka_unit_test(test_winner_is_abandoned_for_the_formulas),
+        cmocka_unit_test(test_rescue_decides_at_once),
         cmocka_unit_test(test_one_trial_at_a_time_and_each_ends),
         cmocka_unit_test(test_noise_rarely_reverts_a_plan),
         cmocka_unit_test(test_model_is_rejected)};

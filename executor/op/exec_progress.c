@@ -1,9 +1,8 @@
 /* exec_progress.c: collects the counters of an execution that may be unfinished. */
-#include "executor/exec_progress.h"
-
 #include <math.h>
 
 #include "executor/exec_int.h"
+#include "executor/exec_progress.h"
 #include "executor/op/scan.h"
 #include "executor/parallel.h"
 
