@@ -18,7 +18,8 @@ enum {
     RISK_FACTOR = 100,
     /* A proposal is not tried if its estimate is this many times the formulas' measured time. */
     PROPOSAL_RISK_FACTOR = 3,
-    UNMEASURED_GAIN_FACTOR = 2, /* Without a measured time, the gain must be this much larger. */
+    /* Until the formulas' plan has been timed, a proposal must promise to be this much faster. */
+    UNMEASURED_GAIN_FACTOR = 4,
     LONG_PLANNING_US = 8000,
 };
 
@@ -239,17 +240,6 @@ static int predict_formulas(struct task *task, struct guarded_planning *g,
     return rc;
 }
 
-/* Returns how long a proposal may run before the formulas' plan has been timed, or 0 if it should
- * not run yet. Predictions can be ten times too high, so only a large gain justifies a long run. */
-static float limit_unmeasured(float us, float formulas_us)
-{
-    enum { LARGE_GAIN_FACTOR = 4 };
-    if (formulas_us > LARGE_GAIN_FACTOR * us)
-        return formulas_us;
-    float limit_us = fminf(formulas_us, (float)OPTIMIZATION(unmeasured_plan_us));
-    return us < limit_us ? limit_us : 0;
-}
-
 /* Sets *is_better to whether the proposal is worth running in place of the formulas' plan. */
 static int weigh_proposal(struct task *task, struct guarded_planning *g,
                           const struct plan_trial *trial, const struct planned *formulas,
@@ -280,11 +270,7 @@ static int weigh_proposal(struct task *task, struct guarded_planning *g,
         formulas_us =
             all ? plan_trial_us(trial, CANDIDATE_FORMULAS) : plan_guard_predict_us(&formulas->plan);
     float gain = (float)OPTIMIZATION(learned_plan_gain_percent) / 100;
-    *is_better = formulas_us > us * (1 + (all ? gain : UNMEASURED_GAIN_FACTOR * gain));
-    if (*is_better && !all) {
-        g->result.limit_us = limit_unmeasured(us, formulas_us);
-        *is_better = g->result.limit_us > 0;
-    }
+    *is_better = formulas_us > us * (all ? 1 + gain : UNMEASURED_GAIN_FACTOR);
     return 0;
 }
 
@@ -374,12 +360,18 @@ static void set_limit(struct guarded_plan *guarded, const struct plan_trial *tri
     guarded->is_on_trial = kind != trial->winner;
 }
 
-/* Asking the model plans the statement twice more, which only a longer execution can repay. */
-static bool is_worth_asking(const struct plan_trial *trial, float planning_us)
+/* Asking the model plans the statement twice more. A first execution does that only if one of its
+ * estimates is known to be wrong. Long planning must be repaid by a longer execution. */
+static bool is_worth_asking(const struct guarded_planning *g, const struct plan_trial *trial,
+                            float planning_us)
 {
-    return planning_us < LONG_PLANNING_US ||
-           (trial && (trial->state != TRIAL_WAITING || trial->winner != CANDIDATE_FORMULAS ||
-                      plan_trial_us(trial, CANDIDATE_FORMULAS) > 2 * planning_us));
+    const struct plan_learning *learning = &g->judge->learning;
+    if (!trial)
+        return planning_us < LONG_PLANNING_US && learning->store &&
+               row_model_has_moved(learning->store, &learning->result.model);
+    return planning_us < LONG_PLANNING_US || trial->state != TRIAL_WAITING ||
+           trial->winner != CANDIDATE_FORMULAS ||
+           plan_trial_us(trial, CANDIDATE_FORMULAS) > 2 * planning_us;
 }
 
 static int consult_memory(struct task *task, struct guarded_planning *g, float planning_us,
@@ -403,7 +395,7 @@ static int consult_memory(struct task *task, struct guarded_planning *g, float p
         g->is_explain && trial ? trial->winner : plan_memory_next(g->memory, trial);
     if (kind == CANDIDATE_EARLIER && trial && plan_earlier(task, g, trial, out, err))
         return err->code;
-    if (kind == CANDIDATE_PROPOSED && !is_worth_asking(trial, planning_us))
+    if (kind == CANDIDATE_PROPOSED && !is_worth_asking(g, trial, planning_us))
         g->result.kinds |= 1u << CANDIDATE_PROPOSED;
     else if (kind == CANDIDATE_PROPOSED && plan_proposal(task, g, trial, out, err))
         return err->code;
