@@ -28,6 +28,8 @@
 #   STALL_MS        a node aborts with a backtrace if a core computes longer without yielding
 #   SETTINGS        lines for the nodes' settings file
 #   OPTIMIZATIONS   the value of debug_optimizations
+#   FIXED_PLANS     1 turns the budgets of plans off, so that the machine's speed cannot change a
+#                   plan. OPTIMIZATIONS overrides it.
 #   FIXED_LEADERS   1 turns leader_follows_workload off, for a script that relies on a leader
 #                   staying where it is, or that means to test requests between nodes
 #
@@ -141,6 +143,8 @@ start_cluster() {
     echo "core_stall_abort_ms = ${STALL_MS:-0}" >"$DIR/settings"
     [ -z "${FIXED_LEADERS:-}" ] || echo 'leader_follows_workload = off' >>"$DIR/settings"
     printf '%s\n' "${SETTINGS:-}" >>"$DIR/settings"
+    [ -z "${FIXED_PLANS:-}" ] || [ -n "${OPTIMIZATIONS:-}" ] ||
+        echo "debug_optimizations = 'plan_budget_us=off'" >>"$DIR/settings"
     [ -z "${OPTIMIZATIONS:-}" ] || echo "debug_optimizations = '$OPTIMIZATIONS'" >>"$DIR/settings"
     "$BUILD/cairnd" demo --nodes "${NODES:-3}" --cores "${CORES:-1}" --dir "$DIR/nodes" --sql-port "$PORT" --no-shell \
         --settings "$DIR/settings" ${ZONES:+--zones "$ZONES"} \

@@ -13,7 +13,7 @@ if [ -n "${REFERENCE:-}" ]; then
     url=$REFERENCE sharded=
 else
     use_ram_disk
-    FIXED_LEADERS=1 start_cluster "$1"
+    FIXED_LEADERS=1 FIXED_PLANS=1 start_cluster "$1"
     url=${URLS##*,} sharded='WITH (tablets = 3)'
     [ -z "${LOCALE:-}" ] || use_locale "$LOCALE"
 fi

@@ -2,7 +2,7 @@
 # ANALYZE samples correctly on a core other than the table's, and on a node without a replica.
 export CORES=2
 . "$(dirname "$0")/common.sh"
-NODES=1 start_cluster "$1"
+NODES=1 FIXED_PLANS=1 start_cluster "$1"
 
 # The first quarter of the rows is NULL, which exposes a sample taken from only one end.
 sql "$(node_url 1)" -c 'CREATE TABLE t (k int PRIMARY KEY, v int) WITH (tablets = 1)' \

@@ -4,7 +4,7 @@
 # that a table was rewritten, and replans a join that gets too many rows.
 . "$(dirname "$0")/common.sh"
 export NODES=1
-start_cluster "$1"
+FIXED_PLANS=1 start_cluster "$1"
 URL=$(node_url 1)
 state() { sql "$URL" -c 'SHOW COST MODELS' | cut -d '|' -f 1-3 | grep -v ^analytic | paste -sd ' ' -; }
 machine() { sql "$URL" -c 'SHOW COST MODELS' | grep ^analytic | cut -d '|' -f 2; }

@@ -2,7 +2,7 @@
 # Compares estimated and true row counts for columns with many NULLs and for skewed keys.
 . "$(dirname "$0")/common.sh"
 export NODES=1 CORES=1
-start_cluster "$1"
+FIXED_PLANS=1 start_cluster "$1"
 url=$(node_url 1)
 
 sql "$url" <<'SQL' || exit 1

@@ -3,7 +3,7 @@
 # Only superusers see those values, and no file has them.
 . "$(dirname "$0")/common.sh"
 export NODES=1
-start_cluster "$1"
+FIXED_PLANS=1 start_cluster "$1"
 URL=$(node_url 1)
 code() { sql "$URL" -v VERBOSITY=sqlstate "$@" 2>&1 | tail -n 1; }
 # Prints the advised indexes in alphabetical order, without their figures.

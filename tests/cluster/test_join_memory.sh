@@ -3,7 +3,7 @@
 . "$(dirname "$0")/common.sh"
 export FIXED_LEADERS=1 CORES=2
 use_ram_disk
-start_cluster "$1"
+FIXED_PLANS=1 start_cluster "$1"
 # Tenant 1 has nine tenths of the documents, which take 11 MB and have no owner.
 sql "$(node_url 1)" <<'SQL' || exit 1
 CREATE TABLE tenant (id int PRIMARY KEY);

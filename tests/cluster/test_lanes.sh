@@ -5,7 +5,7 @@
 export NODES=1 CORES=3 SETTINGS='parallel_setup_cost = 0'
 # shellcheck source=tests/cluster/common.sh
 . "$(dirname "$0")/common.sh"
-start_cluster "$1"
+FIXED_PLANS=1 start_cluster "$1"
 "$1/tests/sql/slt" --tablets 3 --url "$URLS" tests/sql/pg/hashing.slt tests/sql/pg/aggregate.slt tests/sql/pg/join.slt \
     tests/sql/pg/parallel_joins.slt
 round_is "PostgreSQL's answers" $?

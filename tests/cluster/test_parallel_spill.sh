@@ -5,7 +5,7 @@ export NODES=1 CORES=3 SETTINGS='parallel_setup_cost = 0'
 # shellcheck source=tests/cluster/common.sh
 . "$(dirname "$0")/common.sh"
 use_ram_disk
-start_cluster "$1"
+FIXED_PLANS=1 start_cluster "$1"
 sql "$URLS" <<'SQL' || exit 1
 BEGIN;
 CREATE TABLE t (a int, b int, k int, s text, PRIMARY KEY (a, b));

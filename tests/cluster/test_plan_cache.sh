@@ -4,7 +4,7 @@
 . "$(dirname "$0")/common.sh"
 export NODES=1 CORES=1 OPTIMIZATIONS=plan_verification=retry
 use_ram_disk
-start_cluster "$1"
+FIXED_PLANS=1 start_cluster "$1"
 URL=$(node_url 1)
 run() { sql "$URL" -c 'SET client_min_messages = error' -c "$1" >/dev/null || exit 1; }
 plans_made() { curl -s "http://$(node_http 1)/metrics" | awk '/^cairn_sql_plans_cached/ { n += $2 } END { print n }'; }

@@ -2,7 +2,7 @@
 # A pin holds for other partitions, and survives a crash, renames, and a backup.
 . "$(dirname "$0")/common.sh"
 export NODES="${NODES:-1}"
-start_cluster "$1"
+FIXED_PLANS=1 start_cluster "$1"
 q() { sql "$(node_url 1)" -c "$1" 2>&1; }
 plan() { sql "$(node_url "$NODES")" -c "EXPLAIN $1" | grep -v Lookup | grep -o 'using [a-z0-9_]*\|Plan Choice.*' | xargs; }
 pins() { q "SELECT count(*) FROM cairn_stat_plan_changes WHERE status = 'pinned'"; }
@@ -39,7 +39,7 @@ check 'a pin is copied and dropped with its database' '4 3' "$(pins) $(q 'DROP D
 ends 0 'whole as of' backup create "$DIR/backup" --pace 100
 stop_cluster
 rm -rf "$DIR/nodes"
-start_cluster "$BUILD"
+FIXED_PLANS=1 start_cluster "$BUILD"
 ends 0 'restored as of' restore "$DIR/backup"
 check 'a restored pin' 'using rebuilt Plan Choice: pinned' "$(plan "$(plain 5000)")"
 q "EXPLAIN (UNPIN) $(plain 1)" >/dev/null

@@ -3,7 +3,7 @@
 # tests/sql/pg/star_schema.slt checks their answers.
 . "$(dirname "$0")/common.sh"
 export NODES=1 CORES=1
-start_cluster "$1"
+FIXED_PLANS=1 start_cluster "$1"
 url=$(node_url 1)
 
 # The calendar has 100 years of 100 days, and the sales cover five of them.
