@@ -79,6 +79,8 @@ static int plan_here(void *arg)
         rc = bind_check_rels(b, err);
     if (rc == 0)
         rc = check_params(b, err);
+    if (rc == 0 && b->n_outer) /* Only the rewrites of correlated subqueries ask for them. */
+        p.statement_traits = query_traits(b, q);
     if (rc == 0)
         rc = rewrite_query(&p, q, err);
     if (rc)

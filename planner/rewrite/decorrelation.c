@@ -36,6 +36,36 @@ static bool is_one_aggregate_row(const struct query *q)
            !q->reads_varying;
 }
 
+/* Returns whether `term` compares a column with a value that depends only on the session, as in
+ * `org = current_setting('app.org')::int`. Such a value may fail, but PostgreSQL computes it for
+ * its estimate, so the statement fails there even if the subquery never runs. */
+static bool compares_with_setting(const struct expr *term)
+{
+    const uint32_t allowed = EXPR_HAS_STABLE | EXPR_HAS_HOST | EXPR_HAS_SETTING | EXPR_FALLIBLE;
+    if (term->op != EXPR_FUNC || !term->oper || term->n_args != 2 ||
+        oper_strategy(term->oper) == STRATEGY_NONE)
+        return false;
+    int side = expr_bare(term->args[1])->op == EXPR_COLUMN;
+    uint32_t traits = expr_traits(term->args[!side]);
+    struct expr alone = *term;
+    alone.n_args = 0;
+    return expr_bare(term->args[side])->op == EXPR_COLUMN && (traits & EXPR_HAS_STABLE) &&
+           !(traits & ~allowed) && !(expr_traits(&alone) & EXPR_FALLIBLE);
+}
+
+/* Returns whether the condition `e` may be tested for rows that the subquery would not read. */
+static bool may_test_early(const struct planner *p, const struct expr *e)
+{
+    if (p->statement_traits & (EXPR_SETS_SETTING | EXPR_SEES_WRITES))
+        return may_speculate(e);
+    if (e->op != EXPR_AND)
+        return may_speculate(e) || compares_with_setting(e);
+    for (uint32_t i = 0; i < e->n_args; i++)
+        if (!may_speculate(e->args[i]) && !compares_with_setting(e->args[i]))
+            return false;
+    return true;
+}
+
 /* Returns whether `j` joins only stored tables, without reading the outer row. */
 static bool is_independent(const struct planner *p, const struct join_node *j)
 {
@@ -45,7 +75,7 @@ static bool is_independent(const struct planner *p, const struct join_node *j)
     if (rel)
         return rel->kind == REL_TABLE && !rel->partitioned && !rel->object->relation->system &&
                rel->object->relation->schema;
-    return (!j->on || (may_speculate(j->on) && !(expr_traits(j->on) & EXPR_HAS_OUTER))) &&
+    return (!j->on || (may_test_early(p, j->on) && !(expr_traits(j->on) & EXPR_HAS_OUTER))) &&
            is_independent(p, j->left) && is_independent(p, j->right);
 }
 
@@ -70,7 +100,7 @@ static struct expr *replace_outer(struct expr *e, void *arg, struct err *err)
 
 static int read_term(struct decorrelation *d, struct expr *term, struct err *err)
 {
-    d->is_refused |= !may_speculate(term);
+    d->is_refused |= !may_test_early(d->p, term);
     if (!(expr_traits(term) & EXPR_HAS_OUTER)) {
         split_terms(d->p->arena, term, &d->local, &d->n_local, &d->cap_local);
         return 0;
