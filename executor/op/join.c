@@ -10,6 +10,7 @@
  * (key_filter.h), and with none it does not read its left side.
  *
  * A range join takes its candidates from an index (join_range.h) instead of a chain.
+ * join_read_ahead.c reads a cheap left side first.
  * join_spill.c handles a right side that does not fit into memory.
  */
 #include "executor/op/join_int.h"
@@ -203,7 +204,7 @@ static int build(struct join_op *j, struct err *err)
         return 0;
     if (!j->table->rows.n)
         j->left_done = level || (!left->in_turn && (j->hash || left->pure));
-    else if (!level)
+    else if (!level && !join_has_read_ahead(j))
         pass_on_filters(j);
     return 0;
 }
@@ -694,7 +695,7 @@ static bool next_part(struct join_op *j)
 static int next_of_part(struct join_op *j, uint32_t rows_max, struct batch **out, struct err *err)
 {
     struct op *op = &j->op;
-    int rc = 0;
+    int rc = j->built ? 0 : join_read_ahead(j, rows_max, err);
     while (!rc && !*out) {
         if (!j->built)
             rc = build(j, err);
@@ -795,6 +796,7 @@ static void rewind_join(struct op *op)
     }
     clear_table(j);
     join_drop_files(j);
+    join_forget_ahead(j);
     if (j->runs)
         runs_clear(j->runs);
     j->has_null_key = j->has_right = false;

@@ -50,6 +50,9 @@ struct join_op {
     _Atomic uint64_t null_batch_rows[2]; /* The rows in spilled batches that have a null key. */
     bool reads_partitions; /* This is a worker's instance, with its own table and no children. */
 
+    /* The left rows that were read before the right side (join_read_ahead.c). */
+    struct join_ahead *ahead; /* NULL if the join does not read ahead. */
+
     /* The probe side. */
     double rows_probed; /* The estimated number of rows that the key filters test. */
     struct batch *left;
@@ -72,6 +75,15 @@ static inline bool join_is_numbered(const struct join_op *j)
 /* Reads the next batch of a side from its operator or from the current partition. */
 MUST_CHECK int join_pull(struct join_op *j, int side, uint32_t rows_max, struct batch **out,
                          struct err *err);
+/* Reads the first left rows if the left side is much cheaper than the right side. Sets j->built and
+ * j->left_done if there are none. If it has read all of them, their keys filter the right side. */
+MUST_CHECK int join_read_ahead(struct join_op *j, uint32_t rows_max, struct err *err);
+/* Returns the next of the rows that were read ahead, or NULL. */
+struct batch *join_take_ahead(struct join_op *j, uint32_t rows_max);
+/* Returns whether join_read_ahead has started the left side. */
+bool join_has_read_ahead(const struct join_op *j);
+void join_forget_ahead(struct join_op *j);
+
 /* Returns whether the table should take no more rows. The caller then calls join_spill, which moves
  * the table's rows and the remaining ones to files, or leaves the table as one block. */
 bool join_is_full(const struct join_op *j);

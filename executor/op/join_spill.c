@@ -34,7 +34,8 @@ int join_pull(struct join_op *j, int side, uint32_t rows_max, struct batch **out
         int rc = compute_check(10, err);
         return rc || !part->file ? rc : spill_next(part->file, out, err);
     }
-    int rc = op_next(j->op.child[side], rows_max, out, err);
+    *out = side == LEFT ? join_take_ahead(j, rows_max) : NULL;
+    int rc = *out ? 0 : op_next(j->op.child[side], rows_max, out, err);
     j->has_right_failed = rc && side == RIGHT;
     return rc;
 }

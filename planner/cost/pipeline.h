@@ -38,6 +38,7 @@ struct plan_actual {
     uint32_t lanes;        /* a scan's, when several cores shared it */
     bool executed;
     bool elsewhere; /* by a fragment on another node */
+    bool filters_right; /* The keys of a join's left side have filtered its right side. */
 };
 
 enum cost_feature {

@@ -111,6 +111,7 @@ static struct demand pass_demand(const struct walk *w, const struct plan_op *op,
     below.is_incremental =
         op->kind == PLAN_OP_LOCK_ROWS && ((const struct plan_lock_rows *)op)->presorted_keys;
     below.filtered |= child == 0 ? w->relations[op->id].filtered : 0;
+    below.filtered |= child == 1 && w->actual[op->id].filters_right ? UINT64_MAX : 0;
     bool is_built = cost_is_breaker(op->kind, child);
     below.is_thinned = thins_child(w, op) || (demand.is_thinned && !is_built);
     below.is_limited = op->kind == PLAN_OP_LIMIT || (demand.is_limited && !is_built);
