@@ -21,6 +21,7 @@
 #include "planner/plan/plan_write.h"
 #include "types/expr/plain.h"
 
+struct group_answers;
 struct op;
 
 struct op_vtable {
@@ -42,6 +43,10 @@ struct op_vtable {
     /* AGGREGATE: returns whether it has many groups, can run in a worker, and groups by the first
      * key column of `scan`, whose rows stream into it. */
     bool (*follows_key)(struct op *op, const struct op *scan);
+    /* KEPT: subquery_group_is_ready and subquery_group_run (op/subquery_group.h). */
+    bool (*may_group)(const struct op *op, uint32_t many, uint32_t memo_rows);
+    int (*run_group)(struct op *op, uint32_t many, const struct batch *args, uint32_t from,
+                     struct group_answers *out, struct err *err);
 };
 
 struct program {
@@ -85,6 +90,7 @@ struct exec_subplan {
     struct in_set *set;        /* PLAN_SUB_IN */
     bool has_value;            /* The memo holds the current value of a row-independent subplan. */
     uint64_t n_asked, n_known; /* PLAN_SUB_MANY */
+    struct subquery_group *group; /* PLAN_SUB_GROUPED; NULL until it first runs. */
 };
 
 /* While a PLAN_SUB_MANY runs: which entries of its span the copies of an outer row ask for. */

@@ -13,6 +13,7 @@
 #include "base/runtime/compute.h"
 #include "executor/exec_int.h"
 #include "executor/expected_rows.h"
+#include "executor/group_answers.h"
 #include "executor/in_set.h"
 #include "planner/plan/plan_subplan.h"
 #include "types/type/array.h"
@@ -217,7 +218,8 @@ bool may_ask_many(const struct exec *x, uint32_t many, uint32_t n_rows)
     if (!many || many > x->plan->head->subplans.n || n_rows < OPTIMIZATION(subquery_batch_rows))
         return false;
     const struct exec_subplan *s = &x->subplans[many - 1];
-    return s->n_asked < TRIAL_ROWS || s->n_known >= s->n_asked / 4;
+    return s->plan->kind == PLAN_SUB_MANY &&
+           (s->n_asked < TRIAL_ROWS || s->n_known >= s->n_asked / 4);
 }
 
 static int run_many(struct exec *x, struct exec_subplan *s, struct batch *asking,
@@ -473,6 +475,72 @@ static int eval_cached(struct exec *x, struct exec_subplan *s, const struct aski
     return rc;
 }
 
+/* ---- evaluating a subquery from its cached rows for many outer rows ---- */
+
+/* Sets *out to the value of the subquery for the outer row `row` of `answers`. Returns false if the
+ * subquery must run for that row instead, which also raises the error for a second row. */
+static bool take_grouped(const struct exec_subplan *s, const struct group_answers *answers,
+                         uint32_t row, struct arena *arena, struct datum *out)
+{
+    const struct plan_col *col =
+        plan_at(&s->root->x->plan->plan, s->root->plan->cols, struct plan_col);
+    const uint32_t *rows = answers->order + answers->starts[row];
+    uint32_t count = answers->starts[row + 1] - answers->starts[row];
+    if (!answers->is_known[row] || (s->plan->kind == PLAN_SUB_SCALAR && count > 1))
+        return false;
+    if (s->plan->kind == PLAN_SUB_EXISTS) {
+        *out = (struct datum){.kind = PHYS_BOOL, .dec_scale = -1, .u.b = count > 0};
+    } else if (s->plan->kind == PLAN_SUB_ARRAY) {
+        struct array_builder builder;
+        array_begin(&builder, col->type_oid);
+        for (uint32_t i = 0; i < count; i++) {
+            struct datum item = vec_datum(&answers->rows.cols[0].values, rows[i]);
+            array_add(&builder, &item);
+        }
+        *out = array_end(&builder, arena);
+    } else if (count) {
+        struct datum value = vec_datum(&answers->rows.cols[0].values, rows[0]);
+        *out = value.kind == PHYS_BYTES ? compute_copy_datum(&value, arena) : value;
+    } else {
+        *out = datum_null((enum phys_kind)col->kind);
+    }
+    return true;
+}
+
+/* Returns the operator that should answer the next `row_count` input rows together, or NULL.
+ * Arguments that mostly repeat are answered more cheaply by the cache of results. */
+static struct op *find_group_source(const struct exec_subplan *s, uint32_t row_count)
+{
+    if (!s->plan->many || row_count < OPTIMIZATION(subquery_batch_rows))
+        return NULL;
+    bool has_memo = OPTIMIZATION(subquery_memo) && s->plan->memoise && !is_useless(s->memo);
+    return group_answers_source(s->root, s->plan->many, has_memo ? 0 : UINT32_MAX);
+}
+
+/* Evaluates the input rows from *at on, as many as one run of the grouped plan covers, and advances
+ * *at. After an error, *at is the row that failed. */
+static int eval_grouped(struct op *source, struct exec_subplan *s, const struct asking *a,
+                        uint32_t type, uint32_t *at, struct vec *out, struct arena *arena,
+                        struct err *err)
+{
+    struct group_answers answers;
+    struct batch args = {.n_rows = a->sel ? a->args->n : a->n,
+                         .n_cols = s->plan->outer.n,
+                         .cols = (struct vec *)a->args,
+                         .sel = a->sel,
+                         .n_sel = a->sel ? a->n : 0};
+    int rc = source->vt->run_group(source, s->plan->many, &args, *at, &answers, err);
+    for (uint32_t row = 0; !rc && row < answers.count; row++) {
+        struct datum value;
+        if (!take_grouped(s, &answers, row, arena, &value))
+            rc = eval_cached(source->x, s, a, *at, arena, &value, err);
+        if (!rc)
+            vec_put_value(out, row_of(s, a, (*at)++), type, &value, arena);
+    }
+    group_answers_clear(&answers);
+    return rc;
+}
+
 /* A deterministic subplan with arguments uses the cache instead, which also has earlier values. */
 static bool keeps_value(const struct plan_subplan *plan)
 {
@@ -624,13 +692,18 @@ int exec_subplan_call(struct task *task, void *ctx, uint32_t index, const struct
              : may_ask_many(x, s->plan->many, n) ? eval_batched(x, s, &a, arena, err)
                                                  : 0;
     uint32_t type = is_bool ? TYPE_BOOL : is_array ? TYPE_BYTEA : col->type_oid;
-    *failed = 0;
-    for (uint32_t i = 0; !rc && i < n; i++) {
-        *failed = i;
-        rc = is_kept ? 0 : eval_cached(x, s, &a, i, arena, &d, err);
+    uint32_t at = 0;
+    while (!rc && at < n) {
+        struct op *source = is_kept ? NULL : find_group_source(s, n - at);
+        if (source) {
+            rc = eval_grouped(source, s, &a, type, &at, out, arena, err);
+            continue;
+        }
+        rc = is_kept ? 0 : eval_cached(x, s, &a, at, arena, &d, err);
         if (!rc)
-            vec_put_value(out, row_of(s, &a, i), type, &d, arena);
+            vec_put_value(out, row_of(s, &a, at++), type, &d, arena);
     }
+    *failed = rc ? at : 0;
     batch_destroy(a.answers);
     return rc;
 }

@@ -5,6 +5,7 @@
 #include "base/config/optimization.h"
 #include "base/runtime/compute.h"
 #include "executor/expected_rows.h"
+#include "executor/group_answers.h"
 #include "executor/op/apply_batch.h"
 #include "executor/op/apply_function.h"
 #include "executor/op/apply_memo.h"
@@ -17,6 +18,8 @@ struct apply_op {
     struct batch *answers;         /* by the subplan for many, `repeats` a row; NULL: none */
     uint32_t asked_from, asked_to; /* the live rows that they are for */
     uint32_t at;                   /* live row being served; its inner plan is open when `open` */
+    struct group_answers grouped;  /* For the live rows from `grouped_from` on. */
+    uint32_t grouped_from;
     bool open, matched;
     uint32_t n_left, n_right;
     struct apply_memo memo;
@@ -78,6 +81,7 @@ static void drop_left(struct apply_op *a)
     batch_destroy(a->left);
     batch_destroy(a->answers);
     a->left = a->answers = NULL;
+    group_answers_clear(&a->grouped);
 }
 
 static void end_row(struct apply_op *a)
@@ -146,6 +150,66 @@ static struct batch *serve_answered(struct apply_op *a)
     return b;
 }
 
+/* Runs the grouped plan for the next outer rows, unless they have answers or it is too early. */
+static int run_grouped(struct apply_op *a, struct err *err)
+{
+    enum { MEMO_HIT_ROWS = 8 }; /* A hit in the memo costs as much as grouping this many rows. */
+    struct exec *x = a->op.x;
+    if (!a->plan->many || a->open || a->at < a->grouped_from + a->grouped.count ||
+        batch_count(a->left) - a->at < OPTIMIZATION(subquery_batch_rows))
+        return 0;
+    uint32_t memo_rows = a->plan->memoise ? MEMO_HIT_ROWS : UINT32_MAX;
+    struct op *source = group_answers_source(a->op.child[1], a->plan->many, memo_rows);
+    if (!source)
+        return 0;
+    struct batch args = *a->left;
+    args.n_cols = a->plan->outer_from.n;
+    args.cols = arena_array(a->left->arena, struct vec, args.n_cols);
+    for (uint32_t k = 0; k < args.n_cols; k++)
+        args.cols[k] = a->left->cols[plan_list_get(&x->plan->plan, a->plan->outer_from, k)];
+    group_answers_clear(&a->grouped);
+    a->grouped_from = a->at;
+    return source->vt->run_group(source, a->plan->many, &args, a->at, &a->grouped, err);
+}
+
+static bool is_grouped(const struct apply_op *a)
+{
+    uint32_t row = a->at - a->grouped_from;
+    return row < a->grouped.count && a->grouped.is_known[row];
+}
+
+/* Returns the joined rows of the next outer rows, as far as the grouped plan has answered them. */
+static struct batch *serve_grouped(struct apply_op *a)
+{
+    const struct group_answers *g = &a->grouped;
+    const struct plan_col *cols = plan_at(&a->op.x->plan->plan, a->op.plan->cols, struct plan_col);
+    struct batch *b = batch_for(a->op.x, a->n_left + a->n_right);
+    uint32_t left[BATCH_ROWS], right[BATCH_ROWS], n = 0;
+    for (; is_grouped(a); a->at++) {
+        const uint32_t *start = &g->starts[a->at - a->grouped_from];
+        bool is_padded = start[0] == start[1] && a->plan->join_type == PLAN_JOIN_LEFT;
+        if (n + start[1] - start[0] + is_padded > BATCH_ROWS)
+            break;
+        for (uint32_t i = start[0]; i < start[1] + is_padded; i++) {
+            left[n] = batch_row(a->left, a->at);
+            right[n++] = is_padded ? UINT32_MAX : g->order[i];
+        }
+    }
+    b->n_rows = n;
+    for (uint32_t c = 0; c < b->n_cols; c++) {
+        struct datum null = datum_null((enum phys_kind)cols[c].kind);
+        if (c < a->n_left)
+            vec_gather(&b->cols[c], &a->left->cols[c], left, n, true, b->arena);
+        else if (g->rows.n)
+            vec_gather(&b->cols[c], &g->rows.cols[c - a->n_left].values, right, n, true, b->arena);
+        else
+            vec_const(&b->cols[c], &null, n, b->arena);
+    }
+    if (a->at == batch_count(a->left))
+        drop_left(a);
+    return b;
+}
+
 static int serve_row(struct apply_op *a, uint32_t rows_max, struct batch **out, struct err *err)
 {
     uint16_t type = a->plan->join_type;
@@ -207,13 +271,19 @@ static int next_pairs(struct op *op, uint32_t rows_max, struct batch **out, stru
             for (uint32_t c = 0; c < a->n_left; c++)
                 vec_flatten(&a->left->cols[c], a->left->sel, a->left->n_sel, a->left->arena);
             a->left->n_cols = a->n_left;
-            a->at = a->asked_to = 0;
+            a->at = a->asked_to = a->grouped_from = 0;
             a->open = false;
         }
         if (a->function && apply_function_takes(a->left, a->at)) {
             *out = apply_function_next(a->function, a->left, &a->at, rows_max);
             if (a->at == batch_count(a->left))
                 drop_left(a);
+            return 0;
+        }
+        if (run_grouped(a, err))
+            return err->code;
+        if (is_grouped(a)) {
+            *out = serve_grouped(a);
             return 0;
         }
         if (a->at == a->asked_to && ask_together(a, err))

@@ -9,6 +9,7 @@
 
 #include "executor/exec_int.h"
 #include "executor/expected_rows.h"
+#include "executor/op/group_limit.h"
 #include "executor/op/topn_collated.h"
 #include "executor/rows/row_key.h"
 #include "types/expr/collated.h"
@@ -420,6 +421,8 @@ static const struct op_vtable limit_vtable = {next_limit, rewind_limit, close_li
 
 int op_plan_limit(struct exec *x, const struct plan_limit *plan, struct op **out, struct err *err)
 {
+    if (plan->per_group)
+        return group_limit_open(x, plan, out, err);
     int rc = op_new(x, &plan->op, sizeof(struct limit_op), &limit_vtable, out, err);
     if (rc)
         return rc;

@@ -4,13 +4,18 @@
  * The operator starts by running the single-key plan for each outer row. Once that has cost as much
  * as reading the rows for all keys would, it reads all of them once into a hash table. This needs
  * no estimate of the number of outer rows, and never costs much more than the better of the two
- * plans. If the rows do not fit in memory, the operator continues with the single-key plan.
+ * plans. If the rows do not fit in memory, or if computing one fails, the operator continues with
+ * the single-key plan.
  */
+#include "executor/op/subquery_cache.h"
+
 #include "base/config/optimization.h"
 #include "base/mem.h"
 #include "base/runtime/compute.h"
 #include "executor/exec_int.h"
+#include "executor/fragment.h"
 #include "executor/op/join_table.h"
+#include "executor/op/subquery_group.h"
 #include "planner/cost/cost.h"
 
 enum { ALL = 0, ONE = 1 };
@@ -73,8 +78,11 @@ static int keep_all(struct kept_op *k, struct err *err)
     while (fits) {
         struct batch *b;
         int rc = op_next(all, BATCH_ROWS, &b, err);
-        if (rc && rc != ERR_OUT_OF_MEMORY)
+        /* The error may be in the rows of a key that the query never asks for. */
+        if (rc && rc != ERR_OUT_OF_MEMORY && !fragment_may_defer_error(rc))
             return rc;
+        if (rc)
+            err_clear(err);
         fits = !rc;
         if (!b)
             break;
@@ -181,7 +189,15 @@ static void close_kept(struct op *op)
         op_close(k->one);
 }
 
-static const struct op_vtable kept_vtable = {next_kept, rewind_kept, close_kept};
+const struct join_table *subquery_cache_table(const struct op *op)
+{
+    const struct kept_op *k = (const struct kept_op *)op;
+    return k->is_kept ? &k->table : NULL;
+}
+
+static const struct op_vtable kept_vtable = {next_kept, rewind_kept, close_kept,
+                                             .may_group = subquery_group_is_ready,
+                                             .run_group = subquery_group_run};
 
 int op_plan_kept(struct exec *x, const struct plan_kept *plan, struct op **out, struct err *err)
 {

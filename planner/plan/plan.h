@@ -154,6 +154,9 @@ enum plan_subplan_kind {
     /* Another subplan's or an APPLY's answers for a batch of outer rows, which it reads from a
      * spool: a row for each, or fewer where it gives up (planner/opt/emit/subquery_batch.h). */
     PLAN_SUB_MANY,
+    /* Another subplan's or an APPLY's rows for a batch of outer rows, computed from the rows that
+     * its KEPT has cached (plan_subplan.h). */
+    PLAN_SUB_GROUPED,
 };
 /* Its columns: whether the answer is known, and if it is a row; then that row's, else nulls. */
 enum { PLAN_MANY_KNOWN, PLAN_MANY_HAS_ROW, PLAN_MANY_VALUES };
@@ -163,8 +166,8 @@ struct plan_subplan {
     bool memoise;           /* deterministic: equal outer parameters may reuse the answer */
     struct plan_list outer; /* $outer slot numbers it reads that its caller sets, in the order of
                                the caller's arguments */
-    uint32_t many;          /* 1 + the number of its PLAN_SUB_MANY; 0 = none */
-    uint32_t slot;          /* MANY: the spool */
+    uint32_t many;          /* 1 + the number of its PLAN_SUB_MANY or GROUPED; 0 = none */
+    uint32_t slot;          /* MANY, GROUPED: the spool */
 };
 
 /* An output column of an operator. */

@@ -170,6 +170,7 @@ struct plan_limit {
     plan_off offset;
     bool with_ties;
     bool by_runs;          /* with_ties, without an offset: rows with equal keys count as one */
+    bool per_group;        /* It counts for each outer row of a PLAN_SUB_GROUPED separately. */
     struct plan_list ties; /* sort keys when with_ties */
 };
 

@@ -31,6 +31,18 @@ struct plan_subplan_entry {
     uint64_t row_inputs;
 };
 
+/* The entry of a PLAN_SUB_GROUPED. Its plan runs only on the gateway, and reads two spools:
+ *
+ *     subplan.slot        the outer rows: their arguments, and their number as an int4
+ *     subplan.slot + 1    each cached row of an outer row's key, followed by that outer row
+ *
+ * Each row of the result has the columns of the ordinary plan, and the number of its outer row as
+ * the last column. */
+struct plan_subplan_grouped {
+    struct plan_subplan_entry entry;
+    struct plan_list keys; /* The programs that compute the cache's keys from the outer rows. */
+};
+
 static inline const struct plan_subplan_entry *
 plan_subplan_entry(const struct plan_subplan *subplan)
 {

@@ -452,7 +452,7 @@ static const char *plain_title(const struct pnode *n)
     case PLAN_OP_SORT:
         return n->limit ? "Top-N Sort" : "Sort";
     case PLAN_OP_LIMIT:
-        return "Limit";
+        return n->per_group ? "Limit per Outer Row" : "Limit";
     case PLAN_OP_DISTINCT:
         return n->ordered ? "Unique" : "HashAggregate";
     case PLAN_OP_AGGREGATE:

@@ -11,8 +11,10 @@
 #include "planner/opt/emit/emit_fragment.h"
 #include "planner/opt/emit/emit_index.h"
 #include "planner/opt/emit/range_join.h"
+#include "planner/opt/emit/slots.h"
 #include "planner/opt/emit/span_array.h"
 #include "planner/opt/emit/subquery_batch.h"
+#include "planner/opt/emit/subquery_group.h"
 #include "planner/opt/node/learned_rows.h"
 #include "planner/opt/node/row_hints.h"
 #include "planner/opt/node/value_needs.h"
@@ -425,7 +427,8 @@ static int emit_sort(struct planner *p, struct pnode *n, const plan_off *kids, p
 static int emit_limit(struct planner *p, struct pnode *n, const plan_off *kids, plan_off *out,
                       struct err *err)
 {
-    struct plan_limit l = {.with_ties = n->with_ties, .by_runs = n->by_runs};
+    struct plan_limit l = {
+        .with_ties = n->with_ties, .by_runs = n->by_runs, .per_group = n->per_group};
     emit_base(p, n, kids, &l.op);
     int rc = emit_one(p, NULL, n->limit, &l.limit, err);
     if (rc == 0)
@@ -653,9 +656,15 @@ static bool is_worth_a_memo(struct planner *p, const struct pnode *n)
     struct expr **from = arena_array(p->arena, struct expr *, n->n_params + 1);
     for (uint32_t i = 0; i < n->n_params; i++)
         from[i] = n->params[i].from;
+    /* The outer rows may be misjudged, and a few rows of a long run are cheap to keep. */
+    const double kept_row_us = 0.2;
+    const struct pnode *inner = n->child[1];
+    bool is_expensive = inner->cost >= (double)OPTIMIZATION(lateral_memo_cost_us) &&
+                        inner->cost >= inner->rows * kept_row_us;
     return OPTIMIZATION_CHOOSES(lateral_memo,
-                                rows >= ROWS_LEAST && n->child[1]->cost >= INNER_LEAST_US &&
-                                    exprs_distinct(p, from, n->n_params, rows) < rows / 2);
+                                is_expensive ||
+                                    (rows >= ROWS_LEAST && inner->cost >= INNER_LEAST_US &&
+                                     exprs_distinct(p, from, n->n_params, rows) < rows / 2));
 }
 
 static int emit_apply(struct planner *p, struct pnode *n, const plan_off *kids, plan_off *out,
@@ -672,6 +681,8 @@ static int emit_apply(struct planner *p, struct pnode *n, const plan_off *kids, 
     int rc = lateral ? emit_subquery_batch(p, lateral, false, n->child[0]->rows, &a.many,
                                            &a.repeats, err)
                      : 0;
+    if (rc == 0 && !a.many)
+        rc = emit_grouped(p, group_apply(p, n), &a.many, err);
     if (rc == 0 && n->n_sort)
         rc = emit_sort_keys(p, n->child[1], n->sort, n->n_sort, &a.order, err);
     for (uint32_t i = 0; rc == 0 && i < n->n_params; i++) {

@@ -11,6 +11,7 @@
 #include "planner/opt/emit/emit_fragment.h"
 #include "planner/opt/emit/portable.h"
 #include "planner/opt/emit/subquery_batch.h"
+#include "planner/opt/emit/subquery_group.h"
 #include "planner/opt/hashed_exists.h"
 #include "planner/opt/node/advice.h"
 #include "planner/opt/subquery_minmax.h"
@@ -111,8 +112,48 @@ static struct plan_subplan_entry make_entry(const struct planner *p, const struc
     return entry;
 }
 
-int emit_subplan(struct planner *p, const struct query *q, struct pnode *root,
-                 struct plan_subplan *sub, uint32_t *index, struct err *err)
+/* Adds an entry to the statement's subplans, and returns its number. */
+static uint32_t put_subplan(struct planner *p, const void *entry, uint32_t size_bytes)
+{
+    p->subplans =
+        bind_grow(p->b, p->subplans, p->n_subplans, &p->cap_subplans, sizeof *p->subplans);
+    p->subplans[p->n_subplans] = plan_put(&p->pb, entry, size_bytes);
+    return p->n_subplans++;
+}
+
+int emit_grouped(struct planner *p, const struct grouped_plan *plan, uint32_t *many,
+                 struct err *err)
+{
+    if (!plan)
+        return 0;
+    struct plan_subplan_grouped grouped = {
+        .entry.subplan = {.kind = PLAN_SUB_GROUPED, .slot = plan->slot}};
+    const struct pnode outer = {.outs = plan->params, .n_outs = plan->n_params};
+    plan_off *keys = arena_array(p->arena, plan_off, plan->n_keys);
+    uint32_t *slots = arena_array(p->arena, uint32_t, plan->n_params), pipeline = p->pipeline;
+    uint64_t inputs_read = p->inputs_read;
+    bool was_in_fragment = p->in_fragment;
+    p->pipeline = p->n_pipelines++;
+    p->in_fragment = true; /* No part of it is distributed. */
+    int rc = emit_node(p, plan->root, &grouped.entry.subplan.root, err);
+    for (uint32_t i = 0; !rc && i < plan->n_keys; i++)
+        rc = emit_program(p, &outer, NULL, &plan->keys[i], 1, false, &keys[i], err);
+    p->pipeline = pipeline;
+    p->inputs_read = inputs_read;
+    p->in_fragment = was_in_fragment;
+    if (rc)
+        return rc;
+    for (uint32_t i = 0; i < plan->n_params; i++)
+        slots[i] = plan->params[i]->index;
+    grouped.entry.subplan.outer = plan_put_list(&p->pb, slots, plan->n_params);
+    grouped.keys = plan_put_list(&p->pb, keys, plan->n_keys);
+    *many = put_subplan(p, &grouped, sizeof grouped) + 1;
+    return 0;
+}
+
+/* Does what emit_subplan does. `asked` is the estimated number of outer rows, or 0. */
+static int emit_asked(struct planner *p, const struct query *q, struct pnode *root, double asked,
+                      struct plan_subplan *sub, uint32_t *index, struct err *err)
 {
     uint32_t pipeline = p->pipeline;
     bool fragment = p->in_fragment;
@@ -125,18 +166,23 @@ int emit_subplan(struct planner *p, const struct query *q, struct pnode *root,
     int rc = emit_node(p, root, &sub->root, err);
     p->pipeline = pipeline;
     p->in_fragment = fragment;
+    if (!rc && asked > 0 && !sub->many)
+        rc = emit_grouped(p, group_subplan(p, q, root, sub->kind, asked), &sub->many, err);
     if (rc)
         return rc;
     uint32_t *slots = arena_array(p->arena, uint32_t, q->n_params + 1);
     for (uint32_t i = 0; i < q->n_params; i++)
         slots[i] = q->params[i].slot;
     sub->outer = plan_put_list(&p->pb, slots, q->n_params);
-    p->subplans =
-        bind_grow(p->b, p->subplans, p->n_subplans, &p->cap_subplans, sizeof *p->subplans);
-    *index = p->n_subplans;
     struct plan_subplan_entry entry = make_entry(p, q, sub);
-    p->subplans[p->n_subplans++] = plan_put(&p->pb, &entry, sizeof entry);
+    *index = put_subplan(p, &entry, sizeof entry);
     return 0;
+}
+
+int emit_subplan(struct planner *p, const struct query *q, struct pnode *root,
+                 struct plan_subplan *sub, uint32_t *index, struct err *err)
+{
+    return emit_asked(p, q, root, 0, sub, index, err);
 }
 
 static int add_subplan(struct planner *p, const struct sub_link *link, double asked,
@@ -150,7 +196,7 @@ static int add_subplan(struct planner *p, const struct sub_link *link, double as
     int rc = plan_query(p, q, false, &root, err);
     if (!rc && (link->kind == PLAN_SUB_SCALAR || link->kind == PLAN_SUB_EXISTS))
         rc = emit_subquery_batch(p, q, link->kind == PLAN_SUB_EXISTS, asked, &sub.many, NULL, err);
-    if (rc || emit_subplan(p, q, root, &sub, index, err))
+    if (rc || emit_asked(p, q, root, asked, &sub, index, err))
         return err->code;
     advice_note_subplan(p, root, *index, q->n_params ? asked : 1);
     return 0;

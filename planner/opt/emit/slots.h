@@ -14,4 +14,10 @@ MUST_CHECK int emit_recheck_terms(struct planner *p, const struct pnode *rows,
 MUST_CHECK int emit_recheck(struct planner *p, const struct pnode *rows,
                             const struct recheck *recheck, plan_off *out, struct err *err);
 
+struct grouped_plan;
+/* Adds `plan` (subquery_group.h) to the statement's subplans, and sets *many to its number plus 1.
+ * Does nothing if `plan` is NULL. Returns 0 or an error code. */
+int emit_grouped(struct planner *p, const struct grouped_plan *plan, uint32_t *many,
+                 struct err *err) MUST_CHECK;
+
 #endif

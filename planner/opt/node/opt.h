@@ -97,7 +97,7 @@ struct pnode {
     uint32_t n_sort;
     struct expr_order *sort;
     struct expr *limit, *offset;
-    bool with_ties, by_runs;
+    bool with_ties, by_runs, per_group;
     uint32_t n_group;
     struct expr **group;
     uint32_t n_calls;
