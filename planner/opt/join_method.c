@@ -23,6 +23,7 @@
 #include "planner/opt/node/row_hints.h"
 #include "planner/opt/parameterized_path.h"
 #include "planner/opt/semi_reduction.h"
+#include "planner/opt/subquery_cache.h"
 #include "types/expr/imply.h"
 
 enum { EXCESS_MAX = 10000 };
@@ -444,6 +445,49 @@ static bool expects_local_reads(const struct planner *p, const struct unit *l, c
            l->node->rows <= ROWS_MAX && OPTIMIZATION(follower_reads);
 }
 
+static bool reads_unique_keys(const struct pnode *scan)
+{
+    const struct cat_index *x = scan->index;
+    bool is_unique = x && (x->primary || x->unique) && scan->n_spans;
+    for (uint32_t i = 0; is_unique && i < scan->n_spans; i++) {
+        is_unique = !scan->spans[i].each && scan->spans[i].n_eq >= x->n_keys;
+        for (uint32_t k = 0; is_unique && k < x->n_keys; k++)
+            is_unique = scan->spans[i].eq[k] != NULL;
+    }
+    return is_unique;
+}
+
+/* Returns an upper bound on the rows of `n` that holds however selective its conditions are, or
+ * HUGE_VAL if there is none. */
+static double count_at_most(struct planner *p, const struct pnode *n)
+{
+    switch (n->kind) {
+    case PLAN_OP_SCAN:
+        return reads_unique_keys(n) ? n->n_spans : rel_known(p, n->rel)->rows;
+    case PLAN_OP_KEY_SCAN:
+    case PLAN_OP_VECTOR_SCAN:
+        return rel_known(p, n->rel)->rows;
+    case PLAN_OP_VALUES:
+        return n->n_rows;
+    case PLAN_OP_LIMIT:
+        if (n->limit && n->limit->op == EXPR_CONST && !n->with_ties && limit_value(n->limit, NULL))
+            return fmin(limit_value(n->limit, NULL), count_at_most(p, n->child[0]));
+        return count_at_most(p, n->child[0]);
+    case PLAN_OP_LOOKUP_JOIN:
+        return n->full_key ? count_at_most(p, n->child[0]) : HUGE_VAL;
+    case PLAN_OP_AGGREGATE:
+        return n->n_sets ? HUGE_VAL : count_at_most(p, n->child[0]);
+    case PLAN_OP_FILTER:
+    case PLAN_OP_PROJECT:
+    case PLAN_OP_SORT:
+    case PLAN_OP_DISTINCT:
+    case PLAN_OP_EITHER:
+        return count_at_most(p, n->child[0]);
+    default:
+        return HUGE_VAL;
+    }
+}
+
 /* A parameterized plan for a join input. Many join orders ask for the same one. */
 struct inner_plan {
     struct inner_plan *next;
@@ -451,6 +495,7 @@ struct inner_plan {
     uint32_t n_terms;
     bool is_short, takes_first, is_local;
     const struct unit *fed; /* NULL if the plan is impossible or not worthwhile. */
+    struct pnode *cached;   /* The plan of `fed` with a cache (subquery_cache.h), or NULL. */
 };
 
 static const struct inner_plan *find_inner_plan(const struct unit *r, const struct inner_plan *key)
@@ -468,9 +513,24 @@ static const struct inner_plan *find_inner_plan(const struct unit *r, const stru
     return NULL;
 }
 
-/* Returns the value for ask->fed. Unless `is_useful`, only a first-match scan is worthwhile. */
+/* Returns whether `r` is a grouped subquery whose ordinary plan can replace the remaining runs of
+ * its parameterized plan. Under SERIALIZABLE, that would make more rows count as read. */
+static bool may_cache_inner(const struct planner *p, const struct unit *r)
+{
+    const struct query *q = r->again && r->again->kind == REL_SUBQUERY ? r->again->query : NULL;
+    if (!q || !(q->has_agg || q->distinct || q->has_window) || p->opt->serializable ||
+        !OPTIMIZATION(parameterized_cache))
+        return false;
+    uint32_t traits = query_traits(p->b, q);
+    for (uint32_t i = 0; i < r->n_terms; i++)
+        traits |= expr_traits(r->terms[i]);
+    return !(traits & (EXPR_HAS_OUTER | EXPR_HAS_SUBQUERY | EXPR_HAS_VOLATILE | EXPR_WAITS));
+}
+
+/* Returns the value for ask->fed, and sets ask->cached. Unless `is_useful`, only a first-match scan
+ * is worthwhile. */
 static const struct unit *plan_inner(struct planner *p, const struct unit *r,
-                                     const struct inner_plan *ask, bool is_useful)
+                                     struct inner_plan *ask, bool is_useful)
 {
     struct unit fed = {0};
     struct outer_values values = {.p = p, .inner = &r->rels, .fed = &fed};
@@ -507,6 +567,9 @@ static const struct unit *plan_inner(struct planner *p, const struct unit *r,
         p->b->n_outer = slots;
         return NULL;
     }
+    if (may_cache_inner(p, r))
+        ask->cached =
+            cache_parameterized_plan(p, r->node, fed.node, all + r->n_terms, ask->n_terms);
     return arena_memdup(p->arena, &fed, sizeof fed);
 }
 
@@ -526,14 +589,23 @@ static struct pnode *range_join(struct planner *p, const struct unit *l, const s
     if (ask->type == PLAN_JOIN_FULL || !(is_useful || inner.takes_first))
         return NULL;
     const struct inner_plan *known = find_inner_plan(r, &inner);
-    inner.fed = known ? known->fed : plan_inner(p, r, &inner, is_useful);
+    if (known)
+        inner = *known;
+    else
+        inner.fed = plan_inner(p, r, &inner, is_useful);
     if (!known && r->inner_plans) {
         inner.next = *r->inner_plans;
         *r->inner_plans = arena_memdup(p->arena, &inner, sizeof inner);
     }
     if (!inner.fed)
         return NULL;
-    struct pnode *join = apply_join(p, l, inner.fed, NULL, 0, ask->type);
+    /* The left side may have far more rows than estimated. The cache then limits the loss. */
+    struct unit fed = *inner.fed;
+    if (inner.cached &&
+        OPTIMIZATION_CHOOSES(parameterized_cache,
+                             (count_at_most(p, l->node) - 2) * fed.node->cost > 2 * r->node->cost))
+        fed.node = inner.cached;
+    struct pnode *join = apply_join(p, l, &fed, NULL, 0, ask->type);
     join->n_order = l->leads ? join->n_order : 0;
     join->rows = fmin(join->rows, rows);
     node_price(p, join);
@@ -741,36 +813,6 @@ static double find_excess(struct planner *p, const struct unit *l, const struct 
                                             fmin(l->node->rows, r->node->rows))
                                  : 1;
     return fmin((1 + l->excess) * (1 + r->excess) * skew - 1, EXCESS_MAX);
-}
-
-/* Returns an upper bound on the rows of `n` that holds however selective its conditions are, or
- * HUGE_VAL if there is none. */
-static double count_at_most(struct planner *p, const struct pnode *n)
-{
-    switch (n->kind) {
-    case PLAN_OP_SCAN:
-    case PLAN_OP_KEY_SCAN:
-    case PLAN_OP_VECTOR_SCAN:
-        return rel_known(p, n->rel)->rows;
-    case PLAN_OP_VALUES:
-        return n->n_rows;
-    case PLAN_OP_LIMIT:
-        if (n->limit && n->limit->op == EXPR_CONST && !n->with_ties && limit_value(n->limit, NULL))
-            return fmin(limit_value(n->limit, NULL), count_at_most(p, n->child[0]));
-        return count_at_most(p, n->child[0]);
-    case PLAN_OP_LOOKUP_JOIN:
-        return n->full_key ? count_at_most(p, n->child[0]) : HUGE_VAL;
-    case PLAN_OP_AGGREGATE:
-        return n->n_sets ? HUGE_VAL : count_at_most(p, n->child[0]);
-    case PLAN_OP_FILTER:
-    case PLAN_OP_PROJECT:
-    case PLAN_OP_SORT:
-    case PLAN_OP_DISTINCT:
-    case PLAN_OP_EITHER:
-        return count_at_most(p, n->child[0]);
-    default:
-        return HUGE_VAL;
-    }
 }
 
 /* Returns whether the rows of `n` are expected to fit in memory even at their upper bound. This

@@ -59,9 +59,8 @@ static uint32_t count_arms(const struct planner *p, const struct query *q, uint3
     for (uint32_t i = 0; i < q->n_targets; i++)
         if (expr_traits(q->targets[i].expr) & EXPR_HAS_SUBQUERY)
             return NEVER;
-    /* A join below groups is planned only once, because its aggregation may be rewritten. */
-    uint32_t room = q->has_agg || q->distinct ? 1 : JOINED_MAX;
-    n = room > 1 ? count_system_tables(p, q->from) : 0;
+    uint32_t room = JOINED_MAX;
+    n = q->has_agg || q->distinct ? 0 : count_system_tables(p, q->from);
     if (n && n <= 2 * JOINED_MAX)
         return n;
     return q->from ? count_joined(p, q->from, &room) : NEVER;

@@ -188,3 +188,17 @@ int plan_kept(struct planner *p, const struct query *q, struct expr **terms, uin
         *rows = make_cache_node(&s, all, *rows);
     return rc;
 }
+
+struct pnode *cache_parameterized_plan(struct planner *p, struct pnode *all, struct pnode *one,
+                                       struct expr **terms, uint32_t n_terms)
+{
+    struct split s = {.p = p};
+    for (uint32_t i = 0; i < n_terms; i++)
+        if ((expr_traits(terms[i]) & (EXPR_WAITS | EXPR_HAS_HOST)) || !read_key(&s, terms[i]))
+            split_terms(p->arena, terms[i], &s.late.items, &s.late.n, &s.late.cap);
+    if (!s.n_keys || all->rows * (double)all->work.width >= BYTES_MAX)
+        return NULL;
+    struct pnode *n = make_cache_node(&s, all, one);
+    n->n_order = 0;
+    return n;
+}

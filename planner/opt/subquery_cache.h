@@ -19,5 +19,10 @@
  * caching is possible and worthwhile. Returns 0 or an error code. */
 int plan_kept(struct planner *p, const struct query *q, struct expr **terms, uint32_t n_terms,
               struct pnode **rows, struct err *err) MUST_CHECK;
+/* Adds the cached alternative to `one`, the plan of a join input from parameterized_path.h.
+ * `terms` are the join conditions with parameters in place of the outer columns. `all` is the
+ * input's ordinary plan, which must read no outer value. Returns NULL if no term is a key. */
+struct pnode *cache_parameterized_plan(struct planner *p, struct pnode *all, struct pnode *one,
+                                       struct expr **terms, uint32_t n_terms);
 
 #endif
