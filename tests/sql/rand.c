@@ -10,6 +10,7 @@
  *       [--templates]       copies databases with user-defined types (rand_template.c)
  *       [--collations]      uses collated keys, and runs --reopen in between (rand_collation.c)
  *       [--subqueries]      counts the runs of subqueries, also in dead branches (rand_subquery.c)
+ *       [--correlated]      runs correlated and grouped subqueries (rand_correlated.c)
  *       [--no-reduce]       stops at the first difference and prints its script unshortened
  *       [--reopen COMMAND]  after each seed: a command that restarts Cairn; tables must be the same
  *       [--set SQL]         sent to Cairn first, on every connection
@@ -794,7 +795,8 @@ int main(int argc, char **argv)
     if (!(url || write) || !(against || r.changes) || to < from || (r.grammar && r.prepared)) {
         fprintf(stderr, "usage: rand --seeds A..B --url URL[,URL...] --against URL [--statements N]"
                         " [--prepared | --changes | --features | --sessions | --templates |"
-                        " --collations | --subqueries] [--reopen COMMAND] [--set SQL] [--no-reduce]"
+                        " --collations | --subqueries | --correlated]"
+                        " [--reopen COMMAND] [--set SQL] [--no-reduce]"
                         " [--verbose]\n");
         return 2;
     }
