@@ -3,6 +3,7 @@
 
 #include <math.h>
 
+#include "base/column.h"
 #include "planner/plan/plan_op.h"
 #include "planner/plan/plan_write.h"
 
