@@ -34,6 +34,7 @@ struct cost_choice {
     const char *chosen, *runner_up;
 };
 
+struct cat_object;
 struct stat_keys;
 
 struct cost_judge {
@@ -43,6 +44,10 @@ struct cost_judge {
     /* Returns the trained model, or NULL if there is none. The result stays valid until planning
      * ends. */
     const struct cost_model *(*model)(struct cost_judge *j);
+    /* Returns a column's statistics with a long list of most common values and no histogram, or
+     * NULL if they are not available. It is called like `keyed`. */
+    const struct stat_column *(*frequent)(void *ctx, const struct cat_object *table,
+                                          int32_t attnum);
     const struct plan_guide *guide; /* The steps that the plan should have, or NULL. */
     /* Row count hints (opt/node/row_hints.h), or NULL if all row counts are estimated. */
     const struct row_hints *given;

@@ -174,7 +174,12 @@ static double share_matched(struct planner *p, const struct join_size *j, double
 
 double join_rows(struct planner *p, const struct join_size *j, uint8_t type)
 {
-    double equal = keys_share(p, j), rest = terms_selectivity(p, j->terms, j->n_terms);
+    return join_rows_by_share(p, j, type, keys_share(p, j));
+}
+
+double join_rows_by_share(struct planner *p, const struct join_size *j, uint8_t type, double equal)
+{
+    double rest = terms_selectivity(p, j->terms, j->n_terms);
     double rows = j->left * j->right * equal * rest;
     if (type == PLAN_JOIN_SEMI)
         rows = j->left * share_matched(p, j, equal, rest);

@@ -4,11 +4,13 @@
  * Columns that are linked by equalities form an equivalence class. For example, a = b and b = c
  * also allow joining a with c. Two sets of units are joined by one equality for each class that
  * they share. The row count of a set is the product of the row counts of its units and the
- * selectivities of its edges, so it does not depend on the join order.
+ * selectivities of its edges, so it does not depend on the join order. A class with several skewed
+ * columns has one selectivity for all of its edges instead (estimate_class.h).
  */
 #include <math.h>
 
 #include "base/runtime/compute.h"
+#include "planner/opt/estimate_class.h"
 #include "planner/opt/join_int.h"
 #include "planner/opt/node/learned_rows.h"
 #include "types/expr/imply.h"
@@ -18,11 +20,13 @@ enum { KEYS_TOGETHER_MAX = 16 };
 struct member {
     struct expr *column;
     double distinct;
+    double present; /* The fraction of the rows in which the column is not NULL. */
 };
 
 struct key_class {
     uint64_t units;
     const struct edge *first;
+    struct key_model *model; /* NULL unless several of the columns are skewed. */
     /* The columns of the equivalence class, indexed by join input (unit). Each input has at most
      * one column in a class. */
     struct member members[SEARCH_MAX];
@@ -97,7 +101,8 @@ static struct key_class *enter(struct planner *p, struct join_graph *graph, uint
     c->units = (uint64_t)1 << unit;
     double distinct =
         column_facts_of(p, column, &facts) ? facts.distinct : system_key_distinct(p, column);
-    c->members[unit] = (struct member){column, distinct > 0 ? distinct : graph->rows[unit]};
+    c->members[unit] = (struct member){column, distinct > 0 ? distinct : graph->rows[unit],
+                                       present_share(p, column)};
     return c;
 }
 
@@ -296,6 +301,29 @@ static void add_semi_join_unit(struct planner *p, const struct group *g, struct 
         graph->neighbours[first_of(needed)] |= right->members;
 }
 
+/* Returns whether an edge of the class `c` is a part of a key with several columns. */
+static bool is_in_composite_key(const struct join_graph *graph, const struct key_class *c)
+{
+    const struct edge *end = graph->edges + graph->n_edges;
+    for (const struct edge *e = graph->edges; e < end; e++)
+        for (const struct edge *other = graph->edges; e->keys_in == c && other < end; other++)
+            if (other->units == e->units && other->keys[0] && other->keys_in != c)
+                return true;
+    return false;
+}
+
+static void add_key_model(struct planner *p, const struct group *g, const struct join_graph *graph,
+                          struct key_class *c)
+{
+    struct key_input inputs[KEY_MODEL_INPUTS_MAX];
+    uint32_t n = 0;
+    for (uint64_t rest = c->units; rest && n < KEY_MODEL_INPUTS_MAX; rest &= rest - 1)
+        inputs[n++] = (struct key_input){g->units[first_of(rest)].node,
+                                         c->members[first_of(rest)].column, rest & -rest};
+    if (!is_in_composite_key(graph, c))
+        c->model = key_model_create(p, inputs, n, false);
+}
+
 struct join_graph *graph_build(struct planner *p, const struct group *g)
 {
     struct join_graph *graph = arena_new(p->arena, struct join_graph);
@@ -317,6 +345,8 @@ struct join_graph *graph_build(struct planner *p, const struct group *g)
             graph->classes[kept++] = c;
     }
     graph->n_classes = kept;
+    for (uint32_t i = 0; i < kept; i++)
+        add_key_model(p, g, graph, graph->classes[i]);
     for (uint32_t i = 0; i < graph->n_edges; i++)
         connect_remaining(graph, &graph->edges[i]);
     for (uint32_t i = graph->n_edges; i-- > 0;)
@@ -335,25 +365,29 @@ uint64_t graph_neighbors(const struct join_graph *graph, uint64_t set)
 
 /* Returns the combined selectivity of joining the inputs in the bitmap `set` on equivalence class
  * `c`. It starts at one input and adds the others, using the equalities written in the query where
- * possible and implied ones otherwise. */
+ * possible and implied ones otherwise. The NULLs of each input are removed only once. */
 static double class_share(const struct join_graph *graph, const struct key_class *c, uint64_t set)
 {
     const struct edge *end = graph->edges + graph->n_edges;
     uint64_t reached = set & -set;
-    double share = 1;
+    double share = key_model_share(c->model, set);
+    if (share > 0)
+        return share;
+    share = set & (set - 1) ? c->members[first_of(set)].present : 1;
     while (reached != set) {
         uint64_t before = reached;
         for (const struct edge *e = graph->edges; e < end; e++) {
             if (e->keys_in != c || (e->units & ~set) || !(e->units & reached) ||
                 !(e->units & ~reached))
                 continue;
-            share *= e->share;
+            share *= e->share / c->members[first_of(e->units & reached)].present;
             reached |= e->units;
         }
         if (reached != before)
             continue;
         uint32_t next = narrowest(c, set & ~reached);
-        share /= fmax(c->members[narrowest(c, reached)].distinct, c->members[next].distinct);
+        share *= c->members[next].present /
+                 fmax(c->members[narrowest(c, reached)].distinct, c->members[next].distinct);
         reached |= (uint64_t)1 << next;
     }
     return share;

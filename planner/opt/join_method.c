@@ -148,6 +148,9 @@ static struct pnode *lookup_join(struct planner *p, const struct unit *l, const 
         if (type == PLAN_JOIN_INNER && !w->unique)
             node->scanned = fmax(node->scanned, rows * rel_known(p, r->rel)->rows / r->node->rows *
                                                     !has_fixed_part(w));
+        /* A LEFT JOIN that multiplies its rows must have found at least the additional ones. */
+        if (type == PLAN_JOIN_LEFT && !w->unique)
+            node->scanned = fmax(node->scanned, rows - l->node->rows);
         node->rows = rows;
         node_price(p, node);
         best = !best || node->cost < best->cost ? node : best;

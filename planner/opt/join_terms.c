@@ -1,6 +1,7 @@
 /* join_terms.c: divides the conditions of a join into hash keys and the rest. */
 #include <string.h>
 
+#include "planner/opt/estimate_class.h"
 #include "planner/opt/join_int.h"
 
 enum { KEYS_MAX = 16 };
@@ -90,7 +91,11 @@ double unit_rows(struct planner *p, const struct unit *l, const struct unit *r,
                              .n_keys = t->n_hash,
                              .terms = t->rest,
                              .n_terms = t->n_rest};
-    return join_rows(p, &size, type);
+    if (t->n_hash != 1 || type > PLAN_JOIN_FULL)
+        return join_rows(p, &size, type);
+    struct key_input inputs[] = {{l->node, t->hash_left[0], 1}, {r->node, t->hash_right[0], 2}};
+    double equal = key_model_share(key_model_create(p, inputs, 2, true), 3);
+    return equal > 0 ? join_rows_by_share(p, &size, type, equal) : join_rows(p, &size, type);
 }
 
 double semi_join_selectivity(struct planner *p, const struct unit *left, const struct unit *right)

@@ -7,6 +7,7 @@
  *     estimate_sample.c    correlated columns, estimated from sampled rows
  *     estimate_domain.c    the values that are left after conditions and joins
  *     ../estimate_join.c   joins
+ *     ../estimate_class.c  joins of several tables with the same frequent keys
  *     estimate_keyed.c     joins to the specific rows that a condition selects
  */
 #ifndef CAIRN_PLANNER_OPT_NODE_ESTIMATE_H
@@ -130,6 +131,8 @@ double estimate_groups(struct planner *p, struct expr *const *keys, uint32_t n, 
 /* Returns the fraction of all pairs of rows whose join keys are equal. Other conditions on the
  * inputs are not taken into account. */
 double keys_share(struct planner *p, const struct join_size *j);
+/* Works like join_rows, but takes the selectivity `equal` of the join keys from the caller. */
+double join_rows_by_share(struct planner *p, const struct join_size *j, uint8_t type, double equal);
 /* Returns the fraction of a join input's rows in which `key` is not NULL. It is above 0. */
 double present_share(struct planner *p, const struct expr *key);
 /* Returns the factor, at least 1, by which a join of `rows` rows with distinct keys to `column` can
@@ -148,6 +151,17 @@ struct picked {
     uint32_t n_terms;
     double rows;
 };
+/* A key is skewed if it has at least KEY_SKEW_LEAST times the average number of rows. For a single
+ * child table, the key's parent row is read only if the key has at least KEY_ROWS_LEAST rows. */
+enum { KEY_SKEW_LEAST = 3, KEY_ROWS_LEAST = 200 };
+
+enum key_result { KEY_UNKNOWN, KEY_FAILS, KEY_PASSES };
+/* Evaluates the conditions of `picked` on its row for each of `values`, which are from the column
+ * `many`. Returns NULL if that is impossible, if the user may not see the rows, or if they have not
+ * been read yet. */
+const enum key_result *try_keys(struct planner *p, const struct picked *picked,
+                                const struct column_facts *many, const struct datum *values,
+                                uint32_t n);
 /* Returns the selectivity of joining the filtered table `picked` with the column `referring`, which
  * references its key. To account for skew, it evaluates the table's conditions on the rows that the
  * most common values of `referring` point to. If `referring` covers only a part of the key range,

@@ -305,7 +305,8 @@ void session_judge_open(struct task *task, struct session *s, struct session_jud
                         struct planner_options *options)
 {
     options->machine = cost_models_machine(task, s->node);
-    *j = (struct session_judge){.judge = {session_keyed_rows, give_model}, .session = s};
+    *j = (struct session_judge){.judge = {session_keyed_rows, give_model, session_frequent_keys},
+                                .session = s};
     j->learning.cache_bytes = s->node->store ? store_block_cache_bytes(s->node->store) : UINT64_MAX;
     j->learning.memory_bytes = session_statement_limit(s);
     j->learning.changed_share = estimate_changed_share;

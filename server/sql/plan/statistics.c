@@ -6,6 +6,7 @@
  * statement that wants to know of a table's columns, and each time it has doubled or a fifth of its
  * rows were written. What ANALYZE found (stored with the table's descriptor) is preferred until one
  * of the two happens. The rows of common keys (stat_keyed.h) are asked for and kept alike. */
+#include <math.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
@@ -19,6 +20,7 @@
 #include "base/runtime/sync.h"
 #include "planner/bind/variable.h"
 #include "planner/catalog/physical.h"
+#include "planner/stat/key_numbers.h"
 #include "planner/stat/stat_missing.h"
 #include "server/sql/plan/cache_shrink.h"
 #include "server/sql/plan/planning.h"
@@ -33,7 +35,7 @@ enum { KEPT_TABLES = 16, SAMPLE_ROWS = 4000, RUN_ROWS = 256, ROUNDS_MAX = 8 };
 enum { KEPT_COLUMNS_MAX = 32, KEPT_ROWS_LEAST = 1000 };
 /* A statement samples at most so many tables. If it has more, it skips the tiny ones. */
 enum { SAMPLED_MAX = 128, TINY_ROWS = 100 };
-enum { KEYED_MAX = 4 }; /* read after one round of planning */
+enum { KEYED_MAX = 16 }; /* read after one round of planning */
 
 struct entry {
     struct arena arena;
@@ -44,6 +46,7 @@ struct entry {
     uint64_t gone_after;     /* The number of the last planning that may have read it. */
     struct stat_table table; /* of keyed rows: `rows` alone */
     struct stat_keyed keyed;
+    struct stat_column frequent;
 };
 
 /* A table whose statistics the planner has asked for in vain. */
@@ -64,7 +67,7 @@ struct planning {
     uint32_t n_tables, n_asked;
     struct asked *asked, *last_asked;
     uint32_t n_keyed;
-    struct stat_keys *keyed; /* KEYED_MAX, once there is any */
+    struct stat_keys *keyed; /* KEYED_MAX, once there is any; without keys: a long list */
 };
 
 struct stat_cache {
@@ -343,8 +346,8 @@ static void sample_into(struct task *task, struct session *s, const struct cat_o
 static uint64_t name_keys(const struct stat_keys *keys)
 {
     uint64_t name = hash_combine(keys->table->relation->storage, (uint64_t)keys->attnum);
-    for (const struct datum *k = keys->keys; k < keys->keys + keys->n; k++)
-        name = hash_bytes(&k->u, phys_width[k->kind], name);
+    for (uint32_t i = 0; i < keys->n; i++)
+        name = hash_combine(name, key_code(&keys->keys[i]));
     return name;
 }
 
@@ -359,8 +362,11 @@ static void read_keyed_into(struct task *task, struct session *s, const struct s
     e->storage = name_keys(keys);
     e->changes = statistics_changes(s->node, schema->home);
     kv_size_est(s->node->kv, schema, &e->table.rows, &bytes);
-    if (statistics_read_keyed(task, s, keys, &arena, &e->keyed, &ignored))
+    if (keys->n && statistics_read_keyed(task, s, keys, &arena, &e->keyed, &ignored))
         e->keyed.n_columns = 0;
+    if (!keys->n && statistics_read_frequent(task, s, keys->table, keys->attnum, &arena,
+                                             &e->frequent, &ignored))
+        e->frequent.n_common = 0;
     e->arena = arena;
     remember_unless_canceled(task, s, e);
 }
@@ -407,9 +413,18 @@ static bool is_current(const struct entry *e, uint64_t rows, uint64_t changes)
            !statistics_stale(rows, e->changes, changes);
 }
 
-const struct stat_keyed *session_keyed_rows(void *session, const struct stat_keys *keys)
+static bool has_current(struct session *s, uint64_t name, const struct cat_object *table)
 {
-    struct session *s = session;
+    const struct kv_schema *schema = table->relation->schema;
+    const struct entry *e = intmap_get(&s->sql_core->stats->by_storage, name);
+    uint64_t rows, bytes;
+    kv_size_est(s->node->kv, schema, &rows, &bytes);
+    return e && is_current(e, rows, statistics_changes(s->node, schema->home));
+}
+
+/* Returns the entry for `keys`, or NULL. One that is missing or outdated is read after planning. */
+static const struct entry *find_keyed(struct session *s, const struct stat_keys *keys)
+{
     const struct kv_schema *schema = keys->table->relation->schema;
     struct planning *p = planning_of(s);
     uint64_t rows, bytes, name = name_keys(keys);
@@ -420,13 +435,31 @@ const struct stat_keyed *session_keyed_rows(void *session, const struct stat_key
     bool has_it = e && is_current(e, rows, statistics_changes(s->node, schema->home));
     if (has_it)
         cache_policy_touch(&s->sql_core->stats->policy, &e->item);
-    for (uint32_t i = 0; i < p->n_keyed; i++)
+    for (uint32_t i = 0; !has_it && i < p->n_keyed; i++)
         has_it |= name_keys(&p->keyed[i]) == name;
     if (!has_it && !p->is_last && p->n_keyed < KEYED_MAX) {
         p->keyed = p->keyed ? p->keyed : arena_array(p->arena, struct stat_keys, KEYED_MAX);
-        p->keyed[p->n_keyed++] = *keys;
+        struct datum *copies = arena_array(p->arena, struct datum, keys->n + 1);
+        for (uint32_t i = 0; i < keys->n; i++)
+            copies[i] = datum_copy(&keys->keys[i], p->arena);
+        p->keyed[p->n_keyed++] = (struct stat_keys){keys->table, keys->attnum, keys->n, copies};
     }
+    return e;
+}
+
+const struct stat_keyed *session_keyed_rows(void *session, const struct stat_keys *keys)
+{
+    const struct entry *e = find_keyed(session, keys);
     return e ? &e->keyed : NULL;
+}
+
+const struct stat_column *session_frequent_keys(void *session, const struct cat_object *table,
+                                                int32_t attnum)
+{
+    struct stat_keys keys = {table, attnum};
+    const struct entry *e = find_keyed(session, &keys);
+    /* A cheap statement does not renew a list, so it must not use an outdated one. */
+    return e && has_current(session, e->storage, table) ? &e->frequent : NULL;
 }
 
 const struct stat_table *session_table_stats(void *session, const struct cat_object *table)
@@ -534,15 +567,6 @@ static bool has_missed(const struct planning *planning, const struct ast_node *s
     return any;
 }
 
-static bool has_current(struct session *s, uint64_t name, const struct cat_object *table)
-{
-    const struct kv_schema *schema = table->relation->schema;
-    const struct entry *e = intmap_get(&s->sql_core->stats->by_storage, name);
-    uint64_t rows, bytes;
-    kv_size_est(s->node->kv, schema, &rows, &bytes);
-    return e && is_current(e, rows, statistics_changes(s->node, schema->home));
-}
-
 /* A sample takes megabytes. Sessions that need the same one wait and share the result. */
 static int sample_tables(struct task *task, struct session *s, const struct planning *planning,
                          uint32_t *n_sampled, struct err *err)
@@ -559,6 +583,27 @@ static int sample_tables(struct task *task, struct session *s, const struct plan
     }
     mutex_unlock(task, sampler);
     return 0;
+}
+
+/* Drops the requests for long lists of keys, unless `plan` costs several times as much as they do.
+ */
+static void drop_costly_lists(struct session *s, struct planning *planning, const struct plan *plan)
+{
+    double rows_read = 0;
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < planning->n_keyed; i++) {
+        const struct stat_keys *k = &planning->keyed[i];
+        uint64_t rows, bytes;
+        kv_size_est(s->node->kv, k->table->relation->schema, &rows, &bytes);
+        rows_read += k->n ? 0 : fmin((double)rows, STAT_FREQUENT_SAMPLE_ROWS);
+    }
+    if (1000 * (double)plan_head(plan)->cost_est >=
+        rows_read * (double)OPTIMIZATION(long_key_list_cost_ns))
+        return;
+    for (uint32_t i = 0; i < planning->n_keyed; i++)
+        if (planning->keyed[i].n)
+            planning->keyed[kept++] = planning->keyed[i];
+    planning->n_keyed = kept;
 }
 
 /* Returns true for the INSERT that fills a materialized view. Its names were checked when the view
@@ -604,6 +649,8 @@ int session_plan(struct task *task, struct session *s, const struct ast_node *st
         struct stat_cache *c = s->sql_core->stats;
         int rc = plan_here(task, &planning, c, statement, options, arena, out, err);
         bool missed = !rc && has_missed(&planning, statement);
+        if (!rc && planning.n_keyed)
+            drop_costly_lists(s, &planning, out);
         if (rc || (!missed && !planning.n_keyed))
             return rc;
         if (missed && sample_tables(task, s, &planning, &n_sampled, err))

@@ -16,4 +16,14 @@ const struct stat_keyed *session_keyed_rows(void *session, const struct stat_key
 int statistics_read_keyed(struct task *task, struct session *s, const struct stat_keys *keys,
                           struct arena *arena, struct stat_keyed *out, struct err *err) MUST_CHECK;
 
+/* Returns the cached long list of a column's most common keys. This is the cost_judge.frequent
+ * callback, and it works like session_keyed_rows. */
+const struct stat_column *session_frequent_keys(void *session, const struct cat_object *table,
+                                                int32_t attnum);
+
+/* Counts the keys in a large sample of a column, and stores the most common ones in the arena. */
+int statistics_read_frequent(struct task *task, struct session *s, const struct cat_object *table,
+                             int32_t attnum, struct arena *arena, struct stat_column *out,
+                             struct err *err) MUST_CHECK;
+
 #endif
