@@ -336,13 +336,29 @@ static bool is_deleted(const struct scan_row *row)
                      : row->block && sst_block_is_deleted(row->block, row->row);
 }
 
+/* Returns the source that has the row `best`, if it has tested that row's block at once. */
+static const struct scan_source *find_masked_source(const struct lsm_scan *scan,
+                                                    const struct scan_row *best)
+{
+    if (!best->block || !scan->spec.n_tests || best->block->has_blobs)
+        return NULL;
+    for (const struct scan_source *s = scan->sources; s < scan->sources + scan->n_sources; s++)
+        if (s->block == best->block)
+            return s->mask_ready && !s->has_blob_test ? s : NULL;
+    return NULL;
+}
+
 /* Appends the version `best`, which may be empty, and moves the first sources past its key. */
 int scan_take_version(struct task *task, struct lsm_scan *scan, const struct scan_row *best,
                       struct err *err)
 {
     int code = 0;
     bool deleted = is_deleted(best);
-    if ((best->node || best->block) && (!deleted || scan->spec.with_row))
+    const struct scan_source *masked = deleted ? NULL : find_masked_source(scan, best);
+    scan->stats.rows_tested += masked != NULL;
+    if (masked && (masked->mask_all || bit_get(masked->mask, best->row)))
+        scan_append_row(scan, best);
+    else if (!masked && (best->node || best->block) && (!deleted || scan->spec.with_row))
         code = test_and_append(task, scan, best, err);
     /* A long scan reads a file much faster than a memtable, so repeated scans cause a flush. */
     if (best->node && !deleted && scan->stats.rows_out >= BATCH_ROWS && !scan->spec.with_row)

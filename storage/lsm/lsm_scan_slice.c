@@ -168,6 +168,12 @@ static int patch_key(struct task *task, struct lsm_scan *scan, struct slice *sli
     slice->done = end;
     if (!scan_is_key_private(scan))
         scan->skipped_keys += best.node ? MEMTABLE_WEIGHT : FILE_WEIGHT;
+    /* A long scan will meet the other rows of a newer block too, so it tests them at once. */
+    if (best.block && scan->spec.n_tests &&
+        OPTIMIZATION_CHOOSES(patched_slices, scan->stats.versions_seen >= BATCH_ROWS))
+        for (size_t i = 0; i < scan->n_sources; i++)
+            if (scan->sources[i].block == best.block)
+                scan_source_mask(scan, &scan->sources[i]);
     uint32_t pending = scan->n_pending;
     code = scan_take_version(task, scan, &best, err);
     if (scan->n_pending > pending && !slice->is_gathered) {
