@@ -1,395 +1,529 @@
-/* eager_aggregation.c: tries to aggregate some inputs of a join before the others are joined. */
+/* eager_aggregation.c: searches for a join order with aggregations between the joins.
+ *
+ * Each set of inputs has two plans: its best join, and the aggregation of that join. Two sets are
+ * joined in all combinations of their plans. A greedy search comes first. Dynamic programming
+ * follows if it takes little time compared with the best plan so far, and otherwise a second greedy
+ * search does.
+ */
 #include "planner/opt/eager_aggregation.h"
 
 #include <math.h>
 
 #include "base/config/optimization.h"
-#include "planner/opt/join_int.h"
+#include "planner/opt/eager_int.h"
+#include "planner/opt/join_learned.h"
 #include "planner/opt/node/guided_search.h"
 #include "planner/opt/node/learned_rows.h"
 #include "planner/opt/node/speculation.h"
-#include "planner/opt/parameterized_path.h"
 
-enum { INPUTS_MAX = 7, CALLS_MAX = 64, KEYS_MAX = 16 };
-enum {
-    FUNC_SUM_INT8 = 2107,
-    FUNC_SUM_INT4 = 2108,
-    FUNC_SUM_INT2 = 2109,
-    FUNC_SUM_NUMERIC = 2114,
-    FUNC_COUNT_ANY = 2147
-};
-
-/* Group counts are uncertain, so the first aggregation must be expected to keep at most this
- * fraction of its rows, and the plan to cost at most this fraction of the ordinary one. */
+/* Group counts are uncertain. An aggregation must be expected to keep at most this fraction of
+ * its rows, unless it avoids a many-to-many join. */
 #define GROUPS_SHARE_MAX 0.4
+/* The plan may cost at most this fraction of the ordinary one. */
 #define COST_SHARE_MAX 0.85
+#define FAN_OUT_COST_SHARE_MAX 1.2
+/* Keys that are frequent in one table tend to be frequent in others, and to pass their conditions.
+ * A many-to-many join may exceed its estimate by the skew of its keys, within these bounds. */
+#define DOUBT_MIN 4.0
+#define DOUBT_MAX 64.0
+/* The cost in microseconds of the later work for each row of a join. */
+#define ROW_COST 0.02
+/* Dynamic programming may examine one pair of sets for this many microseconds of the plan. */
+#define COST_PER_PAIR 300.0
+enum { PAIRS_MAX = 1000 };
 
-struct expr_list {
-    struct expr **items;
-    uint32_t n, cap;
+/* The plans for a set of inputs. */
+struct entry {
+    uint64_t set;
+    const struct eager_plan *joined;  /* NULL if none was found. */
+    const struct eager_plan *grouped; /* NULL if an aggregation is impossible or useless. */
 };
 
 struct search {
+    struct eager_query *q;
     struct planner *p;
-    const struct pnode *whole; /* The ordinary aggregation. */
-    struct expr **calls;       /* Its calls, with constants folded. */
-    struct join_node *inputs[INPUTS_MAX];
-    uint32_t n_inputs;
-    struct expr_list terms;
-    const struct join_node *left_join; /* The LEFT JOIN of the two inputs, or NULL. */
-    uint32_t on_count;                 /* The number of leading terms that are its condition. */
+    struct group group; /* The inputs as inner joins, for the estimates. */
+    struct entry inputs[EAGER_INPUTS_MAX];
+    uint64_t neighbors[EAGER_INPUTS_MAX];
+    bool is_forced;
+    /* Whether the greedy search compares joins by what they add to the cost of their sides. It then
+     * starts with the largest table that a join filters, and otherwise with the smallest tables. */
+    bool counts_added_cost;
 };
 
-/* One division of the inputs. */
-struct division {
-    struct planner *p;
-    struct relset early;
-    struct expr_list early_terms, late_terms;
-    struct expr_list on_terms;       /* The remaining condition of a LEFT JOIN. */
-    bool is_nullable;                /* The early input is its right side. */
-    struct expr_list keys, partials; /* The first aggregation. */
-    struct expr_list finals;         /* The calls of the second aggregation. */
-    struct expr **results;           /* The original output, computed from that of the second. */
-    bool is_refused;
+/* What all joins of two sets have in common. */
+struct pair {
+    const struct eager_input *side; /* The right set, unless the join is an inner join. */
+    struct eager_list terms;
+    double share;                   /* The selectivity of an inner join. */
+    uint64_t left_keys, right_keys; /* The columns that the join equates. */
 };
 
-static struct expr *add_once(struct planner *p, struct expr_list *list, struct expr *e)
+static bool is_single(uint64_t set)
 {
-    for (uint32_t i = 0; i < list->n; i++)
-        if (expr_equal(list->items[i], e))
-            return list->items[i];
-    list->items = bind_grow(p->b, list->items, list->n, &list->cap, sizeof(struct expr *));
-    list->items[list->n++] = e;
-    return e;
+    return !(set & (set - 1));
 }
 
-static void add_condition(struct search *s, struct expr *condition)
+static double score(const struct eager_plan *plan)
 {
-    struct expr_list own = {0}, *all = &s->terms;
-    split_terms(s->p->arena, condition, &own.items, &own.n, &own.cap);
-    for (uint32_t i = 0; i < own.n; i++) {
-        if (own.items[i]->op == EXPR_OR)
-            factor_or(s->p, own.items[i], &all->items, &all->n, &all->cap);
-        else
-            split_terms(s->p->arena, own.items[i], &all->items, &all->n, &all->cap);
-    }
+    return unit_score(&plan->unit) + plan->unit.node->rows * plan->doubt * ROW_COST;
 }
 
-/* Collects the inputs and conditions of the inner joins in `j`. Returns false if there are too many
- * inputs. */
-static bool add_inputs(struct search *s, struct join_node *j)
+/* Returns whether `columns` are expected to identify a row of `plan`. */
+static bool is_unique(const struct search *s, const struct eager_plan *plan, uint64_t columns)
 {
-    if (!j)
-        return true;
-    if (j->is_leaf || j->type != PLAN_JOIN_INNER) {
-        if (s->n_inputs == INPUTS_MAX)
-            return false;
-        s->inputs[s->n_inputs++] = j;
-        return true;
-    }
-    if (!add_inputs(s, j->left) || !add_inputs(s, j->right))
-        return false;
-    add_condition(s, j->on);
-    return true;
+    struct eager_identity known =
+        eager_likely_closure(s->q, plan->unit.members, (struct eager_identity){0, columns});
+    return !(plan->identity.inputs & ~known.inputs) && !(plan->identity.columns & ~known.columns);
 }
 
-/* Makes the two sides of a LEFT JOIN the inputs, if it is the only input so far. */
-static void open_left_join(struct search *s)
-{
-    const struct join_node *j = s->inputs[0];
-    if (s->n_inputs != 1 || s->terms.n || j->is_leaf || j->type != PLAN_JOIN_LEFT || !j->left ||
-        !j->right || !j->on || (expr_traits(j->on) & EXPR_HAS_SUBQUERY))
-        return;
-    s->left_join = j;
-    s->inputs[0] = j->left;
-    s->inputs[s->n_inputs++] = j->right;
-    add_condition(s, j->on);
-    s->on_count = s->terms.n;
-}
+/* ---- aggregations ---- */
 
-/* Returns whether the input `j` may be planned repeatedly. A subquery must be simple, and have no
- * condition of its own, which would be pushed into it each time. */
-static bool may_plan_again(const struct search *s, const struct join_node *j)
+static double count_groups(const struct search *s, const struct eager_plan *plan, uint64_t keys)
 {
-    const struct rel *rel = j->is_leaf ? s->p->b->rels[j->rel] : NULL;
-    struct relset own = {0};
-    uint32_t n_nodes = 0;
-    if (!rel || rel->kind != REL_SUBQUERY)
-        return (rel && rel->kind == REL_CTE) || has_tables_only(s->p, j, &n_nodes);
-    relset_add(&own, j->rel);
-    for (uint32_t i = 0; i < s->terms.n; i++)
-        if (reads_only(s->terms.items[i], &own))
-            return false;
-    return !(query_traits(s->p->b, rel->query) & (EXPR_HAS_AGG | EXPR_HAS_WINDOW)) &&
-           count_parameterized_tables(s->p, rel) > 0;
-}
-
-/* ---- dividing the calls ---- */
-
-/* Makes the early columns that an expression reads keys of the first aggregation. */
-static bool note_key(const struct expr *e, void *arg, bool *stop)
-{
-    struct division *d = arg;
-    if (e->op == EXPR_COLUMN && reads_only(e, &d->early)) {
-        add_once(d->p, &d->keys, (struct expr *)e);
-        d->is_refused |= !has_exact_equality(e) || d->keys.n > KEYS_MAX;
-    }
-    *stop = d->is_refused;
-    return true;
-}
-
-static struct expr *make_call(struct planner *p, uint32_t func, uint32_t type, struct expr *arg,
-                              struct expr *filter)
-{
-    struct expr *call = expr_new(p->arena, EXPR_AGG, type, -1, arg != NULL);
-    call->func = func;
-    call->agg = arena_new(p->arena, struct expr_agg);
-    call->agg->star = !arg;
-    call->agg->filter = filter;
-    if (arg)
-        call->args[0] = arg;
-    return call;
-}
-
-static struct expr *make_sum(struct planner *p, struct expr *arg, struct expr *filter)
-{
-    if (arg->type == TYPE_INT2 || arg->type == TYPE_INT4)
-        return make_call(p, arg->type == TYPE_INT2 ? FUNC_SUM_INT2 : FUNC_SUM_INT4, TYPE_INT8, arg,
-                         filter);
-    return make_call(p, arg->type == TYPE_INT8 ? FUNC_SUM_INT8 : FUNC_SUM_NUMERIC, TYPE_NUMERIC,
-                     arg, filter);
-}
-
-/* Returns the partial result of `call` for the argument `arg`, which is NULL for count(*). */
-static struct expr *add_partial(struct division *d, const struct expr *call, struct expr *arg,
-                                struct expr *filter)
-{
-    if (arg && arg->op == EXPR_CONST && arg->value.null)
-        return expr_const_null(d->p->arena, call->type, -1);
-    struct expr *partial = make_call(d->p, call->func, call->type, arg, filter);
-    d->is_refused |= !reads_only(partial, &d->early) || !may_speculate(partial);
-    return add_once(d->p, &d->partials, partial);
-}
-
-static struct expr *replace_null_count(struct planner *p, struct expr *count, int64_t value)
-{
-    struct datum constant = datum_i64(value);
-    struct expr *e = expr_new(p->arena, EXPR_COALESCE, TYPE_INT8, -1, 2);
-    e->args[0] = count;
-    e->args[1] = expr_const(p->arena, TYPE_INT8, -1, &constant);
-    return e;
-}
-
-/* Divides a sum, count, minimum or maximum, and returns the second call. A FILTER or the conditions
- * of a CASE may read late inputs. They then choose among partial results. */
-static struct expr *divide_call(struct division *d, const struct expr *call)
-{
-    struct planner *p = d->p;
-    struct expr *arg = call->n_args ? call->args[0] : NULL, *partial;
-    struct expr *early = call->agg->filter, *late = NULL;
-    d->is_refused |= d->is_nullable && (arg ? arg->op != EXPR_COLUMN : early != NULL);
-    if (early && !reads_only(early, &d->early)) {
-        late = early;
-        early = NULL;
-        expr_walk(late, note_key, d);
-    }
-    if (arg && arg->op == EXPR_CASE && !arg->sub && !call->agg->filter &&
-        !reads_only(arg, &d->early)) {
-        partial = expr_new(p->arena, EXPR_CASE, call->type, -1, arg->n_args);
-        for (uint32_t i = 0; i < arg->n_args; i++) {
-            bool is_condition = i % 2 == 0 && i + 1 < arg->n_args;
-            if (is_condition)
-                expr_walk(arg->args[i], note_key, d);
-            partial->args[i] =
-                is_condition ? arg->args[i] : add_partial(d, call, arg->args[i], NULL);
+    const struct eager_query *q = s->q;
+    struct expr *exprs[EAGER_COLUMNS_MAX];
+    uint64_t set = plan->unit.members, own = eager_columns_of(q, set);
+    uint32_t count = 0;
+    double groups = 1;
+    for (uint64_t rest = keys; rest; rest &= rest - 1) {
+        struct eager_identity others = {0, keys & ~(rest & -rest)};
+        if (others.columns && (eager_likely_closure(q, set, others).columns & rest & -rest)) {
+            keys = others.columns;
+            continue;
         }
-    } else {
-        partial = add_partial(d, call, arg, early);
+        const struct eager_column *key = &q->columns[eager_first(rest)];
+        double values = key->distinct;
+        for (uint64_t equal = key->members & own; equal; equal &= equal - 1)
+            values = fmin(values, q->columns[eager_first(equal)].distinct);
+        groups *= values;
+        exprs[count++] = key->expr;
     }
-    if (d->is_nullable && !arg)
-        partial = replace_null_count(p, partial, 1);
-    return add_once(p, &d->finals,
-                    classify_aggregate(call) == PLAIN_EXTREME
-                        ? make_call(p, call->func, call->type, partial, late)
-                        : make_sum(p, partial, late));
+    return fmax(fmin(groups, estimate_groups(s->p, exprs, count, plan->unit.node->rows)), 1);
 }
 
-/* Sets *out to the value of `call` in terms of the second aggregation. */
-static int make_result(struct division *d, const struct expr *call, struct expr **out,
-                       struct err *err)
+static void add_aggregation(const struct search *s, struct entry *e)
 {
-    struct planner *p = d->p;
-    enum plain_aggregate kind = classify_aggregate(call);
-    if (kind == PLAIN_AVG) {
-        struct expr *arg = call->args[0], *filter = call->agg->filter;
-        struct expr *sum = divide_call(d, make_sum(p, arg, filter));
-        struct expr *count = divide_call(d, make_call(p, FUNC_COUNT_ANY, TYPE_INT8, arg, filter));
-        return resolve_oper_name(p->b, "/", sum, count, NULL, out, err);
+    const struct eager_plan *plan = e->joined;
+    uint8_t type = is_single(e->set) ? s->q->inputs[eager_first(e->set)].type : PLAN_JOIN_INNER;
+    if (!plan || e->set == s->q->all || (type != PLAN_JOIN_INNER && type != PLAN_JOIN_LEFT))
+        return;
+    uint64_t keys = eager_grouping_keys(s->q, plan);
+    if (!keys || is_unique(s, plan, keys))
+        return;
+    struct eager_plan *grouped = eager_group(s->q, plan, keys, count_groups(s, plan, keys));
+    grouped->unit.risk += plan->unit.node->rows * (plan->doubt - 1) * ROW_COST;
+    e->grouped = grouped;
+}
+
+/* ---- joins ---- */
+
+static double find_skew(const struct eager_query *q, uint64_t columns)
+{
+    double skew = 1;
+    for (; columns; columns &= columns - 1)
+        skew = fmax(skew, q->columns[eager_first(columns)].skew);
+    return skew;
+}
+
+/* Returns the factor by which a many-to-many join of `pair` may exceed its estimate. */
+static double find_doubt(const struct eager_query *q, const struct pair *pair)
+{
+    double skew = sqrt(find_skew(q, pair->left_keys) * find_skew(q, pair->right_keys));
+    return fmin(fmax(skew, DOUBT_MIN), DOUBT_MAX);
+}
+
+/* Returns the input if `set` is the right side of a join other than an inner join, or else NULL. */
+static const struct eager_input *find_side(const struct search *s, uint64_t set)
+{
+    const struct eager_input *input = &s->q->inputs[eager_first(set)];
+    return is_single(set) && input->type != PLAN_JOIN_INNER ? input : NULL;
+}
+
+/* Returns whether two sets can be joined, and unless `may_cross`, whether that has a condition. */
+static bool may_join(const struct search *s, uint64_t a, uint64_t b, bool may_cross)
+{
+    const struct eager_input *side_a = find_side(s, a), *side_b = find_side(s, b);
+    if (side_a || side_b)
+        return !(side_a && side_b) && !(side_a ? side_a->needs & ~b : side_b->needs & ~a);
+    for (; a && !may_cross; a &= a - 1)
+        if (s->neighbors[eager_first(a)] & b)
+            return true;
+    return may_cross;
+}
+
+static double count_joined(const struct search *s, const struct pair *pair, const struct unit *l,
+                           const struct unit *r)
+{
+    struct join_terms terms;
+    if (!pair->side)
+        return l->node->rows * r->node->rows * pair->share;
+    classify_terms(s->p, pair->side->on.items, pair->side->on.count, &l->rels, &r->rels, &terms);
+    return unit_rows(s->p, l, r, &terms, pair->side->type);
+}
+
+static void keep_better(const struct search *s, const struct eager_plan *plan, struct entry *out)
+{
+    if (!out->joined || score(plan) < score(out->joined))
+        out->joined = arena_memdup(s->p->arena, plan, sizeof *plan);
+}
+
+/* Considers the join of `l` and `r`, which are plans for the two sets of `pair`. */
+static int offer_join(const struct search *s, const struct pair *pair, const struct eager_plan *l,
+                      const struct eager_plan *r, struct entry *out, struct err *err)
+{
+    const struct eager_list *terms = pair->side ? &pair->side->on : &pair->terms;
+    struct join_request ask = {.terms = terms->items,
+                               .n_terms = terms->count,
+                               .type = pair->side ? pair->side->type : PLAN_JOIN_INNER,
+                               .rows = count_joined(s, pair, &l->unit, &r->unit)};
+    struct eager_plan plan = {.sides = {l}, .identity = l->identity, .doubt = l->doubt};
+    plan.is_reduced = l->is_reduced || r->is_reduced;
+    if (ask.type == PLAN_JOIN_INNER || ask.type == PLAN_JOIN_LEFT) {
+        bool is_left_unique = is_unique(s, l, pair->left_keys);
+        bool is_right_unique = is_unique(s, r, pair->right_keys);
+        double left_rows = l->unit.node->rows, unmatched = pair->side ? left_rows : 0;
+        if (is_left_unique && plan.is_reduced)
+            ask.rows = fmin(ask.rows, r->unit.node->rows + unmatched);
+        if (is_right_unique && plan.is_reduced)
+            ask.rows = fmin(ask.rows, left_rows);
+        plan.sides[1] = r;
+        plan.identity.inputs |= r->identity.inputs;
+        plan.identity.columns |= r->identity.columns;
+        plan.doubt *= r->doubt * (is_left_unique || is_right_unique ? 1 : find_doubt(s->q, pair));
     }
-    int rc = coerce_to(p->b, divide_call(d, call), call->type, -1, COERCE_ASSIGNMENT, out, err);
-    if (rc || kind != PLAIN_COUNT)
-        return rc;
-    *out = replace_null_count(p, *out, 0);
+    ask.rows = fmax(ask.rows, 1);
+    if (join_units(s->p, &l->unit, &r->unit, &ask, &plan.unit, err))
+        return err->code;
+    if (pair->side)
+        plan.unit.node = node_filter(s->p, plan.unit.node, pair->terms.items, pair->terms.count);
+    bool is_inner = true;
+    for (uint64_t rest = out->set; rest; rest &= rest - 1)
+        is_inner &= s->q->inputs[eager_first(rest)].type == PLAN_JOIN_INNER;
+    if (is_inner && !plan.is_reduced)
+        join_learned_mark(&s->group, &plan.unit);
+    keep_better(s, &plan, out);
     return 0;
 }
 
-static int divide(const struct search *s, struct division *d, struct err *err)
+/* Considers a semi-join in place of an inner join, if `tested` only supplies duplicates. */
+static int offer_semi_join(const struct search *s, const struct pair *pair,
+                           const struct entry *kept, const struct entry *tested, struct entry *out,
+                           struct err *err)
 {
-    const struct pnode *whole = s->whole;
-    int rc = 0;
-    d->results = arena_memdup(s->p->arena, whole->outs, whole->n_outs * sizeof(struct expr *));
-    for (uint32_t i = 0; !rc && !d->is_refused && i < whole->n_calls; i++)
-        rc = make_result(d, s->calls[i], &d->results[whole->n_group + i], err);
-    for (uint32_t i = 0; !d->is_refused && i < s->terms.n; i++) {
-        struct expr *term = s->terms.items[i];
-        bool is_early = reads_only(term, &d->early) && (!s->left_join || i < s->on_count);
-        struct expr_list *list = is_early          ? &d->early_terms
-                                 : i < s->on_count ? &d->on_terms
-                                                   : &d->late_terms;
-        split_terms(s->p->arena, term, &list->items, &list->n, &list->cap);
-        if (!is_early)
-            expr_walk(term, note_key, d);
-    }
-    for (uint32_t i = 0; i < whole->n_group; i++)
-        expr_walk(whole->group[i], note_key, d);
-    /* Without keys, the first aggregation would make a row out of none. */
-    d->is_refused |= !d->keys.n || (s->left_join && !d->on_terms.n);
-    return rc;
-}
-
-/* ---- planning a division ---- */
-
-/* Returns `tree`, which may be NULL, joined with the inputs in the bitmap `set`. */
-static struct join_node *join_inputs(const struct search *s, struct join_node *tree, uint32_t set)
-{
-    for (uint32_t i = 0; i < s->n_inputs; i++) {
-        struct join_node j = {.type = PLAN_JOIN_INNER, .left = tree, .right = s->inputs[i]};
-        if (set >> i & 1)
-            tree = tree ? arena_memdup(s->p->arena, &j, sizeof j) : j.right;
-    }
-    return tree;
-}
-
-/* Completes the aggregation `a`, whose keys and row count are set. */
-static void finish_aggregate(struct planner *p, struct pnode *a, struct pnode *rows,
-                             const struct expr_list *calls)
-{
-    struct expr_list inputs = {0};
-    a->outs = arena_array(p->arena, struct expr *, a->n_group + calls->n + 1);
-    a->n_outs = 0;
-    for (uint32_t i = 0; i < a->n_group; i++)
-        a->outs[a->n_outs++] = add_once(p, &inputs, a->group[i]);
-    for (uint32_t i = 0; i < calls->n; i++) {
-        a->outs[a->n_outs++] = calls->items[i];
-        if (calls->items[i]->n_args)
-            add_once(p, &inputs, calls->items[i]->args[0]);
-    }
-    if (a->grouping)
-        a->outs[a->n_outs++] = a->grouping;
-    a->child[0] = node_with(p, rows, inputs.items, inputs.n);
-    a->calls = calls->items;
-    a->n_calls = calls->n;
-    node_price(p, a);
-}
-
-/* Plans the division whose late inputs are the bitmap `late`. *out stays NULL if it is invalid or
- * does not reduce the rows enough. */
-static int plan_division(const struct search *s, uint32_t late, struct pnode **out, struct err *err)
-{
-    struct planner *p = s->p;
-    struct division d = {.p = p, .is_nullable = s->left_join != NULL};
-    struct join_node *early = join_inputs(s, NULL, ~late);
-    struct pnode *rows;
-    relset_add_join(&d.early, early);
-    int rc = divide(s, &d, err);
-    if (rc || d.is_refused)
-        return rc;
-    if (plan_from(p, early, d.early_terms.items, d.early_terms.n, NULL, 0, &rows, err))
-        return err->code;
-    struct pnode *first = node_new(p, PLAN_OP_AGGREGATE, NULL, NULL);
-    first->group = d.keys.items;
-    first->n_group = d.keys.n;
-    first->rows = estimate_groups(p, d.keys.items, d.keys.n, rows->rows);
-    learned_correct_groups(p, first, rows);
-    if (!OPTIMIZATION_CHOOSES(eager_aggregation, first->rows <= GROUPS_SHARE_MAX * rows->rows))
+    struct join_request ask = {
+        .terms = pair->terms.items, .n_terms = pair->terms.count, .type = PLAN_JOIN_SEMI};
+    const struct eager_plan *plans[2] = {kept->joined, kept->grouped};
+    if (pair->side || !eager_is_only_tested(s->q, tested->set, out->set))
         return 0;
-    finish_aggregate(p, first, rows, &d.partials);
-    struct planned_join outer = p->planned;
-    p->planned = (struct planned_join){early, first};
-    struct join_node *all = join_inputs(s, early, late);
-    if (s->left_join) {
-        *all = *s->left_join;
-        all->on = expr_and(p->arena, d.on_terms.items, d.on_terms.n);
+    for (uint32_t i = 0; i < ask.n_terms; i++) /* A semi-join would skip some errors. */
+        if (!may_speculate(ask.terms[i]))
+            return 0;
+    for (int i = 0; i < 2 && plans[i]; i++) {
+        const struct eager_plan *l = plans[i];
+        struct eager_plan plan = {
+            .sides = {l}, .identity = l->identity, .is_reduced = true, .doubt = l->doubt};
+        if (join_units(s->p, &l->unit, &tested->joined->unit, &ask, &plan.unit, err))
+            return err->code;
+        keep_better(s, &plan, out);
     }
-    rc = plan_from(p, all, d.late_terms.items, d.late_terms.n, NULL, 0, &rows, err);
-    p->planned = outer;
+    return 0;
+}
+
+static struct pair describe_pair(const struct search *s, const struct entry *l,
+                                 const struct entry *r)
+{
+    const struct eager_query *q = s->q;
+    struct pair pair = {find_side(s, r->set), eager_terms_between(q, l->set, r->set)};
+    uint64_t right_columns = eager_columns_of(q, r->set);
+    for (uint64_t rest = eager_columns_of(q, l->set); rest; rest &= rest - 1) {
+        uint64_t partners = q->columns[eager_first(rest)].linked & right_columns;
+        pair.left_keys |= partners ? rest & -rest : 0;
+        pair.right_keys |= partners;
+    }
+    if (!pair.side)
+        pair.share = join_learned_rows(&s->group, l->set | r->set) /
+                     join_learned_rows(&s->group, l->set) / join_learned_rows(&s->group, r->set);
+    return pair;
+}
+
+/* Stores the plans of `e` that are worth joining in `plans`, and returns their number. */
+static uint32_t list_plans(const struct search *s, const struct entry *e, bool is_many_to_many,
+                           const struct eager_plan *plans[2])
+{
+    plans[0] = s->is_forced && e->grouped ? e->grouped : e->joined;
+    plans[1] = e->grouped;
+    if (s->is_forced || !e->grouped)
+        return 1;
+    double rows_max = GROUPS_SHARE_MAX * e->joined->unit.node->rows * e->joined->doubt;
+    return is_many_to_many || e->grouped->unit.node->rows <= rows_max ? 2 : 1;
+}
+
+/* Considers all joins of two sets, and keeps the best in `out`. */
+static int join_entries(const struct search *s, const struct entry *l, const struct entry *r,
+                        struct entry *out, struct err *err)
+{
+    if (find_side(s, l->set))
+        return join_entries(s, r, l, out, err);
+    struct pair pair = describe_pair(s, l, r);
+    const struct eager_plan *left[2], *right[2];
+    bool is_many_to_many =
+        !is_unique(s, l->joined, pair.left_keys) && !is_unique(s, r->joined, pair.right_keys);
+    uint32_t left_count = list_plans(s, l, is_many_to_many, left);
+    uint32_t right_count = list_plans(s, r, is_many_to_many, right);
+    out->set = l->set | r->set;
+    for (uint32_t i = 0; i < left_count; i++)
+        for (uint32_t k = 0; k < right_count; k++)
+            if (offer_join(s, &pair, left[i], right[k], out, err))
+                return err->code;
+    if (!is_many_to_many && !s->is_forced)
+        return 0;
+    int rc = offer_semi_join(s, &pair, l, r, out, err);
+    return rc ? rc : offer_semi_join(s, &pair, r, l, out, err);
+}
+
+/* ---- the greedy search ---- */
+
+/* Sets *best to the position in `trials` of the cheapest join of two entries. */
+static int choose_pair(const struct search *s, const struct entry *entries, struct entry *trials,
+                       bool may_cross, uint32_t *best, struct err *err)
+{
+    uint32_t n = s->q->input_count;
+    double least = HUGE_VAL;
+    for (uint32_t at = 0; at < n * n; at++) {
+        const struct entry *l = &entries[at / n], *r = &entries[at % n];
+        if (l >= r || !l->set || !r->set || !may_join(s, l->set, r->set, may_cross))
+            continue;
+        if (!trials[at].joined && join_entries(s, l, r, &trials[at], err))
+            return err->code;
+        double cost = score(trials[at].joined);
+        cost -= s->counts_added_cost ? score(l->joined) + score(r->joined) : 0;
+        if (!*best || cost < least) {
+            least = cost;
+            *best = at;
+        }
+    }
+    return 0;
+}
+
+static int search_greedily(const struct search *s, const struct eager_plan **out, struct err *err)
+{
+    uint32_t n = s->q->input_count;
+    struct entry *entries = arena_memdup(s->p->arena, s->inputs, n * sizeof *entries);
+    struct entry *trials = arena_array(s->p->arena, struct entry, (size_t)n * n);
+    for (uint32_t left = n; left > 1; left--) {
+        uint32_t at = 0;
+        int rc = choose_pair(s, entries, trials, false, &at, err);
+        if (!rc && !at)
+            rc = choose_pair(s, entries, trials, true, &at, err);
+        if (rc || bug_if(!at, err))
+            return err->code;
+        uint32_t l = at / n;
+        entries[l] = trials[at];
+        entries[at % n].set = 0;
+        add_aggregation(s, &entries[l]);
+        for (uint32_t i = 0; i < n; i++)
+            trials[i * n + l].joined = trials[l * n + i].joined = NULL;
+    }
+    *out = entries[0].joined;
+    return 0;
+}
+
+/* ---- dynamic programming ---- */
+
+static bool is_affordable(const struct search *s, double cost)
+{
+    bool is_made[1 << DP_MAX] = {0};
+    double pairs_max = s->is_forced ? PAIRS_MAX : fmin(cost / COST_PER_PAIR, PAIRS_MAX);
+    uint32_t pairs = 0;
+    if (s->q->input_count == 2 || s->q->input_count > DP_MAX || !OPTIMIZATION(join_order_search))
+        return false;
+    for (uint64_t set = 1; set <= s->q->all && pairs <= pairs_max; set++) {
+        is_made[set] = is_single(set);
+        for (uint64_t l = (set - 1) & set; l > (set & ~l); l = (l - 1) & set) {
+            if (is_made[l] && is_made[set & ~l] && may_join(s, l, set & ~l, false)) {
+                is_made[set] = true;
+                pairs++;
+            }
+        }
+    }
+    return pairs <= pairs_max;
+}
+
+/* *out is NULL if there is no plan without a cross product. */
+static int search_subsets(const struct search *s, const struct eager_plan **out, struct err *err)
+{
+    struct entry *entries = arena_array(s->p->arena, struct entry, s->q->all + 1);
+    for (uint64_t set = 1; set <= s->q->all; set++) {
+        if (is_single(set)) {
+            entries[set] = s->inputs[eager_first(set)];
+            continue;
+        }
+        for (uint64_t l = (set - 1) & set; l > (set & ~l); l = (l - 1) & set) {
+            const struct entry *a = &entries[l], *b = &entries[set & ~l];
+            if (a->joined && b->joined && may_join(s, a->set, b->set, false) &&
+                join_entries(s, a, b, &entries[set], err))
+                return err->code;
+        }
+        add_aggregation(s, &entries[set]);
+    }
+    *out = entries[s->q->all].joined;
+    return 0;
+}
+
+/* ---- the choice ---- */
+
+static void connect_inputs(struct search *s, uint64_t inputs)
+{
+    for (uint64_t rest = inputs; rest; rest &= rest - 1)
+        s->neighbors[eager_first(rest)] |= inputs;
+}
+
+/* out->node stays NULL if the input cannot be planned again. */
+static int plan_input(struct planner *p, const struct eager_input *input, struct unit *out,
+                      struct err *err)
+{
+    struct join_node *j = input->tree;
+    uint32_t node_count = 0;
+    if (j->is_leaf && p->b->rels[j->rel]->kind == REL_SUBQUERY)
+        eager_reuse_subquery(p, input, out);
+    else if (j->is_leaf || has_tables_only(p, j, &node_count))
+        return plan_join_input(p, j, input->terms.items, input->terms.count, out, err);
+    return 0;
+}
+
+/* Plans the inputs. Sets q->is_refused if one has no plan that can be joined in any order. */
+static int begin_search(struct search *s, struct err *err)
+{
+    struct eager_query *q = s->q;
+    struct group *g = &s->group;
+    *g = (struct group){.units = arena_array(s->p->arena, struct unit, q->input_count),
+                        .n_units = q->input_count,
+                        .terms = q->conditions.items,
+                        .n_terms = q->conditions.count,
+                        .reads = arena_array(s->p->arena, struct relset, q->conditions.count + 1)};
+    for (uint32_t i = 0; i < q->input_count; i++) {
+        if (plan_input(s->p, &q->inputs[i], &g->units[i], err))
+            return err->code;
+        q->is_refused |= !g->units[i].node || g->units[i].n_params;
+        if (q->is_refused)
+            return 0;
+        eager_estimate_columns(q, &q->inputs[i], g->units[i].node->rows);
+        g->units[i].members = eager_bit(i);
+        g->units[i].inner_plans = arena_new(s->p->arena, struct inner_plan *);
+    }
+    for (uint32_t i = 0; i < g->n_terms; i++)
+        g->reads[i] = relset_of(g->terms[i]);
+    g->graph = graph_build(s->p, g);
+    g->learned = join_learned_create(s->p, g);
+    for (uint32_t i = 0; i < q->input_count; i++) {
+        struct eager_plan plan = {.unit = g->units[i], .identity.inputs = eager_bit(i), .doubt = 1};
+        s->inputs[i] = (struct entry){eager_bit(i), arena_memdup(s->p->arena, &plan, sizeof plan)};
+        s->neighbors[i] = graph_neighbors(g->graph, eager_bit(i));
+        add_aggregation(s, &s->inputs[i]);
+    }
+    for (uint32_t i = 0; i < q->column_count; i++)
+        connect_inputs(s, eager_inputs_of(q, q->columns[i].members));
+    return 0;
+}
+
+/* Returns whether the join can have more rows than any input. It cannot if keys lead from the rows
+ * of one input to those of all others. */
+static bool may_fan_out(const struct eager_query *q)
+{
+    uint64_t all = 0, roots = 0;
+    for (uint32_t i = 0; i < q->input_count; i++)
+        if (q->inputs[i].type == PLAN_JOIN_INNER || q->inputs[i].type == PLAN_JOIN_LEFT)
+            roots = all |= eager_bit(i);
+    for (uint64_t rest = all; rest; rest &= rest - 1) {
+        struct eager_identity others = {roots & ~(rest & -rest)};
+        if (eager_likely_closure(q, all, others).inputs == all)
+            roots = others.inputs;
+    }
+    return !is_single(roots);
+}
+
+struct choice {
+    struct pnode *node;
+    double cost_max; /* The most that a plan may cost, with its penalty under a guide. */
+    double score;
+};
+
+static void offer_plan(const struct search *s, const struct eager_plan *plan, struct choice *best)
+{
+    if (!plan || !plan->is_reduced)
+        return;
+    struct pnode *node = eager_finish(s->q, plan);
+    double cost = node->cost + guided_search_tree_penalty(s->p, node);
+    double with_risk = cost - plan->unit.node->cost + score(plan);
+    if (cost < best->cost_max && with_risk < best->score && !s->q->is_refused) {
+        best->node = node;
+        best->score = with_risk;
+    }
+}
+
+static int choose_plan(struct eager_query *q, bool fans_out, struct pnode **node, struct err *err)
+{
+    struct search s = {.q = q, .p = q->p, .is_forced = OPTIMIZATION_IS_FORCED(eager_aggregation)};
+    const struct pnode *whole = q->whole;
+    const struct eager_plan *plan = NULL;
+    struct choice best = {*node, COST_SHARE_MAX * whole->cost, HUGE_VAL};
+    if (fans_out)
+        best.cost_max =
+            FAN_OUT_COST_SHARE_MAX * whole->cost + whole->child[0]->rows * DOUBT_MIN * ROW_COST;
+    best.cost_max += s.is_forced ? HUGE_VAL : guided_search_tree_penalty(q->p, whole);
+    int rc = begin_search(&s, err);
+    if (rc || q->is_refused)
+        return rc;
+    if (search_greedily(&s, &plan, err))
+        return err->code;
+    offer_plan(&s, plan, &best);
+    s.counts_added_cost = true;
+    plan = NULL;
+    if (is_affordable(&s, best.node->cost))
+        rc = search_subsets(&s, &plan, err);
+    else if (q->input_count > 2)
+        rc = search_greedily(&s, &plan, err);
     if (rc)
         return rc;
-    struct pnode *second = arena_memdup(p->arena, s->whole, sizeof *second);
-    finish_aggregate(p, second, rows, &d.finals);
-    *out = node_new(p, PLAN_OP_PROJECT, second, NULL);
-    node_outs(p, *out, s->whole->outs, s->whole->n_outs);
-    (*out)->defs = d.results;
-    node_price(p, *out);
+    offer_plan(&s, plan, &best);
+    *node = best.node;
     return 0;
 }
 
-/* Tries the divisions that have at most two inputs on one of their sides. */
-static int try_divisions(const struct search *s, struct pnode **best, struct err *err)
+/* Returns whether a join is large enough for the search, or if it fans out, whether it costs
+ * as much as a join of that size. */
+static bool may_be_large(const struct planner *p, const struct pnode *rows, bool fans_out)
 {
-    double least =
-        OPTIMIZATION_IS_FORCED(eager_aggregation) ? HUGE_VAL : COST_SHARE_MAX * s->whole->cost;
-    least += guided_search_tree_penalty(s->p, s->whole);
-    for (uint32_t late = 1; late + 1 < 1u << s->n_inputs; late++) {
-        uint32_t n_late = (uint32_t)__builtin_popcount(late);
-        struct pnode *plan = NULL;
-        if ((n_late > 2 && s->n_inputs - n_late > 2) || (s->left_join && late != 1))
-            continue;
-        if (plan_division(s, late, &plan, err))
-            return err->code;
-        double cost = plan ? plan->cost + guided_search_tree_penalty(s->p, plan) : HUGE_VAL;
-        if (cost < least) {
-            least = cost;
-            *best = plan;
-        }
-    }
-    return 0;
-}
-
-static bool fold_calls(struct search *s)
-{
-    struct planner *p = s->p;
-    struct err ignored;
-    s->calls = arena_array(p->arena, struct expr *, s->whole->n_calls + 1);
-    for (uint32_t i = 0; i < s->whole->n_calls; i++) {
-        struct expr *call = s->calls[i] = expr_clone(p->arena, s->whole->calls[i]);
-        if (call->agg->distinct || classify_aggregate(call) == PLAIN_NONE ||
-            (call->n_args &&
-             expr_fold(p->arena, call->args[0], p->opt->env, false, call->args, &ignored)))
-            return false;
-    }
-    return true;
+    double rows_min = (double)OPTIMIZATION(eager_aggregation_rows);
+    return learned_rows_for_search(p, rows) >= rows_min ||
+           (fans_out && rows->cost >= rows_min * ROW_COST);
 }
 
 int plan_eager_aggregation(struct planner *p, const struct query *q, struct pnode **node,
                            struct err *err)
 {
-    struct search s = {.p = p, .whole = *node};
-    if (learned_rows_for_search(p, s.whole->child[0]) < OPTIMIZATION(eager_aggregation_rows) ||
-        !q->from || q->from->is_leaf || q->n_params || q->has_srf || s.whole->n_sort ||
-        s.whole->n_calls > CALLS_MAX || p->b->has_guards ||
-        (query_traits(p->b, q) & EXPR_HAS_VOLATILE) || !fold_calls(&s) || !add_inputs(&s, q->from))
+    const struct pnode *whole = *node;
+    if (!OPTIMIZATION(eager_aggregation) || !q->from || q->from->is_leaf ||
+        !may_be_large(p, whole->child[0], true) || q->n_params || q->has_srf || whole->n_sort ||
+        (query_traits(p->b, q) & EXPR_HAS_VOLATILE))
         return 0;
-    open_left_join(&s);
-    add_condition(&s, q->where);
-    for (uint32_t i = 0; i < s.n_inputs; i++)
-        if (!may_plan_again(&s, s.inputs[i]))
-            return 0;
+    struct eager_query *query = arena_new(p->arena, struct eager_query);
+    query->p = p;
+    query->whole = whole;
+    if (!eager_read_inputs(query, q) || !eager_read_calls(query))
+        return 0;
+    bool fans_out = may_fan_out(query);
+    if (!may_be_large(p, whole->child[0], fans_out))
+        return 0;
     struct expr *limit = p->limit, *offset = p->offset;
+    double unread = p->unread;
     p->limit = p->offset = NULL;
-    int rc = try_divisions(&s, node, err);
+    p->unread = 0;
+    int rc = choose_plan(query, fans_out, node, err);
     p->limit = limit;
     p->offset = offset;
+    p->unread = unread;
     return rc;
 }
 
@@ -397,17 +531,19 @@ int plan_eager_distinct(struct planner *p, const struct query *q, struct pnode *
                         struct err *err)
 {
     struct pnode *rows = *node;
-    if (rows->rows < OPTIMIZATION(eager_aggregation_rows) || !rows->n_outs || q->has_agg ||
-        q->has_window || q->n_distinct_on || q->limit || q->offset || rows->kind == PLAN_OP_WITH)
+    if (!may_be_large(p, rows, true) || !rows->n_outs || q->has_agg || q->has_window ||
+        q->n_distinct_on || q->limit || q->offset || rows->kind == PLAN_OP_WITH)
         return 0;
     for (uint32_t i = 0; i < rows->n_outs; i++)
         if (rows->outs[i]->op != EXPR_COLUMN || !has_exact_equality(rows->outs[i]))
             return 0;
-    struct pnode *whole = node_new(p, PLAN_OP_AGGREGATE, NULL, NULL), *best = whole;
+    struct pnode *whole = node_new(p, PLAN_OP_AGGREGATE, rows, NULL), *best = whole;
     whole->group = rows->outs;
     whole->n_group = rows->n_outs;
+    whole->n_order = 0;
+    whole->order = NULL;
     whole->rows = estimate_groups(p, rows->outs, rows->n_outs, rows->rows);
-    finish_aggregate(p, whole, rows, &(struct expr_list){0});
+    node_price(p, whole);
     int rc = plan_eager_aggregation(p, q, &best, err);
     if (!rc && best != whole)
         *node = best;

@@ -1,15 +1,19 @@
-/* eager_aggregation.h: aggregation before joins (after Yan and Larson).
+/* eager_aggregation.h: aggregation below joins, at any level of the join tree (after Yan and
+ * Larson).
  *
- * The inputs of an inner join are divided into early and late ones. The early inputs are joined and
- * grouped by the columns that the rest of the query reads. These groups are joined to the late
- * inputs, and a second aggregation combines their partial results. A group that finds several
- * partners counts several times, as each of its rows would have, so no key has to be unique.
+ * Some inputs are joined and grouped by the columns that the rest of the query reads. Each group
+ * carries the number of its rows and partial results. The groups are joined to other inputs or
+ * groups, and may be grouped again. An aggregate over several one-to-many joins then takes time in
+ * proportion to its inputs, and not to their product. A group that finds several partners counts
+ * several times, as each of its rows would have, so no key has to be unique.
  *
- * The right side of a single LEFT JOIN can be early too, if each call is count(*) or has a column
- * of that side as its argument. A left row without a partner then has null partial results.
- *
- * The first aggregation sees rows that a late join discards, so its arguments must not be able to
- * fail (speculation.h).
+ * Invariants:
+ * 1. A call is computed early only if its arguments cannot fail (speculation.h), because a later
+ *    join may discard the rows. The columns of any other call are carried as grouping keys.
+ * 2. Values are grouped early only if equal ones are identical.
+ * 3. An input is grouped after its own conditions, which include its row security policies.
+ * 4. A left row without a partner counts as one row of NULLs on the right side.
+ * 5. count(DISTINCT) is computed early only in groups of which at most one reaches a result row.
  */
 #ifndef CAIRN_PLANNER_OPT_EAGER_AGGREGATION_H
 #define CAIRN_PLANNER_OPT_EAGER_AGGREGATION_H
@@ -17,11 +21,12 @@
 #include "planner/opt/node/opt.h"
 
 /* *node is the aggregation of `q` above all of its joins. Replaces it by a plan with the same
- * output that aggregates earlier, if that is clearly cheaper. Returns 0 or an error code. */
+ * output that aggregates earlier, if that is clearly cheaper, or if it avoids a many-to-many
+ * join at little cost. Returns 0 or an error code. */
 int plan_eager_aggregation(struct planner *p, const struct query *q, struct pnode **node,
                            struct err *err) MUST_CHECK;
 /* *node returns the targets of `q` to an operator that ignores duplicates. Replaces it by a plan
- * that removes them before some joins, if that is clearly cheaper. Returns 0 or an error code. */
+ * that removes them before some joins, by the same rules. Returns 0 or an error code. */
 int plan_eager_distinct(struct planner *p, const struct query *q, struct pnode **node,
                         struct err *err) MUST_CHECK;
 

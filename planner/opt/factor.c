@@ -9,7 +9,9 @@
  */
 #include <string.h>
 
-#include "planner/opt/node/opt.h"
+#include "base/config/optimization.h"
+#include "planner/opt/join_int.h"
+#include "planner/opt/year_range.h"
 
 enum { ARMS_MAX = 64 };
 
@@ -121,4 +123,18 @@ void factor_or(struct planner *p, struct expr *e, struct expr ***terms, uint32_t
     }
     split_terms(p->arena, e, terms, n, cap);
     add_restrictions(p, e, terms, n, cap);
+}
+
+void add_conjuncts(struct planner *p, struct expr *e, struct expr ***terms, uint32_t *n,
+                   uint32_t *cap)
+{
+    struct expr **parts = NULL;
+    uint32_t n_parts = 0, cap_parts = 0;
+    split_terms(p->arena, e, &parts, &n_parts, &cap_parts);
+    for (uint32_t i = 0; i < n_parts; i++) {
+        if (parts[i]->op == EXPR_OR && OPTIMIZATION(or_factoring))
+            factor_or(p, parts[i], terms, n, cap);
+        else
+            split_terms(p->arena, year_range_rewrite(p, parts[i]), terms, n, cap);
+    }
 }

@@ -15,7 +15,6 @@
 #include "planner/opt/node/row_hints.h"
 #include "planner/opt/parameterized_path.h"
 #include "planner/opt/partitioned.h"
-#include "planner/opt/year_range.h"
 
 static int plan_tree(struct planner *p, struct join_node *from, struct expr **terms,
                      uint32_t n_terms, const struct expr_order *order, uint32_t n_order,
@@ -205,16 +204,7 @@ static int take_given_rows(struct planner *p, const struct rel *rel, struct unit
 
 static void add_term(struct planner *p, struct group *g, struct expr *e)
 {
-    struct expr **terms = NULL;
-    uint32_t n = 0, cap = 0;
-    split_terms(p->arena, e, &terms, &n, &cap);
-    for (uint32_t i = 0; i < n; i++) {
-        if (terms[i]->op == EXPR_OR && OPTIMIZATION(or_factoring))
-            factor_or(p, terms[i], &g->terms, &g->n_terms, &g->cap_terms);
-        else
-            split_terms(p->arena, year_range_rewrite(p, terms[i]), &g->terms, &g->n_terms,
-                        &g->cap_terms);
-    }
+    add_conjuncts(p, e, &g->terms, &g->n_terms, &g->cap_terms);
 }
 
 /* A join that only drops rows of its left side may come as soon as what it reads is there. */
@@ -288,6 +278,12 @@ static int plan_side(struct planner *p, struct join_node *j, struct expr **terms
     if (!rc)
         remember_tree(p, j, terms, n_terms, out);
     return rc;
+}
+
+int plan_join_input(struct planner *p, struct join_node *j, struct expr **terms, uint32_t n_terms,
+                    struct unit *out, struct err *err)
+{
+    return plan_side(p, j, terms, n_terms, NULL, 0, out, err);
 }
 
 /* The right side of a join that is no inner one, with the terms that are about it alone. */
@@ -620,6 +616,10 @@ static int plan_tree(struct planner *p, struct join_node *from, struct expr **te
                      : plan_leaf(p, rel, terms, n_terms, order, n_order, out, err);
         if (!rc)
             learned_correct_relation(p, out->node, rel, terms, n_terms);
+        if (!rc && rel->kind == REL_SUBQUERY && !n_order) {
+            struct planned_subquery planned = {*out, terms, n_terms};
+            p->known[rel->number].planned = arena_memdup(p->arena, &planned, sizeof planned);
+        }
         if (!rc && rel->kind == REL_SUBQUERY)
             rc = try_ordered_subquery(p, rel, order, n_order, out, err);
         return rc ? rc : take_given_rows(p, rel, out, err);

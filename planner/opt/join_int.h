@@ -93,6 +93,26 @@ struct group {
     struct join_learned *learned; /* The corrections for `graph` (join_learned.h), or NULL. */
 };
 
+/* ---- factor.c ---- */
+
+/* Appends the conjuncts of the condition `e`, which may be NULL, to a list, in the forms that joins
+ * and indexes can use. */
+void add_conjuncts(struct planner *p, struct expr *e, struct expr ***terms, uint32_t *n,
+                   uint32_t *cap);
+
+/* ---- join.c ---- */
+
+/* A subquery in FROM as it was planned with the conditions `terms`. */
+struct planned_subquery {
+    struct unit unit;
+    struct expr **terms;
+    uint32_t n_terms;
+};
+
+/* Plans `j`, filtered by `terms`, as one input of a join. Returns 0 or an error code. */
+int plan_join_input(struct planner *p, struct join_node *j, struct expr **terms, uint32_t n_terms,
+                    struct unit *out, struct err *err) MUST_CHECK;
+
 /* ---- join_terms.c ---- */
 
 struct join_terms {

@@ -38,10 +38,10 @@ compare() {
     round_is "rand $*" 0
 }
 
-for generator in ${GENERATORS:-queries prepared features subqueries correlated sessions templates}; do
+for generator in ${GENERATORS:-queries prepared features subqueries correlated aggregates sessions templates}; do
     case $generator in
     queries) compare --seeds "${SEEDS:-1..6}" ;;
-    correlated | sessions | templates) compare "--$generator" --seeds "${SEEDS:-1..2}" --statements 25 ;;
+    aggregates | correlated | sessions | templates) compare "--$generator" --seeds "${SEEDS:-1..2}" --statements 25 ;;
     *) compare "--$generator" --seeds "${SEEDS:-1..6}" ;;
     esac
 done

@@ -11,6 +11,7 @@
  *       [--collations]      uses collated keys, and runs --reopen in between (rand_collation.c)
  *       [--subqueries]      counts the runs of subqueries, also in dead branches (rand_subquery.c)
  *       [--correlated]      runs correlated and grouped subqueries (rand_correlated.c)
+ *       [--aggregates]      aggregates over one-to-many joins (rand_aggregate.c)
  *       [--no-reduce]       stops at the first difference and prints its script unshortened
  *       [--reopen COMMAND]  after each seed: a command that restarts Cairn; tables must be the same
  *       [--set SQL]         sent to Cairn first, on every connection
@@ -795,7 +796,7 @@ int main(int argc, char **argv)
     if (!(url || write) || !(against || r.changes) || to < from || (r.grammar && r.prepared)) {
         fprintf(stderr, "usage: rand --seeds A..B --url URL[,URL...] --against URL [--statements N]"
                         " [--prepared | --changes | --features | --sessions | --templates |"
-                        " --collations | --subqueries | --correlated]"
+                        " --collations | --subqueries | --correlated | --aggregates]"
                         " [--reopen COMMAND] [--set SQL] [--no-reduce]"
                         " [--verbose]\n");
         return 2;

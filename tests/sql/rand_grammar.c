@@ -12,13 +12,9 @@ struct expansion {
 
 const struct rand_grammar *rand_grammar_find(const char *option)
 {
-    static const struct rand_grammar *const all[] = {&rand_features,
-                                                     &rand_sessions,
-                                                     &rand_templates,
-                                                     &rand_collations,
-                                                     &rand_subqueries,
-                                                     &rand_correlated,
-                                                     NULL};
+    static const struct rand_grammar *const all[] = {
+        &rand_features,   &rand_sessions,   &rand_templates,  &rand_collations,
+        &rand_subqueries, &rand_correlated, &rand_aggregates, NULL};
     const struct rand_grammar *const *grammar = all;
     while (*grammar && strcmp((*grammar)->option, option) != 0)
         grammar++;

@@ -32,7 +32,7 @@ struct rand_grammar {
 };
 
 extern const struct rand_grammar rand_features, rand_sessions, rand_templates, rand_collations,
-    rand_subqueries, rand_correlated;
+    rand_subqueries, rand_correlated, rand_aggregates;
 
 /* Returns the grammar that a command-line option selects, or NULL. */
 const struct rand_grammar *rand_grammar_find(const char *option);

@@ -146,10 +146,10 @@ struct known {
     struct known_expressions *expressions;
     struct column_use *uses;        /* by column; NULL: all are read to the end */
     struct known_storage *storages; /* those that were priced so far */
-    /* The conditions of a table that has been planned, and the rows that pass them. */
-    struct expr **terms;
+    const struct planned_subquery *planned; /* The last plan of a subquery (join_int.h), or NULL. */
+    struct expr **terms; /* The conditions of a table that has been planned. */
     uint32_t n_terms;
-    double rows_kept;
+    double rows_kept;  /* The rows that pass them. */
     double referenced; /* The fraction of its key range that a join can reach, or 0 for all. */
     /* mark_used's */
     bool is_in_from;

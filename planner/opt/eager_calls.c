@@ -1,0 +1,648 @@
+/* eager_calls.c: computes aggregate calls in steps, with joins between the steps.
+ *
+ * A measure is a sum, a count, a minimum or maximum, or a DISTINCT call. An average is two
+ * measures. The first aggregation that has all columns of a measure starts it, and each later one
+ * combines its partial results. Until then, its columns are grouping keys.
+ *
+ * A row of an aggregation stands for as many rows as its count says. A row of a join stands for the
+ * product of the counts in it, so a partial sum or count is multiplied by all the other counts.
+ * Products are numeric unless they fit in a bigint, and only the result is checked for overflow.
+ */
+#include <math.h>
+
+#include "planner/opt/eager_int.h"
+#include "planner/opt/node/learned_rows.h"
+#include "planner/opt/node/speculation.h"
+#include "types/expr/imply.h"
+#include "types/type/user_type.h"
+
+enum { CALLS_MAX = 64, KEYS_MAX = 16 };
+/* The OIDs in func.def and oper.def. */
+enum {
+    FUNC_INT4_TO_INT8 = 481,
+    FUNC_INT2_TO_INT8 = 754,
+    FUNC_NUMERIC_TO_INT8 = 1779,
+    FUNC_INT8_TO_NUMERIC = 1781,
+    FUNC_SUM_INT8 = 2107,
+    FUNC_SUM_INT4 = 2108,
+    FUNC_SUM_INT2 = 2109,
+    FUNC_SUM_NUMERIC = 2114,
+    FUNC_MAX_INT8 = 2115,
+    FUNC_COUNT_ANY = 2147,
+    FUNC_COUNT_STAR = 2803,
+    OPER_INT8_MULTIPLY = 686,
+    OPER_NUMERIC_MULTIPLY = 1760,
+    OPER_NUMERIC_DIVIDE = 1761
+};
+
+/* If an aggregation is expected to read at most this many rows, it is taken to have no group of
+ * 2^31 rows. */
+#define SMALL_ROWS_MAX 1e7
+
+struct eager_measure {
+    struct expr *call;
+    enum plain_aggregate kind;
+    uint64_t inputs, columns;
+    bool may_be_early;
+    /* If the FILTER or the conditions of a CASE read other inputs than the values do, each value
+     * can be aggregated earlier than the measure. The conditions then choose among partial results.
+     * `arms` has a call for each argument of the CASE that is a value other than NULL, or one call
+     * if there is no CASE. */
+    struct expr **arms;
+    uint32_t arm_count;
+    uint64_t arm_inputs, choice_columns;
+};
+
+/* The partial results of a measure. At most one of the fields is set. */
+struct state {
+    struct expr *whole, **arms;
+};
+
+struct eager_grouping {
+    struct expr *count; /* NULL unless q->needs_counts. */
+    bool has_small_counts;
+    struct state *states; /* By measure. */
+};
+
+/* A number, which is 1 if `expr` is NULL. The product of two small numbers fits in a bigint. */
+struct factor {
+    struct expr *expr;
+    bool is_small;
+};
+
+/* An aggregation that is being built. */
+struct step {
+    struct eager_query *q;
+    struct arena *arena;
+    uint64_t set;
+    const struct eager_grouping *below[EAGER_INPUTS_MAX]; /* The aggregations that feed it. */
+    uint32_t below_count;
+    uint32_t number;
+    struct eager_list calls;
+};
+
+/* ---- expressions ---- */
+
+static struct expr *make_call(struct arena *arena, uint32_t func, uint32_t type, struct expr *arg,
+                              struct expr *filter)
+{
+    struct expr *call = expr_new(arena, EXPR_AGG, type, -1, arg != NULL);
+    call->func = func;
+    call->agg = arena_new(arena, struct expr_agg);
+    call->agg->star = !arg;
+    call->agg->filter = filter;
+    if (arg)
+        call->args[0] = arg;
+    return call;
+}
+
+static bool is_narrow(const struct expr *e)
+{
+    return e->type == TYPE_INT2 || e->type == TYPE_INT4;
+}
+
+static struct expr *make_sum(struct arena *arena, struct expr *arg, struct expr *filter)
+{
+    if (is_narrow(arg))
+        return make_call(arena, arg->type == TYPE_INT2 ? FUNC_SUM_INT2 : FUNC_SUM_INT4, TYPE_INT8,
+                         arg, filter);
+    return make_call(arena, arg->type == TYPE_INT8 ? FUNC_SUM_INT8 : FUNC_SUM_NUMERIC, TYPE_NUMERIC,
+                     arg, filter);
+}
+
+static struct expr *make_cast(struct arena *arena, uint32_t func, uint32_t type, struct expr *e)
+{
+    struct expr *cast = expr_call(arena, func, type, &e, 1);
+    cast->form = EXPR_FORM_IMPLICIT_CAST;
+    return cast;
+}
+
+/* Converts an integer or a numeric to `type`, which is bigint or numeric. */
+static struct expr *convert(struct arena *arena, struct expr *e, uint32_t type)
+{
+    if (is_narrow(e))
+        e = make_cast(arena, e->type == TYPE_INT2 ? FUNC_INT2_TO_INT8 : FUNC_INT4_TO_INT8,
+                      TYPE_INT8, e);
+    if (e->type == type)
+        return e;
+    return make_cast(arena, type == TYPE_INT8 ? FUNC_NUMERIC_TO_INT8 : FUNC_INT8_TO_NUMERIC, type,
+                     e);
+}
+
+static struct expr *make_bigint(struct arena *arena, int64_t value)
+{
+    struct datum constant = datum_i64(value);
+    return expr_const(arena, TYPE_INT8, -1, &constant);
+}
+
+static struct expr *replace_null(struct arena *arena, struct expr *count, int64_t value)
+{
+    struct expr *e = expr_new(arena, EXPR_COALESCE, TYPE_INT8, -1, 2);
+    e->args[0] = count;
+    e->args[1] = make_bigint(arena, value);
+    return e;
+}
+
+static struct expr *make_not_null(struct arena *arena, struct expr *arg)
+{
+    struct expr *e = expr_new(arena, EXPR_IS_NULL, TYPE_BOOL, -1, 1);
+    e->sub = 1;
+    e->args[0] = arg;
+    return e;
+}
+
+/* Returns the condition under which the count `call` counts a row, or NULL if it counts all. */
+static struct expr *make_counted(struct arena *arena, const struct expr *call)
+{
+    struct expr *terms[2] = {call->agg->filter};
+    uint32_t count = terms[0] != NULL;
+    if (call->n_args)
+        terms[count++] = make_not_null(arena, call->args[0]);
+    return count ? expr_and(arena, terms, count) : NULL;
+}
+
+static struct factor multiply(struct arena *arena, struct factor a, struct factor b)
+{
+    if (!a.expr || !b.expr)
+        return a.expr ? a : b;
+    bool fits = a.is_small && b.is_small;
+    uint32_t type = fits ? TYPE_INT8 : TYPE_NUMERIC;
+    const struct oper_info *oper = oper_info(fits ? OPER_INT8_MULTIPLY : OPER_NUMERIC_MULTIPLY);
+    return (struct factor){
+        expr_oper(arena, oper, convert(arena, a.expr, type), convert(arena, b.expr, type))};
+}
+
+/* ---- measures ---- */
+
+static bool is_distinct(const struct eager_measure *m)
+{
+    return m->call->agg->distinct;
+}
+
+static bool has_case(const struct eager_measure *m)
+{
+    return m->call->args[0]->op == EXPR_CASE && !m->call->args[0]->sub;
+}
+
+static bool is_condition(const struct eager_measure *m, uint32_t arm)
+{
+    return arm % 2 == 0 && arm + 1 < m->arm_count;
+}
+
+static void find_arms(struct eager_query *q, struct eager_measure *m)
+{
+    const struct expr *call = m->call;
+    struct expr *const *values = has_case(m) ? call->args[0]->args : call->args;
+    uint64_t inputs = 0;
+    m->arm_count = has_case(m) ? call->args[0]->n_args : 1;
+    m->arms = arena_array(q->p->arena, struct expr *, m->arm_count);
+    m->choice_columns = eager_add_columns(q, call->agg->filter);
+    for (uint32_t i = 0; i < m->arm_count; i++) {
+        if (is_condition(m, i)) {
+            m->choice_columns |= eager_add_columns(q, values[i]);
+        } else if (values[i]->op != EXPR_CONST || !values[i]->value.null) {
+            m->arms[i] = make_call(q->p->arena, call->func, call->type, values[i], NULL);
+            if (i >= CALLS_MAX || !may_speculate(m->arms[i]))
+                return;
+            inputs |= eager_inputs_of(q, eager_add_columns(q, values[i]));
+        }
+    }
+    m->arm_inputs = inputs;
+}
+
+static void add_measure(struct eager_query *q, struct expr *call)
+{
+    struct eager_measure *m = &q->measures[q->measure_count++];
+    *m = (struct eager_measure){
+        .call = call, .kind = classify_aggregate(call), .columns = eager_add_columns(q, call)};
+    m->inputs = eager_inputs_of(q, m->columns);
+    m->may_be_early = m->inputs && may_speculate(call);
+    if (is_distinct(m)) {
+        m->may_be_early &= m->kind == PLAIN_COUNT && expr_bare(call->args[0])->op == EXPR_COLUMN;
+        return;
+    }
+    q->needs_counts |= m->kind != PLAIN_EXTREME;
+    if (!call->n_args)
+        return;
+    /* IS NOT NULL of a record tests its fields, which count does not. */
+    q->is_refused |= type_is_record(call->args[0]->type);
+    find_arms(q, m);
+}
+
+static bool is_divided_average(const struct expr *call)
+{
+    return classify_aggregate(call) == PLAIN_AVG && !call->agg->distinct;
+}
+
+static bool add_call(struct eager_query *q, const struct expr *written)
+{
+    struct arena *arena = q->p->arena;
+    struct expr *call = expr_clone(arena, written);
+    struct err ignored;
+    if (classify_aggregate(call) == PLAIN_NONE ||
+        (call->n_args &&
+         expr_fold(arena, call->args[0], q->p->opt->env, false, call->args, &ignored)) ||
+        classify_aggregate(call) == PLAIN_NONE)
+        return false;
+    if (is_divided_average(call)) {
+        add_measure(q, make_sum(arena, call->args[0], call->agg->filter));
+        call = make_call(arena, FUNC_COUNT_ANY, TYPE_INT8, call->args[0], call->agg->filter);
+    }
+    add_measure(q, call);
+    return !q->is_refused;
+}
+
+static bool may_group_by(const struct eager_query *q, uint64_t keys)
+{
+    for (uint64_t rest = keys; rest; rest &= rest - 1)
+        if (!has_exact_equality(q->columns[eager_first(rest)].expr))
+            return false;
+    return keys && __builtin_popcountll(keys) <= KEYS_MAX;
+}
+
+/* Counts of the distinct children of several kinds can be early only for each parent. Looks for a
+ * column that each counted value determines, as the primary key of a child determines its parent.
+ * The groups that this column divides have no counted value in common. */
+static void choose_anchor(struct eager_query *q)
+{
+    uint64_t candidates = UINT64_MAX, counted = 0, keys = q->group_columns;
+    for (const struct eager_measure *m = q->measures; m < q->measures + q->measure_count; m++) {
+        if (!m->may_be_early && is_distinct(m))
+            return;
+        keys |= m->may_be_early ? 0 : m->columns;
+        if (!is_distinct(m))
+            continue;
+        uint64_t column = eager_add_columns(q, m->call->args[0]);
+        if (!may_group_by(q, column))
+            return;
+        candidates &= eager_certain_closure(q, column, eager_inputs_of(q, column));
+        counted |= eager_inputs_of(q, column);
+    }
+    if (!(counted & (counted - 1)))
+        return;
+    candidates &= ~eager_certain_closure(q, q->fixed_columns, 0);
+    for (; candidates && !q->anchor; candidates &= candidates - 1) {
+        uint64_t anchor = candidates & -candidates;
+        const struct eager_column *column = &q->columns[eager_first(anchor)];
+        if (column->linked != anchor && q->inputs[column->input].type == PLAN_JOIN_INNER &&
+            may_group_by(q, keys | anchor) &&
+            !(keys & ~eager_certain_closure(q, q->fixed_columns | anchor, 0)))
+            q->anchor = anchor;
+    }
+    q->group_columns |= q->anchor;
+    q->fixed_columns |= q->anchor;
+}
+
+bool eager_read_calls(struct eager_query *q)
+{
+    const struct pnode *whole = q->whole;
+    if (whole->n_calls > CALLS_MAX)
+        return false;
+    q->measures = arena_array(q->p->arena, struct eager_measure, 2 * whole->n_calls + 1);
+    for (uint32_t i = 0; i < whole->n_calls; i++)
+        if (!add_call(q, whole->calls[i]))
+            return false;
+    for (uint32_t i = 0; i < whole->n_group; i++) {
+        const struct expr *key = whole->group[i];
+        uint64_t columns = eager_add_columns(q, key);
+        q->group_columns |= columns;
+        if (!whole->n_sets && key->op == EXPR_COLUMN && has_exact_equality(key))
+            q->fixed_columns |= columns;
+    }
+    if (q->is_refused)
+        return false;
+    eager_find_keys(q);
+    if (!whole->n_sets)
+        choose_anchor(q);
+    return true;
+}
+
+/* ---- grouping keys ---- */
+
+static void find_below(struct step *s, const struct eager_plan *plan)
+{
+    if (plan->grouping)
+        s->below[s->below_count++] = plan->grouping;
+    for (int i = 0; i < 2 && plan->sides[i]; i++)
+        find_below(s, plan->sides[i]);
+}
+
+/* Returns the aggregation below `s` that has partial results for a measure, or NULL. */
+static const struct eager_grouping *find_source(const struct step *s, uint32_t measure)
+{
+    for (uint32_t i = 0; i < s->below_count; i++)
+        if (s->below[i]->states[measure].whole || s->below[i]->states[measure].arms)
+            return s->below[i];
+    return NULL;
+}
+
+static bool may_compute(const struct eager_measure *m, uint64_t set)
+{
+    return m->may_be_early && !(m->inputs & ~set);
+}
+
+static bool may_compute_arms(const struct eager_measure *m, uint64_t set)
+{
+    return m->arm_inputs && !(m->arm_inputs & ~set);
+}
+
+/* Returns the columns of `set` that are read above its aggregation, if that computes all measures
+ * that it can. */
+static uint64_t find_needed(const struct eager_query *q, uint64_t set)
+{
+    uint64_t columns = q->group_columns | eager_join_columns(q, set);
+    for (const struct eager_measure *m = q->measures; m < q->measures + q->measure_count; m++)
+        if (!may_compute(m, set))
+            columns |= may_compute_arms(m, set) ? m->choice_columns : m->columns;
+    return columns & eager_columns_of(q, set);
+}
+
+static bool is_padded(const struct eager_query *q, uint64_t set)
+{
+    return !(set & (set - 1)) && q->inputs[eager_first(set)].type == PLAN_JOIN_LEFT;
+}
+
+/* Returns whether each group of the result gets rows from at most one of the groups that `keys`
+ * form in `set`. A count of distinct values in that group is then the result. */
+static bool is_group_final(const struct eager_query *q, uint64_t set, uint64_t keys)
+{
+    return !(keys & ~eager_certain_closure(q, q->fixed_columns, is_padded(q, set) ? set : 0));
+}
+
+bool eager_is_only_tested(const struct eager_query *q, uint64_t part, uint64_t set)
+{
+    if (q->needs_counts)
+        return false;
+    for (uint32_t i = 0; i < q->measure_count; i++)
+        if (q->measures[i].inputs & part)
+            return false;
+    return !(find_needed(q, set) & eager_columns_of(q, part));
+}
+
+uint64_t eager_grouping_keys(const struct eager_query *q, const struct eager_plan *plan)
+{
+    struct step s = {.set = plan->unit.members};
+    uint64_t keys = find_needed(q, s.set), counted = 0;
+    find_below(&s, plan);
+    for (uint32_t i = 0; i < q->measure_count; i++) {
+        const struct eager_measure *m = &q->measures[i];
+        if (is_distinct(m) && may_compute(m, s.set) && !find_source(&s, i))
+            counted |= m->columns;
+    }
+    if (counted && !is_group_final(q, s.set, keys))
+        keys |= counted;
+    return may_group_by(q, keys) ? keys : 0;
+}
+
+/* ---- partial results ---- */
+
+/* Adds a call to the aggregation. Its number tells it from equal calls of other aggregations. */
+static struct expr *add_partial(struct step *s, const struct expr *call)
+{
+    struct expr *own = expr_clone(s->arena, call);
+    own->index = s->number;
+    return eager_list_add(s->q->p, &s->calls, own);
+}
+
+/* Multiplies `value` by the counts of all aggregations below `s` other than `source`. */
+static struct expr *weigh(const struct step *s, struct factor value,
+                          const struct eager_grouping *source)
+{
+    struct factor weight = {0};
+    for (uint32_t i = 0; i < s->below_count; i++)
+        if (s->below[i] != source)
+            weight = multiply(s->arena, weight,
+                              (struct factor){s->below[i]->count, s->below[i]->has_small_counts});
+    return multiply(s->arena, value, weight).expr;
+}
+
+/* Returns the first partial result of `call`, whose columns are in the input of `s`. */
+static struct expr *start_call(struct step *s, const struct expr *call)
+{
+    enum plain_aggregate kind = classify_aggregate(call);
+    if (!s->below_count || kind == PLAIN_EXTREME || call->agg->distinct)
+        return add_partial(s, call);
+    if (kind == PLAIN_COUNT)
+        return add_partial(s, make_sum(s->arena, weigh(s, (struct factor){0}, NULL),
+                                       make_counted(s->arena, call)));
+    struct factor value = {call->args[0], is_narrow(call->args[0])};
+    return add_partial(s, make_sum(s->arena, weigh(s, value, NULL), call->agg->filter));
+}
+
+/* Returns what `partial`, a partial result of `source`, contributes to a row of the join. */
+static struct expr *scale(const struct step *s, const struct eager_measure *m, struct expr *partial,
+                          const struct eager_grouping *source)
+{
+    if (m->kind == PLAIN_EXTREME || is_distinct(m))
+        return partial;
+    bool is_small = m->kind == PLAIN_COUNT && source->has_small_counts;
+    return weigh(s, (struct factor){partial, is_small}, source);
+}
+
+static struct expr *combine(struct step *s, const struct eager_measure *m, struct expr *value,
+                            struct expr *filter)
+{
+    bool has_disjoint_parts = s->q->anchor && !s->set;
+    if (is_distinct(m) && !has_disjoint_parts)
+        return add_partial(s, make_call(s->arena, FUNC_MAX_INT8, TYPE_INT8, value, filter));
+    if (m->kind == PLAIN_EXTREME)
+        return add_partial(s, make_call(s->arena, m->call->func, m->call->type, value, filter));
+    return add_partial(s, make_sum(s->arena, value, filter));
+}
+
+/* Returns the CASE of the measure with the partial results `arms` in place of its values. */
+static struct expr *choose_arm(const struct step *s, const struct eager_measure *m,
+                               struct expr **arms, const struct eager_grouping *source)
+{
+    if (!has_case(m))
+        return scale(s, m, arms[0], source);
+    struct expr *choice = expr_new(s->arena, EXPR_CASE, 0, -1, m->arm_count);
+    for (uint32_t i = 0; i < m->arm_count; i++) {
+        if (!arms[i])
+            continue;
+        choice->args[i] = scale(s, m, arms[i], source);
+        choice->type = choice->args[i]->type;
+    }
+    for (uint32_t i = 0; i < m->arm_count; i++)
+        if (!arms[i])
+            choice->args[i] = is_condition(m, i) ? m->call->args[0]->args[i]
+                                                 : expr_const_null(s->arena, choice->type, -1);
+    return choice;
+}
+
+static struct expr *compute_measure(struct step *s, uint32_t measure)
+{
+    const struct eager_measure *m = &s->q->measures[measure];
+    const struct eager_grouping *source = find_source(s, measure);
+    if (!source)
+        return start_call(s, m->call);
+    const struct state *state = &source->states[measure];
+    if (state->whole)
+        return combine(s, m, scale(s, m, state->whole, source), NULL);
+    return combine(s, m, choose_arm(s, m, state->arms, source), m->call->agg->filter);
+}
+
+static struct expr *make_column_null(struct expr *e, void *arena, struct err *err)
+{
+    return e->op == EXPR_COLUMN ? expr_const_null(arena, e->type, e->typmod) : e;
+}
+
+static struct expr *count_rows(struct step *s)
+{
+    return start_call(s, make_call(s->arena, FUNC_COUNT_STAR, TYPE_INT8, NULL, NULL));
+}
+
+/* Returns the partial result of `call` as it is read above the next join. If a LEFT JOIN finds no
+ * group, that is the result for one row of NULLs. */
+static struct expr *pad(struct step *s, const struct expr *call, struct expr *partial)
+{
+    struct planner *p = s->q->p;
+    struct expr *value, *condition = call->agg->filter, *padding, *folded;
+    struct err ignored;
+    if (!is_padded(s->q, s->set) || call->agg->distinct)
+        return partial;
+    if (classify_aggregate(call) == PLAIN_COUNT) {
+        value = make_bigint(s->arena, 1);
+        condition = make_counted(s->arena, call);
+    } else {
+        value = classify_aggregate(call) == PLAIN_SUM ? convert(s->arena, call->args[0], call->type)
+                                                      : call->args[0];
+    }
+    value = condition ? make_case(p, condition, value, NULL) : value;
+    if (expr_rewrite(s->arena, value, make_column_null, s->arena, &padding, &ignored)) {
+        s->q->is_refused = true;
+        return partial;
+    }
+    if (!expr_fold(s->arena, padding, p->opt->env, false, &folded, &ignored))
+        padding = folded;
+    if (padding->op == EXPR_CONST && padding->value.null)
+        return partial;
+    return make_case(p, make_not_null(s->arena, count_rows(s)), partial, padding);
+}
+
+static struct expr **compute_arms(struct step *s, uint32_t measure)
+{
+    const struct eager_measure *m = &s->q->measures[measure];
+    const struct eager_grouping *source = find_source(s, measure);
+    struct expr **arms = arena_array(s->arena, struct expr *, m->arm_count);
+    for (uint32_t i = 0; i < m->arm_count; i++) {
+        if (m->arms[i] && source)
+            arms[i] = combine(s, m, scale(s, m, source->states[measure].arms[i], source), NULL);
+        else if (m->arms[i])
+            arms[i] = pad(s, m->arms[i], start_call(s, m->arms[i]));
+    }
+    return arms;
+}
+
+static const struct eager_grouping *compute_states(struct step *s, double rows)
+{
+    const struct eager_query *q = s->q;
+    struct eager_grouping *g = arena_new(s->arena, struct eager_grouping);
+    g->has_small_counts = !s->below_count && rows <= SMALL_ROWS_MAX;
+    g->count = q->needs_counts ? count_rows(s) : NULL;
+    if (g->count && is_padded(q, s->set))
+        g->count = replace_null(s->arena, g->count, 1);
+    g->states = arena_array(s->arena, struct state, q->measure_count + 1);
+    for (uint32_t i = 0; i < q->measure_count; i++) {
+        const struct eager_measure *m = &q->measures[i];
+        if (is_distinct(m) && !find_source(s, i) &&
+            !is_group_final(q, s->set, find_needed(q, s->set)))
+            continue;
+        if (may_compute(m, s->set))
+            g->states[i].whole = pad(s, m->call, compute_measure(s, i));
+        else if (may_compute_arms(m, s->set))
+            g->states[i].arms = compute_arms(s, i);
+    }
+    return g;
+}
+
+/* ---- nodes ---- */
+
+static void begin_step(struct step *s, struct eager_query *q, const struct eager_plan *plan,
+                       uint64_t set)
+{
+    *s = (struct step){.q = q, .arena = q->p->arena, .set = set, .number = ++q->aggregation_count};
+    find_below(s, plan);
+}
+
+/* Completes the aggregation `a`, whose keys and row count are set. */
+static void finish_step(const struct step *s, struct pnode *a, struct pnode *rows)
+{
+    struct planner *p = s->q->p;
+    struct eager_list inputs = {0};
+    a->outs = arena_array(p->arena, struct expr *, a->n_group + s->calls.count + 1);
+    a->n_outs = 0;
+    for (uint32_t i = 0; i < a->n_group; i++)
+        a->outs[a->n_outs++] = eager_list_add(p, &inputs, a->group[i]);
+    for (uint32_t i = 0; i < s->calls.count; i++) {
+        a->outs[a->n_outs++] = s->calls.items[i];
+        if (s->calls.items[i]->n_args)
+            eager_list_add(p, &inputs, s->calls.items[i]->args[0]);
+    }
+    if (a->grouping)
+        a->outs[a->n_outs++] = a->grouping;
+    a->child[0] = node_with(p, rows, inputs.items, inputs.count);
+    a->calls = s->calls.items;
+    a->n_calls = s->calls.count;
+    node_price(p, a);
+}
+
+struct eager_plan *eager_group(struct eager_query *q, const struct eager_plan *plan, uint64_t keys,
+                               double groups)
+{
+    struct planner *p = q->p;
+    struct pnode *rows = plan->unit.node, *a = node_new(p, PLAN_OP_AGGREGATE, NULL, NULL);
+    struct eager_plan *grouped = arena_new(p->arena, struct eager_plan);
+    struct step s;
+    begin_step(&s, q, plan, plan->unit.members);
+    a->group = arena_array(p->arena, struct expr *, KEYS_MAX);
+    for (uint64_t rest = keys; rest; rest &= rest - 1)
+        a->group[a->n_group++] = q->columns[eager_first(rest)].expr;
+    a->rows = groups;
+    learned_correct_groups(p, a, rows);
+    *grouped = (struct eager_plan){
+        .unit = {.node = a, .rels = plan->unit.rels, .members = s.set, .risk = plan->unit.risk},
+        .grouping = compute_states(&s, rows->rows),
+        .identity.columns = keys,
+        .is_reduced = true,
+        .doubt = 1};
+    finish_step(&s, a, rows);
+    return grouped;
+}
+
+/* Returns the value of `call`, whose measures start at *measure, and advances *measure. */
+static struct expr *make_result(struct step *s, const struct expr *call, uint32_t *measure)
+{
+    struct arena *arena = s->arena;
+    enum plain_aggregate kind = classify_aggregate(call);
+    struct expr *result = compute_measure(s, (*measure)++);
+    if (is_divided_average(call))
+        return expr_oper(arena, oper_info(OPER_NUMERIC_DIVIDE), convert(arena, result, call->type),
+                         convert(arena, compute_measure(s, (*measure)++), call->type));
+    if (kind != PLAIN_EXTREME)
+        result = convert(arena, result, call->type);
+    return kind == PLAIN_COUNT ? replace_null(arena, result, 0) : result;
+}
+
+struct pnode *eager_finish(struct eager_query *q, const struct eager_plan *plan)
+{
+    struct planner *p = q->p;
+    const struct pnode *whole = q->whole;
+    struct step s;
+    if (q->anchor) {
+        double parents = q->columns[eager_first(q->anchor)].distinct;
+        plan = eager_group(q, plan, find_needed(q, q->all),
+                           fmin(fmax(parents, whole->rows), plan->unit.node->rows));
+    }
+    begin_step(&s, q, plan, 0);
+    struct expr **results = arena_memdup(p->arena, whole->outs, whole->n_outs * sizeof *results);
+    for (uint32_t i = 0, measure = 0; i < whole->n_calls; i++)
+        results[whole->n_group + i] = make_result(&s, whole->calls[i], &measure);
+    struct pnode *last = arena_memdup(p->arena, whole, sizeof *last);
+    finish_step(&s, last, node_filter(p, plan->unit.node, q->one_time.items, q->one_time.count));
+    struct pnode *out = node_new(p, PLAN_OP_PROJECT, last, NULL);
+    node_outs(p, out, whole->outs, whole->n_outs);
+    out->defs = results;
+    node_price(p, out);
+    return out;
+}
