@@ -40,7 +40,7 @@ struct expr **long_texts_replace_extremes(struct planner *p, struct expr **calls
 {
     if (!p->b->has_locale || !all_nodes_have(p, FUNC_COLLATED_LEAST))
         return calls;
-    struct expr **out = arena_memdup(p->arena, calls, n_calls * sizeof *calls);
+    struct expr **out = arena_memdup(p->arena, calls, n_calls * sizeof(struct expr *));
     for (uint32_t i = 0; i < n_calls; i++) {
         const struct expr *call = calls[i];
         if ((call->func != FUNC_COLLATED_MIN && call->func != FUNC_COLLATED_MAX) ||
