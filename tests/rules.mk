@@ -311,8 +311,8 @@ $(B)/tests/fuzz/fuzz_raft_msg: $(B)/obj/tests/fuzz/fuzz_raft_msg.o $(B)/lib/libr
 	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $^ $(LIBS_SYS)
 
 # Fuzzers for client input, which an in-process node handles, for notifications from other nodes,
-# and for cost models.
-FUZZ_SERVER := change conninfo restore_layout plan_memory http metric_history normalize statistics login pgwire notes cost_model fragment job journal replication rewrite_plan report_table vector_index
+# and for calibrations.
+FUZZ_SERVER := change conninfo restore_layout plan_memory http metric_history normalize statistics login pgwire notes cost_machine fragment job journal replication rewrite_plan report_table vector_index
 $(foreach f,$(FUZZ_SERVER),$(B)/obj/tests/fuzz/fuzz_$(f).o): CFLAGS_ALL += -DFUZZ_STANDALONE
 $(foreach f,$(FUZZ_SERVER),$(B)/obj/tests/fuzz/fuzz_$(f).o): | $(foreach n,server $(NEEDS_server),$(GEN_HDR_$(n)))
 $(foreach f,$(FUZZ_SERVER),$(B)/tests/fuzz/fuzz_$(f)): $(B)/tests/fuzz/%: $(B)/obj/tests/fuzz/%.o \

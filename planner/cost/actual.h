@@ -19,7 +19,7 @@
 #ifndef CAIRN_PLANNER_COST_ACTUAL_H
 #define CAIRN_PLANNER_COST_ACTUAL_H
 
-#include "planner/cost/model.h"
+#include "planner/cost/example.h"
 #include "planner/cost/scales.h"
 
 enum { ACTUAL_STRATA = 4096, ACTUAL_ROWS = 2, ACTUAL_EVERY = 64, ACTUAL_LEAST_US = 1000 };

@@ -16,8 +16,7 @@
  *
  * CPU time is a sum of amounts (rows built, values gathered, comparisons), each times a constant of
  * cost.def, so the constants can be fitted to measured times. Amounts are linear in rows but for
- * sorting (n log n) and for hash tables, whose rows cost more as the table leaves the caches. What
- * the formulas miss, ln(actual / analytic), is left to the trained model.
+ * sorting (n log n) and for hash tables, whose rows cost more as the table leaves the caches.
  *
  * Invariants
  * 1. Pure: no clock, no state; the same input gives the same bits on every node.

@@ -1,4 +1,4 @@
-/* feature.c: the one function that turns a pipeline and its rows into the model's features. */
+/* feature.c: the one function that turns a pipeline and its rows into features. */
 #include <math.h>
 #include <string.h>
 

@@ -2,7 +2,9 @@
  *
  * The stored value has a little-endian u16 for each constant and then for the network, in units of
  * 1/1024. Its key is a hash of the constants, so a version with other constants starts from its own
- * shipped scales. The key LIVE_KEY has such a u16 for each value of enum live_cost.
+ * shipped scales. The key LIVE_KEY has such a u16 for each value of enum live_cost. The key
+ * ORIGIN_KEY has the number of examples (u32), and 1 if the model was promoted (u8). The former
+ * model has the same values under keys that are larger by PLACE_STEP.
  */
 #include "planner/learn/cost_fit.h"
 
@@ -12,7 +14,8 @@
 #include "planner/cost/live_cost.h"
 
 enum { ROUNDS = 24, SCALE_MAX = 32, UNIT = 1024, FOLDS = 3, EXAMPLES_MIN = 16 };
-enum { NETWORK_AT = 2 * COST_COUNT, STORED_BYTES = NETWORK_AT + 2, LIVE_KEY = 1 };
+enum { NETWORK_AT = 2 * COST_COUNT, STORED_BYTES = NETWORK_AT + 2, ORIGIN_BYTES = 5 };
+enum { LIVE_KEY = 1, ORIGIN_KEY = 2, PLACE_STEP = 16 };
 
 /* The prior counts as much as this many examples that consist of one constant. */
 #define PRIOR_EXAMPLES 1.0
@@ -32,6 +35,11 @@ const struct cost_scales *cost_fit_shipped(void)
                                                .network = 1,
                                                .live = {1, 1, 1}};
     return &shipped;
+}
+
+struct fitted_model cost_fit_shipped_model(void)
+{
+    return (struct fitted_model){*cost_fit_shipped(), SHIPPED_EXAMPLE_COUNT};
 }
 
 static float clamp_scale(double scale)
@@ -200,31 +208,82 @@ static uint64_t hash_constants(void)
     return hash;
 }
 
-void cost_fit_save(struct learned_store *store, const struct cost_scales *scales, uint64_t now_us)
+/* Stores a model, or deletes the stored one if `model` is NULL. */
+static void put_model(struct learned_store *store, enum fitted_place place,
+                      const struct fitted_model *model, uint64_t now_us)
 {
-    uint8_t bytes[STORED_BYTES];
-    store_le16(bytes + NETWORK_AT, (uint16_t)lroundf(scales->network * UNIT));
+    uint8_t bytes[STORED_BYTES] = {0}, live[2 * LIVE_COSTS] = {0}, origin[ORIGIN_BYTES] = {0};
+    uint64_t step = (uint64_t)PLACE_STEP * place;
+    if (model) {
+        const struct cost_scales *scales = &model->scales;
+        store_le16(bytes + NETWORK_AT, (uint16_t)lroundf(scales->network * UNIT));
+        for (size_t k = 0; k < COST_COUNT; k++)
+            store_le16(bytes + 2 * k, (uint16_t)lroundf(scales->of[k] * UNIT));
+        for (size_t k = 0; k < LIVE_COSTS; k++)
+            store_le16(live + 2 * k, (uint16_t)lroundf(scales->live[k] * UNIT));
+        store_le32(origin, model->example_count);
+        origin[4] = model->is_promoted;
+    }
+    learned_store_put(store, LEARNED_COSTS, hash_constants() + step, bytes,
+                      model ? sizeof bytes : 0, now_us);
+    learned_store_put(store, LEARNED_COSTS, LIVE_KEY + step, live, model ? sizeof live : 0, now_us);
+    learned_store_put(store, LEARNED_COSTS, ORIGIN_KEY + step, origin, model ? sizeof origin : 0,
+                      now_us);
+}
+
+static bool read_value(struct learned_store *store, uint64_t key, uint8_t *out, size_t size)
+{
+    return learned_store_get(store, LEARNED_COSTS, key, out, size) == size;
+}
+
+static bool read_scales(struct learned_store *store, uint64_t step, struct cost_scales *out)
+{
+    uint8_t bytes[STORED_BYTES], live[2 * LIVE_COSTS];
+    *out = *cost_fit_shipped();
+    if (read_value(store, LIVE_KEY + step, live, sizeof live))
+        for (size_t k = 0; k < LIVE_COSTS; k++)
+            out->live[k] = clamp_scale((double)load_le16(live + 2 * k) / UNIT);
+    if (!read_value(store, hash_constants() + step, bytes, sizeof bytes))
+        return false;
+    out->network = clamp_scale((double)load_le16(bytes + NETWORK_AT) / UNIT);
     for (size_t k = 0; k < COST_COUNT; k++)
-        store_le16(bytes + 2 * k, (uint16_t)lroundf(scales->of[k] * UNIT));
-    learned_store_put(store, LEARNED_COSTS, hash_constants(), bytes, sizeof bytes, now_us);
-    uint8_t live[2 * LIVE_COSTS];
-    for (size_t k = 0; k < LIVE_COSTS; k++)
-        store_le16(live + 2 * k, (uint16_t)lroundf(scales->live[k] * UNIT));
-    learned_store_put(store, LEARNED_COSTS, LIVE_KEY, live, sizeof live, now_us);
+        out->of[k] = clamp_scale((double)load_le16(bytes + 2 * k) / UNIT);
+    return true;
+}
+
+bool cost_fit_find(struct learned_store *store, enum fitted_place place, struct fitted_model *out)
+{
+    uint64_t step = (uint64_t)PLACE_STEP * place;
+    uint8_t origin[ORIGIN_BYTES];
+    *out = cost_fit_shipped_model();
+    if (!read_scales(store, step, &out->scales))
+        return false;
+    bool has_origin = read_value(store, ORIGIN_KEY + step, origin, sizeof origin);
+    out->example_count = has_origin ? load_le32(origin) : 0;
+    out->is_promoted = has_origin && origin[4];
+    return true;
 }
 
 void cost_fit_load(struct learned_store *store, struct cost_scales *out)
 {
-    uint8_t bytes[STORED_BYTES];
-    size_t size = learned_store_get(store, LEARNED_COSTS, hash_constants(), bytes, sizeof bytes);
-    *out = *cost_fit_shipped();
-    uint8_t live[2 * LIVE_COSTS];
-    if (learned_store_get(store, LEARNED_COSTS, LIVE_KEY, live, sizeof live) == sizeof live)
-        for (size_t k = 0; k < LIVE_COSTS; k++)
-            out->live[k] = clamp_scale((double)load_le16(live + 2 * k) / UNIT);
-    if (size != sizeof bytes)
-        return;
-    out->network = clamp_scale((double)load_le16(bytes + NETWORK_AT) / UNIT);
-    for (size_t k = 0; k < COST_COUNT; k++)
-        out->of[k] = clamp_scale((double)load_le16(bytes + 2 * k) / UNIT);
+    read_scales(store, 0, out);
+}
+
+void cost_fit_adopt(struct learned_store *store, const struct fitted_model *model, uint64_t now_us)
+{
+    struct fitted_model current;
+    bool has_current = cost_fit_find(store, FITTED_CURRENT, &current);
+    put_model(store, FITTED_FORMER, has_current ? &current : NULL, now_us);
+    put_model(store, FITTED_CURRENT, model, now_us);
+}
+
+bool cost_fit_roll_back(struct learned_store *store, uint64_t now_us)
+{
+    struct fitted_model model;
+    if (!cost_fit_find(store, FITTED_CURRENT, &model))
+        return false;
+    bool has_former = cost_fit_find(store, FITTED_FORMER, &model);
+    put_model(store, FITTED_CURRENT, has_former ? &model : NULL, now_us);
+    put_model(store, FITTED_FORMER, NULL, now_us);
+    return true;
 }

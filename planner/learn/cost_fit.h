@@ -45,8 +45,25 @@ void cost_fit_add_live(struct live_times *times, const struct cost_actual *row,
 /* Replaces each scale of live_cost.h that is off by a factor of two. Returns whether one was. */
 bool cost_fit_improve_live(const struct live_times *times, struct cost_scales *scales);
 
-void cost_fit_save(struct learned_store *store, const struct cost_scales *scales, uint64_t now_us);
-/* Reads the saved scales, or the shipped ones if there are none. */
+/* ---- the cluster's own models, which are kept in its store ---- */
+
+struct fitted_model {
+    struct cost_scales scales;
+    uint32_t example_count; /* It is 0 if an earlier version made the model. */
+    bool is_promoted;       /* PROMOTE COST MODEL has chosen it, and not an automatic fit. */
+};
+
+/* The model that prices plans, and the one that it replaced. The numbers are part of the keys. */
+enum fitted_place { FITTED_CURRENT, FITTED_FORMER };
+
+struct fitted_model cost_fit_shipped_model(void);
+/* Returns whether the store has such a model. If not, *out is the shipped model. */
+bool cost_fit_find(struct learned_store *store, enum fitted_place place, struct fitted_model *out);
+/* Reads the current scales, or the shipped ones if there are none. */
 void cost_fit_load(struct learned_store *store, struct cost_scales *out);
+/* Makes `model` the current one, and keeps its predecessor for a rollback. */
+void cost_fit_adopt(struct learned_store *store, const struct fitted_model *model, uint64_t now_us);
+/* Returns to the former model, or else to the shipped one. Returns false if that is current. */
+bool cost_fit_roll_back(struct learned_store *store, uint64_t now_us);
 
 #endif

@@ -9,7 +9,6 @@
  *     join_terms.c    the hash keys and other conditions of a join
  *     join_method.c   the methods for joining two units
  *     join_filter.c   the effect of a hash join's key filter on its probe side
- *     join_rerank.c   reranks the best few plans with the trained cost model
  */
 #ifndef CAIRN_PLANNER_OPT_JOIN_INT_H
 #define CAIRN_PLANNER_OPT_JOIN_INT_H
@@ -27,7 +26,6 @@ struct join_request {
     uint8_t type; /* enum plan_join_type */
     bool null_aware;
     double rows; /* The number of rows that the join returns, or 0 if it must be estimated. */
-    struct rivals *other; /* If not NULL, collects the best of the join methods that are costed. */
 };
 
 struct unit {
@@ -73,14 +71,6 @@ static inline double unit_score(const struct unit *u)
     double all = u->node->cost + u->risk;
     return all - (all - u->node->startup) * u->unread;
 }
-
-/* The maximum number of alternative join plans that struct rivals keeps, best first, for reranking
- * by the trained cost model. */
-enum { PLAN_ALTERNATIVES_MAX = 5 };
-struct rivals {
-    uint32_t n;
-    struct unit units[PLAN_ALTERNATIVES_MAX];
-};
 
 struct group {
     struct unit *units;
@@ -169,14 +159,6 @@ uint64_t graph_neighbors(const struct join_graph *graph, uint64_t set);
  * pairs of inputs have none, and nothing is allocated for them. */
 uint32_t terms_between(struct planner *p, const struct group *g, const struct unit *l,
                        const struct unit *r, struct expr ***out);
-
-/* ---- join_rerank.c ---- */
-
-/* Returns whether the search should keep the best few plans for reranking. */
-bool wants_plan_alternatives(const struct planner *p);
-/* Reranks the plans in `r` with the trained cost model. On entry, *out is the best plan according
- * to the analytic model. On return, it is the plan to execute. */
-void rerank(struct planner *p, const struct rivals *r, struct unit *out);
 
 /* ---- join_order.c ---- */
 

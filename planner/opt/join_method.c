@@ -654,17 +654,6 @@ struct choice {
     bool in_order;
 };
 
-static void keep_alternative(struct rivals *r, const struct unit *u)
-{
-    uint32_t at = r->n;
-    for (; at && unit_score(u) < unit_score(&r->units[at - 1]); at--)
-        if (at < PLAN_ALTERNATIVES_MAX)
-            r->units[at] = r->units[at - 1];
-    if (at < PLAN_ALTERNATIVES_MAX)
-        r->units[at] = *u;
-    r->n += r->n < PLAN_ALTERNATIVES_MAX;
-}
-
 /* Returns how many rows of the inner table a lookup join or a parameterized nested loop reads. */
 static double rows_looked_up(const struct pnode *n)
 {
@@ -708,8 +697,6 @@ static void offer(struct choice *c, struct pnode *n, const struct unit *l, const
     if (!r && OPTIMIZATION_IS_FORCED(lookup_join))
         u.risk = l->risk - own;
     u.risk += guided_search_penalty(c->p, n);
-    if (c->ask->other)
-        keep_alternative(c->ask->other, &u);
     if (!c->best->node || unit_score(&u) < unit_score(c->best))
         *c->best = u;
 }

@@ -41,7 +41,6 @@ static int join_pair(struct planner *p, const struct group *g, const struct unit
     if (!r->tests)
         how.n_terms = terms_between(p, g, l, r, &how.terms);
     how.rows = ask.rows > 0 || !g->graph ? ask.rows : join_learned_rows(g, l->members | r->members);
-    how.other = ask.other;
     int rc = join_units(p, l, r, &how, out, err);
     if (!rc)
         join_learned_mark(g, out);
@@ -56,7 +55,6 @@ struct subsets {
     /* The neighbors of each set of join inputs in the join graph, indexed by the set's bitmap. */
     uint16_t *near;
     bool bushy, crosses;
-    struct rivals *rivals;
 };
 
 static bool is_one(uint32_t set)
@@ -107,17 +105,15 @@ static double least_score(const struct unit *l, const struct unit *r)
     return (may_be_looked_up(l) ? 0 : a) + (may_be_looked_up(r) ? 0 : b);
 }
 
-static int join_set(struct planner *p, struct subsets *s, uint32_t set, struct rivals *rivals,
-                    struct err *err)
+static int join_set(struct planner *p, struct subsets *s, uint32_t set, struct err *err)
 {
     struct unit *best = &s->best[set];
-    struct join_request ask = {.other = rivals};
+    struct join_request ask = {0};
     for (uint32_t left = (set - 1) & set; left; left = (left - 1) & set) {
         const struct unit *l = &s->best[left], *r = &s->best[set & ~left];
         if (!l->node || !r->node || !is_tried(s, left, set & ~left) || !may_join(l, r))
             continue;
-        if (best->node && !p->limit && p->unread <= 0 &&
-            least_score(l, r) >= (rivals ? 2 : 1) * unit_score(best))
+        if (best->node && !p->limit && p->unread <= 0 && least_score(l, r) >= unit_score(best))
             continue;
         struct unit joined = {0};
         ask.rows = ask.rows > 0 ? ask.rows : join_learned_rows(s->g, set);
@@ -138,9 +134,6 @@ static int order_by_dp(struct planner *p, const struct group *g, struct unit *ou
 {
     uint32_t all = (1u << g->n_units) - 1;
     struct subsets s = {.g = g, .near = arena_array(p->arena, uint16_t, all + 1)};
-    struct rivals rivals;
-    rivals.n = 0;
-    s.rivals = wants_plan_alternatives(p) ? &rivals : NULL;
     for (uint32_t set = 1; set <= all; set++)
         s.near[set] = (uint16_t)graph_neighbors(g->graph, set);
     for (int crosses = 0; crosses < 2 && !out->node; crosses++) {
@@ -151,7 +144,7 @@ static int order_by_dp(struct planner *p, const struct group *g, struct unit *ou
             return 0;
         s.best = s.best ? s.best : arena_array(p->arena, struct unit, all + 1);
         for (uint32_t set = 1; set <= all; set++) {
-            int rc = is_one(set) ? 0 : join_set(p, &s, set, set == all ? s.rivals : NULL, err);
+            int rc = is_one(set) ? 0 : join_set(p, &s, set, err);
             if (rc)
                 return rc;
             if (is_one(set))
@@ -159,8 +152,6 @@ static int order_by_dp(struct planner *p, const struct group *g, struct unit *ou
         }
         *out = s.best[all];
     }
-    if (s.rivals)
-        rerank(p, s.rivals, out);
     return 0;
 }
 
@@ -396,8 +387,6 @@ static int search_orders(struct planner *p, struct group *g, struct unit *out, s
         g->units[i].inner_plans = arena_new(p->arena, struct inner_plan *);
     int rc =
         g->n_units <= DP_MAX && OPTIMIZATION(join_order_search) ? order_by_dp(p, g, out, err) : 0;
-    if (!rc) /* Reranking may have chosen a plan that join_pair did not return. */
-        join_learned_mark(g, out);
     return rc || out->node ? rc : order_greedily(p, g, out, err);
 }
 

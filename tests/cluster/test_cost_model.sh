@@ -43,14 +43,15 @@ for terms in $(seq 20); do
     done
 done | sql "$URL" >/dev/null
 
-check "training is cancelled" "ERROR:  57014" "$(code -c 'SET statement_timeout = 1' -c 'TRAIN COST MODEL')"
-check "and leaves no candidate" "default|in force|100" "$(state)"
+check "no candidate yet" "default|in force|0" "$(state)"
 sql "$URL" -c 'TRAIN COST MODEL (SHUFFLE)' >/dev/null
-check "a candidate chooses nothing" "default|in force|100" "$(state | cut -d ' ' -f 1-2)"
+check "a candidate chooses nothing" "default|in force|0" "$(state | cut -d ' ' -f 1-2)"
 ends 0 '"model":"candidate"' cost-model train 1 --json
 ends 5 "no such node" cost-model show 9
+trained() { sql "$URL" -c "SET cost_model = $1" -c 'EXPLAIN (COST MODEL) SELECT sum(v + k) FROM t' | grep -o -m 1 'trained=[0-9.]*'; }
 sql "$URL" -c 'PROMOTE COST MODEL (FORCE)'
-check "promoted" "default|in reserve|100 local|in force|150" "$(state)"
+check "the analytic model has no trained time" "" "$(trained analytic)"
+check "promoted" "default|in reserve|0 local|in force|0" "$(state)"
 check "explained" 1 "$(sql "$URL" -c 'EXPLAIN (COST MODEL, ANALYZE) SELECT sum(v) FROM t' | grep -c 'Met: rows=12000 .* trained=.* actual=')"
 
 surprised='SELECT count(*), sum(b.v) FROM t a JOIN t b ON b.id = a.id WHERE a.k + a.v = a.v + a.k'
@@ -90,17 +91,19 @@ done
 stop_node 1
 start_node 1
 wait_healthy
-check "kept over a restart" "default|in reserve|100 local|in force|150" "$(state)"
+check "kept over a restart" "default|in reserve|0 local|in force|0" "$(state)"
 check "and so is the machine" "$calibrated" "$(machine)"
 check "which stays under a local model" "ERROR:  55000" "$(code -c 'TRAIN COST MODEL (CALIBRATE)')"
 ends 0 "ROLLBACK COST MODEL" cost-model rollback 1
-check "taken back" "default|in force|100" "$(state)"
+check "taken back" "default|in force|0" "$(state)"
+check "to the shipped predictions" "$(trained default)" "$(trained local)"
 
 stop_node 1
-echo damaged >"$(node_store 1)/cost_model"
+echo trees >"$(node_store 1)/cost_model"
 start_node 1
 wait_healthy
-check "a damaged one is left aside" "default|in force|100" "$(state)"
+check "the model file of an earlier version is ignored" "default|in force|0" "$(state)"
+check "with a warning" 1 "$(grep -c 'cost_model_not_read file=cost_model' "$(node_store 1).log")"
 
 # shellcheck disable=SC2154 # common.sh counts them
 echo "$passed passed, $failed failed"

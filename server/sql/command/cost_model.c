@@ -12,6 +12,7 @@
 
 #include "base/hash.h"
 #include "executor/remote.h"
+#include "planner/learn/cost_grade.h"
 #include "server/sql/plan/calibration.h"
 #include "server/sql/plan/cost_models.h"
 
@@ -19,8 +20,6 @@ enum {
     HELD_OUT_ONE_IN = 4,
     EXAMPLES_LEAST = 100,
     EXAMPLES_MAX = 30000,
-    LOCAL_TREES = 50,
-    LOCAL_LEAVES = 8,
     COLUMNS = 12,
 };
 
@@ -30,8 +29,7 @@ struct study {
     /* Arrays of struct cost_example. Index 0 is the training set and index 1 is the held-out set.
      */
     struct buf examples[2];
-    struct held_model *models[MODEL_PLACES];
-    uint32_t kept[MODEL_PLACES], pinned[MODEL_PLACES];
+    struct model_state models[MODEL_PLACES];
     struct cost_grade analytic, grades[MODEL_PLACES];
     bool trains, shuffles;
 };
@@ -74,16 +72,13 @@ static void study_init(struct task *task, struct sql_node *node, struct study *s
     for (uint32_t i = 0; i < node->runtime->core_count; i++)
         core_call(task, node->runtime->cores[i], TASK_BACKGROUND, take_examples, st);
     for (int i = 0; i < MODEL_PLACES; i++)
-        st->models[i] =
-            cost_models_get(task, node, (enum model_place)i, &st->kept[i], &st->pinned[i]);
+        st->models[i] = cost_models_get(task, node, (enum model_place)i);
 }
 
 static void study_done(struct study *st)
 {
     buf_done(&st->examples[0]);
     buf_done(&st->examples[1]);
-    for (int i = 0; i < MODEL_PLACES; i++)
-        held_model_unref(st->models[i]);
 }
 
 static void shuffle_times(struct cost_example *examples, uint32_t n)
@@ -96,6 +91,16 @@ static void shuffle_times(struct cost_example *examples, uint32_t n)
     }
 }
 
+/* The scales for the network and the disk are fitted to waits, so they stay as they are. */
+static void fit_candidate(struct study *st)
+{
+    struct fitted_model model = {st->models[MODEL_LOCAL].model.scales, count_examples(st, false)};
+    struct cost_scales fitted;
+    cost_fit(examples_of(st, false), model.example_count, cost_fit_shipped(), &fitted);
+    memcpy(model.scales.of, fitted.of, sizeof fitted.of);
+    st->models[MODEL_CANDIDATE] = (struct model_state){true, model};
+}
+
 static void run_study(struct task *task, void *arg)
 {
     struct study *st = arg;
@@ -103,18 +108,17 @@ static void run_study(struct task *task, void *arg)
     if (st->shuffles)
         shuffle_times(examples_of(st, false), count_examples(st, false));
     if (st->trains)
-        cost_model_train(&st->models[MODEL_SHIPPED]->model, examples_of(st, false),
-                         count_examples(st, false), LOCAL_TREES, LOCAL_LEAVES,
-                         &st->models[MODEL_CANDIDATE]->model);
-    cost_model_grade(NULL, examples_of(st, true), n, &st->analytic);
+        fit_candidate(st);
+    cost_grade_measure(NULL, examples_of(st, true), n, &st->analytic);
     for (int i = 0; i < MODEL_PLACES; i++)
-        if (st->models[i])
-            cost_model_grade(&st->models[i]->model, examples_of(st, true), n, &st->grades[i]);
+        if (st->models[i].exists)
+            cost_grade_measure(&st->models[i].model.scales, examples_of(st, true), n,
+                               &st->grades[i]);
 }
 
 static enum model_place place_in_force(const struct study *st)
 {
-    return st->models[MODEL_LOCAL] ? MODEL_LOCAL : MODEL_SHIPPED;
+    return st->models[MODEL_LOCAL].exists ? MODEL_LOCAL : MODEL_SHIPPED;
 }
 
 static const char *find_objection(const struct study *st)
@@ -168,16 +172,16 @@ static int send_models(struct task *task, struct utility_run *u, const struct st
                             1 + (double)slower[PLAN_MEMORY]);
     fill_grade(&arena, &st->analytic, cells);
     for (int i = 0; i < MODEL_PLACES; i++) {
-        if (!st->models[i])
+        if (!st->models[i].exists)
             continue;
         const char **row = cells + (size_t)n++ * COLUMNS;
         row[0] = names[i];
         row[1] = name_state(&arena, st, (enum model_place)i);
-        row[2] = arena_printf(&arena, "%u", st->models[i]->model.n_trees);
-        row[3] = arena_printf(&arena, "%u", st->models[i]->model.n_examples);
+        row[2] = "0"; /* No model has trees, but scripts may count on the column. */
+        row[3] = arena_printf(&arena, "%u", st->models[i].model.example_count);
         fill_grade(&arena, &st->grades[i], row);
-        row[10] = arena_printf(&arena, "%u", st->kept[i]);
-        row[11] = arena_printf(&arena, "%u", st->pinned[i]);
+        row[10] = arena_printf(&arena, "%u", st->models[i].won_count);
+        row[11] = arena_printf(&arena, "%u", st->models[i].lost_count);
     }
     cost_model_shape(ast_to(cost_model_stmt, u->node), &arena, &shape);
     int rc = utility_send_text(task, u, &shape, cells, n, err);
@@ -196,20 +200,17 @@ static int train(struct task *task, struct study *st, struct err *err)
         return err_hint(err,
                         "Statements that take at least one millisecond are recorded as they run.");
     }
-    held_model_unref(st->models[MODEL_CANDIDATE]);
-    struct held_model *candidate = st->models[MODEL_CANDIDATE] = held_model_create();
     st->trains = true;
     job_run(task, run_study, st);
     if (task_check(task, err))
         return err->code;
-    candidate->refs++;
-    cost_models_propose(st->node, candidate);
+    cost_models_propose(st->node, &st->models[MODEL_CANDIDATE].model);
     return 0;
 }
 
 static int promote(struct task *task, struct study *st, bool forced, struct err *err)
 {
-    if (!st->models[MODEL_CANDIDATE]) {
+    if (!st->models[MODEL_CANDIDATE].exists) {
         err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "this node has no candidate cost model");
         return err_hint(err, "Create one with TRAIN COST MODEL.");
     }
@@ -218,7 +219,7 @@ static int promote(struct task *task, struct study *st, bool forced, struct err 
         return err->code;
     const char *objection = forced ? NULL : find_objection(st);
     if (!objection)
-        return cost_models_promote(task, st->node, st->models[MODEL_CANDIDATE], err);
+        return cost_models_promote(task, st->node, &st->models[MODEL_CANDIDATE].model, err);
     err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "the candidate cost model was rejected: %s",
             objection);
     return err_hint(err, "SHOW COST MODELS compares it with the others.");

@@ -1,6 +1,6 @@
 /* cost_model.h: the statements TRAIN COST MODEL, PROMOTE COST MODEL, ROLLBACK COST MODEL and SHOW
- * COST MODELS. They require a superuser and affect only the node that the session is connected to
- * (cost-model.md). */
+ * COST MODELS. They require a superuser, and use the pipelines of the session's node. A promotion
+ * or rollback applies to the whole cluster (cost-model.md). */
 #ifndef CAIRN_SERVER_SQL_COMMAND_COST_MODEL_H
 #define CAIRN_SERVER_SQL_COMMAND_COST_MODEL_H
 

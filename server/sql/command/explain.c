@@ -5,7 +5,6 @@
 #include <strings.h>
 
 #include "base/config/optimization.h"
-#include "planner/explain_model.h"
 #include "planner/opt/node/row_hints.h"
 #include "server/sql/command/command.h"
 #include "server/sql/command/explain_advice.h"
@@ -361,10 +360,11 @@ struct explained {
 };
 
 static void put_model(const struct explain *o, const struct plan *plan,
-                      const struct plan_actual *actual, struct cost_judge *judge, struct buf *out)
+                      const struct plan_actual *actual, const struct session_judge *judge,
+                      struct buf *out)
 {
     if (o->cost_model)
-        plan_explain_model(plan, actual, judge->model(judge), &judge->choice, out);
+        session_judge_explain(judge, plan, actual, out);
 }
 
 static int give_rows(const struct explain *o, struct arena *arena, struct cost_judge *judge,
@@ -482,7 +482,7 @@ static int analyze_plan(struct task *task, const struct guarded_planning *guard,
     int rc = run_for_actuals(task, s, p, o, summary, out, err);
     if (!rc)
         put_model(o, exec_plan_bytes(p->plan->exec), o->show.timing ? exec_actuals(p->exec) : NULL,
-                  &guard->judge->judge, out);
+                  guard->judge, out);
     if (p->budget && p->budget->is_rescuing)
         portal_trial_note(task, p, rc ? err : NULL);
     else
@@ -538,7 +538,7 @@ static int explain_plan(struct task *task, struct utility_run *u, const struct e
         plan_explain(&bytes, NULL, &o->show, &summary, out);
         if (guard.remark && o->show.format == EXPLAIN_TEXT)
             buf_printf(out, "Plan Choice: %s\n", guard.remark);
-        put_model(o, &bytes, NULL, &judge.judge, out);
+        put_model(o, &bytes, NULL, &judge, out);
         rc = o->advise ? explain_advice(task, s, x->query, &options, out, err) : 0;
         if (!rc && options.advice)
             explain_advice_put_results(options.advice, out);

@@ -68,7 +68,7 @@ void cost_training_run(struct task *task, struct sql_node *node, struct learned_
         core_call(task, node->runtime->cores[i], TASK_BACKGROUND, sample_core, t);
     job_run(task, fit, t);
     if (t->is_improved) {
-        cost_fit_save(store, &t->scales, env_wall_us(node->env));
+        cost_fit_adopt(store, &(struct fitted_model){t->scales, t->count}, env_wall_us(node->env));
         log_event(node->log, LOG_INFO, "cost_model_fitted", LOG_U64("pipelines", t->count),
                   LOG_U64("network_percent", (uint64_t)(100 * t->scales.network)),
                   LOG_U64("disk_percent", (uint64_t)(100 * t->scales.live[LIVE_DISK_READ])),

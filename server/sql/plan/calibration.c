@@ -7,6 +7,7 @@
 
 #include "base/mem.h"
 #include "base/os/cpu_clock.h"
+#include "planner/cost/machine_codec.h"
 #include "server/sql/plan/cost_models.h"
 
 enum {

@@ -8,7 +8,7 @@
  * Invariants:
  * 1. A factor is updated only if it changes by a ratio of 1.5 or more, so that measurement noise
  *    does not change plans.
- * 2. Nothing changes while a locally trained cost model is installed, because that model has
+ * 2. Nothing changes while a promoted cost model is in force, because that model has
  *    already learned to correct the current factors.
  * 3. If threads have no CPU clock, as in the simulator, nothing is measured, read or written.
  */

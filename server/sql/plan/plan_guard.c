@@ -222,16 +222,9 @@ static bool is_same_plan(const struct guarded_planning *g, const struct plan *pl
 
 /* Sets *us to the time that the learned model predicts for the formulas' plan. */
 static int predict_formulas(struct task *task, struct guarded_planning *g,
-                            const struct planned *formulas, const struct planned *proposal,
-                            float *us, struct err *err)
+                            const struct planned *formulas, float *us, struct err *err)
 {
-    const struct cost_choice *choice = &proposal->judge.choice;
     struct plan plan;
-    if (choice->dispute) { /* The forest has compared the two, and plans lack its predictions. */
-        *us = plan_guard_predict_us(&proposal->plan) *
-              (float)(choice->runner_up_us / choice->chosen_us);
-        return 0;
-    }
     g->judge->judge.guide = &formulas->judge.taken;
     int rc = run_planner(task, g, &plan, err);
     g->judge->judge.guide = NULL;
@@ -263,10 +256,10 @@ static int weigh_proposal(struct task *task, struct guarded_planning *g,
     if (*is_better || (all && trial->winner == CANDIDATE_FORMULAS &&
                        us > PROPOSAL_RISK_FACTOR * plan_trial_us(trial, CANDIDATE_FORMULAS)))
         return 0;
-    if (predict_formulas(task, g, formulas, proposal, &formulas_us, err))
+    if (predict_formulas(task, g, formulas, &formulas_us, err))
         return err->code;
     /* A guide does not steer every rewrite, so the model may have priced another plan. */
-    if (!proposal->judge.choice.dispute && g->judge->judge.taken.id != g->result.baseline)
+    if (g->judge->judge.taken.id != g->result.baseline)
         formulas_us =
             all ? plan_trial_us(trial, CANDIDATE_FORMULAS) : plan_guard_predict_us(&formulas->plan);
     float gain = (float)OPTIMIZATION(learned_plan_gain_percent) / 100;
@@ -318,8 +311,6 @@ static int explain_formulas(struct task *task, struct guarded_planning *g,
         !plan_guard_proposal_runs(trial))
         return 0;
     g->remark = "the plan of the cost formulas, which was measured to be faster";
-    if (g->judge->judge.choice.reason != CHOICE_NONE)
-        g->judge->judge.choice.reason = CHOICE_REMEMBERED;
     return 0;
 }
 
@@ -378,11 +369,6 @@ static int consult_memory(struct task *task, struct guarded_planning *g, float p
                           struct plan *out, struct err *err)
 {
     const struct session *s = g->judge->session;
-    if (!g->judge->learning.only_observes) { /* The forest has reordered a join of small tables. */
-        session_judge_use_formulas(g->judge);
-        if (run_planner(task, g, out, err))
-            return err->code;
-    }
     identify_statement(g);
     g->result.store_version = plan_guard_store_version(s->node, LEARNED_PLAN_HISTORY);
     g->result.baseline = g->judge->judge.taken.id;
@@ -465,7 +451,7 @@ int plan_guard_plan(struct task *task, struct guarded_planning *g, struct plan *
     if (rc || !has_choices(g))
         return rc;
     g->has_budget = g->judge->learning.store != NULL;
-    if (!g->judge->learning.result.is_qualified && !g->judge->judge.choice.dispute)
+    if (!g->judge->learning.result.is_qualified)
         return 0;
     float planning_us = (float)cpu_clock_read(&clock, task, env_mono_ns(task->env)) / 1000;
     return consult_memory(task, g, planning_us, out, err);

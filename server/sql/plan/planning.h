@@ -41,7 +41,7 @@ struct cached_plan {
     mono_ns sized;                /* they were last looked at */
     bool outgrown;                /* by them */
     uint64_t *changes;            /* statistics_changes of its storages, when it was made */
-    uint64_t models_stamp;        /* cost_models.h: 0 = no trained model was asked */
+    uint64_t models_stamp;        /* cost_models.h: 0 = it survives a calibration */
     uint64_t pins_version;        /* The version of the pinned plans when it was made. */
     struct learned_plan *learned; /* learn/learning.h; NULL if it does not qualify. */
     struct guarded_plan *guarded; /* plan_guard.h; NULL if its executions are not compared. */

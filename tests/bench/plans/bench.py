@@ -217,7 +217,7 @@ def drill(sessions: dict[str, Session], statements: list[Statement]) -> None:
     for q in statements:
         here = sessions[q.data_set]
         here.ask("SET cost_model = local; SET statement_timeout = 5000")
-        if "against the analytic" not in str(here.ask(f"EXPLAIN (COST MODEL) {q.sql}")):
+        if str(here.ask(f"EXPLAIN (COSTS OFF) {q.sql}")) == q.chosen["analytic"]:
             continue
         disputed += 1
         for _ in range(10):
@@ -284,9 +284,6 @@ def print_planning(sessions: dict[str, Session], statements: list[Statement]) ->
                    for q in statements)
     print(f"\nplanning with the trained model takes longer by {added[len(added) // 2]:.0f} us in the middle, "
           f"{added[len(added) * 99 // 100]:.0f} at p99, {added[-1]:.0f} at most")
-    plans = [str(sessions[q.data_set].ask(f"EXPLAIN (COST MODEL) {q.sql}")) for q in statements]
-    judged = [float(us) for plan in plans for us in re.findall(r"Joins: .*? ([\d.]+) ms", plan)]
-    print(f"a second opinion was asked for {len(judged)} of {len(plans)} statements, the cheapest of them with joins of {min(judged):.2f} ms")
 
 
 def print_worst(sessions: dict[str, Session], statements: list[Statement], n: int) -> None:

@@ -35,40 +35,16 @@ def run_train(train: Path, verb: str, pipelines: str) -> list[list[str]]:
     return [line.split() for line in text.splitlines()]
 
 
-def oracle_errors(train: Path, pipelines: str) -> dict[str, list[float]]:
-    """XGBoost with as many trees and leaves, on the same inputs and parts; nothing if it is not installed."""
-    try:
-        import numpy
-        import xgboost
-    except ImportError:
-        print("python3-xgboost is not installed: no oracle")
-        return {}
-    rows = numpy.array(run_train(train, "inputs", pipelines), dtype=float)
-    settings = {"max_leaves": 16, "max_depth": 0, "grow_policy": "lossguide", "tree_method": "hist", "eta": 0.14,
-                "min_child_weight": 12, "base_score": 0, "nthread": 1}
-    errors: dict[str, list[float]] = {"sets": [], "templates": []}
-    for column, held_out in enumerate(errors):
-        for part in set(rows[:, column]):
-            learned, held = rows[rows[:, column] != part], rows[rows[:, column] == part]
-            if len(learned):
-                model = xgboost.train(settings, xgboost.DMatrix(learned[:, 3:], learned[:, 2]), 100)
-                errors[held_out] += list(numpy.exp(abs(model.predict(xgboost.DMatrix(held[:, 3:])) - held[:, 2])))
-    return errors
-
-
 def print_errors(train: Path, pipelines: str) -> Curves:
-    lines, oracle = run_train(train, "judge", pipelines), oracle_errors(train, pipelines)
+    lines = run_train(train, "judge", pipelines)
     curves = {}
     print(f"\nq-error of {pipelines.count(chr(10))} pipelines' times at their true rows: p50 / p90 / p99")
     for held_out in ("sets", "templates"):
         rows = [[float(x) for x in line[1:]] for line in lines if line[0] == held_out]
-        for i, model in enumerate(("analytic", "forest"), 1):
+        for i, model in enumerate(("analytic", "fitted"), 1):
             curves[model] = sorted(max(r[i] / r[0], r[0] / r[i]) for r in rows)
-        if oracle:
-            curves["XGBoost"] = sorted(oracle[held_out])
         print(f"{held_out + ' held out':20}" + "".join(
             f"{model:>10} " + " / ".join(f"{e[len(e) * p // 100]:.2f}" for p in (50, 90, 99)) for model, e in curves.items() if e))
-    print("\n".join(" ".join(line[1:]) for line in lines if line[0] == "note"))
     return curves
 
 

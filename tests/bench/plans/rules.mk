@@ -20,7 +20,5 @@ record-default: all $(B)/tests/bench/tpch_gen
 	@$(MAKE) train-default
 train-default: $(B)/$(PLANS)/train
 	@gzip -dc $(PLANS)/pipelines.gz >$(B)/pipelines.txt
-	@$< model <$(B)/pipelines.txt >$(B)/default_model.def
 	@$< scales <$(B)/pipelines.txt >$(B)/default_scales.def
 	@cp $(B)/default_scales.def planner/learn/default_scales.def
-	@cp $(B)/default_model.def planner/cost/default_model.def

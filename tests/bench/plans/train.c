@@ -1,11 +1,8 @@
-/* train.c: fits the constants of cost.def and trains the default cost model from recorded
- * pipelines.
+/* train.c: fits the constants of cost.def to recorded pipelines.
  *
  *     train constants <PIPELINES   prints NAME VALUE for each fitted constant
  *     train scales <PIPELINES      prints default_scales.def
- *     train model <PIPELINES       prints default_model.def
  *     train judge <PIPELINES       prints predictions for held-out templates and data sets
- *     train inputs <PIPELINES      prints the inputs of the trees, for use by another learner
  *
  * Each input line has the data set number, the template number and the time in microseconds.
  * INDEX:VALUE pairs follow for the nonzero features and amounts, numbered in the order of
@@ -15,16 +12,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #include "base/hash.h"
 #include "planner/learn/cost_fit.h"
 
-enum { ROWS_MAX = 40000, TREES = 100, LEAVES = 16, FOLDS = 4, SETS_MAX = 8, TIMED_ROWS = 20000 };
+enum { ROWS_MAX = 40000, FOLDS = 4, SETS_MAX = 8 };
 
 static struct cost_example all[ROWS_MAX], learned[ROWS_MAX], held[ROWS_MAX];
 static uint32_t set_of[ROWS_MAX], n_all, n_learned, n_held;
-static struct cost_model model, other;
 
 static bool read_example(char *at, struct cost_example *e, uint32_t *set)
 {
@@ -45,11 +40,17 @@ static bool read_example(char *at, struct cost_example *e, uint32_t *set)
 
 /* ---- constants ---- */
 
-static struct cost_scales fit_scales(void)
+static struct cost_scales unscaled(void)
 {
-    struct cost_scales ones = {.network = 1}, scales;
+    struct cost_scales ones = {.network = 1};
     for (uint32_t k = 0; k < COST_COUNT; k++)
         ones.of[k] = 1;
+    return ones;
+}
+
+static struct cost_scales fit_scales(void)
+{
+    struct cost_scales ones = unscaled(), scales;
     cost_fit(all, n_all, &ones, &scales);
     fprintf(stderr, "The mean error of %u pipelines is a factor of %.2f, and %.2f with scales.\n",
             n_all, exp(cost_fit_error(all, n_all, &ones)),
@@ -71,26 +72,12 @@ static void print_scales(void)
     struct cost_scales scales = fit_scales();
     printf("/* default_scales.def: the shipped scales of the cost constants; by "
            "`make train-default`. */\n");
+    printf("#define SHIPPED_EXAMPLE_COUNT %u\n", n_all);
     for (uint32_t k = 0; k < COST_COUNT; k++)
         printf("[COST_%s] = %.2ff,\n", cost_constants[k].name, (double)scales.of[k]);
 }
 
-/* ---- the model ---- */
-
-static void print_model(void)
-{
-    struct buf bytes = {0};
-    if (n_all)
-        cost_model_train(NULL, all, n_all, TREES, LEAVES, &model);
-    cost_model_encode(&model, &bytes);
-    printf("/* default_model.def: the shipped cost model (model_codec.c), from %u pipelines; by "
-           "`make train-default`. */",
-           n_all);
-    for (size_t i = 0; i < bytes.len; i++)
-        printf("%s%u,", i % 64 ? "" : "\n", bytes.data[i]);
-    printf("\n");
-    buf_done(&bytes);
-}
+/* ---- predictions ---- */
 
 static void divide(bool by_set, uint32_t part)
 {
@@ -111,45 +98,11 @@ static void print_held_out(bool by_set)
         divide(by_set, part);
         if (!n_held || !n_learned)
             continue;
-        cost_model_train(NULL, learned, n_learned, TREES, LEAVES, &model);
+        struct cost_scales ones = unscaled(), scales;
+        cost_fit(learned, n_learned, &ones, &scales);
         for (const struct cost_example *e = held; e < held + n_held; e++)
             printf("%s %g %g %g\n", by_set ? "sets" : "templates", (double)e->cpu_us,
-                   cost_model_predict(NULL, e, NULL), cost_model_predict(&model, e, NULL));
-    }
-}
-
-static void print_training_time(void)
-{
-    struct timespec start, end;
-    for (uint32_t i = 0; i < TIMED_ROWS; i++)
-        learned[i] = all[i % n_all];
-    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &start);
-    cost_model_train(NULL, learned, TIMED_ROWS, TREES, LEAVES, &model);
-    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &end);
-    for (uint32_t i = 0; i < TIMED_ROWS; i++)
-        learned[TIMED_ROWS - 1 - i] = all[i % n_all];
-    cost_model_train(NULL, learned, TIMED_ROWS, TREES, LEAVES, &other);
-    struct buf a = {0}, b = {0};
-    cost_model_encode(&model, &a);
-    cost_model_encode(&other, &b);
-    printf("note training from %d pipelines: %.2f s; from the same in another order: %s bytes\n",
-           TIMED_ROWS,
-           (double)(end.tv_sec - start.tv_sec) + (double)(end.tv_nsec - start.tv_nsec) / 1e9,
-           a.len == b.len && memcmp(a.data, b.data, a.len) == 0 ? "the same" : "OTHER");
-    buf_done(&a);
-    buf_done(&b);
-}
-
-static void print_inputs(void)
-{
-    for (uint32_t i = 0; i < n_all; i++) {
-        float inputs[MODEL_INPUTS];
-        double us = cost_inputs(&all[i], inputs);
-        printf("%u %u %g", set_of[i], (unsigned)(all[i].template % FOLDS),
-               log((double)all[i].cpu_us / us));
-        for (uint32_t k = 0; k < MODEL_INPUTS; k++)
-            printf(" %g", (double)inputs[k]);
-        printf("\n");
+                   cost_example_analytic_us(e), cost_fit_predict(e, &scales));
     }
 }
 
@@ -165,20 +118,15 @@ int main(int argc, char **argv)
         }
         n_all += cost_example_counts(&all[n_all]);
     }
-    if (strcmp(verb, "model") == 0) {
-        print_model();
-    } else if (strcmp(verb, "scales") == 0) {
+    if (strcmp(verb, "scales") == 0) {
         print_scales();
     } else if (strcmp(verb, "constants") == 0) {
         print_constants();
-    } else if (strcmp(verb, "inputs") == 0) {
-        print_inputs();
     } else if (strcmp(verb, "judge") == 0 && n_all) {
         print_held_out(false);
         print_held_out(true);
-        print_training_time();
     } else {
-        fprintf(stderr, "usage: train constants|scales|model|judge|inputs <PIPELINES\n");
+        fprintf(stderr, "usage: train constants|scales|judge <PIPELINES\n");
         return 2;
     }
     return 0;

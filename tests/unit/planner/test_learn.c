@@ -154,7 +154,7 @@ static void a_fit_finds_the_slow_operation(void **state)
     assert_true(cost_fit_improve(examples, COUNT, &scales));
     assert_false(cost_fit_improve(examples, COUNT, &scales));
     struct learned_store *store = learned_store_create();
-    cost_fit_save(store, &scales, 0);
+    cost_fit_adopt(store, &(struct fitted_model){scales}, 0);
     cost_fit_load(store, &scales);
     for (uint32_t k = 0; k < COST_COUNT; k++)
         assert_true(fabsf(scales.of[k] / truth.of[k] - 1) < 0.2f);
@@ -216,7 +216,7 @@ static void a_fit_finds_the_slow_network(void **state)
     assert_true(cost_fit_improve_network(&waits, &scales));
     assert_false(cost_fit_improve_network(&waits, &scales));
     struct learned_store *store = learned_store_create();
-    cost_fit_save(store, &scales, 0);
+    cost_fit_adopt(store, &(struct fitted_model){scales}, 0);
     cost_fit_load(store, &scales);
     learned_store_destroy(store);
     struct cost_time run, build;

@@ -43,7 +43,7 @@ static void test_prices_are_fitted_and_stored(void **state)
         assert_true(cost_fit_improve_live(&times, &scales));
         assert_false(cost_fit_improve_live(&times, &scales));
         struct learned_store *store = learned_store_create();
-        cost_fit_save(store, &scales, 1);
+        cost_fit_adopt(store, &(struct fitted_model){scales}, 1);
         cost_fit_load(store, &loaded);
         learned_store_destroy(store);
         for (enum live_cost other = 0; other < LIVE_COSTS; other++)
