@@ -13,6 +13,7 @@ enum { SAMPLE_STEP = 16, SAMPLE_SLOTS = 8192, SAMPLES_MIN = 64 };
 struct subquery_group {
     struct program *keys;
     uint32_t *key_types, *key_columns;
+    uint32_t key_rows_max; /* A key with more rows stays unanswered. */
     bool has_failed;
     uint64_t outer_count, pair_count;
     uint64_t sample_count, repeat_count;
@@ -38,6 +39,17 @@ bool subquery_group_is_ready(const struct op *cache, uint32_t many, uint32_t mem
     return !g->has_failed && !(is_repetitive && g->pair_count / g->outer_count >= memo_rows);
 }
 
+/* A full sort costs more for each row than the top-N sort that it replaces. */
+static uint32_t limit_key_rows(const struct op *root)
+{
+    enum { KEY_ROWS_MAX = BATCH_ROWS / 2 };
+    int64_t rows = OPTIMIZATION(subquery_group_key_rows);
+    while (root && root->plan->kind != PLAN_OP_SORT)
+        root = root->child[root->plan->kind == PLAN_OP_HASH_JOIN];
+    rows = root ? rows / 2 : rows;
+    return rows < KEY_ROWS_MAX ? (uint32_t)rows : KEY_ROWS_MAX;
+}
+
 static int open_group(struct run *r, const struct op *cache, struct err *err)
 {
     const struct plan *bytes = &r->x->plan->plan;
@@ -55,6 +67,7 @@ static int open_group(struct run *r, const struct op *cache, struct err *err)
     }
     if (op_create(r->x, r->s->plan->root, &r->s->root, err))
         return err->code;
+    g->key_rows_max = limit_key_rows(r->s->root);
     r->s->group = g;
     return 0;
 }
@@ -124,11 +137,10 @@ static void add_pairs(struct run *r, const uint32_t *outer, const uint32_t *cach
 /* Pairs outer rows with their cached rows until the run is full, and drops the other outer rows. */
 static void join_rows(struct run *r, const uint32_t *firsts)
 {
-    enum { KEY_ROWS_MAX = BATCH_ROWS / 2, PAIRS_MAX = 64 * BATCH_ROWS };
+    enum { PAIRS_MAX = 64 * BATCH_ROWS };
     struct group_answers *out = r->out;
-    uint64_t key_max = (uint64_t)OPTIMIZATION(subquery_group_key_rows);
+    uint64_t key_max = r->s->group->key_rows_max;
     uint64_t pairs_max = (uint64_t)OPTIMIZATION(subquery_group_rows);
-    key_max = key_max < KEY_ROWS_MAX ? key_max : KEY_ROWS_MAX;
     pairs_max = pairs_max < PAIRS_MAX ? pairs_max : PAIRS_MAX;
     uint32_t *outer = arena_alloc(&out->arena, (pairs_max + key_max) * sizeof *outer);
     uint32_t *cached = arena_alloc(&out->arena, (pairs_max + key_max) * sizeof *cached);
@@ -186,16 +198,17 @@ static int run_plan(struct run *r, struct err *err)
 static void order_rows(struct group_answers *out)
 {
     const struct row_store *rows = &out->rows;
-    const int32_t *numbers = rows->n ? rows->cols[rows->n_cols - 1].values.data : NULL;
-    uint32_t *ends = arena_array(&out->arena, uint32_t, out->count + 2);
+    uint32_t *ends = out->starts = arena_array(&out->arena, uint32_t, out->count + 2);
     out->order = arena_alloc(&out->arena, (rows->n + 1) * sizeof *out->order);
+    if (!rows->n)
+        return;
+    const int32_t *numbers = rows->cols[rows->n_cols - 1].values.data;
     for (uint32_t i = 0; i < rows->n; i++)
         ends[numbers[i] + 2]++;
     for (uint32_t i = 2; i < out->count + 2; i++)
         ends[i] += ends[i - 1];
     for (uint32_t i = 0; i < rows->n; i++)
         out->order[ends[numbers[i] + 1]++] = i;
-    out->starts = ends;
     compute_tick((rows->n + out->count) / 32);
 }
 
