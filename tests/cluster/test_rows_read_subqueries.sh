@@ -3,7 +3,7 @@
 # OPTIMIZATIONS and REFERENCE work as in test_rows_read.sh.
 # shellcheck disable=SC2154 # rows_read.sh sets url.
 . "$(dirname "$0")/common.sh"
-NODES=1
+export NODES=1
 . "$(dirname "$0")/rows_read.sh"
 
 sql "$url" <<SQL || exit 1

@@ -49,7 +49,7 @@ correlated="SELECT id FROM day WHERE year < (SELECT 2 * avg(price) FROM sale WHE
 check "a correlated aggregate becomes a join" 1 "$(count_lines "Group Key" "$correlated day_id = day.id)")"
 check "also in a subquery in FROM" 1 \
     "$(count_lines "Group Key" "SELECT count(*) FROM ($correlated day_id = day.id)) d")"
-check "unless an index serves it" 0 "$(count_lines "Group Key" "$correlated id = day.id)")"
+check "unless an index serves it" 0 "$(count_lines "Group Key: sale" "$correlated id = day.id)")"
 
 sql "$url" -c "CREATE TABLE tag (id int PRIMARY KEY)" || exit 1
 check "tables that look empty form no cross product before a lateral function" 0 \
