@@ -59,7 +59,7 @@ struct state {
 };
 
 struct eager_grouping {
-    struct expr *count; /* NULL unless q->needs_counts. */
+    struct expr *count; /* NULL if nothing reads it. */
     bool has_small_counts;
     struct state *states; /* By measure. */
 };
@@ -534,12 +534,22 @@ static struct expr **compute_arms(struct step *s, uint32_t measure)
     return arms;
 }
 
+/* Returns whether a sum or count that the aggregation of `set` cannot start needs its row count. */
+static bool is_count_read(const struct eager_query *q, uint64_t set)
+{
+    for (const struct eager_measure *m = q->measures; m < q->measures + q->measure_count; m++)
+        if (m->kind != PLAIN_EXTREME && !is_distinct(m) && !may_compute(m, set) &&
+            !may_compute_arms(m, set))
+            return true;
+    return false;
+}
+
 static const struct eager_grouping *compute_states(struct step *s, double rows)
 {
     const struct eager_query *q = s->q;
     struct eager_grouping *g = arena_new(s->arena, struct eager_grouping);
     g->has_small_counts = !s->below_count && rows <= SMALL_ROWS_MAX;
-    g->count = q->needs_counts ? count_rows(s) : NULL;
+    g->count = is_count_read(q, s->set) ? count_rows(s) : NULL;
     if (g->count && is_padded(q, s->set))
         g->count = replace_null(s->arena, g->count, 1);
     g->states = arena_array(s->arena, struct state, q->measure_count + 1);
@@ -635,7 +645,8 @@ struct pnode *eager_finish(struct eager_query *q, const struct eager_plan *plan)
                            fmin(fmax(parents, whole->rows), plan->unit.node->rows));
     }
     begin_step(&s, q, plan, 0);
-    struct expr **results = arena_memdup(p->arena, whole->outs, whole->n_outs * sizeof *results);
+    struct expr **results =
+        arena_memdup(p->arena, whole->outs, whole->n_outs * sizeof(struct expr *));
     for (uint32_t i = 0, measure = 0; i < whole->n_calls; i++)
         results[whole->n_group + i] = make_result(&s, whole->calls[i], &measure);
     struct pnode *last = arena_memdup(p->arena, whole, sizeof *last);
