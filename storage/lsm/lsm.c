@@ -319,6 +319,8 @@ void lsm_close(struct task *task, struct lsm *lsm)
 void lsm_drop(struct lsm *lsm)
 {
     atomic_store(&lsm->dropped, true);
+    /* A flush or compaction may still install files, which the drop may have deleted by then. */
+    lsm_restart_readers(lsm);
     leave_node(lsm);
     lsm_unref(lsm);
 }

@@ -12,6 +12,8 @@
 #include "base/encoding/row.h"
 #include "storage/lsm/lsm_ingest.h"
 #include "storage/lsm/lsm_int.h"
+#include "storage/lsm/lsm_scan_int.h"
+#include "storage/lsm/lsm_scan_pause.h"
 #include "storage/lsm/manifest_int.h"
 #include "tests/support/rt_test.h"
 
@@ -609,6 +611,43 @@ static void body_drop(struct task *task, void *arg)
     lsm_node_close(task, node);
 }
 
+/* A flush that ends after the drop installs files that may be deleted already. */
+static void body_drop_paused(struct task *task, void *arg)
+{
+    struct err err;
+    struct lsm_node *node;
+    struct lsm_scan *scan;
+    struct batch *batch;
+    uint64_t rows = 0;
+    open_in(task, "n", &node);
+    struct lsm *lsm = lsm_create(node, task_core(task), (struct tablet_id){1, 0}, 1, &schema);
+    fill(lsm, 0, 3000, 5, 1);
+    struct lsm_snapshot *s = lsm_snapshot_take(lsm);
+    struct lsm_scan_spec spec = {.schema = &schema, .ts = 10, .may_pause = true};
+    rt_ok(lsm_scan_open(task, s, &spec, &scan, &err), &err);
+    lsm_scan_pause(scan);
+    lsm_snapshot_release(s);
+    rt_check(lsm_freeze(lsm));
+    lsm_schedule_flush(lsm);
+    while (!lsm->schema_stored) /* The flush has queued its edit of the manifest. */
+        task_yield(task);
+    uint64_t generation = scan->reader.generation;
+    lsm_ref(lsm);
+    drop_for_good(task, node, lsm);
+    while (lsm->background)
+        wait_queue_wait_always(task, &lsm->idle);
+    lsm_unref(lsm);
+    rt_check(scan->reader.generation == generation);
+    do {
+        rt_ok(lsm_scan_next(task, scan, BATCH_ROWS, NULL, &batch, &err), &err);
+        rows += batch ? batch_count(batch) : 0;
+        batch_destroy(batch);
+    } while (batch);
+    rt_check(rows == 3000);
+    lsm_scan_close(scan);
+    lsm_node_close(task, node);
+}
+
 /* On a full disk as many memtables wait as may; then the tablet is dropped. */
 static void body_drop_full(struct task *task, void *arg)
 {
@@ -756,6 +795,10 @@ static void test_drop(void **state)
 {
     rt_test_run(body_drop, NULL);
 }
+static void test_drop_paused(void **state)
+{
+    rt_test_run(body_drop_paused, NULL);
+}
 static void test_drop_full(void **state)
 {
     rt_test_run(body_drop_full, NULL);
@@ -776,7 +819,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_stream), cmocka_unit_test(test_split),
         cmocka_unit_test(test_sample), cmocka_unit_test(test_spared),
-        cmocka_unit_test(test_drop),   cmocka_unit_test(test_drop_full),
+        cmocka_unit_test(test_drop),   cmocka_unit_test(test_drop_paused),
+        cmocka_unit_test(test_drop_full),
         cmocka_unit_test(test_budget), cmocka_unit_test(test_cores),
         cmocka_unit_test(test_mend),   cmocka_unit_test(test_ordered),
         cmocka_unit_test(test_adopt),  cmocka_unit_test(test_hidden),
