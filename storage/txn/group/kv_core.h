@@ -116,6 +116,8 @@ struct kv {
     _Atomic bool ready; /* Whether the store is open and requests are served. */
     _Atomic bool stopping;
     _Atomic uint32_t background; /* The number of running fibers that txn_background started. */
+    /* The rounds of spilled rows that are in memory, and those that are still being read. */
+    _Atomic uint32_t settle_round_count, settle_read_count;
     /* The oldest read timestamp that each node has reported, indexed by node ID. */
     _Atomic uint64_t oldest_read[TXN_NODES_MAX + 1];
     /* When each node's report arrived, in nanoseconds of the local monotonic clock. */

@@ -24,6 +24,8 @@
 
 /* An entry of this size is applied in one turn of the core. */
 enum { SETTLE_AT_ONCE = 4, SETTLE_ROUND_BYTES = 1 << 20 };
+/* A transaction needs buffers for reading its rows and for several log entries. */
+enum { SETTLE_BYTES_EACH = 8 * SETTLE_ROUND_BYTES };
 
 struct settling {
     struct txn_group *g;
@@ -120,7 +122,8 @@ struct settle_round {
     const struct source *from;
     struct settle_entry entries[SETTLE_AT_ONCE];
     uint32_t n;
-    bool last; /* there are no more rows */
+    bool last;    /* there are no more rows */
+    bool is_read; /* The node counts the round as being in memory. */
     int code;
     struct err *err;
 };
@@ -135,8 +138,6 @@ static void read_round(struct task *task, void *arg)
         struct settle_entry *e = &r->entries[r->n];
         uint32_t rows;
         e->s = r->s;
-        if (e->command.cap > SETTLE_ROUND_BYTES)
-            buf_done(&e->command);
         buf_reset(&e->command);
         txn_command_begin(&e->command, &head, NULL);
         r->code = put_rows(task, r->from, &e->command, &rows, &r->last, r->err);
@@ -144,6 +145,32 @@ static void read_round(struct task *task, void *arg)
         bytes += e->command.len;
         r->n -= !rows; /* the last, then */
     }
+}
+
+/* Reads a round if the node has memory for it, or holds no other. The size of a round is known only
+ * afterwards, because it has at least one row, however long. */
+static bool try_read_round(struct task *task, struct settle_round *r)
+{
+    struct kv *kv = r->s->g->kv;
+    uint64_t read_count = atomic_fetch_add(&kv->settle_read_count, 1) + 1;
+    r->is_read = !atomic_fetch_add(&kv->settle_round_count, 1) ||
+                 mem_budget_has_room(BUDGET_RAFT, read_count * SETTLE_BYTES_EACH);
+    if (r->is_read)
+        job_run(task, read_round, r);
+    else
+        atomic_fetch_sub(&kv->settle_round_count, 1);
+    atomic_fetch_sub(&kv->settle_read_count, 1);
+    return r->is_read;
+}
+
+static void release_round(struct settle_round *r)
+{
+    for (uint32_t i = 0; i < SETTLE_AT_ONCE; i++)
+        if (r->entries[i].command.cap > SETTLE_ROUND_BYTES)
+            buf_done(&r->entries[i].command);
+    if (r->is_read)
+        atomic_fetch_sub(&r->s->g->kv->settle_round_count, 1);
+    r->is_read = false;
 }
 
 /* Proposes one round, and reads the next meanwhile. False: some entries did not get there. */
@@ -156,7 +183,7 @@ static bool propose_round(struct task *task, struct settle_round *r, struct sett
     for (uint32_t i = 0; i < r->n; i++)
         task_group_spawn(&children, TASK_TXN, "kv_settle_entry", run_entry, &r->entries[i]);
     if (!r->last)
-        job_run(task, read_round, next);
+        (void)try_read_round(task, next);
     (void)!task_group_wait(task, &children, &lost); /* each says how it went */
     for (uint32_t i = 0; i < r->n; i++)
         all &= r->entries[i].status == TXN_OK;
@@ -171,14 +198,21 @@ static int settle_rows(struct task *task, struct settling *s, const struct sourc
     struct settle_round *r = rounds;
     rounds[1] = rounds[0];
     *all = false;
-    job_run(task, read_round, r);
-    while (!r->code && !*all && !atomic_load(&s->g->kv->stopping)) {
+    while (!*all && !atomic_load(&s->g->kv->stopping) && txn_group_is_leading(s->g, s->term)) {
         struct settle_round *next = &rounds[r == rounds];
-        if (!propose_round(task, r, next))
+        struct err canceled;
+        if (!r->is_read && !try_read_round(task, r)) {
+            (void)!task_sleep(task, 10 * TXN_MS, &canceled);
+            continue;
+        }
+        if (r->code || !propose_round(task, r, next))
             break;
         *all = r->last;
+        release_round(r);
         r = next;
     }
+    release_round(&rounds[0]);
+    release_round(&rounds[1]);
     for (uint32_t i = 0; i < 2 * SETTLE_AT_ONCE; i++)
         buf_done(&rounds[i % 2].entries[i / 2].command);
     return r->code;
@@ -333,12 +367,10 @@ static int settle(struct task *task, struct settling *s, bool *done, struct err 
     return code;
 }
 
-/* Each transaction needs buffers for reading its rows and for several log entries. */
 static void await_turn(struct task *task, const struct settling *s)
 {
-    enum { BYTES_EACH = 8 * SETTLE_ROUND_BYTES };
     struct err err;
-    while (s->g->settling_count > mem_budget_share(BUDGET_RAFT) / BYTES_EACH &&
+    while (s->g->settling_count > mem_budget_share(BUDGET_RAFT) / SETTLE_BYTES_EACH &&
            !atomic_load(&s->g->kv->stopping) && !task_sleep(task, 10 * TXN_MS, &err))
         continue;
     s->g->settling_count++;
