@@ -10,8 +10,9 @@ static void note(struct plan_memory *memory, uint64_t baseline, float us)
     struct plan_guide guide = {.id = baseline + kind - CANDIDATE_FORMULAS, .step_count = 2};
     assert(kind < CANDIDATE_KINDS);
     plan_memory_note(memory,
-                     &(struct plan_run){baseline, 1u << kind, &guide, guide.id, .weight = 1,
-                                        .us = us, .is_expensive = true, .is_abandoned = us == 64});
+                     &(struct plan_run){.baseline = baseline, 1u << kind, &guide, guide.id,
+                                        .weight = 1, .us = us, .is_expensive = true,
+                                        .is_abandoned = us == 64});
     assert(memory->trial_count <= TRIALS_MAX && memory->trials->drift_count < TRIAL_DRIFT_RUNS);
 }
 
