@@ -803,8 +803,6 @@ int op_plan_lookup_join(struct exec *x, const struct plan_lookup_join *plan, str
     arena_init(&l->portion.arena, x->env.account);
     l->portion.rows_max = BATCH_ROWS;
     struct lookup_op *original = (struct lookup_op *)op_original(&l->op);
-    l->own_hash.join = &l->op;
-    l->own_hash.filter = &l->residual;
     l->hash = original ? original->hash : &l->own_hash;
     for (uint32_t k = 0; k < plan->key.n; k++)
         l->parts[k] = plan_at(bytes, plan_list_get(bytes, plan->key, k), struct plan_key_part);
@@ -815,5 +813,6 @@ int op_plan_lookup_join(struct exec *x, const struct plan_lookup_join *plan, str
     if (rc == 0)
         rc = program_open(x, plan->residual, &l->residual, err);
     op_runs(&l->op, &l->residual);
+    lookup_hash_init(&l->own_hash, &l->op, &l->residual, original ? original->hash : NULL);
     return rc;
 }

@@ -10,6 +10,7 @@
 #include "base/runtime/admit_queue.h"
 #include "base/runtime/compute.h"
 #include "executor/exec_int.h"
+#include "planner/catalog/catalog.h"
 
 enum {
     SURPRISE = 3, /* The factor by which the keys or the fetched rows must exceed the estimate. */
@@ -86,6 +87,32 @@ static bool has_key_columns(const struct lookup_hash *hash)
     return true;
 }
 
+/* Returns whether the join's index is known to have an entry for each row of its table. A fragment
+ * on another node has no catalog and cannot know that. */
+static bool has_complete_index(const struct lookup_hash *hash)
+{
+    const struct plan_lookup_join *plan = plan_of(hash);
+    const struct catalog_view *view = hash->join->x->env.view;
+    const struct cat_object *table = view ? catalog_view_object(view, plan->table_oid) : NULL;
+    const struct cat_relation *relation = table ? table->relation : NULL;
+    for (uint32_t i = 0; relation && i < relation->n_indexes; i++)
+        if (relation->indexes[i].oid == plan->index_oid)
+            return !relation->indexes[i].predicate;
+    return false;
+}
+
+void lookup_hash_init(struct lookup_hash *hash, struct op *join, struct program *filter,
+                      const struct lookup_hash *original)
+{
+    hash->join = join;
+    hash->filter = filter;
+    if (original)
+        hash->is_allowed = original->is_allowed;
+    else
+        hash->is_allowed =
+            !plan_of(hash)->table_key.n || program_pure(filter) || has_complete_index(hash);
+}
+
 /* Returns whether the join's filter can be applied while the table is read. It must read no outer
  * column, and must not fail, because it also sees the rows that no key asks for. */
 static bool may_filter_early(const struct lookup_hash *hash)
@@ -124,7 +151,7 @@ static bool fetches_strings(const struct lookup_hash *hash)
  * `stores_most` says that most rows are expected to pass the join's filter. */
 static bool is_cheaper_than(const struct lookup_hash *hash, double lookups, bool stores_most)
 {
-    if (!uses_stored_key(hash) && !has_key_columns(hash))
+    if (!hash->is_allowed || (!uses_stored_key(hash) && !has_key_columns(hash)))
         return false;
     double rows = estimate_rows(hash, schema_of(hash));
     /* The join's filter would have to remove all the rows that a partial index leaves out. */

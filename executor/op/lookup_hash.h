@@ -9,7 +9,8 @@
  * they need none. The join returns its rows in the order of its outer rows in either case.
  *
  * Integer keys are compared as columns, and other keys in their stored encoding. A join does not
- * switch if it would have to compute an index's expressions or sort keys for the whole table.
+ * switch if it would have to compute an index's expressions or sort keys for the whole table. It
+ * also does not switch if its filter could then fail on a row that a partial index leaves out.
  *
  * Parallel workers share the statement's struct. They only count their work and read the table,
  * which the statement builds between two rounds (parallel.h). A worker that has found too many
@@ -24,17 +25,21 @@ struct program;
 
 struct lookup_hash {
     struct op *join;
-    struct program *filter;     /* The join's residual condition. The other fields start as zero. */
-    uint64_t earlier_row_count; /* The rows that the join returned before it was rewound. */
+    struct program *filter;       /* The join's residual condition. */
+    uint64_t earlier_row_count;   /* The rows that the join returned before it was rewound. */
     _Atomic uint64_t fetch_count; /* The number of rows that were fetched for index entries. */
     _Atomic uint64_t seek_count;  /* The number of separate key ranges that those rows were in. */
     _Atomic uint64_t key_count;   /* The number of keys that have been looked up. */
-    bool is_tried, has_integer_keys;
+    bool is_allowed, is_tried, has_integer_keys;
     struct join_table *table; /* NULL before the switch. It starts with the join's right columns. */
     const uint32_t *probe_columns;
     struct arena arena;
 };
 
+/* Initializes a zeroed struct. `filter` must be open. A parallel worker passes the struct of the
+ * statement's own operator as `original`, and other callers pass NULL. */
+void lookup_hash_init(struct lookup_hash *hash, struct op *join, struct program *filter,
+                      const struct lookup_hash *original);
 /* Returns whether the work that has been counted justifies the switch. */
 bool lookup_hash_is_due(const struct lookup_hash *hash);
 /* Returns whether the switch costs less than fetching the rows of `count` index entries, of which

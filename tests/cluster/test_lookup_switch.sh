@@ -17,6 +17,10 @@ INSERT INTO scan SELECT i, i * 7919 % 10000, i % 4999 FROM generate_series(1, 40
 CREATE INDEX ON sale (offer);
 CREATE INDEX ON sale (code, part);
 CREATE INDEX ON scan (offer);
+CREATE TABLE note (id int PRIMARY KEY, offer int, kind text, body text);
+INSERT INTO note SELECT id, offer, CASE WHEN id % 7 > 0 THEN 'number' END,
+    CASE WHEN id % 7 > 0 THEN amount::text ELSE 'none' END FROM sale;
+CREATE INDEX ON note (offer) WHERE lower(trim(kind)) = 'number';
 ANALYZE;
 SQL
 
@@ -39,6 +43,13 @@ joins hashed "$sums FROM $hot LEFT JOIN sale s ON s.offer@ = o.id AND length(s.c
 joins hashed "$sums FROM $hot LEFT JOIN sale s ON s.offer@ = o.id AND s.amount <> o.id AND s.part IS NULL"
 joins hashed "$sums FROM $hot JOIN sale s ON s.code# = o.code"
 joins hashed "$sums, max(s.ctid) IS NULL FROM $hot LEFT JOIN sale s ON s.code# = o.code AND s.part@ = o.part"
+
+# A filter that can fail must not see the rows that a partial index leaves out.
+notes="SELECT count(*), max(n.body) FROM $hot JOIN note n ON n.offer = o.id"
+numbers="lower(trim(n.kind)) = 'number'"
+[ -n "${OPTIMIZATIONS:-}" ] || check 'a cast that fails outside a partial index' \
+    "$(sql "$URLS" -c "$notes AND $numbers")" \
+    "$(sql "$URLS" -c "$notes AND n.body::int >= 0 AND $numbers" 2>&1)"
 
 # A filter that rarely holds delays the LIMIT.
 page='SELECT o.id, s.id FROM offer o JOIN scan s ON s.offer@ = o.id WHERE'
