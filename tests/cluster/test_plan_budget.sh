@@ -59,6 +59,10 @@ before=$(retries)
 check 'a forced restart keeps the answer' 89995 \
     "$(q 'SET max_parallel_workers_per_gather = 0; SELECT count(*) FROM parcels a JOIN parcels b ON b.sent = a.promised')"
 check 'and has happened' 1 "$(($(retries) >= before + 2))"
+check 'a prepared statement keeps the value of a literal that reads the clock' t \
+    "$(sql "$(node_url 1)" -c 'SET max_parallel_workers_per_gather = 0' -c "PREPARE p AS
+        SELECT 'now'::timestamptz < now() AND count(*) > 0 FROM parcels a JOIN parcels b ON b.sent = a.promised" \
+        -c 'EXECUTE p')"
 
 # shellcheck disable=SC2154 # common.sh counts them
 echo "$passed passed, $failed failed"

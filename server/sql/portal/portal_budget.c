@@ -33,7 +33,8 @@ struct review {
     struct err err;
 };
 
-/* Even an immutable routine can send a notice or catch the cancellation. */
+/* Even an immutable routine can send a notice or catch the cancellation. A literal such as 'now'
+ * would get another value in a new plan. */
 bool portal_may_abandon(const struct portal *p)
 {
     const struct cached_plan *plan = p->plan;
@@ -42,7 +43,7 @@ bool portal_may_abandon(const struct portal *p)
         if (object && object->function)
             return false;
     }
-    return (p->prepared || p->planner) && plan->flags & PLAN_READ_ONLY &&
+    return (p->prepared || p->planner) && plan->flags & PLAN_READ_ONLY && !plan->momentary &&
            !(plan->flags & (PLAN_VOLATILE | PLAN_CALLS_STABLE));
 }
 
