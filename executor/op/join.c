@@ -770,7 +770,8 @@ static int next_join(struct op *op, uint32_t rows_max, struct batch **out, struc
         if (rc || *out)
             break;
         if (op->vt == &partitioned_vtable && !j->reads_partitions) {
-            op->lanes_tried = false;
+            /* A consumer must not find the flag cleared, since its workers would repeat rows. */
+            op->lanes_tried &= !op->drained;
             rc = op->drained ? parallel_try(op, err) : 0;
             if (rc || op->lanes)
                 return rc ? rc : parallel_next(op, out, err);
