@@ -141,12 +141,21 @@ int advice_add_assumed(const struct planner_options *options, const struct ast_n
 
 /* ---- planning with assumed indexes ---- */
 
-/* Replaces *table by a copy that has the assumed indexes of itself and of `parent_oid`. */
-static int add_indexes(struct planner *p, uint32_t parent_oid, const struct cat_object **table,
-                       struct err *err)
+/* Returns whether `table` is the table `oid`, or one of its partitions at any level. */
+static bool is_part_of(const struct catalog_view *view, const struct cat_object *table,
+                       uint32_t oid)
+{
+    while (table && table->oid != oid)
+        table = partition_parent(view, table);
+    return table != NULL;
+}
+
+/* Replaces *table by a copy that has the assumed indexes of itself and of the partitioned tables
+ * above it. */
+static int add_indexes(struct planner *p, const struct cat_object **table, struct err *err)
 {
     for (const struct assumed_index *a = p->opt->advice->assumed; a; a = a->next) {
-        if (a->table_oid != (*table)->oid && a->table_oid != parent_oid)
+        if (!is_part_of(p->b->view, *table, a->table_oid))
             continue;
         const struct cat_relation *old = (*table)->relation;
         struct cat_index *indexes = arena_array(p->arena, struct cat_index, old->n_indexes + 1);
@@ -173,7 +182,7 @@ int advice_assume(struct planner *p, struct err *err)
         if (rel->kind != REL_TABLE)
             continue;
         const struct cat_object *before = rel->object;
-        if (add_indexes(p, 0, &rel->object, err))
+        if (add_indexes(p, &rel->object, err))
             return err->code;
         if (rel->object != before && p->known)
             p->known[i].indexes = NULL; /* That array has a place for each index. */
@@ -186,7 +195,7 @@ const struct cat_object *advice_assume_partition(struct planner *p, const struct
 {
     struct err ignored; /* A definition that fits the parent fits its partitions. */
     if (p->opt->advice && partition != parent)
-        (void)!add_indexes(p, is_partitioned(parent) ? parent->oid : 0, &partition, &ignored);
+        (void)!add_indexes(p, &partition, &ignored);
     return partition;
 }
 

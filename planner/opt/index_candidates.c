@@ -183,6 +183,15 @@ static void put_key(const struct planner *p, const struct shape *shape, uint32_t
         buf_put_text(out, key->has_nulls_first ? " NULLS FIRST" : " NULLS LAST");
 }
 
+/* An index on a partitioned table also serves the statements that name one of its partitions. All
+ * levels therefore share their leads, which are derived from the OID that this function returns. */
+static uint32_t find_root_oid(const struct catalog_view *view, const struct cat_object *table)
+{
+    for (const struct cat_object *parent; (parent = partition_parent(view, table));)
+        table = parent;
+    return table->oid;
+}
+
 /* Returns NULL if the shape is no index, or not worth one. */
 static struct index_candidate *make_candidate(struct planner *p, const struct shape *shape)
 {
@@ -204,11 +213,14 @@ static struct index_candidate *make_candidate(struct planner *p, const struct sh
     put_name(&sql, catalog_view_namespace_name(p->b->view, table->namespace_oid));
     buf_put_text(&sql, ".");
     put_name(&sql, table->name);
+    size_t method_at = sql.len;
     buf_put_text(&sql, shape->inverted ? " USING gin (" : " (");
     for (uint32_t k = 0; k < shape->key_count; k++) {
         buf_put_text(&sql, k ? ", " : "");
         put_key(p, shape, k, &sql);
-        c->lead = k ? c->lead : hash_bytes(sql.data, sql.len, 0);
+        if (k == 0)
+            c->lead = hash_bytes(sql.data + method_at, sql.len - method_at,
+                                 find_root_oid(p->b->view, table));
         c->attnums[k] = attnum_of(shape, k);
         c->is_plain &=
             c->attnums[k] && !shape->keys[k].is_descending && !shape->keys[k].has_nulls_first;

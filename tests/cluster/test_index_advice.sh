@@ -58,12 +58,14 @@ check 'no prefix of another index' 'shop.job (kind, team)' \
         'SELECT max(team) FROM shop.job WHERE kind = 100')"
 check 'both arms of an OR' 'shop.job (owner)|shop.job (team)' "$(advise_for "$by_team OR owner = 5")"
 check 'a subquery' 'shop.job (team)' \
-    "$(advise_for 'SELECT (SELECT note FROM shop.job WHERE team = g ORDER BY note LIMIT 1) FROM generate_series(1, 2) g' | sed 's/, note//')"
+    "$(advise_for 'SELECT (SELECT note FROM shop.job WHERE team = g ORDER BY note LIMIT 1) FROM (VALUES (1), (2)) v (g)' | sed 's/, note//')"
 check 'expressions' "shop.job ((fields ->> 'ref'))|shop.job (lower(note))" \
     "$(advise_for "SELECT id FROM shop.job WHERE fields ->> 'ref' = 'R5'" "SELECT id FROM shop.job WHERE lower(note) = 'n5'")"
 check 'an inverted index' 'shop.job USING gin (fields jsonb_path_ops)' \
     "$(advise_for "SELECT id FROM shop.job WHERE fields @> '{\"ref\": \"R5\"}'")"
 check 'a partitioned table' 'shop.event (job)' "$(advise_for 'DELETE FROM shop.event WHERE job = 5')"
+check 'its index serves the partitions' 'shop.event (job)' \
+    "$(advise_for 'DELETE FROM shop.event WHERE job = 5' 'DELETE FROM shop.event_1 WHERE job = 5')"
 check 'writes outweigh a gain' '-- not worth its writes: shop.job (team)' \
     "$(advise_for "$by_team" 'UPDATE shop.job SET team = team + 1')"
 
