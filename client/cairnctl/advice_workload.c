@@ -26,9 +26,14 @@ static const char recorded_statements[] =
     "AND p.queryid IS NOT NULL AND p.calls > 0 AND p.rows_read > p.calls) s "
     "GROUP BY 1, 2, 3, 4 ORDER BY 1, 2, 3, 4";
 
-/* The result has a row for each parameter, or one row without a type if there is none. */
+static const char *const setting_names[WORKLOAD_SETTING_COUNT] = {
+    "role", "search_path", "DateStyle", "standard_conforming_strings"};
+
+/* The result has a row for each parameter, or one row without a type if there is none. Its last
+ * columns are the settings that follow the role in enum workload_setting. */
 static const char example_parts[] =
-    "SELECT" BUILTIN_NAMES "e ->> 'query', e ->> 'search_path', p ->> 'type', p ->> 'value' "
+    "SELECT" BUILTIN_NAMES "e ->> 'query', p ->> 'type', p ->> 'value', e ->> 'search_path', "
+    "e ->> 'DateStyle', e ->> 'standard_conforming_strings' "
     "FROM (SELECT $1::pg_catalog.jsonb) j (e) "
     "LEFT JOIN jsonb_array_elements(e -> 'parameters') WITH ORDINALITY a (p, n) ON true ORDER BY n";
 
@@ -85,25 +90,23 @@ PGresult *workload_ask(struct workload *w, const char *head, const char *sql)
     return ask_with(w, arena_printf(&w->arena, "%s%s", head, sql), 0, NULL);
 }
 
-/* Names and row security policies mean what they meant to the session that ran the statement. */
-static void act_as(struct workload *w, const char *role, const char *search_path)
+/* Names, values and row security policies mean what they meant to the session that ran the
+ * statement. If `s` is NULL, the tool's session gets its own settings back. */
+static void act_as(struct workload *w, const struct workload_statement *s)
 {
-    const char *values[] = {role ? role : w->own_role,
-                            search_path ? search_path : w->own_search_path};
-    if (!w->role || (strcmp(values[0], w->role) == 0 && strcmp(values[1], w->search_path) == 0))
-        return;
-    PQclear(ask_with(w,
-                     "SELECT" BUILTIN_NAMES "set_config('role', $1, false), "
-                     "set_config('search_path', $2, false)",
-                     2, values));
-    w->role = values[0];
-    w->search_path = values[1];
+    for (int i = 0; w->is_recorded && w->status == CTL_DONE && i < WORKLOAD_SETTING_COUNT; i++) {
+        const char *value = s && s->settings[i] ? s->settings[i] : w->own_settings[i];
+        if (strcmp(value, w->settings[i]) != 0)
+            PQclear(ask_with(w, "SELECT" BUILTIN_NAMES "set_config($1, $2, false)", 2,
+                             (const char *[]){setting_names[i], value}));
+        w->settings[i] = value;
+    }
 }
 
 /* Returns the server's answer, which can be an error, or NULL if the workload has failed. */
 static PGresult *explain(struct workload *w, const struct workload_statement *s, const char *option)
 {
-    act_as(w, s->role, s->search_path);
+    act_as(w, s);
     if (w->status != CTL_DONE)
         return NULL;
     struct buf sql = {0};
@@ -318,14 +321,15 @@ static void read_example(struct workload *w, const char *example, struct workloa
     PGresult *r = PQexecParams(w->conn, example_parts, 1, NULL, &example, NULL, NULL, 0);
     if (PQntuples(r)) {
         s->sql = copy_cell(w, r, 0, 0);
-        s->search_path = copy_cell(w, r, 0, 1);
-        s->param_count = PQgetisnull(r, 0, 2) ? 0 : PQntuples(r);
+        for (int i = WORKLOAD_SEARCH_PATH; i < WORKLOAD_SETTING_COUNT; i++)
+            s->settings[i] = copy_cell(w, r, 0, 3 + i - WORKLOAD_SEARCH_PATH);
+        s->param_count = PQgetisnull(r, 0, 1) ? 0 : PQntuples(r);
         s->types = arena_array(&w->arena, Oid, s->param_count + 1);
         s->values = arena_array(&w->arena, const char *, s->param_count + 1);
     }
     for (int i = 0; i < s->param_count; i++) {
-        s->types[i] = (Oid)strtoul(PQgetvalue(r, i, 2), NULL, 10);
-        s->values[i] = copy_cell(w, r, i, 3);
+        s->types[i] = (Oid)strtoul(PQgetvalue(r, i, 1), NULL, 10);
+        s->values[i] = copy_cell(w, r, i, 2);
     }
     PQclear(r);
 }
@@ -336,12 +340,12 @@ static const struct workload_statement *add_recorded(struct workload *w, const P
 {
     struct workload_statement *s = arena_new(&w->arena, struct workload_statement);
     s->query_id = (uint64_t)strtoll(PQgetvalue(all, row, 0), NULL, 10);
-    s->role = copy_cell(w, all, row, 1);
+    s->settings[WORKLOAD_ROLE] = copy_cell(w, all, row, 1);
     s->sql = copy_cell(w, all, row, 2);
     if (!PQgetisnull(all, row, 3)) {
         read_example(w, PQgetvalue(all, row, 3), s);
     } else if (s->sql) {
-        act_as(w, NULL, NULL);
+        act_as(w, NULL);
         PQclear(PQprepare(w->conn, "", s->sql, 0, NULL));
         PGresult *described = PQdescribePrepared(w->conn, "");
         s->param_count = PQnparams(described);
@@ -356,24 +360,40 @@ static const struct workload_statement *add_recorded(struct workload *w, const P
     return is_planned ? s : NULL;
 }
 
-static void warn(int count, int total, const char *problem)
+static void warn(int count, int total, const char *problem, bool is_superuser)
 {
     if (count)
         (void)fprintf(stderr,
-                      "cairnctl: %d of %d recorded statements %s; run them again, or give them "
-                      "with their constants in a file\n",
-                      count, total, problem);
+                      "cairnctl: %d of %d recorded statements %s; %s, or give them with their "
+                      "constants in a file\n",
+                      count, total, problem,
+                      is_superuser ? "run them again" : "ask for advice as a superuser");
+}
+
+/* Prepares the session for planning the statements of others. Returns whether it is a superuser's,
+ * because only then it sees the examples. */
+static bool set_up_session(struct workload *w)
+{
+    PQclear(workload_ask(w, "SET " TOOL_SESSION_PLANS_ONLY " = on", ""));
+    for (int i = 0; i < WORKLOAD_SETTING_COUNT; i++) {
+        PGresult *r =
+            ask_with(w, "SELECT" BUILTIN_NAMES "current_setting($1)", 1, &setting_names[i]);
+        w->settings[i] = w->own_settings[i] = r ? copy_cell(w, r, 0, 0) : NULL;
+        PQclear(r);
+    }
+    PGresult *r = workload_ask(w, "SHOW is_superuser", "");
+    bool is_superuser = r && strcmp(PQgetvalue(r, 0, 0), "on") == 0;
+    PQclear(r);
+    /* The EXPLAIN commands would be recorded for other roles, and could evict their statements. */
+    if (is_superuser)
+        PQclear(workload_ask(w, "SET track_statements = none", ""));
+    return is_superuser;
 }
 
 void workload_read_recorded(struct workload *w)
 {
-    PQclear(workload_ask(w, "SET " TOOL_SESSION_PLANS_ONLY " = on", ""));
-    PGresult *r = workload_ask(
-        w, "SELECT" BUILTIN_NAMES "current_setting('role'), current_setting('search_path')", "");
-    w->role = w->own_role = r ? copy_cell(w, r, 0, 0) : NULL;
-    w->search_path = w->own_search_path = r ? copy_cell(w, r, 0, 1) : NULL;
-    PQclear(r);
-    r = workload_ask(w, recorded_statements, "");
+    bool is_superuser = set_up_session(w);
+    PGresult *r = workload_ask(w, recorded_statements, "");
     int total = 0, unplanned_count = 0, guessed_count = 0;
     for (int row = 0; row < PQntuples(r) && w->status == CTL_DONE; total++) {
         const char *query_id = PQgetvalue(r, row, 0);
@@ -387,10 +407,10 @@ void workload_read_recorded(struct workload *w)
         guessed_count += is_guessed;
     }
     PQclear(r);
-    act_as(w, NULL, NULL);
+    act_as(w, NULL);
     price_writes(w);
     if (w->status != CTL_DONE)
         return;
-    warn(unplanned_count, total, "could not be planned");
-    warn(guessed_count, total, "were planned without their values");
+    warn(unplanned_count, total, "could not be planned", is_superuser);
+    warn(guessed_count, total, "were planned without their values", is_superuser);
 }

@@ -2,7 +2,8 @@
  *
  * The server lists each statement's candidates, and predicts its time with any set of indexes
  * (server/sql/command/explain_advice.h). Candidates are grouped by their lead, which is their table
- * and first key. An index can matter only to the statements that have a candidate with its lead.
+ * and first key. A partition counts as its partitioned table. An index can matter only to the
+ * statements that have a candidate with its lead.
  */
 #ifndef CAIRN_CLIENT_CAIRNCTL_ADVICE_WORKLOAD_H
 #define CAIRN_CLIENT_CAIRNCTL_ADVICE_WORKLOAD_H
@@ -19,10 +20,19 @@ struct pointer_list {
     void **items;
 };
 
+/* The settings that give the names and values of a statement their meaning. */
+enum workload_setting {
+    WORKLOAD_ROLE,
+    WORKLOAD_SEARCH_PATH,
+    WORKLOAD_DATE_STYLE,
+    WORKLOAD_STANDARD_STRINGS,
+    WORKLOAD_SETTING_COUNT
+};
+
 /* A recorded statement has one of these for each of its examples. */
 struct workload_statement {
     const char *sql;
-    const char *role, *search_path; /* NULL selects those of the tool's session. */
+    const char *settings[WORKLOAD_SETTING_COUNT]; /* NULL selects that of the tool's session. */
     int param_count;
     Oid *types;
     const char **values; /* NULL if the values are unknown. */
@@ -53,8 +63,8 @@ struct workload {
     struct pointer_list indexes;
     struct pointer_list sets; /* Each is a pointer_list of indexes that help only together. */
     struct hashmap named;     /* The leads, indexes, sets, writes and predictions, by a text. */
-    const char *role, *search_path; /* Those that the session has now. */
-    const char *own_role, *own_search_path;
+    const char *settings[WORKLOAD_SETTING_COUNT]; /* Those that the session has now. */
+    const char *own_settings[WORKLOAD_SETTING_COUNT];
 };
 
 void pointer_list_add(struct pointer_list *list, struct arena *arena, void *item);

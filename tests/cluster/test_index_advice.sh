@@ -21,7 +21,8 @@ CREATE TABLE shop.event (id int, job int, PRIMARY KEY (id)) PARTITION BY RANGE (
 CREATE TABLE shop.event_1 PARTITION OF shop.event FOR VALUES FROM (0) TO (30000);
 CREATE TABLE shop.event_2 PARTITION OF shop.event DEFAULT;
 INSERT INTO shop.event SELECT i, i * 613 % 60013 FROM generate_series(1, 60000) i;
-CREATE ROLE watcher IN ROLE pg_read_all_stats;
+CREATE TABLE few AS SELECT generate_series(1, 3) n;
+CREATE ROLE watcher IN ROLE pg_monitor, pg_read_all_data;
 ANALYZE;
 SQL
 
@@ -49,6 +50,34 @@ check 'missing values are reported' 1 "$(status index advise </dev/null 2>&1 | g
 sql "$URL" -c 'SELECT max(note) FROM shop.job WHERE team = 4' >/dev/null
 reset
 check 'a reset removes the examples' 0 "$(sql "$URL" -c 'SELECT count(*) FROM cairn_stat_statement_examples')"
+
+sql "$URL" >/dev/null 2>&1 <<'SQL'
+SET DateStyle = 'SQL, DMY';
+PREPARE made_at (timestamp) AS SELECT max(note) FROM shop.job WHERE at + interval '1 day' = $1;
+EXECUTE made_at ('25/01/2024');
+SET standard_conforming_strings = off;
+SELECT max(note || 'it\'s') FROM shop.job WHERE owner = 5;
+SQL
+check 'values are read with the settings of their session' 'shop.job (owner)' "$(advise </dev/null)"
+check 'the advisor is not recorded' 0 "$(sql "$URL" -c "SELECT count(*) FROM pg_stat_statements WHERE query LIKE 'EXPLAIN%'")"
+sql "$URL" -c 'ALTER ROLE cairn SET role = watcher'
+check 'other roles are told why values are missing' 1 \
+    "$(advise </dev/null | grep -c 'without their values; ask for advice as a superuser')"
+sql "$URL" -c 'SET ROLE NONE' -c 'ALTER ROLE cairn RESET role'
+
+# These examples would take 18 MB.
+reset
+long=$(printf '%030000d' 0)
+for i in $(seq 200); do
+    call="SELECT count(*) AS c$i FROM few WHERE n::text <> '$long';"
+    printf '%s\n' "$call" "$call" "$call"
+done | sql "$URL" >/dev/null
+check 'examples evict no statements' 0 "$(sql "$URL" -c 'SELECT dealloc FROM pg_stat_statements_info')"
+check 'and have a limit' t "$(sql "$URL" -c 'SELECT sum(length(example)) BETWEEN 1e5 AND 8.5e6 FROM cairn_stat_statement_examples')"
+reset
+sql "$URL" -c 'TABLE few' -c 'TABLE few' -c 'TABLE few' >/dev/null
+check 'a reset makes room again' 3 \
+    "$(sql "$URL" -c "SELECT count(*) FROM cairn_stat_statement_examples WHERE example LIKE '%TABLE few%'")"
 
 # ---- choosing a set ----
 by_team='SELECT note FROM shop.job WHERE team = 7'

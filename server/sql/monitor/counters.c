@@ -3,6 +3,7 @@
 
 #include <math.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/config/optimization.h"
 #include "base/mem.h"
@@ -31,12 +32,25 @@ void counters_destroy(struct counters *counters)
     free(counters);
 }
 
+static uint64_t limit_statement_bytes(const struct sql_node *node)
+{
+    uint64_t share = node->memory.limit_bytes / MEMORY_SHARE / node->runtime->core_count;
+    return share < STATEMENT_BYTES_MAX ? share : STATEMENT_BYTES_MAX;
+}
+
+static uint64_t size_of_examples(const struct stat_record *statement)
+{
+    uint64_t bytes = 0;
+    for (int i = 0; i < EXAMPLE_COUNT; i++)
+        bytes += statement->examples[i] ? strlen(statement->examples[i]) + 1 : 0;
+    return bytes;
+}
+
 static void evict_statements(const struct sql_node *node, struct counters *counters)
 {
     struct record_set *set = &counters->statements;
-    uint64_t share = node->memory.limit_bytes / MEMORY_SHARE / node->runtime->core_count;
     while (set->by_key.count >= (size_t)node->defaults->s.track_statements_max ||
-           set->size_bytes > STATEMENT_BYTES_MAX || set->size_bytes > share) {
+           set->size_bytes - counters->example_bytes > limit_statement_bytes(node)) {
         struct stat_record *oldest =
             container_of(list_first(&set->records), struct stat_record, link);
         if (oldest->tag) {
@@ -44,6 +58,7 @@ static void evict_statements(const struct sql_node *node, struct counters *count
             list_remove(&oldest->link);
             list_push_back(&set->records, &oldest->link);
         } else {
+            counters->example_bytes -= size_of_examples(oldest);
             record_remove(set, oldest);
             counters->evictions++;
         }
@@ -60,6 +75,31 @@ struct stat_record *counters_get_statement(struct session *s, struct record_key 
     }
     evict_statements(s->node, counters);
     return record_get(&counters->statements, key);
+}
+
+bool counters_may_add_example(const struct session *s, uint32_t index)
+{
+    uint64_t bytes_max = limit_statement_bytes(s->node) / 2;
+    return s->sql_core->counters->example_bytes < (index == 0 ? bytes_max : bytes_max / 2);
+}
+
+void counters_set_example(struct session *s, struct stat_record *statement, uint32_t index,
+                          const struct buf *example)
+{
+    struct counters *counters = s->sql_core->counters;
+    counters->example_bytes -= size_of_examples(statement);
+    record_set_string(&counters->statements, &statement->examples[index],
+                      (const char *)example->data, example->len);
+    counters->example_bytes += size_of_examples(statement);
+}
+
+void counters_measure_examples(struct counters *counters)
+{
+    counters->example_bytes = 0;
+    list_each(struct stat_record, statement, &counters->statements.records, link)
+    {
+        counters->example_bytes += size_of_examples(statement);
+    }
 }
 
 static bool has_index(const struct cat_object *table, uint64_t index_oid)

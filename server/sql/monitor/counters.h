@@ -3,8 +3,9 @@
  * A session counts on its own core, without locks or atomics. A pointer to a record is valid until
  * the fiber yields or gets another record of the same kind.
  *
- * Memory is bounded in two ways. Rarely used statements are evicted. The records of dropped tables,
- * indexes and databases are removed whenever the number of such records has doubled. */
+ * Memory is bounded in three ways. Rarely used statements are evicted. Their examples have a limit
+ * of their own, and never displace a statement. The records of dropped tables, indexes and
+ * databases are removed whenever the number of such records has doubled. */
 #ifndef CAIRN_SERVER_SQL_MONITOR_COUNTERS_H
 #define CAIRN_SERVER_SQL_MONITOR_COUNTERS_H
 
@@ -17,6 +18,7 @@ struct counters {
     struct record_set databases;
     size_t relations_kept, databases_kept; /* The counts after the last sweep. */
     uint64_t evictions;
+    uint64_t example_bytes; /* The part of statements.size_bytes that the examples take. */
     double at_reset[NODE_VALUE_COUNT]; /* The values of RECORD_NODE at their last reset. */
 };
 
@@ -28,6 +30,15 @@ struct stat_record *counters_get_statement(struct session *s, struct record_key 
 struct stat_record *counters_get_relation(struct session *s, uint32_t table_oid,
                                           uint32_t index_oid);
 struct stat_record *counters_get_database(struct session *s);
+
+/* Returns whether a statement may get the example with this index. Half of the room is reserved for
+ * first examples, so that as many statements as possible have one. */
+bool counters_may_add_example(const struct session *s, uint32_t index);
+/* Replaces an example of a statement on the session's core by a copy of `example`. */
+void counters_set_example(struct session *s, struct stat_record *statement, uint32_t index,
+                          const struct buf *example);
+/* Recomputes example_bytes. A caller that has removed statements must call it. */
+void counters_measure_examples(struct counters *counters);
 
 void counters_add_session(struct session *s);
 void counters_end_session(struct session *s);

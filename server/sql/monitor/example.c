@@ -20,8 +20,10 @@ bool example_is_due(const struct session *s, struct measurement *m)
         index++;
     if (index == EXAMPLE_COUNT)
         index = hash_u64(calls, m->key.id) % (calls + 1);
-    m->example_index = index < EXAMPLE_COUNT ? (uint32_t)index : m->example_index;
-    return index < EXAMPLE_COUNT;
+    if (index >= EXAMPLE_COUNT || !counters_may_add_example(s, (uint32_t)index))
+        return false;
+    m->example_index = (uint32_t)index;
+    return true;
 }
 
 static bool put_parameter(const struct example_call *call, uint32_t index, struct buf *out)
@@ -51,6 +53,9 @@ void example_write(const struct session *s, const struct example_call *call, str
     buf_put_text(out, "{\"query\":");
     json_string_put(out, call->text, call->len);
     json_put_member(out, "search_path", s->settings->s.search_path);
+    json_put_member(out, "DateStyle", s->settings->s.DateStyle);
+    json_put_member(out, "standard_conforming_strings",
+                    s->settings->s.standard_conforming_strings ? "on" : "off");
     buf_put_text(out, ",\"parameters\":[");
     bool is_written = true;
     for (uint32_t i = 0; is_written && i < call->param_count; i++)

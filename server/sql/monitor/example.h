@@ -1,13 +1,16 @@
 /* example.h: keeps a few calls of each recorded statement with their values, for index advice.
  *
- * The examples of a plan are a uniform sample of its calls. Each is a JSON object:
+ * The examples of a plan are a uniform sample of its calls. Each is a JSON object, which also has
+ * the settings that are needed to read its names and values:
  *
- *     {"query": "SELECT ...", "search_path": "public", "parameters": [{"type": 23, "value": "7"}]}
+ *     {"query": "SELECT ...", "search_path": "public", "DateStyle": "ISO, MDY",
+ *      "standard_conforming_strings": "on", "parameters": [{"type": 23, "value": "7"}]}
  *
  * Invariants:
  * 1. Examples exist only in memory. They are not part of the ledger, the history or any file.
  * 2. They leave a core only as records of the kind RECORD_EXAMPLE, which only superusers can read.
  * 3. A call is not kept if it has read at most one row, or if it may contain a password.
+ * 4. No call is kept while the core's examples are at their memory limit (counters.h).
  */
 #ifndef CAIRN_SERVER_SQL_MONITOR_EXAMPLE_H
 #define CAIRN_SERVER_SQL_MONITOR_EXAMPLE_H

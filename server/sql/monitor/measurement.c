@@ -228,8 +228,7 @@ static void record_call(struct session *s, const struct measurement *m, const ch
         values[STATEMENT_SAMPLED_US] = now_us;
     }
     if (m->example.len)
-        record_set_string(&s->sql_core->counters->statements, &record->examples[m->example_index],
-                          (const char *)m->example.data, m->example.len);
+        counters_set_example(s, record, m->example_index, &m->example);
     if (m->has_failed) {
         values[STATEMENT_ERRORS]++;
         return;

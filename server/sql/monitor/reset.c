@@ -103,6 +103,7 @@ static void reset_core(struct task *task, void *arg)
     switch (reset->scope) {
     case RESET_STATEMENTS:
         remove_matching(&counters->statements, filter);
+        counters_measure_examples(counters);
         reset_node_values(task, reset);
         break;
     case RESET_MINMAX:
