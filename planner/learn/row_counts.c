@@ -202,6 +202,8 @@ static struct supply visit(struct walk *w, const struct plan_op *op, struct dema
     /* The consumer is taken to be halfway through its last batch, which may join short ones. */
     double last_half = 0.5 / fmax((double)actual->rows / BATCH_ROWS, 1);
     supply.share = fmin(supply.share, supply.source_share * (1 - last_half));
+    /* A join may still be at the first row of its only batch, so its count gives no upper bound. */
+    supply.is_measured &= !is_source || actual->rows > BATCH_ROWS;
     return supply;
 }
 
