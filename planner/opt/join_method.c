@@ -576,6 +576,22 @@ static const struct unit *plan_inner(struct planner *p, const struct unit *r,
     return arena_memdup(p->arena, &fed, sizeof fed);
 }
 
+/* Returns the factor by which frequent keys of `l` make the runs of the grouped subquery `r` more
+ * expensive. The join's row count does not show this, because each key has one group. */
+static double find_run_skew(struct planner *p, const struct unit *l, const struct unit *r,
+                            const struct join_request *ask)
+{
+    const struct query *q = r->again && r->again->kind == REL_SUBQUERY ? r->again->query : NULL;
+    if (!l->rel || !q || !(q->has_agg || q->distinct) || ask->n_terms != 1)
+        return 1;
+    const struct expr *term = ask->terms[0];
+    if (term->op != EXPR_FUNC || !term->oper || oper_strategy(term->oper) != STRATEGY_EQ)
+        return 1;
+    int side = term->args[0]->op != EXPR_COLUMN || term->args[0]->rel != l->rel->number;
+    struct picked picked = {l->rel, term->args[side], l->terms, l->n_terms, l->node->rows};
+    return picked_skew(p, &picked, term->args[!side]);
+}
+
 /* Builds a nested loop join whose inner side is planned with the values of the left row as
  * parameters. Returns NULL if that is impossible or not worthwhile. */
 static struct pnode *range_join(struct planner *p, const struct unit *l, const struct unit *r,
@@ -612,6 +628,7 @@ static struct pnode *range_join(struct planner *p, const struct unit *l, const s
     join->n_order = l->leads ? join->n_order : 0;
     join->rows = fmin(join->rows, rows);
     node_price(p, join);
+    join->cost += (find_run_skew(p, l, r, ask) - 1) * l->node->rows * inner.fed->node->cost;
     return join;
 }
 

@@ -5,6 +5,7 @@
 #include "planner/catalog/deparse/partition.h"
 #include "planner/opt/access/access_nearest.h"
 #include "planner/opt/limit_int.h"
+#include "planner/opt/node/estimate.h"
 #include "planner/opt/node/order_key.h"
 #include "planner/opt/node/param_probe.h"
 
@@ -32,8 +33,11 @@ struct expr *limit_count_taken(struct planner *p, const struct query *q)
         return NULL;
     if (!q->offset)
         return q->limit;
-    if (resolve_oper_name(p->b, "+", limit_capped(p, q->limit), limit_capped(p, q->offset), NULL,
-                          &sum, &ignored) ||
+    struct expr *offset = expr_new(p->arena, EXPR_COALESCE, TYPE_INT8, -1, 2);
+    offset->args[0] = q->offset;
+    offset->args[1] = limit_constant(p, 0);
+    if (resolve_oper_name(p->b, "+", limit_capped(p, q->limit), limit_capped(p, offset), NULL, &sum,
+                          &ignored) ||
         expr_fold(p->arena, sum, p->opt->env, false, &sum, &ignored))
         return NULL;
     param_probe_set_size(sum, limit_value(q->limit, q->offset), p->arena);
@@ -179,7 +183,7 @@ double limit_count_run(const struct limited *l, uint32_t n_keys, double rows)
     struct expr **values = arena_array(l->p->arena, struct expr *, n_keys);
     for (uint32_t i = 0; i < n_keys; i++)
         values[i] = order_key_value(l->order[i].expr);
-    return rows / exprs_distinct(l->p, values, n_keys, rows);
+    return rows / estimate_groups(l->p, values, n_keys, rows);
 }
 
 uint32_t limit_count_group_keys(const struct query *q)

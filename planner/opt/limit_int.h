@@ -52,6 +52,11 @@ uint32_t limit_count_group_keys(const struct query *q);
 /* Returns whether the query's grouping never combines two rows of the part `j` of its FROM. */
 bool limit_keeps_apart(const struct limited *l, const struct join_node *j);
 
+/* ---- limit_having.c ---- */
+
+/* Returns whether statistics show that many groups of about `group_rows` rows pass HAVING. */
+bool limit_having_is_common(const struct limited *l, double group_rows);
+
 /* ---- limit_subquery.c ---- */
 
 /* If FROM is a subquery behind the conditions of pulled-up views, moves those conditions to WHERE.

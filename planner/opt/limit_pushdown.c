@@ -9,6 +9,7 @@
 #include "planner/opt/key_hints.h"
 #include "planner/opt/limit_int.h"
 #include "planner/opt/node/cost_inputs.h"
+#include "planner/opt/node/estimate.h"
 #include "planner/opt/node/order_key.h"
 #include "planner/opt/node/speculation.h"
 #include "planner/opt/parameterized_path.h"
@@ -318,11 +319,36 @@ static struct join_node *find_grouped_table(const struct limited *l, struct join
     return limit_keeps_apart(l, j) ? j : NULL;
 }
 
+/* Returns the factor by which `key_count` keys of a lookup join can have more rows than average. */
+static double find_lookup_skew(struct planner *p, const struct pnode *lookup, double key_count)
+{
+    struct rel *rel = lookup->rel;
+    if (!lookup->index || lookup->full_key || lookup->n_keys != 1)
+        return 1;
+    for (uint32_t i = 0; i < rel->n_columns; i++)
+        if (rel->columns[i].attnum == lookup->index->keys[0].attnum)
+            return key_skew(p, rel_column_expr(p->b, rel, i), key_count);
+    return 1;
+}
+
+/* Returns the price of the first `needed` rows of `n`, which joins children to sorted parents. The
+ * first parents may have the most children. As in the join search, lookups are therefore priced at
+ * the geometric mean of their average and their worst case. */
+static double price_sorted_parents(struct planner *p, const struct pnode *n, double needed)
+{
+    double share = fmin(needed / n->rows, 1), cost = cost_of_part(n, needed);
+    for (; n->kind == PLAN_OP_PROJECT || n->kind == PLAN_OP_LOOKUP_JOIN; n = n->child[0])
+        if (n->kind == PLAN_OP_LOOKUP_JOIN)
+            cost += share * (n->cost - n->child[0]->cost) *
+                    (sqrt(find_lookup_skew(p, n, fmax(share * n->child[0]->rows, 1))) - 1);
+    return cost;
+}
+
 /* Plans `from` for its first `needed` rows in the order of `n_keys` sort keys. If no index gives
  * that order, tries to sort the table that the groups stand for, and to join the others to its rows
- * in turn. *out may still lack the order. */
+ * in turn. That must clearly beat `best_cost`, the price of the best plan so far. *out may still lack the order. */
 static int plan_in_order(struct limited *l, struct join_node *from, double needed, uint32_t n_keys,
-                         struct pnode **out, struct err *err)
+                         double best_cost, struct pnode **out, struct err *err)
 {
     struct planner *p = l->p;
     struct expr *limit = limit_constant(p, (int64_t)needed + 1);
@@ -348,8 +374,13 @@ static int plan_in_order(struct limited *l, struct join_node *from, double neede
     if (plan_under(&own, table, NULL, NULL, 0, &rows, err))
         return err->code;
     p->planned = (struct planned_join){table, node_sort(p, rows, l->order, n_keys, NULL, NULL)};
-    rc = plan_under(&rest, from, limit, NULL, n_keys, out, err);
+    rc = plan_under(&rest, from, limit, NULL, n_keys, &rows, err);
     p->planned = outer;
+    /* The ordinary plan often gets this much cheaper later, by aggregating before its joins. */
+    enum { EAGER_GAIN = 2 };
+    if (!rc && OPTIMIZATION_CHOOSES(limit_sorted_parents,
+                                    EAGER_GAIN * price_sorted_parents(p, rows, needed) < best_cost))
+        *out = rows;
     return rc;
 }
 
@@ -370,9 +401,10 @@ static int try_prefix(struct limited *l, struct join_node *from, uint32_t n_keys
         return 0;
     /* An approximate order can separate the rows of a run, which only DISTINCT tolerates. */
     bool needs_whole_runs = by_runs && (l->q->has_agg || l->q->has_window);
-    int rc = needs_whole_runs ? plan_in_order(l, from, needed, n_keys, &rows, err)
-                              : plan_nearest(l, from, limit_constant(p, (int64_t)needed + 1), NULL,
-                                             n_keys, &rows, err);
+    int rc = needs_whole_runs
+                 ? plan_in_order(l, from, needed, n_keys, price_with_rest(l, *best), &rows, err)
+                 : plan_nearest(l, from, limit_constant(p, (int64_t)needed + 1), NULL, n_keys,
+                                &rows, err);
     if (rc || !node_ordered_by(rows, l->order, n_keys))
         return rc;
     struct pnode *n = limit_add_cut(l, rows, n_keys, by_runs, needed);
@@ -418,8 +450,8 @@ static bool may_switch_to_hashing(const struct pnode *lookup)
 
 /* Returns whether reading all of the ordered plan `n` costs at most `worst`. Its lookup joins may
  * cost more, because stopping early also saves the hash tables of the ordinary plan. Those that can
- * switch to such a table limit their loss themselves. */
-static bool is_risk_acceptable(const struct pnode *n, double worst)
+ * switch to such a table limit their loss, which is enough if an early stop `is_likely`. */
+static bool is_risk_acceptable(const struct pnode *n, double worst, bool is_likely)
 {
     enum { JOIN_FACTOR = 4 };
     const struct pnode *first = n;
@@ -427,7 +459,7 @@ static bool is_risk_acceptable(const struct pnode *n, double worst)
     for (; first->kind == PLAN_OP_PROJECT ||
            (first->kind == PLAN_OP_LOOKUP_JOIN && !follows_entries(first));
          first = first->child[0])
-        if (first->kind == PLAN_OP_LOOKUP_JOIN && may_switch_to_hashing(first))
+        if (is_likely && first->kind == PLAN_OP_LOOKUP_JOIN && may_switch_to_hashing(first))
             cost -= first->cost - first->child[0]->cost;
     return first->cost <= worst && cost <= worst * JOIN_FACTOR;
 }
@@ -435,7 +467,8 @@ static bool is_risk_acceptable(const struct pnode *n, double worst)
 /* Tries plans that read rows in group order, so that execution can stop once enough groups have
  * passed HAVING. The selectivity of HAVING is only a guess. If it rejects every group, all rows are
  * read in order, which through an index can cost a hundred times as much as a table scan. A plan
- * whose worst case exceeds LOSS_MAX times the ordinary plan's cost is therefore rejected. */
+ * whose worst case exceeds LOSS_MAX times the ordinary plan's cost is therefore rejected. A table is
+ * sorted for this purpose only if many groups are known to pass. */
 static int try_streaming(struct limited *l, struct join_node *from, struct pnode **best,
                          struct err *err)
 {
@@ -444,19 +477,22 @@ static int try_streaming(struct limited *l, struct join_node *from, struct pnode
     const struct query *q = l->q;
     double all_rows = (*best)->rows, least = (*best)->cost + all_rows * ROW_ABOVE;
     double worst = least * LOSS_MAX;
-    double group = all_rows / exprs_distinct(p, q->group, q->n_group, all_rows);
+    double group = all_rows / estimate_groups(p, q->group, q->n_group, all_rows);
     for (uint32_t n = 1; n <= limit_count_group_keys(q) && n <= PREFIX_MAX; n++) {
         struct pnode *rows;
         double needed =
             limit_value(l->taken, NULL) * GROUPS_A_RESULT * group + limit_count_run(l, n, all_rows);
         if (!OPTIMIZATION_CHOOSES(streaming_groups, needed <= all_rows / 2))
             continue;
-        int rc = plan_in_order(l, from, needed, n, &rows, err);
+        bool is_likely = OPTIMIZATION_CHOOSES(streaming_groups, limit_having_is_common(l, group));
+        int rc = is_likely ? plan_in_order(l, from, needed, n, least, &rows, err)
+                           : plan_under(l, from, limit_constant(p, (int64_t)needed + 1), NULL, n,
+                                        &rows, err);
         if (rc)
             return rc;
         double cost = cost_of_part(rows, needed) + needed * ROW_ABOVE;
         if (OPTIMIZATION_CHOOSES(streaming_groups,
-                                 cost < least && is_risk_acceptable(rows, worst)) &&
+                                 cost < least && is_risk_acceptable(rows, worst, is_likely)) &&
             node_ordered_by(rows, l->order, n)) {
             least = cost;
             *best = rows;

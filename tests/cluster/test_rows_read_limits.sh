@@ -67,6 +67,38 @@ reads 5500 '0|16 1|20' 'SELECT d.id % 1000, count(p.state) FROM doc d LEFT JOIN 
 reads 5500 '4999|4 4998|4' 'SELECT d.id, count(p.state) FROM doc d JOIN post p ON p.topic = d.id GROUP BY d.id, d.id::float8
     ORDER BY d.id::float8 DESC LIMIT 2'
 reads 500 '4' 'SELECT count(b.state) FROM post a JOIN post b ON b.topic = a.id GROUP BY a.id HAVING count(*) > 1 LIMIT 1'
+reads 5500 '4000|4 3999|4' "PREPARE page (int) AS $page WHERE d.id <= 4000 GROUP BY d.id, d.id % 9999
+    ORDER BY d.id % 9999 DESC LIMIT 2 OFFSET \$1" 'EXECUTE page (NULL)'
+
+# ---- Plans that stop early only if they are lucky ----
+
+# plans COUNT OPERATOR QUERY checks how often the query's plan has the operator.
+plans() {
+    [ -n "${OPTIMIZATIONS:-}${REFERENCE:-}" ] ||
+        check "$2 in $3" "$1" "$(sql "$url" -c "EXPLAIN $3" | grep -c "$2")"
+}
+sql "$url" <<SQL || exit 1
+CREATE TABLE shop (id int PRIMARY KEY, opened int);
+INSERT INTO shop SELECT g, g * 7919 % 2000 FROM generate_series(0, 1999) g;
+CREATE TABLE sale (id int PRIMARY KEY, shop int, even_shop int, amount int);
+INSERT INTO sale SELECT g, CASE WHEN g % 2 = 0 THEN g / 2 % 3 ELSE g / 2 % 2000 END, g % 2000, g % 7
+    FROM generate_series(0, 39999) g;
+CREATE INDEX ON sale (shop);
+CREATE INDEX ON sale (even_shop);
+ANALYZE shop, sale;
+SQL
+sales() { echo "SELECT s.id, sum(amount) FROM shop s JOIN sale ON $1 = s.id GROUP BY s.id $2 ORDER BY opened, s.id LIMIT $3"; }
+for common in 'count(*) > 1' '20 < sum(amount)' 'avg(amount) > 2 AND max(amount) > 5'; do
+    plans 1 GroupAggregate "$(sales even_shop "HAVING $common" 2)"
+done
+for rare in 'count(*) > 400' 'sum(amount) > 900' 'max(amount) > 6' 'min(amount) > 3'; do
+    plans 0 GroupAggregate "$(sales even_shop "HAVING $rare" 2)"
+done
+plans 1 'Lookup Join using sale' "$(sales even_shop '' 20)"
+plans 0 'Lookup Join using sale' "$(sales shop '' 20)"
+totals='SELECT * FROM shop s JOIN (SELECT a.shop, sum(b.amount) FROM sale a JOIN sale b USING (id) GROUP BY 1) t ON t.shop = s.id'
+plans 1 Apply "$totals WHERE s.id IN (100, 200)"
+plans 0 Apply "$totals WHERE s.id IN (1, 2)"
 
 # ---- Joins with subqueries ----
 

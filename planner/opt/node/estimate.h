@@ -167,6 +167,9 @@ const enum key_result *try_keys(struct planner *p, const struct picked *picked,
  * most common values of `referring` point to. If `referring` covers only a part of the key range,
  * it uses the bounds of its histogram instead. Returns 0 if it cannot estimate. */
 double picked_share(struct planner *p, const struct picked *picked, const struct expr *referring);
+/* Returns the factor, at least 1, by which the keys of `picked` are known to have more rows than
+ * average in the table of `referring`. A grouping between them is ignored. */
+double picked_skew(struct planner *p, const struct picked *picked, const struct expr *referring);
 
 /* Estimates the rows of one call of a set-returning function, or returns `otherwise`. */
 double function_rows(uint32_t func, struct expr *const *args, double otherwise);
