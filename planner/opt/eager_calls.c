@@ -234,12 +234,21 @@ static bool is_divided_average(const struct expr *call)
     return classify_aggregate(call) == PLAIN_AVG && !call->agg->distinct;
 }
 
+/* Returns whether the plan would have two copies of a correlated subquery of `call`. An average has
+ * two measures, and an argument that can fail contains a copy of the FILTER. */
+static bool repeats_subquery(const struct expr *call)
+{
+    if (is_divided_average(call))
+        return !may_copy_expr(call);
+    return call->n_args && !may_copy_expr(call->agg->filter) && !may_copy_expr(call->args[0]);
+}
+
 static bool add_call(struct eager_query *q, const struct expr *written)
 {
     struct arena *arena = q->p->arena;
     struct expr *call = expr_clone(arena, written);
     struct err ignored;
-    if (classify_aggregate(call) == PLAIN_NONE ||
+    if (classify_aggregate(call) == PLAIN_NONE || repeats_subquery(call) ||
         (call->n_args &&
          expr_fold(arena, call->args[0], q->p->opt->env, false, call->args, &ignored)) ||
         classify_aggregate(call) == PLAIN_NONE)
