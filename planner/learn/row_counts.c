@@ -26,8 +26,9 @@ struct demand {
     bool is_incremental; /* The operator is a sort that reads only as far as it is read. */
     uint32_t depth;
     bool is_drained;
-    bool is_thinned; /* The operator may end without having returned all of its rows. */
-    bool is_limited; /* Its rows stream into a LIMIT. */
+    bool is_thinned;     /* The operator may end without having returned all of its rows. */
+    bool is_taken_whole; /* Its consumer finishes each batch in one step. */
+    bool is_limited;     /* Its rows stream into a LIMIT. */
     uint64_t filtered;
 };
 
@@ -116,6 +117,8 @@ static struct demand pass_demand(const struct walk *w, const struct plan_op *op,
     bool is_built = cost_is_breaker(op->kind, child);
     below.is_thinned = thins_child(w, op) || (demand.is_thinned && !is_built);
     below.is_limited = op->kind == PLAN_OP_LIMIT || (demand.is_limited && !is_built);
+    below.is_taken_whole =
+        op->kind == PLAN_OP_PROJECT || op->kind == PLAN_OP_FILTER || op->kind == PLAN_OP_LIMIT;
     return below;
 }
 
@@ -137,6 +140,18 @@ static void measure_source(const struct walk *w, const struct plan_op *op, struc
     supply->is_measured = share > 0;
     supply->share = share > 0 ? share : w->actual[op->id].rows ? GUESSED_SHARE : 0;
     supply->source_share = supply->share;
+}
+
+/* A LIMIT ends at its count, however much of its input is left. Its estimate stands for that count. */
+static void measure_limit(const struct walk *w, const struct plan_limit *limit,
+                          struct supply *supply)
+{
+    double rows = (double)w->actual[limit->op.id].rows;
+    double share = fmin(rows / fmax((double)limit->op.rows_est, 1), 1);
+    if (!limit->limit || limit->with_ties || share <= supply->share)
+        return;
+    supply->share = supply->source_share = share;
+    supply->is_measured = false;
 }
 
 static void extrapolate(struct row_count *count, struct supply supply, bool may_reduce)
@@ -185,6 +200,8 @@ static struct supply visit(struct walk *w, const struct plan_op *op, struct dema
     bool is_source = !streams(op) || has_ended;
     if (is_source)
         measure_source(w, op, &supply);
+    if (op->kind == PLAN_OP_LIMIT)
+        measure_limit(w, (const struct plan_limit *)op, &supply);
     bool is_running = !w->is_complete && !demand.is_drained && supply.share > 0;
     if (is_running)
         w->counts.done_share = fmin(w->counts.done_share, supply.share);
@@ -200,7 +217,7 @@ static struct supply visit(struct walk *w, const struct plan_op *op, struct dema
             extrapolate(count, supply, demand.is_limited && is_whole && !demand.is_thinned);
     }
     /* The consumer is taken to be halfway through its last batch, which may join short ones. */
-    double last_half = 0.5 / fmax((double)actual->rows / BATCH_ROWS, 1);
+    double last_half = demand.is_taken_whole ? 0 : 0.5 / fmax((double)actual->rows / BATCH_ROWS, 1);
     supply.share = fmin(supply.share, supply.source_share * (1 - last_half));
     /* A join may still be at the first row of its only batch, so its count gives no upper bound. */
     supply.is_measured &= !is_source || actual->rows > BATCH_ROWS;
