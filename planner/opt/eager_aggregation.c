@@ -21,6 +21,10 @@
 #define GROUPS_SHARE_MAX 0.4
 /* The plan may cost at most this fraction of the ordinary one. */
 #define COST_SHARE_MAX 0.85
+/* If the query's own groups have few rows each, most groups are built twice. The ordinary plan is
+ * also overpriced if a group's rows are neighbors, so the gain must be larger. */
+#define SMALL_GROUP_ROWS 5.0
+#define SMALL_GROUP_COST_SHARE_MAX 0.7
 #define FAN_OUT_COST_SHARE_MAX 1.2
 /* Keys that are frequent in one table tend to be frequent in others, and to pass their conditions.
  * A many-to-many join may exceed its estimate by the skew of its keys, within these bounds. */
@@ -468,6 +472,8 @@ static int choose_plan(struct eager_query *q, bool fans_out, struct pnode **node
     const struct pnode *whole = q->whole;
     const struct eager_plan *plan = NULL;
     struct choice best = {*node, COST_SHARE_MAX * whole->cost, HUGE_VAL};
+    if (whole->child[0]->rows < SMALL_GROUP_ROWS * whole->rows)
+        best.cost_max = SMALL_GROUP_COST_SHARE_MAX * whole->cost;
     if (fans_out)
         best.cost_max =
             FAN_OUT_COST_SHARE_MAX * whole->cost + whole->child[0]->rows * DOUBT_MIN * ROW_COST;
