@@ -582,14 +582,19 @@ static double find_run_skew(struct planner *p, const struct unit *l, const struc
                             const struct join_request *ask)
 {
     const struct query *q = r->again && r->again->kind == REL_SUBQUERY ? r->again->query : NULL;
-    if (!l->rel || !q || !(q->has_agg || q->distinct) || ask->n_terms != 1)
+    if (!q || !(q->has_agg || q->distinct) || ask->n_terms != 1)
         return 1;
     const struct expr *term = ask->terms[0];
     if (term->op != EXPR_FUNC || !term->oper || oper_strategy(term->oper) != STRATEGY_EQ)
         return 1;
-    int side = term->args[0]->op != EXPR_COLUMN || term->args[0]->rel != l->rel->number;
-    struct picked picked = {l->rel, term->args[side], l->terms, l->n_terms, l->node->rows};
-    return picked_skew(p, &picked, term->args[!side]);
+    int side = term->args[0]->op == EXPR_COLUMN && term->args[0]->rel == r->again->number;
+    struct picked picked = {l->rel, term->args[side], l->terms, l->rel ? l->n_terms : 0,
+                            l->node->rows};
+    double skew = picked_skew(p, &picked, term->args[!side]);
+    if (skew > 0 || !q->from || q->from->is_leaf)
+        return fmax(skew, 1);
+    /* Unknown keys may be the most frequent ones, and each of their rows needs a lookup. */
+    return sqrt(key_skew(p, term->args[!side], l->node->rows));
 }
 
 /* Builds a nested loop join whose inner side is planned with the values of the left row as

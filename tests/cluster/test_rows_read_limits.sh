@@ -99,6 +99,10 @@ plans 0 'Lookup Join using sale' "$(sales shop '' 20)"
 totals='SELECT * FROM shop s JOIN (SELECT a.shop, sum(b.amount) FROM sale a JOIN sale b USING (id) GROUP BY 1) t ON t.shop = s.id'
 plans 1 Apply "$totals WHERE s.id IN (100, 200)"
 plans 0 Apply "$totals WHERE s.id IN (1, 2)"
+first_totals() { echo "SELECT * FROM (SELECT id FROM shop ORDER BY opened LIMIT 10) s JOIN
+    (SELECT a.$1 id, sum(b.amount) FROM sale a JOIN sale b USING (id) GROUP BY 1) t USING (id)"; }
+plans 1 Apply "$(first_totals even_shop)"
+plans 0 Apply "$(first_totals shop)"
 
 # ---- Joins with subqueries ----
 

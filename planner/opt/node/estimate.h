@@ -168,7 +168,8 @@ const enum key_result *try_keys(struct planner *p, const struct picked *picked,
  * it uses the bounds of its histogram instead. Returns 0 if it cannot estimate. */
 double picked_share(struct planner *p, const struct picked *picked, const struct expr *referring);
 /* Returns the factor, at least 1, by which the keys of `picked` are known to have more rows than
- * average in the table of `referring`. A grouping between them is ignored. */
+ * average in the table of `referring`. A grouping between them is ignored. Returns 0 if the keys
+ * are unknown. */
 double picked_skew(struct planner *p, const struct picked *picked, const struct expr *referring);
 
 /* Estimates the rows of one call of a set-returning function, or returns `otherwise`. */

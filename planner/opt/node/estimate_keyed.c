@@ -187,14 +187,18 @@ double picked_share(struct planner *p, const struct picked *picked, const struct
 double picked_skew(struct planner *p, const struct picked *picked, const struct expr *referring)
 {
     struct column_facts one, many;
-    if (!picked->n_terms || !is_integer_key(referring) || !column_facts_of(p, picked->key, &one) ||
-        one.rel != picked->rel || one.stats.distinct > -1 || !column_facts_of(p, referring, &many))
-        return 1;
+    if (!is_integer_key(referring) || !column_facts_of(p, referring, &many))
+        return 0;
     uint32_t n_heavy = count_heavy(&many);
+    if (!n_heavy)
+        return 1;
+    if (!picked->n_terms || !column_facts_of(p, picked->key, &one) || one.rel != picked->rel ||
+        one.stats.distinct > -1)
+        return 0;
     const enum key_result *results =
-        n_heavy ? try_keys(p, picked, &many, many.stats.common, many.stats.n_common) : NULL;
+        try_keys(p, picked, &many, many.stats.common, many.stats.n_common);
     double met = 0;
     for (uint32_t k = 0; results && k < n_heavy; k++)
         met += results[k] == KEY_PASSES ? (double)many.stats.common_frac[k] : 0;
-    return 1 + met * many.distinct / fmax(picked->rows, 1);
+    return results ? 1 + met * many.distinct / fmax(picked->rows, 1) : 0;
 }
