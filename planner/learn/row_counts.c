@@ -142,7 +142,7 @@ static void measure_source(const struct walk *w, const struct plan_op *op, struc
     supply->source_share = supply->share;
 }
 
-/* A LIMIT ends at its count, however much of its input is left. Its estimate stands for that count. */
+/* A LIMIT ends at its count, however much of its input is left. Its estimate is that count. */
 static void measure_limit(const struct walk *w, const struct plan_limit *limit,
                           struct supply *supply)
 {

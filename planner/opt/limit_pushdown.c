@@ -346,7 +346,8 @@ static double price_sorted_parents(struct planner *p, const struct pnode *n, dou
 
 /* Plans `from` for its first `needed` rows in the order of `n_keys` sort keys. If no index gives
  * that order, tries to sort the table that the groups stand for, and to join the others to its rows
- * in turn. That must clearly beat `best_cost`, the price of the best plan so far. *out may still lack the order. */
+ * in turn. That must clearly beat `best_cost`, the price of the best plan so far. *out may still
+ * lack the order. */
 static int plan_in_order(struct limited *l, struct join_node *from, double needed, uint32_t n_keys,
                          double best_cost, struct pnode **out, struct err *err)
 {
@@ -467,8 +468,8 @@ static bool is_risk_acceptable(const struct pnode *n, double worst, bool is_like
 /* Tries plans that read rows in group order, so that execution can stop once enough groups have
  * passed HAVING. The selectivity of HAVING is only a guess. If it rejects every group, all rows are
  * read in order, which through an index can cost a hundred times as much as a table scan. A plan
- * whose worst case exceeds LOSS_MAX times the ordinary plan's cost is therefore rejected. A table is
- * sorted for this purpose only if many groups are known to pass. */
+ * whose worst case exceeds LOSS_MAX times the ordinary plan's cost is therefore rejected. A table
+ * is sorted for this purpose only if many groups are known to pass. */
 static int try_streaming(struct limited *l, struct join_node *from, struct pnode **best,
                          struct err *err)
 {
