@@ -55,7 +55,9 @@ for test in EXISTS 'NOT EXISTS'; do
         WHERE a < 60000 AND $test (SELECT FROM t y WHERE y.s = x.s AND y.a > x.a)"
 done
 alike "SELECT count(*) FROM t WHERE s NOT IN (SELECT s || nullif(a, 99000) FROM t)"
-spills 'parallel parallel' "SELECT $digest FROM t x LEFT JOIN t y ON x.s = y.s LEFT JOIN t z ON z.s = y.s"
+# A floating-point sum keeps the tables from being aggregated before their joins.
+spills 'parallel parallel' "SELECT $digest, sum(z.b::float8)
+    FROM t x LEFT JOIN t y ON x.s = y.s LEFT JOIN t z ON z.s = y.s"
 # One partition has most rows, so its worker divides it again.
 spills parallel "SELECT $digest, max(y.s) FROM t x
     LEFT JOIN t y ON (x.a * 3 + x.b)::text = least(y.a, 999)::text"
