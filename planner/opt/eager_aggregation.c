@@ -109,8 +109,10 @@ static double count_groups(const struct search *s, const struct eager_plan *plan
 static void add_aggregation(const struct search *s, struct entry *e)
 {
     const struct eager_plan *plan = e->joined;
+    if (!plan || e->set == s->q->all)
+        return;
     uint8_t type = is_single(e->set) ? s->q->inputs[eager_first(e->set)].type : PLAN_JOIN_INNER;
-    if (!plan || e->set == s->q->all || (type != PLAN_JOIN_INNER && type != PLAN_JOIN_LEFT))
+    if (type != PLAN_JOIN_INNER && type != PLAN_JOIN_LEFT)
         return;
     uint64_t keys = eager_grouping_keys(s->q, plan);
     if (!keys || is_unique(s, plan, keys))
