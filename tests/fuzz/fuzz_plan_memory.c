@@ -9,10 +9,14 @@ static void note(struct plan_memory *memory, uint64_t baseline, float us)
     enum candidate_kind kind = plan_memory_next(memory, plan_memory_find(memory, baseline));
     struct plan_guide guide = {.id = baseline + kind - CANDIDATE_FORMULAS, .step_count = 2};
     assert(kind < CANDIDATE_KINDS);
-    plan_memory_note(memory,
-                     &(struct plan_run){.baseline = baseline, 1u << kind, &guide, guide.id,
-                                        .weight = 1, .us = us, .is_expensive = true,
-                                        .is_abandoned = us == 64});
+    plan_memory_note(memory, &(struct plan_run){.baseline = baseline,
+                                                1u << kind,
+                                                &guide,
+                                                guide.id,
+                                                .weight = 1,
+                                                .us = us,
+                                                .is_expensive = true,
+                                                .is_abandoned = us == 64});
     assert(memory->trial_count <= TRIALS_MAX && memory->trials->drift_count < TRIAL_DRIFT_RUNS);
 }
 
