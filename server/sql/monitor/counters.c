@@ -49,10 +49,11 @@ static uint64_t size_of_examples(const struct stat_record *statement)
 static void evict_statements(const struct sql_node *node, struct counters *counters)
 {
     struct record_set *set = &counters->statements;
-    while (set->by_key.count >= (size_t)node->defaults->s.track_statements_max ||
-           set->size_bytes - counters->example_bytes > limit_statement_bytes(node)) {
-        struct stat_record *oldest =
-            container_of(list_first(&set->records), struct stat_record, link);
+    struct list_node *first;
+    while ((first = list_first(&set->records)) &&
+           (set->by_key.count >= (size_t)node->defaults->s.track_statements_max ||
+            set->size_bytes - counters->example_bytes > limit_statement_bytes(node))) {
+        struct stat_record *oldest = container_of(first, struct stat_record, link);
         if (oldest->tag) {
             oldest->tag--;
             list_remove(&oldest->link);
