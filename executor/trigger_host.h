@@ -1,7 +1,7 @@
 /* trigger_host.h: the session callbacks that the executor needs for tables with triggers or rules.
  *
  * This is the only interface through which a writing operator calls user-defined trigger functions
- * (server/sql/routine).
+ * (server/routine).
  */
 #ifndef CAIRN_EXECUTOR_TRIGGER_HOST_H
 #define CAIRN_EXECUTOR_TRIGGER_HOST_H

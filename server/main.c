@@ -29,7 +29,7 @@
 #include "server/node/library_memory.h"
 #include "server/node/memory_defense.h"
 #include "server/node/node.h"
-#include "server/sql/session/zone_cache.h"
+#include "server/session/zone_cache.h"
 #include "storage/tablet/zone_map.h"
 
 /* jemalloc's own: buffers of large values are given back to the system like all others, some

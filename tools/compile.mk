@@ -24,15 +24,14 @@ endif
 # the other folders. It is compiled with COLD_OPT.
 COLD_SOURCES := $(addprefix client/,backup/ cairnctl/ cairnsql/ editor/ migrate/ s3/ workbook/) \
 	parser/ast_print planner/canonical/ $(addprefix planner/catalog/,deparse/ publication/ system/) \
-	storage/placement/ $(addprefix server/,config/ http/ node/ pgclient/ secure/) \
-	$(addprefix server/sql/,background/ backup/ builtin/ check/ command/ ddl/ history/ icu/ job/ \
-		login/ monitor/view status/ subscription/)
+	storage/placement/ $(addprefix server/,backup/ builtin/ catalog/icu/ check/ command/ config/ http/ \
+		job/ maintenance/ monitor/history/ monitor/view node/ schema/ security/ status/ subscription/)
 # This code runs once for a statement or a request, or mostly calls a library. OPT would save only
 # about 2% of pgbench's CPU time, so it is compiled with WARM_OPT.
 WARM_SOURCES := base/config/ base/os/ client/ planner/ raft/ server/ storage/tablet/ storage/txn/ \
 	$(addprefix types/,change/ charset/ ext/kern_pgp func/kern_xml func/kern_xpath stored/)
 # The rest works on each row or value, as do these exceptions. The longest matching prefix decides.
-HOT_SOURCES := server/pgwire/ server/sql/copy/
+HOT_SOURCES := server/pgwire/ server/command/copy/
 $(HOT_SOURCES:%=$(B)/obj/%%): private LEVEL = $(OPT)
 $(WARM_SOURCES:%=$(B)/obj/%%): private LEVEL = $(WARM_OPT)
 $(COLD_SOURCES:%=$(B)/obj/%%): private LEVEL = $(COLD_OPT)
@@ -55,7 +54,7 @@ COMMON_HEADERS_types := types/type/type.h base/runtime/compute.h
 COMMON_HEADERS_storage := storage/tablet/store.h base/runtime/log.h
 COMMON_HEADERS_planner := planner/bind/binder.h
 COMMON_HEADERS_executor := executor/exec_int.h
-COMMON_HEADERS_server := server/sql/session/session.h
+COMMON_HEADERS_server := server/session/session.h
 
 # PRECOMPILED_RULES LAYER,OBJECTS. GCC accepts one precompiled header at all levels above -O0.
 define PRECOMPILED_RULES

@@ -2,7 +2,7 @@
  *
  * A database's owner chooses the settings with which sessions start there, and can define functions
  * and operators that match better than the built-in ones. A tool therefore names the kind of its
- * session in a startup option. server/sql/session/start_settings.c applies it.
+ * session in a startup option. server/session/start_settings.c applies it.
  *
  *     administrative   The search path has only pg_catalog, there are no time limits, and the
  *                      settings of the role and the database do not apply.

@@ -1,5 +1,5 @@
 /* backup_tracker.c: calls the SQL functions for jobs of outside processes
- * (server/sql/job/job.h). */
+ * (server/job/job.h). */
 #include "client/backup/backup_tracker.h"
 
 #include <libpq-fe.h>

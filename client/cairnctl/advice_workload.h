@@ -1,7 +1,7 @@
 /* advice_workload.h: the statements for which indexes are chosen, and their predicted times.
  *
  * The server lists each statement's candidates, and predicts its time with any set of indexes
- * (server/sql/command/explain_advice.h). Candidates are grouped by their lead, which is their table
+ * (server/command/explain_advice.h). Candidates are grouped by their lead, which is their table
  * and first key. A partition counts as its partitioned table. An index can matter only to the
  * statements that have a candidate with its lead.
  */

@@ -103,7 +103,7 @@ struct planner_options {
     struct bind_version *newest;
 };
 
-/* ---- binding types and stored expressions for DDL (server/sql) ---- */
+/* ---- binding types and stored expressions for DDL (server/schema) ---- */
 
 /* Resolves a parsed type name to its declared type. Unlike bind_type_name, it does not reduce a
  * domain to its base type (catalog_type.h). */

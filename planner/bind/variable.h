@@ -25,7 +25,7 @@ struct planner_variable {
     const struct err *problem;
 };
 
-/* The key of a cached plan includes these fields (server/sql/plan/plan_cache.c). */
+/* The key of a cached plan includes these fields (server/query/plan/plan_cache.c). */
 struct planner_variables {
     uint32_t n;
     struct planner_variable *items;

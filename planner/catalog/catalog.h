@@ -8,7 +8,7 @@
  *
  * Each node keeps all stored objects decoded in an immutable `struct catalog` (a version), shared
  * by its cores by reference count. A DDL commit makes a new version on every node before its client
- * is answered (server/sql/ddl); it shares with the one before all that did not change. A statement
+ * is answered (server/schema); it shares with the one before all that did not change. A statement
  * looks through a `struct catalog_view`: a version, this transaction's uncommitted changes
  * (overlay), the database, the search path and the role.
  *
@@ -214,7 +214,7 @@ struct cat_role {
     int64_t valid_until;       /* if it expires: of its password, as a timestamptz */
     uint32_t connection_limit; /* if is_limited */
     const char *password;      /* a verifier; NULL = none */
-    const char *former_keys;   /* Identifies earlier passwords (server/secure/scram.h), or NULL. */
+    const char *former_keys;   /* Identifies earlier passwords (auth/scram.h), or NULL. */
     uint64_t password_changes; /* Tells apart two assignments of the same password. */
     uint32_t n_memberships;
     struct cat_membership *memberships; /* role.h */

@@ -2,7 +2,7 @@
  *
  * They are stored as the settings of one shared catalog object. Like every catalog change, a new
  * value therefore reaches all nodes before the client gets its response.
- * server/sql/ddl/ddl_system.c validates them.
+ * server/schema/ddl_system.c validates them.
  */
 #ifndef CAIRN_PLANNER_CATALOG_CLUSTER_SETTING_H
 #define CAIRN_PLANNER_CATALOG_CLUSTER_SETTING_H

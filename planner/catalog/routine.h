@@ -1,7 +1,7 @@
 /* routine.h: the catalog representation of user-defined functions, procedures and triggers.
  *
  * A routine is an object of CLASS_PROC whose signature is the list of its input types. Its body is
- * parsed when it runs (server/sql/routine). A RETURN or BEGIN ATOMIC body is stored text
+ * parsed when it runs (server/routine). A RETURN or BEGIN ATOMIC body is stored text
  * (planner/bind/bound_body.h), and any other is kept as written. A trigger is an object of
  * CLASS_TRIGGER that has its table as both parent and namespace. Aggregates and operators are
  * routines without a body. An aggregate is executed as an array_agg of its argument rows, followed

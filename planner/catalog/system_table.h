@@ -4,7 +4,7 @@
  * A system table is an ordinary cat_object to the binder (relation->system); a scan of it calls
  * system_table_scan, which gives rows out of the catalog view: compiled-in built-ins, stored
  * objects, this transaction's own. Nothing of pg_catalog is stored. What concerns the running
- * server (sessions, settings, sizes) comes from `struct system_source`, implemented by server/sql.
+ * server (sessions, settings, sizes) comes from `struct system_source`, implemented by the server.
  */
 #ifndef CAIRN_PLANNER_CATALOG_SYSTEM_TABLE_H
 #define CAIRN_PLANNER_CATALOG_SYSTEM_TABLE_H

@@ -1,4 +1,4 @@
--- The functions in language C are compiled into the server (server/sql/routine/native.h).
+-- The functions in language C are compiled into the server (server/routine/native.h).
 
 CREATE FUNCTION normal_rand(int, float8, float8) RETURNS SETOF float8 LANGUAGE plpgsql STRICT AS $$
 BEGIN

@@ -9,7 +9,7 @@
 #include "base/config/setting_file.h"
 #include "base/err_text.h"
 #include "base/runtime/env.h"
-#include "server/sql/session/pg_setting.h"
+#include "server/session/pg_setting.h"
 
 #define OPTION_PREFIX "CAIRN_"
 #define SETTING_PREFIX "CAIRN_SET_"

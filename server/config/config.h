@@ -5,7 +5,7 @@
 #include "base/buf.h"
 #include "base/runtime/task.h"
 #include "server/config/options.h"
-#include "server/sql/session/session_setting.h"
+#include "server/session/session_setting.h"
 
 struct config {
     struct arena arena;

@@ -5,7 +5,7 @@
 
 #include "planner/catalog/system_table.h"
 #include "server/config/config.h"
-#include "server/sql/session/session.h"
+#include "server/session/session.h"
 
 static bool is_overridden(const struct config *config, const struct config_entry *entry)
 {

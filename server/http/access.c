@@ -13,10 +13,10 @@
 
 #include "base/metric.h"
 #include "planner/catalog/role.h"
+#include "server/catalog/node_catalog.h"
 #include "server/http/http_int.h"
-#include "server/sql/catalog/node_catalog.h"
-#include "server/sql/login/login.h"
-#include "server/sql/session/audit.h"
+#include "server/security/login.h"
+#include "server/session/audit.h"
 
 /* Returns what follows `scheme` in the Authorization header, or NULL for another scheme. */
 static const char *find_credentials(const struct http_request *r, const char *scheme)

@@ -13,9 +13,9 @@
 #include "server/http/api_body.h"
 #include "server/http/http_int.h"
 #include "server/http/json_result.h"
-#include "server/sql/history/monitor_history.h"
-#include "server/sql/login/connection_limit.h"
-#include "server/sql/session/transaction_timeout.h"
+#include "server/monitor/history/monitor_history.h"
+#include "server/security/connection_limit.h"
+#include "server/session/transaction_timeout.h"
 #include "types/type/array.h"
 
 #define CLIENT_LOST "connection to client lost"

@@ -7,7 +7,7 @@
 #define CAIRN_SERVER_HTTP_BEARER_TOKEN_H
 
 #include "base/runtime/env.h"
-#include "server/secure/scram.h"
+#include "server/security/auth/scram.h"
 
 enum { BEARER_TOKEN_LIFE_S = 12 * 3600 };
 

@@ -7,7 +7,7 @@
 #include "base/mem.h"
 #include "base/mem_tag.h"
 #include "server/http/http_int.h"
-#include "server/sql/login/login.h"
+#include "server/security/login.h"
 #include "storage/placement/join_list.h"
 
 enum { CONNECTIONS_MAX = 256, READ_BYTES = 8192, LARGE_BODIES_BYTES_MAX = 64 << 20 };

@@ -6,7 +6,7 @@
 #include "server/http/bearer_token.h"
 #include "server/http/http.h"
 #include "server/http/http_parse.h"
-#include "server/sql/session/login_facts.h"
+#include "server/session/login_facts.h"
 
 #define HTTP_SECOND_NS UINT64_C(1000000000)
 #define HTTP_TIMEOUT_NS (30 * HTTP_SECOND_NS)

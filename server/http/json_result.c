@@ -9,7 +9,7 @@
 #include "base/metric.h"
 #include "base/runtime/compute.h"
 #include "planner/catalog/catalog_type.h"
-#include "server/sql/session/statement_log.h"
+#include "server/session/statement_log.h"
 #include "types/func/json/kern_json.h"
 
 enum { NOTICE_BYTES_MAX = 16 << 20 };

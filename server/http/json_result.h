@@ -9,7 +9,7 @@
 #ifndef CAIRN_SERVER_HTTP_JSON_RESULT_H
 #define CAIRN_SERVER_HTTP_JSON_RESULT_H
 
-#include "server/sql/session/session.h"
+#include "server/session/session.h"
 
 enum { JSON_RESULT_NOTICES_MAX = 1000 };
 

@@ -2,8 +2,8 @@
  * of a database. It uses only what the node has in memory, and sends no request. */
 #include <string.h>
 
+#include "server/catalog/node_catalog.h"
 #include "server/http/http_int.h"
-#include "server/sql/catalog/node_catalog.h"
 #include "storage/tablet/store.h"
 
 /* Returns the OID of the database with this name, or 0 if there is none. */

@@ -22,8 +22,8 @@
 #include <string.h>
 
 #include "server/http/http_int.h"
-#include "server/sql/login/login.h"
-#include "server/sql/status/status.h"
+#include "server/security/login.h"
+#include "server/status/status.h"
 #include "storage/tablet/store.h"
 
 enum { METHOD_STATUS = 250, METHOD_AUTHORITY = 251, METHOD_STEP = 252 };

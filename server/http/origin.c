@@ -8,7 +8,7 @@
 #include <strings.h>
 
 #include "server/http/http_int.h"
-#include "server/sql/login/login.h"
+#include "server/security/login.h"
 
 enum { HOST_BYTES = 256 };
 

@@ -1,8 +1,8 @@
 /* route.c: the table of routes, and the handlers of the health and status pages. */
 #include "server/http/http_int.h"
 #include "server/http/metrics.h"
-#include "server/sql/status/status.h"
-#include "server/sql/status/trouble.h"
+#include "server/status/status.h"
+#include "server/status/trouble.h"
 
 /* Writes the page of /ready, and returns whether the node is ready. */
 static bool put_ready(struct task *task, struct sql_node *node, struct buf *out)

@@ -7,7 +7,7 @@
 #include "base/os/mem_trim.h"
 #include "base/runtime/wait_event.h"
 #include "server/pgwire/pgwire.h"
-#include "server/sql/session/session_admission.h"
+#include "server/session/session_admission.h"
 
 #define TERMINATE_MESSAGE "terminating connection because the node is out of memory"
 

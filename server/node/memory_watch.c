@@ -7,7 +7,7 @@
 #include "base/mem_budget.h"
 #include "base/runtime/periodic.h"
 #include "server/node/memory_defense.h"
-#include "server/sql/plan/cache_shrink.h"
+#include "server/query/plan/cache_shrink.h"
 #include "storage/lsm/lsm_cache_size.h"
 #include "storage/tablet/store_lsm.h"
 

@@ -7,7 +7,7 @@
 #ifndef CAIRN_SERVER_NODE_MEMORY_WATCH_H
 #define CAIRN_SERVER_NODE_MEMORY_WATCH_H
 
-#include "server/sql/session/session.h"
+#include "server/session/session.h"
 
 struct memory_watch;
 

@@ -33,8 +33,8 @@
 
 #include "base/crypto/token.h"
 #include "base/runtime/env_local.h"
-#include "server/sql/dispatch/sql.h"
-#include "server/sql/status/encryption.h"
+#include "server/statement/sql.h"
+#include "server/status/encryption.h"
 #include "storage/placement/placement.h"
 
 enum removal_action { REMOVAL_EXIT, REMOVAL_WAIT, REMOVAL_REJOIN }; /* See removal.h. */

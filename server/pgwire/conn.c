@@ -7,9 +7,9 @@
 #include "base/mem_tag.h"
 #include "base/metric.h"
 #include "base/runtime/wait_event.h"
+#include "server/notify/notify.h"
 #include "server/pgwire/pgwire_int.h"
-#include "server/sql/notify/notify.h"
-#include "server/sql/session/session_admission.h"
+#include "server/session/session_admission.h"
 
 #define SECOND_NS UINT64_C(1000000000)
 

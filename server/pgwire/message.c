@@ -6,10 +6,10 @@
 #include "base/err_text.h"
 #include "base/metric.h"
 #include "planner/catalog/public_type.h"
+#include "server/notify/notify.h"
 #include "server/pgwire/pgwire_int.h"
-#include "server/sql/notify/notify.h"
-#include "server/sql/session/statement_log.h"
-#include "server/sql/session/transaction_timeout.h"
+#include "server/session/statement_log.h"
+#include "server/session/transaction_timeout.h"
 #include "storage/kv_lock_lease.h"
 #include "types/type/scalar/text.h"
 

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "server/pgwire/pgwire.h"
-#include "server/sql/replication/replication.h"
+#include "server/replication/replication.h"
 
 enum {
     STARTUP_BYTES_MAX = 10000,

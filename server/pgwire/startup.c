@@ -6,14 +6,14 @@
 
 #include "base/mem.h"
 #include "base/metric.h"
+#include "server/catalog/node_catalog.h"
+#include "server/monitor/history/monitor_history.h"
 #include "server/pgwire/pgwire_int.h"
 #include "server/pgwire/startup_options.h"
-#include "server/sql/catalog/node_catalog.h"
-#include "server/sql/history/monitor_history.h"
-#include "server/sql/login/connection_limit.h"
-#include "server/sql/login/login.h"
-#include "server/sql/session/activity.h"
-#include "server/sql/session/audit.h"
+#include "server/security/connection_limit.h"
+#include "server/security/login.h"
+#include "server/session/activity.h"
+#include "server/session/audit.h"
 
 enum { CODE_SSL = 80877103, CODE_GSS = 80877104, CODE_CANCEL = 80877102 };
 enum { AUTH_OK = 0, AUTH_SASL = 10, AUTH_SASL_CONTINUE = 11, AUTH_SASL_FINAL = 12 };

@@ -1,7 +1,7 @@
 /* Fuzzes the parser of connection strings. It must accept every generated string. */
 #include <assert.h>
 
-#include "server/pgclient/conninfo.h"
+#include "server/subscription/pgclient/conninfo.h"
 #include "tests/fuzz/fuzz_main.h"
 
 static int parse(const uint8_t *data, size_t size)

@@ -1,7 +1,7 @@
 /* Fuzzes the decoders of a job's record and progress. Accepted input must survive a round trip. */
 #include <assert.h>
 
-#include "server/sql/job/job_record.h"
+#include "server/job/job_record.h"
 #include "tests/fuzz/fuzz_main.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

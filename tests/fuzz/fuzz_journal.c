@@ -1,7 +1,7 @@
 /* Fuzzes the decoder of journal entries. What it accepts must be safe to read and to store. */
 #include <assert.h>
 
-#include "server/sql/history/journal_log.h"
+#include "server/monitor/history/journal_log.h"
 #include "tests/fuzz/fuzz_main.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

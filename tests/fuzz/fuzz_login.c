@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "base/crypto/token.h"
-#include "server/secure/hba.h"
-#include "server/secure/scram.h"
+#include "server/security/auth/hba.h"
+#include "server/security/auth/scram.h"
 #include "tests/fuzz/fuzz_main.h"
 
 static const char verifier[] = "SCRAM-SHA-256$4096:W22ZaJ0SNY7soEsUEjb6gQ==$"

@@ -2,8 +2,8 @@
 #include <assert.h>
 
 #include "base/crc32c.h"
-#include "server/sql/history/history_codec.h"
-#include "server/sql/history/trend.h"
+#include "server/monitor/history/history_codec.h"
+#include "server/monitor/history/trend.h"
 #include "tests/fuzz/fuzz_main.h"
 
 static bool is_equal(const struct buf *a, const struct buf *b)

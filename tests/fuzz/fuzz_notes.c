@@ -3,7 +3,7 @@
 #include <assert.h>
 #include <string.h>
 
-#include "server/sql/notify/notify_codec.h"
+#include "server/notify/notify_codec.h"
 #include "tests/fuzz/fuzz_main.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -1,10 +1,10 @@
 /* Fuzzes parsers of replication commands and options, and the decoders of slots and origins. */
 #include <assert.h>
 
-#include "server/sql/replication/command_parse.h"
-#include "server/sql/replication/origin_store.h"
-#include "server/sql/replication/slot_store.h"
-#include "server/sql/replication/wal2json_options.h"
+#include "server/replication/command_parse.h"
+#include "server/replication/origin_store.h"
+#include "server/replication/slot_store.h"
+#include "server/replication/wal2json_options.h"
 #include "tests/fuzz/fuzz_main.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

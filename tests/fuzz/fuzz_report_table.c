@@ -1,7 +1,7 @@
 /* Fuzzes the exchange of statistics reports. An empty table must catch up in one exchange. */
 #include <assert.h>
 
-#include "server/sql/monitor/report_table.h"
+#include "server/monitor/report_table.h"
 #include "tests/fuzz/fuzz_main.h"
 
 /* Sends `to` the reports that it lacks, and returns their size in bytes. */

@@ -2,7 +2,7 @@
 #include <assert.h>
 
 #include "planner/catalog/codec/catalog_renumber.h"
-#include "server/sql/ddl/restore/restore_layout.h"
+#include "server/backup/restore/restore_layout.h"
 #include "tests/fuzz/fuzz_main.h"
 
 static bool encode_again(const uint8_t *data, size_t size, struct buf *out)

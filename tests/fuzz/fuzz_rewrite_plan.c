@@ -2,7 +2,7 @@
 #include <assert.h>
 
 #include "planner/catalog/physical.h"
-#include "server/sql/ddl/rewrite/rewrite.h"
+#include "server/schema/rewrite/rewrite.h"
 #include "tests/fuzz/fuzz_main.h"
 
 static bool encode_again(const uint8_t *data, size_t size, struct buf *out)

@@ -1,7 +1,7 @@
 /* Fuzzes the decoder of statistics records. What it accepts must survive a round trip. */
 #include <assert.h>
 
-#include "server/sql/monitor/record_codec.h"
+#include "server/monitor/record_codec.h"
 #include "tests/fuzz/fuzz_main.h"
 
 /* Decodes one record and encodes it again. Returns false if it is invalid. */

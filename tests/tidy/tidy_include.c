@@ -5,7 +5,7 @@
  *     and cost, storage/kv.h) -> server (everything); client (base); tests (everything); tools
  *     (base and tables) types: type -> func -> expr.  storage: wal, sst -> lsm -> tablet -> txn
  *     (entry -> group -> route -> recovery -> leader -> gateway) -> placement.
- *     server: sql -> pgwire, http -> node.
+ *     server: the SQL subsystems -> pgwire, http -> node.
  *
  * Order in a file: its own header, then system headers, then the project's, each group sorted.
  * Tables and templates (*.def, *_tmpl.h) are included where they are expanded.
@@ -52,8 +52,8 @@ static const struct rank ranks[] = {
     {"storage/lsm/", 1},        {"storage/tablet/", 2},      {"storage/txn/entry/", 3},
     {"storage/txn/group/", 4},  {"storage/txn/route/", 5},   {"storage/txn/recovery/", 6},
     {"storage/txn/leader/", 7}, {"storage/txn/gateway/", 8}, {"storage/txn/", 9},
-    {"storage/placement/", 10}, {"server/sql/", 0},          {"server/pgwire/", 2},
-    {"server/http/", 2},        {"server/node/", 3},
+    {"storage/placement/", 10}, {"server/pgwire/", 2},       {"server/http/", 2},
+    {"server/node/", 3},        {"server/main.c", 4},        {"server/", 0},
 };
 
 static const struct rank *find_rank(const char *path)
@@ -87,7 +87,8 @@ static const struct {
     {"base/runtime/", "base/os/"},
     {"executor/write/", "executor/op/"},
     {"planner/opt/access/", "planner/opt/"},
-    {"server/sql/ddl/common/", "server/sql/ddl/"},
+    {"server/schema/common/", "server/schema/"},
+    {"server/schema/common/", "server/backup/restore/"},
 };
 
 /* NAME_int.h is for its folder and the folders in it. Tests may open a floor: tests/unit/raft sees

@@ -1,4 +1,4 @@
-/* host.h: what expressions need from above: the one door from types/ up, implemented by server/sql.
+/* host.h: what expressions need from above: the one door from types/ up, implemented by the server.
  *
  * Functions whose answer lies in the catalog, the session or the cluster are listed in host.def by
  * their PostgreSQL OID. Kernels here check strictness and loop over rows; the host answers one call

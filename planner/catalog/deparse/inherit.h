@@ -9,7 +9,7 @@
  * parent. They are matched by name. It only stores whether the child has the item solely by
  * inheritance (`inherited`), in which case the item is dropped when the last parent drops it.
  *
- * Invariants (maintained by server/sql/ddl/partition/ddl_inherit.h):
+ * Invariants (maintained by server/schema/partition/ddl_inherit.h):
  * 1. A child table has every column of its parents, with the same name and type, and all their
  *    check constraints except those marked NO INHERIT.
  * 2. No table is its own ancestor, and no chain is longer than PARTITION_DEPTH_MAX.

@@ -19,7 +19,7 @@
  * The catalog does not store which index or constraint of a partition corresponds to one of its
  * parent. They are matched by comparing their definitions (partition_match.c).
  *
- * Invariants (maintained by server/sql/ddl/partition/ddl_partition.h):
+ * Invariants (maintained by server/schema/partition/ddl_partition.h):
  * 1. A partition has exactly its parent's columns, with the same names and types, in any order.
  * 2. The bounds of two partitions of one table never overlap.
  * 3. A unique index of a partitioned table includes all parts of the partition key, and those parts

@@ -8,10 +8,10 @@
 #include "base/hash.h"
 #include "base/runtime/core.h"
 #include "planner/catalog/physical.h"
+#include "server/catalog/catalog_store.h"
+#include "server/catalog/node_catalog.h"
+#include "server/lock/object_lock.h"
 #include "server/node/node.h"
-#include "server/sql/catalog/catalog_store.h"
-#include "server/sql/catalog/node_catalog.h"
-#include "server/sql/lock/object_lock.h"
 #include "storage/tablet/place.h"
 #include "storage/tablet/store.h"
 

@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 #include "planner/catalog/physical.h"
-#include "server/sql/backup/backup_view.h"
+#include "server/backup/backup_view.h"
 #include "types/type/type.h"
 
 #define REFUSED_WITH(field, value)                                                                 \

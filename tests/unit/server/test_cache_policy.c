@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 #include "base/hash.h"
-#include "server/sql/plan/cache_policy.h"
+#include "server/query/plan/cache_policy.h"
 
 enum { KEYS = 20000, CAPACITY = 1000, ITEM_BYTES = 16384, KEPT = 16 };
 

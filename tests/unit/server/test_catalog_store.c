@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "server/sql/catalog/catalog_store.h"
+#include "server/catalog/catalog_store.h"
 #include "tests/unit/storage/kv_cluster.h"
 
 enum { OBJECTS = 500, OID_FIRST = 20000 };

@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "server/sql/copy/copy_format.h"
+#include "server/command/copy/copy_format.h"
 
 static const struct copy_options text_options = {
     .format = COPY_TEXT, .delimiter = '\t', .null_text = "\\N"};

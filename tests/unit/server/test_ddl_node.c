@@ -7,8 +7,8 @@
 #include <cmocka.h>
 
 #include "base/rpc/rpc.h"
-#include "server/sql/ddl/common/ddl.h"
-#include "server/sql/session/session.h"
+#include "server/schema/common/ddl.h"
+#include "server/session/session.h"
 #include "tests/support/rt_test.h"
 
 enum { LOCK = 160, UNLOCK = 162, OLD_NODES = 2 };

@@ -6,8 +6,8 @@
 
 #include <cmocka.h>
 
-#include "server/sql/session/activity.h"
-#include "server/sql/session/session_txid.h"
+#include "server/session/activity.h"
+#include "server/session/session_txid.h"
 #include "storage/tablet/node_set.h"
 
 /* The nodes' ranges follow each other without a gap, and all fit into a positive integer. */

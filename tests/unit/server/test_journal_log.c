@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "server/sql/history/journal_log.h"
+#include "server/monitor/history/journal_log.h"
 
 #define SECOND UINT64_C(1000000)
 

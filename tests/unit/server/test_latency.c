@@ -5,8 +5,8 @@
 
 #include <cmocka.h>
 
-#include "server/sql/monitor/latency.h"
-#include "server/sql/monitor/record_codec.h"
+#include "server/monitor/latency.h"
+#include "server/monitor/record_codec.h"
 
 static const struct record_key key = {RECORD_STATEMENT, .id = 1};
 

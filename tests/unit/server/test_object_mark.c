@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "server/sql/lock/object_mark.h"
+#include "server/lock/object_mark.h"
 
 static const struct kv_txn_id a = {1, 1, 7}, b = {2, 1, 7}, c = {1, 1, 8};
 

@@ -9,7 +9,7 @@
 #include "base/encoding/key_bucket.h"
 #include "base/runtime/env.h"
 #include "base/runtime/hlc.h"
-#include "server/sql/session/row_id.h"
+#include "server/session/row_id.h"
 
 static uint64_t wall_us = UINT64_C(1700000000000000);
 static uint64_t read_wall(struct env *env)

@@ -1,4 +1,4 @@
-/* Tests server/secure in isolation: SCRAM, access rules, login throttling, join tokens and
+/* Tests server/security/auth in isolation: SCRAM, access rules, login throttling, join tokens and
  * certificate renewal. */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -8,10 +8,10 @@
 
 #include <cmocka.h>
 
-#include "server/secure/credentials.h"
-#include "server/secure/hba.h"
-#include "server/secure/login_throttle.h"
-#include "server/secure/scram.h"
+#include "server/security/auth/credentials.h"
+#include "server/security/auth/hba.h"
+#include "server/security/auth/login_throttle.h"
+#include "server/security/auth/scram.h"
 #include "tests/support/rt_test.h"
 
 #define SECOND UINT64_C(1000000000)

@@ -9,7 +9,7 @@
 #include <cmocka.h>
 
 #include "base/os/env_uv.h"
-#include "server/sql/session/session.h"
+#include "server/session/session.h"
 
 static struct env *env;
 static struct zone_cache *zones;

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "server/sql/replication/slot_space.h"
+#include "server/replication/slot_space.h"
 
 #define MB (UINT64_C(1) << 20)
 

@@ -7,8 +7,8 @@
 #include <cmocka.h>
 
 #include "base/prng.h"
-#include "server/sql/history/history_codec.h"
-#include "server/sql/history/trend.h"
+#include "server/monitor/history/history_codec.h"
+#include "server/monitor/history/trend.h"
 
 #define INTERVAL_US UINT64_C(10000000)
 #define GB UINT64_C(1000000000)

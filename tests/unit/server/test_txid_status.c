@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "server/sql/session/txid_status.h"
+#include "server/session/txid_status.h"
 
 /* Returns the last ID. */
 static uint64_t commit_many(struct txid_table *table, int count, bool is_implicit)

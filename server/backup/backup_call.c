@@ -1,0 +1,399 @@
+/* backup_call.c: serves the backup and restore requests that cairnctl sends over the COPY protocol.
+ */
+#include "server/backup/backup_call.h"
+
+#include <stdio.h>
+
+#include "base/config/optimization.h"
+#include "base/encoding/backup_wire.h"
+#include "base/mem_tag.h"
+#include "base/runtime/fan_out.h"
+#include "base/runtime/wait_event.h"
+#include "server/backup/backup_sources.h"
+#include "server/backup/restore_call.h"
+#include "server/monitor/measurement.h"
+#include "server/session/audit.h"
+#include "server/status/backup_status.h"
+#include "storage/kv_counter.h"
+#include "storage/kv_hold.h"
+#include "storage/kv_recovery.h"
+#include "storage/tablet/store.h"
+#include "storage/tablet/store_dir.h"
+
+_Static_assert((int)BACKUP_OBJECTS == CATALOG_OBJECT, "cairnctl sends this storage first");
+
+struct call {
+    struct task *task;
+    struct session *s;
+    struct buf request, answer;
+    /* The transaction that holds back the garbage collection threshold. NULL before the first OPEN
+     * request. */
+    struct kv_txn *keeper;
+    hlc_time ts; /* The timestamp of the last OPEN request. */
+    /* The groups that the last OPEN request found unavailable, as a u32 each. */
+    struct buf unavailable;
+    struct buf passed_over; /* The same if the backup is partial, and otherwise empty. */
+    struct backup_sources sources;
+    struct restore_call *restore; /* It is NULL before the first request of a restore. */
+    bool has_ended;
+    bool is_audited; /* True once this backup has been written to the audit log. */
+};
+
+static int refuse_request(struct err *err)
+{
+    err_set(err, ERR_PROTOCOL_VIOLATION, "backup request is malformed or out of sequence");
+    return err_hint(
+        err, "cairn_backup() is for internal use by cairnctl. See \"cairnctl backup --help\".");
+}
+
+static void put_table(struct buf *out, const struct kv_schema *schema, const char *name)
+{
+    buf_put_le64(out, schema->id);
+    buf_put_le16(out, schema->n_shards);
+    buf_put_sized(out, name, strlen(name));
+}
+
+static bool uses_any(struct kv *kv, const struct kv_schema *schema, const struct buf *groups)
+{
+    for (size_t at = 0; at < groups->len; at += 4)
+        if (kv_schema_uses_group(kv, schema, load_le32(groups->data + at)))
+            return true;
+    return false;
+}
+
+/* Appends the user tables, or those with rows in `groups` if that is not NULL. The newest come
+ * first, because those are the most likely to be dropped during the backup. */
+static void put_user_tables(struct call *c, const struct buf *groups, struct buf *out)
+{
+    for (size_t i = c->sources.tables.entry_count; i-- > 0; task_tick(c->task, 10)) {
+        const struct backup_source *table = c->sources.tables.entries[i].value;
+        if (!groups || uses_any(c->s->node->kv, table->schema, groups))
+            put_table(out, table->schema, table->name);
+    }
+}
+
+/* The catalog's name table is left out, because it is derived from the objects. */
+static const storage_id catalog_tables[] = {CATALOG_OBJECT, CATALOG_COUNTER, CATALOG_SEQUENCE};
+enum { CATALOG_TABLE_COUNT = sizeof catalog_tables / sizeof *catalog_tables };
+
+static void put_tables(struct call *c)
+{
+    for (size_t i = 0; i < CATALOG_TABLE_COUNT; i++)
+        put_table(&c->answer, catalog_storage_schema(catalog_tables[i]), "");
+    put_user_tables(c, NULL, &c->answer);
+}
+
+/* Appends what only the response to OPEN_HELD has. The estimates are in the order of put_tables. */
+static void put_round(struct call *c)
+{
+    struct buf estimates = {0};
+    for (size_t i = c->sources.tables.entry_count + CATALOG_TABLE_COUNT; i-- > 0;) {
+        uint64_t rows = 0, bytes = 0;
+        if (i < c->sources.tables.entry_count) {
+            const struct backup_source *table = c->sources.tables.entries[i].value;
+            kv_size_est(c->s->node->kv, table->schema, &rows, &bytes);
+        }
+        buf_put_le64(&estimates, rows);
+        buf_put_le64(&estimates, bytes);
+        task_tick(c->task, 10);
+    }
+    buf_put_le32(&c->answer, (uint32_t)OPTIMIZATION(backup_checkpoint_ms));
+    buf_put_le32(&c->answer, (uint32_t)OPTIMIZATION(backup_round_ms));
+    buf_put_u8(&c->answer, OPTIMIZATION(backup_parallel_tablets) ? BACKUP_LANES_MAX : 1);
+    buf_put_sized(&c->answer, c->sources.drops.data, c->sources.drops.len);
+    buf_put_sized(&c->answer, estimates.data, estimates.len);
+    buf_done(&estimates);
+}
+
+static void put_unavailable(struct call *c)
+{
+    struct buf tables = {0};
+    put_user_tables(c, &c->unavailable, &tables);
+    buf_put_sized(&c->answer, c->unavailable.data, c->unavailable.len);
+    buf_put_sized(&c->answer, tables.data, tables.len);
+    buf_done(&tables);
+}
+
+static int serve_hello(struct call *c)
+{
+    char cluster[33];
+    store_cluster_text(store_cluster_id(c->s->node->store), cluster);
+    buf_put_sized(&c->answer, cluster, strlen(cluster));
+    buf_put_le32(&c->answer, store_level(c->s->node->store));
+    buf_put_le64(&c->answer, hlc_make(c->s->node->boot_us, 0));
+    return 0;
+}
+
+/* ---- backing up ---- */
+
+/* Returns in *now a timestamp later than every acknowledged commit (transactions.md, R1). */
+static int find_now(struct call *c, hlc_time *now, struct err *err)
+{
+    struct kv_txn_options options = {
+        .isolation = KV_REPEATABLE_READ, .read_only = true, .class_ = TASK_BACKGROUND};
+    struct kv_txn *txn = kv_txn_begin(c->s->node->kv, &options);
+    struct kv_read read;
+    int rc = kv_stmt_begin(c->task, txn, NULL, 0, NULL, &read, err);
+    kv_abort(c->task, txn);
+    if (!rc)
+        *now = read.read_ts;
+    return rc;
+}
+
+static bool allows_holds(const struct call *c)
+{
+    return store_level(c->s->node->store) >= BACKUP_HOLD_LEVEL;
+}
+
+static int serve_open(struct call *c, uint8_t request, struct buf_reader *in, struct err *err)
+{
+    struct kv_txn_options options = {.read_only = true, .class_ = TASK_BACKGROUND};
+    hlc_time floor = buf_take_le64(in), ts = buf_take_le64(in), now = 0;
+    bool is_held = request == BACKUP_ASK_OPEN_HELD;
+    bool needs_all = is_held ? !buf_take_u8(in) : request == BACKUP_ASK_OPEN;
+    bool is_partial = !needs_all && buf_take_u8(in);
+    if (in->bad || c->restore || (is_held && !allows_holds(c)) ||
+        (!needs_all && store_level(c->s->node->store) < BACKUP_PARTIAL_LEVEL))
+        return refuse_request(err);
+    if (!c->keeper)
+        c->keeper = kv_txn_begin(c->s->node->kv, &options);
+    kv_history_keep(c->keeper, floor ? floor : ts);
+    /* The backup then holds the exact value of a sequence that is not in use, not its ceiling. */
+    if (!ts)
+        kv_counters_write_back(c->task, c->s->node->kv);
+    buf_reset(&c->unavailable);
+    if (needs_all ? find_now(c, &now, err)
+                  : kv_history_now(c->task, c->keeper, &now, &c->unavailable, err))
+        return err->code;
+    c->ts = ts ? ts : now;
+    floor = floor ? floor : c->ts;
+    if (c->ts > now || floor > c->ts)
+        return err_set(err, ERR_SERIALIZATION_FAILURE,
+                       "the cluster's clock is earlier than the latest time in the backup");
+    kv_history_keep(c->keeper, floor);
+    buf_reset(&c->passed_over);
+    if (is_partial)
+        buf_put(&c->passed_over, c->unavailable.data, c->unavailable.len);
+    /* The sources must wait for the same schema changes as the READ of the objects will. */
+    struct backup_sources_request wanted = {c->keeper, &c->passed_over, floor, c->ts,
+                                            is_held && !c->passed_over.len};
+    if (backup_sources_read(c->task, &c->sources, &wanted, err))
+        return err->code;
+    buf_put_le64(&c->answer, c->ts);
+    buf_put_le64(&c->answer, c->sources.from);
+    if (!needs_all)
+        put_unavailable(c);
+    if (is_held)
+        put_round(c);
+    put_tables(c);
+    return 0;
+}
+
+struct read {
+    struct kv_txn *txn;
+    const struct kv_schema *schema;
+    uint16_t shard;
+    struct history_range range;
+    struct buf page;
+};
+
+/* Returns false if the request is malformed, or does not belong to the last OPEN. */
+static bool take_read(const struct call *c, struct buf_reader *in, struct read *out)
+{
+    storage_id id = buf_take_le64(in);
+    const struct backup_source *table = intmap_get(&c->sources.tables, id);
+    *out = (struct read){c->keeper, table ? table->schema : NULL, buf_take_le16(in)};
+    if (id >= CATALOG_OBJECT && id <= CATALOG_SEQUENCE)
+        out->schema = catalog_storage_schema(id);
+    return history_range_take(in, &out->range) && out->range.ts == c->ts && out->schema &&
+           out->shard < out->schema->n_shards;
+}
+
+static int serve_read(struct call *c, struct buf_reader *in, struct err *err)
+{
+    struct read r;
+    if (!take_read(c, in, &r))
+        return refuse_request(err);
+    return kv_history_read_without(c->task, r.txn, &c->passed_over, r.schema, r.shard, &r.range,
+                                   &c->answer, err);
+}
+
+static int read_lane(struct task *task, void *reads, uint32_t index, struct err *err)
+{
+    struct read *r = (struct read *)reads + index;
+    int rc = kv_hold_read(task, r->txn, r->schema, r->shard, &r->range, &r->page, err);
+    mem_tag_buf(BUDGET_STATEMENTS, &r->page);
+    return rc;
+}
+
+static int serve_read_held(struct call *c, struct buf_reader *in, struct err *err)
+{
+    struct read reads[BACKUP_LANES_MAX];
+    uint32_t count = 0;
+    while (buf_reader_left(in))
+        if (count == BACKUP_LANES_MAX || !allows_holds(c) || !take_read(c, in, &reads[count++]))
+            return refuse_request(err);
+    int rc = fan_out(c->task, "backup_read", count, read_lane, reads, err);
+    c->answer.task = c->task;
+    for (uint32_t i = 0; i < count; i++) {
+        buf_put_sized(&c->answer, reads[i].page.data, reads[i].page.len);
+        buf_done(&reads[i].page);
+    }
+    c->answer.task = NULL;
+    return rc;
+}
+
+static int serve_hold(struct call *c, struct buf_reader *in, struct err *err)
+{
+    struct history_hold hold;
+    bool is_intact = false;
+    if (!history_hold_take(in, &hold) || c->restore || !allows_holds(c))
+        return refuse_request(err);
+    if (kv_hold_set(c->task, c->s->node->kv, &hold, &c->unavailable, &is_intact, err))
+        return err->code;
+    buf_put_u8(&c->answer, is_intact);
+    return 0;
+}
+
+struct note {
+    const struct call *call;
+    char place[600];
+};
+
+static void take_note(struct task *task, void *arg)
+{
+    const struct note *note = arg;
+    backup_status_note(note->call->s->node, BACKUP_EVENT_TAKEN, hlc_micros(note->call->ts),
+                       note->place);
+}
+
+static int serve_note(struct call *c, struct buf_reader *in, struct err *err)
+{
+    struct note note = {.call = c};
+    size_t len;
+    const uint8_t *place = buf_take_sized(in, &len);
+    if (!place || !c->ts || store_level(c->s->node->store) < BACKUP_NOTE_LEVEL)
+        return refuse_request(err);
+    memcpy(note.place, place, len < sizeof note.place ? len : sizeof note.place - 1);
+    core_call(c->task, c->s->node->runtime->cores[0], TASK_TXN, take_note, &note);
+    return 0;
+}
+
+/* ---- the request loop ---- */
+
+static int serve(struct call *c, struct err *err)
+{
+    struct buf_reader in = buf_reader_of(c->request.data, c->request.len);
+    uint8_t request = buf_take_u8(&in);
+    switch (request) {
+    case BACKUP_ASK_HELLO:
+        return serve_hello(c);
+    case BACKUP_ASK_OPEN:
+    case BACKUP_ASK_OPEN_HELD:
+    case BACKUP_ASK_OPEN_AVAILABLE:
+        return serve_open(c, request, &in, err);
+    case BACKUP_ASK_READ:
+        return serve_read(c, &in, err);
+    case BACKUP_ASK_READ_HELD:
+        return serve_read_held(c, &in, err);
+    case BACKUP_ASK_HOLD:
+        return serve_hold(c, &in, err);
+    case BACKUP_ASK_NOTE:
+        return serve_note(c, &in, err);
+    case BACKUP_ASK_END:
+        c->has_ended = true;
+        return c->restore ? refuse_request(err) : 0;
+    default:
+        if (c->keeper)
+            return refuse_request(err);
+        if (!c->restore)
+            c->restore = restore_call_create(c->task, c->s, &c->answer);
+        return restore_call_serve(c->restore, request, &in, &c->has_ended, err);
+    }
+}
+
+static void audit_call(struct call *c)
+{
+    struct audit_statement line = {
+        .class = AUDIT_ROLE | AUDIT_READ, .command = "BACKUP", .text = ""};
+    audit_statement(c->s, &line);
+    c->is_audited = true;
+}
+
+static int read_request(struct call *c, struct err *err)
+{
+    struct session_client *client = c->s->client;
+    buf_reset(&c->request);
+    buf_reset(&c->answer);
+    int rc = client->ops->copy_in_begin(c->task, client, COPY_BINARY, 0, err);
+    for (bool end = false; !rc && !end;)
+        rc = c->request.len > BACKUP_BYTES_MAX
+                 ? refuse_request(err)
+                 : client->ops->copy_in(c->task, client, &c->request, &end, err);
+    return rc;
+}
+
+/* An archive stays connected for days. Its session is shown as idle between requests, so that
+ * monitors do not take it for one long statement and transaction. */
+static int await_backup_request(struct call *c, struct err *err)
+{
+    struct session *s = c->s;
+    mono_ns idle_since = env_mono_ns(c->task->env);
+    uint8_t outer = wait_event_begin(c->task, WAIT_EVENT_NEXT_REQUEST);
+    s->transaction_us = 0;
+    int rc = read_request(c, err);
+    wait_event_end(c->task, outer);
+    measurement_exclude(s, env_mono_ns(c->task->env) - idle_since);
+    s->statement_us = s->activity_us = env_wall_us(c->task->env);
+    return rc;
+}
+
+static int serve_one_request(struct call *c, struct err *err)
+{
+    struct session_client *client = c->s->client;
+    int rc = c->keeper ? await_backup_request(c, err) : read_request(c, err);
+    /* A schedule stops its archive by ending the process. Only a restore leaves work undone. */
+    if (rc == ERR_CONNECTION_FAILURE && !c->restore) {
+        c->has_ended = true;
+        return 0;
+    }
+    if (rc || task_check(c->task, err) || serve(c, err))
+        return err->code;
+    /* The audit record is written before any data leaves the node. */
+    if (c->keeper && !c->is_audited)
+        audit_call(c);
+    client->ops->copy_out_begin(client, COPY_BINARY, 0);
+    rc = client->ops->copy_out(c->task, client, c->answer.data, c->answer.len, err);
+    if (!rc)
+        client->ops->copy_out_end(client);
+    return rc;
+}
+
+bool backup_call_is(const struct ast_node *stmt)
+{
+    const struct ast_func_call *f = ast_is(call_stmt, stmt) ? ast_to(call_stmt, stmt)->call : NULL;
+    return f && ast_count(f->name) == 1 && !ast_count(f->args) &&
+           strcmp(ast_string_at(f->name, 0), "cairn_backup") == 0;
+}
+
+int backup_call_run(struct task *task, struct utility_run *u, struct err *err)
+{
+    struct call c = {.task = task, .s = u->s, .request = {.task = task}};
+    const struct cat_object *role = catalog_view_object(&u->s->view, u->s->role_oid);
+    if (!role || !role->role || !role->role->superuser)
+        return err_set(err, ERR_INSUFFICIENT_PRIVILEGE, "must be superuser to back up or restore");
+    int rc = session_forbid_block(u->s, "CALL cairn_backup()", err);
+    backup_sources_init(&c.sources);
+    while (!rc && !c.has_ended)
+        rc = serve_one_request(&c, err);
+    if (c.restore)
+        restore_call_destroy(c.restore, rc ? err : NULL);
+    if (c.keeper)
+        kv_abort(task, c.keeper);
+    backup_sources_done(&c.sources);
+    buf_done(&c.passed_over);
+    buf_done(&c.request);
+    buf_done(&c.answer);
+    buf_done(&c.unavailable);
+    return rc;
+}

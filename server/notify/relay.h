@@ -1,0 +1,45 @@
+/* relay.h: the protocol that carries notifications between nodes.
+ *
+ *     LISTENS  node               The node has a listener. The reply is sent once the committing
+ *                                 transactions that may have skipped that node have ended.
+ *     INTENT   notifications      See notify_codec.h. The reply is an enum intent_answer.
+ *     OUTCOME  transaction, u8    The u8 is an enum notify_outcome.
+ *     IS_OPEN  transaction        The reply is a u8, true if its node will still send OUTCOME.
+ *
+ * A message counts as delivered when it has been answered, or when the receiver has lost its
+ * catalog lease (catalog/catalog_lease.h). A node whose lease has lapsed may therefore have missed
+ * messages. It disconnects its listeners and forgets which other nodes have none. A transaction
+ * whose node never sends its outcome is in doubt.
+ */
+#ifndef CAIRN_SERVER_NOTIFY_RELAY_H
+#define CAIRN_SERVER_NOTIFY_RELAY_H
+
+#include "server/notify/subscribers.h"
+#include "storage/tablet/store.h"
+
+/* A transaction of this node that has begun to send its notifications to other nodes (INTENT) but
+ * has not finished telling them whether it committed (OUTCOME). */
+struct relay_txn {
+    struct list_node link;
+    struct kv_txn_id id;
+    struct node_set told; /* The nodes that may have queued the transaction's notifications. */
+};
+
+/* Creates a subscriber that has no channels yet, and returns once every node knows that this node
+ * has a listener. */
+int relay_listen(struct task *task, struct session *s, struct subscriber **out,
+                 struct err *err) MUST_CHECK;
+void relay_unlisten(struct subscriber *take_subscriber);
+
+/* Assigns the transaction its ID. The caller must call relay_end afterward, even if relay_intend
+ * fails. */
+void relay_begin(struct sql_node *node, struct relay_txn *t);
+/* Sends INTENT with the transaction's notifications to every node that may have listeners. Fails if
+ * a node's queue is full or a node cannot be reached. */
+int relay_intend(struct task *task, struct sql_node *node, struct relay_txn *t,
+                 const struct buf *notes, struct err *err) MUST_CHECK;
+/* Sends the transaction's OUTCOME to the nodes that may have queued its notifications. */
+void relay_end(struct task *task, struct sql_node *node, struct relay_txn *t,
+               enum notify_outcome outcome);
+
+#endif

@@ -1,0 +1,26 @@
+/* foreign.h: foreign key actions, and foreign key checks that wait for COMMIT. */
+#ifndef CAIRN_SERVER_QUERY_CONSTRAINT_FOREIGN_H
+#define CAIRN_SERVER_QUERY_CONSTRAINT_FOREIGN_H
+
+#include "server/query/portal/portal.h"
+
+/* exec_env.foreign; ctx is the session. */
+int foreign_event(void *ctx, struct task *task, const struct exec_foreign *event, bool *settled,
+                  struct err *err) MUST_CHECK;
+/* trigger_host.hide_detail */
+void foreign_hide_detail(void *session, uint32_t table_oid, struct err *err);
+/* A child's value is compared in its parent's type: the cast to write behind it where = would take
+ * another, else "". */
+const char *foreign_cast(uint32_t type, uint32_t parent);
+/* Is it sure that a cast to the type rounds or cuts no value of the column? */
+bool foreign_keeps_values(const struct cat_column *from, uint32_t type, int32_t typmod);
+/* Before a column gets other values. 55006 if a violation that waits would get lost: it is
+ * remembered by its value, and a NOT VALID key is not checked again. */
+int foreign_check_rewrite(struct task *task, struct session *s, const struct cat_object *table,
+                          int32_t attnum, struct err *err) MUST_CHECK;
+/* Has SET CONSTRAINTS put off the foreign key or trigger, or else its definition? */
+bool constraint_is_deferred(const struct session *s, uint32_t oid, bool initially);
+int foreign_set_modes(struct task *task, struct session *s,
+                      const struct ast_constraints_set_stmt *stmt, struct err *err) MUST_CHECK;
+
+#endif

@@ -1,0 +1,210 @@
+/* portal_cursor.c: moves cursors, and stores the rows of those that outlive their transaction. */
+#include "executor/exec_first_rows.h"
+#include "server/query/portal/portal_key.h"
+#include "server/query/portal/portal_store.h"
+#include "server/query/portal/retry_point.h"
+
+/* A cursor computes its rows with the settings that are in effect when the first one is needed. */
+static void adopt_settings(struct portal *p)
+{
+    if (p->exec && !p->computes && !p->position && !p->stored_rows)
+        session_host_refresh(&p->host);
+}
+
+/* Before the commit that a held cursor outlives: everything it has left is stored. */
+static int hold(struct task *task, struct session *s, struct portal *p, struct err *err)
+{
+    int rc = 0;
+    if (p->exec)
+        exec_set_task(p->exec, task);
+    adopt_settings(p);
+    if (!p->stores && p->position) {
+        /* Rows already given can never be fetched again: the store starts behind them. */
+        p->position = 0;
+        p->no_scroll = true;
+    }
+    p->stores = true;
+    rc = portal_store_until(task, p, UINT64_MAX, err);
+    if (!rc) {
+        portal_release_run(task, p);
+        p->state = PORTAL_DONE;
+    }
+    return rc;
+}
+
+int portal_hold_all(struct task *task, struct session *s, struct err *err)
+{
+    for (size_t i = 0; i < s->portals.entry_count; i++) {
+        struct portal *p = s->portals.entries[i].value;
+        if (p && p->hold && p->state == PORTAL_OPEN) {
+            int rc = hold(task, s, p, err);
+            if (rc)
+                return rc;
+        }
+    }
+    return 0;
+}
+
+static int refuse_backward(struct portal *p, struct err *err)
+{
+    p->state = PORTAL_FAILED;
+    err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "cursor can only scan forward");
+    return err_hint(err, "Declare it with SCROLL option to enable backward scan.");
+}
+
+/* A scrollable cursor is on a row 1 .. n, before the first (0) or behind the last (n + 1). Gives
+ * one row or none and stands there. */
+static int fetch_at(struct task *task, struct session *s, struct portal *p, int64_t at,
+                    struct row_target *target, struct err *err)
+{
+    target->rows = 0;
+    int rc = portal_store_until(task, p, at < 0 ? UINT64_MAX : (uint64_t)at, err);
+    if (rc)
+        return rc;
+    if (at < 0)
+        at = (int64_t)p->stored_rows + 1 + at;
+    if (at < 1) {
+        p->position = 0;
+        return 0;
+    }
+    if ((uint64_t)at > p->stored_rows) {
+        p->position = p->stored_rows + 1;
+        return 0;
+    }
+    p->position = (uint64_t)at;
+    target->rows = 1;
+    return portal_deliver_stored(task, s, p, target, (uint64_t)at - 1, 1, err);
+}
+
+static int fetch_backward(struct task *task, struct session *s, struct portal *p, int64_t count,
+                          struct row_target *target, struct err *err)
+{
+    uint64_t rows = 0;
+    int rc = 0;
+    for (bool more = true; more && !rc && count > 0 && p->position > 0; count--) {
+        rc = fetch_at(task, s, p, (int64_t)p->position - 1, target, err);
+        more = target->rows;
+        rows += target->rows;
+    }
+    target->rows = rows;
+    return rc;
+}
+
+static int fetch_forward_stored(struct task *task, struct session *s, struct portal *p,
+                                int64_t count, struct row_target *target, struct err *err)
+{
+    uint64_t upto = count == INT64_MAX ? UINT64_MAX : p->position + (uint64_t)count;
+    int rc = portal_store_until(task, p, upto, err);
+    if (rc)
+        return rc;
+    uint64_t left = p->stored_rows > p->position ? p->stored_rows - p->position : 0;
+    uint64_t rows = target->rows = (uint64_t)count < left ? (uint64_t)count : left;
+    rc = portal_deliver_stored(task, s, p, target, p->position, rows, err);
+    p->position = rows < (uint64_t)count ? p->stored_rows + 1 : p->position + rows;
+    return rc;
+}
+
+/* ABSOLUTE and RELATIVE of a cursor that keeps no rows. */
+static int skip_ahead(struct task *task, struct session *s, struct portal *p, uint8_t dir,
+                      int64_t count, struct row_target *target, struct err *err)
+{
+    if (dir == AST_FETCH_ABSOLUTE && count > 0)
+        count -= (int64_t)p->position;
+    if (count <= 0 || dir == AST_FETCH_BACKWARD)
+        return refuse_backward(p, err);
+    struct row_target nobody = {.rows_max = (uint64_t)count - 1};
+    if (count > 1 && portal_run(task, s, p, &nobody, err))
+        return err->code;
+    target->rows_max = 1;
+    return portal_run(task, s, p, target, err);
+}
+
+/* A cursor without SCROLL can go back while it has given few rows. If row `upto` is beyond those,
+ * it gives what it has kept (of `count`), and keeps none from then on. */
+static int outgrow_store(struct task *task, struct session *s, struct portal *p, int64_t *count,
+                         struct row_target *target, struct err *err)
+{
+    enum { KEPT_BYTES_MAX = 1 << 20, STEP_ROWS = 64 };
+    uint64_t upto = *count == INT64_MAX ? UINT64_MAX : p->position + (uint64_t)*count;
+    while (p->exec && p->stored_rows < upto && batch_store_bytes(p->stored) < KEPT_BYTES_MAX) {
+        uint64_t next = p->stored_rows + STEP_ROWS;
+        if (portal_store_until(task, p, next < upto ? next : upto, err))
+            return err->code;
+    }
+    if (!p->exec || p->stored_rows >= upto)
+        return 0;
+    target->rows = p->stored_rows - p->position;
+    int rc = portal_deliver_stored(task, s, p, target, p->position, target->rows, err);
+    *count -= *count == INT64_MAX ? 0 : (int64_t)target->rows;
+    p->position = p->stored_rows;
+    p->stores = false;
+    portal_drop_stored(task, p);
+    return rc;
+}
+
+/* Before the first row and behind the last there is nothing to fetch again. */
+static bool is_on_row(const struct portal *p)
+{
+    return p->position &&
+           (p->stores ? p->position <= p->stored_rows || p->exec : p->state != PORTAL_DONE);
+}
+
+static int move(struct task *task, struct session *s, struct portal *p, uint8_t dir, int64_t count,
+                struct row_target *target, struct err *err)
+{
+    target->rows = 0;
+    if (p->state == PORTAL_FAILED || p->computes)
+        return portal_refuse(p, err);
+    if (p->exec)
+        exec_set_task(p->exec, task);
+    if (count < 0 && (dir == AST_FETCH_FORWARD || dir == AST_FETCH_BACKWARD)) {
+        dir = dir == AST_FETCH_FORWARD ? AST_FETCH_BACKWARD : AST_FETCH_FORWARD;
+        count = count == INT64_MIN ? INT64_MAX : -count;
+    }
+    bool on_row = is_on_row(p);
+    if (count == 0 && dir != AST_FETCH_ABSOLUTE &&
+        (!on_row || (!target->to_client && !target->each))) {
+        target->rows = on_row;
+        return 0;
+    }
+    bool forward =
+        (dir == AST_FETCH_FORWARD && count > 0) || (dir == AST_FETCH_RELATIVE && count == 1);
+    if (p->exec && forward)
+        exec_promise_rows(p->exec, p->position + (uint64_t)count);
+    if (p->stores && p->stores_first && forward && outgrow_store(task, s, p, &count, target, err))
+        return err->code;
+    if (!p->stores && !forward)
+        return skip_ahead(task, s, p, dir, count, target, err);
+    if (!p->stores) {
+        uint64_t kept = target->rows;
+        if (p->state == PORTAL_DONE)
+            return 0;
+        target->rows_max = count == INT64_MAX ? 0 : (uint64_t)count;
+        int rc = portal_run(task, s, p, target, err);
+        target->rows += kept;
+        return rc;
+    }
+    bool reverse = dir == AST_FETCH_BACKWARD || count < 0 || dir == AST_FETCH_ABSOLUTE;
+    if (p->no_scroll && (reverse || count == 0))
+        return refuse_backward(p, err);
+    if (dir == AST_FETCH_ABSOLUTE)
+        return fetch_at(task, s, p, count, target, err);
+    if (dir == AST_FETCH_RELATIVE || count == 0) {
+        int64_t at = (int64_t)p->position + count;
+        return fetch_at(task, s, p, at < 0 ? 0 : at, target, err);
+    }
+    if (dir == AST_FETCH_BACKWARD)
+        return fetch_backward(task, s, p, count, target, err);
+    return fetch_forward_stored(task, s, p, count, target, err);
+}
+
+int portal_fetch(struct task *task, struct session *s, struct portal *p, uint8_t dir, int64_t count,
+                 struct row_target *target, struct err *err)
+{
+    retry_point_note_cursor(s, p);
+    adopt_settings(p);
+    int rc = move(task, s, p, dir, count, target, err);
+    if (rc || !is_on_row(p))
+        portal_key_forget(p);
+    return rc;
+}

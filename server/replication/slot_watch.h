@@ -1,0 +1,28 @@
+/* slot_watch.h: invalidates slots that are too far behind, and trims the journal (journal.md, J7).
+ *
+ * Every node checks the slots once a second (slot_space.h). A node does nothing while there
+ * is no slot, no database that captures changes, and no journal data. The watch runs on core 0.
+ */
+#ifndef CAIRN_SERVER_REPLICATION_SLOT_WATCH_H
+#define CAIRN_SERVER_REPLICATION_SLOT_WATCH_H
+
+#include "server/replication/slot_store.h"
+
+/* With `has_lost_log`, the slots that are older than this process are invalidated. */
+void slot_watch_open(struct sql_node *node, bool has_lost_log);
+/* Starts a check if one is due. Call it once a second. */
+void slot_watch_tick(struct task *task, struct sql_node *node);
+void slot_watch_cancel(struct sql_node *node);
+void slot_watch_close(struct task *task, struct sql_node *node);
+
+/* Acts as slot_is_lost, but also knows of a log that this node has given up at its start. */
+bool slot_watch_is_lost(const struct sql_node *node, const struct slot *slot);
+/* Tells the watch, from any core, that a slot has been created. */
+void slot_watch_wake(struct sql_node *node);
+/* Returns, on any core, how many more bytes this node would let a slot fall behind, as of its last
+ * check. */
+int slot_watch_room(struct task *task, const struct sql_node *node, const struct slot *slot,
+                    int64_t *bytes, struct err *err) MUST_CHECK;
+void slot_watch_put_metrics(const struct sql_node *node, struct buf *out);
+
+#endif

@@ -1,0 +1,201 @@
+/* ddl_collation_use.c: validates the use of collations in tables and indexes, and maintains the
+ * stamps that record which ICU version produced an index's sort keys. */
+#include "server/schema/common/ddl_collation_use.h"
+
+#include <string.h>
+
+#include "planner/catalog/catalog_type.h"
+#include "server/catalog/icu/icu_service.h"
+#include "storage/kv_cluster_version.h"
+#include "storage/tablet/store.h"
+#include "types/type/collator_nested.h"
+#include "types/type/icu_library.h"
+
+/* Returns true if a key is an array that needs sort keys, because its equality is not that of its
+ * bytes. Its stamp then tells it from the arrays of other named collations, which stay bytewise. A
+ * primary key cannot have it, because a table may be distributed by the bytes of an array. */
+static bool is_sorted_array(struct ddl *d, const struct cat_index *index,
+                            const struct cat_key_part *key)
+{
+    return !index->primary && collator_nested_is_string_array(key->type_oid) &&
+           collation_is_nondeterministic(d->view, key->collation);
+}
+
+/* Returns true if a key is a row that needs sort keys. */
+static bool is_sorted_row(struct ddl *d, const struct cat_index *index,
+                          const struct cat_key_part *key)
+{
+    return index->form == INDEX_ORDERED &&
+           collation_reach_of_fields(d->view, key->type_oid) == REACH_ALL;
+}
+
+void ddl_stamp_keys(struct ddl *d, const struct cat_index *index)
+{
+    for (uint32_t k = 0; index && k < index->n_keys; k++) {
+        struct cat_key_part *key = &index->keys[k];
+        char rules[COLLATOR_RULES_MAX];
+        bool is_row = is_sorted_row(d, index, key);
+        key->sort_version = 0;
+        if (!is_row && !collation_orders_key(key) && !is_sorted_array(d, index, key))
+            continue;
+        collation_rules(d->view, is_row ? COLLATION_FIELDS : key->collation, rules);
+        key->sort_version = collator_key_version(rules);
+    }
+}
+
+enum key_stamp ddl_compare_stamps(const struct catalog_view *view, const struct cat_index *index)
+{
+    enum key_stamp worst = KEY_STAMP_CURRENT;
+    for (uint32_t k = 0; index && index->form == INDEX_ORDERED && k < index->n_keys; k++) {
+        char rules[COLLATOR_RULES_MAX];
+        if (!collation_orders_key(&index->keys[k]))
+            continue;
+        collation_rules(view, collation_of_sort_keys(&index->keys[k]), rules);
+        uint64_t version = index->keys[k].sort_version;
+        enum key_stamp stamp = version >> 32 ? KEY_STAMP_CURRENT : KEY_STAMP_WITHOUT_HASH;
+        if (!collator_accepts(rules, version))
+            stamp = collator_find_maker(rules, version) ? KEY_STAMP_EARLIER : KEY_STAMP_OTHER;
+        worst = stamp > worst ? stamp : worst;
+    }
+    return worst;
+}
+
+void ddl_keep_stamps(const struct cat_relation *from, struct cat_relation *to)
+{
+    for (uint32_t i = 0; i < to->n_indexes; i++)
+        for (uint32_t k = 0; k < to->indexes[i].n_keys; k++)
+            to->indexes[i].keys[k].sort_version = from->indexes[i].keys[k].sort_version;
+}
+
+bool ddl_may_record_library(struct ddl *d, const char *name)
+{
+    struct err err; /* A node that does not answer loads the library by itself. */
+    return store_level(d->s->node->store) >= ICU_LIBRARY_LEVEL &&
+           icu_service_load_everywhere(d->task, d->s->node, name, &err) !=
+               ERR_OBJECT_NOT_IN_PREREQUISITE_STATE &&
+           icu_library_find(name);
+}
+
+const char *ddl_choose_library(struct ddl *d)
+{
+    if (store_level(d->s->node->store) < ICU_LIBRARY_LEVEL)
+        return NULL;
+    const char *oldest = icu_need_choose_library(d->task, d->view->catalog, 0);
+    const struct icu_library *other;
+    if (ddl_may_record_library(d, oldest))
+        return oldest;
+    for (uint32_t i = 0; (other = icu_library_at(i)); i++)
+        if (ddl_may_record_library(d, other->name))
+            return other->name;
+    session_notice(d->s, "WARNING", ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                   "some nodes lack the database's ICU library %s; run cairnctl status", oldest);
+    return oldest;
+}
+
+/* Fails if a new key has no stamp because the database's library is missing. */
+static int check_stamps(struct ddl *d, const struct cat_index *x, struct err *err)
+{
+    const struct icu_library *library;
+    for (uint32_t k = 0; k < x->n_keys; k++) {
+        char rules[COLLATOR_RULES_MAX];
+        if (x->keys[k].sort_version || !collation_is_icu(x->keys[k].collation))
+            continue;
+        collation_rules(d->view, x->keys[k].collation, rules);
+        return collator_find_library(rules, &library, err);
+    }
+    return 0;
+}
+
+static bool is_recent(uint32_t collation)
+{
+    return collation >= CATALOG_OID_FIRST;
+}
+
+static bool names_icu(const char *bound)
+{
+    return bound && strstr(bound, "-x-icu\"");
+}
+
+static bool has_recent_column(const struct cat_column *c)
+{
+    return is_recent(c->collation) || names_icu(c->default_expr) || names_icu(c->generated_expr);
+}
+
+static bool has_recent(const struct cat_relation *r)
+{
+    bool any = names_icu(r->view_query);
+    for (uint32_t i = 0; i < r->n_columns; i++)
+        any |= has_recent_column(&r->columns[i]);
+    for (uint32_t i = 0; i < r->n_constraints; i++)
+        any |= names_icu(r->constraints[i].check_expr);
+    for (uint32_t i = 0; i < r->partition_key.n; i++)
+        any |= names_icu(r->partition_key.items[i]);
+    for (const struct cat_index *x = r->indexes; x && x < r->indexes + r->n_indexes; x++) {
+        any |= names_icu(x->predicate);
+        for (uint32_t k = 0; k < x->n_keys; k++)
+            any |= is_recent(x->keys[k].collation) || names_icu(x->keys[k].expr);
+    }
+    return any;
+}
+
+/* Rejects a nondeterministic collation in an index that would need its equality but does not store
+ * sort keys. Only sort keys reproduce that equality. A GIN, GiST or BRIN index on a string needs
+ * none, because it serves only the operators that ignore collations, such as those of pg_trgm. */
+static int check_nondeterministic_keys(struct ddl *d, const struct cat_index *x, struct err *err)
+{
+    for (const struct cat_key_part *key = x->keys; key < x->keys + x->n_keys; key++) {
+        if (!collation_is_nondeterministic(d->view, key->collation))
+            continue;
+        bool is_array = collator_nested_is_string_array(key->type_oid);
+        bool is_ordered = x->form == INDEX_ORDERED;
+        if (key->oper ||
+            !(is_array ? is_ordered && is_sorted_array(d, x, key) : collation_orders_key(key)))
+            return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                           "nondeterministic collations are not supported for an index like \"%s\"",
+                           x->name);
+        if ((is_array || !is_ordered) &&
+            kv_level_known(d->task, d->s->node->kv, KV_LEVEL_LIVE_DATA,
+                           "use a nondeterministic collation in this kind of index", err))
+            return err->code;
+    }
+    return 0;
+}
+
+static int check_foreign_key(struct ddl *d, const struct cat_object *table,
+                             const struct cat_constraint *c, struct err *err)
+{
+    const struct cat_object *parent =
+        c->ref_table == table->oid ? table : catalog_view_object(d->view, c->ref_table);
+    for (uint32_t i = 0; parent && i < c->n_columns && i < c->n_ref_columns; i++) {
+        const struct cat_column *x = cat_column_at(table->relation, c->columns[i]),
+                                *y = cat_column_at(parent->relation, c->ref_columns[i]);
+        if (!x || !y || x->collation == y->collation ||
+            !(collation_is_nondeterministic(d->view, x->collation) ||
+              collation_is_nondeterministic(d->view, y->collation)))
+            continue;
+        err_set(err, ERR_COLLATION_MISMATCH, "foreign key constraint \"%s\" cannot be implemented",
+                c->name);
+        return err_detail(err,
+                          "Key columns \"%s\" and \"%s\" must have the same collation, because one "
+                          "of the collations is nondeterministic.",
+                          x->name, y->name);
+    }
+    return 0;
+}
+
+int ddl_check_collations(struct ddl *d, const struct cat_object *obj, struct err *err)
+{
+    const struct cat_relation *r = obj->relation;
+    int rc = 0;
+    if (obj->class_oid == CLASS_COLLATION || (r && has_recent(r)) ||
+        (obj->type && has_recent_column(&obj->type->base)))
+        rc = kv_level_known(d->task, d->s->node->kv, KV_LEVEL_GRANTS, "store a collation", err);
+    for (uint32_t i = 0; !rc && r && i < r->n_indexes; i++)
+        if (check_stamps(d, &r->indexes[i], err) ||
+            check_nondeterministic_keys(d, &r->indexes[i], err))
+            return err->code;
+    for (uint32_t i = 0; !rc && r && i < r->n_constraints; i++)
+        if (r->constraints[i].kind == 'f')
+            rc = check_foreign_key(d, obj, &r->constraints[i], err);
+    return rc;
+}

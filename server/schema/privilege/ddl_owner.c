@@ -1,0 +1,91 @@
+/* ddl_owner.c: ALTER ... OWNER TO for all kinds of objects. */
+#include "planner/catalog/catalog_temp.h"
+#include "server/schema/common/ddl_access.h"
+#include "server/schema/publication/ddl_publication_member.h"
+
+static int check_new_owner(struct ddl *d, const struct cat_object *obj, uint32_t owner,
+                           struct err *err)
+{
+    struct acl_subject schema;
+    if (d->s->who.is_superuser)
+        return 0;
+    if (ddl_need_member(d, owner, err))
+        return err->code;
+    if (obj->class_oid == CLASS_PUBLICATION)
+        return ddl_publication_check_owner(d, obj, owner, err);
+    if (obj->class_oid == CLASS_DATABASE)
+        return ddl_need_create_db(d, "change owner of", err);
+    if (obj->class_oid == CLASS_NAMESPACE)
+        return session_need(d->s, ACL_OF_DATABASE, d->s->db_oid, ACL_CREATE, err);
+    if (temp_is_own(d->view, obj->oid) ||
+        !acl_subject_find(d->view, ACL_OF_SCHEMA, obj->namespace_oid, &schema) ||
+        (acl_rights(d->view, owner, &schema) & ACL_CREATE))
+        return 0;
+    acl_refuse(d->view, owner, &schema, ACL_CREATE, err);
+    return session_refuse(d->s, err);
+}
+
+static int put_owner(struct ddl *d, const struct cat_object *obj, uint32_t owner, struct err *err)
+{
+    struct cat_object *copy = cat_object_copy(obj);
+    copy->owner = owner;
+    for (uint32_t i = 0; i < copy->n_acls; i++)
+        acl_change_owner(&copy->acls[i], obj->owner, owner, copy->arena);
+    return ddl_put(d, obj, copy, err);
+}
+
+int ddl_change_owner_unchecked(struct ddl *d, const struct cat_object *obj, uint32_t owner,
+                               struct err *err)
+{
+    const struct cat_sequence *sequence = obj->relation ? obj->relation->sequence : NULL;
+    const struct cat_object *part =
+        sequence ? catalog_view_object(d->view, sequence->owner_table) : NULL;
+    if (owner == obj->owner)
+        return 0;
+    const struct cat_object *role = catalog_view_object(d->view, owner);
+    if (obj->class_oid == CLASS_EVENT_TRIGGER && !(role && role->role->superuser)) {
+        err_set(err, ERR_INSUFFICIENT_PRIVILEGE,
+                "permission denied to change owner of event trigger \"%s\"", obj->name);
+        return err_hint(err, "The owner of an event trigger must be a superuser.");
+    }
+    if (obj->class_oid == CLASS_SUBSCRIPTION && !(role && role->role->superuser)) {
+        err_set(err, ERR_INSUFFICIENT_PRIVILEGE,
+                "permission denied to change owner of subscription \"%s\"", obj->name);
+        return err_hint(err, "The owner of a subscription must be a superuser.");
+    }
+    if (part && part->owner != owner) {
+        err_set(err, ERR_FEATURE_NOT_SUPPORTED, "cannot change owner of sequence \"%s\"",
+                obj->name);
+        return err_detail(err, "Sequence \"%s\" is linked to table \"%s\".", obj->name, part->name);
+    }
+    uint32_t oid = obj->oid;
+    int rc = 0;
+    if (owner != OID_ROLE_CAIRN && owner < CATALOG_OID_FIRST)
+        rc = ddl_need_level(d, "transfer ownership to a predefined role", err);
+    if (!rc)
+        rc = put_owner(d, obj, owner, err);
+    for (uint64_t at = 0; !rc && (part = catalog_view_next_dependant(d->view, oid, &at));) {
+        bool is_linked =
+            part->relation
+                ? part->relation->sequence && part->relation->sequence->owner_table == oid
+                : part->parent_oid == oid && part->owner && part->class_oid != CLASS_DEFAULT_ACL;
+        /* In PostgreSQL, statistics keep their owner. Released versions transferred them. */
+        is_linked &= part->class_oid != CLASS_COLUMN_GROUP || d->view->pg_version < PG_18;
+        if (is_linked && part->owner != owner)
+            rc = put_owner(d, part, owner, err);
+    }
+    return rc;
+}
+
+int ddl_change_owner(struct ddl *d, const struct cat_object *obj, uint32_t owner, struct err *err)
+{
+    int rc = owner == obj->owner ? 0 : check_new_owner(d, obj, owner, err);
+    return rc ? rc : ddl_change_owner_unchecked(d, obj, owner, err);
+}
+
+int ddl_take(struct ddl *d, uint32_t oid, const struct cat_object **out, struct err *err)
+{
+    int rc = ddl_own(d, oid, err);
+    *out = rc ? NULL : catalog_view_object(d->view, oid);
+    return rc;
+}

@@ -1,0 +1,736 @@
+/* ddl_reshard.c: online resharding, which moves a table to new tablets while it is being read and
+ * written (see resharding.md).
+ *
+ * 1. Under SHARE UPDATE EXCLUSIVE, it creates new physical tables and copies all rows. It then
+ *    copies the changes committed meanwhile, in rounds.
+ * 2. It requests ACCESS EXCLUSIVE with a short timeout, so that few statements queue behind the
+ *    request.
+ * 3. With that lock, it copies the last round. The old physical tables are dropped at commit.
+ *
+ * Indexes of every kind are copied entry by entry, like the table. This file copies within one
+ * transaction, and reshard_copy.c does so for a job.
+ */
+#include "server/schema/rows/ddl_reshard.h"
+
+#include <assert.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/config/optimization.h"
+#include "base/runtime/compute.h"
+#include "base/runtime/core.h"
+#include "planner/catalog/distribution.h"
+#include "planner/catalog/physical.h"
+#include "server/monitor/progress.h"
+#include "server/schema/common/ddl_access.h"
+#include "server/schema/common/ddl_collation_use.h"
+#include "server/schema/common/ddl_int.h"
+#include "server/schema/rows/ddl_distribution.h"
+#include "server/schema/rows/index_hash.h"
+#include "server/schema/rows/reshard_copy.h"
+#include "storage/kv_availability.h"
+#include "storage/kv_cluster_version.h"
+#include "storage/kv_reshard.h"
+#include "storage/kv_schema.h"
+#include "storage/kv_temp.h"
+#include "storage/placement/balancer.h"
+#include "storage/placement/controller.h"
+#include "storage/placement/tablet_plan.h"
+#include "storage/tablet/place.h"
+#include "storage/tablet/store.h"
+
+enum {
+    /* The longest pause that background resharding makes after copying a page of rows. A session
+     * that needs to lock the table may have to wait that much longer. */
+    REST_MS_MAX = 500,
+    GROUPS_WAIT_MS = 20000,
+    GROUPS_POLL_MS = 100,
+};
+#define MS UINT64_C(1000000)
+static_assert((int)DDL_TABLETS_MAX == (int)TABLET_PLAN_MAX, "one limit on the number of tablets");
+
+/* ---- number and placement of tablets ---- */
+
+static uint64_t size_limit(const struct sql_node *node)
+{
+    return (uint64_t)node->defaults->s.tablet_size_max * 1024;
+}
+
+bool ddl_may_reshard(const struct cat_object *obj)
+{
+    const struct cat_relation *r = obj->relation;
+    return r && r->kind == 'r' && !r->system && !r->view_query && r->schema;
+}
+
+bool ddl_is_worth_moving(const struct sql_node *node, uint64_t bytes)
+{
+    return size_limit(node) && bytes > size_limit(node) / TABLET_WORTH_MOVING;
+}
+
+uint16_t ddl_tablets_requested(const struct cat_relation *r)
+{
+    static const char name[] = "tablets=";
+    for (uint32_t i = 0; i < r->n_options; i++)
+        if (strncmp(r->options[i], name, sizeof name - 1) == 0)
+            return (uint16_t)strtoul(r->options[i] + sizeof name - 1, NULL, 10);
+    return 0;
+}
+
+uint32_t ddl_count_groups(const struct kv_schema *schema)
+{
+    bool is_used[KV_GROUP_FIRST + PLACE_DATA_GROUPS_MAX] = {0};
+    uint32_t n = 0;
+    for (uint32_t shard = 0; shard < schema->n_shards; shard++) {
+        n += !is_used[schema->groups[shard]];
+        is_used[schema->groups[shard]] = true;
+    }
+    return n;
+}
+
+/* The size of the largest table of a family, and the load of the busiest. */
+struct family_demand {
+    struct sql_node *node;
+    const struct catalog_view *view;
+    uint64_t bytes;
+    uint32_t overload;
+    bool is_automatic, is_used;
+};
+
+/* Returns the number of tablets that `r` should be resharded to now, or 0. If automatic resharding
+ * needs more Raft groups first, it asks the balancer for them and returns 0. */
+static uint16_t count_due(const struct family_demand *f, const struct cat_relation *r)
+{
+    struct sql_node *node = f->node;
+    struct balancer *balancer =
+        f->is_automatic ? controller_balancer(node->placement_controller) : NULL;
+    struct tablet_facts facts = {
+        .tablets = r->schema->n_shards,
+        .groups = ddl_count_groups(r->schema),
+        .requested = ddl_tablets_requested(r),
+        .bytes = f->bytes,
+        .overload = f->overload,
+        .is_cold = !f->is_used,
+        .first_group_bytes = balancer ? balancer_group_bytes(balancer, r->schema->groups[0]) : 0,
+        .size_max = size_limit(node),
+        .many_groups_bytes = (uint64_t)OPTIMIZATION(many_groups_bytes),
+        .n_groups = kv_data_group_count(node->kv),
+        .n_nodes = node_set_count(store_nodes_serving(node->store)),
+        .n_cores = core_running()->runtime->serving_count,
+        .can_add_groups = balancer && balancer_can_add_groups(balancer, node->store),
+        .follows_new_groups = !balancer || store_level(node->store) < KV_LEVEL_SCALE_OUT};
+    struct tablet_plan plan = tablet_plan_of(&facts);
+    if (plan.n_groups <= facts.n_groups)
+        return (uint16_t)plan.tablets;
+    balancer_request_groups(balancer, plan.n_groups);
+    return 0;
+}
+
+static void add_load(struct family_demand *f, const struct kv_schema *schema, enum heat heat)
+{
+    uint64_t rows, bytes;
+    kv_size_est(f->node->kv, schema, &rows, &bytes);
+    uint32_t overload = heat == TABLE_LOAD_HOT
+                            ? balancer_table_overload(
+                                  controller_balancer(f->node->placement_controller), schema->id)
+                            : 0;
+    f->bytes = bytes > f->bytes ? bytes : f->bytes;
+    f->overload = overload > f->overload ? overload : f->overload;
+    f->is_used |= heat != TABLE_LOAD_COLD;
+}
+
+uint16_t ddl_tablets_due(struct sql_node *node, const struct cat_relation *layout,
+                         const struct cat_relation *measured, enum heat heat)
+{
+    struct family_demand f = {.node = node, .is_automatic = true};
+    add_load(&f, measured->schema, heat);
+    return count_due(&f, layout);
+}
+
+static void add_demand(struct family_demand *f, const struct cat_object *table)
+{
+    const struct kv_schema *schema = table->relation->schema;
+    add_load(f, schema,
+             f->is_automatic ? controller_table_load(f->node->placement_controller, schema->id)
+                             : TABLE_LOAD_NORMAL);
+}
+
+/* Adds the tables that foreign keys tie to `parent`, because they are about to join its family. */
+static void add_inferred_demand(struct family_demand *f, const struct cat_object *parent,
+                                uint32_t depth)
+{
+    const struct cat_relation *r = parent->relation;
+    for (uint32_t i = 0; depth <= DISTRIBUTION_DEPTH_MAX && i < r->n_referenced_by; i++) {
+        const struct cat_object *child = catalog_view_object(f->view, r->referenced_by[i]);
+        int32_t column;
+        compute_tick(1);
+        const struct cat_object *above =
+            child ? distribution_inferred_parent(f->view, child, &column) : NULL;
+        if (!above || above->oid != parent->oid || distribution_family(child))
+            continue;
+        add_demand(f, child);
+        add_inferred_demand(f, child, depth + 1);
+    }
+}
+
+uint16_t ddl_family_tablets_due(struct sql_node *node, const struct catalog_view *view,
+                                const struct cat_object *root, bool is_automatic)
+{
+    struct family_demand f = {.node = node, .view = view, .is_automatic = is_automatic};
+    const struct cat_object *member;
+    add_demand(&f, root);
+    for (uint64_t at = 0; (member = distribution_next_member(view, root, &at));)
+        add_demand(&f, member);
+    if (is_automatic && root->relation->distribution_inferred)
+        add_inferred_demand(&f, root, 0);
+    return count_due(&f, root->relation);
+}
+
+/* Returns the Raft group of a relation's first tablet, or 0 if it has no replicated rows. */
+static uint32_t first_group_of(const struct cat_object *relation)
+{
+    const struct cat_relation *r = relation->relation;
+    return !r || r->system || !r->schema || kv_is_temp(r->storage) ? 0 : r->schema->groups[0];
+}
+
+/* Returns the group of a table with one tablet, or 0. A group that has no leader is stored in *lost
+ * instead, so that it is not asked again. */
+static uint32_t find_only_group(struct ddl *d, const struct cat_object *table, uint32_t *lost)
+{
+    uint32_t group = table ? first_group_of(table) : 0;
+    if (!group || group == *lost || table->relation->schema->n_shards > 1)
+        return 0;
+    if (kv_group_is_available(d->task, d->s->node->kv, group))
+        return group;
+    *lost = group;
+    return 0;
+}
+
+/* Returns the group in which a small table already is, or else that of another small table in its
+ * schema, or 0. Either may have been moved away from the rest of the database. */
+static uint32_t find_schema_group(struct ddl *d, const struct cat_object *table)
+{
+    const struct catalog_view database = {.catalog = d->view->catalog, .db_oid = table->db_oid};
+    uint32_t lost = 0;
+    uint32_t group = find_only_group(d, catalog_find(d->view->catalog, table->oid), &lost);
+    const struct cat_object *other;
+    for (uint64_t at = 0;
+         !group && (other = catalog_view_next_user(&database, table->namespace_oid, &at));
+         task_tick(d->task, 1))
+        if (other->namespace_oid == table->namespace_oid && other->db_oid == table->db_oid &&
+            ddl_may_reshard(other))
+            group = find_only_group(d, other, &lost);
+    return group;
+}
+
+/* Returns the Raft group for the first tablet of a new table. It is the group of the other small
+ * tables in the same database, so that a transaction on them commits with one Raft entry. A
+ * database's first table goes to the group in which the fewest tables start. Groups without a
+ * leader are avoided. */
+static uint32_t choose_group(struct ddl *d, const struct cat_object *table)
+{
+    uint32_t n = kv_data_group_count(d->s->node->kv), best = 0;
+    uint32_t related = 0; /* The first group of a table of the database that has several tablets. */
+    uint32_t *tables = arena_array(d->arena, uint32_t, n);
+    const uint32_t lost = UINT32_MAX; /* In `tables`, this marks a group that has no leader. */
+    const struct cat_object *other;
+    const struct catalog_view database = {.catalog = d->view->catalog, .db_oid = table->db_oid};
+    for (uint64_t at = 0; (other = catalog_view_next(&database, CLASS_RELATION, &at));
+         task_tick(d->task, 1)) {
+        uint32_t group = first_group_of(other);
+        if (!group || other->db_oid != table->db_oid ||
+            tables[(group - KV_GROUP_FIRST) % n] == lost)
+            continue;
+        if (!kv_group_is_available(d->task, d->s->node->kv, group))
+            tables[(group - KV_GROUP_FIRST) % n] = lost;
+        else if (other->relation->schema->n_shards == 1)
+            return group;
+        else if (!related || ddl_tablets_requested(other->relation))
+            related = group;
+    }
+    for (uint64_t at = 0;
+         !related && (other = catalog_next_of(d->view->catalog, CLASS_RELATION, &at));
+         task_tick(d->task, 1)) {
+        uint32_t group = first_group_of(other);
+        if (group && tables[(group - KV_GROUP_FIRST) % n] != lost)
+            tables[(group - KV_GROUP_FIRST) % n]++;
+    }
+    while (!related) {
+        for (uint32_t i = 0; i < n; i++)
+            best = tables[i] < tables[best] ? i : best;
+        if (tables[best] == lost ||
+            kv_group_is_available(d->task, d->s->node->kv, KV_GROUP_FIRST + best))
+            return KV_GROUP_FIRST + best;
+        tables[best] = lost;
+    }
+    return related;
+}
+
+/* Returns the first of the consecutive groups for a table that is spread over only some groups.
+ * They are those that hold the least of the other tables. */
+static uint32_t choose_emptiest_groups(struct ddl *d, const struct cat_object *table,
+                                       uint32_t n_tablets, uint32_t n_groups)
+{
+    uint64_t *weights = arena_array(d->arena, uint64_t, n_groups);
+    const struct cat_object *other;
+    for (uint64_t at = 0; (other = catalog_next(d->view->catalog, &at)); task_tick(d->task, 1)) {
+        if (other->oid == table->oid || !ddl_may_reshard(other) ||
+            kv_is_temp(other->relation->storage))
+            continue;
+        const struct kv_schema *schema = other->relation->schema;
+        uint64_t rows, bytes;
+        kv_size_est(d->s->node->kv, schema, &rows, &bytes);
+        for (uint32_t shard = 0; shard < schema->n_shards; shard++)
+            weights[(schema->groups[shard] - KV_GROUP_FIRST) % n_groups] +=
+                1 + bytes / schema->n_shards;
+    }
+    return KV_GROUP_FIRST + tablet_plan_first_group(weights, n_groups, n_tablets);
+}
+
+static uint32_t choose_first_group(struct ddl *d, const struct cat_object *table,
+                                   uint32_t n_tablets)
+{
+    uint32_t level = store_level(d->s->node->store);
+    uint32_t n_groups = kv_data_group_count(d->s->node->kv);
+    /* Tables with the same `tablets` option share their groups, so that equal keys meet. */
+    if (level >= KV_LEVEL_SCALE_OUT && n_tablets > 1 && n_tablets < n_groups &&
+        !ddl_tablets_requested(table->relation))
+        return choose_emptiest_groups(d, table, n_tablets, n_groups);
+    uint32_t group = level >= WORKLOAD_LEVEL && n_tablets == 1 ? find_schema_group(d, table) : 0;
+    if (group)
+        return group;
+    return level >= KV_LEVEL_RESHARD ? choose_group(d, table) : KV_GROUP_FIRST;
+}
+
+int ddl_add_groups_for(struct ddl *d, const struct cat_object *table, struct err *err)
+{
+    struct sql_node *node = d->s->node;
+    /* A SERIALIZABLE transaction would fail in a group that is newer than its snapshot (V7). */
+    if (!node->placement_controller || d->s->is_background ||
+        d->s->txn.isolation == KV_SERIALIZABLE || table->namespace_oid == d->s->temp.oid ||
+        store_level(node->store) < WORKLOAD_LEVEL)
+        return 0;
+    uint32_t node_count = node_set_count(store_nodes_serving(node->store));
+    struct admin_result outcome;
+    struct admin_command order = {.verb = ADMIN_ADD_GROUPS,
+                                  .node.id = tablet_plan_groups_for_option(
+                                      ddl_tablets_requested(table->relation),
+                                      kv_data_group_count(node->kv),
+                                      node_count * core_running()->runtime->serving_count)};
+    if (!order.node.id || node_count < PLACE_REPLICAS)
+        return 0;
+    if (controller_send_command(d->task, node->placement_controller, &order, &outcome, err))
+        return err->code;
+    for (uint32_t ms = 0; kv_data_group_count(node->kv) < outcome.node; ms += GROUPS_POLL_MS) {
+        if (ms == GROUPS_WAIT_MS) {
+            session_notice(d->s, "NOTICE", ERR_OK,
+                           "table \"%s\" uses only %u groups, because no more could be added yet",
+                           table->name, kv_data_group_count(node->kv));
+            break;
+        }
+        if (task_sleep(d->task, GROUPS_POLL_MS * MS, err))
+            return err->code;
+    }
+    return 0;
+}
+
+void ddl_place_with_family(struct ddl *d, struct cat_object *table)
+{
+    const struct cat_object *root = distribution_model(d->view, table);
+    if (root != table)
+        table->relation->schema = kv_schema_copy(root->relation->schema, table->arena);
+}
+
+void ddl_assign_groups(struct ddl *d, const struct cat_object *table,
+                       const struct kv_schema *placed, struct kv_schema *schema)
+{
+    struct sql_node *node = d->s->node;
+    /* An index uses the groups of its table, so that the table's replicated locks also cover it. */
+    if (schema->home != schema->id ||
+        ((table->relation->distribution_column || d->has_groups) && placed && placed->groups)) {
+        schema->groups =
+            arena_memdup(table->arena, placed->groups, schema->n_shards * sizeof *schema->groups);
+        return;
+    }
+    kv_assign_shard_groups(node->kv, schema, choose_first_group(d, table, schema->n_shards),
+                           table->arena);
+}
+
+/* ---- whether the stored rows can be copied unchanged ---- */
+
+static bool is_same_layout(const struct kv_schema *a, const struct kv_schema *b)
+{
+    bool same = a->n_columns == b->n_columns && a->n_key == b->n_key;
+    for (uint32_t c = 0; same && c < a->n_columns; c++)
+        same = a->columns[c].id == b->columns[c].id && a->columns[c].kind == b->columns[c].kind &&
+               a->columns[c].dec_scale == b->columns[c].dec_scale;
+    for (uint32_t k = 0; same && k < a->n_key; k++)
+        same = a->key[k].column == b->key[k].column && a->key[k].desc == b->key[k].desc &&
+               a->key[k].nulls_first == b->key[k].nulls_first;
+    return same;
+}
+
+/* Returns whether the table can be copied online in its stored format. The copy sees only committed
+ * data, so this transaction must not have altered or written the table. */
+static bool may_copy(struct ddl *d, const struct cat_object *table)
+{
+    const uint32_t harmless =
+        1u << KV_ACCESS_SHARE | 1u << KV_ROW_SHARE | 1u << KV_SHARE_UPDATE_EXCLUSIVE;
+    const struct cat_relation *r = table->relation;
+    bool may = catalog_find(d->view->catalog, table->oid) == table &&
+               !(object_modes_held(d->s->txn.locks, table->oid) & ~harmless) &&
+               kv_copy_is_possible(d->txn, r->schema) &&
+               is_same_layout(r->schema, phys_schema(r, phys_primary(r), 0, 0, 1, 1, d->arena));
+    for (uint32_t i = 0; may && i < r->n_indexes; i++)
+        may = r->indexes[i].schema &&
+              is_same_layout(r->indexes[i].schema,
+                             phys_schema(r, &r->indexes[i], 0, 0, 1, 1, d->arena));
+    return may;
+}
+
+/* ---- copying ---- */
+
+struct resharding {
+    struct ddl *d;
+    const struct cat_object *table;
+    struct kv_copy *copies; /* The copy of the table, followed by those of its secondary indexes. */
+    uint32_t n_copies;
+    struct online_copy driver;
+    /* The time at which the last throttling pause ended. Background resharding is throttled only in
+     * its first pass over the table, so this is 0 in later passes. */
+    mono_ns rested_at;
+};
+
+uint32_t ddl_draining_node(const struct sql_node *node)
+{
+    for (uint32_t n = 0; (n = node_set_next(store_nodes(node->store), n));)
+        if (store_node_drains(node->store, n) && store_node_alive(node->store, n))
+            return n;
+    return 0;
+}
+
+int ddl_reshard_give_way(struct ddl *d, const struct cat_object *table, struct err *err)
+{
+    struct sql_node *node = d->s->node;
+    struct kv_txn_id self = kv_txn_id_of(d->txn);
+    struct object_mark met;
+    if (!d->s->is_background)
+        return 0;
+    /* All statements on the table would queue behind a transaction that waits for its lock. */
+    if (object_marks_find_conflict(&node->locks->marks, &self, table->oid,
+                                   KV_SHARE_UPDATE_EXCLUSIVE, 0, env_mono_ns(node->env), &met))
+        return err_set(err, ERR_LOCK_NOT_AVAILABLE, "table \"%s\" is in use by other sessions",
+                       table->name);
+    /* The node could not hand over the table's groups until this transaction ends. A job continues
+     * after serialization_failure. */
+    uint32_t draining = ddl_draining_node(node);
+    if (draining)
+        return err_set(err,
+                       job_is_available(node) ? ERR_SERIALIZATION_FAILURE
+                                              : ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                       "node %u is transferring its leaderships to other nodes", draining);
+    return 0;
+}
+
+/* Throttles background resharding so that it works only half of the time during its first pass over
+ * the table. */
+static int pace_background_work(struct task *task, void *arg, struct err *err)
+{
+    struct resharding *p = arg;
+    mono_ns now = env_mono_ns(task->env);
+    if (p->driver.is_locked)
+        return 0;
+    if (ddl_reshard_give_way(p->d, p->table, err))
+        return err->code;
+    if (!p->rested_at)
+        return 0;
+    uint64_t worked_ns = now - p->rested_at;
+    int rc = task_sleep(task, worked_ns < REST_MS_MAX * MS ? worked_ns : REST_MS_MAX * MS, err);
+    p->rested_at = env_mono_ns(task->env);
+    return rc;
+}
+
+/* Locks the table's catalog row again if the leader of the system group has changed, provided that
+ * the transaction can have no other lock there. ddl_put notices if the row changed meanwhile. */
+static int renew_catalog_lock(struct online_copy *driver, struct err *err)
+{
+    struct resharding *p = driver->arg;
+    struct ddl *d = p->d;
+    struct ddl_txn *own = ddl_txn_need(d->s);
+    bool is_alone = d->s->txn.block == TXN_NONE && !d->s->txn.pipelined && !d->s->routine_depth;
+    bool is_lost;
+    if (!is_alone || own->n_own != 1 || own->own[0].oid != p->table->oid)
+        return 0;
+    int rc = kv_copy_forget_lost_locks(d->task, d->txn, &is_lost, err);
+    if (rc || !is_lost)
+        return rc;
+    own->n_own = 0;
+    return ddl_own(d, p->table->oid, err);
+}
+
+static int copy_round(struct online_copy *driver, struct err *err)
+{
+    struct resharding *p = driver->arg;
+    struct ddl *d = p->d;
+    int rc = 0;
+    progress_set_phase(d->s, PHASE_COPYING, p->table->oid, 0, NULL);
+    for (uint32_t i = 0; i < p->n_copies && !rc; i++)
+        rc = kv_copy_round(d->task, d->txn, &p->copies[i], driver->round.ts, err);
+    p->rested_at = 0;
+    return rc ? rc : renew_catalog_lock(driver, err);
+}
+
+static int copy_all(struct resharding *p, struct err *err)
+{
+    p->driver =
+        (struct online_copy){.d = p->d,
+                             .oids = &p->table->oid,
+                             .oid_count = 1,
+                             .sources = {&p->copies[0].from, 1},
+                             .run_round = copy_round,
+                             .arg = p,
+                             .attempts_max = p->d->s->is_background ? DDL_RESHARD_TRIES : 0};
+    int rc = online_copy_run(&p->driver, err);
+    for (uint32_t i = 0; i < p->n_copies && !rc; i++)
+        rc = kv_copy_finish(p->d->task, p->d->txn, &p->copies[i], err);
+    return rc;
+}
+
+static void add_copy(struct resharding *p, const struct kv_schema *from, const struct kv_schema *to)
+{
+    p->copies[p->n_copies++] =
+        (struct kv_copy){.from = from,
+                         .to = to,
+                         .pace = p->d->s->is_background ? pace_background_work : NULL,
+                         .arg = p};
+}
+
+static int move_rows(struct ddl *d, const struct cat_object *old, struct cat_object *new,
+                     struct err *err)
+{
+    const struct cat_relation *from = old->relation, *to = new->relation;
+    struct resharding p = {.d = d,
+                           .table = old,
+                           .copies = arena_array(d->arena, struct kv_copy, from->n_indexes + 1),
+                           .rested_at = env_mono_ns(d->task->env)};
+    if (ddl_create_copy_targets(d, new, err))
+        return err->code;
+    ddl_keep_stamps(from, new->relation);
+    add_copy(&p, from->schema, to->schema);
+    for (uint32_t i = phys_primary(from) ? 1 : 0; i < from->n_indexes; i++)
+        add_copy(&p, from->indexes[i].schema, to->indexes[i].schema);
+    return copy_all(&p, err) ? (int)err->code : ddl_drop_storages(d, old, err);
+}
+
+bool ddl_needs_new_row_ids(const struct cat_relation *from, const struct cat_relation *to)
+{
+    return to->hidden_rowid && distribution_is_declared(to) &&
+           (from->distribution_column != to->distribution_column || from->distribution_inferred);
+}
+
+static bool has_hash_of(const struct kv_schema *stored, const struct kv_schema *wanted)
+{
+    if (stored && stored->hash_method == KEY_HASH_UNLESS_NULL)
+        return wanted->hash_method == KEY_HASH_PREFIX;
+    return !stored || (stored->hash_method == wanted->hash_method &&
+                       (wanted->hash_method == KEY_HASH_PREFIX ||
+                        stored->n_hash_parts == wanted->n_hash_parts));
+}
+
+/* Returns whether the table and its indexes are sharded as its distribution column requires. */
+static bool is_hashed_as_defined(struct ddl *d, const struct cat_relation *r)
+{
+    uint16_t n = r->schema->n_shards;
+    bool is_same = has_hash_of(r->schema, phys_schema(r, phys_primary(r), 0, 0, 1, n, d->arena));
+    for (const struct cat_index *x = r->indexes; is_same && x < r->indexes + r->n_indexes; x++)
+        is_same = has_hash_of(x->schema, phys_schema(r, x, 0, 0, 1, n, d->arena));
+    return is_same;
+}
+
+/* Sets the shard count and the groups in the schema of `table` to those that it should have. They
+ * are all that ddl_create_storages reads from that schema. Returns whether rows must move. */
+static bool choose_tablets(struct ddl *d, struct cat_object *table, uint16_t due)
+{
+    struct kv_schema *schema = table->relation->schema;
+    const struct cat_object *root = distribution_model(d->view, table);
+    const struct kv_schema *shared = root->relation->schema;
+    if (!distribution_is_aligned(schema, shared)) {
+        schema->n_shards = shared->n_shards;
+        schema->groups =
+            arena_memdup(table->arena, shared->groups, shared->n_shards * sizeof *shared->groups);
+        return true;
+    }
+    if (d->has_groups)
+        return true;
+    if (!due || root != table)
+        return !is_hashed_as_defined(d, table->relation);
+    schema->n_shards = due;
+    schema->groups = NULL;
+    return true;
+}
+
+bool ddl_reshards_members(const struct ddl *d, const struct cat_object *table)
+{
+    return !d->s->is_background && distribution_is_declared(table->relation) &&
+           distribution_root(d->view, table) == table;
+}
+
+static const struct cat_object *find_unaligned(struct ddl *d, const struct cat_object *root,
+                                               uint32_t after)
+{
+    const struct cat_object *member;
+    if (!root || !ddl_reshards_members(d, root))
+        return NULL;
+    for (uint64_t at = 0; (member = distribution_next_member(d->view, root, &at));)
+        if (member->oid > after &&
+            !distribution_is_aligned(member->relation->schema, root->relation->schema))
+            return member;
+    return NULL;
+}
+
+static uint16_t find_tablets_due(struct ddl *d, const struct cat_object *table)
+{
+    if (d->has_groups || distribution_model(d->view, table) != table)
+        return 0;
+    return ddl_family_tablets_due(d->s->node, d->view, table, d->s->is_background);
+}
+
+int ddl_reshard_check_automatic(struct ddl *d, const struct cat_object *old,
+                                const struct cat_object *new, struct err *err)
+{
+    const struct cat_relation *from = old->relation, *to = new->relation;
+    bool is_root = distribution_root(d->view, new) == new;
+    if (d->s->is_background &&
+        (!may_copy(d, old) || ddl_needs_new_row_ids(from, to) ||
+         (is_root && ddl_tablets_requested(to) != ddl_tablets_requested(from))))
+        return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                       "table \"%s\" was changed concurrently or needs a REINDEX", old->name);
+    return 0;
+}
+
+bool ddl_reshard_may_move(struct ddl *d, const struct cat_object *old, struct cat_object *new,
+                          uint16_t *tablets_due)
+{
+    *tablets_due = find_tablets_due(d, new);
+    return choose_tablets(d, new, *tablets_due) ||
+           ddl_needs_new_row_ids(old->relation, new->relation) ||
+           index_hash_is_due(d->s->node, old->relation) || find_unaligned(d, new, 0);
+}
+
+int ddl_reshard_table(struct ddl *d, const struct cat_object *old, struct cat_object *new,
+                      struct reshard_copy *job_copy, struct err *err)
+{
+    struct cat_relation *r = new->relation;
+    bool is_renumbered = ddl_needs_new_row_ids(old->relation, r);
+    bool is_copied = may_copy(d, old) && !is_renumbered;
+    if (ddl_reshard_check_automatic(d, old, new, err))
+        return err->code;
+    if (job_copy && is_copied && reshard_copy_can_resume(job_copy, old, new))
+        return reshard_copy_run(d, job_copy, old, new, err);
+    /* Only the node that created an automatic job knows the load of the table. */
+    uint16_t due =
+        job_copy && d->s->is_background ? job_copy->tablets_due : find_tablets_due(d, new);
+    bool must_move = choose_tablets(d, new, due) || is_renumbered;
+    struct kv_copy pacing = {.pace = d->s->is_background ? pace_background_work : NULL,
+                             .arg = &(struct resharding){.d = d, .table = old}};
+    if ((must_move || index_hash_is_due(d->s->node, old->relation)) &&
+        index_hash_measure_entries(d, old->relation, r, &pacing, &must_move, err))
+        return err->code;
+    if (!must_move)
+        return 0;
+    if (kv_level_known(d->task, d->s->node->kv, KV_LEVEL_RESHARD, "reshard a table", err))
+        return err->code;
+    if (is_copied)
+        return job_copy ? reshard_copy_run(d, job_copy, old, new, err)
+                        : move_rows(d, old, new, err);
+    int rc = ddl_lock_object(d, old->oid, KV_ACCESS_EXCLUSIVE, err);
+    return rc ? rc : ddl_rekey(d, old, new, err);
+}
+
+static bool names_placement(const struct ast_list *options)
+{
+    return ddl_find_option(options, "tablets") || ddl_find_option(options, "distribute_by") ||
+           ddl_find_option(options, "colocate_with") || ddl_find_option(options, "tablet_groups");
+}
+
+bool ddl_sets_placement(const struct ast_alter_table_stmt *stmt)
+{
+    bool is_named = false;
+    for (uint32_t i = 0; i < ast_count(stmt->cmds); i++) {
+        const struct ast_alter_table_cmd *cmd = ast_to(alter_table_cmd, stmt->cmds->items[i]);
+        is_named |= (cmd->kind == AST_AT_SET_OPTIONS || cmd->kind == AST_AT_RESET_OPTIONS) &&
+                    names_placement(cmd->options);
+    }
+    return is_named;
+}
+
+int ddl_reshard(struct ddl *d, const struct cat_object *old, struct cat_object *new,
+                const struct ast_list *options, struct err *err)
+{
+    /* A temporary table always has one tablet, on this node. */
+    if (!names_placement(options) || kv_is_temp(old->relation->storage))
+        return 0;
+    return ddl_reshard_table(d, old, new, NULL, err);
+}
+
+/* ---- families ---- */
+
+const struct cat_object *ddl_unaligned_member(struct ddl *d, uint32_t root_oid, uint32_t after)
+{
+    return find_unaligned(d, catalog_view_object(d->view, root_oid), after);
+}
+
+int ddl_align_member(struct ddl *d, const struct cat_object *member, struct reshard_copy *job_copy,
+                     struct err *err)
+{
+    uint32_t oid = member->oid;
+    if (!session_acts_as(d->s, member->owner)) {
+        session_notice(d->s, "WARNING", ERR_WARNING,
+                       "skipping co-located table \"%s\" --- only its owner can reshard it",
+                       member->name);
+        return 0;
+    }
+    if (ddl_lock_object(d, oid, KV_SHARE_UPDATE_EXCLUSIVE, err))
+        return err->code;
+    member = catalog_view_object(d->view, oid);
+    if (!member || distribution_root(d->view, member) == member)
+        return 0;
+    if (d->s->above->check_unused(d->s, member, "ALTER TABLE", err))
+        return err->code;
+    struct cat_object *copy = cat_object_copy(member);
+    return ddl_put_unless(ddl_reshard_table(d, member, copy, job_copy, err), d, member, copy, err);
+}
+
+int ddl_reshard_next_member(struct ddl *d, struct err *err)
+{
+    struct index_build *b = &d->result->build;
+    const struct cat_object *member = ddl_unaligned_member(d, b->root, b->table);
+    if (!member) {
+        b->step = BUILD_NONE;
+        return 0;
+    }
+    uint32_t oid = member->oid;
+    if (ddl_align_member(d, member, NULL, err))
+        return err->code;
+    b->table = oid;
+    return 0;
+}
+
+int ddl_reshard_family(struct ddl *d, uint32_t oid, const struct ast_alter_table_stmt *stmt,
+                       struct err *err)
+{
+    const struct cat_object *member;
+    if (!ddl_sets_placement(stmt) || !ddl_unaligned_member(d, oid, 0))
+        return 0;
+    /* With a transaction for each member, no table stays locked while the next one is copied. */
+    struct err in_block;
+    if (ast_count(stmt->cmds) == 1 && !session_forbid_block(d->s, "ALTER TABLE", &in_block)) {
+        d->result->build = (struct index_build){.step = BUILD_FAMILY, .root = oid};
+        return 0;
+    }
+    for (uint32_t after = 0; (member = ddl_unaligned_member(d, oid, after));) {
+        after = member->oid;
+        if (ddl_align_member(d, member, NULL, err))
+            return err->code;
+    }
+    return 0;
+}

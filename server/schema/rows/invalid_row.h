@@ -1,0 +1,15 @@
+/* invalid_row.h: finds the rows that another locale or ICU library has made invalid. */
+#ifndef CAIRN_SERVER_SCHEMA_ROWS_INVALID_ROW_H
+#define CAIRN_SERVER_SCHEMA_ROWS_INVALID_ROW_H
+
+#include "server/schema/common/ddl_int.h"
+
+/* Returns whether the table's expressions, domains or partition keys may depend on ICU. It does not
+ * look into the routines that they call. */
+bool invalid_row_depends_on_icu(struct ddl *d, const struct cat_object *table);
+/* Sets *is_found if a row contradicts a check, a generated column or the partition bounds. Fails if
+ * a value is outside its domain. The expressions run as the table's owner. */
+MUST_CHECK int invalid_row_find(struct ddl *d, const struct cat_object *table, bool *is_found,
+                                struct err *err);
+
+#endif

@@ -1,0 +1,23 @@
+/* reshard_job.h: runs an ALTER TABLE that only reshards a table as a job.
+ *
+ * The statement checks its options and creates the job. The job's first step applies the options
+ * and copies the table. Each further step aligns one member of the table's family.
+ */
+#ifndef CAIRN_SERVER_SCHEMA_TABLE_RESHARD_JOB_H
+#define CAIRN_SERVER_SCHEMA_TABLE_RESHARD_JOB_H
+
+#include "server/job/job.h"
+
+struct ast_alter_table_stmt;
+struct ddl;
+
+extern const struct job_ops reshard_job_ops;
+
+/* Returns whether `stmt` only sets placement options of `table`, outside a transaction block. */
+bool reshard_job_handles(const struct ddl *d, const struct cat_object *table,
+                         const struct ast_alter_table_stmt *stmt);
+/* Executes such a statement. It creates a job if rows may have to move. */
+MUST_CHECK int reshard_job_submit(struct ddl *d, const struct cat_object *table,
+                                  const struct ast_alter_table_stmt *stmt, struct err *err);
+
+#endif

@@ -1,0 +1,75 @@
+/* hba.h: parses and matches host-based authentication rules in the format of pg_hba.conf. The rules
+ * say which roles may log in from which addresses, and with which method.
+ *
+ *     local                       DATABASE  ROLE           METHOD  [OPTION]
+ *     host | hostssl | hostnossl  DATABASE  ROLE  ADDRESS  METHOD  [OPTION]
+ *
+ * The first matching line decides, and a connection that matches no line is rejected. Lists are
+ * separated by commas, and double quotes remove the special meaning of a keyword. authentication.md
+ * lists the keywords. The module does no I/O. It resolves no host names and reads no files.
+ *
+ * Parse errors are reported as INVALID_PARAMETER_VALUE with the line number.
+ */
+#ifndef CAIRN_SERVER_SECURITY_AUTH_HBA_H
+#define CAIRN_SERVER_SECURITY_AUTH_HBA_H
+
+#include "base/arena.h"
+#include "base/err.h"
+
+#define RULES_DEFAULT                                                                              \
+    "local all all peer-or-scram\n"                                                                \
+    "host all all samehost peer-or-scram\n"                                                        \
+    "hostssl all all all scram-sha-256\n"
+
+enum { RULES_BYTES_MAX = 64 * 1024 };
+
+enum rule_kind { RULE_LOCAL, RULE_HOST, RULE_HOSTSSL, RULE_HOSTNOSSL };
+enum rule_method { RULE_REJECT, RULE_TRUST, RULE_SCRAM, RULE_CERT, RULE_PEER, RULE_PEER_OR_SCRAM };
+enum rule_place { RULE_ANYWHERE, RULE_SAME_HOST, RULE_NETWORK };
+enum rule_cert { RULE_CERT_NONE, RULE_CERT_VALID, RULE_CERT_OF_ROLE };
+
+struct rule_word {
+    struct rule_word *next;
+    const char *text;
+    bool is_quoted;
+};
+
+struct rule {
+    struct rule *next;
+    uint32_t line;
+    enum rule_kind kind;
+    struct rule_word *databases, *roles;
+    enum rule_place place;
+    uint8_t address[16], mask[16]; /* IPv4 is stored as ::ffff:a.b.c.d. */
+    enum rule_method method;
+    enum rule_cert cert;
+};
+
+struct rule_client {
+    const char *role, *database;
+    bool is_local; /* True if the client connected through the Unix socket. */
+    bool is_here;  /* True if the client runs on this machine. */
+    bool has_tls;
+    uint8_t address[16];
+    /* Returns true if the client's role is the role `of` or a member of it. */
+    bool (*is_member)(const void *arg, const char *of);
+    const void *arg;
+};
+
+/* Parses `text` into a linked list of rules in the arena. Sets *out to the first rule, or to NULL
+ * if the text has no rules. */
+MUST_CHECK int hba_parse(const char *text, struct arena *arena, struct rule **out, struct err *err);
+/* Returns the first rule that matches the client, or NULL if no rule matches. */
+const struct rule *hba_match(const struct rule *rules, const struct rule_client *client);
+
+const char *rule_kind_name(enum rule_kind kind);
+const char *rule_method_name(enum rule_method method);
+/* Parses a numeric IPv4 or IPv6 address. Returns false if `text` is not one. */
+bool rule_address_parse(const char *text, uint8_t out[16]);
+enum { RULE_ADDRESS_BYTES = 48 };
+/* Formats the rule's address and mask as pg_hba_file_rules shows them. A part that the rule lacks
+ * becomes an empty string. */
+void rule_address_format(const struct rule *rule, char address[RULE_ADDRESS_BYTES],
+                         char mask[RULE_ADDRESS_BYTES]);
+
+#endif

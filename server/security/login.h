@@ -1,0 +1,83 @@
+/* login.h: client authentication for both the SQL port and the HTTP port.
+ *
+ *     login_begin      finds the matching rule, then rejects, accepts or requires a password
+ *     (the caller)     asks for the password in its protocol and checks it against `verifier`
+ *     login_conclude   returns the result, after any delay from login throttling
+ *
+ * Invariants:
+ * 1. The operating system user that runs the node can always log in through the Unix socket, and no
+ *    rule can lock that user out. That user can read the store's files anyway.
+ * 2. A role that does not exist, has no password, or has an expired password is asked for a
+ *    password like any other role, and is refused with the same message.
+ * 3. The session checks later whether the role may log in and whether the database exists.
+ *
+ * A login fails with invalid_authorization_specification (28000) if the rules refuse it, and with
+ * invalid_password (28P01) for a wrong password.
+ */
+#ifndef CAIRN_SERVER_SECURITY_LOGIN_H
+#define CAIRN_SERVER_SECURITY_LOGIN_H
+
+#include "base/runtime/sync.h"
+#include "server/security/auth/hba.h"
+#include "server/security/auth/join_auth.h"
+#include "server/security/auth/login_throttle.h"
+#include "server/security/auth/scram.h"
+#include "server/session/login_facts.h"
+#include "server/session/session.h"
+
+/* The authentication state of a node (sql_node.login). A node that runs with --insecure has none.
+ */
+struct login_node {
+    const struct env_local *local;
+    struct credentials *credentials;
+    const struct admission *admission; /* Used only on core 0. */
+    struct guesses *guesses;
+    struct mutex hashing; /* Held on core 0 while a plaintext password is checked. */
+    /* Held on core 0 while the certificate authority is changed on all nodes. */
+    struct mutex signing;
+};
+
+struct login {
+    struct login_facts *facts;
+    const char *role, *database;
+    bool wants_password;
+    struct scram_verifier verifier;
+    uint64_t password_changes; /* See struct cat_role. */
+};
+
+/* Fills *out with the connection's peer address, operating system user and TLS state. */
+void login_facts_collect(const struct sql_node *node, const struct sock *sock,
+                         struct login_facts *out);
+/* Applies the authentication rules, and sets login->wants_password if a password is required. The
+ * caller must have filled in `facts`, `role` and `database`, and the catalog must be loaded. */
+MUST_CHECK int login_begin(struct task *task, struct sql_node *node, struct login *login,
+                           struct err *err);
+/* Records the result of a password check and waits if logins are being throttled. Fails unless
+ * the password is right. */
+MUST_CHECK int login_conclude(struct task *task, struct sql_node *node, const struct login *login,
+                              enum scram_match match, struct err *err);
+/* Replaces login_conclude when the client has sent a plaintext password. `password` is NULL if the
+ * client sent none. Passwords are hashed one at a time, and only if the throttle has room. Must run
+ * on core 0. */
+MUST_CHECK int login_try_password(struct task *task, struct sql_node *node,
+                                  const struct login *login, const char *password, struct err *err);
+
+/* Returns the text of the current authentication rules. The text stays valid as long as the catalog
+ * does. */
+const char *login_rules(const struct catalog *catalog);
+/* Returns the list of revoked certificate serial numbers (see cert.h). The text stays valid as long
+ * as the catalog does. */
+const char *login_revoked(const struct catalog *catalog);
+/* Validates new authentication rules for ALTER SYSTEM. Fails with invalid_parameter_value (22023)
+ * if the text is malformed or would lock the current session out. */
+MUST_CHECK int login_check_rules(struct session *s, const char *text, struct err *err);
+/* Acts as login_check_rules, but also fails if the rules would newly ask this client for a
+ * password. */
+int login_check_restored_rules(struct session *s, const char *text, struct err *err) MUST_CHECK;
+/* Applies PASSWORD 'text' to a role that is being built. An empty password removes the verifier,
+ * and a text that already is a verifier is stored unchanged. Otherwise the role keeps its salt,
+ * because only then can a SCRAM exchange recognize its former passwords. */
+MUST_CHECK int login_set_password(struct task *task, struct session *s, struct cat_object *role,
+                                  const char *text, struct err *err);
+
+#endif

@@ -1,0 +1,337 @@
+#include "server/session/advisory.h"
+
+#include <stdlib.h>
+
+#include "base/encoding/key.h"
+#include "base/mem.h"
+#include "base/mem_budget.h"
+#include "base/runtime/task.h"
+#include "server/session/advisory_lease.h"
+#include "storage/tablet/store.h"
+
+struct advisory_lock {
+    struct advisory_lock *next;
+    struct advisory_key key;
+    bool shared;        /* as it is held: a stronger one stays until both are given back */
+    uint32_t counts[2]; /* taken so many times: exclusive, shared */
+    struct kv_txn *txn;
+};
+
+/* What the running transaction holds until its end. */
+struct advisory_held {
+    const struct advisory_held *next;
+    struct advisory_wish lock;
+    bool is_borrowed; /* The session's lock on the key stands for it in storage. */
+    uint64_t txn_number; /* Otherwise, the storage transaction that has it. */
+};
+
+struct advisory_step {
+    const struct advisory_step *before;
+    struct advisory_wish lock;
+    bool taken; /* or given back */
+};
+
+static bool is_same(struct advisory_key a, struct advisory_key b)
+{
+    return a.space == b.space && a.number == b.number;
+}
+
+static struct advisory_lock **find_lock(struct session *s, struct advisory_key key)
+{
+    struct advisory_lock **at = &s->advisory;
+    while (*at && !is_same((*at)->key, key))
+        at = &(*at)->next;
+    return at;
+}
+
+static void put_key(struct advisory_key key, struct buf *out)
+{
+    struct datum parts[2] = {datum_i64(key.space), datum_i64(key.number)};
+    for (int i = 0; i < 2; i++)
+        key_append(out, &(struct key_part){.kind = PHYS_INT64, .dec_scale = -1}, &parts[i]);
+}
+
+/* The row that stands for the key. Made by another at the same time: as good. */
+static int make_row(struct task *task, struct session *s, const struct bytes_view *key,
+                    struct err *err)
+{
+    const struct kv_schema *schema = catalog_storage_schema(CATALOG_SEQUENCE);
+    struct kv_txn_options options = {.isolation = KV_READ_COMMITTED, .class_ = TASK_TXN};
+    struct kv_txn *txn = kv_txn_begin(s->node->kv, &options);
+    struct arena arena;
+    struct vec columns[2];
+    struct datum zero = datum_i64(0), no = {.kind = PHYS_BOOL, .dec_scale = -1};
+    arena_init(&arena, NULL);
+    vec_const(&columns[0], &zero, 1, &arena);
+    vec_const(&columns[1], &no, 1, &arena);
+    struct kv_write write = {
+        .schema = schema, .op = KV_INSERT, .n_rows = 1, .keys = key, .columns = columns};
+    struct kv_read read;
+    uint8_t result = KV_ROW_OK;
+    int rc = kv_stmt_begin(task, txn, &schema, 1, NULL, &read, err);
+    if (!rc)
+        rc = kv_write(task, txn, &write, &result, err);
+    arena_done(&arena);
+    if (rc || result == KV_ROW_EXISTS) {
+        kv_abort(task, txn);
+        return rc;
+    }
+    return kv_commit(task, txn, NULL, err);
+}
+
+/* *taken false: another has it. */
+static int lock_key(struct task *task, struct session *s, struct kv_txn *txn,
+                    const struct advisory_wish *wish, bool *taken, struct err *err)
+{
+    const struct kv_schema *schema = catalog_storage_schema(CATALOG_SEQUENCE);
+    struct buf bytes = {0};
+    struct kv_read read = {.isolation = KV_READ_COMMITTED, .read_ts = HLC_MAX};
+    struct err old;
+    put_key(wish->key, &bytes);
+    struct bytes_view view = view_of(bytes.data, (uint32_t)bytes.len);
+    struct kv_lock_request request = {.schema = schema,
+                                      .read = &read,
+                                      .mode = wish->shared ? KV_LOCK_SHARE : KV_LOCK_UPDATE,
+                                      .wait = wish->try ? KV_SKIP_LOCKED : KV_WAIT,
+                                      .without_row =
+                                          !kv_table_locks_check_version(s->node->kv, &old),
+                                      .n_rows = 1,
+                                      .keys = &view};
+    uint8_t result = KV_ROW_GONE;
+    int rc = 0;
+    struct advisory_wish waits = *wish;
+    waits.since_us = env_wall_us(s->node->env);
+    s->advisory_wish = &waits;
+    for (int attempt = 0; attempt < 2 && !rc && result == KV_ROW_GONE; attempt++) {
+        struct batch *changed = NULL;
+        if (attempt)
+            rc = make_row(task, s, &view, err);
+        /* A key without a row needs no snapshot. A row may have been made a moment ago. */
+        if (!rc && !request.without_row)
+            rc = kv_read_latest(task, txn, &schema, 1, &read, err);
+        if (!rc)
+            rc = kv_lock(task, txn, &request, &result, &changed, err);
+        batch_destroy(changed);
+    }
+    s->advisory_wish = NULL;
+    *taken = !rc && (result == KV_ROW_OK || result == KV_ROW_CHANGED);
+    buf_done(&bytes);
+    return rc;
+}
+
+/* The transaction's own lock on the key, an exclusive one first. */
+static const struct advisory_wish *find_held(const struct session *s, struct advisory_key key)
+{
+    const struct advisory_wish *found = NULL;
+    for (const struct advisory_held *held = s->txn.advisory; held; held = held->next)
+        if (!held->is_borrowed && is_same(held->lock.key, key) && (!found || found->shared))
+            found = &held->lock;
+    return found;
+}
+
+/* Returns whether the transaction holds the key in this mode through the session's lock. */
+static bool has_borrowed(const struct session *s, struct advisory_key key, bool shared)
+{
+    for (const struct advisory_held *held = s->txn.advisory; held; held = held->next)
+        if (held->is_borrowed && held->lock.shared == shared && is_same(held->lock.key, key))
+            return true;
+    return false;
+}
+
+static bool is_in_use(const struct session *s, const struct advisory_lock *lock)
+{
+    return lock->counts[0] || lock->counts[1] || has_borrowed(s, lock->key, false) ||
+           has_borrowed(s, lock->key, true);
+}
+
+/* A transaction of its own for the lock. 40001 when the key's leader changed meanwhile. */
+static int take_kept(struct task *task, struct session *s, const struct advisory_wish *wish,
+                     bool *taken, struct kv_txn **out, struct err *err)
+{
+    struct kv_txn_options options = session_kv_options(s);
+    struct kv_txn *txn = kv_txn_begin(s->node->kv, &options);
+    int rc = lock_key(task, s, txn, wish, taken, err);
+    if (!rc && *taken)
+        rc = kv_session_lock_persist(task, txn, err);
+    if (rc || !*taken) {
+        kv_abort(task, txn);
+        *taken = false;
+        return rc;
+    }
+    kv_txn_set_deadline(txn, 0, 0);
+    *out = txn;
+    return 0;
+}
+
+/* Storage would let the session wait for itself. */
+static int refuse_own(const struct advisory_wish *wish, struct err *err)
+{
+    return session_unsupported(
+        err, wish->shared
+                 ? "a shared advisory lock on a key that the transaction has locked exclusively"
+                 : "an exclusive advisory lock on a key that the session already holds in another "
+                   "mode or scope");
+}
+
+static void note_step(struct session *s, const struct advisory_wish *wish, bool taken)
+{
+    struct advisory_step *step = arena_new(&s->txn.arena, struct advisory_step);
+    *step = (struct advisory_step){s->txn.advisory_steps, *wish, taken};
+    s->txn.advisory_steps = step;
+}
+
+static void release(struct task *task, struct session *s, struct advisory_lock **at)
+{
+    struct advisory_lock *lock = *at;
+    *at = lock->next;
+    advisory_lease_update(s);
+    task_mask(task);
+    kv_abort(task, lock->txn);
+    task_unmask(task);
+    free(lock);
+}
+
+int advisory_lock_session(struct task *task, struct session *s, const struct advisory_wish *wish,
+                          bool *taken, struct err *err)
+{
+    struct advisory_lock **at = find_lock(s, wish->key);
+    const struct advisory_wish *held = find_held(s, wish->key);
+    if (*at && (wish->shared || !(*at)->shared)) {
+        (*at)->counts[wish->shared]++;
+        note_step(s, wish, true);
+        *taken = true;
+        return 0;
+    }
+    if (*at || (held && !(held->shared && wish->shared)))
+        return refuse_own(wish, err);
+    if (s->advisory && mem_budget_check(BUDGET_CONNECTIONS, 0, "another advisory lock", err))
+        return err->code;
+    struct kv_txn *txn = NULL;
+    uint64_t asked_us = store_clock_us(s->node->store);
+    int rc;
+    do {
+        rc = task_check(task, err);
+        if (!rc)
+            rc = take_kept(task, s, wish, taken, &txn, err);
+    } while (rc == ERR_SERIALIZATION_FAILURE);
+    if (rc || !*taken)
+        return rc;
+    struct advisory_lock *lock = mem_zalloc(1, sizeof *lock);
+    *lock = (struct advisory_lock){.key = wish->key, .shared = wish->shared, .txn = txn};
+    lock->counts[wish->shared] = 1;
+    *at = lock;
+    rc = advisory_lease_add(task, s, asked_us, err);
+    if (rc)
+        release(task, s, at);
+    else
+        note_step(s, wish, true);
+    return rc;
+}
+
+int advisory_lock_txn(struct task *task, struct session *s, const struct advisory_wish *wish,
+                      bool *taken, struct err *err)
+{
+    const struct advisory_lock *own = *find_lock(s, wish->key);
+    const struct advisory_wish *held = find_held(s, wish->key);
+    *taken = true;
+    if ((held && (wish->shared || !held->shared)) ||
+        (own && has_borrowed(s, wish->key, wish->shared)))
+        return 0;
+    if (own && own->shared && !wish->shared)
+        return refuse_own(wish, err);
+    uint64_t asked_us = store_clock_us(s->node->store);
+    int rc = own ? 0 : lock_key(task, s, session_kv(s), wish, taken, err);
+    if (!rc && *taken) {
+        struct advisory_held *new = arena_new(&s->txn.arena, struct advisory_held);
+        *new = (struct advisory_held){s->txn.advisory, *wish, own != NULL,
+                                      own ? 0 : kv_txn_id_of(s->txn.kv).number};
+        s->txn.advisory = new;
+        rc = advisory_lease_add(task, s, asked_us, err);
+    }
+    return rc;
+}
+
+struct kv_txn **advisory_list_txns(const struct session *s, uint32_t *count)
+{
+    /* The only node cannot lose a lock that is in its log, even while it does not lead. */
+    const struct advisory_lock *first =
+        node_set_count(store_nodes(s->node->store)) == 1 ? NULL : s->advisory;
+    uint32_t n = 0;
+    for (const struct advisory_lock *lock = first; lock; lock = lock->next)
+        n++;
+    struct kv_txn **txns = mem_zalloc(n + 1, sizeof *txns);
+    n = 0;
+    for (const struct advisory_lock *lock = first; lock; lock = lock->next)
+        txns[n++] = lock->txn;
+    const struct advisory_held *held = s->txn.advisory;
+    while (held && held->is_borrowed)
+        held = held->next;
+    /* A commit that has begun checks the transaction's locks itself (L3). */
+    if (held && s->txn.kv && kv_txn_id_of(s->txn.kv).number == held->txn_number &&
+        store_level(s->node->store) >= LOCK_LEASE_LEVEL)
+        txns[n++] = s->txn.kv;
+    *count = n;
+    return txns;
+}
+
+void advisory_release_unused(struct task *task, struct session *s)
+{
+    for (struct advisory_lock **at = &s->advisory; *at;) {
+        if (is_in_use(s, *at))
+            at = &(*at)->next;
+        else
+            release(task, s, at);
+    }
+    advisory_lease_update(s);
+}
+
+void advisory_release_all(struct task *task, struct session *s)
+{
+    for (struct advisory_lock *lock = s->advisory; lock; lock = lock->next)
+        lock->counts[0] = lock->counts[1] = 0;
+    advisory_release_unused(task, s);
+}
+
+static void give_back(struct task *task, struct session *s, struct advisory_lock **at, bool shared)
+{
+    (*at)->counts[shared]--;
+    if (!is_in_use(s, *at))
+        release(task, s, at);
+}
+
+void advisory_undo(struct task *task, struct session *s, const struct advisory_step *since)
+{
+    for (; s->txn.advisory_steps != since; s->txn.advisory_steps = s->txn.advisory_steps->before) {
+        const struct advisory_step *step = s->txn.advisory_steps;
+        struct advisory_lock **at = find_lock(s, step->lock.key);
+        if (*at && !step->taken)
+            (*at)->counts[step->lock.shared]++;
+        else if (*at && (*at)->counts[step->lock.shared])
+            give_back(task, s, at, step->lock.shared);
+    }
+}
+
+bool advisory_unlock(struct task *task, struct session *s, const struct advisory_wish *wish)
+{
+    struct advisory_lock **at = find_lock(s, wish->key);
+    if (!*at || !(*at)->counts[wish->shared]) {
+        session_notice(s, "WARNING", ERR_WARNING, "you don't own a lock of type %s",
+                       wish->shared ? "ShareLock" : "ExclusiveLock");
+        return false;
+    }
+    give_back(task, s, at, wish->shared);
+    note_step(s, wish, false);
+    return true;
+}
+
+void advisory_each(const struct session *s, advisory_visit *visit, void *arg)
+{
+    for (const struct advisory_lock *lock = s->advisory; lock; lock = lock->next)
+        for (int shared = 0; shared < 2; shared++)
+            if (lock->counts[shared] && !has_borrowed(s, lock->key, shared))
+                visit(arg, &(struct advisory_wish){.key = lock->key, .shared = shared});
+    for (const struct advisory_held *held = s->txn.advisory; held; held = held->next)
+        visit(arg, &held->lock);
+    if (s->advisory_wish)
+        visit(arg, s->advisory_wish);
+}

@@ -1,0 +1,49 @@
+/* advisory.h: pg_advisory_lock and its kin, over the whole cluster.
+ *
+ * A lock is a storage lock on a key without a row, in CATALOG_SEQUENCE below every database's
+ * sequences. A session's lock is held by a storage transaction of its own, ended by the unlock, and
+ * kept in the group's log: it outlives the group's leader (kv_session_lock_persist). A
+ * transaction's lock is held by the transaction. Nodes of the first version lock a row, which then
+ * stays: while there is such a node, it is made.
+ *
+ * A transaction that locks a key which its session holds borrows the session's lock. That lock then
+ * stays until both the session and the transaction have given it up.
+ */
+#ifndef CAIRN_SERVER_SESSION_ADVISORY_H
+#define CAIRN_SERVER_SESSION_ADVISORY_H
+
+#include "server/session/session.h"
+
+/* Keys of one number and of two are apart, as in PostgreSQL. */
+struct advisory_key {
+    int64_t space, number;
+};
+
+struct advisory_wish {
+    struct advisory_key key;
+    bool shared, try;
+    uint64_t since_us; /* wall clock: it is waited for; 0: it is held */
+};
+
+/* For the session, or until the transaction ends. *taken false: `try`, and another has it. */
+int advisory_lock_session(struct task *task, struct session *s, const struct advisory_wish *wish,
+                          bool *taken, struct err *err) MUST_CHECK;
+int advisory_lock_txn(struct task *task, struct session *s, const struct advisory_wish *wish,
+                      bool *taken, struct err *err) MUST_CHECK;
+/* Warns and says false when the session has no such lock. */
+bool advisory_unlock(struct task *task, struct session *s, const struct advisory_wish *wish);
+/* Before a statement runs again: what it did to the session's own locks since. One that it gave
+ * back whole stays free. */
+void advisory_undo(struct task *task, struct session *s, const struct advisory_step *since);
+/* What the session holds, for itself or its transaction, and what it waits for: one a call. */
+typedef void advisory_visit(void *arg, const struct advisory_wish *lock);
+void advisory_each(const struct session *s, advisory_visit *visit, void *arg);
+/* Returns the storage transactions whose locks need renewal. The caller frees the array. */
+struct kv_txn **advisory_list_txns(const struct session *s, uint32_t *count) MUST_CHECK;
+/* All of the session's own locks: pg_advisory_unlock_all, DISCARD ALL, the end of the session. */
+void advisory_release_all(struct task *task, struct session *s);
+/* Releases the session's locks that were kept only for a transaction or a savepoint that has ended.
+ */
+void advisory_release_unused(struct task *task, struct session *s);
+
+#endif

@@ -1,0 +1,21 @@
+/* login_facts.h: what the server knows about a session's connection and how it authenticated. */
+#ifndef CAIRN_SERVER_SESSION_LOGIN_FACTS_H
+#define CAIRN_SERVER_SESSION_LOGIN_FACTS_H
+
+#include "base/crypto/tls.h"
+#include "base/runtime/env_local.h"
+#include "server/security/auth/hba.h"
+
+/* Describes how a session's client is connected (session.login). */
+struct login_facts {
+    struct local_peer peer;
+    bool is_local; /* True if the client connected through the Unix socket. */
+    uint8_t address[16];
+    char host[RULE_ADDRESS_BYTES];
+    bool has_tls;
+    struct tls_connection_info tls;
+    const char *method; /* The authentication method that was used or required. A static string. */
+    char identity[128]; /* The name that the method verifies, or empty if it verifies none. */
+};
+
+#endif

@@ -1,0 +1,412 @@
+/* session.h: one client's session: who it is, its transaction, settings, prepared statements and
+ * portals.
+ *
+ * pgwire owns the connection and drives a session through the entry points of statement/sql.h;
+ * whatever the session has to say goes out through struct session_client, so tests and the demo
+ * drive it the same way without a socket.
+ *
+ *     pgwire -> session_query, session_parse, _bind, _execute, _sync
+ *                 -> statement/   plans, runs, retries; BEGIN, SET, PREPARE, cursors
+ *                 -> schema/        everything that changes the catalog
+ *
+ * Transaction states are PostgreSQL's: idle, in a block, in a failed block. Statements sent
+ * together in one simple query, or up to one Sync, share an implicit block that commits at its end.
+ * A statement outside blocks commits before its command tag is sent, and may be run again from its
+ * start (kv_txn_retry) as long as none of its output left the buffer.
+ *
+ * Settings are immutable counted snapshots (session_setting.h): SET makes a new one, a rollback
+ * puts the old pointer back.
+ *
+ * Invariants
+ * 1. A session belongs to one core; one fiber at a time works on it (session->task), none while it
+ * is idle.
+ * 2. In a failed block only ROLLBACK, COMMIT and ROLLBACK TO run; everything else is 25P02.
+ * 3. txn.overlay is NULL or holds exactly this transaction's uncommitted catalog changes;
+ * view.overlay is the same pointer.
+ * 4. What a portal or prepared statement needs lies in its own arena: it survives the message that
+ * made it.
+ */
+#ifndef CAIRN_SERVER_SESSION_SESSION_H
+#define CAIRN_SERVER_SESSION_SESSION_H
+
+#include "base/hashmap.h"
+#include "base/list.h"
+#include "base/lock.h"
+#include "base/prng.h"
+#include "base/rpc/rpc.h"
+#include "base/runtime/admit_queue.h"
+#include "base/runtime/core.h"
+#include "base/runtime/log.h"
+#include "base/version.h"
+#include "executor/exec.h"
+#include "executor/spill.h"
+#include "executor/trigger_host.h"
+#include "parser/parser.h"
+#include "planner/planner.h"
+#include "server/session/result_shape.h"
+#include "server/session/session_above.h"
+#include "server/session/session_client.h"
+#include "server/session/session_monitor.h"
+#include "server/session/session_setting.h"
+#include "server/session/session_temp.h"
+#include "server/session/session_who.h"
+#include "storage/kv.h"
+#include "types/expr/host.h"
+
+struct store;
+struct placement;
+struct placement_controller;
+struct session;
+struct portal;
+struct prepared;
+struct system_rows;
+
+#define SQL_EPOCH_US UINT64_C(946684800000000) /* 2000-01-01 in us since 1970 */
+
+/* ---- what the sessions of a node share ---------------------------------------------------------
+ */
+
+enum { SQL_CHANGE_COUNTERS = 1021 };
+
+struct sql_node {
+    struct env *env;
+    struct runtime *runtime;
+    struct rpc *rpc;
+    struct store *store;
+    struct placement *placement;
+    struct placement_controller *placement_controller;
+    struct kv *kv;
+    struct exec_remote *_Atomic remote; /* fragments on other nodes, once there are any */
+    struct log *log;
+    struct node_catalog *catalog;
+    struct object_node *locks; /* server/lock */
+    struct ddl_node *ddl;      /* server/schema/common/ddl_node.c */
+    struct task *sweeper;      /* maintenance/temp_sweep.h; core 0's */
+    _Atomic uint64_t own_catalogs, own_oids; /* given out so far (catalog/session_catalog.h) */
+    struct notify_node *notify; /* server/notify */
+    struct login_node *login;   /* server/security; NULL: --insecure */
+    struct monitor_history *history; /* server/monitor/history */
+    struct journal *journal;         /* history/journal.h */
+    struct ledger *ledger;           /* monitor/ledger.h */
+    struct backup_status *backups; /* status/backup_status.h; only core 0 uses it */
+    struct replication_status *replication_status; /* status/replication_status.h; core 0's */
+    struct zone_cache *zones;
+    struct learning *_Atomic learning; /* learn/learning.h */
+    struct cost_models *_Atomic models;            /* plan/cost_models.h; from the first plan on */
+    _Atomic uint64_t changes[SQL_CHANGE_COUNTERS]; /* statistics_changes */
+    struct session_settings *_Atomic defaults; /* of new sessions */
+    struct mem_pool memory;            /* of all statements, including fragments */
+    struct admit_queue *admit_queue;
+    struct spill_space spill;          /* temporary files of statements */
+    _Atomic uint64_t next_row_id;      /* hidden row ids, see session_row_id */
+    struct row_id_buckets *row_ids;    /* the same for co-located tables (row_id.h) */
+    struct txid_table *txids;
+    _Atomic uint32_t next_session;
+    _Atomic uint32_t n_sessions;
+    uint64_t boot_us; /* wall clock at start: pg_postmaster_start_time */
+    /* The wall clock when the settings file was last read. */
+    _Atomic uint64_t loaded_us;
+    _Atomic bool accepting, stopping;
+    /* While either is set, the node serves but does not report itself as ready. While it is
+     * initializing, it accepts only its own operating system user, whom `local` identifies. */
+    _Atomic bool is_initializing, is_about_to_stop;
+    const struct env_local *local;
+    _Atomic bool reload_asked; /* the settings file is to be read again */
+    char sql_address[120];     /* inet_server_addr, /status */
+    const char *store_path;
+    struct job_node *jobs; /* job/job_node.h */
+    const struct replication_hooks *replication; /* replication_hooks.h */
+    struct slot_watch *slot_watch;               /* replication/slot_watch.h */
+};
+
+/* What a core's sessions share: in core->local[CORE_LOCAL_SERVER]. */
+struct sql_core {
+    struct sql_node *node;
+    struct list sessions; /* struct session.link */
+    struct intmap by_pid;
+    struct plan_cache *plans;
+    struct stat_cache *stats;
+    struct cost_log *pipelines; /* what they cost (planner/cost/actual.h) */
+    struct mem_account account; /* of all its sessions; it shares sql_node.memory */
+    struct list connections;    /* of pgwire */
+    struct list strangers;      /* those of them that have not logged in, the oldest first */
+    uint32_t n_connections, n_strangers; /* The first includes HTTP connections. */
+    uint64_t let_pass[64]; /* audit.c: what it has told of late */
+    struct forward_core *forward; /* statement/forward.h */
+    struct counters *counters;    /* monitor/counters.h */
+    struct lock_wait_log *lock_waits; /* statement/lock_wait_log.h; NULL while it does not run */
+};
+struct sql_core *sql_core_of(struct core *core);
+
+/* ---- transactions ---- */
+
+enum txn_block { TXN_NONE, TXN_IMPLICIT, TXN_BLOCK, TXN_FAILED };
+
+struct session_savepoint {
+    struct session_savepoint *outer;
+    char *name;
+    uint32_t seq;     /* kv_savepoint */
+    uint64_t portals; /* session.portal_count then */
+    struct session_settings *settings, *settings_session;
+    const struct foreign_modes *foreign_modes;
+    const struct advisory_held *advisory;
+    const struct sequence_held *sequences;
+    struct notify_step *notify;
+    uint32_t locks; /* object_lock_count then */
+    bool read_only;
+};
+
+struct session_txn {
+    uint8_t block; /* enum txn_block */
+    bool read_only, deferrable;
+    uint8_t isolation;               /* enum kv_isolation */
+    bool uncommitted; /* asked for as READ UNCOMMITTED, which is called so and is none */
+    bool ran_statement;              /* isolation can be changed no more */
+    bool has_next_statement;         /* In TXN_IMPLICIT, the query has another statement. */
+    bool pipelined;                  /* a statement has run since the last Sync */
+    bool apart;                      /* its statement has it alone, and ends it */
+    struct kv_txn *kv;               /* NULL: nothing read or written yet, or failed and aborted */
+    struct catalog_overlay *overlay; /* NULL until DDL */
+    struct session_savepoint *savepoints;                 /* innermost first */
+    struct session_settings *settings, *settings_session; /* as they were at its start */
+    int64_t start_us;                                     /* now(): us since 2000-01-01 UTC */
+    uint64_t portals;                                     /* session.portal_count at its start */
+    struct object_locks *locks; /* server/lock's, from the first lock to commit or abort */
+    void *ddl;                  /* server/schema's, from the first DDL */
+    /* query/constraint's, in the arena: what SET CONSTRAINTS said; what it has deferred. */
+    const struct foreign_modes *foreign_modes;
+    struct deferred_events *deferred;
+    uint64_t deferred_trigger_count;            /* How many triggers it has ever deferred. */
+    const struct sequence_held *sequences;      /* sequence.c's: those whose rows it has locked */
+    const struct advisory_held *advisory;       /* advisory.h's: keys it has locked */
+    const struct advisory_step *advisory_steps; /* what it did to the session's locks, last first */
+    struct notify_step *notify;                 /* LISTEN and NOTIFY so far, last first */
+    uint32_t foreign_depth;                     /* actions that run, one inside the other */
+    struct large_descriptors *large;            /* large_object/large_object.c's, in the arena */
+    uint64_t large_moves;                       /* how often they were used */
+    uint64_t txid;                              /* session_txid.h; 0: nobody has asked */
+    uint64_t txid_since_us;                     /* The store's clock when it was assigned. */
+    struct txid_snapshot *txid_snapshot;        /* The last one computed, on the heap, or NULL. */
+    bool reads_latest;  /* statements see all that is committed, under any isolation */
+    bool tables_only;   /* an index is younger than its snapshot: plans do without */
+    /* One more than the routine_depth of the statement that validates rows, or 0. The routines that
+     * it calls do not get planner_options.validates_rows. */
+    uint32_t validation_depth;
+    /* The snapshot that a command without a portal shares with its STABLE routines, or NULL. */
+    const struct kv_read *command_read;
+    const struct job_link *jobs; /* The jobs that end with the transaction (job/job.h). */
+    struct arena arena; /* lives as long as the transaction */
+};
+
+/* ---- the session ---- */
+
+struct statement_params {
+    uint32_t n;
+    const uint32_t *types;
+    const struct datum *values;
+    const struct planner_variables *variables; /* of a routine; NULL = none */
+};
+
+enum session_activity { SESSION_IDLE, SESSION_ACTIVE };
+
+/* The table lock that a statement waits for. */
+struct object_awaited {
+    uint32_t oid; /* 0: it does not */
+    uint8_t mode; /* enum kv_table_lock */
+    uint64_t since_us;
+};
+
+/* The replication origin that a session has set up (replication/origin.h). */
+struct session_origin {
+    uint32_t number;
+    uint64_t id;  /* It is 0 if there is none. */
+    uint64_t lsn; /* This and the time are those of pg_replication_origin_xact_setup, or 0. */
+    int64_t commit_us;
+};
+
+struct session {
+    struct sql_node *node;
+    struct sql_core *sql_core;
+    struct core *core;
+    struct task *task; /* at work on it now; NULL when idle */
+    struct list_node link;
+    struct session_client *client;
+    uint32_t pid; /* activity.h: tells the node and core a cancel must go to */
+    uint32_t secret;
+    uint64_t number;
+    uint32_t db_oid, role_oid, session_role_oid;
+    struct session_who who;
+    char database[64], role[64], session_role[64];
+    char client_address[64];
+    const struct login_facts *login; /* its client's; NULL: it has none, or --insecure */
+    uint64_t connected_us; /* wall clock */
+
+    struct session_settings *settings; /* in force: what statements read */
+    struct session_settings
+        *settings_session;                   /* without SET LOCAL: what a commit leaves in force */
+    struct session_settings *settings_start; /* RESET and DISCARD ALL go back to it */
+    const struct session_settings *defaults; /* the node's, that the three began with */
+    struct zone_cache *zones;                /* session_zones; NULL until it is needed */
+    struct type_env type_env; /* of settings; names and now_us are filled per statement */
+    char *reported[8];        /* ParameterStatus values last told */
+    struct session_settings *reported_settings; /* counted: the snapshot they were taken from */
+
+    struct session_txn txn;
+    struct kv_client kv_client; /* has this one's storage transactions and those beside it */
+    /* Of the EXPLAIN, DECLARE or CREATE TABLE AS that runs: what its query may use. NULL: none. */
+    const struct statement_params *params;
+    struct catalog_view view;  /* of the statement being run; catalog is a counted reference */
+    struct catalog_seen *seen; /* between session_views_keep and _drop: what `view` was before */
+    bool keeps_seen;
+    bool accepts_old_catalog;  /* See catalog_lease_hold_for. */
+    uint32_t old_catalog_uses; /* Counts how often that has made a difference. */
+    uint64_t view_stamp;  /* rises whenever view is made anew */
+    uint64_t view_number; /* session_catalog_number, settings and role it was made of */
+    struct session_settings *view_settings; /* counted */
+    uint32_t view_role;
+    uint64_t view_changes; /* catalog_overlay_stamp then */
+    uint32_t search_path[32];
+    struct session_temp temp;
+    struct session_origin origin;
+    struct session_forward *forward; /* session_forward.h; NULL for most statements */
+    struct notify_session *notify; /* server/notify; NULL until LISTEN or NOTIFY */
+
+    struct hashmap prepared;  /* by name */
+    struct hashmap portals;   /* by name; "" the unnamed one */
+    struct prepared *unnamed; /* the unnamed statement */
+    uint64_t portal_count;    /* made so far */
+
+    struct mem_account account;
+    struct admit_ticket ticket;
+    struct session_share *share; /* session_admission.h */
+    struct spill_space spill; /* see session_spill */
+    struct arena message_arena; /* reset at every message */
+    struct prng random;
+    bool random_seeded;
+    void *sequences; /* currval's memory: sequence/'s, freed with the session by
+                        host_session_done */
+
+    const struct session_above *above;
+    struct routine_session *routines;      /* server/routine's; NULL until one runs */
+    uint32_t routine_depth, trigger_depth; /* those that run, one inside the other */
+    struct trigger_host triggers;          /* see session_triggers */
+    struct portal *running;                /* the innermost that computes; see portal.caller */
+    struct advisory_lock *advisory;            /* advisory.h's: locks the session holds */
+    const struct advisory_wish *advisory_wish; /* the lock it waits for */
+    struct advisory_lease *advisory_lease;     /* It is NULL until the first advisory lock. */
+
+    /* For pg_stat_activity. */
+    uint64_t activity_us, statement_us, transaction_us; /* wall clock */
+    mono_ns deadline; /* statement_timeout, from a statement's first message on; 0: does not run */
+    struct core_timer transaction_timer; /* transaction_timeout.h */
+    bool has_transaction_timed_out;
+    uint64_t statement_count;
+    uint8_t activity;
+    struct object_awaited awaits;
+    struct session_monitor monitor;
+    bool begin_again; /* a command's plan was void before it ran: the command runs again */
+    char statement_text[1024];
+    const char *query; /* all of it, as the client sent it, while it runs; else NULL */
+    bool is_background; /* the node's own (internal_session.h): gives way to clients */
+    bool started;   /* create succeeded: settings are reported */
+    bool terminate; /* pg_terminate_backend, shutdown: the connection ends after the statement */
+    bool has_password, has_syntax_error; /* These describe the current statement, for the log. */
+    struct long_path *long_path; /* session_view.c: room for a path that exceeds search_path */
+    int64_t last_uuid_ticks;     /* The time of the session's last uuidv7(), in 1/4096 ms. */
+    uint64_t slot_changes;       /* A statement that has changed a slot cannot be retried. */
+    struct ddl_event *ddl_event; /* ddl_event.h; NULL unless event triggers watch a statement. */
+    /* A subscription's statement fires only row triggers, or fires them as each table's owner. */
+    bool is_applying_rows, is_truncating_as_owner;
+};
+
+/* ---- activity ---- */
+
+/* A statement's text arrives: for pg_stat_activity, statement_timeout. */
+void session_activity_begin(struct task *task, struct session *s, const char *text, size_t len);
+void session_activity_end(struct session *s);
+/* Around Parse, Bind and Sync (which has no text): the session can be cancelled and its time runs,
+ * up to the end of the Execute or the Sync. */
+void session_message_begin(struct task *task, struct session *s, const char *text, size_t len);
+void session_message_end(struct session *s, bool sync);
+/* statement_timeout starts to run (again): at every statement of a query string. */
+void session_timeout_start(struct task *task, struct session *s);
+
+/* ---- its transaction and settings ---- */
+
+char session_status(const struct session *s); /* 'I' 'T' 'E' */
+/* Before every statement: starts the (implicit) transaction's clock. */
+void txn_enter(struct session *s, bool implicit_block);
+/* 25P02 unless the statement may run in a failed block. */
+int txn_check_allowed(const struct session *s, const struct ast_node *node,
+                      struct err *err) MUST_CHECK;
+int txn_set_modes(struct session *s, const struct ast_list *options, bool of_session,
+                  struct err *err) MUST_CHECK;
+static inline bool txn_in_block(const struct session *s)
+{
+    return s->txn.block == TXN_BLOCK || s->txn.block == TXN_FAILED;
+}
+/* Nothing happened in it yet, so that it may begin again: an earlier statement of the same query
+ * string, or since the same Sync, would not come back with the one that runs again. */
+static inline bool txn_is_new(const struct session *s)
+{
+    return s->txn.block == TXN_NONE && !s->txn.ran_statement && s->settings == s->txn.settings;
+}
+
+/* A setting as SHOW prints it, the transaction's modes and the role among them; false: there is
+ * none. setting_set: text NULL = RESET. */
+bool setting_value(struct session *s, const char *name, struct buf *out, const char **spelled);
+int setting_set(struct session *s, const char *name, const char *text, bool local,
+                struct err *err) MUST_CHECK;
+
+/* ---- for ddl and host ---- */
+
+/* The transaction, begun if need be. */
+struct kv_txn *session_kv(struct session *s);
+bool session_stays_read_only(const struct session *s); /* Also after ROLLBACK TO SAVEPOINT. */
+/* For one beside it, READ COMMITTED, with the statement's time limits. */
+struct kv_txn_options session_kv_options(struct session *s);
+/* Refreshes s->view: newest catalog, overlay, search path. Call before looking at it in a new
+ * statement. */
+int session_view_refresh(struct task *task, struct session *s, struct err *err) MUST_CHECK;
+/* The same for who looks up no object and must not begin the transaction: what others have done to
+ * the session's temporary objects is left for the next refresh. */
+int session_view_take(struct task *task, struct session *s, struct err *err) MUST_CHECK;
+/* Of a fresh view: the same number as long as statements mean the same and are planned alike. */
+uint64_t session_view_key(const struct session *s);
+struct trigger_host *session_triggers(struct session *s);
+/* DDL holds objects of its view while others change the catalog: between these two calls every
+ * catalog that was the view's stays. */
+void session_views_keep(struct session *s);
+void session_views_drop(struct session *s);
+void session_view_done(struct session *s); /* Frees the view when the session ends. */
+/* Planner options for the current view, for the bind_* functions of planner.h. text may be NULL. */
+void session_planner_options(struct session *s, const struct type_env *env, const char *text,
+                             size_t len, struct planner_options *out);
+/* Plans and runs a statement of a command's own (CREATE TABLE AS's INSERT, backfill, checks), in
+ * this transaction and without output. Rows, if any, are given to each (may be NULL; it owns no
+ * batch). */
+int session_run_nested(struct task *task, struct session *s, const struct ast_node *stmt,
+                       const char *text,
+                       int (*each)(void *ctx, struct batch *batch, struct err *err), void *ctx,
+                       uint64_t *affected, struct err *err) MUST_CHECK;
+/* Told to the client when client_min_messages lets it. severity "NOTICE", "WARNING", "INFO". */
+void session_notice(struct session *s, const char *severity, enum err_code code, const char *fmt,
+                    ...) PRINTF_LIKE(4, 5);
+bool session_wants_notice(const struct session *s, const char *severity); /* Or the log does. */
+void session_notice_err(struct session *s, const char *severity, const struct err *notice);
+/* now() and statement_timestamp() clocks: us since 2000-01-01. */
+int64_t session_clock(struct session *s);
+uint64_t session_row_id(void *sql_node);
+/* Returns the session's share of the temporary files, under its current temp_file_limit. */
+static inline struct spill_space *session_spill(struct session *s)
+{
+    atomic_store_explicit(&s->spill.limit_kb, s->settings->s.temp_file_limit, memory_order_relaxed);
+    return &s->spill;
+}
+/* 0A000 "<what> is not supported". */
+int session_unsupported(struct err *err, const char *what);
+/* 25001 "<what> cannot run inside a transaction block", nor behind another statement of a pipeline.
+ * Else it ends the transaction. */
+int session_forbid_block(struct session *s, const char *what, struct err *err) MUST_CHECK;
+
+#endif

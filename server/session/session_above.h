@@ -1,0 +1,73 @@
+/* session_above.h: callbacks through which lower layers reach the higher folders of server/
+ * (run, routine and statement). Every session points to the same table, which
+ * statement/session_life.c fills in. */
+#ifndef CAIRN_SERVER_SESSION_SESSION_ABOVE_H
+#define CAIRN_SERVER_SESSION_SESSION_ABOVE_H
+
+#include "executor/exec.h"
+#include "types/expr/host.h"
+
+struct host_answer;
+struct routine_above;
+struct index_question;
+struct session;
+struct sql_node;
+struct utility_run;
+
+struct session_above {
+    /* Handles a foreign key action or a deferred foreign key check, which run statements of their
+     * own. This is the exec_env.foreign callback. */
+    int (*foreign_event)(void *ctx, struct task *task, const struct exec_foreign *event,
+                         bool *settled, struct err *err);
+    /* Adds the rows of pg_cursors if `cursors` is true, and those of pg_prepared_statements
+     * otherwise. */
+    void (*add_portals)(const struct session *s, bool cursors, struct system_rows *rows);
+    /* Returns a key of a cursor's current row for WHERE CURRENT OF (see portal_key_get). */
+    int (*cursor_key)(struct session *s, const struct datum *args, struct arena *arena,
+                      struct datum *out, struct err *err);
+    /* The callbacks for functions, procedures and triggers (see routine/routine.h). */
+    func_kernel call_routine;
+    int (*check_routine)(struct task *task, struct session *s, const struct cat_object *function,
+                         const char *statement, struct err *err);
+    int (*check_unused)(struct session *s, const struct cat_object *table, const char *what,
+                        struct err *err);
+    const struct routine_above *routines;
+    /* Runs SQL in a new session (see statement/internal_session.h). */
+    int (*run_internal)(struct task *task, struct sql_node *node, uint32_t db_oid, const char *sql,
+                        const char *timeout, struct err *failure, struct err *err);
+    /* Asks the index advisor about a statement of any database (statement/internal_session.h). */
+    int (*advise_index)(struct task *task, struct sql_node *node, struct index_question *question,
+                        struct err *err);
+    /* The callbacks for large objects (see large_object/large_object.h and large_store.h). */
+    int (*large_call)(struct task *task, struct session *s, enum host_func func,
+                      const struct datum *args, struct arena *arena, struct datum *out,
+                      struct err *err);
+    int (*large_set_owner)(struct task *task, struct session *s, uint32_t oid, uint32_t owner,
+                           struct err *err);
+    int (*large_owned)(struct task *task, struct session *s, uint32_t db_oid, uint32_t role,
+                       bool *owns, struct err *err);
+    int (*large_reassign_owned)(struct task *task, struct session *s, uint32_t role, uint32_t heir,
+                                struct err *err);
+    /* Runs cairn_check() and related functions (see check/check.h). */
+    int (*check_call)(struct task *task, struct session *s, enum host_func func,
+                      const struct datum *args, struct arena *arena, struct datum *out,
+                      struct err *err);
+    /* Adapts the session's temporary objects to changes in the shared objects that they use (see
+     * schema/common/ddl_temp.h). */
+    int (*follow_shared)(struct task *task, struct session *s, struct err *err);
+    /* Appends the value of a SET statement to `out` as a single string. */
+    int (*setting_text)(struct session *s, const struct ast_variable_set_stmt *stmt,
+                        struct buf *out, struct err *err);
+    /* Runs a utility command inside another statement, and stores its rows in u->keeps. */
+    int (*run_command)(struct task *task, struct utility_run *u, struct err *err);
+    /* Runs the functions that change statistics (see schema/table/statistics_restore.h). */
+    int (*statistics_call)(struct task *task, struct expr_host *host, enum host_func func,
+                           const struct datum *args, uint32_t n_args, struct datum *out,
+                           struct err *err);
+    /* Runs the functions that change extensions (see schema/extension/ddl_extension.h). */
+    int (*extension_call)(struct task *task, struct session *s, enum host_func func,
+                          const struct datum *args, struct err *err);
+    int (*query_call)(struct host_answer *a, enum host_func func, struct err *err);
+};
+
+#endif

@@ -1,0 +1,57 @@
+/* session_txid.h: the transaction IDs that txid_current() and txid_status() report.
+ *
+ *     txid = tick * 64 + node - 1        tick: hybrid clock since 2020, in units of 32 us
+ *
+ * Once a cluster has had a node number above 64, IDs have the wide form tick / 2 * 320 + node - 1
+ * with an even tick. These are larger than all earlier IDs, and stay below 2^53 until 2077.
+ *
+ * A node never uses a tick twice, so IDs are unique in the cluster. They increase with the time at
+ * which they are requested, as far as the nodes' clocks agree. For a hundred years they stay below
+ * 2^53, so JSON parsers represent them exactly. Nothing is stored. A transaction's outcome is
+ * requested from the node that assigned its ID, which remembers recent outcomes (txid_status.h).
+ */
+#ifndef CAIRN_SERVER_SESSION_SESSION_TXID_H
+#define CAIRN_SERVER_SESSION_SESSION_TXID_H
+
+#include "server/session/session.h"
+#include "server/session/txid_status.h"
+
+/* A value of pg_current_snapshot() in the format of types/type/module/snapshot.h. */
+struct txid_snapshot {
+    hlc_time read_ts;
+    uint32_t size_bytes;
+    uint8_t value[];
+};
+
+/* Returns the transaction's ID, which is assigned on the first call. */
+int64_t session_txid(struct session *s);
+/* Returns the lowest ID that any node assigns at a time of the wall clock. */
+uint64_t session_txid_at(const struct sql_node *node, uint64_t wall_us);
+/* Returns the lowest ID that any node assigns once its hybrid clock has reached `time`. */
+uint64_t session_txid_after(const struct sql_node *node, hlc_time time);
+/* Returns true if the transaction has been assigned an ID or has written data. */
+bool session_has_txid(const struct session *s);
+
+/* Records the outcome of the session's transaction, which snapshots see from `ended_at` on, or from
+ * now on if that is 0. For a prepared transaction the outcome is TXID_UNKNOWN. Only the first call
+ * for a transaction has an effect. */
+void session_txid_end(struct session *s, enum txid_outcome fate, hlc_time ended_at);
+/* Returns how long after it was sent a commit can take effect, on the clock of any node (R20). */
+uint64_t session_txid_grace_us(const struct sql_node *node);
+/* Returns the time by which a request whose outcome is unknown has taken effect, if ever. */
+hlc_time session_txid_grace_end(const struct sql_node *node);
+/* Sets *status to PostgreSQL's text for the state of a transaction, or to NULL if the state is no
+ * longer known. Fails with invalid_parameter_value (22023) if the ID has not been assigned yet. */
+int session_txid_status(struct task *task, struct session *s, uint64_t txid, const char **status,
+                        struct err *err) MUST_CHECK;
+
+/* Creates the node's table of transaction outcomes and registers the RPC handler through which
+ * other nodes query it. Call it before rpc_listen. */
+void session_txids_open(struct sql_node *node);
+/* Returns the ID that a node assigns at a tick. The wide form needs an even tick. */
+uint64_t session_txid_make(uint64_t tick, uint32_t node, bool is_wide);
+/* Call it when the node starts to serve. The outcomes of all earlier IDs are unknown. */
+void session_txids_start(struct sql_node *node);
+void session_txids_close(struct sql_node *node);
+
+#endif

@@ -1,0 +1,80 @@
+/* job_host.c: lists the kinds of jobs, and runs their transactions. */
+#include "server/statement/job_host.h"
+
+#include "server/backup/restore/restore_load.h"
+#include "server/catalog/node_catalog.h"
+#include "server/check/check.h"
+#include "server/schema/ddl_rewrite.h"
+#include "server/schema/index/index_job.h"
+#include "server/schema/table/reshard_job.h"
+#include "server/statement/statement.h"
+
+enum { STEP_ATTEMPTS_MAX = 50, TRANSACTION_ATTEMPTS_MAX = 5, RETRY_NS = 100000000 };
+
+static int open_session(struct task *task, struct sql_node *node, struct session_client *client,
+                        uint32_t db_oid, struct session **out, struct err *err)
+{
+    uint64_t number;
+    struct catalog *catalog = node_catalog_get(node->catalog, &number);
+    const struct cat_object *role = catalog_find(catalog, OID_ROLE_CAIRN),
+                            *db = catalog_find(catalog, db_oid);
+    struct session_start start = {.client = client,
+                                  .user = role ? role->name : "",
+                                  .database = db ? db->name : "",
+                                  .client_address = "",
+                                  .is_internal = true};
+    int rc = session_create(task, node, &start, out, err);
+    catalog_unref(catalog);
+    return rc;
+}
+
+static int run_step(struct task *task, struct job *job, job_step_fn *step, void *arg,
+                    struct err *err)
+{
+    struct session *s = job->s;
+    for (int attempt = 1;; attempt++) {
+        uint32_t seq = kv_savepoint(session_kv(s));
+        if (!session_view_refresh(task, s, err) && !step(task, job, arg, err))
+            return 0;
+        enum kv_retry retry = !s->txn.kv       ? KV_RETRY_NONE
+                              : s->begin_again ? KV_RETRY_SCHEMA
+                                               : kv_txn_retry(s->txn.kv);
+        s->begin_again = false;
+        if (retry == KV_RETRY_NONE || retry == KV_RETRY_TXN || attempt == STEP_ATTEMPTS_MAX ||
+            utility_undo_ddl(task, s, retry, seq, 0, err))
+            return err->code;
+    }
+}
+
+static int transact(struct task *task, struct job *job, job_step_fn *step, void *arg,
+                    struct err *err)
+{
+    struct session *s = job->s;
+    for (int attempt = 1;; attempt++) {
+        txn_enter(s, false);
+        s->txn.isolation = KV_READ_COMMITTED;
+        s->txn.read_only = false;
+        s->txn.ran_statement = true;
+        int rc = run_step(task, job, step, arg, err);
+        if (rc)
+            txn_abort(task, s);
+        else
+            rc = txn_commit(task, s, err);
+        if (rc != ERR_SERIALIZATION_FAILURE || attempt == TRANSACTION_ATTEMPTS_MAX)
+            return rc;
+        if (task_sleep(task, RETRY_NS, err))
+            return err->code;
+    }
+}
+
+const struct job_host job_host = {
+    .kinds[JOB_INDEX] = &index_job_ops,
+    .kinds[JOB_RESHARD] = &reshard_job_ops,
+    .kinds[JOB_CHECK] = &check_job_ops,
+    .kinds[JOB_REWRITE] = &rewrite_job_ops,
+    .kinds[JOB_RESTORE] = &restore_job_ops,
+    .open_session = open_session,
+    .close_session = session_destroy,
+    .transact = transact,
+    .abort = txn_abort,
+};

@@ -1,0 +1,75 @@
+/* group_tables.c: lists the tables of a Raft group, and re-creates their missing tablets. */
+#include "server/status/group_tables.h"
+
+#include "base/json_writer.h"
+#include "server/catalog/node_catalog.h"
+#include "server/status/status.h"
+#include "storage/kv_recovery.h"
+
+/* Appends a pointer to each of the object's physical tables that uses the group. */
+static void list_schemas(struct kv *kv, const struct cat_object *obj, uint32_t group,
+                         struct buf *out)
+{
+    const struct cat_relation *table = obj->relation;
+    if (!table || table->system || !table->schema)
+        return;
+    for (uint32_t i = 0; i <= table->n_indexes; i++) {
+        const struct kv_schema *schema = i ? table->indexes[i - 1].schema : table->schema;
+        bool is_primary_key = i && schema && schema->id == table->schema->id;
+        if (schema && !is_primary_key && kv_schema_uses_group(kv, schema, group))
+            buf_put(out, (const void *)&schema, sizeof(const struct kv_schema *));
+    }
+}
+
+static const char *name_of(const struct catalog *catalog, uint32_t oid)
+{
+    const struct cat_object *obj = catalog_find(catalog, oid);
+    return obj ? obj->name : "";
+}
+
+void group_tables_put(struct task *task, struct sql_node *node, uint32_t group, struct buf *out)
+{
+    uint64_t number;
+    struct catalog *catalog = node_catalog_get(node->catalog, &number);
+    const struct cat_object *obj;
+    struct buf schemas = {0};
+    struct buf name = {0};
+    const char *separator = "";
+    buf_put_u8(out, '[');
+    for (uint64_t at = 0; catalog && (obj = catalog_next(catalog, &at)); task_tick(task, 1)) {
+        buf_reset(&schemas);
+        list_schemas(node->kv, obj, group, &schemas);
+        if (!schemas.len)
+            continue;
+        buf_reset(&name);
+        buf_printf(&name, "%s.%s.%s", name_of(catalog, obj->db_oid),
+                   name_of(catalog, obj->namespace_oid), obj->name);
+        json_printf(out, "%s{\"name\":\"%s\"}", separator, buf_text(&name));
+        separator = ",";
+    }
+    buf_put_u8(out, ']');
+    buf_done(&schemas);
+    buf_done(&name);
+    catalog_unref(catalog);
+}
+
+int group_tables_repair(struct task *task, void *node, uint32_t group, struct err *err)
+{
+    struct sql_node *sql = node;
+    uint64_t number;
+    if (!atomic_load(&sql->accepting))
+        return err_set(err, ERR_CANNOT_CONNECT_NOW, "the node is starting");
+    /* Wait for the group first, so that the catalog is as recent as possible when it is used. */
+    if (kv_ensure_tablets(task, sql->kv, group, NULL, 0, err) || node_catalog_load(task, sql, err))
+        return err->code;
+    struct catalog *catalog = node_catalog_get(sql->catalog, &number);
+    const struct cat_object *obj;
+    struct buf schemas = {0};
+    for (uint64_t at = 0; (obj = catalog_next(catalog, &at)); task_tick(task, 1))
+        list_schemas(sql->kv, obj, group, &schemas);
+    int rc = kv_ensure_tablets(task, sql->kv, group, (const struct kv_schema **)schemas.data,
+                               schemas.len / sizeof(const struct kv_schema *), err);
+    buf_done(&schemas);
+    catalog_unref(catalog);
+    return rc;
+}
