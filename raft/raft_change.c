@@ -6,7 +6,7 @@
  *
  * A voter that is being removed becomes a learner for one step, so that it learns of the change and
  * never starts an election again. The reasons are in
- * docs/internals/decisions/0025-joint-consensus.md.
+ * docs/internals/decisions/consensus.md.
  */
 #include "raft/raft_int.h"
 

@@ -279,7 +279,7 @@ static void omit_estimates(struct binder *b, const struct cat_relation *pg_class
             fields[i] = expr_const_null(b->arena, fields[i]->type, -1);
 }
 
-/* Binds xmin as a digest of the row's values (decision 0107). */
+/* Binds xmin as a digest of the row's values (decisions/catalog.md). */
 static int find_xmin(struct binder *b, struct scope *s, struct scope *owner, struct rel *rel,
                      const struct ast_node *at, struct expr **out, struct err *err)
 {

@@ -7,7 +7,7 @@
 /* PostgreSQL reserves the transaction IDs below this one. */
 enum { XID_FIRST_NORMAL = 3 };
 
-/* Computes the system column xmin, which is a digest of the row's values (decision 0107). Nulls
+/* Computes the system column xmin, which is a digest of the row (decisions/catalog.md). Nulls
  * contribute nothing and the order of the fields does not matter, so the result survives ADD COLUMN
  * and is the same through a partition and its parent. A value can have several representations in
  * memory, so its text under fixed settings is hashed. Clients keep these digests, which must
