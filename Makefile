@@ -162,7 +162,7 @@ upgrade-test:
 previous-release: $(PREVIOUS_BUILD)/cairnd
 build/releases/%/cairnd:
 	@echo "  BUILD $@"
-	@tests/cluster/build_release.sh $* $(@D)
+	@tests/cluster/upgrade/build_release.sh $* $(@D)
 source-flags:
 	@echo $(SOURCE_FLAGS) -I/usr/include/postgresql $(CFLAGS)
 check:

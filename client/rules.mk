@@ -37,8 +37,8 @@ $(B)/tests/fuzz/fuzz_backup $(B)/tests/unit/client/test_backup_chain: $(B)/%: $(
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"
 	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $^ -lcmocka -lpq -lcurl $(LIBS_SYS)
-$(B)/obj/tests/cluster/bucket.o: | $(GEN_HDR_base)
-$(B)/tests/cluster/bucket: $(B)/obj/tests/cluster/bucket.o $(B)/lib/libbase.a
+$(B)/obj/tests/cluster/programs/bucket.o: | $(GEN_HDR_base)
+$(B)/tests/cluster/bucket: $(B)/obj/tests/cluster/programs/bucket.o $(B)/lib/libbase.a
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"
 	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $^ $(LIBS_SYS)

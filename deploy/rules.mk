@@ -18,6 +18,6 @@ kubernetes-test: $(addprefix $(or $(PROGRAMS),$(B))/,cairnd cairnctl cairnsql)
 
 .PHONY: monitoring-test
 monitoring-test: all
-	@tests/cluster/monitoring_tools.sh $(B)
+	@tests/cluster/deploy/monitoring_tools.sh $(B)
 
 include deploy/package/rules.mk

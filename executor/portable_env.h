@@ -3,7 +3,7 @@
  * A parallel worker and a fragment on another node get the same environment. It has every setting
  * of the session's struct type_env, and it can look up time zones. It has no catalog, so an
  * expression that needs one must have a trait that keeps it in the session (types/expr/tree.h).
- * tests/cluster/test_function_placement.sh checks this for all built-in functions.
+ * tests/cluster/executor/test_function_placement.sh checks this for all built-in functions.
  *
  * Only nodes with the same build exchange the encoded form, so it has no version.
  *

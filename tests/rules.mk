@@ -86,7 +86,7 @@ tidy: $(B)/tests/tidy/tidy
 tidy-test: $(B)/tests/tidy/tidy
 	@tests/tidy/tidy_test.sh $<
 # These tests intercept the calls of one function.
-$(B)/tests/unit/server/test_lost_commit: LDFLAGS_ALL += -Wl,--wrap=kv_commit
+$(B)/tests/unit/server/statement/test_lost_commit: LDFLAGS_ALL += -Wl,--wrap=kv_commit
 $(B)/tests/unit/storage/test_commit_notice: LDFLAGS_ALL += -Wl,--wrap=txn_send_command
 $(B)/tests/unit/raft/test_raft_sim: $(B)/obj/tests/unit/raft/test_raft_sim.o $(OBJ_raft_sim) $(B)/lib/libraft.a \
 		$(B)/lib/libbase.a
@@ -219,8 +219,8 @@ $(B)/tests/sim/cluster_sim: $(OBJ_cluster_sim) $(B)/lib/libsim.a $(foreach n,ser
 
 # The list-append workload of cluster_sim also runs against real nodes, and its checker has a unit test.
 OBJ_list_history := $(addprefix $(B)/obj/tests/sim/cluster/,list_history.o list_check.o)
-$(B)/obj/tests/cluster/lists.o: | $(GEN_HDR_base)
-$(B)/tests/cluster/lists: $(B)/obj/tests/cluster/lists.o $(OBJ_list_history) \
+$(B)/obj/tests/cluster/programs/lists.o: | $(GEN_HDR_base)
+$(B)/tests/cluster/lists: $(B)/obj/tests/cluster/programs/lists.o $(OBJ_list_history) \
 		$(addprefix $(B)/obj/tests/sim/cluster/,list_work.o sql_client.o) $(B)/lib/libbase.a
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"
@@ -251,16 +251,16 @@ $(B)/tests/fuzz/fuzz_rpc: $(B)/obj/tests/fuzz/fuzz_rpc.o $(B)/lib/libbase.a
 	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $^ $(LIBS_SYS)
 
 # The load generator of tests/cluster, which writes continuously and records each outcome.
-$(B)/obj/tests/cluster/load.o: CFLAGS_ALL += -I/usr/include/postgresql
-$(B)/tests/cluster/load: $(B)/obj/tests/cluster/load.o
+$(B)/obj/tests/cluster/programs/load.o: CFLAGS_ALL += -I/usr/include/postgresql
+$(B)/tests/cluster/load: $(B)/obj/tests/cluster/programs/load.o
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"
 	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $< -lpq -lpthread
 
 # transfers runs writers beside readers of every kind. Its script partitions the nodes with relays.
-$(B)/obj/tests/cluster/transfers.o: CFLAGS_ALL += -I/usr/include/postgresql
-$(B)/obj/tests/cluster/transfers.o: | $(GEN_HDR_base)
-$(B)/tests/cluster/transfers: $(B)/obj/tests/cluster/transfers.o $(B)/lib/libbase.a \
+$(B)/obj/tests/cluster/programs/transfers.o: CFLAGS_ALL += -I/usr/include/postgresql
+$(B)/obj/tests/cluster/programs/transfers.o: | $(GEN_HDR_base)
+$(B)/tests/cluster/transfers: $(B)/obj/tests/cluster/programs/transfers.o $(B)/lib/libbase.a \
 		| $(B)/tests/bench/relay $(B)/tests/bench/relay_connect.so $(B)/tests/cluster/clock.so
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"
@@ -269,20 +269,22 @@ test-programs: $(B)/tests/cluster/transfers
 
 # crowd opens more connections than a node has file descriptors. The preloaded libraries simulate a
 # wrong clock and a different ICU version.
-$(B)/tests/cluster/crowd: $(B)/obj/tests/cluster/crowd.o
+$(B)/tests/cluster/crowd: $(B)/obj/tests/cluster/programs/crowd.o
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"
 	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $<
-$(B)/tests/cluster/clock.so $(B)/tests/cluster/jitter.so $(B)/tests/cluster/kill_at.so $(B)/tests/cluster/other_icu.so \
-		$(B)/tests/bench/relay_connect.so: $(B)/%.so: %.c
+PRELOADED := $(patsubst %,$(B)/tests/cluster/%.so,clock jitter kill_at other_icu)
+$(PRELOADED): $(B)/tests/cluster/%.so: tests/cluster/programs/%.c
+$(B)/tests/bench/relay_connect.so: tests/bench/relay_connect.c
+$(PRELOADED) $(B)/tests/bench/relay_connect.so:
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"
 	@$(CC) -std=gnu17 -O2 -Wall -Werror -fPIC -shared -o $@ $< $(PRELOAD_FLAGS)
 $(B)/tests/cluster/other_icu.so: PRELOAD_FLAGS := -D_GNU_SOURCE -Wl,--no-as-needed -licui18n
 
 # tamper changes rows in a table file and keeps its checksums valid.
-$(B)/obj/tests/cluster/tamper.o: | $(GEN_HDR_base)
-$(B)/tests/cluster/tamper: $(B)/obj/tests/cluster/tamper.o $(B)/lib/libstorage.a $(B)/lib/libbase.a
+$(B)/obj/tests/cluster/programs/tamper.o: | $(GEN_HDR_base)
+$(B)/tests/cluster/tamper: $(B)/obj/tests/cluster/programs/tamper.o $(B)/lib/libstorage.a $(B)/lib/libbase.a
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"
 	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $^ $(LIBS_SYS)
@@ -290,14 +292,14 @@ test-programs: $(B)/tests/cluster/tamper
 
 # Runs very expensive statements and checks that another session stays responsive:
 #   build/tests/cluster/greedy FILE URL
-$(B)/obj/tests/cluster/greedy.o: CFLAGS_ALL += -I/usr/include/postgresql
-$(B)/tests/cluster/greedy: $(B)/obj/tests/cluster/greedy.o
+$(B)/obj/tests/cluster/programs/greedy.o: CFLAGS_ALL += -I/usr/include/postgresql
+$(B)/tests/cluster/greedy: $(B)/obj/tests/cluster/programs/greedy.o
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"
 	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $< -lpq -lpthread
 
 # Sends malformed protocol messages to running nodes: build/tests/cluster/hostile PORT...
-$(B)/tests/cluster/hostile: $(B)/obj/tests/cluster/hostile.o $(B)/lib/libbase.a
+$(B)/tests/cluster/hostile: $(B)/obj/tests/cluster/programs/hostile.o $(B)/lib/libbase.a
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"
 	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $^ $(LIBS_SYS)

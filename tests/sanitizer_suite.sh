@@ -1,12 +1,14 @@
 # shellcheck shell=sh
 # sanitizer_suite.sh lists the tests of `make sanitize`, and run.sh reads it. A report of a sanitizer
-# in any node fails the script that started the node (tests/cluster/common.sh).
+# in any node fails the script that started the node (tests/cluster/support/common.sh).
 
-# sanitized KIND SCRIPT [VARIABLE=VALUE...] adds tests/cluster/test_SCRIPT.sh for $sanitizer.
+# sanitized KIND SCRIPT [VARIABLE=VALUE...] adds tests/cluster/SUBSYSTEM/test_SCRIPT.sh for $sanitizer.
+# shellcheck disable=SC2154 # find_script, in suite.sh, sets file.
 sanitized() {
-    kind=$1 file=test_$2.sh
+    kind=$1
+    find_script "$2"
     shift 2
-    "$kind" "$sanitizer/$file" env "$@" "tests/cluster/$file" "$B/$sanitizer"
+    "$kind" "$sanitizer/${file##*/}" env "$@" "$file" "$B/$sanitizer"
 }
 
 # The SQL files run on one node with two cores, to save time. The other scripts cover the code that

@@ -2,17 +2,27 @@
 # suite.sh lists the tests of `make test` and `make test-long`. run.sh reads it, and explains the
 # commands suite, shared, sensitive, alone and background.
 #
-# A new tests/unit/*/test_*.c or tests/cluster/test_*.sh needs no entry here. It becomes a shared
+# A new tests/unit/*/test_*.c or tests/cluster/*/test_*.sh needs no entry here. It becomes a shared
 # test, and short.txt decides which of the two targets runs it.
 
 SQL_SUITE='SQL files'
 REPEATED_SUITE='SQL files, repeated on other topologies'
 
-# script KIND NAME[:VARIANT] [VARIABLE=VALUE...] adds tests/cluster/test_NAME.sh.
+# script KIND NAME[:VARIANT] [VARIABLE=VALUE...] adds tests/cluster/SUBSYSTEM/test_NAME.sh.
 script() {
-    kind=$1 file=test_${2%%:*}.sh variant=${2#"${2%%:*}"}
+    kind=$1 variant=${2#"${2%%:*}"}
+    find_script "${2%%:*}"
     shift 2
-    "$kind" "cluster/$file$variant" env "$@" "tests/cluster/$file" "$B"
+    "$kind" "${file#tests/}$variant" env "$@" "$file" "$B"
+}
+
+# find_script NAME sets file to the path of test_NAME.sh.
+find_script() {
+    set -- tests/cluster/*/"test_$1.sh"
+    file=$1
+    [ $# -eq 1 ] && [ -e "$file" ] && return
+    echo "tests/suite.sh: expected exactly one script at $*" >&2
+    exit 2
 }
 
 # simulation NAME SIMULATOR ARGUMENT...
@@ -84,7 +94,7 @@ list_cluster_scripts() {
     suite 'cluster scripts'
     script shared generated SEEDS=1..1 FIXED_LEADERS=1
     script sensitive scenes:remote REMOTE=1
-    for path in tests/cluster/test_*.sh; do
+    for path in $(printf '%s\n' tests/cluster/*/test_*.sh | LC_ALL=C sort -t / -k 4); do
         name=${path#*/test_}
         name=${name%.sh}
         case $name in
@@ -212,8 +222,8 @@ list_slow() {
     script alone cores
 
     suite 'SQL files, repeated in optimization modes'
-    sensitive modes/eager tests/cluster/modes.sh "$B" eager
-    sensitive modes/off_retry tests/cluster/modes.sh "$B" off,retry
+    sensitive modes/eager tests/cluster/sql/modes.sh "$B" eager
+    sensitive modes/off_retry tests/cluster/sql/modes.sh "$B" off,retry
 
     suite 'cluster scripts'
     script shared generated:more_seeds SEEDS=2..6 FIXED_LEADERS=1
@@ -229,8 +239,9 @@ list_slow() {
 
 list_upgrade() {
     suite 'upgrade from the previous release'
-    alone cluster/upgrade.sh tests/cluster/upgrade.sh "$B" "${PREVIOUS_BUILD:?}"
-    alone cluster/upgrade_replication.sh tests/cluster/upgrade_replication.sh "$B" "$PREVIOUS_BUILD"
+    alone cluster/upgrade/upgrade.sh tests/cluster/upgrade/upgrade.sh "$B" "${PREVIOUS_BUILD:?}"
+    alone cluster/upgrade/upgrade_replication.sh \
+        tests/cluster/upgrade/upgrade_replication.sh "$B" "$PREVIOUS_BUILD"
 }
 
 # ---- make coverage ----

@@ -22,4 +22,4 @@ GEN_OBJ_server += $(B)/obj/gen/console/files.o
 
 .PHONY: console-incidents
 console-incidents: all
-	@tests/cluster/test_console_incidents.sh $(B) all
+	@tests/cluster/client/test_console_incidents.sh $(B) all

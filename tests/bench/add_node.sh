@@ -10,8 +10,8 @@
 # disk needs about seven times MB, because a table has three replicas and is resharded once. For a
 # small run, scale the tablets down too: MB=200 SETTINGS='tablet_size_max = 32MB'. A small group can
 # move as its whole Raft log, which may be much larger than its files.
-# shellcheck source=tests/cluster/common.sh
-. "$(dirname "$0")/../cluster/common.sh"
+# shellcheck source=tests/cluster/support/common.sh
+. "$(dirname "$0")/../cluster/support/common.sh"
 PATH=$PATH:/usr/lib/postgresql/15/bin
 MB=${MB:-5000} ROW_BYTES=4000 BATCH_ROWS=8000
 ROWS=$((MB * 1000000 / ROW_BYTES))

@@ -5,7 +5,7 @@
 #
 # BALLAST_MB adds a table with that many megabytes of random data. The backup is then also restored
 # into one node and into five nodes, to a point in time between two commits.
-. "$(dirname "$0")/../cluster/common.sh"
+. "$(dirname "$0")/../cluster/support/common.sh"
 PATH=$PATH:/usr/lib/postgresql/15/bin
 start_cluster "$1"
 pgbench -i -q -s "${SCALE:-5}" "$(node_url 1)" 2>/dev/null || exit 1

@@ -2,7 +2,7 @@
 # encryption.sh BUILD_DIR measures the cost of --store-key on three nodes for a bulk load, TPC-B,
 # and a scan with a cold cache. Encrypted and unencrypted clusters alternate. It takes less than two
 # minutes. Defaults: SCALE=5 RUN_S=8 ROUNDS=2
-. "$(dirname "$0")/../cluster/common.sh"
+. "$(dirname "$0")/../cluster/support/common.sh"
 PATH=$PATH:/usr/lib/postgresql/15/bin
 figures=$(mktemp)
 restart_all() {

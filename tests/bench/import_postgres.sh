@@ -16,8 +16,8 @@ while [ $# -gt 0 ]; do
     esac
     shift 2
 done
-. "$(dirname "$0")/../cluster/common.sh"
-. "$(dirname "$0")/../cluster/postgres_source.sh"
+. "$(dirname "$0")/../cluster/support/common.sh"
+. "$(dirname "$0")/../cluster/support/postgres_source.sh"
 start_cluster "$build"
 start_postgres 'shared_buffers = 1GB' 'max_wal_size = 8GB'
 sql "$SOURCE" -c 'CREATE ROLE app LOGIN; GRANT ALL ON SCHEMA public TO app; SHOW server_version'

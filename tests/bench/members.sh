@@ -6,8 +6,8 @@
 # prints the duration, the 99th percentile of the latency from a transaction's scheduled start to
 # its commit, the numbers of retried (40001) and failed transactions, and the resulting imbalance of
 # bytes and leaders. Defaults: SCALE=10 RATE=300 CALM_S=20
-# shellcheck source=tests/cluster/common.sh
-. "$(dirname "$0")/../cluster/common.sh"
+# shellcheck source=tests/cluster/support/common.sh
+. "$(dirname "$0")/../cluster/support/common.sh"
 PATH=$PATH:/usr/lib/postgresql/15/bin
 SETTINGS='rebalance_delay = 3s
 tablet_size_max = 4MB' start_cluster "$1"

@@ -2,7 +2,7 @@
 # replace_nodes.sh BUILD_DIR [COUNT] replaces a node of a three-node cluster COUNT times (300) while a
 # client writes, and then checks every acknowledged write. Each round kills the oldest node and starts
 # an empty store at its address. With OPTIMIZATIONS=unused_node_numbers=4, numbers are reused early.
-. "$(dirname "$0")/../cluster/common.sh"
+. "$(dirname "$0")/../cluster/support/common.sh"
 count=${2:-300}
 SETTINGS='rebalance_delay = -1' start_cluster "$1"
 make_tables

@@ -5,8 +5,8 @@
 #
 # ROWS lists the numbers of orders (default: "300000 3000000"). Each order has two items. PEER_PORT
 # is PostgreSQL's port. PROFILE names a file into which perf records the node.
-# shellcheck source=tests/cluster/common.sh
-. "$(dirname "$0")/../cluster/common.sh"
+# shellcheck source=tests/cluster/support/common.sh
+. "$(dirname "$0")/../cluster/support/common.sh"
 PATH=$PATH:/usr/lib/postgresql/15/bin
 DIR=$(mktemp -d)
 chmod 755 "$DIR"

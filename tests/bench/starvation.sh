@@ -22,8 +22,8 @@ if [ -n "${CGROUP:-}" ]; then
     rmdir "$group"
     exit 1
 fi
-# shellcheck source=tests/cluster/common.sh
-. "$(dirname "$0")/../cluster/common.sh"
+# shellcheck source=tests/cluster/support/common.sh
+. "$(dirname "$0")/../cluster/support/common.sh"
 : "${ROWS:=5000000}" "${STEPS:=400}" "${BUSY:=8}" "${LIMIT_S:=3600}"
 start_cluster "$1"
 ends_at=$(($(date +%s) + LIMIT_S))

@@ -16,7 +16,7 @@
 if [ -z "${INSIDE:-}" ]; then
     INSIDE=1 exec unshare --mount --net sh "$0" "$@"
 fi
-. "$(dirname "$0")/../cluster/common.sh"
+. "$(dirname "$0")/../cluster/support/common.sh"
 BUILD=$(realpath "$1")
 FORM=${2:-long}
 DIR=$(mktemp -d)

@@ -21,7 +21,7 @@
  * After a COPY ... FROM STDIN, "a+ 1..2000" sends these numbers, a line each, and "a+ end" ends it.
  *
  * A line "! pause 3" is an order to the nodes: the command of --nodes gets it
- * (tests/cluster/test_scenes.sh). Where more than one answer is right, they stand below each other
+ * (test_scenes.sh). Where more than one answer is right, they stand below each other
  * with "or" in between.
  */
 #include "tests/sql/iso.h"

@@ -1,7 +1,7 @@
 /* rand_collation.c: random tables whose keys and indexes have ICU collations.
  *
  * Between statements, the command of --reopen moves Cairn's data to another version of ICU
- * (tests/cluster/test_generated_icu.sh). The statements compare texts only for equality, so their
+ * (test_generated_icu.sh). The statements compare texts only for equality, so their
  * answers are the same under every version.
  */
 #include "tests/sql/rand_grammar.h"

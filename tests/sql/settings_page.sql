@@ -1,4 +1,4 @@
--- Prints docs/reference/settings.md from pg_settings. tests/cluster/test_manual.sh compares the two.
+-- Prints docs/reference/settings.md from pg_settings. tests/cluster/deploy/test_manual.sh compares the two.
 \echo '# Settings'
 \echo
 \echo 'Cairn knows all settings of PostgreSQL 15 and 18, and has a few of its own. You can set them with `SET`, `set_config`, the `options` of a'

@@ -1,7 +1,7 @@
 #!/bin/sh
 # analyse_test.sh checks that analyse.sh and lint.sh can fail, also after they have cached
 # a good result for the same file. It ends with "N passed, N failed".
-. "$(dirname "$0")/../cluster/common.sh"
+. "$(dirname "$0")/../cluster/support/common.sh"
 DIR=$(mktemp -d)
 unset CI
 cp .clang-format .clang-tidy "$DIR"

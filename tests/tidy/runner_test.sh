@@ -1,7 +1,7 @@
 #!/bin/sh
 # runner_test.sh checks tests/run.sh on lists of made-up tests, and the retries and the port
-# reservation of tests/cluster/common.sh. It ends with "N passed, N failed".
-. "$(dirname "$0")/../cluster/common.sh"
+# reservation of tests/cluster/support/common.sh. It ends with "N passed, N failed".
+. "$(dirname "$0")/../cluster/support/common.sh"
 DIR=$(mktemp -d)
 unset CI
 export DIR JOBS=2 TEST_LISTS="$DIR/lists" TEST_TIMEOUT=120
@@ -68,7 +68,7 @@ check 'a signal ends the runner and its test' '1 ended' \
 
 TEST_LISTS='' DRY_RUN=1 tests/run.sh "${BUILD:-build}" | awk '{ print $2 }' >"$DIR/names"
 check 'no test is in both targets' '' "$(sort "$DIR/names" | uniq -d)"
-check 'every script is in a target' '' "$(cd tests && printf '%s\n' cluster/test_*.sh | grep -vxFf "$DIR/names")"
+check 'every script is in a target' '' "$(cd tests && printf '%s\n' cluster/*/test_*.sh | grep -vxFf "$DIR/names")"
 check 'short.txt names existing tests' '' "$(grep -v '^#\|^$\|\*' tests/short.txt | tr -d '!' | grep -vxFf "$DIR/names")"
 
 echo 'event=group_leads' >"$DIR/n1.log"

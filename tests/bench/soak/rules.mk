@@ -12,4 +12,4 @@ bench-soak: all $(SOAK_CLIENT)
 	@tests/bench/soak/run.sh $(B)
 bench-absence: all
 	@DATA_MB=$${DATA_MB:-600} MISSED_MB=$${MISSED_MB:-300} AWAY_SECONDS=$${AWAY_SECONDS:-300} \
-		tests/cluster/test_absence.sh $(B)
+		tests/cluster/raft/test_absence.sh $(B)

@@ -2,7 +2,7 @@
 # run.sh BUILD runs mixed work on three nodes whose data is larger than their memory, and judges the
 # outcome. README.md describes the work, the schedule and the variables.
 HERE=$(dirname "$0")
-. "$HERE/../../cluster/common.sh"
+. "$HERE/../../cluster/support/common.sh"
 BUILD=$1
 : "${MEMORY_MB:=256}" "${DATA_MB:=$((10 * MEMORY_MB))}" "${DURATION:=2700}" "${CLIENTS:=12}"
 : "${SETTLE:=$((DURATION / 9))}" "${COUNTS_ONLY:=}"

@@ -5,7 +5,7 @@
  * savepoints, call a procedure, and read with max_read_staleness. One table is rarely written.
  *
  * The workload needs only connections (sql_client.h), so it runs in cluster_sim and against real
- * nodes (tests/cluster/lists.c). All clients of a workload must run on one core.
+ * nodes (tests/cluster/programs/lists.c). All clients of a workload must run on one core.
  */
 #ifndef CAIRN_TESTS_SIM_CLUSTER_LIST_WORK_H
 #define CAIRN_TESTS_SIM_CLUSTER_LIST_WORK_H

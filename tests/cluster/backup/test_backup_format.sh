@@ -1,0 +1,29 @@
+#!/bin/sh
+# Restores the stored backup of format 3, which continues files of format 1 (backups/README.md).
+. "$(dirname "$0")/../support/common.sh"
+HERE=$(dirname "$0")/backups
+NODES=1 start_cluster "$1"
+q() { sql "$(node_url 1)" -c "$1" 2>&1; }
+LAST_MOMENT='2026-12-29 01:40:01.837506+00'
+
+cp -r "$HERE/format-3" "$DIR/longer"
+tar -xzf "$HERE/format-3-summary.tar.gz" -C "$DIR/longer"
+ends 0 'every byte of 128 files' backup verify "$DIR/longer"
+ends 0 'restored as of' restore "$DIR/longer"
+check 'the objects and rows' "$(cat "$HERE/format-1.out")" "$(sql "$(node_url 1)" -f "$HERE/look.sql" 2>&1)"
+check 'the settings' 77s "$(q 'SHOW lock_timeout')"
+
+ends 0 "\"before\":\"$LAST_MOMENT\",\"change\":\"dropped\"" backup ls "$HERE/format-3" --json
+ends 0 ': 200 rows' restore "$HERE/format-3" --table long --as whole --as-of '2026-12-29 01:39:57.407604+00'
+check 'a table in segments' '20100|2000000' "$(q 'SELECT sum(id), sum(length(pad)) FROM whole')"
+ends 0 ': 100 rows' restore "$HERE/format-3" --table long --as-of "$LAST_MOMENT"
+check 'a dropped table' '10000|1000000' "$(q 'SELECT sum(id), sum(length(pad)) FROM long')"
+printf harm | dd of="$DIR/longer/0000000005.backup" bs=1 seek=40 conv=notrunc 2>/dev/null
+ends 5 '0000000005.backup is corrupt' restore "$DIR/longer" --table long --as damaged --as-of '2026-12-29 01:39:57.407604+00'
+
+stop_cluster
+rm -r "$DIR/nodes"
+NODES=1 start_cluster "$1"
+ends 0 'restored as of' restore "$HERE/format-3" --as-of '2026-12-29 01:39:45+00'
+check 'no setting comes back from before cluster version 13' 0 "$(q 'SHOW lock_timeout')"
+end_rounds

@@ -1,0 +1,28 @@
+#!/bin/sh
+# A cursor over a join gets its first rows without the whole result being sent to its node. So does a
+# PL/pgSQL loop that can end early.
+. "$(dirname "$0")/../support/common.sh"
+use_ram_disk
+export FIXED_LEADERS=1
+# With these values, the planner puts even a small join into a fragment.
+OPTIMIZATIONS=normal,follower_reads=off,read_leases=off,distributed_plan_cost=0 start_cluster "$1"
+received() { curl -s "http://$(node_http "$1")/metrics" | awk '/^cairn_rpc_bytes_received_total/ { n += $2 } END { printf "%d", n }'; }
+for tablets in 1 6; do
+    sql "$(node_url 1)" -c "CREATE TABLE t$tablets (id int PRIMARY KEY, g int) WITH (tablets = $tablets)" \
+        -c "INSERT INTO t$tablets SELECT n, n % 2 FROM generate_series(1, 6000) n" -c "ANALYZE t$tablets" || exit 1
+    wait_healthy || exit 1
+    for node in 1 2 3; do
+        before=$(received $node)
+        check 'the fetched rows' 2 "$(sql "$(node_url $node)" -c BEGIN -c "DECLARE c CURSOR FOR SELECT a.id, b.id
+            FROM t$tablets a JOIN t$tablets b ON a.g = b.g AND (a.id + b.id) % 20 = 0 AND a.id % 2 = b.g + a.g" -c 'FETCH 2 FROM c' | wc -l)"
+        bytes=$(($(received $node) - before))
+        [ "$bytes" -lt 1000000 ]
+        round_is "node $node receives $bytes bytes with $tablets tablets" $?
+        before=$(received $node)
+        sql "$(node_url $node)" -c "DO 'DECLARE r record; BEGIN FOR r IN SELECT a.id, b.id AS other FROM t$tablets a
+            JOIN t$tablets b ON a.g = b.g AND (a.id + b.id) % 20 = 0 AND a.id % 2 = b.g + a.g LOOP EXIT; END LOOP; END'" &&
+            [ $(($(received $node) - before)) -lt 1000000 ]
+        round_is "a loop that exits on node $node receives few rows with $tablets tablets" $?
+    done
+done
+end_rounds

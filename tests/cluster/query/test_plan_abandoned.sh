@@ -1,0 +1,41 @@
+#!/bin/sh
+# A query whose trial plan is far slower than its known plan starts again with the known plan.
+# Statements with side effects never do. The plans differ by a factor of about 20 in CPU time.
+. "$(dirname "$0")/../support/common.sh"
+export NODES="${NODES:-1}" OPTIMIZATIONS=plan_budget_us=off
+start_cluster "$1"
+q() { sql "$(node_url 1)" -c "$1" 2>&1; }
+abandoned() { cat "$DIR"/nodes/*.log | grep -c plan_abandoned; }
+# The index on k finds a low bound at once. For a high bound, it leads to almost the whole table.
+# The checksum makes the high bounds slower with any plan, so that the index is tried for them.
+# run COLUMNS [BEGIN] prints the distinct results for the high bounds.
+run() {
+    {
+        echo "${2:-};"
+        for bound in 1 2 3 $(seq 119961 119968); do
+            echo "SELECT $1 FROM t WHERE v > $bound AND md5(repeat('x', w / 4)) <> '' ORDER BY k LIMIT 1;"
+        done
+    } | sql "$(node_url 1)" 2>&1 | tail -n +4 | xargs
+}
+q 'CREATE TABLE t (id int PRIMARY KEY, k int, v int, w int); CREATE SEQUENCE s;
+   INSERT INTO t SELECT g * 7919 % 120000, g, g, g FROM generate_series(1, 120000) g'
+q 'CREATE INDEX ON t (k)'
+q 'VACUUM ANALYZE t'
+answers=$(seq 119962 119969 | xargs)
+check 'the answers' "$answers" "$(run k)"
+check 'the slow plan was abandoned once' 1 "$(abandoned)"
+check 'in a transaction' "$answers" "$(run v 'BEGIN ISOLATION LEVEL REPEATABLE READ')"
+check 'it was abandoned there too' 2 "$(abandoned)"
+check 'a sequence advances once' "$(seq 4 11 | xargs)" "$(run "(SELECT nextval('s'))")"
+check 'because that query is not abandoned' 2 "$(abandoned)"
+check 'all trials have ended' 0 "$(q "SELECT count(*) FROM cairn_stat_plan_changes WHERE status = 'testing'")"
+
+stop_cluster
+OPTIMIZATIONS=plan_budget_us=off,abandoned_plan=retry start_cluster "$BUILD"
+before=$(abandoned)
+join='SELECT count(*) FROM t a JOIN t b ON b.v = a.w'
+check 'a forced retry sees the writes of its transaction' 119990 "$(q "BEGIN; DELETE FROM t WHERE id < 10; $join")"
+check 'and has happened' $((before + 1)) "$(abandoned)"
+check 'a timeout still applies' 'ERROR:  canceling statement due to statement timeout' \
+    "$(q "SET statement_timeout = 100; $join OR a.k + b.k = 7")"
+end_rounds

@@ -1,0 +1,63 @@
+#!/bin/sh
+# A session keeps an advisory lock until it releases it, even if the node that stores the lock
+# fails. The leader of the system group is killed ROUNDS times while a session on another node holds
+# a lock. If the session's own node is paused until it is considered dead, another session gets the
+# lock, and the first session is ended.
+. "$(dirname "$0")/../support/common.sh"
+ROUNDS=${ROUNDS:-1}
+start_cluster "$1"
+
+# Opens a persistent session. `say N TEXT` sends it a statement and prints the one-line result.
+open_session() {
+    mkfifo "$DIR/in"
+    : >"$DIR/out"
+    psql -X -q -A -t "$(node_url "$1")" <"$DIR/in" >"$DIR/out" 2>&1 &
+    exec 3>"$DIR/in"
+    rm "$DIR/in"
+}
+close_session() { exec 3>&-; }
+say() {
+    said=$(($(wc -l <"$DIR/out") + 1))
+    echo "$1" >&3
+    i=0
+    while [ "$(wc -l <"$DIR/out")" -lt "$said" ]; do
+        i=$((i + 1))
+        [ "$i" -lt 600 ] || return 1
+        sleep 0.05
+    done
+    sed -n "${said}p" "$DIR/out"
+}
+try() { sql "$(node_url "$1")" -c 'SELECT pg_try_advisory_lock(42)'; }
+take() { sql "$(node_url "$1")" -c "SET lock_timeout = '60s'" -c 'SELECT 1 FROM pg_advisory_lock(42)'; }
+
+for round in $(seq "$ROUNDS"); do
+    leader=$(catalog_leader)
+    mine=$((leader % 3 + 1))
+    other=$((mine % 3 + 1))
+    open_session "$mine"
+    took=$(say 'SELECT 1 FROM pg_advisory_lock(42);')
+    kill_node "$leader"
+    [ "$other" -eq "$leader" ] && other=$((6 - mine - leader))
+    tried=$(try "$other")
+    again=$(say 'SELECT pg_try_advisory_lock(42);')
+    given=$(say 'SELECT pg_advisory_unlock(42) AND pg_advisory_unlock(42);')
+    after=$(try "$other")
+    close_session
+    start_node "$leader"
+    wait_healthy
+    [ "$took $tried $again $given $after" = "1 f t t t" ]
+    round_is "round $round: leader $leader killed; taken, tried, again, given back, tried: $took $tried $again $given $after" $?
+done
+
+leader=$(catalog_leader)
+mine=$((leader % 3 + 1))
+open_session "$mine"
+took=$(say 'SELECT 1 FROM pg_advisory_lock(42);')
+kill -STOP "$(node_pid "$mine")"
+tried=$(take "$leader")
+kill -CONT "$(node_pid "$mine")"
+told=$(say 'SELECT 7;')
+[ "$took $tried" = "1 1" ] && [ "$told" = 'FATAL:  terminating connection because an advisory lock was lost' ]
+round_is "node $mine paused: taken, taken by another: $took $tried; told: $told" $?
+close_session
+end_rounds

@@ -1,0 +1,33 @@
+#!/bin/sh
+# modes.sh BUILD_DIR MODE: runs the SQL tests on nodes whose debug_optimizations is MODE
+# (base/config/optimization.h). The expected answers are the same as without a mode.
+#
+# One node is the default, because the eager mode writes a log entry for every few rows.
+# NODES=3 runs the same tests on a cluster, which takes about three times as long.
+. "$(dirname "$0")/../support/common.sh"
+export OPTIMIZATIONS="$2" CORES=2 TABLETS="${TABLETS:-3}" NODES="${NODES:-1}"
+use_ram_disk
+FIXED_LEADERS=1 start_cluster "$1"
+sql "$(node_url 1)" -c "ALTER SYSTEM SET privileges = enforce" || exit 1
+
+# add_results COMMAND...: adds the command's "N passed, N failed" to the script's counts.
+add_results() {
+    "$@" >"$DIR/results" 2>&1 || { cat "$DIR/results"; failed=$((failed + 1)); }
+    count=$(sed -n '$s/ passed, .*//p' "$DIR/results")
+    passed=$((passed + ${count:-0}))
+}
+
+check "the mode is in effect" t "$(sql "$(node_url 1)" -c \
+    "SELECT count(*) > 0 FROM cairn_optimizations() WHERE value <> default_value")"
+# shellcheck disable=SC2046
+add_results slt_everywhere "$1" $(pg_files) tests/sql/walls/*.slt
+add_results "$1/tests/sql/wire" --url "$URLS" tests/sql/wire/*.wire
+add_results "$1/tests/sql/slt" --mode "$2" --url "$URLS" tests/sql/session/temporary*.slt
+# Two transcripts show row estimates and the predicate locks of a plan, which a mode may change. Two
+# others show that a rewrite and a wait are avoided, which is what the mode "off" disables.
+excluded='analyze|serializable_index'
+case $2 in off*) excluded="$excluded|catalog_only_change|overlapping_index_builds" ;; esac
+# shellcheck disable=SC2046
+add_results "$1/tests/sql/iso" --url "$URLS" $(find tests/sql/isolation -name '*.iso' |
+    grep -Ev "/($excluded)\.iso" | LC_ALL=C sort)
+end_rounds

@@ -1,0 +1,16 @@
+#!/bin/sh
+# Random locking queries and writes beside a conflicting transaction (tests/sql/iso_conflict.c) have
+# the same outcome on three nodes as on PostgreSQL. SEEDS and TABLETS select other runs.
+. "$(dirname "$0")/../support/common.sh"
+. "$(dirname "$0")/../support/postgres_source.sh"
+use_ram_disk
+FIXED_LEADERS=1 start_cluster "$1"
+start_postgres 'fsync = off'
+eventually sql "$(node_url 1)" -c 'ALTER SYSTEM SET privileges = enforce'
+
+"$BUILD/tests/sql/iso" --conflicts "${SEEDS:-1..4}" --tablets "${TABLETS:-3}" --url "$URLS" \
+    --against "$SOURCE" >"$DIR/out"
+check 'the exit status of the generator' 0 $?
+cat "$DIR/out"
+check 'statements have waited' 1 "$(grep -c '^waited: [1-9]' "$DIR/out")"
+end_rounds

@@ -1,0 +1,116 @@
+#!/bin/sh
+# upgrade.sh NEW OLD tests a rolling upgrade between two build directories while clients write. The
+# cluster is upgraded and downgraded node by node ROUNDS times, and is then upgraded and finalized.
+# DDL and the workloads of workloads.sh run at every mix of versions and during the finalization. If
+# NEW has a higher cluster version, the old program must then be refused. Otherwise it must still
+# work. OLD must be the release before NEW. `make upgrade-test` runs this script.
+[ $# -eq 2 ] || { echo "usage: $0 NEW_BUILD_DIR OLD_BUILD_DIR" >&2; exit 2; }
+. "$(dirname "$0")/../support/common.sh"
+. "$(dirname "$0")/../support/workloads.sh"
+new=$1 old=$2
+level() { sql "$(node_url 1)" -c "SELECT cairn_upgrade_check() ->> 'level'"; }
+use_ram_disk
+NODES=1 start_cluster "$new"
+new_level=$(level) || exit 1
+stop_cluster
+rm -r "$DIR/nodes"
+start_cluster "$old"
+old_level=$(level) || exit 1
+export BUILD="$new"
+sql "$(node_url 1)" -c 'CREATE ROLE own' -c 'CREATE DATABASE owned OWNER own' \
+    -c 'ALTER DATABASE owned SET role = own' || exit 1
+check_owned() { "$1/cairnctl" check --quiet --database owned --url "$(node_http 1)" 2>&1; }
+check "a database's stored role does not narrow the check" "$(check_owned "$old")" "$(check_owned "$new")"
+# These rows reach table files of the old format, and each mix of versions updates some of them.
+sql "$(node_url 1)" -c 'CREATE TABLE kept (id int PRIMARY KEY, n int, note text) WITH (tablets = 6)' \
+    -c 'INSERT INTO kept SELECT i, 0, repeat(md5(i::text), 8) FROM generate_series(1, 5000) i' || exit 1
+make_tables
+WRITERS=3 start_load
+start_workloads
+
+changes=0
+switch_to() { # BUILD_DIR NODE
+    stop_node "$2"
+    BUILD=$1
+    start_node "$2"
+    BUILD=$new
+    eventually sql "$(node_url "$2")" -c 'SELECT 1'
+    eventually status status
+    for through in 1 2 3; do
+        changes=$((changes + 1))
+        sql_across_elections "$(node_url $through)" -1 \
+            -c "UPDATE kept SET n = n + 1 WHERE id % 100 = $changes % 100" \
+            -c "CREATE TABLE t$changes (id serial PRIMARY KEY, note text CHECK (note <> ''))" \
+            -c "INSERT INTO t$changes (note) VALUES ('x')" -c "CREATE INDEX ON t$changes (note)" \
+            -c "CREATE VIEW v$changes AS SELECT * FROM t$changes"
+        check "DDL through node $through after node $2 changed to $1" 0 $?
+    done
+    sql_across_elections "$(node_url "$2")" -c 'ALTER TABLE kept ALTER note TYPE text USING lower(note)'
+    check "a rewrite through node $2" 0 $?
+    check "the rows through node $2" "5000|$((changes * 50))" "$(sql_across_elections "$(node_url "$2")" \
+        -c 'SELECT count(*), sum(n) FROM kept WHERE note = repeat(md5(id::text), 8)')"
+    await_progress
+}
+has_all_changes() {
+    for n in $(seq "$changes"); do echo "SELECT note FROM v$n;"; done | sql "$(node_url "$1")" | grep -c x
+}
+
+# The features of cluster version 14. Each must be refused until the upgrade is finalized.
+use_features() { # NODE PATTERN HAS_HIGH_OID
+    [ "$old_level" -lt 14 ] || return 0
+    check 'the OID of a new extension type' "$3" "$(sql_across_elections "$(node_url "$1")" \
+        -c "BEGIN; CREATE EXTENSION citext; SELECT 'citext'::regtype::oid >= 16384; ROLLBACK")"
+    while read -r statement; do
+        answer=$(sql_across_elections "$(node_url "$1")" -c "$statement" 2>&1 </dev/null && echo accepted)
+        check "$statement: $answer" 1 "$(echo "$answer" | grep -c "$2")"
+    done <<'END'
+ALTER DATABASE cairn EXTENSION_TYPE_OIDS high
+CREATE TYPE mood AS ENUM ('glad', 'unused'); DELETE FROM pg_enum WHERE enumlabel = 'unused'
+SELECT pg_replication_origin_create('copier')
+END
+}
+
+for round in $(seq "${ROUNDS:-1}"); do
+    for n in 1 2 3; do
+        # Finalizing succeeds without effect while all nodes are old, and fails while versions are
+        # mixed.
+        check "finalising before node $n" $((n == 1 || new_level == old_level ? 0 : 5)) "$(ctl upgrade finalize | cut -c 1)"
+        switch_to "$new" $n
+        [ $n = 2 ] || use_features $n 'cannot .* \(the upgrade .*is finalized\|runs an older version\)' f
+    done
+    check 'all are upgraded' 0 "$(ctl upgrade check | cut -c 1)"
+    check 'a dry run' 0 "$(ctl upgrade finalize --dry-run | cut -c 1)"
+    check 'the cluster version waits' "$old_level" "$(level)"
+    for n in 2 3 1; do
+        switch_to "$old" $n
+    done
+    check "round $round: the old version has every table" "$changes" "$(has_all_changes 1)"
+done
+for n in 3 1 2; do
+    switch_to "$new" $n
+done
+check 'finalised' '0 the upgrade is finalized' "$(ctl upgrade finalize --wait | cut -c 1-26)"
+check 'the cluster version' "$new_level" "$(level)"
+use_features 1 '^accepted' t
+await_progress
+
+if [ "$new_level" -gt "$old_level" ]; then
+    stop_node 2
+    BUILD=$old
+    start_node 2
+    BUILD=$new
+    wait "$(node_pid 2)"
+    check 'the old version ends' 1 "$(tail -n 3 "$(node_store 2).log" | grep -c 'store has .*this server \(knows\|supports\)')"
+    start_node 2
+    eventually sql "$(node_url 2)" -c 'SELECT 1'
+    eventually status status
+else
+    switch_to "$old" 2
+fi
+switch_to "$new" 2
+check 'the new version has every table' "$changes" "$(has_all_changes 2)"
+await_progress
+check_workloads
+stop_load && check_load 40001,57P01 >"$DIR/check"
+round_is "$(cat "$DIR/check")" $?
+end_rounds
