@@ -3,4 +3,4 @@
 # each part runs.
 . "$(dirname "$0")/../support/common.sh"
 NODES=1 FIXED_PLANS=1 start_cluster "$1"
-"$1/tests/sql/slt" --url "$URLS" tests/sql/session/index_plans.slt
+"$1/tests/sql/slt" --url "$URLS" tests/sql/plans/index_plans.slt
