@@ -144,10 +144,12 @@ $(B)/tests/sql/access: $(B)/obj/tests/sql/access.o
 	@echo "  LINK  $@"
 	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $<
 # A second make builds the programs, because some rules depend on what is installed when make starts.
+# The dry run refuses an unknown subsystem before the build.
 test test-long:
+	@$(if $(SUBSYSTEM),DRY_RUN=1 tests/run.sh --subsystem '$(SUBSYSTEM)' $(B) >/dev/null)
 	@deploy/deps.sh build test browser
 	@tools/build.sh WERROR=1 test-programs
-	@tests/run.sh $(if $(filter test,$@),--short,--long) $(B)
+	@tests/run.sh $(if $(SUBSYSTEM),--subsystem '$(SUBSYSTEM)',$(if $(filter test,$@),--short,--long)) $(B)
 test-programs: all $(UNIT_BIN) $(TEST_PROGRAMS)
 # Upgrades a cluster under load from the previous release, which is built from the history.
 # PREVIOUS_BUILD can name a directory that already has that release's cairnd and cairnctl.
@@ -217,6 +219,7 @@ help:
 	@echo 'make dist            build a source archive and a relocatable binary archive in build/dist/'
 	@echo 'make package-test    install, use and upgrade the packages in containers with systemd'
 	@echo 'make test            build and run one test of every feature; JOBS=1 runs one test at a time'
+	@echo 'make test SUBSYSTEM=backup   run all tests of one subsystem; tests/README.md lists the names'
 	@echo 'make test-long       run the static analyzer, the linters and all other tests'
 	@echo 'make upgrade-test    upgrade a cluster under load from the previous release, or from PREVIOUS_BUILD=DIR'
 	@echo 'make test-programs   build all tests, for use with tests/run.sh build PATTERN...'

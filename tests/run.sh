@@ -5,8 +5,8 @@
 #
 # With patterns, only the tests whose name contains one of them run. LIST is --short (make test),
 # --long (make test-long, which consists of --static and --slow), --upgrade (make upgrade-test),
-# --sanitizers (make sanitize) or --coverage (make coverage). Without it, the tests come from both the
-# short and the long list.
+# --sanitizers (make sanitize), --coverage (make coverage) or --subsystem NAME (make test
+# SUBSYSTEM=NAME). Without it, the tests come from both the short and the long list.
 #
 #   JOBS           the number of processors to keep busy (all, but at most 8); see the kinds below
 #   CI=true        makes each skip a failure
@@ -21,11 +21,12 @@
 # A test prints "SKIPPED: reason" for each part that it could not run, and "RETRIED: reason" for each
 # retry after a failure. The summary repeats and counts these lines, and cmocka's skipped cases.
 set -u
-USAGE='usage: tests/run.sh [--short | --long | --static | --slow | --upgrade | --sanitizers | --coverage]
-                    BUILD_DIR [PATTERN...]'
+USAGE='usage: tests/run.sh [--short | --long | --static | --slow | --upgrade | --sanitizers | --coverage |
+                     --subsystem NAME] BUILD_DIR [PATTERN...]'
 LISTS='short long'
 case ${1:-} in
 --short | --long | --static | --slow | --upgrade | --sanitizers | --coverage) LISTS=${1#--} && shift ;;
+--subsystem) LISTS=subsystem SUBSYSTEM=${2:?$USAGE} && shift 2 ;;
 -*) echo "$USAGE" >&2 && exit 2 ;;
 esac
 # shellcheck disable=SC2034 # The lists use B.
@@ -61,12 +62,12 @@ alone() { enqueue alone "$@"; }
 background() { enqueue background "$@"; }
 
 # filtered FILTER LIST keeps the tests of a list for which `FILTER NAME` succeeds. The filter may give a
-# test another kind by setting the variable queue.
-filter=true
+# test another kind by setting the variable queue. Calls can be nested.
+filters=
 filtered() {
-    filter=$1
+    filters="$filters $1"
     "$2"
-    filter=true
+    filters=${filters% *}
 }
 
 # Appends the test's number to its queue, and writes the file $TMP/NUMBER.test with the suite, the
@@ -75,12 +76,14 @@ selected=0
 enqueue() {
     queue=$1
     shift
-    "$filter" "$1" || return 0
+    for filter in $filters; do
+        "$filter" "$1" || return 0
+    done
     echo "$1" | grep -Ff "$TMP/patterns" >>"$TMP/names" || return 0
     selected=$((selected + 1))
     printf '%s\n' "$suite_title" "$@" >"$TMP/$selected.test"
     echo "$selected" >>"$TMP/$queue"
-    [ -z "${DRY_RUN:-}" ] || printf '%-10s  %-44s  %s\n' "$queue" "$1" "$suite_title"
+    [ -z "${DRY_RUN:-}" ] || printf '%-10s  %-52s  %s\n' "$queue" "$1" "$suite_title"
 }
 
 printf '%s\n' "$@" >"$TMP/patterns"

@@ -2,8 +2,8 @@
 # suite.sh lists the tests of `make test` and `make test-long`. run.sh reads it, and explains the
 # commands suite, shared, sensitive, alone and background.
 #
-# A new tests/unit/*/test_*.c or tests/cluster/*/test_*.sh needs no entry here. It becomes a shared
-# test, and short.txt decides which of the two targets runs it.
+# A new unit test or tests/cluster/SUBSYSTEM/test_*.sh needs no entry here. It becomes a shared test,
+# and short.txt decides which of the two targets runs it.
 
 SQL_SUITE='SQL files'
 REPEATED_SUITE='SQL files, repeated on other topologies'
@@ -20,9 +20,7 @@ script() {
 find_script() {
     set -- tests/cluster/*/"test_$1.sh"
     file=$1
-    [ $# -eq 1 ] && [ -e "$file" ] && return
-    echo "tests/suite.sh: expected exactly one script at $*" >&2
-    exit 2
+    [ -e "$file" ] || { echo "tests/suite.sh: there is no $file" >&2 && exit 2; }
 }
 
 # simulation NAME SIMULATOR ARGUMENT...
@@ -32,18 +30,62 @@ simulation() {
     background "$name" "$simulator" "$@"
 }
 
-# ---- make test ----
-
-SHORT_PATTERNS=$(grep '^[^#]' tests/short.txt)
-is_short() {
+# matches NAME PATTERNS succeeds if the first of the shell patterns that matches has no leading "!".
+matches() {
     set -f
-    for pattern in $SHORT_PATTERNS '!*'; do
+    for pattern in $2 '!*'; do
         # shellcheck disable=SC2254
         case $1 in ${pattern#!}) break ;; esac
     done
     set +f
     [ "$pattern" = "${pattern#!}" ]
 }
+
+# ---- make test SUBSYSTEM=NAME ----
+
+SUBSYSTEMS=$(awk '/^[a-z]/ { print $1 }' tests/subsystems.txt | LC_ALL=C sort -u)
+
+# refuse MESSAGE ends the run with a message that the names of the subsystems follow.
+refuse() {
+    printf '%s\n\nThe subsystems are listed in tests/subsystems.txt:\n' "$1"
+    echo "$SUBSYSTEMS" | xargs | fold -s -w 96 | sed 's/^/    /; s/ $//'
+    exit 2
+} >&2
+
+# check_folder FOLDER FILES refuses the tests below FOLDER that the lists would miss because they are not
+# directly in a subsystem's folder. The lists find a test by its file name, so that must be unique.
+check_folder() {
+    found=$(find "$1" -name "$2" | LC_ALL=C sort)
+    misplaced=$(echo "$found" | grep -Ev "^$1/($(echo "$SUBSYSTEMS" | paste -sd '|' -))/[^/]*\$")
+    [ -z "$misplaced" ] || refuse "tests/suite.sh: these tests must move to $1/SUBSYSTEM/: $misplaced"
+    repeated=$(echo "$found" | sed 's|.*/||' | sort | uniq -d)
+    [ -z "$repeated" ] || { echo "tests/suite.sh: $1 has several tests named $repeated" >&2 && exit 2; }
+}
+check_folder tests/cluster 'test_*.sh'
+check_folder tests/sql/pg '*.slt'
+check_folder tests/unit/server 'test_*.c'
+
+is_in_subsystem() { matches "$1" "$subsystem_patterns"; }
+
+# shellcheck disable=SC2153 # run.sh sets SUBSYSTEM.
+list_subsystem() {
+    echo "$SUBSYSTEMS" | grep -qxF -e "$SUBSYSTEM" || refuse "tests/run.sh: there is no subsystem '$SUBSYSTEM'"
+    subsystem_patterns="cluster/$SUBSYSTEM/* unit/$SUBSYSTEM/* unit/server/$SUBSYSTEM/*
+        $(sed -n "s/^$SUBSYSTEM //p" tests/subsystems.txt)"
+
+    # The subsystem "sql" has test_postgres.sh itself, which runs every folder.
+    if [ -d "tests/sql/pg/$SUBSYSTEM" ] && [ "$SUBSYSTEM" != sql ]; then
+        suite "$SQL_SUITE"
+        script shared "postgres:$SUBSYSTEM" TABLETS=3 PG_FOLDER="$SUBSYSTEM"
+    fi
+    filtered is_in_subsystem list_short
+    filtered is_in_subsystem list_slow
+}
+
+# ---- make test ----
+
+SHORT_PATTERNS=$(grep '^[^#]' tests/short.txt)
+is_short() { matches "$1" "$SHORT_PATTERNS"; }
 
 # No test of the short list gets a low priority, at which other programs could starve it.
 keep_short() { is_short "$1" && { [ "$queue" = alone ] || queue=shared; }; }

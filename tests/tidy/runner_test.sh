@@ -70,6 +70,44 @@ TEST_LISTS='' DRY_RUN=1 tests/run.sh "${BUILD:-build}" | awk '{ print $2 }' >"$D
 check 'no test is in both targets' '' "$(sort "$DIR/names" | uniq -d)"
 check 'every script is in a target' '' "$(cd tests && printf '%s\n' cluster/*/test_*.sh | grep -vxFf "$DIR/names")"
 check 'short.txt names existing tests' '' "$(grep -v '^#\|^$\|\*' tests/short.txt | tr -d '!' | grep -vxFf "$DIR/names")"
+check 'subsystems.txt names existing tests' '' "$(
+    sed -n 's/^[a-z]* //p' tests/subsystems.txt | xargs -n 1 | while read -r pattern; do
+        grep -qx "$(echo "$pattern" | sed 's/\*/.*/g')" "$DIR/names" || echo "$pattern"
+    done
+)"
+
+# listed ARGUMENT... prints the names of the real tests that the runner selects, or its first complaint.
+listed() {
+    TEST_LISTS='' DRY_RUN=1 tests/run.sh "$@" >"$DIR/out" 2>"$DIR/err" || echo "$? $(head -n 1 "$DIR/err")"
+    awk '{ print $2 }' "$DIR/out" | LC_ALL=C sort | xargs -r
+}
+check 'a subsystem has SQL files, short and long scripts, unit tests and simulations' \
+    'cluster/schema/test_changes.sh cluster/schema/test_changing_tables.sh cluster/sql/test_postgres.sh:schema sim/cluster_rewrites unit/server/schema/test_ddl_node' \
+    "$(listed --subsystem schema build test_chang postgres ddl_node cluster_rewrites)"
+check 'a subsystem has no other tests' "2 tests/run.sh: no test has 'test_backup' in its name; DRY_RUN=1 lists the names" \
+    "$(listed --subsystem schema build test_backup)"
+check 'an unknown subsystem' "2 tests/run.sh: there is no subsystem 'back'" "$(listed --subsystem back build)"
+check 'the message names the subsystems' 1 "$(grep -c ' backup base ' "$DIR/err")"
+check 'the SQL files of a subsystem' tests/sql/pg/schema "$(PG_FOLDER=schema pg_files | xargs dirname | sort -u)"
+check 'all SQL files' "$(find tests/sql/pg -name '*.slt' | wc -l)" "$(pg_files | wc -l)"
+
+# with_file PATH prints what the runner says about a copy of tests/ that has one more file.
+mkdir "$DIR/tree" && cp -rs "$PWD/tests" "$DIR/tree"
+with_file() (
+    cd "$DIR/tree" && mkdir -p "${1%/*}" && touch "$1" && listed --short build tidy/tree && rm "$1"
+)
+for path in cluster/test_new.sh cluster/other/test_new.sh cluster/support/test_new.sh cluster/job/deep/test_new.sh; do
+    check "$path is refused" "2 tests/suite.sh: these tests must move to tests/cluster/SUBSYSTEM/: tests/$path" \
+        "$(with_file "tests/$path")"
+done
+check 'an SQL file is refused' '2 tests/suite.sh: these tests must move to tests/sql/pg/SUBSYSTEM/: tests/sql/pg/new.slt' \
+    "$(with_file tests/sql/pg/new.slt)"
+check 'a unit test is refused' \
+    '2 tests/suite.sh: these tests must move to tests/unit/server/SUBSYSTEM/: tests/unit/server/test_new.c' \
+    "$(with_file tests/unit/server/test_new.c)"
+check 'a repeated name is refused' '2 tests/suite.sh: tests/cluster has several tests named test_backup.sh' \
+    "$(with_file tests/cluster/job/test_backup.sh)"
+check 'a test in the folder of a subsystem is accepted' tidy/tree "$(with_file tests/cluster/job/test_new.sh)"
 
 echo 'event=group_leads' >"$DIR/n1.log"
 note_leaders

@@ -2,7 +2,8 @@
 # Runs tests/sql/pg on three nodes and expects PostgreSQL 15's results. A node aborts if a core
 # computes for 100 ms without yielding.
 #
-# With EVERY=N, only every Nth file runs, and each file that mentions parallel execution.
+# With EVERY=N, only every Nth file runs, and each file that mentions parallel execution. With
+# PG_FOLDER=SUBSYSTEM, only the files of that folder run.
 . "$(dirname "$0")/../support/common.sh"
 export FIXED_LEADERS=1
 STALL_MS=${STALL_MS:-100}

@@ -334,7 +334,8 @@ end_rounds() {
 short_form() { awk '/^#/ { n = 2 } !/^#/ && NF && n-- > 0' "$1"; }
 
 # pg_files prints the files of tests/sql/pg in the order of their names, whatever their folders are.
-pg_files() { printf '%s\n' tests/sql/pg/*/*.slt | by_file_name; }
+# PG_FOLDER limits them to one subsystem.
+pg_files() { printf '%s\n' tests/sql/pg/${PG_FOLDER:-*}/*.slt | by_file_name; }
 by_file_name() { LC_ALL=C sort -u -t / -k 5 -k 4; }
 
 # slt_everywhere BUILD_DIR FILE... runs SQL test files and sends consecutive statements to different
