@@ -7,8 +7,11 @@
  * build/, and files generated from a grammar.
  *
  * A rule is cited as "transactions.md, S5 to S7, S11", and each number must begin a paragraph of
- * that document. Functions are checked in code walkthroughs, which are tables with rows such as "|
- * 3 | its/NAME.c, NAME.c | `function`, `another` | ...".
+ * that document, or of a page in the folder with the document's name. Exactly one paragraph may
+ * define a cited number.
+ *
+ * Functions are checked in code walkthroughs, which are tables with rows such as
+ * "| 3 | its/NAME.c, NAME.c | `function`, `another` | ...".
  */
 #include <ctype.h>
 #include <fnmatch.h>
@@ -216,12 +219,25 @@ static bool is_defined(const struct circles *c, const struct mention *m)
     return false;
 }
 
-static bool is_ruled(const struct names *n, const struct mention *m)
+/* Returns whether `rule` has the number of `m`, and is in the document that `m` names or in a page
+ * of that document's folder. */
+static bool is_same_rule(const struct mention *rule, const struct mention *m)
 {
+    char overview[PATH_SIZE + 3];
+    if (strcmp(rule->name, m->name) != 0)
+        return false;
+    const char *slash = strrchr(rule->file, '/');
+    snprintf(overview, sizeof overview, "%.*s.md", slash ? (int)(slash - rule->file) : 0,
+             rule->file);
+    return text_ends(rule->file, m->file) || text_ends(overview, m->file);
+}
+
+static int count_definitions(const struct names *n, const struct mention *m)
+{
+    int count = 0;
     for (int i = 0; i < n->n_rules; i++)
-        if (strcmp(n->rules[i].name, m->name) == 0 && text_ends(n->rules[i].file, m->file))
-            return true;
-    return false;
+        count += is_same_rule(&n->rules[i], m);
+    return count;
 }
 
 void check_names(struct tidy *t, const struct names *n, const struct circles *c)
@@ -232,7 +248,9 @@ void check_names(struct tidy *t, const struct names *n, const struct circles *c)
             tidy_report(t, m->path, m->line, "names", "there is no %s", m->file);
         if (m->kind == A_FUNCTION && !is_defined(c, m))
             tidy_report(t, m->path, m->line, "names", "no function %s there", m->name);
-        if (m->kind == A_RULE && !is_ruled(n, m))
-            tidy_report(t, m->path, m->line, "names", "%s has no rule %s", m->file, m->name);
+        int count = m->kind == A_RULE ? count_definitions(n, m) : 1;
+        if (count != 1)
+            tidy_report(t, m->path, m->line, "names", "%s has %s rule %s", m->file,
+                        count ? "more than one" : "no", m->name);
     }
 }
