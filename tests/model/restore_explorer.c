@@ -1,4 +1,4 @@
-/* restore_explorer.c: the model checker for restore jobs (recovery.md, RS1 to RS5).
+/* restore_explorer.c: the model checker for restore jobs (recovery/restore.md, RS1 to RS5).
  *
  * Two runners restore one shard of two rows with one index. The second can take the job over at any
  * time, while the first goes on until something refuses it. An operator may cancel the job, and the
