@@ -117,7 +117,7 @@ static void add_walk(struct names *n, const struct source *s, int line)
     if (!files || !(functions = strchr(files + 1, '|')) || !(end = strchr(functions + 1, '|')))
         return;
     snprintf(cell, sizeof cell, "%.*s", (int)(functions - files), files);
-    if (!next_file(cell, file))
+    if (!next_file(cell, file) || text_ends(file, ".md"))
         return;
     for (const char *p = functions; p < end && (p = memchr(p, '`', (size_t)(end - p)));) {
         size_t len = strcspn(++p, "`|");
