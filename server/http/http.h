@@ -6,7 +6,7 @@
 #ifndef CAIRN_SERVER_HTTP_HTTP_H
 #define CAIRN_SERVER_HTTP_HTTP_H
 
-#include "server/statement/sql.h"
+#include "server/statement/statement.h"
 
 struct http;
 

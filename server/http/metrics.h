@@ -6,7 +6,7 @@
 #ifndef CAIRN_SERVER_HTTP_METRICS_H
 #define CAIRN_SERVER_HTTP_METRICS_H
 
-#include "server/statement/sql.h"
+#include "server/statement/statement.h"
 
 /* Appends the whole page. Visits the cores of the local groups. */
 void metrics_page(struct task *task, struct sql_node *node, struct buf *out);

@@ -9,8 +9,8 @@
 #include "server/catalog/node_catalog.h"
 #include "server/schema/ddl_database_locale.h"
 #include "server/statement/internal_session.h"
-#include "server/statement/sql.h"
 #include "server/statement/statement.h"
+#include "server/statement/statement_int.h"
 #include "storage/tablet/store.h"
 #include "types/type/icu_library.h"
 

@@ -5,7 +5,7 @@
 #include "server/catalog/node_catalog.h"
 #include "server/schema/rows/tablet_fit.h"
 #include "server/statement/internal_session.h"
-#include "server/statement/statement.h"
+#include "server/statement/statement_int.h"
 
 enum { LOOK_MS = 50 };
 

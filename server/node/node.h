@@ -33,7 +33,7 @@
 
 #include "base/crypto/token.h"
 #include "base/runtime/env_local.h"
-#include "server/statement/sql.h"
+#include "server/statement/statement.h"
 #include "server/status/encryption.h"
 #include "storage/placement/placement.h"
 

@@ -25,7 +25,7 @@
 #ifndef CAIRN_SERVER_PGWIRE_PGWIRE_H
 #define CAIRN_SERVER_PGWIRE_PGWIRE_H
 
-#include "server/statement/sql.h"
+#include "server/statement/statement.h"
 
 struct sock;
 

@@ -12,7 +12,7 @@
 #include "server/session/audit.h"
 #include "server/session/session_role.h"
 #include "server/session/session_snapshot.h"
-#include "server/statement/sql.h"
+#include "server/statement/statement.h"
 #include "storage/tablet/store.h"
 
 enum { RESULT_COLUMNS = 4 };

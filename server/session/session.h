@@ -1,7 +1,7 @@
 /* session.h: one client's session: who it is, its transaction, settings, prepared statements and
  * portals.
  *
- * pgwire owns the connection and drives a session through the entry points of statement/sql.h;
+ * pgwire owns the connection and drives a session through the entry points of statement.h;
  * whatever the session has to say goes out through struct session_client, so tests and the demo
  * drive it the same way without a socket.
  *

@@ -16,7 +16,7 @@
 #include "server/sequence/sequence.h"
 #include "server/session/session_admission.h"
 #include "server/statement/forward_int.h"
-#include "server/statement/statement.h"
+#include "server/statement/statement_int.h"
 #include "storage/kv_savepoint.h"
 #include "storage/tablet/store.h"
 #include "types/type/collator.h"

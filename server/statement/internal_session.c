@@ -8,7 +8,7 @@
 #include "server/catalog/node_catalog.h"
 #include "server/command/explain_advice.h"
 #include "server/monitor/history/index_question.h"
-#include "server/statement/sql.h"
+#include "server/statement/statement.h"
 
 /* A stand-in for a client connection that records only the last error. */
 struct own_client {

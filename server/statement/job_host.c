@@ -7,7 +7,7 @@
 #include "server/schema/ddl_rewrite.h"
 #include "server/schema/index/index_job.h"
 #include "server/schema/table/reshard_job.h"
-#include "server/statement/statement.h"
+#include "server/statement/statement_int.h"
 
 enum { STEP_ATTEMPTS_MAX = 50, TRANSACTION_ATTEMPTS_MAX = 5, RETRY_NS = 100000000 };
 

@@ -4,7 +4,7 @@
 #include "parser/statement_kind.h"
 #include "server/session/session_forward.h"
 #include "server/session/statement_log.h"
-#include "server/statement/statement.h"
+#include "server/statement/statement_int.h"
 
 /* The values of log_statement. Each includes the ones before it. */
 enum statement_class { LOGS_NONE, LOGS_DDL, LOGS_MOD, LOGS_ALL };

@@ -18,7 +18,7 @@
 #include "server/statement/forward.h"
 #include "server/statement/lock_wait_log.h"
 #include "server/statement/log_statement.h"
-#include "server/statement/statement.h"
+#include "server/statement/statement_int.h"
 #include "storage/kv_write_many.h"
 #include "types/charset/charset.h"
 #include "types/type/scalar/text.h"

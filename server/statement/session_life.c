@@ -32,7 +32,7 @@
 #include "server/statement/forward.h"
 #include "server/statement/internal_session.h"
 #include "server/statement/lock_wait_log.h"
-#include "server/statement/statement.h"
+#include "server/statement/statement_int.h"
 #include "storage/kv_temp.h"
 
 enum { MEMTABLE_BYTES_MIN = 4 << 20, SLOTS_PER_CORE = 4 };

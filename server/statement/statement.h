@@ -1,38 +1,97 @@
-/* statement.h: the functions that the files of this folder share, for ending transactions and for
- * dispatching utility commands. */
+/* statement.h: the public interface of server/statement, through which the wire protocol, the HTTP
+ * server and the node create sessions and run statements.
+ *
+ * Call sql_core_open on each core first and sql_core_close last. In between, a session is created
+ * with session_create, driven by queries or protocol messages, and freed with session_destroy. A
+ * session sends all its output through its session_client.
+ */
 #ifndef CAIRN_SERVER_STATEMENT_STATEMENT_H
 #define CAIRN_SERVER_STATEMENT_STATEMENT_H
 
-#include "server/command/command.h"
-#include "server/statement/sql.h"
+#include "server/session/session.h"
 
-/* ---- transactions (txn.c) ---- */
+/* ---- a node and its cores ---- */
 
-int txn_commit(struct task *task, struct session *s, struct err *err) MUST_CHECK;
-void txn_abort(struct task *task, struct session *s);
-/* txn_mark sets an unnamed savepoint. txn_unmark releases it if `keep` is true, and otherwise rolls
- * back to it. See struct routine_above. */
-void txn_mark(struct session *s);
-bool txn_unmark(struct task *task, struct session *s, bool keep, struct err *err);
-/* Runs COMMIT or ROLLBACK inside a procedure, and begins the next transaction. */
-int txn_renew(struct task *task, struct session *s, bool commit, bool chain,
-              struct err *err) MUST_CHECK;
-/* Rolls back after an error, and puts an open transaction block into the failed state. */
-void txn_fail(struct task *task, struct session *s);
-int txn_statement(struct task *task, struct utility_run *u, const struct ast_transaction_stmt *stmt,
-                  struct err *err) MUST_CHECK;
+/* Create and free a core's SQL state. Both must run on that core, before its first session and
+ * after its last. */
+void sql_core_open(struct core *core, struct sql_node *node);
+void sql_core_close(struct core *core);
+/* Sets up the memory pool of statements and the admission queue, before any core is opened. */
+void sql_memory_open(struct sql_node *node);
+/* Returns the budget of the node's memtables, which is in addition to node_mem_limit. */
+uint64_t session_memtable_limit(const struct sql_node *node);
+/* Returns the size of the block cache in bytes, which is a part of node_mem_limit. */
+uint64_t session_cache_limit(const struct sql_node *node);
+/* Checks, once the catalog is loaded, that every table has the tablets that its descriptor lists.
+ * Repairs what it can and logs the names of the remaining tables. Other tables are served
+ * regardless. Sets *behind if this node's replicas are still lagging after `patience_ms`, in which
+ * case the caller should try again later. */
+int ddl_check_storages(struct task *task, struct sql_node *node, uint32_t patience_ms, bool *behind,
+                       struct err *err) MUST_CHECK;
 
-int utility_execute(struct task *task, struct utility_run *u, struct err *err) MUST_CHECK;
-/* Rolls a failed attempt of DDL back to `seq`, and waits for the table lock that it has met. */
-int utility_undo_ddl(struct task *task, struct session *s, enum kv_retry retry, uint32_t seq,
-                     uint32_t locks, struct err *err) MUST_CHECK;
-/* Describes the result columns of a utility statement. */
-void utility_shape(struct session *s, const struct ast_node *node, struct arena *arena,
-                   struct result_shape *shape);
-/* Returns the query inside EXPLAIN, DECLARE or CREATE TABLE AS, which may have parameters. Returns
- * NULL for any other statement. */
-const struct ast_node *utility_query(const struct ast_node *node);
-int utility_setting_text(struct session *s, const struct ast_variable_set_stmt *stmt,
-                         struct buf *out, struct err *err) MUST_CHECK;
+/* ---- creating and destroying a session ---- */
+
+struct session_start {
+    struct session_client *client;
+    const char *user, *database;
+    const char *client_address;
+    /* The length of `options`, which holds the startup settings as alternating names and values. */
+    uint32_t n_options;
+    const char *const *options;
+    /* The session is the node's own, so it needs neither LOGIN nor a free connection slot. */
+    bool is_internal;
+};
+/* Creates a session. Fails with invalid_authorization_specification (28000) for an unknown role,
+ * with invalid_catalog_name (3D000) for an unknown database, and with undefined_object (42704) or
+ * invalid_parameter_value (22023) for a bad setting. */
+int session_create(struct task *task, struct sql_node *node, const struct session_start *start,
+                   struct session **out, struct err *err) MUST_CHECK;
+/* Runs the login event triggers of a client's new session in one transaction. The caller ends the
+ * session if they fail. */
+int session_fire_login(struct task *task, struct session *s, struct err *err) MUST_CHECK;
+void session_destroy(struct task *task, struct session *s);
+
+/* ---- driven by pgwire ---- */
+
+/* Runs a simple Query message and reports any error to the client. The caller only has to send
+ * ReadyForQuery. */
+void session_query(struct task *task, struct session *s, const char *text, size_t len);
+int session_parse(struct task *task, struct session *s, const char *name, const char *text,
+                  size_t len, const uint32_t *types, uint32_t n_types, struct err *err) MUST_CHECK;
+
+struct bind_value {
+    const uint8_t *data; /* NULL for an SQL null. */
+    uint32_t len;
+};
+struct session_bind {
+    const char *portal, *statement;
+    uint32_t n_formats;
+    const int16_t *formats;
+    uint32_t n_values;
+    const struct bind_value *values;
+    uint32_t n_result_formats;
+    const int16_t *result_formats;
+};
+int session_bind(struct task *task, struct session *s, const struct session_bind *bind,
+                 struct err *err) MUST_CHECK;
+/* Describes a prepared statement. *types and *shape are valid until the next message. If the shape
+ * has no rows, the reply is NoData. *types is also set if the call fails only because the result
+ * cannot be described. */
+int session_describe_statement(struct task *task, struct session *s, const char *name,
+                               const uint32_t **types, uint32_t *n_types,
+                               const struct result_shape **shape, struct err *err) MUST_CHECK;
+int session_describe_portal(struct task *task, struct session *s, const char *name,
+                            const struct result_shape **shape, struct err *err) MUST_CHECK;
+/* Executes a portal and sends at most `rows_max` rows, or all rows if that is 0. `last` means that
+ * a Sync follows, so an implicit transaction may commit here. */
+int session_execute(struct task *task, struct session *s, const char *name, uint64_t rows_max,
+                    bool last, struct err *err) MUST_CHECK;
+void session_close_statement(struct session *s, const char *name);
+void session_close_portal(struct task *task, struct session *s, const char *name);
+/* Handles a Sync message, which ends the implicit transaction. */
+int session_sync(struct task *task, struct session *s, struct err *err) MUST_CHECK;
+/* Cleans up after a message has failed. It rolls back the work and puts an open transaction block
+ * into the failed state. The caller has already reported the error to the client. */
+void session_fail(struct task *task, struct session *s);
 
 #endif

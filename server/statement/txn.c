@@ -29,7 +29,7 @@
 #include "server/session/transaction_timeout.h"
 #include "server/statement/forward.h"
 #include "server/statement/lock_wait_log.h"
-#include "server/statement/statement.h"
+#include "server/statement/statement_int.h"
 #include "storage/kv_write_many.h"
 
 /* ---- ends ---- */

@@ -27,7 +27,7 @@
 #include "server/session/session_snapshot.h"
 #include "server/statement/event_fire.h"
 #include "server/statement/forward.h"
-#include "server/statement/statement.h"
+#include "server/statement/statement_int.h"
 #include "types/type/datetime/datetime.h"
 #include "types/type/extension.h"
 #include "types/type/scalar/text.h"

@@ -10,7 +10,7 @@
 #include "server/catalog/node_catalog.h"
 #include "server/session/run_as_owner.h"
 #include "server/session/session_admission.h"
-#include "server/statement/sql.h"
+#include "server/statement/statement.h"
 #include "types/change/change.h"
 
 static struct apply_session *get_session(struct session_client *c)
