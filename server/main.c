@@ -24,7 +24,6 @@
 #include "base/os/env_uv_notify.h"
 #include "base/os/env_uv_shell.h"
 #include "base/os/mem_trim.h"
-#include "server/config/addresses.h"
 #include "server/config/config.h"
 #include "server/node/library_memory.h"
 #include "server/node/memory_defense.h"

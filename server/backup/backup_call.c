@@ -1,7 +1,5 @@
 /* backup_call.c: serves the backup and restore requests that cairnctl sends over the COPY protocol.
  */
-#include "server/backup/backup_call.h"
-
 #include <stdio.h>
 
 #include "base/config/optimization.h"
@@ -9,9 +7,11 @@
 #include "base/mem_tag.h"
 #include "base/runtime/fan_out.h"
 #include "base/runtime/wait_event.h"
+#include "server/backup/backup.h"
 #include "server/backup/backup_sources.h"
 #include "server/backup/restore_call.h"
 #include "server/monitor/measurement.h"
+#include "server/query/portal/portal.h"
 #include "server/session/audit.h"
 #include "server/status/backup_status.h"
 #include "storage/kv_counter.h"

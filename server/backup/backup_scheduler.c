@@ -1,6 +1,4 @@
 /* backup_scheduler.c: starts backups when they are due, and spreads their results. */
-#include "server/backup/backup_scheduler.h"
-
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -9,6 +7,7 @@
 #include "base/os/child_process.h"
 #include "base/rpc/rpc.h"
 #include "planner/catalog/database.h"
+#include "server/backup/backup.h"
 #include "server/catalog/node_catalog.h"
 #include "server/status/backup_status.h"
 #include "storage/kv_cluster_version.h"

@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "base/utf8.h"
 #include "planner/catalog/catalog_temp.h"
+#include "server/backup/backup.h"
 #include "server/backup/backup_view.h"
 #include "server/backup/restore/restore_check.h"
 #include "server/backup/restore/restore_foreign.h"
@@ -17,7 +18,7 @@
 #include "server/backup/restore/restore_locale.h"
 #include "server/catalog/icu/icu_need.h"
 #include "server/catalog/node_catalog.h"
-#include "server/job/job_external.h"
+#include "server/job/job.h"
 #include "server/routine/routine.h"
 #include "server/session/audit.h"
 #include "storage/kv_cluster_version.h"
@@ -610,3 +611,5 @@ void restore_call_destroy(struct restore_call *c, const struct err *failure)
     buf_done(&c->block);
     free(c);
 }
+
+const struct job_ops restore_job_ops = {.cleanup = restore_load_drop_staged};

@@ -21,4 +21,7 @@ void answer_int(struct host_answer *a, int64_t value); /* in out's kind */
 uint32_t arg_oid(const struct host_answer *a, uint32_t i);
 const char *arg_text(const struct host_answer *a, uint32_t i);
 
+/* Answers the functions from HOST_PG_CURRENT_WAL_LSN to HOST_PG_COLUMN_COMPRESSION. */
+int host_server_call(struct host_answer *a, enum host_func func, struct err *err) MUST_CHECK;
+
 #endif

@@ -18,6 +18,7 @@
 #include "planner/catalog/public_type.h"
 #include "planner/catalog/row_type_comment.h"
 #include "planner/catalog/text_search.h"
+#include "server/builtin/host_answer.h"
 #include "server/builtin/host_index.h"
 #include "server/builtin/host_int.h"
 #include "server/builtin/host_partition.h"

@@ -8,8 +8,8 @@
 #ifndef CAIRN_SERVER_BUILTIN_HOST_INT_H
 #define CAIRN_SERVER_BUILTIN_HOST_INT_H
 
+#include "server/builtin/host.h"
 #include "server/builtin/host_answer.h"
-#include "server/builtin/host_names.h"
 #include "types/type/user_type.h"
 
 /* *handled false: not one of these. */

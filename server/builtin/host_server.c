@@ -7,6 +7,7 @@
 #include "base/runtime/compute.h"
 #include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/extension_file.h"
+#include "server/builtin/host_answer.h"
 #include "server/catalog/node_catalog.h"
 #include "server/session/node_settings.h"
 #include "server/session/replication_hooks.h"

@@ -5,8 +5,6 @@
 
 #include "server/builtin/host_int.h"
 
-/* Answers the functions from HOST_PG_CURRENT_WAL_LSN to HOST_PG_COLUMN_COMPRESSION. */
-int host_server_call(struct host_answer *a, enum host_func func, struct err *err) MUST_CHECK;
 /* Adds the rows of pg_config, pg_file_settings or pg_backend_memory_contexts, if it is one. */
 int host_server_rows(struct session *s, uint32_t table_oid, struct system_rows *rows,
                      struct err *err) MUST_CHECK;

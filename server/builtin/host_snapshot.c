@@ -4,13 +4,12 @@
  *               then node set: the members that are not asked
  *     response  the words of txid_table_report
  */
-#include "server/builtin/host_snapshot.h"
-
 #include <stdlib.h>
 
 #include "base/config/optimization.h"
 #include "base/mem.h"
 #include "base/rpc/rpc.h"
+#include "server/builtin/host.h"
 #include "server/session/prepared_txn.h"
 #include "server/session/session_txid.h"
 #include "storage/kv_cluster_version.h"

@@ -1,7 +1,7 @@
 /* host_stat_views.c: finds the function that makes the rows of a statistics view. */
+#include "server/builtin/host.h"
 #include "server/builtin/host_stat.h"
-#include "server/builtin/link_view.h"
-#include "server/job/job_sql.h"
+#include "server/job/job.h"
 #include "server/monitor/view_rows.h"
 #include "server/query/learn/view_plan_changes.h"
 #include "server/session/wait_name.h"

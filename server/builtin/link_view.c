@@ -2,12 +2,12 @@
  *
  *     0 peer (u16)   2 enum link_state (u8)   3 round trip in us (u32)   7 relays (rpc_path.h)
  */
-#include "server/builtin/link_view.h"
-
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "server/builtin/host.h"
 #include "server/monitor/gather.h"
+#include "server/monitor/view.h"
 #include "server/status/link_status.h"
 #include "storage/tablet/node_fan_out.h"
 #include "storage/tablet/store.h"

@@ -1,11 +1,9 @@
 /* resolved_setting.c: resolves the value of default_text_search_config when it is set. */
-#include "server/builtin/resolved_setting.h"
-
 #include <string.h>
 #include <strings.h>
 
 #include "planner/catalog/text_search.h"
-#include "server/builtin/host_names.h"
+#include "server/builtin/host.h"
 #include "types/type/scalar/text.h"
 
 static bool put_qualified(const struct catalog_view *v, const struct host_name *name,

@@ -5,14 +5,13 @@
  * including those recorded after the training, are used to evaluate all models. Training and
  * evaluation run on a worker thread.
  */
-#include "server/command/cost_model.h"
-
 #include <stdio.h>
 #include <string.h>
 
 #include "base/hash.h"
 #include "executor/remote.h"
 #include "planner/learn/cost_grade.h"
+#include "server/command/command.h"
 #include "server/query/plan/calibration.h"
 #include "server/query/plan/cost_models.h"
 

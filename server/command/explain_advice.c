@@ -5,6 +5,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "server/command/command.h"
 #include "server/monitor/history/index_question.h"
 #include "server/query/portal/portal.h"
 

@@ -31,8 +31,5 @@ int explain_advice(struct task *task, struct session *s, const struct ast_node *
                    struct err *err) MUST_CHECK;
 /* Appends the lines of ADVISE CANDIDATES and ASSUME to the plan in `out`. */
 void explain_advice_put_results(const struct advice *advice, struct buf *out);
-/* Fills in the best index for a statement, whose parameters stay unknown. Nothing is executed. */
-int explain_advice_answer(struct task *task, struct session *s, struct index_question *question,
-                          struct err *err) MUST_CHECK;
 
 #endif

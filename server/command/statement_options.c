@@ -1,12 +1,12 @@
 /* statement_options.c: validates the options of utility statements and collects those that have no
  * effect. */
-#include "server/command/statement_options.h"
-
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
 #include "parser/statement_kind.h"
+#include "server/command/command.h"
+#include "server/session/option.h"
 #include "server/session/pg_setting.h"
 
 struct option_check {

@@ -1,8 +1,7 @@
 /* utility_measure.c: measures the statements that have no plan. */
-#include "server/command/utility_measure.h"
-
 #include <stdlib.h>
 
+#include "server/command/command.h"
 #include "server/monitor/progress.h"
 
 /* As in PostgreSQL, EXECUTE counts for the statement that it runs. */
@@ -13,7 +12,8 @@ static bool is_recorded(const struct utility_run *u)
            !ast_is(deallocate_stmt, u->node);
 }
 
-int utility_measure(struct task *task, struct utility_run *u, utility_fn *execute, struct err *err)
+int utility_measure(struct task *task, struct utility_run *u, utility_command *execute,
+                    struct err *err)
 {
     struct session *s = u->s;
     struct session_progress outer = s->monitor.progress;

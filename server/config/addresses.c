@@ -1,10 +1,9 @@
 /* addresses.c: validates a node's addresses, and derives the advertised ones. */
-#include "server/config/addresses.h"
-
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/mem.h"
+#include "server/config/config.h"
 #include "storage/placement/join_list.h"
 
 struct endpoint {

@@ -28,4 +28,30 @@ void config_describe(const struct config *config, struct buf *out);
 /* Returns true if config_load reads the variable with this name. */
 bool config_reads_variable(const char *name);
 
+/* ---- addresses ---- */
+
+/* addresses.c: the addresses that a node listens on, and those that it advertises.
+ *
+ * The cluster's membership record has the advertised addresses. They differ from the listening ones
+ * behind address translation, and when the node listens on all interfaces.
+ */
+
+/* Validates all addresses in the options, and completes advertise_sql, advertise_rpc and
+ * advertise_http to the form HOST:PORT. It neither resolves names nor opens sockets. */
+MUST_CHECK int addresses_complete(struct options *options, struct arena *arena, struct err *err);
+/* Returns true if the host stands for all interfaces. */
+bool addresses_is_wildcard(const char *host);
+
+/* ---- pg_file_settings ---- */
+
+/* file_settings.c: the rows of the view pg_file_settings. */
+
+struct sql_node;
+struct system_rows;
+
+/* Reads the settings files as they are now, and adds a row for each entry. The first error ends the
+ * list with a row of its own, and no entry counts as applied then. Nothing takes effect. */
+void file_settings_add_rows(struct sql_node *node, const struct options *command_line,
+                            struct system_rows *rows);
+
 #endif

@@ -1,6 +1,4 @@
 /* file_settings.c: lists the entries of the node's settings files. */
-#include "server/config/file_settings.h"
-
 #include <strings.h>
 
 #include "planner/catalog/system_table.h"

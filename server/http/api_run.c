@@ -14,7 +14,7 @@
 #include "server/http/http_int.h"
 #include "server/http/json_result.h"
 #include "server/monitor/history/monitor_history.h"
-#include "server/security/connection_limit.h"
+#include "server/security/login.h"
 #include "server/session/transaction_timeout.h"
 #include "types/type/array.h"
 

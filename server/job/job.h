@@ -189,4 +189,74 @@ int job_open(struct task *task, struct session *s, uint64_t id, uint64_t epoch, 
              struct err *err) MUST_CHECK;
 void job_close(struct job *job);
 
+/* ---- the same operations for server code ---- */
+
+/* job_external.c: the operations behind the SQL functions for outside processes. Each commits at
+ * once, beside the session's transaction. They check no privileges. */
+
+/* Sets *id to the role's job that has this kind and these arguments but no outcome, or to 0. */
+int job_external_find(struct task *task, struct session *s, const struct job_spec *spec,
+                      uint64_t *id, struct err *err) MUST_CHECK;
+/* Finds such a job, or creates it. */
+int job_external_begin(struct task *task, struct session *s, const struct job_spec *spec,
+                       uint64_t *id, struct err *err) MUST_CHECK;
+int job_external_claim(struct task *task, struct session *s, uint64_t id, uint64_t *epoch,
+                       struct err *err) MUST_CHECK;
+
+struct job_report {
+    uint64_t id, epoch;
+    const char *phase;
+    uint64_t done, total;
+};
+int job_external_report(struct task *task, struct session *s, const struct job_report *report,
+                        bool *is_paused, struct err *err) MUST_CHECK;
+/* Ends the job and waits for its cleanup. `failure` is NULL after a success. */
+int job_external_end(struct task *task, struct session *s, uint64_t id, uint64_t epoch,
+                     const struct err *failure, struct err *err) MUST_CHECK;
+/* Returns the state after any transaction that has called job_complete has ended. */
+int job_external_get_state(struct task *task, struct session *s, uint64_t id, enum job_state *state,
+                           struct err *err) MUST_CHECK;
+
+/* ---- the node ---- */
+
+/* job_node.c: a node's background runners, and its search for jobs that have lost their runner. */
+
+/* What jobs need from the higher folders. */
+struct job_host {
+    const struct job_ops *kinds[JOB_KIND_COUNT];
+    /* Creates an internal session of the bootstrap superuser. */
+    int (*open_session)(struct task *task, struct sql_node *node, struct session_client *client,
+                        uint32_t db_oid, struct session **out, struct err *err);
+    void (*close_session)(struct task *task, struct session *s);
+    /* Runs a step with the retries that job_transact describes, and commits. */
+    int (*transact)(struct task *task, struct job *job, job_step_fn *step, void *arg,
+                    struct err *err);
+    void (*abort)(struct task *task, struct session *s);
+};
+
+void job_node_open(struct sql_node *node, const struct job_host *host);
+/* Core 0 calls it every second. It does nothing in a healthy cluster without jobs. */
+void job_node_tick(struct task *task, struct sql_node *node);
+/* Cancels the fibers of the calling core. Returns true once the node has none left. */
+bool job_node_stop_core(struct sql_node *node, struct core *core);
+void job_node_close(struct sql_node *node);
+void job_node_put_metrics(const struct sql_node *node, struct buf *out);
+
+/* Runs a new job in the background, if the transaction that created it has committed. */
+void job_node_start(struct sql_node *node, uint64_t id);
+
+/* ---- views and functions ---- */
+
+/* job_sql.c: the views cairn_jobs and cairn_stat_job_errors, and the cairn_job_* functions. */
+
+struct view;
+
+/* Adds a row for each job that the session may see. */
+int job_sql_view(struct view *v, struct err *err) MUST_CHECK;
+int job_sql_errors_view(struct view *v, struct err *err) MUST_CHECK;
+/* Runs one of the functions from HOST_JOB_RESULT to HOST_JOB_END. */
+int job_sql_call(struct task *task, struct session *s, enum host_func func,
+                 const struct datum *args, struct arena *arena, struct datum *out,
+                 struct err *err) MUST_CHECK;
+
 #endif

@@ -1,9 +1,8 @@
 /* job_external.c: keeps the records of jobs that an outside process runs. */
-#include "server/job/job_external.h"
-
 #include <stdio.h>
 
 #include "base/utf8.h"
+#include "server/job/job.h"
 #include "server/job/job_int.h"
 
 struct call {

@@ -2,7 +2,7 @@
 #ifndef CAIRN_SERVER_JOB_JOB_INT_H
 #define CAIRN_SERVER_JOB_JOB_INT_H
 
-#include "server/job/job_node.h"
+#include "server/job/job.h"
 #include "server/job/job_store.h"
 #include "storage/tablet/node_set.h"
 

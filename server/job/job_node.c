@@ -1,11 +1,10 @@
 /* job_node.c: starts background runners, and adopts jobs whose runner is gone (jobs.md, J5). */
-#include "server/job/job_node.h"
-
 #include <stdlib.h>
 
 #include "base/mem.h"
 #include "base/metric.h"
 #include "server/catalog/node_catalog.h"
+#include "server/job/job.h"
 #include "server/job/job_int.h"
 #include "storage/tablet/store.h"
 

@@ -1,12 +1,12 @@
 /* job_sql.c: shows jobs to SQL, and checks the privileges to control them. */
-#include "server/job/job_sql.h"
-
 #include <math.h>
 #include <stdio.h>
 
 #include "base/runtime/compute.h"
 #include "planner/catalog/role.h"
+#include "server/job/job.h"
 #include "server/job/job_int.h"
+#include "server/monitor/view.h"
 #include "server/session/session_role.h"
 
 enum { SILENT_US_MAX = 30 * 1000000, REMAINING_S_MAX = 1000000000 };

@@ -20,4 +20,13 @@ int large_object_call(struct task *task, struct session *s, enum host_func func,
 int large_object_set_owner(struct task *task, struct session *s, uint32_t oid, uint32_t owner,
                            struct err *err) MUST_CHECK;
 
+/* Sets *owns if the role owns any large object in the database. In a database other than the
+ * session's, only committed objects are seen. */
+int large_store_owned(struct task *task, struct session *s, uint32_t db_oid, uint32_t role,
+                      bool *owns, struct err *err) MUST_CHECK;
+/* Transfers all large objects that `role` owns in the session's database to the new owner `heir`,
+ * or deletes them if `heir` is 0. */
+int large_store_reassign_owned(struct task *task, struct session *s, uint32_t role, uint32_t heir,
+                               struct err *err) MUST_CHECK;
+
 #endif

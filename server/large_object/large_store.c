@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "server/catalog/node_catalog.h"
+#include "server/large_object/large_object.h"
 #include "server/query/portal/portal.h"
 #include "storage/kv_cluster_version.h"
 #include "types/type/array.h"

@@ -47,13 +47,4 @@ int large_store_truncate(const struct large_object *o, int64_t size, struct err 
 int large_store_set_owner(const struct large_object *o, uint32_t owner, struct err *err) MUST_CHECK;
 int large_store_remove(const struct large_object *o, struct err *err) MUST_CHECK;
 
-/* Sets *owns if the role owns any large object in the database. In a database other than the
- * session's, only committed objects are seen. */
-int large_store_owned(struct task *task, struct session *s, uint32_t db_oid, uint32_t role,
-                      bool *owns, struct err *err) MUST_CHECK;
-/* Transfers all large objects that `role` owns in the session's database to the new owner `heir`,
- * or deletes them if `heir` is 0. */
-int large_store_reassign_owned(struct task *task, struct session *s, uint32_t role, uint32_t heir,
-                               struct err *err) MUST_CHECK;
-
 #endif

@@ -10,7 +10,7 @@
 #include "planner/catalog/physical.h"
 #include "server/maintenance/move_survey.h"
 #include "server/maintenance/reshard_statement.h"
-#include "server/statement/internal_session.h"
+#include "server/statement/statement.h"
 #include "storage/kv_cluster_version.h"
 #include "storage/placement/balancer.h"
 #include "storage/placement/controller.h"

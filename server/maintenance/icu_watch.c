@@ -1,16 +1,13 @@
 /* icu_watch.c: the fiber that follows the catalog's needs for ICU libraries. */
-#include "server/maintenance/icu_watch.h"
-
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/mem.h"
 #include "server/catalog/icu/icu_service.h"
 #include "server/catalog/node_catalog.h"
+#include "server/maintenance/maintenance.h"
 #include "server/schema/ddl_database_locale.h"
-#include "server/statement/internal_session.h"
 #include "server/statement/statement.h"
-#include "server/statement/statement_int.h"
 #include "storage/tablet/store.h"
 #include "types/type/icu_library.h"
 

@@ -4,8 +4,7 @@
 #include "planner/catalog/deparse/system_def.h"
 #include "server/catalog/node_catalog.h"
 #include "server/schema/rows/tablet_fit.h"
-#include "server/statement/internal_session.h"
-#include "server/statement/statement_int.h"
+#include "server/statement/statement.h"
 
 enum { LOOK_MS = 50 };
 

@@ -1,11 +1,10 @@
 /* temp_sweep.c: the background fiber that drops leftover temporary schemas. */
-#include "server/maintenance/temp_sweep.h"
-
 #include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/catalog_trait.h"
 #include "planner/catalog/deparse/system_def.h"
 #include "server/catalog/node_catalog.h"
-#include "server/statement/internal_session.h"
+#include "server/maintenance/maintenance.h"
+#include "server/statement/statement.h"
 #include "storage/tablet/store.h"
 
 #define LOOK_NS UINT64_C(1000000000)

@@ -13,9 +13,7 @@
 #include "server/schema/rows/ddl_vector.h"
 #include "server/schema/rows/ddl_verify.h"
 #include "server/schema/rows/writer_settings.h"
-#include "server/statement/internal_session.h"
 #include "server/statement/statement.h"
-#include "server/statement/statement_int.h"
 
 #define SECOND UINT64_C(1000000000)
 

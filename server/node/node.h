@@ -96,7 +96,7 @@ struct node {
     struct icu_watch *icu_watch;
     struct vector_watch *vector_watch;
     struct apply_launcher *subscriptions;
-    struct task *grower; /* auto_reshard.h; on the main fiber's core */
+    struct task *grower; /* maintenance.h; on the main fiber's core */
     bool is_growing;     /* it has not ended yet */
     struct task *task; /* main fiber, while it sleeps */
     struct core_msg stop_msg;

@@ -10,7 +10,6 @@
 #include "base/rpc/rpc_guard.h"
 #include "server/catalog/node_catalog.h"
 #include "server/security/login.h"
-#include "server/security/revocation.h"
 
 enum { LOOK_EVERY_S = 10, WAIT_MS_MIN = 10, WAIT_MS_MAX = 320, COMPLAIN_MS = 5000 };
 enum { SECRET_BYTES_MIN = 32, SECRET_BYTES_MAX = 1024 };

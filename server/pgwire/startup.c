@@ -10,7 +10,6 @@
 #include "server/monitor/history/monitor_history.h"
 #include "server/pgwire/pgwire_int.h"
 #include "server/pgwire/startup_options.h"
-#include "server/security/connection_limit.h"
 #include "server/security/login.h"
 #include "server/session/activity.h"
 #include "server/session/audit.h"

@@ -1,7 +1,7 @@
 /* replication.c: runs the commands of a replication connection. */
 #include "server/replication/replication.h"
 
-#include "server/builtin/host_server.h"
+#include "server/builtin/host_answer.h"
 #include "server/command/command.h"
 #include "server/replication/commit_header.h"
 #include "server/replication/origin.h"

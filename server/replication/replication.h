@@ -20,4 +20,26 @@ void replication_query(struct task *task, struct replication_client *client, str
 /* Ends an exported snapshot. Call it before the session is destroyed. */
 void replication_end_export(struct task *task, struct replication_client *client);
 
+/* ---- the watch over slots (slot_watch.h) ---- */
+
+/* With `has_lost_log`, the slots that are older than this process are invalidated. */
+void slot_watch_open(struct sql_node *node, bool has_lost_log);
+/* Starts a check if one is due. Call it once a second. */
+void slot_watch_tick(struct task *task, struct sql_node *node);
+void slot_watch_cancel(struct sql_node *node);
+void slot_watch_close(struct task *task, struct sql_node *node);
+void slot_watch_put_metrics(const struct sql_node *node, struct buf *out);
+
+/* ---- the workers of subscriptions ---- */
+
+/* apply_launcher.c: keeps a worker for each subscription while the node leads the system group. On
+ * every node, it also keeps replication_status.h up to date. All calls are made on core 0. */
+
+struct apply_launcher *apply_launcher_create(struct sql_node *node);
+/* Starts and cancels workers. Call it every second. */
+void apply_launcher_tick(struct task *task, struct apply_launcher *launcher);
+/* These two cancel all workers, and wait for them. `launcher` may be NULL. */
+void apply_launcher_cancel(struct apply_launcher *launcher);
+void apply_launcher_destroy(struct task *task, struct apply_launcher *launcher);
+
 #endif

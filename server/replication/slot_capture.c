@@ -7,8 +7,7 @@
 #include "planner/catalog/publication/capture_spec.h"
 #include "server/replication/plugin.h"
 #include "server/schema/ddl_database_option.h"
-#include "server/statement/internal_session.h"
-#include "server/statement/statement_int.h"
+#include "server/statement/statement.h"
 #include "storage/kv_full_disk.h"
 
 enum { ATTEMPTS_MAX = 20, RETRY_MS = 20 };

@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "base/metric.h"
 #include "server/catalog/node_catalog.h"
+#include "server/replication/replication.h"
 #include "server/replication/slot_capture.h"
 #include "server/replication/slot_space.h"
 #include "server/status/replication_status.h"

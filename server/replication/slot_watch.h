@@ -8,13 +8,6 @@
 
 #include "server/replication/slot_store.h"
 
-/* With `has_lost_log`, the slots that are older than this process are invalidated. */
-void slot_watch_open(struct sql_node *node, bool has_lost_log);
-/* Starts a check if one is due. Call it once a second. */
-void slot_watch_tick(struct task *task, struct sql_node *node);
-void slot_watch_cancel(struct sql_node *node);
-void slot_watch_close(struct task *task, struct sql_node *node);
-
 /* Acts as slot_is_lost, but also knows of a log that this node has given up at its start. */
 bool slot_watch_is_lost(const struct sql_node *node, const struct slot *slot);
 /* Tells the watch, from any core, that a slot has been created. */
@@ -23,6 +16,5 @@ void slot_watch_wake(struct sql_node *node);
  * check. */
 int slot_watch_room(struct task *task, const struct sql_node *node, const struct slot *slot,
                     int64_t *bytes, struct err *err) MUST_CHECK;
-void slot_watch_put_metrics(const struct sql_node *node, struct buf *out);
 
 #endif

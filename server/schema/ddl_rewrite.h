@@ -39,6 +39,4 @@ MUST_CHECK int ddl_rewrite_in_transaction(struct ddl *d, const struct job_spec *
 MUST_CHECK int ddl_rewrite_check_pending(struct ddl *d, const struct cat_object *table,
                                          const struct cat_column *column, struct err *err);
 
-extern const struct job_ops rewrite_job_ops;
-
 #endif

@@ -5,6 +5,7 @@
 #include "planner/catalog/deparse/inherit.h"
 #include "planner/catalog/physical.h"
 #include "server/catalog/node_catalog.h"
+#include "server/schema/common/ddl.h"
 #include "server/schema/common/ddl_batch.h"
 #include "server/schema/ddl_rewrite.h"
 #include "server/schema/partition/ddl_partition.h"

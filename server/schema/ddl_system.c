@@ -7,7 +7,6 @@
 #include "planner/catalog/cluster_setting.h"
 #include "server/schema/common/ddl_access.h"
 #include "server/security/login.h"
-#include "server/security/revocation.h"
 #include "server/session/audit.h"
 #include "server/session/node_settings.h"
 #include "server/session/pg_setting.h"

@@ -1,6 +1,7 @@
 /* ddl_temp_end.c: drops or empties temporary objects before their session ends, for DISCARD TEMP
  * and ON COMMIT. */
 #include "server/catalog/session_catalog.h"
+#include "server/schema/common/ddl.h"
 #include "server/schema/common/ddl_int.h"
 #include "server/schema/common/ddl_temp.h"
 #include "server/schema/ddl_temp_vector.h"

@@ -21,6 +21,7 @@
 #include "planner/catalog/privilege/policy.h"
 #include "planner/catalog/routine.h"
 #include "server/catalog/session_catalog.h"
+#include "server/schema/common/ddl.h"
 #include "server/schema/common/ddl_class.h"
 #include "server/schema/common/ddl_realign.h"
 #include "server/schema/common/ddl_temp.h"

@@ -14,7 +14,7 @@
 #include "server/schema/rows/ddl_backfill.h"
 #include "server/schema/rows/likely_schemas.h"
 #include "server/schema/type/ddl_type.h"
-#include "server/sequence/sequence_draw.h"
+#include "server/sequence/sequence.h"
 #include "storage/kv_statement_snapshot.h"
 #include "types/type/user_type.h"
 

@@ -5,6 +5,7 @@
  * A step saves the checkpoint in its own transaction, so it takes effect exactly once.
  */
 #include "planner/catalog/index_kind.h"
+#include "server/schema/common/ddl.h"
 #include "server/schema/index/ddl_index_drop.h"
 #include "server/schema/index/index_job.h"
 #include "server/schema/index_fill.h"

@@ -1,8 +1,8 @@
-#include "server/security/connection_limit.h"
-
+/* connection_limit.c: counts the sessions of a role and of a database against their limits. */
 #include "base/mem_budget.h"
 #include "planner/catalog/database.h"
 #include "planner/catalog/role.h"
+#include "server/security/login.h"
 #include "server/session/activity.h"
 
 static int check_reserve(const struct session *s, struct err *err)

@@ -80,4 +80,33 @@ int login_check_restored_rules(struct session *s, const char *text, struct err *
 MUST_CHECK int login_set_password(struct task *task, struct session *s, struct cat_object *role,
                                   const char *text, struct err *err);
 
+/* ---- connection limits ---- */
+
+/* connection_limit.c: the limits on client sessions, for both the SQL port and the HTTP port. */
+
+/* Checks a new session against superuser_reserved_connections and the limits of its role and its
+ * database. Fails with too_many_connections (53300), or with object_not_in_prerequisite_state
+ * (55000) if the database accepts no connections. */
+MUST_CHECK int connection_limit_check(struct task *task, const struct session *s, struct err *err);
+
+/* ---- revoked certificates ---- */
+
+/* revocation.c: checks that a list of revoked certificates is safe to apply.
+ *
+ * A list that disconnects a majority of the nodes could not be undone, because ALTER SYSTEM needs a
+ * quorum. Each node is therefore asked which certificate it would present now. The certificates of
+ * its open connections do not matter, because it reconnects. A node that does not answer does not
+ * count toward the quorum, whatever its certificate.
+ */
+
+/* Registers the RPC handler that reports this node's certificate serial number. Call it before the
+ * node listens. */
+void revocation_serve(struct rpc *rpc, struct sql_node *node);
+/* Validates the complete list of revoked serial numbers (see cert.h) for ALTER SYSTEM. Fails with
+ * invalid_parameter_value (22023) if the list is malformed or contains the certificate of this node
+ * or session. Fails with object_not_in_prerequisite_state (55000) if the cluster or one of its Raft
+ * groups would lose its quorum. */
+MUST_CHECK int revocation_check(struct task *task, struct session *s, const char *serials,
+                                struct err *err);
+
 #endif

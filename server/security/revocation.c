@@ -1,6 +1,4 @@
 /* revocation.c: asks all nodes for their certificates before a revocation list is accepted. */
-#include "server/security/revocation.h"
-
 #include <string.h>
 
 #include "server/security/login.h"

@@ -66,4 +66,9 @@ void sequence_commit_own(struct session *s);
 void sequence_session_done(struct session *s);
 void sequence_discard(struct session *s); /* DISCARD SEQUENCES */
 
+/* Like row_update_begin, but returns the sequence's exact state instead of its ceiling. It must not
+ * be used in a transaction that has already written the row. */
+int sequence_row_begin(struct task *task, struct row_update *row, struct datum *columns,
+                       bool *found, struct err *err) MUST_CHECK;
+
 #endif

@@ -6,6 +6,7 @@
 
 #include "base/config/optimization.h"
 #include "server/catalog/catalog_store.h"
+#include "server/sequence/sequence.h"
 
 struct kv_counter_state sequence_state_of(const struct datum *columns)
 {

@@ -20,11 +20,6 @@ struct kv_counter_options sequence_options_of(const struct cat_sequence *definit
 struct row_update sequence_row_update(struct sql_node *node, uint32_t db_oid, uint32_t oid,
                                       struct datum *key);
 
-/* Like row_update_begin, but returns the sequence's exact state instead of its ceiling. It must not
- * be used in a transaction that has already written the row. */
-int sequence_row_begin(struct task *task, struct row_update *row, struct datum *columns,
-                       bool *found, struct err *err) MUST_CHECK;
-
 /* Takes up to `wanted` values. The caller holds a lock on the sequence. */
 int sequence_draw(struct task *task, struct row_update *row, const struct cat_sequence *definition,
                   uint64_t wanted, struct kv_counter_range *range, struct err *err) MUST_CHECK;

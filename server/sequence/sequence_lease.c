@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "base/runtime/env.h"
 #include "base/runtime/task.h"
+#include "server/sequence/sequence.h"
 
 /* The longest time allowed for writing a leased sequence's state back to its row. It must cover the
  * election of a new leader. The session waits at most this long, and that wait cannot be

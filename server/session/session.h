@@ -81,7 +81,7 @@ struct sql_node {
     struct node_catalog *catalog;
     struct object_node *locks; /* server/lock */
     struct ddl_node *ddl;      /* server/schema/common/ddl_node.c */
-    struct task *sweeper;      /* maintenance/temp_sweep.h; core 0's */
+    struct task *sweeper;      /* maintenance/temp_sweep.c; core 0's */
     _Atomic uint64_t own_catalogs, own_oids; /* given out so far (catalog/session_catalog.h) */
     struct notify_node *notify; /* server/notify */
     struct login_node *login;   /* server/security; NULL: --insecure */
@@ -114,7 +114,7 @@ struct sql_node {
     _Atomic bool reload_asked; /* the settings file is to be read again */
     char sql_address[120];     /* inet_server_addr, /status */
     const char *store_path;
-    struct job_node *jobs; /* job/job_node.h */
+    struct job_node *jobs; /* job/job_node.c */
     const struct replication_hooks *replication; /* replication_hooks.h */
     struct slot_watch *slot_watch;               /* replication/slot_watch.h */
 };
@@ -307,7 +307,7 @@ struct session {
     bool begin_again; /* a command's plan was void before it ran: the command runs again */
     char statement_text[1024];
     const char *query; /* all of it, as the client sent it, while it runs; else NULL */
-    bool is_background; /* the node's own (internal_session.h): gives way to clients */
+    bool is_background; /* the node's own (internal_session.c): gives way to clients */
     bool started;   /* create succeeded: settings are reported */
     bool terminate; /* pg_terminate_backend, shutdown: the connection ends after the statement */
     bool has_password, has_syntax_error; /* These describe the current statement, for the log. */

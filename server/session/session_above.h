@@ -32,13 +32,13 @@ struct session_above {
     int (*check_unused)(struct session *s, const struct cat_object *table, const char *what,
                         struct err *err);
     const struct routine_above *routines;
-    /* Runs SQL in a new session (see statement/internal_session.h). */
+    /* Runs SQL in a new session (see statement/internal_session.c). */
     int (*run_internal)(struct task *task, struct sql_node *node, uint32_t db_oid, const char *sql,
                         const char *timeout, struct err *failure, struct err *err);
-    /* Asks the index advisor about a statement of any database (statement/internal_session.h). */
+    /* Asks the index advisor about a statement of any database (statement/internal_session.c). */
     int (*advise_index)(struct task *task, struct sql_node *node, struct index_question *question,
                         struct err *err);
-    /* The callbacks for large objects (see large_object/large_object.h and large_store.h). */
+    /* The callbacks for large objects (see large_object/large_object.h). */
     int (*large_call)(struct task *task, struct session *s, enum host_func func,
                       const struct datum *args, struct arena *arena, struct datum *out,
                       struct err *err);
@@ -60,11 +60,11 @@ struct session_above {
                         struct buf *out, struct err *err);
     /* Runs a utility command inside another statement, and stores its rows in u->keeps. */
     int (*run_command)(struct task *task, struct utility_run *u, struct err *err);
-    /* Runs the functions that change statistics (see schema/table/statistics_restore.h). */
+    /* Runs the functions that change statistics (see schema/table/statistics_restore.c). */
     int (*statistics_call)(struct task *task, struct expr_host *host, enum host_func func,
                            const struct datum *args, uint32_t n_args, struct datum *out,
                            struct err *err);
-    /* Runs the functions that change extensions (see schema/extension/ddl_extension.h). */
+    /* Runs the functions that change extensions (see schema/common/ddl.h). */
     int (*extension_call)(struct task *task, struct session *s, enum host_func func,
                           const struct datum *args, struct err *err);
     int (*query_call)(struct host_answer *a, enum host_func func, struct err *err);

@@ -5,7 +5,6 @@
 #include "parser/statement_kind.h"
 #include "server/routine/routine.h"
 #include "server/schema/common/ddl.h"
-#include "server/schema/event/event_trigger.h"
 #include "server/statement/statement_int.h"
 
 static bool may_fire(struct session *s)

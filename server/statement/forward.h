@@ -16,12 +16,7 @@
 #include "server/query/portal/portal.h"
 #include "server/session/session_forward.h"
 
-/* Registers the RPC handler. Call it before rpc_listen. */
-void forward_serve(struct sql_node *node);
 struct forward_core *forward_core_create(void);
-/* Closes the core's idle channels and returns its proxies' statements to their origins. Returns
- * true if no such statement is still running. It is called repeatedly while the node stops. */
-bool forward_core_stop(struct task *task, struct forward_core *core);
 void forward_core_destroy(struct forward_core *core);
 
 /* One run of a client's statement. */

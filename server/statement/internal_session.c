@@ -1,12 +1,10 @@
 /* internal_session.c: creates a session without a connection, runs one query string in it and
  * reports the error. */
-#include "server/statement/internal_session.h"
-
 #include <string.h>
 
 #include "base/config/tool_session.h"
 #include "server/catalog/node_catalog.h"
-#include "server/command/explain_advice.h"
+#include "server/command/command.h"
 #include "server/monitor/history/index_question.h"
 #include "server/statement/statement.h"
 

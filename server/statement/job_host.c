@@ -1,12 +1,9 @@
 /* job_host.c: lists the kinds of jobs, and runs their transactions. */
-#include "server/statement/job_host.h"
-
-#include "server/backup/restore/restore_load.h"
+#include "server/backup/backup.h"
 #include "server/catalog/node_catalog.h"
 #include "server/check/check.h"
-#include "server/schema/ddl_rewrite.h"
-#include "server/schema/index/index_job.h"
-#include "server/schema/table/reshard_job.h"
+#include "server/job/job.h"
+#include "server/schema/common/ddl.h"
 #include "server/statement/statement_int.h"
 
 enum { STEP_ATTEMPTS_MAX = 50, TRANSACTION_ATTEMPTS_MAX = 5, RETRY_NS = 100000000 };

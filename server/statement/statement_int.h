@@ -8,8 +8,6 @@
 
 /* ---- transactions (txn.c) ---- */
 
-int txn_commit(struct task *task, struct session *s, struct err *err) MUST_CHECK;
-void txn_abort(struct task *task, struct session *s);
 /* txn_mark sets an unnamed savepoint. txn_unmark releases it if `keep` is true, and otherwise rolls
  * back to it. See struct routine_above. */
 void txn_mark(struct session *s);

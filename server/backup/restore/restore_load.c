@@ -468,9 +468,7 @@ int restore_load_adopt(struct restore *r, struct job *job, struct err *err)
     return kv_stage_adopt(r->d.task, &stage, r->d.txn, list_staged(r), false, err);
 }
 
-static int drop_staged(struct task *task, struct job *job, struct err *err)
+int restore_load_drop_staged(struct task *task, struct job *job, struct err *err)
 {
     return kv_stage_close(task, job->s->node->kv, job->id, (struct kv_tables){0}, err);
 }
-
-const struct job_ops restore_job_ops = {.cleanup = drop_staged};

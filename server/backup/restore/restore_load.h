@@ -37,7 +37,7 @@ int restore_load_save(struct restore_load *load, struct err *err) MUST_CHECK;
 /* Numbers a restore that was just opened, and makes its transaction adopt the job's tablets. Fails
  * unless all shards are finished. */
 int restore_load_adopt(struct restore *r, struct job *job, struct err *err) MUST_CHECK;
-
-extern const struct job_ops restore_job_ops;
+/* Drops the staged tablets that are left when the job ends. */
+int restore_load_drop_staged(struct task *task, struct job *job, struct err *err) MUST_CHECK;
 
 #endif

@@ -1,8 +1,7 @@
 /* copy.c: COPY: which way the data goes. */
-#include "server/command/copy/copy.h"
-
 #include "server/command/copy/copy_int.h"
-#include "server/session/session_role.h"
+
+#include "server/command/command.h"
 
 int copy_run(struct task *task, struct utility_run *u, const struct ast_copy_stmt *stmt,
              struct err *err)

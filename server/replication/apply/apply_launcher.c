@@ -1,11 +1,10 @@
 /* apply_launcher.c: compares the running workers with the catalog. */
-#include "server/replication/apply/apply_launcher.h"
-
 #include <stdlib.h>
 
 #include "base/mem.h"
 #include "server/catalog/node_catalog.h"
 #include "server/replication/apply/apply_int.h"
+#include "server/replication/replication.h"
 #include "server/status/replication_status.h"
 #include "storage/tablet/store.h"
 

@@ -16,6 +16,7 @@
 #include "planner/bind/bind_dml.h"
 #include "server/query/portal/portal.h"
 #include "server/schema/catalog_write/catalog_action.h"
+#include "server/schema/common/ddl.h"
 #include "server/schema/common/ddl_version_check.h"
 #include "types/type/type_module.h"
 

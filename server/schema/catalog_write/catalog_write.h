@@ -4,10 +4,6 @@
 
 #include "server/schema/common/ddl_int.h"
 
-/* Replaces *stmt with a statement that can be planned and has the same parameters. Fails if the
- * write is not supported or not permitted. */
-int catalog_write_query(struct session *s, struct arena *arena, struct ast_node **stmt,
-                        struct err *err) MUST_CHECK;
 /* Makes the schema changes that the write stands for. `run` executes the commands among them. */
 int catalog_write_run(struct ddl *d, const struct ast_node *stmt, ddl_command *run,
                       struct err *err) MUST_CHECK;

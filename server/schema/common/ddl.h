@@ -70,11 +70,62 @@ void ddl_end(struct task *task, struct session *s);
  * too. */
 void ddl_rollback_to(struct session *s, uint32_t seq, bool unlocked);
 
+/* Writes the audit line of a statement that has continued after its first transaction. For one that
+ * created a job there, ddl_access_end writes none. `failure` is NULL after a success. */
+void ddl_access_end_later(struct session *s, const struct ast_node *stmt, const char *text,
+                          const struct command_result *result, const struct err *failure);
+
 /* Node level: registers RPC handlers (before rpc_listen) and frees. Methods 160 to 191. */
 int ddl_node_init(struct sql_node *node, struct err *err) MUST_CHECK;
 /* Once the catalog is loaded: its fibers, on this core, until ddl_node_stop there. */
 void ddl_node_start(struct sql_node *node, struct core *core);
 void ddl_node_stop(struct task *task, struct sql_node *node);
 void ddl_node_done(struct sql_node *node); /* after rpc_stop */
+
+/* ---- temporary objects (ddl_temp.h) ---- */
+
+/* Implements DISCARD TEMP by dropping all objects in the session's temporary schema. */
+int ddl_temp_discard(struct task *task, struct session *s, struct err *err) MUST_CHECK;
+/* Runs just before a commit. It handles ON COMMIT DROP, schedules ON COMMIT DELETE ROWS, and fails
+ * if a permanent object still depends on a temporary one (ddl_temp.h, invariant 2). */
+int ddl_temp_commit(struct task *task, struct session *s, struct err *err) MUST_CHECK;
+/* Cleans up after a transaction has committed or aborted, and empties ON COMMIT DELETE ROWS tables.
+ * Committed changes must already be in the catalogs. */
+void ddl_temp_end(struct session *s);
+/* Updates the session's temporary objects after other sessions changed objects that they depend on.
+ * It is the callback session_above.follow_shared, and is defined in ddl_temp_propagate.c. */
+int ddl_temp_follow(struct task *task, struct session *s, struct err *err) MUST_CHECK;
+
+/* ---- event triggers ---- */
+
+/* Returns whether a DDL statement fires event triggers. Maintenance commands do not, nor do
+ * commands on objects of the whole cluster or on event triggers. */
+bool event_trigger_covers(const struct ast_node *stmt);
+/* Returns whether the statement can fire sql_drop. */
+bool event_trigger_may_drop(const struct ast_node *stmt);
+/* Lists the functions of the enabled triggers that match, in the order of the triggers' names, and
+ * returns their number. */
+uint32_t event_trigger_list(struct session *s, const char *event, const char *tag,
+                            struct arena *arena, uint32_t **functions);
+
+/* ---- schema changes that other statements make ---- */
+
+/* Replaces a write to a system catalog with a statement that can be planned and has the same
+ * parameters. Fails if the write is not supported or not permitted. */
+int catalog_write_query(struct session *s, struct arena *arena, struct ast_node **stmt,
+                        struct err *err) MUST_CHECK;
+/* Runs cairn_install_extension, cairn_uninstall_extension or pg_extension_config_dump. */
+int ddl_extension_call(struct task *task, struct session *s, enum host_func func,
+                       const struct datum *args, struct err *err) MUST_CHECK;
+/* Runs pg_restore_attribute_stats() or a related function as DDL in the host's session. */
+int statistics_restore_call(struct task *task, struct expr_host *host, enum host_func func,
+                            const struct datum *args, uint32_t n_args, struct datum *out,
+                            struct err *err) MUST_CHECK;
+
+/* ---- the kinds of jobs that change a schema ---- */
+
+extern const struct job_ops index_job_ops;
+extern const struct job_ops rewrite_job_ops;
+extern const struct job_ops reshard_job_ops;
 
 #endif

@@ -11,6 +11,7 @@
 #include "planner/catalog/object_class.h"
 #include "planner/catalog/routine.h"
 #include "server/monitor/history/schema_event.h"
+#include "server/schema/common/ddl.h"
 #include "server/session/audit.h"
 #include "storage/kv_cluster_version.h"
 #include "types/stored/stored_text.h"

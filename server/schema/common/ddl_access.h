@@ -63,10 +63,6 @@ int ddl_access_check_object(struct ddl *d, const struct cat_object *old, struct 
 /* Writes the finished statement and the objects that it changed to the audit log. If `rc` is
  * nonzero, `err` describes the failure. */
 void ddl_access_end(struct ddl *d, const struct ast_node *stmt, int rc, const struct err *err);
-/* Writes the audit line of a statement that has continued after its first transaction. For one that
- * created a job there, ddl_access_end writes none. `failure` is NULL after a success. */
-void ddl_access_end_later(struct session *s, const struct ast_node *stmt, const char *text,
-                          const struct command_result *result, const struct err *failure);
 /* Adds an object to those that the audit log lists for this statement. */
 void ddl_note_changed(struct ddl *d, uint32_t oid);
 /* Makes the session act as the owner of `table` until the statement ends, so that the table's

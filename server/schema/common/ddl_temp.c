@@ -10,6 +10,7 @@
 #include "planner/catalog/dependency.h"
 #include "server/catalog/session_catalog.h"
 #include "server/query/portal/portal.h"
+#include "server/schema/common/ddl.h"
 #include "server/schema/common/ddl_access.h"
 #include "server/schema/common/ddl_int.h"
 #include "server/schema/common/ddl_temp_dependency.h"

@@ -21,22 +21,6 @@
 
 struct ddl;
 
-/* ---- for statement execution ---- */
-
-/* Implements DISCARD TEMP by dropping all objects in the session's temporary schema. */
-int ddl_temp_discard(struct task *task, struct session *s, struct err *err) MUST_CHECK;
-/* Runs just before a commit. It handles ON COMMIT DROP, schedules ON COMMIT DELETE ROWS, and fails
- * if a permanent object still depends on a temporary one (invariant 2). */
-int ddl_temp_commit(struct task *task, struct session *s, struct err *err) MUST_CHECK;
-/* Cleans up after a transaction has committed or aborted, and empties ON COMMIT DELETE ROWS tables.
- * Committed changes must already be in the catalogs. */
-void ddl_temp_end(struct session *s);
-/* Updates the session's temporary objects after other sessions changed objects that they depend on.
- * It is the callback session_above.follow_shared, and is defined in ddl_temp_propagate.c. */
-int ddl_temp_follow(struct task *task, struct session *s, struct err *err) MUST_CHECK;
-
-/* ---- for other DDL code ---- */
-
 /* Sets *oid to the session's temporary schema, creating it if necessary. Requires the TEMPORARY
  * privilege on the database. */
 int ddl_temp_namespace(struct ddl *d, uint32_t *oid, struct err *err) MUST_CHECK;

@@ -1,11 +1,11 @@
-#include "server/schema/event/event_trigger.h"
-
+/* event_trigger.c: defines event triggers, and decides which of them a statement fires. */
 #include <stdlib.h>
 #include <string.h>
 
 #include "parser/statement_kind.h"
 #include "planner/catalog/collation.h"
 #include "planner/catalog/routine.h"
+#include "server/schema/common/ddl.h"
 #include "server/schema/common/ddl_class.h"
 
 /* ---- command tags ---- */

@@ -12,8 +12,5 @@ typedef int ddl_relation_mover(struct ddl *d, const struct cat_object *relation,
 int ddl_extension_move_members(struct ddl *d, const struct cat_object *extension,
                                uint32_t namespace_oid, ddl_relation_mover *move_relation,
                                struct err *err) MUST_CHECK;
-/* Runs cairn_install_extension, cairn_uninstall_extension or pg_extension_config_dump. */
-int ddl_extension_call(struct task *task, struct session *s, enum host_func func,
-                       const struct datum *args, struct err *err) MUST_CHECK;
 
 #endif

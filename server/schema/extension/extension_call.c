@@ -3,6 +3,7 @@
 
 #include "base/runtime/compute.h"
 #include "planner/catalog/extension_bundled.h"
+#include "server/schema/common/ddl.h"
 #include "server/schema/extension/extension_int.h"
 #include "server/session/audit.h"
 #include "storage/kv_cluster_version.h"

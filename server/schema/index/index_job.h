@@ -13,8 +13,6 @@
 /* The job's arguments are this kind (u8) and the OIDs of the indexes (a u32 each). */
 enum index_job_kind { INDEX_JOB_CREATE = 1, INDEX_JOB_REBUILD };
 
-extern const struct job_ops index_job_ops;
-
 /* Returns whether a job can build indexes of the table. */
 bool index_job_is_possible(const struct ddl *d, const struct cat_object *table);
 /* Creates a job that fills a new, invalid index and makes it valid. If the job does not succeed,

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "planner/catalog/distribution.h"
-#include "server/builtin/host_names.h"
+#include "server/builtin/host.h"
 #include "server/schema/common/ddl_access.h"
 #include "server/schema/common/ddl_distribution_check.h"
 #include "server/schema/rows/ddl_reshard.h"

@@ -11,6 +11,7 @@
 #include "parser/ast_print.h"
 #include "planner/catalog/deparse/inherit.h"
 #include "planner/catalog/distribution.h"
+#include "server/schema/common/ddl.h"
 #include "server/schema/common/ddl_access.h"
 #include "server/schema/common/ddl_int.h"
 #include "server/schema/rows/ddl_distribution.h"

@@ -11,8 +11,6 @@
 struct ast_alter_table_stmt;
 struct ddl;
 
-extern const struct job_ops reshard_job_ops;
-
 /* Returns whether `stmt` only sets placement options of `table`, outside a transaction block. */
 bool reshard_job_handles(const struct ddl *d, const struct cat_object *table,
                          const struct ast_alter_table_stmt *stmt);

@@ -1,6 +1,9 @@
-/* statistics_restore.c: reads the named arguments of the functions, and stores the statistics. */
-#include "server/schema/table/statistics_restore.h"
-
+/* statistics_restore.c: pg_restore_attribute_stats() and related functions, which pg_dump calls.
+ *
+ * They change the statistics that ANALYZE stores with a table. Cairn measures the sizes of tables
+ * itself, and derives the statistics of indexes and of table hierarchies. Such arguments are only
+ * validated. As in PostgreSQL, an invalid statistic gives a warning and the result false.
+ */
 #include <math.h>
 #include <string.h>
 #include <strings.h>
@@ -9,6 +12,7 @@
 #include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/stat/stat_import.h"
+#include "server/schema/common/ddl.h"
 #include "server/schema/common/ddl_access.h"
 #include "server/schema/common/ddl_int.h"
 #include "types/func/input_error.h"

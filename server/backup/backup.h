@@ -1,4 +1,32 @@
-/* backup_scheduler.h: runs scheduled backups, and shares and stores the events of all backups.
+/* backup.h: the public interface of server/backup, which serves the backup and restore requests of
+ * cairnctl and starts scheduled backups. */
+#ifndef CAIRN_SERVER_BACKUP_BACKUP_H
+#define CAIRN_SERVER_BACKUP_BACKUP_H
+
+#include "server/session/session.h"
+
+/* ---- requests of cairnctl ---- */
+
+/* backup_call.c: CALL cairn_backup(), the server side of the backup protocol in
+ * base/encoding/backup_wire.h.
+ *
+ * Only superusers may call it, and not inside a transaction block. A restore runs in the
+ * statement's transaction, so it commits only if the statement succeeds. The statement succeeds
+ * only after the client has sent the protocol's COMMIT request.
+ */
+
+/* Returns true if the statement is CALL cairn_backup(). */
+bool backup_call_is(const struct ast_node *stmt);
+/* Serves backup or restore requests from the client until a restore is complete or an error ends
+ * the statement. */
+int backup_call_run(struct task *task, struct utility_run *u, struct err *err) MUST_CHECK;
+
+/* A client runs a restore job, so the server only cleans up after it. */
+extern const struct job_ops restore_job_ops;
+
+/* ---- scheduled backups ---- */
+
+/* backup_scheduler.c: runs scheduled backups, and shares and stores the events of all backups.
  *
  * A run is a child process, `cairnctl backup run` (client/backup/backup_run.h), so a hanging file
  * system or a faulty object store cannot stop the node. The live nodes form a ring that begins with
@@ -9,10 +37,6 @@
  * The file "backup-events" in the store has a u64 hash of the rest, which is the cluster ID (16
  * bytes) and the record of backup_events.h. All functions run on core 0.
  */
-#ifndef CAIRN_SERVER_BACKUP_BACKUP_SCHEDULER_H
-#define CAIRN_SERVER_BACKUP_BACKUP_SCHEDULER_H
-
-#include "server/session/session.h"
 
 struct backup_scheduler;
 

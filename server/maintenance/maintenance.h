@@ -1,0 +1,51 @@
+/* maintenance.h: the public interface of server/maintenance, through which the node starts and
+ * stops its background work on tables. */
+#ifndef CAIRN_SERVER_MAINTENANCE_MAINTENANCE_H
+#define CAIRN_SERVER_MAINTENANCE_MAINTENANCE_H
+
+#include "server/session/session.h"
+
+/* ---- resharding and moving tables ---- */
+
+/* auto_reshard.c: automatically reshards tables that have outgrown their tablets. It handles one
+ * table at a time, with the same ALTER TABLE statement that a client would use (resharding.md).
+ *
+ * Every node runs this fiber on core 0, but only the leader of the system group acts. The fiber
+ * stores nothing. It derives its work from the catalog and the tablet sizes, and an interrupted
+ * reshard starts again. It also runs the checks of auto_move.h.
+ */
+
+/* Runs the resharding loop until the task is canceled. `arg` is the struct sql_node. */
+void auto_reshard_run(struct task *task, void *arg);
+
+/* ---- ICU libraries ---- */
+
+/* icu_watch.c: obtains the ICU libraries that the catalog needs, and records the library of each
+ * database that has begun to use one (icu-libraries.md). A NULL watch does nothing. */
+
+struct icu_watch;
+
+/* Must be called before the node listens for other nodes. */
+struct icu_watch *icu_watch_create(struct sql_node *node);
+/* Tries once to obtain what the loaded catalog needs, and continues in the background. */
+void icu_watch_start(struct task *task, struct icu_watch *watch);
+/* Ends the background work, and keeps the libraries that have only just come into use. */
+void icu_watch_stop(struct task *task, struct icu_watch *watch);
+void icu_watch_destroy(struct icu_watch *watch);
+
+/* ---- leftover temporary schemas ---- */
+
+/* temp_sweep.c: drops the temporary schemas (planner/catalog/catalog_temp.h) that releases up to
+ * cluster version 8 have left in the shared catalog or in a backup.
+ *
+ * A node drops the schemas that carry its own node ID, because they date from before its restart.
+ * The live node with the lowest ID drops the schemas of any node that has left the cluster or has
+ * been unreachable for ten seconds.
+ */
+
+/* Starts the sweeper fiber (node->sweeper) on core 0. It runs for as long as the node serves
+ * clients. */
+void temp_sweep_start(struct sql_node *node);
+void temp_sweep_stop(struct task *task, struct sql_node *node);
+
+#endif
