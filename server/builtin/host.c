@@ -607,4 +607,5 @@ void session_host_refresh(struct session_host *h)
 void host_session_done(struct session *s)
 {
     sequence_session_done(s);
+    free(s->builtins);
 }

@@ -31,7 +31,7 @@ void session_host_show(const struct session_host *h, const struct session *s,
                        struct catalog_view *view);
 /* Splits "10.0.0.1:5000". Returns false if the text is not a TCP address. */
 bool host_split_address(const char *text, char *host, size_t size, int *port);
-/* Frees what session->sequences holds. */
+/* Frees session.sequences and session.builtins. */
 void host_session_done(struct session *s);
 /* What other nodes' fragments know of this one's names: its time zones. */
 void host_fragment_types(struct sql_node *node, struct type_env *out);

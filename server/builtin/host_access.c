@@ -38,13 +38,13 @@ static bool feeds_written_table(const struct host_answer *a, uint32_t oid)
 static int admit_nextval(const struct host_answer *a, uint32_t oid, struct err *err)
 {
     struct session *s = a->host->session;
-    bool is_fresh = s->view_role == s->role_oid;
-    if ((is_fresh && s->who.usable_sequence == oid && s->who.usable_stamp == s->view_stamp) ||
+    bool is_fresh = s->view_state.role_oid == s->role_oid;
+    if ((is_fresh && s->who.usable_sequence == oid && s->who.usable_stamp == s->view_state.stamp) ||
         feeds_written_table(a, oid))
         return 0;
     int rc = session_need(s, ACL_OF_SEQUENCE, oid, ACL_USAGE | ACL_UPDATE, err);
     s->who.usable_sequence = rc || !is_fresh ? 0 : oid;
-    s->who.usable_stamp = s->view_stamp;
+    s->who.usable_stamp = s->view_state.stamp;
     return rc;
 }
 

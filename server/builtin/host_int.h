@@ -70,4 +70,9 @@ int host_add_zones(struct system_rows *rows, const struct session *s, struct err
 /* Answers "method:identity", or NULL if the client was not authenticated. */
 int host_system_user(struct host_answer *a);
 
+/* What the built-in functions keep for a session (session.builtins). */
+struct builtin_session {
+    int64_t last_uuid_ticks; /* The time of the last uuidv7(), in 1/4096 ms. */
+};
+
 #endif

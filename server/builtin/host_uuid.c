@@ -2,6 +2,7 @@
  *
  * As in PostgreSQL, 12 bits for the fraction of a millisecond follow the timestamp. The session
  * remembers its last time, so that its UUIDs ascend even if the clock stands still or goes back. */
+#include "base/mem.h"
 #include "server/builtin/host_int.h"
 #include "server/session/session_random.h"
 #include "types/type/datetime/datetime.h"
@@ -18,13 +19,16 @@ int host_answer_uuidv7(struct host_answer *a, struct err *err)
     struct session *s = a->host->session;
     int64_t now_us = session_clock(s), shifted_us = now_us;
     int64_t now = (int64_t)ticks_of(now_us - DATETIME_UNIX_EPOCH_US);
-    s->last_uuid_ticks = now > s->last_uuid_ticks ? now : s->last_uuid_ticks + 1;
+    if (!s->builtins)
+        s->builtins = mem_zalloc(1, sizeof *s->builtins);
+    struct builtin_session *state = s->builtins;
+    state->last_uuid_ticks = now > state->last_uuid_ticks ? now : state->last_uuid_ticks + 1;
     if (a->n_args) {
         struct interval shift = interval_load(&a->args[0].u.bytes);
         if (datetime_add_interval(a->host->host.env.zone, now_us, &shift, &shifted_us, err))
             return err->code;
     }
-    int128 ticks = s->last_uuid_ticks + ticks_of((int128)shifted_us - now_us);
+    int128 ticks = state->last_uuid_ticks + ticks_of((int128)shifted_us - now_us);
     if (ticks < 0 || ticks / TICKS_PER_MS >= INT64_C(1) << 48)
         return err_set(err, ERR_DATETIME_FIELD_OVERFLOW,
                        "timestamp out of range for UUID version 7");

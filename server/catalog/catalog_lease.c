@@ -58,10 +58,11 @@ int catalog_lease_hold_for(struct task *task, struct session *s, struct err *err
 {
     struct sql_node *node = s->node;
     uint64_t staleness_us = (uint64_t)s->settings->s.max_read_staleness * 1000;
-    if (!s->accepts_old_catalog || !staleness_us || holds(node) || store_has_quorum(node->store) ||
+    if (!s->view_state.accepts_old_catalog || !staleness_us || holds(node) ||
+        store_has_quorum(node->store) ||
         store_clock_us(node->store) > atomic_load(&node->catalog->leased_at_us) + staleness_us)
         return catalog_lease_hold(task, node, err);
-    s->old_catalog_uses++;
+    s->view_state.old_catalog_uses++;
     return 0;
 }
 

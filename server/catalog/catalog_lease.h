@@ -28,9 +28,10 @@ enum { CATALOG_METHOD_FORWARD = 163 };
 /* Before a statement looks at the catalog: waits for a lease, and reads the catalog anew if there
  * was none. 57P03 when the node stays cut off. */
 int catalog_lease_hold(struct task *task, struct sql_node *node, struct err *err) MUST_CHECK;
-/* Acts as catalog_lease_hold. However, while s->accepts_old_catalog is set, a node that is cut off
- * may go on with its catalog for max_read_staleness (transactions.md, F9). Each such use increments
- * s->old_catalog_uses, and the caller must then run nothing but a stale read. */
+/* Acts as catalog_lease_hold. However, while s->view_state.accepts_old_catalog is set, a node that
+ * is cut off may go on with its catalog for max_read_staleness (transactions.md, F9). Each such use
+ * increments s->view_state.old_catalog_uses, and the caller must then run nothing but a stale
+ * read. */
 int catalog_lease_hold_for(struct task *task, struct session *s, struct err *err) MUST_CHECK;
 /* Without a lapse since then (store_clock_us)? */
 bool catalog_lease_held_since(const struct sql_node *node, uint64_t since_us);

@@ -49,8 +49,8 @@ struct session_catalog {
     /* The version number of the node's catalog with which all session-private objects are known to
      * be consistent. */
     uint64_t fitted_number;
-    /* The value of session.view_stamp, which counts changes of the session's catalog view, at which
-     * all session-private objects were consistent with that view. */
+    /* The value of session.view_state.stamp, which counts changes of the session's catalog view, at
+     * which all session-private objects were consistent with that view. */
     uint64_t fitted_stamp;
 };
 

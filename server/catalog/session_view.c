@@ -39,10 +39,10 @@ static void grow_path(struct path_walk *w)
 
 void session_view_done(struct session *s)
 {
-    session_settings_unref(s->view_settings);
+    session_settings_unref(s->view_state.settings);
     catalog_unref(s->view.catalog);
-    for (struct long_path *path; (path = s->long_path);) {
-        s->long_path = path->larger;
+    for (struct long_path *path; (path = s->view_state.long_path);) {
+        s->view_state.long_path = path->larger;
         free(path);
     }
 }
@@ -77,24 +77,24 @@ struct catalog_seen {
 
 void session_views_keep(struct session *s)
 {
-    assert(!s->keeps_seen);
-    s->keeps_seen = true;
+    assert(!s->view_state.keeps_seen);
+    s->view_state.keeps_seen = true;
 }
 
 void session_views_drop(struct session *s)
 {
-    for (struct catalog_seen *seen; (seen = s->seen);) {
-        s->seen = seen->next;
+    for (struct catalog_seen *seen; (seen = s->view_state.seen);) {
+        s->view_state.seen = seen->next;
         catalog_unref(seen->catalog);
         free(seen);
     }
-    s->keeps_seen = false;
+    s->view_state.keeps_seen = false;
 }
 
 const struct catalog *session_views_first(const struct session *s)
 {
     const struct catalog *first = s->view.catalog;
-    for (const struct catalog_seen *seen = s->seen; seen; seen = seen->next)
+    for (const struct catalog_seen *seen = s->view_state.seen; seen; seen = seen->next)
         first = seen->catalog;
     return first;
 }
@@ -103,13 +103,14 @@ const struct catalog *session_views_first(const struct session *s)
  * session_views_drop the reference is retained instead. */
 static void leave_catalog(struct session *s)
 {
-    if (!s->keeps_seen || !s->view.catalog || (s->seen && s->seen->catalog == s->view.catalog)) {
+    if (!s->view_state.keeps_seen || !s->view.catalog ||
+        (s->view_state.seen && s->view_state.seen->catalog == s->view.catalog)) {
         catalog_unref(s->view.catalog);
         return;
     }
     struct catalog_seen *seen = mem_alloc(sizeof *seen);
-    *seen = (struct catalog_seen){s->seen, s->view.catalog};
-    s->seen = seen;
+    *seen = (struct catalog_seen){s->view_state.seen, s->view.catalog};
+    s->view_state.seen = seen;
 }
 
 static int follow_role(struct session *s, struct err *err)
@@ -123,7 +124,7 @@ static int follow_role(struct session *s, struct err *err)
                                strcmp(on, "off") == 0;
     if (role_exists)
         return 0;
-    s->view_number = 0;
+    s->view_state.number = 0;
     s->terminate = true;
     s->client->ops->terminate(s->client);
     return err_set(err, ERR_INVALID_AUTHORIZATION_SPECIFICATION,
@@ -168,10 +169,10 @@ int session_view_take(struct task *task, struct session *s, struct err *err)
     if (rc)
         return rc;
     uint64_t number = session_catalog_number(s);
-    bool same = s->view_settings == s->settings && s->view_role == s->role_oid &&
+    bool same = s->view_state.settings == s->settings && s->view_state.role_oid == s->role_oid &&
                 s->view.overlay == t->overlay &&
-                s->view_changes == catalog_overlay_stamp(t->overlay);
-    if (same && s->view_number == number && number != UINT64_MAX)
+                s->view_state.changes == catalog_overlay_stamp(t->overlay);
+    if (same && s->view_state.number == number && number != UINT64_MAX)
         return 0;
     struct catalog *c = session_catalog_get(s, &number);
     if (!c)
@@ -187,19 +188,20 @@ int session_view_take(struct task *task, struct session *s, struct err *err)
     if (s->temp.oid && catalog_view_object(&s->view, s->temp.oid))
         s->view.temp_oid = s->temp.oid;
     struct path_walk walk = {.s = s,
-                             .oids = s->search_path,
-                             .capacity = sizeof s->search_path / sizeof *s->search_path,
-                             .larger = &s->long_path};
+                             .oids = s->view_state.search_path,
+                             .capacity = sizeof s->view_state.search_path /
+                                         sizeof *s->view_state.search_path,
+                             .larger = &s->view_state.long_path};
     s->temp.is_first = false;
     session_settings_list(session_settings_search_path(s->settings), add_schema, &walk);
     s->view.search_path = walk.oids;
     s->view.n_search_path = walk.n;
-    s->view_number = number;
-    session_settings_unref(s->view_settings);
-    s->view_settings = session_settings_ref(s->settings);
-    s->view_role = s->role_oid;
-    s->view_changes = catalog_overlay_stamp(t->overlay);
-    s->view_stamp++;
+    s->view_state.number = number;
+    session_settings_unref(s->view_state.settings);
+    s->view_state.settings = session_settings_ref(s->settings);
+    s->view_state.role_oid = s->role_oid;
+    s->view_state.changes = catalog_overlay_stamp(t->overlay);
+    s->view_state.stamp++;
     return 0;
 }
 
@@ -210,15 +212,15 @@ static bool must_adapt_private_objects(const struct session *s)
 {
     const struct session_catalog *own = s->temp.catalog;
     return own && own->n_users && own->fitted_number != own->node_number &&
-           own->fitted_stamp != s->view_stamp && !s->keeps_seen && s->txn.settings &&
-           s->txn.block != TXN_FAILED;
+           own->fitted_stamp != s->view_state.stamp && !s->view_state.keeps_seen &&
+           s->txn.settings && s->txn.block != TXN_FAILED;
 }
 
 int session_view_refresh(struct task *task, struct session *s, struct err *err)
 {
     int rc = session_view_take(task, s, err);
     while (!rc && must_adapt_private_objects(s)) {
-        uint64_t stamp = s->view_stamp;
+        uint64_t stamp = s->view_state.stamp;
         rc = s->above->follow_shared(task, s, err);
         if (rc)
             return rc;
@@ -232,10 +234,10 @@ uint64_t session_view_key(const struct session *s)
 {
     /* Each transaction counts its uncommitted catalog changes (`view_changes`) from 0, so the key
      * must also identify the transaction. */
-    const uint64_t parts[] = {s->view_number,
-                              s->view_changes,
-                              s->view_changes ? (uint64_t)s->txn.start_us : 0,
-                              s->view_changes ? s->txn.portals : 0,
+    const uint64_t parts[] = {s->view_state.number,
+                              s->view_state.changes,
+                              s->view_state.changes ? (uint64_t)s->txn.start_us : 0,
+                              s->view_state.changes ? s->txn.portals : 0,
                               s->settings->plan_hash,
                               s->role_oid,
                               s->view.refuses_policies,

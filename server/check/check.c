@@ -292,7 +292,7 @@ static int run_repair(struct ddl *d, enum host_func func, const struct datum *ar
 int check_call(struct task *task, struct session *s, enum host_func func, const struct datum *args,
                struct arena *arena, struct datum *out, struct err *err)
 {
-    if (s->keeps_seen)
+    if (s->view_state.keeps_seen)
         return session_unsupported(err,
                                    "running a check or repair inside another one or inside DDL");
     struct arena own;

@@ -49,7 +49,7 @@ int check_count_rows(struct check *c, const char *condition, uint64_t *count, st
     /* Do not use secondary indexes, because a corrupt index would hide rows. */
     s->txn.tables_only = true;
     s->txn.validation_depth = s->routine_depth + 1;
-    s->view_stamp++;
+    s->view_state.stamp++;
     run_as_owner_begin(s, c->table->owner, &saved);
     int rc = c->ctids ? statement_run_text(c->d.task, s, sql, &(uint32_t){TYPE_TID_ARRAY}, c->ctids,
                                            1, take_count, count, err)
@@ -57,7 +57,7 @@ int check_count_rows(struct check *c, const char *condition, uint64_t *count, st
     rc = run_as_owner_end(s, &saved, rc, err);
     s->txn.tables_only = was_tables_only;
     s->txn.validation_depth = 0;
-    s->view_stamp++;
+    s->view_state.stamp++;
     return rc;
 }
 

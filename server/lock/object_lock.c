@@ -771,7 +771,7 @@ void object_unlock_all(struct task *task, struct session *s)
 {
     if (s->txn.locks && s->txn.locks->id.number)
         forget(task, s, 0, 0);
-    s->view_stamp += object_locks_kept(s->txn.locks) != NULL; /* Plans must omit them now. */
+    s->view_state.stamp += object_locks_kept(s->txn.locks) != NULL; /* Plans must omit them now. */
     s->txn.locks = NULL;
 }
 

@@ -136,7 +136,7 @@ int object_table_lock_wait(struct task *task, struct session *s, uint32_t n, str
 static bool is_stale(struct session *s, const uint32_t *oids, const uint8_t *modes, uint32_t n)
 {
     uint64_t number;
-    if (session_catalog_number(s) == s->view_number)
+    if (session_catalog_number(s) == s->view_state.number)
         return false;
     struct catalog *now = session_catalog_get(s, &number);
     bool stale = false;
@@ -292,7 +292,7 @@ int object_use_now(struct task *task, struct session *s, uint32_t oid, uint8_t m
     if (!object_modes_cover(object_modes_held(s->txn.locks, oid), mode))
         object_remember(s, oid, mode);
     uint64_t number;
-    struct catalog *now = session_catalog_number(s) == s->view_number
+    struct catalog *now = session_catalog_number(s) == s->view_state.number
                               ? catalog_ref(s->view.catalog)
                               : session_catalog_get(s, &number);
     const struct cat_object *obj = catalog_find(now, oid);

@@ -40,7 +40,8 @@ static int prepend(struct task *task, struct session *s, const struct change *ch
 static int add_origin(struct task *task, struct session *s, struct err *err)
 {
     struct origin state;
-    struct change change = {.kind = CHANGE_ORIGIN, .origin = {state.name, s->origin.lsn}};
+    struct change change = {.kind = CHANGE_ORIGIN,
+                            .origin = {state.name, s->replication.origin.lsn}};
     int rc = origin_join_commit(task, s, &state, err);
     return rc || !kv_journal_has_records(s->txn.kv) ? rc : prepend(task, s, &change, err);
 }
@@ -54,7 +55,7 @@ static bool is_writer(const struct session *s)
 
 int commit_header_add(struct task *task, struct session *s, bool prepares, struct err *err)
 {
-    if (s->origin.id && is_writer(s)) {
+    if (s->replication.origin.id && is_writer(s)) {
         if (prepares)
             return session_unsupported(err, "PREPARE TRANSACTION with a replication origin");
         if (add_origin(task, s, err))
@@ -63,6 +64,6 @@ int commit_header_add(struct task *task, struct session *s, bool prepares, struc
     if (!s->txn.kv || !kv_journal_has_records(s->txn.kv))
         return 0;
     uint32_t xid = streams_txids(s) ? assign_xid(s) : 0;
-    struct change change = {.kind = CHANGE_BEGIN, .begin = {xid, s->origin.commit_us}};
-    return xid || s->origin.commit_us ? prepend(task, s, &change, err) : 0;
+    struct change change = {.kind = CHANGE_BEGIN, .begin = {xid, s->replication.origin.commit_us}};
+    return xid || s->replication.origin.commit_us ? prepend(task, s, &change, err) : 0;
 }

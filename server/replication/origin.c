@@ -159,7 +159,7 @@ static int check_unused(struct job_txn *t, const struct request *r, const struct
     struct arena arena;
     uint32_t count = 0;
     /* The session may meet its own earlier attempt. */
-    if (!state->owner_pid || (is_owned_by(state, r->s) && r->s->origin.id != state->id))
+    if (!state->owner_pid || (is_owned_by(state, r->s) && r->s->replication.origin.id != state->id))
         return 0;
     arena_init(&arena, &r->s->account);
     int rc = activity_list(t->task, t->node, true, &arena, &sessions, &count, err);
@@ -197,7 +197,8 @@ static int release_state(struct job_txn *t, void *arg, struct err *err)
 {
     const struct request *r = arg;
     struct origin state;
-    int rc = origin_store_get_state(t, r->s->origin.number, KV_LOCK_UPDATE, &state, err);
+    int rc =
+        origin_store_get_state(t, r->s->replication.origin.number, KV_LOCK_UPDATE, &state, err);
     if (rc || !is_owned_by(&state, r->s))
         return rc;
     state.owner_pid = 0;
@@ -228,15 +229,15 @@ int origin_join_commit(struct task *task, struct session *s, struct origin *stat
     struct job_txn t = own_txn(s);
     struct kv_read read;
     if (kv_flush_writes(task, t.kv, err) || kv_stmt_begin(task, t.kv, NULL, 0, NULL, &read, err) ||
-        origin_store_get_state(&t, s->origin.number, KV_LOCK_UPDATE, state, err))
+        origin_store_get_state(&t, s->replication.origin.number, KV_LOCK_UPDATE, state, err))
         return err->code;
     if (!is_owned_by(state, s)) {
         err_set(err, ERR_OBJECT_IN_USE,
                 "replication origin with ID %u no longer belongs to this session",
-                s->origin.number);
+                s->replication.origin.number);
         return err_detail(err, "This node was out of contact with the other nodes for too long.");
     }
-    state->lsn = s->origin.lsn > state->lsn ? s->origin.lsn : state->lsn;
+    state->lsn = s->replication.origin.lsn > state->lsn ? s->replication.origin.lsn : state->lsn;
     return origin_store_put(&t, ORIGIN_STATE, state, err);
 }
 
@@ -263,14 +264,15 @@ static int change_origin(struct host_answer *a, enum host_func func, const struc
         return func == HOST_ORIGIN_ADVANCE
                    ? advance_subscription(&r, err)
                    : session_unsupported(err, "dropping or setting up a subscription's origin");
-    if (func == HOST_ORIGIN_SESSION_SETUP && (s->origin.id || s->kv_client.first_record))
+    if (func == HOST_ORIGIN_SESSION_SETUP &&
+        (s->replication.origin.id || s->kv_client.first_record))
         return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
                        "cannot setup replication origin when one is already setup");
-    s->slot_changes++;
+    s->replication.slot_changes++;
     if (run(take_state, &r, err))
         return err->code;
     if (func == HOST_ORIGIN_SESSION_SETUP)
-        s->origin = (struct session_origin){.number = found->number, .id = found->id};
+        s->replication.origin = (struct session_origin){.number = found->number, .id = found->id};
     if (func != HOST_ORIGIN_DROP)
         return 0;
     return origin_store_put(&t, ORIGIN_DEFINITION, &(struct origin){found->number}, err);
@@ -302,23 +304,24 @@ static int call_for_session(struct host_answer *a, enum host_func func, struct e
 {
     struct session *s = a->host->session;
     if (func == HOST_ORIGIN_SESSION_IS_SETUP) {
-        answer_bool(a, s->origin.id || s->kv_client.first_record);
+        answer_bool(a, s->replication.origin.id || s->kv_client.first_record);
         return 0;
     }
-    if (!s->origin.id && func != HOST_ORIGIN_XACT_RESET)
+    if (!s->replication.origin.id && func != HOST_ORIGIN_XACT_RESET)
         return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
                        "no replication origin is configured");
     if (func == HOST_ORIGIN_SESSION_PROGRESS)
-        return answer_position(a, &(struct origin){s->origin.number, s->origin.id}, err);
+        return answer_position(
+            a, &(struct origin){s->replication.origin.number, s->replication.origin.id}, err);
     answer_text(a, "");
-    s->origin.lsn = func == HOST_ORIGIN_XACT_SETUP ? (uint64_t)a->args[0].u.i64 : 0;
-    s->origin.commit_us = func == HOST_ORIGIN_XACT_SETUP ? a->args[1].u.i64 : 0;
+    s->replication.origin.lsn = func == HOST_ORIGIN_XACT_SETUP ? (uint64_t)a->args[0].u.i64 : 0;
+    s->replication.origin.commit_us = func == HOST_ORIGIN_XACT_SETUP ? a->args[1].u.i64 : 0;
     if (func != HOST_ORIGIN_SESSION_RESET)
         return 0;
-    s->slot_changes++;
+    s->replication.slot_changes++;
     if (run(release_state, &(struct request){s}, err))
         return err->code;
-    s->origin.id = 0;
+    s->replication.origin.id = 0;
     return 0;
 }
 

@@ -139,7 +139,7 @@ int slot_create(struct task *task, struct session *s, const struct slot_request 
     free(live.items);
     if (rc)
         return rc;
-    s->slot_changes++;
+    s->replication.slot_changes++;
     rc = slot_store_insert(task, node, &slot, request->source ? request->source->name : NULL,
                            reserve, err);
     slot_watch_wake(node);

@@ -200,7 +200,7 @@ static int claim(struct slot *slot, const void *arg, struct err *err)
 int slot_acquire(struct task *task, struct session *s, const char *name, struct slot *out,
                  struct err *err)
 {
-    s->slot_changes++;
+    s->replication.slot_changes++;
     do {
         if (await_free(task, s, name, false, out, err) ||
             slot_store_update(task, s->node, name, claim, s, out, err))
@@ -212,7 +212,7 @@ int slot_acquire(struct task *task, struct session *s, const char *name, struct 
 int slot_drop(struct task *task, struct session *s, const char *name, bool waits, struct err *err)
 {
     struct slot seen, left;
-    s->slot_changes++;
+    s->replication.slot_changes++;
     do {
         if (await_free(task, s, name, waits, &seen, err) ||
             slot_store_update(task, s->node, name, remove_slot, &seen, &left, err))

@@ -78,8 +78,8 @@ struct routine {
     uint32_t n_outputs;
     uint32_t *outputs;
     uint32_t refs;
-    /* The version of the session's catalog view (session.view_stamp) at which `object` was last
-     * found to be the function's current definition. */
+    /* The version of the session's catalog view (session.view_state.stamp) at which `object` was
+     * last found to be the function's current definition. */
     uint64_t checked;
     struct frame *idle;
     uint32_t n_idle;
@@ -125,8 +125,8 @@ struct frame {
     struct shape *shapes;
     struct session_host host;
     struct plpgsql_settings extra;
-    /* The change counter (session.view_stamp) and the cache key (session_view_key) of the session's
-     * catalog view at the last frame_refresh. */
+    /* The change counter (session.view_state.stamp) and the cache key (session_view_key) of the
+     * session's catalog view at the last frame_refresh. */
     uint64_t stamp, key;
     /* The catalog view key (`key`) for which the variables' types were resolved, or 0 if the key
      * has changed since. */

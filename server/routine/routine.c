@@ -203,7 +203,7 @@ int routine_get(struct task *task, struct session *s, const struct bytes_view *c
 {
     struct routine_session *all = routines_of(s);
     struct routine *r = hashmap_get(&all->by_call, view_data(call), call->len);
-    if (!r || r->checked != s->view_stamp) {
+    if (!r || r->checked != s->view_state.stamp) {
         const struct cat_object *newest = function_called(s, call);
         if (!newest)
             return err_set(err, ERR_UNDEFINED_FUNCTION, "the function was dropped");
@@ -211,7 +211,7 @@ int routine_get(struct task *task, struct session *s, const struct bytes_view *c
         cat_object_unref(newest);
         if (rc)
             return rc;
-        r->checked = s->view_stamp;
+        r->checked = s->view_state.stamp;
     }
     r->refs++;
     *out = r;

@@ -177,8 +177,8 @@ void frame_planner_options(struct frame *f, struct planner_options *out);
 static inline bool frame_is_in_sync(const struct frame *f)
 {
     const struct session *s = f->s;
-    return f->stamp == s->view_stamp && s->settings == s->view_settings &&
-           s->role_oid == s->view_role;
+    return f->stamp == s->view_state.stamp && s->settings == s->view_state.settings &&
+           s->role_oid == s->view_state.role_oid;
 }
 
 static inline int frame_sync(struct frame *f, struct err *err)

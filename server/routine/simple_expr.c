@@ -38,7 +38,7 @@ int frame_refresh(struct frame *f, struct err *err)
         f->epoch++;
     }
     f->key = key;
-    f->stamp = s->view_stamp;
+    f->stamp = s->view_state.stamp;
     return 0;
 }
 

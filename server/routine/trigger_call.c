@@ -239,7 +239,7 @@ static bool is_deferred(const struct session *s, const struct cat_object *trigge
 {
     /* A subscription defers all constraints, but means only the keys. */
     return trigger && trigger->trigger->deferrable &&
-           (!s->is_applying_rows || trigger->trigger->initially_deferred) &&
+           (!s->replication.is_applying_rows || trigger->trigger->initially_deferred) &&
            constraint_is_deferred(s, trigger->oid, trigger->trigger->initially_deferred);
 }
 

@@ -73,7 +73,7 @@ int ddl_refuse_unsupported(struct ddl *d, const struct ast_unsupported_stmt *stm
 int ddl_run(struct task *task, struct session *s, const struct ast_node *stmt, const char *text,
             struct command_result *result, struct err *err)
 {
-    if (s->keeps_seen)
+    if (s->view_state.keeps_seen)
         return session_unsupported(
             err, "changing the catalog in a function that is called by another catalog change");
     struct arena arena;

@@ -87,7 +87,8 @@ struct trigger_host *session_triggers(struct session *s)
         s->settings->n_custom &&
         session_settings_plain(s->settings, "session_replication_role", role, sizeof role) &&
         strcmp(role, "replica") == 0;
-    s->triggers.is_rows_only = s->is_applying_rows && !s->routine_depth && !s->trigger_depth;
+    s->triggers.is_rows_only =
+        s->replication.is_applying_rows && !s->routine_depth && !s->trigger_depth;
     return &s->triggers;
 }
 

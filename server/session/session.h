@@ -6,8 +6,9 @@
  * drive it the same way without a socket.
  *
  *     pgwire -> session_query, session_parse, _bind, _execute, _sync
- *                 -> statement/   plans, runs, retries; BEGIN, SET, PREPARE, cursors
- *                 -> schema/        everything that changes the catalog
+ *                 -> query/      plans, runs, retries
+ *                 -> command/    EXPLAIN, PREPARE, cursors, COPY
+ *                 -> schema/     everything that changes the catalog
  *
  * Transaction states are PostgreSQL's: idle, in a block, in a failed block. Statements sent
  * together in one simple query, or up to one Sync, share an implicit block that commits at its end.
@@ -46,157 +47,24 @@
 #include "server/session/result_shape.h"
 #include "server/session/session_above.h"
 #include "server/session/session_client.h"
+#include "server/session/session_locks.h"
 #include "server/session/session_monitor.h"
+#include "server/session/session_replication.h"
 #include "server/session/session_setting.h"
 #include "server/session/session_temp.h"
+#include "server/session/session_txn.h"
+#include "server/session/session_view.h"
 #include "server/session/session_who.h"
+#include "server/session/sql_node.h"
 #include "storage/kv.h"
 #include "types/expr/host.h"
 
-struct store;
-struct placement;
-struct placement_controller;
 struct session;
 struct portal;
 struct prepared;
 struct system_rows;
 
 #define SQL_EPOCH_US UINT64_C(946684800000000) /* 2000-01-01 in us since 1970 */
-
-/* ---- what the sessions of a node share ---------------------------------------------------------
- */
-
-enum { SQL_CHANGE_COUNTERS = 1021 };
-
-struct sql_node {
-    struct env *env;
-    struct runtime *runtime;
-    struct rpc *rpc;
-    struct store *store;
-    struct placement *placement;
-    struct placement_controller *placement_controller;
-    struct kv *kv;
-    struct exec_remote *_Atomic remote; /* fragments on other nodes, once there are any */
-    struct log *log;
-    struct node_catalog *catalog;
-    struct object_node *locks; /* server/lock */
-    struct ddl_node *ddl;      /* server/schema/common/ddl_node.c */
-    struct task *sweeper;      /* maintenance/temp_sweep.c; core 0's */
-    _Atomic uint64_t own_catalogs, own_oids; /* given out so far (catalog/session_catalog.h) */
-    struct notify_node *notify; /* server/notify */
-    struct login_node *login;   /* server/security; NULL: --insecure */
-    struct monitor_history *history; /* server/monitor/history */
-    struct journal *journal;         /* history/journal.h */
-    struct ledger *ledger;           /* monitor/ledger.h */
-    struct backup_status *backups; /* status/backup_status.h; only core 0 uses it */
-    struct replication_status *replication_status; /* status/replication_status.h; core 0's */
-    struct zone_cache *zones;
-    struct learning *_Atomic learning; /* learn/learning.h */
-    struct cost_models *_Atomic models;            /* plan/cost_models.h; from the first plan on */
-    _Atomic uint64_t changes[SQL_CHANGE_COUNTERS]; /* statistics_changes */
-    struct session_settings *_Atomic defaults; /* of new sessions */
-    struct mem_pool memory;            /* of all statements, including fragments */
-    struct admit_queue *admit_queue;
-    struct spill_space spill;          /* temporary files of statements */
-    _Atomic uint64_t next_row_id;      /* hidden row ids, see session_row_id */
-    struct row_id_buckets *row_ids;    /* the same for co-located tables (row_id.h) */
-    struct txid_table *txids;
-    _Atomic uint32_t next_session;
-    _Atomic uint32_t n_sessions;
-    uint64_t boot_us; /* wall clock at start: pg_postmaster_start_time */
-    /* The wall clock when the settings file was last read. */
-    _Atomic uint64_t loaded_us;
-    _Atomic bool accepting, stopping;
-    /* While either is set, the node serves but does not report itself as ready. While it is
-     * initializing, it accepts only its own operating system user, whom `local` identifies. */
-    _Atomic bool is_initializing, is_about_to_stop;
-    const struct env_local *local;
-    _Atomic bool reload_asked; /* the settings file is to be read again */
-    char sql_address[120];     /* inet_server_addr, /status */
-    const char *store_path;
-    struct job_node *jobs; /* job/job_node.c */
-    const struct replication_hooks *replication; /* replication_hooks.h */
-    struct slot_watch *slot_watch;               /* replication/slot_watch.h */
-};
-
-/* What a core's sessions share: in core->local[CORE_LOCAL_SERVER]. */
-struct sql_core {
-    struct sql_node *node;
-    struct list sessions; /* struct session.link */
-    struct intmap by_pid;
-    struct plan_cache *plans;
-    struct stat_cache *stats;
-    struct cost_log *pipelines; /* what they cost (planner/cost/actual.h) */
-    struct mem_account account; /* of all its sessions; it shares sql_node.memory */
-    struct list connections;    /* of pgwire */
-    struct list strangers;      /* those of them that have not logged in, the oldest first */
-    uint32_t n_connections, n_strangers; /* The first includes HTTP connections. */
-    uint64_t let_pass[64]; /* audit.c: what it has told of late */
-    struct forward_core *forward; /* statement/forward.h */
-    struct counters *counters;    /* monitor/counters.h */
-    struct lock_wait_log *lock_waits; /* statement/lock_wait_log.h; NULL while it does not run */
-};
-struct sql_core *sql_core_of(struct core *core);
-
-/* ---- transactions ---- */
-
-enum txn_block { TXN_NONE, TXN_IMPLICIT, TXN_BLOCK, TXN_FAILED };
-
-struct session_savepoint {
-    struct session_savepoint *outer;
-    char *name;
-    uint32_t seq;     /* kv_savepoint */
-    uint64_t portals; /* session.portal_count then */
-    struct session_settings *settings, *settings_session;
-    const struct foreign_modes *foreign_modes;
-    const struct advisory_held *advisory;
-    const struct sequence_held *sequences;
-    struct notify_step *notify;
-    uint32_t locks; /* object_lock_count then */
-    bool read_only;
-};
-
-struct session_txn {
-    uint8_t block; /* enum txn_block */
-    bool read_only, deferrable;
-    uint8_t isolation;               /* enum kv_isolation */
-    bool uncommitted; /* asked for as READ UNCOMMITTED, which is called so and is none */
-    bool ran_statement;              /* isolation can be changed no more */
-    bool has_next_statement;         /* In TXN_IMPLICIT, the query has another statement. */
-    bool pipelined;                  /* a statement has run since the last Sync */
-    bool apart;                      /* its statement has it alone, and ends it */
-    struct kv_txn *kv;               /* NULL: nothing read or written yet, or failed and aborted */
-    struct catalog_overlay *overlay; /* NULL until DDL */
-    struct session_savepoint *savepoints;                 /* innermost first */
-    struct session_settings *settings, *settings_session; /* as they were at its start */
-    int64_t start_us;                                     /* now(): us since 2000-01-01 UTC */
-    uint64_t portals;                                     /* session.portal_count at its start */
-    struct object_locks *locks; /* server/lock's, from the first lock to commit or abort */
-    void *ddl;                  /* server/schema's, from the first DDL */
-    /* query/constraint's, in the arena: what SET CONSTRAINTS said; what it has deferred. */
-    const struct foreign_modes *foreign_modes;
-    struct deferred_events *deferred;
-    uint64_t deferred_trigger_count;            /* How many triggers it has ever deferred. */
-    const struct sequence_held *sequences;      /* sequence.c's: those whose rows it has locked */
-    const struct advisory_held *advisory;       /* advisory.h's: keys it has locked */
-    const struct advisory_step *advisory_steps; /* what it did to the session's locks, last first */
-    struct notify_step *notify;                 /* LISTEN and NOTIFY so far, last first */
-    uint32_t foreign_depth;                     /* actions that run, one inside the other */
-    struct large_descriptors *large;            /* large_object/large_object.c's, in the arena */
-    uint64_t large_moves;                       /* how often they were used */
-    uint64_t txid;                              /* session_txid.h; 0: nobody has asked */
-    uint64_t txid_since_us;                     /* The store's clock when it was assigned. */
-    struct txid_snapshot *txid_snapshot;        /* The last one computed, on the heap, or NULL. */
-    bool reads_latest;  /* statements see all that is committed, under any isolation */
-    bool tables_only;   /* an index is younger than its snapshot: plans do without */
-    /* One more than the routine_depth of the statement that validates rows, or 0. The routines that
-     * it calls do not get planner_options.validates_rows. */
-    uint32_t validation_depth;
-    /* The snapshot that a command without a portal shares with its STABLE routines, or NULL. */
-    const struct kv_read *command_read;
-    const struct job_link *jobs; /* The jobs that end with the transaction (job/job.h). */
-    struct arena arena; /* lives as long as the transaction */
-};
 
 /* ---- the session ---- */
 
@@ -208,21 +76,6 @@ struct statement_params {
 };
 
 enum session_activity { SESSION_IDLE, SESSION_ACTIVE };
-
-/* The table lock that a statement waits for. */
-struct object_awaited {
-    uint32_t oid; /* 0: it does not */
-    uint8_t mode; /* enum kv_table_lock */
-    uint64_t since_us;
-};
-
-/* The replication origin that a session has set up (replication/origin.h). */
-struct session_origin {
-    uint32_t number;
-    uint64_t id;  /* It is 0 if there is none. */
-    uint64_t lsn; /* This and the time are those of pg_replication_origin_xact_setup, or 0. */
-    int64_t commit_us;
-};
 
 struct session {
     struct sql_node *node;
@@ -255,21 +108,7 @@ struct session {
     struct kv_client kv_client; /* has this one's storage transactions and those beside it */
     /* Of the EXPLAIN, DECLARE or CREATE TABLE AS that runs: what its query may use. NULL: none. */
     const struct statement_params *params;
-    struct catalog_view view;  /* of the statement being run; catalog is a counted reference */
-    struct catalog_seen *seen; /* between session_views_keep and _drop: what `view` was before */
-    bool keeps_seen;
-    bool accepts_old_catalog;  /* See catalog_lease_hold_for. */
-    uint32_t old_catalog_uses; /* Counts how often that has made a difference. */
-    uint64_t view_stamp;  /* rises whenever view is made anew */
-    uint64_t view_number; /* session_catalog_number, settings and role it was made of */
-    struct session_settings *view_settings; /* counted */
-    uint32_t view_role;
-    uint64_t view_changes; /* catalog_overlay_stamp then */
-    uint32_t search_path[32];
-    struct session_temp temp;
-    struct session_origin origin;
-    struct session_forward *forward; /* session_forward.h; NULL for most statements */
-    struct notify_session *notify; /* server/notify; NULL until LISTEN or NOTIFY */
+    struct catalog_view view; /* of the statement being run; catalog is a counted reference */
 
     struct hashmap prepared;  /* by name */
     struct hashmap portals;   /* by name; "" the unnamed one */
@@ -283,11 +122,8 @@ struct session {
     struct arena message_arena; /* reset at every message */
     struct prng random;
     bool random_seeded;
-    void *sequences; /* currval's memory: sequence/'s, freed with the session by
-                        host_session_done */
 
     const struct session_above *above;
-    struct routine_session *routines;      /* server/routine's; NULL until one runs */
     uint32_t routine_depth, trigger_depth; /* those that run, one inside the other */
     struct trigger_host triggers;          /* see session_triggers */
     struct portal *running;                /* the innermost that computes; see portal.caller */
@@ -302,8 +138,6 @@ struct session {
     bool has_transaction_timed_out;
     uint64_t statement_count;
     uint8_t activity;
-    struct object_awaited awaits;
-    struct session_monitor monitor;
     bool begin_again; /* a command's plan was void before it ran: the command runs again */
     char statement_text[1024];
     const char *query; /* all of it, as the client sent it, while it runs; else NULL */
@@ -311,12 +145,21 @@ struct session {
     bool started;   /* create succeeded: settings are reported */
     bool terminate; /* pg_terminate_backend, shutdown: the connection ends after the statement */
     bool has_password, has_syntax_error; /* These describe the current statement, for the log. */
-    struct long_path *long_path; /* session_view.c: room for a path that exceeds search_path */
-    int64_t last_uuid_ticks;     /* The time of the session's last uuidv7(), in 1/4096 ms. */
-    uint64_t slot_changes;       /* A statement that has changed a slot cannot be retried. */
-    struct ddl_event *ddl_event; /* ddl_event.h; NULL unless event triggers watch a statement. */
-    /* A subscription's statement fires only row triggers, or fires them as each table's owner. */
-    bool is_applying_rows, is_truncating_as_owner;
+
+    /* Each subsystem has one member, so add new state to its struct and not here. These structs are
+     * embedded because other subsystems read them, or because every statement uses them. */
+    struct session_view_state view_state;   /* server/catalog */
+    struct object_awaited awaits;           /* server/lock */
+    struct session_monitor monitor;         /* server/monitor */
+    struct session_temp temp;               /* server/schema */
+    struct session_replication replication; /* server/replication */
+    /* These are NULL until the subsystem needs them. */
+    struct notify_session *notify;
+    struct session_sequences *sequences;
+    struct builtin_session *builtins;
+    struct routine_session *routines;
+    struct ddl_event *ddl_event;     /* ddl_event.h; set while event triggers watch a statement. */
+    struct session_forward *forward; /* session_forward.h; NULL for most statements. */
 };
 
 /* ---- activity ---- */

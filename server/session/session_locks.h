@@ -43,6 +43,13 @@ struct object_locks {
     struct task *maintainer;
 };
 
+/* The table lock that a statement waits for. */
+struct object_awaited {
+    uint32_t oid; /* 0: it does not */
+    uint8_t mode; /* enum kv_table_lock */
+    uint64_t since_us;
+};
+
 /* Returns the kept partitions of `locks`, which may be NULL. */
 static inline const uint32_t *object_locks_kept(const struct object_locks *locks)
 {

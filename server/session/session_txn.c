@@ -1,5 +1,7 @@
 /* session_txn.c: starts a session's transaction on demand, sets its modes, and decides which
  * statements may run in it. Commit and rollback are in statement/txn.c. */
+#include "server/session/session_txn.h"
+
 #include <string.h>
 #include <strings.h>
 

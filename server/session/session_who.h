@@ -14,8 +14,8 @@ struct session_who {
     uint8_t audited;    /* The audited classes, as a bit set of enum audit_class. */
     /* The portals with lower numbers belong to the caller of a security-restricted operation. */
     uint64_t first_own_portal;
-    /* The sequence on which nextval was last permitted. It is valid while session.view_stamp equals
-     * `usable_stamp`. */
+    /* The sequence on which nextval was last permitted. It is valid while session.view_state.stamp
+     * equals `usable_stamp`. */
     uint32_t usable_sequence;
     uint64_t usable_stamp;
     /* The last result of deferred_events_choose_role, and a hash of what it depends on. */

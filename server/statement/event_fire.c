@@ -44,7 +44,7 @@ static int fire_start(struct task *task, const struct utility_run *u,
     char tag[COMMAND_TAG_BYTES];
     uint32_t *functions;
     ddl_event_pop(s, result); /* An earlier attempt may have left a record. */
-    if (!may_fire(s) || s->keeps_seen || !event_trigger_covers(u->node))
+    if (!may_fire(s) || s->view_state.keeps_seen || !event_trigger_covers(u->node))
         return 0;
     struct ddl_event *event = ddl_event_push(s, result);
     if (fire(task, s, "ddl_command_start", statement_tag(u->node, tag), err))

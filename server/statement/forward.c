@@ -182,9 +182,9 @@ static bool is_alone(const struct session *s, const struct forward_run *run)
  * accepts stale reads must not wait for a leader that it could do without. */
 static bool is_session_portable(const struct session *s)
 {
-    return !s->temp.oid && !s->temp.catalog && !s->advisory && !s->random_seeded && !s->origin.id &&
-           !s->settings->s.max_read_staleness && !s->type_env.client_charset &&
-           !(s->who.audited & (AUDIT_READ | AUDIT_WRITE));
+    return !s->temp.oid && !s->temp.catalog && !s->advisory && !s->random_seeded &&
+           !s->replication.origin.id && !s->settings->s.max_read_staleness &&
+           !s->type_env.client_charset && !(s->who.audited & (AUDIT_READ | AUDIT_WRITE));
 }
 
 /* The constants of a prepared statement keep the meaning that they had when it was prepared. */

@@ -32,7 +32,7 @@ static int run_and_commit(struct task *task, struct session *s, struct portal *p
 {
     uint64_t mark = s->client->ops->mark(s->client);
     bool alone = commit && txn_is_new(s);
-    uint64_t slot_changes = s->slot_changes;
+    uint64_t slot_changes = s->replication.slot_changes;
     if (alone && !session_is_proxy(s)) /* A proxy commits only through its guard (X3). */
         kv_txn_expect_commit(session_kv(s));
     for (int attempt = 0;; attempt++) {
@@ -45,7 +45,7 @@ static int run_and_commit(struct task *task, struct session *s, struct portal *p
             forward_note_plan(s, p, tag);
         /* What it did to the session's own locks stays, whatever becomes of the transaction. */
         bool again = alone && s->txn.kv && kv_txn_wrote(s->txn.kv) && !s->txn.advisory_steps &&
-                     s->slot_changes == slot_changes;
+                     s->replication.slot_changes == slot_changes;
         if (commit) {
             bool is_postponed = kv_has_postponed_writes(s->txn.kv);
             rc = txn_commit(task, s, err);
@@ -183,9 +183,10 @@ static int refresh_view(struct task *task, struct session *s, const char *text, 
                         struct err *err)
 {
     lock_wait_log_begin(s);
-    s->accepts_old_catalog = true; /* The statement checks the catalog lease again when it runs. */
+    s->view_state.accepts_old_catalog =
+        true; /* The statement checks the catalog lease again when it runs. */
     int rc = s->txn.block == TXN_FAILED ? 0 : session_view_take(task, s, err);
-    s->accepts_old_catalog = false;
+    s->view_state.accepts_old_catalog = false;
     bool cut_off = rc == ERR_CANNOT_CONNECT_NOW || rc == ERR_SYSTEM_ERROR ||
                    rc == ERR_ADMIN_SHUTDOWN; /* it began to stop while it waited for others */
     return cut_off && txn_in_block(s) && is_rollback(task, s, text, len) ? 0 : rc;

@@ -253,7 +253,7 @@ void session_destroy(struct task *task, struct session *s)
     portal_drop_all(task, s);
     advisory_release_all(task, s);
     advisory_lease_destroy(task, s);
-    if (s->slot_changes)
+    if (s->replication.slot_changes)
         s->node->replication->release_slots(task, s);
     host_session_done(s);
     routine_session_done(s);

@@ -59,7 +59,7 @@ static void end_transaction(struct task *task, struct session *s, bool committed
     if (t->overlay) {
         catalog_overlay_destroy(t->overlay);
         s->view.overlay = NULL; /* rows that are kept may still name objects */
-        s->view_number = 0;
+        s->view_state.number = 0;
     }
     if (t->settings) {
         if (committed)
@@ -69,7 +69,7 @@ static void end_transaction(struct task *task, struct session *s, bool committed
         session_settings_unref(t->settings);
         session_settings_unref(t->settings_session);
     }
-    s->view_stamp += t->tables_only; /* plans may use indexes again */
+    s->view_state.stamp += t->tables_only; /* plans may use indexes again */
     struct arena arena = t->arena;
     arena_reset(&arena);
     *t = (struct session_txn){.arena = arena};
@@ -191,7 +191,7 @@ static bool roll_back_to(struct task *task, struct session *s, struct session_sa
     s->txn.notify = sp->notify;
     if (s->txn.overlay)
         catalog_overlay_rollback(s->txn.overlay, sp->seq);
-    s->view_stamp++; /* what was planned since then may know changes that are undone */
+    s->view_state.stamp++; /* what was planned since then may know changes that are undone */
     ddl_rollback_to(s, sp->seq, true);
     object_unlock_to(task, s, sp->locks);
     session_settings_restore(s, sp->settings, sp->settings_session);
@@ -223,7 +223,7 @@ void session_fail(struct task *task, struct session *s)
     task_cancel_clear(task);
     (void)!sequence_before_output(task, s, NULL); /* The error message may quote a value. */
     txn_fail(task, s);
-    if (s->slot_changes)
+    if (s->replication.slot_changes)
         s->node->replication->release_slots(task, s);
 }
 

@@ -409,7 +409,7 @@ static int run_ddl_once(struct task *task, struct utility_run *u, struct command
     s->txn.ran_statement |= !ast_is(lock_stmt, u->node); /* which takes no snapshot */
     uint32_t locks = object_lock_count(s);
     const struct advisory_step *advisory = s->txn.advisory_steps;
-    uint64_t slot_changes = s->slot_changes;
+    uint64_t slot_changes = s->replication.slot_changes;
     struct notify_step *notify = s->txn.notify;
     for (int attempt = 0;; attempt++) {
         uint32_t seq = kv_savepoint(session_kv(s));
@@ -426,7 +426,7 @@ static int run_ddl_once(struct task *task, struct utility_run *u, struct command
             retry = KV_RETRY_SCHEMA;
         s->begin_again = false;
         if (retry == KV_RETRY_NONE || retry == KV_RETRY_TXN || attempt >= 50 ||
-            s->slot_changes != slot_changes)
+            s->replication.slot_changes != slot_changes)
             return err->code;
         struct err trouble;
         advisory_undo(task, s, advisory);
@@ -489,11 +489,11 @@ static int run_ddl(struct task *task, struct utility_run *u, struct err *err)
     bool alone = u->last && u->top_level && txn_is_new(s);
     uint64_t mark = s->client->ops->mark(s->client);
     mono_ns until = env_mono_ns(task->env) + AGAIN_NS;
-    uint64_t slot_changes = s->slot_changes;
+    uint64_t slot_changes = s->replication.slot_changes;
     for (;;) {
         bool begun = false;
         int rc = run_ddl_steps(task, u, &begun, err);
-        begun |= s->slot_changes != slot_changes;
+        begun |= s->replication.slot_changes != slot_changes;
         if (!rc && alone) {
             begun |= s->txn.advisory_steps != NULL; /* so do the session's own locks */
             rc = txn_commit(task, s, err);

@@ -2,6 +2,7 @@
 #include "server/command/copy/copy_int.h"
 
 #include "server/command/command.h"
+#include "server/session/session_role.h"
 
 int copy_run(struct task *task, struct utility_run *u, const struct ast_copy_stmt *stmt,
              struct err *err)

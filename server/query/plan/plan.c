@@ -111,7 +111,7 @@ int plan_load(struct session *s, const struct plan *plan, struct cached_plan **o
     p->versions = arena_array(&p->arena, uint64_t, h->depends.n + 1);
     for (uint32_t i = 0; i < p->n_depends; i++)
         p->versions[i] = catalog_view_version(&s->view, p->depends[i]);
-    p->catalog_number = s->view_number;
+    p->catalog_number = s->view_state.number;
     p->publication_stamp = p->flags & PLAN_READ_ONLY ? 0 : publication_stamp(&s->view);
     fill_shape(plan, p);
     fill_locks(s, plan, p);
@@ -121,7 +121,7 @@ int plan_load(struct session *s, const struct plan *plan, struct cached_plan **o
 
 bool plan_holds(struct session *s, struct cached_plan *p)
 {
-    if (p->catalog_number == s->view_number)
+    if (p->catalog_number == s->view_state.number)
         return true;
     for (uint32_t i = 0; i < p->n_depends; i++)
         if (catalog_view_version(&s->view, p->depends[i]) != p->versions[i])

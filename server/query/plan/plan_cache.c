@@ -564,7 +564,7 @@ int plan_promise(struct session *s, struct prepared *pr, struct cached_plan *p, 
         cached_plan_unref(pr->plan);
         pr->plan = cached_plan_ref(p);
     }
-    pr->plan_stamp = s->view_stamp;
+    pr->plan_stamp = s->view_state.stamp;
     return 0;
 }
 
@@ -668,7 +668,7 @@ static int find_or_make(struct task *task, struct session *s, struct prepared *p
 int plan_get(struct task *task, struct session *s, struct prepared *pr, struct cached_plan **out,
              struct err *err)
 {
-    if (pr->plan && pr->plan_stamp == s->view_stamp && !wants_generic_plan(pr->plan) &&
+    if (pr->plan && pr->plan_stamp == s->view_state.stamp && !wants_generic_plan(pr->plan) &&
         pr->plan->serializable == is_serializable(s) && sizes_hold(task, s, pr->plan)) {
         *out = cached_plan_ref(pr->plan);
         return 0;

@@ -54,13 +54,13 @@ void plan_validity_end(struct session *s, const struct plan_recording *recording
 
 bool plan_validity_holds(struct session *s, struct cached_plan *plan)
 {
-    if (plan->catalog_number == s->view_number)
+    if (plan->catalog_number == s->view_state.number)
         return true;
     if (!plan->reads || !s->view.catalog || !catalog_overlay_empty(s->txn.overlay) ||
         plan->cluster_stamp != stamp_cluster(s->node) ||
         !catalog_answers_alike(s->view.catalog, plan->reads))
         return false;
-    plan->catalog_number = s->view_number;
+    plan->catalog_number = s->view_state.number;
     return true;
 }
 
@@ -133,7 +133,7 @@ int plan_validity_verify(struct task *task, struct session *s, const struct prep
 {
     /* Other settings could read the statement's constants differently. */
     if (!OPTIMIZATION(plan_verification) || !OPTIMIZATION(plan_cache) ||
-        plan->verified_number == s->view_number ||
+        plan->verified_number == s->view_state.number ||
         (statement->settings && statement->settings->plan_hash != s->settings->plan_hash))
         return 0;
     struct mem_account account = statement_account(s);
@@ -149,6 +149,6 @@ int plan_validity_verify(struct task *task, struct session *s, const struct prep
     if (plan->verified_number && fingerprint != plan->fingerprint)
         return err_set(err, ERR_INTERNAL_ERROR, "a cached plan is outdated by a catalog change");
     plan->fingerprint = fingerprint;
-    plan->verified_number = s->view_number;
+    plan->verified_number = s->view_state.number;
     return 0;
 }

@@ -35,7 +35,7 @@ struct cached_plan {
     const uint8_t *locks;        /* enum kv_table_lock of each */
     const uint8_t *schema_locks; /* of each storage the plan reads or writes */
     uint64_t *versions;
-    uint64_t catalog_number;      /* The last session.view_number that it was valid for. */
+    uint64_t catalog_number;      /* The last session.view_state.number that it was valid for. */
     uint64_t publication_stamp;   /* It is 0 for a plan that only reads. */
     uint64_t *rows;               /* of the plan's storages, when it was made */
     mono_ns sized;                /* they were last looked at */
@@ -159,7 +159,7 @@ struct prepared {
     struct statement_literals *literals; /* NULL until literals are found that can be parameters. */
     struct datum *literal_values;        /* The parameter values for its shared plan. */
     struct cached_plan *plan;            /* the last one */
-    uint64_t plan_stamp;                 /* session.view_stamp it was good for */
+    uint64_t plan_stamp;                 /* session.view_state.stamp it was good for */
     uint64_t prepared_us;
     struct session_settings *settings; /* those of that time, by which later plans read its
                                           constants, too; NULL: it runs at once */

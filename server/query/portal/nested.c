@@ -69,7 +69,7 @@ int statement_run_text(struct task *task, struct session *s, const char *text,
         struct portal *p;
         /* Attach the plan, so that opening the portal finds it again. */
         pr->plan = cached_plan_ref(plan);
-        pr->plan_stamp = s->view_stamp;
+        pr->plan_stamp = s->view_state.stamp;
         portal_create_internal(s, plan, &p);
         p->prepared = prepared_ref(pr);
         struct row_target target = {.each = each, .ctx = ctx};

@@ -49,8 +49,8 @@ static struct portal *new_portal(struct session *s, const char *name)
     p->account = statement_account(s);
     p->host.session = s;
     p->number = s->portal_count++;
-    p->view_number = s->view_number;
-    p->view_changes = s->view_changes;
+    p->view_number = s->view_state.number;
+    p->view_changes = s->view_state.changes;
     return p;
 }
 
@@ -324,7 +324,7 @@ static int settle_made(struct task *task, struct session *s, struct portal *p, s
 static int check_params(struct task *task, struct session *s, const struct portal *p,
                         struct err *err)
 {
-    if (p->view_number == s->view_number && p->view_changes == s->view_changes)
+    if (p->view_number == s->view_state.number && p->view_changes == s->view_state.changes)
         return 0;
     for (uint32_t i = 0; i < p->n_params && i < p->plan->n_params; i++)
         if (!row_is_current(task, &s->view, p->plan->params[i], &p->params[i]))
@@ -384,10 +384,10 @@ static int plan_for_snapshot(struct task *task, struct session *s, struct portal
     if (!is_older || s->txn.tables_only)
         return plan_prepared(task, s, p, err);
     s->txn.tables_only = true;
-    s->view_stamp++;
+    s->view_state.stamp++;
     int rc = plan_prepared(task, s, p, err);
     s->txn.tables_only = false;
-    s->view_stamp++;
+    s->view_state.stamp++;
     return rc;
 }
 
@@ -822,7 +822,7 @@ static bool prepare_retry(struct task *task, struct session *s, uint32_t savepoi
             return false;
         /* The newest catalog did not help: a snapshot that stays is older than an index (S18). */
         s->txn.tables_only |= attempt && s->txn.isolation != KV_READ_COMMITTED;
-        s->view_stamp++;
+        s->view_state.stamp++;
     }
     return true;
 }

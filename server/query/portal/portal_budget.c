@@ -174,7 +174,7 @@ static void prepare_restart(struct review *r, struct cached_plan *next, double t
     next->guarded->baseline = guarded->baseline;
     next->guarded->is_timed = true;
     budget->next = cached_plan_ref(next);
-    budget->view_stamp = p->host.session->view_stamp;
+    budget->view_stamp = p->host.session->view_state.stamp;
 }
 
 /* Both plans are compared by their predictions, so that an error in the price of work that they
@@ -271,7 +271,7 @@ struct cached_plan *portal_budget_take_plan(struct portal *p)
     struct cached_plan *next = budget->next;
     /* A plan without a budget is pinned, or must avoid indexes that the new plan may use. */
     budget->is_rescuing =
-        next && budget->view_stamp == p->host.session->view_stamp && p->plan->budget_us > 0;
+        next && budget->view_stamp == p->host.session->view_state.stamp && p->plan->budget_us > 0;
     if (!budget->is_rescuing)
         cached_plan_unref(next);
     cached_plan_unref(budget->observed);

@@ -3,9 +3,9 @@
 int portal_plan_for_description(struct task *task, struct session *s, struct prepared *pr,
                                 struct cached_plan **out, struct err *err)
 {
-    s->accepts_old_catalog = true;
+    s->view_state.accepts_old_catalog = true;
     int rc = portal_plan(task, s, pr, out, err);
-    s->accepts_old_catalog = false;
+    s->view_state.accepts_old_catalog = false;
     return rc;
 }
 
@@ -66,14 +66,14 @@ int portal_plan_and_choose_stale(struct task *task, struct session *s, struct po
                                              struct err *),
                                  struct err *err)
 {
-    uint32_t uses = s->old_catalog_uses;
-    s->accepts_old_catalog = true;
+    uint32_t uses = s->view_state.old_catalog_uses;
+    s->view_state.accepts_old_catalog = true;
     int rc = plan(task, s, p, err);
-    s->accepts_old_catalog = false;
+    s->view_state.accepts_old_catalog = false;
     if (rc)
         return rc;
     bool is_stale = portal_choose_stale(task, s, p);
-    if (uses == s->old_catalog_uses || (is_stale && !(p->plan->flags & PLAN_VOLATILE)))
+    if (uses == s->view_state.old_catalog_uses || (is_stale && !(p->plan->flags & PLAN_VOLATILE)))
         return 0;
     rc = plan(task, s, p, err);
     if (!rc)

@@ -25,7 +25,7 @@ void retry_point_init(struct retry_point *point, struct session *s)
         .output = s->client->ops->mark(s->client),
         .catalog_stamp = catalog_overlay_stamp(s->txn.overlay),
         .large_moves = s->txn.large_moves,
-        .slot_changes = s->slot_changes,
+        .slot_changes = s->replication.slot_changes,
         .prepared_count = s->prepared.count,
         .sequence_calls = sequence_call_count(s),
     };
@@ -56,7 +56,7 @@ bool retry_point_is_reachable(const struct retry_point *point, const struct sess
 {
     return !p->used_older_cursor && point->catalog_stamp == catalog_overlay_stamp(s->txn.overlay) &&
            point->large_moves == s->txn.large_moves && point->prepared_count == s->prepared.count &&
-           point->slot_changes == s->slot_changes;
+           point->slot_changes == s->replication.slot_changes;
 }
 
 static void restore_settings(struct session_settings **settings, struct session_settings *saved)

@@ -65,7 +65,7 @@ int apply_relation_find(struct apply_session *a, struct apply_relation *r, uint3
         r->table.name = subscription_quote_table(
             &r->arena, catalog_view_namespace_name(view, table->namespace_oid), table->name);
     r->is_found_by_oid = oid != 0;
-    r->catalog_number = a->s->view_number;
+    r->catalog_number = a->s->view_state.number;
     r->oid = table->oid;
     r->owner = table->owner;
     r->table.is_partitioned = table->relation->partition_key.n > 0;

@@ -34,9 +34,9 @@ static int run_statement(struct apply_batch *batch, const struct apply_table *t,
 {
     struct stream *s = container_of(batch, struct stream, batch);
     const struct apply_relation *r = container_of(t, struct apply_relation, table);
-    s->a->s->is_applying_rows = true;
+    s->a->s->replication.is_applying_rows = true;
     int rc = apply_session_write(s->a, r->owner, buf_text(&batch->sql), &batch->parameters, err);
-    s->a->s->is_applying_rows = false;
+    s->a->s->replication.is_applying_rows = false;
     s->failed = rc ? r : NULL;
     s->failed_action = action;
     *row_count = s->a->row_count;
@@ -172,7 +172,8 @@ static int find_target(struct stream *s, uint32_t remote_oid, struct apply_relat
     bool is_replay = s->final_lsn < s->w->replay_end_lsn;
     if (is_replay && (!r->copy_oid || !catalog_view_object(&s->a->s->view, r->copy_oid)))
         return 0;
-    if ((!r->oid || r->catalog_number != s->a->s->view_number || r->is_found_by_oid != is_replay) &&
+    if ((!r->oid || r->catalog_number != s->a->s->view_state.number ||
+         r->is_found_by_oid != is_replay) &&
         (apply_batch_send(&s->batch, err) ||
          apply_relation_find(s->a, r, is_replay ? r->copy_oid : 0, err)))
         return err->code;
@@ -214,9 +215,10 @@ static int truncate_tables(struct stream *s, const struct pgoutput *m, struct er
     }
     if (!rc && sql.len) {
         buf_put_text(&sql, m->has_restart_identity ? " RESTART IDENTITY" : "");
-        s->a->s->is_truncating_as_owner = !cat_attribute(s->w->subscription, "run_as_owner");
+        s->a->s->replication.is_truncating_as_owner =
+            !cat_attribute(s->w->subscription, "run_as_owner");
         rc = apply_session_run(s->a, buf_text(&sql), err);
-        s->a->s->is_truncating_as_owner = false;
+        s->a->s->replication.is_truncating_as_owner = false;
     }
     buf_done(&sql);
     return rc;

@@ -48,7 +48,7 @@ static int change_files(struct ddl *d, bool is_install, const struct datum *args
 int ddl_extension_call(struct task *task, struct session *s, enum host_func func,
                        const struct datum *args, struct err *err)
 {
-    if (s->keeps_seen)
+    if (s->view_state.keeps_seen)
         return session_unsupported(err, "changing an extension inside another catalog change");
     if (s->txn.read_only)
         return err_set(err, ERR_READ_ONLY_SQL_TRANSACTION,

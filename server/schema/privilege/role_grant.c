@@ -76,10 +76,10 @@ static int choose_grantor(struct ddl *d, struct membership_change *c, struct err
 static int authorize(struct ddl *d, struct membership_change *c, struct err *err)
 {
     struct membership_change asked = *c;
-    uint64_t stamp = d->s->view_stamp;
+    uint64_t stamp = d->s->view_state.stamp;
     if (choose_grantor(d, c, err) || ddl_use_role(d, c->role, err) || ddl_own(d, c->role, err))
         return err->code;
-    if (stamp != d->s->view_stamp) {
+    if (stamp != d->s->view_state.stamp) {
         *c = asked;
         if (choose_grantor(d, c, err))
             return err->code;
@@ -99,8 +99,8 @@ static int check_no_cycle(struct ddl *d, uint32_t role, uint32_t member, struct 
 {
     struct role_set above;
     int rc = 0;
-    for (uint64_t stamp = 0; !rc && stamp != d->s->view_stamp;) {
-        stamp = d->s->view_stamp;
+    for (uint64_t stamp = 0; !rc && stamp != d->s->view_state.stamp;) {
+        stamp = d->s->view_state.stamp;
         role_set_init(&above, d->view, role, ROLE_ANY_CHAIN);
         for (uint32_t i = 0; !rc && i < role_set_count(&above); i++)
             rc = ddl_own(d, role_set_at(&above, i), err);

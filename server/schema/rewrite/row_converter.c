@@ -78,7 +78,7 @@ int row_converter_apply(struct row_converter *c, enum convert_action action,
     int rc = exec_convert(c->plan, &env, request, take_rows, err);
     d->host.read = outer;
     /* An index function may have left the owner's view behind. */
-    return rc || s->view_role == s->role_oid ? rc : session_view_refresh(d->task, s, err);
+    return rc || s->view_state.role_oid == s->role_oid ? rc : session_view_refresh(d->task, s, err);
 }
 
 /* ---- a locked table ---- */

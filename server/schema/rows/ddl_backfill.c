@@ -446,7 +446,7 @@ int ddl_switch_database(struct ddl *d, uint32_t db_oid, struct err *err)
     d->s->db_oid = db_oid;
     /* Set a version number that no catalog has, which forces the session's catalog view to be
      * rebuilt for the new database. */
-    d->s->view_number = UINT64_MAX;
+    d->s->view_state.number = UINT64_MAX;
     return session_view_refresh(d->task, d->s, err);
 }
 

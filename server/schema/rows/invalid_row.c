@@ -151,12 +151,12 @@ static int run_query(struct ddl *d, const struct cat_object *table, const char *
     struct run_as_owner saved;
     s->txn.tables_only = true; /* An index may have the results of the other library. */
     s->txn.validation_depth = s->routine_depth + 1;
-    s->view_stamp++;
+    s->view_state.stamp++;
     run_as_owner_begin(s, table->owner, &saved);
     int rc = run_as_owner_end(s, &saved, ddl_run_latest(d, sql, note_row, is_found, err), err);
     s->txn.tables_only = was_tables_only;
     s->txn.validation_depth = 0;
-    s->view_stamp++;
+    s->view_state.stamp++;
     return rc;
 }
 

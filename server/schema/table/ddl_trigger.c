@@ -300,7 +300,7 @@ int ddl_fire_truncate(struct ddl *d, uint32_t table_oid, bool before, struct err
     const struct cat_object **all;
     struct trigger_host *host = session_triggers(d->s);
     uint32_t n = cat_triggers_of(d->view, table_oid, d->arena, &all);
-    bool is_for_owner = n && d->s->is_truncating_as_owner && !d->s->trigger_depth;
+    bool is_for_owner = n && d->s->replication.is_truncating_as_owner && !d->s->trigger_depth;
     struct run_as_owner saved = {0};
     if (is_for_owner)
         run_as_owner_begin(d->s, catalog_view_object(d->view, table_oid)->owner, &saved);

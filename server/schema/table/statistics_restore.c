@@ -443,7 +443,7 @@ int statistics_restore_call(struct task *task, struct expr_host *host, enum host
                             struct err *err)
 {
     struct session *s = host->ctx;
-    if (s->keeps_seen)
+    if (s->view_state.keeps_seen)
         return session_unsupported(err, "changing statistics inside another catalog change");
     if (s->txn.read_only)
         return err_set(err, ERR_READ_ONLY_SQL_TRANSACTION,
