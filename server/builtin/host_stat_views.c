@@ -3,7 +3,6 @@
 #include "server/builtin/host_stat.h"
 #include "server/job/job.h"
 #include "server/monitor/view_rows.h"
-#include "server/query/learn/view_plan_changes.h"
 #include "server/session/wait_name.h"
 #include "server/subscription/subscription_view.h"
 
@@ -19,6 +18,11 @@ static int add_wait_events(struct view *v, struct err *err)
     return 0;
 }
 
+static int add_plan_changes(struct view *v, struct err *err)
+{
+    return v->session->above->add_plan_changes(v, err);
+}
+
 static const struct {
     const char *name;
     view_fn *add_rows;
@@ -30,7 +34,7 @@ static const struct {
     {"cairn_node_stat_statements", view_statements, VIEW_BY_NODE},
     {"cairn_stat_statement_examples", view_statement_examples},
     {"cairn_stat_plans", view_statements, VIEW_BY_PLAN},
-    {"cairn_stat_plan_changes", view_plan_changes},
+    {"cairn_stat_plan_changes", add_plan_changes},
     {"pg_stat_database", view_databases},
     {"pg_stat_database_conflicts", view_databases},
     {"cairn_node_stat_database", view_databases, VIEW_BY_NODE},

@@ -4,14 +4,15 @@
 
 #include "base/crypto/tls.h"
 #include "base/runtime/env_local.h"
-#include "server/security/auth/hba.h"
+
+enum { ADDRESS_TEXT_BYTES = 48 }; /* Room for a numeric IPv4 or IPv6 address. */
 
 /* Describes how a session's client is connected (session.login). */
 struct login_facts {
     struct local_peer peer;
     bool is_local; /* True if the client connected through the Unix socket. */
     uint8_t address[16];
-    char host[RULE_ADDRESS_BYTES];
+    char host[ADDRESS_TEXT_BYTES];
     bool has_tls;
     struct tls_connection_info tls;
     const char *method; /* The authentication method that was used or required. A static string. */

@@ -1,6 +1,5 @@
-/* session_above.h: callbacks through which lower layers reach the higher folders of server/
- * (run, routine and statement). Every session points to the same table, which
- * statement/session_life.c fills in. */
+/* session_above.h: callbacks through which a subsystem reaches those above it (server/README.md).
+ * Every session points to the same table, which statement/session_life.c fills in. */
 #ifndef CAIRN_SERVER_SESSION_SESSION_ABOVE_H
 #define CAIRN_SERVER_SESSION_SESSION_ABOVE_H
 
@@ -13,6 +12,7 @@ struct index_question;
 struct session;
 struct sql_node;
 struct utility_run;
+struct view;
 
 struct session_above {
     /* Handles a foreign key action or a deferred foreign key check, which run statements of their
@@ -22,6 +22,8 @@ struct session_above {
     /* Adds the rows of pg_cursors if `cursors` is true, and those of pg_prepared_statements
      * otherwise. */
     void (*add_portals)(const struct session *s, bool cursors, struct system_rows *rows);
+    /* Adds the rows of cairn_stat_plan_changes. */
+    int (*add_plan_changes)(struct view *v, struct err *err);
     /* Returns a key of a cursor's current row for WHERE CURRENT OF (see portal_key_get). */
     int (*cursor_key)(struct session *s, const struct datum *args, struct arena *arena,
                       struct datum *out, struct err *err);

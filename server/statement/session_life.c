@@ -16,6 +16,7 @@
 #include "server/notify/notify.h"
 #include "server/query/constraint/foreign.h"
 #include "server/query/function/query_function.h"
+#include "server/query/learn/view_plan_changes.h"
 #include "server/query/portal/portal_key.h"
 #include "server/routine/routine.h"
 #include "server/schema/common/ddl.h"
@@ -186,6 +187,7 @@ static const struct session_above above = {.foreign_event = foreign_event,
                                            .large_owned = large_store_owned,
                                            .large_reassign_owned = large_store_reassign_owned,
                                            .cursor_key = portal_key_get,
+                                           .add_plan_changes = view_plan_changes,
                                            .add_portals = portal_add_rows};
 
 int session_create(struct task *task, struct sql_node *node, const struct session_start *start,
