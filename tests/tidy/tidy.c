@@ -138,6 +138,7 @@ static void check_file(struct tidy *t, const char *path)
     if (s->is_c) {
         check_includes(t, s);
         check_code(t, s);
+        check_subsystem(t, s);
         circles_add(t->circles, s);
     }
     source_free(s);
@@ -213,6 +214,7 @@ int main(int argc, char **argv)
     walk(&t, "");
     check_circles(&t, t.circles);
     check_names(&t, t.names, t.circles);
+    check_subsystem_sizes(&t);
     check_exceptions(&t);
     free(t.exceptions);
     fprintf(stderr, "tidy: %d files, %d faults\n", t.files, t.faults);

@@ -23,7 +23,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-enum { PATH_SIZE = 512, LINE_TEXT = 1024, NAME_SIZE = 128 };
+enum { PATH_SIZE = 512, LINE_TEXT = 1024, NAME_SIZE = 128, SUBSYSTEMS_MAX = 64 };
 
 struct exception {
     char path[PATH_SIZE], check[NAME_SIZE];
@@ -52,6 +52,7 @@ struct tidy {
     bool figures;
     struct circles *circles;
     struct names *names;
+    int subsystem_lines[SUBSYSTEMS_MAX]; /* In the order of tidy_subsystem.c. */
 };
 
 void *tidy_alloc(size_t bytes);
@@ -74,6 +75,9 @@ const char *find_word(const char *from, const char *word);
 void check_includes(struct tidy *t, const struct source *s);
 void check_text(struct tidy *t, const struct source *s);
 void check_code(struct tidy *t, const struct source *s);
+/* Checks a file of the server, and counts its lines for check_subsystem_sizes. */
+void check_subsystem(struct tidy *t, const struct source *s);
+void check_subsystem_sizes(struct tidy *t);
 /* Over all files: each is added, then they are checked. */
 struct circles *circles_create(void);
 void circles_add(struct circles *c, const struct source *s);

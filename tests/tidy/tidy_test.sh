@@ -32,7 +32,8 @@ if [ "${UPDATE:-}" = 1 ]; then cp "$W/out" "$HERE/bad.expected"; fi
 diff "$HERE/bad.expected" "$W/out"
 result "faults of the bad tree" $?
 for check in include include-order system thread-local typedef macro global blank columns file-size \
-    function-size left-over workplace essay readme folder-circle file-circle names exception; do
+    function-size left-over workplace essay readme folder-circle file-circle names exception \
+    subsystem subsystem-size; do
     grep -q ": $check: " "$W/out"
     result "no planted fault was found by $check" $?
 done

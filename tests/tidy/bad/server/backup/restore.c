@@ -1,0 +1,1 @@
+#include "server/schema/rows/ddl_verify.h"
