@@ -9,12 +9,6 @@ SERVER=$SOURCE SHOP=${SOURCE%/*}/shop
 server() { sql "$SERVER" -c "$1" 2>&1; }
 old() { sql "$SHOP?user=${2:-keeper}" -c "$1" 2>&1; }
 new() { sql "$(node_url 1)" -c "\\c ${2:-first}" -c "$1" 2>&1; }
-imports() { # STATUS TEXT OPTION...
-    expected=$1 text=$2
-    shift 2
-    "$BUILD/cairnctl" import "$SOURCE" --url "$(node_http 1)" "$@" >"$DIR/said" 2>&1
-    check "import $*" "$expected $text" "$? $(grep -o -m 1 -F -e "$text" "$DIR/said" || cat "$DIR/said")"
-}
 shows() { [ "$(server "$1")" = "$2" ]; }
 set_standbys() {
     server "ALTER SYSTEM SET synchronous_standby_names = '$1'"

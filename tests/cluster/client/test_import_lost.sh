@@ -8,12 +8,6 @@ NODES=1 start_cluster "$1"
 start_postgres 'fsync = off' 'autovacuum = off'
 old() { sql "$SOURCE" -c "$1" 2>&1; }
 new() { sql "$(node_url 1)" -c "$1" 2>&1; }
-imports() { # STATUS TEXT OPTION...
-    expected=$1 text=$2
-    shift 2
-    "$BUILD/cairnctl" import "$SOURCE" --url "$(node_http 1)" "$@" >"$DIR/said" 2>&1
-    check "import $*" "$expected $text" "$? $(grep -o -m 1 -F -e "$text" "$DIR/said" || cat "$DIR/said")"
-}
 ROWS='SELECT enum_range(NULL::mood), md5(string_agg(p::text, $$$$ ORDER BY id)), ARRAY(SELECT n FROM bare ORDER BY n) FROM pages p'
 agree() { [ "$(old "$ROWS")" = "$(new "$ROWS")" ]; }
 change() { # SERVER LABEL POSITION

@@ -8,12 +8,6 @@ start_postgres 'fsync = off' "DateStyle = 'German'" "TimeZone = 'Asia/Tokyo'"
 old() { sql "$SOURCE" -c "$1" 2>&1; }
 new() { sql "$(node_url 1)" -c "$1" 2>&1; }
 change() { old 'CALL change()' || exit 1; }
-imports() { # STATUS TEXT OPTION...
-    expected=$1 text=$2
-    shift 2
-    "$BUILD/cairnctl" import "$SOURCE" --url "$(node_http 1)" "$@" >"$DIR/said" 2>&1
-    check "import $*" "$expected $text" "$? $(grep -o -m 1 -F -e "$text" "$DIR/said" || cat "$DIR/said")"
-}
 kill_in() { # STEP OPTION...
     step=$1
     shift

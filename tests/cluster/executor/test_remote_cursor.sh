@@ -2,11 +2,12 @@
 # A cursor over a join gets its first rows without the whole result being sent to its node. So does a
 # PL/pgSQL loop that can end early.
 . "$(dirname "$0")/../support/common.sh"
+. "$(dirname "$0")/../support/metrics.sh"
 use_ram_disk
 export FIXED_LEADERS=1
 # With these values, the planner puts even a small join into a fragment.
 OPTIMIZATIONS=normal,follower_reads=off,read_leases=off,distributed_plan_cost=0 start_cluster "$1"
-received() { curl -s "http://$(node_http "$1")/metrics" | awk '/^cairn_rpc_bytes_received_total/ { n += $2 } END { printf "%d", n }'; }
+received() { metric_sum "$1" rpc_bytes_received_total; }
 for tablets in 1 6; do
     sql "$(node_url 1)" -c "CREATE TABLE t$tablets (id int PRIMARY KEY, g int) WITH (tablets = $tablets)" \
         -c "INSERT INTO t$tablets SELECT n, n % 2 FROM generate_series(1, 6000) n" -c "ANALYZE t$tablets" || exit 1

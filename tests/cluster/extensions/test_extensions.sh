@@ -5,8 +5,7 @@
 . "$(dirname "$0")/../support/postgres_source.sh"
 use_ram_disk
 start_cluster "$1"
-PGBIN=${PGBIN:-/usr/lib/postgresql/15/bin}
-[ -x "$PGBIN/initdb" ] || skip 'PostgreSQL 15 is not installed'
+require_postgres_15
 SCRIPTS=$(dirname "$0")/scripts
 FILES=$DIR/files
 mkdir "$FILES"

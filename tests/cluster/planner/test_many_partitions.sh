@@ -2,6 +2,7 @@
 # An INSERT plans and locks only the partitions of its rows, and a statement that cannot prune needs
 # little memory for each partition. COPY reuses its plan for as long as that is valid.
 . "$(dirname "$0")/../support/common.sh"
+. "$(dirname "$0")/../support/metrics.sh"
 export NODES=1 CORES=1
 use_ram_disk
 start_cluster "$1"
@@ -46,7 +47,7 @@ check "a search fits" 7 "$(limited 'SELECT k FROM r WHERE id = 7')"
 check "the newest row fits" 399 "$(limited 'SELECT id FROM r ORDER BY k DESC, id DESC LIMIT 1')"
 check "DELETE fits" 7 "$(limited 'DELETE FROM r WHERE id = 7 RETURNING k')"
 
-plans_made() { curl -s "http://$(node_http 1)/metrics" | awk '/^cairn_sql_plans_cached/ { n += $2 } END { print n }'; }
+plans_made() { metric_sum 1 sql_plans_cached; }
 # copy TARGET ROW [OPTIONS] copies one row as the role $ROLE, and prints the SQLSTATE if that fails.
 copy() {
     echo "$2" | sql "$URL" -v VERBOSITY=sqlstate -c "SET ROLE ${ROLE:-NONE}" \

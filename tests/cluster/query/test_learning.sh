@@ -2,6 +2,7 @@
 # The planner learns row counts from executions, applies them to other statements, shares them
 # between nodes, keeps them across a restart, and hides them from roles that may not read the rows.
 . "$(dirname "$0")/../support/common.sh"
+. "$(dirname "$0")/../support/metrics.sh"
 export OPTIMIZATIONS=learning_table_rows=1000,learning_warmup_rows=1,learning_execution_rows=1,plan_trial_rows=off
 start_cluster "$1"
 URL=$(node_url 1)
@@ -53,7 +54,7 @@ check "a WITH query is not corrected twice" yes "$(is_near 10000 "$SPOOLED")"
 run 'SELECT (SELECT count(*) FROM facts WHERE a / b = 1)'
 check "a subplan teaches" yes "$(is_near 10000 'SELECT id FROM facts WHERE a / b = 1')"
 
-plans_made() { curl -s "http://$(node_http 1)/metrics" | awk '/^cairn_sql_plans_cached/ { n += $2 } END { print n }'; }
+plans_made() { metric_sum 1 sql_plans_cached; }
 # Each core has its own cache, so one session runs all executions. Background work can also cause
 # planning, so the check is repeated with a condition that has not been learned yet.
 remainder='a % b'

@@ -2,12 +2,13 @@
 # A cached plan survives the catalog changes that do not affect it, and no others. The caches of
 # plans and statistics have no limit on their number of entries.
 . "$(dirname "$0")/../support/common.sh"
+. "$(dirname "$0")/../support/metrics.sh"
 export NODES=1 CORES=1 OPTIMIZATIONS=plan_verification=retry
 use_ram_disk
 FIXED_PLANS=1 start_cluster "$1"
 URL=$(node_url 1)
 run() { sql "$URL" -c 'SET client_min_messages = error' -c "$1" >/dev/null || exit 1; }
-plans_made() { curl -s "http://$(node_http 1)/metrics" | awk '/^cairn_sql_plans_cached/ { n += $2 } END { print n }'; }
+plans_made() { metric_sum 1 sql_plans_cached; }
 # answer STATEMENT prints the rows or the SQLSTATE. The role is $ROLE, and nothing is committed.
 ROLE=NONE
 answer() {

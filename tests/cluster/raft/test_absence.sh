@@ -6,11 +6,11 @@
 #   MISSED_MB=3      how much is written during the absence
 #   AWAY_SECONDS=0   the time over which those writes are spread
 . "$(dirname "$0")/../support/common.sh"
+. "$(dirname "$0")/../support/metrics.sh"
 : "${DATA_MB:=12}" "${MISSED_MB:=3}" "${AWAY_SECONDS:=0}"
 FIXED_LEADERS=1 SETTINGS='tablet_size_max = 0
 node_mem_limit = 128MB' start_cluster "$1"
 
-metric() { curl -s "http://$(node_http "$1")/metrics" | awk -v name="cairn_$2" 'index($1, name) == 1 { sum += $2 } END { printf "%.0f", sum }'; }
 # Writes one megabyte, which is too random to be compressed, over the given part of the table.
 # Each write changes the values, because unchanged ones would not be logged.
 write_megabyte() { # NODE NUMBER
@@ -44,7 +44,7 @@ restart $second
 write_third $second 2
 restart $third
 write_third $third 3
-echo "node $away was away for $(($(date +%s) - left)) s; the WAL of node $third has $(($(metric $third log_bytes) >> 20)) MB"
+echo "node $away was away for $(($(date +%s) - left)) s; the WAL of node $third has $(($(metric_sum $third log_bytes) >> 20)) MB"
 
 start_node "$away"
 eventually sql "$(node_url "$away")" -c 'SELECT 1'
@@ -52,7 +52,7 @@ eventually status status
 echo "its peak memory was $(awk '/VmHWM/ { print int($2 / 1024) }' "/proc/$(node_pid "$away")/status") MB"
 "$BUILD/cairnctl" check t --quiet --url "$(node_http $third)"
 round_is 'the replicas are equal' $?
-received=$(metric "$away" rpc_bytes_received)
+received=$(metric_sum "$away" rpc_bytes_received)
 percent=$((100 * received / (MISSED_MB << 20)))
 [ "$percent" -ge 100 ] && [ "$percent" -le 150 ]
 round_is "it missed $MISSED_MB MB of rows and received $percent % of that (at most 150 %)" $?

@@ -4,8 +4,7 @@
 . "$(dirname "$0")/../support/postgres_source.sh"
 use_ram_disk
 start_cluster "$1"
-PGBIN=${PGBIN:-/usr/lib/postgresql/15/bin}
-[ -x "$PGBIN/initdb" ] || skip 'PostgreSQL 15 is not installed'
+require_postgres_15
 start_postgres 'fsync = off' 'max_prepared_transactions = 1'
 on() { sql "$(node_url "$1")" -v VERBOSITY=sqlstate -c "$2" 2>&1; }
 play() { psql -X -A -t -e -v VERBOSITY=sqlstate "$1" <"$(dirname "$0")/stream_contents.sql" 2>&1; }

@@ -6,8 +6,7 @@
 : "${OPTIMIZATIONS:=online_rewrite_bytes=0}"
 use_ram_disk
 start_cluster "$1"
-PGBIN=${PGBIN:-/usr/lib/postgresql/15/bin}
-[ -x "$PGBIN/initdb" ] || skip 'PostgreSQL 15 is not installed'
+require_postgres_15
 start_postgres 'fsync = off'
 
 in_database() { echo "${1%/*}/$2"; }

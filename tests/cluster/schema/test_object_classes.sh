@@ -7,8 +7,7 @@
 . "$(dirname "$0")/../support/postgres_source.sh"
 use_ram_disk
 start_cluster "$1"
-PGBIN=${PGBIN:-/usr/lib/postgresql/15/bin}
-[ -x "$PGBIN/initdb" ] || skip 'PostgreSQL 15 is not installed'
+require_postgres_15
 start_postgres 'fsync = off'
 
 # A line has the class in object_class.def, the kind, the name that generic commands use, and the

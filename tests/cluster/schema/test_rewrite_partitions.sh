@@ -3,15 +3,13 @@
 # and stores the new definition of each.
 . "$(dirname "$0")/../support/common.sh"
 . "$(dirname "$0")/../support/jobs.sh"
+. "$(dirname "$0")/../support/metrics.sh"
 export OPTIMIZATIONS=online_rewrite_bytes=0,switch_locks_together=normal,switch_batch_tables=64
 PARTITIONS=${PARTITIONS:-150}
 use_ram_disk
 start_cluster "$1"
 q() { sql "$(node_url 1)" -c "$1" 2>&1 | without_progress; }
-syncs() {
-    curl -s --noproxy '*' "http://$(node_http 1)/metrics" |
-        awk '/^cairn_log_syncs_total/ { sum += $2 } END { print sum }'
-}
+syncs() { metric_sum 1 log_syncs_total; }
 waits_for() { [ "$(q "SELECT count(*) FROM cairn_jobs WHERE phase LIKE 'waiting for process %table \"$1\"'")" = 1 ]; }
 open_session() {
     rm -f "$DIR/in" "$DIR/out" && mkfifo "$DIR/in"

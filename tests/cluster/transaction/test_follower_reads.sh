@@ -2,6 +2,7 @@
 # Reads through a node that does not lead the data: a join takes one round trip, a table that nobody
 # writes takes none and is still current, and max_read_staleness outlives the majority.
 . "$(dirname "$0")/../support/common.sh"
+. "$(dirname "$0")/../support/metrics.sh"
 export FIXED_LEADERS=1
 # The lower threshold lets the test pass on a slow machine.
 OPTIMIZATIONS=normal,read_lease_reads=4 start_cluster "$1"
@@ -30,7 +31,7 @@ check 'a join' 1470 "$(sql "$F" -c "$JOIN")"
 # A lookup of many keys waits for read indexes. No row comes from another node, and the last commit is seen.
 sql "$L" -c 'CREATE TABLE large (id int PRIMARY KEY, v text) WITH (tablets = 3)' \
     -c 'INSERT INTO large SELECT n, md5(n::text) FROM generate_series(1, 40000) n' || exit 1
-received() { curl -s "http://$(node_http $follower)/metrics" | awk '/^cairn_rpc_bytes_received_total/ { n += $2 } END { print n }'; }
+received() { metric_sum "$follower" rpc_bytes_received_total; }
 scans_own_replicas() {
     before=$(received)
     value=$(sql "$L" -c 'UPDATE large SET v = md5(v) WHERE id = 40000 RETURNING v')

@@ -2,6 +2,7 @@
 # Sessions read a group of another core without messages to that core, and see what it would show
 # them (transactions.md, R24 to R26).
 . "$(dirname "$0")/../support/common.sh"
+. "$(dirname "$0")/../support/metrics.sh"
 : "${CORES:=4}" "${TRANSACTIONS:=200}"
 CLIENTS=16
 use_ram_disk
@@ -11,7 +12,7 @@ sql "$(node_url 1)" -c 'CREATE TABLE account (id int PRIMARY KEY, balance int, v
     -c 'INSERT INTO account SELECT g, 0, 0 FROM generate_series(0, 999) g' -c 'VACUUM ANALYZE account' || exit 1
 leader=$(leader_of account)
 
-messages() { curl -s --noproxy '*' "http://$(node_http "$leader")/metrics" | awk '/^cairn_core_messages_total/ { n += $2 } END { print n }'; }
+messages() { metric_sum "$leader" core_messages_total; }
 # run NODE SCRIPT... runs the scripts with pgbench, and fails if one of their statements does.
 run() {
     url=$(node_url "$1") && shift

@@ -3,6 +3,7 @@
 # binder chose. UPDATE=1 rewrites released_builtins.txt, which has the count and checksum of each
 # table for every version but the newest. An existing line's count must never rise.
 . "$(dirname "$0")/../support/common.sh"
+. "$(dirname "$0")/../support/stores.sh"
 DIR=$(mktemp -d)
 released=tests/cluster/upgrade/released_builtins.txt
 newest=$(grep -c '^VERSION(' base/cluster_version.def)
@@ -28,9 +29,7 @@ done
 
 # A second node keeps the cluster from finalizing itself.
 open_store() {
-    rm -rf "$DIR/nodes"
-    mkdir -m 700 "$DIR/nodes"
-    tar -xzSf "tests/cluster/upgrade/stores/$2.tar.gz" -C "$DIR/nodes" || exit 1
+    unpack_store "$2"
     NODES=1 start_cluster "$1"
     machine 2
     start_node 2

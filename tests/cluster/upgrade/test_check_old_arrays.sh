@@ -3,9 +3,8 @@
 # commands that it prints convert them.
 . "$(dirname "$0")/../support/common.sh"
 . "$(dirname "$0")/../support/findings.sh"
-DIR=$(mktemp -d)
-mkdir -m 700 "$DIR/nodes"
-tar -xzSf tests/cluster/upgrade/stores/relabeled.tar.gz -C "$DIR/nodes" || exit 1
+. "$(dirname "$0")/../support/stores.sh"
+unpack_store relabeled
 NODES=1 start_cluster "$1"
 
 check 'a view that groups a whole row by its columns' '{"id":1}' "$(q 'SELECT * FROM grouped')"

@@ -3,9 +3,8 @@
 # and the commands that it prints repair it.
 . "$(dirname "$0")/../support/common.sh"
 . "$(dirname "$0")/../support/findings.sh"
-DIR=$(mktemp -d)
-mkdir -m 700 "$DIR/nodes"
-tar -xzSf tests/cluster/upgrade/stores/miscopied.tar.gz -C "$DIR/nodes" || exit 1
+. "$(dirname "$0")/../support/stores.sh"
+unpack_store miscopied
 start_with_icu "$1" 1r
 
 check 'keys without a hash are still used' 'cy' "$(q "SELECT name FROM sound WHERE name = 'cy'")"

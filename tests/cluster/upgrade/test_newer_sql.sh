@@ -3,9 +3,8 @@
 # beside a user's own, and survive templates, dumps and backups.
 . "$(dirname "$0")/../support/common.sh"
 . "$(dirname "$0")/../support/findings.sh"
-DIR=$(mktemp -d)
-mkdir -m 700 "$DIR/nodes"
-tar -xzSf tests/cluster/upgrade/stores/format8.tar.gz -C "$DIR/nodes" || exit 1
+. "$(dirname "$0")/../support/stores.sh"
+unpack_store format8
 NODES=1 start_cluster "$1"
 machine 2 # A second node keeps the cluster from finalizing itself.
 start_node 2

@@ -3,9 +3,8 @@
 # and the newer forms of stored text are written only after finalization.
 . "$(dirname "$0")/../support/common.sh"
 . "$(dirname "$0")/../support/findings.sh"
-DIR=$(mktemp -d)
-mkdir -m 700 "$DIR/nodes"
-tar -xzSf tests/cluster/upgrade/stores/definitions.tar.gz -C "$DIR/nodes" || exit 1
+. "$(dirname "$0")/../support/stores.sh"
+unpack_store definitions
 NODES=1 start_cluster "$1"
 eventually sql "$(node_url 1)" -c 'ALTER SYSTEM SET privileges = enforce'
 

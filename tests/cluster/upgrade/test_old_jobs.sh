@@ -3,13 +3,11 @@
 # The second pass resumes them two days later, when the row versions that they missed are gone.
 . "$(dirname "$0")/../support/common.sh"
 . "$(dirname "$0")/../support/jobs.sh"
+. "$(dirname "$0")/../support/stores.sh"
 export NODES=1
-DIR=$(mktemp -d)
 
 open_store() { # BUILD_DIR
-    rm -rf "$DIR/nodes"
-    mkdir -m 700 "$DIR/nodes"
-    tar -xzSf tests/cluster/upgrade/stores/jobs.tar.gz -C "$DIR/nodes" || exit 1
+    unpack_store jobs
     start_cluster "$1"
 }
 

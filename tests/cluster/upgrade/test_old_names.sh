@@ -2,9 +2,8 @@
 # A store of cluster version 12 that uses the names of PostgreSQL 16 to 18 as its own (stores/names.sql)
 # gives the answers that it gave then, whichever version it reports.
 . "$(dirname "$0")/../support/common.sh"
-DIR=$(mktemp -d)
-mkdir -m 700 "$DIR/nodes"
-tar -xzSf tests/cluster/upgrade/stores/names.tar.gz -C "$DIR/nodes" || exit 1
+. "$(dirname "$0")/../support/stores.sh"
+unpack_store names
 NODES=1 start_cluster "$1"
 
 compare() {

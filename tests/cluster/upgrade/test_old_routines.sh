@@ -3,9 +3,8 @@
 # newer routines follow collations and domains.
 . "$(dirname "$0")/../support/common.sh"
 . "$(dirname "$0")/../support/findings.sh"
-DIR=$(mktemp -d)
-mkdir -m 700 "$DIR/nodes"
-tar -xzSf tests/cluster/upgrade/stores/routines.tar.gz -C "$DIR/nodes" || exit 1
+. "$(dirname "$0")/../support/stores.sh"
+unpack_store routines
 NODES=1 start_cluster "$1"
 
 try() { q "BEGIN; $1; ROLLBACK"; }

@@ -2,12 +2,7 @@
 # A cluster keeps an older cluster version, even as it grows, until the upgrade is finalized. A new
 # cluster starts finalized. upgrade.sh tests upgrades with a real older binary.
 . "$(dirname "$0")/../support/common.sh"
-DIR=$(mktemp -d)
-unpack() {
-    rm -rf "$DIR/nodes"
-    mkdir -m 700 "$DIR/nodes"
-    tar -xzSf "tests/cluster/upgrade/stores/${1:-e4ac450}.tar.gz" -C "$DIR/nodes" || exit 1
-}
+. "$(dirname "$0")/../support/stores.sh"
 format_of() { od -An -tu1 -j8 -N1 "$(node_store "$1")/IDENTITY" | tr -d ' '; }
 level() { sql "$(node_url "$1")" -c "SELECT cairn_upgrade_check() ->> 'level'"; }
 new_form() { sql "$(node_url "$1")" -c "CREATE TYPE mood AS ENUM ('fine')" 2>&1; }
@@ -18,13 +13,13 @@ check 'a new cluster' "0 the upgrade is finalized at cluster version $program" "
 check 'its format' 3 "$(format_of 1)"
 stop_cluster
 
-unpack
+unpack_store e4ac450
 NODES=1 start_cluster "$1"
 check 'a node alone is finalised by what needs it' " $program 3" "$(new_form 1) $(level 1) $(format_of 1)"
 check 'and says so' 1 "$(grep -c 'event=finalised' "$(node_store 1).log")"
 stop_cluster
 
-unpack level7
+unpack_store level7
 NODES=1 start_cluster "$1"
 sql "$(node_url 1)" -c "CREATE VIEW older AS SELECT int4range(1, 2)"
 check 'what its level knows' 7 "$(level 1)"
@@ -32,7 +27,7 @@ sql "$(node_url 1)" -c "CREATE DOMAIN newer AS oid CHECK (lo_get(VALUE) > '')"
 check 'a function of the newest level' "$program" "$(level 1)"
 stop_cluster
 
-unpack format7
+unpack_store format7
 NODES=1 start_cluster "$1"
 check 'a view stores a percentile as it was written' 11 "$(sql "$(node_url 1)" -c \
     'CREATE VIEW median AS SELECT percentile_disc(0.5) WITHIN GROUP (ORDER BY 1)' 2>&1)$(level 1)"
@@ -40,7 +35,7 @@ sql "$(node_url 1)" -c 'CREATE VIEW direct AS SELECT cairn_sorted_value(1, 1, 0.
 check 'the internal aggregate needs a later version' "$program" "$(level 1)"
 stop_cluster
 
-unpack
+unpack_store e4ac450
 NODES=1 start_cluster "$1"
 check 'an old store is left as it is' '5 1' "$(level 1) $(format_of 1)"
 for n in 2 3; do

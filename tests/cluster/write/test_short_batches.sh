@@ -2,9 +2,10 @@
 # A bulk load must not wait for the log for each row if its rows arrive one by one.
 export NODES=1
 . "$(dirname "$0")/../support/common.sh"
+. "$(dirname "$0")/../support/metrics.sh"
 use_ram_disk
 start_cluster "$1"
-syncs() { curl -s "http://$(node_http 1)/metrics" | awk '/^cairn_log_syncs_total/ { n += $2 } END { printf "%d", n }'; }
+syncs() { metric_sum 1 log_syncs_total; }
 
 before=$(syncs)
 sql "$URLS" -c "CREATE TABLE t AS SELECT g, digest FROM generate_series(1, 3000) g,
