@@ -11,7 +11,6 @@
 #include "types/type/numeric/numeric.h"
 
 enum {
-    FUNC_DATE_PART = 1384,
     FUNC_TIMESTAMP_PART = 2021,
     FUNC_EXTRACT_DATE = 6199,
     FUNC_EXTRACT_TIMESTAMP = 6202,
@@ -26,8 +25,8 @@ static bool is_constant(const struct expr *e)
 /* Returns the column of which `e` is the year, or NULL. */
 static struct expr *find_column(const struct expr *e)
 {
-    if (e->op != EXPR_FUNC || (e->func != FUNC_DATE_PART && e->func != FUNC_TIMESTAMP_PART &&
-                               e->func != FUNC_EXTRACT_DATE && e->func != FUNC_EXTRACT_TIMESTAMP))
+    if (e->op != EXPR_FUNC || (e->func != FUNC_TIMESTAMP_PART && e->func != FUNC_EXTRACT_DATE &&
+                               e->func != FUNC_EXTRACT_TIMESTAMP))
         return NULL;
     const struct bytes_view *unit = &e->args[0]->value.u.bytes;
     bool is_year = is_constant(e->args[0]) && unit->len == 4 &&

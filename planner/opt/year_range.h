@@ -5,7 +5,8 @@
  *
  * The two are equal for nulls and infinite values too. A timestamp with time zone is left alone,
  * because its year depends on the session. So is a table whose indexes or partitions may be defined
- * by the expression as it was written.
+ * by the expression as it was written. date_part of a date is left alone too. It converts the date
+ * to a timestamp, which fails after the year 294276, and a range would hide that error.
  */
 #ifndef CAIRN_PLANNER_OPT_YEAR_RANGE_H
 #define CAIRN_PLANNER_OPT_YEAR_RANGE_H
