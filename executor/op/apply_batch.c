@@ -2,7 +2,7 @@
  *
  * The inner scan is not run for each outer row. It only computes the key range (span) that it would
  * read. The spans of a batch are sent to the storage layer in one request, and overlapping spans
- * are left for further requests.
+ * are left for further requests. A projection above the scan may add sort keys to its entries.
  */
 #include "executor/op/apply_batch.h"
 
@@ -10,6 +10,7 @@
 
 #include "base/runtime/compute.h"
 #include "base/sort.h"
+#include "executor/op/row_ops.h"
 #include "executor/op/scan.h"
 #include "executor/rows/row_key.h"
 #include "executor/rows/row_store.h"
@@ -149,6 +150,21 @@ static void keep_firsts(struct search *s, struct batch *b, struct first *firsts)
         row_store_add(&s->found, b, NULL);
 }
 
+/* Gives a batch of the scan the columns of the projection. The spans' numbers stay last. */
+static int add_sort_keys(const struct search *s, struct batch *b, struct err *err)
+{
+    struct op *project = s->op->child[1];
+    uint32_t count = project->plan->n_cols;
+    struct vec *cols = arena_array(b->arena, struct vec, count + 1);
+    if (project_batch(project, b, cols, err))
+        return err->code;
+    cols[count] = b->cols[b->n_cols - 1];
+    b->cols = cols;
+    b->n_cols = count + 1;
+    project->actual.rows += batch_count(b);
+    return 0;
+}
+
 /* Reads the spans of s->spec and records the first s->n_firsts rows of each span in `firsts`. */
 static int read_spans(struct search *s, struct first *firsts, struct err *err)
 {
@@ -159,12 +175,14 @@ static int read_spans(struct search *s, struct first *firsts, struct err *err)
         return rc;
     for (uint32_t i = 0; i < s->spec.n_spans * s->n_firsts; i++)
         firsts[i].row = NONE;
-    while (s->surplus <= SURPLUS_MAX) {
+    while (!rc && s->surplus <= SURPLUS_MAX) {
         struct batch *b;
         rc = kv_scan_next(x->env.task, scan, BATCH_ROWS, &b, err);
         if (rc || !b)
             break;
-        keep_firsts(s, b, firsts);
+        rc = s->scan == s->op->child[1] ? 0 : add_sort_keys(s, b, err);
+        if (!rc)
+            keep_firsts(s, b, firsts);
         batch_destroy(b);
     }
     scan_count(s->scan, scan);
@@ -218,9 +236,16 @@ static void add_columns(const struct search *s, struct batch *b)
     b->n_cols = s->op->plan->n_cols;
 }
 
+static struct op *find_scan(const struct op *op)
+{
+    struct op *right = op->child[1];
+    return right->plan->kind == PLAN_OP_PROJECT ? right->child[0] : right;
+}
+
 static int next_firsts(struct op *op, uint32_t rows_max, struct batch **out, struct err *err)
 {
-    struct search s = {.op = op, .scan = op->child[1], .plan = (const struct plan_apply *)op->plan};
+    struct search s = {
+        .op = op, .scan = find_scan(op), .plan = (const struct plan_apply *)op->plan};
     struct batch *b;
     bool is_empty;
     /* Request a whole batch. An outer row that needs several index entries is repeated once for
@@ -236,7 +261,7 @@ static int next_firsts(struct op *op, uint32_t rows_max, struct batch **out, str
         return err->code;
     }
     arena_init(&s.arena, op->x->env.account);
-    row_store_init(&s.found, s.scan->plan->n_cols, op->x->env.account);
+    row_store_init(&s.found, op->child[1]->plan->n_cols, op->x->env.account);
     s.wants = arena_array(&s.arena, struct want, b->n_rows);
     s.answers = arena_array(&s.arena, uint32_t, b->n_rows);
     for (uint32_t i = 0; i < b->n_rows; i++)
@@ -266,8 +291,9 @@ int apply_first_open(struct exec *x, const struct plan_apply *plan, struct op **
     if (rc)
         return rc;
     const struct plan_op *left = (*out)->child[0]->plan, *right = (*out)->child[1]->plan;
-    if (bug_if(left->kind != PLAN_OP_CTE_SCAN || right->kind != PLAN_OP_SCAN ||
-                   ((const struct plan_scan *)right)->spans.n != 1 ||
+    const struct plan_op *scan = find_scan(*out)->plan;
+    if (bug_if(left->kind != PLAN_OP_CTE_SCAN || scan->kind != PLAN_OP_SCAN ||
+                   ((const struct plan_scan *)scan)->spans.n != 1 ||
                    plan->op.n_cols != left->n_cols + right->n_cols,
                err))
         return err->code;

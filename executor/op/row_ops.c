@@ -195,6 +195,13 @@ void project_expect_top_rows(struct op *op, const struct plan_sort_key *key, uin
     p->top = topn_collated_create(&spec, op->x->env.account);
 }
 
+int project_batch(struct op *op, struct batch *b, struct vec *cols, struct err *err)
+{
+    const struct project_op *p = (const struct project_op *)op;
+    uint32_t n_ok;
+    return programs_eval(op->x, p->programs, p->n, p->types, b, cols, &n_ok, err);
+}
+
 static int next_project(struct op *op, uint32_t rows_max, struct batch **out, struct err *err)
 {
     struct project_op *p = (struct project_op *)op;

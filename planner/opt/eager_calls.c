@@ -11,7 +11,9 @@
 #include <math.h>
 
 #include "planner/opt/eager_int.h"
+#include "planner/opt/long_texts.h"
 #include "planner/opt/node/learned_rows.h"
+#include "planner/opt/node/order_key.h"
 #include "planner/opt/node/speculation.h"
 #include "types/expr/imply.h"
 #include "types/type/user_type.h"
@@ -179,9 +181,15 @@ static bool is_distinct(const struct eager_measure *m)
     return m->call->agg->distinct;
 }
 
+/* Returns the argument of a measure. Under a collation, min and max take the sort key of it. */
+static struct expr *get_argument(const struct eager_measure *m)
+{
+    return order_key_value(m->call->args[0]);
+}
+
 static bool has_case(const struct eager_measure *m)
 {
-    return m->call->args[0]->op == EXPR_CASE && !m->call->args[0]->sub;
+    return get_argument(m)->op == EXPR_CASE && !get_argument(m)->sub;
 }
 
 static bool is_condition(const struct eager_measure *m, uint32_t arm)
@@ -192,16 +200,18 @@ static bool is_condition(const struct eager_measure *m, uint32_t arm)
 static void find_arms(struct eager_query *q, struct eager_measure *m)
 {
     const struct expr *call = m->call;
-    struct expr *const *values = has_case(m) ? call->args[0]->args : call->args;
+    struct expr *const *values = has_case(m) ? get_argument(m)->args : call->args;
     uint64_t inputs = 0;
-    m->arm_count = has_case(m) ? call->args[0]->n_args : 1;
+    m->arm_count = has_case(m) ? get_argument(m)->n_args : 1;
     m->arms = arena_array(q->p->arena, struct expr *, m->arm_count);
     m->choice_columns = eager_add_columns(q, call->agg->filter);
     for (uint32_t i = 0; i < m->arm_count; i++) {
         if (is_condition(m, i)) {
             m->choice_columns |= eager_add_columns(q, values[i]);
         } else if (values[i]->op != EXPR_CONST || !values[i]->value.null) {
-            m->arms[i] = make_call(q->p->arena, call->func, call->type, values[i], NULL);
+            struct expr *value =
+                has_case(m) ? order_key_move(q->p, call->args[0], values[i], true) : values[i];
+            m->arms[i] = make_call(q->p->arena, call->func, call->type, value, NULL);
             if (i >= CALLS_MAX || !may_speculate(m->arms[i]))
                 return;
             inputs |= eager_inputs_of(q, eager_add_columns(q, values[i]));
@@ -309,7 +319,7 @@ bool eager_read_calls(struct eager_query *q)
         return false;
     q->measures = arena_array(q->p->arena, struct eager_measure, 2 * whole->n_calls + 1);
     for (uint32_t i = 0; i < whole->n_calls; i++)
-        if (!add_call(q, whole->calls[i]))
+        if (!add_call(q, long_texts_restore_extreme(q->p, whole->calls[i])))
             return false;
     for (uint32_t i = 0; i < whole->n_group; i++) {
         const struct expr *key = whole->group[i];
@@ -474,7 +484,7 @@ static struct expr *choose_arm(const struct step *s, const struct eager_measure 
     }
     for (uint32_t i = 0; i < m->arm_count; i++)
         if (!arms[i])
-            choice->args[i] = is_condition(m, i) ? m->call->args[0]->args[i]
+            choice->args[i] = is_condition(m, i) ? get_argument(m)->args[i]
                                                  : expr_const_null(s->arena, choice->type, -1);
     return choice;
 }
@@ -593,16 +603,16 @@ static void finish_step(const struct step *s, struct pnode *a, struct pnode *row
     a->n_outs = 0;
     for (uint32_t i = 0; i < a->n_group; i++)
         a->outs[a->n_outs++] = eager_list_add(p, &inputs, a->group[i]);
-    for (uint32_t i = 0; i < s->calls.count; i++) {
+    a->calls = long_texts_replace_extremes(p, s->calls.items, s->calls.count, rows);
+    a->n_calls = s->calls.count;
+    for (uint32_t i = 0; i < a->n_calls; i++) {
         a->outs[a->n_outs++] = s->calls.items[i];
-        if (s->calls.items[i]->n_args)
-            eager_list_add(p, &inputs, s->calls.items[i]->args[0]);
+        for (uint32_t k = 0; k < a->calls[i]->n_args; k++)
+            eager_list_add(p, &inputs, a->calls[i]->args[k]);
     }
     if (a->grouping)
         a->outs[a->n_outs++] = a->grouping;
     a->child[0] = node_with(p, rows, inputs.items, inputs.count);
-    a->calls = s->calls.items;
-    a->n_calls = s->calls.count;
     node_price(p, a);
 }
 
@@ -657,7 +667,8 @@ struct pnode *eager_finish(struct eager_query *q, const struct eager_plan *plan)
     struct expr **results =
         arena_memdup(p->arena, whole->outs, whole->n_outs * sizeof(struct expr *));
     for (uint32_t i = 0, measure = 0; i < whole->n_calls; i++)
-        results[whole->n_group + i] = make_result(&s, whole->calls[i], &measure);
+        results[whole->n_group + i] =
+            make_result(&s, long_texts_restore_extreme(p, whole->calls[i]), &measure);
     struct pnode *last = arena_memdup(p->arena, whole, sizeof *last);
     finish_step(&s, last, node_filter(p, plan->unit.node, q->one_time.items, q->one_time.count));
     struct pnode *out = node_new(p, PLAN_OP_PROJECT, last, NULL);

@@ -54,3 +54,16 @@ struct expr **long_texts_replace_extremes(struct planner *p, struct expr **calls
     }
     return out;
 }
+
+struct expr *long_texts_restore_extreme(struct planner *p, struct expr *call)
+{
+    if (call->func != FUNC_COLLATED_LEAST && call->func != FUNC_COLLATED_GREATEST)
+        return call;
+    struct expr *key = expr_call(p->arena, FUNC_COLLATED, TYPE_COLLATED, call->args, 2);
+    struct expr *keyed = expr_clone(p->arena, call);
+    key->index = COLLATION_DATABASE;
+    keyed->func = call->func == FUNC_COLLATED_LEAST ? FUNC_COLLATED_MIN : FUNC_COLLATED_MAX;
+    keyed->args[0] = key;
+    keyed->n_args = 1;
+    return keyed;
+}

@@ -14,4 +14,7 @@
 struct expr **long_texts_replace_extremes(struct planner *p, struct expr **calls, uint32_t n_calls,
                                           const struct pnode *rows);
 
+/* Returns the call that long_texts_replace_extremes has replaced by `call`, or else `call`. */
+struct expr *long_texts_restore_extreme(struct planner *p, struct expr *call);
+
 #endif

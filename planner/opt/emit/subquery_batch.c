@@ -6,6 +6,8 @@
 
 #include "base/config/optimization.h"
 #include "base/encoding/key_bucket.h"
+#include "planner/bind/collate.h"
+#include "planner/opt/node/order_key.h"
 #include "types/type/user_type.h"
 
 enum { REPEATS_MAX = 16, SHORT_SPAN_ENTRIES = 32, SEARCHED_ENTRIES = 15 };
@@ -170,12 +172,15 @@ static bool read_access_path(struct many *m, const struct pnode *one)
 }
 
 /* Returns whether an outer row's index range can be read in full when its first entry is not
- * enough. The range must be short, and its entries must contain all ORDER BY columns. */
+ * enough. The range must be short, and its entries must contain all ORDER BY columns. A sort key
+ * of the database's locale cannot fail, so it may also be computed from its column. */
 static bool may_read_whole(const struct many *m)
 {
     bool may = m->scan->scanned <= SHORT_SPAN_ENTRIES;
-    for (uint32_t i = 0; may && i < m->n_sort; i++)
-        may = node_find(m->scan, m->q->targets[m->q->sort[i].target].expr) >= 0;
+    for (uint32_t i = 0; may && i < m->n_sort; i++) {
+        const struct expr *key = m->q->targets[m->q->sort[i].target].expr;
+        may = node_find(m->scan, key) >= 0 || node_find(m->scan, collate_peel_locale(key)) >= 0;
+    }
     return may;
 }
 
@@ -230,7 +235,8 @@ static struct pnode *make_entries(const struct many *m)
 static struct pnode *make_first_rows(struct many *m, double asked)
 {
     struct planner *p = m->p;
-    struct pnode *l = make_arguments(m, asked), *r = make_entries(m);
+    struct pnode *l = make_arguments(m, asked);
+    struct pnode *r = node_with_keys(p, make_entries(m), sort_keys(p, m->q), m->n_sort);
     struct pnode *n = node_new(p, PLAN_OP_APPLY, l, r);
     n->join_type = PLAN_JOIN_LEFT;
     n->takes_first = true;

@@ -3,6 +3,7 @@
 
 #include <math.h>
 
+#include "planner/bind/collate.h"
 #include "planner/opt/node/cost_inputs.h"
 #include "types/type/numeric/numeric.h"
 
@@ -29,6 +30,15 @@ bool has_exact_equality(const struct expr *e)
            e->type == TYPE_VARCHAR || e->type == TYPE_UUID;
 }
 
+/* Returns whether `e` is the sort key of an exact value under a deterministic collation. */
+static bool is_exact_sort_key(const struct expr *e)
+{
+    if (e->op != EXPR_FUNC || e->func != FUNC_COLLATED || e->args[1]->op != EXPR_CONST)
+        return false;
+    const struct bytes_view *rules = &e->args[1]->value.u.bytes;
+    return has_exact_equality(e->args[0]) && rules->len && view_data(rules)[0] != 'n';
+}
+
 enum plain_aggregate classify_aggregate(const struct expr *call)
 {
     uint32_t f = call->func;
@@ -41,9 +51,10 @@ enum plain_aggregate classify_aggregate(const struct expr *call)
     if (f >= FUNC_AVG_INT8 && f <= FUNC_AVG_NUMERIC)
         return PLAIN_AVG;
     const struct agg_info *info = agg_info(f);
-    return info && info->sort_oper && call->n_args == 1 && has_exact_equality(call->args[0])
-               ? PLAIN_EXTREME
-               : PLAIN_NONE;
+    if (!info || !info->sort_oper || call->n_args != 1)
+        return PLAIN_NONE;
+    return has_exact_equality(call->args[0]) || is_exact_sort_key(call->args[0]) ? PLAIN_EXTREME
+                                                                                 : PLAIN_NONE;
 }
 
 static bool is_arithmetic(const struct expr *e)

@@ -22,8 +22,21 @@ CREATE INDEX ON former (email);
 CREATE VIEW everyone AS SELECT id, city, email FROM person UNION ALL SELECT * FROM former;
 CREATE VIEW listed AS SELECT * FROM person ORDER BY name;
 CREATE VIEW detailed AS SELECT *, (SELECT count(*) FROM former WHERE id = p.name) n FROM person p;
+CREATE TABLE shop AS SELECT g id, g % 3 region, 's' || g AS name FROM generate_series(1, 200) g;
+ALTER TABLE shop ADD PRIMARY KEY (id);
+CREATE TABLE sale (id int PRIMARY KEY, shop int, n int, item text, label varchar(9), note text);
+INSERT INTO sale SELECT g, g % 200, g % 7, 'i' || g, 'l' || g, repeat(md5(g::text), 20)
+    FROM generate_series(1, 4000) g;
+CREATE INDEX ON sale (shop, n, item);
+CREATE TABLE visit AS SELECT shop, label guest FROM sale;
 ANALYZE;
 SQL
+}
+
+# plans PATTERN STATEMENT checks that the statement's plan, joined into one line, matches PATTERN.
+plans() {
+    [ -z "${OPTIMIZATIONS:-}${REFERENCE:-}" ] || return 0
+    check "the plan of $2" 1 "$(sql "$url" -c "EXPLAIN $2" | paste -sd ' ' | grep -c "$1")"
 }
 
 check_statements() {
@@ -55,6 +68,14 @@ check_statements() {
     reads 500 'c999' 'SELECT max(city) FROM everyone'
     reads 500 'e1' 'SELECT min(email) FROM everyone'
     reads 500 'e1|e999|x999' 'SELECT min(email), max(email), max(code)::text FROM person'
+    for calls in 'max(item), min(label), count(*)' 'max(note), min(guest)' \
+        "min(CASE WHEN name < 's5' THEN item END), count(*)"; do
+        plans 'Join.*Aggregate' "SELECT region, $calls
+            FROM shop s JOIN sale ON sale.shop = s.id JOIN visit v ON v.shop = s.id GROUP BY region"
+    done
+
+    # The entries of an index that has the text, but is not in its order
+    plans 'First Row of Each' 'SELECT (SELECT note FROM sale WHERE shop = s.id ORDER BY item LIMIT 1) FROM shop s'
 }
 
 create_tables
