@@ -160,7 +160,7 @@ $(B)/tests/sql/wire: $(B)/obj/tests/sql/wire.o $(B)/lib/libbase.a
 	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $^ $(LIBS_SYS)
 
 # Runs concurrent sessions and compares them with transcripts recorded from PostgreSQL:
-#   build/tests/sql/iso --url ... tests/sql/isolation/*.iso
+#   build/tests/sql/iso --url ... tests/sql/isolation/*/*.iso
 OBJ_iso := $(patsubst %.c,$(B)/obj/%.o,$(sort $(wildcard tests/sql/iso*.c)))
 $(OBJ_iso): CFLAGS_ALL += -I/usr/include/postgresql
 $(B)/tests/sql/iso: $(OBJ_iso)

@@ -63,6 +63,7 @@ check_folder() {
 }
 check_folder tests/cluster 'test_*.sh'
 check_folder tests/sql/pg '*.slt'
+check_folder tests/sql/isolation '*.iso'
 check_folder tests/unit/server 'test_*.c'
 
 is_in_subsystem() { matches "$1" "$subsystem_patterns"; }
@@ -73,10 +74,13 @@ list_subsystem() {
     subsystem_patterns="cluster/$SUBSYSTEM/* unit/$SUBSYSTEM/* unit/server/$SUBSYSTEM/*
         $(sed -n "s/^$SUBSYSTEM //p" tests/subsystems.txt)"
 
-    # The subsystem "sql" has test_postgres.sh itself, which runs every folder.
+    # The subsystem that has one of these scripts runs it on every folder.
+    suite "$SQL_SUITE"
     if [ -d "tests/sql/pg/$SUBSYSTEM" ] && [ "$SUBSYSTEM" != sql ]; then
-        suite "$SQL_SUITE"
-        script shared "postgres:$SUBSYSTEM" TABLETS=3 PG_FOLDER="$SUBSYSTEM"
+        script shared "postgres:$SUBSYSTEM" TABLETS=3 SQL_FOLDER="$SUBSYSTEM"
+    fi
+    if [ -d "tests/sql/isolation/$SUBSYSTEM" ] && [ "$SUBSYSTEM" != transaction ]; then
+        script shared "isolation:$SUBSYSTEM" SQL_FOLDER="$SUBSYSTEM"
     fi
     filtered is_in_subsystem list_short
     filtered is_in_subsystem list_slow

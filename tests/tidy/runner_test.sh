@@ -82,14 +82,15 @@ listed() {
     awk '{ print $2 }' "$DIR/out" | LC_ALL=C sort | xargs -r
 }
 check 'a subsystem has SQL files, short and long scripts, unit tests and simulations' \
-    'cluster/schema/test_changes.sh cluster/schema/test_changing_tables.sh cluster/sql/test_postgres.sh:schema sim/cluster_rewrites unit/server/schema/test_ddl_node' \
-    "$(listed --subsystem schema build test_chang postgres ddl_node cluster_rewrites)"
+    'cluster/schema/test_changes.sh cluster/schema/test_changing_tables.sh cluster/sql/test_postgres.sh:schema cluster/transaction/test_isolation.sh:schema sim/cluster_rewrites unit/server/schema/test_ddl_node' \
+    "$(listed --subsystem schema build test_chang postgres isolation ddl_node cluster_rewrites)"
 check 'a subsystem has no other tests' "2 tests/run.sh: no test has 'test_backup' in its name; DRY_RUN=1 lists the names" \
     "$(listed --subsystem schema build test_backup)"
 check 'an unknown subsystem' "2 tests/run.sh: there is no subsystem 'back'" "$(listed --subsystem back build)"
 check 'the message names the subsystems' 1 "$(grep -c ' backup base ' "$DIR/err")"
-check 'the SQL files of a subsystem' tests/sql/pg/schema "$(PG_FOLDER=schema pg_files | xargs dirname | sort -u)"
+check 'the SQL files of a subsystem' tests/sql/pg/schema "$(SQL_FOLDER=schema pg_files | xargs dirname | sort -u)"
 check 'all SQL files' "$(find tests/sql/pg -name '*.slt' | wc -l)" "$(pg_files | wc -l)"
+check 'all transcripts' "$(find tests/sql/isolation -name '*.iso' | wc -l)" "$(isolation_files | wc -l)"
 
 # with_file PATH prints what the runner says about a copy of tests/ that has one more file.
 mkdir "$DIR/tree" && cp -rs "$PWD/tests" "$DIR/tree"
@@ -102,6 +103,9 @@ for path in cluster/test_new.sh cluster/other/test_new.sh cluster/support/test_n
 done
 check 'an SQL file is refused' '2 tests/suite.sh: these tests must move to tests/sql/pg/SUBSYSTEM/: tests/sql/pg/new.slt' \
     "$(with_file tests/sql/pg/new.slt)"
+check 'a transcript is refused' \
+    '2 tests/suite.sh: these tests must move to tests/sql/isolation/SUBSYSTEM/: tests/sql/isolation/new.iso' \
+    "$(with_file tests/sql/isolation/new.iso)"
 check 'a unit test is refused' \
     '2 tests/suite.sh: these tests must move to tests/unit/server/SUBSYSTEM/: tests/unit/server/test_new.c' \
     "$(with_file tests/unit/server/test_new.c)"

@@ -2,7 +2,7 @@
 # Compares schema changes with the records of PostgreSQL in schema_locks.txt. Each statement must
 # block exactly the same readers and writers, must not wait for any others, and must do no more work
 # on rows. The three sessions use different nodes. The forms with CONCURRENTLY are in
-# tests/sql/isolation/concurrent_removal.iso.
+# tests/sql/isolation/schema/concurrent_removal.iso.
 #
 # With POSTGRES_URL, the script verifies the records themselves on a new PostgreSQL server.
 . "$(dirname "$0")/../support/common.sh"

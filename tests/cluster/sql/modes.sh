@@ -28,6 +28,5 @@ add_results "$1/tests/sql/slt" --mode "$2" --url "$URLS" tests/sql/session/tempo
 excluded='analyze|serializable_index'
 case $2 in off*) excluded="$excluded|catalog_only_change|overlapping_index_builds" ;; esac
 # shellcheck disable=SC2046
-add_results "$1/tests/sql/iso" --url "$URLS" $(find tests/sql/isolation -name '*.iso' |
-    grep -Ev "/($excluded)\.iso" | LC_ALL=C sort)
+add_results "$1/tests/sql/iso" --url "$URLS" $(isolation_files | grep -Ev "/($excluded)\.iso")
 end_rounds

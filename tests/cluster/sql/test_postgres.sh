@@ -3,7 +3,7 @@
 # computes for 100 ms without yielding.
 #
 # With EVERY=N, only every Nth file runs, and each file that mentions parallel execution. With
-# PG_FOLDER=SUBSYSTEM, only the files of that folder run.
+# SQL_FOLDER=SUBSYSTEM, only the files of that folder run.
 . "$(dirname "$0")/../support/common.sh"
 export FIXED_LEADERS=1
 STALL_MS=${STALL_MS:-100}

@@ -333,9 +333,10 @@ end_rounds() {
 # Prints the first two statements of each section of a file such as greedy.txt, for a quick run.
 short_form() { awk '/^#/ { n = 2 } !/^#/ && NF && n-- > 0' "$1"; }
 
-# pg_files prints the files of tests/sql/pg in the order of their names, whatever their folders are.
-# PG_FOLDER limits them to one subsystem.
-pg_files() { printf '%s\n' tests/sql/pg/${PG_FOLDER:-*}/*.slt | by_file_name; }
+# These print the files of tests/sql/pg and tests/sql/isolation in the order of their names, whatever
+# their folders are. SQL_FOLDER limits them to one subsystem.
+pg_files() { printf '%s\n' tests/sql/pg/${SQL_FOLDER:-*}/*.slt | by_file_name; }
+isolation_files() { printf '%s\n' tests/sql/isolation/${SQL_FOLDER:-*}/*.iso | by_file_name; }
 by_file_name() { LC_ALL=C sort -u -t / -k 5 -k 4; }
 
 # slt_everywhere BUILD_DIR FILE... runs SQL test files and sends consecutive statements to different

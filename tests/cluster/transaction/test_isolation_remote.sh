@@ -13,7 +13,7 @@ has_remote_leaders() {
 }
 eventually has_remote_leaders
 
-: "${FILES:=$(grep -L '^!' tests/sql/isolation/*.iso tests/cluster/transaction/scenes/*.iso)}"
+: "${FILES:=$(isolation_files | xargs grep -L '^!'; grep -L '^!' tests/cluster/transaction/scenes/*.iso)}"
 # shellcheck disable=SC2086 # there are several files
 "$1/tests/sql/iso" --tablets 5 --url "$(node_url 3),$(node_url 4)" $FILES >"$DIR/out"
 check 'the exit status of the transcripts' 0 $?
