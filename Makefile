@@ -68,16 +68,18 @@ MAKEFLAGS += --no-builtin-rules
 .SECONDARY:
 .DELETE_ON_ERROR:
 
-LAYERS := base types parser raft storage planner executor server
-# The lower layers that each layer needs, in link order.
+LAYERS := base types parser raft storage planner executor server extensions
+# The lower layers that each layer needs, in link order. The tables of built-in objects point into
+# the extensions, and the linker takes from their library only what those tables name.
 NEEDS_base :=
-NEEDS_types := base
+NEEDS_types := extensions base
 NEEDS_parser := base
 NEEDS_raft := base
 NEEDS_storage := raft base
-NEEDS_planner := parser types storage raft base
-NEEDS_executor := planner parser types storage raft base
-NEEDS_server := executor planner parser types storage raft base
+NEEDS_planner := parser types extensions storage raft base
+NEEDS_executor := planner parser types extensions storage raft base
+NEEDS_server := executor planner parser types extensions storage raft base
+NEEDS_extensions := server executor planner parser types storage raft base
 
 # Files with a main function are linked into their programs and left out of the libraries.
 MAINS := server/main.c
@@ -85,7 +87,8 @@ MAINS := server/main.c
 -include $(wildcard $(addsuffix /rules.mk,$(LAYERS) client tests deploy))
 
 define LAYER_RULES
-SRC_$(1) := $$(filter-out $$(MAINS),$$(shell find $(1) -name '*.c' 2>/dev/null | LC_ALL=C sort))
+SRC_$(1) := $$(filter-out $$(MAINS),\
+	$$(shell find $$(or $$(FOLDERS_$(1)),$(1)) -name '*.c' 2>/dev/null | LC_ALL=C sort))
 OBJ_$(1) := $$(SRC_$(1):%.c=$$(B)/obj/%.o) $$(GEN_OBJ_$(1))
 $$(B)/lib/lib$(1).a: $$(OBJ_$(1))
 	@mkdir -p $$(@D)

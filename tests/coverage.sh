@@ -10,7 +10,7 @@
 set -u
 B=${1:?usage: tests/coverage.sh BUILD_DIR [PATTERN]}
 PATTERN=${2:-}
-FOLDERS='base types parser raft storage planner executor server client'
+FOLDERS='base types parser raft storage planner executor server extensions client'
 
 find "$B/obj" -name '*.gcda' -delete
 # Instrumented code exceeds the limit on the CPU time between yields. Messages of the gcov library,

@@ -17,11 +17,11 @@ struct entry {
 #define ARGS(...) 0
 #define FUNC(oid, name, ...) {name, 0},
 static struct entry funcs[] = {
-#include "types/func/func.def"
+#include "types/builtin/func.def"
 };
 #define OPER(oid, name, ...) {name, 0},
 static struct entry opers[] = {
-#include "types/func/oper.def"
+#include "types/builtin/oper.def"
 };
 
 static int compare_entries(const void *a, const void *b)

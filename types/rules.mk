@@ -2,9 +2,10 @@
 GEN_HDR_types := $(B)/gen/types/func/func_index.h $(B)/gen/types/charset/charset_tables.h \
                  $(B)/gen/types/search/stop_words.h $(B)/gen/libxml
 
-$(B)/gen/types/func/func_index.h: tools/types_index.c types/func/func.def types/func/oper.def
+$(B)/gen/types/func/func_index.h: tools/types_index.c $(B)/gen/types/builtin/func.def \
+		$(B)/gen/types/builtin/oper.def
 	@mkdir -p $(@D)
-	@$(HOST_CC) -std=gnu11 -I. -o $(B)/gen/types_index tools/types_index.c
+	@$(HOST_CC) -std=gnu11 -I$(B)/gen -o $(B)/gen/types_index tools/types_index.c
 	@$(B)/gen/types_index > $@.new && mv $@.new $@
 $(B)/gen/types/charset/charset_tables.h: tools/charset_tables.c types/charset/charset.def types/charset/charset_diff.def
 	@mkdir -p $(@D)
@@ -35,9 +36,8 @@ $(KERNEL_OBJ): CFLAGS_ALL += $(if $(filter -O2,$(OPT)),-O3)
 FUZZ_TYPES := form numeric datetime expr value json regex
 $(foreach f,$(FUZZ_TYPES),$(B)/obj/tests/fuzz/fuzz_$(f).o): CFLAGS_ALL += -DFUZZ_STANDALONE
 $(foreach f,$(FUZZ_TYPES),$(B)/obj/tests/fuzz/fuzz_$(f).o): | $(GEN_HDR_base) $(GEN_HDR_types)
-$(foreach f,$(FUZZ_TYPES),$(B)/tests/fuzz/fuzz_$(f)): $(B)/tests/fuzz/%: $(B)/obj/tests/fuzz/%.o $(B)/lib/libtypes.a \
-		$(B)/lib/libbase.a
+$(foreach f,$(FUZZ_TYPES),$(B)/tests/fuzz/fuzz_$(f)): $(B)/tests/fuzz/%: $(B)/obj/tests/fuzz/%.o \
+		$(foreach n,types $(NEEDS_types),$(B)/lib/lib$(n).a)
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"
-	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $< -Wl,--start-group $(B)/lib/libtypes.a $(B)/lib/libbase.a \
-		-Wl,--end-group $(LIBS_SYS)
+	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $< -Wl,--start-group $(call libs_of,types) -Wl,--end-group $(LIBS_SYS)

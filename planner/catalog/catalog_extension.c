@@ -15,16 +15,7 @@ bool extension_is_built_in(const char *name)
 
 const char *extension_version_in(const struct extension *x, enum pg_version version)
 {
-    static const struct {
-        uint32_t number;
-        const char *version;
-    } in_18[] = {{EXTENSION_BTREE_GIST, "1.8"},          {EXTENSION_CITEXT, "1.8"},
-                 {EXTENSION_FUZZYSTRMATCH, "1.2"},       {EXTENSION_LTREE, "1.3"},
-                 {EXTENSION_PG_STAT_STATEMENTS, "1.12"}, {EXTENSION_PGCRYPTO, "1.4"}};
-    for (size_t i = 0; version >= PG_18 && i < sizeof in_18 / sizeof *in_18; i++)
-        if (in_18[i].number == x->number)
-            return in_18[i].version;
-    return x->version;
+    return version >= PG_18 && x->version_18 ? x->version_18 : x->version;
 }
 
 const struct cat_object *catalog_extension_named(const struct catalog_view *v, const char *name)

@@ -105,7 +105,7 @@ static void visit_oid(const struct walk *w, enum cat_part part, uint32_t number,
 {
     struct cat_use use = {part, number, user_type_object(named), named, w->is_constant};
     if (extension_has(named))
-        use.oid = extension_of(named)->number;
+        use.oid = extension_number_of(named);
     if ((use.oid >= CATALOG_OID_FIRST || extension_has(named)) && use.oid != w->self)
         w->visit(w->ctx, &use);
 }

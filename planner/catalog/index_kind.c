@@ -45,12 +45,12 @@ uint32_t index_extension(const struct cat_index *x, uint32_t k)
     if ((x->method == INDEX_GIN || x->method == INDEX_GIST) && !index_item_class(x, k))
         return x->method == INDEX_GIN ? EXTENSION_BTREE_GIN : EXTENSION_BTREE_GIST;
     if (x->method == INDEX_BLOOM)
-        return EXTENSION_BLOOM;
+        return extension_number_of(x->method);
     /* A default class needs no dependency if the key's type comes from the same extension. */
     uint32_t class = x->keys[k].opclass;
     if (!class && !extension_has(x->keys[k].type_oid))
         class = index_item_class(x, k);
-    return extension_has(class) ? extension_of(class)->number : 0;
+    return extension_number_of(class);
 }
 
 uint8_t index_choose_form(const struct cat_index *x)

@@ -321,7 +321,7 @@ static const struct item_class *choose_class(const struct planner *p, uint32_t t
         if (c->way == &item_support_jsonb_path)
             return c; /* It has fewer and more selective entries than the default class. */
         if (c == item_class_default(INDEX_GIN, type) ||
-            (c->way == &item_support_trigram && catalog_extension_named(p->b->view, "pg_trgm")))
+            (c->type == TYPE_TEXT && catalog_extension(p->b->view, c->oid)))
             best = c;
     }
     return best;

@@ -2,7 +2,7 @@
 #include "planner/rewrite/single_row_pullup.h"
 
 #include "base/config/optimization.h"
-#include "types/index/vector_class.h"
+#include "types/index/index_class.h"
 
 struct finder {
     struct planner *p;
@@ -62,7 +62,7 @@ static struct expr *change_operands(struct expr *e, void *finder, struct err *er
     if (own && own->op == EXPR_PARAM) /* Its value may decide an optional filter. */
         return own;
     if (e->op != EXPR_FUNC || !e->oper ||
-        (e->type != TYPE_BOOL && !vector_class_is_distance(e->oper)) || oper_strategy(e->oper))
+        (e->type != TYPE_BOOL && !item_class_of_distance(e->oper)) || oper_strategy(e->oper))
         return e;
     for (uint32_t i = 0; i < e->n_args; i++) {
         struct expr *value = value_of(f, e->args[i]);
@@ -109,7 +109,7 @@ int pull_up_single_row_values(struct planner *p, struct query *q, struct err *er
     struct expr **key = q->n_sort && q->limit && !q->has_agg && !q->has_window
                             ? &q->targets[q->sort->target].expr
                             : NULL;
-    if (key && vector_class_is_distance((*key)->oper) && change_terms(&f, key, err))
+    if (key && item_class_of_distance((*key)->oper) && change_terms(&f, key, err))
         return err->code;
     return change_terms(&f, &q->where, err) ? err->code : change_joins(&f, q->from, err);
 }

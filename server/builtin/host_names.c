@@ -269,6 +269,14 @@ static const struct tz *zone_of(void *ctx, const char *name, size_t len)
     return zone_cache_find(h->session->node->zones, name, len);
 }
 
+static bool is_on(void *ctx, const char *setting)
+{
+    const struct session_host *h = ctx;
+    char value[SETTING_TEXT_MAX];
+    return session_settings_plain(h->session->settings, setting, value, sizeof value) &&
+           strcmp(value, "on") == 0;
+}
+
 static const struct tz *zone_of_node(void *ctx, const char *name, size_t len)
 {
     struct sql_node *node = ctx;
@@ -283,8 +291,11 @@ void host_fragment_types(struct sql_node *node, struct type_env *out)
     out->names_ctx = node;
 }
 
-const struct type_names session_type_names = {
-    .oid_of = oid_of, .name_of = name_of, .zone_of = zone_of, .user = &host_user_types};
+const struct type_names session_type_names = {.oid_of = oid_of,
+                                              .name_of = name_of,
+                                              .zone_of = zone_of,
+                                              .is_on = is_on,
+                                              .user = &host_user_types};
 
 int host_relation_of(struct host_answer *a, const char *text, const struct cat_object **obj,
                      uint32_t *index_oid, struct err *err)

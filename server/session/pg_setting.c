@@ -9,7 +9,7 @@
 
 static const struct pg_group auto_explain = {
     "Customized Options", "logged plans have a fixed severity and level of detail"};
-static const struct pg_group pg_trgm = {"Customized Options"};
+static const struct pg_group extension = {"Customized Options"};
 static const struct pg_group vector = {
     "Customized Options", "a vector search always continues until it has filled its LIMIT"};
 static const struct pg_group autovacuum = {"Autovacuum",
@@ -127,7 +127,7 @@ static const struct pg_group settings = {"Write-Ahead Log / Settings",
     {ROW(n, in, c, v, SETTING_REAL), .info.real_min = lo, .info.real_max = hi,                     \
      .info.unit = UNIT_##u, __VA_ARGS__},
 static const struct pg_setting every[] = {
-#include "server/session/pg_setting.def"
+#include "types/builtin/setting.def"
 };
 enum { SETTINGS = sizeof every / sizeof *every };
 

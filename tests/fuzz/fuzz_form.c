@@ -7,6 +7,10 @@
 
 #include "tests/fuzz/fuzz_main.h"
 #include "types/func/kern_row.h"
+#include "types/type/module/cube.h"
+#include "types/type/module/intarray.h"
+#include "types/type/module/ltree.h"
+#include "types/type/module/vector.h"
 
 static const struct sample {
     uint32_t type;

@@ -20,7 +20,7 @@ export B OUT
 open_cache "$(gcc --version; cat "$0")"
 
 case ${1:---write} in
---write) find base types parser raft storage planner executor server client -name '*.c' | LC_ALL=C sort ;;
+--write) find base types parser raft storage planner executor server extensions client -name '*.c' | LC_ALL=C sort ;;
 *) printf '%s\n' "$@" ;;
 esac >"$OUT/files"
 : >"$OUT/broken"

@@ -16,7 +16,7 @@ export B OUT
 open_cache "$(clang-tidy --version; clang-format --version; shellcheck --version; cat .clang-tidy .clang-format "$0")"
 
 list() {
-    find .ci base client deploy executor parser planner raft server storage tests tools types \
+    find .ci base client deploy executor extensions parser planner raft server storage tests tools types \
         \( -name '*.c' -o -name '*.h' -o -name '*.sh' \) ! -path 'tests/tidy/bad/*' | LC_ALL=C sort
 }
 

@@ -2,7 +2,7 @@
 # symbols.sh BUILD_DIR checks that no function or variable is defined in two layers. The linker
 # would silently use one definition for both.
 set -u
-for floor in base types parser raft storage planner executor server; do
+for floor in base types parser raft storage planner executor server extensions; do
     set -- "$@" "$1/lib/lib$floor.a"
 done
 shift

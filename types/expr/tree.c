@@ -418,10 +418,12 @@ static uint32_t text_traits(uint32_t type, bool reads)
 {
     const struct type_info *t = type_info(type);
     const struct func_info *f = t ? func_info(reads ? t->in : t->out) : NULL;
+    if (reads && t && (t->flags & TYPE_READS_SETTING)) /* Only the session has the setting. */
+        return EXPR_HAS_HOST | (f && f->volatility == 'i' ? 0 : EXPR_HAS_STABLE);
     if (!f || f->volatility != 'i')
         return EXPR_HAS_STABLE;
     bool styled = type == TYPE_FLOAT4 || type == TYPE_FLOAT8 || type == TYPE_BYTEA ||
-                  type == TYPE_INTERVAL || type == TYPE_CUBE ||
+                  type == TYPE_INTERVAL || (t->flags & TYPE_PRINTS_FLOATS) ||
                   t->category == 'G'; /* Geometric types print floats. */
     return styled && !reads ? EXPR_HAS_SETTING : 0;
 }

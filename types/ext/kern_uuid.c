@@ -1,5 +1,7 @@
 /* The uuid-ossp extension: time-based and name-based UUIDs as defined by RFC 4122. Version 4 UUIDs
  * use the implementation of gen_random_uuid. */
+#include <openssl/evp.h>
+
 #include "base/runtime/env.h"
 #include "types/func/kern_row.h"
 
@@ -57,21 +59,30 @@ ROW_KERNEL(uuid_generate_v1)
     return give_uuid(r, uuid, 1);
 }
 
-static int give_named(struct kern_row *r, const char *digest, uint8_t version, struct err *err)
+static int give_named(struct kern_row *r, const EVP_MD *digest, uint8_t version, struct err *err)
 {
-    enum { DIGEST = 8002 }; /* The OID of pgcrypto's digest(). */
-    buf_put(r->text, row_data(r, 0), row_len(r, 0));
-    buf_put(r->text, row_data(r, 1), row_len(r, 1));
-    struct datum sum, args[] = {datum_bytes(r->text->data, (uint32_t)r->text->len),
-                                datum_bytes(digest, (uint32_t)strlen(digest))};
-    int rc = kern_row_call(r, DIGEST, args, &sum, err);
-    return rc ? rc : give_uuid(r, arena_memdup(r->arena, view_data(&sum.u.bytes), 16), version);
+    enum { CHUNK_BYTES = 65536 };
+    uint8_t *sum = arena_alloc(r->arena, EVP_MAX_MD_SIZE);
+    EVP_MD_CTX *ctx = EVP_MD_CTX_new();
+    bool is_good = ctx && EVP_DigestInit_ex(ctx, digest, NULL) &&
+                   EVP_DigestUpdate(ctx, row_data(r, 0), row_len(r, 0));
+    int rc = 0;
+    for (size_t at = 0, len = row_len(r, 1); is_good && !rc && at < len; at += CHUNK_BYTES) {
+        size_t n = len - at < CHUNK_BYTES ? len - at : CHUNK_BYTES;
+        is_good = EVP_DigestUpdate(ctx, row_data(r, 1) + at, n);
+        rc = compute_check(COMPUTE_BYTES(4 * n), err);
+    }
+    if (!rc && !(is_good && EVP_DigestFinal(ctx, sum, NULL)))
+        rc = err_set(err, ERR_EXTERNAL_ROUTINE_INVOCATION_EXCEPTION,
+                     "OpenSSL refused the operation");
+    EVP_MD_CTX_free(ctx);
+    return rc ? rc : give_uuid(r, sum, version);
 }
 ROW_KERNEL(uuid_generate_v3)
 {
-    return give_named(r, "md5", 3, err);
+    return give_named(r, EVP_md5(), 3, err);
 }
 ROW_KERNEL(uuid_generate_v5)
 {
-    return give_named(r, "sha1", 5, err);
+    return give_named(r, EVP_sha1(), 5, err);
 }

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "types/func/func.h"
+#include "types/type/extension.h"
 
 struct row {
     uint16_t oid;
@@ -24,16 +25,16 @@ struct row {
              in, out, recv, send, modin, modout, analyze, subscript, align, storage, collation,    \
              phys, flags, version)                                                                 \
     {oid, BUILTIN_TYPE, version},
-#define EXTENSION(NAME, number, name, own_version, comment, version)                               \
-    {number, BUILTIN_EXTENSION, version},
+#define EXTENSION(first, last, name, own_version, own_version_18, comment, version)                \
+    {first, BUILTIN_EXTENSION, version},
 
 static const struct row rows[] = {
-#include "types/func/cast.def"
-#include "types/func/func.def"
-#include "types/func/opclass.def"
-#include "types/func/oper.def"
-#include "types/type/extension.def"
-#include "types/type/scalar/type.def"
+#include "types/builtin/cast.def"
+#include "types/builtin/func.def"
+#include "types/builtin/opclass.def"
+#include "types/builtin/oper.def"
+#include "types/builtin/extension.def"
+#include "types/builtin/type.def"
 };
 
 /* A linear search is enough, because only DDL asks, and mostly during an upgrade. */
@@ -84,8 +85,6 @@ static bool was_missing(uint32_t func)
         {6003, 6014}, /* The functions of replication origins. */
         {6119, 6119}, /* pg_get_publication_tables */
         {6170, 6170}, /* pg_stat_reset_replication_slot */
-        {8305, 8305}, /* metaphone */
-        {8309, 8310}, /* dmetaphone, dmetaphone_alt */
     };
     for (size_t i = 0; i < sizeof ranges / sizeof *ranges && ranges[i].first <= func; i++)
         if (func <= ranges[i].last)
@@ -93,26 +92,12 @@ static bool was_missing(uint32_t func)
     return false;
 }
 
-/* Returns whether the function was added to an extension that the last release already had. */
-static bool is_new_in_extension(uint32_t func)
-{
-    enum {
-        FIPS_MODE = 8037,
-        DAITCH_MOKOTOFF = 8311,
-        HSTORE_ASSIGN = 8446,
-        HASH_LTREE = 8680,
-        HASH_LTREE_EXTENDED = 8681,
-        STATEMENTS_RESET_MINMAX = 12957
-    };
-    return func == FIPS_MODE || func == DAITCH_MOKOTOFF || func == HSTORE_ASSIGN ||
-           func == HASH_LTREE || func == HASH_LTREE_EXTENDED || func == STATEMENTS_RESET_MINMAX;
-}
-
 /* PostgreSQL assigned two ranges of OIDs in versions 16 to 18, and a few unused ones. */
 bool builtin_is_after_15(uint32_t func)
 {
     enum {
         XMLTEXT = 3813,
+        STATEMENTS_RESET_MINMAX = 12957,
         UNICODE_VERSION = 4549,
         ICU_UNICODE_VERSION = 6099,
         UNICODE_ASSIGNED = 6105,
@@ -120,13 +105,13 @@ bool builtin_is_after_15(uint32_t func)
         JSON_STRIP_IN_ARRAYS = 12762,
         JSONB_STRIP_IN_ARRAYS = 12763
     };
-    if (is_new_in_extension(func))
-        return true;
+    if (extension_has(func))
+        return func_info(func) && (func_info(func)->flags & FUNC_AFTER_15);
     return was_missing(func) || func == XMLTEXT || func == UNICODE_VERSION ||
            func == ICU_UNICODE_VERSION || func == UNICODE_ASSIGNED ||
-           func == JSON_STRIP_IN_ARRAYS || func == JSONB_STRIP_IN_ARRAYS ||
-           func == PUBLICATION_TABLES_OF_ARRAY || (func >= 6208 && func <= 6223) ||
-           (func >= 6273 && func <= 6430);
+           func == STATEMENTS_RESET_MINMAX || func == JSON_STRIP_IN_ARRAYS ||
+           func == JSONB_STRIP_IN_ARRAYS || func == PUBLICATION_TABLES_OF_ARRAY ||
+           (func >= 6208 && func <= 6223) || (func >= 6273 && func <= 6430);
 }
 
 bool builtin_name_is_after_15(const char *name)

@@ -1,7 +1,7 @@
 /* builtin_version.h: the cluster version that added each built-in object.
  *
  * The version is the last column of func.def, oper.def, cast.def, opclass.def, type.def and
- * extension.def.
+ * the rows of an extension.def.
  */
 #ifndef CAIRN_TYPES_FUNC_BUILTIN_VERSION_H
 #define CAIRN_TYPES_FUNC_BUILTIN_VERSION_H

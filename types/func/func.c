@@ -8,6 +8,19 @@
 #include "types/func/kern.h"
 #include "types/type/user_type.h"
 
+/* kernels.h declares only the kernels of func.def. This adds those of the extensions. */
+#define NOK
+#define R(name) int kernel_row_##name(struct kern_row *r, struct err *err);
+#define K(kernel) int kernel(struct func_call *call, struct err *err);
+#define FUNC(oid, name, kind, vol, flags, variadic, result, cost, n_args, n_defaults, args, src,   \
+             kernel, ...)                                                                          \
+    kernel
+#include "types/builtin/func.def"
+#undef FUNC
+#undef K
+#undef R
+#undef NOK
+
 #define ARGS(...)                                                                                  \
     {                                                                                              \
         __VA_ARGS__                                                                                \
@@ -18,7 +31,7 @@
 #define FUNC(oid, name, kind, vol, flags, variadic, result, cost, n_args, n_defaults, args, src,   \
              kernel, ...)                                                                          \
     static const uint32_t args_of_##oid[] = args;
-#include "types/func/func.def"
+#include "types/builtin/func.def"
 #include "types/func/func_routine.def"
 #undef FUNC
 
@@ -38,7 +51,7 @@
      .src = src_,                                                                                  \
      .kernel = k_},
 static const struct func_info funcs[] = {
-#include "types/func/func.def"
+#include "types/builtin/func.def"
 };
 static const struct func_info routine_callers[] = {
 #include "types/func/func_routine.def"
@@ -59,13 +72,13 @@ static const struct func_info routine_callers[] = {
      .can_merge = merge_,                                                                          \
      .can_hash = hash_},
 static const struct oper_info opers[] = {
-#include "types/func/oper.def"
+#include "types/builtin/oper.def"
 };
 
 #define CAST(oid_, from_, to_, func_, context_, method_, ...)                                      \
     {.oid = oid_, .from = from_, .to = to_, .func = func_, .context = context_, .method = method_},
 static const struct cast_info casts[] = {
-#include "types/func/cast.def"
+#include "types/builtin/cast.def"
 };
 
 #define OPCLASS(oid_, name_, family_, method_, type_, default_, lt_, le_, eq_, ge_, gt_, cmp_,     \
@@ -84,7 +97,7 @@ static const struct cast_info casts[] = {
      .cmp = cmp_},
 #define STRATEGY(oper, strategy)
 static const struct opclass_info opclasses[] = {
-#include "types/func/opclass.def"
+#include "types/builtin/opclass.def"
 };
 #undef OPCLASS
 #undef STRATEGY
@@ -96,7 +109,7 @@ struct oper_strategy_row {
 #define OPCLASS(...)
 #define STRATEGY(oper_, strategy_) {.oper = oper_, .strategy = strategy_},
 static const struct oper_strategy_row strategies[] = {
-#include "types/func/opclass.def"
+#include "types/builtin/opclass.def"
 };
 
 enum {
@@ -136,7 +149,7 @@ const struct func_info *func_info(uint32_t oid)
 
 #define FUNC_OUT(func_, name_, type_) {.func = func_, .name = name_, .type = type_},
 static const struct func_out outs[] = {
-#include "types/func/func_out.def"
+#include "types/builtin/func_out.def"
 };
 
 uint32_t func_outs(uint32_t oid, const struct func_out **first)
@@ -150,7 +163,7 @@ uint32_t func_outs(uint32_t oid, const struct func_out **first)
 
 #define FUNC_IN(func_, name_, value_) {.func = func_, .name = name_, .value = value_},
 static const struct func_in ins[] = {
-#include "types/func/func_in.def"
+#include "types/builtin/func_in.def"
 };
 
 uint32_t func_ins(uint32_t oid, const struct func_in **first)

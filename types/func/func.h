@@ -42,6 +42,7 @@ enum func_flags {
     FUNC_WAITS = 8,    /* may wait: needs a task */
     FUNC_HOST = 16,    /* needs the host (catalog, session) */
     FUNC_LEAKPROOF = 32,
+    FUNC_AFTER_15 = 64, /* an extension gained it later (builtin_is_after_15) */
 };
 
 struct func_info {

@@ -53,11 +53,13 @@ struct item_class {
     uint32_t version; /* The cluster version that added the class. */
     /* A class of a method that orders by distance has these members instead of `way`. */
     uint32_t distance; /* The OID of its operator. */
-    uint8_t metric;    /* enum ann_metric */
+    bool is_sparse;    /* A value stores only its nonzero elements. */
 };
 const struct item_class *item_class_table(uint32_t *count);
 /* Returns NULL if no operator class has this OID. */
 const struct item_class *item_class_by_oid(uint32_t oid);
+/* Returns a class that orders by this operator, or NULL if there is none. `oper` may be 0. */
+const struct item_class *item_class_of_distance(uint32_t oper);
 bool item_class_accepts(const struct item_class *class, uint32_t type);
 /* Returns NULL if the access method has no default class for the type. */
 const struct item_class *item_class_default(uint32_t method, uint32_t type);
@@ -68,9 +70,7 @@ const struct item_support *item_support_of(uint32_t class_oid);
 extern const struct item_support item_support_scalar, item_support_array, item_support_jsonb,
     item_support_jsonb_path;
 extern const struct item_support item_support_range, item_support_inet, item_support_tsvector,
-    item_support_trigram;
-extern const struct item_support item_support_ltree, item_support_shape, item_support_cube,
-    item_support_ints;
+    item_support_shape;
 
 /* Maps the first and last value of a range to integers. The intervals [*low, *high] of overlapping
  * ranges always intersect, and those of merely adjacent ranges rarely do. Returns false if the

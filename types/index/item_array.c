@@ -5,7 +5,6 @@
 #include "base/runtime/compute.h"
 #include "types/index/index_class.h"
 #include "types/type/array.h"
-#include "types/type/module/intarray.h"
 
 enum { TAG_VALUE = 'v', TAG_NOTHING = 'z' };
 
@@ -73,40 +72,3 @@ static int search_array(const struct item_condition *c, struct item_search **out
 }
 
 const struct item_support item_support_array = {" @> <@ && = ", add_array, search_array};
-
-/* Translates a query_int. A negation cannot narrow the search. */
-static int search_formula(const struct item_condition *c, struct item_search **out, struct err *err)
-{
-    uint32_t count = query_int_count(&c->operand.u.bytes), depth = 0;
-    struct item_search **stack = form_zeros(c->arena, (count + 1) * sizeof(void *), err);
-    if (!stack || bug_if(!count, err))
-        return err->code;
-    for (uint32_t i = 0; i < count; i++) {
-        struct query_int_step step = query_int_at(&c->operand.u.bytes, i);
-        if (bug_if(depth < step.operand_count, err) || type_check_room(c->arena, 0, err))
-            return err->code;
-        depth -= step.operand_count;
-        struct item_search **top = &stack[depth++];
-        if (step.operand_count == 2) {
-            *top = item_search_join(c->arena, step.kind == '&' ? ITEM_AND : ITEM_OR,
-                                    arena_memdup(c->arena, top, 2 * sizeof(void *)), 2);
-        } else if (step.operand_count) {
-            *top = item_search_every(c->arena);
-        } else {
-            struct datum number = {.kind = PHYS_INT32, .u.i32 = step.number};
-            struct bytes_view key = type_key_bytes(TYPE_INT4, &number, c->arena).u.bytes;
-            *top = item_search_one(c->arena, TAG_VALUE, view_data(&key), key.len);
-        }
-    }
-    *out = stack[0];
-    (*out)->exact = false;
-    return 0;
-}
-
-static int search_integers(const struct item_condition *c, struct item_search **out,
-                           struct err *err)
-{
-    return c->type == TYPE_QUERY_INT ? search_formula(c, out, err) : search_array(c, out, err);
-}
-
-const struct item_support item_support_ints = {" @> <@ && = @@ ", add_array, search_integers};

@@ -2,6 +2,7 @@
  * The keys of a subtree are then exactly those prefixed by the key of its root. */
 #include "base/runtime/compute.h"
 #include "types/index/index_class.h"
+#include "types/type/module/ltree.h"
 
 enum { TAG_PATH = 'l', LEVELS_MAX = 256 };
 

@@ -3,25 +3,30 @@
 
 #include "base/runtime/compute.h"
 #include "types/type/bit.h"
-#include "types/type/extension.h"
 #include "types/type/module/vector.h"
 
 enum { ROTATION_SEED = 1 }; /* Stored codes depend on it. */
 
-bool vector_class_is_distance(uint32_t oper)
+const struct index_option hnsw_options[] = {
+    {"m", 2, 100, 16}, {"ef_construction", 4, 1000, 64}, {NULL}};
+const struct index_option ivfflat_options[] = {{"lists", 1, 32768, 100}, {NULL}};
+
+enum ann_metric vector_class_metric(const struct item_class *class)
 {
-    uint32_t count;
-    const struct item_class *classes = item_class_table(&count);
-    for (uint32_t i = 0; extension_has(oper) && i < count; i++)
-        if (classes[i].distance == oper)
-            return true;
-    return false;
+    /* The operators of vector, halfvec, sparsevec and bit have consecutive OIDs. */
+    enum { FIRST_DISTANCE = 9510 };
+    static const enum ann_metric metrics[] = {
+        ANN_L2,      ANN_INNER_PRODUCT, ANN_COSINE, ANN_L1, /* vector */
+        ANN_L2,      ANN_INNER_PRODUCT, ANN_COSINE, ANN_L1, /* halfvec */
+        ANN_L2,      ANN_INNER_PRODUCT, ANN_COSINE, ANN_L1, /* sparsevec */
+        ANN_HAMMING, ANN_JACCARD};
+    return metrics[class->distance - FIRST_DISTANCE];
 }
 
 struct ann_space vector_class_space(uint32_t class_oid, uint32_t dimensions)
 {
     const struct item_class *class = item_class_by_oid(class_oid);
-    enum ann_metric metric = (enum ann_metric) class->metric;
+    enum ann_metric metric = vector_class_metric(class);
     return class->type == TYPE_SPARSEVEC ? ann_space_make_sparse(metric, dimensions, ROTATION_SEED)
                                          : ann_space_make(metric, dimensions, ROTATION_SEED);
 }

@@ -5,8 +5,7 @@
 #include "base/ann/ann_space.h"
 #include "types/index/index_class.h"
 
-/* Returns whether some operator class orders by this operator, which may be 0. */
-bool vector_class_is_distance(uint32_t oper);
+enum ann_metric vector_class_metric(const struct item_class *class);
 
 /* Returns the space of an index with this operator class. The
  * dimensions are the type modifier of the index's key. */

@@ -4,8 +4,9 @@
 #include <string.h>
 
 static const struct extension extensions[] = {
-#define EXTENSION(NAME, number, name, version, comment, ...) {number, name, version, comment},
-#include "types/type/extension.def"
+#define EXTENSION(first, last, name, version, version_18, comment, ...)                            \
+    {first, name, version, comment, version_18, last},
+#include "types/builtin/extension.def"
 #undef EXTENSION
 };
 enum { N_EXTENSIONS = sizeof extensions / sizeof *extensions };
@@ -20,8 +21,14 @@ const struct extension *extension_of(uint32_t oid)
 {
     for (uint32_t i = N_EXTENSIONS; extension_has(oid) && i-- > 0;)
         if (extensions[i].number <= oid)
-            return &extensions[i];
+            return oid <= extensions[i].last_oid ? &extensions[i] : NULL;
     return NULL;
+}
+
+uint32_t extension_number_of(uint32_t oid)
+{
+    const struct extension *x = extension_of(oid);
+    return x ? x->number : 0;
 }
 
 const struct extension *extension_named(const char *name)

@@ -42,7 +42,7 @@
      .phys = phys_,                                                                                \
      .flags = flags_},
 static const struct type_info types[] = {
-#include "types/type/scalar/type.def"
+#include "types/builtin/type.def"
 };
 #undef TYPE
 
@@ -51,12 +51,12 @@ enum { N_TYPES = sizeof types / sizeof *types };
 /* By OID, one more than the place in `types`: asked for each element of each array. */
 enum {
 #define TYPE(NAME, ...) PLACE_OF_##NAME,
-#include "types/type/scalar/type.def"
+#include "types/builtin/type.def"
 #undef TYPE
 };
 static const uint16_t places[] = {
 #define TYPE(NAME, oid, ...) [oid] = PLACE_OF_##NAME + 1,
-#include "types/type/scalar/type.def"
+#include "types/builtin/type.def"
 #undef TYPE
 };
 

@@ -58,6 +58,8 @@ enum type_flags {
     TYPE_ORDERED = 4,    /* has a btree operator class */
     TYPE_PSEUDO = 8,     /* never a column's type */
     TYPE_UNSIGNED = 16,  /* an INT64 that SQL orders as an unsigned number (pg_lsn, xid8) */
+    TYPE_PRINTS_FLOATS = 32, /* an extension's type whose text depends on extra_float_digits */
+    TYPE_READS_SETTING = 64, /* its input, or its element's, calls type_env_is_on */
 };
 
 struct type_info {

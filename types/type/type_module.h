@@ -120,28 +120,19 @@ static inline int form_hex_digit(int c)
                                                 : -1;
 }
 
-/* The entries of the dispatch table. Each is defined by its file in types/type/module. */
-extern const struct type_module citext_form;
-extern const struct type_module cube_form;
-extern const struct type_module halfvec_module;
-extern const struct type_module hstore_form;
+/* The modules of the built-in types. Each is defined by its file in types/type/module. */
 extern const struct type_module inet_form;
 extern const struct type_module jsonpath_form;
 extern const struct type_module language_form;
-extern const struct type_module lquery_form;
-extern const struct type_module ltree_form;
 extern const struct type_module macaddr_form;
 extern const struct type_module money_form;
 extern const struct type_module multirange_form;
-extern const struct type_module query_int_form;
 extern const struct type_module range_form;
 extern const struct type_module shape_form;
 extern const struct type_module snapshot_form;
-extern const struct type_module sparsevec_module;
 extern const struct type_module tid_form;
 extern const struct type_module tsquery_form;
 extern const struct type_module tsvector_form;
-extern const struct type_module vector_module;
 extern const struct type_module xml_form;
 
 #endif

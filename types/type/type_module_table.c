@@ -4,6 +4,10 @@
 #include "types/type/type_module.h"
 #include "types/type/user_type.h"
 
+#define TYPE_MODULE(type, module) extern const struct type_module module;
+#include "types/builtin/type_module.def"
+#undef TYPE_MODULE
+
 const struct type_module *type_module(uint32_t type)
 {
     switch (type) {
@@ -40,28 +44,15 @@ const struct type_module *type_module(uint32_t type)
     case TYPE_POLYGON:
     case TYPE_CIRCLE:
         return &shape_form;
-    case TYPE_CITEXT:
-        return &citext_form;
     case TYPE_COLLATED:
         return &collated_form;
     case TYPE_XML:
         return &xml_form;
-    case TYPE_HSTORE:
-        return &hstore_form;
-    case TYPE_LTREE:
-        return &ltree_form;
-    case TYPE_LQUERY:
-        return &lquery_form;
-    case TYPE_CUBE:
-        return &cube_form;
-    case TYPE_VECTOR:
-        return &vector_module;
-    case TYPE_HALFVEC:
-        return &halfvec_module;
-    case TYPE_SPARSEVEC:
-        return &sparsevec_module;
-    case TYPE_QUERY_INT:
-        return &query_int_form;
+#define TYPE_MODULE(type, module)                                                                  \
+    case type:                                                                                     \
+        return &module;
+#include "types/builtin/type_module.def"
+#undef TYPE_MODULE
 #define RANGE(range, multirange, subtype)                                                          \
     case range:                                                                                    \
         return &range_form;                                                                        \

@@ -889,8 +889,8 @@ static void add_references(struct system_rows *rows)
     whole = whole ? whole : catalog_type_object(view, rows->object);
     /* What uses a part of an extension is listed under the extension (dependency.h). */
     uint32_t used[] = {rows->object, whole ? whole->oid : rows->object};
-    if (extension_has(rows->object))
-        used[1] = extension_of(rows->object)->number;
+    if (extension_of(rows->object))
+        used[1] = extension_number_of(rows->object);
     struct hashmap seen;
     hashmap_init(&seen);
     add_depends_once(rows, &seen, whole);

@@ -8,7 +8,7 @@
 #include "planner/catalog/index_kind.h"
 #include "planner/opt/access/access_int.h"
 #include "planner/plan/plan_index.h"
-#include "types/index/vector_class.h"
+#include "types/index/index_class.h"
 
 enum { PARTITION_ENTRIES = 256, OPER_FLOAT8_MINUS = 592 };
 
@@ -19,7 +19,7 @@ static const double start_us = 30, entry_us = 0.02, entry_dimension_us = 0.00005
 const struct expr *nearest_distance(const struct expr_order *key)
 {
     const struct expr *e = key->expr;
-    bool is_distance = e->op == EXPR_FUNC && vector_class_is_distance(e->oper);
+    bool is_distance = e->op == EXPR_FUNC && item_class_of_distance(e->oper);
     return is_distance && !key->desc && !key->nulls_first ? e : NULL;
 }
 
@@ -151,7 +151,7 @@ static int plan_exact(struct planner *p, const struct search *s, const struct di
 static double count_words(struct planner *p, const struct pnearest *search)
 {
     enum { WORDS_PER_SPARSE_BYTE = 3, SPARSE_BYTES_MIN = 256 };
-    if (search->query->type != TYPE_SPARSEVEC)
+    if (!item_class_of_distance(search->distance->oper)->is_sparse)
         return search->query->type == TYPE_BIT ? search->dimensions / 8.0 : search->dimensions;
     struct expr *const *args = search->distance->args;
     double bytes = fmax(expr_width(p, args[0]), expr_width(p, args[1]));

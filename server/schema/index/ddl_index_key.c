@@ -10,7 +10,9 @@
 #include "planner/catalog/deparse/bound_sql.h"
 #include "server/schema/index/ddl_index.h"
 #include "types/func/func.h"
+#include "types/index/vector_class.h"
 #include "types/stored/stored_name.h"
+#include "types/type/module/vector.h"
 
 /* ---- operator classes ---- */
 
@@ -128,7 +130,8 @@ static int check_vector_index(const struct cat_index *x, const struct item_class
         return err_set(err, ERR_INVALID_PARAMETER_VALUE,
                        "ef_construction must be greater than or equal to 2 * m");
     if (x->method == INDEX_IVFFLAT && dimensions == 1 &&
-        (class->metric == ANN_COSINE || class->metric == ANN_INNER_PRODUCT))
+        (vector_class_metric(class) == ANN_COSINE ||
+         vector_class_metric(class) == ANN_INNER_PRODUCT))
         return err_set(err, ERR_INVALID_PARAMETER_VALUE,
                        "dimensions must be greater than one for this opclass");
     return 0;

@@ -37,7 +37,7 @@ CREATE FUNCTION marked() RETURNS int LANGUAGE sql AS 'SELECT 1 FROM U&"\00011259
 DO 'BEGIN PERFORM FROM U&"\00011259"; END'
 DO $$ BEGIN EXECUTE format('TABLE %I', chr(1) || 1259); END $$
 SQL
-check 'the sources that spell a marker' types/stored "$(grep -rlE --include='*.[ch]' '\\(x0|00)[12]' parser planner executor server types | xargs -n 1 dirname | sort -u)"
+check 'the sources that spell a marker' types/stored "$(grep -rlE --include='*.[ch]' '\\(x0|00)[12]' parser planner executor extensions server types | xargs -n 1 dirname | sort -u)"
 
 check 'a template keeps a text that equals an OID' t "$(run "$CAIRN" cairn <<'SQL'
 CREATE DATABASE original;

@@ -80,7 +80,7 @@ log_events_page() {
 }
 
 product_sources() {
-    find base client executor parser planner raft server storage types -name '*.c' -exec cat {} +
+    find base client executor extensions parser planner raft server storage types -name '*.c' -exec cat {} +
 }
 
 # Prints "EVENT SEVERITY" for each call of log_event. Both appear before the first field of the

@@ -8,11 +8,13 @@ $1 == "FUNC" {
 $1 == "FUNCTION" { print $4, "func", $2, $3 }
 $1 == "TABLE" { print $4, "relation", $3, $6 }
 $1 == "VIEW" { print $4, "relation", $3, $5 }
+$1 == "INDEX_CLASS" { print $(NF - 1), "opclass", $2, $4 }
 $1 == "OPCLASS" { print $(NF - 1), "opclass", $2, $3 }
 /_ops", INDEX_/ { print $9 + 0, "opclass", substr($2, 2), $4 }
 $1 == "OPER" { print $(NF - 1), "oper", $2, $3, $4, $5 }
 $1 == "CAST" { print $(NF - 1), "cast", $2, $3, $4, $6 }
-$1 == "TYPE" || $1 == "EXTENSION" { print $(NF - 1), tolower($1), $3, $4 }
+$1 == "TYPE" { print $(NF - 1), "type", $3, $4 }
+$1 == "EXTENSION" { print $(NF - 1), "extension", $2, $4 }
 
 FILENAME !~ /\/ast\.def$/ || !/^[A-Z]/ { next }
 { since = match($0, /SINCE\([0-9]+/) ? substr($0, RSTART + 6, RLENGTH - 6) + 0 : 0 }

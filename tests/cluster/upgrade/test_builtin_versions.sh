@@ -10,7 +10,7 @@ newest=$(grep -c '^VERSION(' base/cluster_version.def)
 
 summarize() {
     awk -f tests/cluster/upgrade/builtin_versions.awk types/func/func.def types/func/oper.def types/func/cast.def \
-        types/type/scalar/type.def types/type/extension.def planner/catalog/system_*.def planner/catalog/*_view.def \
+        types/type/scalar/type.def extensions/*/extension.def planner/catalog/system_*.def planner/catalog/*_view.def \
         planner/catalog/information_schema.def types/func/opclass.def types/index/index_class.c parser/ast.def "$@" |
         grep -v "^$newest " | LC_ALL=C sort -n >"$DIR/items"
     cut -d ' ' -f 1,2 "$DIR/items" | uniq -c | while read -r count group; do

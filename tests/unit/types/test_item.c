@@ -8,6 +8,10 @@
 
 #include "base/hash.h"
 #include "types/index/index_class.h"
+#include "types/type/module/cube.h"
+#include "types/type/module/ltree.h"
+
+extern const struct item_support item_support_cube, item_support_ltree, item_support_trigram;
 
 static const struct pinned {
     const struct item_support *way;

@@ -10,6 +10,9 @@
 #include "base/encoding/key.h"
 #include "types/type/array.h"
 #include "types/type/datetime/datetime.h"
+#include "types/type/module/cube.h"
+#include "types/type/module/ltree.h"
+#include "types/type/module/vector.h"
 #include "types/type/numeric/numeric_vec.h"
 
 struct sample {

@@ -2,12 +2,24 @@
 
 #include "base/runtime/compute.h"
 
+#define AGG(...)
+#define OWN_AGG(oid, trans, final_func, trans_type, family, bytes)                                 \
+    AGG_FAMILY(family) AGG_FINAL(family)
+#include "types/builtin/agg.def"
+#undef AGG
+#undef OWN_AGG
+
+#define OWN_AGG(oid_, trans_, final_func_, trans_type_, family_, bytes_)                           \
+    AGG_ROW(oid_, trans_, final_func_, trans_type_, 0, family_, family_, false, bytes_)
 #define AGG(oid_, trans_, final_func_, trans_type_, sort_, family_, final_, ordered_)              \
+    AGG_ROW(oid_, trans_, final_func_, trans_type_, sort_, family_, final_, ordered_,              \
+            sizeof(struct agg_state_##family_))
+#define AGG_ROW(oid_, trans_, final_func_, trans_type_, sort_, family_, final_, ordered_, bytes_)  \
     {.oid = oid_,                                                                                  \
      .trans_type = trans_type_,                                                                    \
      .sort_oper = sort_,                                                                           \
      .order_matters = ordered_,                                                                    \
-     .state_bytes = (sizeof(struct agg_state_##family_) + 15) / 16 * 16,                           \
+     .state_bytes = ((bytes_) + 15) / 16 * 16,                                                     \
      .init = agg_init_##family_,                                                                   \
      .step = agg_step_##family_,                                                                   \
      .serialise = agg_serialise_##family_,                                                         \
@@ -16,7 +28,7 @@
      .trans_func = trans_,                                                                         \
      .final_func = final_func_},
 static const struct agg_info aggs[] = {
-#include "types/func/aggregate/agg.def"
+#include "types/builtin/agg.def"
 };
 
 enum { N_AGGS = sizeof aggs / sizeof *aggs };

@@ -103,11 +103,6 @@ struct agg_state_interval {
     struct interval sum;
     int64_t n;
 };
-struct agg_state_vector {
-    double *sums;
-    uint64_t count;
-    uint32_t dimensions;
-};
 struct agg_state_sorted_value {
     char unused;
 };
@@ -144,7 +139,6 @@ AGG_FAMILY(json)
 AGG_FAMILY(range_union)
 AGG_FAMILY(range_meet)
 AGG_FAMILY(xml)
-AGG_FAMILY(vector)
 AGG_FAMILY(sorted_value)
 
 AGG_FINAL(count)
@@ -189,7 +183,6 @@ AGG_FINAL(json_array)
 AGG_FINAL(json_object)
 AGG_FINAL(ranges)
 AGG_FINAL(xml)
-AGG_FINAL(vector)
 AGG_FINAL(money)
 AGG_FINAL(isum_interval)
 AGG_FINAL(iavg_interval)

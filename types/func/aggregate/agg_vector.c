@@ -9,6 +9,16 @@
 #include "types/func/aggregate/agg_int.h"
 #include "types/type/module/vector.h"
 
+struct agg_state_vector {
+    double *sums;
+    uint64_t count;
+    uint32_t dimensions;
+};
+_Static_assert(sizeof(struct agg_state_vector) <= 24, "extension.def reserves 24 bytes");
+
+AGG_FAMILY(vector)
+AGG_FINAL(vector)
+
 static bool is_sum(const struct agg_call *call)
 {
     return call->agg->trans_type != TYPE_FLOAT8_ARRAY;

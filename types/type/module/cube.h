@@ -13,6 +13,7 @@
 
 #include "types/type/type_module.h"
 
+enum { TYPE_CUBE = 9101 };
 enum { CUBE_DIMENSIONS_MAX = 100 };
 
 /* The coordinates from `count` on are 0. */

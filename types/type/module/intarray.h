@@ -9,6 +9,7 @@
 
 #include "types/type/type_module.h"
 
+enum { TYPE_QUERY_INT = 9201 };
 enum { QUERY_INT_NUMBER = 'n', QUERY_INT_STEP_BYTES = 5 };
 
 struct query_int_step {

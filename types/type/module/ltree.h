@@ -10,6 +10,7 @@
 
 #include "types/type/type_module.h"
 
+enum { TYPE_LTREE = 8501, TYPE_LQUERY = 8503 };
 enum { LTREE_LEVELS_MAX = 65535 };
 
 /* Converts between the text and the stored form, in either direction and in place. */

@@ -15,6 +15,8 @@
 
 #include "types/type/type_module.h"
 
+enum { TYPE_VECTOR = 9501, TYPE_HALFVEC = 9503, TYPE_SPARSEVEC = 9505 };
+
 enum {
     VECTOR_ELEMENTS_MAX = 16000, /* This limits dense dimensions and nonzero sparse elements. */
     VECTOR_SPARSE_DIMENSIONS_MAX = 1000000000,

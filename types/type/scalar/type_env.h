@@ -12,6 +12,9 @@ enum type_oid {
 #define TYPE(NAME, oid, ...) TYPE_##NAME = oid,
 #include "types/type/scalar/type.def"
 #undef TYPE
+    /* The core has rules for these types of extensions (extensions/README.md). */
+    TYPE_CITEXT = 8201,
+    TYPE_HSTORE = 8351,
 };
 
 struct tz; /* Defined in tz.h. */
@@ -29,6 +32,8 @@ struct type_names {
     bool (*name_of)(void *ctx, uint32_t reg, uint32_t oid, struct buf *out);
     /* Returns the time zone with this name, or NULL if there is none. */
     const struct tz *(*zone_of)(void *ctx, const char *name, size_t len);
+    /* Returns the value of a Boolean setting. It is NULL away from the session. */
+    bool (*is_on)(void *ctx, const char *setting);
     /* Callbacks for user-defined types (see user_type.h), or NULL. */
     const struct user_type_names *user;
 };
@@ -60,11 +65,23 @@ struct type_env {
     bool has_older_nodes;    /* Some node may not know the values of cluster version 13. */
     /* The start time of the transaction, used for inputs such as 'now' and 'today'. */
     int64_t now_us;
-    bool *read_now; /* If not NULL, *read_now is set when a parsed value depends on now_us. */
+    /* If not NULL, *read_now is set when a parsed value depends on now_us or on type_env_is_on. */
+    bool *read_now;
     /* Catalog callbacks. If NULL, reg* values are read and printed as numbers. */
     const struct type_names *names;
     void *names_ctx;
 };
+
+/* Returns whether the session has turned on a Boolean setting that an extension declares. A plan
+ * with a constant that was parsed under this setting is not reused. */
+static inline bool type_env_is_on(const struct type_env *env, const char *setting)
+{
+    if (!env || !env->names || !env->names->is_on)
+        return false;
+    if (env->read_now)
+        *env->read_now = true;
+    return env->names->is_on(env->names_ctx, setting);
+}
 
 /* Fails with object_not_in_prerequisite_state (55000) if a node would misread the value `what`. */
 static inline int type_env_check_upgraded(const struct type_env *env, const char *what,
