@@ -29,7 +29,7 @@ COLD_SOURCES := $(addprefix client/,backup/ cairnctl/ cairnsql/ editor/ migrate/
 # This code runs once for a statement or a request, or mostly calls a library. OPT would save only
 # about 2% of pgbench's CPU time, so it is compiled with WARM_OPT.
 WARM_SOURCES := base/config/ base/os/ client/ planner/ raft/ server/ storage/tablet/ storage/txn/ \
-	$(addprefix types/,change/ charset/ ext/kern_pgp func/kern_xml func/kern_xpath stored/)
+	$(addprefix types/,change/ charset/ func/kern_xml func/kern_xpath stored/)
 # The rest works on each row or value, as do these exceptions. The longest matching prefix decides.
 HOT_SOURCES := server/pgwire/ server/command/copy/
 $(HOT_SOURCES:%=$(B)/obj/%%): private LEVEL = $(OPT)

@@ -13,7 +13,7 @@ $(B)/gen/types/charset/charset_tables.h: tools/charset_tables.c types/charset/ch
 	@$(B)/gen/charset_tables > $@.new && mv $@.new $@
 
 # The stemmers are linked in: indexes hold their answers, which an upgrade of the system must not change.
-LIBS_SYS += -l:libstemmer.a -lcrypt -lz
+LIBS_SYS += -l:libstemmer.a -lz
 STOP_WORDS_DIR ?= /usr/share/perl5/Lingua/StopWords
 $(B)/gen/types/search/stop_words.h: tools/stop_words.sh
 	@mkdir -p $(@D)

@@ -5,11 +5,11 @@
 #include <assert.h>
 #include <string.h>
 
+#include "extensions/cube/cube.h"
+#include "extensions/intarray/intarray.h"
+#include "extensions/ltree/ltree.h"
 #include "tests/fuzz/fuzz_main.h"
 #include "types/func/kern_row.h"
-#include "types/type/module/cube.h"
-#include "types/type/module/intarray.h"
-#include "types/type/module/ltree.h"
 #include "types/type/module/vector.h"
 
 static const struct sample {

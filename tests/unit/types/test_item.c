@@ -7,9 +7,9 @@
 #include <cmocka.h>
 
 #include "base/hash.h"
+#include "extensions/cube/cube.h"
+#include "extensions/ltree/ltree.h"
 #include "types/index/index_class.h"
-#include "types/type/module/cube.h"
-#include "types/type/module/ltree.h"
 
 extern const struct item_support item_support_cube, item_support_ltree, item_support_trigram;
 

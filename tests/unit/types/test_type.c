@@ -8,10 +8,10 @@
 #include <cmocka.h>
 
 #include "base/encoding/key.h"
+#include "extensions/cube/cube.h"
+#include "extensions/ltree/ltree.h"
 #include "types/type/array.h"
 #include "types/type/datetime/datetime.h"
-#include "types/type/module/cube.h"
-#include "types/type/module/ltree.h"
 #include "types/type/module/vector.h"
 #include "types/type/numeric/numeric_vec.h"
 

@@ -1,8 +1,8 @@
 /* kern_cube.c: the functions and operators of the extension cube. */
 #include <math.h>
 
+#include "extensions/cube/cube.h"
 #include "types/func/kern_row.h"
-#include "types/type/module/cube.h"
 
 static struct cube cube_at(const struct kern_row *r, uint32_t arg)
 {

@@ -1,6 +1,6 @@
 /* The hstore functions that are not implemented by jsonb kernels (see type/module/hstore.h). */
+#include "extensions/hstore/hstore.h"
 #include "types/func/kern_row.h"
-#include "types/type/module/hstore.h"
 #include "types/type/record.h"
 #include "types/type/user_type.h"
 

@@ -1,7 +1,7 @@
 /* item_intarray.c: the operator classes of intarray. They have the index keys of any array, and
  * also search for a query_int. */
+#include "extensions/intarray/intarray.h"
 #include "types/index/index_class.h"
-#include "types/type/module/intarray.h"
 
 /* Translates a query_int. A negation cannot narrow the search. */
 static int search_formula(const struct item_condition *c, struct item_search **out, struct err *err)

@@ -1,5 +1,5 @@
 /* Parsing and validation of ltree and lquery values. */
-#include "types/type/module/ltree.h"
+#include "extensions/ltree/ltree.h"
 
 #include "base/runtime/compute.h"
 #include "types/type/scalar/input_rules.h"

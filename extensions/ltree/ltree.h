@@ -5,8 +5,8 @@
  * every label character, so byte order equals tree order and a subtree is a contiguous range of an
  * index.
  */
-#ifndef CAIRN_TYPES_TYPE_MODULE_LTREE_H
-#define CAIRN_TYPES_TYPE_MODULE_LTREE_H
+#ifndef CAIRN_EXTENSIONS_LTREE_LTREE_H
+#define CAIRN_EXTENSIONS_LTREE_LTREE_H
 
 #include "types/type/type_module.h"
 

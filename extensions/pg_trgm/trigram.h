@@ -5,8 +5,8 @@
  * bits. The code is the three bytes themselves, or PostgreSQL's checksum of the bytes if the
  * characters need more than three. Indexes store these codes.
  */
-#ifndef CAIRN_TYPES_EXT_TRIGRAM_H
-#define CAIRN_TYPES_EXT_TRIGRAM_H
+#ifndef CAIRN_EXTENSIONS_PG_TRGM_TRIGRAM_H
+#define CAIRN_EXTENSIONS_PG_TRGM_TRIGRAM_H
 
 #include "base/arena.h"
 

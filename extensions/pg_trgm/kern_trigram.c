@@ -1,6 +1,6 @@
 /* The pg_trgm functions, which measure the similarity of two texts by the fraction of trigrams that
  * they share. */
-#include "types/ext/trigram.h"
+#include "extensions/pg_trgm/trigram.h"
 #include "types/func/kern_row.h"
 #include "types/type/scalar/scalar_io.h"
 #include "types/type/sort.h"

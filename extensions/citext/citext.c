@@ -1,5 +1,5 @@
 /* Input, comparison and key encoding for citext. */
-#include "types/type/module/citext.h"
+#include "extensions/citext/citext.h"
 
 #include "base/runtime/compute.h"
 #include "types/type/scalar/text.h"

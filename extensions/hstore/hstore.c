@@ -1,5 +1,5 @@
 /* Construction, input and output of hstore values. */
-#include "types/type/module/hstore.h"
+#include "extensions/hstore/hstore.h"
 
 #include <strings.h>
 

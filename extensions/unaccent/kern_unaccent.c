@@ -10,7 +10,7 @@ static const struct {
     const char *each, *becomes;
 } spellings[] = {
 #define SPELL(each, becomes) {each, becomes},
-#include "types/ext/unaccent.def"
+#include "extensions/unaccent/unaccent.def"
 #undef SPELL
 };
 

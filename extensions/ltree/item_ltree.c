@@ -1,8 +1,8 @@
 /* item_ltree.c: the inverted index key of an ltree, which is the path with a dot after each label.
  * The keys of a subtree are then exactly those prefixed by the key of its root. */
 #include "base/runtime/compute.h"
+#include "extensions/ltree/ltree.h"
 #include "types/index/index_class.h"
-#include "types/type/module/ltree.h"
 
 enum { TAG_PATH = 'l', LEVELS_MAX = 256 };
 

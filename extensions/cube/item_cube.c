@@ -6,8 +6,8 @@
  */
 #include <math.h>
 
+#include "extensions/cube/cube.h"
 #include "types/index/index_class.h"
-#include "types/type/module/cube.h"
 
 enum { TAG_FIRST = 'x', INDEXED_DIMENSIONS = 3, DIGITS = 8 };
 

@@ -3,8 +3,8 @@
  * A value is stored as the jsonb object with the same members, and jsonb orders keys the same way
  * as hstore. The jsonb kernels can therefore search, concatenate and compare hstore values.
  */
-#ifndef CAIRN_TYPES_TYPE_MODULE_HSTORE_H
-#define CAIRN_TYPES_TYPE_MODULE_HSTORE_H
+#ifndef CAIRN_EXTENSIONS_HSTORE_HSTORE_H
+#define CAIRN_EXTENSIONS_HSTORE_HSTORE_H
 
 #include "types/type/jsonb.h"
 #include "types/type/type_module.h"

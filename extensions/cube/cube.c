@@ -1,5 +1,5 @@
 /* cube.c: input, output and the key encoding of cubes. */
-#include "types/type/module/cube.h"
+#include "extensions/cube/cube.h"
 
 #include <math.h>
 

@@ -4,8 +4,8 @@
  * QUERY_INT_NUMBER, and bytes 1 to 4 hold the little-endian number. The format belongs to cluster
  * version 13.
  */
-#ifndef CAIRN_TYPES_TYPE_MODULE_INTARRAY_H
-#define CAIRN_TYPES_TYPE_MODULE_INTARRAY_H
+#ifndef CAIRN_EXTENSIONS_INTARRAY_INTARRAY_H
+#define CAIRN_EXTENSIONS_INTARRAY_INTARRAY_H
 
 #include "types/type/type_module.h"
 

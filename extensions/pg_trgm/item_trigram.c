@@ -6,8 +6,8 @@
 
 #include "base/runtime/compute.h"
 #include "base/utf8.h"
+#include "extensions/pg_trgm/trigram.h"
 #include "types/expr/host.h"
-#include "types/ext/trigram.h"
 #include "types/index/index_class.h"
 #include "types/type/collator_tag.h"
 

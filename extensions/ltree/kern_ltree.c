@@ -1,6 +1,6 @@
 /* Functions and operators of ltree and lquery. */
+#include "extensions/ltree/ltree.h"
 #include "types/func/kern_row.h"
-#include "types/type/module/ltree.h"
 #include "types/type/scalar/input_rules.h"
 #include "types/type/scalar/text.h"
 

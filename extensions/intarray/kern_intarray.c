@@ -2,8 +2,8 @@
 #include <strings.h>
 
 #include "base/sort.h"
+#include "extensions/intarray/intarray.h"
 #include "types/func/kern_row.h"
-#include "types/type/module/intarray.h"
 
 struct numbers {
     int32_t *items;

@@ -8,8 +8,8 @@
  * A corner has `count` little-endian doubles. The corners are stored as they were given, so either
  * may hold the lower bound of a dimension. The format belongs to cluster version 13.
  */
-#ifndef CAIRN_TYPES_TYPE_MODULE_CUBE_H
-#define CAIRN_TYPES_TYPE_MODULE_CUBE_H
+#ifndef CAIRN_EXTENSIONS_CUBE_CUBE_H
+#define CAIRN_EXTENSIONS_CUBE_CUBE_H
 
 #include "types/type/type_module.h"
 

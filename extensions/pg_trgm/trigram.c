@@ -1,5 +1,5 @@
 /* Extracts trigrams from texts and LIKE patterns. */
-#include "types/ext/trigram.h"
+#include "extensions/pg_trgm/trigram.h"
 
 #include <stdlib.h>
 

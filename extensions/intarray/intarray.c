@@ -1,5 +1,5 @@
 /* intarray.c: parses and prints query_int. Both use a stack of characters and do not recurse. */
-#include "types/type/module/intarray.h"
+#include "extensions/intarray/intarray.h"
 
 #include <stdlib.h>
 
