@@ -17,9 +17,6 @@ $(B)/gen/planner/catalog/collation_names.h: tools/collation_names.c
 	@$(HOST_CC) -std=gnu11 -o $(B)/gen/collation_names $< -licuuc
 	@$(B)/gen/collation_names > $@.new && mv $@.new $@
 
-# The assembler embeds these files, so the compiler does not report the dependency.
-$(B)/obj/planner/catalog/extension_bundled.o: $(wildcard planner/catalog/*.sql)
-
 # Bodies of routines and the constants of their calls, and control files, mutated without libFuzzer.
 PLANNER_FUZZERS := fuzz_pl fuzz_extension
 $(PLANNER_FUZZERS:%=$(B)/obj/tests/fuzz/%.o): CFLAGS_ALL += -DFUZZ_STANDALONE

@@ -47,6 +47,19 @@ check_rows() {
         END { exit failed }' /dev/null $definitions
 }
 
+# Prints each control file and script as a string literal.
+embed_files() {
+    for folder; do
+        name=${folder##*/}
+        for file in "$folder/$name.control" "$folder/$name"--*; do
+            [ -e "$file" ] || continue
+            echo "BUNDLED_FILE(\"$name\", \"${file#"$folder/$name"}\", \"\""
+            sed 's/[\\"?]/\\&/g; s/.*/"&\\n"/' "$file"
+            echo ')'
+        done
+    done
+}
+
 echo '/* Made by tools/builtin_table.sh. */'
 case $table in
 extension) check_rows && rows EXTENSION | by_oid ;;
@@ -64,6 +77,7 @@ opclass)
     ;;
 index_method) rows INDEX_METHOD | by_oid ;;
 index_class) rows INDEX_CLASS | by_oid ;;
+file) embed_files "$@" ;;
 setting)
     rows 'PG_[A-Z]+' server/session/pg_setting.def |
         awk -F '[(,]' '{ print tolower($2), $0 }' | sort -s -k 1,1 | cut -d ' ' -f 2-

@@ -1,52 +1,15 @@
-/* extension_bundled.c: embeds the scripts of this folder, and defines their control files. */
+/* extension_bundled.c: the control files and scripts in extensions/, which the build embeds. */
 #include "planner/catalog/extension_bundled.h"
 
 #include <string.h>
-
-/* A compiler cache does not see the embedded files, hence this mark: ccache:disable */
-#define EMBED(name)                                                                                \
-    __asm__(".pushsection .rodata\n"                                                               \
-            ".global extension_bundled_" #name "\n"                                                \
-            "extension_bundled_" #name ":\n"                                                       \
-            ".incbin \"planner/catalog/" #name ".sql\"\n"                                          \
-            ".byte 0\n"                                                                            \
-            ".popsection");                                                                        \
-    extern const char extension_bundled_##name[]
-
-EMBED(earthdistance);
-EMBED(lo);
-EMBED(moddatetime);
-EMBED(pgstattuple);
-EMBED(tablefunc);
 
 static const struct {
     struct cat_object object;
     const char *text;
 } files[] = {
-    {{.name = "earthdistance", .signature = ".control"},
-     "comment = 'calculate great-circle distances on the surface of the Earth'\n"
-     "default_version = '1.1'\nrelocatable = true\nrequires = 'cube'\n"},
-    {{.name = "earthdistance", .signature = "--1.1.sql"}, extension_bundled_earthdistance},
-    {{.name = "lo", .signature = ".control"},
-     "comment = 'Large Object maintenance'\n"
-     "default_version = '1.1'\nrelocatable = true\ntrusted = true\n"},
-    {{.name = "lo", .signature = "--1.1.sql"}, extension_bundled_lo},
-    {{.name = "moddatetime", .signature = ".control"},
-     "comment = 'functions for tracking last modification time'\n"
-     "default_version = '1.0'\nrelocatable = true\n"},
-    {{.name = "moddatetime", .signature = "--1.0.sql"}, extension_bundled_moddatetime},
-    {{.name = "pgstattuple", .signature = ".control"},
-     "comment = 'show tuple-level statistics'\ndefault_version = '1.5'\nrelocatable = true\n"},
-    {{.name = "pgstattuple", .signature = "--1.5.sql"}, extension_bundled_pgstattuple},
-    {{.name = "tablefunc", .signature = ".control"},
-     "comment = 'functions that manipulate whole tables, including crosstab'\n"
-     "default_version = '1.0'\nrelocatable = true\ntrusted = true\n"},
-    {{.name = "tablefunc", .signature = "--1.0.sql"}, extension_bundled_tablefunc},
-    {{.name = "tsm_system_rows", .signature = ".control"},
-     "comment = 'TABLESAMPLE method which accepts number of rows as a limit'\n"
-     "default_version = '1.0'\nrelocatable = true\ntrusted = true\n"},
-    /* It has no members. The binder offers the method where the extension exists. */
-    {{.name = "tsm_system_rows", .signature = "--1.0.sql"}, "\n"},
+#define BUNDLED_FILE(extension, suffix, text) {{.name = (extension), .signature = (suffix)}, text},
+#include "types/builtin/file.def"
+#undef BUNDLED_FILE
 };
 enum { FILE_COUNT = sizeof files / sizeof *files };
 

@@ -1,0 +1,1 @@
+-- The extension has no members. The binder offers the method where the extension exists.
