@@ -11,12 +11,14 @@ static const struct {
     const char *symbol;
     const char *inputs; /* Each letter is a parameter, t for a text and i for an integer. */
     size_t required;
-} natives[] = {[NATIVE_CROSSTAB] = {"crosstab", "ti", 1},
-               [NATIVE_CROSSTAB_BY_CATEGORY] = {"crosstab_hash", "tt", 2},
-               [NATIVE_CONNECTBY] = {"connectby_text", "ttttit", 5},
-               [NATIVE_CONNECTBY_ORDERED] = {"connectby_text_serial", "tttttit", 6}};
+} natives[] = {
+    {0},
+#define NATIVE(symbol, inputs, required, function) {symbol, inputs, required},
+#include "types/builtin/native.def"
+#undef NATIVE
+};
 
-enum routine_native routine_native_of(const struct cat_function *f)
+uint32_t routine_native_of(const struct cat_function *f)
 {
     char inputs[INPUTS_MAX] = "";
     size_t count = 0;
@@ -25,14 +27,14 @@ enum routine_native routine_native_of(const struct cat_function *f)
         if (!cat_param_is_input(&f->params[i]))
             continue;
         if (count != i || count == INPUTS_MAX)
-            return NATIVE_NONE;
+            return 0;
         inputs[count++] = type == TYPE_TEXT || type == TYPE_VARCHAR ? 't'
                           : type == TYPE_INT4                       ? 'i'
                                                                     : '?';
     }
-    for (size_t i = NATIVE_CROSSTAB; f->returns_set && i < sizeof natives / sizeof *natives; i++)
+    for (uint32_t i = 1; f->returns_set && i < sizeof natives / sizeof *natives; i++)
         if (strcmp(f->source, natives[i].symbol) == 0 && count >= natives[i].required &&
             strncmp(inputs, natives[i].inputs, count) == 0)
-            return (enum routine_native)i;
-    return NATIVE_NONE;
+            return i;
+    return 0;
 }

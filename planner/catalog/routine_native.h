@@ -11,15 +11,8 @@
 enum { LANGUAGE_NATIVE = 13 };
 #define ROUTINE_NATIVE_LIBRARY "$libdir/tablefunc"
 
-enum routine_native {
-    NATIVE_NONE,
-    NATIVE_CROSSTAB,
-    NATIVE_CROSSTAB_BY_CATEGORY,
-    NATIVE_CONNECTBY,
-    NATIVE_CONNECTBY_ORDERED
-};
-
-/* Returns the implementation that has the function's symbol and accepts its parameters. */
-enum routine_native routine_native_of(const struct cat_function *f);
+/* Returns the position, from 1, of the NATIVE row that has the function's symbol and accepts its
+ * parameters. Returns 0 if there is none. Positions are not stored. */
+uint32_t routine_native_of(const struct cat_function *f);
 
 #endif

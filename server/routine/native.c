@@ -4,6 +4,18 @@
 #include "base/runtime/compute.h"
 #include "types/type/type_module.h"
 
+#define NATIVE(symbol, inputs, required, function) extern native_fn function;
+#include "types/builtin/native.def"
+#undef NATIVE
+
+/* The positions are those of routine_native_of. */
+static native_fn *const natives[] = {
+    NULL,
+#define NATIVE(symbol, inputs, required, function) function,
+#include "types/builtin/native.def"
+#undef NATIVE
+};
+
 const char *native_text_arg(struct native_call *call, uint32_t index)
 {
     const struct bytes_view *text = &call->frame->slots[index].value.datum.u.bytes;
@@ -74,7 +86,7 @@ int native_run(struct frame *f, struct err *err)
     const struct cat_function *function = f->routine->object->function;
     const struct slot *result = &f->slots[f->routine->pl.result_var];
     struct native_call call = {f, result->shape};
-    enum routine_native native = routine_native_of(function);
+    uint32_t native = routine_native_of(function);
     if (bug_if(!native, err))
         return err->code;
     if (!result->is_row)
@@ -87,9 +99,7 @@ int native_run(struct frame *f, struct err *err)
         if (cat_param_is_input(&function->params[i]) && f->slots[call.n_args++].value.datum.null)
             return 0;
     arena_init(&call.arena, &f->s->routines->account);
-    int rc = native <= NATIVE_CROSSTAB_BY_CATEGORY
-                 ? native_crosstab(&call, native == NATIVE_CROSSTAB_BY_CATEGORY, err)
-                 : native_connectby(&call, native == NATIVE_CONNECTBY_ORDERED, err);
+    int rc = natives[native](&call, err);
     arena_done(&call.arena);
     return rc;
 }

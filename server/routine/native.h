@@ -16,6 +16,9 @@ struct native_call {
     struct arena arena; /* It lasts until the call ends. */
 };
 
+/* The function of a NATIVE row (extensions/README.md). It calls native_return for each row. */
+typedef int native_fn(struct native_call *call, struct err *err);
+
 int native_run(struct frame *f, struct err *err) MUST_CHECK;
 
 const char *native_text_arg(struct native_call *call, uint32_t index);
@@ -27,8 +30,5 @@ int native_return(struct native_call *call, const char *const *texts, struct err
 /* Fails with datatype_mismatch (42804) unless result column `index` has the type of `source`. */
 int native_check_column(struct native_call *call, const char *function, uint32_t index,
                         const struct routine_column *source, struct err *err) MUST_CHECK;
-
-int native_crosstab(struct native_call *call, bool has_categories, struct err *err) MUST_CHECK;
-int native_connectby(struct native_call *call, bool is_ordered, struct err *err) MUST_CHECK;
 
 #endif

@@ -101,7 +101,7 @@ static int return_row(struct walk *w, struct tree_row *row, struct err *err)
     return native_return(w->call, texts, err);
 }
 
-int native_connectby(struct native_call *call, bool is_ordered, struct err *err)
+static int run_connectby(struct native_call *call, bool is_ordered, struct err *err)
 {
     uint32_t start_arg = 3 + is_ordered;
     struct tree_row root = {native_text_arg(call, start_arg)};
@@ -124,4 +124,16 @@ int native_connectby(struct native_call *call, bool is_ordered, struct err *err)
     hashmap_done(&w.ancestors);
     buf_done(&w.branch);
     return rc;
+}
+
+extern native_fn native_connectby, native_connectby_serial;
+
+int native_connectby(struct native_call *call, struct err *err)
+{
+    return run_connectby(call, false, err);
+}
+
+int native_connectby_serial(struct native_call *call, struct err *err)
+{
+    return run_connectby(call, true, err);
 }

@@ -88,7 +88,7 @@ static int add_value(struct frame *f, struct sink *sink, const struct row *row, 
                     : 0;
 }
 
-int native_crosstab(struct native_call *call, bool has_categories, struct err *err)
+static int run_crosstab(struct native_call *call, bool has_categories, struct err *err)
 {
     struct crosstab c = {{add_category}, call, has_categories};
     if (call->result->n < 2) {
@@ -108,4 +108,16 @@ int native_crosstab(struct native_call *call, bool has_categories, struct err *e
     arena_done(&c.group);
     hashmap_done(&c.categories);
     return rc;
+}
+
+extern native_fn native_crosstab, native_crosstab_hash;
+
+int native_crosstab(struct native_call *call, struct err *err)
+{
+    return run_crosstab(call, false, err);
+}
+
+int native_crosstab_hash(struct native_call *call, struct err *err)
+{
+    return run_crosstab(call, true, err);
 }
