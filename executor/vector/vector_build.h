@@ -9,10 +9,6 @@
 
 #include "executor/vector/vector_layout.h"
 
-/* Receives rows of the index, in no particular order. */
-typedef int vector_build_output_fn(struct task *task, void *arg, const struct kv_write *rows,
-                                   struct err *err);
-
 struct vector_build *vector_build_create(const struct vector_index *index,
                                          struct mem_account *account,
                                          vector_build_output_fn *output, void *arg);

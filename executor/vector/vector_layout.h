@@ -20,8 +20,7 @@
 #define CAIRN_EXECUTOR_VECTOR_VECTOR_LAYOUT_H
 
 #include "base/ann/ann_code.h"
-#include "planner/catalog/catalog.h"
-#include "types/index/item.h"
+#include "executor/vector_method.h"
 
 enum vector_kind { VECTOR_HEADER, VECTOR_PARTITION, VECTOR_CENTROID, VECTOR_ENTRY, VECTOR_LOCATOR };
 
@@ -57,10 +56,6 @@ struct vector_index {
     const struct kv_schema *schema;
     struct ann_space space;
 };
-
-/* Receives the point of a table row. Both arguments are valid only during the call. */
-typedef int vector_point_fn(void *arg, const struct bytes_view *row_key, const float *point,
-                            struct err *err);
 
 /* `row_key` may be NULL. For a locator, `number` is ignored. */
 struct bytes_view vector_layout_key(enum vector_kind kind, uint32_t number,

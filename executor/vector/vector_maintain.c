@@ -170,8 +170,10 @@ static int walk_step(struct vector_step *step, void *arg, struct err *err)
         return rc;
     item_list_sort(&w->row_keys);
     if (w->sample)
-        return step->read_points(step, &w->row_keys, vector_sample_add, w->sample, err);
-    if (step->read_points(step, &w->row_keys, plan_move, w, err) || vector_step_move(step, err))
+        return step->owner->read_points(step->owner, &w->row_keys, vector_sample_add, w->sample,
+                                        err);
+    if (step->owner->read_points(step->owner, &w->row_keys, plan_move, w, err) ||
+        vector_step_move(step, err))
         return err->code;
     w->moved_count = step->moved_count;
     return 0;

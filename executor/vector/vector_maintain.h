@@ -8,20 +8,6 @@
 
 #include "executor/vector/vector_step.h"
 
-struct vector_host {
-    struct task *task;
-    struct mem_account *account;
-    /* Calls vector_step_run in a new transaction and commits it. It may repeat an aborted one. */
-    int (*transact)(struct vector_host *host, bool writes, vector_step_fn *fn, void *arg,
-                    struct err *err);
-};
-
-struct vector_report {
-    uint64_t split_count, merge_count, move_count;
-    uint64_t partition_count, entry_count, largest_size; /* As of the last count. */
-    bool is_unfinished;                                  /* Another run is needed. */
-};
-
 /* Works until nothing more can be done now, or for a limited number of rounds. *report is also set
  * after an error. */
 int vector_maintain(struct vector_host *host, struct vector_report *report,

@@ -20,7 +20,7 @@ int vector_step_run(struct vector_step *step, bool writes, vector_step_fn *fn, v
     uint8_t mode = writes ? KV_ROW_EXCLUSIVE : KV_ACCESS_SHARE;
     if (kv_stmt_begin(index->task, index->txn, &index->schema, 1, &mode, &step->read, err) ||
         (writes && lock_header(step, err)) ||
-        vector_layout_read_latest(index, step->table, &step->read, err) ||
+        vector_layout_read_latest(index, step->owner->table, &step->read, err) ||
         vector_directory_get(index, &step->read, &step->directory, err))
         return err->code;
     step->scratch = arena_alloc(step->arena, index->space.width);
@@ -103,7 +103,7 @@ int vector_step_fill(struct vector_step *step, struct err *err)
 int vector_step_find_end(struct vector_step *step, uint16_t shard, struct buf *end, struct err *err)
 {
     const struct vector_index *index = &step->index;
-    struct kv_scan_spec spec = {.schema = step->table,
+    struct kv_scan_spec spec = {.schema = step->owner->table,
                                 .with_key = true,
                                 .ordered = true,
                                 .reverse = true,

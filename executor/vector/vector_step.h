@@ -6,13 +6,10 @@
 #include "executor/vector/vector_directory.h"
 
 struct vector_step {
-    /* The owner of the READ COMMITTED transaction sets these members. */
+    /* The caller of vector_step_run sets these members. */
+    struct vector_txn *owner;
     struct vector_index index;
-    const struct kv_schema *table;
     struct arena *arena;
-    /* Passes the points that these rows have at `read` to `fn`. */
-    int (*read_points)(struct vector_step *step, const struct item_list *row_keys,
-                       vector_point_fn *fn, void *arg, struct err *err);
 
     struct kv_read read;
     struct vector_directory *directory;
@@ -22,8 +19,6 @@ struct vector_step {
     struct item_list old_keys;
     uint32_t moved_count, skipped_count;
 };
-
-typedef int vector_step_fn(struct vector_step *step, void *arg, struct err *err);
 
 /* Takes a snapshot, loads the directory and calls `fn`. A step that writes first waits for the
  * other steps that write. */

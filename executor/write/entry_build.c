@@ -6,11 +6,11 @@
 #include "base/config/optimization.h"
 #include "base/mem.h"
 #include "base/runtime/compute.h"
+#include "executor/vector_method.h"
 #include "executor/write/exclusion.h"
 #include "executor/write/fill_target.h"
 #include "executor/write/index_ops.h"
 #include "executor/write/postings.h"
-#include "executor/write/write_vector.h"
 
 struct builder {
     struct target *target;
@@ -92,21 +92,16 @@ int index_build_ordered(struct builder *b, struct batch *rows, struct arena *are
     return b->sink->add(b->sink->ctx, b->index, &write, err);
 }
 
-static int pass_points(void *arg, const struct item_list *row_keys, const float *points,
-                       struct err *err)
+static int pass_point(void *arg, const struct bytes_view *row_key, const float *point,
+                      struct err *err)
 {
     const struct builder *b = arg;
-    size_t stride = write_vector_index(b->target, b->index).space.stride;
-    for (uint32_t i = 0; i < row_keys->n; i++)
-        if (b->sink->add_point(b->sink->ctx, b->index, &row_keys->items[i], points + i * stride,
-                               err))
-            return err->code;
-    return 0;
+    return b->sink->add_point(b->sink->ctx, b->index, row_key, point, err);
 }
 
 int index_build_vector(struct builder *b, struct batch *rows, struct arena *arena, struct err *err)
 {
-    return write_vector_points(b->target, b->index, rows, NULL, pass_points, b, err);
+    return vector_method()->pass_points(b->target, b->index, rows, pass_point, b, err);
 }
 
 /* Returns the live rows of `in` as a dense batch, which may borrow from `in`. Columns that no entry

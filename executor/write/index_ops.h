@@ -49,8 +49,7 @@ struct index_ops {
     int (*verify_metadata)(struct verifier *v, struct err *err);
 };
 
-extern index_write_fn index_write_ordered, index_write_inverted, index_write_vector,
-    index_write_exact_vector;
+extern index_write_fn index_write_ordered, index_write_inverted, index_write_vector;
 extern index_compare_fn index_compare_ordered, index_compare_inverted, index_compare_vector;
 extern index_try_fn index_try_ordered, index_try_inverted;
 extern index_build_fn index_build_ordered, index_build_inverted, index_build_vector;

@@ -31,7 +31,7 @@ static const struct index_ops vector = {
 /* Earlier versions created some hnsw indexes without entries. Those only check their keys. */
 static const struct index_ops exact_vector = {
     .reads_index = true,
-    .write = index_write_exact_vector,
+    .write = index_write_vector,
     .compare = index_compare_vector,
     .build = index_build_vector,
     .verify = index_verify_vector,

@@ -2,12 +2,11 @@
 #include "executor/write/verify.h"
 
 #include "base/runtime/compute.h"
-#include "executor/vector/vector_verify.h"
+#include "executor/vector_method.h"
 #include "executor/write/exclusion.h"
 #include "executor/write/fill_target.h"
 #include "executor/write/index_ops.h"
 #include "executor/write/postings.h"
-#include "executor/write/write_vector.h"
 
 /* The number of rows whose inverted index keys are extracted at once. One row may have thousands.
  */
@@ -146,27 +145,23 @@ int index_verify_inverted(struct verifier *v, struct batch *rows, struct err *er
     return rc;
 }
 
-static int look_up_points(void *arg, const struct item_list *row_keys, const float *points,
-                          struct err *err)
+static struct vector_check describe_check(struct verifier *v)
 {
-    struct verifier *v = arg;
-    struct vector_index index = write_vector_index(v->target, v->index);
     struct index_verification *result = &v->result->indexes[v->index];
-    return vector_verify(&index, &v->read, row_keys, points, &result->matched, &result->missing,
-                         err);
+    return (struct vector_check){v->target, v->index,         &v->read,
+                                 &v->arena, &result->matched, &result->missing};
 }
 
 int index_verify_vector(struct verifier *v, struct batch *rows, struct err *err)
 {
-    return write_vector_points(v->target, v->index, rows, NULL, look_up_points, v, err);
+    struct vector_check check = describe_check(v);
+    return vector_method()->verify_rows(&check, rows, err);
 }
 
 int index_verify_vector_metadata(struct verifier *v, struct err *err)
 {
-    struct vector_index index = write_vector_index(v->target, v->index);
-    struct index_verification *result = &v->result->indexes[v->index];
-    return vector_verify_directory(&index, &v->read, &v->arena, &result->matched, &result->missing,
-                                   err);
+    struct vector_check check = describe_check(v);
+    return vector_method()->verify_metadata(&check, err);
 }
 
 /* Checks the rows against the index's exclusion constraint, if any, with the search that ADD

@@ -5,7 +5,7 @@
 
 #include "base/mem.h"
 #include "base/metric.h"
-#include "executor/vector/vector_maintain.h"
+#include "executor/vector_method.h"
 #include "planner/catalog/catalog_trait.h"
 #include "planner/catalog/index_kind.h"
 #include "server/catalog/node_catalog.h"
@@ -114,7 +114,7 @@ static int maintain(struct task *task, struct session *s, void *arg, struct err 
     session_message_begin(task, s, buf_text(&text), text.len);
     w->s = s;
     w->host = (struct vector_host){task, &s->account, transact};
-    int rc = vector_maintain(&w->host, &w->report, err);
+    int rc = vector_method()->maintain(&w->host, &w->report, err);
     session_message_end(s, true);
     buf_done(&text);
     return rc;

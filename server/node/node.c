@@ -11,7 +11,7 @@
 #include "base/runtime/tenant.h"
 #include "executor/op/exchange.h"
 #include "executor/remote.h"
-#include "executor/vector/vector_directory.h"
+#include "executor/vector_method.h"
 #include "server/backup/backup.h"
 #include "server/builtin/host.h"
 #include "server/catalog/catalog_store.h"
@@ -788,7 +788,7 @@ static void stop_all(struct task *task, struct node *node)
     journal_detach(&node->sql);
     on_each_core(task, node, close_core, NULL);
     if (node->vector_cache)
-        vector_cache_destroy(node->vector_cache);
+        vector_method()->cache_destroy(node->vector_cache);
     free_parts(node);
 }
 
@@ -852,7 +852,8 @@ static void serve(struct task *task, struct node *node)
         slot_watch_tick(task, &node->sql);
         apply_launcher_tick(task, node->subscriptions);
         vector_watch_tick(task, node->vector_watch);
-        vector_cache_expire(node->vector_cache, env_mono_ns(task->env));
+        if (node->vector_cache)
+            vector_method()->cache_expire(node->vector_cache, env_mono_ns(task->env));
     }
 }
 
@@ -920,7 +921,8 @@ void node_run(struct task *task, void *arg)
     init_shared(node);
     int rc = load_settings(task, node, &err);
     sql_memory_open(&node->sql);
-    node->vector_cache = vector_cache_create(&node->sql.memory);
+    if (vector_method())
+        node->vector_cache = vector_method()->cache_create(&node->sql.memory);
     on_each_core(task, node, open_core, node);
     if (!rc)
         rc = start_node(task, node, &err);

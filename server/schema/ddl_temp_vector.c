@@ -2,7 +2,7 @@
 #include "server/schema/ddl_temp_vector.h"
 
 #include "base/config/optimization.h"
-#include "executor/vector/vector_maintain.h"
+#include "executor/vector_method.h"
 #include "server/schema/common/ddl_temp.h"
 #include "server/schema/rows/ddl_vector.h"
 #include "server/schema/rows/ddl_verify.h"
@@ -57,7 +57,7 @@ static int maintain(struct task *task, struct session *s, storage_id storage, st
     if (!t.table_oid || !keeps_rows(s, t.table_oid))
         return 0;
     uint32_t savepoint = kv_savepoint(s->txn.kv);
-    int rc = vector_maintain(&t.host, &report, err);
+    int rc = vector_method()->maintain(&t.host, &report, err);
     if (!rc || ddl_verify_is_fatal(rc))
         return rc;
     session_notice(s, "WARNING", ERR_WARNING,

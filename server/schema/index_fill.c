@@ -13,7 +13,7 @@
 
 #include "base/config/optimization.h"
 #include "base/runtime/fan_out.h"
-#include "executor/vector/vector_maintain.h"
+#include "executor/vector_method.h"
 #include "server/schema/rows/ddl_backfill.h"
 #include "server/schema/rows/ddl_vector.h"
 #include "storage/kv_history.h"
@@ -406,9 +406,7 @@ static int plan_entry(void *arg, const struct bytes_view *row_key, const float *
                       struct err *err)
 {
     struct vector_step *step = ((struct vector_filling *)arg)->step;
-    vector_step_plan_move(step, row_key, point, VECTOR_NO_PARTITION,
-                          vector_directory_route(step->directory, point, step->scratch));
-    return 0;
+    return vector_method()->step_plan_entry(step, row_key, point, err);
 }
 
 /* Adds the entries of one batch of rows. f->to.key stays empty if the tablet needs no further
@@ -419,7 +417,8 @@ static int fill_vector_batch(struct vector_step *step, void *arg, struct err *er
     struct filling *f = v->f;
     struct kv_span span = {.start = f->from.key.len ? f->from.key.data : (const uint8_t *)"",
                            .start_len = (uint32_t)f->from.key.len};
-    struct entry_scan part = {&step->read,
+    struct vector_txn *txn = vector_method()->step_txn(step);
+    struct entry_scan part = {txn->read,
                               &span,
                               1,
                               &f->from.shard,
@@ -429,15 +428,16 @@ static int fill_vector_batch(struct vector_step *step, void *arg, struct err *er
     v->step = step;
     f->round_rows = 0;
     buf_reset(&f->to.key);
-    if (!v->end.len && vector_step_find_end(step, f->from.shard, &v->end, err))
+    if (!v->end.len && vector_method()->step_find_end(step, f->from.shard, &v->end, err))
         return err->code;
     span.end = v->end.data;
     span.end_len = (uint32_t)v->end.len;
     bool has_rows =
         v->end.len && key_compare(span.start, span.start_len, span.end, span.end_len) < 0;
-    if (has_rows && (ddl_vector_scan(step, &part, err) || vector_step_fill(step, err)))
+    v->has_skipped = false;
+    if (has_rows && (ddl_vector_scan(txn, &part, err) ||
+                     vector_method()->step_fill(step, &v->has_skipped, err)))
         return err->code;
-    v->has_skipped = step->skipped_count > 0;
     return 0;
 }
 
@@ -472,7 +472,7 @@ static int fill_vector_index(struct filling *f, struct err *err)
     if (rc)
         return rc;
     job_set_phase(f->job, "clustering entries");
-    return vector_maintain(&v.host, &report, err);
+    return vector_method()->maintain(&v.host, &report, err);
 }
 
 /* ---- the whole index ---- */

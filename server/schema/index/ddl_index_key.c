@@ -2,7 +2,7 @@
  */
 #include <string.h>
 
-#include "base/ann/ann_space.h"
+#include "executor/vector_method.h"
 #include "parser/parser.h"
 #include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/catalog_type.h"
@@ -10,9 +10,7 @@
 #include "planner/catalog/deparse/bound_sql.h"
 #include "server/schema/index/ddl_index.h"
 #include "types/func/func.h"
-#include "types/index/vector_class.h"
 #include "types/stored/stored_name.h"
-#include "types/type/module/vector.h"
 
 /* ---- operator classes ---- */
 
@@ -110,38 +108,11 @@ static int find_class(struct ddl *d, uint32_t method, const struct ast_list *nam
                    index_method_info(method)->name);
 }
 
-/* These limits are those of pgvector, so that a dump can be restored there. */
-static int check_vector_index(const struct cat_index *x, const struct item_class *class,
-                              struct err *err)
-{
-    const char *method = index_method_info(x->method)->name;
-    int32_t dimensions = x->keys->typmod;
-    int32_t limit = class->type == TYPE_VECTOR    ? 2000
-                    : class->type == TYPE_HALFVEC ? 4000
-                                                  : ANN_DIMENSIONS_MAX;
-    if (x->keys->type_oid == TYPE_VARBIT)
-        return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "type not supported for %s index", method);
-    if (dimensions < 1)
-        return err_set(err, ERR_INVALID_PARAMETER_VALUE, "column does not have dimensions");
-    if (dimensions > limit && class->type != TYPE_SPARSEVEC)
-        return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED,
-                       "column cannot have more than %d dimensions for %s index", limit, method);
-    if (index_option_int(x, "ef_construction") < 2 * index_option_int(x, "m"))
-        return err_set(err, ERR_INVALID_PARAMETER_VALUE,
-                       "ef_construction must be greater than or equal to 2 * m");
-    if (x->method == INDEX_IVFFLAT && dimensions == 1 &&
-        (vector_class_metric(class) == ANN_COSINE ||
-         vector_class_metric(class) == ANN_INNER_PRODUCT))
-        return err_set(err, ERR_INVALID_PARAMETER_VALUE,
-                       "dimensions must be greater than one for this opclass");
-    return 0;
-}
-
 int ddl_index_set_form(struct cat_index *x, struct err *err)
 {
     const struct item_class *class = item_class_by_oid(index_item_class(x, 0));
     x->form = index_choose_form(x);
-    return class && class->distance ? check_vector_index(x, class, err) : 0;
+    return class && class->distance ? vector_method()->check_index(x, class, err) : 0;
 }
 
 /* ---- expressions ---- */

@@ -10,7 +10,7 @@
 #include "base/config/optimization.h"
 #include "base/runtime/fan_out.h"
 #include "executor/exec_run.h"
-#include "executor/vector/vector_build.h"
+#include "executor/vector_method.h"
 #include "executor/write/entry_build.h"
 #include "executor/write/key_sample.h"
 #include "planner/backfill_plan.h"
@@ -25,7 +25,6 @@
 #include "server/session/run_as_owner.h"
 #include "server/session/session_role.h"
 #include "storage/kv_reshard.h"
-#include "types/index/vector_class.h"
 
 /* Supplies full table rows to the backfill plan, either from a scan or from a single batch. */
 struct row_source {
@@ -157,8 +156,9 @@ static int pass_point(void *ctx, uint32_t index, const struct bytes_view *row_ke
                       const float *point, struct err *err)
 {
     const struct row_source *source = ctx;
-    return source->part ? source->part->add_point(source->part->arg, row_key, point, err)
-                        : vector_build_add(source->vector_builds[index], row_key, point, err);
+    return source->part
+               ? source->part->add_point(source->part->arg, row_key, point, err)
+               : vector_method()->build_add(source->vector_builds[index], row_key, point, err);
 }
 
 static int run_fill(struct ddl *d, const struct fill_request *wish, const struct kv_read *read,
@@ -333,7 +333,7 @@ static int load_sorted(void *ctx, struct err *err)
     struct bulk_load *load = container_of(ctx, struct bulk_load, source);
     for (uint32_t i = 1; i < load->count; i++)
         if (load->source.vector_builds[i] &&
-            vector_build_end_pass(load->source.vector_builds[i], err))
+            vector_method()->build_end_pass(load->source.vector_builds[i], err))
             return err->code;
     while (load->index < load->count) {
         if (entry_sorter_read(load->source.d->task, load->source.sorters[load->index],
@@ -361,13 +361,6 @@ static int report_duplicate(struct bulk_load *load, const struct cat_relation *f
     return err_detail(err, "Duplicate keys exist.");
 }
 
-struct vector_index ddl_vector_index(struct ddl *d, const struct cat_index *index)
-{
-    return (struct vector_index){
-        d->task, d->s->node->kv, d->txn, index->schema,
-        vector_class_space(index_item_class(index, 0), (uint32_t)index->keys->typmod)};
-}
-
 static int sort_vector_rows(struct task *task, void *sorter, const struct kv_write *rows,
                             struct err *err)
 {
@@ -380,13 +373,14 @@ static int train(struct bulk_load *load, uint32_t number, const struct cat_relat
 {
     struct row_source source = load->source;
     struct session *s = source.d->s;
-    struct vector_index index = ddl_vector_index(source.d, wish.index);
+    struct vector_txn txn = {source.d->task, s->node->kv, source.d->txn, wish.index};
     struct vector_build *build = source.vector_builds[number] =
-        vector_build_create(&index, &s->account, sort_vector_rows, source.sorters[number]);
+        vector_method()->build_create(&txn, &s->account, sort_vector_rows, source.sorters[number]);
     source.sink = (struct entry_sink){.is_wanted = (const bool[]){false, true}};
     source.vector_builds = (struct vector_build *[]){NULL, build};
-    while (vector_build_is_training(build)) {
-        if (scan_table(from, &wish, read, &source, err) || vector_build_end_pass(build, err))
+    while (vector_method()->build_is_training(build)) {
+        if (scan_table(from, &wish, read, &source, err) ||
+            vector_method()->build_end_pass(build, err))
             return err->code;
         s->monitor.progress.rows_done = 0;
     }
@@ -422,7 +416,8 @@ static int fill_at(struct ddl *d, const struct cat_relation *from, struct fill_r
                        read, err);
     rc = rc ? rc : scan_table(from, wish, read, &load.source, err);
     for (uint32_t i = first; i < count; i++) {
-        vector_build_destroy(load.source.vector_builds[i]);
+        if (load.source.vector_builds[i])
+            vector_method()->build_destroy(load.source.vector_builds[i]);
         entry_sorter_destroy(d->task, sorters[i]);
     }
     if (rc == ERR_UNIQUE_VIOLATION && load.duplicate.len)

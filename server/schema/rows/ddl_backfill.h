@@ -4,7 +4,7 @@
 #define CAIRN_SERVER_SCHEMA_ROWS_DDL_BACKFILL_H
 
 #include "base/hashmap.h"
-#include "executor/vector/vector_layout.h"
+#include "executor/vector_method.h"
 #include "server/schema/common/ddl_int.h"
 #include "server/schema/rows/entry_sorter.h"
 #include "storage/kv_skew.h"
@@ -26,8 +26,6 @@ int ddl_sample_index(struct ddl *d, const struct cat_object *table, const struct
  * need not be in the catalog, and no uniqueness or exclusion is checked. */
 int ddl_sort_rows(struct ddl *d, const struct cat_object *table, const struct batch *rows,
                   struct entry_sorter *const *sorters, struct err *err) MUST_CHECK;
-
-struct vector_index ddl_vector_index(struct ddl *d, const struct cat_index *index);
 
 /* A part of a table, and what to do with its entries in one index. */
 struct entry_scan {

@@ -4,38 +4,37 @@
 #include "server/schema/rows/writer_settings.h"
 
 struct session_step {
-    struct vector_step step;
+    struct vector_txn txn;
     struct ddl *d;
     const struct cat_object *table;
-    const struct cat_index *index;
     const struct ddl_vector_call *call;
 };
 
-int ddl_vector_scan(struct vector_step *step, const struct entry_scan *part, struct err *err)
+int ddl_vector_scan(struct vector_txn *txn, const struct entry_scan *part, struct err *err)
 {
-    const struct session_step *s = container_of(step, struct session_step, step);
-    uint32_t owner = likely_schemas_part_of(s->index);
+    const struct session_step *s = container_of(txn, struct session_step, txn);
+    uint32_t owner = likely_schemas_part_of(txn->index);
     struct writer_settings settings;
     if (!s->call->is_background || !likely_schemas_are_needed(s->d, s->table, owner))
-        return ddl_scan_entries(s->d, s->table, s->index, part, err);
+        return ddl_scan_entries(s->d, s->table, txn->index, part, err);
     writer_settings_init(&settings, s->d, s->table, owner);
     int rc = writer_settings_enter(&settings, s->d, s->call->path % settings.path_count, err);
     if (!rc)
-        rc = ddl_scan_entries(s->d, s->table, s->index, part, err);
+        rc = ddl_scan_entries(s->d, s->table, txn->index, part, err);
     return writer_settings_leave(&settings, s->d, rc, err);
 }
 
-static int read_points(struct vector_step *step, const struct item_list *row_keys,
+static int read_points(struct vector_txn *txn, const struct item_list *row_keys,
                        vector_point_fn *fn, void *arg, struct err *err)
 {
-    struct kv_span *points = arena_array(step->arena, struct kv_span, row_keys->n);
+    struct kv_span *points = arena_array(txn->arena, struct kv_span, row_keys->n);
     for (uint32_t i = 0; i < row_keys->n; i++)
         points[i] = (struct kv_span){.start = view_data(&row_keys->items[i]),
                                      .start_len = row_keys->items[i].len,
                                      .point = true};
     struct entry_scan part = {
-        .read = &step->read, .spans = points, .n_spans = row_keys->n, .arg = arg, .add_point = fn};
-    return ddl_vector_scan(step, &part, err);
+        .read = txn->read, .spans = points, .n_spans = row_keys->n, .arg = arg, .add_point = fn};
+    return ddl_vector_scan(txn, &part, err);
 }
 
 int ddl_vector_run(struct ddl *d, const struct ddl_vector_call *call, struct err *err)
@@ -48,12 +47,11 @@ int ddl_vector_run(struct ddl *d, const struct ddl_vector_call *call, struct err
         if (x->storage != call->storage || x->retired)
             continue;
         struct session_step s = {
-            {ddl_vector_index(d, x), table->relation->schema, d->arena, read_points},
+            {d->task, d->s->node->kv, d->txn, x, table->relation->schema, d->arena, read_points},
             d,
             table,
-            x,
             call};
-        return vector_step_run(&s.step, call->writes, call->fn, call->arg, err);
+        return vector_method()->run_step(&s.txn, call->writes, call->fn, call->arg, err);
     }
     return err_set(err, ERR_SERIALIZATION_FAILURE, "a vector index was dropped or got new tablets");
 }

@@ -1,9 +1,9 @@
-/* ddl_vector.h: gives the steps of a vector index (executor/vector/vector_step.h) a session's
+/* ddl_vector.h: gives the steps of a vector index (executor/vector_method.h) a session's
  * transaction and the rows of their table. */
 #ifndef CAIRN_SERVER_SCHEMA_ROWS_DDL_VECTOR_H
 #define CAIRN_SERVER_SCHEMA_ROWS_DDL_VECTOR_H
 
-#include "executor/vector/vector_step.h"
+#include "executor/vector_method.h"
 #include "server/schema/rows/ddl_backfill.h"
 
 struct ddl_vector_call {
@@ -20,7 +20,7 @@ struct ddl_vector_call {
  * dropped or has other tablets by now. */
 int ddl_vector_run(struct ddl *d, const struct ddl_vector_call *call, struct err *err) MUST_CHECK;
 /* Acts as ddl_scan_entries inside such a step. */
-int ddl_vector_scan(struct vector_step *step, const struct entry_scan *part,
+int ddl_vector_scan(struct vector_txn *txn, const struct entry_scan *part,
                     struct err *err) MUST_CHECK;
 
 #endif
