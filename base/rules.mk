@@ -16,5 +16,4 @@ $(B)/gen/version.c: $(shell grep -qsF '$(filter-out unknown,$(COMMIT))"' $(B)/ge
 
 # Many vector kernels are plain loops for the compiler's vectorizer.
 SIMD_OBJ := $(foreach set,sse2 avx2 avx512 neon,$(B)/obj/base/simd/simd_$(set).o)
-SIMD_OBJ += $(patsubst %.c,$(B)/obj/%.o,$(wildcard base/ann/*.c))
 $(SIMD_OBJ): CFLAGS_ALL += $(if $(VARIANT),,-O2 -ftree-vectorize)

@@ -105,7 +105,7 @@ enum index_form {
     INDEX_ORDERED,  /* an entry a row, by its keys */
     INDEX_INVERTED, /* an entry for each item of its keys (types/index/item.h) */
     INDEX_EMPTY,    /* brin: nothing, for every block of the table knows its columns' bounds */
-    INDEX_VECTOR,   /* partitions of quantized vectors (executor/vector/vector_layout.h) */
+    INDEX_VECTOR,   /* partitions of quantized vectors (extensions/vector/index/vector_layout.h) */
 };
 
 struct cat_index {

@@ -8,7 +8,7 @@
  * plain part is the column itself; an opaque part is a BYTES column CATALOG_OPAQUE + part beside
  * the value column that keeps the original (id = attnum; expressions keep none). An expression's
  * plain part has id CATALOG_EXPR + part. An inverted index has one such part, the item, then the
- * table's key, and no value columns (executor/item_key.h). executor/vector/vector_layout.h
+ * table's key, and no value columns (executor/item_key.h). extensions/vector/index/vector_layout.h
  * describes a vector index.
  *
  * Both the planner (which columns an index covers) and DDL (what to create) ask here; nothing else

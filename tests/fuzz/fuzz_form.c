@@ -8,9 +8,9 @@
 #include "extensions/cube/cube.h"
 #include "extensions/intarray/intarray.h"
 #include "extensions/ltree/ltree.h"
+#include "extensions/vector/vector.h"
 #include "tests/fuzz/fuzz_main.h"
 #include "types/func/kern_row.h"
-#include "types/type/module/vector.h"
 
 static const struct sample {
     uint32_t type;

@@ -7,7 +7,7 @@
 #include <assert.h>
 #include <math.h>
 
-#include "executor/vector/vector_layout.h"
+#include "extensions/vector/index/vector_layout.h"
 #include "tests/fuzz/fuzz_main.h"
 
 enum {

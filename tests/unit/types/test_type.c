@@ -10,9 +10,9 @@
 #include "base/encoding/key.h"
 #include "extensions/cube/cube.h"
 #include "extensions/ltree/ltree.h"
+#include "extensions/vector/vector.h"
 #include "types/type/array.h"
 #include "types/type/datetime/datetime.h"
-#include "types/type/module/vector.h"
 #include "types/type/numeric/numeric_vec.h"
 
 struct sample {
