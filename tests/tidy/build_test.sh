@@ -37,6 +37,21 @@ expect 'the test build fails a second time' 2 'error: ' compile WERROR=1
 expect "a user's build compiles the corrected file" 0 'CC ' compile
 expect 'the test build reuses an object without warnings' 0 'is up to date' compile WERROR=1
 
+# ---- the rows of extensions ----
+
+mkdir "$DIR/added"
+check_rows() {
+    printf '%s\n' "$@" >"$DIR/added/extension.def"
+    tools/builtin_table.sh extension extensions/cube "$DIR/added"
+}
+own='EXTENSION(7900, 7999, "added", "1", "1", "", 14)'
+expect 'an extension is added to the table' 0 '"added"' check_rows "$own" 'STRATEGY(7901, 3)'
+expect 'ranges must not overlap' 1 'overlaps that of extensions/cube' check_rows 'EXTENSION(9199, 9200)'
+expect "an extension's range is bounded" 1 'not within' check_rows 'EXTENSION(6999, 7000)'
+expect 'an OID must be in its range' 1 'OID 8000 is outside' check_rows "$own" 'STRATEGY(8000, 3)'
+expect 'an OID is used once' 1 'used twice' check_rows "$own" 'STRATEGY(7901, 3)' 'STRATEGY(7901, 1)'
+expect 'an unknown row is not ignored' 1 'not a row of any table' check_rows "$own" 'OPERATOR(7901)'
+
 # ---- progress ----
 
 steps() { tools/build.sh B="$DIR/steps" OPT=-O0 "$@" "$DIR/steps/obj/base/os/mem_wrap.o" "$DIR/steps/obj/base/heap.o"; }

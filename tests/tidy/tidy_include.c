@@ -7,6 +7,8 @@
  *     (entry -> group -> route -> recovery -> leader -> gateway) -> placement.
  *     server: the SQL subsystems -> pgwire, http -> node.
  *
+ * No layer includes from extensions/. An extension includes from base, types and its own folder.
+ *
  * Order in a file: its own header, then system headers, then the project's, each group sorted.
  * Tables and templates (*.def, *_tmpl.h) are included where they are expanded.
  */
@@ -35,6 +37,12 @@ static const struct floor floors[] = {
       "storage/kv_write_many.h", "storage/kv_retry.h", "storage/kv_journal.h"}},
     {"server",
      {"base/", "types/", "parser/", "raft/", "storage/", "planner/", "executor/", "server/"}},
+    /* The first matching name decides. An extension also sees its own folder, but no other one. */
+    {"extensions/tablefunc", {"base/", "types/", "server/routine/native.h"}},
+    {"extensions/vector/index",
+     {"base/", "types/", "executor/", "planner/plan/", "planner/catalog/", "storage/kv.h",
+      "storage/kv_key_lock.h", "storage/kv_lock_order.h"}},
+    {"extensions", {"base/", "types/"}},
     {"client", {"base/", "client/"}},
     {"tools", {"base/", "tools/"}},
 };
@@ -85,10 +93,12 @@ static const struct {
     const char *folder, *component;
 } shared_folders[] = {
     {"base/runtime/", "base/os/"},
+    {"executor/", "extensions/vector/index/"},
     {"executor/write/", "executor/op/"},
     {"planner/opt/access/", "planner/opt/"},
     {"server/schema/common/", "server/schema/"},
     {"server/schema/common/", "server/backup/restore/"},
+    {"types/func/aggregate/", "extensions/"},
 };
 
 /* NAME_int.h is for its folder and the folders in it. Tests may open a floor: tests/unit/raft sees
@@ -109,12 +119,19 @@ static bool may_see_int(const char *path, const char *included)
            text_starts(path, "tests/sim/");
 }
 
+static bool is_in_same_extension(const char *path, const char *included)
+{
+    static const char root[] = "extensions/";
+    const char *end = text_starts(path, root) ? strchr(path + strlen(root), '/') : NULL;
+    return end && strncmp(path, included, (size_t)(end - path) + 1) == 0;
+}
+
 static void check_floor(struct tidy *t, const struct source *s, int line, const char *included)
 {
     const struct floor *floor = find_floor(s->path);
     if (text_ends(included, "_int.h") && !may_see_int(s->path, included))
         tidy_report(t, s->path, line, "include", "%s belongs to its own folder", included);
-    if (!floor)
+    if (!floor || is_in_same_extension(s->path, included))
         return;
     bool seen = strcmp(floor->name, "tools") == 0 && text_ends(included, ".def");
     for (size_t i = 0; i < sizeof floor->sees / sizeof *floor->sees && floor->sees[i]; i++)
