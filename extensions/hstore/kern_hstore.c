@@ -1,4 +1,4 @@
-/* The hstore functions that are not implemented by jsonb kernels (see type/module/hstore.h). */
+/* The hstore functions that are not implemented by jsonb kernels (see hstore.h). */
 #include "extensions/hstore/hstore.h"
 #include "types/func/kern_row.h"
 #include "types/type/record.h"

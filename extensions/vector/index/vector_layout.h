@@ -8,8 +8,8 @@
  *     HEADER      0                      no        0 u8 format (1), 1 u64 version,
  *                                                  9 u32 the next partition number
  *     PARTITION   partition              no        0 u8 enum vector_state, 1 u32 planned size
- *     CENTROID    partition              no        a point's coordinates (extensions/vector/ann/ann_space.h)
- *     ENTRY       partition              yes       a code (extensions/vector/ann/ann_code.h)
+ *     CENTROID    partition              no        a point's coordinates (ann_space.h)
+ *     ENTRY       partition              yes       a code (ann_code.h)
  *     LOCATOR     a hash of the row key  yes       0 u32 the partition of the row's entry
  *
  * The version is a random number that changes with every PARTITION row. Partition numbers are never
