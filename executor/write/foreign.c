@@ -10,6 +10,7 @@
 #include "base/sqlstate.h"
 #include "executor/trigger_host.h"
 #include "executor/write/foreign_lock.h"
+#include "types/func/type_family.h"
 #include "types/type/collator.h"
 #include "types/type/type.h"
 
@@ -70,6 +71,10 @@ static bool convert_key(struct exec *x, uint32_t from, const struct datum *value
 {
     if (type_is_equal_alike(from, to) && type_info(from)->category == 'N')
         return type_resize_integer(from, value, to, out);
+    if (type_family_shares_values(from, to)) {
+        *out = *value;
+        return true;
+    }
     if (from == TYPE_FLOAT4 && to == TYPE_FLOAT8) { /* the text of a float4 is that of another */
         *out = (struct datum){.kind = PHYS_FLOAT64, .dec_scale = -1, .u.f64 = value->u.f32};
         return true;

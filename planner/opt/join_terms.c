@@ -3,6 +3,7 @@
 
 #include "planner/opt/estimate_class.h"
 #include "planner/opt/join_int.h"
+#include "types/func/type_family.h"
 
 enum { KEYS_MAX = 16 };
 
@@ -33,7 +34,9 @@ static bool read_key(struct planner *p, struct expr *term, const struct relset *
      * PostgreSQL, it is computed for every row that passes the conditions of its own side. */
     if ((expr_traits(a) | expr_traits(b)) & EXPR_HAS_VOLATILE)
         return false;
-    if (a->type != b->type) {
+    if (a->type != b->type && type_family_shares_values(a->type, b->type)) {
+        b = fit_value(p, b, a->type);
+    } else if (a->type != b->type) {
         struct expr *pair[2] = {a, b};
         uint32_t type;
         struct err ignored;

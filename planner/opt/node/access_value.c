@@ -6,6 +6,7 @@
  * admits.
  */
 #include "planner/opt/node/access_term.h"
+#include "types/func/type_family.h"
 
 #include "types/type/numeric/numeric.h"
 
@@ -27,6 +28,13 @@ struct expr *fit_value(struct planner *p, struct expr *value, uint32_t type)
         return NULL;
     if (value->type == type || (is_text_type(value->type) && is_text_type(type)))
         return value;
+    if (type_family_shares_values(value->type, type)) {
+        if (value->op == EXPR_CONST)
+            return expr_const(p->arena, type, -1, &value->value);
+        struct expr *relabeled = expr_new(p->arena, EXPR_RELABEL, type, -1, 1);
+        relabeled->args[0] = value;
+        return relabeled;
+    }
     if (!is_int_type(value->type) || !is_int_type(type))
         return NULL;
     if (value->op == EXPR_CONST && !value->value.null) {
