@@ -1,6 +1,4 @@
 /* vector_watch.c: schedules the maintenance of vector indexes, and runs it in internal sessions. */
-#include "server/maintenance/vector_watch.h"
-
 #include <stdlib.h>
 
 #include "base/mem.h"
@@ -10,6 +8,7 @@
 #include "planner/catalog/index_kind.h"
 #include "server/catalog/node_catalog.h"
 #include "server/lock/object_mark.h"
+#include "server/maintenance/maintenance.h"
 #include "server/schema/rows/ddl_vector.h"
 #include "server/schema/rows/ddl_verify.h"
 #include "server/schema/rows/writer_settings.h"

@@ -20,7 +20,6 @@
 #include "server/http/http.h"
 #include "server/job/job.h"
 #include "server/maintenance/maintenance.h"
-#include "server/maintenance/vector_watch.h"
 #include "server/monitor/gather.h"
 #include "server/monitor/history/history_fetch.h"
 #include "server/monitor/history/journal.h"

@@ -35,7 +35,7 @@ static const struct subsystem subsystems[] = {
     {"server/large_object/", {"large_object.h"}},
     {"server/statement/", {"statement.h"}},
     {"server/replication/", {"replication.h"}},
-    {"server/maintenance/", {"maintenance.h", "vector_watch.h"}},
+    {"server/maintenance/", {"maintenance.h"}},
     {"server/pgwire/", {"pgwire.h"}},
     {"server/http/", {"http.h"}},
     {"server/config/", {"config.h"}},
