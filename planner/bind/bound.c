@@ -179,6 +179,29 @@ static bool is_ambiguous_range(const struct binder *b, const struct stored_liter
     return false;
 }
 
+/* Returns true for a constant that only a setting of its extension has made acceptable. */
+static bool needs_setting(const struct binder *b, const struct stored_literal *literal)
+{
+    const struct type_info *type = type_info(literal->type);
+    const char *text = literal->node->text;
+    struct datum value;
+    struct err unreadable;
+    return type && text && (type->flags & TYPE_READS_SETTING) &&
+           type_in(&type_env_default, literal->type, -1, text, strlen(text), b->arena, &value,
+                   &unreadable);
+}
+
+static int reprint_literal(const struct binder *b, const struct stored_literal *literal,
+                           struct err *err)
+{
+    struct buf text = {0};
+    int rc = type_out(&type_env_stored, literal->type, &literal->value, &text, err);
+    if (!rc)
+        literal->node->text = arena_strdup(b->arena, buf_text(&text));
+    buf_done(&text);
+    return rc;
+}
+
 /* 'now', '5/6/2024' -> '2024-06-05'::date: read once, now, and written as every session reads it.
  * The cast lets bound_sql.c show it as the reader's session would. */
 static int pin_literal(const struct binder *b, const struct stored_literal *literal,
@@ -189,6 +212,8 @@ static int pin_literal(const struct binder *b, const struct stored_literal *lite
     struct buf text = {0};
     bool is_stored = search_class_of(literal->type) && literal->value.u.i64 >= CATALOG_OID_FIRST;
     bool as_oids = gets_oids(b, literal);
+    if (ast_is(a_const, literal->node) && needs_setting(b, literal))
+        return reprint_literal(b, literal, err);
     if (!ast_is(a_const, literal->node) ||
         !(is_stored || as_oids || bound_is_setting_type(literal->type) ||
           is_ambiguous_range(b, literal)))
