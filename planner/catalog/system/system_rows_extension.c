@@ -221,7 +221,11 @@ void add_extension_members(struct system_rows *rows)
     const struct opclass_info *classes = opclass_table(&n);
     for (uint32_t i = 0; i < n; i++) {
         add_member(rows, CLASS_OPCLASS, classes[i].oid);
-        add_member(rows, CLASS_OPFAMILY, classes[i].family);
+        uint32_t first = 0;
+        while (classes[first].family != classes[i].family)
+            first++;
+        if (first == i)
+            add_member(rows, CLASS_OPFAMILY, classes[i].family);
     }
     const struct index_method_info *methods = index_method_table(&n);
     for (uint32_t i = 0; i < n; i++)
