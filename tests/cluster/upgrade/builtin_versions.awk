@@ -10,7 +10,7 @@ $1 == "TABLE" { print $4, "relation", $3, $6 }
 $1 == "VIEW" { print $4, "relation", $3, $5 }
 $1 == "INDEX_CLASS" { print $(NF - 1), "opclass", $2, $4 }
 $1 == "OPCLASS" { print $(NF - 1), "opclass", $2, $3 }
-/_ops", INDEX_/ { print $9 + 0, "opclass", substr($2, 2), $4 }
+$1 == "" && /_ops", INDEX_/ { print $9 + 0, "opclass", substr($2, 2), $4 }
 $1 == "OPER" { print $(NF - 1), "oper", $2, $3, $4, $5 }
 $1 == "CAST" { print $(NF - 1), "cast", $2, $3, $4, $6 }
 $1 == "TYPE" { print $(NF - 1), "type", $3, $4 }
