@@ -446,9 +446,8 @@ int bind_table_expr(const struct planner_options *options, const struct ast_node
                     : "functions in index expression must be marked IMMUTABLE");
         return bind_error(&b, expr, err);
     }
-    if (collate_check_searches(&b, e, err) ||
-        (must_be_immutable && s.clause != CLAUSE_GENERATED && !b.casts &&
-         datetime_path_check(&b, e, err)))
+    if (collate_check_searches(&b, e, err) || (must_be_immutable && s.clause != CLAUSE_GENERATED &&
+                                               !b.casts && datetime_path_check(&b, e, err)))
         return err->code;
     *tree = e;
     if (bind_make_bound(&b, expr, table, bound, err))
