@@ -35,7 +35,9 @@ INSERT INTO literal (type, value) VALUES
     ('tsrange', '[2024-02-03,)'), ('tstzrange', '[2024-02-03,)'), ('tstzmultirange', '{[2024-02-03,)}'),
     ('hstore', 'm=>sad, r=>pg_class'), ('citext', 'É'), ('ltree', 'a.b'), ('lquery', 'a.*'),
     ('vector', '[0.123456789,2]'), ('halfvec', '[0.123456789,2]'), ('sparsevec', '{1:0.123456789}/2'),
-    ('cube', '(0.123456789,1),(2,3)'), ('earth', '(6378168,0,0)'), ('query_int', '1&!2'), ('lo', '1');
+    ('cube', '(0.123456789,1),(2,3)'), ('earth', '(6378168,0,0)'), ('query_int', '1&!2'), ('lo', '1'),
+    ('ean13', '9780393040029'), ('isbn', '039304002X'), ('isbn13', '039304002X!'), ('ismn', 'M345246805'),
+    ('ismn13', 'M345246805'), ('issn', '1436-4522'), ('issn13', '1436-4522'), ('upc', '220356483481');
 
 -- These types stand in for polymorphic arguments, in this order.
 CREATE TABLE element AS SELECT * FROM unnest('{interval, timestamptz, mood, mixed, styled, regclass, float8, bytea, point, aclitem}'::regtype[])
