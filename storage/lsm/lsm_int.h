@@ -114,6 +114,7 @@ struct lsm {
     bool purge_wanted;     /* All runs are to be merged once the frozen memtables are flushed. */
     uint64_t skipped_keys; /* The deleted keys that scans have skipped since the last purge. */
     uint64_t skipped_at_flush; /* The value of skipped_keys when scans last caused a flush. */
+    bool flushes_for_scans;    /* Scans have caused the next flush, so it writes large blocks. */
     bool is_purging;
     bool has_backlog;      /* A background compaction runs or waits for a slot. */
     bool purges_all_files; /* The purge also rewrites files that it would not change. */

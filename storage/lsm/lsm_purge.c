@@ -66,6 +66,7 @@ void lsm_account_skipped_keys(struct lsm *lsm)
     } else if (rows >= BATCH_ROWS && flush_cost * FLUSH_SHARE < purge_cost &&
                lsm->skipped_keys >= lsm->skipped_at_flush + flush_cost) {
         lsm->skipped_at_flush = lsm->skipped_keys;
+        lsm->flushes_for_scans = true;
         lsm_post_freeze(lsm);
     }
 }

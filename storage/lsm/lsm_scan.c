@@ -434,7 +434,7 @@ struct limit {
     const uint8_t *key;
     uint32_t len;
     bool none;
-    bool of_source;
+    struct scan_source *of_source; /* NULL for the end of the span. */
     bool of_file; /* The other source is a run of files. */
     bool tie; /* another source stands on the same key */
 };
@@ -460,9 +460,9 @@ static void find_stretch(struct lsm_scan *scan, struct scan_source *s, const str
     if (limit->none || (reverse ? key_compare(e.first_key, e.first_len, limit->key, limit->len) > 0
                                 : key_compare(e.last_key, e.last_len, limit->key, limit->len) < 0))
         return;
-    struct sst_position known;
-    if (limit->of_source && scan->patches && scan_open_positions(scan, s) &&
-        sst_positions_get(&s->positions, limit->key, limit->len, &known)) {
+    if (limit->of_source && scan->patches &&
+        (limit->of_source->mem || limit->of_source->run->rows <= s->run->rows)) {
+        struct sst_position known = scan_locate_key(scan, s, limit->of_source, *lo);
         *(reverse ? lo : hi) = reverse ? known.end : known.row;
         return;
     }
@@ -639,7 +639,7 @@ static struct scan_source *choose_source(struct lsm_scan *scan, struct limit *li
     }
     if (second && !is_beyond(scan, second->key, second->key_len, limit)) {
         limit->none = false;
-        limit->of_source = true;
+        limit->of_source = second;
         limit->of_file = !second->mem;
         limit->key = second->key;
         limit->len = second->key_len;

@@ -7,6 +7,7 @@
  *     lsm_scan_slice.c   taking consecutive rows of a block at once
  *     lsm_scan_reverse.c turning a slice around for a backward scan
  *     lsm_scan_patch.c   splicing the rows of other sources into a slice
+ *     lsm_scan_position.c finding where the keys of other sources belong in a block
  *     lsm_scan_pause.c   giving up the snapshot between batches
  *     lsm_scan_value.c   measuring and fetching long values
  *     lsm_scan_batch.c   batches: slices of a block as they lie, or rows gathered from many places
@@ -25,7 +26,7 @@
 #include "storage/lsm/lsm_read.h"
 #include "storage/lsm/lsm_readers.h"
 #include "storage/sst/sst_keys.h"
-#include "storage/sst/sst_positions.h"
+#include "storage/sst/sst_row_positions.h"
 
 struct scan_source {
     const struct memtable *mem; /* NULL: a run */
@@ -50,6 +51,7 @@ struct scan_source {
     struct sst_keys keys; /* of the block */
     bool is_first;        /* of all sources it stands on the next key, alone or with others */
     struct sst_positions positions; /* The block positions of other sources' keys. */
+    struct sst_row_positions *row_positions; /* Those of the block's own rows. Pinned, or NULL. */
 };
 
 /* One row of the batch being gathered. */
@@ -174,13 +176,20 @@ int scan_take_version(struct task *task, struct lsm_scan *scan, const struct sca
  * if the first key has more than `rows_max` versions. */
 uint32_t scan_cut_slice(const struct lsm_scan *scan, const struct scan_source *s, uint32_t n,
                         uint32_t rows_max);
-/* Opens s->positions for the loaded block. Returns false if positions are not cached. */
-bool scan_open_positions(const struct lsm_scan *scan, struct scan_source *s);
 /* Takes up to `n` rows of the source's block, as a batch or as pending rows. Unless `is_patched`,
  * no other source has a key among them. */
 int scan_take_slice(struct task *task, struct lsm_scan *scan, struct scan_source *s, uint32_t n,
                     bool is_patched, uint32_t rows_max, struct mem_account *account,
                     struct batch **out, struct err *err) MUST_CHECK;
+
+/* ---- lsm_scan_position.c ---- */
+/* Returns the position in the loaded block of `s` of the key on which `other` stands. That key must
+ * follow the key of `s` in the scan's direction, and its position must not be below `from`. */
+struct sst_position scan_locate_key(struct lsm_scan *scan, struct scan_source *s,
+                                    struct scan_source *other, uint32_t from);
+/* Returns other->row_positions, or NULL if no block is loaded or positions are not cached. */
+struct sst_row_positions *scan_open_row_positions(struct scan_source *other);
+struct sst_older_block scan_name_block(const struct scan_source *s);
 
 /* ---- lsm_scan_reverse.c ---- */
 /* Reverses the order of at most BATCH_ROWS bits. `out` may be `bits`. */

@@ -9,6 +9,10 @@
 #include "base/simd/simd.h"
 #include "storage/lsm/lsm_scan_int.h"
 
+/* A patch takes as long as this many merged keys. The rows of a memtable are scattered in memory
+ * and must be parsed, which costs each scan about as much as flushing them costs once. */
+enum { FILE_WEIGHT = 4, MEMTABLE_WEIGHT = 48 };
+
 static bool is_settled(const struct lsm_scan *scan, const struct sst_block *b)
 {
     return (b->flags & SST_FLAG_SETTLED) && b->max_ts <= scan->spec.ts;
@@ -75,6 +79,10 @@ struct slice {
     uint32_t appended;   /* The live rows before this one are pending. */
     uint64_t live[BATCH_WORDS];
     struct scan_patches patches;
+    uint32_t key_count, keys_max; /* The keys of other sources that it has taken, and may take. */
+    /* A source that has not moved since its key was found at `position`, or NULL. */
+    const struct scan_source *located;
+    struct sst_position position;
 };
 
 /* Returns where in the block the `count` rows begin that are the slice's rows from `row` on. */
@@ -145,13 +153,42 @@ static bool has_newer_version(const struct lsm_scan *scan, const struct sst_bloc
     return false;
 }
 
+/* Inserted rows push the last rows of a block out of the batch. This shortens the slice so that
+ * those are enough for another slice, and need not be gathered. */
+static void leave_whole_tail(const struct lsm_scan *scan, struct slice *slice)
+{
+    uint32_t left = slice->is_backward ? slice->edge : slice->source->block->n_rows - slice->edge;
+    int64_t rows_max = left - 2 * OPTIMIZATION(block_slice_rows);
+    if (left + slice->patches.insert_count > slice->rows_max && rows_max >= slice->done)
+        slice->n = scan_cut_slice(scan, slice->source, slice->n, (uint32_t)rows_max);
+}
+
+/* Moves past the slice's rows [row, end), which have the key of another source. */
+static void pass_rows(struct lsm_scan *scan, struct slice *slice, uint32_t row, uint32_t end,
+                      bool is_superseded)
+{
+    for (uint32_t k = row; k < end && is_superseded; k++)
+        bit_clear(slice->live, k);
+    if (slice->is_gathered)
+        append_live(scan, slice, row);
+    slice->done = end;
+}
+
+/* Notes that the last pending row takes the place of the slice's rows [row, end). */
+static void add_patch(const struct lsm_scan *scan, struct slice *slice, uint32_t row, uint32_t end)
+{
+    if (slice->is_gathered)
+        return;
+    slice->patches.items[slice->patches.count++] = (struct scan_patch){(uint16_t)row, row == end};
+    slice->patches.insert_count += row == end;
+    if (slice->patches.insert_count)
+        leave_whole_tail(scan, slice);
+}
+
 /* Merges the key of the first sources into the slice, whose rows [row, end) have that key. */
 static int patch_key(struct task *task, struct lsm_scan *scan, struct slice *slice, uint32_t row,
                      uint32_t end, struct err *err)
 {
-    /* A patch takes as long as this many merged keys. The rows of a memtable are scattered in
-     * memory and must be parsed, so a few scans justify its flush. */
-    enum { FILE_WEIGHT = 4, MEMTABLE_WEIGHT = 14 };
     const struct scan_source *s = slice->source;
     struct scan_row best = {0};
     hlc_time best_ts = 0;
@@ -161,11 +198,7 @@ static int patch_key(struct task *task, struct lsm_scan *scan, struct slice *sli
     uint32_t first = to_block_row(slice, row, end - row);
     if (has_newer_version(scan, s->block, first, first + end - row, best_ts))
         best = (struct scan_row){0};
-    for (uint32_t k = row; k < end && (best.node || best.block); k++)
-        bit_clear(slice->live, k);
-    if (slice->is_gathered)
-        append_live(scan, slice, row);
-    slice->done = end;
+    pass_rows(scan, slice, row, end, best.node || best.block);
     if (!scan_is_key_private(scan))
         scan->skipped_keys += best.node ? MEMTABLE_WEIGHT : FILE_WEIGHT;
     /* A long scan will meet the other rows of a newer block too, so it tests them at once. */
@@ -176,11 +209,8 @@ static int patch_key(struct task *task, struct lsm_scan *scan, struct slice *sli
                 scan_source_mask(scan, &scan->sources[i]);
     uint32_t pending = scan->n_pending;
     code = scan_take_version(task, scan, &best, err);
-    if (scan->n_pending > pending && !slice->is_gathered) {
-        slice->patches.items[slice->patches.count++] =
-            (struct scan_patch){(uint16_t)row, row == end};
-        slice->patches.insert_count += row == end;
-    }
+    if (scan->n_pending > pending)
+        add_patch(scan, slice, row, end);
     return code;
 }
 
@@ -196,45 +226,72 @@ static bool is_patching_futile(struct lsm_scan *scan, uint32_t keys, uint32_t ro
     return true;
 }
 
-bool scan_open_positions(const struct lsm_scan *scan, struct scan_source *s)
+/* Returns whether the slice takes one more key, which belongs at its rows [row, end). If the key
+ * does not fit into the batch, the slice ends before it. */
+static bool admit_key(struct lsm_scan *scan, struct slice *slice, uint32_t row, uint32_t end)
 {
-    if (OPTIMIZATION(cached_key_positions))
-        sst_positions_open(&s->positions, s->run->files[s->file_at]->sst, s->block,
-                           scan->spec.reverse);
-    return s->positions.cache != NULL;
-}
-
-/* Returns the position in the slice's block of the key on which another source stands. */
-static struct sst_position locate_key(struct lsm_scan *scan, const struct slice *slice,
-                                      const struct scan_source *other)
-{
-    struct scan_source *s = slice->source;
-    struct sst_position position;
-    if (sst_positions_get(&s->positions, other->key, other->key_len, &position)) {
-        if (other->mem && other->node == position.hint)
-            sst_positions_prefetch(&s->positions);
-        return position;
+    if (row >= slice->n)
+        return false;
+    if (slice->key_count == slice->keys_max || scan_is_batch_full(scan, slice->rows_max) ||
+        end + slice->patches.insert_count + (row == end) > slice->rows_max ||
+        is_patching_futile(scan, slice->key_count, row)) {
+        slice->n = row;
+        return false;
     }
-    struct sst_probe probe;
-    arena_reset(&scan->scratch);
-    sst_probe_init(&probe, s->block->keys, other->key, other->key_len, &scan->scratch);
-    uint32_t row = slice->is_backward ? 0 : s->row + slice->done;
-    bool is_found = sst_block_find(s->block, &probe, &row, &scan->bytes);
-    position =
-        (struct sst_position){row, is_found ? sst_block_key_end(s->block, row) : row, other->node};
-    if (s->positions.cache)
-        sst_positions_add(&s->positions, other->key, other->key_len, position);
-    return position;
+    slice->key_count++;
+    return true;
 }
 
-/* Inserted rows push the last rows of a block out of the batch. This shortens the slice so that
- * those are enough for another slice, and need not be gathered. */
-static void leave_whole_tail(const struct lsm_scan *scan, struct slice *slice)
+/* Returns the position of the key on which another source stands. */
+static struct sst_position locate_key(struct lsm_scan *scan, struct slice *slice,
+                                      struct scan_source *other)
 {
-    uint32_t left = slice->is_backward ? slice->edge : slice->source->block->n_rows - slice->edge;
-    int64_t rows_max = left - 2 * OPTIMIZATION(block_slice_rows);
-    if (left + slice->patches.insert_count > slice->rows_max && rows_max >= slice->done)
-        slice->n = scan_cut_slice(scan, slice->source, slice->n, (uint32_t)rows_max);
+    if (other == slice->located)
+        return slice->position;
+    uint32_t from = slice->is_backward ? 0 : slice->edge + slice->done;
+    return scan_locate_key(scan, slice->source, other, from);
+}
+
+/* Returns whether the first row of each key in the block of `other` is visible and supersedes the
+ * slice's rows, so that no timestamp has to be compared. */
+static bool may_patch_stretch(const struct lsm_scan *scan, const struct slice *slice,
+                              const struct scan_source *other)
+{
+    const struct sst_block *newer = other->block;
+    return other->row_positions && !slice->is_backward && !newer->has_blobs &&
+           newer->max_ts <= scan->spec.ts && newer->min_ts > slice->source->block->max_ts;
+}
+
+/* Merges consecutive keys of the block of `other` into the slice by their cached positions. The
+ * first key has been admitted at `position`. The stretch ends before the key of `second`. */
+static int patch_stretch(struct task *task, struct lsm_scan *scan, struct slice *slice,
+                         struct scan_source *other, struct scan_source *second,
+                         struct sst_position position, struct err *err)
+{
+    struct sst_older_block older = scan_name_block(slice->source);
+    struct scan_row newer = {
+        .block = other->block, .row = other->row, .file = other->run->files[other->file_at]};
+    if (second)
+        slice->position = locate_key(scan, slice, second);
+    slice->located = second;
+    scan_source_mask(scan, other);
+    do {
+        uint32_t row = position.row - slice->edge, end = position.end - slice->edge;
+        bool is_deleted = sst_block_is_deleted(newer.block, newer.row);
+        pass_rows(scan, slice, row, end, true);
+        scan->skipped_keys += FILE_WEIGHT + is_deleted;
+        scan->stats.versions_seen++;
+        scan->stats.rows_tested += !is_deleted && scan->spec.n_tests;
+        if (!is_deleted && (other->mask_all || bit_get(other->mask, newer.row))) {
+            scan_append_row(scan, &newer);
+            add_patch(scan, slice, row, end);
+        }
+        newer.row = sst_block_key_end(newer.block, newer.row);
+    } while (newer.row < newer.block->n_rows &&
+             sst_row_positions_get(other->row_positions, newer.row, older, &position) &&
+             (!second || position.row < slice->position.row) &&
+             admit_key(scan, slice, position.row - slice->edge, position.end - slice->edge));
+    return scan_source_at(task, scan, other, newer.row, err);
 }
 
 /* Consumes the keys that the other sources have within the slice, and shortens the slice if they do
@@ -243,27 +300,23 @@ static int patch_slice(struct task *task, struct lsm_scan *scan, struct slice *s
                        struct err *err)
 {
     struct scan_source *s = slice->source, *other, *second;
-    uint32_t keys_max =
-        slice->rows_max - (slice->is_gathered ? scan->n_pending + slice->live_count : 0);
-    uint32_t keys = 0, backoff = scan->patch_backoff;
+    uint32_t backoff = scan->patch_backoff;
     int code = 0;
-    (void)scan_open_positions(scan, s);
+    slice->keys_max =
+        slice->rows_max - (slice->is_gathered ? scan->n_pending + slice->live_count : 0);
     s->ended = true; /* This keeps the slice's own source out of the merge. */
-    for (; code == 0 && (other = scan_mark_first(scan, &second)); keys++) {
+    while (code == 0 && (other = scan_mark_first(scan, &second))) {
         struct sst_position position = locate_key(scan, slice, other);
         uint32_t row = slice->is_backward ? slice->edge - position.end : position.row - slice->edge;
         uint32_t end = row + position.end - position.row;
-        if (row >= slice->n)
+        if (!admit_key(scan, slice, row, end))
             break;
-        if (keys == keys_max || scan_is_batch_full(scan, slice->rows_max) ||
-            end + slice->patches.insert_count + (row == end) > slice->rows_max ||
-            is_patching_futile(scan, keys, row)) {
-            slice->n = row;
-            break;
-        }
-        code = patch_key(task, scan, slice, row, end, err);
-        if (slice->patches.insert_count)
-            leave_whole_tail(scan, slice);
+        if (slice->located && slice->located->is_first)
+            slice->located = NULL;
+        if (may_patch_stretch(scan, slice, other) && !(second && second->is_first))
+            code = patch_stretch(task, scan, slice, other, second, position, err);
+        else
+            code = patch_key(task, scan, slice, row, end, err);
     }
     s->ended = false;
     if (!scan->patch_delay && scan->patch_backoff == backoff)
@@ -272,10 +325,10 @@ static int patch_slice(struct task *task, struct lsm_scan *scan, struct slice *s
     assert(slice->n > 0 && slice->n >= slice->done);
     /* Only dense patches in a tablet without recent writes justify an early purge. */
     enum { DENSE_SHARE = 32 };
-    if (!scan->sources[0].mem && keys * DENSE_SHARE >= slice->n)
+    if (!scan->sources[0].mem && slice->key_count * DENSE_SHARE >= slice->n)
         scan->interleaved_rows += slice->n;
     if (task->core)
-        task_tick(task, 4 * keys);
+        task_tick(task, 4 * slice->key_count);
     return code;
 }
 

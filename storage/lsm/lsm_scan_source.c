@@ -8,8 +8,11 @@ static void drop_block(struct scan_source *s)
 {
     if (s->positions.cache)
         sst_positions_close(&s->positions);
+    if (s->row_positions)
+        sst_cached_unref(&s->row_positions->cached);
     if (s->block)
         sst_cached_unref(&s->block->cached);
+    s->row_positions = NULL;
     s->block = NULL;
     sst_keys_forget(&s->keys);
     s->mask_ready = false;
