@@ -278,6 +278,30 @@ static int keep_unknown(struct binder *b, struct expr **arg, struct err *err)
     return 0;
 }
 
+/* Fails if a polymorphic array of the function stands for an array type that does not exist. */
+static int check_array_types(struct binder *b, const struct candidate *c,
+                             const struct call_args *call, struct err *err)
+{
+    for (uint32_t i = 0; i <= c->func->n_args; i++) {
+        uint32_t declared = i < c->func->n_args ? c->func->args[i] : c->func->result;
+        if ((declared != TYPE_ANYARRAY && declared != TYPE_ANYCOMPATIBLEARRAY) ||
+            resolve_polymorphic(c->types, call->items, call->n, declared))
+            continue;
+        uint32_t element =
+            resolve_polymorphic(c->types, call->items, call->n,
+                                declared == TYPE_ANYARRAY ? TYPE_ANYELEMENT : TYPE_ANYCOMPATIBLE);
+        for (uint32_t k = 0; k < call->n; k++) {
+            uint32_t domain = bind_domain_of(b, call->items[k]);
+            if (call->items[k]->type == element && domain && !(domain & USER_TYPE_ARRAY))
+                return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                               "an array of a domain over an array is not supported");
+        }
+        return err_set(err, ERR_UNDEFINED_OBJECT, "could not find array type for data type %s",
+                       type_name(element, b->arena));
+    }
+    return 0;
+}
+
 static int coerce_args(struct binder *b, const struct candidate *c, struct call_args *call,
                        struct err *err)
 {
@@ -606,6 +630,8 @@ static int resolve_call(struct binder *b, const struct ast_list *name, struct ca
     rc = check_element_known(&chosen, call, err);
     if (rc == 0)
         rc = check_pseudo_types(&chosen, call, err);
+    if (rc == 0)
+        rc = check_array_types(b, &chosen, call, err);
     if (rc == 0)
         rc = coerce_args(b, &chosen, call, err);
     if (rc)
