@@ -10,6 +10,7 @@
 #include "base/runtime/admit_queue.h"
 #include "base/runtime/compute.h"
 #include "executor/exec_int.h"
+#include "executor/exec_limit.h"
 #include "planner/catalog/catalog.h"
 
 enum {
@@ -403,6 +404,8 @@ static int read_rows(struct lookup_hash *hash, uint64_t bytes_max, struct err *e
         batch_destroy(b);
         if (!rc)
             rc = compute_check(10, err);
+        if (!rc && x->limit)
+            rc = exec_limit_check(x, err);
     }
     lookup_count_reads(&hash->join->actual, scan);
     kv_scan_close(x->env.task, scan);
