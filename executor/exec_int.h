@@ -154,7 +154,7 @@ struct exec {
     enum kv_retry retry;
     struct exec_limit *limit; /* See exec_limit.h. It is usually NULL, and workers share it. */
     struct cpu_clock limit_clock;
-    uint64_t limit_check_count;
+    struct plan_progress *reported; /* The latest reports (fragment_report.h), or NULL. */
 };
 
 struct exec_plan {

@@ -4,6 +4,7 @@
 #include <stdatomic.h>
 
 #include "executor/exec_int.h"
+#include "executor/fragment.h"
 #include "executor/parallel.h"
 
 /* The watchdog sleeps in steps, so that a busy core, which wakes it late, extends the limit. */
@@ -16,8 +17,10 @@ enum { REVIEW_TIME_FACTOR = 4 };
 static const char message[] = "canceling statement because its plan is slower than a known plan";
 
 struct exec_limit {
+    struct exec *owner; /* The statement's execution. */
     uint64_t cpu_ns, elapsed_ns;
     struct exec_budget budget;
+    uint64_t check_count; /* Of the statement's own fiber. */
     _Atomic uint64_t used_ns;
     _Atomic bool is_exceeded, has_ended;
     struct task *task, *watchdog;
@@ -30,6 +33,7 @@ struct exec_limit {
 void exec_limit_set(struct exec *x, uint64_t cpu_ns, uint64_t elapsed_ns)
 {
     x->limit = arena_new(&x->arena, struct exec_limit);
+    x->limit->owner = x;
     x->limit->cpu_ns = cpu_ns;
     x->limit->elapsed_ns = elapsed_ns;
 }
@@ -38,6 +42,29 @@ void exec_limit_set_budget(struct exec *x, struct exec_budget budget)
 {
     exec_limit_set(x, budget.check_count ? EXEC_LIMIT_NEVER : budget.cpu_ns, 0);
     x->limit->budget = budget;
+}
+
+static bool has_budget(const struct exec *x)
+{
+    return x->limit && x->limit->budget.review && x == x->limit->owner && !x->limit->has_ended;
+}
+
+void exec_limit_share_budget(struct exec *instance, const struct exec *gateway)
+{
+    if (has_budget(gateway))
+        instance->limit = gateway->limit;
+}
+
+uint64_t exec_limit_used_ns(const struct exec *x)
+{
+    return has_budget(x) ? x->limit->used_ns : 0;
+}
+
+uint64_t exec_limit_left_ns(const struct exec *x)
+{
+    if (!has_budget(x) || x->limit->cpu_ns == EXEC_LIMIT_NEVER)
+        return 0;
+    return x->limit->used_ns < x->limit->cpu_ns ? x->limit->cpu_ns - x->limit->used_ns : 1;
 }
 
 void exec_limit_lift(struct exec *x)
@@ -72,7 +99,7 @@ void exec_limit_begin(struct exec *x)
 {
     struct exec_limit *limit = x->limit;
     struct task *task = x->env.task;
-    if (x->env.lane_of || limit->has_ended || !limit->elapsed_ns)
+    if (x != limit->owner || limit->has_ended || !limit->elapsed_ns)
         return;
     limit->task = task;
     limit->deadline = task->deadline;
@@ -86,6 +113,14 @@ static uint64_t read_clock(struct exec *x)
 {
     uint64_t before_ns = x->limit_clock.ns;
     return cpu_clock_read(&x->limit_clock, x->env.task, env_mono_ns(x->env.task->env)) - before_ns;
+}
+
+/* Adds the time of the fiber that runs `x`. An instance stands for those on the other nodes. */
+static void count_time(struct exec *x)
+{
+    const struct exec *origin = x->env.lane_of ? x->env.lane_of->x : x;
+    x->limit->used_ns += read_clock(x->env.lane_of ? x : x->limit->owner) *
+                         fragment_instance_count(origin->instance);
 }
 
 static int stop(struct exec_limit *limit, struct err *err)
@@ -112,7 +147,7 @@ static int review_for_workers(struct op *top, struct err *err)
     struct exec_limit *limit = top->x->limit;
     if (limit->is_exceeded)
         return stop(limit, err);
-    return limit->has_ended || limit->used_ns < limit->cpu_ns ? 0 : review(top->x, err);
+    return limit->has_ended || limit->used_ns < limit->cpu_ns ? 0 : review(limit->owner, err);
 }
 
 int exec_limit_check(struct exec *x, struct err *err)
@@ -123,31 +158,39 @@ int exec_limit_check(struct exec *x, struct err *err)
     if (limit->is_exceeded)
         return stop(limit, err);
     if (limit->budget.review && !x->env.lane_of) {
-        if (++x->limit_check_count == limit->budget.check_count)
-            return review(x, err);
-        if (x->limit_check_count % BUDGET_CHECK_INTERVAL)
+        if (++limit->check_count == limit->budget.check_count)
+            return review(limit->owner, err);
+        if (limit->check_count % BUDGET_CHECK_INTERVAL)
             return 0;
     }
-    limit->used_ns += read_clock(x);
+    count_time(x);
     if (limit->used_ns < limit->cpu_ns)
         return 0;
     if (!limit->budget.review)
         return stop(limit, err);
     if (!x->env.lane_of)
-        return review(x, err);
+        return review(limit->owner, err);
     parallel_request_change(x->root, review_for_workers);
     return 0;
 }
 
+int exec_limit_raise_used(struct exec *x, uint64_t used_ns, struct err *err)
+{
+    if (!has_budget(x) || used_ns <= x->limit->used_ns)
+        return 0;
+    x->limit->used_ns = used_ns;
+    return used_ns < x->limit->cpu_ns ? 0 : review(x, err);
+}
+
 void exec_limit_pause(struct exec *x)
 {
-    x->limit->used_ns += read_clock(x);
+    count_time(x);
 }
 
 int exec_limit_end(struct exec *x, int rc, struct err *err)
 {
     struct exec_limit *limit = x->limit;
-    if (x->env.lane_of || limit->has_ended)
+    if (x != limit->owner || limit->has_ended)
         return rc;
     limit->has_ended = !limit->budget.review;
     if (limit->watchdog) {

@@ -29,6 +29,14 @@ struct exec_budget {
 
 /* Takes the place of exec_limit_set. A budget outlasts the first rows, until exec_limit_lift. */
 void exec_limit_set_budget(struct exec *x, struct exec_budget budget);
+/* Charges the gateway's own instance of a fragment to the statement's budget, if there is one. Its
+ * time counts once for each instance of the fragment. */
+void exec_limit_share_budget(struct exec *instance, const struct exec *gateway);
+/* Return the parts of the statement's budget that are used and left, or 0 if it has none. */
+uint64_t exec_limit_used_ns(const struct exec *x);
+uint64_t exec_limit_left_ns(const struct exec *x);
+/* Notes that at least `used_ns` of the budget are used, and reviews the statement if that is due. */
+int exec_limit_raise_used(struct exec *x, uint64_t used_ns, struct err *err) MUST_CHECK;
 void exec_limit_lift(struct exec *x);
 /* Returns the CPU limit if the execution has exceeded one of its limits, and otherwise 0. */
 uint64_t exec_limit_exceeded_ns(const struct exec *x);

@@ -58,6 +58,7 @@ struct fragment_instance {
     const struct fragment_layout *reader;
     uint32_t reader_schema;
     struct exec_remote *remote;
+    uint64_t budget_ns; /* See fragment_report.h. It is 0 if the instance sends no reports. */
 };
 
 static inline const struct plan_fragment *fragment_of(const struct exec_plan *p,
@@ -72,6 +73,12 @@ static inline const struct plan_exchange *
 fragment_input_plan(const struct exec_plan *p, const struct plan_exchange *exchange, uint32_t i)
 {
     return plan_at(&p->plan, plan_list_get(&p->plan, exchange->inputs, i), struct plan_exchange);
+}
+
+/* Returns among how many instances the work is divided. `instance` may be NULL. */
+static inline uint32_t fragment_instance_count(const struct fragment_instance *instance)
+{
+    return instance && instance->layout ? instance->layout->instance_count : 1;
 }
 
 /* Returns the input that `fragment` has produced, or NULL. */

@@ -255,6 +255,7 @@ void fragment_start_encode(const struct exec *x, const struct fragment_instance 
         buf_put_varint(out, instance->reader_schema);
         put_layout(out, instance->reader);
     }
+    buf_put_varint(out, instance->budget_ns);
     put_session(out, x);
     buf_put_varint(out, instance->filter_count);
     for (uint32_t i = 0; i < instance->filter_count; i++)
@@ -285,6 +286,7 @@ int fragment_start_decode(struct buf_reader *in, const struct exec_plan *plan, s
         instance->reader_schema = take_below(in, plan->n_schemas);
         instance->reader = take_layout(in, plan->schemas[instance->reader_schema], arena);
     }
+    instance->budget_ns = buf_take_varint(in);
     if (take_session(in, arena, start, err))
         return err->code;
     instance->filter_count = take_below(in, FRAGMENT_FILTERS_MAX + 1);
@@ -351,4 +353,55 @@ void fragment_actuals_add(struct exec *x, struct buf_reader in)
         sum->executed = true;
         sum->loops++;
     }
+}
+
+/* ---- reports ---- */
+
+enum { REPORT_EXECUTED = 1, REPORT_ENDED = 2, REPORT_FILTERS_RIGHT = 4, SHARE_UNITS = 1000000 };
+
+void fragment_report_encode(const struct fragment_report *report, uint32_t op_count,
+                            struct buf *out)
+{
+    buf_put_varint(out, report->used_ns);
+    for (uint32_t id = 0; id < op_count; id++) {
+        const struct plan_actual *actual = &report->progress.actual[id];
+        const struct op_progress *op = &report->progress.ops[id];
+        if (!actual->elsewhere)
+            continue;
+        buf_put_varint(out, id);
+        buf_put_varint(out, actual->rows);
+        buf_put_varint(out, actual->scanned);
+        buf_put_varint(out, actual->loops);
+        buf_put_varint(out, actual->key_filtered);
+        buf_put_u8(out, (actual->executed ? REPORT_EXECUTED : 0) |
+                            (op->has_ended ? REPORT_ENDED : 0) |
+                            (actual->filters_right ? REPORT_FILTERS_RIGHT : 0));
+        buf_put_varint(out, (uint64_t)(op->read_share * SHARE_UNITS));
+    }
+}
+
+int fragment_report_decode(struct buf_reader in, uint32_t op_count, struct arena *arena,
+                           struct fragment_report *out, struct err *err)
+{
+    struct fragment_report report = {buf_take_varint(&in),
+                                     {arena_array(arena, struct plan_actual, op_count + 1),
+                                      arena_array(arena, struct op_progress, op_count + 1)}};
+    while (!in.bad && buf_reader_left(&in)) {
+        uint32_t id = take_below(&in, op_count);
+        struct plan_actual *actual = &report.progress.actual[id];
+        actual->elsewhere = true;
+        actual->rows = buf_take_varint(&in);
+        actual->scanned = buf_take_varint(&in);
+        actual->loops = buf_take_varint(&in);
+        actual->key_filtered = buf_take_varint(&in);
+        uint8_t flags = buf_take_u8(&in);
+        actual->executed = flags & REPORT_EXECUTED;
+        actual->filters_right = flags & REPORT_FILTERS_RIGHT;
+        double share = (double)take_below(&in, SHARE_UNITS + 1) / SHARE_UNITS;
+        report.progress.ops[id] = (struct op_progress){flags & REPORT_ENDED, share};
+    }
+    if (in.bad)
+        return err_set(err, ERR_PROTOCOL_VIOLATION, "the report of a plan fragment is malformed");
+    *out = report;
+    return 0;
 }

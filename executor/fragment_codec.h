@@ -4,7 +4,7 @@
  * a size is given, and "sized" bytes follow their length.
  *
  *     start    := fragment, layout, index, [reader's schema and layout, for a shuffle],
- *                 session, filter count, filter*, input*
+ *                 budget, session, filter count, filter*, input*
  *     layout   := instance count, sized instance of each shard
  *     session  := parameter count, sized parameters (row.h), sized kv_read, worker count and cost,
  *                 memory limit, environment (portable_env.h)
@@ -13,12 +13,15 @@
  *     input    := broadcast: error code, [sized message, detail and hint, long texts (err_text.h)]
  *               | shuffle: ticket count, (node, core, ID (8))*
  *     actuals  := (operator ID, counter*)*
+ *     report   := time, (operator ID, rows, scanned rows, loops, filtered keys, flags (1),
+ *                 millionths of the input that are read)*
  */
 #ifndef CAIRN_EXECUTOR_FRAGMENT_CODEC_H
 #define CAIRN_EXECUTOR_FRAGMENT_CODEC_H
 
 #include "executor/batch_store.h"
 #include "executor/fragment.h"
+#include "planner/plan/plan_progress.h"
 
 struct fragment_start {
     struct fragment_instance instance; /* Its broadcast inputs have no rows yet. */
@@ -51,5 +54,17 @@ MUST_CHECK int fragment_encode_rows(struct task *task, struct batch_store *rows,
 void fragment_actuals_encode(struct exec *instance, struct buf *out);
 /* Adds an instance's statistics to those of the statement. */
 void fragment_actuals_add(struct exec *x, struct buf_reader in);
+
+/* The state of an unfinished fragment. Only its own operators are marked as `elsewhere`. */
+struct fragment_report {
+    uint64_t used_ns;
+    struct plan_progress progress;
+};
+
+void fragment_report_encode(const struct fragment_report *report, uint32_t op_count,
+                            struct buf *out);
+/* Fails with protocol_violation (08P01) if the message is malformed. */
+MUST_CHECK int fragment_report_decode(struct buf_reader in, uint32_t op_count, struct arena *arena,
+                                      struct fragment_report *out, struct err *err);
 
 #endif

@@ -4,7 +4,8 @@
  *                 [request to acquire the snapshot (storage/kv_deferred_snapshot.h)]
  *     then, for each broadcast that the fragment reads: batch*, an empty message
  *     response := 'P' (the plan is unknown)
- *               | ['T' snapshot], ('B' batch)*, 'S' statistics, ['H' core (4), shuffle ID (8)]
+ *               | ['T' snapshot], ('B' batch | 'R' report)*, 'S' statistics,
+ *                 ['H' core (4), shuffle ID (8)]
  *
  * A value on demand is left out of the broadcasts, and travels later (fragment_value.h).
  */
@@ -20,7 +21,9 @@
 #include "base/rpc/rpc.h"
 #include "base/runtime/compute.h"
 #include "base/runtime/tenant.h"
+#include "executor/exec_limit.h"
 #include "executor/fragment_codec.h"
+#include "executor/fragment_report.h"
 #include "executor/fragment_value.h"
 #include "executor/rows/batch_codec.h"
 #include "executor/shuffle.h"
@@ -67,6 +70,7 @@ struct remote_stream {
     struct shuffle_ticket ticket;
     bool ended, with_plan;
     uint64_t bytes, noted;
+    uint64_t start_ns; /* The part of its budget that the statement had used at the start. */
 };
 
 /* Plans are C structs: only an equal program reads them as they were meant. */
@@ -122,7 +126,10 @@ static void encode_start(struct remote_stream *s, struct buf *out)
     const struct plan *plan = &x->plan->plan;
     buf_put_le64(out, plan->hash);
     buf_put_sized(out, plan->data, s->with_plan ? plan->size : 0);
-    fragment_start_encode(x, s->instance, out);
+    struct fragment_instance instance = *s->instance;
+    instance.budget_ns = exec_limit_left_ns(x);
+    s->start_ns = exec_limit_used_ns(x);
+    fragment_start_encode(x, &instance, out);
     if (x->env.txn)
         (void)kv_snapshot_delegate(x->env.txn, &x->read, out);
 }
@@ -225,6 +232,12 @@ int remote_next(struct task *task, struct remote_stream *s, struct batch **out,
             if (OPTIMIZATION(fragment_retry) && !s->instance->reader)
                 return err_set(err, ERR_CONNECTION_FAILURE, "a retry of a fragment was forced");
             fragment_actuals_add(s->x, buf_reader_of(in.payload, in.payload_len));
+            break;
+        case 'R':
+            rc = fragment_report_receive(s->x, s->start_ns,
+                                         buf_reader_of(in.payload, in.payload_len), err);
+            if (rc)
+                return rc;
             break;
         case 'H':
             if (in.payload_len == TICKET_BYTES)
@@ -402,6 +415,8 @@ static int run_fragment(struct task *task, struct exec_remote *r, struct exec_pl
     int rc = fragment_open(plan, env, &f->instance, &s->arena, &x, err);
     if (rc)
         return rc;
+    struct fragment_reporter reporter = {x, stream, r->hooks.measure};
+    fragment_report_start(&reporter, f->instance.budget_ns);
     rc = f->instance.reader ? shuffle_produce(r->shuffles, x, &s->output, &s->ticket, err)
                             : send_rows(task, x, stream, err);
     if (rc == 0)

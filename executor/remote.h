@@ -13,6 +13,7 @@
 #define CAIRN_EXECUTOR_REMOTE_H
 
 #include "executor/exec.h"
+#include "planner/plan/plan_progress.h"
 
 struct rpc;
 struct fragment_instance;
@@ -28,6 +29,8 @@ struct remote_hooks {
                           node_id *nodes);
     /* Gives a runtime filter to a scan (op/exchange.h). */
     void (*add_filter)(void *filter, struct op *scan, uint32_t column);
+    /* Collects the counters of an unfinished instance (exec_progress.h). */
+    struct plan_progress (*measure)(struct exec *instance, struct arena *arena);
 };
 
 /* The node's transport for fragments; registers its handler with rpc. types: what the fragments it

@@ -11,6 +11,7 @@
 #include <assert.h>
 
 #include "base/config/optimization.h"
+#include "executor/exec_limit.h"
 #include "executor/fragment_codec.h"
 #include "executor/fragment_inputs.h"
 #include "executor/op/exchange_input.h"
@@ -89,9 +90,22 @@ static int open_here(struct exchange_op *e, struct source *s, struct err *err)
                            .log = x->env.log,
                            .lanes = x->sees_writes ? (struct exec_lanes){0} : x->env.lanes};
     int rc = fragment_open(x->plan, env, &s->instance, &e->arena, &s->here, err);
-    if (!rc)
-        s->here->has_impure |= x->has_impure;
-    return rc;
+    if (rc)
+        return rc;
+    s->here->has_impure |= x->has_impure;
+    exec_limit_share_budget(s->here, x);
+    return 0;
+}
+
+struct exec *exchange_running_instance(const struct op *op)
+{
+    if (((const struct plan_exchange *)op->plan)->exchange != PLAN_EXCHANGE_GATHER)
+        return NULL;
+    const struct exchange_op *e = (const struct exchange_op *)op;
+    for (uint32_t i = 0; i < e->n_sources; i++)
+        if (e->sources[i].here && !e->sources[i].is_counted)
+            return e->sources[i].here;
+    return NULL;
 }
 
 static void count_here(struct exchange_op *e, struct source *s)

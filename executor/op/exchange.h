@@ -12,5 +12,7 @@ void exchange_filter_scan(void *filter, struct op *scan, uint32_t column);
 /* Restricts the scan to the shards that belong to this instance of a fragment. */
 void exchange_restrict_scan(struct exec *x, const struct plan_scan *plan,
                             struct kv_scan_spec *spec);
+/* Returns the unfinished instance of the EXCHANGE's fragment on this node, or NULL. */
+struct exec *exchange_running_instance(const struct op *op);
 
 #endif

@@ -9,6 +9,7 @@
 #include "base/rpc/rpc_generation.h"
 #include "base/runtime/stall.h"
 #include "base/runtime/tenant.h"
+#include "executor/exec_progress.h"
 #include "executor/op/exchange.h"
 #include "executor/remote.h"
 #include "executor/vector_method.h"
@@ -278,7 +279,7 @@ static int open_rpc(struct task *task, struct node *node, struct err *err)
     struct type_env types;
     host_fragment_types(&node->sql, &types);
     uint32_t cores = node->runtime->core_count;
-    struct remote_hooks hooks = {kv_place_readers, exchange_filter_scan};
+    struct remote_hooks hooks = {kv_place_readers, exchange_filter_scan, exec_progress_of_fragment};
     node->fragments = exec_remote_create(node->rpc, node->sql.kv, cores, &types, &node->sql.memory,
                                          &node->sql.spill, hooks);
     struct placement_config placement = {.rpc = node->rpc,

@@ -7,6 +7,7 @@
 #include "planner/plan/plan_fragment.h"
 #include "tests/fuzz/fuzz_main.h"
 
+enum { KIND_START, KIND_BATCH, KIND_REPORT, KINDS, OPERATORS = 4 };
 enum { SHARDS = 3, COLUMNS = 3, BROADCAST = 1, SHUFFLE, TOP, FRAGMENTS };
 
 /* Makes the parts of a plan that the decoder reads: a shuffle with one input of each kind. */
@@ -66,6 +67,20 @@ static void encode_batch(struct batch *b, struct buf *out)
     batch_destroy(again);
 }
 
+static void encode_report(const struct fragment_report *report, struct arena *arena,
+                          struct buf *out)
+{
+    struct fragment_report again;
+    struct err err;
+    size_t at = out->len;
+    fragment_report_encode(report, OPERATORS, out);
+    assert(!fragment_report_decode(buf_reader_of(out->data + at, out->len - at), OPERATORS, arena,
+                                   &again, &err));
+    for (uint32_t id = 0; id < OPERATORS; id++)
+        assert(again.progress.actual[id].rows == report->progress.actual[id].rows &&
+               again.progress.ops[id].read_share <= 1);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct buf_reader in = buf_reader_of(data, size);
@@ -76,7 +91,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct err err;
     arena_init(&arena, NULL);
     struct exec_plan plan = make_plan(&arena);
-    if (buf_take_u8(&in) % 2) {
+    struct fragment_report report;
+    uint8_t kind = buf_take_u8(&in) % KINDS;
+    if (kind == KIND_REPORT) {
+        if (!fragment_report_decode(in, OPERATORS, &arena, &report, &err))
+            encode_report(&report, &arena, &out);
+    } else if (kind == KIND_BATCH) {
         if (!batch_decode(data + 1, size - 1, NULL, &b, &err))
             encode_batch(b, &out);
     } else if (!fragment_start_decode(&in, &plan, &arena, &start, &err)) {
@@ -132,13 +152,26 @@ static void draw_start(struct prng *prng, struct arena *arena, struct buf *out)
     encode_start(&plan, &start, arena, out);
 }
 
+static void draw_report(struct prng *prng, struct arena *arena, struct buf *out)
+{
+    struct plan_actual actual[OPERATORS] = {0};
+    struct op_progress ops[OPERATORS] = {0};
+    for (uint32_t id = (uint32_t)prng_below(prng, OPERATORS); id < OPERATORS; id++) {
+        actual[id] = (struct plan_actual){.rows = prng_next(prng), .elsewhere = true};
+        ops[id].read_share = (double)prng_below(prng, 11) / 10;
+    }
+    encode_report(&(struct fragment_report){prng_next(prng), {actual, ops}}, arena, out);
+}
+
 void fuzz_draw(struct prng *prng, struct buf *out)
 {
     struct batch *b = batch_create(COLUMNS, NULL);
-    bool is_batch = prng_chance(prng, 0.5);
-    buf_put_u8(out, is_batch);
-    if (is_batch)
+    uint8_t kind = (uint8_t)prng_below(prng, KINDS);
+    buf_put_u8(out, kind);
+    if (kind == KIND_BATCH)
         draw_batch(prng, b, out);
+    else if (kind == KIND_REPORT)
+        draw_report(prng, b->arena, out);
     else
         draw_start(prng, b->arena, out);
     batch_destroy(b);
