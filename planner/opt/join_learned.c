@@ -45,7 +45,8 @@ static struct input describe_input(struct planner *p, const struct group *g, uin
                           .neighbors = graph_neighbors(g->graph, bit(number))};
 }
 
-/* Also sets *variance. Statistics estimate only equalities well. */
+/* Also sets *variance. Statistics estimate only equalities well. Another condition may pass all
+ * pairs or none, so it must take most of an error, or the other joins would seem to be small. */
 static struct signature sign_edge(struct planner *p, const struct group *g, uint32_t a, uint32_t b,
                                   double *variance)
 {
@@ -57,7 +58,7 @@ static struct signature sign_edge(struct planner *p, const struct group *g, uint
     for (uint32_t i = 0; i < count; i++)
         if (terms[i]->op != EXPR_FUNC || !terms[i]->oper ||
             oper_strategy(terms[i]->oper) != STRATEGY_EQ)
-            *variance = VARIANCE_GUESSED;
+            *variance = VARIANCE_UNKNOWN;
     signature.shape += semi ? semi->type : 0;
     return signature;
 }

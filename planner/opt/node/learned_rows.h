@@ -16,6 +16,7 @@
 #define VARIANCE_RELIABLE 0.02
 #define VARIANCE_FAIR 0.25
 #define VARIANCE_GUESSED 1.0
+#define VARIANCE_UNKNOWN 9.0
 
 struct scope_factor {
     uint64_t members; /* The factor applies to sets that contain all of these inputs. */
