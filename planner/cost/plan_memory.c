@@ -85,18 +85,21 @@ static enum candidate_kind choose_first(const struct plan_memory *memory)
     return memory->trial_count == TRIALS_MAX ? CANDIDATE_FORMULAS : CANDIDATE_PROPOSED;
 }
 
+bool plan_trial_awaits_turn(const struct plan_trial *trial)
+{
+    return trial && trial->state == TRIAL_WAITING && trial->winner == CANDIDATE_FORMULAS &&
+           trial->age >= LEAD_RUNS && trial->candidates[CANDIDATE_FORMULAS].run_count >= LEAD_RUNS;
+}
+
 enum candidate_kind plan_memory_next(const struct plan_memory *memory,
-                                     const struct plan_trial *trial)
+                                     const struct plan_trial *trial, float turn_us)
 {
     if (!trial)
         return choose_first(memory);
     const struct trial_candidate *all = trial->candidates;
     enum candidate_kind next = trial->winner;
-    /* The model is asked at doubling intervals, because it learns from the executions between. A
-     * short statement skips the early turns, whose planning would cost more than it could gain. */
-    if (trial->state == TRIAL_WAITING && next == CANDIDATE_FORMULAS && trial->age >= LEAD_RUNS &&
-        !(trial->age & (trial->age - 1)) &&
-        (float)trial->age * plan_trial_us(trial, next) >= PLANNING_US && !has_open_trial(memory))
+    if (plan_trial_awaits_turn(trial) &&
+        (float)trial->age * plan_trial_us(trial, next) >= turn_us && !has_open_trial(memory))
         return CANDIDATE_PROPOSED;
     if (trial->state != TRIAL_OPEN || trial->drift_count || count_attempts(&all[next]) < LEAD_RUNS)
         return next;
@@ -449,16 +452,23 @@ static enum memory_change note_waiting(struct plan_memory *memory, const struct 
         return note_failed_winner(trial, run);
     if (!run->is_expensive && !plan_trial_wants_times(trial))
         return MEMORY_UNCHANGED;
-    /* The model's remaining turns are saved until it knows something. */
-    if (run->is_before_learning && trial->age == LEAD_RUNS + 1 &&
+    /* The model's turn is saved until it knows something. */
+    if (run->is_before_learning && trial->age == LEAD_RUNS &&
         !trial->candidates[trial->winner].failure_count)
         return MEMORY_UNCHANGED;
+    bool was_turn = plan_trial_awaits_turn(trial) && run->kinds >> CANDIDATE_PROPOSED & 1;
     add_time(trial, run);
+    /* A first execution that has read nothing from disk needs no second one to confirm it. */
+    if (run->is_warm && run->is_expensive && !trial->age && trial->winner == CANDIDATE_FORMULAS) {
+        add_time(trial, run);
+        trial->age++;
+    }
     if (run->is_expensive)
         nominate_earlier(memory);
     if ((run->is_expensive || trial->age >= LEAD_RUNS) && !has_open_trial(memory))
         trial->age++;
-    if (trial->age > TRIAL_AGE_MAX && trial->winner == CANDIDATE_FORMULAS)
+    if ((trial->age > TRIAL_AGE_MAX || (was_turn && !is_competing(trial, CANDIDATE_EARLIER))) &&
+        trial->winner == CANDIDATE_FORMULAS)
         decide(trial, run->now_us);
     return MEMORY_CHANGED;
 }

@@ -84,6 +84,7 @@ struct plan_run {
     uint32_t weight; /* The executions that this one stands for in totals, which may be 0. */
     float us;
     bool is_expensive; /* Only such an execution starts a trial. */
+    bool is_warm;      /* It found all of its blocks in the cache. */
     bool is_failed;    /* It ended with an error that another plan might have avoided. */
     bool is_canceled;  /* It failed by a timeout or a cancel request. Its time is a lower bound. */
     bool is_abandoned; /* It reached its limit, which is `us`, and will run again. */
@@ -100,9 +101,12 @@ enum memory_change plan_memory_note(struct plan_memory *memory, const struct pla
  * the new plan as its proposal and the other one as its former plan. */
 void plan_memory_list_rescue(struct plan_memory *rescues, const struct plan_run *run);
 
-/* Returns the candidate to execute next. `trial` is a result of plan_memory_find. */
+/* Returns the candidate to execute next. `trial` is a result of plan_memory_find. A record that
+ * awaits its turn asks the model once, when its executions have taken `turn_us` in total. */
 enum candidate_kind plan_memory_next(const struct plan_memory *memory,
-                                     const struct plan_trial *trial);
+                                     const struct plan_trial *trial, float turn_us);
+/* Returns whether the formulas' plan is timed and has no competitor yet. `trial` may be NULL. */
+bool plan_trial_awaits_turn(const struct plan_trial *trial);
 /* Returns the time after which the candidate should be abandoned for a known plan, or 0. */
 float plan_trial_limit_us(const struct plan_trial *trial, enum candidate_kind kind);
 /* Returns whether even short executions should be noted. `trial` may be NULL. */

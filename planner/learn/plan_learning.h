@@ -9,9 +9,10 @@ struct kv_schema;
 
 /* The planner resets this for each statement. Its arrays are in the planner's arena. */
 struct learning_result {
-    bool
-        is_qualified; /* The statement reads a large table or is slow. Otherwise nothing applies. */
-    bool learns_rows;
+    /* The statement reads a large table or is slow. Otherwise nothing applies. */
+    bool is_qualified;
+    /* Where its row counts are learned, or NULL if it neither uses nor teaches any. */
+    struct learned_store *rows_store;
     bool is_corrected; /* Some estimate in the search differs from that of the statistics. */
     const struct cost_scales *scales; /* The trained costs that were used, or NULL. */
     struct row_model model;
@@ -22,9 +23,12 @@ struct learning_result {
 
 struct plan_learning {
     struct learned_store *store; /* If it is NULL, only the shipped costs are used. */
-    bool only_observes;          /* Nothing learned is applied, but the plan can be learned from. */
-    bool starts_with_formulas;   /* A statement that qualifies sets only_observes. */
-    bool is_slow;                /* The statement has overrun its budget, now or earlier. */
+    /* If the role may not read all rows, counts are learned only in this store, which must last no
+     * longer than one execution. Another session could otherwise read them. It may be NULL. */
+    struct learned_store *own_store;
+    bool only_observes;        /* Nothing learned is applied, but the plan can be learned from. */
+    bool starts_with_formulas; /* A statement that qualifies sets only_observes. */
+    bool is_slow;              /* The statement has overrun its budget, now or earlier. */
     uint64_t cache_bytes, memory_bytes; /* The block cache, and the statement's memory limit. */
     /* Returns the share of outdated row versions. `ctx` is planner_options.ctx. It may be NULL. */
     float (*changed_share)(void *ctx, const struct kv_schema *schema);

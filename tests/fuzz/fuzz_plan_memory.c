@@ -6,7 +6,7 @@
 
 static void note(struct plan_memory *memory, uint64_t baseline, float us)
 {
-    enum candidate_kind kind = plan_memory_next(memory, plan_memory_find(memory, baseline));
+    enum candidate_kind kind = plan_memory_next(memory, plan_memory_find(memory, baseline), 0);
     struct plan_guide guide = {.id = baseline + kind - CANDIDATE_FORMULAS, .step_count = 2};
     assert(kind < CANDIDATE_KINDS);
     plan_memory_note(memory, &(struct plan_run){.baseline = baseline,

@@ -38,6 +38,14 @@ static bool may_read_all_rows(const struct planner *p, const struct rel *rel)
     return true;
 }
 
+static bool hides_rows(const struct planner *p)
+{
+    for (uint32_t i = 0; i < p->b->n_rels; i++)
+        if (p->b->rels[i]->kind == REL_TABLE && !may_read_all_rows(p, p->b->rels[i]))
+            return true;
+    return false;
+}
+
 static bool is_large_table(const struct planner *p, const struct rel *rel)
 {
     uint64_t rows = 0, bytes;
@@ -59,11 +67,10 @@ void learned_begin(struct planner *p)
         return;
     learning->only_observes |= learning->starts_with_formulas;
     const struct row_hints *hints = p->opt->judge->given;
-    result->learns_rows = learning->store && !(hints && hints->n);
-    for (uint32_t i = 0; i < p->b->n_rels && result->learns_rows; i++)
-        if (p->b->rels[i]->kind == REL_TABLE)
-            result->learns_rows = may_read_all_rows(p, p->b->rels[i]);
-    bool is_warming_up = learning->store && !learned_store_version(learning->store, LEARNED_ROWS);
+    if (learning->store && !(hints && hints->n))
+        result->rows_store = hides_rows(p) ? learning->own_store : learning->store;
+    bool is_warming_up = learning->store && !learning->is_slow &&
+                         !learned_store_version(learning->store, LEARNED_ROWS);
     if (learning->only_observes || is_warming_up)
         return;
     result->scales = cost_fit_shipped();
@@ -77,7 +84,7 @@ void learned_begin(struct planner *p)
 struct learning_result *learned_state(const struct planner *p)
 {
     struct plan_learning *learning = learning_of(p);
-    return learning && learning->result.learns_rows ? &learning->result : NULL;
+    return learning && learning->result.rows_store ? &learning->result : NULL;
 }
 
 const struct cost_scales *learned_scales(const struct planner *p)
@@ -142,7 +149,7 @@ double learned_add_factor(struct planner *p, struct learned_scope *scope, uint64
     if (model->factor_count == ROW_FACTORS_MAX)
         return 0;
     if (!learning->only_observes)
-        factor.planned = row_model_predict(learning->store, &factor);
+        factor.planned = row_model_predict(learning->result.rows_store, &factor);
     learning->result.is_corrected |= factor.planned.count > 0;
     model->factors = bind_grow(p->b, model->factors, model->factor_count,
                                &learning->result.factor_capacity, sizeof factor);

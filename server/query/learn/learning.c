@@ -36,6 +36,8 @@ struct learning {
 
 struct learned_plan {
     const struct plan *plan;
+    /* It is set if the counts belong to one execution (struct plan_learning). */
+    struct learned_store *own_store;
     bool follows_store; /* The plan is made again when the store has changed enough. */
     uint64_t rows_version, costs_version, execution_count;
     struct row_model model;
@@ -143,6 +145,7 @@ struct learned_plan *learning_keep(const struct plan_learning *planning, const s
         return NULL;
     struct learned_plan *learned = arena_new(arena, struct learned_plan);
     learned->plan = plan;
+    learned->own_store = result->rows_store == planning->store ? NULL : result->rows_store;
     learned->follows_store = planning->store && !planning->only_observes;
     if (planning->store)
         learned->costs_version = learned_store_version(planning->store, LEARNED_COSTS);
@@ -152,6 +155,11 @@ struct learned_plan *learning_keep(const struct plan_learning *planning, const s
     learned->relations =
         arena_memdup(arena, result->relations, result->op_count * sizeof *result->relations);
     return learned;
+}
+
+const struct row_model *learning_estimates(const struct learned_plan *learned)
+{
+    return learned && learned->model.estimate_count ? &learned->model : NULL;
 }
 
 void learning_revise_estimates(const struct plan_learning *planning, struct plan *plan,
@@ -199,7 +207,8 @@ void learning_note_execution(struct task *task, struct sql_node *node, struct le
                              struct exec *x, const struct err *failure)
 {
     struct learning *learning = node->learning;
-    if (!x || !learning || !learned || !learned->model.estimate_count || !may_teach(failure))
+    if (!x || !learning || !learning_estimates(learned) || learned->own_store ||
+        !may_teach(failure))
         return;
     exec_set_task(x, task);
     task_mask(task);
@@ -241,7 +250,7 @@ struct overrun_counts learning_note_overrun(struct sql_node *node,
                                             const struct learned_plan *learned, struct exec *x)
 {
     struct overrun_counts result = {.done_share = 1};
-    if (!learned || !learned->model.estimate_count)
+    if (!learning_estimates(learned))
         return result;
     struct arena arena;
     arena_init(&arena, NULL);
@@ -250,14 +259,15 @@ struct overrun_counts learning_note_overrun(struct sql_node *node,
         row_counts_of(learned->plan, learned->relations, &progress, false, &arena);
     struct row_errors errors = row_model_find_errors(&learned->model, counts.ops);
     if (errors.worst) {
-        row_model_learn(learning_store(node), &learned->model, counts.ops, env_wall_us(node->env),
-                        &arena);
+        row_model_learn(learned->own_store ? learned->own_store : learning_store(node),
+                        &learned->model, counts.ops, env_wall_us(node->env), &arena);
         result = (struct overrun_counts){.done_share = counts.done_share,
                                          .plan = learned->plan,
                                          .op = counts.ops[errors.worst->op_id].op,
                                          .estimated_rows = fmax(exp(errors.worst->log_rows), 1),
                                          .found_rows = errors.rows,
-                                         .exceeds_upper_bound = errors.exceeds_upper_bound};
+                                         .is_transient =
+                                             errors.exceeds_upper_bound || learned->own_store};
     }
     arena_done(&arena);
     return result;

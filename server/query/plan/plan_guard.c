@@ -16,11 +16,12 @@
 enum {
     /* An earlier plan is not tried if its estimate is this many times the current plan's time. */
     RISK_FACTOR = 100,
-    /* A proposal is not tried if its estimate is this many times the formulas' measured time. */
-    PROPOSAL_RISK_FACTOR = 3,
     /* Until the formulas' plan has been timed, a proposal must promise to be this much faster. */
     UNMEASURED_GAIN_FACTOR = 4,
     LONG_PLANNING_US = 8000,
+    /* The model is asked once the executions have taken this many times as long as one planning. */
+    TURN_FACTOR = 64,
+    TURN_FACTOR_IF_MISJUDGED = 8,
 };
 
 _Static_assert(sizeof(struct plan_memory) <= LEARNED_VALUE_BYTES_MAX, "its encoding is no larger");
@@ -252,9 +253,10 @@ static int weigh_proposal(struct task *task, struct guarded_planning *g,
     *is_better = all && (all[CANDIDATE_FORMULAS].failure_count ||
                          (trial->state != TRIAL_WAITING &&
                           all[CANDIDATE_PROPOSED].guide.id == proposal->judge.taken.id));
-    /* The model does not foresee skipped blocks and empty inputs, but a measurement shows them. */
+    /* The model does not foresee skipped blocks and empty inputs, but a measurement shows them.
+     * A proposal must therefore beat both the measured and the predicted time. */
     if (*is_better || (all && trial->winner == CANDIDATE_FORMULAS &&
-                       us > PROPOSAL_RISK_FACTOR * plan_trial_us(trial, CANDIDATE_FORMULAS)))
+                       us > plan_trial_us(trial, CANDIDATE_FORMULAS)))
         return 0;
     if (predict_formulas(task, g, formulas, &formulas_us, err))
         return err->code;
@@ -352,21 +354,26 @@ static void set_limit(struct guarded_plan *guarded, const struct plan_trial *tri
 }
 
 /* Asking the model plans the statement twice more. A first execution does that only if one of its
- * estimates is known to be wrong. Long planning must be repaid by a longer execution. */
-static bool is_worth_asking(const struct guarded_planning *g, const struct plan_trial *trial,
-                            float planning_us)
+ * estimates is known to be wrong, and leaves long planning to its budget. */
+static bool is_worth_asking_at_once(const struct guarded_planning *g)
 {
     const struct plan_learning *learning = &g->judge->learning;
-    if (!trial)
-        return planning_us < LONG_PLANNING_US && learning->store &&
-               row_model_has_moved(learning->store, &learning->result.model);
-    return planning_us < LONG_PLANNING_US || trial->state != TRIAL_WAITING ||
-           trial->winner != CANDIDATE_FORMULAS ||
-           plan_trial_us(trial, CANDIDATE_FORMULAS) > 2 * planning_us;
+    return g->result.planning_us < LONG_PLANNING_US && learning->store &&
+           row_model_has_moved(learning->store, &learning->result.model);
 }
 
-static int consult_memory(struct task *task, struct guarded_planning *g, float planning_us,
-                          struct plan *out, struct err *err)
+/* Returns the execution time that repays the model's turn. `model` has the plan's estimates. */
+static float find_turn_us(const struct sql_node *node, const struct guarded_plan *guarded,
+                          const struct plan_trial *trial, const struct row_model *model)
+{
+    if (!plan_trial_awaits_turn(trial) || !plan_guard_store_version(node, LEARNED_ROWS))
+        return INFINITY;
+    bool is_misjudged = model && row_model_has_moved(learning_store(node), model);
+    return guarded->planning_us * (is_misjudged ? TURN_FACTOR_IF_MISJUDGED : TURN_FACTOR);
+}
+
+static int consult_memory(struct task *task, struct guarded_planning *g, struct plan *out,
+                          struct err *err)
 {
     const struct session *s = g->judge->session;
     identify_statement(g);
@@ -377,11 +384,12 @@ static int consult_memory(struct task *task, struct guarded_planning *g, float p
     plan_guard_load(s->node, LEARNED_PLAN_HISTORY, g->result.key, g->memory);
     struct plan_trial *trial = plan_memory_find(g->memory, g->result.baseline);
     g->result.is_timed = plan_trial_wants_times(trial);
+    float turn_us = find_turn_us(s->node, &g->result, trial, &g->judge->learning.result.model);
     enum candidate_kind kind =
-        g->is_explain && trial ? trial->winner : plan_memory_next(g->memory, trial);
+        g->is_explain && trial ? trial->winner : plan_memory_next(g->memory, trial, turn_us);
     if (kind == CANDIDATE_EARLIER && trial && plan_earlier(task, g, trial, out, err))
         return err->code;
-    if (kind == CANDIDATE_PROPOSED && !is_worth_asking(g, trial, planning_us))
+    if (kind == CANDIDATE_PROPOSED && !trial && !is_worth_asking_at_once(g))
         g->result.kinds |= 1u << CANDIDATE_PROPOSED;
     else if (kind == CANDIDATE_PROPOSED && plan_proposal(task, g, trial, out, err))
         return err->code;
@@ -402,6 +410,7 @@ static int plan_for_review(struct task *task, struct guarded_planning *g, struct
 {
     struct session_judge *j = g->judge;
     j->learning.is_slow = true;
+    j->learning.own_store = g->again->own_store;
     j->learning.only_observes = g->again->only_observes;
     j->judge.guide = g->again->guide;
     if (run_planner(task, g, out, err))
@@ -453,8 +462,8 @@ int plan_guard_plan(struct task *task, struct guarded_planning *g, struct plan *
     g->has_budget = g->judge->learning.store != NULL;
     if (!g->judge->learning.result.is_qualified)
         return 0;
-    float planning_us = (float)cpu_clock_read(&clock, task, env_mono_ns(task->env)) / 1000;
-    return consult_memory(task, g, planning_us, out, err);
+    g->result.planning_us = (float)cpu_clock_read(&clock, task, env_mono_ns(task->env)) / 1000;
+    return consult_memory(task, g, out, err);
 }
 
 void plan_guard_keep(const struct guarded_planning *g, struct cached_plan *plan)
@@ -469,8 +478,9 @@ void plan_guard_keep(const struct guarded_planning *g, struct cached_plan *plan)
     plan->guarded->guide = g->judge->judge.taken;
 }
 
-static bool is_next(const struct sql_node *node, struct guarded_plan *guarded)
+static bool is_next(const struct sql_node *node, const struct cached_plan *plan)
 {
+    struct guarded_plan *guarded = plan->guarded;
     struct plan_memory memory;
     uint64_t version = plan_guard_store_version(node, LEARNED_PLAN_HISTORY);
     if (!version || version == guarded->store_version)
@@ -479,11 +489,12 @@ static bool is_next(const struct sql_node *node, struct guarded_plan *guarded)
     plan_guard_load(node, LEARNED_PLAN_HISTORY, guarded->key, &memory);
     const struct plan_trial *trial = plan_memory_find(&memory, guarded->baseline);
     set_limit(guarded, trial);
-    return guarded->kinds >> plan_memory_next(&memory, trial) & 1;
+    float turn_us = find_turn_us(node, guarded, trial, learning_estimates(plan->learned));
+    return guarded->kinds >> plan_memory_next(&memory, trial, turn_us) & 1;
 }
 
 bool plan_guard_is_current(const struct sql_node *node, const struct cached_plan *plan)
 {
     return plan->pins_version == plan_guard_store_version(node, LEARNED_PLAN_PINS) &&
-           (!plan->guarded || !plan->guarded->is_timed || is_next(node, plan->guarded));
+           (!plan->guarded || !plan->guarded->is_timed || is_next(node, plan));
 }

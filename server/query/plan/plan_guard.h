@@ -17,6 +17,7 @@ struct guarded_plan {
     unsigned kinds;
     struct plan_guide guide;
     uint64_t store_version; /* The plan was the one to run at this version of the store. */
+    float planning_us;      /* The CPU time of planning with the formulas. */
     bool is_timed;
     bool is_on_trial; /* Another plan is the statement's current one. */
     float limit_us;   /* An execution is abandoned after this long, or never if this is 0. */
@@ -24,8 +25,9 @@ struct guarded_plan {
 
 /* Asks for one planning of a statement that has overrun its budget (portal/portal_budget.h). */
 struct replanning {
-    bool only_observes;             /* The formulas' plan is wanted. */
-    const struct plan_guide *guide; /* The steps that the plan should have, or NULL. */
+    bool only_observes;              /* The formulas' plan is wanted. */
+    const struct plan_guide *guide;  /* The steps that the plan should have, or NULL. */
+    struct learned_store *own_store; /* As in struct plan_learning. */
 };
 
 struct guarded_planning {

@@ -52,6 +52,7 @@ bool portal_may_abandon(const struct portal *p)
 static int replan(struct review *r, struct replanning how, struct cached_plan **out)
 {
     struct portal *p = r->portal;
+    how.own_store = p->budget->own_store;
     if (p->planner)
         return p->planner->plan(r->task, p->planner, &how, out, &r->err);
     return plan_again(r->task, p->host.session, p->prepared, p->params, p->n_params, &how, out,
@@ -86,14 +87,15 @@ static double predict_us(const struct cached_plan *plan)
 }
 
 /* Sets budget->observed, unless the plan cannot be reproduced. Plans of small tables are made
- * without a record of their estimates, which would slow down the planning of short statements. */
+ * without a record of their estimates, which would slow down the planning of short statements.
+ * Neither has a plan under row security. */
 static int observe(struct review *r)
 {
     struct portal *p = r->portal;
     struct cached_plan *plan;
     if (p->budget->observed)
         return 0;
-    if (p->plan->guarded) {
+    if (p->plan->guarded && learning_estimates(p->plan->learned)) {
         p->budget->observed = cached_plan_ref(p->plan);
         return 0;
     }
@@ -162,8 +164,7 @@ static void prepare_restart(struct review *r, struct cached_plan *next, double t
                                                 .plan_id = identify(p, p->plan),
                                                 .total_us = (float)total_us};
     budget->overrun.lost_us += (float)r->used_us;
-    /* The complete counts will undo an upper bound, and with it the reason for the new plan. */
-    budget->overrun.needs_guide |= r->counts.exceeds_upper_bound;
+    budget->overrun.needs_guide |= r->counts.is_transient;
     budget->restarts[budget->restart_count++] =
         (struct explain_restart){.used_ms = r->used_us / 1e3,
                                  .predicted_ms = predict_us(p->plan) / 1e3,
@@ -201,8 +202,10 @@ static int review_plan(void *arg)
     struct review *r = arg;
     struct portal *p = r->portal;
     struct cached_plan *next;
-    if (!p->budget)
+    if (!p->budget) {
         p->budget = arena_new(&p->arena, struct portal_budget);
+        p->budget->own_store = learned_store_create();
+    }
     if (observe(r))
         return r->err.code;
     r->is_last = !p->budget->observed;
@@ -308,5 +311,6 @@ void portal_budget_release(struct portal *p)
     cached_plan_unref(p->budget->observed);
     cached_plan_unref(p->budget->next);
     cached_plan_unref(p->budget->first);
+    learned_store_destroy(p->budget->own_store);
     p->budget = NULL;
 }

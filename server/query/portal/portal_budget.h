@@ -27,10 +27,11 @@ struct portal_planner {
 };
 
 struct portal_budget {
-    struct cached_plan *first;    /* The plan that was given up first, or NULL. */
-    struct cached_plan *observed; /* The running plan with its estimates, or NULL. */
-    struct cached_plan *next;     /* The plan to restart with, or NULL. */
-    uint64_t view_stamp;          /* The session's stamp when `next` was made. */
+    struct cached_plan *first;       /* The plan that was given up first, or NULL. */
+    struct cached_plan *observed;    /* The running plan with its estimates, or NULL. */
+    struct cached_plan *next;        /* The plan to restart with, or NULL. */
+    uint64_t view_stamp;             /* The session's stamp when `next` was made. */
+    struct learned_store *own_store; /* As in struct plan_learning. */
     uint32_t restart_count;
     struct explain_restart restarts[PLAN_RESTARTS_MAX];
     struct plan_overrun overrun; /* It describes the first plan. */

@@ -90,6 +90,14 @@ static float measure_us(const struct cached_plan *plan, const struct plan_actual
     return (float)(ns / 1000);
 }
 
+static bool is_warm(const struct cached_plan *plan, const struct plan_actual *actuals)
+{
+    for (uint32_t id = 0; id < plan_head(exec_plan_bytes(plan->exec))->n_ops; id++)
+        if (actuals[id].blocks_from_disk)
+            return false;
+    return true;
+}
+
 /* Returns a number that changes when this node has written a good part of one of the tables. */
 static uint64_t find_data_version(const struct sql_node *node, const struct cached_plan *plan)
 {
@@ -173,6 +181,7 @@ static void record(struct task *task, struct portal *p, bool is_expensive,
                            .node_id = store_node_id(s->node->store),
                            .us = measure_us(plan, exec_actuals(p->exec)),
                            .is_expensive = is_expensive,
+                           .is_warm = is_warm(plan, exec_actuals(p->exec)),
                            .is_failed = failure != NULL,
                            .is_canceled = failure && is_in_class(failure, "57")};
     if (exec_limit_exceeded_ns(p->exec)) {
@@ -196,7 +205,7 @@ static void record(struct task *task, struct portal *p, bool is_expensive,
     enum memory_change change = plan_memory_note(&memory, &run);
     const struct plan_trial *trial = plan_memory_find(&memory, run.baseline);
     guarded->is_timed = is_expensive || plan_trial_wants_times(trial);
-    /* The model is asked again at its next turn, because it may have learned more by then. */
+    /* The model is asked again at its turn, because it may have learned more by then. */
     if (trial && trial->winner != CANDIDATE_PROPOSED && run.kinds >> CANDIDATE_FORMULAS & 1)
         guarded->kinds = 1u << CANDIDATE_FORMULAS;
     if (change == MEMORY_UNCHANGED)

@@ -39,9 +39,16 @@ PINNED=$(late 'arrived * 3 > promised * 3')
 q "EXPLAIN (PIN) $PINNED" >/dev/null
 check 'a pinned plan stays' "$LATE 4" "$(q "$PINNED") $(rescues)"
 
+q 'CREATE ROLE tenant; GRANT SELECT ON parcels TO tenant; ALTER TABLE parcels ENABLE ROW LEVEL SECURITY;
+   CREATE POLICY own ON parcels USING (sent <> 60000)' >/dev/null
+HIDDEN=$(late 'promised < arrived')
+check 'a query under row security is rescued' '7 90000 5' "$(q "SET ROLE tenant; $HIDDEN") $(rescues)"
+check 'and starts with the new plan next time' '7 90000 5' "$(q "SET ROLE tenant; $HIDDEN") $(rescues)"
+check 'but its row counts are forgotten' 1 "$(has 'Seq Scan on parcels .* rows=30000 ' "SET ROLE tenant; EXPLAIN $HIDDEN")"
+
 stop_cluster
 OPTIMIZATIONS=plan_budget_us=off,learning_table_rows=1000,plan_trial_rows=off start_cluster "$BUILD"
-check 'rescues survive a restart' 4 "$(rescues)"
+check 'rescues survive a restart' 5 "$(rescues)"
 estimate() { sql "$(node_url 1)" -c "EXPLAIN $1" | sed -n '1s/.* rows=\([0-9]*\).*/\1/p'; }
 RARE='SELECT sent FROM parcels WHERE arrived * 4 > promised * 4'
 q "$RARE LIMIT 10" >/dev/null

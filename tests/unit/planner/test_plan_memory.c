@@ -18,14 +18,16 @@ struct statement {
     uint64_t proposal, formulas, data_version;
     float us[PLANS];
     uint32_t noise_percent, runs[PLANS];
-    bool is_short, fails[PLANS], is_canceled, may_abandon, is_retried;
-    float total_us;
+    bool is_short, is_warm, fails[PLANS], is_canceled, may_abandon, is_retried;
+    float total_us, turn_us;
+    uint32_t proposal_count;
 };
 
 static void execute(struct statement *s)
 {
     const struct plan_trial *trial = plan_memory_find(&s->memory, s->formulas);
-    enum candidate_kind kind = plan_memory_next(&s->memory, trial);
+    enum candidate_kind kind = plan_memory_next(&s->memory, trial, s->turn_us);
+    s->proposal_count += kind == CANDIDATE_PROPOSED;
     uint64_t plan = kind == CANDIDATE_PROPOSED ? s->proposal : s->formulas;
     if (kind == CANDIDATE_EARLIER)
         plan = trial->candidates[kind].guide.id;
@@ -40,6 +42,7 @@ static void execute(struct statement *s)
                            .us = s->us[plan] * (1 + noise),
                            .is_failed = s->fails[plan],
                            .is_canceled = s->fails[plan] && s->is_canceled,
+                           .is_warm = s->is_warm,
                            .is_expensive = !s->is_short};
     float limit_us =
         trial && s->may_abandon && !s->is_retried ? plan_trial_limit_us(trial, kind) : 0;
@@ -201,6 +204,37 @@ static struct statement *start_with_known_plan(float new_us)
     return s;
 }
 
+static void test_model_is_asked_once_when_the_executions_repay_it(void **state)
+{
+    for (uint32_t runs = 2; runs <= TRIAL_AGE_MAX; runs++) {
+        struct statement *s = start_with_known_plan(100);
+        s->proposal = FORMULAS;
+        s->turn_us = 1000 * (float)runs;
+        s->proposal_count = 0;
+        count_runs(s, runs - 2, FORMULAS);
+        assert_int_equal(s->proposal_count, 0);
+        count_runs(s, 1, FORMULAS);
+        assert_int_equal(s->proposal_count, 1);
+        count_runs(s, 60, FORMULAS);
+        assert_int_equal(s->proposal_count, 1);
+        s->proposal = NEW;
+        s->data_version++;
+        assert_in_range(count_runs(s, 50, NEW), 45, 50);
+    }
+}
+
+static void test_warm_first_run_lets_the_model_propose_next(void **state)
+{
+    for (int is_warm = 0; is_warm < 2; is_warm++) {
+        struct statement *s = start(100, 1000);
+        s->is_warm = is_warm;
+        s->proposal = FORMULAS;
+        execute(s);
+        s->proposal = NEW;
+        assert_int_equal(count_runs(s, 50, FORMULAS), !is_warm);
+    }
+}
+
 static void test_slow_plan_is_abandoned_once(void **state)
 {
     struct statement *s = start_with_known_plan(20000);
@@ -314,6 +348,8 @@ int main(void)
         cmocka_unit_test(test_failing_challenger_runs_once),
         cmocka_unit_test(test_failing_proposal_is_given_up),
         cmocka_unit_test(test_only_working_plan_is_found_after_many_failures),
+        cmocka_unit_test(test_model_is_asked_once_when_the_executions_repay_it),
+        cmocka_unit_test(test_warm_first_run_lets_the_model_propose_next),
         cmocka_unit_test(test_slow_plan_is_abandoned_once),
         cmocka_unit_test(test_expensive_constants_do_not_lose_a_trial),
         cmocka_unit_test(test_winner_is_abandoned_for_the_formulas),
