@@ -35,7 +35,7 @@ void exec_limit_share_budget(struct exec *instance, const struct exec *gateway);
 /* Return the parts of the statement's budget that are used and left, or 0 if it has none. */
 uint64_t exec_limit_used_ns(const struct exec *x);
 uint64_t exec_limit_left_ns(const struct exec *x);
-/* Notes that at least `used_ns` of the budget are used, and reviews the statement if that is due. */
+/* Notes that at least `used_ns` of the budget are used, and starts a review if one is due. */
 int exec_limit_raise_used(struct exec *x, uint64_t used_ns, struct err *err) MUST_CHECK;
 void exec_limit_lift(struct exec *x);
 /* Returns the CPU limit if the execution has exceeded one of its limits, and otherwise 0. */

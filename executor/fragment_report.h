@@ -21,8 +21,9 @@ struct fragment_reporter {
 
 /* Sets the instance's budget, unless `budget_ns` is 0. `reporter` must outlive the execution. */
 void fragment_report_start(struct fragment_reporter *reporter, uint64_t budget_ns);
-/* Keeps a report, and reviews the statement if it shows an overrun. `start_ns` is what the statement had used
- * when it started the instance. Fails with query_canceled (57014) if the statement must restart. */
+/* Keeps a report, and reviews the statement if it shows an overrun. `start_ns` is what the
+ * statement had used when it started the instance. Fails with query_canceled (57014) if the
+ * statement must restart. */
 int fragment_report_receive(struct exec *x, uint64_t start_ns, struct buf_reader in,
                             struct err *err) MUST_CHECK;
 
