@@ -43,7 +43,7 @@ matches() {
 
 # ---- make test SUBSYSTEM=NAME ----
 
-SUBSYSTEMS=$(awk '/^[a-z]/ { print $1 }' tests/subsystems.txt | LC_ALL=C sort -u)
+SUBSYSTEMS=$(awk '/^[a-z]/ && $2 != "=" { print $1 }' tests/subsystems.txt | LC_ALL=C sort -u)
 
 # refuse MESSAGE ends the run with a message that the names of the subsystems follow.
 refuse() {
@@ -70,18 +70,23 @@ is_in_subsystem() { matches "$1" "$subsystem_patterns"; }
 
 # shellcheck disable=SC2153 # run.sh sets SUBSYSTEM.
 list_subsystem() {
-    echo "$SUBSYSTEMS" | grep -qxF -e "$SUBSYSTEM" || refuse "tests/run.sh: there is no subsystem '$SUBSYSTEM'"
-    subsystem_patterns="cluster/$SUBSYSTEM/* unit/$SUBSYSTEM/* unit/server/$SUBSYSTEM/*
-        $(sed -n "s/^$SUBSYSTEM //p" tests/subsystems.txt)"
+    subsystems=$(awk -v name="$SUBSYSTEM" '$1 == name && $2 == "=" { $1 = $2 = ""; print }' tests/subsystems.txt)
+    [ -n "$subsystems" ] || subsystems=$(echo "$SUBSYSTEMS" | grep -xF -e "$SUBSYSTEM") ||
+        refuse "tests/run.sh: there is no subsystem '$SUBSYSTEM'"
 
-    # The subsystem that has one of these scripts runs it on every folder.
     suite "$SQL_SUITE"
-    if [ -d "tests/sql/pg/$SUBSYSTEM" ] && [ "$SUBSYSTEM" != sql ]; then
-        script shared "postgres:$SUBSYSTEM" TABLETS=3 SQL_FOLDER="$SUBSYSTEM"
-    fi
-    if [ -d "tests/sql/isolation/$SUBSYSTEM" ] && [ "$SUBSYSTEM" != transaction ]; then
-        script shared "isolation:$SUBSYSTEM" SQL_FOLDER="$SUBSYSTEM"
-    fi
+    subsystem_patterns=
+    for subsystem in $subsystems; do
+        subsystem_patterns="$subsystem_patterns cluster/$subsystem/* unit/$subsystem/* unit/server/$subsystem/*
+            $(sed -n "s/^$subsystem //p" tests/subsystems.txt)"
+        # The subsystem that has one of these scripts runs it on every folder.
+        if [ -d "tests/sql/pg/$subsystem" ] && [ "$subsystem" != sql ]; then
+            script shared "postgres:$subsystem" TABLETS=3 SQL_FOLDER="$subsystem"
+        fi
+        if [ -d "tests/sql/isolation/$subsystem" ] && [ "$subsystem" != transaction ]; then
+            script shared "isolation:$subsystem" SQL_FOLDER="$subsystem"
+        fi
+    done
     filtered is_in_subsystem list_short
     filtered is_in_subsystem list_slow
 }

@@ -71,7 +71,7 @@ check 'no test is in both targets' '' "$(sort "$DIR/names" | uniq -d)"
 check 'every script is in a target' '' "$(cd tests && printf '%s\n' cluster/*/test_*.sh | grep -vxFf "$DIR/names")"
 check 'short.txt names existing tests' '' "$(grep -v '^#\|^$\|\*' tests/short.txt | tr -d '!' | grep -vxFf "$DIR/names")"
 check 'subsystems.txt names existing tests' '' "$(
-    sed -n 's/^[a-z]* //p' tests/subsystems.txt | xargs -n 1 | while read -r pattern; do
+    sed -n '/=/!s/^[a-z_]* //p' tests/subsystems.txt | xargs -n 1 | while read -r pattern; do
         grep -qx "$(echo "$pattern" | sed 's/\*/.*/g')" "$DIR/names" || echo "$pattern"
     done
 )"
@@ -86,6 +86,13 @@ check 'a subsystem has SQL files, short and long scripts, unit tests and simulat
     "$(listed --subsystem schema build test_chang postgres isolation ddl_node cluster_rewrites)"
 check 'a subsystem has no other tests' "2 tests/run.sh: no test has 'test_backup' in its name; DRY_RUN=1 lists the names" \
     "$(listed --subsystem schema build test_backup)"
+check 'a small subsystem stands for others' 'cluster/pgwire/test_files.sh cluster/sql/test_postgres.sh:query' \
+    "$(listed --subsystem command build test_files postgres)"
+check 'subsystems.txt has every folder of the server' '' "$(for folder in server/*/; do
+    grep -qE "^$(basename "$folder")( |\$)" tests/subsystems.txt || echo "$folder"
+done)"
+check 'small subsystems stand for existing ones' '' "$(sed -n 's/^[a-z_]* *= //p' tests/subsystems.txt | xargs -n 1 |
+    while read -r name; do [ -d "tests/cluster/$name" ] || echo "$name"; done)"
 check 'an unknown subsystem' "2 tests/run.sh: there is no subsystem 'back'" "$(listed --subsystem back build)"
 check 'the message names the subsystems' 1 "$(grep -c ' backup base ' "$DIR/err")"
 check 'the SQL files of a subsystem' tests/sql/pg/schema "$(SQL_FOLDER=schema pg_files | xargs dirname | sort -u)"
