@@ -1,7 +1,7 @@
 /* Fuzzes the expression engine. The input drives the making of a random tree over a batch of
  * awkward columns; the tree is computed vectorized over all rows and then row by row, and both must
- * give the same values and the same first failing row. The same bytes are offered as a stored tree
- * and as a program, which may be refused but must not harm. */
+ * give the same values and the same first failing row. The same bytes are offered as a program,
+ * which may be refused but must not harm. */
 #include <assert.h>
 #include <stdlib.h>
 
@@ -243,17 +243,6 @@ static void check_tree(struct expr *e, struct arena *arena)
     buf_done(&got);
 }
 
-static void check_codec(const struct expr *e, struct arena *arena)
-{
-    struct buf bytes = {0};
-    struct err err;
-    struct expr *back;
-    expr_encode(e, &bytes);
-    assert(expr_decode(bytes.data, bytes.len, arena, &back, &err) == 0);
-    assert(expr_equal(e, back) && expr_hash(e) == expr_hash(back));
-    buf_done(&bytes);
-}
-
 /* Folding may not change what a tree gives or where it fails. */
 static void check_fold(struct expr *e, struct arena *arena)
 {
@@ -270,17 +259,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct arena arena;
     arena_init(&arena, NULL);
     struct err err;
-    struct expr *tree;
     struct expr_exec *x = NULL;
-    if (expr_decode(data, size, &arena, &tree, &err) == 0)
-        assert(expr_equal(tree, tree));
     if (((uintptr_t)data & 7) == 0 && expr_exec_create(&arena, data, size, NULL, &x, &err) == 0)
         expr_exec_destroy(x);
     if (size > 2) {
         struct maker m = {.at = data + 1, .end = data + size, .arena = &arena};
         static const uint32_t roots[] = {TYPE_INT4, TYPE_BOOL, TYPE_NUMERIC, TYPE_TEXT};
         struct expr *e = make(&m, roots[data[0] % 4], DEPTH_MAX);
-        check_codec(e, &arena);
         check_tree(e, &arena);
         check_fold(e, &arena);
     }

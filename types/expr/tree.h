@@ -199,10 +199,4 @@ bool expr_strict_in(const struct expr *e, uint32_t rel);
 int expr_fold(struct arena *arena, struct expr *e, const struct type_env *env, bool with_stable,
               struct expr **out, struct err *err) MUST_CHECK;
 
-/* Position-independent bytes of a tree, for the catalog (defaults, checks, views, index
- * expressions). Versioned. */
-void expr_encode(const struct expr *e, struct buf *out);
-int expr_decode(const uint8_t *data, size_t len, struct arena *arena, struct expr **out,
-                struct err *err) MUST_CHECK;
-
 #endif

@@ -520,17 +520,10 @@ static void test_depth(void **state)
         deep = node(f, i & 1 ? EXPR_AND : EXPR_OR, TYPE_BOOL, 2,
                     gt(f, col(f, 0), num(f, i & 1 ? -1 : 5)), deep);
     assert_string_equal(eval(f, deep), "t f -");
-    /* and a copy, comparison and encoding of it */
-    struct expr *copy = expr_copy(&f->arena, deep), *back;
+    /* and a copy and comparison of it */
+    struct expr *copy = expr_copy(&f->arena, deep);
     assert_true(expr_equal(copy, deep));
     assert_int_equal(expr_hash(copy), expr_hash(deep));
-    struct buf bytes = {0};
-    expr_encode(deep, &bytes);
-    assert_int_equal(expr_decode(bytes.data, bytes.len, &f->arena, &back, &err), 0);
-    assert_true(expr_equal(back, deep));
-    for (size_t cut = 0; cut < 200; cut++)
-        assert_int_not_equal(expr_decode(bytes.data, cut, &f->arena, &back, &err), 0);
-    buf_done(&bytes);
     drop_fixture(f);
 }
 
