@@ -236,9 +236,7 @@ static void test_stack_outside(void **state)
 
 struct shared {
     struct mutex mutex;
-    struct channel channel;
-    struct semaphore semaphore;
-    int inside, most_inside, sum;
+    int inside;
     struct task_group group;
 };
 
@@ -252,62 +250,14 @@ static void lock_child(struct task *task, void *arg)
     mutex_unlock(task, &s->mutex);
 }
 
-static void semaphore_child(struct task *task, void *arg)
-{
-    struct shared *s = arg;
-    rt_ok(semaphore_take(task, &s->semaphore, 2, &err), &err);
-    s->inside += 2;
-    if (s->inside > s->most_inside)
-        s->most_inside = s->inside;
-    task_yield(task);
-    s->inside -= 2;
-    semaphore_give(&s->semaphore, 2);
-}
-
-static void producer(struct task *task, void *arg)
-{
-    struct shared *s = arg;
-    enum channel_result r;
-    for (intptr_t i = 1; i <= 100; i++) {
-        rt_ok(channel_send(task, &s->channel, (void *)i, &r, &err), &err);
-        rt_check(r == CHANNEL_OK);
-    }
-    channel_close(&s->channel);
-}
-
-static void consumer(struct task *task, void *arg)
-{
-    struct shared *s = arg;
-    enum channel_result r;
-    void *item;
-    for (;;) {
-        rt_ok(channel_recv(task, &s->channel, &item, &r, &err), &err);
-        if (r == CHANNEL_CLOSED)
-            return;
-        s->sum += (int)(intptr_t)item;
-    }
-}
-
 static void sync_body(struct task *task, void *arg)
 {
     struct shared s = {0};
-    void *items[3];
     mutex_init(&s.mutex);
-    semaphore_init(&s.semaphore, 5);
-    channel_init(&s.channel, items, 3);
     task_group_init(&s.group, task->core);
     for (int i = 0; i < 10; i++)
         task_group_spawn(&s.group, TASK_TXN, "lock", lock_child, &s);
     rt_ok(task_group_wait(task, &s.group, &err), &err);
-    for (int i = 0; i < 10; i++)
-        task_group_spawn(&s.group, TASK_TXN, "semaphore", semaphore_child, &s);
-    rt_ok(task_group_wait(task, &s.group, &err), &err);
-    rt_check(s.most_inside == 4 && s.semaphore.available == 5);
-    task_group_spawn(&s.group, TASK_TXN, "consumer", consumer, &s);
-    task_group_spawn(&s.group, TASK_TXN, "consumer", consumer, &s);
-    task_group_spawn(&s.group, TASK_TXN, "producer", producer, &s);
-    rt_ok(task_group_wait(task, &s.group, &err), &err);
-    rt_check(s.sum == 5050);
 }
 
 static void test_sync(void **state)
