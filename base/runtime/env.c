@@ -107,8 +107,8 @@ int file_read_all(struct task *task, const char *path, struct buf *out, enum fs_
     return rc;
 }
 
-static int write_temporary(struct task *task, const char *path, const void *data, size_t len,
-                           struct err *err)
+int file_write_all(struct task *task, const char *path, const void *data, size_t len,
+                   bool is_synced, struct err *err)
 {
     enum fs_result result;
     struct file *file;
@@ -119,7 +119,7 @@ static int write_temporary(struct task *task, const char *path, const void *data
     if (result != FS_OK)
         return err_set(err, ERR_IO_ERROR, "could not create file \"%s\"", path);
     rc = file_pwrite(task, file, data, len, 0, err);
-    if (!rc)
+    if (!rc && is_synced)
         rc = file_sync(task, file, err);
     file_close(task, file);
     return rc;
@@ -140,7 +140,7 @@ int file_replace(struct task *task, const char *path, const void *data, size_t l
         slash[1] = 0;
     else
         *slash = 0;
-    int rc = write_temporary(task, temporary, data, len, err);
+    int rc = file_write_all(task, temporary, data, len, true, err);
     if (!rc)
         rc = fs_rename(task, temporary, path, err);
     if (!rc)

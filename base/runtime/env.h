@@ -321,6 +321,9 @@ MUST_CHECK static inline int file_size(struct task *task, struct file *file, uin
 /* Whole small files (descriptors, markers), at most 1 GiB. */
 MUST_CHECK int file_read_all(struct task *task, const char *path, struct buf *out,
                              enum fs_result *result, struct err *err);
+/* Creates or overwrites a file in place, so a crash can leave it incomplete. */
+MUST_CHECK int file_write_all(struct task *task, const char *path, const void *data, size_t len,
+                              bool is_synced, struct err *err);
 /* Writes path.tmp, syncs, renames over path, syncs the directory: all or nothing, also at a crash.
  */
 MUST_CHECK int file_replace(struct task *task, const char *path, const void *data, size_t len,

@@ -22,6 +22,10 @@ static int unseal(const struct sealed_file *file, const struct buf *bytes, struc
         load_le32(bytes->data + end) != crc32c(0, bytes->data, end))
         return err_set(err, ERR_DATA_CORRUPTED, "the file %s is corrupt or has a newer format",
                        file->name);
+    if (file->is_plain) {
+        buf_put(out, bytes->data, bytes->len);
+        return 0;
+    }
     if (bytes->data[1])
         return keyring_decrypt(keyring_of(file->node->env), file->name, strlen(file->name),
                                bytes->data + HEADER_BYTES, end - HEADER_BYTES, file->name, out,
@@ -66,6 +70,10 @@ struct sealing {
 static void seal(struct task *task, void *arg)
 {
     struct sealing *s = arg;
+    if (s->file->is_plain) {
+        buf_put(&s->bytes, s->contents->data, s->contents->len);
+        return;
+    }
     struct keyring *ring = keyring_of(s->file->node->env);
     bool is_encrypted = ring && keyring_current(ring);
     buf_put_u8(&s->bytes, VERSION);
@@ -79,22 +87,6 @@ static void seal(struct task *task, void *arg)
         buf_put(&s->bytes, s->contents->data, s->contents->len);
     }
     buf_put_le32(&s->bytes, crc32c(0, s->bytes.data, s->bytes.len));
-}
-
-static int write_in_place(struct task *task, const char *path, const struct buf *bytes,
-                          struct err *err)
-{
-    enum fs_result result;
-    struct file *file;
-    int rc = file_open(task, path, FILE_READ | FILE_WRITE | FILE_CREATE | FILE_TRUNCATE, &result,
-                       &file, err);
-    if (rc)
-        return rc;
-    if (result != FS_OK)
-        return err_set(err, ERR_IO_ERROR, "could not create file \"%s\"", path);
-    rc = file_pwrite(task, file, bytes->data, bytes->len, 0, err);
-    file_close(task, file);
-    return rc;
 }
 
 void sealed_file_remove(struct task *task, const struct sealed_file *file)
@@ -114,7 +106,7 @@ int sealed_file_save(struct task *task, struct sealed_file *file, const struct b
     format_path(file, path);
     job_run(task, seal, &sealing);
     int rc = file->is_unsynced
-                 ? write_in_place(task, path, &sealing.bytes, err)
+                 ? file_write_all(task, path, sealing.bytes.data, sealing.bytes.len, false, err)
                  : file_replace(task, path, sealing.bytes.data, sealing.bytes.len, err);
     if (rc && !file->has_failed && !file->is_unsynced)
         log_event(file->node->log, LOG_WARN, "metric_history_unsaved", LOG_ERR(err));

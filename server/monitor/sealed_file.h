@@ -11,12 +11,14 @@
 
 #include "server/session/session.h"
 
-/* The owner sets the first three fields, and zeroes the rest. */
+/* The owner sets the first four fields, and zeroes the rest. */
 struct sealed_file {
     const struct sql_node *node;
     const char *name;
     /* Such a file is written in place. A crash can damage it, so its failures are not logged. */
     bool is_unsynced;
+    /* The contents are the whole file, with its version and checksum, and are never encrypted. */
+    bool is_plain;
     mono_ns saved_ns;
     size_t size_bytes;
     bool has_failed;

@@ -12,6 +12,7 @@
 #include "server/monitor/history/usage_sampler.h"
 #include "server/monitor/history/wait_sampler.h"
 #include "server/monitor/ledger.h"
+#include "server/monitor/sealed_file.h"
 #include "server/security/auth/hba.h"
 #include "storage/tablet/store.h"
 
@@ -19,7 +20,6 @@ enum {
     SAVE_INTERVALS = INTERVALS_PER_MINUTE,
     IDLE_SAVE_INTERVALS = 5 * INTERVALS_PER_MINUTE,
     LOGINS_MAX = 1024, /* The pairs of a role and an address that one sample can hold. */
-    PATH_BYTES = 512,
 };
 
 /* The node's counters since it started. */
@@ -38,10 +38,10 @@ struct monitor_history {
     struct usage_log fresh;         /* The entries of the sample that is being taken. */
     struct usage_sampler *samplers; /* One for each core. */
     bool has_counted;               /* Statements have run since the last ledger_tick. */
-    bool has_unsaved_usage, has_save_failed;
+    bool has_unsaved_usage;
     struct lock login_lock;
     struct usage_log logins; /* Since the latest sample. */
-    char path[PATH_BYTES];
+    struct sealed_file file;
 };
 
 /* ---- sampling ---- */
@@ -197,12 +197,11 @@ static void load(struct task *task, struct monitor_history *h)
 {
     struct buf bytes = {0};
     struct err err;
-    enum fs_result result = FS_NOT_FOUND;
-    int rc = file_read_all(task, h->path, &bytes, &result, &err);
-    if (!rc && result == FS_OK && !history_codec_take(task, bytes.data, bytes.len, &h->tables))
-        rc = err_set(&err, ERR_DATA_CORRUPTED, "the file HISTORY is corrupt or has a newer format");
-    if (rc)
+    sealed_file_load(task, &h->file, &bytes);
+    if (bytes.len && !history_codec_take(task, bytes.data, bytes.len, &h->tables)) {
+        err_set(&err, ERR_DATA_CORRUPTED, "the file HISTORY has a newer format");
         log_event(h->node->log, LOG_WARN, "metric_history_lost", LOG_ERR(&err));
+    }
     buf_done(&bytes);
 }
 
@@ -213,11 +212,7 @@ static void save(struct task *task, struct monitor_history *h)
     if (store_log_stalled_ms(h->node->store)) /* A write would hang, and the samples with it. */
         return;
     history_codec_put(task, &h->tables, HISTORY_ALL, &bytes);
-    bool has_failed = file_replace(task, h->path, bytes.data, bytes.len, &err) != 0;
-    if (has_failed && !h->has_save_failed)
-        log_event(h->node->log, LOG_WARN, "metric_history_unsaved", LOG_ERR(&err));
-    h->has_save_failed = has_failed;
-    h->has_unsaved_usage &= has_failed;
+    h->has_unsaved_usage &= sealed_file_save(task, &h->file, &bytes, &err) != 0;
     buf_done(&bytes);
 }
 
@@ -297,7 +292,7 @@ void monitor_history_open(struct task *task, struct sql_node *node)
     h->samplers = mem_zalloc(node->runtime->core_count, sizeof *h->samplers);
     for (uint32_t i = 0; i < node->runtime->core_count; i++)
         usage_sampler_init(&h->samplers[i]);
-    snprintf(h->path, sizeof h->path, "%s/HISTORY", node->store_path);
+    h->file = (struct sealed_file){.node = node, .name = "HISTORY", .is_plain = true};
     load(task, h);
     ledger_open(task, node);
     take_baseline(task, h);
