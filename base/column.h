@@ -113,8 +113,6 @@ struct vec {
     const struct vec_codec *codec; /* ENCODED */
     const void *enc;               /* ENCODED: the codec's */
     uint32_t enc_row;              /* ENCODED: first row of the vector within its block */
-    bool has_min_max;              /* ENCODED/DICT: min and max below bound the values (zone map) */
-    struct datum *min_max;         /* [2] when has_min_max */
 };
 
 struct batch {

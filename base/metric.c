@@ -108,19 +108,6 @@ static uint64_t bucket_total(const struct metrics *m, enum metric which, int buc
     return n;
 }
 
-uint64_t metric_quantile(const struct metrics *metrics, enum metric which, double q)
-{
-    int64_t total = metric_total(metrics, which);
-    double want = q * (double)total;
-    uint64_t seen = 0;
-    for (int b = 0; b < METRIC_BUCKETS; b++) {
-        seen += bucket_total(metrics, which, b);
-        if (seen && (double)seen >= want)
-            return UINT64_C(1) << b;
-    }
-    return 0;
-}
-
 static void print_histogram(const struct metrics *m, enum metric which, struct buf *out)
 {
     const char *name = infos[which].name;

@@ -77,8 +77,6 @@ static inline void metric_set(struct metric_slots *slots, enum metric which, int
 void metric_observe(struct metric_slots *slots, enum metric which, uint64_t value);
 
 int64_t metric_total(const struct metrics *metrics, enum metric which);
-/* The value below which the fraction q of observations lies (upper bound of its bucket). */
-uint64_t metric_quantile(const struct metrics *metrics, enum metric which, double q);
 /* Prometheus text exposition format, every metric of metric.def. */
 void metrics_print(const struct metrics *metrics, struct buf *out);
 /* A value its owner keeps elsewhere: name number, with the HELP and TYPE lines. */

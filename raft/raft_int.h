@@ -139,7 +139,6 @@ struct raft {
     bool is_paced;
     uint64_t silent_until_us; /* no vote or campaign before: support given in an earlier boot */
     int8_t votes[RAFT_MEMBERS_MAX];
-    bool campaign_transfer;
     bool own_vote_counted;
 
     /* support given to a leader; outlives terms */

@@ -86,10 +86,6 @@ static void fill_random(struct env *env, void *out, size_t len)
     }
 }
 
-/* jemalloc's, when it is linked. */
-extern int mallctl(const char *name, void *old, size_t *old_len, void *new_value, size_t new_len)
-    __attribute__((weak));
-
 /* Returns the part of an address space limit that is left for data. Libraries, thread stacks and
  * the allocator's arenas take about 256 MB of it in an idle node, without using that memory. */
 static uint64_t usable_bytes(uint64_t address_space)
@@ -133,13 +129,6 @@ static void get_memory(struct env *env, struct env_memory *out)
     struct rlimit space; /* ulimit -v */
     if (getrlimit(RLIMIT_AS, &space) == 0 && usable_bytes(space.rlim_cur) < out->system_total_bytes)
         out->system_total_bytes = usable_bytes(space.rlim_cur);
-    if (mallctl) {
-        uint64_t epoch = 1;
-        size_t n = sizeof epoch, allocated = 0, m = sizeof allocated;
-        mallctl("epoch", &epoch, &n, &epoch, n);
-        if (mallctl("stats.allocated", &allocated, &m, NULL, 0) == 0)
-            out->allocated_bytes = allocated;
-    }
 }
 
 /* The second number in the schedstat file of a thread is its time in the run queue. */

@@ -89,7 +89,7 @@ void core_defer(struct core *core, struct core_defer *defer, core_defer_fn *fn);
 /* ---- the core ---- */
 
 struct core_stats {
-    uint64_t turns, switches, spawned, messages, wakes_sent, stalls, yields;
+    uint64_t turns, switches, spawned, messages, stalls, yields;
     uint64_t stall_ns_max;
     uint64_t busy_ns;
     uint64_t polled_ns; /* The time in which the idle loop has polled instead of sleeping. */

@@ -88,7 +88,6 @@ struct sock_keepalive {
 
 struct env_memory {
     uint64_t resident_bytes;
-    uint64_t allocated_bytes; /* live, by the allocator's count; 0 if it cannot tell */
     uint64_t system_total_bytes;
     uint64_t system_available_bytes;
 };

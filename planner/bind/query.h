@@ -251,7 +251,6 @@ struct sub_link {
     bool is_in;
     struct expr *test;  /* in the parent's terms */
     struct expr *inner; /* in the query's terms */
-    uint32_t eq_func, eq_oper;
     /* The binder's: what is written alike, in one query, may be one; NULL: never */
     const struct ast_sub_link *written;
     uint64_t hash;                 /* of that; 0: nobody asked yet */

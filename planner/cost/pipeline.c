@@ -296,16 +296,6 @@ bool cost_measured(const struct cost_shape *s, uint32_t pipeline, const struct p
 
 /* ---- names ---- */
 
-const char *cost_feature_name(enum cost_feature f)
-{
-    static const char *const names[] = {
-#define FEATURE(name, meaning) #name,
-#include "planner/cost/feature.def"
-#undef FEATURE
-    };
-    return names[f];
-}
-
 static void put_name(struct buf *out, uint16_t kind)
 {
     static const char *const names[] = {

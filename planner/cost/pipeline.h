@@ -47,7 +47,6 @@ enum cost_feature {
 #undef FEATURE
     COST_FEATURE_COUNT
 };
-const char *cost_feature_name(enum cost_feature f); /* lower case */
 
 struct cost_shape {
     uint32_t n_ops, n_pipelines;

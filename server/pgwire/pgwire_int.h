@@ -32,7 +32,6 @@ struct pg_conn {
     bool was_asked_ssl, was_asked_gss;
     bool skipping;     /* until Sync */
     bool ending;       /* to be closed with end_error once nothing runs */
-    bool in_extended;  /* the message being handled is of the extended protocol */
     bool broken;       /* the socket failed: nothing is written any more */
     mono_ns stop_by;   /* the node stops: it ends with its transaction, or then; 0 = not asked */
     bool notified;     /* its fiber was begun for notifications, not for something to read */

@@ -184,11 +184,6 @@ bool lsm_newest_now(struct lsm *lsm, const void *key, uint32_t key_len,
 /* False: no key from `first` to `last`, both included, has a version above `after`. Never waits. */
 bool lsm_may_hold(struct lsm *lsm, const void *first, uint32_t first_len, const void *last,
                   uint32_t last_len, hlc_time after);
-/* Newest timestamp > `after` of any version (tombstones too) with a key in the span; 0 = none:
- * validation of read spans. May report one that only lies in a block with such keys: exact =
- * false asks no row, reads only indexes. */
-int lsm_span_newest(struct task *task, struct lsm_snapshot *snapshot, const struct kv_span *span,
-                    hlc_time after, bool exact, hlc_time *newest, struct err *err) MUST_CHECK;
 
 struct lsm_scan_spec {
     const struct kv_schema

@@ -87,7 +87,6 @@ bool exec_call_dictionary(struct expr_exec *x, const struct program_instr *in,
     out->kind = entries->kind;
     out->dec_scale = entries->dec_scale;
     out->dict = entries;
-    out->has_min_max = false;
     /* The instructions that convert between the forms of numeric take no dictionaries. */
     if (in->type == TYPE_NUMERIC) {
         const struct exec_scope *scope = exec_scope(x);

@@ -221,7 +221,6 @@ static bool probe_dict(struct expr_exec *x, const struct program_instr *in,
     *out = *v;
     out->kind = PHYS_BOOL;
     out->dict = entries;
-    out->has_min_max = false;
     return true;
 }
 

@@ -116,9 +116,6 @@ const struct cat_index *partition_match_index(const struct cat_object *from,
 const struct cat_constraint *partition_match_constraint(const struct cat_object *from,
                                                         const struct cat_constraint *constraint,
                                                         const struct cat_object *to);
-/* Returns true if a stored expression over table `a` is equivalent to one over table `b`. */
-bool partition_texts_are_alike(const struct cat_object *a, const char *text_a,
-                               const struct cat_object *b, const char *text_b);
 bool partition_indexes_are_alike(const struct cat_object *a, uint32_t index_a,
                                  const struct cat_object *b, uint32_t index_b);
 /* Returns true if every partition below `table` has a valid index that corresponds to `index`. */

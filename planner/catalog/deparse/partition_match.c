@@ -50,12 +50,6 @@ static bool is_same_text(struct pair t, const char *a, const char *b)
     return is_same;
 }
 
-bool partition_texts_are_alike(const struct cat_object *a, const char *text_a,
-                               const struct cat_object *b, const char *text_b)
-{
-    return is_same_text((struct pair){a->relation, b->relation}, text_a, text_b);
-}
-
 static bool is_same_index(struct pair t, const struct cat_index *a, const struct cat_index *b)
 {
     bool same = a->unique == b->unique && a->nulls_not_distinct == b->nulls_not_distinct &&

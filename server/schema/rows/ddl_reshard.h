@@ -93,10 +93,8 @@ void ddl_assign_groups(struct ddl *d, const struct cat_object *table,
                        const struct kv_schema *placed, struct kv_schema *schema);
 /* Acts as ddl_create_storages for physical tables that kv_copy_round will fill (ddl_rows.c). */
 int ddl_create_copy_targets(struct ddl *d, struct cat_object *table, struct err *err) MUST_CHECK;
-/* These act as ddl_create_storages and ddl_create_index_storage, but only choose the schemas, with
- * their IDs and groups. The caller passes them to kv_stage_create. */
+/* Acts as ddl_create_storages, but only chooses the schemas, with their IDs and groups. The caller
+ * passes them to kv_stage_create. */
 int ddl_plan_storages(struct ddl *d, struct cat_object *table, struct err *err) MUST_CHECK;
-int ddl_plan_index_storage(struct ddl *d, struct cat_object *table, struct cat_index *index,
-                           struct err *err) MUST_CHECK;
 
 #endif

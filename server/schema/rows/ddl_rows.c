@@ -129,12 +129,6 @@ int ddl_plan_storages(struct ddl *d, struct cat_object *table, struct err *err)
     return create_storages(d, table, FILLED_BY_JOB, err);
 }
 
-int ddl_plan_index_storage(struct ddl *d, struct cat_object *table, struct cat_index *index,
-                           struct err *err)
-{
-    return create_index_storage(d, table, index, FILLED_BY_JOB, err);
-}
-
 int ddl_drop_storages(struct ddl *d, const struct cat_object *table, struct err *err)
 {
     if (ddl_defers_storage(d, table))

@@ -16,7 +16,7 @@ static void type_bounds(uint32_t type, int64_t *min, int64_t *max)
 
 struct seq_options {
     bool has_start, has_min, has_max, no_min, no_max, has_restart, restart_at, has_owner,
-        has_increment, has_type;
+        has_type;
     int64_t restart;
     const struct ast_list *owner; /* NULL = NONE */
     bool is_for_column;           /* The options belong to a new identity column. */
@@ -55,10 +55,8 @@ static int read_option(struct ddl *d, const struct ast_def_elem *e, struct cat_s
         o->restart_at = e->arg != NULL;
         return e->arg ? read_number(e, &o->restart, err) : 0;
     }
-    if (strcmp(e->name, "increment") == 0) {
-        o->has_increment = true;
+    if (strcmp(e->name, "increment") == 0)
         return read_number(e, &q->increment, err);
-    }
     if (strcmp(e->name, "minvalue") == 0) {
         o->has_min = e->arg != NULL;
         o->no_min = !e->arg;

@@ -134,7 +134,6 @@ static void test_metrics(void **state)
         metric_observe(m->cores[v % 2], METRIC_rpc_latency_us, v);
     metric_observe(m->cores[0], METRIC_rpc_latency_us, UINT64_MAX);
     assert_int_equal(metric_total(m, METRIC_rpc_latency_us), 101);
-    assert_int_equal(metric_quantile(m, METRIC_rpc_latency_us, 0.5), 64);
     struct buf out = {0};
     metrics_print(m, &out);
     metric_print_labelled(&out, "tablet_bytes", "Size", METRIC_GAUGE, "table", "a\"b", 1.5);

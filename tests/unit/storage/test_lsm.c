@@ -535,31 +535,6 @@ static void check_scan(struct task *task, struct lsm *lsm, struct model *m)
     arena_done(&arena);
 }
 
-static void check_newest(struct task *task, struct lsm *lsm, struct model *m)
-{
-    struct err err;
-    int lo = (int)prng_below(&m->prng, KEYS),
-        hi = lo + (int)prng_below(&m->prng, (uint64_t)(KEYS - lo));
-    hlc_time after = m->now - prng_below(&m->prng, m->now - m->horizon + 1), newest = 0, want = 0;
-    struct buf a = {0}, b = {0};
-    make_key(lo, m, &a);
-    make_key(hi, m, &b);
-    struct kv_span span = {
-        .start = a.data, .start_len = (uint32_t)a.len, .end = b.data, .end_len = (uint32_t)b.len};
-    for (int k = lo; k < hi; k++)
-        if (m->n[k] && m->versions[k][m->n[k] - 1].ts > after &&
-            m->versions[k][m->n[k] - 1].ts > want)
-            want = m->versions[k][m->n[k] - 1].ts;
-    struct lsm_snapshot *s = lsm_snapshot_take(lsm);
-    rt_ok(lsm_span_newest(task, s, &span, after, true, &newest, &err), &err);
-    rt_check(newest == want);
-    rt_ok(lsm_span_newest(task, s, &span, after, false, &newest, &err), &err);
-    rt_check(newest >= want);
-    lsm_snapshot_release(s);
-    buf_done(&a);
-    buf_done(&b);
-}
-
 /* ---- life ---- */
 
 /* In pages that end anywhere, also among the versions of one key. */
@@ -726,10 +701,8 @@ static void run_model(struct task *task, uint64_t seed)
         case 6:
         case 7:
         case 8:
-            check_scan(task, e.lsm, m);
-            break;
         case 9:
-            check_newest(task, e.lsm, m);
+            check_scan(task, e.lsm, m);
             break;
         case 10:
             check_history(task, e.lsm, m);

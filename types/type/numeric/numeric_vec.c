@@ -66,7 +66,6 @@ void numeric_vec_to_num(const struct vec *in, const uint16_t *sel, uint32_t n, s
     out->kind = PHYS_BYTES;
     out->dec_scale = -1;
     out->data = views;
-    out->has_min_max = false;
 }
 
 static bool holds_nan_64(const int64_t *data, size_t n)
@@ -131,7 +130,6 @@ void numeric_vec_widen(const struct vec *in, const uint16_t *sel, uint32_t n, st
     }
     out->kind = PHYS_INT128;
     out->data = to;
-    out->has_min_max = false;
 }
 
 static bool rescale_64(const struct vec *from, const uint16_t *rows, uint32_t count,
@@ -161,7 +159,6 @@ bool numeric_vec_rescale(const struct vec *in, const uint16_t *sel, uint32_t n, 
     uint32_t room = from.form == VEC_CONST ? 1 : from.n ? from.n : 1;
     struct vec v = from;
     v.dec_scale = scale;
-    v.has_min_max = false;
     if (from.kind == PHYS_INT64 && shift <= 18) {
         v.data = arena_zalloc(arena, room * sizeof(int64_t));
         if (rescale_64(&from, rows, count, pow10_u64[shift], v.data)) {
