@@ -7,10 +7,11 @@
 #include <openssl/crypto.h>
 #include <poll.h>
 #include <signal.h>
-#include <spawn.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
+
+#include "base/os/env_uv_shell.h"
 
 enum { TEXT_MAX = 8192, STEP_MS = 10, STEPS_MAX = 3000 };
 static const char file_prefix[] = "file:", command_prefix[] = "command:";
@@ -57,31 +58,6 @@ static int read_file(const char *path, struct text *text, struct err *err)
     return 0;
 }
 
-/* Starts a shell command in its own process group, with the signals that the server blocks or
- * ignores restored to their defaults. Returns 0 or an errno value. */
-static int spawn_shell(const char *line, int out_fd, pid_t *pid)
-{
-    char shell[] = "sh", option[] = "-c";
-    char *argv[] = {shell, option, (char *)line, NULL};
-    posix_spawn_file_actions_t actions;
-    posix_spawnattr_t attr;
-    sigset_t signals;
-    posix_spawn_file_actions_init(&actions);
-    posix_spawn_file_actions_adddup2(&actions, out_fd, STDOUT_FILENO);
-    posix_spawn_file_actions_addopen(&actions, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
-    posix_spawnattr_init(&attr);
-    sigemptyset(&signals);
-    posix_spawnattr_setsigmask(&attr, &signals);
-    sigaddset(&signals, SIGPIPE);
-    posix_spawnattr_setsigdefault(&attr, &signals);
-    posix_spawnattr_setflags(&attr, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF |
-                                        POSIX_SPAWN_SETPGROUP);
-    int failure = posix_spawn(pid, "/bin/sh", &actions, &attr, argv, environ);
-    posix_spawnattr_destroy(&attr);
-    posix_spawn_file_actions_destroy(&actions);
-    return failure;
-}
-
 /* Waits for the command to exit. Kills its process group on a timeout or if `failure`, an earlier
  * errno value, is not 0. Returns 0 or an errno value. */
 static int reap(pid_t pid, int failure, struct text *text, int *status)
@@ -103,7 +79,7 @@ static int run_command(const char *line, struct text *text, struct err *err)
     int fds[2], status = 0, failure = pipe2(fds, O_CLOEXEC) ? errno : 0;
     pid_t pid;
     if (!failure) {
-        failure = spawn_shell(line, fds[1], &pid);
+        failure = env_uv_shell_spawn(line, environ, fds[1], &pid);
         close(fds[1]);
         if (!failure)
             failure = reap(pid, read_to_end(fds[0], text), text, &status);

@@ -37,8 +37,7 @@ static char **merge_environment(const char *const *variables)
     return merged;
 }
 
-/* Returns 0 or an errno value. The child gets the signals that the server blocks or ignores. */
-static int spawn(const char *line, char **environment, pid_t *pid)
+int env_uv_shell_spawn(const char *line, char **environment, int out_fd, pid_t *pid)
 {
     char shell[] = "sh", option[] = "-c";
     char *argv[] = {shell, option, (char *)line, NULL};
@@ -46,6 +45,8 @@ static int spawn(const char *line, char **environment, pid_t *pid)
     posix_spawnattr_t attr;
     sigset_t signals;
     posix_spawn_file_actions_init(&actions);
+    if (out_fd >= 0)
+        posix_spawn_file_actions_adddup2(&actions, out_fd, STDOUT_FILENO);
     posix_spawn_file_actions_addopen(&actions, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
     posix_spawnattr_init(&attr);
     sigemptyset(&signals);
@@ -65,7 +66,7 @@ int env_uv_shell_run(struct task *task, const char *line, const char *const *var
 {
     char **environment = merge_environment(variables);
     pid_t pid = 0, ended = 0;
-    int status = 0, failure = spawn(line, environment, &pid);
+    int status = 0, failure = env_uv_shell_spawn(line, environment, -1, &pid);
     free(environment);
     while (!failure && !(ended = waitpid(pid, &status, WNOHANG))) {
         if (task_sleep(task, POLL_NS, err)) {

@@ -10,6 +10,7 @@
 #include "planner/bind/row_mask.h"
 #include "planner/bind/stored_context.h"
 #include "planner/bind/write_view.h"
+#include "planner/catalog/catalog_lookup.h"
 #include "planner/catalog/privilege/policy.h"
 #include "planner/plan/plan_write.h"
 #include "types/stored/stored_name.h"
@@ -139,7 +140,8 @@ static int init_policy_state(struct binder *b, struct rel *rel, struct policy_st
     const struct rel_access *access = rel->access;
     const struct cat_object *table = access->object;
     *g = (struct policy_state){.b = b, .access = access, .rel = rel, .err = err};
-    uint32_t n = policies_of(b->view, table->oid, b->arena, &g->policies);
+    uint32_t n =
+        catalog_view_list_attached(b->view, CLASS_POLICY, table->oid, b->arena, &g->policies);
     for (uint32_t i = 0; i < n; i++)
         if (is_for(b->view, g->policies[i]->policy, access->role))
             g->policies[g->n++] = g->policies[i];

@@ -1,11 +1,13 @@
 /* rule_context.c: finds the enabled rules of a relation and makes OLD and NEW visible to actions.
  */
 #include "planner/bind/rule_context.h"
+#include "planner/catalog/catalog_lookup.h"
 
 uint32_t rules_in_force(struct binder *b, const struct cat_object *relation, uint8_t command,
                         const struct cat_object ***out)
 {
-    uint32_t n_all = cat_rules_of(b->view, relation->oid, b->arena, out), n = 0;
+    uint32_t n_all = catalog_view_list_attached(b->view, CLASS_RULE, relation->oid, b->arena, out),
+             n = 0;
     for (const struct rule_passed *p = b->rules ? b->rules->passed : NULL; p; p = p->next)
         if (p->oid == relation->oid)
             return 0;

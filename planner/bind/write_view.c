@@ -9,6 +9,7 @@
 #include "planner/bind/binder.h"
 #include "planner/bind/row_mask.h"
 #include "planner/bind/rule_context.h"
+#include "planner/catalog/catalog_lookup.h"
 #include "planner/catalog/routine.h"
 #include "types/stored/stored_name.h"
 
@@ -104,7 +105,8 @@ bool write_view_has_trigger(const struct catalog_view *v, const struct cat_objec
     uint32_t wanted = TRIGGER_INSTEAD | (command == PLAN_INSERT   ? TRIGGER_INSERT
                                          : command == PLAN_DELETE ? TRIGGER_DELETE
                                                                   : TRIGGER_UPDATE);
-    for (uint32_t n = cat_triggers_of(v, view->oid, arena, &all); n-- > 0;)
+    for (uint32_t n = catalog_view_list_attached(v, CLASS_TRIGGER, view->oid, arena, &all);
+         n-- > 0;)
         if ((all[n]->trigger->type & wanted) == wanted)
             return true;
     return false;

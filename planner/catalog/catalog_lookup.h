@@ -20,6 +20,10 @@ const struct cat_object *catalog_view_next_called_in(const struct catalog_view *
  * table's partitions are returned only if they are partitioned themselves. */
 const struct cat_object *catalog_view_next_attached(const struct catalog_view *v, uint32_t oid,
                                                     uint64_t *at);
+/* Stores in *out those of one class, and returns their number. They are sorted by name, which is
+ * the order in which triggers fire and rules apply. */
+uint32_t catalog_view_list_attached(const struct catalog_view *v, uint32_t class_oid, uint32_t oid,
+                                    struct arena *arena, const struct cat_object ***out);
 /* Iterates over the objects that have an index, a constraint or a column default with this OID.
  * Only the OIDs of defaults can occur more than once. */
 const struct cat_object *catalog_view_next_with_part(const struct catalog_view *v, uint32_t oid,

@@ -70,12 +70,6 @@ bool routine_is_visible(const struct catalog_view *view, const struct cat_object
 
 /* ---- triggers ---- */
 
-static int compare_names(const void *a, const void *b)
-{
-    return strcmp((*(const struct cat_object *const *)a)->name,
-                  (*(const struct cat_object *const *)b)->name);
-}
-
 const char *routine_kind_name(char kind)
 {
     return kind == 'p'   ? "procedure"
@@ -105,25 +99,6 @@ uint32_t trigger_builtin_named(const char *name)
         if (strcmp(builtin_triggers[i].name, name) == 0)
             return builtin_triggers[i].oid;
     return 0;
-}
-
-uint32_t cat_triggers_of(const struct catalog_view *view, uint32_t table_oid, struct arena *arena,
-                         const struct cat_object ***out)
-{
-    const struct cat_object *obj;
-    uint32_t n = 0;
-    for (uint64_t at = 0; (obj = catalog_view_next_attached(view, table_oid, &at));)
-        n += obj->trigger && obj->parent_oid == table_oid;
-    *out = NULL;
-    if (!n)
-        return 0;
-    *out = arena_array(arena, const struct cat_object *, n);
-    n = 0;
-    for (uint64_t at = 0; (obj = catalog_view_next_attached(view, table_oid, &at));)
-        if (obj->trigger && obj->parent_oid == table_oid)
-            (*out)[n++] = obj;
-    qsort((void *)*out, n, sizeof(const struct cat_object *), compare_names);
-    return n;
 }
 
 /* ---- calls ---- */

@@ -134,11 +134,6 @@ uint32_t routine_find(const struct catalog_view *view, uint32_t schema, const ch
  * types. */
 bool routine_is_visible(const struct catalog_view *view, const struct cat_object *routine);
 
-/* Stores in *out the triggers of a table, sorted by name, which is the order in which they fire.
- * Returns their number. */
-uint32_t cat_triggers_of(const struct catalog_view *view, uint32_t table_oid, struct arena *arena,
-                         const struct cat_object ***out);
-
 /* ---- calls ---- */
 
 struct routine_column {

@@ -128,7 +128,8 @@ struct pnode *dispatch_input(struct planner *p, const struct pnode *dispatch)
 bool dispatch_has_triggers(struct planner *p, const struct cat_object *table)
 {
     const struct cat_object **triggers, *below;
-    bool has_any = cat_triggers_of(p->b->view, table->oid, p->arena, &triggers) > 0;
+    bool has_any =
+        catalog_view_list_attached(p->b->view, CLASS_TRIGGER, table->oid, p->arena, &triggers) > 0;
     for (uint64_t at = 0; !has_any && (below = inherit_next(p->b->view, table, &at));)
         has_any = dispatch_has_triggers(p, below);
     return has_any;
@@ -295,7 +296,9 @@ static bool shows_order(struct planner *p, const struct cat_object *table, bool 
 {
     enum { BEFORE_INSERT = TRIGGER_BEFORE | TRIGGER_ROW | TRIGGER_INSERT };
     const struct cat_object **all;
-    for (uint32_t n = cat_triggers_of(p->b->view, table->oid, p->arena, &all); n-- > 0;) {
+    for (uint32_t n =
+             catalog_view_list_attached(p->b->view, CLASS_TRIGGER, table->oid, p->arena, &all);
+         n-- > 0;) {
         const struct cat_trigger *t = all[n]->trigger;
         if (!is_copy || (t->type & BEFORE_INSERT) == BEFORE_INSERT ||
             ((t->type & TRIGGER_INSERT) && t->new_table))
@@ -473,7 +476,8 @@ static bool has_before_trigger(struct writing *w, const struct columns *key)
     intmap_init(&examined);
     for (const struct partition_node *node = w->rel->read; node && !has_one; node = node->next) {
         const struct cat_object **all;
-        uint32_t n = cat_triggers_of(w->p->b->view, node->table->oid, w->p->arena, &all);
+        uint32_t n = catalog_view_list_attached(w->p->b->view, CLASS_TRIGGER, node->table->oid,
+                                                w->p->arena, &all);
         for (uint32_t i = 0; i < n && !has_one; i++) {
             const struct cat_trigger *t = all[i]->trigger;
             if ((t->type & WATCHES) != WATCHES || t->enabled == 'D' ||
@@ -700,7 +704,9 @@ static struct prune_input describe_source(const struct writing *w, const struct 
 static bool has_statement_triggers(struct planner *p, const struct cat_object *table)
 {
     const struct cat_object **all;
-    for (uint32_t n = cat_triggers_of(p->opt->view, table->oid, p->arena, &all); n-- > 0;)
+    for (uint32_t n =
+             catalog_view_list_attached(p->opt->view, CLASS_TRIGGER, table->oid, p->arena, &all);
+         n-- > 0;)
         if (!(all[n]->trigger->type & TRIGGER_ROW))
             return true;
     return false;

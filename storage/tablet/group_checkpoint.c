@@ -397,8 +397,8 @@ static int log_fits(struct task *task, struct group *group, const struct wal_gro
 
 /* With the log goes what it was the only witness of: a quarantine found now is written with it, or
  * the next start would know nothing of either. */
-static int reset_log(struct task *task, struct group *group,
-                     const struct raft_hard_state *hard_state, struct err *err)
+int group_reset_log(struct task *task, struct group *group,
+                    const struct raft_hard_state *hard_state, struct err *err)
 {
     struct wal_write write = {.group = group->id,
                               .op = WAL_RESET,
@@ -492,7 +492,7 @@ static int recover_log(struct task *task, struct group *group, struct recovered 
         if (!group->checkpoint && (!met.lost_unknown || group->route->is_new))
             return 0; /* it never wrote anything */
         hard_state->quarantine = RAFT_HARD_STATE_LOST;
-        return reset_log(task, group, hard_state, err);
+        return group_reset_log(task, group, hard_state, err);
     }
     if (info.has_hard_state)
         *hard_state = info.hard_state;
@@ -508,7 +508,7 @@ static int recover_log(struct task *task, struct group *group, struct recovered 
     if (fits)
         return read_entries(task, group, group->checkpoint, info.last, rec, err);
     rec->entries = mem_zalloc(1, sizeof(struct raft_entry *));
-    return reset_log(task, group, hard_state, err);
+    return group_reset_log(task, group, hard_state, err);
 }
 
 /* ---- a damaged log and nobody who could refill it ---- */
@@ -640,7 +640,7 @@ int group_recover(struct task *task, struct group *group, struct err *err)
         drop_entries(&rec);
         if (hard_state.quarantine == RAFT_HEALTHY)
             hard_state.quarantine = RAFT_LOG_LOST;
-        rc = reset_log(task, group, &hard_state, err);
+        rc = group_reset_log(task, group, &hard_state, err);
         if (!rc)
             rc = start_raft(group, &hard_state, &rec, boot_us, err);
     }

@@ -333,6 +333,9 @@ void group_tablet_unuse(struct group_tablet *tablet);
 
 /* ---- group_checkpoint.c ---- */
 
+/* Replaces the group's Raft log with an empty one that starts at its checkpoint. */
+int group_reset_log(struct task *task, struct group *group,
+                    const struct raft_hard_state *hard_state, struct err *err) MUST_CHECK;
 void group_checkpoint_encode(const struct group *group, struct buf *out);
 struct group_checkpoint_head {
     raft_index index;

@@ -51,17 +51,6 @@ static bool is_quiet(const struct group *group)
            group_is_settled(group) && !group_is_dropping(group);
 }
 
-static int reset_log(struct task *task, struct group *group, const struct raft_hard_state *state,
-                     struct err *err)
-{
-    struct wal_write reset = {.group = group->id,
-                              .op = WAL_RESET,
-                              .hard_state = state,
-                              .index = group->checkpoint,
-                              .term = group->checkpoint_term};
-    return wal_append_wait(task, group->store->wal, &reset, err);
-}
-
 /* Renumbers the replica's checkpoint as the first of the new epoch, with this node as the only
  * voter. The garbage collection threshold moves to the present, so that no reader or backup can
  * continue with a snapshot in which it may have seen writes that are now lost. */
@@ -99,12 +88,12 @@ static void start_epoch(struct task *task, struct group *group)
     group->busy++;
     core_timer_stop(group->sc->core, &group->timer);
     task_mask(task);
-    int rc = reset_log(task, group, &state, &err);
+    int rc = group_reset_log(task, group, &state, &err);
     bool is_untouched = rc == ERR_DISK_FULL;
     if (!rc)
         rc = renumber_checkpoint(task, group, &err);
     if (!rc)
-        rc = reset_log(task, group, &state, &err);
+        rc = group_reset_log(task, group, &state, &err);
     if (!rc)
         rc = group_restart_raft(group, &state, 0, 0, &err);
     task_unmask(task);

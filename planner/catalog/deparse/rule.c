@@ -15,31 +15,6 @@
 #include "types/type/extension.h"
 #include "types/type/type.h"
 
-static int compare_names(const void *a, const void *b)
-{
-    return strcmp((*(const struct cat_object *const *)a)->name,
-                  (*(const struct cat_object *const *)b)->name);
-}
-
-uint32_t cat_rules_of(const struct catalog_view *view, uint32_t relation_oid, struct arena *arena,
-                      const struct cat_object ***out)
-{
-    const struct cat_object *obj;
-    uint32_t n = 0;
-    for (uint64_t at = 0; (obj = catalog_view_next_attached(view, relation_oid, &at));)
-        n += obj->rule && obj->parent_oid == relation_oid;
-    *out = NULL;
-    if (!n)
-        return 0;
-    *out = arena_array(arena, const struct cat_object *, n);
-    n = 0;
-    for (uint64_t at = 0; (obj = catalog_view_next_attached(view, relation_oid, &at));)
-        if (obj->rule && obj->parent_oid == relation_oid)
-            (*out)[n++] = obj;
-    qsort((void *)*out, n, sizeof(const struct cat_object *), compare_names);
-    return n;
-}
-
 const char *rule_command_name(uint8_t command)
 {
     return command == PLAN_INSERT ? "INSERT" : command == PLAN_UPDATE ? "UPDATE" : "DELETE";

@@ -12,10 +12,6 @@
 #include "planner/catalog/catalog.h"
 #include "planner/catalog/rule_policy.h"
 
-/* Stores in *out the rules of a relation, sorted by name, which is the order in which they apply.
- * Returns their number. */
-uint32_t cat_rules_of(const struct catalog_view *view, uint32_t relation_oid, struct arena *arena,
-                      const struct cat_object ***out);
 /* Returns "INSERT", "UPDATE" or "DELETE" for a cat_rule.command. */
 const char *rule_command_name(uint8_t command);
 /* Appends the rule's CREATE RULE statement, including the final semicolon. */

@@ -11,27 +11,6 @@
 #include "planner/catalog/privilege/acl.h"
 #include "types/stored/stored_name.h"
 
-static int compare_names(const void *a, const void *b)
-{
-    return strcmp((*(const struct cat_object *const *)a)->name,
-                  (*(const struct cat_object *const *)b)->name);
-}
-
-uint32_t policies_of(const struct catalog_view *v, uint32_t table_oid, struct arena *arena,
-                     const struct cat_object ***out)
-{
-    const struct cat_object *obj;
-    uint32_t room = 1, n = 0;
-    for (uint64_t at = 0; (obj = catalog_view_next_attached(v, table_oid, &at));)
-        room += obj->policy != NULL;
-    *out = arena_array(arena, const struct cat_object *, room);
-    for (uint64_t at = 0; (obj = catalog_view_next_attached(v, table_oid, &at));)
-        if (obj->policy && obj->parent_oid == table_oid)
-            (*out)[n++] = obj;
-    qsort((void *)*out, n, sizeof(const struct cat_object *), compare_names);
-    return n;
-}
-
 bool policies_apply_to_role(const struct catalog_view *v, const struct cat_object *table,
                             uint32_t role)
 {

@@ -10,9 +10,6 @@
 #include "planner/catalog/role.h"
 #include "planner/catalog/rule_policy.h"
 
-/* Stores in *out the policies of a table, sorted by name, and returns their number. */
-uint32_t policies_of(const struct catalog_view *v, uint32_t table_oid, struct arena *arena,
-                     const struct cat_object ***out);
 /* Returns true if the table's row security policies apply to `role`. */
 bool policies_apply_to_role(const struct catalog_view *v, const struct cat_object *table,
                             uint32_t role);

@@ -228,12 +228,14 @@ static void add_class(struct system_rows *rows, const struct cat_object *obj)
     const struct cat_object **rules;
     if (system_row_wants(rows, "relhasrules"))
         system_row_bool(rows, "relhasrules",
-                        r->view_query || cat_rules_of(rows->view, obj->oid, rows->arena, &rules));
+                        r->view_query || catalog_view_list_attached(rows->view, CLASS_RULE,
+                                                                    obj->oid, rows->arena, &rules));
     const struct cat_object **triggers;
     if (system_row_wants(rows, "relhastriggers"))
         system_row_bool(rows, "relhastriggers",
                         has_foreign_keys(r) ||
-                            cat_triggers_of(rows->view, obj->oid, rows->arena, &triggers));
+                            catalog_view_list_attached(rows->view, CLASS_TRIGGER, obj->oid,
+                                                       rows->arena, &triggers));
     system_row_bool(rows, "relispopulated", !r->unpopulated);
     system_row_bool(rows, "relrowsecurity", r->row_security);
     system_row_bool(rows, "relforcerowsecurity", r->force_row_security);

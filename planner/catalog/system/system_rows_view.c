@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "planner/catalog/catalog_lookup.h"
 #include "planner/catalog/collation.h"
 #include "planner/catalog/database.h"
 #include "planner/catalog/database_template.h"
@@ -62,11 +63,14 @@ void make_pg_tables(struct system_rows *rows)
         system_row_text(rows, "tableowner", name_of(rows, obj->owner));
         system_row_bool(rows, "hasindexes", obj->relation->n_indexes > 0);
         const struct cat_object **rules;
-        system_row_bool(rows, "hasrules", cat_rules_of(rows->view, obj->oid, rows->arena, &rules));
+        system_row_bool(
+            rows, "hasrules",
+            catalog_view_list_attached(rows->view, CLASS_RULE, obj->oid, rows->arena, &rules));
         const struct cat_object **triggers;
         system_row_bool(rows, "hastriggers",
                         obj->relation->n_referenced_by > 0 ||
-                            cat_triggers_of(rows->view, obj->oid, rows->arena, &triggers));
+                            catalog_view_list_attached(rows->view, CLASS_TRIGGER, obj->oid,
+                                                       rows->arena, &triggers));
         system_row_bool(rows, "rowsecurity", obj->relation->row_security);
     }
 }

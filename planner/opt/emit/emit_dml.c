@@ -9,6 +9,7 @@
 #include "planner/bind/bind_virtual.h"
 #include "planner/bind/coerce_user.h"
 #include "planner/bind/write_view.h"
+#include "planner/catalog/catalog_lookup.h"
 #include "planner/catalog/collation.h"
 #include "planner/catalog/deparse/inherit.h"
 #include "planner/catalog/index_kind.h"
@@ -618,7 +619,8 @@ static bool is_routed_by_bound(struct planner *p, const struct rel *rel)
         if (r->columns[i].generated_expr)
             return false;
     const struct cat_object **triggers;
-    return cat_triggers_of(p->b->view, rel->object->oid, p->arena, &triggers) == 0;
+    return catalog_view_list_attached(p->b->view, CLASS_TRIGGER, rel->object->oid, p->arena,
+                                      &triggers) == 0;
 }
 
 static int emit_target(struct planner *p, const struct rel *rel, uint8_t command,

@@ -5,6 +5,7 @@
 
 #include "planner/bind/bind_routine.h"
 #include "planner/bind/bind_virtual.h"
+#include "planner/catalog/catalog_lookup.h"
 #include "types/stored/stored_text.h"
 
 /* Returns whether the assignments `set`, or a BEFORE trigger, may change a generated column. */
@@ -71,7 +72,9 @@ static int emit_chosen(struct planner *p, const struct cat_object *table, uint8_
                        struct plan_list *out, struct err *err)
 {
     const struct cat_object **all;
-    uint32_t n_all = cat_triggers_of(p->opt->view, table->oid, p->arena, &all), n = 0;
+    uint32_t n_all = catalog_view_list_attached(p->opt->view, CLASS_TRIGGER, table->oid, p->arena,
+                                                &all),
+             n = 0;
     uint32_t *items = arena_array(p->arena, uint32_t, n_all + 1);
     for (uint32_t i = 0; i < n_all; i++) {
         const struct cat_trigger *t = all[i]->trigger;
@@ -125,7 +128,9 @@ struct expr *const *emit_columns_set(struct planner *p, const struct cat_object 
 {
     enum { CHANGES = TRIGGER_BEFORE | TRIGGER_ROW | TRIGGER_UPDATE };
     const struct cat_object **all;
-    uint32_t n = set ? cat_triggers_of(p->opt->view, table->oid, p->arena, &all) : 0;
+    uint32_t n =
+        set ? catalog_view_list_attached(p->opt->view, CLASS_TRIGGER, table->oid, p->arena, &all)
+            : 0;
     while (n && ((all[n - 1]->trigger->type & CHANGES) != CHANGES ||
                  all[n - 1]->trigger->enabled == 'D'))
         n--;

@@ -79,12 +79,6 @@ static int leave_out_domain(struct check *c, const char *name, struct err *err)
 
 /* ---- finding violations ---- */
 
-static int note_row(void *is_found, struct batch *batch, struct err *err)
-{
-    *(bool *)is_found |= batch_count(batch) > 0;
-    return 0;
-}
-
 /* Sets *is_found if the condition is false for a row, or if a value violates a domain in it. */
 static int find_violation(struct check *c, const char *condition, bool *is_found, struct err *err)
 {
@@ -100,7 +94,7 @@ static int find_violation(struct check *c, const char *condition, bool *is_found
     int rc = runs_code ? writer_settings_enter(&settings, d, 0, err) : 0;
     run_as_owner_begin(d->s, c->table->owner, &saved);
     if (!rc)
-        rc = ddl_run_latest(d, sql, note_row, is_found, err);
+        rc = ddl_find_any_row(d, sql, is_found, err);
     if (rc == ERR_CHECK_VIOLATION || rc == ERR_NOT_NULL_VIOLATION) {
         err_clear(err);
         *is_found = true;

@@ -3,6 +3,7 @@
 #include "server/query/constraint/cascade_order.h"
 
 #include "base/hashmap.h"
+#include "planner/catalog/catalog_lookup.h"
 #include "planner/catalog/deparse/partition.h"
 #include "planner/catalog/deparse/rule.h"
 #include "planner/catalog/routine.h"
@@ -21,10 +22,13 @@ struct walk {
 static bool is_observed(struct walk *walk, const struct cat_object *table, uint32_t event)
 {
     const struct cat_object **objects;
-    for (uint32_t n = cat_triggers_of(walk->view, table->oid, &walk->arena, &objects); n-- > 0;)
+    for (uint32_t n = catalog_view_list_attached(walk->view, CLASS_TRIGGER, table->oid,
+                                                 &walk->arena, &objects);
+         n-- > 0;)
         if ((objects[n]->trigger->type & event) && objects[n]->trigger->enabled != 'D')
             return true;
-    return cat_rules_of(walk->view, table->oid, &walk->arena, &objects) > 0;
+    return catalog_view_list_attached(walk->view, CLASS_RULE, table->oid, &walk->arena, &objects) >
+           0;
 }
 
 static bool fits_arrays(const struct cat_object *parent, const struct cat_object *child,

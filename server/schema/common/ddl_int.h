@@ -278,7 +278,9 @@ const char *ddl_bound_name(struct ddl *d, const struct cat_object *table);
 int ddl_run_latest(struct ddl *d, const char *sql,
                    int (*each)(void *ctx, struct batch *batch, struct err *err), void *ctx,
                    struct err *err) MUST_CHECK;
-/* The same for a scan of its own. */
+/* Runs a query in that way, and sets *is_found if it returns a row. */
+int ddl_find_any_row(struct ddl *d, const char *sql, bool *is_found, struct err *err) MUST_CHECK;
+/* Begins a scan of its own that reads the rows as they are now. */
 int ddl_read_latest(struct ddl *d, const struct kv_schema *schema, struct kv_read *read,
                     struct err *err) MUST_CHECK;
 /* `new` is `old` with another key (or no key): new storages, rows copied, indexes filled, old

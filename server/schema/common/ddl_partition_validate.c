@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "planner/catalog/catalog_lookup.h"
 #include "planner/catalog/deparse/inherit.h"
 #include "planner/catalog/index_kind.h"
 #include "planner/catalog/not_null.h"
@@ -131,7 +132,8 @@ static int check_row_triggers(struct ddl *d, const struct cat_object *old,
     if (!old || is_partition(old) || inherit_is_child(old) ||
         !(is_partition(new) || inherit_is_child(new)))
         return 0;
-    for (uint32_t n = cat_triggers_of(d->view, new->oid, d->arena, &all); n-- > 0;)
+    for (uint32_t n = catalog_view_list_attached(d->view, CLASS_TRIGGER, new->oid, d->arena, &all);
+         n-- > 0;)
         if (has_rows_and_tables(all[n]->trigger))
             return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                            "trigger \"%s\" prevents table \"%s\" from becoming %s", all[n]->name,

@@ -95,12 +95,6 @@ static int check_checks(const struct cat_object *parent, const struct cat_object
 
 /* ---- checking the rows of the table and of the default partition ---- */
 
-static int note_row(void *found, struct batch *batch, struct err *err)
-{
-    *(bool *)found |= batch_count(batch) > 0;
-    return 0;
-}
-
 int ddl_partition_spell_bound(struct ddl *d, const struct cat_object *parent,
                               const struct cat_texts *bound, const char **sql, struct err *err)
 {
@@ -132,7 +126,7 @@ static int find_violation(struct ddl *d, const struct cat_object *table, const c
     system_def_name(&sql, ddl_bound_name(d, table));
     buf_printf(&sql, " WHERE NOT (%s) LIMIT 1", condition);
     d->s->txn.validation_depth = d->s->routine_depth + 1;
-    int rc = ddl_run_latest(d, buf_text(&sql), note_row, found, err);
+    int rc = ddl_find_any_row(d, buf_text(&sql), found, err);
     d->s->txn.validation_depth = 0;
     buf_done(&sql);
     return rc;

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "planner/catalog/catalog_lookup.h"
 #include "planner/catalog/deparse/inherit.h"
 #include "planner/catalog/routine.h"
 #include "server/schema/common/ddl_access.h"
@@ -20,7 +21,7 @@ struct triggers {
 static struct triggers triggers_of(struct ddl *d, uint32_t table_oid)
 {
     struct triggers t;
-    uint32_t n = cat_triggers_of(d->view, table_oid, d->arena, &t.all);
+    uint32_t n = catalog_view_list_attached(d->view, CLASS_TRIGGER, table_oid, d->arena, &t.all);
     t.n = 0;
     for (uint32_t i = 0; i < n; i++)
         if (t.all[i]->trigger->type & TRIGGER_ROW)

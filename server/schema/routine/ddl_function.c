@@ -11,6 +11,7 @@
 #include "server/schema/common/ddl_access.h"
 #include "server/schema/common/ddl_membership.h"
 #include "server/schema/routine/ddl_routine.h"
+#include "server/schema/type/ddl_type.h"
 #include "server/session/reserved_name.h"
 #include "storage/kv_cluster_version.h"
 #include "storage/tablet/store.h"
@@ -18,15 +19,6 @@
 #include "types/type/array.h"
 
 enum { INPUTS_MAX = 100, PARAMS_MAX = 1600 };
-
-static const char *spell_type(struct ddl *d, uint32_t type)
-{
-    struct buf text = {0};
-    (void)catalog_type_format(d->view, type, TYPMOD_UNASKED, &text);
-    const char *name = arena_strdup(d->arena, buf_text(&text));
-    buf_done(&text);
-    return name;
-}
 
 /* ---- types ---- */
 
@@ -45,7 +37,7 @@ static int read_column_type(struct ddl *d, const struct ast_list *names, uint32_
                        name, relation);
     *type = cat_column_declared(c);
     session_notice(d->s, "NOTICE", ERR_OK, "type reference %s.%s%%TYPE converted to %s", relation,
-                   name, spell_type(d, *type));
+                   name, ddl_type_name(d, *type));
     return 0;
 }
 
@@ -74,9 +66,9 @@ static int check_usable(struct ddl *d, const struct cat_function *f, uint32_t ty
         return 0;
     if (sql)
         return err_set(err, ERR_INVALID_FUNCTION_DEFINITION, "SQL functions cannot %s type %s",
-                       result ? "return" : "have arguments of", spell_type(d, type));
+                       result ? "return" : "have arguments of", ddl_type_name(d, type));
     return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "PL/pgSQL functions cannot %s type %s",
-                   result ? "return" : "accept", spell_type(d, type));
+                   result ? "return" : "accept", ddl_type_name(d, type));
 }
 
 static bool is_compatible_kind(uint32_t type)
@@ -105,7 +97,7 @@ static int check_deducible(struct ddl *d, const struct cat_function *f, uint32_t
     err_set(err, ERR_INVALID_FUNCTION_DEFINITION, "cannot determine result data type");
     return err_detail(err,
                       "A result of type %s requires at least one input of its family of types.",
-                      spell_type(d, type));
+                      ddl_type_name(d, type));
 }
 
 /* ---- parameters and result ---- */
@@ -156,7 +148,7 @@ static int read_default(struct ddl *d, struct cat_object *routine, struct cat_pa
     if (!polymorphic)
         catalog_type_declare(d->view, p->type, -1, &column);
     if (c && !polymorphic && (c->kind == AST_CONST_STRING || c->kind == AST_CONST_NULL)) {
-        const char *name = spell_type(d, p->type);
+        const char *name = ddl_type_name(d, p->type);
         struct ast_type_cast *cast = ast_new(d->arena, type_cast);
         cast->arg = value;
         value = &cast->node;
@@ -229,7 +221,7 @@ static int read_result(struct ddl *d, const struct ast_type_name *returns,
     if (of_outputs && f->result != of_outputs)
         return err_set(err, ERR_INVALID_FUNCTION_DEFINITION,
                        "function result type must be %s because of OUT parameters",
-                       spell_type(d, of_outputs));
+                       ddl_type_name(d, of_outputs));
     if (f->result == TYPE_TRIGGER && f->n_params && f->language != LANGUAGE_SQL) {
         refuse(err, "trigger functions cannot have declared arguments");
         return err_hint(err, "The arguments of the trigger can be accessed through TG_NARGS and "
@@ -342,7 +334,7 @@ static int check_alias_types(struct ddl *d, const struct ast_create_function_stm
         if (check_usable(d, &in_sql, type, true, err))
             return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                            "functions in C that use type %s are not supported",
-                           spell_type(d, type));
+                           ddl_type_name(d, type));
     }
     return 0;
 }
@@ -668,7 +660,7 @@ static int look_up(struct ddl *d, const struct ast_object_with_args *named, stru
         if (read_type(d, param->type, &types[n_types], err))
             return err->code;
         list = arena_printf(d->arena, "%s%s%s", list, n_types ? ", " : "",
-                            spell_type(d, types[n_types]));
+                            ddl_type_name(d, types[n_types]));
         n_types++;
     }
     if (!named->args_unspecified)

@@ -229,6 +229,17 @@ int ddl_run_latest(struct ddl *d, const char *sql,
     return rc;
 }
 
+static int note_row(void *is_found, struct batch *batch, struct err *err)
+{
+    *(bool *)is_found |= batch_count(batch) > 0;
+    return 0;
+}
+
+int ddl_find_any_row(struct ddl *d, const char *sql, bool *is_found, struct err *err)
+{
+    return ddl_run_latest(d, sql, note_row, is_found, err);
+}
+
 int ddl_read_latest(struct ddl *d, const struct kv_schema *schema, struct kv_read *read,
                     struct err *err)
 {

@@ -134,12 +134,6 @@ static int put_violations(struct ddl *d, const struct cat_object *table, struct 
     return rc;
 }
 
-static int note_row(void *is_found, struct batch *batch, struct err *err)
-{
-    *(bool *)is_found |= batch_count(batch) > 0;
-    return 0;
-}
-
 static int run_query(struct ddl *d, const struct cat_object *table, const char *violations,
                      bool *is_found, struct err *err)
 {
@@ -153,7 +147,7 @@ static int run_query(struct ddl *d, const struct cat_object *table, const char *
     s->txn.validation_depth = s->routine_depth + 1;
     s->view_state.stamp++;
     run_as_owner_begin(s, table->owner, &saved);
-    int rc = run_as_owner_end(s, &saved, ddl_run_latest(d, sql, note_row, is_found, err), err);
+    int rc = run_as_owner_end(s, &saved, ddl_find_any_row(d, sql, is_found, err), err);
     s->txn.tables_only = was_tables_only;
     s->txn.validation_depth = 0;
     s->view_state.stamp++;

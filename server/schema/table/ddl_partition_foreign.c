@@ -38,12 +38,6 @@ int ddl_partition_referenced(struct ddl *d, uint32_t oid, struct err *err)
     return 0;
 }
 
-static int note_row(void *found, struct batch *batch, struct err *err)
-{
-    *(bool *)found |= batch_count(batch) > 0;
-    return 0;
-}
-
 static int check_key(struct ddl *d, const struct cat_object *child, const struct cat_constraint *c,
                      const struct cat_object *parent, const struct cat_object *partition,
                      struct err *err)
@@ -64,7 +58,7 @@ static int check_key(struct ddl *d, const struct cat_object *child, const struct
         buf_put_text(&sql, foreign_cast(own->type_oid, key->type_oid));
     }
     buf_put_text(&sql, " LIMIT 1");
-    int rc = ddl_run_latest(d, buf_text(&sql), note_row, &found, err);
+    int rc = ddl_find_any_row(d, buf_text(&sql), &found, err);
     buf_done(&sql);
     if (rc || !found)
         return rc;

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "planner/bind/bind_policy.h"
+#include "planner/catalog/catalog_lookup.h"
 #include "planner/catalog/dependency.h"
 #include "planner/catalog/privilege/policy.h"
 #include "planner/catalog/stored_tree.h"
@@ -165,7 +166,9 @@ int ddl_free_column_of_policies(struct ddl *d, const struct cat_object *table,
                                 struct err *err)
 {
     const struct cat_object **all;
-    for (uint32_t i = 0, n = policies_of(d->view, table->oid, d->arena, &all); i < n; i++) {
+    for (uint32_t i = 0,
+                  n = catalog_view_list_attached(d->view, CLASS_POLICY, table->oid, d->arena, &all);
+         i < n; i++) {
         if (!reads_column(all[i]->policy, column->attnum))
             continue;
         const char *policy = ddl_describe(d, all[i]);

@@ -5,6 +5,7 @@
 
 #include "executor/trigger_host.h"
 #include "planner/bind/variable.h"
+#include "planner/catalog/catalog_lookup.h"
 #include "planner/catalog/index_kind.h"
 #include "server/schema/common/ddl_access.h"
 #include "server/session/run_as_owner.h"
@@ -230,7 +231,7 @@ int ddl_switch_triggers(struct ddl *d, const struct cat_object *table,
                         const struct ast_alter_table_cmd *cmd, struct err *err)
 {
     const struct cat_object **all;
-    uint32_t n = cat_triggers_of(d->view, table->oid, d->arena, &all);
+    uint32_t n = catalog_view_list_attached(d->view, CLASS_TRIGGER, table->oid, d->arena, &all);
     bool disables = cmd->kind == AST_AT_DISABLE_TRIGGER, found = !cmd->name;
     char enabled = disables                    ? 'D'
                    : !cmd->name || !cmd->name2 ? 'O'
@@ -277,7 +278,7 @@ int ddl_free_column_of_triggers(struct ddl *d, const struct cat_object *table,
                                 struct err *err)
 {
     const struct cat_object **all;
-    uint32_t n = cat_triggers_of(d->view, table->oid, d->arena, &all);
+    uint32_t n = catalog_view_list_attached(d->view, CLASS_TRIGGER, table->oid, d->arena, &all);
     for (uint32_t i = 0; i < n; i++) {
         if (!uses_column(all[i]->trigger, column->attnum))
             continue;
@@ -299,7 +300,7 @@ int ddl_fire_truncate(struct ddl *d, uint32_t table_oid, bool before, struct err
 {
     const struct cat_object **all;
     struct trigger_host *host = session_triggers(d->s);
-    uint32_t n = cat_triggers_of(d->view, table_oid, d->arena, &all);
+    uint32_t n = catalog_view_list_attached(d->view, CLASS_TRIGGER, table_oid, d->arena, &all);
     bool is_for_owner = n && d->s->replication.is_truncating_as_owner && !d->s->trigger_depth;
     struct run_as_owner saved = {0};
     if (is_for_owner)

@@ -238,12 +238,6 @@ struct new_constraint {
     bool validates;    /* Whether existing values must be checked too. */
 };
 
-static int note_row(void *ctx, struct batch *batch, struct err *err)
-{
-    *(bool *)ctx |= batch_count(batch) > 0;
-    return 0;
-}
-
 static int validate_column(struct ddl *d, const struct new_constraint *new_constraint,
                            const struct cat_object *table, const struct cat_column *c,
                            struct err *err)
@@ -259,7 +253,7 @@ static int validate_column(struct ddl *d, const struct new_constraint *new_const
     const char *sql = arena_printf(
         d->arena, "SELECT 1 FROM (SELECT %s AS %s FROM ONLY %s) v WHERE %s LIMIT 1",
         ast_print_name(d->arena, c->name), value, stored_name_quoted(d->arena, table->oid), fails);
-    int rc = ddl_run_latest(d, sql, note_row, &any, err);
+    int rc = ddl_find_any_row(d, sql, &any, err);
     if (rc || !any)
         return rc;
     err_set(err, new_constraint->check ? ERR_CHECK_VIOLATION : ERR_NOT_NULL_VIOLATION,
