@@ -54,12 +54,21 @@ static void test_an_invalid_list_changes_nothing(void **state)
     }
 }
 
+static void test_a_retired_name_changes_nothing(void **state)
+{
+    configure("unmeasured_plan_us=100, window_slide_rows=5");
+    for (int i = 0; i < OPTIMIZATION_COUNT; i++)
+        assert_int_equal(optimization_values[i],
+                         i == OPTIMIZATION_ID_window_slide_rows ? 5 : optimization_info(i)->normal);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_modes_move_their_kinds),
         cmocka_unit_test(test_later_items_override_earlier_ones),
         cmocka_unit_test(test_an_invalid_list_changes_nothing),
+        cmocka_unit_test(test_a_retired_name_changes_nothing),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
