@@ -6,7 +6,6 @@
 #include <strings.h>
 
 #include "server/backup/backup.h"
-#include "server/builtin/host.h"
 #include "server/catalog/node_catalog.h"
 #include "server/command/command.h"
 #include "server/job/job.h"
@@ -15,6 +14,7 @@
 #include "server/query/constraint/foreign.h"
 #include "server/routine/routine.h"
 #include "server/schema/common/ddl.h"
+#include "server/sequence/sequence.h"
 #include "server/session/advisory.h"
 #include "server/session/pg_setting.h"
 #include "server/session/run_as_owner.h"
@@ -263,7 +263,7 @@ static int discard(struct task *task, struct utility_run *u, const struct ast_di
     if (rc)
         return rc;
     if (stmt->kind == AST_DISCARD_SEQUENCES || stmt->kind == AST_DISCARD_ALL)
-        host_session_done(s);
+        sequence_session_done(s);
     if (stmt->kind != AST_DISCARD_ALL)
         return 0;
     portal_drop_all(task, s);
