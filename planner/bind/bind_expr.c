@@ -18,6 +18,7 @@
 #include "planner/bind/collate.h"
 #include "planner/bind/system_user.h"
 #include "planner/catalog/stored_tree.h"
+#include "types/func/type_family.h"
 #include "types/type/array.h"
 
 static int bind_node(struct binder *b, struct scope *s, const struct ast_node *node,
@@ -127,6 +128,11 @@ static int compare_rows(struct binder *b, const char *name, struct expr *const *
         for (uint32_t i = 0; i < n; i++) {
             uint32_t type;
             struct expr *pair[2] = {left[i], right[i]};
+            if (left[i]->type != right[i]->type &&
+                type_family_shares_values(left[i]->type, right[i]->type)) {
+                pair[1] = expr_new(b->arena, EXPR_RELABEL, left[i]->type, -1, 1);
+                pair[1]->args[0] = right[i];
+            }
             int rc = coerce_common(b, pair, 2, "row comparison", &type, err);
             for (uint32_t k = 0; rc == 0 && k < 2; k++)
                 rc = coerce_to(b, pair[k], type, -1, COERCE_IMPLICIT, &e->args[i + k * n], err);

@@ -20,6 +20,7 @@
 #include "server/schema/table/ddl_temporal.h"
 #include "storage/kv_cluster_version.h"
 #include "types/func/func.h"
+#include "types/type/extension.h"
 #include "types/type/type.h"
 #include "types/type/user_type.h"
 
@@ -459,7 +460,9 @@ static int check_types(struct ddl *d, const struct cat_object *table,
                                   *y = opclass_default(AM_BTREE, b->type_oid);
         /* One class serves all enums, all rows or all arrays, but compares only those of a type. */
         bool generic = y && (type_info(y->type)->flags & TYPE_PSEUDO);
-        if ((x && y && x->family == y->family && !generic && !has_period) ||
+        /* An extension's family need not have an operator for each pair of its types. */
+        bool needs_operator = generic || has_period || extension_has(a->type_oid);
+        if ((x && y && x->family == y->family && !needs_operator) ||
             (y && casts_to(a->type_oid, y->type)))
             continue;
         err_set(err, ERR_DATATYPE_MISMATCH, "foreign key constraint \"%s\" cannot be implemented",
