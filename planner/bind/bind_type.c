@@ -51,8 +51,10 @@ const struct ast_type_name *bind_type_meant(const struct binder *b,
                                             const struct ast_type_name *name)
 {
     const char *text = ast_string_at(name->names, 0);
-    if (!b->view_depth || ast_count(name->names) > 1 || !catalog_type_ahead(b->view, text) ||
-        !type_by_name(text, strlen(text)))
+    if (!b->view_depth || ast_count(name->names) > 1)
+        return name;
+    const struct type_info *t = type_by_name(text, strlen(text));
+    if (!t || extension_has(t->oid) || !catalog_type_ahead(b->view, text))
         return name;
     struct ast_type_name *qualified = arena_memdup(b->arena, name, sizeof *name);
     qualified->names = ast_name_list(b->arena, "pg_catalog", text);

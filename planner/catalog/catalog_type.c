@@ -64,6 +64,18 @@ static uint32_t find_in(const struct catalog_view *v, uint32_t schema, const cha
     return 0;
 }
 
+/* Searches the schemas that precede that of the compiled-in type `t` on the search path. */
+static uint32_t find_ahead(const struct catalog_view *v, const struct type_info *t)
+{
+    uint32_t type = 0, own = catalog_builtin_schema(v, t->oid);
+    for (uint32_t i = 0; !type && v && i < v->n_search_path; i++) {
+        if (!search_path_precedes(v, v->search_path[i], own))
+            break;
+        type = find_in(v, v->search_path[i], t->name);
+    }
+    return type;
+}
+
 uint32_t catalog_type_named(const struct catalog_view *v, const char *schema, const char *name)
 {
     uint32_t type = 0;
@@ -72,8 +84,10 @@ uint32_t catalog_type_named(const struct catalog_view *v, const char *schema, co
         return catalog_type_object(v, type) || (extension_has(type) && type_info(type)) ? type : 0;
     }
     const struct type_info *t = type_by_name(name, strlen(name));
-    if (t && extension_has(t->oid) && catalog_builtin_is_in(v, t->oid, schema))
-        return t->oid;
+    if (t && extension_has(t->oid) && catalog_builtin_is_in(v, t->oid, schema)) {
+        type = schema ? 0 : find_ahead(v, t);
+        return type ? type : t->oid;
+    }
     if (schema) {
         uint32_t oid = catalog_view_namespace(v, schema);
         return oid ? find_in(v, oid, name) : 0;
@@ -93,10 +107,8 @@ uint32_t catalog_type_ahead(const struct catalog_view *v, const char *name)
     /* Released versions lack these built-in types, so a user's type of that name keeps winning. */
     if (strcmp(name, "event_trigger") == 0 || strcmp(name, "pg_ddl_command") == 0)
         return catalog_type_named(v, NULL, name);
-    uint32_t type = 0;
-    for (uint32_t i = 0, n = search_path_ahead(v); i < n && !type; i++)
-        type = find_in(v, v->search_path[i], name);
-    return type;
+    const struct type_info *t = type_by_name(name, strlen(name));
+    return t ? find_ahead(v, t) : 0;
 }
 
 const char *catalog_type_name(const struct catalog_view *v, const struct cat_object *obj,
@@ -130,8 +142,10 @@ static const char *qualify_built_in(const struct catalog_view *v, uint32_t type)
 {
     const struct type_info *t =
         type_info(array_element_type(type) ? array_element_type(type) : type);
-    if (extension_has(type) || !catalog_type_ahead(v, t->name))
+    if (!catalog_type_ahead(v, t->name))
         return catalog_builtin_qualifier(v, type);
+    if (extension_has(type))
+        return catalog_view_namespace_name(v, catalog_builtin_schema(v, type));
     struct buf shown = {0};
     type_format(t->oid, TYPMOD_UNASKED, &shown);
     bool is_word = strcmp(buf_text(&shown), t->name) != 0 || t->oid == TYPE_NUMERIC ||

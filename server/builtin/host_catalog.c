@@ -304,8 +304,10 @@ static void answer_builtin_visible(struct host_answer *a, enum host_func func)
         there = true;
     else if (func == HOST_PG_TS_PARSER_IS_VISIBLE)
         there = oid == TOKENIZER_OID;
+    bool is_hidden = there && func == HOST_PG_TYPE_IS_VISIBLE && extension_has(oid) &&
+                     catalog_type_ahead(a->view, type_info(oid)->name);
     if (there)
-        answer_bool(a, catalog_builtin_is_at(a->view, oid, 0));
+        answer_bool(a, !is_hidden && catalog_builtin_is_at(a->view, oid, 0));
     else
         answer_null(a);
 }

@@ -374,8 +374,11 @@ static void name_type(struct unmark_args *a, struct ast_type_name *name)
         name->names = ast_name_list(a->arena, "pg_catalog", mark);
     if (extension_has(type)) {
         uint32_t item = array_element_type(type) ? array_element_type(type) : type;
-        name->names = ast_name_list(a->arena, catalog_builtin_qualifier(a->view, type),
-                                    type_info(item)->name);
+        const char *schema =
+            catalog_type_ahead(a->view, type_info(item)->name)
+                ? catalog_view_namespace_name(a->view, catalog_builtin_schema(a->view, type))
+                : catalog_builtin_qualifier(a->view, type);
+        name->names = ast_name_list(a->arena, schema, type_info(item)->name);
         if (item != type)
             name->array_bounds = bound_type_name(a->arena, type)->array_bounds;
     }

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "planner/catalog/catalog_temp.h"
+#include "planner/catalog/catalog_type.h"
 #include "planner/catalog/extension_bundled.h"
 #include "planner/catalog/public_type.h"
 #include "server/schema/common/ddl_builtin.h"
@@ -10,6 +11,7 @@
 #include "storage/kv_cluster_version.h"
 #include "storage/tablet/store.h"
 #include "types/func/builtin_version.h"
+#include "types/type/array.h"
 
 enum { CASCADE_DEPTH_MAX = 32 };
 
@@ -45,7 +47,36 @@ static int prepare_drop(struct ddl *d, const struct cat_object *obj, struct err 
                    "cannot drop extension \"%s\" because it is being modified", obj->name);
 }
 
-const struct ddl_class ddl_class_extension = {.find = find_extension, .before_drop = prepare_drop};
+/* Returns the name of a type of `x` that a user's type or relation in the schema has, or NULL. */
+static const char *find_taken_name(const struct ddl *d, const struct extension *x,
+                                   uint32_t namespace_oid)
+{
+    for (uint32_t oid = x->number; oid <= x->last_oid; oid++) {
+        const struct type_info *t = type_info(oid);
+        if (!t || array_element_type(oid))
+            continue;
+        const struct cat_object *relation =
+            catalog_view_named(d->view, CLASS_RELATION, namespace_oid, t->name);
+        if (catalog_view_named(d->view, CLASS_TYPE, namespace_oid, t->name) ||
+            (relation && cat_object_type(relation)))
+            return t->name;
+    }
+    return NULL;
+}
+
+static int check_new_schema(struct ddl *d, const struct cat_object *obj, uint32_t namespace_oid,
+                            const char *name, struct err *err)
+{
+    const struct extension *x = extension_named(name);
+    const char *taken = x ? find_taken_name(d, x, namespace_oid) : NULL;
+    if (taken)
+        return err_set(err, ERR_DUPLICATE_OBJECT, "type \"%s\" already exists in schema \"%s\"",
+                       taken, catalog_view_namespace_name(d->view, namespace_oid));
+    return ddl_check_name_free(d, obj->class_oid, namespace_oid, name, err);
+}
+
+const struct ddl_class ddl_class_extension = {
+    .find = find_extension, .check_name = check_new_schema, .before_drop = prepare_drop};
 
 static bool is_created(const struct ddl *d, const char *name)
 {
@@ -178,6 +209,9 @@ static int create_built_in(struct ddl *d, const struct request *r, const struct 
     if (!(r->schema && strcmp(r->schema, "pg_catalog") == 0) &&
         ddl_namespace(d, r->schema, &namespace_oid, err))
         return err->code;
+    const char *taken = find_taken_name(d, x, namespace_oid);
+    if (taken)
+        return err_set(err, ERR_DUPLICATE_OBJECT, "type \"%s\" already exists", taken);
     if (ddl_oid(d, &oid, err))
         return err->code;
     struct cat_object *obj = make_extension(d, oid, namespace_oid, x->name, x->comment);
