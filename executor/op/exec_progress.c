@@ -37,7 +37,7 @@ struct plan_progress exec_progress_of_fragment(struct exec *instance, struct are
     return progress;
 }
 
-/* Extrapolated counters give way to the real ones when all instances have ended. */
+/* The real counters replace the extrapolated ones when all instances have ended. */
 static void add_fragment(const struct exec *x, struct plan_progress fragment,
                          struct plan_progress *progress)
 {
