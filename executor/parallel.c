@@ -560,6 +560,9 @@ static int open_lane(struct lanes *all, uint32_t index, struct err *err)
     lane->x->has_impure |= x->has_impure;
     bool is_same = find_pipeline(lane->x->root, &lane->pipeline) &&
                    lane->pipeline.count == all->pipeline.count;
+    /* An EXCHANGE builds its operators in that search, which cannot report an interruption. */
+    if (!is_same && (task_check(x->env.task, err) || admit_check(x->env.task, 0, err)))
+        return err->code;
     return bug_if(!is_same, err) ? err->code : 0;
 }
 
