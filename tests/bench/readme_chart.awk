@@ -12,9 +12,8 @@ BEGIN {
 }
 
 /^\| / { rows[++row_count] = $0 }
-/After 1% of Cairn's rows were updated/ && match($0, / is [0-9]+\.[0-9]+/) {
-    after_updates = substr($0, RSTART + 4, RLENGTH - 4)
-}
+# The figure for changed data is the first fraction in the line that names its command.
+/analytics\.mjs live/ && match($0, /[0-9]+\.[0-9]+/) { after_updates = substr($0, RSTART, RLENGTH) }
 
 function check(figure, name) {
     if (figure + 0 > 0)
