@@ -280,6 +280,7 @@ static void install_flush(struct lsm *lsm, struct flush_job *job, uint64_t max_i
     free(add);
     lsm->flushed = max_index > lsm->flushed ? max_index : lsm->flushed;
     lsm_purge_note_carry(lsm, &job->out.carry);
+    lsm->memtable_work = 0;
     lsm->stats.flushes++;
     atomic_fetch_add(&lsm->node->flushes, 1);
     atomic_fetch_add(&lsm->node->dropped, job->dropped);

@@ -70,6 +70,7 @@ struct lsm_version {
     hlc_time max_ts;
     /* The deleted keys that scans have skipped and the tablet has not yet collected. */
     _Atomic uint64_t skipped_keys;
+    _Atomic uint64_t memtable_work; /* Their other work that a flush would save, in that unit. */
     _Atomic uint64_t cache_id; /* It names the entries of lsm_span_cache.h, or is 0. */
     _Atomic(struct deleted_ranges *) deleted_ranges; /* See deleted_ranges.h. It may be NULL. */
     struct lsm_readers *readers;                     /* See lsm_readers.h. */
@@ -114,6 +115,7 @@ struct lsm {
     bool purge_wanted;     /* All runs are to be merged once the frozen memtables are flushed. */
     uint64_t skipped_keys; /* The deleted keys that scans have skipped since the last purge. */
     uint64_t skipped_at_flush; /* The value of skipped_keys when scans last caused a flush. */
+    uint64_t memtable_work;    /* What a flush would have saved scans since the last one. */
     bool flushes_for_scans;    /* Scans have caused the next flush, so it writes large blocks. */
     bool is_purging;
     bool has_backlog;      /* A background compaction runs or waits for a slot. */

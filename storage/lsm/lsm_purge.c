@@ -10,7 +10,7 @@ enum { AUTOMATIC_SHARE = 4, VACUUM_SHARE = 16 };
 
 void lsm_purge_start(struct lsm *lsm, bool rewrites_all_files)
 {
-    lsm->skipped_keys = lsm->skipped_at_flush = 0;
+    lsm->skipped_keys = lsm->skipped_at_flush = lsm->memtable_work = 0;
     lsm->reclaim_ts = 0;
     if (lsm_is_damaged(lsm))
         return;
@@ -56,16 +56,23 @@ void lsm_account_skipped_keys(struct lsm *lsm)
     if (!atomic_load_explicit(&lsm->version->skipped_keys, memory_order_relaxed))
         return;
     lsm->skipped_keys += atomic_exchange(&lsm->version->skipped_keys, 0);
+    lsm->memtable_work += atomic_exchange(&lsm->version->memtable_work, 0);
     if (is_busy(lsm))
         return;
     uint64_t rows = lsm->mem->count, bytes = memtable_bytes(lsm->mem);
     uint64_t flush_cost = write_cost(rows, bytes);
     uint64_t purge_cost = write_cost(lsm->version->rows + rows, lsm->version->bytes + bytes);
-    if (lsm->skipped_keys >> lsm->purge_backoff >= purge_cost) {
+    bool is_flush_cheap = flush_cost * FLUSH_SHARE < purge_cost;
+    uint64_t purge_gain = lsm->skipped_keys + (is_flush_cheap ? 0 : lsm->memtable_work);
+    uint64_t flush_gain = lsm->skipped_keys - lsm->skipped_at_flush + lsm->memtable_work;
+    /* A few rows make a poor file, so they are flushed only in place of a purge. */
+    bool is_flush_due =
+        rows >= BATCH_ROWS ? flush_gain >= flush_cost : lsm->memtable_work >= purge_cost;
+    if (purge_gain >> lsm->purge_backoff >= purge_cost) {
         lsm_purge_start(lsm, false);
-    } else if (rows >= BATCH_ROWS && flush_cost * FLUSH_SHARE < purge_cost &&
-               lsm->skipped_keys >= lsm->skipped_at_flush + flush_cost) {
+    } else if (rows && is_flush_cheap && is_flush_due) {
         lsm->skipped_at_flush = lsm->skipped_keys;
+        lsm->memtable_work = 0;
         lsm->flushes_for_scans = true;
         lsm_post_freeze(lsm);
     }

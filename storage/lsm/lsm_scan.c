@@ -143,6 +143,8 @@ void scan_release_snapshot(struct lsm_scan *scan)
     sst_value_reader_done(&scan->values);
     clear_sources(scan);
     scan->skipped_keys += weigh_interleaved_rows(scan);
+    if (scan->memtable_work)
+        atomic_fetch_add(&scan->snapshot->version->memtable_work, scan->memtable_work);
     if (scan->skipped_keys)
         atomic_fetch_add(&scan->snapshot->version->skipped_keys, scan->skipped_keys);
     scan_unregister(&scan->reader);

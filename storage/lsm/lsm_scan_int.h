@@ -134,6 +134,7 @@ struct lsm_scan {
     struct kv_scan_stats stats;
     /* The work spent on deleted keys that a purge would save, in units of one merged key. */
     uint64_t skipped_keys;
+    uint64_t memtable_work; /* The further work that a flush alone would save, in the same unit. */
     struct scan_deleted deleted;
     uint64_t interleaved_rows; /* Rows that were copied because the keys of files alternate. */
     struct sst_reads reads;

@@ -100,7 +100,8 @@ void scan_resume(struct lsm_scan *scan)
         return;
     scan_set_up_sources(scan);
     scan->last_first = NULL;
-    scan->skipped_keys = scan->interleaved_rows = scan->deleted.step_key_count = 0;
+    scan->skipped_keys = scan->memtable_work = 0;
+    scan->interleaved_rows = scan->deleted.step_key_count = 0;
     scan->deleted.is_open = false;
     scan->must_seek = scan->in_span;
 }

@@ -199,8 +199,10 @@ static int patch_key(struct task *task, struct lsm_scan *scan, struct slice *sli
     if (has_newer_version(scan, s->block, first, first + end - row, best_ts))
         best = (struct scan_row){0};
     pass_rows(scan, slice, row, end, best.node || best.block);
-    if (!scan_is_key_private(scan))
-        scan->skipped_keys += best.node ? MEMTABLE_WEIGHT : FILE_WEIGHT;
+    if (!scan_is_key_private(scan)) {
+        scan->skipped_keys += FILE_WEIGHT;
+        scan->memtable_work += best.node ? MEMTABLE_WEIGHT - FILE_WEIGHT : 0;
+    }
     /* A long scan will meet the other rows of a newer block too, so it tests them at once. */
     if (best.block && scan->spec.n_tests &&
         OPTIMIZATION_CHOOSES(patched_slices, scan->stats.versions_seen >= BATCH_ROWS))

@@ -72,9 +72,10 @@ uint32_t lsm_share(struct lsm *lsm, uint32_t core_index)
 static bool is_current(const struct shared_snapshot *entry)
 {
     const struct lsm_snapshot *snapshot = entry->snapshot;
+    uint64_t work = atomic_load(&snapshot->version->skipped_keys) +
+                    atomic_load(&snapshot->version->memtable_work);
     return entry->read_count < COUNTED_READS_MAX &&
-           snapshot->horizon == atomic_load(&entry->lsm->horizon) &&
-           atomic_load(&snapshot->version->skipped_keys) < SKIPPED_KEYS_MAX;
+           snapshot->horizon == atomic_load(&entry->lsm->horizon) && work < SKIPPED_KEYS_MAX;
 }
 
 struct lsm_snapshot *lsm_take_shared(struct lsm_node *node, uint32_t core_index,

@@ -230,6 +230,23 @@ static void scans_cause_a_flush_into_large_blocks(struct tablet *t)
     rt_check(check_query(t, &all) <= blocks + NEW_BLOCKS_MAX);
 }
 
+/* The scans waste as much as a purge would cost, but a flush removes nearly all of that waste. */
+static void few_rows_in_memory_cause_no_purge(struct tablet *t)
+{
+    enum { CHANGES = 800, SCANS = 100 };
+    struct query all = {&t->now, 0, KEYS, VALUES, BATCH_ROWS};
+    for (int i = 0; i < 6; i++)
+        load(t);
+    for (uint32_t i = 0; i < CHANGES; i++)
+        write_row(t, i * (KEYS / CHANGES), 1);
+    for (int i = 0; i < SCANS; i++) {
+        check_query(t, &all);
+        await_background(t);
+    }
+    rt_check(t->lsm->mem->count == 0);
+    rt_check(t->lsm->version->n_runs == 2);
+}
+
 struct tablet_test {
     void (*run)(struct tablet *t);
     const char *optimizations;
@@ -275,6 +292,7 @@ int main(void)
         TABLET_TEST(scans_equal_the_model, "purge_skipped_keys=off,patched_slices=eager"),
         TABLET_TEST(scans_equal_the_model, "purge_skipped_keys=off,cached_key_positions=off"),
         TABLET_TEST(scans_cause_a_flush_into_large_blocks, "purge_skipped_keys=eager"),
+        TABLET_TEST(few_rows_in_memory_cause_no_purge, "purge_skipped_keys=eager"),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
