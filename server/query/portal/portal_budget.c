@@ -99,8 +99,14 @@ static int observe(struct review *r)
         p->budget->observed = cached_plan_ref(p->plan);
         return 0;
     }
-    if (replan(r, (struct replanning){.only_observes = true}, &plan))
+    const struct guarded_plan *running = p->plan->guarded;
+    struct replanning how = {.only_observes = true, .guide = running ? &running->guide : NULL};
+    if (replan(r, how, &plan))
         return r->err.code;
+    if (running) {
+        plan->guarded->kinds = running->kinds;
+        plan->guarded->baseline = running->baseline;
+    }
     if (is_running_plan(p, plan))
         p->budget->observed = plan;
     else
