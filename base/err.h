@@ -14,7 +14,7 @@
  *    start of a long text, and err_text.h gives the whole.
  *
  * A broken invariant in a floor whose state dies with the statement (parser, types, planner,
- * executor, server/sql) is `if (bug_if(cond, err)) return err->code;` : XX000 with file and line;
+ * executor, server) is `if (bug_if(cond, err)) return err->code;` : XX000 with file and line;
  * the statement fails, the node lives. `assert` (on in release builds) aborts, and is only for
  * shared or durable state: base, raft, storage.
  */
