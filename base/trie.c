@@ -5,7 +5,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "base/mem_budget.h"
 
 /* The value of `bit` in a leaf. It is greater than every real bit position. */

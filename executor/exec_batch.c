@@ -6,7 +6,6 @@
 #include "base/mem_budget.h"
 #include "base/runtime/compute.h"
 #include "executor/exec_int.h"
-#include "types/type/numeric/numeric_vec.h"
 #include "types/type/type.h"
 
 static double fullness(const struct mem_account *a)

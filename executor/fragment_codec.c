@@ -8,7 +8,6 @@
 #include "base/runtime/compute.h"
 #include "executor/portable_env.h"
 #include "executor/rows/batch_codec.h"
-#include "executor/spill.h"
 #include "planner/plan/plan_fragment.h"
 
 enum { FILTER_WORDS_MAX = KEY_FILTER_SPARSE_WORDS_MAX, FILTER_WORD_BYTES = 5 };

@@ -4,11 +4,9 @@
 #include <stdlib.h>
 
 #include "base/config/optimization.h"
-#include "base/mem.h"
 #include "base/runtime/compute.h"
 #include "base/simd/simd.h"
 #include "executor/exec_int.h"
-#include "executor/rows/key_table.h"
 #include "types/type/type.h"
 
 #define INLINED static inline __attribute__((always_inline))

@@ -17,7 +17,6 @@
 #include "executor/in_set.h"
 #include "planner/plan/plan_subplan.h"
 #include "types/type/array.h"
-#include "types/type/type.h"
 
 void exec_change_inputs(struct exec *x, uint64_t inputs)
 {

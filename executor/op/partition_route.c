@@ -4,7 +4,6 @@
 #include <stdlib.h>
 
 #include "base/config/optimization.h"
-#include "base/runtime/compute.h"
 #include "executor/batch_queue.h"
 #include "executor/write/after_queue.h"
 #include "executor/write/capture.h"

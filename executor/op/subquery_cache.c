@@ -11,7 +11,6 @@
 
 #include "base/config/optimization.h"
 #include "base/mem.h"
-#include "base/runtime/compute.h"
 #include "executor/exec_int.h"
 #include "executor/fragment.h"
 #include "executor/op/join_table.h"

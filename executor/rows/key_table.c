@@ -4,7 +4,6 @@
 #include <stdlib.h>
 
 #include "base/config/optimization.h"
-#include "base/mem.h"
 #include "base/runtime/compute.h"
 #include "executor/rows/vector.h"
 #include "types/type/numeric/numeric_small.h"

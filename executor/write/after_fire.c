@@ -16,7 +16,6 @@
 #include <stdlib.h>
 
 #include "base/config/optimization.h"
-#include "base/mem.h"
 #include "base/runtime/compute.h"
 #include "executor/trigger_host.h"
 #include "executor/write/after_queue_int.h"

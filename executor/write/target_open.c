@@ -1,6 +1,5 @@
 /* target_open.c: opens a target, and gives each index the callbacks of its form. */
 #include "executor/write/index_ops.h"
-#include "types/type/type.h"
 
 static const struct index_ops ordered = {
     .has_row_keys = true,

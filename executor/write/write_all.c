@@ -7,7 +7,6 @@
 #include "executor/write/duplicate.h"
 #include "executor/write/index_ops.h"
 #include "storage/kv_write_many.h"
-#include "types/index/index_class.h"
 
 /* The state of one call of target_write_all. */
 struct writing {

@@ -9,7 +9,6 @@
 #include "base/config/optimization.h"
 #include "parser/parser.h"
 #include "planner/bind/bind_inline.h"
-#include "planner/bind/bind_routine.h"
 #include "planner/bind/coerce_user.h"
 #include "planner/bind/stored_context.h"
 #include "planner/bind/variable.h"

@@ -12,7 +12,6 @@
 #include "planner/bind/write_view.h"
 #include "planner/catalog/dependency.h"
 #include "planner/catalog/stored_tree.h"
-#include "types/stored/stored_name.h"
 #include "types/stored/stored_text.h"
 
 enum { OLD, NEW };

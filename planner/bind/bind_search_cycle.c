@@ -3,7 +3,6 @@
 
 #include <string.h>
 
-#include "base/buf.h"
 #include "parser/parser.h"
 
 enum { ADDED_MAX = 4 };

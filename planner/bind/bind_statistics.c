@@ -2,7 +2,6 @@
 #include "planner/bind/bind_statistics.h"
 
 #include "planner/bind/bind_access.h"
-#include "planner/bind/resolve_int.h"
 
 struct placing {
     const struct statistics_binding *binding;

@@ -4,7 +4,6 @@
 #include "planner/bind/bind_routine.h"
 #include "planner/bind/resolve_int.h"
 #include "planner/catalog/catalog_type.h"
-#include "planner/catalog/deparse/routine_def.h"
 
 enum { AGG_ARRAY_AGG = 2335 };
 

@@ -2,7 +2,6 @@
 #include "planner/bind/displacement.h"
 
 #include "planner/bind/bind_routine.h"
-#include "planner/bind/variable.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/privilege/role_compare.h"
 #include "planner/catalog/search_path.h"

@@ -10,7 +10,6 @@
 #include "planner/bind/bound_body.h"
 #include "planner/bind/coerce_user.h"
 #include "planner/canonical/canonical_int.h"
-#include "planner/catalog/catalog_type.h"
 #include "planner/catalog/privilege/role_compare.h"
 #include "types/stored/stored_name.h"
 #include "types/stored/stored_text.h"

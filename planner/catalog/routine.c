@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "planner/catalog/catalog_lookup.h"
 #include "types/expr/tree.h"
 #include "types/type/array.h"
 

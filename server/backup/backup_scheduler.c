@@ -10,7 +10,6 @@
 #include "server/backup/backup.h"
 #include "server/catalog/node_catalog.h"
 #include "server/status/backup_status.h"
-#include "storage/kv_cluster_version.h"
 #include "storage/kv_hold.h"
 #include "storage/tablet/store.h"
 #include "storage/tablet/store_dir.h"

@@ -5,10 +5,8 @@
 
 #include "base/encoding/row.h"
 #include "base/runtime/task.h"
-#include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/deparse/partition.h"
 #include "planner/catalog/physical.h"
-#include "storage/kv_schema.h"
 #include "types/type/type.h"
 
 enum { COLUMN_BODY = 3, TICK_OBJECT = 100 };

@@ -3,7 +3,6 @@
 
 #include <string.h>
 
-#include "planner/catalog/public_type.h"
 #include "planner/catalog/system/object_identity.h"
 #include "types/type/array.h"
 #include "types/type/record.h"

@@ -9,7 +9,6 @@
 #include "server/session/activity.h"
 #include "types/type/array.h"
 #include "types/type/numeric/numeric.h"
-#include "types/type/type.h"
 
 static void add_unless_empty(struct system_rows *rows, const char *column, const char *text)
 {

@@ -1,6 +1,4 @@
 /* check_catalog.c: the recorded versions of collations, and the OIDs of range types and casts. */
-#include "planner/catalog/catalog_cast.h"
-#include "planner/catalog/catalog_type.h"
 #include "planner/catalog/collation.h"
 #include "planner/catalog/database.h"
 #include "server/check/check_int.h"

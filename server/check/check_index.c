@@ -11,7 +11,6 @@
 #include "server/check/check_sweep.h"
 #include "server/schema/common/ddl_collation_use.h"
 #include "server/schema/rows/likely_schemas.h"
-#include "server/schema/type/ddl_collation.h"
 #include "types/func/func.h"
 
 static const char *reindex_command(struct check *c, const struct cat_index *x)

@@ -2,7 +2,6 @@
 #include "base/runtime/wait_event.h"
 #include "base/utf8.h"
 #include "server/job/job_int.h"
-#include "storage/kv_cluster_version.h"
 #include "storage/tablet/store.h"
 
 enum { POLL_MS_MAX = 200, CANCEL_MS_MAX = 10000, NOTICE_MS = 2000 };

@@ -3,7 +3,6 @@
 #include <stdio.h>
 
 #include "base/runtime/compute.h"
-#include "planner/catalog/role.h"
 #include "server/job/job.h"
 #include "server/job/job_int.h"
 #include "server/monitor/view.h"

@@ -12,7 +12,6 @@
 
 #include "server/catalog/catalog_lease.h"
 #include "server/lock/object_lock.h"
-#include "storage/kv_cluster_version.h"
 #include "storage/tablet/store.h"
 
 enum { METHOD_USERS = 168 };

@@ -11,7 +11,6 @@
 #include "server/maintenance/move_survey.h"
 #include "server/maintenance/reshard_statement.h"
 #include "server/statement/statement.h"
-#include "storage/kv_cluster_version.h"
 #include "storage/placement/balancer.h"
 #include "storage/placement/controller.h"
 #include "storage/tablet/store.h"

@@ -11,7 +11,6 @@
 #include "server/schema/rows/ddl_reshard.h"
 #include "server/schema/rows/index_hash.h"
 #include "server/statement/statement.h"
-#include "storage/kv_cluster_version.h"
 #include "storage/kv_reshard.h"
 #include "storage/placement/controller.h"
 #include "storage/tablet/store.h"

@@ -3,7 +3,6 @@
 
 #include "planner/catalog/deparse/system_def.h"
 #include "server/session/session.h"
-#include "storage/kv_cluster_version.h"
 #include "storage/placement/controller.h"
 #include "storage/tablet/place.h"
 #include "storage/tablet/store.h"

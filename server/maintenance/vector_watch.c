@@ -7,7 +7,6 @@
 #include "planner/catalog/catalog_trait.h"
 #include "planner/catalog/index_kind.h"
 #include "server/catalog/node_catalog.h"
-#include "server/lock/object_mark.h"
 #include "server/maintenance/maintenance.h"
 #include "server/schema/rows/ddl_vector.h"
 #include "server/schema/rows/ddl_verify.h"

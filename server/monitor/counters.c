@@ -8,7 +8,6 @@
 #include "base/config/optimization.h"
 #include "base/mem.h"
 #include "server/catalog/node_catalog.h"
-#include "server/session/session_forward.h"
 #include "storage/lsm/lsm.h"
 #include "storage/tablet/store.h"
 #include "storage/wal/wal.h"

@@ -5,7 +5,6 @@
  */
 #include "server/monitor/gather.h"
 
-#include "base/mem.h"
 #include "server/monitor/record_codec.h"
 #include "storage/tablet/node_fan_out.h"
 #include "storage/tablet/store.h"

@@ -1,9 +1,7 @@
 /* lock_graph.c: joins lock waits with the sessions of their transactions. */
 #include "server/monitor/lock_graph.h"
 
-#include "server/catalog/node_catalog.h"
 #include "server/lock/object_lock.h"
-#include "server/monitor/gather.h"
 
 const double *lock_graph_owner(const struct record_set *locks, uint64_t txn)
 {

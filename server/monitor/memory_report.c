@@ -14,7 +14,6 @@
 #include "base/mem_budget.h"
 #include "base/metric.h"
 #include "base/os/mem_trim.h"
-#include "planner/catalog/role.h"
 #include "planner/catalog/system_table.h"
 #include "server/monitor/gather.h"
 #include "server/session/session_role.h"

@@ -11,7 +11,6 @@
 #include "server/replication/slot_capture.h"
 #include "server/replication/slot_watch.h"
 #include "server/session/prepared_txn.h"
-#include "storage/kv_cluster_version.h"
 #include "storage/tablet/group_recovery.h"
 #include "storage/tablet/store.h"
 

@@ -11,7 +11,6 @@
 #include "server/replication/slot_capture.h"
 #include "server/replication/slot_space.h"
 #include "server/status/replication_status.h"
-#include "storage/kv_cluster_version.h"
 #include "storage/tablet/store.h"
 
 enum {

@@ -6,8 +6,6 @@
  */
 #include <string.h>
 
-#include "base/mem.h"
-#include "planner/catalog/deparse/routine_def.h"
 #include "server/query/constraint/cascade_order.h"
 #include "server/query/constraint/deferred_events.h"
 #include "server/query/constraint/foreign.h"

@@ -3,7 +3,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "planner/bind/bind_type.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/role.h"
 #include "planner/catalog/row_type_comment.h"

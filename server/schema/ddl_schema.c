@@ -1,7 +1,6 @@
 /* ddl_schema.c: CREATE SCHEMA. */
 #include <string.h>
 
-#include "parser/parser.h"
 #include "server/schema/common/ddl_access.h"
 #include "server/schema/common/ddl_class.h"
 #include "server/schema/common/ddl_membership.h"

@@ -9,7 +9,6 @@
 #include "planner/catalog/role.h"
 #include "server/schema/common/ddl_access.h"
 #include "server/schema/common/ddl_int.h"
-#include "server/session/session_above.h"
 #include "server/session/session_setting.h"
 #include "server/session/tenant_setting.h"
 #include "storage/kv_cluster_version.h"

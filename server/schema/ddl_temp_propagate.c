@@ -18,7 +18,6 @@
 #include "planner/bind/bind_verify.h"
 #include "planner/catalog/deparse/extended_statistics.h"
 #include "planner/catalog/index_kind.h"
-#include "planner/catalog/privilege/policy.h"
 #include "planner/catalog/routine.h"
 #include "server/catalog/session_catalog.h"
 #include "server/schema/common/ddl.h"

@@ -6,7 +6,6 @@
 #include "server/schema/common/ddl_temp.h"
 #include "server/schema/rows/ddl_vector.h"
 #include "server/schema/rows/ddl_verify.h"
-#include "server/session/session_locks.h"
 #include "storage/kv_temp.h"
 
 struct temp_host {

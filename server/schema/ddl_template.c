@@ -3,7 +3,6 @@
 
 #include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/codec/catalog_renumber.h"
-#include "planner/catalog/collation.h"
 #include "planner/catalog/database.h"
 #include "planner/catalog/deparse/partition.h"
 #include "planner/catalog/index_kind.h"

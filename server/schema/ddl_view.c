@@ -4,7 +4,6 @@
 #include "parser/ast_print.h"
 #include "parser/parser.h"
 #include "planner/bind/bind_dml.h"
-#include "server/schema/common/ddl_access.h"
 #include "server/schema/common/ddl_membership.h"
 #include "server/schema/common/ddl_temp.h"
 #include "server/schema/table/ddl_view_option.h"

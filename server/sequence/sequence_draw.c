@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "base/config/optimization.h"
-#include "server/catalog/catalog_store.h"
 #include "server/sequence/sequence.h"
 
 struct kv_counter_state sequence_state_of(const struct datum *columns)

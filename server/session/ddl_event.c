@@ -3,7 +3,6 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
-#include "server/session/session_locks.h"
 
 struct ddl_event *ddl_event_push(struct session *s, const struct command_result *statement)
 {

@@ -6,7 +6,6 @@
 #include <strings.h>
 
 #include "server/session/session.h"
-#include "server/session/session_locks.h"
 #include "server/session/transaction_timeout.h"
 #include "storage/kv_serial.h"
 

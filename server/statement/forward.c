@@ -14,7 +14,6 @@
 #include "server/session/audit.h"
 #include "server/statement/forward_int.h"
 #include "server/statement/statement.h"
-#include "storage/kv_cluster_version.h"
 #include "storage/tablet/store.h"
 #include "storage/tablet/store_requests.h"
 

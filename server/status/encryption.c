@@ -10,7 +10,6 @@
 #include "base/mem.h"
 #include "server/monitor/history/journal.h"
 #include "server/monitor/ledger.h"
-#include "storage/kv_cluster_version.h"
 #include "storage/tablet/store_reencrypt.h"
 
 enum { METHOD_ENCRYPTION = 190 };

@@ -12,7 +12,6 @@
 #include "base/os/process_clock.h"
 #include "base/rpc/rpc.h"
 #include "base/runtime/log.h"
-#include "storage/kv_cluster_version.h"
 #include "storage/placement/node_stats.h"
 #include "storage/tablet/node_fan_out.h"
 #include "storage/tablet/store_link.h"

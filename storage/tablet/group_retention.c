@@ -3,7 +3,6 @@
 
 #include "base/config/optimization.h"
 #include "base/mem_budget.h"
-#include "storage/kv_cluster_version.h"
 #include "storage/tablet/group_int.h"
 
 enum { REQUEST_VERSION = 1, REQUEST_BYTES = 5, REQUEST_TIMEOUT_MS = 500 };

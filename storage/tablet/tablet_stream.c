@@ -5,7 +5,6 @@
 
 #include "base/hashmap.h"
 #include "base/mem.h"
-#include "storage/kv_schema.h"
 #include "storage/lsm/lsm_kept.h"
 #include "storage/tablet/snapshot_inbox.h"
 #include "storage/tablet/store_int.h"

@@ -5,7 +5,6 @@
 
 #include "base/mem.h"
 #include "types/expr/program_int.h"
-#include "types/type/type.h"
 
 static bool is_test(const struct program_instr *instr)
 {

@@ -4,7 +4,6 @@
 #include "base/buf.h"
 #include "types/type/datetime/datetime.h"
 #include "types/type/numeric/numeric.h"
-#include "types/type/type.h"
 
 enum { DIGITS_MAX = 18, TEXT_BYTES_MAX = 4096, DATE_BYTES = 10, TIMESTAMP_BYTES = 19 };
 

@@ -3,7 +3,6 @@
 
 #include "base/runtime/compute.h"
 #include "base/runtime/stack.h"
-#include "types/type/array.h"
 #include "types/type/extension.h"
 #include "types/type/record.h"
 #include "types/type/scalar/scalar_io.h"

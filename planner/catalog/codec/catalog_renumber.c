@@ -6,8 +6,6 @@
 #include <stdlib.h>
 
 #include "base/buf.h"
-#include "planner/catalog/catalog_cast.h"
-#include "planner/catalog/catalog_type.h"
 #include "planner/catalog/collation.h"
 #include "planner/catalog/descriptor.pb-c.h"
 #include "planner/catalog/extension_depends.h"

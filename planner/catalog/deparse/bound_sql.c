@@ -6,7 +6,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "base/runtime/compute.h"
 #include "parser/ast_print.h"
 #include "parser/output_name.h"

@@ -6,7 +6,6 @@
 
 #include "base/arena.h"
 #include "base/buf.h"
-#include "planner/catalog/catalog_lookup.h"
 #include "planner/catalog/deparse/bound_sql.h"
 #include "planner/catalog/deparse/system_def.h"
 #include "planner/catalog/stored_tree.h"

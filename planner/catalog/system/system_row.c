@@ -2,7 +2,6 @@
 #include <string.h>
 
 #include "base/runtime/compute.h"
-#include "base/runtime/task.h"
 #include "planner/catalog/system/system_rows_int.h"
 #include "planner/catalog/system_layout.h"
 #include "types/type/array.h"

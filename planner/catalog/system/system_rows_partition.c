@@ -11,7 +11,6 @@
 #include "planner/catalog/scoped_option.h"
 #include "planner/catalog/system/system_rows_int.h"
 #include "types/func/func.h"
-#include "types/type/type.h"
 
 enum { AM_BTREE = 403, AM_HASH = 405 };
 

@@ -7,7 +7,6 @@
 #include "planner/catalog/collation.h"
 #include "planner/catalog/deparse/bound_sql.h"
 #include "planner/catalog/deparse/partition.h"
-#include "planner/catalog/deparse/routine_def.h"
 #include "planner/catalog/operator_hint.h"
 #include "planner/catalog/public_type.h"
 #include "planner/catalog/routine_alias.h"

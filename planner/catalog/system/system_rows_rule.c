@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "base/buf.h"
-#include "base/mem.h"
 #include "planner/catalog/collation.h"
 #include "planner/catalog/deparse/bound_sql.h"
 #include "planner/catalog/deparse/rule.h"

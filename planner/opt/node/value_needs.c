@@ -5,7 +5,6 @@
 #include "base/encoding/row_inherit.h"
 #include "base/hash.h"
 #include "planner/catalog/index_kind.h"
-#include "planner/catalog/physical.h"
 
 enum { NAME_BITS = 4096 };
 

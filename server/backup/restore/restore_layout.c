@@ -2,7 +2,6 @@
 #include "server/backup/restore/restore_layout.h"
 
 #include "planner/catalog/codec/catalog_renumber.h"
-#include "planner/catalog/physical.h"
 #include "storage/kv_schema.h"
 
 enum { FORMAT = 1, PIECE_BYTES = 256 * 1024 };

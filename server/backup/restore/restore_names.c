@@ -2,7 +2,6 @@
 #include "server/backup/restore/restore_names.h"
 
 #include "base/utf8.h"
-#include "planner/catalog/catalog_type.h"
 #include "planner/catalog/object_class.h"
 #include "server/backup/restore/restore_match.h"
 #include "server/schema/index/ddl_index.h"

@@ -5,7 +5,6 @@
 #include "planner/catalog/deparse/partition.h"
 #include "server/backup/restore/restore_locale.h"
 #include "server/backup/restore/restore_match.h"
-#include "types/type/array.h"
 
 /* ---- values that name objects ---- */
 

@@ -5,7 +5,6 @@
 #include <math.h>
 
 #include "base/json_writer.h"
-#include "base/mem.h"
 #include "server/catalog/node_catalog.h"
 #include "types/type/jsonb.h"
 

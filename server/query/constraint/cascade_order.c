@@ -5,10 +5,8 @@
 #include "base/hashmap.h"
 #include "planner/catalog/catalog_lookup.h"
 #include "planner/catalog/deparse/partition.h"
-#include "planner/catalog/deparse/rule.h"
 #include "planner/catalog/routine.h"
 #include "server/query/constraint/foreign.h"
-#include "server/query/portal/portal.h"
 #include "types/type/array.h"
 #include "types/type/user_type.h"
 

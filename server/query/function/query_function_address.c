@@ -3,7 +3,6 @@
 
 #include "base/runtime/stack.h"
 #include "parser/ast_print.h"
-#include "planner/catalog/system/object_address.h"
 #include "server/query/function/query_function.h"
 #include "server/query/portal/portal.h"
 #include "types/type/array.h"

@@ -5,7 +5,6 @@
 #include "base/runtime/compute.h"
 #include "planner/catalog/publication/publication.h"
 #include "planner/catalog/system_layout.h"
-#include "server/catalog/node_catalog.h"
 #include "server/query/plan/planning.h"
 
 uint64_t core_cache_limit(const struct sql_node *node, uint64_t most)

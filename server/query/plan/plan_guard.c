@@ -11,7 +11,6 @@
 #include "server/monitor/measurement.h"
 #include "server/query/learn/learning.h"
 #include "server/query/learn/plan_pin.h"
-#include "storage/tablet/store.h"
 
 enum {
     /* An earlier plan is not tried if its estimate is this many times the current plan's time. */

@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "planner/plan/plan_op.h"
 #include "server/session/statement_log.h"
 
 static bool has_value(const struct session *s, const char *name, const char *wanted)

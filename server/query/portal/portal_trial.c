@@ -4,9 +4,7 @@
 
 #include "base/config/optimization.h"
 #include "base/hash.h"
-#include "base/os/cpu_clock.h"
 #include "executor/exec_limit.h"
-#include "server/monitor/measurement.h"
 #include "server/monitor/plan_outline.h"
 #include "server/query/learn/learning.h"
 #include "server/query/plan/plan_guard.h"

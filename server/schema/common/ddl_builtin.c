@@ -4,9 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "planner/bind/variable.h"
 #include "planner/catalog/catalog_extension.h"
-#include "server/schema/common/ddl_access.h"
 #include "server/session/session_role.h"
 #include "storage/kv_cluster_version.h"
 #include "types/func/builtin_version.h"

@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "parser/parser.h"
-#include "planner/catalog/deparse/system_def.h"
 #include "server/lock/object_users.h"
 #include "server/schema/partition/ddl_partition.h"
 #include "server/schema/rows/ddl_proof.h"

@@ -6,7 +6,6 @@
  */
 #include <string.h>
 
-#include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/routine.h"
 #include "server/schema/common/ddl_access.h"
@@ -15,7 +14,6 @@
 #include "server/schema/common/ddl_class.h"
 #include "server/session/tenant_setting.h"
 #include "storage/kv_cluster_version.h"
-#include "types/func/builtin_version.h"
 
 struct grant {
     struct ddl *d;

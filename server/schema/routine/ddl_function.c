@@ -16,7 +16,6 @@
 #include "storage/kv_cluster_version.h"
 #include "storage/tablet/store.h"
 #include "types/stored/stored_text.h"
-#include "types/type/array.h"
 
 enum { INPUTS_MAX = 100, PARAMS_MAX = 1600 };
 

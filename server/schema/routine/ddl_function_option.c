@@ -5,7 +5,6 @@
 #include <strings.h>
 
 #include "parser/ast_print.h"
-#include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/collation.h"
 #include "planner/catalog/stored_tree.h"
 #include "server/schema/common/ddl_builtin.h"

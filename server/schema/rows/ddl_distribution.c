@@ -6,7 +6,6 @@
 
 #include "planner/catalog/distribution.h"
 #include "server/builtin/host.h"
-#include "server/schema/common/ddl_access.h"
 #include "server/schema/common/ddl_distribution_check.h"
 #include "server/schema/rows/ddl_reshard.h"
 #include "storage/kv_cluster_version.h"

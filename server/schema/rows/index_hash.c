@@ -9,7 +9,6 @@
 #include "server/schema/common/ddl_collation_use.h"
 #include "server/schema/rows/ddl_backfill.h"
 #include "server/schema/rows/ddl_verify.h"
-#include "storage/kv_cluster_version.h"
 #include "storage/kv_reshard.h"
 #include "storage/kv_unflushed.h"
 #include "storage/tablet/store.h"

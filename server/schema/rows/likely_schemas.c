@@ -8,12 +8,10 @@
 #include "base/hashmap.h"
 #include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/catalog_temp.h"
-#include "planner/catalog/collation.h"
 #include "planner/catalog/deparse/partition.h"
 #include "planner/catalog/dependency.h"
 #include "planner/catalog/privilege/acl.h"
 #include "planner/catalog/role.h"
-#include "planner/catalog/routine.h"
 #include "planner/catalog/routine_native.h"
 #include "types/func/func.h"
 

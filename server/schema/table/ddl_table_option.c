@@ -9,7 +9,6 @@
 #include "planner/catalog/index_kind.h"
 #include "server/schema/common/ddl_access.h"
 #include "server/schema/rows/ddl_distribution.h"
-#include "storage/kv_cluster_version.h"
 #include "storage/tablet/store.h"
 
 /* ---- storage parameters ---- */

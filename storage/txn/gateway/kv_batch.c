@@ -3,7 +3,6 @@
 #include "storage/txn/gateway/kv_batch.h"
 
 #include "base/config/optimization.h"
-#include "storage/kv_cluster_version.h"
 #include "storage/txn/entry/txn_operation.h"
 #include "storage/txn/gateway/kv_certify.h"
 #include "storage/txn/gateway/kv_first_scan.h"

@@ -1,5 +1,4 @@
 /* kv_counter.c: sends the requests for sequence counters to the leader of the system group. */
-#include "storage/kv_cluster_version.h"
 #include "storage/txn/entry/txn_counter_call.h"
 #include "storage/txn/gateway/kv_counter_writer.h"
 #include "storage/txn/gateway/kv_txn.h"

@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "base/config/optimization.h"
-#include "storage/txn/gateway/kv_txn.h"
 
 #define IDLE_CHECK_NS (500 * TXN_MS)
 enum { ROWS_PER_COMMIT = 256 };

@@ -3,7 +3,6 @@
 #include <assert.h>
 
 #include "base/config/optimization.h"
-#include "storage/kv_cluster_version.h"
 #include "storage/kv_deferred_snapshot.h"
 #include "storage/txn/gateway/kv_first_scan.h"
 #include "storage/txn/gateway/kv_follower_int.h"

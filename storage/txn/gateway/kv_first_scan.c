@@ -5,7 +5,6 @@
 #include <assert.h>
 
 #include "base/config/optimization.h"
-#include "storage/kv_cluster_version.h"
 #include "storage/kv_deferred_snapshot.h"
 #include "storage/kv_lock_ahead.h"
 #include "storage/kv_statement_snapshot.h"

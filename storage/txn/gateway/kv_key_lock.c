@@ -1,7 +1,6 @@
 /* kv_key_lock.c: locks lists of keys with one request for each Raft group (kv_key_lock.h). */
 #include <assert.h>
 
-#include "storage/kv_cluster_version.h"
 #include "storage/kv_key_lock.h"
 #include "storage/txn/gateway/kv_batch.h"
 #include "storage/txn/gateway/kv_held_rows.h"

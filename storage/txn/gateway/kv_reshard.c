@@ -6,8 +6,6 @@
 #include "base/config/optimization.h"
 #include "base/mem.h"
 #include "storage/kv_availability.h"
-#include "storage/kv_cluster_version.h"
-#include "storage/kv_history.h"
 #include "storage/kv_reshard.h"
 #include "storage/tablet/store_stall.h"
 #include "storage/txn/entry/txn_copy.h"

@@ -4,7 +4,6 @@
 
 #include "base/config/optimization.h"
 #include "base/mem_budget.h"
-#include "storage/kv_cluster_version.h"
 #include "storage/tablet/store_stall.h"
 #include "storage/txn/gateway/kv_batch.h"
 #include "storage/txn/gateway/kv_first_scan.h"

@@ -1,8 +1,6 @@
 /* clock_service.c: serves TXN_OP_CLOCK at the leader of the system group. */
 #include "storage/txn/group/clock_service.h"
 
-#include "storage/kv_cluster_version.h"
-
 /* A smaller cluster asks all its nodes instead, which costs its commits nothing. */
 enum { SERVICE_NODES_MIN = 4 };
 

@@ -6,7 +6,6 @@
 #include "base/arena.h"
 #include "base/buf.h"
 #include "base/hashmap.h"
-#include "base/mem.h"
 #include "base/mem_budget.h"
 #include "storage/txn/entry/kv_read.h"
 

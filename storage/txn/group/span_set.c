@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "base/buf.h"
-#include "base/mem.h"
 #include "base/mem_budget.h"
 
 static int compare(const uint8_t *a, const uint8_t *b)

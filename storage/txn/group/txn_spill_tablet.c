@@ -5,7 +5,6 @@
 
 #include "base/config/optimization.h"
 #include "base/encoding/row_inherit.h"
-#include "storage/kv_cluster_version.h"
 #include "storage/tablet/store.h"
 #include "storage/txn/entry/txn_spill.h"
 

@@ -2,7 +2,6 @@
 #include "storage/txn/leader/txn_copy_conflicts.h"
 
 #include "storage/txn/entry/txn_copy.h"
-#include "storage/txn/leader/txn_leader.h"
 #include "storage/txn/leader/txn_serial.h"
 #include "storage/txn/route/txn_route.h"
 

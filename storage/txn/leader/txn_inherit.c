@@ -2,7 +2,6 @@
 #include "storage/txn/leader/txn_inherit.h"
 
 #include "base/config/optimization.h"
-#include "storage/kv_cluster_version.h"
 #include "storage/lsm/lsm_scan_pause.h"
 #include "storage/tablet/place.h"
 

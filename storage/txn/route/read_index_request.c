@@ -3,7 +3,6 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
-#include "storage/kv_cluster_version.h"
 #include "storage/tablet/group_follower.h"
 #include "storage/tablet/store_link.h"
 #include "storage/txn/entry/txn_read_index.h"
