@@ -158,12 +158,27 @@ static bool may_join(const struct search *s, uint64_t a, uint64_t b, bool may_cr
     return may_cross;
 }
 
-static double count_joined(const struct search *s, const struct pair *pair, const struct unit *l,
-                           const struct unit *r)
+/* The selectivity of a join allows for the nulls of its keys, but grouping by a key leaves only
+ * one of them. Returns the factor by which that raises the selectivity. */
+static double discount_nulls(const struct search *s, const struct eager_plan *plan, uint64_t keys)
 {
+    if (!plan->grouping || plan->identity.columns != keys || !keys || !is_single(keys))
+        return 1;
+    const struct eager_column *key = &s->q->columns[eager_first(keys)];
+    bool is_joined = key->linked & ~keys & eager_columns_of(s->q, plan->unit.members);
+    return is_joined ? 1 : 1 / present_share(s->p, key->expr);
+}
+
+static double count_joined(const struct search *s, const struct pair *pair,
+                           const struct eager_plan *left, const struct eager_plan *right)
+{
+    const struct unit *l = &left->unit, *r = &right->unit;
     struct join_terms terms;
-    if (!pair->side)
-        return l->node->rows * r->node->rows * pair->share;
+    if (!pair->side) {
+        double share = pair->share * discount_nulls(s, left, pair->left_keys) *
+                       discount_nulls(s, right, pair->right_keys);
+        return l->node->rows * r->node->rows * fmin(share, fmax(pair->share, 1));
+    }
     classify_terms(s->p, pair->side->on.items, pair->side->on.count, &l->rels, &r->rels, &terms);
     return unit_rows(s->p, l, r, &terms, pair->side->type);
 }
@@ -182,7 +197,7 @@ static int offer_join(const struct search *s, const struct pair *pair, const str
     struct join_request ask = {.terms = terms->items,
                                .n_terms = terms->count,
                                .type = pair->side ? pair->side->type : PLAN_JOIN_INNER,
-                               .rows = count_joined(s, pair, &l->unit, &r->unit)};
+                               .rows = count_joined(s, pair, l, r)};
     struct eager_plan plan = {.sides = {l}, .identity = l->identity, .doubt = l->doubt};
     plan.is_reduced = l->is_reduced || r->is_reduced;
     if (ask.type == PLAN_JOIN_INNER || ask.type == PLAN_JOIN_LEFT) {
