@@ -183,6 +183,29 @@ static double count_joined(const struct search *s, const struct pair *pair,
     return unit_rows(s->p, l, r, &terms, pair->side->type);
 }
 
+/* Returns the least selectivity of a join whose sides both have each key once, or 0. That of the
+ * ungrouped rows can be far lower, because it depends on nulls and on the frequencies of keys. */
+static double find_unique_share(const struct search *s, const struct pair *pair)
+{
+    double values = 1;
+    for (uint32_t i = 0; i < pair->terms.count; i++) {
+        const struct expr *term = pair->terms.items[i];
+        if (term->op != EXPR_FUNC || !term->oper || oper_strategy(term->oper) != STRATEGY_EQ)
+            return 0;
+    }
+    uint64_t keys = pair->left_keys | pair->right_keys;
+    uint64_t linked = keys ? s->q->columns[eager_first(keys)].linked : 0;
+    if (pair->side || !keys || keys & ~linked || pair->terms.count > 1)
+        return 0;
+    for (; linked; linked &= linked - 1) {
+        struct column_facts facts;
+        if (!column_facts_of(s->p, s->q->columns[eager_first(linked)].expr, &facts))
+            return 0;
+        values = fmax(values, facts.distinct);
+    }
+    return 1 / values;
+}
+
 static void keep_better(const struct search *s, const struct eager_plan *plan, struct entry *out)
 {
     if (!out->joined || score(plan) < score(out->joined))
@@ -204,6 +227,8 @@ static int offer_join(const struct search *s, const struct pair *pair, const str
         bool is_left_unique = is_unique(s, l, pair->left_keys);
         bool is_right_unique = is_unique(s, r, pair->right_keys);
         double left_rows = l->unit.node->rows, unmatched = pair->side ? left_rows : 0;
+        if (is_left_unique && is_right_unique && plan.is_reduced)
+            ask.rows = fmax(ask.rows, left_rows * r->unit.node->rows * find_unique_share(s, pair));
         if (is_left_unique && plan.is_reduced)
             ask.rows = fmin(ask.rows, r->unit.node->rows + unmatched);
         if (is_right_unique && plan.is_reduced)
