@@ -168,6 +168,7 @@ check "the chart is current (make chart-version rewrites it)" "1.$level.0 0.$lev
 compare docs/reference/commands.md commands_page
 compare docs/reference/metrics.md metrics_page
 compare docs/reference/log-events.md log_events_page
+compare docs/speed.svg awk -f tests/bench/readme_chart.awk docs/internals/benchmarks.md
 logged_events >"$DIR/logged"
 documented_events | awk -F '|' '{ n = split($2, of, ", "); for (i = 1; i <= n; i++) print $1, of[i] }' |
     LC_ALL=C sort >"$DIR/documented"
