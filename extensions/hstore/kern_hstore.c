@@ -1,4 +1,4 @@
-/* The hstore functions that are not implemented by jsonb kernels (see hstore.h). */
+/* The hstore functions with kernels of their own. The others use those of jsonb (see hstore.h). */
 #include "extensions/hstore/hstore.h"
 #include "types/func/kern_row.h"
 #include "types/type/record.h"

@@ -187,16 +187,16 @@ static double count_joined(const struct search *s, const struct pair *pair,
  * ungrouped rows can be far lower, because it depends on nulls and on the frequencies of keys. */
 static double find_unique_share(const struct search *s, const struct pair *pair)
 {
-    double values = 1;
-    for (uint32_t i = 0; i < pair->terms.count; i++) {
-        const struct expr *term = pair->terms.items[i];
-        if (term->op != EXPR_FUNC || !term->oper || oper_strategy(term->oper) != STRATEGY_EQ)
-            return 0;
-    }
     uint64_t keys = pair->left_keys | pair->right_keys;
-    uint64_t linked = keys ? s->q->columns[eager_first(keys)].linked : 0;
-    if (pair->side || !keys || keys & ~linked || pair->terms.count > 1)
+    if (pair->side || !keys || pair->terms.count > 1)
         return 0;
+    const struct expr *term = pair->terms.count ? pair->terms.items[0] : NULL;
+    if (term && (term->op != EXPR_FUNC || !term->oper || oper_strategy(term->oper) != STRATEGY_EQ))
+        return 0;
+    uint64_t linked = s->q->columns[eager_first(keys)].linked;
+    if (keys & ~linked)
+        return 0;
+    double values = 1;
     for (; linked; linked &= linked - 1) {
         struct column_facts facts;
         if (!column_facts_of(s->p, s->q->columns[eager_first(linked)].expr, &facts))

@@ -220,8 +220,10 @@ static void begin_output(struct lsm *lsm, struct flush_job *job)
         behind = behind && lsm_lies_behind(lsm->version, mem_node_key(first), first->key_len);
     }
     bool is_last = behind && bytes >= lsm->node->config.memtable_bytes_one / LARGE_SHARE;
-    bool large = is_last || lsm->flushes_for_scans ||
-                 rows >= (uint64_t)OPTIMIZATION(large_block_rows) * entries;
+    bool serves_scans =
+        lsm->flushes_for_scans && OPTIMIZATION(large_block_rows) != OPTIMIZATION_NEVER;
+    bool large =
+        is_last || serves_scans || rows >= (uint64_t)OPTIMIZATION(large_block_rows) * entries;
     lsm->flushes_for_scans = false;
     uint64_t run = is_last ? 0 : lsm_next_run(lsm);
     lsm_out_init(&job->out, lsm->node, job->schema->schema, large, run);

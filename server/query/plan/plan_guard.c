@@ -18,9 +18,8 @@ enum {
     /* Until the formulas' plan has been timed, a proposal must promise to be this much faster. */
     UNMEASURED_GAIN_FACTOR = 4,
     LONG_PLANNING_US = 8000,
-    /* The model is asked once the executions have taken this many times as long as one planning. */
-    TURN_FACTOR = 64,
-    TURN_FACTOR_IF_MISJUDGED = 8,
+    /* The model's turn comes this many times sooner if an estimate is known to be wrong. */
+    MISJUDGED_TURN_DIVISOR = 8,
 };
 
 _Static_assert(sizeof(struct plan_memory) <= LEARNED_VALUE_BYTES_MAX, "its encoding is no larger");
@@ -365,10 +364,12 @@ static bool is_worth_asking_at_once(const struct guarded_planning *g)
 static float find_turn_us(const struct sql_node *node, const struct guarded_plan *guarded,
                           const struct plan_trial *trial, const struct row_model *model)
 {
-    if (!plan_trial_awaits_turn(trial) || !plan_guard_store_version(node, LEARNED_ROWS))
+    if (!plan_trial_awaits_turn(trial) || !plan_guard_store_version(node, LEARNED_ROWS) ||
+        OPTIMIZATION(plan_turn_factor) == OPTIMIZATION_NEVER)
         return INFINITY;
     bool is_misjudged = model && row_model_has_moved(learning_store(node), model);
-    return guarded->planning_us * (is_misjudged ? TURN_FACTOR_IF_MISJUDGED : TURN_FACTOR);
+    float turn_us = guarded->planning_us * (float)OPTIMIZATION(plan_turn_factor);
+    return is_misjudged ? turn_us / MISJUDGED_TURN_DIVISOR : turn_us;
 }
 
 static int consult_memory(struct task *task, struct guarded_planning *g, struct plan *out,

@@ -25,7 +25,7 @@ struct guarded_plan {
 
 /* Asks for one planning of a statement that has overrun its budget (portal/portal_budget.h). */
 struct replanning {
-    bool only_observes;              /* The formulas' plan is wanted. */
+    bool only_observes;              /* Nothing learned is applied. */
     const struct plan_guide *guide;  /* The steps that the plan should have, or NULL. */
     struct learned_store *own_store; /* As in struct plan_learning. */
 };

@@ -90,7 +90,7 @@ int datetime_date_to_timestamp(int32_t days, int64_t *us)
     }
     if (days >= DATE_TIMESTAMP_END_DAYS)
         return 1;
-    if (days < DATETIME_MIN_US / US_PER_DAY) /* Only the unused value of a null can be so low. */
+    if (days < DATE_MIN_DAYS) /* Only the unused value of a null can be so low. */
         return -1;
     *us = days * US_PER_DAY;
     return 0;
