@@ -41,6 +41,7 @@
 #ifndef CAIRN_CLIENT_BACKUP_FILE_H
 #define CAIRN_CLIENT_BACKUP_FILE_H
 
+#include "base/encoding/backup_origin.h"
 #include "base/encoding/history.h"
 #include "client/backup/backup_store.h"
 
@@ -87,6 +88,8 @@ struct backup_file {
     /* The floor of the file's round. A loaded checkpoint has its `from` in round_from instead. */
     hlc_time floor, round_from;
     struct buf_reader drops, summary;
+    bool has_indexes;
+    struct backup_origin origin; /* Only a file with indexes has it. */
     struct buf_reader index;   /* The index of a loaded file, followed by its size. */
     bool is_from_summary;      /* The file's own header and index have not been read. */
     bool has_doubts;           /* Whether any of its runs is in doubt. */
