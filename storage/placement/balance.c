@@ -256,10 +256,12 @@ static bool spread_over_zones(const struct cluster_load *s, struct balance_step 
     return false;
 }
 
+/* The system group comes last, because the placement controller moves with it. */
 static bool lead_from_preferred_zone(const struct cluster_load *s, struct balance_step *step)
 {
     const struct balance_view *v = s->view;
-    for (uint32_t i = 1; i < v->n_groups; i++) {
+    for (uint32_t turn = 1; turn <= v->n_groups; turn++) {
+        uint32_t i = turn % v->n_groups;
         const struct balance_group *g = &v->groups[i];
         struct node_set fit = find_group_leaders(v, g);
         if (!node_set_overlaps(fit, v->preferred_zone) || node_set_has(fit, g->leader) ||
@@ -338,17 +340,18 @@ static bool attract_leader(const struct balance_view *v, struct balance_step *st
             *step = (struct balance_step){BALANCE_ATTRACT, i + 1, g->leader, to};
     }
     const struct balance_group *system = &v->groups[0];
-    uint32_t user = system->demand.dominant;
-    bool moves_system = !step->kind && user != system->leader && may_lead(v, system, user) &&
-                        !system->demand.is_resting && !system->demand.is_backing_off;
-    if (moves_system)
+    uint32_t user = may_lead(v, system, v->preferred) ? v->preferred
+                    : system->demand.is_resting       ? 0
+                                                      : system->demand.dominant;
+    if (!step->kind && user != system->leader && may_lead(v, system, user) &&
+        !system->demand.is_backing_off)
         *step = (struct balance_step){BALANCE_ATTRACT, PLACE_SYSTEM_GROUP, system->leader, user};
     if (step->kind)
         snprintf(step->text, sizeof step->text,
                  "transfer the leadership of group %u from node %u to node %u, which %s",
                  step->group, step->from, step->to,
-                 step->to == v->preferred && !moves_system ? "is the preferred leader"
-                                                           : "sends most of its requests");
+                 step->to == v->preferred ? "is the preferred leader"
+                                          : "sends most of its requests");
     return step->kind != BALANCE_NONE;
 }
 

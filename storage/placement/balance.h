@@ -14,15 +14,16 @@
  *    number of bytes. Then do the same if its replicas get more than 1.25 times the mean load.
  * 5. Move the leadership of a data group to the preferred node, or else to the node that sends most
  *    of its requests (leader_affinity.h), unless that node is saturated. Then move the leadership
- *    of the system group to the node that sends most of the requests for sequences.
+ *    of the system group to the preferred node, or else to the node that sends most of the requests
+ *    for sequences.
  * 6. Move the leadership of a data group away from a node that leads more than 1.15 times the mean
  *    load. Then move leaderships until no transfer can reduce a difference of two between nodes
  *    without making the load less even. Leaders that are on the preferred node or with their
  *    clients count, but are not moved.
  *
  * Zones take precedence over rules 2 to 6. A replica of any group first moves out of a zone that
- * has too many of them (zone_map.h), and no other rule moves one into such a zone. A data group
- * with a replica in the preferred zone is led from there, unless the preferred node can lead it.
+ * has too many of them (zone_map.h), and no other rule moves one into such a zone. A group with a
+ * replica in the preferred zone is led from there, unless the preferred node can lead it.
  *
  * If the replica to be moved is the leader, its leadership is transferred first, as a separate
  * step.
@@ -74,8 +75,8 @@ struct balance_view {
     /* Whether all replicas are on eligible nodes and no move is in progress. If not, the only
      * possible step is to move leadership off a slow disk. */
     bool is_calm;
-    uint32_t preferred; /* The node that should lead all data groups that it can, or 0 for none. */
-    struct node_set preferred_zone; /* The nodes of the zone that should lead the data groups. */
+    uint32_t preferred; /* The node that should lead all groups that it can, or 0 for none. */
+    struct node_set preferred_zone; /* The nodes of the zone that should lead the groups. */
     struct zone_map zones;
     /* The most requests per second that the groups led by an unsaturated node receive. */
     uint64_t node_requests_max;

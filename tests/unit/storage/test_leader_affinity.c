@@ -49,7 +49,7 @@ static void check_attraction(const struct balance_step *step)
         node_set_minus(node_set_minus(node_set_intersect(g->holders, view.nodes), view.slow),
                        view.full),
         step->to));
-    if (step->to == view.preferred && step->group != PLACE_SYSTEM_GROUP)
+    if (step->to == view.preferred)
         return;
     for (uint32_t i = 1; i < view.n_groups; i++)
         led += view.groups[i].leader == step->to ? view.groups[i].demand.requests : 0;
@@ -115,7 +115,7 @@ static void test_system_group_follows_last(void **state)
     assert_int_equal(view.groups[0].leader, 2);
     view.preferred = 3;
     run(100);
-    assert_true(view.groups[1].leader == 3 && view.groups[0].leader == 2);
+    assert_true(view.groups[1].leader == 3 && view.groups[0].leader == 3);
     assert_int_equal(run(100), 0);
 }
 
@@ -188,8 +188,9 @@ static void test_preferred_node(void **state)
     start_cluster(3);
     view.preferred = 3;
     load[1][1] = 1000;
-    assert_int_equal(run(100), 2);
+    assert_int_equal(run(100), 3);
     assert_true(view.groups[1].leader == 3 && view.groups[2].leader == 3);
+    assert_int_equal(view.groups[0].leader, 3);
     balance_next(&view, &step);
     assert_non_null(strstr(step.text, "on the preferred node"));
     view.slow = node_set_of(3);
@@ -229,7 +230,7 @@ static void test_steady_load_terminates(void **state)
             }
             attractions = 0;
             run(100);
-            assert_true(attractions <= n);
+            assert_true(attractions <= n + 1);
             total += attractions;
             assert_int_equal(run(70), 0);
         }

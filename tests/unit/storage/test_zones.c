@@ -190,6 +190,7 @@ static void test_preferred_zone(void **state)
     preferred_zone = "b";
     settle();
     preferred_zone = "";
+    assert_int_equal(view.groups[0].leader % 3, 2);
     balance_count(&view, shares);
     for (uint32_t node = 1; node <= 9; node++) {
         assert_int_equal(shares[node].copies, 3);
