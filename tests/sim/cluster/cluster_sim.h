@@ -62,6 +62,7 @@ struct cluster_config {
     bool verbose;     /* the nodes' logs and every fault to stderr */
     bool syncs;       /* With `round_trips`, syncs are counted instead: cluster_commit_costs.c. */
     bool load;        /* With `round_trips`, many clients compete instead: cluster_load.c. */
+    bool targets;     /* With `round_trips`, nodes are far apart instead: cluster_targets.c. */
 };
 
 struct cluster_result {

@@ -20,6 +20,7 @@
  *       --everything               members, all changes, damage, versions and backup
  *       --lists                    clients append to lists, and their history is checked
  *       --round-trips              measures typical transactions, and fails above their limits
+ *       --targets                  checks the round trips between regions
  *       --commit-costs             checks that concurrent commits share their WAL syncs
  *       --load                     checks that many clients do not make each call more expensive
  *       --scale N,...              measures clusters of these sizes (cluster_scale.h)
@@ -112,7 +113,7 @@ static int usage(void)
                     "[--slow-disk] [--damage] [--versions] [--backup] [--everything] "
                     "[--lists] [--failovers] [--round-trips] [--forwarding] [--optimizations TEXT] "
                     "[--scale N,...] [--high-numbers N] [--recovery] [--queries] [--freeze] "
-                    "[--slow-links] [--fence] "
+                    "[--slow-links] [--fence] [--targets] "
                     "[--links] [--commit-costs] [--load] [--verbose]\n");
     return 2;
 }
@@ -238,7 +239,8 @@ static bool take_flag(struct orders *o, const char *name)
         return c->calm = c->round_trips = c->syncs = true;
     if (!strcmp(name, "--load"))
         return c->calm = c->round_trips = c->load = true;
-    if (!strcmp(name, "--round-trips")) {
+    if (!strcmp(name, "--round-trips") || !strcmp(name, "--targets")) {
+        c->targets = !strcmp(name, "--targets");
         o->to = o->from;
         return c->calm = c->round_trips = true;
     }

@@ -57,6 +57,8 @@ uint32_t world_count_settled(const struct world *w);
 
 /* Measures the round trips of typical transactions, instead of running the workload. */
 void round_trips_run(struct world *w);
+/* Checks the round trips between regions, instead of running the workload. */
+void targets_run(struct world *w);
 /* Measures the syncs of commits in several groups, instead of running the workload. */
 void commit_costs_run(struct world *w);
 /* Measures what many clients cost one another, instead of running the workload. */

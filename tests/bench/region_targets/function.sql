@@ -1,0 +1,2 @@
+-- A function with 20 writes.
+SELECT place(:i);
