@@ -25,6 +25,7 @@
 #include "base/os/env_uv_shell.h"
 #include "base/os/mem_trim.h"
 #include "server/config/config.h"
+#include "server/node/demo_network.h"
 #include "server/node/library_memory.h"
 #include "server/node/memory_defense.h"
 #include "server/node/node.h"
@@ -97,6 +98,11 @@ static const char help_text[] =
     "  --dir DIR              The directory for their data, which is kept. Default: cairn-demo\n"
     "  --sql-port PORT        The SQL port of the first node. The others follow. Default: 7432\n"
     "  --zones NAME,...       Assign these zones to the nodes in turn.\n"
+    "  --regions NAME,...     Simulate up to five regions. Each has three nodes in three zones,\n"
+    "                         unless --nodes is given. A region is cut off while the file\n"
+    "                         DIR/cut-NAME exists.\n"
+    "  --delays MS,...        The round trip between regions: one for all pairs, or one for\n"
+    "                         each pair, in the order 1-2, 1-3, 2-3. Default: 30\n"
     "  --no-shell             Do not open a SQL shell. Stop the demo with SIGTERM or Ctrl-C.\n"
     "  --settings, --cores, --store-key and --insecure apply to all nodes, as with start.\n"
     "  Several nodes share the machine, so each of them has one core unless --cores is given.\n"
@@ -270,7 +276,8 @@ static int load_config(struct startup *s)
 {
     struct err err;
     struct task task;
-    int rc = env_uv_create(&(struct env_uv_config){.root = "."}, &s->env, &err);
+    struct env_uv_config env_config = {.root = ".", .source_host = s->command_line.source_host};
+    int rc = env_uv_create(&env_config, &s->env, &err);
     if (!rc) {
         task_init_thread(&task, s->env);
         s->zones = zone_cache_create(s->env);
@@ -492,14 +499,17 @@ static int check_config(struct startup *s)
 struct demo_node {
     pid_t pid;
     char store[600], sql[64], rpc[64], http[64], zone[2 * STORE_ZONE_MAX];
+    /* With regions, the node listens at proxied_rpc, and the simulated network at rpc. */
+    char *region, proxied_rpc[64], source_host[DEMO_HOST_BYTES];
 };
 
 struct demo {
     int n;
-    struct demo_node nodes[16];
+    struct demo_node nodes[DEMO_NODES_MAX];
     char join[16 * 40];
     char dir[512];
     char *mode; /* the option that tells its nodes how secure they are */
+    struct demo_network network;
 };
 
 /* The demo chooses the options of its nodes. They must not inherit those of a real node, with which
@@ -515,7 +525,6 @@ static int isolate_demo(struct startup *s)
     s->command_line.environment = NULL;
     if (load_config(s))
         return 1;
-    env_uv_destroy(s->env);
     for (const struct config_entry *e = s->config.entries; e; e = e->next)
         if (option_find(e->name) >= 0)
             return complain("the settings file of a demo cannot contain the option", e->name);
@@ -530,7 +539,8 @@ static void plan_demo(struct demo *d, const struct options *o)
     token_format(&token, word);
     setenv("CAIRN_TOKEN", o->insecure ? "" : word, true); /* others could read a command line */
     d->mode = o->insecure ? "--insecure" : "--of-demo";
-    d->n = o->nodes;
+    bool is_default = o->given[OPTION_ID_nodes].source == CONFIG_DEFAULT;
+    d->n = is_default && o->regions ? 3 * d->network.region_count : o->nodes;
     snprintf(d->dir, sizeof d->dir, "%s", o->dir ? o->dir : "cairn-demo");
     for (int i = 0; i < d->n; i++) {
         struct demo_node *n = &d->nodes[i];
@@ -557,6 +567,29 @@ static int assign_zones(struct demo *d, const char *list)
     return 0;
 }
 
+/* Gives each region consecutive nodes, which are in different zones unless --zones says otherwise.
+ */
+static int assign_regions(struct demo *d, const struct options *o)
+{
+    struct demo_network *network = &d->network;
+    if (d->n < network->region_count)
+        return complain("--nodes must be at least the number of", "--regions");
+    network->node_count = d->n;
+    network->dir = d->dir;
+    network->advertised_port = (uint16_t)(o->sql_port + 100);
+    network->real_port = (uint16_t)(o->sql_port + 300);
+    for (int i = 0; o->regions && i < d->n; i++) {
+        struct demo_node *n = &d->nodes[i];
+        int region = demo_network_region_of(network, i);
+        n->region = network->regions[region];
+        demo_network_source_host(region, n->source_host);
+        snprintf(n->proxied_rpc, sizeof n->proxied_rpc, "127.0.0.1:%d", network->real_port + i);
+        if (!o->zones)
+            snprintf(n->zone, sizeof n->zone, "%s-%c", n->region, 'a' + i % 3);
+    }
+    return 0;
+}
+
 static pid_t spawn_node(const char *program, struct demo *d, struct demo_node *n, const char *cores,
                         const struct options *o)
 {
@@ -574,17 +607,9 @@ static pid_t spawn_node(const char *program, struct demo *d, struct demo_node *n
     sigset_t none;
     sigemptyset(&none);
     sigprocmask(SIG_SETMASK, &none, NULL);
-    char *args[] = {(char *)program, "start",
-                    "--store",       n->store,
-                    "--sql",         n->sql,
-                    "--rpc",         n->rpc,
-                    "--http",        n->http,
-                    d->mode,         NULL,
-                    NULL,            NULL,
-                    NULL,            NULL,
-                    NULL,            NULL,
-                    NULL,            NULL,
-                    NULL,            NULL};
+    char *rpc = n->region ? n->proxied_rpc : n->rpc;
+    char *args[32] = {(char *)program, "start", "--store", n->store, "--sql", n->sql,
+                      "--rpc",         rpc,     "--http",  n->http,  d->mode};
     size_t n_args = 0;
     while (args[n_args])
         n_args++;
@@ -603,6 +628,12 @@ static pid_t spawn_node(const char *program, struct demo *d, struct demo_node *n
     if (*n->zone) {
         args[n_args++] = "--zone";
         args[n_args++] = n->zone;
+    }
+    if (n->region) {
+        args[n_args++] = "--advertise-rpc";
+        args[n_args++] = n->rpc;
+        args[n_args++] = "--source-host";
+        args[n_args++] = n->source_host;
     }
     if (d->n > 1) {
         args[n_args++] = "--join";
@@ -635,16 +666,16 @@ static enum knock knock(const char *address, bool ask)
 /* Another demo's nodes would answer in the place of ours, which cannot start: look first. */
 static bool are_ports_free(const struct demo *d)
 {
-    for (int i = 0; i < d->n * 3; i++) {
-        const struct demo_node *n = &d->nodes[i / 3];
-        const char *address = i % 3 == 0 ? n->sql : i % 3 == 1 ? n->rpc : n->http;
-        if (knock(address, false) == NOBODY)
+    for (int i = 0; i < d->n * 4; i++) {
+        const struct demo_node *n = &d->nodes[i / 4];
+        const char *address = (const char *[]){n->sql, n->rpc, n->http, n->proxied_rpc}[i % 4];
+        if (!*address || knock(address, false) == NOBODY)
             continue;
         fprintf(
             stderr,
             "cairnd: %s is in use, possibly by another demo. Choose other ports with --sql-port "
-            "PORT (the demo uses three ports each from PORT, PORT + 100 and PORT + 200)\n",
-            address);
+            "PORT (each node uses one port from PORT, PORT + 100 and PORT + 200 on%s)\n",
+            address, n->region ? ", and one from PORT + 300 on" : "");
         return false;
     }
     return true;
@@ -702,6 +733,10 @@ static int wait_for_all(struct demo *d)
                     return 1;
                 }
             }
+            if (atomic_load(&d->network.has_failed)) {
+                say_why(&d->network.failure);
+                return 1;
+            }
             if (asked_to_stop())
                 return 1;
             sleep_ms(20);
@@ -757,17 +792,42 @@ static void run_shell(const char *program, const struct demo *d, const sigset_t 
         sigwait(signals, &signal);
 }
 
-static int run_demo(const char *argv0, const struct options *o)
+static void print_demo(const struct demo *d)
+{
+    const struct demo_network *network = &d->network;
+    for (int i = 0; i < d->n; i++) {
+        const struct demo_node *n = &d->nodes[i];
+        printf("node %d pid=%d sql=postgresql://cairn@%s/cairn rpc=%s http=%s store=%s%s%s\n",
+               i + 1, (int)n->pid, n->sql, n->rpc, n->http, n->store, n->region ? " region=" : "",
+               n->region ? n->region : "");
+    }
+    for (int a = 0; a < network->region_count; a++)
+        for (int b = a + 1; b < network->region_count; b++)
+            printf("round trip from %s to %s: %u ms\n", network->regions[a], network->regions[b],
+                   network->round_trip_ms[a][b]);
+    if (network->region_count > 1)
+        printf("to cut a region off, create the file %s/cut-%s, and delete it to reconnect\n",
+               d->dir, network->regions[0]);
+    printf("ready\n");
+    fflush(stdout);
+}
+
+static int run_demo(const char *argv0, const struct options *o, struct env *env)
 {
     static struct demo d;
+    struct err err;
     char program[512];
     ssize_t n = readlink("/proc/self/exe", program, sizeof program - 1);
     snprintf(program + (n > 0 ? n : 0), sizeof program - (size_t)(n > 0 ? n : 0), "%s",
              n > 0 ? "" : argv0);
     if (o->dir && strlen(o->dir) >= sizeof d.dir)
         return complain("the path of --dir is too long", NULL);
+    if (o->delays && !o->regions)
+        return complain("--delays needs", "--regions");
+    if (o->regions && demo_network_parse(&d.network, o->regions, o->delays, &err))
+        return complain(err.message, NULL);
     plan_demo(&d, o);
-    if (assign_zones(&d, o->zones))
+    if (assign_zones(&d, o->zones) || assign_regions(&d, o))
         return 2;
     if (!are_ports_free(&d))
         return 1;
@@ -777,18 +837,19 @@ static int run_demo(const char *argv0, const struct options *o)
     }
     sigset_t signals;
     block_signals(&signals);
+    if (!o->regions) {
+        env_uv_destroy(env);
+    } else if (demo_network_start(&d.network, env, &env_uv_local, &err)) {
+        say_why(&err);
+        return 1;
+    }
     char cores[16];
     snprintf(cores, sizeof cores, "%d", o->cores ? o->cores : 1);
     for (int i = 0; i < d.n; i++)
         d.nodes[i].pid = spawn_node(program, &d, &d.nodes[i], cores, o);
     int rc = wait_for_all(&d);
     if (!rc) {
-        for (int i = 0; i < d.n; i++)
-            printf("node %d pid=%d sql=postgresql://cairn@%s/cairn rpc=%s http=%s store=%s\n",
-                   i + 1, (int)d.nodes[i].pid, d.nodes[i].sql, d.nodes[i].rpc, d.nodes[i].http,
-                   d.nodes[i].store);
-        printf("ready\n");
-        fflush(stdout);
+        print_demo(&d);
         int signal;
         if (!o->no_shell && isatty(0))
             run_shell(program, &d, &signals);
@@ -849,5 +910,5 @@ int main(int argc, char **argv)
     if (is_start)
         return start_server(&startup, argv);
     int rc = isolate_demo(&startup);
-    return rc ? rc : run_demo(argv[0], &startup.command_line);
+    return rc ? rc : run_demo(argv[0], &startup.command_line, startup.env);
 }

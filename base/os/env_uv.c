@@ -567,6 +567,10 @@ const struct env_ops env_uv_ops = {
 int env_uv_create(const struct env_uv_config *config, struct env **out, struct err *err)
 {
     const char *root = config->root ? config->root : ".";
+    struct sockaddr_in source = {0};
+    if (config->source_host && uv_ip4_addr(config->source_host, 0, &source))
+        return err_set(err, ERR_INVALID_PARAMETER_VALUE, "\"%s\" is not an IPv4 address",
+                       config->source_host);
     int root_fd = open(root, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (root_fd < 0)
         return err_set(err, ERR_IO_ERROR, "could not open directory \"%s\": %s", root,
@@ -576,6 +580,7 @@ int env_uv_create(const struct env_uv_config *config, struct env **out, struct e
     env->env.log = &env->log;
     env->root = mem_strdup(root);
     env->root_fd = root_fd;
+    env->source = source;
     env->log_fd = config->log_fd ? config->log_fd : STDERR_FILENO;
     env->cpu_count = (uint32_t)uv_available_parallelism();
     env->files_max = uv_limits_raise_files();

@@ -28,6 +28,8 @@ struct env_uv_config {
     const char *root;      /* relative paths start here; must exist; NULL: the current directory */
     uint32_t worker_count; /* 0: CPUs, at least 4 */
     int log_fd;            /* 0: standard error */
+    /* The IPv4 address from which connections to 127.0.0.1 are made, or NULL for the default. */
+    const char *source_host;
 };
 
 MUST_CHECK int env_uv_create(const struct env_uv_config *config, struct env **out, struct err *err);

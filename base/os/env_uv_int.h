@@ -70,6 +70,7 @@ struct env_uv {
     pthread_mutex_t ports_lock;
     uint16_t ports[PORTS_MAX]; /* this process listens there already */
     int port_count;
+    struct sockaddr_in source; /* Its family is 0 unless env_uv_config.source_host was set. */
 };
 
 struct uv_core {

@@ -573,6 +573,15 @@ static void on_connected(uv_connect_t *req, int status)
         task_wake(c->task);
 }
 
+static int bind_source(struct uv_sock *s, const struct sockaddr_storage *to)
+{
+    const struct env_uv *env = container_of(s->sock.env, struct env_uv, env);
+    if (!env->source.sin_family || to->ss_family != AF_INET ||
+        ((const struct sockaddr_in *)to)->sin_addr.s_addr != htonl(INADDR_LOOPBACK))
+        return 0;
+    return uv_tcp_bind(&s->tcp, (const struct sockaddr *)&env->source, 0);
+}
+
 static int connect_to(struct task *task, const struct sockaddr_storage *address, const char *who,
                       struct sock **out, struct err *err)
 {
@@ -580,7 +589,9 @@ static int connect_to(struct task *task, const struct sockaddr_storage *address,
     snprintf(s->peer, sizeof s->peer, "%s", who);
     struct connecting *c = mem_zalloc(1, sizeof *c);
     c->task = task;
-    int rc = uv_tcp_connect(&c->req, &s->tcp, (const struct sockaddr *)address, on_connected);
+    int rc = bind_source(s, address);
+    if (!rc)
+        rc = uv_tcp_connect(&c->req, &s->tcp, (const struct sockaddr *)address, on_connected);
     if (rc) {
         free(c);
         set_uv(err, rc, "connect to", s->peer);
