@@ -141,6 +141,7 @@ static void check_targets(struct target_run *r)
         missed_count += !check_target(r, &target);
     if (!file || fclose(file) != 0 || !count)
         cluster_work_fail(r->w->work, "could not read " FOLDER "targets.txt");
+    (void)fflush(stdout);
     if (missed_count)
         cluster_work_fail(r->w->work, "%u cases take too many round trips", missed_count);
 }
