@@ -43,6 +43,7 @@ struct node_config {
     const char *store;
     const char *sql, *rpc, *http;                   /* host:port; http NULL = none */
     const char *join;                               /* NULL = alone */
+    const char *region;                             /* NULL = the recorded one, if any */
     const char *zone;                               /* NULL = the recorded one, if any */
     /* The addresses that others connect to. NULL stands for the listening address. */
     const char *advertised_sql, *advertised_rpc, *advertised_http;

@@ -51,6 +51,9 @@ struct cluster_observation {
     /* The highest cluster version that each live node supports, indexed by node ID. */
     uint32_t levels[STORE_NODES_MAX + 1];
     uint32_t epochs[STORE_NODES_MAX + 1];
+    struct region_list preferred_regions; /* The setting `preferred_leader_region`. */
+    /* The numbers of groups that resharding has asked for, by the tablespaces' slots. */
+    uint32_t groups_wanted[1 + TABLESPACES_MAX];
 };
 
 /* The administrative commands. Their numbers are sent between nodes, so only append to this list.
@@ -77,6 +80,13 @@ enum admin_command_kind {
     /* Asks the balancer for as many data groups as the node ID says (WORKLOAD_LEVEL). The result's
      * node is the number that the cluster is going to have. */
     ADMIN_ADD_GROUPS,
+    /* The following need REGION_LEVEL. The first acts as ADMIN_SET_ZONE, and also records the
+     * node's region. The zone may then be empty. */
+    ADMIN_SET_REGION,
+    /* These have a tablespace in place of a nonce, as ADMIN_ADD_GROUPS has (tablespace_admin.h). */
+    ADMIN_SET_TABLESPACE,
+    ADMIN_DROP_TABLESPACE,
+    ADMIN_SHOW_TABLESPACE,
     ADMIN_COMMANDS_END
 };
 
@@ -93,6 +103,7 @@ struct admin_command {
     bool has_sequence;
     /* The sequence number that the sender believes the controller expects next. */
     uint64_t sequence;
+    struct place_policy policy; /* For ADMIN_SET_TABLESPACE. */
 };
 
 enum { ADMIN_TEXT_MAX = 300 };

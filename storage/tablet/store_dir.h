@@ -21,6 +21,8 @@
  *                   from level 11 on: varint generation, first group, joined and removed version
  *         From level 11 on, each set of nodes is written by node_set_put instead of as a u64.
  *         If a group has been recovered, the section in recovery_record.h follows.
+ *         From level 14 on, if there are regions or tablespaces, bit 1 of `complete` is set, and the
+ *         section in tablespace_record.h precedes that one.
  *
  * The nodes and who holds which group are the roster (membership.md). As long as it is the one the
  * cluster was formed with, version 0, none is written. The file has the lowest format that can say
@@ -52,6 +54,7 @@
 #include "storage/tablet/node_set.h"
 #include "storage/tablet/place.h"
 #include "storage/tablet/recovery_record.h"
+#include "storage/tablet/tablespace_record.h"
 
 struct env;
 struct file;
@@ -74,6 +77,7 @@ struct store_node {
     uint64_t nonce;         /* of the process that asked to join: it may ask twice */
     uint32_t drained_epoch; /* in this boot it shall lead nothing */
     char zone[STORE_ZONE_MAX]; /* Empty if the node has none (zone_map.h). */
+    char region[REGION_NAME_SIZE]; /* Empty if the node has none (place_policy.h). */
     uint32_t generation;       /* How many nodes have had this number before. */
     uint32_t first_group;      /* Groups with a lower ID were born under a former holder. */
     /* The versions of the record that added and removed the node, or 0 before STORE_REUSE_LEVEL. */
@@ -94,6 +98,7 @@ struct store_roster {
     struct node_set born[PLACE_DATA_GROUPS_MAX]; /* the first voters of each added group */
     uint8_t replication_factor; /* The replicas of each data group, or 0 for PLACE_REPLICAS. */
     struct recovery_record recovery;
+    struct tablespace_record tablespaces;
 };
 
 struct store_identity {
@@ -155,6 +160,12 @@ static inline struct node_set store_identity_holding(const struct store_identity
 static inline uint32_t store_identity_replication_factor(const struct store_identity *id)
 {
     return id->roster.replication_factor ? id->roster.replication_factor : PLACE_REPLICAS;
+}
+
+/* Returns the nodes that have not been removed, and are not leaving. */
+static inline struct node_set store_identity_staying(const struct store_identity *id)
+{
+    return node_set_minus(store_identity_known(id), id->roster.leaving);
 }
 
 /* Fills groups[1 + n_data_groups]: where each began. */

@@ -72,6 +72,7 @@ struct store_peer {
     _Atomic uint8_t pressure; /* Its write pressure (store_stall.h). */
     _Atomic uint64_t round_trip_us; /* See store_link.h. */
     uint64_t unanswered_us;         /* Core 0: the time of the first ping since its last pong. */
+    struct shared_node_set region;  /* See store_region_nodes. */
     _Atomic bool is_switching;      /* The path to it is being replaced (links.md, N6). */
 };
 
@@ -107,6 +108,9 @@ struct store_route_entry {
     struct shared_node_set holders; /* where it belongs */
     struct shared_node_set
         settled; /* where it is, as applied here; none while it is being changed */
+    /* Where its read-only replicas belong, and its learners as applied here. */
+    struct shared_node_set readers, learners;
+    _Atomic uint32_t tablespace;
     _Atomic bool leads;
     _Atomic bool has_tablets;
     bool is_new; /* has come in this boot: no log was ever written for it here */
@@ -138,7 +142,7 @@ struct store {
     struct shared_node_set
         nonvoting;                 /* Nodes that hold replicas but should not vote (zone_map.h). */
     struct shared_node_set unaware; /* See struct recovery_record. */
-    _Atomic bool has_recovered_group;
+    _Atomic bool has_recovered_group, has_regions;
     struct buf roster_bytes;       /* core 0: for who has an older one */
     struct buf roster_heard;       /* core 0: a newer one, for the keeper */
     struct wait_queue roster_news; /* which waits here */
@@ -230,6 +234,20 @@ static inline bool store_has_bug(const struct store *store, enum store_bug bug)
     return __builtin_expect((store->config.bugs & bug) != 0, 0);
 }
 
+/* Returns whether the node is assigned a voting or a read-only replica of the group. */
+static inline bool store_route_has(const struct store_route_entry *route, uint32_t node)
+{
+    return node_set_has(node_set_load(&route->holders), node) ||
+           node_set_has(node_set_load(&route->readers), node);
+}
+
+/* Returns whether the group's members, as applied here, are those that it is assigned. */
+static inline bool store_route_is_settled(const struct store_route_entry *route)
+{
+    return node_set_equal(node_set_load(&route->settled), node_set_load(&route->holders)) &&
+           node_set_equal(node_set_load(&route->learners), node_set_load(&route->readers));
+}
+
 /* What this node's leaders may ask to be allowed to read at: hlc.h's time. */
 hlc_time store_read_limit_now(struct store *store);
 struct store_route_entry *store_find(const struct store *store, uint32_t group_id);
@@ -285,5 +303,7 @@ int store_groups_add(struct task *task, struct store *store, struct err *err) MU
 /* store_membership.c: from now on everything goes by the identity's roster; the keeper's fiber. */
 void store_roster_publish(struct store *store);
 void store_roster_keep(struct task *task, void *arg);
+/* store_regions.c: publishes the identity's regions, tablespaces and read-only replicas. */
+void store_regions_publish(struct store *store);
 
 #endif
