@@ -106,6 +106,7 @@ enum txn_op {
     TXN_OP_BACKFILL = 50,   /* txn_backfill.h */
     TXN_OP_READ_INDEX = 60, /* txn_read_index.h */
     TXN_OP_CLOCK = 70,      /* clock_service.h */
+    TXN_OP_HISTORY_MARKED = 74, /* As HISTORY_HELD, after a mark (sized; u64). Level 14. */
     TXN_OP_HISTORY_WITHOUT = 75,
     TXN_OP_HISTORY_HELD = 76, /* As HISTORY, with the rules of kv_hold.h. Level 13. */
     TXN_OP_COPY_READ = 77,
