@@ -112,6 +112,8 @@ enum txn_op {
     TXN_OP_COPY_READ = 77,
     TXN_OP_COPY_CONFLICTS = 78, /* txn_copy_conflicts.h */
     TXN_OP_JOURNAL = 80,        /* txn_journal.h */
+    TXN_OP_DELEGATE = 85,       /* txn_delegate_call.h */
+    TXN_OP_ADVISORY_HOLDERS = 86, /* kv_advisory.h */
 };
 /* deadlock_detected as the first version counts errors: the only reason it was ever sent with. */
 enum { TXN_CANCEL_DEADLOCK = 63 };

@@ -74,6 +74,7 @@ struct txn_group {
     struct counter_table counters;
     struct counter_writer counter_writer;
     struct wait_queue counter_news; /* woken when values are about to be reserved */
+    struct delegate_table *delegates; /* It is NULL until the group borrows a sequence's values. */
     hlc_time reinserted_ts; /* no row was inserted over a committed deletion later than this one */
     struct serial_table serial;
     struct wait_queue serial_news; /* woken when one of `serial` ends or takes another stamp */

@@ -349,6 +349,8 @@ static int dispatch_call(struct task *task, struct txn_group *g, const struct tx
     case TXN_OP_ADOPT:
     case TXN_OP_PARKED:
         return eval_prepared(task, g, call, result, err);
+    case TXN_OP_DELEGATE:
+    case TXN_OP_ADVISORY_HOLDERS:
     case TXN_OP_END:
     case TXN_OP_SCAN:
     case TXN_OP_FIRST_SCAN:
