@@ -15,11 +15,14 @@
  * only after the client has sent the protocol's COMMIT request.
  */
 
-/* Returns true if the statement is CALL cairn_backup(). */
+/* Returns true if the statement is CALL cairn_backup() or CALL cairn_set_role(). */
 bool backup_call_is(const struct ast_node *stmt);
 /* Serves backup or restore requests from the client until a restore is complete or an error ends
  * the statement. */
 int backup_call_run(struct task *task, struct utility_run *u, struct err *err) MUST_CHECK;
+
+/* Registers the request with which a demotion waits for a node's commits (role_call.h). */
+void role_call_serve(struct sql_node *node);
 
 /* A client runs a restore job, so the server only cleans up after it. */
 extern const struct job_ops restore_job_ops;

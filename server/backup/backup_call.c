@@ -10,6 +10,7 @@
 #include "server/backup/backup.h"
 #include "server/backup/backup_sources.h"
 #include "server/backup/restore_call.h"
+#include "server/backup/role_call.h"
 #include "server/monitor/measurement.h"
 #include "server/query/portal/portal.h"
 #include "server/session/audit.h"
@@ -372,12 +373,16 @@ static int serve_one_request(struct call *c, struct err *err)
 bool backup_call_is(const struct ast_node *stmt)
 {
     const struct ast_func_call *f = ast_is(call_stmt, stmt) ? ast_to(call_stmt, stmt)->call : NULL;
+    if (role_call_is(stmt))
+        return true;
     return f && ast_count(f->name) == 1 && !ast_count(f->args) &&
            strcmp(ast_string_at(f->name, 0), "cairn_backup") == 0;
 }
 
 int backup_call_run(struct task *task, struct utility_run *u, struct err *err)
 {
+    if (role_call_is(u->node))
+        return role_call_run(task, u, err);
     struct call c = {.task = task, .s = u->s, .request = {.task = task}};
     const struct cat_object *role = catalog_view_object(&u->s->view, u->s->role_oid);
     if (!role || !role->role || !role->role->superuser)

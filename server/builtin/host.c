@@ -26,6 +26,7 @@
 #include "server/session/session_random.h"
 #include "server/session/session_role.h"
 #include "server/session/session_snapshot.h"
+#include "server/session/session_standby.h"
 #include "server/session/session_txid.h"
 #include "storage/tablet/store.h"
 #include "types/type/array.h"
@@ -318,10 +319,12 @@ static int session_call(struct host_answer *a, enum host_func func, struct err *
         answer_bool(a, true);
         return 0;
     case HOST_PG_IS_IN_RECOVERY:
-        answer_bool(a, false);
+        answer_bool(a, sql_node_is_in_recovery(s->node));
         return 0;
     case HOST_TXID_CURRENT:
     case HOST_PG_CURRENT_XACT_ID:
+        if (session_forbid_recovery(s, "pg_current_xact_id()", err))
+            return err->code;
         answer_int(a, session_txid(s));
         return 0;
     case HOST_INET_SERVER_PORT:

@@ -12,6 +12,7 @@
 #include "server/session/node_settings.h"
 #include "server/session/replication_hooks.h"
 #include "server/session/session_role.h"
+#include "server/session/session_standby.h"
 #include "server/session/session_txid.h"
 #include "storage/lsm/lsm.h"
 #include "storage/tablet/store.h"
@@ -201,6 +202,29 @@ static void answer_filenode(struct host_answer *a)
         answer_null(a);
 }
 
+static int answer_replay_pause(struct host_answer *a, enum host_func func, struct err *err)
+{
+    if (!sql_node_is_in_recovery(a->host->session->node)) {
+        err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "recovery is not in progress");
+        return err_hint(err, "Recovery control functions can only be executed during recovery.");
+    }
+    if (func == HOST_PG_IS_WAL_REPLAY_PAUSED)
+        answer_bool(a, false);
+    else
+        answer_text(a, "not paused");
+    return 0;
+}
+
+static void answer_replay_time(struct host_answer *a)
+{
+    struct cluster_role role;
+    cluster_role_read(a->view->catalog, &role);
+    if (role.applied_ts)
+        answer_int(a, (int64_t)(hlc_micros(role.applied_ts) - SQL_EPOCH_US));
+    else
+        answer_null(a);
+}
+
 int host_server_call(struct host_answer *a, enum host_func func, struct err *err)
 {
     const struct sql_node *node = a->host->session->node;
@@ -213,8 +237,10 @@ int host_server_call(struct host_answer *a, enum host_func func, struct err *err
         return answer_checkpoint(a, err);
     case HOST_PG_IS_WAL_REPLAY_PAUSED:
     case HOST_PG_GET_WAL_REPLAY_PAUSE_STATE:
-        err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "recovery is not in progress");
-        return err_hint(err, "Recovery control functions can only be executed during recovery.");
+        return answer_replay_pause(a, func, err);
+    case HOST_PG_LAST_XACT_REPLAY_TIMESTAMP:
+        answer_replay_time(a);
+        return 0;
     case HOST_PG_LS_WALDIR:
         return list_files(a, arena_printf(a->arena, "%s/log", node->store_path), err);
     case HOST_PG_LS_TMPDIR:
@@ -236,7 +262,7 @@ int host_server_call(struct host_answer *a, enum host_func func, struct err *err
         answer_bool(a, false);
         return 0;
     default:
-        /* The others ask about a standby, a log collector, a relation's own file, a libc locale or
+        /* The others ask about received WAL, a log collector, a relation's own file, a libc locale or
          * a TOAST value. PostgreSQL, too, says NULL if there is none. */
         answer_null(a);
         return 0;

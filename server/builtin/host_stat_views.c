@@ -4,6 +4,7 @@
 #include "server/job/job.h"
 #include "server/monitor/view_rows.h"
 #include "server/session/wait_name.h"
+#include "server/status/standby_status.h"
 #include "server/subscription/subscription_view.h"
 
 static int add_wait_events(struct view *v, struct err *err)
@@ -72,6 +73,7 @@ static const struct {
      1 << PROGRESS_CREATE_INDEX | 1 << PROGRESS_CREATE_INDEX_CONCURRENTLY | 1 << PROGRESS_REINDEX},
     {"cairn_stat_usage", view_usage, VIEW_BY_NODE},
     {"cairn_stat_progress", view_progress, 0, UINT32_MAX},
+    {"cairn_stat_standby", standby_status_view},
     {"cairn_jobs", job_sql_view},
     {"cairn_stat_job_errors", job_sql_errors_view},
     {"pg_subscription", subscription_view_definitions},

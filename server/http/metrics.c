@@ -13,6 +13,7 @@
 #include "server/status/backup_status.h"
 #include "server/status/link_status.h"
 #include "server/status/replication_status.h"
+#include "server/status/standby_status.h"
 #include "server/status/storage_status.h"
 #include "server/status/trouble.h"
 #include "storage/lsm/lsm.h"
@@ -227,6 +228,8 @@ void metrics_page(struct task *task, struct sql_node *node, struct buf *out)
     put_troubles(task, node, out);
     if (ready)
         backup_status_put_metrics(node, out);
+    if (ready)
+        standby_status_put_metrics(node, out);
     if (ready)
         job_node_put_metrics(node, out);
     if (ready)

@@ -7,6 +7,7 @@
 #include "server/job/job_int.h"
 #include "server/monitor/view.h"
 #include "server/session/session_role.h"
+#include "server/session/session_standby.h"
 
 enum { SILENT_US_MAX = 30 * 1000000, REMAINING_S_MAX = 1000000000 };
 
@@ -186,6 +187,9 @@ static int change_state(struct task *task, struct session *s, enum host_func fun
     unsigned long long id = record->id;
     if (func == HOST_JOB_PAUSE && record->is_transactional && !job_has_outcome(record))
         return session_unsupported(err, "pausing a job that is part of a transaction");
+    if (func == HOST_JOB_RESUME && record->kind != JOB_CHECK && record->kind != JOB_BACKUP &&
+        session_forbid_recovery(s, "cairn_job_resume()", err))
+        return err->code;
     if (func == HOST_JOB_CANCEL) {
         to.state = JOB_CANCELED;
         err_set(&to.error, ERR_QUERY_CANCELED, "job %llu was canceled by role \"%s\"", id, s->role);

@@ -6,6 +6,7 @@
 #include "base/config/optimization.h"
 #include "server/catalog/catalog_store.h"
 #include "server/job/job_int.h"
+#include "storage/kv_fence.h"
 #include "storage/kv_full_disk.h"
 
 enum { ATTEMPTS_MAX = 30, RETRY_MS = 10 };
@@ -187,6 +188,7 @@ static int run_retrying(struct task *task, struct sql_node *node, job_store_fn *
     for (uint64_t attempt = 1;; attempt++) {
         struct job_txn t = {task, node, kv_txn_begin(node->kv, &options)};
         struct kv_read read;
+        kv_txn_pass_fence(t.kv); /* These records belong to the cluster, and are not archived. */
         if (uses_reserve)
             kv_full_disk_use_reserve(t.kv);
         int rc = kv_stmt_begin(task, t.kv, NULL, 0, NULL, &read, err);

@@ -6,6 +6,8 @@
 #include "base/runtime/wait_event.h"
 #include "base/utf8.h"
 #include "server/job/job_int.h"
+#include "server/session/session_standby.h"
+#include "storage/kv_fence.h"
 
 static struct job_txn get_session_txn(struct task *task, const struct job *job)
 {
@@ -66,6 +68,10 @@ struct fenced_step {
 static int run_fenced_step(struct task *task, struct job *job, void *arg, struct err *err)
 {
     struct fenced_step *step = arg;
+    /* A check changes no data, and a job that a demotion has ended removes only its own work. */
+    if (job->runner->record.kind == JOB_CHECK ||
+        (job->runner->is_cleaning && atomic_load(&job->s->node->role) == CLUSTER_DEMOTED))
+        kv_txn_pass_fence(session_kv(job->s));
     int rc = step->fn(task, job, step->arg, err);
     return rc ? rc : job_fence(task, job, session_kv(job->s), err);
 }

@@ -7,6 +7,7 @@
 #include "server/catalog/node_catalog.h"
 #include "server/maintenance/maintenance.h"
 #include "server/schema/ddl_database_locale.h"
+#include "server/session/session_standby.h"
 #include "server/statement/statement.h"
 #include "storage/tablet/store.h"
 #include "types/type/icu_library.h"
@@ -63,7 +64,7 @@ static int record_library(struct task *task, struct sql_node *node, struct catal
 {
     const char *name = icu_need_choose_library(task, catalog, db_oid);
     struct err canceled;
-    if (!name)
+    if (!name || sql_node_is_in_recovery(node))
         return 0;
     if (!icu_service_load_everywhere(task, node, name, err) &&
         internal_session_call(task, node, db_oid, record_in_session, (void *)name, err, &canceled))

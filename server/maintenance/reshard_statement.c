@@ -3,6 +3,7 @@
 
 #include "planner/catalog/deparse/system_def.h"
 #include "server/session/session.h"
+#include "server/session/session_standby.h"
 #include "storage/placement/controller.h"
 #include "storage/tablet/place.h"
 #include "storage/tablet/store.h"
@@ -17,6 +18,8 @@ bool reshard_statement_may_run(const struct sql_node *sql)
 {
     const struct store *store = sql->store;
     struct node_set counted = store_nodes_counted(store);
+    if (sql_node_is_in_recovery(sql))
+        return false;
     bool calm = store_leads_roster(store) && store_level(store) >= KV_LEVEL_RESHARD &&
                 node_set_count(counted) >= PLACE_REPLICAS &&
                 node_set_is_empty(store_nodes_leaving(store)) &&

@@ -4,6 +4,7 @@
 #include "planner/catalog/deparse/system_def.h"
 #include "server/catalog/node_catalog.h"
 #include "server/maintenance/maintenance.h"
+#include "server/session/session_standby.h"
 #include "server/statement/statement.h"
 #include "storage/tablet/store.h"
 
@@ -105,7 +106,7 @@ static void keep_sweeping(struct task *task, void *arg)
         bool news = w.failed || !node_set_equal(gone, w.gone) ||
                     swept != node_catalog_number(w.node->catalog);
         w.gone = gone;
-        if (news && sweep(task, &w, &swept, &err))
+        if (news && !sql_node_is_in_recovery(w.node) && sweep(task, &w, &swept, &err))
             return;
     }
 }

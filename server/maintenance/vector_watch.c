@@ -11,6 +11,7 @@
 #include "server/schema/rows/ddl_vector.h"
 #include "server/schema/rows/ddl_verify.h"
 #include "server/schema/rows/writer_settings.h"
+#include "server/session/session_standby.h"
 #include "server/statement/statement.h"
 
 #define SECOND UINT64_C(1000000000)
@@ -261,6 +262,8 @@ static bool is_due(struct kv *kv, struct watched *x, const struct kv_schema *sch
 
 void vector_watch_tick(struct task *task, struct vector_watch *watch)
 {
+    if (sql_node_is_in_recovery(watch->node))
+        return;
     uint64_t number;
     struct catalog *catalog = node_catalog_get(watch->node->catalog, &number),
                    *old = watch->catalog;

@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "base/mem_tag.h"
 #include "server/notify/relay.h"
+#include "server/session/session_standby.h"
 #include "storage/kv_cluster_version.h"
 
 enum step_kind { STEP_LISTEN, STEP_UNLISTEN, STEP_NOTIFY };
@@ -73,6 +74,8 @@ static int check_room(struct session *s, const char *channel, struct err *err)
 
 int notify_listen(struct task *task, struct session *s, const char *channel, struct err *err)
 {
+    if (session_forbid_recovery(s, "LISTEN", err))
+        return err->code;
     struct notify_session *n = need_state(s);
     int rc = check_room(s, channel, err);
     if (!rc && !n->subscriber)
@@ -92,6 +95,8 @@ void notify_unlisten(struct session *s, const char *channel)
 
 int notify_send(struct session *s, const char *channel, const char *payload, struct err *err)
 {
+    if (session_forbid_recovery(s, "NOTIFY", err))
+        return err->code;
     int rc = check_room(s, channel, err);
     if (!rc && strlen(payload) > NOTIFY_PAYLOAD_MAX)
         rc = err_set(err, ERR_INVALID_PARAMETER_VALUE, "payload string too long");

@@ -11,6 +11,7 @@
 #include "server/replication/slot_capture.h"
 #include "server/replication/slot_watch.h"
 #include "server/session/prepared_txn.h"
+#include "server/session/session_standby.h"
 #include "storage/tablet/group_recovery.h"
 #include "storage/tablet/store.h"
 
@@ -128,6 +129,9 @@ int slot_create(struct task *task, struct session *s, const struct slot_request 
                         .owner_us = s->connected_us,
                         .created_us = env_wall_us(node->env)};
     struct slot_list live;
+    if (sql_node_is_in_recovery(node))
+        return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                       "logical decoding cannot be used while in recovery");
     if (check_request(s, request, err))
         return err->code;
     snprintf(slot.name, sizeof slot.name, "%s", request->name);

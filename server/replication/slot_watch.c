@@ -10,6 +10,7 @@
 #include "server/replication/replication.h"
 #include "server/replication/slot_capture.h"
 #include "server/replication/slot_space.h"
+#include "server/session/session_standby.h"
 #include "server/status/replication_status.h"
 #include "storage/tablet/store.h"
 
@@ -269,7 +270,7 @@ static void list_capturing(struct task *task, struct slot_watch *w)
 void slot_watch_tick(struct task *task, struct sql_node *node)
 {
     struct slot_watch *w = node->slot_watch;
-    if (w->is_running || store_level(node->store) < JOURNAL_LEVEL)
+    if (w->is_running || store_level(node->store) < JOURNAL_LEVEL || sql_node_is_in_recovery(node))
         return;
     if (w->fiber)
         task_join(task, w->fiber);

@@ -4,13 +4,16 @@
 #include <strings.h>
 
 #include "base/config/backup_schedule.h"
+#include "planner/catalog/cluster_role.h"
 #include "planner/catalog/cluster_setting.h"
 #include "server/schema/common/ddl_access.h"
+#include "server/schema/common/ddl_cluster_role.h"
 #include "server/security/login.h"
 #include "server/session/audit.h"
 #include "server/session/node_settings.h"
 #include "server/session/pg_setting.h"
 #include "storage/kv_cluster_version.h"
+#include "storage/kv_fence.h"
 
 static int refuse_value(const char *name, const char *value, const char *hint, struct err *err)
 {
@@ -237,6 +240,8 @@ int ddl_restore_system(struct ddl *d, const struct cat_object *saved, struct err
         const char *name = saved->settings[i].name, *value = saved->settings[i].value;
         const char *here = find_own_value(d, name);
         struct err reason;
+        if (cluster_role_owns_setting(name))
+            continue;
         if (here && (strcmp(name, "revoked_certificates") != 0 || !*value))
             continue;
         if (here && *here)
@@ -249,4 +254,27 @@ int ddl_restore_system(struct ddl *d, const struct cat_object *saved, struct err
             rc = store(d, name, value, err);
     }
     return rc;
+}
+
+int ddl_take_cluster_role(struct ddl *d, struct cluster_role *out, struct err *err)
+{
+    const struct cat_object *cluster;
+    if (ddl_take(d, OID_CLUSTER, &cluster, err))
+        return err->code;
+    cluster_role_of(cluster, out);
+    return 0;
+}
+
+int ddl_set_cluster_role(struct ddl *d, const struct cluster_role *role, struct err *err)
+{
+    const struct cat_object *old;
+    if (kv_level_known(d->task, d->s->node->kv, CLUSTER_ROLE_LEVEL, "change the cluster's role",
+                       err) ||
+        ddl_take(d, OID_CLUSTER, &old, err))
+        return err->code;
+    struct cat_object *new =
+        old ? cat_object_copy(old) : cat_object_create(CLASS_CLUSTER, OID_CLUSTER, 0, "cluster");
+    cluster_role_store(new, role);
+    kv_txn_pass_fence(d->txn);
+    return ddl_put(d, old, new, err);
 }

@@ -7,6 +7,7 @@
 #include "base/mem_budget.h"
 #include "base/runtime/task.h"
 #include "server/session/advisory_lease.h"
+#include "storage/kv_fence.h"
 #include "storage/tablet/store.h"
 
 struct advisory_lock {
@@ -61,6 +62,7 @@ static int make_row(struct task *task, struct session *s, const struct bytes_vie
     struct arena arena;
     struct vec columns[2];
     struct datum zero = datum_i64(0), no = {.kind = PHYS_BOOL, .dec_scale = -1};
+    kv_txn_pass_fence(txn); /* A standby has its own advisory locks. */
     arena_init(&arena, NULL);
     vec_const(&columns[0], &zero, 1, &arena);
     vec_const(&columns[1], &no, 1, &arena);

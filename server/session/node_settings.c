@@ -8,6 +8,7 @@
 #include "planner/catalog/cluster_setting.h"
 #include "server/session/pg_setting.h"
 #include "server/session/session.h"
+#include "server/session/session_standby.h"
 
 struct node_settings {
     struct sql_node *node;
@@ -123,6 +124,7 @@ void node_settings_follow(struct node_settings *settings, const struct catalog *
     const struct cat_object *cluster = catalog_find(catalog, OID_CLUSTER);
     lock_take(&settings->lock);
     if (cluster && cluster->version > settings->stored_version) {
+        sql_node_follow_role(settings->node, cluster);
         copy_stored(settings, cluster);
         publish(settings);
     }

@@ -142,6 +142,7 @@ struct session {
     char statement_text[1024];
     const char *query; /* all of it, as the client sent it, while it runs; else NULL */
     bool is_background; /* the node's own (internal_session.c): gives way to clients */
+    bool reported_recovery; /* The value of in_hot_standby that the client has. */
     bool started;   /* create succeeded: settings are reported */
     bool terminate; /* pg_terminate_backend, shutdown: the connection ends after the statement */
     bool has_password, has_syntax_error; /* These describe the current statement, for the log. */

@@ -12,6 +12,7 @@
 #include "server/session/session.h"
 #include "server/session/session_random.h"
 #include "server/session/session_role.h"
+#include "server/session/session_standby.h"
 #include "server/session/transaction_timeout.h"
 
 static const char *isolation_word(const struct session *s)
@@ -30,6 +31,8 @@ static const char *special_value(const struct session *s, const char *name)
         return isolation_word(s);
     if (strcasecmp(name, "transaction_read_only") == 0)
         return s->txn.read_only ? "on" : "off";
+    if (strcasecmp(name, "in_hot_standby") == 0)
+        return sql_node_is_in_recovery(s->node) ? "on" : "off";
     if (strcasecmp(name, "transaction_deferrable") == 0)
         return s->txn.deferrable ? "on" : "off";
     if (strcasecmp(name, "session_authorization") == 0)

@@ -14,6 +14,7 @@
 #include "server/session/plpgsql_setting.h"
 #include "server/session/session.h"
 #include "server/session/session_role.h"
+#include "server/session/session_standby.h"
 #include "server/session/setting_restore.h"
 #include "server/session/tenant_setting.h"
 #include "types/charset/charset.h"
@@ -806,6 +807,8 @@ static void report_by_version(struct session *s)
 void session_setting_report(struct session *s)
 {
     int n = 0;
+    if (s->started)
+        session_report_recovery(s);
     if (s->reported_settings == s->settings || !s->started)
         return;
     if (!s->reported_settings ||

@@ -6,6 +6,7 @@
 #include <strings.h>
 
 #include "server/session/session.h"
+#include "server/session/session_standby.h"
 #include "server/session/transaction_timeout.h"
 #include "storage/kv_serial.h"
 
@@ -29,6 +30,7 @@ void txn_enter(struct session *s, bool implicit_block)
         s->transaction_us = env_wall_us(s->node->env);
         t->portals = s->portal_count;
     }
+    t->read_only |= sql_node_is_in_recovery(s->node);
     transaction_timeout_update(s);
     if (implicit_block && t->block == TXN_NONE)
         t->block = TXN_IMPLICIT;
@@ -155,6 +157,9 @@ int txn_set_modes(struct session *s, const struct ast_list *options, bool of_ses
             else if (!on && s->txn.read_only && s->txn.ran_statement)
                 rc = err_set(err, ERR_ACTIVE_SQL_TRANSACTION,
                              "transaction read-write mode must be set before any query");
+            else if (!on && sql_node_is_in_recovery(s->node))
+                rc = err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                             "cannot set transaction read-write mode during recovery");
             else
                 s->txn.read_only = on;
         } else if (of_session) {

@@ -58,6 +58,7 @@ struct sql_node {
     /* The wall clock when the settings file was last read. */
     _Atomic uint64_t loaded_us;
     _Atomic bool accepting, stopping;
+    _Atomic uint8_t role; /* An enum cluster_role_kind (session_standby.h). */
     /* While either is set, the node serves but does not report itself as ready. While it is
      * initializing, it accepts only its own operating system user, whom `local` identifies. */
     _Atomic bool is_initializing, is_about_to_stop;

@@ -26,6 +26,7 @@
 #include "server/session/replication_hooks.h"
 #include "server/session/session_admission.h"
 #include "server/session/session_role.h"
+#include "server/session/session_standby.h"
 #include "server/session/start_settings.h"
 #include "server/statement/forward.h"
 #include "server/statement/lock_wait_log.h"
@@ -141,7 +142,8 @@ static void report_start(struct session *s)
     ops->parameter(s->client, "server_version", s->settings->s.server_version);
     ops->parameter(s->client, "server_encoding", s->settings->s.server_encoding);
     ops->parameter(s->client, "integer_datetimes", "on");
-    ops->parameter(s->client, "in_hot_standby", "off");
+    s->reported_recovery = sql_node_is_in_recovery(s->node);
+    ops->parameter(s->client, "in_hot_standby", s->reported_recovery ? "on" : "off");
     session_setting_report(s);
 }
 

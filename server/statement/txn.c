@@ -23,6 +23,7 @@
 #include "server/session/advisory_lease.h"
 #include "server/session/prepared_txn.h"
 #include "server/session/replication_hooks.h"
+#include "server/session/session_standby.h"
 #include "server/session/session_txid.h"
 #include "server/session/setting_restore.h"
 #include "server/session/transaction_timeout.h"
@@ -310,7 +311,9 @@ static int prepare_block(struct task *task, struct session *s,
 {
     if (s->txn.block != TXN_BLOCK)
         return end_block(task, s, stmt, false, tag, err);
-    int rc = deferred_events_fire(task, s, true, err);
+    int rc = session_forbid_recovery(s, "PREPARE TRANSACTION", err);
+    if (!rc)
+        rc = deferred_events_fire(task, s, true, err);
     if (!rc)
         rc = prepared_txn_check(task, s, stmt->name, err);
     if (!rc)
@@ -418,7 +421,8 @@ int txn_statement(struct task *task, struct utility_run *u, const struct ast_tra
         return prepare_block(task, s, stmt, u->tag, err);
     case AST_TRANS_COMMIT_PREPARED:
     case AST_TRANS_ROLLBACK_PREPARED:
-        if (session_forbid_block(s, u->tag, err) || session_view_refresh(task, s, err))
+        if (session_forbid_block(s, u->tag, err) || session_view_refresh(task, s, err) ||
+            (stmt->kind == AST_TRANS_COMMIT_PREPARED && session_forbid_recovery(s, u->tag, err)))
             return err->code;
         return prepared_txn_finish(task, s, stmt->name, stmt->kind == AST_TRANS_COMMIT_PREPARED,
                                    err);

@@ -20,6 +20,7 @@
 #include "server/session/run_as_owner.h"
 #include "server/session/session_role.h"
 #include "server/session/session_snapshot.h"
+#include "server/session/session_standby.h"
 #include "server/statement/event_fire.h"
 #include "server/statement/forward.h"
 #include "server/statement/statement_int.h"
@@ -406,6 +407,8 @@ static int run_ddl_once(struct task *task, struct utility_run *u, struct command
     if (s->txn.read_only && !(statement_traits(u->node) & STMT_READ_ONLY))
         return err_set(err, ERR_READ_ONLY_SQL_TRANSACTION,
                        "cannot execute %s in a read-only transaction", u->tag);
+    if (sql_node_is_in_recovery(s->node) && session_admit_in_recovery(s, u->node, u->tag, err))
+        return err->code;
     s->txn.ran_statement |= !ast_is(lock_stmt, u->node); /* which takes no snapshot */
     uint32_t locks = object_lock_count(s);
     const struct advisory_step *advisory = s->txn.advisory_steps;

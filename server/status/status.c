@@ -12,6 +12,7 @@
 #include "server/status/group_tables.h"
 #include "server/status/link_status.h"
 #include "server/status/replication_status.h"
+#include "server/status/standby_status.h"
 #include "server/status/storage_status.h"
 #include "server/status/trouble.h"
 #include "storage/kv_journal.h"
@@ -314,6 +315,7 @@ static void put_status(struct task *task, struct sql_node *node, bool is_summary
                     (unsigned long long)scrub.damaged);
         backup_status_put_json(node, out);
         replication_status_put_json(node, out);
+        standby_status_put_json(node, out);
         memory_report_put_json(out);
         storage_status_put_json(task, node, out);
         put_nodes(task, node, &arena, out);

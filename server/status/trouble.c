@@ -11,6 +11,7 @@
 #include "server/status/backup_status.h"
 #include "server/status/link_status.h"
 #include "server/status/replication_status.h"
+#include "server/status/standby_status.h"
 #include "storage/lsm/lsm.h"
 #include "storage/placement/placement.h"
 #include "storage/tablet/replica_damage.h"
@@ -27,7 +28,7 @@ const char *trouble_name(enum trouble_kind kind)
     static const char *const names[TROUBLE_KINDS] = {
         "waiting",  "starting", "majority",   "clock",    "disk_full",   "damage", "joining",
         "draining", "claimed",  "disk_stall", "icu", "unreachable", "disk_low", "clock_drift",
-        "lag", "link", "certificate", "backup", "write_stall", "replication"};
+        "lag", "link", "certificate", "backup", "write_stall", "replication", "standby"};
     return names[kind];
 }
 
@@ -293,6 +294,8 @@ static void list_replication(struct sql_node *node, struct troubles *t)
     char text[sizeof t->list->text];
     for (size_t at = 0; replication_status_next_problem(node, &at, text, sizeof text);)
         snprintf(add(t, TROUBLE_REPLICATION)->text, sizeof text, "%s", text);
+    if (standby_status_has_problem(node, text, sizeof text))
+        snprintf(add(t, TROUBLE_STANDBY)->text, sizeof text, "%s", text);
 }
 
 size_t trouble_list(struct task *task, struct sql_node *node, struct arena *arena,

@@ -26,6 +26,7 @@
  *     backup      scheduled backups fail, are overdue or are corrupt
  *     write_stall flushes or compactions are behind, so writers are slowed down
  *     replication a subscription or a replication slot has stopped or is far behind
+ *     standby     the standby has stopped or is far behind, or the cluster is demoted
  */
 #ifndef CAIRN_SERVER_STATUS_TROUBLE_H
 #define CAIRN_SERVER_STATUS_TROUBLE_H
@@ -53,6 +54,7 @@ enum trouble_kind {
     TROUBLE_BACKUP,
     TROUBLE_WRITE_STALL,
     TROUBLE_REPLICATION,
+    TROUBLE_STANDBY,
     TROUBLE_KINDS
 };
 

@@ -1,6 +1,7 @@
 #include "server/monitor/history/schema_event.h"
 
 #include "planner/catalog/catalog_temp.h"
+#include "planner/catalog/cluster_role.h"
 #include "planner/catalog/cluster_setting.h"
 #include "planner/catalog/object_class.h"
 #include "planner/catalog/relkind.h"
@@ -65,7 +66,8 @@ static void compare_settings(const struct cat_object *old, const struct cat_obje
         const struct cat_setting *setting = &new->settings[i];
         const char *before = find_value(old, setting), *gap = out->len ? " " : "";
         int known = setting_find(setting->name);
-        if (before && strcmp(before, setting->value) == 0)
+        if ((before && strcmp(before, setting->value) == 0) ||
+            cluster_role_owns_setting(setting->name))
             continue;
         if (known < 0 || setting_info(known)->type == SETTING_TEXT)
             buf_printf(out, "%s%s was changed.", gap, setting->name);
@@ -74,7 +76,8 @@ static void compare_settings(const struct cat_object *old, const struct cat_obje
                        before ? before : "its default", setting->value);
     }
     for (uint32_t i = 0; old && i < old->n_settings; i++)
-        if (!find_value(new, &old->settings[i]))
+        if (!find_value(new, &old->settings[i]) &&
+            !cluster_role_owns_setting(old->settings[i].name))
             buf_printf(out, "%s%s was reset.", out->len ? " " : "", old->settings[i].name);
 }
 

@@ -4,6 +4,7 @@
 #include "base/config/optimization.h"
 #include "executor/exec_snapshot.h"
 #include "server/query/portal/portal_follower.h"
+#include "server/session/session_standby.h"
 #include "storage/kv_closed_snapshot.h"
 #include "storage/kv_retry.h"
 #include "storage/kv_statement_snapshot.h"
@@ -51,6 +52,15 @@ static int refuse_stale_input(struct session *s, struct portal *writer, struct e
         caller->snapshot.caller_restarts = caller->caller != NULL;
     }
     return portal_request_restart(s, "a function writes during a stale read", err);
+}
+
+/* A standby does not know which transactions were concurrent on its primary. */
+static int refuse_standby(const struct session *s, struct err *err)
+{
+    if (atomic_load_explicit(&s->node->role, memory_order_relaxed) != CLUSTER_STANDBY)
+        return 0;
+    err_set(err, ERR_FEATURE_NOT_SUPPORTED, "cannot use serializable mode in a hot standby");
+    return err_hint(err, "You can use REPEATABLE READ instead.");
 }
 
 /* Returns whether a read restart would be impossible, observable or expensive (R17). */
@@ -108,6 +118,8 @@ int portal_begin_reading(struct task *task, struct session *s, struct portal *p,
     bool is_read_committed = s->txn.isolation == KV_READ_COMMITTED;
     p->snapshot.is_shared = shared != NULL;
     p->snapshot.may_restart = *is_provisional = false;
+    if (n && s->txn.isolation == KV_SERIALIZABLE && refuse_standby(s, err))
+        return err->code;
     if (s->running && !(p->plan->flags & PLAN_READ_ONLY) && refuse_stale_input(s, p, err))
         return err->code;
     if (shared || (p->snapshot.of_routine && is_read_committed && (n || calls_stable)))

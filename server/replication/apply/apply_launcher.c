@@ -5,6 +5,7 @@
 #include "server/catalog/node_catalog.h"
 #include "server/replication/apply/apply_int.h"
 #include "server/replication/replication.h"
+#include "server/session/session_standby.h"
 #include "server/status/replication_status.h"
 #include "storage/tablet/store.h"
 
@@ -57,7 +58,8 @@ static void remove_entry(struct task *task, struct entry **link)
 void apply_launcher_tick(struct task *task, struct apply_launcher *launcher)
 {
     struct sql_node *node = launcher->node;
-    bool is_leader = store_leads_roster(node->store) && !atomic_load(&node->stopping);
+    bool is_leader = store_leads_roster(node->store) && !atomic_load(&node->stopping) &&
+                     !sql_node_is_in_recovery(node);
     uint64_t number;
     struct catalog *catalog = node_catalog_get(node->catalog, &number);
     const struct cat_object *obj;

@@ -491,7 +491,7 @@ static void discount_wait(struct commit *c, uint64_t earlier_paused_us)
 void kv_send_postponed_commit(struct task *task, struct kv_txn *txn)
 {
     if (!txn->postponed || txn->postponed->commit || txn->n_parts != 1 || txn->parts[0].request ||
-        kv_journal_watch_check(txn, NULL))
+        kv_journal_watch_check(txn, NULL) || kv_txn_is_fenced(txn))
         return;
     struct commit *c = txn->postponed->commit = arena_new(&txn->arena, struct commit);
     struct txn_result result = {0};
@@ -548,7 +548,8 @@ static int commit(struct task *task, struct kv_txn *txn, hlc_time *commit_ts, st
     }
     assert(!txn->committing && is_listed(&c, c.anchor)); /* C3: the record is one of its parts */
     struct kv_commit_ticket ticket = {.txn = txn->id, .anchor_group = c.anchor};
-    if (txn->guard && txn->guard->confirm(task, txn->guard, &ticket, err)) {
+    if ((txn->guard && txn->guard->confirm(task, txn->guard, &ticket, err)) ||
+        (kv_txn_is_fenced(txn) && kv_fence_refuse(err))) {
         release_locks(task, txn, NULL, false);
         return err->code;
     }

@@ -120,7 +120,8 @@ int kv_prepare_transaction(struct task *task, struct kv_txn *txn, const struct k
                            struct bytes_view name, struct bytes_view note, struct err *err)
 {
     bool unsure = false;
-    int code = check_can_prepare(txn, err);
+    txn->is_preparing = true;
+    int code = kv_txn_is_fenced(txn) ? kv_fence_refuse(err) : check_can_prepare(txn, err);
     if (!code)
         code = kv_journal_watch_check(txn, err);
     if (!code)
@@ -264,6 +265,7 @@ int kv_finish_prepared(struct task *task, struct kv *kv, const struct kv_txn_opt
         struct kv_txn *finisher_txn = kv_txn_begin(kv, options);
         /* Snapshots find the transaction in the list until now, so any lease will do (R21). */
         kv_txn_require_lease(finisher_txn, UINT64_MAX);
+        finisher_txn->passes_fence = !commits;
         err_clear(err);
         code = take_over_locks(task, finisher_txn, parked, commits, found, err);
         if (!code && commits && parked->journal_group)

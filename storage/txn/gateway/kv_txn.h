@@ -49,6 +49,13 @@ void kv_txn_copy_snapshot(const struct kv_txn *txn, struct kv_read *read);
 /* kv_read_latest at a timestamp that holds for all groups. */
 int kv_read_all_groups(struct task *task, struct kv_txn *txn, struct kv_read *read,
                        struct err *err) MUST_CHECK;
+/* Returns whether the transaction must not commit writes (storage/kv_fence.h). */
+static inline bool kv_txn_is_fenced(const struct kv_txn *txn)
+{
+    return atomic_load_explicit(&txn->kv->is_fenced, memory_order_relaxed) && !txn->passes_fence;
+}
+/* Fails with the error for such a transaction. */
+int kv_fence_refuse(struct err *err) MUST_CHECK;
 void kv_export_register(struct kv *kv);
 /* The storage, if this transaction made it. */
 struct kv_private *kv_txn_private(const struct kv_txn *txn, storage_id id);

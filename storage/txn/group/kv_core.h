@@ -115,6 +115,7 @@ struct kv {
     _Atomic uint32_t generations[PLACE_DATA_GROUPS_MAX + 2];
     _Atomic bool ready; /* Whether the store is open and requests are served. */
     _Atomic bool stopping;
+    _Atomic bool is_fenced; /* See storage/kv_fence.h. */
     _Atomic uint32_t background; /* The number of running fibers that txn_background started. */
     /* The rounds of spilled rows that are in memory, and those that are still being read. */
     _Atomic uint32_t settle_round_count, settle_read_count;
@@ -218,7 +219,7 @@ struct kv_txn {
     /* The provisional snapshot that the statement's first scan will replace, or NULL. */
     struct kv_read *deferred_read;
     struct kv_locked_ahead locked_ahead;
-    bool committing;
+    bool committing, is_preparing, passes_fence;
     uint64_t lease_since_us;       /* From kv_txn_require_lease, or 0. */
     struct kv_commit_guard *guard; /* It must confirm the commit (kv_commit_ticket.h), or NULL. */
     /* Whether the transaction's locks may be in a Raft log, because kv_session_lock_persist or

@@ -1,0 +1,248 @@
+/* role_call.c: demotes the cluster, and undoes that.
+ *
+ * The request of METHOD_DRAIN is empty. Its response is the timestamp of kv_fence_drain (u64).
+ * Every node must answer. A node that has merely lost its catalog lease could still have a commit
+ * under way, and acknowledge it after the standby has been promoted.
+ */
+#include "server/backup/role_call.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "planner/catalog/role.h"
+#include "server/catalog/node_catalog.h"
+#include "server/routine/routine.h"
+#include "server/schema/common/ddl_cluster_role.h"
+#include "server/schema/common/ddl_int.h"
+#include "server/session/prepared_txn.h"
+#include "server/session/session_standby.h"
+#include "storage/kv_fence.h"
+#include "storage/tablet/node_fan_out.h"
+#include "storage/tablet/store.h"
+
+#define DRAIN_NS (UINT64_C(60) * 1000000000)
+
+enum { METHOD_DRAIN = 244 };
+
+struct call {
+    struct task *task;
+    struct session *s;
+    hlc_time expected_ts; /* The caller's second argument, or 0. */
+    hlc_time last_ts;
+    bool is_drained;
+};
+
+/* Changes *role in place, or leaves it as it is. */
+typedef int transition_fn(struct call *c, struct cluster_role *role, struct err *err);
+
+/* ---- draining ---- */
+
+static int drain_node(struct task *task, struct sql_node *node, hlc_time *last_ts, struct err *err)
+{
+    if (!atomic_load(&node->accepting))
+        return err_set(err, ERR_CANNOT_CONNECT_NOW, "the node is starting or stopping");
+    if (!sql_node_is_in_recovery(node) && node_catalog_load(task, node, err))
+        return err->code;
+    if (!sql_node_is_in_recovery(node))
+        return err_set(err, ERR_OBJECT_IN_USE, "another command has undone the demotion");
+    return kv_fence_drain(task, node->kv, last_ts, err);
+}
+
+static int serve_drain(struct task *task, void *node, const struct rpc_in *in, struct rpc_out *out,
+                       struct err *err)
+{
+    hlc_time last_ts = 0;
+    if (!out || in->msg_len)
+        return err_set(err, ERR_PROTOCOL_VIOLATION, "request to finish commits is malformed");
+    if (drain_node(task, node, &last_ts, err))
+        return err->code;
+    buf_put_le64(&out->msg, last_ts);
+    return 0;
+}
+
+void role_call_serve(struct sql_node *node)
+{
+    rpc_handle(node->rpc, METHOD_DRAIN, "role_drain", serve_drain, node);
+}
+
+static int drain_remote_node(struct task *task, struct sql_node *node, uint32_t to,
+                             hlc_time *last_ts, struct err *err)
+{
+    struct rpc_reply reply;
+    struct rpc_call call = {
+        .to = to, .method = METHOD_DRAIN, .cls = RPC_STATEMENT, .timeout_ns = DRAIN_NS};
+    if (rpc_call(task, node->rpc, &call, &reply, err))
+        return err->code;
+    bool is_valid = reply.msg_len == sizeof *last_ts;
+    if (is_valid)
+        *last_ts = load_le64(reply.msg);
+    rpc_reply_done(&reply);
+    return is_valid ? 0 : err_set(err, ERR_PROTOCOL_VIOLATION, "the response is malformed");
+}
+
+static int drain_one(struct task *task, void *call, uint32_t to, struct err *err)
+{
+    struct call *c = call;
+    struct sql_node *node = c->s->node;
+    struct err cause;
+    hlc_time last_ts = 0;
+    if (to == kv_self(node->kv) ? drain_node(task, node, &last_ts, &cause)
+                                : drain_remote_node(task, node, to, &last_ts, &cause)) {
+        err_set(err, cause.code, "node %u did not confirm that it has stopped writing: %s", to,
+                cause.message);
+        return err_hint(err, "The cluster stays demoted. Repeat the switchover, or cancel it.");
+    }
+    c->last_ts = last_ts > c->last_ts ? last_ts : c->last_ts;
+    return 0;
+}
+
+/* ---- transitions ---- */
+
+static int refuse_standby(struct err *err)
+{
+    return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "this cluster is a standby");
+}
+
+static int check_nodes(const struct store *store, struct err *err)
+{
+    for (uint32_t id = 0; (id = node_set_next(store_nodes(store), id));) {
+        if (store_node_alive(store, id))
+            continue;
+        err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                "cannot demote the cluster while its node %u is down", id);
+        err_detail(err, "Every node must confirm that it has stopped writing.");
+        return err_hint(err, "Start the node, or remove it with cairnctl node decommission.");
+    }
+    return 0;
+}
+
+static int check_prepared(struct call *c, struct err *err)
+{
+    struct prepared_txn_info *list;
+    uint32_t count;
+    if (prepared_txn_list(c->task, c->s, &c->s->message_arena, &list, &count, err))
+        return err->code;
+    if (!count)
+        return 0;
+    err_set(err, ERR_OBJECT_IN_USE,
+            "cannot demote the cluster while transaction \"%s\" is prepared", list[0].name);
+    return err_hint(err, "Commit or roll back the transactions in pg_prepared_xacts.");
+}
+
+static int begin_demotion(struct call *c, struct cluster_role *role, struct err *err)
+{
+    if (role->kind == CLUSTER_STANDBY)
+        return refuse_standby(err);
+    c->is_drained = role->kind == CLUSTER_DEMOTED && role->final_ts;
+    if (role->kind == CLUSTER_DEMOTED)
+        return 0;
+    if (check_nodes(c->s->node->store, err) || check_prepared(c, err))
+        return err->code;
+    *role = (struct cluster_role){CLUSTER_DEMOTED, role->generation};
+    return 0;
+}
+
+/* Draining under the lock on the role keeps an undo from letting writes in meanwhile. */
+static int finish_demotion(struct call *c, struct cluster_role *role, struct err *err)
+{
+    if (role->kind != CLUSTER_DEMOTED)
+        return err_set(err, ERR_OBJECT_IN_USE, "another command has undone the demotion");
+    if (role->final_ts)
+        return 0;
+    if (node_fan_out(c->task, "role_drain", store_nodes(c->s->node->store), drain_one, c, err))
+        return err->code;
+    if (check_prepared(c, err))
+        return err_hint(err, "The cluster stays demoted. Cancel the switchover, and finish the "
+                             "transactions in pg_prepared_xacts.");
+    role->final_ts = c->last_ts;
+    return 0;
+}
+
+static int hand_over(struct call *c, struct cluster_role *role, struct err *err)
+{
+    if (c->expected_ts && (role->kind != CLUSTER_DEMOTED || role->final_ts != c->expected_ts))
+        return err_set(err, ERR_OBJECT_IN_USE, "another command has undone the demotion");
+    if (role->kind == CLUSTER_PRIMARY)
+        *role = (struct cluster_role){CLUSTER_DEMOTED, role->generation};
+    role->is_replaced = role->kind == CLUSTER_DEMOTED;
+    return 0;
+}
+
+static int undo_demotion(struct call *c, struct cluster_role *role, struct err *err)
+{
+    if (role->kind == CLUSTER_STANDBY)
+        return refuse_standby(err);
+    if (role->is_replaced) {
+        err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                "cannot undo the demotion, because a standby may have been promoted");
+        return err_hint(err, "Repeat the switchover to finish it. If the standby is lost for "
+                             "good, run cairnctl standby promote --force on this cluster.");
+    }
+    if (role->kind == CLUSTER_DEMOTED)
+        *role = (struct cluster_role){CLUSTER_PRIMARY, role->generation};
+    return 0;
+}
+
+/* The generation skips the standby's, so that its marker does not demote this cluster again. */
+static int reinstate(struct call *c, struct cluster_role *role, struct err *err)
+{
+    if (role->kind == CLUSTER_STANDBY)
+        return refuse_standby(err);
+    if (role->kind == CLUSTER_DEMOTED)
+        *role = (struct cluster_role){CLUSTER_PRIMARY, role->generation + 2};
+    return 0;
+}
+
+/* Runs one transaction. It stores even an unchanged role, because an earlier call may have ended
+ * before every node knew it. */
+static int transact(struct call *c, transition_fn *change, struct err *err)
+{
+    struct session *s = c->s;
+    struct command_result result = {0};
+    struct cluster_role role;
+    struct ddl d = {.task = c->task, .s = s, .arena = &s->message_arena, .result = &result};
+    s->txn.isolation = KV_READ_COMMITTED;
+    s->txn.ran_statement = true;
+    bool has_failed = ddl_begin(&d, err) || ddl_take_cluster_role(&d, &role, err) ||
+                      change(c, &role, err) || ddl_set_cluster_role(&d, &role, err);
+    ddl_done(&d);
+    return has_failed ? err->code : s->above->routines->end(c->task, s, true, false, err);
+}
+
+/* ---- the statement ---- */
+
+static const char *text_argument(const struct ast_func_call *f, uint32_t at)
+{
+    const struct ast_node *arg = at < ast_count(f->args) ? f->args->items[at] : NULL;
+    bool is_text = arg && ast_is(a_const, arg) && ast_to(a_const, arg)->kind == AST_CONST_STRING;
+    return is_text ? ast_to(a_const, arg)->text : "";
+}
+
+bool role_call_is(const struct ast_node *stmt)
+{
+    const struct ast_func_call *f = ast_is(call_stmt, stmt) ? ast_to(call_stmt, stmt)->call : NULL;
+    return f && ast_count(f->name) == 1 && strcmp(ast_string_at(f->name, 0), "cairn_set_role") == 0;
+}
+
+int role_call_run(struct task *task, struct utility_run *u, struct err *err)
+{
+    const struct ast_func_call *f = ast_to(call_stmt, u->node)->call;
+    const char *name = text_argument(f, 0);
+    char *end;
+    struct call c = {task, u->s, strtoull(text_argument(f, 1), &end, 10)};
+    transition_fn *change = strcmp(name, "demoted") == 0      ? begin_demotion
+                            : strcmp(name, "replaced") == 0   ? hand_over
+                            : strcmp(name, "primary") == 0    ? undo_demotion
+                            : strcmp(name, "reinstated") == 0 ? reinstate
+                                                              : NULL;
+    if (!role_is_superuser(&u->s->view, u->s->role_oid))
+        return err_set(err, ERR_INSUFFICIENT_PRIVILEGE,
+                       "must be superuser to change the role of the cluster");
+    if (!change || *end || ast_count(f->args) != (change == hand_over && c.expected_ts ? 2 : 1)) {
+        err_set(err, ERR_INVALID_PARAMETER_VALUE, "invalid arguments for cairn_set_role");
+        return err_hint(err, "Use cairnctl standby to change the role of the cluster.");
+    }
+    if (session_forbid_block(u->s, "CALL cairn_set_role()", err) || transact(&c, change, err))
+        return err->code;
+    return change == begin_demotion && !c.is_drained ? transact(&c, finish_demotion, err) : 0;
+}
