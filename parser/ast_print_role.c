@@ -303,6 +303,34 @@ static void print_rule_stmt(struct printer *p, const void *node)
     print_text(p, ")");
 }
 
+static void print_tablespace_stmt(struct printer *p, const void *node)
+{
+    const struct ast_tablespace_stmt *s = node;
+    print_text(p, s->location ? "CREATE TABLESPACE " : "ALTER TABLESPACE ");
+    print_name(p, s->name);
+    print_clause(p, " OWNER ", s->owner);
+    if (s->location) {
+        print_text(p, " LOCATION ");
+        print_literal(p, s->location);
+    }
+    if (!s->options)
+        return;
+    print_text(p, s->location ? " WITH " : s->is_reset ? " RESET " : " SET ");
+    print_reloptions(p, s->options);
+}
+
+static void print_move_all_stmt(struct printer *p, const void *node)
+{
+    const struct ast_move_all_stmt *s = node;
+    print_format(p, "ALTER %s ALL IN TABLESPACE ", ast_object_kind_name(s->kind));
+    print_name(p, s->source);
+    print_text(p, s->owners ? " OWNED BY " : "");
+    print_list(p, s->owners, ", ");
+    print_text(p, " SET TABLESPACE ");
+    print_name(p, s->target);
+    print_text(p, s->nowait ? " NOWAIT" : "");
+}
+
 print_fn *print_role_fn(enum ast_tag tag)
 {
     static print_fn *const printers[AST_TAG_COUNT] = {
@@ -311,6 +339,8 @@ print_fn *print_role_fn(enum ast_tag tag)
         [AST_publication_item] = print_publication_item,
         [AST_publication_stmt] = print_publication_stmt,
         [AST_subscription_stmt] = print_subscription_stmt,
+        [AST_tablespace_stmt] = print_tablespace_stmt,
+        [AST_move_all_stmt] = print_move_all_stmt,
         [AST_rule_stmt] = print_rule_stmt,
         [AST_role_spec] = print_role_spec,
         [AST_create_role_stmt] = print_create_role_stmt,

@@ -3028,10 +3028,16 @@ alter_table_stmt(A) ::= ALTER(S) TABLE opt_if_exists(X) relation_expr(R) alter_t
     A = build_alter_table(ps, S.start, AST_OBJ_TABLE, X.value, R, L); }
 alter_table_stmt(A) ::= ALTER(S) TABLE opt_if_exists(X) relation_expr(R) partition_cmd(C). {
     A = build_alter_table(ps, S.start, AST_OBJ_TABLE, X.value, R, LIST1(C)); }
-alter_table_stmt(A) ::= ALTER(S) TABLE ALL IN TABLESPACE name SET TABLESPACE name opt_nowait. {
-    A = build_unsupported_stmt(ps, S.start, "ALTER TABLE ALL IN TABLESPACE"); }
-alter_table_stmt(A) ::= ALTER(S) TABLE ALL IN TABLESPACE name OWNED BY role_list SET TABLESPACE name opt_nowait. {
-    A = build_unsupported_stmt(ps, S.start, "ALTER TABLE ALL IN TABLESPACE"); }
+alter_table_stmt(A) ::= ALTER(S) TABLE move_all(M). { M->node.start = M->node.at = S.start; M->kind = AST_OBJ_TABLE; A = &M->node; }
+alter_table_stmt(A) ::= ALTER(S) INDEX move_all(M). { M->node.start = M->node.at = S.start; M->kind = AST_OBJ_INDEX; A = &M->node; }
+alter_table_stmt(A) ::= ALTER(S) MATERIALIZED VIEW move_all(M). {
+    M->node.start = M->node.at = S.start; M->kind = AST_OBJ_MATVIEW; A = &M->node; }
+%type move_all {struct ast_move_all_stmt *}
+move_all(A) ::= ALL(S) IN TABLESPACE name(F) opt_owned_by(O) SET TABLESPACE name(T) opt_nowait(W). {
+    A = NEW(move_all_stmt, S); A->source = F.text; A->owners = O; A->target = T.text; A->nowait = W.value; }
+%type opt_owned_by {struct ast_list *}
+opt_owned_by(A) ::= . { A = NULL; }
+opt_owned_by(A) ::= OWNED BY role_list(B). { A = B; }
 alter_table_stmt(A) ::= ALTER(S) INDEX opt_if_exists(X) qualified_name(R) alter_table_cmds(L). {
     A = build_alter_table(ps, S.start, AST_OBJ_INDEX, X.value, R, L); }
 alter_table_stmt(A) ::= ALTER(S) INDEX opt_if_exists(X) qualified_name(R) index_partition_cmd(C). {
@@ -3410,6 +3416,24 @@ comment_text(A) ::= sconst(B). { A = B; }
 comment_text(A) ::= NULL. { A = TOKEN_NONE; }
 
 /* ==== databases, roles, rights ==== */
+
+stmt(A) ::= CREATE(S) TABLESPACE name(N) opt_tablespace_owner(R) LOCATION sconst(L) opt_reloptions(O). {
+    struct ast_tablespace_stmt *n = NEW(tablespace_stmt, S); n->name = N.text; n->owner = R; n->location = L.text;
+    n->options = O; A = &n->node; }
+%type opt_tablespace_owner {struct ast_role_spec *}
+opt_tablespace_owner(A) ::= . { A = NULL; }
+opt_tablespace_owner(A) ::= OWNER role_spec(B). { A = B; }
+stmt(A) ::= ALTER(S) TABLESPACE name(N) SET reloptions(O). {
+    struct ast_tablespace_stmt *n = NEW(tablespace_stmt, S); n->name = N.text; n->options = O; A = &n->node; }
+stmt(A) ::= ALTER(S) TABLESPACE name(N) RESET reloptions(O). {
+    struct ast_tablespace_stmt *n = NEW(tablespace_stmt, S); n->name = N.text; n->is_reset = true; n->options = O;
+    A = &n->node; }
+rename_stmt(A) ::= ALTER(S) TABLESPACE name(T) RENAME TO name(N). {
+    A = build_rename(ps, S.start, AST_OBJ_TABLESPACE, 0, NULL, STRING(T), NULL, N.text, 0); }
+alter_owner_stmt(A) ::= ALTER(S) TABLESPACE name(N) OWNER TO role_spec(R). {
+    A = build_owner(ps, S.start, AST_OBJ_TABLESPACE, STRING(N), R); }
+drop_stmt(A) ::= DROP(S) TABLESPACE opt_if_exists(X) name(N). {
+    A = build_drop(ps, S.start, AST_OBJ_TABLESPACE, build_names_of_strings(ps, LIST1(STRING(N))), 0, X.value, 0); }
 
 %type createdb_stmt {struct ast_node *}
 createdb_stmt(A) ::= CREATE(S) DATABASE name(N) opt_with createdb_opt_list(O). {

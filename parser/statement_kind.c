@@ -89,6 +89,8 @@ static const char *find_variant(const struct ast_node *node)
         return ast_to(publication_stmt, node)->action ? "ALTER PUBLICATION" : NULL;
     case AST_subscription_stmt:
         return ast_to(subscription_stmt, node)->action ? "ALTER SUBSCRIPTION" : NULL;
+    case AST_tablespace_stmt:
+        return ast_to(tablespace_stmt, node)->location ? NULL : "ALTER TABLESPACE";
     case AST_policy_stmt:
         return ast_to(policy_stmt, node)->is_alter ? "ALTER POLICY" : NULL;
     case AST_define_stmt:
@@ -107,6 +109,8 @@ static const char *find_object_words(const struct ast_node *node)
     switch (ast_tag_of(node)) {
     case AST_discard_stmt:
         return discarded[ast_to(discard_stmt, node)->kind];
+    case AST_move_all_stmt:
+        return ast_object_kind_name(ast_to(move_all_stmt, node)->kind);
     case AST_close_stmt:
         return ast_to(close_stmt, node)->name ? NULL : "ALL";
     case AST_deallocate_stmt:

@@ -189,6 +189,7 @@ struct cat_relation {
     char replica_identity; /* pg_class.relreplident; 0: the default */
     bool had_heirs;        /* false: it has none */
     uint32_t of_type;      /* CREATE TABLE ... OF: the composite type's relation; 0 = none */
+    uint32_t tablespace;   /* 0 = pg_default (tablespace.h) */
     /* Co-location (distribution.h). The column is 0 for a table that is in no family. */
     int32_t distribution_column;
     uint32_t colocated_with;

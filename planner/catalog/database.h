@@ -18,6 +18,7 @@ struct database_attributes {
     bool allows_connections;
     int32_t connection_limit; /* The maximum number of connections, or -1 for no limit. */
     enum capture_level capture;
+    uint32_t tablespace; /* It is 0 for pg_default. */
 };
 
 struct database_attributes database_attributes_get(const struct cat_object *database);

@@ -35,7 +35,7 @@ void distribution_leave_family(struct cat_relation *r)
 static bool is_other_member(const struct cat_object *table, const struct cat_object *other)
 {
     return other->oid != table->oid && distribution_family(other) == distribution_family(table) &&
-           other->relation->schema &&
+           other->relation->schema && other->relation->tablespace == table->relation->tablespace &&
            other->relation->distribution_inferred == table->relation->distribution_inferred;
 }
 
@@ -74,6 +74,7 @@ const struct cat_object *distribution_model(const struct catalog_view *view,
         return root;
     const struct cat_object *stored = catalog_view_object(view, table->oid);
     if (stored && distribution_family(stored) == distribution_family(table) &&
+        stored->relation->tablespace == table->relation->tablespace &&
         stored->relation->distribution_inferred == table->relation->distribution_inferred)
         return table;
     uint64_t at = 0;
@@ -175,7 +176,9 @@ static int32_t shared_column(const struct catalog_view *view, const struct cat_o
         return 0;
     const struct cat_object *parent = catalog_view_object(view, c->ref_table);
     const struct cat_column *key =
-        is_left_to_cluster(parent) ? first_key_column(parent->relation) : NULL;
+        is_left_to_cluster(parent) && parent->relation->tablespace == r->tablespace
+            ? first_key_column(parent->relation)
+            : NULL;
     for (uint32_t i = 0; key && i < c->n_columns; i++) {
         const struct cat_column *own = cat_column_at(r, c->columns[i]);
         if (c->ref_columns[i] == key->attnum && distribution_hashes_alike(own, key) &&

@@ -4,7 +4,8 @@
  * the table with which it began, which the other members store in `colocated_with`. That OID is
  * only a label. The table may since have been dropped or have left the family, so no change of one
  * member has to touch another. If that table starts another family while the label is in use, the
- * new label is an OID that no object has. Declared and inferred members never share a family.
+ * new label is an OID that no object has. Declared and inferred members never share a family, and
+ * neither do tables in different tablespaces, even if they have the same label.
  *
  * One member, the root, determines the number of tablets and their Raft groups. It is the table
  * with which the family began or, if that is no longer a member, the one with the lowest OID.

@@ -75,6 +75,9 @@ void host_snapshot_guard_commit(struct session *s);
 
 struct view;
 
+/* placement_view.c: adds the rows of cairn_table_placement, one for each table of the database. */
+int placement_view_add_rows(struct view *v, struct err *err) MUST_CHECK;
+
 /* Registers the RPC method by which other nodes ask for this node's links. */
 void link_view_serve(struct sql_node *node);
 /* Adds the rows of all nodes that answer, and warns of the others. */

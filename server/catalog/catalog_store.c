@@ -123,6 +123,17 @@ int catalog_store_lock(struct task *task, struct kv *kv, struct kv_txn *txn, uin
     return rc;
 }
 
+int catalog_store_claim(struct task *task, struct kv_txn *txn, uint32_t oid, bool *is_free,
+                        struct err *err)
+{
+    struct datum parts[2] = {datum_i64(0), datum_i64(oid)};
+    struct datum body = datum_bytes("", 0);
+    uint8_t result = KV_ROW_EXISTS;
+    int rc = write_row(task, txn, CATALOG_OBJECT, KV_INSERT, parts, 2, &body, &result, err);
+    *is_free = !rc && result == KV_ROW_OK;
+    return rc;
+}
+
 int catalog_store_refuse_name(const struct cat_object *obj, const char *name, struct err *err)
 {
     switch (obj->class_oid) {
@@ -134,6 +145,8 @@ int catalog_store_refuse_name(const struct cat_object *obj, const char *name, st
         return err_set(err, ERR_DUPLICATE_DATABASE, "database \"%s\" already exists", name);
     case CLASS_ROLE:
         return err_set(err, ERR_DUPLICATE_OBJECT, "role \"%s\" already exists", name);
+    case CLASS_TABLESPACE:
+        return err_set(err, ERR_DUPLICATE_OBJECT, "tablespace \"%s\" already exists", name);
     case CLASS_TYPE:
         return err_set(err, ERR_DUPLICATE_OBJECT, "type \"%s\" already exists", name);
     case CLASS_PROC:

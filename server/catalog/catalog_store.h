@@ -24,6 +24,11 @@ int catalog_store_lock_row(struct task *task, struct kv_txn *txn, storage_id sto
  * committed, or what the transaction made of it. *out NULL: there is none. */
 int catalog_store_lock(struct task *task, struct kv *kv, struct kv_txn *txn, uint32_t db_oid,
                        uint32_t oid, struct cat_object **out, struct err *err) MUST_CHECK;
+/* Locks the place of a shared object that may not exist, after waiting for a transaction that is
+ * creating it. If *is_free is set, there is no such object, and the caller must either write one
+ * or roll back. */
+int catalog_store_claim(struct task *task, struct kv_txn *txn, uint32_t oid, bool *is_free,
+                        struct err *err) MUST_CHECK;
 /* Writes what changed from `old` to `new`: old NULL = created, new NULL = dropped. The rows of old
  * are locked, and it is what they hold. */
 int catalog_store_write(struct task *task, struct kv_txn *txn, const struct cat_object *old,

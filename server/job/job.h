@@ -25,6 +25,7 @@ enum job_kind {
     JOB_CHECK,
     JOB_BACKUP,
     JOB_RESTORE,
+    JOB_MOVE,
     JOB_KIND_COUNT
 };
 enum job_state { JOB_RUNNING, JOB_PAUSED, JOB_SUCCEEDED, JOB_FAILED, JOB_CANCELED };

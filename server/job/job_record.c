@@ -37,8 +37,8 @@ enum { VERSION = 1, VERSION_TRANSACTIONAL = 2 };
 
 const char *job_kind_name(enum job_kind kind)
 {
-    static const char *const names[JOB_KIND_COUNT] = {"index", "rewrite", "reshard",
-                                                      "check", "backup",  "restore"};
+    static const char *const names[JOB_KIND_COUNT] = {"index",  "rewrite", "reshard", "check",
+                                                      "backup", "restore", "move"};
     return names[kind];
 }
 

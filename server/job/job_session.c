@@ -152,7 +152,8 @@ static int become_creator(struct session *s, const struct job_record *record, st
     static const enum progress_command commands[JOB_KIND_COUNT] = {
         [JOB_INDEX] = PROGRESS_CREATE_INDEX_CONCURRENTLY,
         [JOB_REWRITE] = PROGRESS_ALTER_TABLE,
-        [JOB_RESHARD] = PROGRESS_ALTER_TABLE};
+        [JOB_RESHARD] = PROGRESS_ALTER_TABLE,
+        [JOB_MOVE] = PROGRESS_ALTER_TABLE};
     const struct cat_object *role = catalog_find(s->view.catalog, record->role_oid);
     if (s->db_oid != record->db_oid)
         return err_set(err, ERR_INVALID_CATALOG_NAME, "the database of the job was dropped");

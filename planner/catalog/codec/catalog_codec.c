@@ -361,6 +361,7 @@ static pb_relation *relation_out(struct arena *arena, const struct cat_relation 
     out->unpopulated = r->unpopulated;
     out->keys_disabled = r->keys_disabled;
     out->unlogged = r->unlogged;
+    out->tablespace = r->tablespace;
     out->row_security = r->row_security;
     out->force_row_security = r->force_row_security;
     if (r->statistics) {
@@ -408,6 +409,7 @@ static int relation_in(struct arena *arena, const pb_relation *r, struct cat_rel
     rel->unpopulated = r->unpopulated;
     rel->keys_disabled = r->keys_disabled;
     rel->unlogged = r->unlogged;
+    rel->tablespace = r->tablespace;
     rel->row_security = r->row_security;
     rel->force_row_security = r->force_row_security;
     rel->n_columns = (uint32_t)r->n_columns;

@@ -91,7 +91,7 @@ bool acl_subject_of(const struct catalog_view *v, const struct cat_object *obj,
  * type is described as its element type. */
 bool acl_subject_find(const struct catalog_view *v, enum acl_kind kind, uint32_t oid,
                       struct acl_subject *out);
-/* Finds the OID of a built-in language or tablespace. Fails with undefined_object (42704) if there
+/* Finds the OID of a language or tablespace. Fails with undefined_object (42704) if there
  * is none of that name. */
 int acl_built_in_named(const struct catalog_view *v, enum acl_kind kind, const char *name,
                        uint32_t *oid, struct err *err) MUST_CHECK;

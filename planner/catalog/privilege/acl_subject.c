@@ -11,15 +11,11 @@
 #include "planner/catalog/relkind.h"
 #include "planner/catalog/routine.h"
 #include "planner/catalog/system_layout.h"
+#include "planner/catalog/tablespace.h"
 #include "types/func/func.h"
 #include "types/type/array.h"
 
-enum {
-    LANGUAGE_INTERNAL = 12,
-    LANGUAGE_C = 13,
-    TABLESPACE_DEFAULT = 1663,
-    TABLESPACE_GLOBAL = 1664
-};
+enum { LANGUAGE_INTERNAL = 12, LANGUAGE_C = 13 };
 
 static bool begins_with(const char *name, const char *const *beginnings)
 {
@@ -54,8 +50,8 @@ static bool is_closed_table(const char *name)
         return false; /* They require pg_read_all_stats themselves. */
     if (begins_with(name, statistics))
         return false; /* They hide the statements of other roles themselves. */
-    if (strcmp(name, "cairn_colocated_tables") == 0)
-        return false; /* It shows little more than pg_class does. */
+    if (strcmp(name, "cairn_colocated_tables") == 0 || strcmp(name, "cairn_table_placement") == 0)
+        return false; /* They show little more than pg_class does. */
     return begins_with(name, closed) || strcmp(name, "pg_largeobject") == 0 ||
            strcmp(name, "pg_user_mapping") == 0 || strcmp(name, "pg_statistic") == 0;
 }
@@ -147,6 +143,9 @@ bool acl_subject_of(const struct catalog_view *v, const struct cat_object *obj,
     } else if (obj->class_oid == CLASS_DATABASE) {
         out->kind = ACL_OF_DATABASE;
         out->noun = "database";
+    } else if (obj->class_oid == CLASS_TABLESPACE) {
+        out->kind = ACL_OF_TABLESPACE;
+        out->noun = "tablespace";
     } else {
         return false;
     }
@@ -193,9 +192,10 @@ static bool find_built_in(const struct catalog_view *v, enum acl_kind kind, uint
     }
     if (kind == ACL_OF_LANGUAGE && oid >= LANGUAGE_INTERNAL && oid <= LANGUAGE_PLPGSQL)
         return describe_built_in(v, kind, oid, "language", languages[oid - LANGUAGE_INTERNAL], out);
-    if (kind == ACL_OF_TABLESPACE && (oid == TABLESPACE_DEFAULT || oid == TABLESPACE_GLOBAL))
+    if (kind == ACL_OF_TABLESPACE &&
+        (oid == OID_TABLESPACE_DEFAULT || oid == OID_TABLESPACE_GLOBAL))
         return describe_built_in(v, kind, oid, "tablespace",
-                                 oid == TABLESPACE_DEFAULT ? "pg_default" : "pg_global", out);
+                                 oid == OID_TABLESPACE_DEFAULT ? "pg_default" : "pg_global", out);
     return false;
 }
 
@@ -215,9 +215,12 @@ bool acl_subject_find(const struct catalog_view *v, enum acl_kind kind, uint32_t
 int acl_built_in_named(const struct catalog_view *v, enum acl_kind kind, const char *name,
                        uint32_t *oid, struct err *err)
 {
-    static const uint32_t oids[] = {LANGUAGE_INTERNAL, LANGUAGE_C,         LANGUAGE_SQL,
-                                    LANGUAGE_PLPGSQL,  TABLESPACE_DEFAULT, TABLESPACE_GLOBAL};
+    static const uint32_t oids[] = {LANGUAGE_INTERNAL, LANGUAGE_C, LANGUAGE_SQL, LANGUAGE_PLPGSQL};
     struct acl_subject subject;
+    if (kind == ACL_OF_TABLESPACE && tablespace_named(v, name)) {
+        *oid = tablespace_named(v, name);
+        return 0;
+    }
     for (size_t i = 0; i < sizeof oids / sizeof *oids; i++) {
         if (find_built_in(v, kind, oids[i], &subject) && strcmp(subject.name, name) == 0) {
             *oid = oids[i];

@@ -417,18 +417,6 @@ void make_pg_language(struct system_rows *rows)
     }
 }
 
-void make_pg_tablespace(struct system_rows *rows)
-{
-    static const char *const names[] = {"pg_default", "pg_global"};
-    for (uint32_t i = 0; i < 2; i++) {
-        system_row_begin(rows);
-        system_row_int(rows, "oid", 1663 + i);
-        system_row_text(rows, "spcname", names[i]);
-        system_row_int(rows, "spcowner", OID_ROLE_CAIRN);
-        system_row_acl(rows, "spcacl", ACL_OF_TABLESPACE, 1663 + i, 0);
-    }
-}
-
 void make_pg_get_keywords(struct system_rows *rows)
 {
     enum { UNRESERVED, COL_NAME, TYPE_FUNC, RESERVED, BARE, AS };

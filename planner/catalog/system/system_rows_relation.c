@@ -33,6 +33,7 @@
 #include "planner/catalog/system/system_rows_access.h"
 #include "planner/catalog/system/system_rows_int.h"
 #include "planner/catalog/system_layout.h"
+#include "planner/catalog/tablespace.h"
 #include "types/func/func.h"
 #include "types/stored/stored_text.h"
 #include "types/type/type.h"
@@ -144,6 +145,7 @@ static void add_class_index(struct system_rows *rows, const struct cat_object *t
     system_row_int(rows, "relnamespace", table->namespace_oid);
     system_row_int(rows, "relowner", table->owner);
     system_row_int(rows, "relam", index_method(x));
+    system_row_int(rows, "reltablespace", tablespace_shown(rows->view, table));
     add_index_options(rows, x);
     system_row_int(rows, "relfilenode", is_partitioned(table) ? 0 : x->oid);
     system_row_bool(rows, "relhassubclass",
@@ -221,6 +223,7 @@ static void add_class(struct system_rows *rows, const struct cat_object *obj)
         system_row_float(rows, "reltuples", (double)count_partition_rows(rows, obj));
     system_row_bool(rows, "relhasindex", r->n_indexes > 0);
     system_row_bool(rows, "relisshared", is_shared(obj->oid));
+    system_row_int(rows, "reltablespace", tablespace_shown(rows->view, obj));
     system_row_char(rows, "relpersistence", persistence_of(rows, obj));
     system_row_char(rows, "relkind", kind);
     system_row_int(rows, "relnatts", r->n_columns ? r->columns[r->n_columns - 1].attnum : 0);

@@ -14,6 +14,7 @@
 #include "planner/catalog/routine.h"
 #include "planner/catalog/system/system_rows_access.h"
 #include "planner/catalog/system/system_rows_int.h"
+#include "planner/catalog/tablespace.h"
 #include "types/type/array.h"
 
 enum { VIEW_OID_FIRST = 12000 };
@@ -49,6 +50,12 @@ static bool is_table(const struct cat_object *obj)
     return obj->relation->kind == 'r' && !(obj->relation->system && obj->oid >= VIEW_OID_FIRST);
 }
 
+static void add_tablespace_name(struct system_rows *rows, const struct cat_object *relation)
+{
+    uint32_t oid = tablespace_shown(rows->view, relation);
+    system_row_text(rows, "tablespace", oid ? tablespace_name(rows->view, oid) : NULL);
+}
+
 void make_pg_tables(struct system_rows *rows)
 {
     uint32_t system_at = 0;
@@ -61,6 +68,7 @@ void make_pg_tables(struct system_rows *rows)
         system_row_text(rows, "schemaname", schema_of(rows, obj));
         system_row_text(rows, "tablename", obj->name);
         system_row_text(rows, "tableowner", name_of(rows, obj->owner));
+        add_tablespace_name(rows, obj);
         system_row_bool(rows, "hasindexes", obj->relation->n_indexes > 0);
         const struct cat_object **rules;
         system_row_bool(
@@ -87,6 +95,7 @@ void make_pg_matviews(struct system_rows *rows)
         system_row_text(rows, "schemaname", schema_of(rows, obj));
         system_row_text(rows, "matviewname", obj->name);
         system_row_text(rows, "matviewowner", name_of(rows, obj->owner));
+        add_tablespace_name(rows, obj);
         system_row_bool(rows, "hasindexes", obj->relation->n_indexes > 0);
         system_row_bool(rows, "ispopulated", !obj->relation->unpopulated);
         system_row_text(rows, "definition", buf_text(&text));
@@ -133,6 +142,7 @@ void make_pg_indexes(struct system_rows *rows)
             system_row_text(rows, "schemaname", schema_of(rows, obj));
             system_row_text(rows, "tablename", obj->name);
             system_row_text(rows, "indexname", x->name);
+            add_tablespace_name(rows, obj);
             system_row_text(rows, "indexdef", buf_text(&text));
             buf_done(&text);
         }
@@ -291,7 +301,7 @@ static void add_database(struct system_rows *rows, const struct cat_object *obj)
     system_row_int(rows, "datconnlimit", attributes.connection_limit);
     system_row_int(rows, "datfrozenxid", FIRST_XID);
     system_row_int(rows, "datminmxid", FIRST_MULTIXACT_ID);
-    system_row_int(rows, "dattablespace", 1663);
+    system_row_int(rows, "dattablespace", tablespace_public_oid(attributes.tablespace));
     system_row_text(rows, "datcollate", locale.collate ? locale.collate : DATABASE_LOCALE_DEFAULT);
     system_row_text(rows, "datctype", locale.ctype ? locale.ctype : DATABASE_LOCALE_DEFAULT);
     system_row_text(rows, "daticulocale", locale.icu_locale);
@@ -307,6 +317,36 @@ void make_pg_database(struct system_rows *rows)
         add_database(rows, obj);
     if (database_named(rows->view, database_template0.name) == &database_template0)
         add_database(rows, &database_template0);
+}
+
+static void add_tablespace(struct system_rows *rows, uint32_t oid, uint32_t owner)
+{
+    system_row_begin(rows);
+    system_row_int(rows, "oid", oid);
+    system_row_text(rows, "spcname", tablespace_name(rows->view, oid));
+    system_row_int(rows, "spcowner", owner);
+    system_row_acl(rows, "spcacl", ACL_OF_TABLESPACE, oid, 0);
+}
+
+/* pg_dumpall joins spcoptions with commas and does not quote them, so the values of a policy come
+ * with their quotes. They cannot contain any. */
+void make_pg_tablespace(struct system_rows *rows)
+{
+    const struct cat_object *obj;
+    add_tablespace(rows, OID_TABLESPACE_DEFAULT, OID_ROLE_CAIRN);
+    add_tablespace(rows, OID_TABLESPACE_GLOBAL, OID_ROLE_CAIRN);
+    for (uint64_t at = 0; (obj = catalog_view_next(rows->view, CLASS_TABLESPACE, &at));) {
+        const char **options = arena_array(rows->arena, const char *, obj->n_settings + 1);
+        for (uint32_t i = 0; i < obj->n_settings; i++) {
+            const struct cat_setting *option = &obj->settings[i];
+            const char *quote = tablespace_is_policy_option(option->name) ? "'" : "";
+            options[i] =
+                arena_printf(rows->arena, "%s=%s%s%s", option->name, quote, option->value, quote);
+        }
+        add_tablespace(rows, obj->oid, obj->owner);
+        if (obj->n_settings)
+            system_row_texts(rows, "spcoptions", options, obj->n_settings);
+    }
 }
 
 static void add_namespace(struct system_rows *rows, uint32_t oid, const char *name, uint32_t owner)

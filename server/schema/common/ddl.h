@@ -127,5 +127,6 @@ int statistics_restore_call(struct task *task, struct expr_host *host, enum host
 extern const struct job_ops index_job_ops;
 extern const struct job_ops rewrite_job_ops;
 extern const struct job_ops reshard_job_ops;
+extern const struct job_ops move_job_ops;
 
 #endif

@@ -59,6 +59,7 @@ struct ddl {
     bool restores_all; /* objects come in any order, before those they use too */
     bool alters_only;  /* The current ALTER TABLE leaves child tables alone. */
     bool has_groups;   /* The option tablet_groups has chosen the groups of the altered table. */
+    bool names_tablespace; /* A clause or a setting has chosen the new table's tablespace. */
     struct command_result *result;
     struct ddl_deferral *deferral; /* It is NULL except in a rewrite (ddl_deferral.h). */
 };
