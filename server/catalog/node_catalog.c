@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "planner/catalog/cluster_role.h"
 #include "server/catalog/catalog_store.h"
 #include "server/session/node_settings.h"
 #include "server/session/session.h"
@@ -36,6 +37,16 @@ struct catalog *node_catalog_get(struct node_catalog *nc, uint64_t *number)
     return c;
 }
 
+uint64_t node_catalog_generation(struct node_catalog *nc)
+{
+    uint64_t number;
+    struct catalog *current = node_catalog_get(nc, &number);
+    struct cluster_role role;
+    cluster_role_read(current, &role);
+    catalog_unref(current);
+    return role.generation;
+}
+
 static void swap_locked(struct node_catalog *nc, struct catalog *next)
 {
     struct catalog *old = nc->current;
@@ -64,11 +75,11 @@ static void follow_settings(struct node_catalog *nc)
     catalog_unref(current);
 }
 
-static bool was_dropped(const struct node_catalog *nc, uint32_t oid)
+static bool was_dropped(const struct node_catalog *nc, uint32_t oid, hlc_time version)
 {
     uint32_t n = nc->n_dropped < NODE_CATALOG_DROPPED ? nc->n_dropped : NODE_CATALOG_DROPPED;
     for (uint32_t i = 0; i < n; i++)
-        if (nc->dropped[i] == oid)
+        if (nc->dropped[i] == oid && nc->dropped_at[i] >= version)
             return true;
     return false;
 }
@@ -83,10 +94,12 @@ static uint32_t pick_news(struct node_catalog *nc, const struct catalog_change *
         const struct cat_object *have = nc->current ? catalog_find(nc->current, oid) : NULL;
         if (have && have->version >= version)
             continue;
-        if (!changes[i].object)
+        if (!changes[i].object) {
+            nc->dropped_at[nc->n_dropped % NODE_CATALOG_DROPPED] = version;
             nc->dropped[nc->n_dropped++ % NODE_CATALOG_DROPPED] = oid;
-        else if (was_dropped(nc, oid))
+        } else if (was_dropped(nc, oid, version)) {
             continue;
+        }
         news[n_news++] = changes[i];
     }
     return n_news;

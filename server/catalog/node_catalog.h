@@ -8,7 +8,7 @@
  * 2. An object that did not change is the same pointer in the next version, also after everything
  *    was read anew: plans and statements under way go by that.
  * 3. A change that arrives late never undoes a newer one: what was read whole includes every commit
- *    up to its timestamp, and an object dropped here does not come back.
+ *    up to its timestamp, and it does not bring back an object that was dropped here.
  */
 #ifndef CAIRN_SERVER_CATALOG_NODE_CATALOG_H
 #define CAIRN_SERVER_CATALOG_NODE_CATALOG_H
@@ -31,6 +31,8 @@ struct node_catalog {
     _Atomic uint64_t leased_at_us;          /* A recent time at which the catalog lease held. */
     hlc_time read_ts;                       /* and its timestamp */
     uint32_t dropped[NODE_CATALOG_DROPPED]; /* the last OIDs dropped, a ring */
+    /* A standby that loads another cluster's catalog can get such an object back later. */
+    hlc_time dropped_at[NODE_CATALOG_DROPPED];
     uint32_t n_dropped;
     struct node_settings *settings; /* It is told of each new version. */
     struct tenant_registry *tenants;
@@ -49,6 +51,8 @@ static inline uint64_t node_catalog_read_at(const struct node_catalog *nc)
 {
     return atomic_load_explicit(&nc->read_at_us, memory_order_acquire);
 }
+/* Returns the cluster's generation (cluster_role.h). */
+uint64_t node_catalog_generation(struct node_catalog *nc);
 /* current := current + changes, at `version`, as far as they are news. */
 void node_catalog_apply(struct node_catalog *nc, const struct catalog_change *changes, uint32_t n,
                         hlc_time version);

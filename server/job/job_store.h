@@ -18,6 +18,7 @@ enum job_section {
     JOB_SECTION_CHECKPOINT,   /* The work as a varint, and then the kind's bytes. */
     JOB_SECTION_REPLICATION,  /* Replication slots, which belong to no job (slot_store.c). */
     JOB_SECTION_SUBSCRIPTION, /* See subscription_store.c. */
+    JOB_SECTION_STANDBY,      /* See standby_store.h. */
     JOB_SECTION_ARCHIVE,      /* See job_archive.c. */
 };
 

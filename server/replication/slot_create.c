@@ -123,7 +123,7 @@ int slot_create(struct task *task, struct session *s, const struct slot_request 
     struct sql_node *node = s->node;
     struct slot slot = {.db_oid = s->db_oid,
                         .flags = request->flags,
-                        .cluster = load_le64(store_cluster_id(node->store)),
+                        .cluster = slot_history_id(node),
                         .recovery_count = store_recovery_count(node->store),
                         .owner_pid = s->pid,
                         .owner_us = s->connected_us,

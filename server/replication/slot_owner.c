@@ -44,9 +44,14 @@ int slot_current_position(struct task *task, struct sql_node *node, struct kv_jo
     return rc ? rc : kv_journal_position_at(task, node->kv, read.read_ts, out, err);
 }
 
+uint64_t slot_history_id(const struct sql_node *node)
+{
+    return load_le64(store_cluster_id(node->store)) + node_catalog_generation(node->catalog) - 1;
+}
+
 bool slot_is_lost(const struct sql_node *node, const struct slot *slot)
 {
-    return (slot->flags & SLOT_LOST) || slot->cluster != load_le64(store_cluster_id(node->store)) ||
+    return (slot->flags & SLOT_LOST) || slot->cluster != slot_history_id(node) ||
            slot->recovery_count < store_recovery_count(node->store);
 }
 

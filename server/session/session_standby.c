@@ -1,7 +1,9 @@
 /* session_standby.c: applies the cluster's role to a node and its sessions. */
 #include "server/session/session_standby.h"
 
+#include "server/session/row_id.h"
 #include "storage/kv_fence.h"
+#include "storage/tablet/store.h"
 
 void sql_node_follow_role(struct sql_node *node, const struct cat_object *cluster)
 {
@@ -9,6 +11,12 @@ void sql_node_follow_role(struct sql_node *node, const struct cat_object *cluste
     cluster_role_of(cluster, &role);
     if (atomic_load(&node->role) == role.kind)
         return;
+    /* Row IDs and transaction IDs follow the clock, and must not repeat the old primary's. */
+    if (role.kind == CLUSTER_PRIMARY && node->store) {
+        hlc_merge_trusted(store_hlc(node->store), role.applied_ts);
+        if (node->row_ids)
+            row_id_buckets_skip(node->row_ids, store_hlc(node->store));
+    }
     kv_fence_set(node->kv, role.kind != CLUSTER_PRIMARY);
     atomic_store(&node->role, (uint8_t)role.kind);
     log_event(node->log, LOG_INFO, "cluster_role", LOG_TEXT("role", cluster_role_name(role.kind)),

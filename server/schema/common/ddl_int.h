@@ -83,6 +83,7 @@ struct ddl_node {
     struct sql_node *node;
     struct lock oid_lock;
     uint32_t oid_next, oid_end;
+    uint64_t oid_generation; /* The range is void in any other generation of the cluster. */
     struct task *watch, *keep; /* fibers: the catalog, this node's marks; NULL: alone */
 };
 

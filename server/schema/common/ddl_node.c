@@ -355,9 +355,10 @@ static bool has_overlapping_columns(const struct ddl *d, uint32_t oid)
 int ddl_oid(struct ddl *d, uint32_t *oid, struct err *err)
 {
     struct ddl_node *dn = d->s->node->ddl;
+    uint64_t generation = node_catalog_generation(d->s->node->catalog);
     for (;;) {
         lock_take(&dn->oid_lock);
-        bool have = dn->oid_next < dn->oid_end;
+        bool have = dn->oid_next < dn->oid_end && dn->oid_generation == generation;
         if (have)
             *oid = dn->oid_next++;
         lock_give(&dn->oid_lock);
@@ -372,6 +373,7 @@ int ddl_oid(struct ddl *d, uint32_t *oid, struct err *err)
         lock_take(&dn->oid_lock);
         dn->oid_next = first;
         dn->oid_end = first + OID_RANGE;
+        dn->oid_generation = generation;
         lock_give(&dn->oid_lock);
     }
 }
