@@ -6,7 +6,8 @@
  * 1. The garbage collection threshold does not pass the floor of a hold that has not expired.
  * 2. While such a hold exists, dropped tables and columns stay in their tablets until the threshold
  *    has passed the drop. Only kv_hold_read sees a dropped table. A leader whose disk is full frees
- *    them at once, with a TXN_GC entry that has the flag TXN_FREES.
+ *    them at once, with a TXN_GC entry that has the flag TXN_FREES. Dropped indexes stay only for
+ *    a hold that asks for them.
  * 3. The holder raises the floor only to a timestamp whose data it has stored durably.
  * 4. The holder marks a timestamp after it has read that data, and before it stores the data. A
  *    group that has lost any of those writes has therefore lost the mark too. Changes are served
@@ -26,9 +27,10 @@
 int kv_hold_set(struct task *task, struct kv *kv, const struct history_hold *hold,
                 const struct buf *unavailable, bool *is_intact, struct err *err) MUST_CHECK;
 /* Acts as kv_history_read, with rules 2 and 4. Where it can, it answers a request for a comparison
- * with a page that has the flag HISTORY_CHANGES_ONLY. */
+ * with a page that has the flag HISTORY_CHANGES_ONLY. Unless `mark` is 0, it takes the place of
+ * range->known in rule 4, which needs BACKUP_INDEX_LEVEL. */
 int kv_hold_read(struct task *task, struct kv_txn *txn, const struct kv_schema *schema,
-                 uint16_t shard, const struct history_range *range, struct buf *page,
+                 uint16_t shard, const struct history_range *range, hlc_time mark, struct buf *page,
                  struct err *err) MUST_CHECK;
 
 #endif

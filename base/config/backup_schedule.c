@@ -12,8 +12,8 @@ static const char spaces[] = " \t\r\n";
 const char *backup_schedule_field_name(enum backup_schedule_field field)
 {
     static const char *const names[SCHEDULE_FIELD_COUNT] = {
-        "to",  "every",      "at",       "keep",   "full-every", "verify-every", "pace",
-        "key", "continuous", "endpoint", "region", "addressing", "part-size"};
+        "to",  "every",      "at",           "keep",     "full-every", "verify-every", "pace",
+        "key", "continuous", "with-indexes", "endpoint", "region",     "addressing",   "part-size"};
     return names[field];
 }
 
@@ -90,6 +90,15 @@ static bool read_number(const char *text, long min, long max, uint32_t *out)
     return !*text || (!*end && number >= min && number <= max);
 }
 
+static int read_switch(const struct backup_schedule *s, enum backup_schedule_field field,
+                       bool *is_on, struct err *err)
+{
+    const char *text = s->values[field];
+    *is_on = strcmp(text, "on") == 0;
+    return *text && !*is_on && strcmp(text, "off") != 0 ? refuse(field, "must be on or off", err)
+                                                        : 0;
+}
+
 static bool read_time_of_day(const char *text, uint64_t *us)
 {
     char *colon;
@@ -155,10 +164,11 @@ int backup_schedule_parse(const char *text, struct backup_schedule *out, struct 
         return refuse(SCHEDULE_PACE, "must be between 1 and 100", err);
     if (!read_number(out->values[SCHEDULE_PART_SIZE], 5, 5120, &out->part_size_mb))
         return refuse(SCHEDULE_PART_SIZE, "must be between 5 and 5120 megabytes", err);
-    const char *continuous = out->values[SCHEDULE_CONTINUOUS];
-    out->is_continuous = strcmp(continuous, "on") == 0;
-    if (*continuous && !out->is_continuous && strcmp(continuous, "off") != 0)
-        return refuse(SCHEDULE_CONTINUOUS, "must be on or off", err);
+    if (read_switch(out, SCHEDULE_CONTINUOUS, &out->is_continuous, err) ||
+        read_switch(out, SCHEDULE_WITH_INDEXES, &out->has_indexes, err))
+        return err->code;
+    if (out->has_indexes && !out->is_continuous)
+        return refuse(SCHEDULE_WITH_INDEXES, "applies only to a continuous schedule", err);
     return check_destination(out, err) ? err->code : read_times(out, err);
 }
 

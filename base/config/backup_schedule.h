@@ -20,6 +20,7 @@ enum backup_schedule_field {
     SCHEDULE_PACE,
     SCHEDULE_KEY,
     SCHEDULE_CONTINUOUS,
+    SCHEDULE_WITH_INDEXES,
     SCHEDULE_ENDPOINT,
     SCHEDULE_REGION,
     SCHEDULE_ADDRESSING,
@@ -33,7 +34,7 @@ struct backup_schedule {
     /* The numeric fields, with their defaults. */
     uint64_t every_us, at_us, keep_us, full_every_us, verify_every_us;
     uint32_t pace_percent, part_size_mb;
-    bool is_continuous;
+    bool is_continuous, has_indexes;
 };
 
 const char *backup_schedule_field_name(enum backup_schedule_field field);

@@ -1,6 +1,6 @@
 /* backup_origin.h: what a backup with indexes records about its cluster at a round's timestamp.
  *
- *     origin   0  u64 generation    8  u8 flags (1: final)
+ *     origin   0  u64 generation    8  u8 flags (1: final; 2: primary)
  *              9  prepared transactions (sized; name (sized) x n), staged tables (sized; staged x n)
  *     staged   0  u64 storage    8  u16 shards    10  u64 stable timestamp
  *             18  the encoded struct kv_schema (sized)
@@ -19,7 +19,8 @@
 
 struct backup_origin {
     uint64_t generation;
-    bool is_final; /* The cluster is demoted, and its last write is at or below the timestamp. */
+    bool is_primary; /* The cluster accepts writes. */
+    bool is_final;   /* The cluster is demoted, and its last write is at or below the timestamp. */
     struct buf_reader prepared, staged;
 };
 

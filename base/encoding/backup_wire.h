@@ -23,6 +23,11 @@
  *     READ_HELD   as READ, for up to `lanes` shards -> page (sized) x n
  *     HOLD     a hold (history_hold.h)             -> u8 intact (storage/kv_hold.h)
  *     NOTE     place (sized)                       -> nothing
+ *     OPEN_INDEXED   as OPEN                       -> as OPEN_HELD, with these before the tables:
+ *                                                     u32 number of indexes, origin
+ *     READ_MARKED    u64 mark, as READ_HELD        -> as READ_HELD
+ *     COPIED   staged x n                          -> nothing
+ *     IS_DUE   nothing                             -> u8 whether a final file is needed
  *     END      nothing                             -> nothing, and the statement ends
  *
  *     OBJECTS  versions of BACKUP_OBJECTS          -> nothing
@@ -45,6 +50,11 @@
  *
  * OPEN_HELD, READ_HELD and HOLD need BACKUP_HOLD_LEVEL. Their tables include those that were
  * dropped after `floor`, so drops do not raise `from`.
+ *
+ * OPEN_INDEXED and the next three requests need BACKUP_INDEX_LEVEL. backup_origin.h defines origin
+ * and staged. The tables then include the indexes as of `ts`, and staged tables can be read too.
+ * READ_MARKED checks the groups for the given mark, and not for the `known` of each range. COPIED
+ * says up to which timestamps the archive has the staged tables.
  *
  * NOTE (BACKUP_NOTE_LEVEL) says that the last OPEN has become a complete backup, whose age the
  * cluster then reports.
@@ -70,6 +80,10 @@ enum backup_request {
     BACKUP_ASK_OPEN_HELD,
     BACKUP_ASK_READ_HELD,
     BACKUP_ASK_HOLD,
+    BACKUP_ASK_OPEN_INDEXED,
+    BACKUP_ASK_READ_MARKED,
+    BACKUP_ASK_COPIED,
+    BACKUP_ASK_IS_DUE,
 };
 
 enum backup_drop {

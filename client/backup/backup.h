@@ -30,6 +30,10 @@ struct backup_job {
     bool allows_partial;
     bool detaches;
     bool is_scheduled, supersedes; /* They are passed on in holds (history_hold.h). */
+    /* Whether a new chain gets index entries. An existing chain stays as it was begun. */
+    bool wants_indexes;
+    bool copies_staged; /* Whether the rounds also copy the tables that jobs are filling. */
+    hlc_time round_ts;  /* The timestamp of the round that was opened last. */
     /* It tells apart backups whose places have the same name, such as those on two machines. */
     uint64_t site_hash;
     hlc_time held_floor; /* The floor of the last hold that was sent. */
@@ -54,6 +58,8 @@ int backup_archive(struct backup_job *job, struct err *err) MUST_CHECK;
 /* Archives the changes up to now, prints nothing, and leaves a hold in the cluster. If the chain is
  * empty, its full backup also covers the time from `since`, unless that is 0. */
 int backup_archive_once(struct backup_job *job, hlc_time since, struct err *err) MUST_CHECK;
+/* Returns whether a switchover is waiting for the next round of an archive with indexes. */
+bool backup_is_due(struct backup_job *job);
 /* Releases the job's hold, if it has one. A failure is only a warning, because holds expire. */
 void backup_release(struct backup_job *job);
 /* The following three functions require a chain with at least one file. */

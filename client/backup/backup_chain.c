@@ -35,6 +35,7 @@ static bool add_segment(struct backup_chain *c, struct backup_run *segment)
     run->last_segment = segment;
     run->kind = segment->kind;
     run->position = segment->position;
+    run->pass = segment->pass;
     run->n_versions += segment->n_versions;
     return true;
 }
@@ -51,6 +52,8 @@ static bool add_runs(struct backup_chain *c, struct backup_file *f)
     }
     if (f->is_checkpoint)
         return true;
+    const struct backup_file *last = backup_chain_last(c);
+    c->gap_ts = last && f->from == last->ts ? c->gap_ts : f->ts;
     for (size_t i = 0; i < c->saved.entry_count; i++) {
         struct backup_run *run = c->saved.entries[i].value;
         /* A resumed round can omit a dropped table whose history has expired. */
@@ -120,6 +123,11 @@ int backup_chain_open(struct backup_chain *c, struct backup_store *take_store, s
         return 0;
     *err = c->broken;
     return err->code;
+}
+
+int backup_chain_extend(struct backup_chain *c, struct err *err)
+{
+    return load_next(c, NULL, err);
 }
 
 void backup_chain_close(struct backup_chain *c)
@@ -211,7 +219,7 @@ int backup_chain_commit(struct backup_chain *c, struct err *err)
 {
     if (check_in_place(c, err) || c->store->ops->commit(c->store, err))
         return err->code;
-    return load_next(c, NULL, err);
+    return backup_chain_extend(c, err);
 }
 
 void backup_chain_end(struct backup_chain *c)

@@ -24,6 +24,7 @@ struct backup_chain {
     size_t n_files;
     uint64_t full_bytes;      /* The size of the files of the first round. */
     uint64_t later_run_count; /* The number of runs in all other files. */
+    hlc_time gap_ts;          /* The last round that did not continue the one before it. */
     struct buf summary;       /* The summary for the file that is being written. */
     struct intmap shards;     /* Maps each shard to its newest run. */
     struct intmap saved;      /* The same for the checkpoints at the end of the chain. */
@@ -39,6 +40,8 @@ struct backup_chain {
 int backup_chain_open(struct backup_chain *c, struct backup_store *take_store,
                       struct err *err) MUST_CHECK;
 void backup_chain_close(struct backup_chain *c);
+/* Loads the next file, which another process has written. */
+int backup_chain_extend(struct backup_chain *c, struct err *err) MUST_CHECK;
 
 /* Returns the last file that is not a checkpoint, or NULL. */
 const struct backup_file *backup_chain_last(const struct backup_chain *c);

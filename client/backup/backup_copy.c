@@ -6,6 +6,14 @@
  * - By comparison. The leader has forgotten deletions or may have lost writes, so it sends the
  *   newer rows and the keys of all other rows. A key that exists only in the backup has been
  *   deleted.
+ *
+ * After the tables, a round spends a limited time on staged tables (base/encoding/backup_origin.h).
+ * tests/model/feed_explorer.c checks these rules:
+ *
+ * 1. A pass over a staged shard copies the changes up to one stable timestamp, and can take many
+ *    rounds. It leaves out newer versions, because older ones can still arrive.
+ * 2. Once the table is in the catalog, a round reads its changes since the last complete pass.
+ * 3. A gap in the chain voids the passes, because the job may have lost writes too.
  */
 #include <stdio.h>
 
@@ -16,6 +24,8 @@
 #include "client/backup/backup_round_int.h"
 
 enum { SEGMENT_BYTES = 4 << 20, REST_US_MAX = 500000 };
+/* Staged tables get this part of the interval, so that a standby can load them without lagging. */
+enum { STAGED_TIME_DIVISOR = 3 };
 
 /* A shard that is being read. */
 struct lane {
@@ -26,6 +36,7 @@ struct lane {
     const struct backup_run *had;
     struct history_range range;
     struct buf after;
+    hlc_time stable_ts; /* The end of a staged shard's pass, or 0 for any other shard. */
     /* A held round collects each segment in `spool`. Other rounds write straight to the file. */
     struct backup_writer spool, *writer;
     /* Reads the backup's existing rows for the comparison. It is opened on first use. */
@@ -40,11 +51,16 @@ struct copying {
     struct backup_table table; /* The table of the next shard. */
     uint16_t shard;
     uint64_t shard_rows, shard_work;
+    bool is_staged; /* The round has come to the staged tables. */
+    struct buf_reader staged;
+    hlc_time stable_ts;
     uint64_t work_done; /* The work of the finished shards. */
 };
 
 static const char *name_of(const struct lane *l)
 {
+    if (l->stable_ts)
+        return "a staged table";
     return *l->table.name ? l->table.name : "the catalog";
 }
 
@@ -62,15 +78,19 @@ static int compare_up_to(struct lane *l, const struct history_version *v, struct
 {
     bool is_known = false;
     int cmp;
-    if (!l->merge && (backup_merge_open(l->had, l->range.known, &l->merge, err) ||
+    if (!l->merge && (backup_merge_open(l->had, l->range.floor, &l->merge, err) ||
                       backup_merge_next(l->merge, &l->old, err)))
         return err->code;
-    while (l->old && (cmp = v ? compare_keys(l->old, v->key, v->key_len) : -1) <= 0) {
+    /* A version above the floor does not show that its key existed at the floor. */
+    int cmp_max = v && v->ts > l->range.floor ? -1 : 0;
+    int after_min = l->range.after_ts > l->range.floor ? 0 : 1;
+    while (l->old && (cmp = v ? compare_keys(l->old, v->key, v->key_len) : -1) <= cmp_max) {
         struct history_version gone = {.kind = HISTORY_DELETE,
-                                       .ts = l->range.ts,
+                                       .ts = l->stable_ts ? l->stable_ts : l->range.floor,
                                        .key = l->old->key,
                                        .key_len = l->old->key_len};
-        bool is_gone = cmp < 0 && compare_keys(l->old, l->range.after, l->range.after_len) > 0;
+        bool is_gone =
+            cmp < 0 && compare_keys(l->old, l->range.after, l->range.after_len) >= after_min;
         is_known = cmp == 0 && l->old->ts == v->ts;
         if ((is_gone && backup_writer_add(l->writer, &gone, err)) ||
             backup_merge_next(l->merge, &l->old, err))
@@ -95,11 +115,13 @@ static void continue_after(struct lane *l, const struct history_version *v)
 
 static int take_versions(struct lane *l, uint8_t flags, struct buf_reader *in, struct err *err)
 {
-    bool compares = l->had && l->range.floor != l->range.known && !(flags & HISTORY_CHANGES_ONLY);
+    bool compares =
+        l->range.known && l->range.floor != l->range.known && !(flags & HISTORY_CHANGES_ONLY);
     struct history_version v = {0};
     for (; history_take(in, &v); l->rows_read++)
         if ((compares && compare_up_to(l, &v, err)) ||
-            (v.kind != HISTORY_KNOWN && backup_writer_add(l->writer, &v, err)))
+            (v.kind != HISTORY_KNOWN && (!l->stable_ts || v.ts <= l->stable_ts) &&
+             backup_writer_add(l->writer, &v, err)))
             return err->code;
     if (in->bad)
         return backup_link_fail_answer(err);
@@ -117,8 +139,11 @@ static int end_segment(struct backup_round *r, struct lane *l, uint8_t flags, st
                                                         : BACKUP_BASE;
     if (!r->is_held)
         return backup_writer_end_run(l->writer, kind, err);
-    if (kind == BACKUP_CHANGES && !l->spool.run.n_versions && !l->after.len)
+    if (kind == BACKUP_CHANGES && !l->spool.run.n_versions && !l->after.len && !l->had->is_staged)
         return 0;
+    l->spool.run.is_staged = l->stable_ts;
+    l->spool.run.pass.known = l->range.known;
+    l->spool.run.pass.stable_ts = l->stable_ts;
     if (!(flags & HISTORY_LAST))
         l->spool.run.position = (struct history_version){
             .ts = l->range.after_ts, .key = l->after.data, .key_len = l->after.len};
@@ -142,7 +167,11 @@ static int take_page(struct copying *c, struct lane *l, struct buf_reader in, st
     if (flags & HISTORY_COLLECTED)
         l->range.floor = r->file.from = r->file.ts;
     l->writer->run.is_in_doubt |= (flags & HISTORY_IN_DOUBT) != 0;
-    if (flags & (HISTORY_NARROWED | HISTORY_DROPPED))
+    /* A job can discard its staged tables at any time. They are then copied again, if at all. */
+    if (l->stable_ts && flags & (HISTORY_NARROWED | HISTORY_DROPPED)) {
+        flags = HISTORY_DROPPED | HISTORY_LAST;
+        in = buf_reader_of(NULL, 0);
+    } else if (flags & (HISTORY_NARROWED | HISTORY_DROPPED))
         snprintf(r->lost, sizeof r->lost, "%s", name_of(l));
     if (take_versions(l, flags, &in, err))
         return err->code;
@@ -156,9 +185,80 @@ static int take_page(struct copying *c, struct lane *l, struct buf_reader in, st
 
 /* ---- all shards ---- */
 
+/* Returns the shard's newest run if the next one may build on it, and otherwise NULL. */
+static const struct backup_run *find_base(const struct backup_chain *chain, uint64_t storage,
+                                          uint16_t shard)
+{
+    const struct backup_run *run =
+        backup_chain_run(chain, backup_chain_last(chain), storage, shard);
+    bool is_void = run && (run->is_in_doubt || (run->is_staged && run->file->ts <= chain->gap_ts));
+    return is_void ? NULL : run;
+}
+
+/* Returns the stable timestamp of the last complete pass, or 0. Accepts NULL. */
+static hlc_time get_copied_ts(const struct backup_run *run)
+{
+    if (!run)
+        return 0;
+    return run->pass.after_len ? run->pass.known : run->pass.stable_ts;
+}
+
+void backup_copy_list_staged(const struct backup_round *r, struct buf *out)
+{
+    struct backup_staged table;
+    for (struct buf_reader in = r->file.origin.staged; backup_staged_take(&in, &table);) {
+        for (uint16_t shard = 0; shard < table.shard_count; shard++) {
+            hlc_time ts = get_copied_ts(find_base(&r->job->chain, table.storage, shard));
+            table.stable_ts = ts < table.stable_ts ? ts : table.stable_ts;
+        }
+        table.schema = buf_reader_of(NULL, 0);
+        backup_staged_put(out, &table);
+    }
+}
+
+static bool find_staged_shard(struct copying *c)
+{
+    struct backup_staged table;
+    if (c->shard < c->table.n_shards)
+        return true;
+    if (!backup_staged_take(&c->staged, &table))
+        return false;
+    c->table = (struct backup_table){.storage = table.storage, .n_shards = table.shard_count};
+    c->stable_ts = table.stable_ts;
+    c->shard = 0;
+    return true;
+}
+
+/* Continues the shard's pass, or begins the next one if the job has advanced. */
+static void open_staged_lane(struct copying *c, struct lane *l)
+{
+    struct backup_round *r = c->r;
+    const struct backup_run *had = find_base(&r->job->chain, c->table.storage, c->shard);
+    bool continues = had && had->pass.after_len;
+    hlc_time known = get_copied_ts(had);
+    if ((!continues && known >= c->stable_ts) || (had && !had->is_staged)) {
+        c->shard++;
+        return;
+    }
+    *l = (struct lane){.is_active = true,
+                       .table = c->table,
+                       .shard = c->shard++,
+                       .had = had,
+                       .range = {known, r->file.ts, r->file.ts},
+                       .stable_ts = continues ? had->pass.stable_ts : c->stable_ts,
+                       .spool = {.file = &r->file, .is_spool = true},
+                       .writer = &l->spool};
+    backup_writer_begin_run(l->writer, l->table.storage, l->shard);
+    if (continues)
+        continue_after(
+            l, &(struct history_version){.key = had->pass.after, .key_len = had->pass.after_len});
+}
+
 /* Returns false if no shard is left. Without estimates, each shard is one unit of work. */
 static bool find_shard(struct copying *c)
 {
+    if (c->is_staged)
+        return find_staged_shard(c);
     while (c->shard == c->table.n_shards) {
         if (!backup_table_take(&c->r->tables, &c->table))
             return false;
@@ -193,14 +293,24 @@ static int open_lane(struct copying *c, struct lane *l, struct err *err)
         /* A cut run makes the next file copy all rows again. */
         return is_missing ? backup_writer_end_run(l->writer, BACKUP_CUT, err) : 0;
     }
-    l->had = backup_chain_run(chain, last, l->table.storage, l->shard);
-    if (l->had && l->had->is_in_doubt)
-        l->had = NULL;
-    l->range.known = l->had ? last->ts : 0;
+    const struct backup_run *had = find_base(chain, l->table.storage, l->shard);
+    l->range.known = had && !had->is_staged ? last->ts : get_copied_ts(had);
+    l->had = l->range.known ? had : NULL;
     l->rows_read = saved ? saved->n_versions : 0;
     if (saved)
         continue_after(l, &saved->position);
     return 0;
+}
+
+static struct buf *begin_request(struct backup_round *r)
+{
+    const struct backup_file *last = backup_chain_last(&r->job->chain);
+    if (!r->file.has_indexes || !last)
+        return backup_link_request(&r->job->link,
+                                   r->is_held ? BACKUP_ASK_READ_HELD : BACKUP_ASK_READ);
+    struct buf *request = backup_link_request(&r->job->link, BACKUP_ASK_READ_MARKED);
+    buf_put_le64(request, last->ts);
+    return request;
 }
 
 /* Reads one page in each lane. Sets *has_ended if there was none to read. */
@@ -208,12 +318,13 @@ static int read_pages(struct copying *c, bool *has_ended, struct err *err)
 {
     struct backup_round *r = c->r;
     struct backup_link *link = &r->job->link;
-    struct buf *request =
-        backup_link_request(link, r->is_held ? BACKUP_ASK_READ_HELD : BACKUP_ASK_READ);
+    struct buf *request = begin_request(r);
     *has_ended = true;
     for (struct lane *l = c->lanes; l < c->lanes + r->lane_count; l++) {
         while (!l->is_active && find_shard(c))
-            if (open_lane(c, l, err))
+            if (c->is_staged)
+                open_staged_lane(c, l);
+            else if (open_lane(c, l, err))
                 return err->code;
         if (!l->is_active)
             continue;
@@ -279,6 +390,27 @@ static int yield(struct copying *c, struct err *err)
     return r->is_paused ? err_set(err, ERR_QUERY_CANCELED, "the backup is paused") : 0;
 }
 
+static int copy_staged(struct copying *c, struct err *err)
+{
+    struct backup_round *r = c->r;
+    uint64_t until_us = backup_clock_us() + (r->job->suggested_every_us / STAGED_TIME_DIVISOR);
+    bool has_ended = false;
+    c->is_staged = true;
+    c->staged = r->file.origin.staged;
+    do {
+        if (read_pages(c, &has_ended, err))
+            return err->code;
+    } while (!has_ended && backup_clock_us() < until_us);
+    for (struct lane *l = c->lanes; l < c->lanes + r->lane_count; l++) {
+        if (!l->is_active)
+            continue;
+        l->spool.run.pass = (struct backup_pass){.after = l->after.data, .after_len = l->after.len};
+        if (end_segment(r, l, HISTORY_LAST, err))
+            return err->code;
+    }
+    return 0;
+}
+
 int backup_copy_tables(struct backup_round *r, struct err *err)
 {
     struct copying c = {.r = r};
@@ -292,6 +424,9 @@ int backup_copy_tables(struct backup_round *r, struct err *err)
         show_and_rest(&c, backup_clock_us() - began_us);
         rc = yield(&c, err);
     }
+    /* The offers of a resumed round are much newer than its timestamp. */
+    if (!rc && r->job->copies_staged && !r->is_resumed)
+        rc = copy_staged(&c, err);
     for (size_t i = 0; i < BACKUP_LANES_MAX; i++)
         close_lane(&c.lanes[i]);
     return rc;

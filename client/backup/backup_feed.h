@@ -1,20 +1,19 @@
 /* backup_feed.h: reads a continuous archive in steps, for a standby cluster.
  *
- *     backup_feed_next ──> backup_feed_verify ──> backup_feed_read for each shard ──> ...
+ *     backup_feed_next ──> backup_feed_read for each shard ──> backup_feed_next ──> ...
  *
  * A step takes a reader from the timestamp that it has applied to the end of a later file. It can
  * span many files, and has only the newest version of each key. The reader's whole position is
- * that timestamp, so any process can continue. The feed never writes or locks, apart from the
- * marker of backup_marker.h.
+ * that timestamp, so any process can continue. The feed never writes or locks.
  *
  * The destination is a schedule's folder of chains, or a single chain. The chains must have been
  * written with --with-indexes. The feed stays in a chain until its end, and then continues in the
- * next one from the same timestamp. tests/model/archive_explorer.c checks these rules:
+ * next one from the same timestamp. tests/model/feed_explorer.c checks rule 3.
  *
  * 1. A step ends with the last file of a round that can be restored, so it has whole transactions.
  * 2. A step between the same two timestamps has the same effect whenever it is read.
- * 3. If no chain has all changes since the reader's timestamp, the step is a reload. The feed never
- *    passes over a missing or corrupt file unless another chain covers its time.
+ * 3. If no chain has all changes since the reader's timestamp, the step is a reload. A step ends
+ *    before a missing or corrupt file, and the next call fails unless another chain goes further.
  *
  * Corruption causes data_corrupted (XX001), and a missing file causes io_error (58030). Both name
  * the file. The feed stays usable after an error, and reads the destination again.
@@ -58,16 +57,13 @@ int backup_feed_open(const char *place, const struct backup_access *access,
                      struct backup_feed **out, struct err *err) MUST_CHECK;
 void backup_feed_close(struct backup_feed *feed); /* Accepts NULL. */
 
-/* Finds the step from `applied`, which is 0 at first, to the latest file at or before `until`.
- * Sets *step to NULL if there is none yet. It does not wait. Without news, it costs an object store
- * two requests. To repeat a step that was begun, pass its timestamp as `until`, and check that the
+/* Finds the step from `applied`, which is 0 at first, to a file at or before `until`, and
+ * verifies it unless it is a reload. A reader that is far behind gets several steps. Sets *step to
+ * NULL if there is none yet. It does not wait. Without news, it costs an object store one request,
+ * and three more each second. To repeat a step that was begun, pass its timestamp as `until`, and check that the
  * step ends there. */
 int backup_feed_next(struct backup_feed *feed, hlc_time applied, hlc_time until,
                      const struct backup_step **step, struct err *err) MUST_CHECK;
-/* Checks every byte that the step's changes are read from. Reading verifies too, so this function
- * serves to find corruption before anything is applied. A small step is then read from memory. It
- * does nothing for a reload. */
-int backup_feed_verify(struct backup_feed *feed, struct err *err) MUST_CHECK;
 
 /* Returns false if the reader must discard what it holds of the table, and read the table with
  * BACKUP_HOLDS_NOTHING. For BACKUP_HOLDS_ROWS, that happens only in a reload. */

@@ -12,8 +12,10 @@ enum {
     FORMAT = 1,
     FORMAT_PARTIAL = 2,
     FORMAT_SEGMENTS = 3,
+    FORMAT_INDEXES = 4,
     FLAG_CHECKPOINT = 1,
     FLAG_SUMMARY = 2,
+    KIND_STAGED = 64,
     KIND_IN_DOUBT = 128,
     MAGIC_BYTES = 8,
     HEAD_BYTES = 12,
@@ -58,6 +60,8 @@ static bool take_run(struct buf_reader *in, uint64_t *offset, struct backup_run 
     run->kind = buf_take_u8(in);
     run->is_in_doubt = run->file->is_partial && run->kind & KIND_IN_DOUBT;
     run->kind -= run->is_in_doubt ? KIND_IN_DOUBT : 0;
+    run->is_staged = run->file->has_indexes && run->kind & KIND_STAGED;
+    run->kind -= run->is_staged ? KIND_STAGED : 0;
     run->n_versions = buf_take_le64(in);
     run->n_blocks = buf_take_le32(in);
     run->blocks = buf_take(in, (size_t)run->n_blocks * ENTRY_BYTES);
@@ -65,6 +69,11 @@ static bool take_run(struct buf_reader *in, uint64_t *offset, struct backup_run 
     if (run->file->has_segments) {
         run->position.ts = buf_take_le64(in);
         run->position.key = buf_take_sized(in, &run->position.key_len);
+    }
+    if (run->is_staged) {
+        run->pass.known = buf_take_le64(in);
+        run->pass.stable_ts = buf_take_le64(in);
+        run->pass.after = buf_take_sized(in, &run->pass.after_len);
     }
     for (size_t i = 0; run->blocks && i < run->n_blocks; i++) {
         const uint8_t *entry = run->blocks + i * ENTRY_BYTES;
@@ -104,7 +113,8 @@ uint64_t backup_index_decode(const uint8_t *index, size_t len, struct arena *are
     out->missing = buf_reader_of(missing, missing ? missing_len : 0);
     if (out->has_segments)
         take_round(&in, out);
-    if (!names || in.bad || !out->ts || out->from > out->ts)
+    if (!names || (out->has_indexes && !backup_origin_take(&in, &out->origin)) || in.bad ||
+        !out->ts || out->from > out->ts)
         return 0;
     memcpy(out->cluster, names, BACKUP_CLUSTER_BYTES);
     memcpy(out->sum_before, names + BACKUP_CLUSTER_BYTES, BACKUP_SUM_BYTES);
@@ -120,6 +130,15 @@ uint64_t backup_index_decode(const uint8_t *index, size_t len, struct arena *are
     return offset;
 }
 
+/* Returns false if the format is unknown. */
+static bool set_format(struct backup_file *f, uint32_t format)
+{
+    f->is_partial = format == FORMAT_PARTIAL;
+    f->has_indexes = format == FORMAT_INDEXES;
+    f->has_segments = f->has_indexes || format == FORMAT_SEGMENTS;
+    return format >= FORMAT && format <= FORMAT_INDEXES;
+}
+
 static int check_head(struct backup_file *f, struct buf *bytes, struct err *err)
 {
     if (f->size_bytes < HEAD_BYTES + TAIL_BYTES)
@@ -131,9 +150,7 @@ static int check_head(struct backup_file *f, struct buf *bytes, struct err *err)
                        f->path);
     if (memcmp(bytes->data, magic, MAGIC_BYTES) != 0)
         return fail_damaged(f->path, "head", 0, err);
-    f->is_partial = load_le32(bytes->data + MAGIC_BYTES) == FORMAT_PARTIAL;
-    f->has_segments = load_le32(bytes->data + MAGIC_BYTES) == FORMAT_SEGMENTS;
-    if (!f->is_partial && !f->has_segments && load_le32(bytes->data + MAGIC_BYTES) != FORMAT)
+    if (!set_format(f, load_le32(bytes->data + MAGIC_BYTES)))
         return err_set(
             err, ERR_FEATURE_NOT_SUPPORTED,
             "%s has format version %u instead of %d: it requires a newer cairnctl or is corrupt",
@@ -188,6 +205,8 @@ int backup_file_load(struct backup_store *store, uint64_t number, struct arena *
 
 static uint8_t get_format(const struct backup_file *f)
 {
+    if (f->has_indexes)
+        return FORMAT_INDEXES;
     return f->has_segments ? FORMAT_SEGMENTS : f->is_partial ? FORMAT_PARTIAL : FORMAT;
 }
 
@@ -205,10 +224,9 @@ bool backup_file_load_summarized(struct backup_store *store, uint64_t number,
     size_t len = 0;
     uint8_t format = buf_take_u8(summary);
     const uint8_t *index = buf_take_sized(summary, &len);
-    if (summary->bad || len < 8 || find_file(store, number, arena, out, &ignored))
+    if (summary->bad || len < 8 || find_file(store, number, arena, out, &ignored) ||
+        !set_format(out, format))
         return false;
-    out->is_partial = format == FORMAT_PARTIAL;
-    out->has_segments = format == FORMAT_SEGMENTS;
     out->is_from_summary = true;
     out->index = buf_reader_of(index, len);
     SHA256(index, len, out->sum);
@@ -389,7 +407,8 @@ int backup_writer_end_run(struct backup_writer *w, enum backup_run_kind kind, st
         return 0;
     buf_put_le64(&w->runs, w->run.storage);
     buf_put_le16(&w->runs, w->run.shard);
-    buf_put_u8(&w->runs, (uint8_t)(kind + (w->run.is_in_doubt ? KIND_IN_DOUBT : 0)));
+    buf_put_u8(&w->runs, (uint8_t)(kind + (w->run.is_in_doubt ? KIND_IN_DOUBT : 0) +
+                                   (w->run.is_staged ? KIND_STAGED : 0)));
     buf_put_le64(&w->runs, w->run.n_versions);
     buf_put_le32(&w->runs, w->run.n_blocks);
     buf_put(&w->runs, w->blocks.data, w->blocks.len);
@@ -404,6 +423,11 @@ int backup_writer_add_segment(struct backup_writer *w, struct backup_writer *spo
     buf_put(&w->runs, spool->runs.data, spool->runs.len);
     buf_put_le64(&w->runs, spool->run.position.ts);
     buf_put_sized(&w->runs, spool->run.position.key, spool->run.position.key_len);
+    if (spool->run.is_staged) {
+        buf_put_le64(&w->runs, spool->run.pass.known);
+        buf_put_le64(&w->runs, spool->run.pass.stable_ts);
+        buf_put_sized(&w->runs, spool->run.pass.after, spool->run.pass.after_len);
+    }
     buf_reset(&spool->runs);
     buf_reset(&spool->spooled);
     backup_writer_begin_run(spool, spool->run.storage, spool->run.shard);
@@ -431,6 +455,8 @@ int backup_writer_finish(struct backup_writer *w, struct err *err)
         if (summary_len)
             buf_put_sized(index, f->summary.at, summary_len);
     }
+    if (f->has_indexes)
+        backup_origin_put(index, &f->origin);
     buf_put(index, w->runs.data, w->runs.len);
     buf_put_le64(index, index->len);
     SHA256(index->data, index->len, f->sum);

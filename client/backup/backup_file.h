@@ -1,7 +1,7 @@
 /* backup_file.h: one file of a backup, which holds the changes to the cluster's tablets since the
  * previous file.
  *
- *      0  "CAIRNBAK"      8  u32 format (1; 2 if the file is partial; 3 if it has segments)
+ *      0  "CAIRNBAK"      8  u32 format (1; 2 if partial; 3 with segments; 4 with indexes too)
  *     12  block x n       zstd frames of versions (base/encoding/history.h), in index order
  *         index
  *    -40  u64 size of the index     -32  the file's checksum: SHA-256 of the index and its size
@@ -23,6 +23,10 @@
  *
  * With the flag 2, the drops are followed by a summary (sized) of earlier files (backup_chain.h).
  * For each of them, it has the u8 format, and the index together with its u64 size (sized).
+ *
+ * Format 4 also has the entries of indexes, as runs. The origin (base/encoding/backup_origin.h)
+ * precedes the first run. The kind of a staged table's run has 64 added, and its position is
+ * followed by the members of struct backup_pass: u64 known, u64 stable_ts and a key (sized).
  *
  * Integers are little endian. `storage` is the ID of a physical table, and `level` is the cluster
  * version. The file does not refer to Raft groups or nodes. A row is identified by (storage, shard,
@@ -54,6 +58,14 @@ enum backup_run_kind {
     BACKUP_CUT, /* The tablet was dropped while it was being read, so the run is unusable. */
 };
 
+/* How far the copy of a staged shard has come. The backup has the shard's rows as of `stable_ts` up
+ * to the key `after`, and as of `known` beyond it. It may lack a row that has changed since. */
+struct backup_pass {
+    hlc_time known, stable_ts;
+    const uint8_t *after; /* It is empty if the pass is complete. */
+    size_t after_len;
+};
+
 /* The row versions of one shard in one backup file. */
 struct backup_run {
     const struct backup_file *file;
@@ -63,6 +75,8 @@ struct backup_run {
     /* The run may lack rows of transactions that were undecided. They can still commit at earlier
      * timestamps, so no later run may build on it. */
     bool is_in_doubt;
+    bool is_staged; /* The run restores nothing until a later one has completed it. */
+    struct backup_pass pass;
     uint32_t n_blocks;
     uint64_t offset, n_versions;
     const uint8_t *blocks;   /* The run's block entries, encoded as in the file's index. */
@@ -90,10 +104,10 @@ struct backup_file {
     struct buf_reader drops, summary;
     bool has_indexes;
     struct backup_origin origin; /* Only a file with indexes has it. */
-    struct buf_reader index;   /* The index of a loaded file, followed by its size. */
-    bool is_from_summary;      /* The file's own header and index have not been read. */
-    bool has_doubts;           /* Whether any of its runs is in doubt. */
-    struct buf_reader missing; /* The tables that a partial file lacks (backup_partial.h). */
+    struct buf_reader index;     /* The index of a loaded file, followed by its size. */
+    bool is_from_summary;        /* The file's own header and index have not been read. */
+    bool has_doubts;             /* Whether any of its runs is in doubt. */
+    struct buf_reader missing;   /* The tables that a partial file lacks (backup_partial.h). */
     uint64_t size_bytes, n_versions;
     struct backup_run *runs;
 };
@@ -111,7 +125,7 @@ bool backup_file_load_summarized(struct backup_store *store, uint64_t number,
 /* Reads the header and the index of a file that was loaded from a summary, and compares them. */
 int backup_file_verify_index(const struct backup_file *f, struct err *err) MUST_CHECK;
 /* Decodes a file's index into *out, whose runs then point into `index`. The caller sets
- * out->is_partial and out->has_segments. Returns the file offset at which the blocks end, or 0 if
+ * out->is_partial, out->has_segments and out->has_indexes. Returns the file offset at which the blocks end, or 0 if
  * the index is malformed.
  */
 uint64_t backup_index_decode(const uint8_t *index, size_t len, struct arena *arena,

@@ -8,7 +8,8 @@
 #include "client/backup/backup_encrypted.h"
 
 struct backup_merge {
-    hlc_time moment;
+    hlc_time moment, floor;
+    bool returns_deletions;
     struct backup_cursor cursors[BACKUP_MERGE_WAYS];
     /* The cursors that have not ended, sorted so that the one to read next is last. */
     struct backup_cursor *order[BACKUP_MERGE_WAYS];
@@ -94,18 +95,26 @@ static int fold(struct backup_merge *m, const struct backup_run *runs, struct ba
     return rc;
 }
 
-int backup_merge_open(const struct backup_run *newest, hlc_time moment, struct backup_merge **out,
-                      struct err *err)
+static int fail_missing(struct err *err)
+{
+    err_set(err, ERR_DATA_CORRUPTED, "the rows of one table are missing from the backup");
+    return ERR_DATA_CORRUPTED;
+}
+
+/* Merges the runs of the rounds after range.known, and all rows if that is 0. */
+static int open_runs(const struct backup_run *newest, struct backup_merge_range range,
+                     struct backup_merge **out, struct err *err)
 {
     const struct backup_run *base = newest;
     size_t n = 0, first = 0;
-    for (; base && base->kind == BACKUP_CHANGES; base = base->older)
+    for (; base && base->kind == BACKUP_CHANGES && base->file->ts > range.known; base = base->older)
         n++;
-    if (!base || base->kind != BACKUP_BASE)
-        return err_set(err, ERR_DATA_CORRUPTED,
-                       "the rows of one table are missing from the backup");
+    bool has_base = base && base->file->ts > range.known;
+    if (newest && (!base || (has_base && base->kind != BACKUP_BASE)))
+        return fail_missing(err);
     struct backup_merge *m = mem_zalloc(1, sizeof *m);
-    m->moment = moment;
+    m->moment = range.ts;
+    m->floor = range.floor;
     arena_init(&m->arena, NULL);
     struct backup_run *queue = arena_array(&m->arena, struct backup_run, 2 * n + 1);
     for (n = 0; newest && newest != base; newest = newest->older)
@@ -113,7 +122,8 @@ int backup_merge_open(const struct backup_run *newest, hlc_time moment, struct b
     int rc = 0;
     for (; !rc && n - first >= BACKUP_MERGE_WAYS; first += BACKUP_MERGE_WAYS)
         rc = fold(m, queue + first, &queue[n++], err);
-    queue[n++] = *base;
+    if (has_base)
+        queue[n++] = *base;
     if (!rc)
         rc = start(m, queue + first, n - first, err);
     if (rc)
@@ -123,12 +133,29 @@ int backup_merge_open(const struct backup_run *newest, hlc_time moment, struct b
     return rc;
 }
 
+int backup_merge_open(const struct backup_run *newest, hlc_time moment, struct backup_merge **out,
+                      struct err *err)
+{
+    return newest ? open_runs(newest, (struct backup_merge_range){.ts = moment}, out, err)
+                  : fail_missing(err);
+}
+
+int backup_merge_open_changes(const struct backup_run *newest, struct backup_merge_range range,
+                              struct backup_merge **out, struct err *err)
+{
+    int rc = open_runs(newest, range, out, err);
+    if (!rc)
+        (*out)->returns_deletions = true;
+    return rc;
+}
+
 int backup_merge_next(struct backup_merge *m, const struct history_version **row, struct err *err)
 {
     int rc;
     do
         rc = find_next(m, row, err);
-    while (*row && (*row)->kind != HISTORY_PUT);
+    while (*row && ((m->floor && (*row)->ts <= m->floor) ||
+                    ((*row)->kind != HISTORY_PUT && !m->returns_deletions)));
     return rc;
 }
 

@@ -18,8 +18,17 @@ struct backup_merge;
 /* Opens a merge of a shard's rows as of `moment`. `newest` is the result of backup_chain_run. */
 int backup_merge_open(const struct backup_run *newest, hlc_time moment, struct backup_merge **out,
                       struct err *err) MUST_CHECK;
-/* Sets *row to the next row, which is always a PUT, or to NULL at the end. The row is valid until
- * the next call. */
+
+struct backup_merge_range {
+    hlc_time known; /* Only the runs of later rounds are read. */
+    hlc_time floor; /* Only newer versions are returned. */
+    hlc_time ts;
+};
+
+/* Opens a merge that returns deletions too. `newest` may be NULL. */
+int backup_merge_open_changes(const struct backup_run *newest, struct backup_merge_range range,
+                              struct backup_merge **out, struct err *err) MUST_CHECK;
+/* Sets *row to the next version, or to NULL at the end. It is valid until the next call. */
 int backup_merge_next(struct backup_merge *m, const struct history_version **row,
                       struct err *err) MUST_CHECK;
 void backup_merge_close(struct backup_merge *m); /* Accepts NULL. */

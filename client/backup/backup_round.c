@@ -19,6 +19,11 @@ enum { PAUSE_US = 200000, PATIENCE_US = 60000000 };
  * the cluster retains row versions for a silent node (storage/txn/recovery/txn_upkeep.c). */
 enum { SILENCE_MS = 4000 };
 
+static bool has_indexes(const struct backup_job *job)
+{
+    return job->chain.n_files ? job->chain.files[0]->has_indexes : job->wants_indexes;
+}
+
 /* ---- requests that fail over between nodes ---- */
 
 static int ask_open(struct backup_round *r, struct err *err)
@@ -110,6 +115,7 @@ static void put_hold(struct backup_job *job, struct history_hold hold)
     hold.step = job->chain.n_files;
     hold.is_scheduled = job->is_scheduled;
     hold.supersedes = job->supersedes;
+    hold.keeps_indexes = has_indexes(job);
     job->held_floor = hold.floor;
     history_hold_put(backup_link_request(&job->link, BACKUP_ASK_HOLD), &hold);
 }
@@ -174,7 +180,7 @@ static int take_opened(struct backup_round *r, struct err *err)
     r->file.from = buf_take_le64(&in);
     if (r->tolerates_groups && take_unavailable(r, &in, err))
         return err->code;
-    if (r->open_request == BACKUP_ASK_OPEN_HELD) {
+    if (r->open_request == BACKUP_ASK_OPEN_HELD || r->file.has_indexes) {
         r->is_held = r->file.has_segments = !r->file.is_partial;
         r->checkpoint_us = buf_take_le32(&in) * UINT64_C(1000);
         r->job->suggested_every_us = buf_take_le32(&in) * UINT64_C(1000);
@@ -182,6 +188,9 @@ static int take_opened(struct backup_round *r, struct err *err)
         r->file.drops = take_list(&in);
         r->estimates = take_list(&in);
     }
+    uint32_t index_count = r->file.has_indexes ? buf_take_le32(&in) : 0;
+    if (r->file.has_indexes && !backup_origin_take(&in, &r->file.origin))
+        return backup_link_fail_answer(err);
     r->lane_count = r->is_held ? r->lane_count : 1;
     r->tables = in;
     for (struct buf_reader estimates = r->estimates; backup_table_take(&in, &table);) {
@@ -189,6 +198,7 @@ static int take_opened(struct backup_round *r, struct err *err)
         buf_take_le64(&estimates);
         r->bar.total += buf_take_le64(&estimates) + table.n_shards;
     }
+    r->n_tables -= index_count;
     bool is_valid = !in.bad && r->lane_count && r->lane_count <= BACKUP_LANES_MAX;
     return is_valid ? 0 : backup_link_fail_answer(err);
 }
@@ -229,22 +239,33 @@ static int try_resume(struct backup_round *r, const struct backup_file *saved, s
     return 0;
 }
 
+static int choose_request(struct backup_round *r, struct err *err)
+{
+    const struct backup_job *job = r->job;
+    r->file.has_indexes = has_indexes(job);
+    /* An archive waits for unavailable groups instead. */
+    r->tolerates_groups =
+        !r->is_archive && !r->file.has_indexes && job->link.level >= BACKUP_PARTIAL_LEVEL;
+    r->open_request = r->file.has_indexes                    ? BACKUP_ASK_OPEN_INDEXED
+                      : job->link.level >= BACKUP_HOLD_LEVEL ? BACKUP_ASK_OPEN_HELD
+                      : r->tolerates_groups                  ? BACKUP_ASK_OPEN_AVAILABLE
+                                                             : BACKUP_ASK_OPEN;
+    if (!job->allows_partial || r->tolerates_groups)
+        return 0;
+    return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "%s",
+                   r->file.has_indexes
+                       ? "a backup with indexes cannot be partial"
+                       : "a backup cannot be partial until the upgrade is finalized");
+}
+
 static int open_round(struct backup_round *r, struct err *err)
 {
     struct backup_job *job = r->job;
     struct backup_link *link = &job->link;
     const struct backup_file *end =
         job->chain.n_files ? job->chain.files[job->chain.n_files - 1] : NULL;
-    if (check_chain(job, err))
+    if (check_chain(job, err) || choose_request(r, err))
         return err->code;
-    /* An archive waits for unavailable groups instead. */
-    r->tolerates_groups = !r->is_archive && link->level >= BACKUP_PARTIAL_LEVEL;
-    r->open_request = link->level >= BACKUP_HOLD_LEVEL ? BACKUP_ASK_OPEN_HELD
-                      : r->tolerates_groups            ? BACKUP_ASK_OPEN_AVAILABLE
-                                                       : BACKUP_ASK_OPEN;
-    if (job->allows_partial && !r->tolerates_groups)
-        return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
-                       "a backup cannot be partial until the upgrade is finalized");
     if (end && end->is_checkpoint && !job->dry_run && !job->allows_partial &&
         try_resume(r, end, err))
         return err->code;
@@ -255,6 +276,7 @@ static int open_round(struct backup_round *r, struct err *err)
     if (take_opened(r, err))
         return err->code;
     r->boot_ts = link->boot_ts;
+    job->round_ts = r->file.ts;
     r->file.level = link->level;
     snprintf(r->file.cluster, sizeof r->file.cluster, "%s", link->cluster);
     if (!r->floor || (!r->is_held && link->boot_ts > r->floor))
@@ -326,6 +348,31 @@ static void record_round(const struct backup_round *r)
     }
 }
 
+/* Lets the jobs make their switch. Without the report, they do so after a while. */
+static void report_staged(const struct backup_round *r)
+{
+    struct backup_link *link = &r->job->link;
+    struct err ignored;
+    if (!link->conn || !r->job->copies_staged || !buf_reader_left(&r->file.origin.staged))
+        return;
+    backup_copy_list_staged(r, backup_link_request(link, BACKUP_ASK_COPIED));
+    if (backup_link_ask(link, &ignored))
+        backup_env_disconnect(link);
+}
+
+bool backup_is_due(struct backup_job *job)
+{
+    struct backup_link *link = &job->link;
+    struct err ignored; /* The next round connects again. */
+    if (!has_indexes(job) || !link->conn || !job->round_ts)
+        return false;
+    backup_link_request(link, BACKUP_ASK_IS_DUE);
+    if (!backup_link_ask(link, &ignored))
+        return link->answer.len && *link->answer.data;
+    backup_env_disconnect(link);
+    return true;
+}
+
 /* Returns true if the round has found no change, and the next one may cover its time instead. */
 static bool is_quiet(const struct backup_round *r)
 {
@@ -350,6 +397,7 @@ static int write_round(struct backup_round *r, struct err *err)
     if (backup_round_commit(r, false, err))
         return err->code;
     record_round(r);
+    report_staged(r);
     return 0;
 }
 

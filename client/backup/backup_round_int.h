@@ -53,5 +53,7 @@ int backup_round_begin_file(struct backup_round *r, struct err *err) MUST_CHECK;
 int backup_round_commit(struct backup_round *r, bool is_checkpoint, struct err *err) MUST_CHECK;
 /* Reads all shards into the round's files, but does not commit the last file. */
 int backup_copy_tables(struct backup_round *r, struct err *err) MUST_CHECK;
+/* Appends the round's staged tables, each with the timestamp up to which the chain has it. */
+void backup_copy_list_staged(const struct backup_round *r, struct buf *out);
 
 #endif

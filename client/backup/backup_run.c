@@ -10,6 +10,7 @@
 #include "base/os/env_uv_key.h"
 #include "client/backup/backup.h"
 #include "client/backup/backup_env.h"
+#include "client/backup/backup_marker.h"
 #include "client/backup/backup_series.h"
 #include "client/backup/backup_tracker.h"
 #include "client/s3/s3_lease.h"
@@ -22,6 +23,8 @@
 enum { CHAIN_FILES_MAX = 2000 };
 /* An archive writes a file this often even without changes. That renews its hold. */
 #define QUIET_US_MAX (300 * SECOND_US)
+/* An archive with indexes asks this often whether a switchover is waiting for it. */
+#define POLL_US (SECOND_US / 5)
 
 struct run {
     struct backup_schedule schedule;
@@ -34,6 +37,9 @@ struct run {
     struct backup_job *archive; /* The chain that receives the changes, or NULL. */
     struct err archive_failure;
     uint64_t round_due_us;
+    const struct backup_job *successor; /* The job of a new chain's full backup, or NULL. */
+    struct backup_markers markers;
+    uint64_t poll_due_us;
 };
 
 static void report(const char *word, const char *text, const char *hint)
@@ -106,7 +112,8 @@ static int examine_newest(struct run *r, bool *may_continue, struct err *err)
     uint64_t first_us = hlc_micros(backup_first_point(&chain));
     /* The full backup belongs to the run that is nearest to its time. */
     uint64_t reach_us = (uint64_t)time(NULL) * SECOND_US + r->schedule.every_us / 2;
-    *may_continue = !chain.broken.code && count_rounds(&chain) < CHAIN_FILES_MAX &&
+    *may_continue = !chain.broken.code && !(chain.n_files && chain.files[0]->has_indexes) &&
+                    count_rounds(&chain) < CHAIN_FILES_MAX &&
                     (!first_us || reach_us < first_us + r->schedule.full_every_us);
     *err = chain.broken;
     *may_continue = *may_continue && !verify_catalog(&chain, err);
@@ -145,6 +152,7 @@ static struct backup_job *open_job(const struct run *r, const char *place, struc
                                .pace_percent = r->schedule.pace_percent,
                                .is_recorded = true,
                                .is_scheduled = true,
+                               .wants_indexes = r->schedule.has_indexes,
                                .supersedes = !r->archive};
     if (!backup_chain_open(&job->chain, store, err) && !backup_link_connect(&job->link, err))
         return job;
@@ -166,6 +174,33 @@ static void archive_into(struct run *r, struct backup_job *take_job)
     take_job->held_floor = 0;
     take_job->pace_percent = 100; /* No change is safe until the round ends. */
     take_job->quiet_us = r->schedule.every_us < QUIET_US_MAX ? r->schedule.every_us : QUIET_US_MAX;
+    take_job->copies_staged = backup_chain_last(&take_job->chain)->has_indexes;
+    if (take_job->copies_staged) /* A standby measures its lag by the last file. */
+        take_job->quiet_us = 0;
+}
+
+static bool is_round_due(struct run *r)
+{
+    uint64_t now_us = backup_clock_us();
+    /* The old chain passes the new one's full backup, so that a standby need not read that. */
+    if (now_us >= r->round_due_us ||
+        (r->successor && r->successor->round_ts > r->archive->round_ts))
+        return true;
+    if (now_us < r->poll_due_us)
+        return false;
+    r->poll_due_us = now_us + POLL_US;
+    return backup_is_due(r->archive);
+}
+
+/* Demotes the cluster if a standby has been promoted in its place. */
+static int obey_marker(struct run *r, struct err *err)
+{
+    const struct backup_origin *origin = &backup_chain_last(&r->archive->chain)->origin;
+    bool is_found = false;
+    if (origin->is_primary &&
+        backup_markers_find(&r->markers, origin->generation + 1, &is_found, err))
+        return err->code;
+    return is_found ? backup_tracker_demote(r->archive, err) : 0;
 }
 
 /* The interval counts from the end of a round, so that slow rounds leave time for other work. */
@@ -173,9 +208,9 @@ static void archive_if_due(void *run)
 {
     struct run *r = run;
     struct err err;
-    if (!r->archive || r->archive_failure.code || backup_clock_us() < r->round_due_us)
+    if (!r->archive || r->archive_failure.code || !is_round_due(r))
         return;
-    if (backup_archive_once(r->archive, 0, &err))
+    if (backup_archive_once(r->archive, 0, &err) || obey_marker(r, &err))
         r->archive_failure = err;
     r->point_us = hlc_micros(backup_chain_last(&r->archive->chain)->ts);
     r->round_due_us = backup_clock_us() + r->archive->suggested_every_us;
@@ -203,9 +238,11 @@ static int extend_newest(struct run *r, struct err *err)
     hlc_time since = r->archive ? backup_chain_last(&r->archive->chain)->ts : 0;
     job->watch = watch_backup;
     job->watch_context = r;
+    r->successor = job;
     backup_tracker_open(&r->tracker, job);
     int rc =
         r->schedule.is_continuous ? backup_archive_once(job, since, err) : backup_create(job, err);
+    r->successor = NULL;
     backup_tracker_close(&r->tracker, rc ? err : NULL);
     if (!rc)
         r->point_us = hlc_micros(backup_chain_last(&job->chain)->ts);
@@ -341,7 +378,8 @@ static bool needs_new_chain(const struct run *r, uint64_t now_us)
         r->series.folders[r->series.count - 1].created_s * SECOND_US + s->full_every_us;
     if (*s->values[SCHEDULE_AT] && s->every_us <= s->full_every_us)
         due_us = backup_schedule_next_us(s, due_us - s->every_us / 2);
-    return now_us >= due_us || backup_chain_is_fragmented(&r->archive->chain);
+    return now_us >= due_us || backup_chain_is_fragmented(&r->archive->chain) ||
+           r->archive->chain.files[0]->has_indexes != s->has_indexes;
 }
 
 static uint64_t wall_clock_us(void)
@@ -388,7 +426,8 @@ static int run_continuously(struct run *r, bool verifies, struct err *err)
             due_us = backup_schedule_next_us(&r->schedule, wall_clock_us());
         }
         now_us = backup_clock_us();
-        backup_sleep_us(r->round_due_us > now_us ? r->round_due_us - now_us : 0);
+        uint64_t rest_us = r->round_due_us > now_us ? r->round_due_us - now_us : 0;
+        backup_sleep_us(r->schedule.has_indexes && rest_us > POLL_US ? POLL_US : rest_us);
     }
 }
 
@@ -413,10 +452,12 @@ static int run_steps(struct run *r, bool verifies, struct err *err)
         return err->code;
     bool has_failed =
         backup_series_open(&r->series, r->schedule.values[SCHEDULE_TO], &access, err) ||
+        backup_markers_open(&r->markers, r->series.place, &access, err) ||
         backup_place_lock(r->series.root, LOCK_WAIT_US, err) || check_destination(r, err) ||
         (r->schedule.is_continuous ? run_continuously(r, verifies, err)
                                    : back_up(r, err) || verify_and_prune(r, verifies, err));
     close_job(r->archive);
+    backup_markers_close(&r->markers);
     backup_series_close(&r->series);
     aead_wipe(&keys, sizeof keys);
     return has_failed ? err->code : 0;

@@ -109,6 +109,13 @@ int backup_series_list(struct backup_series *s, struct err *err)
     return rc;
 }
 
+void backup_series_forget(struct backup_series *s)
+{
+    s->count = 0;
+    arena_done(&s->arena);
+    arena_init(&s->arena, NULL);
+}
+
 void backup_series_add(struct backup_series *s, uint64_t now_s, const char *cluster)
 {
     uint64_t newest_s = s->count ? s->folders[s->count - 1].created_s : 0;

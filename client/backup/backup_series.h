@@ -47,6 +47,8 @@ int backup_series_open(struct backup_series *s, const char *place,
 void backup_series_close(struct backup_series *s);
 /* Finds the folders. A writer locks s->root first. */
 int backup_series_list(struct backup_series *s, struct err *err) MUST_CHECK;
+/* Empties the list, so that it can be read again. */
+void backup_series_forget(struct backup_series *s);
 /* Names a new folder, which sorts after all others even if the clock has gone back. */
 void backup_series_add(struct backup_series *s, uint64_t now_s, const char *cluster);
 /* Opens a folder's chain for reading. The caller closes the chain if this function succeeds. */

@@ -210,7 +210,7 @@ const struct ctl_subcommand ctl_subcommands[] = {
      ctl_cluster_main},
     {"backup schedule", "DIR", "Make the cluster back itself up regularly.",
      "--url --json --wait --timeout --every --at --keep --full-every --verify-every --pace "
-     "--continuous --part-size " STORE_OPTIONS,
+     "--continuous --with-indexes --part-size " STORE_OPTIONS,
      "DIR is s3://BUCKET/PREFIX, or an absolute directory that all nodes share. The nodes\n"
      "take the backups, so $AWS_* must be set for cairnd, and --key must be a file on\n"
      "every node. The command replaces the whole schedule. The first backup starts at\n"
@@ -399,6 +399,7 @@ const struct ctl_option ctl_options[] = {
     {"--at", "HH:MM", "The time of day, in UTC, at which intervals start. Default: 00:00"},
     {"--keep", "INTERVAL", "How long backups remain restorable. Default: 14d"},
     {"--continuous", NULL, "Also archive all changes, so that any point in time can be restored."},
+    {"--with-indexes", NULL, "Also archive index entries, so that a standby can follow."},
     {"--detach", NULL, "Print the ID of the job and return, while the job continues."},
     {"--full-every", "INTERVAL",
      "The time between full backups. Default: 7d, or --keep if that is shorter"},

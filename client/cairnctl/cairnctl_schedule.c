@@ -193,9 +193,9 @@ static enum ctl_exit read_schedule(const struct ctl_arguments *a, struct buf *te
     for (int field = SCHEDULE_TO + 1; field < SCHEDULE_FIELD_COUNT; field++) {
         char option[32];
         snprintf(option, sizeof option, "--%s", backup_schedule_field_name(field));
+        bool is_switch = field == SCHEDULE_CONTINUOUS || field == SCHEDULE_WITH_INDEXES;
         if (ctl_argument(a, option))
-            backup_schedule_put(text, field,
-                                field == SCHEDULE_CONTINUOUS ? "on" : ctl_argument(a, option));
+            backup_schedule_put(text, field, is_switch ? "on" : ctl_argument(a, option));
     }
     if (backup_schedule_parse(buf_text(text), &schedule, &err))
         return ctl_arguments_refuse(a, "%s", err.message);

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "base/config/optimization.h"
+#include "base/encoding/backup_origin.h"
 #include "base/encoding/backup_wire.h"
 #include "base/mem_tag.h"
 #include "base/runtime/fan_out.h"
@@ -11,9 +12,12 @@
 #include "server/backup/backup_sources.h"
 #include "server/backup/restore_call.h"
 #include "server/backup/role_call.h"
+#include "server/catalog/node_catalog.h"
+#include "server/job/job_archive.h"
 #include "server/monitor/measurement.h"
 #include "server/query/portal/portal.h"
 #include "server/session/audit.h"
+#include "server/session/prepared_txn.h"
 #include "server/status/backup_status.h"
 #include "storage/kv_counter.h"
 #include "storage/kv_hold.h"
@@ -35,6 +39,8 @@ struct call {
     struct buf unavailable;
     struct buf passed_over; /* The same if the backup is partial, and otherwise empty. */
     struct backup_sources sources;
+    struct buf offers;    /* The staged tables that jobs offered before the last OPEN. */
+    struct intmap staged; /* Maps the ID of each that is not in the catalog to its schema. */
     struct restore_call *restore; /* It is NULL before the first request of a restore. */
     bool has_ended;
     bool is_audited; /* True once this backup has been written to the audit log. */
@@ -146,14 +152,64 @@ static bool allows_holds(const struct call *c)
     return store_level(c->s->node->store) >= BACKUP_HOLD_LEVEL;
 }
 
+static bool allows_indexes(const struct call *c)
+{
+    return store_level(c->s->node->store) >= BACKUP_INDEX_LEVEL;
+}
+
+/* Registers the offered tables that the catalog lacks, and appends them to `out`. */
+static int list_staged(struct call *c, struct buf *out, struct err *err)
+{
+    struct backup_staged table;
+    struct buf_reader in = buf_reader_of(c->offers.data, c->offers.len);
+    for (; backup_staged_take(&in, &table); task_tick(c->task, 10)) {
+        struct kv_schema *schema;
+        if (intmap_get(&c->sources.tables, table.storage))
+            continue;
+        if (kv_schema_decode(table.schema.at, buf_reader_left(&table.schema), &c->sources.arena,
+                             &schema, err))
+            return err->code;
+        intmap_put(&c->staged, table.storage, schema);
+        table.stable_ts = table.stable_ts < c->ts ? table.stable_ts : c->ts;
+        backup_staged_put(out, &table);
+    }
+    return 0;
+}
+
+/* Appends what only the response to OPEN_INDEXED has. */
+static int put_origin(struct call *c, struct err *err)
+{
+    struct prepared_txn_info *prepared;
+    struct buf names = {0}, staged = {0};
+    uint32_t count = 0;
+    int rc = prepared_txn_list(c->task, c->s, &c->sources.arena, &prepared, &count, err);
+    for (uint32_t i = 0; !rc && i < count; i++)
+        buf_put_sized(&names, prepared[i].name, strlen(prepared[i].name));
+    if (!rc)
+        rc = list_staged(c, &staged, err);
+    struct backup_origin origin = {.generation = c->sources.generation,
+                                   .is_primary = c->sources.role == CLUSTER_PRIMARY,
+                                   .is_final = c->sources.is_final,
+                                   .prepared = buf_reader_of(names.data, names.len),
+                                   .staged = buf_reader_of(staged.data, staged.len)};
+    buf_put_le32(&c->answer, c->sources.index_count);
+    backup_origin_put(&c->answer, &origin);
+    buf_done(&names);
+    buf_done(&staged);
+    return rc;
+}
+
 static int serve_open(struct call *c, uint8_t request, struct buf_reader *in, struct err *err)
 {
     struct kv_txn_options options = {.read_only = true, .class_ = TASK_BACKGROUND};
     hlc_time floor = buf_take_le64(in), ts = buf_take_le64(in), now = 0;
-    bool is_held = request == BACKUP_ASK_OPEN_HELD;
-    bool needs_all = is_held ? !buf_take_u8(in) : request == BACKUP_ASK_OPEN;
+    bool has_indexes = request == BACKUP_ASK_OPEN_INDEXED;
+    bool is_held = has_indexes || request == BACKUP_ASK_OPEN_HELD;
+    bool needs_all =
+        request == BACKUP_ASK_OPEN_HELD ? !buf_take_u8(in) : request != BACKUP_ASK_OPEN_AVAILABLE;
     bool is_partial = !needs_all && buf_take_u8(in);
     if (in->bad || c->restore || (is_held && !allows_holds(c)) ||
+        (has_indexes && !allows_indexes(c)) ||
         (!needs_all && store_level(c->s->node->store) < BACKUP_PARTIAL_LEVEL))
         return refuse_request(err);
     if (!c->keeper)
@@ -162,6 +218,11 @@ static int serve_open(struct call *c, uint8_t request, struct buf_reader *in, st
     /* The backup then holds the exact value of a sequence that is not in use, not its ceiling. */
     if (!ts)
         kv_counters_write_back(c->task, c->s->node->kv);
+    /* The offers come before the timestamp, so the catalog has a table whose offer has ended. */
+    if (has_indexes && job_archive_list(c->task, c->s->node, &c->offers, err))
+        return err->code;
+    intmap_done(&c->staged);
+    intmap_init(&c->staged);
     buf_reset(&c->unavailable);
     if (needs_all ? find_now(c, &now, err)
                   : kv_history_now(c->task, c->keeper, &now, &c->unavailable, err))
@@ -176,8 +237,8 @@ static int serve_open(struct call *c, uint8_t request, struct buf_reader *in, st
     if (is_partial)
         buf_put(&c->passed_over, c->unavailable.data, c->unavailable.len);
     /* The sources must wait for the same schema changes as the READ of the objects will. */
-    struct backup_sources_request wanted = {c->keeper, &c->passed_over, floor, c->ts,
-                                            is_held && !c->passed_over.len};
+    struct backup_sources_request wanted = {
+        c->keeper, &c->passed_over, floor, c->ts, is_held && !c->passed_over.len, has_indexes};
     if (backup_sources_read(c->task, &c->sources, &wanted, err))
         return err->code;
     buf_put_le64(&c->answer, c->ts);
@@ -186,6 +247,8 @@ static int serve_open(struct call *c, uint8_t request, struct buf_reader *in, st
         put_unavailable(c);
     if (is_held)
         put_round(c);
+    if (has_indexes && put_origin(c, err))
+        return err->code;
     put_tables(c);
     return 0;
 }
@@ -196,24 +259,29 @@ struct read {
     uint16_t shard;
     struct history_range range;
     struct buf page;
+    hlc_time mark;
+    bool is_gone; /* The table was staged when the round began on another node. */
 };
 
 /* Returns false if the request is malformed, or does not belong to the last OPEN. */
-static bool take_read(const struct call *c, struct buf_reader *in, struct read *out)
+static bool take_read(const struct call *c, struct buf_reader *in, hlc_time mark, struct read *out)
 {
     storage_id id = buf_take_le64(in);
     const struct backup_source *table = intmap_get(&c->sources.tables, id);
-    *out = (struct read){c->keeper, table ? table->schema : NULL, buf_take_le16(in)};
+    *out = (struct read){c->keeper, table ? table->schema : intmap_get(&c->staged, id),
+                         buf_take_le16(in)};
     if (id >= CATALOG_OBJECT && id <= CATALOG_SEQUENCE)
         out->schema = catalog_storage_schema(id);
-    return history_range_take(in, &out->range) && out->range.ts == c->ts && out->schema &&
-           out->shard < out->schema->n_shards;
+    out->mark = mark;
+    out->is_gone = mark && !out->schema;
+    return history_range_take(in, &out->range) && out->range.ts == c->ts &&
+           (out->schema ? out->shard < out->schema->n_shards : out->is_gone);
 }
 
 static int serve_read(struct call *c, struct buf_reader *in, struct err *err)
 {
     struct read r;
-    if (!take_read(c, in, &r))
+    if (!take_read(c, in, 0, &r))
         return refuse_request(err);
     return kv_history_read_without(c->task, r.txn, &c->passed_over, r.schema, r.shard, &r.range,
                                    &c->answer, err);
@@ -222,17 +290,22 @@ static int serve_read(struct call *c, struct buf_reader *in, struct err *err)
 static int read_lane(struct task *task, void *reads, uint32_t index, struct err *err)
 {
     struct read *r = (struct read *)reads + index;
-    int rc = kv_hold_read(task, r->txn, r->schema, r->shard, &r->range, &r->page, err);
+    if (r->is_gone)
+        buf_put_u8(&r->page, HISTORY_DROPPED | HISTORY_LAST);
+    int rc = r->is_gone ? 0
+                        : kv_hold_read(task, r->txn, r->schema, r->shard, &r->range, r->mark,
+                                       &r->page, err);
     mem_tag_buf(BUDGET_STATEMENTS, &r->page);
     return rc;
 }
 
-static int serve_read_held(struct call *c, struct buf_reader *in, struct err *err)
+static int serve_read_held(struct call *c, struct buf_reader *in, hlc_time mark, struct err *err)
 {
     struct read reads[BACKUP_LANES_MAX];
     uint32_t count = 0;
     while (buf_reader_left(in))
-        if (count == BACKUP_LANES_MAX || !allows_holds(c) || !take_read(c, in, &reads[count++]))
+        if (count == BACKUP_LANES_MAX || !allows_holds(c) ||
+            !take_read(c, in, mark, &reads[count++]))
             return refuse_request(err);
     int rc = fan_out(c->task, "backup_read", count, read_lane, reads, err);
     c->answer.task = c->task;
@@ -248,7 +321,8 @@ static int serve_hold(struct call *c, struct buf_reader *in, struct err *err)
 {
     struct history_hold hold;
     bool is_intact = false;
-    if (!history_hold_take(in, &hold) || c->restore || !allows_holds(c))
+    if (!history_hold_take(in, &hold) || c->restore || !allows_holds(c) ||
+        (hold.keeps_indexes && !allows_indexes(c)))
         return refuse_request(err);
     if (kv_hold_set(c->task, c->s->node->kv, &hold, &c->unavailable, &is_intact, err))
         return err->code;
@@ -280,6 +354,29 @@ static int serve_note(struct call *c, struct buf_reader *in, struct err *err)
     return 0;
 }
 
+/* A switchover waits for the first round after the last commit of a demoted cluster. */
+static bool needs_final_round(const struct call *c)
+{
+    struct cluster_role role;
+    uint64_t number;
+    struct catalog *catalog = node_catalog_get(c->s->node->catalog, &number);
+    cluster_role_read(catalog, &role);
+    catalog_unref(catalog);
+    return role.kind == CLUSTER_DEMOTED && role.final_ts && !c->sources.is_final;
+}
+
+static int serve_indexed(struct call *c, uint8_t request, struct buf_reader *in, struct err *err)
+{
+    if (!c->keeper || !allows_indexes(c))
+        return refuse_request(err);
+    if (request == BACKUP_ASK_READ_MARKED)
+        return serve_read_held(c, in, buf_take_le64(in), err);
+    if (request == BACKUP_ASK_COPIED)
+        return job_archive_report(c->task, c->s->node, *in, err);
+    buf_put_u8(&c->answer, needs_final_round(c));
+    return 0;
+}
+
 /* ---- the request loop ---- */
 
 static int serve(struct call *c, struct err *err)
@@ -291,12 +388,17 @@ static int serve(struct call *c, struct err *err)
         return serve_hello(c);
     case BACKUP_ASK_OPEN:
     case BACKUP_ASK_OPEN_HELD:
+    case BACKUP_ASK_OPEN_INDEXED:
     case BACKUP_ASK_OPEN_AVAILABLE:
         return serve_open(c, request, &in, err);
     case BACKUP_ASK_READ:
         return serve_read(c, &in, err);
     case BACKUP_ASK_READ_HELD:
-        return serve_read_held(c, &in, err);
+        return serve_read_held(c, &in, 0, err);
+    case BACKUP_ASK_READ_MARKED:
+    case BACKUP_ASK_COPIED:
+    case BACKUP_ASK_IS_DUE:
+        return serve_indexed(c, request, &in, err);
     case BACKUP_ASK_HOLD:
         return serve_hold(c, &in, err);
     case BACKUP_ASK_NOTE:
@@ -389,6 +491,7 @@ int backup_call_run(struct task *task, struct utility_run *u, struct err *err)
         return err_set(err, ERR_INSUFFICIENT_PRIVILEGE, "must be superuser to back up or restore");
     int rc = session_forbid_block(u->s, "CALL cairn_backup()", err);
     backup_sources_init(&c.sources);
+    intmap_init(&c.staged);
     while (!rc && !c.has_ended)
         rc = serve_one_request(&c, err);
     if (c.restore)
@@ -396,6 +499,8 @@ int backup_call_run(struct task *task, struct utility_run *u, struct err *err)
     if (c.keeper)
         kv_abort(task, c.keeper);
     backup_sources_done(&c.sources);
+    intmap_done(&c.staged);
+    buf_done(&c.offers);
     buf_done(&c.passed_over);
     buf_done(&c.request);
     buf_done(&c.answer);

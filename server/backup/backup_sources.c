@@ -6,6 +6,7 @@
 #include "base/encoding/backup_wire.h"
 #include "base/runtime/task.h"
 #include "planner/catalog/catalog_temp.h"
+#include "planner/catalog/cluster_setting.h"
 #include "server/backup/backup_view.h"
 #include "storage/kv_history.h"
 #include "storage/kv_schema.h"
@@ -59,6 +60,15 @@ static uint8_t classify_change(const struct kv_schema *old, const struct kv_sche
     return 0;
 }
 
+static void take_role(struct backup_sources *s, const struct cat_object *cluster)
+{
+    struct cluster_role role;
+    cluster_role_of(cluster, &role);
+    s->role = role.kind;
+    s->generation = role.generation;
+    s->is_final = role.kind == CLUSTER_DEMOTED && role.final_ts;
+}
+
 static int take_version(struct task *task, struct reading *r, const struct history_version *v,
                         struct err *err)
 {
@@ -69,6 +79,8 @@ static int take_version(struct task *task, struct reading *r, const struct histo
     if (obj && (obj->class_oid == CLASS_NAMESPACE || obj->class_oid == CLASS_DATABASE) &&
         !intmap_get(&r->names, obj->oid))
         intmap_put(&r->names, obj->oid, arena_strdup(&r->sources->arena, obj->name));
+    if (obj && is_newest && obj->oid == OID_CLUSTER)
+        take_role(r->sources, obj);
     if (schema_of(obj)) {
         struct definition d = {.table = cat_object_ref(obj), .end_ts = is_newest ? 0 : r->ts};
         d.drop = is_newest ? 0 : classify_change(schema_of(obj), schema_of(r->object));
@@ -126,6 +138,23 @@ static void add_definition(struct reading *r, const struct definition *d, bool i
     intmap_put(&s->tables, schema->id, source);
 }
 
+static void add_indexes(struct reading *r, const struct cat_object *table)
+{
+    struct backup_sources *s = r->sources;
+    const char *schema_name = name_of(r, table->namespace_oid);
+    for (uint32_t i = 0; !temp_is_schema_name(schema_name) && i < table->relation->n_indexes; i++) {
+        const struct cat_index *x = &table->relation->indexes[i];
+        if (!x->schema || intmap_get(&s->tables, x->schema->id))
+            continue;
+        struct backup_source *source = arena_new(&s->arena, struct backup_source);
+        source->schema = kv_schema_copy(x->schema, &s->arena);
+        source->name =
+            arena_printf(&s->arena, "%s.%s.%s", name_of(r, table->db_oid), schema_name, x->name);
+        intmap_put(&s->tables, x->schema->id, source);
+        s->index_count++;
+    }
+}
+
 int backup_sources_read(struct task *task, struct backup_sources *sources,
                         const struct backup_sources_request *request, struct err *err)
 {
@@ -136,6 +165,7 @@ int backup_sources_read(struct task *task, struct backup_sources *sources,
     int rc = 0;
     backup_sources_done(sources);
     backup_sources_init(sources);
+    take_role(sources, NULL);
     intmap_init(&r.names);
     buf_reserve(&r.key, KEY_BYTES);
     while (!rc && !(flags & HISTORY_LAST)) {
@@ -154,6 +184,8 @@ int backup_sources_read(struct task *task, struct backup_sources *sources,
     const struct definition *all = (const struct definition *)r.definitions.data;
     for (size_t i = 0; i < r.definitions.len / sizeof *all; i++, task_tick(task, TICK_TABLE)) {
         add_definition(&r, &all[i], request->includes_dropped);
+        if (request->includes_indexes && !all[i].end_ts)
+            add_indexes(&r, all[i].table);
         cat_object_unref(all[i].table);
     }
     cat_object_unref(r.object);

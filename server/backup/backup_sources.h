@@ -4,6 +4,7 @@
 
 #include "base/encoding/history.h"
 #include "base/hashmap.h"
+#include "planner/catalog/cluster_role.h"
 #include "storage/kv.h"
 
 struct backup_source {
@@ -16,6 +17,10 @@ struct backup_sources {
     /* Maps the ID of a physical table to its struct backup_source, in the order of creation.
      * Temporary tables are left out. */
     struct intmap tables;
+    uint32_t index_count; /* This many of the tables are indexes. */
+    enum cluster_role_kind role;
+    uint64_t generation;
+    bool is_final;    /* The cluster is demoted, and all its commits have ended. */
     struct buf drops; /* The DDL that has discarded data, as in backup_wire.h. */
     hlc_time from;    /* The earliest time in the range for which these tables are complete. */
 };
@@ -26,6 +31,7 @@ struct backup_sources_request {
     hlc_time floor, ts;
     /* Whether to include the tables and columns that were dropped after `floor`. */
     bool includes_dropped;
+    bool includes_indexes; /* Whether to include the secondary indexes that exist at `ts`. */
 };
 
 void backup_sources_init(struct backup_sources *sources);

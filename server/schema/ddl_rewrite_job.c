@@ -288,6 +288,7 @@ static int copy_and_switch(struct rewrite *r, struct err *err)
     copy->oid_count = r->plan.locks.count;
     copy->sources = list_tables(&r->plan, SOURCES, d->arena);
     copy->held = list_followed(d, &r->plan);
+    copy->targets = list_tables(&r->plan, TARGETS, d->arena);
     r->is_serial = needs_one_worker(&r->plan);
     for (uint32_t i = 0; i < copy->sources.count; i++) {
         kv_size_est(d->s->node->kv, copy->sources.schemas[i], &rows, &bytes);

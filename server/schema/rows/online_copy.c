@@ -3,8 +3,10 @@
 
 #include <stdio.h>
 
+#include "base/config/backup_schedule.h"
 #include "base/config/optimization.h"
-#include "server/job/job.h"
+#include "planner/catalog/cluster_setting.h"
+#include "server/job/job_archive.h"
 #include "server/lock/object_users.h"
 #include "server/schema/common/ddl_batch.h"
 #include "storage/kv_history.h"
@@ -38,6 +40,12 @@ enum {
     WAIT_SLICES_PER_ROUND = 20,
     PHASE_BYTES = 200,
     HOLD_RENEWAL_MS = 10000,
+    /* The archive may be this many of its rounds behind at the switch. */
+    ARCHIVE_LAG_ROUNDS = 2,
+    ARCHIVE_POLL_MS = 250,
+    /* A copy stops waiting for an archive that has been silent for this long. An urgent copy waits
+     * no longer than this in any case. */
+    ARCHIVE_PATIENCE_MS = 30000,
     /* These many round trips between nodes are added to the times above. */
     LOCK_ROUND_TRIPS = 6,
     SHORT_ROUND_TRIPS = 8,
@@ -201,6 +209,62 @@ static int catch_up(struct online_copy *copy, struct err *err)
             stalled_count--;
     }
     return 0;
+}
+
+/* ---- waiting for the archive (T21) ---- */
+
+static bool is_worth_archiving(const struct online_copy *copy)
+{
+    struct ddl *d = copy->d;
+    const char *text = cluster_setting(d->view->catalog, "backup_schedule");
+    uint64_t total = 0, rows, bytes;
+    struct err ignored; /* The scheduler reports an invalid schedule. */
+    if (!copy->job || !text)
+        return false;
+    for (uint32_t i = 0; i < copy->held.count; i++) {
+        kv_size_est(d->s->node->kv, copy->held.schemas[i], &rows, &bytes);
+        total += bytes;
+    }
+    struct backup_schedule *schedule = arena_new(d->arena, struct backup_schedule);
+    return total >= (uint64_t)OPTIMIZATION(archive_staged_bytes) &&
+           !backup_schedule_parse(text, schedule, &ignored) && schedule->has_indexes;
+}
+
+static bool must_await_archive(const struct online_copy *copy,
+                               const struct job_archive_state *state)
+{
+    uint64_t lag_us = ARCHIVE_LAG_ROUNDS * (uint64_t)OPTIMIZATION(backup_round_ms) * 1000;
+    uint64_t waited_ms = (now_ns(copy) - copy->archive_wait_began) / MS;
+    bool is_active = state->reported_us + (ARCHIVE_PATIENCE_MS * UINT64_C(1000)) >
+                     env_wall_us(copy->d->task->env);
+    uint64_t limit_ms = (uint64_t)OPTIMIZATION(archive_wait_s) * 1000;
+    if (copy->is_urgent || !is_active)
+        limit_ms = lesser(limit_ms, ARCHIVE_PATIENCE_MS);
+    return hlc_micros(state->copied_ts) + lag_us < hlc_micros(copy->round.ts) &&
+           waited_ms < limit_ms;
+}
+
+/* Catches up, and keeps up with the writers until the archive has nearly all of the targets. */
+static int prepare_switch(struct online_copy *copy, struct err *err)
+{
+    struct task *task = copy->d->task;
+    for (struct job_archive_state state;;) {
+        int rc = catch_up(copy, err);
+        if (rc || !copy->is_archived)
+            return rc;
+        if (!copy->archive_wait_began)
+            copy->archive_wait_began = now_ns(copy);
+        if ((copy->keeps_timestamps &&
+             job_archive_offer(task, copy->job, copy->targets, copy->round.ts, err)) ||
+            job_archive_read(task, copy->d->s->node, copy->targets, &state, err))
+            return err->code;
+        /* A client's transaction may hold locks, for which others would wait too. */
+        if (copy->keeps_snapshots || !must_await_archive(copy, &state))
+            return 0;
+        job_set_phase(copy->job, "waiting for the archive to copy the new tablets");
+        if (task_sleep(task, ARCHIVE_POLL_MS * MS, err))
+            return err->code;
+    }
 }
 
 /* ---- getting the locks (T17 and T18) ---- */
@@ -487,13 +551,17 @@ int online_copy_run(struct online_copy *copy, struct err *err)
         copy->stage->round = copy->round.number;
     if (!OPTIMIZATION(copy_throttle_overruns))
         (void)raise_throttle(copy);
+    copy->is_archived = is_worth_archiving(copy);
+    if (copy->is_archived && !copy->keeps_timestamps &&
+        job_archive_offer(copy->d->task, copy->job, copy->targets, HLC_MAX, err))
+        return err->code;
     if (copy->round.ts && run_round(copy, err))
         return err->code;
     for (uint32_t attempt = 0; !copy->is_locked; attempt++) {
         if (attempt && attempt == copy->attempts_max)
             return err_set(err, ERR_LOCK_NOT_AVAILABLE, "table \"%s\" is in use by other sessions",
                            name_of(copy, copy->oids[0]));
-        if (catch_up(copy, err) || try_lock(copy, err) ||
+        if (prepare_switch(copy, err) || try_lock(copy, err) ||
             (copy->is_locked && run_last_round(copy, err)))
             return err->code;
     }

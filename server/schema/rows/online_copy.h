@@ -34,6 +34,9 @@ struct online_copy {
      * need it, and at `hold_max` unless that is 0. */
     struct kv_tables held;
     hlc_time hold_max;
+    /* A job's new tables, which an archive can copy before the switch (job_archive.h). */
+    struct kv_tables targets;
+    bool keeps_timestamps; /* The rounds write versions with the timestamps of the sources. */
     /* The current round. To resume a copy, set it to the last round that was recorded. The driver
      * then runs that round first. `ts` is 0 for a new copy. */
     struct copy_round round;
@@ -56,6 +59,8 @@ struct online_copy {
     bool is_urgent;
     void (*on_deadlock)(struct kv_client *client, const char *report); /* That of the session. */
     mono_ns unlock_at, held_at;
+    bool is_archived; /* An archive with indexes is scheduled, and the tables are large. */
+    mono_ns archive_wait_began;
     hlc_time hold;
     uint32_t *order;
 };

@@ -355,6 +355,8 @@ int reshard_copy_run(struct ddl *d, struct reshard_copy *copy, const struct cat_
     /* The indexes share the table's groups, but each needs its own hold. */
     copy->driver.sources = (struct kv_tables){sources, 1};
     copy->driver.held = (struct kv_tables){sources, copy->copy_count};
+    copy->driver.targets = list_targets(copy);
+    copy->driver.keeps_timestamps = true;
     progress_set_phase(d->s, PHASE_COPYING, old->oid, 0, NULL);
     if (online_copy_run(&copy->driver, err))
         return err->code;

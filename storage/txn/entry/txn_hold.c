@@ -38,15 +38,21 @@ static void put_record(struct group_apply *apply, const struct record *r)
     buf_done(&value);
 }
 
-hlc_time txn_hold_floor(const struct group *group, hlc_time now)
+static hlc_time find_floor(const struct group *group, hlc_time now, bool is_for_index)
 {
     struct group_state_iter it;
     struct record r;
     hlc_time floor = UINT64_MAX;
     for (group_state_seek(group, &it, "A", 1, NULL, 0); next_record(&it, &r);)
-        if (r.hold.floor && r.expiry > now && r.hold.floor < floor)
+        if (r.hold.floor && r.expiry > now && r.hold.floor < floor &&
+            (r.hold.keeps_indexes || !is_for_index))
             floor = r.hold.floor;
     return floor;
+}
+
+hlc_time txn_hold_floor(const struct group *group, hlc_time now)
+{
+    return find_floor(group, now, false);
 }
 
 bool txn_hold_has_mark(const struct group *group, hlc_time ts)
@@ -161,8 +167,9 @@ void txn_hold_change_tablets(struct group_apply *apply, const struct txn_item *i
         arena_done(&arena);
         return;
     }
-    bool is_deferred = item->op != LOCK_OP_CREATE && schema->home == schema->id &&
-                       txn_hold_floor(group, commit_ts) < commit_ts;
+    bool is_index = schema->home != schema->id;
+    bool is_deferred = (is_index ? item->op == LOCK_OP_DROP : item->op != LOCK_OP_CREATE) &&
+                       find_floor(group, commit_ts, is_index) < commit_ts;
     if (is_deferred)
         note_change(apply, item, commit_ts);
     if (is_deferred && item->op == LOCK_OP_DROP)
@@ -179,7 +186,7 @@ void txn_hold_change_tablets(struct group_apply *apply, const struct txn_item *i
         else
             group_tablet_drop(apply, schema->id, i);
         struct lsm *made = item->op == LOCK_OP_CREATE ? group_tablet(group, schema->id, i) : NULL;
-        if (made && commit_ts && schema->home != schema->id)
+        if (made && commit_ts && is_index)
             flush_built_index(made);
     }
     arena_done(&arena);

@@ -26,16 +26,15 @@ int kv_history_read_without(struct task *task, struct kv_txn *txn, const struct 
     return kv_history_request(task, txn, op, unavailable, schema, shard, range, page, err);
 }
 
-int kv_history_request(struct task *task, struct kv_txn *txn, uint8_t op,
-                       const struct buf *unavailable, const struct kv_schema *schema,
-                       uint16_t shard, const struct history_range *range, struct buf *page,
-                       struct err *err)
+int kv_history_request(struct task *task, struct kv_txn *txn, uint8_t op, const struct buf *prefix,
+                       const struct kv_schema *schema, uint16_t shard,
+                       const struct history_range *range, struct buf *page, struct err *err)
 {
     struct buf body = {0};
     struct txn_result result = {.body = *page};
     struct txn_call call;
-    if (op == TXN_OP_HISTORY_WITHOUT)
-        buf_put_sized(&body, unavailable->data, unavailable->len);
+    if (op == TXN_OP_HISTORY_WITHOUT || op == TXN_OP_HISTORY_MARKED)
+        buf_put_sized(&body, prefix->data, prefix->len);
     buf_put_le64(&body, schema->id);
     buf_put_le16(&body, shard);
     history_range_put(&body, range);

@@ -43,9 +43,13 @@ int kv_hold_set(struct task *task, struct kv *kv, const struct history_hold *hol
 }
 
 int kv_hold_read(struct task *task, struct kv_txn *txn, const struct kv_schema *schema,
-                 uint16_t shard, const struct history_range *range, struct buf *page,
+                 uint16_t shard, const struct history_range *range, hlc_time mark, struct buf *page,
                  struct err *err)
 {
-    return kv_history_request(task, txn, TXN_OP_HISTORY_HELD, NULL, schema, shard, range, page,
-                              err);
+    uint8_t bytes[sizeof mark];
+    bool has_own_mark = mark && range->known && mark != range->known;
+    store_le64(bytes, mark);
+    return kv_history_request(task, txn, has_own_mark ? TXN_OP_HISTORY_MARKED : TXN_OP_HISTORY_HELD,
+                              &(struct buf){.data = bytes, .len = sizeof bytes}, schema, shard,
+                              range, page, err);
 }

@@ -63,10 +63,10 @@ struct kv_private *kv_txn_private(const struct kv_txn *txn, storage_id id);
 int kv_storage_announce(struct task *task, struct kv_txn *txn, const struct kv_schema *schema,
                         bool rewritten, struct err *err) MUST_CHECK;
 struct kv_private *kv_txn_add_private(struct kv_txn *txn, const struct kv_schema *schema);
-/* kv_history_read with a choice of operation. Only TXN_OP_HISTORY_WITHOUT uses `unavailable`. */
+/* kv_history_read with a choice of operation. `prefix` has the groups or the mark, if it needs any. */
 struct history_range;
 int kv_history_request(struct task *task, struct kv_txn *txn, uint8_t op,
-                       const struct buf *unavailable, const struct kv_schema *schema,
+                       const struct buf *prefix, const struct kv_schema *schema,
                        uint16_t shard, const struct history_range *range, struct buf *page,
                        struct err *err) MUST_CHECK;
 /* Table locks closed with a sequence number >= since are no longer counted on. */

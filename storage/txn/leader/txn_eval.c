@@ -331,6 +331,7 @@ static int dispatch_call(struct task *task, struct txn_group *g, const struct tx
     case TXN_OP_HISTORY:
     case TXN_OP_COPY_READ:
     case TXN_OP_HISTORY_HELD:
+    case TXN_OP_HISTORY_MARKED:
     case TXN_OP_HISTORY_WITHOUT:
         return txn_eval_history(task, g, call, result, err);
     case TXN_OP_COPY_CONFLICTS:

@@ -145,6 +145,13 @@ static int read_versions(struct task *task, struct lsm *lsm, const struct histor
     return code;
 }
 
+static hlc_time take_mark(struct buf_reader *in)
+{
+    size_t len = 0;
+    const uint8_t *mark = buf_take_sized(in, &len);
+    return mark && len == sizeof(hlc_time) ? load_le64(mark) : 0;
+}
+
 int txn_eval_history(struct task *task, struct txn_group *g, const struct txn_call *call,
                      struct txn_result *result, struct err *err)
 {
@@ -154,6 +161,7 @@ int txn_eval_history(struct task *task, struct txn_group *g, const struct txn_ca
     size_t len = 0;
     const uint8_t *groups = call->op == TXN_OP_HISTORY_WITHOUT ? buf_take_sized(&in, &len) : NULL;
     struct doubts doubts = {.unavailable = buf_reader_of(groups, groups ? len : 0)};
+    hlc_time mark = call->op == TXN_OP_HISTORY_MARKED ? take_mark(&in) : 0;
     id.storage = buf_take_le64(&in);
     id.shard = buf_take_le16(&in);
     if (!history_range_take(&in, &range))
@@ -163,8 +171,8 @@ int txn_eval_history(struct task *task, struct txn_group *g, const struct txn_ca
     buf_done(&doubts.txns);
     if (code || result->status != TXN_OK)
         return code;
-    bool is_held = call->op == TXN_OP_HISTORY_HELD;
-    bool is_marked = is_held && txn_hold_has_mark(g->group, range.known);
+    bool is_held = call->op == TXN_OP_HISTORY_HELD || call->op == TXN_OP_HISTORY_MARKED;
+    bool is_marked = is_held && txn_hold_has_mark(g->group, mark ? mark : range.known);
     struct lsm *lsm = is_held ? group_tablet_or_retired(g->group, id.storage, id.shard)
                               : group_tablet(g->group, id.storage, id.shard);
     if (!lsm) {
