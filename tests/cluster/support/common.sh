@@ -90,7 +90,8 @@ trap 'exit 1' INT TERM
 # reserve_ports FIRST_BLOCK sets FIRST_PORT to the start of a block of ports that no other script has.
 # A block consists of 25 ports, and of those 100 and 200 above them. The 160 blocks lie between 20000
 # and 31999, below the ports that the kernel assigns. The reservation is a lock on descriptor 7. The
-# nodes inherit it, so it lasts until the script and all of its nodes have ended.
+# nodes inherit it, so it lasts until the script and all of its nodes have ended. The search
+# begins at PORT_BLOCK if that is set.
 reserve_ports() {
     locks=/tmp/cairn-test-ports # not in TMPDIR, because all users of the machine share the ports
     mkdir -m 1777 "$locks" 2>/dev/null
@@ -111,7 +112,7 @@ block_is_unused() {
         BEGIN { for (i = 0; i < 225; i++) if (i % 100 < 25) block[sprintf("%04X", first + i)] }
         { split($2, address, ":"); if (address[2] in block) exit 1 }'
 }
-reserve_ports $$
+reserve_ports "${PORT_BLOCK:-$$}"
 
 # free_port prints the SQL port of the first node of a cluster of up to 10 nodes. `free_port N`, with N
 # from 1 to 15, prints that of one further node. The RPC and HTTP ports are 100 and 200 above it.
