@@ -11,7 +11,7 @@
  * tests/model/feed_explorer.c checks these rules:
  *
  * 1. A pass over a staged shard copies the changes up to one stable timestamp, and can take many
- *    rounds. It leaves out newer versions, because older ones can still arrive.
+ *    rounds. It leaves out newer versions, which a later pass reads in any case.
  * 2. Once the table is in the catalog, a round reads its changes since the last complete pass.
  * 3. A gap in the chain voids the passes, because the job may have lost writes too.
  */

@@ -16,13 +16,31 @@ static void try_index(const uint8_t *data, size_t size)
 {
     struct arena arena;
     struct backup_file file = {.has_segments = size && data[0] & 2};
+    file.has_indexes = file.has_segments && data[0] & 1;
     arena_init(&arena, NULL);
     uint64_t end = backup_index_decode(data, size, &arena, &file);
     for (const struct backup_run *run = file.runs; end && run; run = run->next) {
         assert(run->blocks + (size_t)run->n_blocks * ENTRY_BYTES <= data + size);
         assert(run->offset + run->n_blocks <= (run->next ? run->next->offset : end));
+        assert(!run->pass.after_len || run->pass.after + run->pass.after_len <= data + size);
     }
     arena_done(&arena);
+}
+
+static void try_origin(const uint8_t *data, size_t size)
+{
+    struct buf_reader in = buf_reader_of(data, size);
+    struct backup_origin origin;
+    struct backup_staged table;
+    struct buf out = {0};
+    if (!backup_origin_take(&in, &origin))
+        return;
+    backup_origin_put(&out, &origin);
+    assert(out.len <= size);
+    for (in = origin.staged; backup_staged_take(&in, &table);)
+        assert(table.shard_count && buf_reader_left(&table.schema) < size);
+    assert(!in.bad);
+    buf_done(&out);
 }
 
 static void try_schedule(const uint8_t *data, size_t size)
@@ -88,6 +106,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     for (in = buf_reader_of(data, size); backup_table_take(&in, &table);)
         assert(strlen(table.name) < size);
     try_index(data, size);
+    try_origin(data, size);
     try_s3_texts(data, size);
     try_schedule(data, size);
     try_events(data, size);
@@ -95,23 +114,43 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     return 0;
 }
 
+static void draw_origin(struct prng *prng, struct buf *out)
+{
+    struct buf names = {0}, tables = {0};
+    for (uint64_t n = prng_below(prng, 3); n-- > 0;) {
+        buf_put_sized(&names, "name", 4);
+        backup_staged_put(&tables, &(struct backup_staged){n, 1, 1, buf_reader_of("schema", 6)});
+    }
+    backup_origin_put(out,
+                      &(struct backup_origin){.prepared = buf_reader_of(names.data, names.len),
+                                              .staged = buf_reader_of(tables.data, tables.len)});
+    buf_done(&names);
+    buf_done(&tables);
+}
+
 static void draw_index(struct prng *prng, struct buf *out)
 {
-    bool has_segments = prng_below(prng, 2);
-    memset(buf_extend(out, 84), 1 + has_segments, 84);
+    bool has_segments = prng_below(prng, 2), has_indexes = has_segments && prng_below(prng, 2);
+    memset(buf_extend(out, 84), 1 + has_segments + has_indexes, 84);
     if (has_segments) {
         buf_put_u8(out, 2); /* The file has a summary. */
         buf_put_le64(out, 1);
         buf_put_sized(out, "drops", 5);
         buf_put_sized(out, "summary", 7);
     }
+    if (has_indexes)
+        draw_origin(prng, out);
     for (uint64_t runs = prng_below(prng, 4); runs-- > 0;) {
         uint32_t n = (uint32_t)prng_below(prng, 3);
-        memset(buf_extend(out, 19), BACKUP_BASE, 19);
+        memset(buf_extend(out, 19), BACKUP_BASE + (has_indexes ? 64 : 0), 19);
         buf_put_le32(out, n);
         memset(buf_extend(out, (size_t)n * ENTRY_BYTES), 1, (size_t)n * ENTRY_BYTES);
         if (has_segments) {
             buf_put_le64(out, 1);
+            buf_put_sized(out, "key", n);
+        }
+        if (has_indexes) { /* The run is staged, and has a pass. */
+            memset(buf_extend(out, 16), 1, 16);
             buf_put_sized(out, "key", n);
         }
     }
@@ -130,6 +169,10 @@ void fuzz_draw(struct prng *prng, struct buf *out)
     if (!prng_below(prng, 3)) {
         buf_put_text(out, "[p]\naws_access_key_id = a\naws_secret_access_key=b\n"
                           "<C><K>a&amp;b</K></C><C><K>&#34;too long for it</K></C>");
+        return;
+    }
+    if (!prng_below(prng, 8)) {
+        draw_origin(prng, out);
         return;
     }
     if (prng_below(prng, 2)) {
