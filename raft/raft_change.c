@@ -8,6 +8,8 @@
  * never starts an election again. The reasons are in
  * docs/internals/decisions/consensus.md.
  */
+#include "raft/raft_change.h"
+
 #include "raft/raft_int.h"
 
 #define ALIVE_HEARTBEATS 4
@@ -215,6 +217,14 @@ static bool is_healthy(const struct raft *r, raft_replica_id id, uint64_t now_us
     return is_caught_up(r, id, now_us) && !raft_progress_of(r, id)->quarantined;
 }
 
+bool raft_change_is_fit(const struct raft *r, raft_replica_id id, uint64_t now_us)
+{
+    const struct raft_progress *pr = raft_progress_of(r, id);
+
+    return pr != NULL && !pr->quarantined &&
+           (pr->match == r->log.last || is_caught_up(r, id, now_us));
+}
+
 /* ---- steps toward a target configuration ---- */
 
 static bool is_member(const struct raft_conf *conf, raft_replica_id id)
@@ -222,10 +232,18 @@ static bool is_member(const struct raft_conf *conf, raft_replica_id id)
     return raft_conf_find(conf, id) >= 0;
 }
 
+static bool should_vote(const struct raft_conf *goal, raft_replica_id id)
+{
+    return is_member(goal, id) && !has_role(goal, id, RAFT_LEARNER);
+}
+
 static bool is_reached(const struct raft_conf *conf, const struct raft_conf *goal)
 {
     for (int i = 0; i < conf->count; i++) {
-        if (conf->members[i].roles != RAFT_VOTER || !is_member(goal, conf->members[i].replica_id))
+        raft_replica_id id = conf->members[i].replica_id;
+
+        if (!is_member(goal, id) ||
+            conf->members[i].roles != (should_vote(goal, id) ? RAFT_VOTER : RAFT_LEARNER))
             return false;
     }
     return conf->count == goal->count;
@@ -241,7 +259,8 @@ static bool find_successor(const struct raft *r, const struct raft_conf *goal, u
     for (int i = 0; i < r->conf.count; i++) {
         raft_replica_id id = r->conf.members[i].replica_id;
 
-        if (is_member(goal, id) && raft_conf_is_voter(&r->conf, id) && is_healthy(r, id, now_us) &&
+        if (should_vote(goal, id) && raft_conf_is_voter(&r->conf, id) &&
+            is_healthy(r, id, now_us) &&
             (best < 0 || r->progress[i].match > r->progress[best].match))
             best = i;
     }
@@ -271,7 +290,7 @@ static bool choose_learners(const struct raft_conf *conf, const struct raft_conf
     return true;
 }
 
-/* Turns `conf` into a joint configuration. The incoming voters are the members of `goal`, plus the
+/* Turns `conf` into a joint configuration. The incoming voters are the voters of `goal`, plus the
  * leader until it can transfer leadership. Returns false if this would change nothing, if an
  * incoming learner is not caught up, or if the incoming voters lack a healthy majority.
  *
@@ -289,9 +308,11 @@ static bool enter_joint(const struct raft *r, const struct raft_conf *goal, uint
         struct raft_member *member = &conf->members[i];
         bool is_learner = member->roles == RAFT_LEARNER;
 
+        if (is_learner && !should_vote(goal, member->replica_id))
+            continue;
         member->roles = is_learner ? 0 : RAFT_VOTER_OUTGOING;
         fit_before += !is_learner && is_healthy(r, member->replica_id, now_us);
-        if (!is_member(goal, member->replica_id) && member->replica_id != r->config.replica_id)
+        if (!should_vote(goal, member->replica_id) && member->replica_id != r->config.replica_id)
             continue;
         member->roles |= RAFT_VOTER;
         incoming++;
@@ -322,7 +343,7 @@ enum raft_change raft_change_next(const struct raft *r, const struct raft_conf *
         return RAFT_CHANGE_WAIT;
     if (is_joint && has_role(&r->conf, self, RAFT_VOTER))
         leave_joint(&step, RAFT_VOTER);
-    else if (!is_member(goal, self) && find_successor(r, goal, now_us, next))
+    else if (!should_vote(goal, self) && find_successor(r, goal, now_us, next))
         return RAFT_CHANGE_HAND_OVER;
     /* This leader was elected during the change and is only an outgoing voter, so revert the
      * change. */

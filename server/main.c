@@ -61,6 +61,8 @@ static const char help_text[] =
     "  --join HOST:PORT,...   To form a cluster, the RPC addresses of all its nodes. To join\n"
     "                         a cluster, those of any members. Without this option, a new\n"
     "                         node forms a single-node cluster.\n"
+    "  --region NAME          The node's region, which contains its zone. Tablespaces place data\n"
+    "                         by region, and the cluster survives the loss of one of three.\n"
     "  --zone NAME            The node's data center or rack. Replicas are placed so that the\n"
     "                         cluster survives the loss of one of three or more zones.\n"
     "  --token TOKEN          The join token, from \"cairnctl token first\" or \"token new\".\n"
@@ -397,6 +399,10 @@ static int check_options(const struct startup *s, struct node_config *config)
         say_line(NULL, "warning: accept_loss applies to every start; remove it after the recovery");
     if (read_life_cycle(o, config))
         return 2;
+    if (o->region && !zone_name_is_valid(o->region))
+        return complain("a region name has 1 to 63 letters, digits, dots, underscores or hyphens, "
+                        "unlike",
+                        *o->region ? o->region : "an empty one");
     return o->zone && check_zone(o->zone) ? 2 : read_security(o, config);
 }
 
@@ -433,6 +439,7 @@ static int start_server(struct startup *s, char **argv)
                                               .advertised_rpc = o->advertise_rpc,
                                               .advertised_http = o->advertise_http,
                                               .join = o->join,
+                                              .region = o->region,
                                               .zone = o->zone,
                                               .command_line = &s->command_line,
                                               .options = o,
@@ -630,6 +637,8 @@ static pid_t spawn_node(const char *program, struct demo *d, struct demo_node *n
         args[n_args++] = n->zone;
     }
     if (n->region) {
+        args[n_args++] = "--region";
+        args[n_args++] = (char *)n->region;
         args[n_args++] = "--advertise-rpc";
         args[n_args++] = n->rpc;
         args[n_args++] = "--source-host";

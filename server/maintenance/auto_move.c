@@ -221,7 +221,7 @@ static int carry_out(struct task *task, struct run *run, struct balancer *balanc
     uint32_t worker_count = (uint32_t)OPTIMIZATION(parallel_table_moves);
     if (run->plan.groups_needed) {
         if (reshard_statement_may_run(run->mover->node))
-            balancer_request_groups(balancer, run->plan.groups_needed);
+            balancer_request_groups(balancer, TABLESPACE_DEFAULT, run->plan.groups_needed);
         return 0;
     }
     worker_count = worker_count < run->plan.step_count ? worker_count : run->plan.step_count;

@@ -399,7 +399,7 @@ static int open_store(struct task *task, struct node *node, struct err *err)
         return rc;
     exec_remote_serve(node->fragments);
     controller_start(task, node->sql.placement_controller, node->store, node->sql.kv,
-                     node->config.zone);
+                     node->config.region, node->config.zone);
     return 0;
 }
 
@@ -519,6 +519,8 @@ void node_apply_settings(struct node *node)
     controller_set_leader_policy(node->sql.placement_controller, set->leader_follows_workload,
                                  (uint32_t)set->preferred_leader_node);
     controller_set_preferred_zone(node->sql.placement_controller, set->preferred_leader_zone);
+    balancer_set_preferred_regions(controller_balancer(node->sql.placement_controller),
+                                   set->preferred_leader_region);
     controller_set_load_limits(node->sql.placement_controller, (uint64_t)set->tablet_load_max,
                                set->tablet_merge_delay);
     balancer_set_cpu_percent(controller_balancer(node->sql.placement_controller),

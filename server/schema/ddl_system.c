@@ -14,6 +14,7 @@
 #include "server/session/pg_setting.h"
 #include "storage/kv_cluster_version.h"
 #include "storage/kv_fence.h"
+#include "storage/tablet/place_policy.h"
 
 static int refuse_value(const char *name, const char *value, const char *hint, struct err *err)
 {
@@ -68,6 +69,14 @@ static int check_revoked(struct ddl *d, const char *value, struct err *err)
                                           "revoke a certificate", err);
 }
 
+static int check_leader_regions(struct ddl *d, const char *value, struct err *err)
+{
+    struct region_list regions;
+    if (region_list_parse(value, "preferred_leader_region", &regions, err))
+        return err->code;
+    return kv_level_known(d->task, d->s->node->kv, REGION_LEVEL, "prefer a region", err);
+}
+
 /* The settings that exist only in the catalog, or that need an additional check. */
 static const struct known_setting {
     const char *name;
@@ -78,6 +87,7 @@ static const struct known_setting {
     {"audit", check_audit},
     {"backup_schedule", check_backup_schedule},
     {"login_rules", check_login_rules, RULES_DEFAULT},
+    {"preferred_leader_region", check_leader_regions},
     {"privileges", check_privileges},
     {"revoked_certificates", check_revoked},
 };

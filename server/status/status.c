@@ -45,6 +45,8 @@ static void put_nodes(struct task *task, struct sql_node *node, struct arena *ar
         json_printf(out, ",\"level\":%u", rpc_version_of(node->rpc, nodes[i].id).level);
         bool votes = node_set_has(store_nodes_counted(node->store), nodes[i].id);
         json_printf(out, ",\"votes\":%s", votes ? "true" : "false");
+        if (nodes[i].region[0])
+            json_put_member(out, "region", nodes[i].region);
         if (nodes[i].zone[0])
             json_put_member(out, "zone", nodes[i].zone);
         json_put_member(out, "rpc", nodes[i].rpc);

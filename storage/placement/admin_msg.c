@@ -16,8 +16,12 @@ void admin_command_put(struct buf *out, const struct admin_command *order)
     store_text_put(out, order->dialled);
     if (order->has_sequence)
         buf_put_le64(out, order->sequence);
-    if (order->has_sequence && order->verb == ADMIN_SET_ZONE)
+    if (order->has_sequence && (order->verb == ADMIN_SET_ZONE || order->verb == ADMIN_SET_REGION))
         store_text_put(out, order->node.zone);
+    if (order->has_sequence && order->verb == ADMIN_SET_REGION)
+        store_text_put(out, order->node.region);
+    if (order->has_sequence && order->verb == ADMIN_SET_TABLESPACE)
+        place_policy_put(out, &order->policy);
 }
 
 int admin_command_take(const void *msg, size_t len, struct admin_command *order, struct err *err)
@@ -34,8 +38,12 @@ int admin_command_take(const void *msg, size_t len, struct admin_command *order,
     store_text_take(&in, order->dialled, STORE_ADDRESS_MAX);
     order->has_sequence = buf_reader_left(&in) != 0;
     order->sequence = order->has_sequence ? buf_take_le64(&in) : 0;
-    if (order->has_sequence && order->verb == ADMIN_SET_ZONE)
+    if (order->has_sequence && (order->verb == ADMIN_SET_ZONE || order->verb == ADMIN_SET_REGION))
         store_text_take(&in, order->node.zone, STORE_ZONE_MAX);
+    if (order->has_sequence && order->verb == ADMIN_SET_REGION)
+        store_text_take(&in, order->node.region, REGION_NAME_SIZE);
+    if (order->has_sequence && order->verb == ADMIN_SET_TABLESPACE)
+        place_policy_take(&in, &order->policy);
     if (in.bad || version != ORDER_VERSION || !order->verb || order->verb >= ADMIN_COMMANDS_END)
         return err_set(err, ERR_PROTOCOL_VIOLATION, "malformed node administration request");
     return 0;

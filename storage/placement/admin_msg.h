@@ -3,7 +3,8 @@
  *
  *     command   u8 version = 1 | u8 verb | u8 dry run | u32 node | u64 nonce |
  *               sized rpc, sql, http address | sized dialed address | [u64 sequence number] |
- *               for SET_ZONE: sized zone
+ *               for SET_ZONE: sized zone; for SET_REGION: sized zone, sized region;
+ *               for SET_TABLESPACE: policy (place_policy.h)
  *     response  u32 node | u8 changed | u8 done | sized text | [u64 expected sequence number]
  *               payload for JOIN: the membership record that includes the node (store_dir.h)
  *               payload for EXPLAIN: JSON

@@ -81,11 +81,26 @@ static struct node_set find_leaders(const struct balance_view *view)
     return node_set_minus(balance_targets(view), view->slow);
 }
 
+struct node_set balance_leader_region(const struct balance_view *view,
+                                      const struct balance_group *g)
+{
+    const struct region_rule *rule = &view->regions.of_slot[g->slot];
+    for (uint32_t i = 0; i < rule->leader_tier_count; i++) {
+        struct node_set fit = node_set_intersect(g->holders, find_leaders(view));
+        fit = node_set_minus(fit, node_set_without(view->returned, g->leader));
+        if (node_set_overlaps(fit, rule->tiers[i]))
+            return node_set_intersect(fit, rule->tiers[i]);
+    }
+    return NODE_SET_EMPTY;
+}
+
 /* Returns the nodes that may lead the group. */
 static struct node_set find_group_leaders(const struct balance_view *view,
                                           const struct balance_group *g)
 {
-    struct node_set fit = node_set_intersect(g->holders, find_leaders(view));
+    struct node_set fit = balance_leader_region(view, g);
+    if (node_set_is_empty(fit))
+        fit = node_set_intersect(g->holders, find_leaders(view));
     return node_set_overlaps(fit, view->preferred_zone)
                ? node_set_intersect(fit, node_set_with(view->preferred_zone, view->preferred))
                : fit;
@@ -104,8 +119,14 @@ static int gain_in_zones(const struct balance_view *view, const struct balance_g
 bool balance_may_move(const struct balance_view *view, const struct balance_group *g, uint32_t from,
                       uint32_t to)
 {
-    return node_set_has(g->holders, from) && !node_set_has(g->holders, to) &&
-           zone_allows_move(&view->zones, g->holders, from, to);
+    if (!node_set_has(g->holders, from) || node_set_has(g->holders, to))
+        return false;
+    if (!view->regions.has_regions)
+        return zone_allows_move(&view->zones, g->holders, from, to);
+    struct replica_goal goal = {&view->regions, &view->zones, g->slot, node_set_count(g->holders)};
+    return !node_set_has(view->regions.of_slot[g->slot].banned, to) &&
+           region_cost(&goal, node_set_with(node_set_without(g->holders, from), to)) <=
+               region_cost(&goal, g->holders);
 }
 
 bool balance_has_room(const struct balance_view *view, const struct balance_group *g, uint32_t to)
@@ -163,7 +184,9 @@ uint32_t balance_doubled(uint32_t n_groups, uint32_t needed)
 
 static bool lacks_groups(const struct balance_view *v)
 {
-    return v->groups_goal ? v->n_groups - 1 < v->groups_goal
+    if (v->n_groups > PLACE_DATA_GROUPS_MAX)
+        return false;
+    return v->groups_goal ? v->n_groups - 1 - v->other_groups < v->groups_goal
                           : !can_lead_evenly(v->n_groups - 1, node_set_count(v->nodes));
 }
 
@@ -189,12 +212,13 @@ static uint32_t choose_founder(const struct cluster_load *s, struct node_set amo
 static bool add_group(const struct cluster_load *s, struct balance_step *step)
 {
     const struct balance_view *v = s->view;
+    struct replica_goal goal = {&v->regions, &v->zones, 0, PLACE_REPLICAS};
     struct node_set holders = NODE_SET_EMPTY;
     if (node_set_count(balance_targets(v)) < PLACE_REPLICAS || !lacks_groups(v))
         return false;
     for (uint32_t i = 0; i < PLACE_REPLICAS; i++) {
         struct node_set candidates = node_set_minus(balance_targets(v), holders);
-        candidates = zone_best_additions(&v->zones, holders, candidates, PLACE_REPLICAS);
+        candidates = region_best_additions(&goal, holders, candidates);
         node_set_add(&holders, v->groups_goal ? choose_founder(s, candidates)
                                               : balance_find_emptiest(s, candidates));
     }
@@ -231,7 +255,7 @@ static bool find_move_between_zones(const struct cluster_load *s, uint32_t group
              (to = node_set_next(node_set_minus(balance_targets(v), g->holders), to));) {
             int rank = 2 * ((int)s->of[from].copies - (int)s->of[to].copies) + (g->leader != from);
             if (rank <= best_rank || gain_in_zones(v, g, from, to) <= 0 ||
-                !balance_has_room(v, g, to))
+                !balance_has_room(v, g, to) || !balance_may_move(v, g, from, to))
                 continue;
             best_rank = rank;
             *step = (struct balance_step){BALANCE_COPY, group, from, to};
@@ -278,16 +302,42 @@ static bool lead_from_preferred_zone(const struct cluster_load *s, struct balanc
     return false;
 }
 
+/* The system group comes last, because the placement controller moves with it. */
+static bool lead_from_region(const struct cluster_load *s, struct balance_step *step)
+{
+    const struct balance_view *v = s->view;
+    for (uint32_t turn = 1; v->regions.has_regions && turn <= v->n_groups; turn++) {
+        uint32_t i = turn % v->n_groups;
+        const struct balance_group *g = &v->groups[i];
+        struct node_set fit = balance_leader_region(v, g);
+        if (node_set_is_empty(fit) || node_set_has(fit, g->leader) ||
+            !node_set_has(g->holders, g->leader) || g->demand.is_backing_off)
+            continue;
+        uint32_t to = find_transfer_target(s, find_group_leaders(v, g));
+        *step =
+            (struct balance_step){BALANCE_ATTRACT, i + 1, g->leader, to, .follows_region = true};
+        snprintf(step->text, sizeof step->text,
+                 "transfer the leadership of group %u from node %u to node %u, which is in its "
+                 "leader region",
+                 i + 1, g->leader, to);
+        return true;
+    }
+    return false;
+}
+
 /* ---- preparing the move of a replica ---- */
 
 /* If the replica that is to move is the leader, replaces the step with a leadership transfer and
  * returns true. Removing a leader's replica eventually forces a transfer that aborts transactions,
- * whereas a transfer requested by the balancer never does. */
+ * whereas a transfer requested by the balancer never does. The only replica in the leader region
+ * keeps the leadership until its successor can take it (group_reconfigure.c). */
 static bool transfer_leadership_first(const struct cluster_load *s, uint32_t group, uint32_t from,
                                       struct balance_step *step)
 {
     const struct balance_group *g = &s->view->groups[group - 1];
-    uint32_t to = find_transfer_target(s, node_set_without(g->holders, from));
+    struct node_set region = balance_leader_region(s->view, g);
+    uint32_t to = find_transfer_target(
+        s, node_set_without(node_set_is_empty(region) ? g->holders : region, from));
     if (g->leader != from || !to)
         return false;
     *step = (struct balance_step){BALANCE_LEAD, group, from, to, .prepares_move = true};
@@ -512,7 +562,8 @@ static void explain_no_step(const struct cluster_load *s, struct balance_step *s
         100 * skew <= BYTES_PERCENT_MAX || s->of[heaviest].bytes - mean < BALANCE_GAIN_BYTES_MIN;
     if (has_room_for_share(s, emptiest))
         snprintf(step->text, sizeof step->text,
-                 "replicas are as balanced as the sizes of the zones allow");
+                 "replicas are as balanced as the sizes of the zones%s allow",
+                 s->view->regions.has_regions ? " and the regions" : "");
     else if (most >= s->of[emptiest].copies + 2)
         snprintf(step->text, sizeof step->text,
                  "node %u does not have enough disk space for its share", emptiest);
@@ -534,7 +585,7 @@ void balance_next(const struct balance_view *view, struct balance_step *step)
     struct cluster_load s = {.view = view};
     *step = (struct balance_step){0};
     balance_count(view, s.of);
-    if (relieve_slow_disk(&s, step) || !view->is_calm)
+    if (relieve_slow_disk(&s, step) || lead_from_region(&s, step) || !view->is_calm)
         return;
     assert(!s.of[0].leads);
     if (!spread_over_zones(&s, step) && !add_group(&s, step) && !balance_replicas(&s, step) &&

@@ -25,6 +25,11 @@
  * has too many of them (zone_map.h), and no other rule moves one into such a zone. A group with a
  * replica in the preferred zone is led from there, unless the preferred node can lead it.
  *
+ * Regions take precedence over zones. Right after rule 1, and even if the view is not calm, a
+ * leadership moves to the first of the group's leader regions that has a fit replica. The other
+ * rules keep it there, and never raise the cost of a group's replicas (region_rules.h). Rule 2
+ * only concerns the default tablespace. region_plan.h adds and spreads the other groups.
+ *
  * If the replica to be moved is the leader, its leadership is transferred first, as a separate
  * step.
  *
@@ -51,7 +56,7 @@
 #define CAIRN_STORAGE_PLACEMENT_BALANCE_H
 
 #include "storage/placement/leader_affinity.h"
-#include "storage/tablet/zone_map.h"
+#include "storage/placement/region_rules.h"
 
 enum { BALANCE_GAIN_BYTES_MIN = 32 << 20, BALANCE_TEXT_MAX = 200 };
 
@@ -66,6 +71,7 @@ struct balance_group {
     /* Whether several transfers of its leadership were requested lately, as happens while a long
      * transaction prevents them. Rules 3 and 4 then avoid moving the leader's replica. */
     bool resists_transfer;
+    uint8_t slot; /* The slot of its tablespace (tablespace_record.h). */
 };
 
 struct balance_view {
@@ -78,6 +84,9 @@ struct balance_view {
     uint32_t preferred; /* The node that should lead all groups that it can, or 0 for none. */
     struct node_set preferred_zone; /* The nodes of the zone that should lead the groups. */
     struct zone_map zones;
+    struct region_rules regions;
+    struct node_set returned; /* The nodes that came up too recently to draw leaders to a region. */
+    uint32_t other_groups;    /* The number of data groups outside the default tablespace. */
     /* The most requests per second that the groups led by an unsaturated node receive. */
     uint64_t node_requests_max;
     /* The fewest requests per second of which a move for load must relieve a node. */
@@ -107,6 +116,7 @@ struct balance_step {
         holders; /* For BALANCE_ADD, the nodes that get the replicas of the new group. */
     char text[BALANCE_TEXT_MAX];
     bool prepares_move; /* For BALANCE_LEAD, whether the leader's replica is about to move. */
+    bool follows_region; /* For BALANCE_ATTRACT, whether the leader is in the wrong region. */
 };
 
 /* A node's share of the data groups: its replicas, its leaderships and its bytes. */
@@ -118,6 +128,10 @@ struct balance_share {
 
 /* Chooses the next step. If there is none, step->kind is BALANCE_NONE and step->text says why. */
 void balance_next(const struct balance_view *view, struct balance_step *step);
+/* Returns the replicas that may lead the group in its first leader region that has any, or the
+ * empty set if there is no such region. */
+struct node_set balance_leader_region(const struct balance_view *view,
+                                      const struct balance_group *g);
 /* Returns `n_groups`, doubled until it reaches `needed` or would exceed PLACE_DATA_GROUPS_MAX. */
 uint32_t balance_doubled(uint32_t n_groups, uint32_t needed);
 /* Applies all the BALANCE_ADD steps that are due to the view. The next step must be one of them. */

@@ -24,6 +24,7 @@ enum {
     STATS_ROUND_TRIPS = 2, /* Those timeouts grow by these many round trips. */
     TRANSFER_ROUND_TRIPS = 12,
     WAITED_US_PER_SECOND = 250000, /* A load whose round trips take this long is substantial. */
+    RETURNED_MS = 2000, /* A node draws leaders to its region once it has been up this long. */
     SLOW_SYNC_MS = 20,
     SLOW_PER_MEDIAN = 8,
     SLOW_POLLS = 3,
@@ -59,6 +60,7 @@ struct node_watch {
     bool has_synced; /* Whether the node has synced its WAL since the previous poll. */
     uint32_t slow_polls;
     mono_ns slow_until;
+    mono_ns up_since; /* When it last became eligible. */
 };
 
 struct group_watch {
@@ -72,6 +74,7 @@ struct group_watch {
     mono_ns moved_at, advised_at;
     uint32_t transfer_requests; /* The number of consecutive leadership transfer requests. */
     struct leader_affinity affinity;
+    bool was_moving; /* Whether its nodes were moving any replicas at the last check. */
 };
 
 struct watch {
@@ -80,7 +83,8 @@ struct watch {
     mono_ns nodes_since;    /* When `nodes` last changed, or 0 before the first check. */
     bool is_at_rest;
     bool has_prepared;      /* Whether the last batch moved leaders off replicas that will move. */
-    uint32_t groups_needed; /* The number of data groups that resharding has asked for. */
+    /* The numbers of groups that resharding has asked for, by the tablespaces' slots. */
+    uint32_t groups_needed[1 + TABLESPACES_MAX];
     uint32_t sampled_rounds_left;
     struct node_set reported; /* The nodes that have reported their sent requests in this round. */
     mono_ns round_started; /* When the previous round ended, or 0 if its counts were incomplete. */
@@ -96,6 +100,8 @@ struct balancer {
     _Atomic bool follows_workload;
     _Atomic uint32_t preferred_node, cpu_percent;
     char preferred_zone[STORE_ZONE_MAX + 1]; /* Has room for a name that is too long to match. */
+    struct region_list preferred_regions;
+    bool has_invalid_regions;
     /* The rounds, of one second each, since this node last led the system group or started. */
     uint32_t follower_rounds;
     struct watch seen;
@@ -148,6 +154,19 @@ void balancer_set_leader_policy(struct balancer *b, bool follows_workload, uint3
 void balancer_set_preferred_zone(struct balancer *b, const char *zone)
 {
     snprintf(b->preferred_zone, sizeof b->preferred_zone, "%s", zone);
+}
+
+void balancer_set_preferred_regions(struct balancer *b, const char *regions)
+{
+    struct err ignored; /* balancer_explain reports it. */
+    b->preferred_regions.count = 0;
+    b->has_invalid_regions = region_list_parse(regions, "", &b->preferred_regions, &ignored) != 0;
+}
+
+void balancer_add_wishes(const struct balancer *b, struct cluster_observation *sight)
+{
+    sight->preferred_regions = b->preferred_regions;
+    memcpy(sight->groups_wanted, b->seen.groups_needed, sizeof sight->groups_wanted);
 }
 
 enum heat balancer_table_load(const struct balancer *b, uint64_t table)
@@ -482,6 +501,32 @@ static bool was_advised_lately(const struct balancer *b, const struct group_watc
     return now - w->advised_at <= MOVED_DELAYS * delay_ns(b) + 2 * TRANSFER_TIMEOUT_MS * MS;
 }
 
+static void fill_regions(struct balancer *b, const struct cluster_observation *sight, mono_ns now)
+{
+    const struct store_identity *id = &b->dir->identity;
+    struct balance_view *v = &b->view;
+    region_rules_init(&v->regions, id, &b->preferred_regions);
+    v->other_groups = 0;
+    v->returned = NODE_SET_EMPTY;
+    for (uint32_t node = 0; (node = node_set_next(v->nodes, node));) {
+        struct node_watch *w = &b->seen.of_node[node];
+        if (b->seen.nodes_since && !node_set_has(b->seen.nodes, node))
+            w->up_since = now;
+        if (w->up_since && now - w->up_since < RETURNED_MS * MS)
+            node_set_add(&v->returned, node);
+    }
+    for (uint32_t group = 1; group <= v->n_groups; group++) {
+        struct group_watch *w = &b->seen.of_group[group];
+        bool is_moving = !node_set_is_subset(
+            node_set_intersect(id->roster.holders[group - 1], sight->alive), sight->in_place);
+        /* A group refuses transfers while its replicas move, which says nothing about the next. */
+        if (v->regions.has_regions && w->was_moving && !is_moving)
+            w->affinity.retry_at = w->affinity.attempts = 0;
+        w->was_moving = is_moving;
+        v->other_groups += id->roster.tablespaces.slot_of[group] != 0;
+    }
+}
+
 static void fill_view(struct balancer *b, struct store *store,
                       const struct cluster_observation *sight)
 {
@@ -502,15 +547,17 @@ static void fill_view(struct balancer *b, struct store *store,
     v->n_groups = store_group_count(store);
     v->load_gain_min = (uint64_t)OPTIMIZATION(balance_load_requests);
     uint32_t needed = node_set_count(v->nodes);
-    needed = b->seen.groups_needed > needed ? b->seen.groups_needed : needed;
+    needed = b->seen.groups_needed[0] > needed ? b->seen.groups_needed[0] : needed;
+    fill_regions(b, sight, now);
     bool scales_out = store_level(store) >= KV_LEVEL_SCALE_OUT;
-    v->groups_goal = scales_out ? balance_doubled(v->n_groups - 1, needed) : 0;
+    v->groups_goal = scales_out ? balance_doubled(v->n_groups - 1 - v->other_groups, needed) : 0;
     for (uint32_t i = 0; i < v->n_groups; i++) {
         const struct group_watch *w = &b->seen.of_group[i + 1];
         bool is_loaded = scales_out && w->load * NEGLIGIBLE_PER_GAIN >= (double)v->load_gain_min;
         v->groups[i] = (struct balance_group){
             .holders = store_group_holders(store, i + 1),
             .leader = w->leader,
+            .slot = b->dir->identity.roster.tablespaces.slot_of[i + 1],
             .bytes = w->bytes,
             .load = is_loaded ? (uint64_t)w->load : 0,
             .demand = leader_affinity_demand(&w->affinity, now),
@@ -581,10 +628,12 @@ static uint64_t wait_ns(const struct balancer *b, const struct balance_step *ste
                        !node_set_has(b->view.preferred_zone, step->from);
     bool follows_clients =
         step->kind == BALANCE_ATTRACT && step->to != b->view.preferred && !enters_zone;
-    bool is_requested = step->kind == BALANCE_ADD && step->group - 1 <= b->seen.groups_needed;
-    mono_ns at = step->kind == BALANCE_RELIEVE || follows_clients || is_requested
-                     ? 0
-                     : b->seen.nodes_since + delay_ns(b);
+    bool is_requested = step->kind == BALANCE_ADD &&
+                        step->group - 1 - b->view.other_groups <= b->seen.groups_needed[0];
+    mono_ns at =
+        step->kind == BALANCE_RELIEVE || follows_clients || is_requested || step->follows_region
+            ? 0
+            : b->seen.nodes_since + delay_ns(b);
     if (w->advised_at && step->kind != BALANCE_ATTRACT &&
         (step->kind == BALANCE_LEAD || w->transfer_requests > GENTLE_ATTEMPTS)) {
         uint32_t doublings =
@@ -640,14 +689,19 @@ const struct balance_batch *balancer_choose(struct balancer *b, struct store *st
     mono_ns now = env_mono_ns(store_env(store));
     fill_view(b, store, sight);
     batch->n_steps = 0;
-    b->seen.is_at_rest = is_off(b, store, &first);
-    if (b->seen.is_at_rest)
-        return batch;
-    plan_step(b, sight, &first);
+    bool is_disabled = is_off(b, store, &first);
+    if (is_disabled) {
+        /* Such a view only lets leaders move to their regions. */
+        b->view.is_calm = false;
+        b->view.slow = NODE_SET_EMPTY;
+        balance_next(&b->view, &first);
+    } else {
+        plan_step(b, sight, &first);
+    }
     bool changes_record = first.kind && !balance_moves_leader(&first);
     bool will_move = first.prepares_move && !b->view.groups[first.group - 1].resists_transfer;
-    b->seen.is_at_rest =
-        b->view.is_calm && !b->dir->identity.roster.n_closed && !changes_record && !will_move;
+    b->seen.is_at_rest = is_disabled || (b->view.is_calm && !b->dir->identity.roster.n_closed &&
+                                         !changes_record && !will_move);
     if (!first.kind || wait_ns(b, &first, now) ||
         (changes_record && !may_change_record(b, store, sight, &first)))
         return batch;
@@ -673,10 +727,29 @@ bool balancer_can_add_groups(const struct balancer *b, const struct store *store
     return store_level(store) >= KV_LEVEL_SCALE_OUT && !is_off(b, store, &unused);
 }
 
-void balancer_request_groups(struct balancer *b, uint32_t n_groups)
+void balancer_check_leaders(struct balancer *b, struct store *store,
+                            const struct cluster_observation *sight, uint32_t slot,
+                            struct admin_result *out)
 {
-    if (n_groups > b->seen.groups_needed)
-        b->seen.groups_needed = n_groups;
+    struct balance_view *v = &b->view;
+    fill_view(b, store, sight);
+    v->returned = NODE_SET_EMPTY;
+    for (uint32_t i = 1; out->done && i < v->n_groups; i++) {
+        struct node_set fit = balance_leader_region(v, &v->groups[i]);
+        if (v->groups[i].slot != slot || node_set_is_empty(fit) ||
+            node_set_has(fit, v->groups[i].leader))
+            continue;
+        out->done = false;
+        snprintf(out->text, sizeof out->text, "group %u is not led from region %s yet", i + 1,
+                 b->dir->identity.nodes[node_set_next(fit, 0) - 1].region);
+    }
+}
+
+void balancer_request_groups(struct balancer *b, uint32_t tablespace, uint32_t n_groups)
+{
+    int slot = tablespace_record_find(&b->dir->identity.roster.tablespaces, tablespace);
+    if (slot >= 0 && n_groups > b->seen.groups_needed[slot])
+        b->seen.groups_needed[slot] = n_groups;
     b->seen.is_at_rest = false;
 }
 
@@ -766,6 +839,10 @@ void balancer_explain(struct balancer *b, struct store *store,
     if (*b->preferred_zone && node_set_is_empty(b->view.preferred_zone))
         snprintf(out->text + strlen(out->text), sizeof out->text - strlen(out->text),
                  "; no node is in the zone that preferred_leader_zone names");
+    if (b->has_invalid_regions ||
+        (b->preferred_regions.count && node_set_is_empty(b->view.regions.of_slot[0].tiers[0])))
+        snprintf(out->text + strlen(out->text), sizeof out->text - strlen(out->text),
+                 "; no node is in the first region that preferred_leader_region names");
     put_nodes(b, store_nodes(store), members);
     if (!plans)
         return;

@@ -6,6 +6,8 @@
  * - No step starts until the set of available nodes has been stable for d, except for moving
  *   leadership off a slow disk or to a group's clients. leader_affinity.h has the delays of the
  *   latter, which do not depend on d. Groups that resharding asks for are added at once too.
+ * - A leadership moves to its leader region once a node there has been up for two seconds, even if
+ *   rebalancing is disabled.
  * - After a replica has moved, its group is not moved because of its size for 20 d.
  * - Repeated attempts to transfer the leadership of one group back off exponentially.
  * - A disk is slow if, in three consecutive polls, its syncs take more than 20 ms and more than 8
@@ -38,6 +40,14 @@ void balancer_set_cpu_percent(struct balancer *b, uint32_t percent);
 void balancer_set_leader_policy(struct balancer *b, bool follows_workload, uint32_t preferred_node);
 /* Sets `preferred_leader_zone`. Unlike the other setters, it must be called on core 0. */
 void balancer_set_preferred_zone(struct balancer *b, const char *zone);
+/* Sets `preferred_leader_region`. It must be called on core 0. An invalid list names no region. */
+void balancer_set_preferred_regions(struct balancer *b, const char *regions);
+/* Fills in the preferred regions and the requested groups. */
+void balancer_add_wishes(const struct balancer *b, struct cluster_observation *sight);
+/* Clears out->done, and explains why, if a group in the slot is not led from its leader region. */
+void balancer_check_leaders(struct balancer *b, struct store *store,
+                            const struct cluster_observation *sight, uint32_t slot,
+                            struct admin_result *out);
 /* Sets the request rate above which a table is hot (should be spread over more nodes), and how long
  * its load must stay low before it is cold (one tablet is enough). If `cold_ms` is negative, no
  * table becomes cold. */
@@ -75,9 +85,9 @@ void balancer_change_record(const struct balancer *b, struct store_identity *id,
                             struct admin_result *out);
 /* Returns whether balancer_request_groups may be called. */
 bool balancer_can_add_groups(const struct balancer *b, const struct store *store);
-/* Has the number of data groups doubled until it reaches `n_groups`, which must be more than now
- * accept tablets. The balancer is not at rest until they all do. */
-void balancer_request_groups(struct balancer *b, uint32_t n_groups);
+/* Has the number of the tablespace's groups doubled until it reaches `n_groups`, which must be more
+ * than now accept tablets. The balancer is not at rest until they all do. */
+void balancer_request_groups(struct balancer *b, uint32_t tablespace, uint32_t n_groups);
 /* Carries out a step that transfers leadership. It logs the reason and asks the current leader to
  * make the transfer. */
 void balancer_request_transfer(struct task *task, struct balancer *b,

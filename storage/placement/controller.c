@@ -14,6 +14,7 @@
 #include "storage/placement/node_stats.h"
 #include "storage/placement/placement.h"
 #include "storage/placement/replica_survey.h"
+#include "storage/tablet/store_regions.h"
 
 enum {
     STEP_INTERVAL_MS = 100,
@@ -22,6 +23,7 @@ enum {
      * along with the locks of nodes that lost their lease (transactions.md, S13). */
     PROPAGATION_MS = 1700,
     JOINED_LATELY_MS = 600000,
+    ANNOUNCE_MS = 15000, /* Nodes that start together have recorded their regions by then. */
     FIND_MS = 5000,
     FIND_AGAIN_MS = 50,
     /* How often a command is sent to get its sequence number accepted. More than two attempts are
@@ -43,6 +45,8 @@ struct placement_controller {
     controller_repair_fn *repair;
     void *repair_arg;
     char zone[STORE_ZONE_MAX]; /* The zone with which this node was started, or empty. */
+    char region[REGION_NAME_SIZE]; /* The same for its region. */
+    mono_ns started_at;
     /* How long each node has been unresponsive. It is counted in iterations of the controller's
      * loop, so that a pause of this process does not make other nodes look dead. */
     uint64_t silent_ms[STORE_NODES_MAX + 1];
@@ -68,6 +72,7 @@ static void observe_nodes(struct placement_controller *s, struct store *store,
     mono_ns now = env_mono_ns(store_env(store));
     struct node_set current = NODE_SET_EMPTY, known = store_identity_known(&s->dir->identity);
     *sight = (struct cluster_observation){0};
+    balancer_add_wishes(s->balancer, sight);
     sight->joined_lately = s->joined_at && now - s->joined_at < JOINED_LATELY_MS * MS;
     for (uint32_t node = 0; (node = node_set_next(known, node));) {
         struct store_report report = store_report_of(store, node);
@@ -111,12 +116,15 @@ static int check_versions(struct placement_controller *s, struct node_set alive,
     /* The controller of an older release does not know this command. */
     bool finalizes = verb == ADMIN_FINALIZE;
     bool sets = verb == ADMIN_SET_ZONE || verb == ADMIN_SET_REPLICATION;
+    bool places = verb >= ADMIN_SET_REGION && verb <= ADMIN_SHOW_TABLESPACE;
     uint32_t needed = finalizes               ? rpc_own_level(s->rpc)
+                      : places                ? REGION_LEVEL
                       : is_recovery(verb)     ? RECOVERY_LEVEL
                       : sets                  ? STORE_ZONE_LEVEL
                       : verb == ADMIN_EXPLAIN ? STORE_SPREAD_LEVEL
                                               : STORE_ROSTER_LEVEL;
     const char *what = finalizes               ? "the upgrade cannot be finalized"
+                       : places                ? "regions and tablespaces cannot be used"
                        : is_recovery(verb)     ? "a group cannot be recovered"
                        : sets                  ? "zones and the replication factor cannot be set"
                        : verb == ADMIN_EXPLAIN ? "rebalancing is disabled"
@@ -309,15 +317,18 @@ static int rebalance_once(struct task *task, struct placement_controller *s, str
     return rc;
 }
 
-/* Has this node's zone recorded in the membership, if it is not there yet. */
+/* Has this node's zone and region recorded in the membership, if they are not there yet. */
 static int announce_zone(struct task *task, struct placement_controller *s, struct err *err)
 {
     const struct store_identity *id = &s->dir->identity;
     struct admin_command order = {.verb = ADMIN_SET_ZONE, .node.id = id->node_id};
     struct admin_result outcome;
-    if (!*s->zone || id->level < STORE_ZONE_LEVEL ||
-        strcmp(id->nodes[id->node_id - 1].zone, s->zone) == 0)
+    const struct store_node *self = &id->nodes[id->node_id - 1];
+    if (*s->region && id->level >= REGION_LEVEL && strcmp(self->region, s->region) != 0)
+        order.verb = ADMIN_SET_REGION;
+    else if (!*s->zone || id->level < STORE_ZONE_LEVEL || strcmp(self->zone, s->zone) == 0)
         return 0;
+    memcpy(order.node.region, s->region, sizeof s->region);
     memcpy(order.node.zone, s->zone, sizeof s->zone);
     return controller_send_command(task, s, &order, &outcome, err);
 }
@@ -331,6 +342,8 @@ static void run_balancing(struct task *task, void *arg)
     struct err err;
     if (*s->zone && store_level(store) < STORE_ZONE_LEVEL)
         log_event(task->env->log, LOG_WARN, "zone_needs_upgrade", LOG_TEXT("zone", s->zone));
+    if (*s->region && store_level(store) < REGION_LEVEL)
+        log_event(task->env->log, LOG_WARN, "region_needs_upgrade", LOG_TEXT("region", s->region));
     while (!task_sleep(task, BALANCE_MS * MS, &err)) {
         if (announce_zone(task, s, &err))
             log_event(task->env->log, LOG_DEBUG, "roster_waits", LOG_ERR(&err));
@@ -379,17 +392,22 @@ static uint64_t take_sequence(struct placement_controller *s, const struct admin
     return 0;
 }
 
-/* Returns the number of data groups that there are going to be. */
-static uint32_t request_groups(struct placement_controller *s, struct store *store, uint32_t wanted)
+/* Returns the number of groups that the tablespace is going to have. */
+static uint32_t request_groups(struct placement_controller *s, struct store *store,
+                               uint32_t tablespace, uint32_t wanted)
 {
-    uint32_t count = store_data_group_count(store);
+    uint32_t count = store_tablespace_groups(store, tablespace, NULL);
+    uint32_t room = PLACE_DATA_GROUPS_MAX - store_data_group_count(store);
+    uint32_t goal = balance_doubled(count, wanted);
+    while (goal > count + room)
+        goal /= 2;
     bool is_possible = balancer_can_add_groups(s->balancer, store);
     for (uint32_t node = 0; (node = node_set_next(store_nodes(store), node));)
         is_possible &= store_node_alive(store, node) && !store_node_drains(store, node);
-    if (!is_possible || balance_doubled(count, wanted) == count)
+    if (!is_possible || goal <= count)
         return count;
-    balancer_request_groups(s->balancer, balance_doubled(count, wanted));
-    return balance_doubled(count, wanted);
+    balancer_request_groups(s->balancer, tablespace, goal);
+    return goal;
 }
 
 static void execute_command(struct task *task, void *arg)
@@ -424,7 +442,14 @@ static void execute_command(struct task *task, void *arg)
         balancer_explain(s->balancer, store, &sight, o->order.dry_run, &outcome, &o->out->payload);
     }
     if (o->order.verb == ADMIN_ADD_GROUPS)
-        outcome.node = request_groups(s, store, o->order.node.id);
+        outcome.node = request_groups(s, store, (uint32_t)o->order.node.nonce, o->order.node.id);
+    if (o->order.verb == ADMIN_SHOW_TABLESPACE) {
+        struct cluster_observation sight;
+        int slot = tablespace_record_find(&s->dir->identity.roster.tablespaces,
+                                          (uint32_t)o->order.node.nonce);
+        observe_nodes(s, store, &sight);
+        balancer_check_leaders(s->balancer, store, &sight, (uint32_t)slot, &outcome);
+    }
     admin_result_put(&o->out->msg, &outcome);
     if (o->order.verb != ADMIN_JOIN)
         return;
@@ -576,8 +601,10 @@ void controller_set_repair(struct placement_controller *placement_controller,
 }
 
 void controller_start(struct task *task, struct placement_controller *placement_controller,
-                      struct store *store, struct kv *kv, const char *zone)
+                      struct store *store, struct kv *kv, const char *region, const char *zone)
 {
+    placement_controller->started_at = env_mono_ns(task->env);
+    snprintf(placement_controller->region, REGION_NAME_SIZE, "%s", region ? region : "");
     placement_controller->kv = kv;
     snprintf(placement_controller->zone, STORE_ZONE_MAX, "%s", zone ? zone : "");
     atomic_store(&placement_controller->store, store);
@@ -585,6 +612,18 @@ void controller_start(struct task *task, struct placement_controller *placement_
                                                       run_controller, placement_controller);
     placement_controller->balancing = task_spawn_joinable(task_core(task), TASK_TXN, "balancer",
                                                           run_balancing, placement_controller);
+}
+
+bool controller_awaits_regions(const struct placement_controller *placement_controller)
+{
+    const struct store *store = atomic_load(&placement_controller->store);
+    if (!store || !*placement_controller->region ||
+        env_mono_ns(store_env(store)) - placement_controller->started_at > ANNOUNCE_MS * MS)
+        return false;
+    for (uint32_t node = 0; (node = node_set_next(store_nodes(store), node));)
+        if (node_set_is_empty(store_region_nodes(store, node)))
+            return true;
+    return false;
 }
 
 void controller_set_dead_node_timeout(struct placement_controller *placement_controller,

@@ -38,9 +38,12 @@ typedef int controller_repair_fn(struct task *task, void *arg, uint32_t group, s
 /* Must be called before controller_start. */
 void controller_set_repair(struct placement_controller *placement_controller,
                            controller_repair_fn *repair, void *arg);
-/* Starts the controller. If `zone` is not NULL, it also has that recorded as this node's zone. */
+/* Starts the controller. It also has this node's region and zone recorded, unless they are NULL. */
 void controller_start(struct task *task, struct placement_controller *placement_controller,
-                      struct store *store, struct kv *kv, const char *zone);
+                      struct store *store, struct kv *kv, const char *region, const char *zone);
+/* Returns whether this node has a region and has just started, and another one has none yet. It may
+ * be called on any core. */
+bool controller_awaits_regions(const struct placement_controller *placement_controller);
 /* Sets how long a node must be unresponsive before it is considered dead. 0 means never. */
 void controller_set_dead_node_timeout(struct placement_controller *placement_controller,
                                       uint64_t patience_ms);

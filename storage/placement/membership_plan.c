@@ -11,6 +11,7 @@
 #include "storage/placement/node_number.h"
 #include "storage/placement/quorum_check.h"
 #include "storage/placement/recovery_plan.h"
+#include "storage/placement/region_plan.h"
 #include "storage/tablet/store.h"
 #include "storage/tablet/zone_map.h"
 
@@ -37,11 +38,6 @@ void membership_init_record(struct store_identity *id)
     free(groups);
 }
 
-static struct node_set find_staying(const struct store_identity *id)
-{
-    return node_set_minus(store_identity_known(id), id->roster.leaving);
-}
-
 static uint32_t count_copies(const struct store_identity *id, uint32_t node)
 {
     uint32_t n = 0;
@@ -63,36 +59,40 @@ static bool is_settled(const struct store_identity *id, const struct cluster_obs
 
 /* ---- automatic steps ---- */
 
+static bool spreads_only_three(const struct zone_map *map, struct node_set nodes)
+{
+    return zone_can_spread(map, nodes, PLACE_REPLICAS) &&
+           !zone_can_spread(map, nodes, PLACE_REPLICAS_MAX);
+}
+
 uint32_t membership_wanted_replicas(const struct store_identity *id, uint32_t group)
 {
     struct zone_map zones;
-    struct node_set staying = find_staying(id);
+    struct node_set staying = store_identity_staying(id);
     uint32_t factor = store_identity_replication_factor(id);
     if (group != PLACE_SYSTEM_GROUP || id->level < STORE_ZONE_LEVEL ||
         node_set_count(staying) < PLACE_REPLICAS_MAX)
         return factor;
+    region_map_init(&zones, id);
+    if (spreads_only_three(&zones, staying))
+        return factor;
     zone_map_init(&zones, id);
-    return zone_can_spread(&zones, staying, PLACE_REPLICAS_MAX) ||
-                   !zone_can_spread(&zones, staying, PLACE_REPLICAS)
-               ? PLACE_REPLICAS_MAX
-               : factor;
+    return spreads_only_three(&zones, staying) ? factor : PLACE_REPLICAS_MAX;
 }
 
 /* The inputs for choosing the nodes of one group. */
 struct replica_choice {
     const struct store_identity *id;
     const struct cluster_observation *sight;
-    const struct zone_map *zones;
-    uint32_t wanted;
+    struct replica_goal goal;
 };
 
-/* Returns the node of `among` that joins the replicas on `holders` best: it adds no excess to a
- * zone if possible, and then has the fewest replicas. Returns 0 if the set is empty. */
+/* Returns the node of `among` that joins the replicas on `holders` best: it has the lowest cost
+ * (region_rules.h), and then the fewest replicas. Returns 0 if none is allowed. */
 static uint32_t choose_among(const struct replica_choice *c, struct node_set holders,
                              struct node_set among)
 {
-    struct node_set fit =
-        zone_best_additions(c->zones, holders, node_set_minus(among, holders), c->wanted);
+    struct node_set fit = region_best_additions(&c->goal, holders, node_set_minus(among, holders));
     uint32_t best = 0;
     for (uint32_t node = 0; (node = node_set_next(fit, node));)
         if (!best || count_copies(c->id, node) < count_copies(c->id, best))
@@ -105,7 +105,7 @@ static struct node_set find_takers(const struct store_identity *id,
                                    const struct cluster_observation *sight, struct node_set holders)
 {
     struct node_set unfit = node_set_union(sight->full, id->roster.recovery.unaware);
-    return node_set_minus(node_set_intersect(find_staying(id), sight->alive),
+    return node_set_minus(node_set_intersect(store_identity_staying(id), sight->alive),
                           node_set_union(unfit, holders));
 }
 
@@ -115,20 +115,26 @@ static struct node_set find_takers(const struct store_identity *id,
 static bool drop_replicas(const struct replica_choice *c, uint32_t group, struct node_set *holders,
                           struct admin_result *out)
 {
-    struct node_set keepers = node_set_intersect(node_set_intersect(*holders, find_staying(c->id)),
-                                                 c->sight->in_place),
+    struct node_set keepers = node_set_intersect(
+                        node_set_intersect(*holders, store_identity_staying(c->id)),
+                        c->sight->in_place),
                     kept = NODE_SET_EMPTY;
-    if (node_set_count(keepers) < c->wanted)
+    keepers = node_set_minus(keepers, c->goal.rules->of_slot[c->goal.slot].banned);
+    if (node_set_count(keepers) < c->goal.replicas)
         return false;
-    while (node_set_count(kept) < c->wanted)
+    while (node_set_count(kept) < c->goal.replicas)
         node_set_add(&kept, choose_among(c, kept, keepers));
     struct node_set lasting =
-        node_set_minus(node_set_intersect(*holders, find_staying(c->id)), c->sight->dead);
-    if (zone_excess(c->zones, kept, c->wanted) && zone_can_spread(c->zones, lasting, c->wanted))
+        node_set_minus(node_set_intersect(*holders, store_identity_staying(c->id)), c->sight->dead);
+    if (zone_excess(c->goal.zones, kept, c->goal.replicas) &&
+        zone_can_spread(c->goal.zones, lasting, c->goal.replicas))
+        return false;
+    if (c->goal.rules->has_regions &&
+        region_cost(&c->goal, kept) > region_lowest_cost(&c->goal, lasting))
         return false;
     *holders = kept;
     append_text(out, "%sreducing group %u to %u replicas", out->changed ? "; " : "", group,
-                c->wanted);
+                c->goal.replicas);
     return true;
 }
 
@@ -141,7 +147,7 @@ static bool add_replicas(const struct replica_choice *c, uint32_t group, struct 
     struct node_set silent = node_set_minus(unwanted, c->sight->alive),
                     takers = find_takers(c->id, c->sight, *holders);
     uint32_t from = node_set_next(node_set_is_empty(silent) ? unwanted : silent, 0);
-    if (!from && node_set_count(*holders) >= c->wanted)
+    if (!from && node_set_count(*holders) >= c->goal.replicas)
         return false;
     uint32_t to = choose_among(c, node_set_minus(*holders, unwanted), takers);
     /* An odd number of replicas grows by two at once, because an even number tolerates no more
@@ -164,16 +170,23 @@ static void reassign_replicas(struct store_identity *id, const struct cluster_ob
                               struct admin_result *out)
 {
     struct zone_map zones;
+    struct region_rules *rules = mem_alloc(sizeof *rules);
     zone_map_init(&zones, id);
+    region_rules_init(rules, id, &sight->preferred_regions);
     for (uint32_t group = 1; group <= 1 + id->n_data_groups; group++) {
-        struct replica_choice c = {id, sight, &zones, membership_wanted_replicas(id, group)};
+        struct replica_choice c = {id,
+                                   sight,
+                                   {rules, &zones, id->roster.tablespaces.slot_of[group],
+                                    membership_wanted_replicas(id, group)}};
         struct node_set *holders = &id->roster.holders[group - 1];
         if (id->roster.recovery.phases[group] != RECOVERY_NONE)
             continue;
-        if ((node_set_count(*holders) > c.wanted && drop_replicas(&c, group, holders, out)) ||
+        if ((node_set_count(*holders) > c.goal.replicas &&
+             drop_replicas(&c, group, holders, out)) ||
             add_replicas(&c, group, holders, out))
             out->changed = true;
     }
+    free(rules);
 }
 
 enum node_state { INACTIVE, SPARE, VOTING, GONE };
@@ -202,9 +215,29 @@ static bool set_node_state(struct store_identity *id, struct node_set nodes, enu
     return node != 0;
 }
 
+/* Returns the nodes of `among` that have the most voting nodes in their region, or the fewest. If
+ * those change their votes first, no region gets half of the votes on the way. */
+static struct node_set find_by_region_votes(const struct store_identity *id, struct node_set among,
+                                            bool wants_most)
+{
+    struct node_set best = NODE_SET_EMPTY;
+    uint32_t best_rank = 0;
+    for (uint32_t node = 0; (node = node_set_next(among, node));) {
+        uint32_t votes = node_set_count(node_set_intersect(
+            store_identity_counted(id), region_members(id, id->nodes[node - 1].region)));
+        uint32_t rank = wants_most ? votes : NODE_SET_MAX - votes;
+        if (rank < best_rank)
+            continue;
+        best = node_set_with(rank > best_rank ? NODE_SET_EMPTY : best, node);
+        best_rank = rank;
+    }
+    return best;
+}
+
 static bool revoke_vote(struct store_identity *id, struct node_set nodes, struct admin_result *out)
 {
     struct store_roster *r = &id->roster;
+    nodes = find_by_region_votes(id, nodes, true);
     return set_node_state(
                id,
                node_set_minus(node_set_intersect(nodes, r->leaving), store_identity_holding(id)),
@@ -254,8 +287,8 @@ static bool update_voting_nodes(struct store_identity *id, const struct cluster_
     if (!node_set_is_subset(needless, sight->alive))
         return is_settled(id, sight) &&
                revoke_vote(id, node_set_minus(needless, sight->alive), out);
-    if (set_node_state(id, node_set_minus(node_set_intersect(sight->in_place, wanted), counted),
-                       VOTING, out))
+    struct node_set ready = node_set_minus(node_set_intersect(sight->in_place, wanted), counted);
+    if (set_node_state(id, find_by_region_votes(id, ready, false), VOTING, out))
         return true;
     if (id->level >= STORE_REUSE_LEVEL)
         return update_spare_nodes(id, sight, out) ||
@@ -274,8 +307,12 @@ static bool update_voting_nodes(struct store_identity *id, const struct cluster_
 static bool open_groups(struct store_identity *id, const struct cluster_observation *sight,
                         struct admin_result *out)
 {
-    if (!id->roster.n_closed || !is_settled(id, sight))
+    if (!id->roster.n_closed)
         return false;
+    /* The groups of another tablespace may be down with their region. */
+    for (uint32_t i = 0; i < id->roster.n_closed; i++)
+        if (!node_set_is_majority(sight->in_place, id->roster.holders[id->n_data_groups - i]))
+            return false;
     id->roster.n_closed = 0;
     append_text(out, "%u data groups accept tablets", id->n_data_groups);
     return true;
@@ -316,8 +353,10 @@ void membership_next_step(struct store_identity *id, const struct cluster_observ
     reassign_replicas(id, sight, out);
     if (!out->changed)
         out->changed = recovery_plan_next_step(id, sight, out);
+    if (!out->changed)
+        out->changed = region_plan_next_step(id, sight, out);
     if (!out->changed && sight->has_propagated && id->roster.version)
-        out->changed = update_voting_nodes(id, sight, out) || open_groups(id, sight, out);
+        out->changed = open_groups(id, sight, out) || update_voting_nodes(id, sight, out);
     id->roster.version += out->changed;
 }
 
@@ -409,7 +448,7 @@ static int drain(struct store_identity *id, const struct cluster_observation *si
  * the replicas. It either fails or reduces the number of replicas. */
 static int reduce_replication(struct store_identity *id, uint32_t node, struct err *err)
 {
-    struct node_set rest = node_set_without(find_staying(id), node),
+    struct node_set rest = node_set_without(store_identity_staying(id), node),
                     counted = store_identity_counted(id);
     if (id->roster.replication_factor && node_set_count(rest) < id->roster.replication_factor) {
         err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
@@ -449,14 +488,14 @@ static void describe_leaving(const struct store_identity *id,
         awaited = node_set_union(
             awaited, node_set_without(node_set_minus(holders, sight->alive), out->node));
         if (!node_set_has(holders, out->node) ||
-            !node_set_is_empty(find_takers(id, sight, holders)) ||
-            node_set_count(node_set_intersect(holders, find_staying(id))) >=
+            !node_set_is_subset(find_takers(id, sight, holders), region_find_banned(id, i + 1)) ||
+            node_set_count(node_set_intersect(holders, store_identity_staying(id))) >=
                 membership_wanted_replicas(id, i + 1))
             continue;
         append_text(
             out,
-            "no other node can take over its replica of group %u; start a new node with --join",
-            i + 1);
+            "no other node can take over its replica of group %u; start a new node with --join%s",
+            i + 1, node_set_is_empty(region_find_banned(id, i + 1)) ? "" : " in its region");
         return;
     }
     if (!count_copies(id, out->node) && !node_set_has(store_identity_counted(id), out->node))
@@ -478,6 +517,10 @@ static int mark_leaving(struct store_identity *id, const struct cluster_observat
     }
     int rc =
         out->changed && verb == ADMIN_DECOMMISSION ? reduce_replication(id, out->node, err) : 0;
+    if (!rc && out->changed && verb == ADMIN_DECOMMISSION)
+        rc = region_plan_check_change(id, node_set_without(store_identity_staying(id), out->node),
+                                      store_identity_replication_factor(id), "without this node",
+                                      err);
     if (!rc && out->changed && node_set_has(sight->alive, out->node))
         rc = quorum_check_decommission(id, sight, out->node, err);
     node_set_add(&id->roster.leaving, out->node);
@@ -527,7 +570,7 @@ static int answer_for_removed(uint8_t verb, struct admin_result *out, struct err
 static int finalize(struct store_identity *id, const struct cluster_observation *sight,
                     struct admin_result *out, struct err *err)
 {
-    struct node_set needed = node_set_union(find_staying(id), sight->alive);
+    struct node_set needed = node_set_union(store_identity_staying(id), sight->alive);
     uint32_t level = store_identity_level(id);
     for (uint32_t node = 0; (node = node_set_next(sight->alive, node));)
         level = sight->levels[node] > level ? sight->levels[node] : level;
@@ -557,9 +600,10 @@ static int finalize(struct store_identity *id, const struct cluster_observation 
     return 0;
 }
 
-static int check_zone_level(const struct store_identity *id, const char *what, struct err *err)
+static int check_level(const struct store_identity *id, uint32_t level, const char *what,
+                       struct err *err)
 {
-    if (id->level >= STORE_ZONE_LEVEL)
+    if (id->level >= level)
         return 0;
     err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
             "%s cannot be set until the upgrade is finalized", what);
@@ -570,7 +614,7 @@ static int set_zone(struct store_identity *id, const char *zone, struct admin_re
                     struct err *err)
 {
     struct store_node *node = &id->nodes[out->node - 1];
-    if (check_zone_level(id, "a zone", err))
+    if (check_level(id, STORE_ZONE_LEVEL, "a zone", err))
         return err->code;
     if (!zone_name_is_valid(zone))
         return err_set(err, ERR_INVALID_PARAMETER_VALUE, "invalid zone name");
@@ -581,16 +625,35 @@ static int set_zone(struct store_identity *id, const char *zone, struct admin_re
     return 0;
 }
 
+static int set_region(struct store_identity *id, const struct store_node *given,
+                      struct admin_result *out, struct err *err)
+{
+    struct store_node *node = &id->nodes[out->node - 1];
+    if (check_level(id, REGION_LEVEL, "a region", err) ||
+        (*given->zone && set_zone(id, given->zone, out, err)))
+        return err->code;
+    if (!zone_name_is_valid(given->region))
+        return err_set(err, ERR_INVALID_PARAMETER_VALUE, "invalid region name");
+    out->changed |= strcmp(node->region, given->region) != 0;
+    out->done = true;
+    memcpy(node->region, given->region, sizeof node->region);
+    if (*given->zone)
+        append_text(out, " of region %s", node->region);
+    else
+        append_text(out, "node %u is in region %s", node->id, node->region);
+    return 0;
+}
+
 static int set_replication(struct store_identity *id, const struct cluster_observation *sight,
                            uint32_t factor, struct admin_result *out, struct err *err)
 {
-    uint32_t n_nodes = node_set_count(find_staying(id)), n_reached = 0;
+    uint32_t n_nodes = node_set_count(store_identity_staying(id)), n_reached = 0;
     if (factor != PLACE_REPLICAS && factor != PLACE_REPLICAS_MAX)
         return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
                        "the replication factor must be %d or %d", PLACE_REPLICAS,
                        PLACE_REPLICAS_MAX);
     out->changed = factor != store_identity_replication_factor(id);
-    if (out->changed && check_zone_level(id, "the replication factor", err))
+    if (out->changed && check_level(id, STORE_ZONE_LEVEL, "the replication factor", err))
         return err->code;
     if (n_nodes < factor && !id->roster.replication_factor) {
         err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
@@ -598,6 +661,9 @@ static int set_replication(struct store_identity *id, const struct cluster_obser
                 n_nodes);
         return err_hint(err, "First start more nodes with --join.");
     }
+    if (region_plan_check_change(id, store_identity_staying(id), factor,
+                                 "with this replication factor", err))
+        return err->code;
     id->roster.replication_factor = factor == PLACE_REPLICAS ? 0 : (uint8_t)factor;
     for (uint32_t i = 1; i <= id->n_data_groups; i++)
         n_reached += node_set_count(id->roster.holders[i]) == factor &&
@@ -626,6 +692,10 @@ int membership_apply_command(struct store_identity *id, const struct cluster_obs
         rc = finalize(id, sight, out, err);
     else if (order->verb == ADMIN_SET_REPLICATION)
         rc = set_replication(id, sight, order->node.id, out, err);
+    else if (order->verb >= ADMIN_SET_TABLESPACE && order->verb <= ADMIN_SHOW_TABLESPACE)
+        rc = check_level(id, REGION_LEVEL, "a tablespace's placement", err)
+                 ? err->code
+                 : region_plan_apply_command(id, sight, order, out, err);
     else if (!out->node || out->node > id->n_nodes)
         rc = err_set(err, ERR_UNDEFINED_OBJECT, "node %d does not exist", (int32_t)out->node);
     else if (node_set_has(id->roster.gone, out->node))
@@ -634,6 +704,8 @@ int membership_apply_command(struct store_identity *id, const struct cluster_obs
         rc = drain(id, sight, out, err);
     else if (order->verb == ADMIN_SET_ZONE)
         rc = set_zone(id, order->node.zone, out, err);
+    else if (order->verb == ADMIN_SET_REGION)
+        rc = set_region(id, &order->node, out, err);
     else if (order->verb == ADMIN_RECOMMISSION)
         rc = recommission(id, sight, out, err);
     else

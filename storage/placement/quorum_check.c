@@ -1,7 +1,7 @@
 /* quorum_check.c: the conditions under which a node may be drained or decommissioned. */
 #include "storage/placement/quorum_check.h"
 
-#include "storage/tablet/zone_map.h"
+#include "storage/placement/region_rules.h"
 
 /* Returns the live nodes other than `node` that are not drained, and so are expected to stay up. */
 static struct node_set find_reliable(const struct store_identity *id,
@@ -74,8 +74,8 @@ int quorum_check_decommission(const struct store_identity *id,
         struct node_set holders = id->roster.holders[group - 1];
         if (!node_set_has(holders, node))
             continue;
-        uint32_t takers =
-            node_set_count(node_set_minus(rest, node_set_union(holders, sight->full)));
+        struct node_set unfit = node_set_union(sight->full, region_find_banned(id, group));
+        uint32_t takers = node_set_count(node_set_minus(rest, node_set_union(holders, unfit)));
         uint32_t moving = node_set_count(node_set_intersect(holders, replaced));
         uint32_t remaining =
             node_set_count(node_set_intersect(holders, rest)) + (takers < moving ? takers : moving);

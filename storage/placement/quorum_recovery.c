@@ -55,6 +55,7 @@ static void make_single_node_cluster(struct store_identity *id, void *env)
     r->gone = node_set_minus(node_set_upto(id->n_nodes), self);
     for (uint32_t i = 0; i <= id->n_data_groups; i++)
         r->holders[i] = self;
+    memset(r->tablespaces.readers, 0, sizeof r->tablespaces.readers);
     /* A replica that predates the last recovery of its group has to start an epoch of its own. */
     for (uint32_t group = 1; group <= 1 + id->n_data_groups; group++) {
         if (r->recovery.epochs[group] && r->recovery.epochs[group] < RECOVERY_EPOCH_MAX) {

@@ -65,12 +65,13 @@ static bool has_quorum(const struct planner *p, uint32_t group)
             node_set_is_majority(able, g->best.outgoing_voters));
 }
 
-/* Returns a node for a group that is created empty, or 0 if none has room. */
+/* Returns a node for a group that is created empty, or 0 if none in its regions has room. */
 static uint32_t choose_empty_holder(const struct planner *p, uint32_t group)
 {
     struct node_set nodes = node_set_intersect(p->survey->answered, store_identity_serving(p->id));
     uint32_t node = 0;
     nodes = node_set_minus(nodes, node_set_union(p->id->roster.leaving, p->sight->full));
+    nodes = node_set_minus(nodes, region_find_banned(p->id, group));
     for (uint32_t i = 0; !node_set_is_empty(nodes) && i <= group % node_set_count(nodes); i++)
         node = node_set_next(nodes, node);
     return node;
@@ -138,6 +139,7 @@ static int plan_group(struct planner *p, uint32_t group, struct err *err)
     record->phases[group] = RECOVERY_FENCING;
     record->unaware = store_identity_known(p->id);
     p->id->roster.holders[group - 1] = node_set_of(node);
+    p->id->roster.tablespaces.readers[group] = NODE_SET_EMPTY;
     return 0;
 }
 

@@ -234,10 +234,11 @@ struct node_set group_conf_nodes(const struct raft_conf *conf, uint8_t roles)
 
 void group_conf_set(struct group *group, const struct raft_conf *conf)
 {
-    bool changing =
-        !node_set_is_empty(group_conf_nodes(conf, RAFT_VOTER_OUTGOING | RAFT_LEARNER)) ||
-        group_conf_is_outdated(group->store, conf);
+    bool changing = raft_conf_is_joint(conf) || group_conf_is_outdated(group->store, conf);
     group->conf = *conf;
+    /* A change is complete only when both sets are as assigned, so none may seem so in between. */
+    node_set_store(&group->route->settled, NODE_SET_EMPTY);
+    node_set_store(&group->route->learners, group_conf_nodes(conf, RAFT_LEARNER));
     node_set_store(&group->route->settled,
                    changing ? NODE_SET_EMPTY : group_conf_nodes(conf, RAFT_VOTER));
 }

@@ -9,7 +9,9 @@
  */
 #include <assert.h>
 
+#include "raft/raft_change.h"
 #include "storage/tablet/group_int.h"
+#include "storage/tablet/store_regions.h"
 
 enum {
     /* The time between two attempts to transfer leadership. New transactions are served during it.
@@ -18,6 +20,8 @@ enum {
     /* After this many attempts the leadership transfer is forced, and transactions that cannot be
      * restored lose their locks. */
     PAUSE_TRIES = 30,
+    /* During this many attempts, only nodes of the leader's region are chosen, if it has any. */
+    NEARBY_TRIES = 4,
     /* A former leader stays for this long at most, until its successor has fetched its state. */
     HANDOVER_MS = 1000,
     /* A pause gets one more round trip for each such part of it, since transactions need them. */
@@ -72,8 +76,13 @@ void group_follow_advice(struct task *task, struct group *group, uint32_t target
                          bool anyway)
 {
     if (group->heir || !group_is_leader(group) || !may_take_leadership(group, target) ||
-        !node_set_equal(node_set_load(&group->route->settled),
-                        node_set_load(&group->route->holders)))
+        !store_route_is_settled(group->route))
+        return;
+    /* Leaders return to a region soon after it does. The group would stand still while the target
+     * catches up. */
+    if (store_has_regions(group->store) && !anyway &&
+        !raft_change_is_fit(group->raft, store_replica_id(group->store, target),
+                            store_now_us(group->store)))
         return;
     group->heir = target;
     group->busy++;
@@ -91,12 +100,43 @@ static uint32_t choose_transfer_target(const struct group *group, struct node_se
     for (uint32_t node = 0; (node = node_set_next(holders, node));)
         if (may_take_leadership(group, node))
             node_set_add(&candidates, node);
+    struct node_set nearby =
+        node_set_intersect(candidates, store_region_nodes(group->store, group->store->node));
+    if (!node_set_is_empty(nearby) && group->heir_tries < NEARBY_TRIES)
+        candidates = nearby;
     uint32_t target = 0;
     for (uint32_t i = 0; !node_set_is_empty(candidates) &&
                          i <= (group->id + group->heir_tries) % node_set_count(candidates);
          i++)
         target = node_set_next(candidates, target);
     return target;
+}
+
+/* Returns whether the leader's replica is moving to a node of its region that cannot lead yet. The
+ * leader then waits for that node, so that the leadership does not leave the region meanwhile. */
+static bool awaits_nearby_successor(const struct group *group, struct node_set holders)
+{
+    const struct store *store = group->store;
+    struct node_set nearby = node_set_intersect(holders, store_region_nodes(store, store->node));
+    bool is_coming = false;
+    for (uint32_t node = 0; (node = node_set_next(nearby, node));) {
+        if (node == store->node || may_take_leadership(group, node))
+            return false;
+        is_coming |= store_node_alive(store, node) && !store_node_drains(store, node);
+    }
+    return is_coming;
+}
+
+static void make_goal(const struct group *group, struct node_set holders, struct raft_conf *goal)
+{
+    const struct store *store = group->store;
+    if (awaits_nearby_successor(group, holders))
+        node_set_add(&holders, store->node);
+    struct node_set readers = node_set_minus(node_set_load(&group->route->readers), holders);
+    group_conf_make(store, node_set_union(holders, readers), goal);
+    for (uint32_t i = 0; i < goal->count; i++)
+        if (node_set_has(readers, goal->members[i].node_id))
+            goal->members[i].roles = RAFT_LEARNER;
 }
 
 void group_steer(struct group *group)
@@ -110,7 +150,7 @@ void group_steer(struct group *group)
         group->heir_tries = 0;
         return;
     }
-    group_conf_make(store, holders, &goal);
+    make_goal(group, holders, &goal);
     enum raft_change step = raft_change_next(group->raft, &goal, store_now_us(store), &next);
     if (step != RAFT_CHANGE_DONE)
         group_wake_up(group);

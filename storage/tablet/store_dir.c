@@ -11,6 +11,7 @@
 
 static const char magic[8] = {'C', 'A', 'I', 'R', 'N', 'S', 'T', 'O'};
 enum { IDENTITY_HEAD = 16, FORMAT_AT = 8, CRC_AT = 12, ROSTER_AT = 49, RESERVE_BYTES = 64 << 10 };
+enum { FLAG_COMPLETE = 1, FLAG_TABLESPACES = 2 };
 
 void store_text_put(struct buf *out, const char *text)
 {
@@ -85,7 +86,9 @@ void store_identity_encode(const struct store_identity *identity, struct buf *ou
     buf_put_le32(out, identity->boot_epoch);
     buf_put_le32(out, identity->n_data_groups);
     buf_put_le32(out, identity->n_nodes);
-    buf_put_u8(out, identity->complete);
+    bool has_tablespaces = tablespace_record_is_needed(identity);
+    buf_put_u8(out,
+               (identity->complete ? FLAG_COMPLETE : 0) | (has_tablespaces ? FLAG_TABLESPACES : 0));
     if (format > 1)
         buf_put_le32(out, identity->roster.version);
     if (format > 2)
@@ -106,6 +109,8 @@ void store_identity_encode(const struct store_identity *identity, struct buf *ou
         if (identity->level >= STORE_REUSE_LEVEL)
             put_generation(out, &identity->nodes[i]);
     }
+    if (has_tablespaces)
+        tablespace_record_put(out, identity);
     recovery_record_put(out, &identity->roster.recovery, 1 + identity->n_data_groups);
     const uint8_t *body = out->data + at + IDENTITY_HEAD;
     uint32_t crc = crc32c(0, body, out->len - at - IDENTITY_HEAD);
@@ -133,7 +138,9 @@ static bool take_added(struct buf_reader *in, struct store_identity *id)
         return false;
     for (uint32_t i = 0; i < r->n_added; i++) {
         r->born[i] = take_set(in, id);
-        if (node_set_count(r->born[i]) != PLACE_REPLICAS ||
+        uint32_t count = node_set_count(r->born[i]);
+        /* A tablespace can be created on a single node. */
+        if ((count != PLACE_REPLICAS && !(count == 1 && id->level >= REGION_LEVEL)) ||
             !node_set_is_subset(r->born[i], node_set_upto(id->n_nodes)))
             return false;
     }
@@ -178,16 +185,16 @@ static bool decode_body(struct buf_reader *in, uint32_t format, struct store_ide
     id->boot_epoch = buf_take_le32(in);
     id->n_data_groups = buf_take_le32(in);
     id->n_nodes = buf_take_le32(in);
-    uint8_t complete = buf_take_u8(in);
-    id->complete = complete == 1;
+    uint8_t flags = buf_take_u8(in);
+    id->complete = flags & FLAG_COMPLETE;
     bool has_roster = format > 1 && (id->roster.version = buf_take_le32(in)) != 0;
     id->level = format > 2 ? buf_take_le32(in) : 0;
     if (format > 2 ? id->level <= STORE_LEVEL_UNWRITTEN : format == 2 && !has_roster)
         return false;
     uint32_t nodes_max = id->level >= STORE_REUSE_LEVEL ? STORE_NODES_MAX : NODE_MASK_MAX;
     if (id->n_nodes < 1 || id->n_nodes > nodes_max || id->node_id < 1 ||
-        id->node_id > id->n_nodes || complete > 1 || id->n_data_groups > PLACE_DATA_GROUPS_MAX ||
-        (has_roster && !take_roster(in, id)))
+        id->node_id > id->n_nodes || flags > (FLAG_COMPLETE | FLAG_TABLESPACES) ||
+        id->n_data_groups > PLACE_DATA_GROUPS_MAX || (has_roster && !take_roster(in, id)))
         return false;
     for (uint32_t i = 0; i < id->n_nodes; i++) {
         id->nodes[i].id = (uint32_t)buf_take_varint(in);
@@ -203,6 +210,8 @@ static bool decode_body(struct buf_reader *in, uint32_t format, struct store_ide
         if (id->nodes[i].id != i + 1)
             return false;
     }
+    if ((flags & FLAG_TABLESPACES) && !tablespace_record_take(in, id))
+        return false;
     if (has_roster && id->level >= RECOVERY_LEVEL &&
         !recovery_record_take(in, &id->roster.recovery, 1 + id->n_data_groups))
         return false;

@@ -33,6 +33,7 @@ void store_roster_publish(struct store *store)
         node_set_store(&store->routes[i].holders, roster->holders[i]);
     for (uint32_t i = 0; i < id->n_nodes; i++)
         atomic_store(&store->peers[i + 1].drained_epoch, id->nodes[i].drained_epoch);
+    store_regions_publish(store);
     atomic_store(&store->n_open_groups, store->n_routes - 1 - roster->n_closed);
     atomic_store(&store->n_nodes, id->n_nodes);
     node_set_store(&store->known, store_identity_known(id));
@@ -259,14 +260,16 @@ static void reconfigure_group(struct task *task, void *arg)
         group_shed(task, s->group, s->moved_to);
 }
 
-/* Returns `holders`, the nodes to which the Raft group is assigned, if the local replica may be
- * deleted, and the empty set otherwise. The replica may be deleted once this node is not among
- * `holders` and all of them report that their replicas are in place (resharding.md, P4). The
+/* Returns the nodes that hold the group's voting replicas if the local replica may be deleted, and
+ * the empty set otherwise. The replica may be deleted once it is not assigned to this node, and
+ * all of them report that their replicas are in place (resharding.md, P4). The
  * cluster version must allow the deletion, because older releases cannot interpret what remains of
  * a deleted replica. */
-static struct node_set find_successors(const struct store *store, struct node_set holders)
+static struct node_set find_successors(const struct store *store,
+                                       const struct store_route_entry *route)
 {
-    if (node_set_has(holders, store->node) || store_level(store) < STORE_SPREAD_LEVEL)
+    struct node_set holders = node_set_load(&route->holders);
+    if (store_route_has(route, store->node) || store_level(store) < STORE_SPREAD_LEVEL)
         return NODE_SET_EMPTY;
     if (store_has_bug(store, STORE_BUG_SHED_EARLY))
         return holders;
@@ -289,11 +292,10 @@ static void keep_group(struct task *task, struct store *store, struct store_rout
     if (route->idle_at_version == version && !atomic_load(&route->leads) &&
         (turn + route->config.group_id) % IDLE_TURNS)
         return;
-    struct node_set holders = node_set_load(&route->holders);
-    struct reconfigure_call s = {route->group, find_successors(store, holders),
+    struct reconfigure_call s = {route->group, find_successors(store, route),
                                  store_epoch_to_start(store, route->config.group_id)};
     core_call(task, store->runtime->cores[route->core], TASK_TXN, reconfigure_group, &s);
-    bool is_idle = !s.is_leader && (!s.has_data || node_set_has(holders, store->node));
+    bool is_idle = !s.is_leader && (!s.has_data || store_route_has(route, store->node));
     route->idle_at_version = is_idle && !s.epoch_to_start ? version : 0;
 }
 

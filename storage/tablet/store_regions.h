@@ -1,5 +1,5 @@
 /* store_regions.h: what this node's membership record says about regions and tablespaces. The
- * functions may be called on any core, and do not wait. A tablespace is identified by the OID that
+ * functions may be called on any core, and only the last one waits. A tablespace is identified by the OID that
  * its creator chose, or by TABLESPACE_DEFAULT. */
 #ifndef CAIRN_STORAGE_TABLET_STORE_REGIONS_H
 #define CAIRN_STORAGE_TABLET_STORE_REGIONS_H
@@ -8,6 +8,8 @@
 #include "storage/tablet/place_policy.h"
 
 struct store;
+struct store_identity;
+struct task;
 
 /* Returns whether any node has a region. */
 bool store_has_regions(const struct store *store);
@@ -25,5 +27,8 @@ uint32_t store_tablespace_groups(const struct store *store, uint32_t tablespace,
  * None of them is in store_group_holders or store_route. store_group returns such a replica. It
  * may still be empty or far behind. */
 struct node_set store_group_readers(const struct store *store, uint32_t group_id);
+
+/* Copies the whole record from core 0. */
+void store_copy_identity(struct task *task, const struct store *store, struct store_identity *out);
 
 #endif

@@ -115,7 +115,7 @@ uint8_t store_route_list(const struct store_route_entry *entry, struct node_set 
  * moved to another node is stale and does not count. */
 static bool is_here(const struct store *store, const struct store_route_entry *entry)
 {
-    return node_set_has(node_set_load(&entry->holders), store->node) || atomic_load(&entry->leads);
+    return store_route_has(entry, store->node) || atomic_load(&entry->leads);
 }
 
 bool store_is_fenced(const struct store *store, uint32_t group_id, uint32_t node)
@@ -232,11 +232,10 @@ uint32_t store_groups_moving(const struct store *store, uint32_t *held)
     uint32_t moving = 0;
     *held = 0;
     for (uint32_t i = 0; i < store->n_routes; i++) {
-        struct node_set holders = node_set_load(&store->routes[i].holders);
-        if (!node_set_has(holders, store->node))
+        if (!store_route_has(&store->routes[i], store->node))
             continue;
         ++*held;
-        moving += !node_set_equal(node_set_load(&store->routes[i].settled), holders);
+        moving += !store_route_is_settled(&store->routes[i]);
     }
     return moving;
 }

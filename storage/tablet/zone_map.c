@@ -18,11 +18,41 @@ struct node_set zone_members(const struct store_identity *id, const char *name)
     return node_set_intersect(members, store_identity_known(id));
 }
 
+struct node_set region_members(const struct store_identity *id, const char *name)
+{
+    struct node_set members = NODE_SET_EMPTY;
+    for (uint32_t i = 0; *name && i < id->n_nodes; i++)
+        if (strcmp(id->nodes[i].region, name) == 0)
+            node_set_add(&members, i + 1);
+    return node_set_intersect(members, store_identity_known(id));
+}
+
+struct node_set region_find_labeled(const struct store_identity *id)
+{
+    struct node_set labeled = NODE_SET_EMPTY;
+    for (uint32_t i = 0; i < id->n_nodes; i++)
+        if (*id->nodes[i].region)
+            node_set_add(&labeled, i + 1);
+    return node_set_intersect(labeled, store_identity_known(id));
+}
+
 void zone_map_init(struct zone_map *map, const struct store_identity *id)
+{
+    struct node_set labeled = region_find_labeled(id);
+    *map = (struct zone_map){0};
+    for (uint32_t node = 1; node <= id->n_nodes; node++) {
+        const struct store_node *n = &id->nodes[node - 1];
+        struct node_set others = node_set_without(zone_members(id, n->zone), node);
+        map->others[node] = *n->region ? node_set_intersect(others, region_members(id, n->region))
+                                       : node_set_minus(others, labeled);
+    }
+}
+
+void region_map_init(struct zone_map *map, const struct store_identity *id)
 {
     *map = (struct zone_map){0};
     for (uint32_t node = 1; node <= id->n_nodes; node++)
-        map->others[node] = node_set_without(zone_members(id, id->nodes[node - 1].zone), node);
+        map->others[node] = node_set_without(region_members(id, id->nodes[node - 1].region), node);
 }
 
 /* Returns how many of a group's replicas one zone may hold. */
@@ -77,6 +107,12 @@ struct node_set zone_wanted_voters(const struct store_identity *id)
     if (id->level >= STORE_SPARSE_LEVEL && node_set_count(holding) > STORE_VOTERS_MAX &&
         node_set_count(system) >= PLACE_REPLICAS)
         return system;
+    if (node_set_count(system) >= PLACE_REPLICAS &&
+        node_set_is_subset(system, region_find_labeled(id))) {
+        region_map_init(&map, id);
+        if (!zone_excess(&map, system, node_set_count(system)))
+            return system;
+    }
     zone_map_init(&map, id);
     bool is_lopsided = zone_excess(&map, holding, node_set_count(holding)) > 0;
     bool is_spread = node_set_count(system) >= PLACE_REPLICAS &&

@@ -1,7 +1,7 @@
 /* zone_map.h: which nodes fail together, and whether a set of replicas survives that. The functions
  * do no I/O.
  *
- * A zone is a set of nodes that were started with the same --zone. A node without a zone counts as
+ * A zone is a set of nodes that were started with the same --zone and --region. A node without a zone counts as
  * a zone of its own, so a cluster without zones meets every rule here.
  *
  * A Raft group survives the loss of a zone if the zone holds fewer than half of its replicas. The
@@ -20,9 +20,15 @@ struct zone_map {
 
 /* Returns whether `name` has 1 to 63 characters, which are letters, digits, ".", "_" or "-". */
 bool zone_name_is_valid(const char *name);
-/* Returns the nodes that belong to the zone. It is empty for the empty name. */
+/* Returns the nodes whose zone has this name, in any region. It is empty for the empty name. */
 struct node_set zone_members(const struct store_identity *id, const char *name);
 void zone_map_init(struct zone_map *map, const struct store_identity *id);
+/* Returns the nodes that belong to the region. It is empty for the empty name. */
+struct node_set region_members(const struct store_identity *id, const char *name);
+/* Returns the nodes that have a region. */
+struct node_set region_find_labeled(const struct store_identity *id);
+/* Builds a map whose zones are the regions, so that the functions below apply to regions. */
+void region_map_init(struct zone_map *map, const struct store_identity *id);
 
 /* Returns the excess of `nodes` as all or part of a group that has `replicas` replicas. */
 uint32_t zone_excess(const struct zone_map *map, struct node_set nodes, uint32_t replicas);
@@ -38,7 +44,8 @@ struct node_set zone_best_additions(const struct zone_map *map, struct node_set 
 /* Returns the nodes that should vote for the leases of nodes (membership.md). They are the nodes
  * that hold replicas. If one zone has half of these, but not of the system group's replicas, only
  * the nodes of the system group vote, so that the zone's loss leaves a majority. The same holds if
- * more than STORE_VOTERS_MAX nodes have replicas, because every node pings every voter. */
+ * more than STORE_VOTERS_MAX nodes have replicas, because every node pings every voter, and
+ * if the system group survives the loss of any region. */
 struct node_set zone_wanted_voters(const struct store_identity *id);
 
 #endif

@@ -121,7 +121,7 @@ static uint16_t count_due(const struct family_demand *f, const struct cat_relati
     struct tablet_plan plan = tablet_plan_of(&facts);
     if (plan.n_groups <= facts.n_groups)
         return (uint16_t)plan.tablets;
-    balancer_request_groups(balancer, plan.n_groups);
+    balancer_request_groups(balancer, TABLESPACE_DEFAULT, plan.n_groups);
     return 0;
 }
 
