@@ -34,6 +34,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct err err;
     if (!admin_result_take(data, size, &outcome, &err))
         assert(strlen(outcome.text) < size);
+    if (!admin_command_take(data, size, &order, &err))
+        assert(order.policy.regions.count <= REGION_LIST_MAX);
     if (size < ORDER_BYTES + BODY_AT || admin_command_take(data, ORDER_BYTES, &order, &err))
         return 0;
     struct store_identity *id = mem_alloc(sizeof *id);
@@ -49,11 +51,29 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     return 0;
 }
 
+/* Gives the nodes regions, and the last group a tablespace. */
+static void draw_regions(struct prng *prng, struct store_identity *id)
+{
+    struct tablespace_record *record = &id->roster.tablespaces;
+    struct err err;
+    id->level = REGION_LEVEL;
+    for (uint32_t i = 0; i < id->n_nodes; i++)
+        id->nodes[i].region[0] = (char)('a' + prng_below(prng, 3));
+    record->last_slot = record->slot_of[1 + id->n_data_groups] = 1;
+    record->slots[1].tablespace = 1 + (uint32_t)prng_below(prng, 3);
+    record->readers[1 + id->n_data_groups] = node_set_from_mask(prng_below(prng, 16));
+    int rc = place_policy_parse("a,b,c", "a", prng_below(prng, 2) ? "zone" : "region", "b,c",
+                                &record->slots[1].policy, &err);
+    assert(!rc);
+}
+
 void fuzz_draw(struct prng *prng, struct buf *out)
 {
     struct store_identity *id = mem_zalloc(1, sizeof *id);
     struct admin_command order = {.verb = (uint8_t)(1 + prng_below(prng, ADMIN_COMMANDS_END - 1)),
-                                  .node = {.id = (uint32_t)prng_below(prng, 6), .rpc = "h:750"}};
+                                  .node = {.id = (uint32_t)prng_below(prng, 6),
+                                           .rpc = "h:750",
+                                           .nonce = prng_below(prng, 4)}};
     admin_command_put(out, &order);
     assert(out->len == ORDER_BYTES);
     id->node_id = id->n_data_groups = 1;
@@ -71,6 +91,8 @@ void fuzz_draw(struct prng *prng, struct buf *out)
             node_set_from_mask(14);
         id->roster.n_closed = (uint32_t)prng_below(prng, 3);
     }
+    if (id->level && prng_below(prng, 2))
+        draw_regions(prng, id);
     for (uint32_t i = 0; i < id->n_nodes; i++)
         id->nodes[i].id = i + 1;
     store_identity_encode(id, out);
