@@ -5,6 +5,7 @@
 #   cairn-kubernetes pre-stop    decommissions a node that is scaled away, or delays an unsafe upgrade
 #   cairn-kubernetes shrink N    decommissions the nodes of all pods with an ordinal of N or more
 #   cairn-kubernetes backup ...  waits for the cluster, and runs `cairnctl backup ...`
+#   cairn-kubernetes standby ... does the same for `cairnctl standby ...`
 set -euo pipefail
 ACCOUNT=/var/run/secrets/kubernetes.io/serviceaccount
 NODES_MIN=3
@@ -143,10 +144,10 @@ shrink() {
 }
 
 # A new cluster may take hours to restore a backup, and has no roles until then.
-backup() {
+when_ready() {
     note "waiting for ${CAIRN_URL%%,*} to be ready"
     until curl -fs --noproxy '*' --max-time 5 -o /dev/null "http://${CAIRN_URL%%,*}/ready"; do sleep 2; done
-    exec cairnctl backup "$@"
+    exec cairnctl "$@"
 }
 
 case ${1:-} in
@@ -154,6 +155,6 @@ start) start ;;
 # Kubernetes discards the output of a hook, so it goes to the container's log.
 pre-stop) if [ -w /proc/1/fd/2 ]; then pre_stop &>/proc/1/fd/2; else pre_stop; fi ;;
 shrink) shrink "${2:?the number of pods that remain}" ;;
-backup) backup "${@:2}" ;;
-*) sed -n '2,7s/^# \?//p' "$0" >&2 && exit 2 ;;
+backup | standby) when_ready "$@" ;;
+*) sed -n '2,8s/^# \?//p' "$0" >&2 && exit 2 ;;
 esac

@@ -65,13 +65,20 @@ backup:
   every: 1d # The units are s, min, h, d and w.
   keep: 14d
   continuous: false # Archive all changes, so that any point in time can be restored.
+  withIndexes: false # Also archive indexes, which a standby needs. It implies continuous.
   extraArgs: [] # More options of `cairnctl backup schedule`, such as [--at, "02:00"].
-  # The remaining values also apply to init.restoreFrom.
+  # The remaining values also apply to init.restoreFrom and standby.source.
   endpoint: ""
   region: ""
   credentialsSecret: "" # A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
   keySecret: "" # A Secret like storeKeySecret, which encrypts the backups.
   existingClaim: "" # A ReadWriteMany claim, which all pods mount at /backups.
+
+# A new release with a source is a standby. Give it the primary's auth.existingSecret, because it gets the
+# primary's roles. Remove the source after a promotion.
+standby:
+  source: "" # The primary's backup.destination.
+  delay: "" # For example, 1h.
 
 # These objects need the Prometheus Operator.
 metrics:

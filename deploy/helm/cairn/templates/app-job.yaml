@@ -1,4 +1,4 @@
-{{- with (.Values.app).username }}
+{{- with and (not (.Values.standby).source) (.Values.app).username }}
 {{- $pod := include "cairn.adminPod" (list $ (list "bash" "-c" ($.Files.Get "files/declare_app.sh") "declare_app.sh" .)) | fromYaml }}
 {{- $container := first $pod.spec.containers }}
 {{- $source := dict "secretKeyRef" (dict "name" (include "cairn.appSecret" $) "key" "password") }}

@@ -6,8 +6,11 @@
 {{- if hasPrefix "s3://" .destination }}
 {{- $arguments = concat $arguments (list "--endpoint" .endpoint "--region" (.region | default "us-east-1")) }}
 {{- end }}
-{{- if .continuous }}
+{{- if or .continuous .withIndexes }}
 {{- $arguments = append $arguments "--continuous" }}
+{{- end }}
+{{- if .withIndexes }}
+{{- $arguments = append $arguments "--with-indexes" }}
 {{- end }}
 {{- if .keySecret }}
 {{- $arguments = concat $arguments (list "--key" "file:/etc/cairn/backup-key/key") }}

@@ -33,7 +33,7 @@
 {{- if le (int .Values.terminationGracePeriodSeconds) (int .Values.shutdownDelaySeconds) }}
 {{- fail "terminationGracePeriodSeconds must be greater than shutdownDelaySeconds." }}
 {{- end }}
-{{- range compact (list .Values.backup.destination .Values.init.restoreFrom) }}
+{{- range compact (list .Values.backup.destination .Values.init.restoreFrom (.Values.standby).source) }}
 {{- if and (hasPrefix "s3://" .) (not $.Values.backup.endpoint) }}
 {{- fail (printf "%s needs backup.endpoint." .) }}
 {{- end }}
@@ -46,4 +46,18 @@
 {{- end }}
 {{- if and .Values.init.restoreAsOf (not .Values.init.restoreFrom) }}
 {{- fail "init.restoreAsOf needs init.restoreFrom." }}
+{{- end }}
+{{- with (.Values.standby).source }}
+{{- if eq . $.Values.backup.destination }}
+{{- fail "A standby needs a backup.destination of its own, which differs from standby.source." }}
+{{- end }}
+{{- if or $.Values.init.restoreFrom $.Values.init.scripts }}
+{{- fail "A standby starts empty, so standby.source cannot be combined with init.restoreFrom or init.scripts." }}
+{{- end }}
+{{- if not $.Values.auth.existingSecret }}
+{{- fail "standby.source needs auth.existingSecret with the primary's passwords, which the standby receives." }}
+{{- end }}
+{{- end }}
+{{- if and (.Values.standby).delay (not (.Values.standby).source) }}
+{{- fail "standby.delay needs standby.source." }}
 {{- end }}
