@@ -128,6 +128,30 @@ groups:
         annotations:
           summary: "Scheduled backups are failing."
           description: "cairnctl backup status gives the cause."
+      - alert: CairnStandbyLagging
+        expr: max by (namespace, job) (cairn_standby_lag_seconds) > 60
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The standby is more than a minute behind its primary."
+          description: "Run cairnctl standby status here, and cairnctl backup status on the primary."
+      - alert: CairnStandbyFailing
+        expr: max by (namespace, job) (cairn_standby_failing) > 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The standby cannot follow its archive."
+          description: "cairnctl standby status gives the cause."
+      - alert: CairnClusterDemoted
+        expr: max by (namespace, job) (cairn_cluster_role) == 2
+        for: 10m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The cluster is demoted. It accepts no writes and follows no primary."
+          description: "Finish or cancel the switchover, or run cairnctl standby follow."
       - alert: CairnOldSnapshot
         expr: max by (namespace, job) (cairn_oldest_snapshot_age_seconds) > 3600
         for: 15m

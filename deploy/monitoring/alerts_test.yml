@@ -210,6 +210,45 @@ tests:
               description: "cairnctl backup status gives the cause."
   - interval: 1m
     input_series:
+      - series: 'cairn_standby_lag_seconds{job="cairn",instance="n1"}'
+        values: 5x29 300x60
+    alert_rule_test:
+      - {alertname: CairnStandbyLagging, eval_time: 34m, exp_alerts: []}
+      - alertname: CairnStandbyLagging
+        eval_time: 37m
+        exp_alerts:
+          - exp_labels: {job: cairn, severity: warning}
+            exp_annotations:
+              summary: "The standby is more than a minute behind its primary."
+              description: "Run cairnctl standby status here, and cairnctl backup status on the primary."
+  - interval: 1m
+    input_series:
+      - series: 'cairn_standby_failing{job="cairn",instance="n1"}'
+        values: 0x29 1x60
+    alert_rule_test:
+      - {alertname: CairnStandbyFailing, eval_time: 34m, exp_alerts: []}
+      - alertname: CairnStandbyFailing
+        eval_time: 37m
+        exp_alerts:
+          - exp_labels: {job: cairn, severity: critical}
+            exp_annotations:
+              summary: "The standby cannot follow its archive."
+              description: "cairnctl standby status gives the cause."
+  - interval: 1m
+    input_series:
+      - series: 'cairn_cluster_role{job="cairn",instance="n1"}'
+        values: 1x29 2x60
+    alert_rule_test:
+      - {alertname: CairnClusterDemoted, eval_time: 39m, exp_alerts: []}
+      - alertname: CairnClusterDemoted
+        eval_time: 42m
+        exp_alerts:
+          - exp_labels: {job: cairn, severity: critical}
+            exp_annotations:
+              summary: "The cluster is demoted. It accepts no writes and follows no primary."
+              description: "Finish or cancel the switchover, or run cairnctl standby follow."
+  - interval: 1m
+    input_series:
       - series: 'cairn_oldest_snapshot_age_seconds{job="cairn",instance="n1"}'
         values: 0x29 4000x60
     alert_rule_test:

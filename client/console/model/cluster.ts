@@ -100,6 +100,12 @@ export interface NodeStatus {
     "last_backup" | "last_verified" | "last_failure",
     BackupEvent | null
   >;
+  standby?: {
+    role: "primary" | "standby" | "demoted";
+    lag_seconds: number | null;
+    delay_seconds: number;
+    problem: string | null;
+  };
   subscriptions?: Subscription[];
   nodes?: Member[];
   links?: Link[];

@@ -14,6 +14,7 @@ export interface State {
 export const CLUSTER_WARNINGS: Record<string, string> = {
   backup: "Backups",
   replication: "Replication",
+  standby: "Standby",
 };
 
 export function nodeState({ status, leaving }: ClusterNode): State {

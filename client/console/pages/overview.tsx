@@ -69,6 +69,22 @@ function insightAlerts(insights: Insight[]): Child {
   });
 }
 
+function standbyFigure({ standby }: Cluster["local"]): Child {
+  if (!standby || standby.role === "primary") return null;
+  if (standby.role === "demoted") {
+    return <Figure label="Role" value="Demoted" tone="warning" note="accepts no writes" />;
+  }
+  const { lag_seconds: lag, delay_seconds: delay, problem } = standby;
+  return (
+    <Figure
+      label="Standby lag"
+      value={lag === null ? "Loading" : duration(lag * 1000)}
+      tone={problem ? "warning" : undefined}
+      note={delay ? `beyond a delay of ${duration(delay * 1000)}` : "behind the primary"}
+    />
+  );
+}
+
 function figures({ local, nodes, groups }: Cluster): JSX.Element {
   const up = nodes.filter(({ status }) => status).length;
   const zones = new Set(nodes.flatMap(({ zone }) => zone ?? [])).size;
@@ -113,6 +129,7 @@ function figures({ local, nodes, groups }: Cluster): JSX.Element {
         value={backup ? duration(backup.age_seconds * 1000) : UNKNOWN}
         note={backup ? "ago" : "none recorded"}
       />
+      {standbyFigure(local)}
     </div>
   );
 }
