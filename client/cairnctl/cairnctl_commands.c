@@ -13,6 +13,7 @@
 #include "client/cairnctl/cairnctl_job.h"
 #include "client/cairnctl/cairnctl_migrate.h"
 #include "client/cairnctl/cairnctl_profile.h"
+#include "client/cairnctl/cairnctl_role.h"
 #include "client/cairnctl/cairnctl_schedule.h"
 #include "client/cairnctl/cairnctl_security.h"
 #include "client/cairnctl/cairnctl_top.h"
@@ -249,6 +250,19 @@ const struct ctl_subcommand ctl_subcommands[] = {
      "The arguments are the value of backup_schedule, the node's Unix socket or SQL\n"
      "address, and the cluster ID.\n",
      ctl_backup_run_main},
+    {"standby status", "", "Show the cluster's role, and the lag of a standby.", "--url --json",
+     "The exit status is 3 if the standby has stopped or is more than a minute behind, or\n"
+     "if the cluster is demoted.\n",
+     ctl_standby_status_main},
+    {"standby demote", "", "Make a former primary refuse all writes.", "--url --json",
+     "Use it after the standby was promoted without --from. A primary that can still reach\n"
+     "its archive demotes itself. A demoted cluster can follow the new primary.\n",
+     ctl_standby_demote_main},
+    {"standby cancel", "", "Undo an interrupted switchover on the old primary.",
+     "--url --json --force",
+     "The cluster accepts writes again. The command is refused once the standby may have\n"
+     "been promoted. Use --force only if that standby is lost for good.\n",
+     ctl_standby_cancel_main},
     {"restore", "DIR", "Restore a whole cluster, a database, a schema or tables.",
      "--url --json --dry-run --as-of --table --tables --schema --as --complete --no-settings "
      "--database --jobs --detach --allow-partial " STORE_OPTIONS,
@@ -429,7 +443,9 @@ const struct ctl_option ctl_options[] = {
     {"--cutover", NULL, "Make the source read-only, end its sessions, and finish."},
     {"--follow-back", NULL, "After the cutover, keep applying Cairn's changes to PostgreSQL."},
     {"--revert", NULL, "Move the database back to a PostgreSQL that follows Cairn."},
-    {"--force", NULL, "With --revert, reopen PostgreSQL without Cairn and its last writes."},
+    {"--force", NULL,
+     "With import --revert, reopen PostgreSQL without Cairn and its last writes. With standby "
+     "cancel, accept writes although the standby may have been promoted."},
     {"--abandon", NULL, "Remove the import's slot and publication from the source."},
     {"--jobs", "N",
      "How many connections work at once. Default: 4, or for a restore one per node (2 to 8)"},

@@ -22,6 +22,7 @@
 #include "client/cairnctl/cairnctl_node_name.h"
 #include "client/cairnctl/cairnctl_output.h"
 #include "client/cairnctl/cairnctl_recover.h"
+#include "client/cairnctl/cairnctl_role.h"
 #include "client/cairnctl/cairnctl_schedule.h"
 #include "client/cairnctl/cairnctl_survival.h"
 #include "client/cairnsql/cairnsql_print.h"
@@ -308,7 +309,8 @@ static void print_troubles(const struct ctl_cluster *c)
         for (const char *w = json_next(n->warnings, NULL); w; w = json_next(n->warnings, w)) {
             const char *kind = json_text(w, "kind", text, sizeof text);
             if (n->id != c->first &&
-                (strcmp(kind, "backup") == 0 || strcmp(kind, "replication") == 0))
+                (strcmp(kind, "backup") == 0 || strcmp(kind, "replication") == 0 ||
+                 strcmp(kind, "standby") == 0))
                 continue; /* All nodes report the same. */
             printf("warning: node %u: %s\n", n->id, json_text(w, "text", text, sizeof text));
             any = true;
@@ -558,6 +560,7 @@ static int run_status(const struct ctl_cluster *c, const char *first, const stru
         print_groups(c, o);
         print_tables(c, o);
         ctl_print_backup_age(first);
+        ctl_role_print_line(first);
         printf("the cluster %s\n", survival.text);
     }
     return o->json && !o->wait ? CTL_DONE : exit_of(c);

@@ -41,7 +41,7 @@ static int drain_node(struct task *task, struct sql_node *node, hlc_time *last_t
 {
     if (!atomic_load(&node->accepting))
         return err_set(err, ERR_CANNOT_CONNECT_NOW, "the node is starting or stopping");
-    if (!sql_node_is_in_recovery(node) && node_catalog_load(task, node, err))
+    if (node_catalog_load(task, node, err))
         return err->code;
     if (!sql_node_is_in_recovery(node))
         return err_set(err, ERR_OBJECT_IN_USE, "another command has undone the demotion");
@@ -176,7 +176,7 @@ static int undo_demotion(struct call *c, struct cluster_role *role, struct err *
         err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
                 "cannot undo the demotion, because a standby may have been promoted");
         return err_hint(err, "Repeat the switchover to finish it. If the standby is lost for "
-                             "good, run cairnctl standby promote --force on this cluster.");
+                             "good, run cairnctl standby cancel --force.");
     }
     if (role->kind == CLUSTER_DEMOTED)
         *role = (struct cluster_role){CLUSTER_PRIMARY, role->generation};

@@ -68,6 +68,7 @@ void standby_status_put_json(struct sql_node *node, struct buf *out)
                 cluster_role_name(role->kind), (unsigned long long)role->generation);
     json_printf(out, ",\"source\":\"%s\",\"origin\":\"%s\"", text_or_null(role->source),
                 text_or_null(role->origin));
+    json_printf(out, ",\"declaration\":\"%s\"", text_or_null(role->access));
     json_printf(out, ",\"applied_us\":%llu,\"delay_seconds\":%llu",
                 (unsigned long long)hlc_micros(role->applied_ts),
                 (unsigned long long)role->delay_s);
