@@ -78,6 +78,11 @@ static bool has_value(const char *object, const char *name)
     return value && *value != 'n';
 }
 
+bool ctl_role_has(const struct ctl_role *r, const char *name)
+{
+    return has_value(r->standby, name);
+}
+
 static void print_text(const char *standby, const char *name, const char *label)
 {
     char text[TEXT_BYTES];

@@ -21,6 +21,8 @@ enum ctl_exit ctl_role_refresh(struct ctl_role *r);
 void ctl_role_done(struct ctl_role *r);
 /* `name` is "primary", "standby" or "demoted". */
 bool ctl_role_is(const struct ctl_role *r, const char *name);
+/* Returns whether a member of the role, such as "error", is present and not null. */
+bool ctl_role_has(const struct ctl_role *r, const char *name);
 /* Returns the timestamp "applied_ts" or "final_ts", or 0 if the cluster has none. */
 uint64_t ctl_role_timestamp(const struct ctl_role *r, const char *name);
 /* Calls cairn_set_role (server/backup/role_call.h), and refreshes. `final_ts` may be 0. */
