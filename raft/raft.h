@@ -305,8 +305,8 @@ enum raft_change {
     RAFT_CHANGE_HAND_OVER, /* step RAFT_EV_TRANSFER to next->members[0].replica_id */
 };
 
-/* The leader's next step towards `goal`: the voters wanted (roles and index are not looked at),
- * which may be others at every call. Voters change once every learner of the goal and a majority
+/* The leader's next step towards `goal`: the voters and the permanent learners wanted,
+ * which may be others at every call. Voters change once every new voter and a majority
  * of the incoming voters are fit: heard within 4 heartbeats, not quarantined, and holding what was
  * committed support_ms ago. A learner may be quarantined where the change costs no fit voter.
  * A quiescent leader hears nobody: step RAFT_EV_WAKE unless DONE. */

@@ -57,6 +57,19 @@ static bool is_settled(const struct store_identity *id, const struct cluster_obs
     return true;
 }
 
+/* The same, but ignores the groups of tablespaces that are down with their regions. */
+static bool is_settled_where_up(const struct store_identity *id,
+                                const struct cluster_observation *sight)
+{
+    for (uint32_t i = 0; i <= id->n_data_groups; i++) {
+        bool is_down = id->roster.tablespaces.slot_of[i + 1] &&
+                       !node_set_is_majority(sight->alive, id->roster.holders[i]);
+        if (!is_down && !node_set_is_majority(sight->in_place, id->roster.holders[i]))
+            return false;
+    }
+    return true;
+}
+
 /* ---- automatic steps ---- */
 
 static bool spreads_only_three(const struct zone_map *map, struct node_set nodes)
@@ -181,6 +194,10 @@ static void reassign_replicas(struct store_identity *id, const struct cluster_ob
         struct node_set *holders = &id->roster.holders[group - 1];
         if (id->roster.recovery.phases[group] != RECOVERY_NONE)
             continue;
+        /* A tablespace may be down with its region. Its groups could not move until that returns.
+         */
+        if (c.goal.slot && !node_set_is_majority(sight->alive, *holders))
+            continue;
         if ((node_set_count(*holders) > c.goal.replicas &&
              drop_replicas(&c, group, holders, out)) ||
             add_replicas(&c, group, holders, out))
@@ -285,7 +302,7 @@ static bool update_voting_nodes(struct store_identity *id, const struct cluster_
         if (node_set_is_majority(sight->alive, node_set_without(counted, node)))
             node_set_add(&needless, node);
     if (!node_set_is_subset(needless, sight->alive))
-        return is_settled(id, sight) &&
+        return is_settled_where_up(id, sight) &&
                revoke_vote(id, node_set_minus(needless, sight->alive), out);
     struct node_set ready = node_set_minus(node_set_intersect(sight->in_place, wanted), counted);
     if (set_node_state(id, find_by_region_votes(id, ready, false), VOTING, out))

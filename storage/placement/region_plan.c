@@ -92,7 +92,7 @@ static void assign_readers(struct planner *p, uint32_t group, const struct regio
         if (node_set_overlaps(region, r->holders[group - 1]))
             continue;
         uint32_t node = node_set_next(node_set_intersect(region, r->tablespaces.readers[group]), 0);
-        if (!node) {
+        if (!node && node_set_is_majority(p->sight->alive, r->holders[group - 1])) {
             node = find_lightest(p, node_set_intersect(region, p->takers));
             count_move(p, 0, node);
         }

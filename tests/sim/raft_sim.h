@@ -27,6 +27,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+/* From this seed on, the goals of RAFT_SIM_CHANGE also have permanent learners. */
+#define RAFT_SIM_LEARNER_SEED 1000000
+
 struct raft_sim_result {
     bool ok;
     char violation[240];

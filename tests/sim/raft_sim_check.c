@@ -394,6 +394,10 @@ void sim_change_goal(struct raft_sim *s, int without)
         if ((int)id != without + 1)
             raft_conf_put(&s->goal, (struct raft_member){id, id, 0, RAFT_VOTER});
     }
+    for (uint32_t id = 1; s->result->seed >= RAFT_SIM_LEARNER_SEED && id <= SIM_NODES_MAX; id++) {
+        if ((int)id != without + 1 && raft_conf_find(&s->goal, id) < 0 && sim_chance(s, 400))
+            raft_conf_put(&s->goal, (struct raft_member){id, id, 0, RAFT_LEARNER});
+    }
 }
 
 /* One store at a time. A group of one or two voters need not survive that, but must stay safe. */

@@ -52,6 +52,21 @@ static void test_seeds_with_changes(void **unused)
     assert_true(one.ok);
 }
 
+static void test_seeds_with_learners(void **unused)
+{
+    struct raft_sim_result one;
+    uint64_t changes = 0;
+
+    for (uint64_t seed = RAFT_SIM_LEARNER_SEED; seed < RAFT_SIM_LEARNER_SEED + 150; seed++) {
+        raft_sim_run(seed, 0, RAFT_SIM_CHANGE, false, &one);
+        if (!one.ok)
+            print_error("--change, seed %llu: %s\n", (unsigned long long)seed, one.violation);
+        assert_true(one.ok);
+        changes += one.changes;
+    }
+    assert_true(changes > 1000);
+}
+
 static void test_same_seed_same_run(void **unused)
 {
     struct raft_sim_result one, two;
@@ -98,10 +113,12 @@ static void test_failover_time(void **unused)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_seeds), cmocka_unit_test(test_same_seed_same_run),
-        cmocka_unit_test(test_seeds_with_changes),
-        cmocka_unit_test(test_planted_faults_are_found), cmocka_unit_test(test_failover_time)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_seeds),
+                                       cmocka_unit_test(test_same_seed_same_run),
+                                       cmocka_unit_test(test_seeds_with_changes),
+                                       cmocka_unit_test(test_seeds_with_learners),
+                                       cmocka_unit_test(test_planted_faults_are_found),
+                                       cmocka_unit_test(test_failover_time)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

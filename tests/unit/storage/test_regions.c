@@ -252,9 +252,12 @@ static void lose_region(const char *region)
 {
     dead = survival.cluster.level == SURVIVAL_REGION ? region_members(&id, region) : NODE_SET_EMPTY;
     settle();
-    for (uint32_t i = 0; i < survival.tablespace_count; i++)
-        if (survival.tablespaces[i].policy.survive == SURVIVE_REGION)
-            assert_true(survival.tablespaces[i].survival.level > SURVIVAL_UNAVAILABLE);
+    for (uint32_t i = 0; i < survival.tablespace_count; i++) {
+        const struct tablespace_survival *t = &survival.tablespaces[i];
+        bool is_lost = !node_set_is_empty(dead) && t->policy.survive == SURVIVE_ZONE &&
+                       region_list_find(&t->policy.regions, region) == 0;
+        assert_int_equal(t->survival.level == SURVIVAL_UNAVAILABLE, is_lost);
+    }
     dead = NODE_SET_EMPTY;
 }
 
