@@ -20,15 +20,20 @@
 #include "base/cluster_version.h"
 #include "storage/kv_stage.h"
 
-/* New tablets may be placed in kv_data_group_count() consecutive Raft groups, starting with
- * KV_GROUP_FIRST. */
+/* The data groups of all tablespaces are kv_data_group_count() consecutive Raft groups, starting
+ * with KV_GROUP_FIRST. */
 enum { KV_GROUP_FIRST = 2 };
 uint32_t kv_data_group_count(struct kv *kv);
-/* Fills schema->groups for kv_storage_create by assigning the shards to the data groups
- * round-robin, starting with group `first`. If `first` is beyond the last group, it wraps around.
- */
-void kv_assign_shard_groups(struct kv *kv, struct kv_schema *schema, uint32_t first,
-                            struct arena *arena);
+
+/* The groups among which a table's tablets are placed. */
+struct kv_group_list {
+    const uint32_t *ids;
+    uint32_t count;
+};
+/* Fills schema->groups for kv_storage_create by assigning the shards to the listed groups
+ * round-robin, starting with the one at position `first`. */
+void kv_assign_shard_groups(struct kv *kv, struct kv_schema *schema, struct kv_group_list groups,
+                            uint32_t first, struct arena *arena);
 
 struct kv_copy {
     /* The source and the target. They have the same columns and key. */

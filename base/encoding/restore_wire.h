@@ -1,7 +1,7 @@
 /* restore_wire.h: the requests of a restore from cluster version 13 on. They extend backup_wire.h.
  *
  *     FIND     key (sized), u64 job (0: any)       -> u64 job, u64 moment, u8 has succeeded
- *     PLAN     u8 enum restore_scope, u8 is same cluster, u8 has settings, u64 moment,
+ *     PLAN     u8 enum restore_scope, u8 is same cluster, u8 enum restore_flags, u64 moment,
  *              schema, name, new schema, new name (sized), (schema, name (sized)) x n
  *                                                  -> notes (sized), table x n
  *     START    description (sized)                 -> u64 job, u64 epoch
@@ -57,6 +57,11 @@ enum restore_scope {
     RESTORE_TABLE,
     RESTORE_BARE_TABLE, /* Only the columns, keys, indexes and partitions of a table. */
     RESTORE_SCHEMA,
+};
+
+enum restore_flags {
+    RESTORE_WITH_SETTINGS = 1,
+    RESTORE_WITHOUT_TABLESPACES = 2 /* It needs cluster version 14. */
 };
 
 #endif

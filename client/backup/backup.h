@@ -45,8 +45,9 @@ struct backup_job {
     uint64_t every_us, lock_wait_us;
     hlc_time as_of; /* The point in time to restore, or 0 for the latest. */
     enum restore_scope scope;
-    bool omits_settings;   /* Whether a restored cluster keeps its own settings and login rules. */
-    uint32_t stream_count; /* The connections that restore rows, or 0 for the default. */
+    bool omits_settings;    /* Whether a restored cluster keeps its own settings and login rules. */
+    bool omits_tablespaces; /* Whether a restore ignores where the backup's tables were placed. */
+    uint32_t stream_count;  /* The connections that restore rows, or 0 for the default. */
     /* What to restore, and its new name. A database has no schema, and the cluster has no name. */
     struct backup_name table, as;
     struct buf further_tables; /* The names after the first of a set, as in restore_wire.h. */

@@ -101,7 +101,10 @@ static int ask_plan(struct restoring *r, struct backup_link *link, struct err *e
         buf_put_u8(request, job->scope);
         buf_put_u8(request, strcmp(r->file->cluster, link->cluster) == 0);
         /* The releases that wrote older backups promised that no setting comes back. */
-        buf_put_u8(request, !job->omits_settings && r->file->level >= KV_LEVEL_LIVE_DATA);
+        bool has_settings = !job->omits_settings && r->file->level >= KV_LEVEL_LIVE_DATA;
+        bool omits_tablespaces = job->omits_tablespaces && job->link.level >= REGION_LEVEL;
+        buf_put_u8(request, (has_settings ? RESTORE_WITH_SETTINGS : 0) |
+                                (omits_tablespaces ? RESTORE_WITHOUT_TABLESPACES : 0));
         buf_put_le64(request, r->moment);
     }
     for (int i = 0; i < 4; i++)

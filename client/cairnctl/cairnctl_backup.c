@@ -77,6 +77,7 @@ enum option {
     DETACH,
     COMPLETE,
     NO_SETTINGS,
+    NO_TABLESPACES,
     OPTION_COUNT
 };
 static const struct {
@@ -101,6 +102,7 @@ static const struct {
     [JOBS] = {"--jobs", RESTORE},
     [COMPLETE] = {"--complete", RESTORE},
     [NO_SETTINGS] = {"--no-settings", RESTORE},
+    [NO_TABLESPACES] = {"--no-tablespaces", RESTORE},
     [JSON] = {"--json", ANY},
     [DRY_RUN] = {"--dry-run", ANY},
     [ALLOW_PARTIAL] = {"--allow-partial", CREATE | RESTORE},
@@ -230,6 +232,7 @@ static int read_scope(const char *const *values, struct backup_job *job)
                          streams != (uint32_t)streams))
         return complain("--jobs must be between 1 and 64, not", values[JOBS]);
     job->stream_count = (uint32_t)streams;
+    job->omits_tablespaces = values[NO_TABLESPACES];
     if (values[TABLES] || values[SCHEMA])
         return read_set(values, job);
     if (values[NO_SETTINGS] && as)

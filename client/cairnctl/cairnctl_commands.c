@@ -265,7 +265,7 @@ const struct ctl_subcommand ctl_subcommands[] = {
      ctl_standby_cancel_main},
     {"restore", "DIR", "Restore a whole cluster, a database, a schema or tables.",
      "--url --json --dry-run --as-of --table --tables --schema --as --complete --no-settings "
-     "--database --jobs --detach --allow-partial " STORE_OPTIONS,
+     "--no-tablespaces --database --jobs --detach --allow-partial " STORE_OPTIONS,
      STORE_HELP
      "\n"
      "A whole cluster needs new, empty nodes. Run an interrupted command again to resume.\n"
@@ -432,6 +432,7 @@ const struct ctl_option ctl_options[] = {
     {"--complete", NULL,
      "Restore the table's whole definition, not only its rows, keys and indexes."},
     {"--no-settings", NULL, "Do not restore the cluster's settings and login rules."},
+    {"--no-tablespaces", NULL, "Ignore where the backup's tablespaces had placed the tables."},
     {"--key", "KEY", "The backup's encryption key: file:PATH or command:LINE."},
     {"--endpoint", "URL", "The object store's address. Default: $AWS_ENDPOINT_URL"},
     {"--region", "NAME", "Its region. Default: $AWS_REGION, or else us-east-1"},

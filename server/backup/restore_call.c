@@ -184,7 +184,9 @@ static int serve_plan(struct restore_call *c, struct buf_reader *in, struct err 
 {
     uint8_t scope = buf_take_u8(in);
     c->request.is_same_cluster = buf_take_u8(in);
-    c->request.has_settings = buf_take_u8(in);
+    uint8_t flags = buf_take_u8(in);
+    c->request.has_settings = flags & RESTORE_WITH_SETTINGS;
+    c->request.omits_tablespaces = flags & RESTORE_WITHOUT_TABLESPACES;
     c->request.moment = buf_take_le64(in);
     if (scope > RESTORE_SCHEMA || !c->request.moment)
         return refuse_request(err);

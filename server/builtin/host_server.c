@@ -7,6 +7,7 @@
 #include "base/runtime/compute.h"
 #include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/extension_file.h"
+#include "planner/catalog/tablespace.h"
 #include "server/builtin/host_answer.h"
 #include "server/catalog/node_catalog.h"
 #include "server/session/node_settings.h"
@@ -24,8 +25,6 @@
 /* The size of the log's segments, unless a single write is larger. */
 enum { WAL_SEGMENT_BYTES = 64 << 20 };
 enum { PG_CONFIG = 12130, PG_BACKEND_MEMORY_CONTEXTS = 12138, PG_FILE_SETTINGS = 12110 };
-enum { TABLESPACE_DEFAULT = 1663 };
-
 /* Returns the durable end of the node's log as a byte position that never falls. */
 static int64_t find_log_position(const struct sql_node *node)
 {
@@ -137,10 +136,12 @@ static void list_databases(struct host_answer *a)
     struct array_builder rows;
     const struct cat_object *database;
     array_begin(&rows, TYPE_OID);
-    for (uint64_t at = 0; arg_oid(a, 0) == TABLESPACE_DEFAULT &&
-                          (database = catalog_view_next(a->view, CLASS_DATABASE, &at));) {
+    uint32_t tablespace = arg_oid(a, 0) == OID_TABLESPACE_DEFAULT ? 0 : arg_oid(a, 0);
+    for (uint64_t at = 0;
+         arg_oid(a, 0) && (database = catalog_view_next(a->view, CLASS_DATABASE, &at));) {
         struct datum oid = datum_i64(database->oid);
-        array_add(&rows, &oid);
+        if (tablespace_find_user(a->view, database, tablespace))
+            array_add(&rows, &oid);
     }
     *a->out = array_end(&rows, a->arena);
 }
@@ -246,7 +247,7 @@ int host_server_call(struct host_answer *a, enum host_func func, struct err *err
     case HOST_PG_LS_TMPDIR:
         return list_files(a, node->spill.dir, err);
     case HOST_PG_LS_TMPDIR_OF:
-        return list_files(a, arg_oid(a, 0) == TABLESPACE_DEFAULT ? node->spill.dir : NULL, err);
+        return list_files(a, arg_oid(a, 0) == OID_TABLESPACE_DEFAULT ? node->spill.dir : NULL, err);
     case HOST_PG_LS_LOGDIR:
     case HOST_PG_LS_ARCHIVE_STATUSDIR:
         return list_files(a, NULL, err);

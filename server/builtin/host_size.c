@@ -2,10 +2,11 @@
 #include "server/builtin/host_size.h"
 
 #include "planner/catalog/database_template.h"
+#include "planner/catalog/role_predefined.h"
+#include "planner/catalog/tablespace.h"
 #include "server/monitor/stat_snapshot.h"
+#include "server/session/session_role.h"
 #include "storage/kv_temp.h"
-
-enum { DEFAULT_TABLESPACE = 1663, GLOBAL_TABLESPACE = 1664 };
 
 struct sizing {
     struct task *task;
@@ -120,22 +121,30 @@ static int answer_database(const struct sizing *z, bool is_named, struct err *er
     return 0;
 }
 
-/* All relations are in pg_default. */
 static int answer_tablespace(const struct sizing *z, bool is_named, struct err *err)
 {
     struct host_answer *a = z->answer;
-    const char *name = is_named ? arg_text(a, 0) : "";
-    uint32_t oid = is_named ? 0 : arg_oid(a, 0);
-    const struct cat_object *database;
+    struct catalog_view inside = *a->view;
+    uint32_t oid = is_named ? tablespace_named(a->view, arg_text(a, 0)) : arg_oid(a, 0);
+    const struct cat_object *database, *table;
     int64_t sum = 0;
-    if (oid == DEFAULT_TABLESPACE || strcmp(name, "pg_default") == 0) {
-        for (uint64_t at = 0; (database = catalog_view_next(a->view, CLASS_DATABASE, &at));)
-            sum += sum_database(z, database->oid);
-    } else if (oid != GLOBAL_TABLESPACE && strcmp(name, "pg_global") != 0) {
+    if (!oid && is_named)
+        return err_set(err, ERR_UNDEFINED_OBJECT, "tablespace \"%s\" does not exist",
+                       arg_text(a, 0));
+    if (!oid || !tablespace_name(a->view, oid)) {
         answer_null(a);
-        return is_named
-                   ? err_set(err, ERR_UNDEFINED_OBJECT, "tablespace \"%s\" does not exist", name)
-                   : 0;
+        return 0;
+    }
+    struct session *s = a->host->session;
+    if (oid >= CATALOG_OID_FIRST && !session_acts_as(s, ROLE_READ_ALL_STATS) &&
+        oid != tablespace_of_database(catalog_view_object(a->view, a->view->db_oid)) &&
+        session_need(s, ACL_OF_TABLESPACE, oid, ACL_CREATE, err))
+        return err->code;
+    for (uint64_t at = 0; (database = catalog_view_next(a->view, CLASS_DATABASE, &at));) {
+        inside.db_oid = database->oid;
+        for (uint64_t in = 0; (table = catalog_view_next(&inside, CLASS_RELATION, &in));)
+            if (tablespace_public_oid(table->relation->tablespace) == oid)
+                sum += sum_storage(z, table->relation->schema) + sum_indexes(z, table->relation);
     }
     answer_int(a, sum);
     return 0;

@@ -5,11 +5,13 @@
 #include <strings.h>
 
 #include "parser/statement_kind.h"
+#include "planner/catalog/tablespace.h"
 #include "server/command/command.h"
 #include "server/session/option.h"
 #include "server/session/pg_setting.h"
 
 struct option_check {
+    const struct catalog_view *view;
     struct arena arena;
     struct unused_options *unused;
     struct err *err;
@@ -58,6 +60,14 @@ static const struct maintenance analyze = {"ANALYZE", " skip_locked ", " verbose
 static const struct maintenance reindex = {"REINDEX", " concurrently tablespace ", " verbose ", ""};
 static const struct maintenance cluster = {"CLUSTER", "", " verbose ", ""};
 
+/* An index is always in its table's tablespace, which is pg_default if there is no other. */
+static int check_index_tablespace(struct option_check *c, const char *name)
+{
+    if (catalog_view_next(c->view, CLASS_TABLESPACE, &(uint64_t){0}))
+        add_keyword(c, "TABLESPACE");
+    return tablespace_find(c->view, name, &(uint32_t){0}, c->err);
+}
+
 static int check_maintenance_value(struct option_check *c, const struct ast_def_elem *option)
 {
     enum { WORKERS_MAX = 1024 };
@@ -67,7 +77,7 @@ static int check_maintenance_value(struct option_check *c, const struct ast_def_
     if (is_among(c, option->name, " tablespace buffer_usage_limit ") && !value)
         return err_set(c->err, ERR_SYNTAX_ERROR, "%s requires a parameter", option->name);
     if (strcmp(option->name, "tablespace") == 0)
-        return option_check_tablespace(value, c->err);
+        return check_index_tablespace(c, value);
     if (strcmp(option->name, "buffer_usage_limit") == 0 ||
         (strcmp(option->name, "index_cleanup") == 0 && value && strcasecmp(value, "auto") == 0))
         return 0;
@@ -180,13 +190,12 @@ static int check_storage_parameters(struct option_check *c, const struct ast_lis
 }
 
 static int check_storage(struct option_check *c, const struct ast_list *options,
-                         const char *tablespace, const char *table_method)
+                         const char *table_method)
 {
     if (table_method && strcmp(table_method, "heap") != 0)
         return err_set(c->err, ERR_UNDEFINED_OBJECT, "access method \"%s\" does not exist",
                        table_method);
-    int rc = option_check_tablespace(tablespace, c->err);
-    return rc ? rc : check_storage_parameters(c, options);
+    return check_storage_parameters(c, options);
 }
 
 static int check_included_columns(struct option_check *c, const struct ast_list *columns)
@@ -272,9 +281,7 @@ static int check_alteration(struct option_check *c, const struct ast_alter_table
     case AST_AT_SET_OPTIONS:
         return check_storage_parameters(c, cmd->options);
     case AST_AT_SET_ACCESS_METHOD:
-        return check_storage(c, NULL, NULL, cmd->name);
-    case AST_AT_SET_TABLESPACE:
-        return check_storage(c, NULL, cmd->name, NULL);
+        return check_storage(c, NULL, cmd->name);
     case AST_AT_SET_IDENTITY:
         return check_sequence(c, cmd->options);
     default:
@@ -287,16 +294,16 @@ static int check_table_part(struct option_check *c, const struct ast_node *node)
     switch (ast_tag_of(node)) {
     case AST_create_stmt: {
         const struct ast_create_stmt *table = ast_to(create_stmt, node);
-        return check_storage(c, table->options, table->tablespace, table->access_method);
+        return check_storage(c, table->options, table->access_method);
     }
     case AST_into_clause: {
         const struct ast_into_clause *into = ast_to(into_clause, node);
-        return check_storage(c, into->options, into->tablespace, into->access_method);
+        return check_storage(c, into->options, into->access_method);
     }
     case AST_index_stmt: {
         const struct ast_index_stmt *index = ast_to(index_stmt, node);
         int rc = check_included_columns(c, index->including);
-        return rc ? rc : check_storage(c, index->options, index->tablespace, NULL);
+        return rc ? rc : check_storage_parameters(c, index->options);
     }
     case AST_view_stmt:
         return check_storage_parameters(c, ast_to(view_stmt, node)->options);
@@ -304,7 +311,7 @@ static int check_table_part(struct option_check *c, const struct ast_node *node)
         const struct ast_constraint *constraint = ast_to(constraint, node);
         return constraint->kind == AST_CONSTR_IDENTITY
                    ? check_sequence(c, constraint->options)
-                   : check_storage(c, constraint->options, constraint->tablespace, NULL);
+                   : check_storage_parameters(c, constraint->options);
     }
     case AST_index_elem:
         return check_storage_parameters(c, ast_to(index_elem, node)->opclass_options);
@@ -461,7 +468,7 @@ static int check_statement(struct option_check *c, const struct ast_node *node)
 int statement_options_check(struct session *s, const struct ast_node *statement,
                             struct unused_options *unused, struct err *err)
 {
-    struct option_check c = {.unused = unused, .err = err};
+    struct option_check c = {.view = &s->view, .unused = unused, .err = err};
     arena_init(&c.arena, &s->account);
     int rc = check_statement(&c, statement);
     if (!rc && ast_is(vacuum_stmt, statement) && s->view.pg_version >= PG_18)

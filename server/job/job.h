@@ -92,7 +92,8 @@ int job_find_for_object(struct task *task, struct session *s, uint32_t object_oi
                         struct err *err) MUST_CHECK;
 typedef int job_inspect_fn(struct job *job, void *arg, struct err *err);
 /* Calls `fn` for each job of this kind in the session's database that can still take effect without
- * its client. The handle has the job's arguments, and allows only job_load. */
+ * its client. The handle has the job's arguments, and allows only job_load. Moves are listed for
+ * all databases, because tablespaces are shared. */
 int job_each_pending(struct task *task, struct session *s, enum job_kind kind, job_inspect_fn *fn,
                      void *arg, struct err *err) MUST_CHECK;
 /* Waits until a job has finished, whatever its outcome. lock_timeout limits the wait. */

@@ -183,8 +183,8 @@ static int inspect(struct job_txn *t, const struct job_record *record, void *arg
     const struct inspection *i = arg;
     struct job job = {.s = i->s, .id = record->id, .object_oid = record->object_oid};
     struct buf arguments = {0};
-    if (record->kind != i->kind || record->db_oid != i->s->db_oid || record->is_transactional ||
-        job_has_outcome(record))
+    if (record->kind != i->kind || (record->db_oid != i->s->db_oid && i->kind != JOB_MOVE) ||
+        record->is_transactional || job_has_outcome(record))
         return 0;
     int rc = job_store_get(t, (struct job_key){JOB_SECTION_ARGUMENTS, job.id}, &arguments, err);
     job.arguments = arguments.data;

@@ -8,6 +8,7 @@
 #include "base/runtime/fan_out.h"
 #include "planner/catalog/distribution.h"
 #include "planner/catalog/physical.h"
+#include "server/catalog/node_catalog.h"
 #include "server/maintenance/move_survey.h"
 #include "server/maintenance/reshard_statement.h"
 #include "server/statement/statement.h"
@@ -221,7 +222,7 @@ static int carry_out(struct task *task, struct run *run, struct balancer *balanc
     uint32_t worker_count = (uint32_t)OPTIMIZATION(parallel_table_moves);
     if (run->plan.groups_needed) {
         if (reshard_statement_may_run(run->mover->node))
-            balancer_request_groups(balancer, TABLESPACE_DEFAULT, run->plan.groups_needed);
+            balancer_request_groups(balancer, run->survey->tablespace, run->plan.groups_needed);
         return 0;
     }
     worker_count = worker_count < run->plan.step_count ? worker_count : run->plan.step_count;
@@ -229,6 +230,19 @@ static int carry_out(struct task *task, struct run *run, struct balancer *balanc
     workload_restart(balancer_workload(balancer));
     buf_reset(balancer_table_plan(balancer));
     return rc;
+}
+
+/* Appends the tablespaces as a u32 each, and returns their number. */
+static uint32_t list_tablespaces(struct sql_node *node, struct buf *out)
+{
+    uint64_t number;
+    struct catalog *catalog = node_catalog_get(node->catalog, &number);
+    const struct cat_object *obj;
+    buf_put_le32(out, 0);
+    for (uint64_t at = 0; (obj = catalog_next_of(catalog, CLASS_TABLESPACE, &at));)
+        buf_put_le32(out, obj->oid);
+    catalog_unref(catalog);
+    return (uint32_t)(out->len / sizeof(uint32_t));
 }
 
 int auto_move_check(struct task *task, struct auto_move *mover, struct err *err)
@@ -244,13 +258,28 @@ int auto_move_check(struct task *task, struct auto_move *mover, struct err *err)
     if (!is_plan_due(mover, balancer_workload(balancer), now))
         return 0;
     mover->planned_at = now;
-    struct run run = {.mover = mover, .survey = move_survey_create(task, node)};
-    mark_moved(mover, run.survey, now);
-    if (needs_plan(&run.survey->view))
-        job_run(task, make_plan, &run);
-    buf_reset(balancer_table_plan(balancer));
-    move_survey_explain(run.survey, &run.plan, balancer_table_plan(balancer));
-    int rc = run.plan.is_due ? carry_out(task, &run, balancer, err) : 0;
-    move_survey_destroy(run.survey);
+    /* Carrying out a plan ends the samples. The next check begins with another tablespace. */
+    struct buf tablespaces = {0};
+    uint32_t count = list_tablespaces(node, &tablespaces);
+    bool has_acted = false;
+    int rc = 0;
+    for (uint32_t i = 0, best = 0; i < count && !has_acted; i++) {
+        uint32_t tablespace = load_le32(tablespaces.data + mover->turn % count * sizeof tablespace);
+        struct run run = {.mover = mover, .survey = move_survey_create(task, node, tablespace)};
+        mover->turn++;
+        mark_moved(mover, run.survey, now);
+        if (needs_plan(&run.survey->view))
+            job_run(task, make_plan, &run);
+        uint32_t interest = run.plan.is_due ? 4 : run.plan.step_count ? 3 : tablespace ? 1 : 2;
+        if (interest > best) {
+            best = interest;
+            buf_reset(balancer_table_plan(balancer));
+            move_survey_explain(run.survey, &run.plan, balancer_table_plan(balancer));
+        }
+        has_acted = run.plan.is_due;
+        rc = has_acted ? carry_out(task, &run, balancer, err) : 0;
+        move_survey_destroy(run.survey);
+    }
+    buf_done(&tablespaces);
     return rc;
 }

@@ -16,6 +16,7 @@ struct sql_node;
 /* A struct that is zeroed apart from `node` is the initial state. */
 struct auto_move {
     struct sql_node *node;
+    uint32_t turn; /* It selects the tablespace that is planned next. */
     mono_ns planned_at;
     struct intmap moved; /* The tables that have moved or have failed to, by OID. */
 };

@@ -10,10 +10,12 @@
 #include "server/maintenance/reshard_statement.h"
 #include "server/schema/rows/ddl_reshard.h"
 #include "server/schema/rows/index_hash.h"
+#include "server/schema/rows/tablespace_sync.h"
 #include "server/statement/statement.h"
 #include "storage/kv_reshard.h"
 #include "storage/placement/controller.h"
 #include "storage/tablet/store.h"
+#include "storage/tablet/store_regions.h"
 
 enum {
     CHECK_MS = 2000,
@@ -47,9 +49,10 @@ struct resharder {
 
 static struct rest begin_cooldown(const struct resharder *g, const struct cat_object *table)
 {
-    struct rest rest = {.oid = table->oid,
-                        .n_groups = kv_data_group_count(g->node->kv),
-                        .until = env_mono_ns(g->node->env) + REST_MS * MS};
+    struct rest rest = {
+        .oid = table->oid,
+        .n_groups = store_tablespace_groups(g->node->store, table->relation->tablespace, NULL),
+        .until = env_mono_ns(g->node->env) + REST_MS * MS};
     uint64_t bytes;
     kv_size_est(g->node->kv, table->relation->schema, &rest.rows, &bytes);
     return rest;
@@ -231,6 +234,8 @@ void auto_reshard_run(struct task *task, void *arg)
     struct resharder g = {.node = arg};
     struct auto_move mover = {.node = arg};
     struct err err;
+    struct task *watcher =
+        task_spawn_joinable(task_core(task), TASK_TXN, "tablespaces", tablespace_sync_run, arg);
     for (uint64_t ms = CHECK_MS; !task_sleep(task, ms * MS, &err);) {
         g.has_failed = false;
         if (reshard_statement_may_run(g.node) &&
@@ -238,5 +243,7 @@ void auto_reshard_run(struct task *task, void *arg)
             break;
         ms = !g.has_failed ? CHECK_MS : 2 * ms < CHECK_MS_MAX ? 2 * ms : CHECK_MS_MAX;
     }
+    task_cancel(watcher, ERR_ADMIN_SHUTDOWN, "the server is shutting down");
+    task_join(task, watcher);
     auto_move_done(&mover);
 }

@@ -18,6 +18,7 @@
 #include "storage/placement/controller.h"
 #include "storage/placement/tablet_plan.h"
 #include "storage/tablet/store.h"
+#include "storage/tablet/store_regions.h"
 
 enum {
     TICK_TABLE = 20,
@@ -52,8 +53,8 @@ static void list_objects(struct task *task, struct move_survey *s)
     for (uint64_t at = 0; (table = catalog_next_of(s->catalog, CLASS_RELATION, &at));
          task_tick(task, TICK_TABLE)) {
         const struct cat_object *schema = catalog_find(s->catalog, table->namespace_oid);
-        if (!ddl_may_reshard(table) || !schema || temp_is_schema_name(schema->name) ||
-            !catalog_find(s->catalog, table->db_oid) ||
+        if (!ddl_may_reshard(table) || table->relation->tablespace != s->tablespace || !schema ||
+            temp_is_schema_name(schema->name) || !catalog_find(s->catalog, table->db_oid) ||
             table->relation->schema->groups[0] < KV_GROUP_FIRST)
             continue;
         buf_put(&objects, (const void *)&table, sizeof(const struct cat_object *));
@@ -179,13 +180,15 @@ static void add_load(struct move_survey *s, struct sql_node *node, const struct 
     copy_samples(s, w);
 }
 
-struct move_survey *move_survey_create(struct task *task, struct sql_node *node)
+struct move_survey *move_survey_create(struct task *task, struct sql_node *node,
+                                       uint32_t tablespace)
 {
     struct balancer *balancer = controller_balancer(node->placement_controller);
     struct move_survey *s = mem_zalloc(1, sizeof *s);
     struct move_view *v = &s->view;
     uint64_t number;
     arena_init(&s->arena, NULL);
+    s->tablespace = tablespace;
     s->catalog = node_catalog_get(node->catalog, &number);
     v->groups = arena_array(&s->arena, struct move_group, KV_GROUP_FIRST + PLACE_DATA_GROUPS_MAX);
     add_tables(task, s, node->kv);
@@ -193,6 +196,8 @@ struct move_survey *move_survey_create(struct task *task, struct sql_node *node)
     for (uint32_t group = KV_GROUP_FIRST; group < v->group_end; group++) {
         v->groups[group].leader = balancer_group_leader(balancer, group);
         v->groups[group].holders = store_group_holders(node->store, group);
+        v->groups[group].is_foreign = store_group_tablespace(node->store, group) != tablespace;
+        v->foreign_count += v->groups[group].is_foreign;
     }
     v->fit = balancer_fit_nodes(balancer);
     v->busy_share = (double)node->defaults->s.rebalance_cpu_percent / 100;

@@ -11,6 +11,7 @@ struct sql_node;
 struct move_survey {
     struct arena arena; /* It holds the view, which shares no memory with the balancer. */
     struct catalog *catalog;
+    uint32_t tablespace; /* The view has only its tables. */
     struct move_view view;
     const struct cat_object **objects; /* They correspond to the view's tables. */
 };
@@ -18,7 +19,8 @@ struct move_survey {
 /* Returns how long a load must last before tables move because of it. */
 uint64_t move_survey_sustained_ns(const struct sql_node *node);
 /* Returns a view in which no table has moved recently. */
-struct move_survey *move_survey_create(struct task *task, struct sql_node *node);
+struct move_survey *move_survey_create(struct task *task, struct sql_node *node,
+                                       uint32_t tablespace);
 void move_survey_destroy(struct move_survey *s);
 
 /* Returns what a step does, as a phrase in the survey's arena. */

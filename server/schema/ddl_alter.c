@@ -35,6 +35,7 @@
 #include "server/schema/table/ddl_table_option.h"
 #include "server/schema/table/ddl_view_option.h"
 #include "server/schema/table/reshard_job.h"
+#include "server/schema/tablespace/ddl_move.h"
 #include "types/expr/tree.h"
 #include "types/type/type.h"
 
@@ -824,8 +825,9 @@ static int run_command(struct ddl *d, const struct cat_object *old,
     case AST_AT_SET_LOGGED:
     case AST_AT_SET_UNLOGGED:
         return ddl_storage_hint_set_logged(d, old, cmd->kind == AST_AT_SET_LOGGED, err);
-    case AST_AT_SET_ACCESS_METHOD: /* statement_options.c has refused all but the current one. */
     case AST_AT_SET_TABLESPACE:
+        return ddl_move_table(d, old, cmd->name, false, err);
+    case AST_AT_SET_ACCESS_METHOD: /* statement_options.c has refused all but the current one. */
     case AST_AT_SET_WITHOUT_OIDS:
         return 0; /* about PostgreSQL's storage */
     default:
@@ -936,6 +938,7 @@ static enum kv_table_lock lock_of(const struct ast_alter_table_stmt *stmt)
         case AST_AT_VALIDATE_CONSTRAINT:
         case AST_AT_SET_OPTIONS:
         case AST_AT_RESET_OPTIONS:
+        case AST_AT_SET_TABLESPACE:
             break;
         case AST_AT_ENABLE_TRIGGER:
         case AST_AT_DISABLE_TRIGGER:
@@ -968,6 +971,9 @@ int ddl_alter_table(struct ddl *d, const struct ast_alter_table_stmt *stmt, stru
     uint32_t oid = obj->oid;
     d->alters_only = stmt->relation->only;
     rc = d->s->above->check_unused(d->s, obj, "ALTER TABLE", err);
+    const struct ast_alter_table_cmd *first = ast_to(alter_table_cmd, stmt->cmds->items[0]);
+    if (!rc && stmt->cmds->count == 1 && first->kind == AST_AT_SET_TABLESPACE)
+        return ddl_move_table(d, obj, first->name, true, err);
     if (!rc && reshard_job_handles(d, obj, stmt))
         return reshard_job_submit(d, obj, stmt, err);
     if (!rc)

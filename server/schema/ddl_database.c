@@ -41,7 +41,8 @@ int ddl_create_database(struct ddl *d, const struct ast_create_database_stmt *st
     struct unused_options unused = {0};
     const struct cat_object *template = NULL;
     if (ddl_database_apply_options(d, obj, stmt->options, &unused, err) ||
-        ddl_find_template(d, stmt->options, &template, err)) {
+        ddl_find_template(d, stmt->options, &template, err) ||
+        ddl_database_choose_tablespace(d, obj, template, stmt->options, err)) {
         cat_object_unref(obj);
         return err->code;
     }

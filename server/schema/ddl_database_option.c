@@ -8,7 +8,10 @@
 #include "planner/catalog/database.h"
 #include "planner/catalog/public_type.h"
 #include "server/schema/common/ddl_access.h"
+#include "server/schema/common/ddl_tablespace_use.h"
 #include "server/schema/ddl_database_locale.h"
+#include "server/schema/rows/ddl_distribution.h"
+#include "server/schema/tablespace/ddl_move.h"
 #include "storage/kv_cluster_version.h"
 #include "types/charset/charset.h"
 
@@ -143,12 +146,24 @@ int ddl_database_apply_options(struct ddl *d, struct cat_object *database,
             rc = set_owner(d, database, option_value(option, d->arena), err);
         else if (is_named(option, "encoding"))
             rc = check_encoding(d, option, unused, err);
-        else if (is_named(option, "tablespace"))
-            rc = option_check_tablespace(option_value(option, d->arena), err);
-        else if (!is_named(option, "template"))
+        else if (!is_named(option, "template") && !is_named(option, "tablespace"))
             rc = check_fixed(d, option, unused, err);
     }
     return rc ? rc : store_attributes(d, database, attributes, err);
+}
+
+int ddl_database_choose_tablespace(struct ddl *d, struct cat_object *database,
+                                   const struct cat_object *template,
+                                   const struct ast_list *options, struct err *err)
+{
+    const struct ast_def_elem *option = ddl_find_option(options, "tablespace");
+    struct database_attributes attributes = database_attributes_get(database);
+    uint32_t usual = attributes.tablespace = tablespace_of_database(template);
+    if (option && option->arg &&
+        tablespace_find(d->view, option_value(option, d->arena), &attributes.tablespace, err))
+        return err->code;
+    database_attributes_set(database, attributes);
+    return ddl_tablespace_use(d, attributes.tablespace, usual, err);
 }
 
 /* The choice is stored with each extension, so that templates and backups carry it. */
@@ -175,6 +190,20 @@ static int switch_type_oids(struct ddl *d, const struct cat_object *database, co
     return rc;
 }
 
+/* Beside other options, TABLESPACE can only name the tablespace that the database is in. */
+static int check_stays(struct ddl *d, const struct cat_object *database,
+                       const struct ast_def_elem *option, struct err *err)
+{
+    uint32_t tablespace = tablespace_of_database(database);
+    if (option->arg && tablespace_find(d->view, option_value(option, d->arena), &tablespace, err))
+        return err->code;
+    if (tablespace == tablespace_of_database(database))
+        return 0;
+    err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+            "option \"tablespace\" cannot be specified with other options");
+    return ddl_position(d, &option->node, err);
+}
+
 int ddl_alter_database(struct ddl *d, const struct ast_alter_database_stmt *stmt, struct err *err)
 {
     const struct cat_object *old = NULL;
@@ -183,6 +212,9 @@ int ddl_alter_database(struct ddl *d, const struct ast_alter_database_stmt *stmt
         return err->code;
     if (!stmt->options)
         return ddl_database_locale_refresh(d, old, err);
+    const struct ast_def_elem *first = ast_to(def_elem, stmt->options->items[0]);
+    if (stmt->options->count == 1 && is_named(first, "tablespace") && first->arg)
+        return ddl_move_database(d, old, option_value(first, d->arena), err);
     struct database_attributes attributes = database_attributes_get(old);
     int rc = 0;
     for (uint32_t i = 0; !rc && i < ast_count(stmt->options); i++) {
@@ -190,7 +222,7 @@ int ddl_alter_database(struct ddl *d, const struct ast_alter_database_stmt *stmt
         if (is_attribute(option))
             rc = read_attribute(option, &attributes, err);
         else if (is_named(option, "tablespace"))
-            rc = option_check_tablespace(option_value(option, d->arena), err);
+            rc = check_stays(d, old, option, err);
         else if (is_named(option, "extension_type_oids"))
             rc = switch_type_oids(d, old, option_value(option, d->arena), err);
         else

@@ -12,5 +12,9 @@ MUST_CHECK int ddl_database_apply_options(struct ddl *d, struct cat_object *data
                                           struct unused_options *unused, struct err *err);
 MUST_CHECK int ddl_alter_database(struct ddl *d, const struct ast_alter_database_stmt *stmt,
                                   struct err *err);
+/* Gives a new database the tablespace in `options`, or that of `template`, which may be NULL. */
+int ddl_database_choose_tablespace(struct ddl *d, struct cat_object *database,
+                                   const struct cat_object *template,
+                                   const struct ast_list *options, struct err *err) MUST_CHECK;
 
 #endif

@@ -10,6 +10,7 @@
 #include "parser/ast_print.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/deparse/inherit.h"
+#include "planner/catalog/tablespace.h"
 #include "server/schema/ddl_retype.h"
 #include "server/schema/ddl_rewrite.h"
 #include "server/schema/rewrite/rewrite.h"
@@ -133,6 +134,10 @@ static const char *find_refusal(struct ddl *d, const struct ast_alter_table_stmt
              ddl_find_option(cmd->options, "distribute_by") ||
              ddl_find_option(cmd->options, "colocate_with")))
             return "the statement also reshards it";
+        if (cmd->kind == AST_AT_SET_TABLESPACE &&
+            tablespace_named(d->view, cmd->name) !=
+                tablespace_public_oid(table->relation->tablespace))
+            return "the statement also moves it";
     }
     for (uint32_t i = inherit_family(d->view, table, d->arena, &related); i--;)
         if (kv_is_temp(related[i]->relation->storage))

@@ -8,6 +8,7 @@
 #include "planner/catalog/index_kind.h"
 #include "planner/catalog/privilege/acl.h"
 #include "planner/catalog/role.h"
+#include "planner/catalog/tablespace.h"
 #include "server/catalog/session_catalog.h"
 #include "server/schema/ddl_restore_index.h"
 #include "server/schema/rows/ddl_backfill.h"
@@ -51,7 +52,7 @@ int ddl_find_template(struct ddl *d, const struct ast_list *options, const struc
     if (!database && name && strcmp(name, "template0") != 0)
         return err_set(err, ERR_INVALID_CATALOG_NAME, "template database \"%s\" does not exist",
                        name);
-    if (!database || is_untouched(d, database))
+    if (!database || (is_untouched(d, database) && !tablespace_of_database(database)))
         return 0;
     uint32_t oid = database->oid;
     if (!database_attributes_get(database).is_template && acl_is_enforced(d->view) &&
@@ -70,6 +71,7 @@ struct copying {
     struct ddl *d;
     struct intmap numbers;
     uint32_t to_oid;
+    uint32_t from_tablespace, to_tablespace; /* Those of the two databases. */
     uint32_t n;
     struct pair {
         /* The original object and its copy. The pair holds a reference to each. */
@@ -148,10 +150,13 @@ static int put_copy(struct copying *c, struct pair *pair, struct err *err)
     copy->db_oid = c->to_oid;
     pair->to = copy;
     /* The new database gets Raft groups of its own. */
-    if (copy->relation && copy->relation->schema)
+    if (copy->relation && copy->relation->schema) {
         copy->relation->schema->groups = NULL;
-    if (copy->relation && copy->relation->schema && ddl_create_storages(c->d, copy, false, err))
-        return err->code;
+        if (copy->relation->tablespace == c->from_tablespace)
+            copy->relation->tablespace = c->to_tablespace;
+        if (ddl_create_storages(c->d, copy, false, err))
+            return err->code;
+    }
     return ddl_put(c->d, NULL, cat_object_ref(copy), err);
 }
 
@@ -239,7 +244,11 @@ static int copy_contents(struct copying *c, const struct pair *pair, struct err 
 
 int ddl_copy_database(struct ddl *d, uint32_t from_oid, uint32_t to_oid, struct err *err)
 {
-    struct copying c = {.d = d, .to_oid = to_oid};
+    struct copying c = {
+        .d = d,
+        .to_oid = to_oid,
+        .from_tablespace = tablespace_of_database(catalog_view_object(d->view, from_oid)),
+        .to_tablespace = tablespace_of_database(catalog_view_object(d->view, to_oid))};
     struct err later;
     uint32_t own = d->s->db_oid;
     intmap_init(&c.numbers);

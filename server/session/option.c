@@ -87,16 +87,6 @@ int option_check_unique(const struct ast_list *options, struct err *err)
     return 0;
 }
 
-int option_check_tablespace(const char *name, struct err *err)
-{
-    if (!name || strcmp(name, "pg_default") == 0)
-        return 0;
-    if (strcmp(name, "pg_global") == 0)
-        return err_set(err, ERR_INVALID_PARAMETER_VALUE,
-                       "only shared relations can be placed in pg_global tablespace");
-    return err_set(err, ERR_UNDEFINED_OBJECT, "tablespace \"%s\" does not exist", name);
-}
-
 void unused_options_add(struct unused_options *unused, const char *name, bool is_keyword)
 {
     static const char more[] = ", ...";

@@ -19,8 +19,6 @@ MUST_CHECK int option_read_int(const struct ast_def_elem *option, int32_t *out, 
 bool option_is_on(const struct ast_list *options, const char *name);
 /* Fails with syntax_error (42601) if the list has a name twice. */
 MUST_CHECK int option_check_unique(const struct ast_list *options, struct err *err);
-/* Fails unless `name` is NULL or "pg_default", the only tablespace that can hold objects. */
-MUST_CHECK int option_check_tablespace(const char *name, struct err *err);
 
 /* The options of one statement that have no effect. Initialize it with zeros. */
 struct unused_options {

@@ -156,6 +156,8 @@ const char *pg_setting_why_no_effect(const char *name)
 
 const char *pg_setting_why_not_followed(const char *name, const char *value)
 {
+    if (value && value[strspn(value, "\"")] && strcasecmp(name, "temp_tablespaces") == 0)
+        return "temporary tables and files stay on the node that creates them";
     if (!value || !has_vector_prefix(name))
         return NULL;
     const struct pg_setting *known = pg_setting_find(name);
@@ -186,8 +188,8 @@ static bool has_meaning(const struct pg_setting *p)
 {
     static const char *const names[] = {
         "allow_system_table_mods", "array_nulls",       "default_table_access_method",
-        "default_tablespace",      "default_with_oids", "ignore_checksum_failure",
-        "quote_all_identifiers",   "temp_tablespaces",  "transform_null_equals",
+        "default_with_oids", "ignore_checksum_failure",
+        "quote_all_identifiers",   "transform_null_equals",
         "allow_alter_system",      "scram_iterations",  "reserved_connections"};
     for (size_t i = 0; i < sizeof names / sizeof *names; i++)
         if (strcmp(p->info.name, names[i]) == 0)
@@ -265,6 +267,8 @@ const char *pg_setting_effect(const struct pg_setting *p)
         return "Whether CREATE FUNCTION and CREATE PROCEDURE check the body.";
     if (strcmp(p->info.name, "createrole_self_grant") == 0)
         return "The options, set and inherit, with which the creator of a role becomes its member.";
+    if (strcmp(p->info.name, "default_tablespace") == 0)
+        return "The tablespace of new tables; empty = that of the database.";
     if (strcmp(p->info.name, "event_triggers") == 0)
         return "Whether event triggers fire.";
     if (strcmp(p->info.name, "default_text_search_config") == 0)

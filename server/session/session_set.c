@@ -7,6 +7,7 @@
 
 #include "planner/catalog/cluster_setting.h"
 #include "planner/catalog/database.h"
+#include "planner/catalog/tablespace.h"
 #include "server/session/audit.h"
 #include "server/session/pg_setting.h"
 #include "server/session/session.h"
@@ -91,6 +92,15 @@ static int set_mode(struct session *s, const char *name, const char *text, struc
     return rc;
 }
 
+static int check_tablespace(struct session *s, const char *name, struct err *err)
+{
+    if (!name || !*name || tablespace_named(&s->view, name))
+        return 0;
+    err_set(err, ERR_INVALID_PARAMETER_VALUE,
+            "invalid value for parameter \"default_tablespace\": \"%s\"", name);
+    return err_detail(err, "Tablespace \"%s\" does not exist.", name);
+}
+
 int setting_set(struct session *s, const char *name, const char *text, bool local, struct err *err)
 {
     static const char *const modes[] = {"transaction_isolation", "transaction_read_only",
@@ -111,6 +121,8 @@ int setting_set(struct session *s, const char *name, const char *text, bool loca
         session_random_seed(s, strtod(text ? text : "0", NULL));
         return 0;
     }
+    if (strcasecmp(name, "default_tablespace") == 0 && check_tablespace(s, text, err))
+        return err->code;
     if (session_need_setting(s, name, err) || session_setting_set(s, name, text, local, err))
         return err->code;
     const char *reason = pg_setting_why_not_followed(name, text);

@@ -70,6 +70,7 @@ const struct job_host job_host = {
     .kinds[JOB_CHECK] = &check_job_ops,
     .kinds[JOB_REWRITE] = &rewrite_job_ops,
     .kinds[JOB_RESTORE] = &restore_job_ops,
+    .kinds[JOB_MOVE] = &move_job_ops,
     .open_session = open_session,
     .close_session = session_destroy,
     .transact = transact,

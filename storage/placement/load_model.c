@@ -179,14 +179,15 @@ static void list_groups(struct load_model *m)
     m->groups = arena_array(m->arena, struct load_group, v->group_end + m->core_count);
     for (uint32_t group = PLACE_DATA_GROUP_FIRST; group < v->group_end; group++) {
         const struct move_group *g = &v->groups[group];
-        bool is_target = g->leader && node_set_is_subset(g->holders, v->fit);
+        bool is_target = g->leader && !g->is_foreign && node_set_is_subset(g->holders, v->fit);
         m->groups[group] = (struct load_group){g->leader, g->holders, .is_target = is_target};
-        is_leading[load_model_leader_core(m, group)] = true;
+        is_leading[load_model_leader_core(m, group)] |= !g->is_foreign;
         led_by_node[g->leader] = is_target ? group : led_by_node[g->leader];
     }
     m->new_group_end = v->group_end;
-    uint32_t group_count = v->group_end - PLACE_DATA_GROUP_FIRST;
-    if (group_count >= m->usable_core_count || 2 * group_count > PLACE_DATA_GROUPS_MAX)
+    uint32_t group_count = move_view_count_groups(v, v->group_end);
+    if (group_count >= m->usable_core_count ||
+        2 * group_count + v->foreign_count > PLACE_DATA_GROUPS_MAX)
         return;
     for (uint32_t core = 0; core < m->core_count; core++) {
         uint32_t node = m->node_of_core[core];

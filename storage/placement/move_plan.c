@@ -349,7 +349,7 @@ static void relieve_core(struct planner *p, uint32_t core)
         }
     }
     if (needs_groups) {
-        p->plan.groups_needed = 2 * (v->group_end - PLACE_DATA_GROUP_FIRST);
+        p->plan.groups_needed = 2 * move_view_count_groups(v, v->group_end);
         p->plan.note = arena_printf(p->arena, "%s, and its tables need more groups", cause);
     } else if (best != REMEDY_COUNT) {
         adopt_remedy(p, best, core, cause);

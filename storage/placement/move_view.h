@@ -1,9 +1,10 @@
-/* move_view.h: the state of the cluster from which move_plan.h decides. Tables refer to each other
- * by their indexes in the view. */
+/* move_view.h: the state of the cluster from which move_plan.h decides. It has the tables of one
+ * tablespace, which refer to each other by their indexes in the view. */
 #ifndef CAIRN_STORAGE_PLACEMENT_MOVE_VIEW_H
 #define CAIRN_STORAGE_PLACEMENT_MOVE_VIEW_H
 
 #include "storage/placement/workload.h"
+#include "storage/tablet/place.h"
 
 #define MOVE_NO_TABLE UINT32_MAX
 
@@ -31,6 +32,7 @@ struct move_group {
     uint32_t leader;
     struct node_set holders;
     uint64_t bytes;
+    bool is_foreign; /* It belongs to another tablespace than the tables of the view. */
 };
 
 /* CPU times are in CPUs, which are seconds per second. */
@@ -50,7 +52,7 @@ struct move_view {
 
     /* It is indexed by group ID. The data groups are those from 2 to group_end - 1. */
     struct move_group *groups;
-    uint32_t group_end;
+    uint32_t group_end, foreign_count;
     uint64_t group_bytes_max; /* A group that is larger is relieved. */
     uint64_t shard_bytes_max; /* A table that is larger is sharded by the rules for its size. */
 
@@ -63,5 +65,12 @@ struct move_view {
     uint32_t sample_count;
     bool is_sample_sustained; /* The samples have been taken for long enough to act. */
 };
+
+/* Counts the groups of the view's tablespace that have IDs below `end`, which is at least
+ * group_end. */
+static inline uint32_t move_view_count_groups(const struct move_view *view, uint32_t end)
+{
+    return end - PLACE_DATA_GROUP_FIRST - view->foreign_count;
+}
 
 #endif

@@ -251,7 +251,7 @@ static uint32_t place_tablets(struct sharding *s, double factor, uint32_t group_
 
 static uint32_t count_tablets(const struct load_model *m, uint32_t root, uint32_t group_end)
 {
-    uint32_t width = group_end - PLACE_DATA_GROUP_FIRST;
+    uint32_t width = move_view_count_groups(m->view, group_end);
     uint32_t count =
         TABLETS_PER_CORE * (width < m->usable_core_count ? width : m->usable_core_count);
     uint32_t present = m->view->tables[root].tablet_count;

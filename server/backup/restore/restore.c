@@ -9,6 +9,7 @@
 #include "planner/catalog/database.h"
 #include "planner/catalog/deparse/partition.h"
 #include "server/backup/restore/restore_table.h"
+#include "server/backup/restore/restore_tablespace.h"
 #include "server/backup/restore/restore_values.h"
 #include "server/schema/common/ddl_access.h"
 #include "server/schema/ddl_restore_index.h"
@@ -167,7 +168,7 @@ int restore_open(struct task *task, struct session *s, const struct restore_requ
             row_id_choose_shift(store_hlc(s->node->store), hlc_micros(request->moment));
     s->txn.isolation = KV_READ_COMMITTED;
     s->txn.ran_statement = true;
-    if (ddl_begin(&r->d, err) || plan_objects(r, err)) {
+    if (ddl_begin(&r->d, err) || plan_objects(r, err) || restore_tablespace_plan(&r->plan, err)) {
         restore_close(r);
         return err->code;
     }
@@ -333,6 +334,8 @@ int restore_put_objects(struct restore *r, struct err *err)
     bool restores_all = d->restores_all;
     d->restores_all = true; /* This also keeps default privileges from applying. */
     int rc = scope == RESTORE_CLUSTER ? clear_cluster(r, err) : lock_used(r, err);
+    if (!rc)
+        rc = restore_tablespace_define(&r->plan, err);
     for (size_t at = 0; !rc && (obj = restore_plan_next(&r->plan.objects, &at));
          task_tick(d->task, TICK_OBJECT))
         if (!obj->relation || !obj->relation->schema)

@@ -9,6 +9,7 @@
 #include "planner/catalog/index_kind.h"
 #include "planner/catalog/physical.h"
 #include "server/backup/restore/restore_locale.h"
+#include "server/backup/restore/restore_tablespace.h"
 #include "server/schema/rows/ddl_backfill.h"
 #include "server/schema/rows/ddl_reshard.h"
 #include "server/schema/rows/ddl_verify.h"
@@ -17,6 +18,7 @@
 #include "server/schema/rows/writer_settings.h"
 #include "storage/kv_schema.h"
 #include "storage/kv_stage.h"
+#include "storage/tablet/store_regions.h"
 
 /* This bit and the new ID of an index form the slot which says that the index was given up. */
 #define SLOT_GIVEN_UP (UINT64_C(1) << 62)
@@ -114,6 +116,11 @@ static int apply_layout(struct restore *r, struct restore_target *t, struct err 
     const struct cat_relation *rel = t->table->relation;
     if (r->layout.moment != r->plan.request->moment || !restore_layout_apply(&r->layout, t->table))
         return err_set(err, ERR_SERIALIZATION_FAILURE, "the job restores another point in time");
+    if (store_group_tablespace(r->d.s->node->store, rel->schema->groups[0]) != rel->tablespace) {
+        err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                "the tablespace for table \"%s\" has changed during the restore", t->table->name);
+        return err_hint(err, "Run the command again.");
+    }
     intmap_put(&r->staged, rel->storage, rel->schema);
     for (uint32_t i = 0; i < rel->n_indexes; i++)
         if (rel->indexes[i].storage)
@@ -174,7 +181,8 @@ static int prepare_tables(struct restore_load *load, bool is_first, struct err *
     struct restore *r = load->r;
     struct task *task = r->d.task;
     struct restore_target *t;
-    if ((is_first && restore_reserve_cluster(r, err)) ||
+    if ((is_first &&
+         (restore_reserve_cluster(r, err) || restore_tablespace_define(&r->plan, err))) ||
         restore_layout_load(task, load->job, &r->layout, err) || restore_number(r, err) ||
         show_objects(r, err))
         return err->code;

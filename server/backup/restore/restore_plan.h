@@ -23,7 +23,8 @@ struct restore_request {
     char schema[64], name[64];
     bool is_same_cluster; /* Whether an OID of the backup means the same object here. */
     bool has_settings;    /* Whether a whole cluster gets the backup's settings. */
-    hlc_time moment;      /* The point in time, or 0 if the client has not named it. */
+    bool omits_tablespaces;
+    hlc_time moment; /* The point in time, or 0 if the client has not named it. */
 };
 
 struct restore_plan {

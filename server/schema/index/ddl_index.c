@@ -10,6 +10,7 @@
 #include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/deparse/system_def.h"
 #include "server/schema/common/ddl_access.h"
+#include "server/schema/common/ddl_tablespace_use.h"
 #include "server/schema/index/index_job.h"
 #include "server/schema/rows/index_hash.h"
 #include "server/session/ddl_event.h"
@@ -98,9 +99,8 @@ int ddl_shape_index(struct ddl *d, struct cat_object *table, const struct ast_in
     if (n + ast_count(stmt->including) > INDEX_COLUMNS_MAX)
         return err_set(err, ERR_TOO_MANY_COLUMNS, "cannot use more than %d columns in an index",
                        INDEX_COLUMNS_MAX);
-    if (stmt->tablespace && strcmp(stmt->tablespace, "pg_default") != 0)
-        return err_set(err, ERR_UNDEFINED_OBJECT, "tablespace \"%s\" does not exist",
-                       stmt->tablespace);
+    if (ddl_tablespace_check_index(d, table, stmt->tablespace, err))
+        return err->code;
     x->keys = arena_array(table->arena, struct cat_key_part, n);
     int rc = take_method(d, x, stmt, err);
     if (!rc)

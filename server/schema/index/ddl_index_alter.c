@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "planner/catalog/scoped_option.h"
+#include "server/schema/common/ddl_tablespace_use.h"
 #include "server/schema/index/ddl_index.h"
 #include "storage/tablet/store.h"
 
@@ -85,6 +86,8 @@ int ddl_alter_index(struct ddl *d, const struct ast_alter_table_stmt *stmt, stru
             rc = set_statistics(d, copy, &copy->relation->indexes[at], cmd, err);
         else if (cmd->kind == AST_AT_OWNER)
             rc = warn_about_owner(d, table, &table->relation->indexes[at], cmd, err);
+        else if (cmd->kind == AST_AT_SET_TABLESPACE)
+            rc = ddl_tablespace_check_index(d, table, cmd->name, err);
         else if (cmd->kind != AST_AT_SET_OPTIONS && cmd->kind != AST_AT_RESET_OPTIONS)
             rc = session_unsupported(err, "this form of ALTER INDEX");
         else

@@ -6,6 +6,7 @@
 
 #include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/index_kind.h"
+#include "planner/catalog/tablespace.h"
 #include "server/schema/common/ddl_access.h"
 #include "server/schema/common/ddl_batch.h"
 #include "server/schema/common/ddl_virtual.h"
@@ -137,6 +138,8 @@ static int expand_partition_of(struct ddl *d, struct ast_range_var *of,
     if (ddl_partition_add_own(d, &elements, stmt->elements, err))
         return err->code;
     stmt->elements = elements;
+    if (!stmt->tablespace && tablespace_shown(d->view, *parent))
+        stmt->tablespace = tablespace_name(d->view, (*parent)->relation->tablespace);
     if (!ddl_distribution_inherit(d, *parent, stmt))
         take_tablets(d, *parent, stmt);
     return 0;

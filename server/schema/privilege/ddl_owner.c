@@ -15,6 +15,8 @@ static int check_new_owner(struct ddl *d, const struct cat_object *obj, uint32_t
         return ddl_publication_check_owner(d, obj, owner, err);
     if (obj->class_oid == CLASS_DATABASE)
         return ddl_need_create_db(d, "change owner of", err);
+    if (obj->class_oid == CLASS_TABLESPACE)
+        return 0;
     if (obj->class_oid == CLASS_NAMESPACE)
         return session_need(d->s, ACL_OF_DATABASE, d->s->db_oid, ACL_CREATE, err);
     if (temp_is_own(d->view, obj->oid) ||

@@ -4,12 +4,15 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "planner/catalog/deparse/partition.h"
 #include "planner/catalog/distribution.h"
 #include "server/builtin/host.h"
 #include "server/schema/common/ddl_distribution_check.h"
+#include "server/schema/common/ddl_tablespace_use.h"
 #include "server/schema/rows/ddl_reshard.h"
 #include "storage/kv_cluster_version.h"
 #include "storage/kv_reshard.h"
+#include "storage/tablet/store_regions.h"
 
 bool ddl_is_distribution_option(const struct ddl *d, const char *name)
 {
@@ -102,6 +105,27 @@ static int check_type(struct ddl *d, const struct cat_object *table, const struc
                       own->name, shared->name);
 }
 
+/* A new table goes where its family is. The partitions of a family can be in several tablespaces,
+ * and are then co-located within each of them. */
+static int follow_tablespace(struct ddl *d, struct cat_object *table,
+                             const struct cat_object *other, struct err *err)
+{
+    struct cat_relation *r = table->relation;
+    uint32_t shared = other->relation->tablespace;
+    if (r->tablespace == shared ||
+        (!d->s->is_background && (is_partitioned(other) || is_partition(other) ||
+                                  is_partition(table) || is_restoring_dump(d))))
+        return 0;
+    if (!r->schema && !d->names_tablespace) {
+        r->tablespace = shared;
+        return ddl_tablespace_use(d, shared, ddl_tablespace_usual(d), err);
+    }
+    err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+            "table \"%s\" cannot be co-located with \"%s\", which is in another tablespace",
+            table->name, other->name);
+    return err_hint(err, "Put it into tablespace \"%s\" first.", tablespace_name(d->view, shared));
+}
+
 static int join_family(struct ddl *d, struct cat_object *table, const struct ast_def_elem *e,
                        struct err *err)
 {
@@ -138,7 +162,8 @@ static int join_family(struct ddl *d, struct cat_object *table, const struct ast
         return err_hint(err, "Set it first with ALTER TABLE ... SET (distribute_by = column).");
     }
     r->colocated_with = distribution_family(other) == table->oid ? 0 : distribution_family(other);
-    return check_type(d, table, other, err);
+    return check_type(d, table, other, err) ? (int)err->code
+                                            : follow_tablespace(d, table, other, err);
 }
 
 /* Only the root of a family has the option `tablets`. */
@@ -191,9 +216,11 @@ static int set_groups(struct ddl *d, struct cat_object *table, const struct ast_
     for (const char *at = ddl_text_of(e->arg); !count || *at; count++) {
         char *next = NULL;
         unsigned long group = at ? strtoul(at, &next, 10) : 0;
-        if (!at || count == DDL_TABLETS_MAX || group < KV_GROUP_FIRST || group >= end)
+        if (!at || count == DDL_TABLETS_MAX || group < KV_GROUP_FIRST || group >= end ||
+            store_group_tablespace(d->s->node->store, (uint32_t)group) !=
+                table->relation->tablespace)
             return err_set(err, ERR_INVALID_PARAMETER_VALUE,
-                           "option \"tablet_groups\" requires a list of data groups");
+                           "option \"tablet_groups\" requires groups of the table's tablespace");
         groups[count] = (uint32_t)group;
         at = next;
     }

@@ -35,9 +35,11 @@
 #include "storage/kv_temp.h"
 #include "storage/placement/balancer.h"
 #include "storage/placement/controller.h"
+#include "storage/placement/tablespace_admin.h"
 #include "storage/placement/tablet_plan.h"
 #include "storage/tablet/place.h"
 #include "storage/tablet/store.h"
+#include "storage/tablet/store_regions.h"
 
 enum {
     /* The longest pause that background resharding makes after copying a page of rows. A session
@@ -87,6 +89,21 @@ uint32_t ddl_count_groups(const struct kv_schema *schema)
     return n;
 }
 
+/* Counts the nodes that can work for a tablespace. */
+static uint32_t count_nodes(const struct store *store, uint32_t tablespace)
+{
+    uint32_t groups[PLACE_DATA_GROUPS_MAX];
+    struct node_set nodes = {0};
+    if (!tablespace || !store_has_regions(store))
+        return node_set_count(store_nodes_serving(store));
+    for (uint32_t i = store_tablespace_groups(store, tablespace, groups); i--;) {
+        struct node_set holders = store_group_holders(store, groups[i]);
+        for (uint32_t node = 0; (node = node_set_next(holders, node));)
+            nodes = node_set_union(node_set_union(nodes, holders), store_region_nodes(store, node));
+    }
+    return node_set_count(nodes);
+}
+
 /* The size of the largest table of a family, and the load of the busiest. */
 struct family_demand {
     struct sql_node *node;
@@ -113,15 +130,17 @@ static uint16_t count_due(const struct family_demand *f, const struct cat_relati
         .first_group_bytes = balancer ? balancer_group_bytes(balancer, r->schema->groups[0]) : 0,
         .size_max = size_limit(node),
         .many_groups_bytes = (uint64_t)OPTIMIZATION(many_groups_bytes),
-        .n_groups = kv_data_group_count(node->kv),
-        .n_nodes = node_set_count(store_nodes_serving(node->store)),
+        .n_groups = store_tablespace_groups(node->store, r->tablespace, NULL),
+        .n_nodes = count_nodes(node->store, r->tablespace),
         .n_cores = core_running()->runtime->serving_count,
         .can_add_groups = balancer && balancer_can_add_groups(balancer, node->store),
         .follows_new_groups = !balancer || store_level(node->store) < KV_LEVEL_SCALE_OUT};
+    if (!facts.n_groups)
+        return 0;
     struct tablet_plan plan = tablet_plan_of(&facts);
     if (plan.n_groups <= facts.n_groups)
         return (uint16_t)plan.tablets;
-    balancer_request_groups(balancer, TABLESPACE_DEFAULT, plan.n_groups);
+    balancer_request_groups(balancer, r->tablespace, plan.n_groups);
     return 0;
 }
 
@@ -185,120 +204,150 @@ uint16_t ddl_family_tablets_due(struct sql_node *node, const struct catalog_view
     return count_due(&f, root->relation);
 }
 
-/* Returns the Raft group of a relation's first tablet, or 0 if it has no replicated rows. */
-static uint32_t first_group_of(const struct cat_object *relation)
+/* The choice of groups for one table. Groups are named by their positions in `groups`, which are
+ * those of its tablespace, and NO_GROUP stands for none of them. */
+struct choice {
+    struct ddl *d;
+    const struct cat_object *table;
+    uint32_t groups[PLACE_DATA_GROUPS_MAX];
+    uint32_t count;
+};
+#define NO_GROUP UINT32_MAX
+
+static uint32_t position_of(const struct choice *c, uint32_t group)
 {
-    const struct cat_relation *r = relation->relation;
-    return !r || r->system || !r->schema || kv_is_temp(r->storage) ? 0 : r->schema->groups[0];
+    uint32_t low = 0;
+    for (uint32_t high = c->count; low < high;) {
+        uint32_t middle = low + (high - low) / 2;
+        if (c->groups[middle] < group)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low < c->count && c->groups[low] == group ? low : NO_GROUP;
 }
 
-/* Returns the group of a table with one tablet, or 0. A group that has no leader is stored in *lost
- * instead, so that it is not asked again. */
-static uint32_t find_only_group(struct ddl *d, const struct cat_object *table, uint32_t *lost)
+static bool is_available(const struct choice *c, uint32_t position)
 {
-    uint32_t group = table ? first_group_of(table) : 0;
-    if (!group || group == *lost || table->relation->schema->n_shards > 1)
-        return 0;
-    if (kv_group_is_available(d->task, d->s->node->kv, group))
+    return kv_group_is_available(c->d->task, c->d->s->node->kv, c->groups[position]);
+}
+
+/* Returns the group of a relation's first tablet, if it has replicated rows. */
+static uint32_t first_group_of(const struct choice *c, const struct cat_object *relation)
+{
+    const struct cat_relation *r = relation->relation;
+    return !r || r->system || !r->schema || kv_is_temp(r->storage)
+               ? NO_GROUP
+               : position_of(c, r->schema->groups[0]);
+}
+
+/* Returns the group of a table with one tablet. A group that has no leader is stored in *lost
+ * instead, so that it is not asked again. */
+static uint32_t find_only_group(const struct choice *c, const struct cat_object *table,
+                                uint32_t *lost)
+{
+    uint32_t group = table ? first_group_of(c, table) : NO_GROUP;
+    if (group == NO_GROUP || group == *lost || table->relation->schema->n_shards > 1)
+        return NO_GROUP;
+    if (is_available(c, group))
         return group;
     *lost = group;
-    return 0;
+    return NO_GROUP;
 }
 
 /* Returns the group in which a small table already is, or else that of another small table in its
- * schema, or 0. Either may have been moved away from the rest of the database. */
-static uint32_t find_schema_group(struct ddl *d, const struct cat_object *table)
+ * schema. Either may have been moved away from the rest of the database. */
+static uint32_t find_schema_group(const struct choice *c)
 {
-    const struct catalog_view database = {.catalog = d->view->catalog, .db_oid = table->db_oid};
-    uint32_t lost = 0;
-    uint32_t group = find_only_group(d, catalog_find(d->view->catalog, table->oid), &lost);
-    const struct cat_object *other;
-    for (uint64_t at = 0;
-         !group && (other = catalog_view_next_user(&database, table->namespace_oid, &at));
-         task_tick(d->task, 1))
+    const struct cat_object *table = c->table, *other;
+    const struct catalog_view database = {.catalog = c->d->view->catalog, .db_oid = table->db_oid};
+    uint32_t lost = NO_GROUP;
+    uint32_t group = find_only_group(c, catalog_find(database.catalog, table->oid), &lost);
+    for (uint64_t at = 0; group == NO_GROUP &&
+                          (other = catalog_view_next_user(&database, table->namespace_oid, &at));
+         task_tick(c->d->task, 1))
         if (other->namespace_oid == table->namespace_oid && other->db_oid == table->db_oid &&
             ddl_may_reshard(other))
-            group = find_only_group(d, other, &lost);
+            group = find_only_group(c, other, &lost);
     return group;
 }
 
-/* Returns the Raft group for the first tablet of a new table. It is the group of the other small
- * tables in the same database, so that a transaction on them commits with one Raft entry. A
- * database's first table goes to the group in which the fewest tables start. Groups without a
- * leader are avoided. */
-static uint32_t choose_group(struct ddl *d, const struct cat_object *table)
+/* Returns the group for the first tablet of a new table. It is the group of the other small tables
+ * in the same database, so that a transaction on them commits with one Raft entry. A database's
+ * first table goes to the group in which the fewest tables start. Groups without a leader are
+ * avoided. */
+static uint32_t choose_group(const struct choice *c)
 {
-    uint32_t n = kv_data_group_count(d->s->node->kv), best = 0;
-    uint32_t related = 0; /* The first group of a table of the database that has several tablets. */
-    uint32_t *tables = arena_array(d->arena, uint32_t, n);
+    struct ddl *d = c->d;
+    uint32_t best = 0;
+    /* The first group of a table of the database that has several tablets. */
+    uint32_t related = NO_GROUP;
+    uint32_t *tables = arena_array(d->arena, uint32_t, c->count);
     const uint32_t lost = UINT32_MAX; /* In `tables`, this marks a group that has no leader. */
     const struct cat_object *other;
-    const struct catalog_view database = {.catalog = d->view->catalog, .db_oid = table->db_oid};
+    const struct catalog_view database = {.catalog = d->view->catalog, .db_oid = c->table->db_oid};
     for (uint64_t at = 0; (other = catalog_view_next(&database, CLASS_RELATION, &at));
          task_tick(d->task, 1)) {
-        uint32_t group = first_group_of(other);
-        if (!group || other->db_oid != table->db_oid ||
-            tables[(group - KV_GROUP_FIRST) % n] == lost)
+        uint32_t group = first_group_of(c, other);
+        if (group == NO_GROUP || other->db_oid != database.db_oid || tables[group] == lost)
             continue;
-        if (!kv_group_is_available(d->task, d->s->node->kv, group))
-            tables[(group - KV_GROUP_FIRST) % n] = lost;
+        if (!is_available(c, group))
+            tables[group] = lost;
         else if (other->relation->schema->n_shards == 1)
             return group;
-        else if (!related || ddl_tablets_requested(other->relation))
+        else if (related == NO_GROUP || ddl_tablets_requested(other->relation))
             related = group;
     }
-    for (uint64_t at = 0;
-         !related && (other = catalog_next_of(d->view->catalog, CLASS_RELATION, &at));
+    if (related != NO_GROUP)
+        return related;
+    for (uint64_t at = 0; (other = catalog_next_of(d->view->catalog, CLASS_RELATION, &at));
          task_tick(d->task, 1)) {
-        uint32_t group = first_group_of(other);
-        if (group && tables[(group - KV_GROUP_FIRST) % n] != lost)
-            tables[(group - KV_GROUP_FIRST) % n]++;
+        uint32_t group = first_group_of(c, other);
+        if (group != NO_GROUP && tables[group] != lost)
+            tables[group]++;
     }
-    while (!related) {
-        for (uint32_t i = 0; i < n; i++)
+    for (;; tables[best] = lost) {
+        for (uint32_t i = 0; i < c->count; i++)
             best = tables[i] < tables[best] ? i : best;
-        if (tables[best] == lost ||
-            kv_group_is_available(d->task, d->s->node->kv, KV_GROUP_FIRST + best))
-            return KV_GROUP_FIRST + best;
-        tables[best] = lost;
+        if (tables[best] == lost || is_available(c, best))
+            return best;
     }
-    return related;
 }
 
 /* Returns the first of the consecutive groups for a table that is spread over only some groups.
  * They are those that hold the least of the other tables. */
-static uint32_t choose_emptiest_groups(struct ddl *d, const struct cat_object *table,
-                                       uint32_t n_tablets, uint32_t n_groups)
+static uint32_t choose_emptiest_groups(const struct choice *c, uint32_t n_tablets)
 {
-    uint64_t *weights = arena_array(d->arena, uint64_t, n_groups);
+    struct ddl *d = c->d;
+    uint64_t *weights = arena_array(d->arena, uint64_t, c->count);
     const struct cat_object *other;
     for (uint64_t at = 0; (other = catalog_next(d->view->catalog, &at)); task_tick(d->task, 1)) {
-        if (other->oid == table->oid || !ddl_may_reshard(other) ||
+        if (other->oid == c->table->oid || !ddl_may_reshard(other) ||
             kv_is_temp(other->relation->storage))
             continue;
         const struct kv_schema *schema = other->relation->schema;
         uint64_t rows, bytes;
         kv_size_est(d->s->node->kv, schema, &rows, &bytes);
-        for (uint32_t shard = 0; shard < schema->n_shards; shard++)
-            weights[(schema->groups[shard] - KV_GROUP_FIRST) % n_groups] +=
-                1 + bytes / schema->n_shards;
+        for (uint32_t shard = 0; shard < schema->n_shards; shard++) {
+            uint32_t group = position_of(c, schema->groups[shard]);
+            if (group != NO_GROUP)
+                weights[group] += 1 + bytes / schema->n_shards;
+        }
     }
-    return KV_GROUP_FIRST + tablet_plan_first_group(weights, n_groups, n_tablets);
+    return tablet_plan_first_group(weights, c->count, n_tablets);
 }
 
-static uint32_t choose_first_group(struct ddl *d, const struct cat_object *table,
-                                   uint32_t n_tablets)
+static uint32_t choose_first_group(const struct choice *c, uint32_t n_tablets)
 {
-    uint32_t level = store_level(d->s->node->store);
-    uint32_t n_groups = kv_data_group_count(d->s->node->kv);
+    uint32_t level = store_level(c->d->s->node->store);
     /* Tables with the same `tablets` option share their groups, so that equal keys meet. */
-    if (level >= KV_LEVEL_SCALE_OUT && n_tablets > 1 && n_tablets < n_groups &&
-        !ddl_tablets_requested(table->relation))
-        return choose_emptiest_groups(d, table, n_tablets, n_groups);
-    uint32_t group = level >= WORKLOAD_LEVEL && n_tablets == 1 ? find_schema_group(d, table) : 0;
-    if (group)
+    if (level >= KV_LEVEL_SCALE_OUT && n_tablets > 1 && n_tablets < c->count &&
+        !ddl_tablets_requested(c->table->relation))
+        return choose_emptiest_groups(c, n_tablets);
+    uint32_t group = level >= WORKLOAD_LEVEL && n_tablets == 1 ? find_schema_group(c) : NO_GROUP;
+    if (group != NO_GROUP)
         return group;
-    return level >= KV_LEVEL_RESHARD ? choose_group(d, table) : KV_GROUP_FIRST;
+    return level >= KV_LEVEL_RESHARD ? choose_group(c) : 0;
 }
 
 int ddl_add_groups_for(struct ddl *d, const struct cat_object *table, struct err *err)
@@ -309,22 +358,24 @@ int ddl_add_groups_for(struct ddl *d, const struct cat_object *table, struct err
         d->s->txn.isolation == KV_SERIALIZABLE || table->namespace_oid == d->s->temp.oid ||
         store_level(node->store) < WORKLOAD_LEVEL)
         return 0;
-    uint32_t node_count = node_set_count(store_nodes_serving(node->store));
-    struct admin_result outcome;
-    struct admin_command order = {.verb = ADMIN_ADD_GROUPS,
-                                  .node.id = tablet_plan_groups_for_option(
-                                      ddl_tablets_requested(table->relation),
-                                      kv_data_group_count(node->kv),
-                                      node_count * core_running()->runtime->serving_count)};
-    if (!order.node.id || node_count < PLACE_REPLICAS)
+    uint32_t tablespace = table->relation->tablespace;
+    uint32_t node_count = count_nodes(node->store, tablespace);
+    uint32_t count = store_tablespace_groups(node->store, tablespace, NULL), promised;
+    uint32_t wanted =
+        tablet_plan_groups_for_option(ddl_tablets_requested(table->relation), count,
+                                      node_count * core_running()->runtime->serving_count);
+    if (!count || !wanted || node_count < PLACE_REPLICAS)
         return 0;
-    if (controller_send_command(d->task, node->placement_controller, &order, &outcome, err))
+    if (tablespace_add_groups(d->task, node->placement_controller, tablespace, wanted, &promised,
+                              err))
         return err->code;
-    for (uint32_t ms = 0; kv_data_group_count(node->kv) < outcome.node; ms += GROUPS_POLL_MS) {
+    for (uint32_t ms = 0;
+         (count = store_tablespace_groups(node->store, tablespace, NULL)) < promised;
+         ms += GROUPS_POLL_MS) {
         if (ms == GROUPS_WAIT_MS) {
             session_notice(d->s, "NOTICE", ERR_OK,
                            "table \"%s\" uses only %u groups, because no more could be added yet",
-                           table->name, kv_data_group_count(node->kv));
+                           table->name, count);
             break;
         }
         if (task_sleep(d->task, GROUPS_POLL_MS * MS, err))
@@ -340,8 +391,27 @@ void ddl_place_with_family(struct ddl *d, struct cat_object *table)
         table->relation->schema = kv_schema_copy(root->relation->schema, table->arena);
 }
 
-void ddl_assign_groups(struct ddl *d, const struct cat_object *table,
-                       const struct kv_schema *placed, struct kv_schema *schema)
+/* This node may not have heard yet of the groups of a new tablespace. */
+static int list_groups(struct choice *c, struct err *err)
+{
+    struct ddl *d = c->d;
+    uint32_t tablespace = c->table->relation->tablespace;
+    for (uint32_t ms = 0;
+         !(c->count = store_tablespace_groups(d->s->node->store, tablespace, c->groups));
+         ms += GROUPS_POLL_MS) {
+        if (ms == GROUPS_WAIT_MS) {
+            err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                    "the tablespace of table \"%s\" has no Raft groups yet", c->table->name);
+            return err_hint(err, "Check with \"cairnctl status\" that its nodes are running.");
+        }
+        if (task_sleep(d->task, GROUPS_POLL_MS * MS, err))
+            return err->code;
+    }
+    return 0;
+}
+
+int ddl_assign_groups(struct ddl *d, const struct cat_object *table, const struct kv_schema *placed,
+                      struct kv_schema *schema, struct err *err)
 {
     struct sql_node *node = d->s->node;
     /* An index uses the groups of its table, so that the table's replicated locks also cover it. */
@@ -349,10 +419,14 @@ void ddl_assign_groups(struct ddl *d, const struct cat_object *table,
         ((table->relation->distribution_column || d->has_groups) && placed && placed->groups)) {
         schema->groups =
             arena_memdup(table->arena, placed->groups, schema->n_shards * sizeof *schema->groups);
-        return;
+        return 0;
     }
-    kv_assign_shard_groups(node->kv, schema, choose_first_group(d, table, schema->n_shards),
-                           table->arena);
+    struct choice c = {.d = d, .table = table};
+    if (list_groups(&c, err))
+        return err->code;
+    kv_assign_shard_groups(node->kv, schema, (struct kv_group_list){c.groups, c.count},
+                           choose_first_group(&c, schema->n_shards), table->arena);
+    return 0;
 }
 
 /* ---- whether the stored rows can be copied unchanged ---- */
@@ -548,7 +622,8 @@ static bool is_hashed_as_defined(struct ddl *d, const struct cat_relation *r)
 
 /* Sets the shard count and the groups in the schema of `table` to those that it should have. They
  * are all that ddl_create_storages reads from that schema. Returns whether rows must move. */
-static bool choose_tablets(struct ddl *d, struct cat_object *table, uint16_t due)
+static bool choose_tablets(struct ddl *d, const struct cat_object *old, struct cat_object *table,
+                           uint16_t due)
 {
     struct kv_schema *schema = table->relation->schema;
     const struct cat_object *root = distribution_model(d->view, table);
@@ -557,6 +632,10 @@ static bool choose_tablets(struct ddl *d, struct cat_object *table, uint16_t due
         schema->n_shards = shared->n_shards;
         schema->groups =
             arena_memdup(table->arena, shared->groups, shared->n_shards * sizeof *shared->groups);
+        return true;
+    }
+    if (old->relation->tablespace != table->relation->tablespace) {
+        schema->groups = NULL;
         return true;
     }
     if (d->has_groups)
@@ -611,7 +690,7 @@ bool ddl_reshard_may_move(struct ddl *d, const struct cat_object *old, struct ca
                           uint16_t *tablets_due)
 {
     *tablets_due = find_tablets_due(d, new);
-    return choose_tablets(d, new, *tablets_due) ||
+    return choose_tablets(d, old, new, *tablets_due) ||
            ddl_needs_new_row_ids(old->relation, new->relation) ||
            index_hash_is_due(d->s->node, old->relation) || find_unaligned(d, new, 0);
 }
@@ -629,7 +708,7 @@ int ddl_reshard_table(struct ddl *d, const struct cat_object *old, struct cat_ob
     /* Only the node that created an automatic job knows the load of the table. */
     uint16_t due =
         job_copy && d->s->is_background ? job_copy->tablets_due : find_tablets_due(d, new);
-    bool must_move = choose_tablets(d, new, due) || is_renumbered;
+    bool must_move = choose_tablets(d, old, new, due) || is_renumbered;
     struct kv_copy pacing = {.pace = d->s->is_background ? pace_background_work : NULL,
                              .arg = &(struct resharding){.d = d, .table = old}};
     if ((must_move || index_hash_is_due(d->s->node, old->relation)) &&

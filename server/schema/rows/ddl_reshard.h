@@ -64,7 +64,7 @@ int ddl_reshard_check_automatic(struct ddl *d, const struct cat_object *old,
  * be discarded. Sets *tablets_due to the result of ddl_family_tablets_due. */
 bool ddl_reshard_may_move(struct ddl *d, const struct cat_object *old, struct cat_object *new,
                           uint16_t *tablets_due);
-/* Acts as ddl_reshard, whichever options have changed. */
+/* Acts as ddl_reshard, whichever options have changed. `new` may have another tablespace. */
 int ddl_reshard_table(struct ddl *d, const struct cat_object *old, struct cat_object *new,
                       struct reshard_copy *job_copy, struct err *err) MUST_CHECK;
 /* Returns whether a statement that reshards `table` also reshards the rest of its family. Automatic
@@ -88,9 +88,10 @@ int ddl_add_groups_for(struct ddl *d, const struct cat_object *table, struct err
 void ddl_place_with_family(struct ddl *d, struct cat_object *table);
 /* Assigns a Raft group to each shard of `schema`, a physical table that is about to be created for
  * `table` or for one of its indexes. `placed` is the table's schema so far, or NULL. A co-located
- * table keeps the groups of `placed`, unless it has none. */
-void ddl_assign_groups(struct ddl *d, const struct cat_object *table,
-                       const struct kv_schema *placed, struct kv_schema *schema);
+ * table keeps the groups of `placed`, unless it has none. All groups are in the table's
+ * tablespace, and the function fails if that gets none within a limited time. */
+int ddl_assign_groups(struct ddl *d, const struct cat_object *table, const struct kv_schema *placed,
+                      struct kv_schema *schema, struct err *err) MUST_CHECK;
 /* Acts as ddl_create_storages for physical tables that kv_copy_round will fill (ddl_rows.c). */
 int ddl_create_copy_targets(struct ddl *d, struct cat_object *table, struct err *err) MUST_CHECK;
 /* Acts as ddl_create_storages, but only chooses the schemas, with their IDs and groups. The caller

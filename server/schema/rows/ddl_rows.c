@@ -30,7 +30,8 @@ static int create_temp_storage(struct ddl *d, struct cat_object *table,
     *id = kv_temp_id_next(s->temp.storages);
     *schema = phys_schema(table->relation, index, *id, home ? home : *id, 1, 1, table->arena);
     /* it is not asked */
-    kv_assign_shard_groups(s->node->kv, *schema, KV_GROUP_FIRST, table->arena);
+    kv_assign_shard_groups(s->node->kv, *schema,
+                           (struct kv_group_list){&(uint32_t){KV_GROUP_FIRST}, 1}, 0, table->arena);
     return kv_temp_create(d->txn, s->temp.storages, *schema, err);
 }
 
@@ -52,7 +53,8 @@ static int create_storage(struct ddl *d, struct cat_object *table, const struct 
         phys_schema(table->relation, index, *id, home ? home : *id, 1, n_shards, table->arena);
     index_hash_inherit(d->s->node, table->relation, index, fresh);
     *schema = fresh;
-    ddl_assign_groups(d, table, placed, *schema);
+    if (ddl_assign_groups(d, table, placed, *schema, err))
+        return err->code;
     if (how == FILLED_BY_JOB)
         return 0;
     if (how == FILLED_BY_RESHARDING)

@@ -14,6 +14,7 @@
 #include "server/schema/common/ddl_access.h"
 #include "server/schema/common/ddl_column_name.h"
 #include "server/schema/common/ddl_deferral.h"
+#include "server/schema/common/ddl_tablespace_use.h"
 #include "server/schema/index/ddl_index.h"
 #include "server/schema/rows/ddl_proof.h"
 #include "server/schema/table/ddl_not_null.h"
@@ -641,6 +642,8 @@ int ddl_add_constraint(struct ddl *d, struct cat_object *table, const struct ast
         return ddl_not_null_declare(d, table, (struct cat_column *)column, c, err);
     case AST_CONSTR_PRIMARY:
     case AST_CONSTR_UNIQUE:
+        if (ddl_tablespace_check_index(d, table, c->tablespace, err))
+            return err->code;
         return add_key(d, table, c, err);
     case AST_CONSTR_CHECK:
         return add_check(d, table, c, err);

@@ -9,6 +9,7 @@
 #include "server/schema/common/ddl_column_name.h"
 #include "server/schema/common/ddl_int.h"
 #include "server/schema/common/ddl_membership.h"
+#include "server/schema/common/ddl_tablespace_use.h"
 #include "server/schema/common/ddl_temp.h"
 #include "server/schema/rows/ddl_distribution.h"
 #include "server/schema/rows/ddl_reshard.h"
@@ -350,9 +351,6 @@ static int refuse_forms(const struct ast_create_stmt *stmt, struct err *err)
     if (stmt->access_method && strcmp(stmt->access_method, "heap") != 0)
         return err_set(err, ERR_UNDEFINED_OBJECT, "access method \"%s\" does not exist",
                        stmt->access_method);
-    if (stmt->tablespace && strcmp(stmt->tablespace, "pg_default") != 0)
-        return err_set(err, ERR_UNDEFINED_OBJECT, "tablespace \"%s\" does not exist",
-                       stmt->tablespace);
     return 0;
 }
 
@@ -511,7 +509,9 @@ int ddl_create_table(struct ddl *d, const struct ast_create_stmt *stmt, struct e
     table->relation->unlogged = stmt->relation->persistence == AST_UNLOGGED;
     struct ast_list *later = NULL;
     d->host.new_table = table;
-    rc = ddl_set_options(d, table, stmt->options, false, err);
+    rc = ddl_tablespace_assign(d, table, stmt->tablespace, err);
+    if (!rc)
+        rc = ddl_set_options(d, table, stmt->options, false, err);
     if (!rc)
         rc = ddl_temp_on_commit(d, table, stmt->on_commit, err);
     if (!rc)
@@ -612,7 +612,9 @@ int ddl_create_table_as(struct ddl *d, const struct ast_node *query,
     struct cat_object *table = ddl_new_relation(d, 'r', oid, ns, into->relation->name);
     table->relation->unlogged = into->relation->persistence == AST_UNLOGGED;
     struct ast_list *references = ddl_find_references(d, (struct ast_node *)query, table->name);
-    rc = ddl_set_options(d, table, into->options, false, err);
+    rc = ddl_tablespace_assign(d, table, into->tablespace, err);
+    if (!rc)
+        rc = ddl_set_options(d, table, into->options, false, err);
     if (!rc)
         rc = ddl_temp_on_commit(d, table, into->on_commit, err);
     if (!rc)

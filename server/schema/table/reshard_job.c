@@ -39,17 +39,22 @@ static int apply_options(struct ddl *d, struct cat_object *table,
 
 /* ---- the statement ---- */
 
-bool reshard_job_handles(const struct ddl *d, const struct cat_object *table,
-                         const struct ast_alter_table_stmt *stmt)
+bool reshard_job_is_possible(const struct ddl *d)
 {
     const struct session *s = d->s;
-    return ast_count(stmt->cmds) == 1 && ddl_sets_placement(stmt) && ddl_may_reshard(table) &&
-           !kv_is_temp(table->relation->storage) && s->txn.block == TXN_NONE && !s->txn.pipelined &&
-           !s->routine_depth && job_is_available(s->node) && OPTIMIZATION(reshard_as_job) &&
+    return s->txn.block == TXN_NONE && !s->txn.pipelined && !s->routine_depth &&
+           job_is_available(s->node) && OPTIMIZATION(reshard_as_job) &&
            !ddl_event_prevents_job(d->s) && !ddl_event_has_effects(s);
 }
 
-static uint64_t count_entries(struct kv *kv, const struct cat_relation *r)
+bool reshard_job_handles(const struct ddl *d, const struct cat_object *table,
+                         const struct ast_alter_table_stmt *stmt)
+{
+    return ast_count(stmt->cmds) == 1 && ddl_sets_placement(stmt) && ddl_may_reshard(table) &&
+           !kv_is_temp(table->relation->storage) && reshard_job_is_possible(d);
+}
+
+uint64_t reshard_job_count_entries(struct kv *kv, const struct cat_relation *r)
 {
     uint64_t sum, rows, bytes;
     kv_size_est(kv, r->schema, &sum, &bytes);
@@ -65,10 +70,10 @@ static uint64_t count_entries(struct kv *kv, const struct cat_relation *r)
 static uint64_t estimate_work(struct ddl *d, const struct cat_object *table)
 {
     const struct cat_object *member;
-    uint64_t work = count_entries(d->s->node->kv, table->relation);
+    uint64_t work = reshard_job_count_entries(d->s->node->kv, table->relation);
     if (ddl_reshards_members(d, table))
         for (uint64_t at = 0; (member = distribution_next_member(d->view, table, &at));)
-            work += count_entries(d->s->node->kv, member->relation);
+            work += reshard_job_count_entries(d->s->node->kv, member->relation);
     return work;
 }
 

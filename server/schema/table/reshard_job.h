@@ -11,6 +11,10 @@
 struct ast_alter_table_stmt;
 struct ddl;
 
+/* Returns whether the statement is alone in its transaction, and may leave its work to a job. */
+bool reshard_job_is_possible(const struct ddl *d);
+/* Estimates the rows of a table and the entries of its indexes. */
+uint64_t reshard_job_count_entries(struct kv *kv, const struct cat_relation *r);
 /* Returns whether `stmt` only sets placement options of `table`, outside a transaction block. */
 bool reshard_job_handles(const struct ddl *d, const struct cat_object *table,
                          const struct ast_alter_table_stmt *stmt);

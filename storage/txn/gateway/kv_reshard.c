@@ -19,17 +19,16 @@ uint32_t kv_data_group_count(struct kv *kv)
     return store_data_group_count(kv->store);
 }
 
-void kv_assign_shard_groups(struct kv *kv, struct kv_schema *schema, uint32_t first,
-                            struct arena *arena)
+void kv_assign_shard_groups(struct kv *kv, struct kv_schema *schema, struct kv_group_list groups,
+                            uint32_t first, struct arena *arena)
 {
-    uint32_t n = kv_data_group_count(kv);
-    assert(n && first >= KV_GROUP_FIRST);
+    uint32_t n = groups.count, next = first;
+    assert(first < n);
     schema->groups = arena_array(arena, uint32_t, schema->n_shards);
-    uint32_t next = first - KV_GROUP_FIRST;
     for (uint32_t shard = 0; shard < schema->n_shards; shard++) {
-        for (uint32_t i = 0; i < n && !kv_group_has_quorum(kv, KV_GROUP_FIRST + next % n); i++)
+        for (uint32_t i = 0; i < n && !kv_group_has_quorum(kv, groups.ids[next % n]); i++)
             next++;
-        schema->groups[shard] = KV_GROUP_FIRST + next++ % n;
+        schema->groups[shard] = groups.ids[next++ % n];
     }
 }
 

@@ -8,7 +8,7 @@
 use_ram_disk
 start_cluster "$1"
 require_postgres_15
-start_postgres 'fsync = off'
+start_postgres 'fsync = off' 'allow_in_place_tablespaces = on'
 
 # A line has the class in object_class.def, the kind, the name that generic commands use, and the
 # rest of the CREATE statement. S stands for the schema and N for the object's own name.
@@ -44,6 +44,7 @@ SUBSCRIPTION|SUBSCRIPTION|N|SUBSCRIPTION N CONNECTION 'host=127.0.0.1' PUBLICATI
 NAMESPACE|SCHEMA|N|SCHEMA N
 ROLE|ROLE|N|ROLE N
 DATABASE|DATABASE|N|DATABASE N
+TABLESPACE|TABLESPACE|N|TABLESPACE N LOCATION ''
 TABLE
 }
 

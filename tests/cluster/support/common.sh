@@ -25,6 +25,7 @@
 #
 #   NODES, CORES    the number of nodes, and the number of cores of each
 #   ZONES           a comma-separated list of zones, which the nodes get in turn
+#   REGIONS, DELAYS the values of the options --regions and --delays of `cairnd demo`
 #   STALL_MS        a node aborts with a backtrace if a core computes longer without yielding
 #   SETTINGS        lines for the nodes' settings file
 #   OPTIMIZATIONS   the value of debug_optimizations
@@ -148,7 +149,7 @@ start_cluster() {
         echo "debug_optimizations = 'plan_budget_us=off'" >>"$DIR/settings"
     [ -z "${OPTIMIZATIONS:-}" ] || echo "debug_optimizations = '$OPTIMIZATIONS'" >>"$DIR/settings"
     "$BUILD/cairnd" demo --nodes "${NODES:-3}" --cores "${CORES:-1}" --dir "$DIR/nodes" --sql-port "$PORT" --no-shell \
-        --settings "$DIR/settings" ${ZONES:+--zones "$ZONES"} \
+        --settings "$DIR/settings" ${ZONES:+--zones "$ZONES"} ${REGIONS:+--regions "$REGIONS" --delays "${DELAYS:-0}"} \
         >"$DIR/demo.log" 2>"$DIR/demo.err" &
     DEMO_PID=$!
     i=0

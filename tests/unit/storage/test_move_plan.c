@@ -507,6 +507,21 @@ static void test_large_group_gives_schemas_away(void **state)
     assert_pairs_together();
 }
 
+static void test_tables_stay_in_their_tablespace(void **state)
+{
+    make_cluster(6, 1, 1, 17);
+    add_tables(2 * TENANTS, 2);
+    for (uint32_t group = PLACE_DATA_GROUP_FIRST + 1; group < view.group_end; group += 2) {
+        groups[group].is_foreign = true;
+        view.foreign_count++;
+    }
+    view.group_bytes_max = 8 * MB;
+    (void)settle(NULL);
+    assert_int_equal(step_count, TENANTS / 3 * 2);
+    for (uint32_t t = 0; t < view.table_count; t++)
+        assert_false(groups[tables[t].group].is_foreign);
+}
+
 static void skewed_mixture(void)
 {
     uint32_t tenant = draw(1 + draw(1 + draw(TENANTS)));
@@ -548,6 +563,7 @@ int main(void)
         cmocka_unit_test(test_interrupted_move_is_completed),
         cmocka_unit_test(test_interrupted_sharding_is_completed),
         cmocka_unit_test(test_large_group_gives_schemas_away),
+        cmocka_unit_test(test_tables_stay_in_their_tablespace),
         cmocka_unit_test(test_random_clusters_reach_a_fixed_point),
     };
     arena_init(&arena, NULL);

@@ -1,0 +1,123 @@
+#!/bin/sh
+# Tables stay in the regions of their tablespaces, and move to others under writes. The policies
+# survive rollbacks, dumps and backups. Nodes 1 to 3 are in fra, and nodes 4 to 6 are in iad.
+. "$(dirname "$0")/../support/common.sh"
+. "$(dirname "$0")/../support/jobs.sh"
+use_ram_disk
+NODES=6 REGIONS=fra,iad start_cluster "$1"
+A=$(node_url 1) B=$(node_url 5)
+SHOP=${A%/*}/shop
+run() { sql "$A" -c 'SET client_min_messages = warning' -c "$1" || exit 1; }
+state_of() { psql -X -q -A -t -v VERBOSITY=sqlstate "$A" -c "$1" 2>&1; }
+places() { sql "${2:-$B}" -c "SELECT string_agg(DISTINCT tablespace || regions::text, ' ') FROM cairn_table_placement WHERE relation::text ~ '$1'"; }
+is_in() { [ "$(places "$1" "${3:-$B}")" = "$2" ]; }
+groups_of() { sql "$A" -c "SELECT groups FROM cairn_table_placement WHERE relation = '$1'::regclass"; }
+is_true() { [ "$(sql "$B" -c "SELECT $1")" = t ]; }
+
+check 'an unknown region' 'ERROR:  55000' "$(state_of "CREATE TABLESPACE no LOCATION '' WITH (regions = 'ams')")"
+check 'too few regions' 'ERROR:  22023' "$(state_of "CREATE TABLESPACE no LOCATION '' WITH (regions = 'fra,iad', survive = 'region')")"
+run "CREATE TABLESPACE eu LOCATION '' WITH (regions = 'fra')"
+run "CREATE TABLESPACE us LOCATION '' WITH (regions = 'iad', leaders = 'iad', survive = 'zone')"
+
+# ---- Every statement that chooses groups ----
+
+run 'CREATE TABLE eu_item (id int PRIMARY KEY, n int UNIQUE) WITH (distribute_by = id) TABLESPACE eu;
+    CREATE TABLE eu_part (id int REFERENCES eu_item) WITH (distribute_by = id, colocate_with = eu_item);
+    CREATE TABLE eu_bare (id int, n int) TABLESPACE eu; CREATE TABLE usual (id int) WITH (tablets = 8);
+    CREATE MATERIALIZED VIEW eu_sum TABLESPACE eu AS SELECT sum(n) FROM eu_item;
+    INSERT INTO eu_item SELECT i, i FROM generate_series(1, 100) i; INSERT INTO eu_part VALUES (1), (2)'
+for statement in 'TRUNCATE eu_bare' 'ALTER TABLE eu_bare ADD PRIMARY KEY (id)' 'ALTER TABLE eu_bare ALTER n TYPE text' \
+    'ALTER TABLE eu_bare SET (tablets = 4)' 'ALTER TABLE eu_item SET (tablets = 2)' 'REFRESH MATERIALIZED VIEW eu_sum'; do
+    run "$statement"
+    check "$statement" 'eu{fra}' "$(places ^eu_)"
+done
+check 'no group has two tablespaces' t "$(sql "$B" -c 'SELECT count(DISTINCT g) = count(DISTINCT (g, tablespace)) FROM cairn_table_placement, unnest(groups) g')"
+check 'co-location across tablespaces' 'ERROR:  55000' \
+    "$(state_of 'CREATE TABLE no (id int) WITH (distribute_by = id, colocate_with = eu_item) TABLESPACE us')"
+run 'ALTER TABLE eu_part SET TABLESPACE us'
+check 'a family moves together' "us{iad} $(groups_of eu_part)" "$(places '^eu_(item|part)') $(groups_of eu_item)"
+
+# ---- Moves under writes ----
+
+TENANTS="CREATE TABLE sale (tenant int, id bigint GENERATED ALWAYS AS IDENTITY, n int, PRIMARY KEY (tenant, id)) PARTITION BY LIST (tenant);
+    CREATE TABLE sale_1 PARTITION OF sale FOR VALUES IN (1); CREATE TABLE sale_2 PARTITION OF sale FOR VALUES IN (2);
+    CREATE INDEX ON sale (n); CREATE TABLE tally (id int PRIMARY KEY, n int); INSERT INTO tally VALUES (1, 0);
+    INSERT INTO sale (tenant, n) SELECT 1 + i % 2, 0 FROM generate_series(1, ${ROWS:-4000}) i"
+run 'CREATE DATABASE shop TABLESPACE eu'
+sql "$SHOP" -c "$TENANTS" || exit 1
+write() { # URL: repeats a transaction until the file "stop" exists
+    while [ ! -e "$DIR/stop" ]; do
+        echo 'BEGIN; INSERT INTO sale (tenant, n) VALUES (1, 1); UPDATE tally SET n = n + 1; COMMIT; SELECT 1;'
+        sleep 0.03
+    done | psql -X -q -A -t -v VERBOSITY=sqlstate "${1%/*}/shop" >>"$DIR/written" 2>&1
+}
+has_written() { [ "$(wc -l <"$DIR/written")" -ge "$1" ]; }
+move() { # STATEMENT
+    eventually has_written $(($(wc -l <"$DIR/written") + 4))
+    sql "$SHOP" -c "$1" || exit 1
+    eventually has_written $(($(wc -l <"$DIR/written") + 4))
+}
+eventually is_true 'bool_and(policy_met) FROM cairn_table_placement'
+: >"$DIR/written"
+write "$A" &
+first=$!
+write "$B" &
+second=$!
+move 'ALTER TABLE sale_1 SET TABLESPACE us'
+check 'a partition has moved' 'us{iad} eu{fra}' "$(places sale_1 "$SHOP") $(places 'sale_2|tally' "$SHOP")"
+move 'ALTER DATABASE shop SET TABLESPACE us'
+check 'a database has moved' 'us{iad}' "$(places . "$SHOP")"
+touch "$DIR/stop"
+wait "$first" "$second"
+count=$(wc -l <"$DIR/written")
+check 'the writers saw no error' 1 "$(sort -u "$DIR/written")"
+check 'no write is lost' "$count|$count" "$(sql "$SHOP" -c 'SELECT (SELECT count(*) FROM sale WHERE n = 1), n FROM tally')"
+check 'the indexes' 0 "$(ctl check sale_1 --database shop | cut -d ' ' -f 1)"
+
+# ---- The membership record follows the catalog ----
+
+run "CREATE TABLESPACE brief LOCATION '' WITH (regions = 'fra')"
+run 'CREATE TABLE brief_item (id int) WITH (tablets = 3) TABLESPACE brief'
+run "BEGIN; ALTER TABLESPACE brief SET (regions = 'iad'); ROLLBACK"
+check 'a rollback' 'brief{fra}' "$(places brief)"
+run "BEGIN; ALTER TABLESPACE brief SET (regions = 'iad'); COMMIT"
+eventually is_in brief 'brief{iad}'
+run 'DROP TABLE brief_item'
+job_start 1 'ALTER TABLE eu_item SET TABLESPACE brief' 1
+run "SELECT cairn_job_pause($JOB)" >/dev/null
+job_await_state "$JOB" paused
+check 'DROP during a paused move' 'ERROR:  55000' "$(state_of 'DROP TABLESPACE brief')"
+run "SELECT cairn_job_resume($JOB)" >/dev/null
+job_await_state "$JOB" succeeded
+check 'a resumed move' 'brief{iad}' "$(places '^eu_(item|part)')"
+run 'ALTER TABLE ALL IN TABLESPACE brief SET TABLESPACE us'
+check 'DROP waits for a table that is being created' 'ERROR:  55P03' "$(sql "$A" -c BEGIN -c 'CREATE TABLE late () TABLESPACE brief' \
+    -c "\\! psql -Xq -v VERBOSITY=sqlstate $B -c 'SET lock_timeout = 300' -c 'DROP TABLESPACE brief' 2>&1" -c ROLLBACK)"
+run 'DROP TABLESPACE brief'
+
+# ---- Dumps and backups ----
+
+run "ALTER TABLESPACE eu SET (regions = 'fra, iad')"
+pg_dumpall -d "$A" --tablespaces-only | grep ' TABLESPACE eu ' | sed 's/TABLESPACE eu/TABLESPACE loaded/' | sql "$A"
+check 'pg_dumpall' "{\"regions='fra, iad'\"}" "$(sql "$B" -c "SELECT spcoptions FROM pg_tablespace WHERE spcname = 'loaded'")"
+run 'CREATE DATABASE dumped'
+pg_dump "$A" | sql "${A%/*}/dumped" >/dev/null
+LIST="SELECT string_agg(relation || '=' || tablespace, ' ' ORDER BY relation::text) FROM cairn_table_placement"
+placed=$(sql "$A" -c "$LIST")
+check 'pg_dump' "$placed" "$(sql "${B%/*}/dumped" -c "$LIST")"
+ends 0 'as of' backup create "$DIR/backup"
+ends 0 'restored database' restore "$DIR/backup" --database shop --as again
+check 'a restored database' 'us{iad}' "$(places . "${B%/*}/again")"
+
+stop_cluster
+rm -r "$DIR/nodes"
+NODES=3 REGIONS='' start_cluster "$1"
+A=$(node_url 1)
+ends 5 --no-tablespaces restore "$DIR/backup"
+ends 0 'restored as of' restore "$DIR/backup" --no-tablespaces
+check 'a cluster without regions' "$placed $count" "$(sql "$A" -c "$LIST") $(sql "${A%/*}/shop" -c 'SELECT n FROM tally')"
+run 'ALTER TABLESPACE us RENAME TO other'
+ends 5 'tablespace "us" does not exist' restore "$DIR/backup" --database shop --as again
+ends 0 'restored database' restore "$DIR/backup" --database shop --as again --no-tablespaces
+check 'a database without its tablespace' 'pg_default{}' "$(places . "${A%/*}/again")"
+end_rounds
