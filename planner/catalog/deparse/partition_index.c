@@ -97,6 +97,33 @@ static bool fill_index(const struct builder *b, const struct catalog_view *view,
     return compute_check(0, &ignored) == 0;
 }
 
+/* Returns whether a partition at most `depth` levels below the table is in a tablespace other than
+ * *first, which is UINT32_MAX until the first one is found. */
+static bool find_other_tablespace(const struct catalog_view *view, const struct cat_object *table,
+                                  uint32_t depth, uint32_t *first)
+{
+    const struct cat_object *partition;
+    for (uint64_t at = 0; depth && (partition = partition_next(view, table, &at));) {
+        if (is_partitioned(partition)) {
+            if (find_other_tablespace(view, partition, depth - 1, first))
+                return true;
+        } else if (*first == UINT32_MAX) {
+            *first = partition->relation->tablespace;
+        } else if (*first != partition->relation->tablespace) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A statement asks the leaders of all tables in its plan, and some of these may be far away. */
+static bool spans_tablespaces(const struct catalog_view *view, const struct cat_object *table)
+{
+    enum { DEPTH_MAX = 4 };
+    return OPTIMIZATION(tablespace_pruning) &&
+           find_other_tablespace(view, table, DEPTH_MAX, &(uint32_t){UINT32_MAX});
+}
+
 static const struct partition_index *build_index(const struct catalog_view *view,
                                                  const struct type_env *env,
                                                  const struct cat_object *table, uint32_t type,
@@ -112,6 +139,7 @@ static const struct partition_index *build_index(const struct catalog_view *view
         arena_done(&arena);
         return NULL;
     }
+    b.index->spans_tablespaces = spans_tablespaces(view, table);
     struct catalog_memo *memo = arena_new(&arena, struct catalog_memo);
     *memo = (struct catalog_memo){.oid = table->oid, .value = b.index, .arena = arena};
     catalog_memo_add(view->catalog, memo);
@@ -141,8 +169,9 @@ const struct partition_index *partition_index_of(const struct catalog_view *view
         return index;
     struct catalog_view committed = *view;
     committed.overlay = NULL;
-    return has_many_partitions(&committed, table) ? build_index(&committed, env, table, type, rules)
-                                                  : NULL;
+    if (!has_many_partitions(&committed, table) && !spans_tablespaces(&committed, table))
+        return NULL;
+    return build_index(&committed, env, table, type, rules);
 }
 
 /* ---- searching ---- */

@@ -27,6 +27,7 @@ struct partition_entry {
 struct partition_index {
     uint32_t n_partitions;
     uint32_t default_oid; /* The OID of the default partition, or 0 if there is none. */
+    bool spans_tablespaces; /* Its partitions, or theirs, are in several tablespaces. */
     uint32_t n_entries;
     struct partition_entry *entries; /* Sorted by `low`, then by `high`. */
 };
@@ -35,7 +36,7 @@ struct partition_index {
 int partition_index_compare(uint32_t type, const char *rules, const struct partition_limit *a,
                             const struct partition_limit *b);
 /* Returns the partition index of a table whose first key part has the type `type`. Returns NULL if
- * the table has few partitions, or if the transaction's uncommitted changes may have altered them.
+ * the table has few partitions in one tablespace, or if the transaction's uncommitted changes may have altered them.
  * `rules` are those of the locale that orders the limits, or NULL. */
 const struct partition_index *partition_index_of(const struct catalog_view *view,
                                                  const struct type_env *env,

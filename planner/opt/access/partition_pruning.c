@@ -496,7 +496,8 @@ static bool search_index(struct level *l, const struct partition_index *index)
 static bool is_waiting(const struct level *l, const struct partition_index *index)
 {
     return l->waits_for_values ||
-           (l->waits_for_execution && index->n_partitions >= OPTIMIZATION(stable_key_partitions));
+           (l->waits_for_execution && (index->spans_tablespaces ||
+                                       index->n_partitions >= OPTIMIZATION(stable_key_partitions)));
 }
 
 /* Replaces the tests of `l` with those for row number `at` of input->values. */
@@ -612,7 +613,7 @@ static int add_below(struct planner *p, const struct rel *rel, const struct prun
             (struct partition_node){.table = partition, .when = is_truth(when, true) ? NULL : when};
         *last = node;
         bind_depend(p->b, partition->oid);
-        if (index && p->opt->pruning)
+        if (index && p->opt->pruning && !index->spans_tablespaces)
             p->opt->pruning->n_kept++;
         if (is_partitioned(partition))
             rc = add_below(p, rel, input, node, last, err);
