@@ -1,5 +1,5 @@
 /* kv_follower.h: snapshots that a statement reads from the replicas on its own node
- * (transactions.md, F1 to F9).
+ * or in its region (transactions.md, F1 to F9 and F13).
  *
  * For a statement that neither writes nor locks, the caller first tries kv_follower_choose_stale if
  * the user accepts an older snapshot, and then kv_follower_choose. If either returns true, it calls
@@ -39,7 +39,8 @@ bool kv_follower_choose_stale(struct task *task, struct kv_txn *txn,
                               struct kv_follower_choice *choice);
 /* Looks for a current snapshot that saves round trips. The call also counts as a read of the
  * statement's tables, and may request read leases on them in the background. */
-bool kv_follower_choose(struct kv_txn *txn, const struct kv_follower_statement *statement,
+bool kv_follower_choose(struct task *task, struct kv_txn *txn,
+                        const struct kv_follower_statement *statement,
                         struct kv_follower_choice *choice);
 /* May follow kv_stmt_begin_provisional for a query that consists of one scan. If its keys lead to
  * one shard of a table that spans several groups, a read lease in that group gives the snapshot. */

@@ -163,7 +163,7 @@ static void remove_sharding(struct buf *statement)
         for (bool is_quoted = false; *at && (is_quoted || !strchr(",)", *at)); at++)
             is_quoted ^= *at == '\'';
         if (!starts_with(option, "tablets=") && !starts_with(option, "distribute_by=") &&
-            !starts_with(option, "colocate_with="))
+            !starts_with(option, "colocate_with=") && !starts_with(option, "reference="))
             buf_printf(&kept, "%s%.*s", kept.len ? ", " : "\nWITH (", (int)(at - option), option);
         at += strspn(at, ", ");
     }

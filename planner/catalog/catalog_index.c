@@ -241,12 +241,31 @@ static void change_trait(const struct change *c, enum catalog_trait trait, uint6
     change_key(c, &key);
 }
 
+static bool is_reference(const struct cat_relation *r)
+{
+    for (uint32_t i = 0; i < r->n_options; i++)
+        if (strcmp(r->options[i], "reference=true") == 0)
+            return true;
+    return false;
+}
+
+int catalog_check_reference(const struct cat_object *table, struct err *err)
+{
+    if (!table->relation->partition_key.n || !is_reference(table->relation))
+        return 0;
+    err_set(err, ERR_WRONG_OBJECT_TYPE, "partitioned table \"%s\" cannot be a reference table",
+            table->name);
+    return err_hint(err, "Set the option \"reference\" on its partitions instead.");
+}
+
 static void change_relation_traits(const struct change *c)
 {
     const struct cat_object *table = c->object;
     const struct cat_relation *r = table->relation;
     if (r->schema)
         change_trait(c, TRAIT_STORAGE, r->schema->id);
+    if (r->schema && is_reference(r))
+        change_trait(c, TRAIT_REFERENCE, table->oid);
     if (r->distribution_column)
         change_trait(c, TRAIT_FAMILY, r->colocated_with ? r->colocated_with : table->oid);
     for (uint32_t i = 0; i < r->n_indexes; i++) {

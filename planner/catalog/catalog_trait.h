@@ -18,12 +18,16 @@ enum catalog_trait {
     TRAIT_STRING_RANGE, /* A range type over strings. The value is its OID. */
     TRAIT_ICU,          /* An object that may need ICU. The value is the OID of its database. */
     TRAIT_SORT_KEYS,    /* A table that stores sort keys. The value is catalog_sort_key_id. */
+    TRAIT_REFERENCE,    /* A reference table. The value is its OID. */
 };
 
 /* Returns a hash of the database, collation and key version if the key of the table's index is
  * stored as ICU sort keys, or else 0. */
 uint64_t catalog_sort_key_id(const struct cat_object *table, const struct cat_index *index,
                              const struct cat_key_part *key);
+
+/* Fails if the table is both partitioned and a reference table. */
+int catalog_check_reference(const struct cat_object *table, struct err *err) MUST_CHECK;
 
 /* Iterates over the distinct values of a trait in all databases, and returns the object with the
  * lowest OID for each. Set *at to the lowest value of interest before the first call. A call sets

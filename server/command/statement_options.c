@@ -170,7 +170,8 @@ static bool is_repeated(const struct ast_list *options, uint32_t at)
 static int check_storage_parameters(struct option_check *c, const struct ast_list *options)
 {
     static const char effective[] =
-        " tablets distribute_by colocate_with security_barrier security_invoker check_option "
+        " tablets distribute_by colocate_with reference security_barrier security_invoker "
+        "check_option "
         "lists ";
     for (uint32_t i = 0; i < ast_count(options); i++) {
         const struct ast_def_elem *option = ast_to(def_elem, options->items[i]);

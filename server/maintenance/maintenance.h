@@ -34,6 +34,12 @@ void icu_watch_start(struct task *task, struct icu_watch *watch);
 void icu_watch_stop(struct task *task, struct icu_watch *watch);
 void icu_watch_destroy(struct icu_watch *watch);
 
+/* ---- reference tables ---- */
+
+/* Makes this node's replicas hold the leases of the catalog's reference tables. It is called once a
+ * second. */
+void reference_watch_tick(struct task *task, struct sql_node *node);
+
 /* ---- leftover temporary schemas ---- */
 
 /* temp_sweep.c: drops the temporary schemas (planner/catalog/catalog_temp.h) that releases up to

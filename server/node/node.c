@@ -855,6 +855,7 @@ static void serve(struct task *task, struct node *node)
         slot_watch_tick(task, &node->sql);
         apply_launcher_tick(task, node->subscriptions);
         vector_watch_tick(task, node->vector_watch);
+        reference_watch_tick(task, &node->sql);
         if (node->vector_cache)
             vector_method()->cache_expire(node->vector_cache, env_mono_ns(task->env));
     }

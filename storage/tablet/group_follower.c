@@ -25,3 +25,8 @@ void group_announce_commit(struct group *group)
     struct raft_event event = {.kind = RAFT_EV_READ, .read_id = ++group->next_read_id};
     group_step(group, &event);
 }
+
+void group_keep_awake(struct group *group)
+{
+    group_wake_up(group);
+}

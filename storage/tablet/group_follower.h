@@ -15,5 +15,7 @@ bool group_wait_applied(struct task *task, struct group *group, raft_index index
 /* Makes the leader send its commit index to the followers without waiting for the next heartbeat.
  * Calls that arrive during one round of messages share the next round. */
 void group_announce_commit(struct group *group);
+/* Postpones the quiescence of the group, as a request does. */
+void group_keep_awake(struct group *group);
 
 #endif

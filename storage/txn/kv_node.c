@@ -192,6 +192,7 @@ int kv_node_create(const struct kv_node_config *config, struct kv **out, struct 
     kv->n_cores = config->runtime->core_count;
     lock_init(&kv->sizes_lock);
     temp_map_init(&kv->temps);
+    reference_set_init(&kv->references);
     kv->cores = mem_zalloc(kv->n_cores, sizeof *kv->cores);
     for (uint32_t i = 0; i < kv->n_cores; i++)
         kv->cores[i] = create_core(kv, config->runtime->cores[i]);
@@ -255,6 +256,7 @@ void kv_node_destroy(struct kv *kv)
     assert(!atomic_load(&kv->background)); /* kv_node_stop waited for them */
     kv_sizes_done(kv);
     temp_map_done(&kv->temps);
+    reference_set_done(&kv->references);
     for (uint32_t i = 0; i < kv->n_cores; i++) {
         intmap_done(&kv->cores[i]->txns);
         intmap_done(&kv->cores[i]->resolving);

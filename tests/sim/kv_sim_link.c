@@ -1,5 +1,8 @@
-/* kv_sim_link.c: the store of kv_sim sends no heartbeats, so it measures no round trips. */
+/* kv_sim_link.c: the store of kv_sim sends no heartbeats, so it measures no round trips. It has
+ * neither regions nor quiescent groups. */
+#include "storage/tablet/group_follower.h"
 #include "storage/tablet/store_link.h"
+#include "storage/tablet/store_regions.h"
 
 uint64_t store_round_trip_us(const struct store *store, uint32_t node)
 {
@@ -9,4 +12,23 @@ uint64_t store_round_trip_us(const struct store *store, uint32_t node)
 uint64_t store_round_trip_us_max(const struct store *store)
 {
     return 0;
+}
+
+bool store_has_regions(const struct store *store)
+{
+    return false;
+}
+
+struct node_set store_region_nodes(const struct store *store, uint32_t node)
+{
+    return NODE_SET_EMPTY;
+}
+
+struct node_set store_group_readers(const struct store *store, uint32_t group_id)
+{
+    return NODE_SET_EMPTY;
+}
+
+void group_keep_awake(struct group *group)
+{
 }

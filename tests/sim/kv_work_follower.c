@@ -53,7 +53,7 @@ static int begin_query(struct client *c, struct kv_txn *txn, const struct kv_row
     bool is_local;
     if (!(staleness_ms &&
           kv_follower_choose_stale(c->task, txn, &query, staleness_ms * 1000, &choice)) &&
-        !kv_follower_choose(txn, &query, &choice))
+        !kv_follower_choose(c->task, txn, &query, &choice))
         return statement(c, txn, t, NULL, read);
     return kv_stmt_begin_on_follower(c->task, txn, &query, &choice, read, &is_local, &c->err);
 }

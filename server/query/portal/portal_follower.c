@@ -100,7 +100,7 @@ bool portal_choose_follower(struct session *s, struct portal *p)
     if (!may_use_follower(s, p))
         return false;
     struct kv_follower_statement statement = describe(p);
-    return kv_follower_choose(session_kv(s), &statement, &p->follower);
+    return kv_follower_choose(s->task, session_kv(s), &statement, &p->follower);
 }
 
 int portal_begin_on_follower(struct task *task, struct session *s, struct portal *p,

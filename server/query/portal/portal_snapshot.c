@@ -6,6 +6,7 @@
 #include "server/query/portal/portal_follower.h"
 #include "server/session/session_standby.h"
 #include "storage/kv_closed_snapshot.h"
+#include "storage/kv_reference.h"
 #include "storage/kv_retry.h"
 #include "storage/kv_statement_snapshot.h"
 
@@ -128,10 +129,13 @@ int portal_begin_reading(struct task *task, struct session *s, struct portal *p,
     enum kv_snapshot_use use = exec_plan_snapshot_use(p->plan->exec);
     bool scans = is_read_committed && n && use != KV_SNAPSHOT_UNUSED && !p->source;
     bool finalizes = scans && needs_final_snapshot(p, can_retry);
-    bool uses_follower = portal_choose_follower(s, p);
+    bool uses_references = scans && !calls_stable && p->follower.kind != KV_FOLLOWER_STALE &&
+                           kv_reference_is_expected(kv, schemas, n, modes);
+    bool uses_follower = !uses_references && portal_choose_follower(s, p);
     if (p->plan->flags & PLAN_AVOIDS_LOCK_WAITS)
         kv_snapshot_precede_commits(kv);
-    if (can_retry && !finalizes && !uses_follower && kv_may_defer_snapshot(kv, schemas, n, use)) {
+    if (can_retry && !finalizes && !uses_follower && !uses_references &&
+        kv_may_defer_snapshot(kv, schemas, n, use)) {
         *is_provisional = true;
         p->snapshot.may_restart = scans;
         if (kv_stmt_begin_provisional(task, kv, schemas, n, modes, &p->read, err))
@@ -147,12 +151,14 @@ int portal_begin_reading(struct task *task, struct session *s, struct portal *p,
         return rc;
     if (s->txn.reads_latest && !is_read_committed)
         return kv_read_latest(task, kv, schemas, n, &p->read, err);
+    bool stays_near = uses_references && kv_reference_is_local(kv, is_short(p->plan));
     if (finalizes && !kv_read_is_final(&p->read)) {
-        p->reads_locally = false; /* The later timestamp is not closed. */
+        p->reads_locally = stays_near; /* Only their leases close the later timestamp. */
         return kv_read_finalize(task, kv, &p->read, err);
     }
     if (!uses_follower)
-        p->reads_locally = is_short(p->plan) && kv_closed_snapshot_is_local(kv, &p->read);
+        p->reads_locally =
+            stays_near || (is_short(p->plan) && kv_closed_snapshot_is_local(kv, &p->read));
     p->snapshot.may_restart = scans && !finalizes && !calls_stable &&
                               (!kv_read_is_final(&p->read) || OPTIMIZATION(snapshot_not_final));
     return 0;

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "planner/bind/bind_partition.h"
+#include "planner/catalog/catalog_trait.h"
 #include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/collation.h"
 #include "planner/catalog/index_kind.h"
@@ -132,6 +133,8 @@ int ddl_partition_set_key(struct ddl *d, struct cat_object *table,
                       &key.items[key.n++], err))
             return err->code;
     table->relation->partition_key = key;
+    if (catalog_check_reference(table, err))
+        return err->code;
     return 0;
 }
 

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "planner/bind/bind_dml.h"
+#include "planner/catalog/catalog_trait.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/collation.h"
 #include "server/schema/common/ddl_column_name.h"
@@ -310,6 +311,8 @@ static int add_option(struct ddl *d, struct cat_object *table, const struct ast_
     if (!text)
         text = ddl_int_of(e->arg, &number) ? arena_printf(d->arena, "%lld", (long long)number)
                                            : "true";
+    if (strcmp(e->name, "reference") == 0 && ddl_table_option_reference(d, table, e, &text, err))
+        return err->code;
     const char **grown = arena_array(table->arena, const char *, r->n_options + 1);
     if (r->n_options)
         memcpy(grown, r->options, r->n_options * sizeof *grown);
@@ -338,7 +341,7 @@ int ddl_set_options(struct ddl *d, struct cat_object *table, const struct ast_li
         if (!reset)
             rc = add_option(d, table, e, err);
     }
-    return rc;
+    return rc ? rc : catalog_check_reference(table, err);
 }
 
 /* ---- CREATE TABLE ---- */

@@ -9,6 +9,7 @@
 #include "planner/catalog/index_kind.h"
 #include "server/schema/common/ddl_access.h"
 #include "server/schema/rows/ddl_distribution.h"
+#include "storage/kv_cluster_version.h"
 #include "storage/tablet/store.h"
 
 /* ---- storage parameters ---- */
@@ -28,6 +29,7 @@ static const struct option known[] = {
     {"parallel_workers", 0, 1024},
     {"toast_tuple_target", 128, 8160},
     {"user_catalog_table", .words = TRUTHS},
+    {"reference", .words = TRUTHS},
     {"vacuum_truncate", .words = TRUTHS},
     {"vacuum_index_cleanup", .words = TRUTHS "auto "},
     {"log_autovacuum_min_duration", -1, INT32_MAX},
@@ -102,6 +104,21 @@ int ddl_table_option_check(struct ddl *d, const struct ast_list *options, bool r
         }
     }
     return 0;
+}
+
+int ddl_table_option_reference(struct ddl *d, const struct cat_object *table,
+                               const struct ast_def_elem *e, const char **value, struct err *err)
+{
+    if (e->name_space)
+        return err_set(err, ERR_INVALID_PARAMETER_VALUE, "unrecognized parameter \"%s\"", e->name);
+    bool is_true = strcasestr(" on true t yes y 1 ", arena_printf(d->arena, " %s ", *value));
+    *value = is_true ? "true" : "false";
+    if (is_true && table->namespace_oid == d->s->temp.oid)
+        return err_set(err, ERR_INVALID_PARAMETER_VALUE,
+                       "temporary table \"%s\" cannot be a reference table", table->name);
+    if (!d->s->node->store)
+        return 0;
+    return kv_level_known(d->task, d->s->node->kv, REGION_LEVEL, "use reference tables", err);
 }
 
 /* ---- CLUSTER and REPLICA IDENTITY ---- */

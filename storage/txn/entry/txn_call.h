@@ -142,6 +142,8 @@ enum txn_call_flags {
     TXN_CALL_ASKS_REMOVED = 2,
     /* The gateway no longer logs the transaction's locks in this group (failover.md, G6). */
     TXN_CALL_UNLOGGED = 4,
+    /* SCAN, READ_INDEX: any replica may answer (nearest_replica.h). This needs REGION_LEVEL. */
+    TXN_CALL_AT_REPLICA = 8,
     /* LOCK: the keys are followed by the columns (u64) whose long values the sender ignores. */
     TXN_CALL_UNREAD_COLUMNS = 0x10,
     /* LOCK: the body ends with the statement's sequence number (u32), for

@@ -16,6 +16,8 @@ enum txn_read_index_flags {
     /* With READ_INDEX_OPENS, the sender asks for the lowest timestamp that can be its snapshot
      * (F10). This needs KV_LEVEL_LIVE_DATA. */
     READ_INDEX_FLOOR = 4,
+    /* With READ_INDEX_LEASES, they are the leases of reference tables. This needs REGION_LEVEL. */
+    READ_INDEX_REFERENCES = 8,
 };
 
 enum { READ_INDEX_TABLE_BYTES = 9, READ_INDEX_GROUP_BYTES = 16 };

@@ -22,7 +22,7 @@ int kv_first_scan_prepare(struct task *task, struct kv_scan *scan, struct err *e
 {
     struct kv_txn *txn = scan->txn;
     const struct kv_read *statement = txn->deferred_read;
-    if (is_one_remote_stream(scan) && kv_follower_take_shard_lease(scan)) {
+    if (is_one_remote_stream(scan) && kv_follower_take_shard_lease(task, scan)) {
         kv_read_share(&scan->read, statement);
         return 0;
     }

@@ -5,9 +5,9 @@
 
 #include "base/config/optimization.h"
 #include "storage/kv_deferred_snapshot.h"
-#include "storage/tablet/store_link.h"
 #include "storage/txn/gateway/kv_first_scan.h"
 #include "storage/txn/leader/txn_follower_check.h"
+#include "storage/txn/route/nearest_replica.h"
 
 bool kv_follower_may_read(const struct kv_txn *txn, const struct kv_schema *schema)
 {
@@ -42,34 +42,41 @@ static uint32_t list_tables(const struct kv_txn *txn, const struct kv_follower_s
     return group;
 }
 
-static hlc_time use_leases(struct txn_group *g, const struct table_list *tables)
+/* Returns the snapshot that the read leases of this node or of the nearest replica give, or 0. */
+static hlc_time use_leases(struct task *task, struct kv *kv, uint32_t group,
+                           const struct table_list *tables)
 {
-    struct table_list wanted;
-    struct store_route route = {0};
-    store_route(g->kv->store, group_id(g->group), &route);
-    hlc_time ts = closed_use_leases(&g->closed, tables, read_index_clock_us(g->kv),
-                                    store_round_trip_us(g->kv->store, route.leader_node), &wanted);
-    if (wanted.n)
-        read_index_request_leases(g, &wanted);
-    return ts;
+    struct txn_group *g = read_index_replica(kv, group);
+    if (g)
+        return read_index_use_leases(g, tables);
+    node_id node = txn_group_is_far(kv, group) ? nearest_replica_find(kv, group) : 0;
+    if (!node)
+        return 0;
+    struct buf question = {0};
+    nearest_replica_begin(&question, REPLICA_LEASE, 0);
+    for (uint32_t i = 0; i < tables->n; i++)
+        nearest_replica_add(&question, &(struct kv_schema){.home = tables->ids[i]}, 0);
+    return nearest_replica_ask(task, kv, node, group, &question);
 }
 
-bool kv_follower_choose(struct kv_txn *txn, const struct kv_follower_statement *statement,
+bool kv_follower_choose(struct task *task, struct kv_txn *txn,
+                        const struct kv_follower_statement *statement,
                         struct kv_follower_choice *choice)
 {
     struct table_list tables;
     if (txn->options.isolation != KV_READ_COMMITTED || statement->reads_other_tables)
         return false;
     uint32_t group = list_tables(txn, statement, &tables);
-    struct txn_group *g = group ? txn_local_group(txn->kv, group) : NULL;
-    if (!g || g->leading || !read_index_replica(txn->kv, group))
+    if (!group || !kv_group_is_remote(txn->kv, group))
         return false;
-    hlc_time ts = OPTIMIZATION(read_leases) ? use_leases(g, &tables) : 0;
+    hlc_time ts = OPTIMIZATION(read_leases) ? use_leases(task, txn->kv, group, &tables) : 0;
     if (ts && ts >= txn->read_ts_min) {
         *choice = (struct kv_follower_choice){KV_FOLLOWER_LEASE, group, ts};
         return true;
     }
-    if (!OPTIMIZATION_CHOOSES(follower_reads, statement->n_schemas > 1 &&
+    struct txn_group *g = read_index_replica(txn->kv, group);
+    if (!g ||
+        !OPTIMIZATION_CHOOSES(follower_reads, statement->n_schemas > 1 &&
                                                   !closed_is_paused(&g->closed, &tables,
                                                                     read_index_clock_us(txn->kv))))
         return false;
@@ -83,7 +90,7 @@ void kv_follower_allow_shard_lease(struct kv_txn *txn)
     txn->follower.may_lease_shard = spans_groups && OPTIMIZATION(read_leases);
 }
 
-bool kv_follower_take_shard_lease(const struct kv_scan *scan)
+bool kv_follower_take_shard_lease(struct task *task, const struct kv_scan *scan)
 {
     struct kv_txn *txn = scan->txn;
     const struct kv_schema *table = scan->spec->schema;
@@ -92,12 +99,12 @@ bool kv_follower_take_shard_lease(const struct kv_scan *scan)
         !kv_follower_may_read(txn, table))
         return false;
     uint32_t group = scan->streams[0].group;
-    struct txn_group *g = read_index_replica(txn->kv, group);
-    hlc_time ts = g ? use_leases(g, &(struct table_list){.n = 1, .ids = {table->home}}) : 0;
+    hlc_time ts = use_leases(task, txn->kv, group, &(struct table_list){1, {table->home}});
     if (!ts || ts < txn->read_ts_min)
         return false;
     hlc_time provisional_ts = txn->read_ts;
     txn->oldest_ts = ts < txn->oldest_ts ? ts : txn->oldest_ts;
+    txn->follower.closed_ts = ts;
     kv_txn_adopt_snapshot(txn, group, ts, NULL, 0);
     kv_snapshot_publish(txn);
     if (txn->read_ts < provisional_ts) /* The transaction's timestamp never goes back. */
@@ -106,25 +113,6 @@ bool kv_follower_take_shard_lease(const struct kv_scan *scan)
 }
 
 /* ---- stale snapshots ---- */
-
-/* Returns the group's timestamp for stale reads if it is at most `bound_us` old, and otherwise 0.
- * It is refreshed in the background when half of that time has passed. */
-static hlc_time find_stale_ts(struct txn_group *g, uint64_t bound_us)
-{
-    struct kv *kv = g->kv;
-    uint64_t age_us;
-    hlc_time ts = closed_use_stale(&g->closed, bound_us, read_index_clock_us(kv), &age_us);
-    /* The timestamp is older than its request if a commit was in progress. The age of the request
-     * matters if the hybrid logical clock is ahead of the wall clock, and so does not advance. */
-    uint64_t now_us = hlc_micros(hlc_now(kv->hlc));
-    if (now_us > hlc_micros(ts) + age_us)
-        age_us = now_us - hlc_micros(ts);
-    if (kv->faults & TXN_FAULT_STALENESS_UNBOUNDED && ts)
-        return ts;
-    if (age_us > bound_us / 2)
-        read_index_refresh(g);
-    return age_us <= bound_us ? ts : 0;
-}
 
 struct stale_check {
     struct txn_group *g;
@@ -176,10 +164,30 @@ static bool mark_groups(const struct kv_txn *txn, const struct kv_follower_state
     return true;
 }
 
+/* Returns the stale timestamp of the nearest replica if the statement can be read at it, or 0. The
+ * snapshot may be older. Its tables exist then, unless the caller finds that its catalog is newer. */
+static hlc_time ask_for_stale_ts(struct task *task, struct kv *kv, uint32_t group,
+                                 const struct kv_follower_statement *statement, uint64_t bound_us)
+{
+    node_id node = nearest_replica_find(kv, group);
+    if (!node)
+        return 0;
+    struct buf question = {0};
+    nearest_replica_begin(&question, REPLICA_STALE, bound_us);
+    for (uint32_t i = 0; i < statement->n_schemas; i++) {
+        const struct kv_schema *schema = statement->schemas[i];
+        for (uint16_t shard = 0; !kv_is_temp(schema->id) && shard < schema->n_shards; shard++)
+            if (kv_group_of(kv, schema, shard) == group)
+                nearest_replica_add(&question, schema, shard);
+    }
+    return nearest_replica_ask(task, kv, node, group, &question);
+}
+
 /* Returns the oldest of the timestamps of the groups that are read, HLC_MAX if there are none, or 0
  * if one of them has no timestamp. With `may_read_any`, all other local groups count if they have
  * one. Every local group is told about the read, so that other tables are available later too. */
-static hlc_time choose_stale_ts(struct task *task, struct kv *kv, const bool *is_read,
+static hlc_time choose_stale_ts(struct task *task, struct kv *kv,
+                                const struct kv_follower_statement *statement, const bool *is_read,
                                 uint32_t n_groups, bool may_read_any, uint64_t bound_us)
 {
     hlc_time oldest = HLC_MAX;
@@ -188,7 +196,9 @@ static hlc_time choose_stale_ts(struct task *task, struct kv *kv, const bool *is
         /* The newest data costs no message if this node leads the group. */
         if (g && g->leading && (is_read[group] || may_read_any))
             read_index_request(task, g, &(struct table_list){0});
-        hlc_time ts = g ? find_stale_ts(g, bound_us) : 0;
+        hlc_time ts = g                ? read_index_find_stale(g, bound_us)
+                      : is_read[group] ? ask_for_stale_ts(task, kv, group, statement, bound_us)
+                                       : 0;
         if (ts < oldest && (is_read[group] || (may_read_any && ts)))
             oldest = ts;
     }
@@ -212,11 +222,13 @@ bool kv_follower_choose_stale(struct task *task, struct kv_txn *txn,
         return true;
     }
     bool may_read_any = keeps_snapshot || statement->reads_other_tables;
-    hlc_time ts = choose_stale_ts(task, kv, is_read, n_groups, may_read_any, staleness_us);
+    hlc_time ts =
+        choose_stale_ts(task, kv, statement, is_read, n_groups, may_read_any, staleness_us);
     if (!ts || ts < txn->read_ts_min || (ts == HLC_MAX && may_read_any))
         return false;
     for (uint32_t group = 1; group <= n_groups; group++)
-        if (is_read[group] && !has_rows_at(task, kv, group, statement, ts))
+        if (is_read[group] && read_index_replica(kv, group) &&
+            !has_rows_at(task, kv, group, statement, ts))
             return false;
     *choice = (struct kv_follower_choice){.kind = KV_FOLLOWER_STALE, .ts = ts == HLC_MAX ? 0 : ts};
     return true;
@@ -241,7 +253,7 @@ bool kv_follower_take_snapshot(struct kv_txn *txn)
         txn->follower.start ? txn->follower.start->choice : NULL;
     if (!choice || !choice->ts)
         return false;
-    txn->read_ts = choice->ts;
+    txn->read_ts = txn->follower.closed_ts = choice->ts;
     if (!txn->oldest_ts || choice->ts < txn->oldest_ts)
         txn->oldest_ts = choice->ts;
     txn->n_pending = 0;

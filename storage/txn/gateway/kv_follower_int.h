@@ -20,7 +20,7 @@ bool kv_follower_may_read(const struct kv_txn *txn, const struct kv_schema *sche
 bool kv_follower_take_snapshot(struct kv_txn *txn);
 /* Returns true if a read lease gives the deferred snapshot of a scan with a single remote stream,
  * and publishes that snapshot. */
-bool kv_follower_take_shard_lease(const struct kv_scan *scan);
+bool kv_follower_take_shard_lease(struct task *task, const struct kv_scan *scan);
 /* Sends a TXN_OP_OPEN of a statement for which txn->follower.start is set. */
 int kv_follower_open_group(struct task *task, struct kv_txn *txn, struct txn_call *call,
                            struct txn_result *result, struct err *err) MUST_CHECK;
@@ -40,5 +40,17 @@ bool kv_stream_prefers_follower(struct kv_stream *s);
 /* Sets s->local if the local replica can serve the stream from a closed timestamp. It may ask the
  * leader for one first. */
 int kv_stream_open_follower(struct task *task, struct kv_stream *s, struct err *err) MUST_CHECK;
+/* Returns another node in this region whose replica is expected to serve the stream, or 0. */
+node_id kv_stream_find_nearest(const struct kv_stream *s);
+
+/* Returns whether a replica may serve the group's part of the table as that of a reference table. */
+bool kv_reference_may_read(const struct kv_txn *txn, const struct kv_schema *schema,
+                           uint32_t group);
+/* Fills txn->follower.references for a statement that begins. */
+void kv_reference_name(struct kv_txn *txn, const struct kv_schema *const *schemas,
+                       uint32_t n_schemas, const uint8_t *modes);
+/* Returns the lowest snapshot that the group allows if leases make it unnecessary to ask its leader
+ * (F11), and otherwise 0. */
+hlc_time kv_reference_open(struct task *task, struct kv_txn *txn, uint32_t group);
 
 #endif

@@ -6,6 +6,7 @@
 #include "storage/kv_commit_ticket.h"
 #include "storage/tablet/store_requests.h"
 #include "storage/txn/gateway/kv_follower_int.h"
+#include "storage/txn/route/nearest_replica.h"
 
 /* A snapshot asks for a read index after two remote scans in a group, and again after every eight
  * more if that was in vain. */
@@ -26,20 +27,33 @@ static bool needs_lock_check(const struct kv_stream *s)
     return false;
 }
 
-/* Returns the local replica if the stream may be read there once its snapshot is closed. */
-static struct txn_group *find_replica(const struct kv_stream *s)
+/* Returns whether a replica may serve the stream once its snapshot is closed. */
+static bool may_leave_leader(const struct kv_stream *s)
 {
     const struct kv_scan *scan = s->scan;
     const struct kv_schema *schema = s->spec.schema;
-    struct txn_group *g = txn_local_group(scan->kv, s->group);
-    if (!g || (g->leading && scan->read.read_ts > atomic_load(&g->closed.newest)))
-        return NULL;
-    bool may_read = scan->txn ? kv_follower_may_read(scan->txn, schema) && !needs_lock_check(s)
+    bool may_read = scan->txn ? (kv_follower_may_read(scan->txn, schema) && !needs_lock_check(s)) ||
+                                    kv_reference_may_read(scan->txn, schema, s->group)
                               : !scan->read.has_writes && schema->home >= PLACE_SYSTEM_STORAGES;
     return may_read && !scan->spec->lock && scan->read.isolation != KV_SERIALIZABLE &&
-                   kv_read_is_opened(&scan->read, s->group)
-               ? g
-               : NULL;
+           kv_read_is_opened(&scan->read, s->group);
+}
+
+/* Returns the local replica if the stream may be read there once its snapshot is closed. */
+static struct txn_group *find_replica(const struct kv_stream *s)
+{
+    struct txn_group *g = txn_local_group(s->scan->kv, s->group);
+    if (!g || (g->leading && s->scan->read.read_ts > atomic_load(&g->closed.newest)))
+        return NULL;
+    return may_leave_leader(s) ? g : NULL;
+}
+
+node_id kv_stream_find_nearest(const struct kv_stream *s)
+{
+    const struct kv_scan *scan = s->scan;
+    bool is_expected = (scan->txn && scan->read.read_ts == scan->txn->follower.closed_ts) ||
+                       reference_set_has(&scan->kv->references, s->group, s->spec.schema->home);
+    return is_expected && may_leave_leader(s) ? nearest_replica_find(scan->kv, s->group) : 0;
 }
 
 static bool is_closed(struct txn_group *g, const struct kv_stream *s)

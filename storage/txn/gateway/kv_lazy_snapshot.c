@@ -9,6 +9,7 @@
 #include "storage/kv_statement_snapshot.h"
 #include "storage/txn/gateway/kv_certify.h"
 #include "storage/txn/route/kv_clock.h"
+#include "storage/txn/route/nearest_replica.h"
 
 static bool has_many_groups(const struct kv_snapshot_request *request)
 {
@@ -21,7 +22,7 @@ bool kv_lazy_snapshot_is_chosen(const struct kv_txn *txn, const struct kv_snapsh
     if (store_level(txn->kv->store) < KV_LEVEL_SCALE_OUT)
         return false;
     if (!is_for_every_table)
-        return has_many_groups(request);
+        return has_many_groups(request) && !kv_clock_is_far(txn->kv);
     if (request->group_count >= OPTIMIZATION(lazy_snapshot_groups) ||
         (txn->serial && txn->serial->is_lazy))
         return true;
@@ -122,6 +123,44 @@ int kv_lazy_snapshot_acquire(struct task *task, struct kv_txn *txn,
     return 0;
 }
 
+/* Returns whether a group in this region has named each of the snapshot's undecided transactions. */
+static bool are_pending_near(const struct kv_txn *txn, const struct kv_read *read)
+{
+    for (uint32_t i = 0; i < read->n_pending; i++)
+        if (!read->pending[i].group || txn_group_is_far(txn->kv, read->pending[i].group))
+            return false;
+    return true;
+}
+
+/* Returns whether the transaction's snapshot may still name an undecided transaction of `read`. */
+static bool is_any_pending(const struct kv_txn *txn, const struct kv_read *read)
+{
+    for (const struct kv_pending *now = txn->pending; now < txn->pending + txn->n_pending; now++)
+        for (uint32_t i = 0; i < read->n_pending; i++)
+            if (!now->group || kv_txn_id_equal(&now->txn, &read->pending[i].txn))
+                return true;
+    return false;
+}
+
+/* Acquires the snapshot again until the undecided transactions of `read` are resolved, or the clock
+ * has answered. Those that are new were prepared after the statement began, so they cannot have
+ * been acknowledged before it (R16). */
+static int outlast_pending(struct task *task, struct kv_txn *txn, const struct kv_read *read,
+                           const struct kv_clock_request *clock, bool *is_final, struct err *err)
+{
+    for (uint64_t pause_ns = TXN_MS; !kv_clock_request_is_over(txn->core, clock);
+         pause_ns += pause_ns / 2) {
+        if (kv_txn_open_groups(task, txn, true, read->opened, read->n_opened, false, err))
+            return err->code;
+        *is_final = !txn->n_pending || !is_any_pending(txn, read);
+        if (*is_final)
+            return 0;
+        if (task_sleep(task, pause_ns, err))
+            return err->code;
+    }
+    return 0;
+}
+
 int kv_read_finalize(struct task *task, struct kv_txn *txn, struct kv_read *read, struct err *err)
 {
     assert(txn->options.isolation == KV_READ_COMMITTED && txn->read_ts >= read->read_ts);
@@ -132,6 +171,15 @@ int kv_read_finalize(struct task *task, struct kv_txn *txn, struct kv_read *read
     }
     struct kv_clock_request clock = kv_clock_request_start(txn->core);
     hlc_time bound;
+    bool is_final = false;
+    if (kv_clock_is_far(txn->kv) && are_pending_near(txn, read) &&
+        outlast_pending(task, txn, read, &clock, &is_final, err))
+        return err->code;
+    if (is_final) {
+        txn->n_pending = 0;
+        kv_txn_copy_snapshot(txn, read);
+        return 0;
+    }
     if (kv_clock_request_wait(task, txn, &clock, &bound, err))
         return err->code;
     txn->read_ts = bound > txn->read_ts ? bound : txn->read_ts;

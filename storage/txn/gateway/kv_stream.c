@@ -11,6 +11,7 @@
 #include "storage/txn/gateway/kv_scan.h"
 #include "storage/txn/leader/txn_leader.h"
 #include "storage/txn/leader/txn_scan_list.h"
+#include "storage/txn/route/nearest_replica.h"
 #include "storage/txn/route/txn_buffer.h"
 
 static void note_retry(struct kv_stream *s, uint8_t retry)
@@ -247,7 +248,10 @@ static int send_request(struct task *task, const struct kv_stream *s, uint16_t f
         .body = take_request->data,
         .body_len = take_request->len,
     };
-    int code = txn_send(task, s->scan->kv, &call, true, result, err);
+    node_id nearest = flags ? 0 : kv_stream_find_nearest(s);
+    int code = nearest && nearest_replica_send(task, s->scan->kv, nearest, call, result)
+                   ? 0
+                   : txn_send(task, s->scan->kv, &call, true, result, err);
     s->scan->stats.remote_requests++;
     s->scan->stats.remote_bytes += take_request->len;
     buf_done(take_request);
@@ -395,7 +399,7 @@ static bool may_join_list(const struct kv_stream *s)
     bool is_short =
         (rows_max && rows_max < BATCH_ROWS) || first->point || (first->start_len && first->end);
     return OPTIMIZATION_CHOOSES(scan_lists, is_short) &&
-           store_level(s->scan->kv->store) >= SCAN_LIST_LEVEL;
+           store_level(s->scan->kv->store) >= SCAN_LIST_LEVEL && !kv_stream_find_nearest(s);
 }
 
 /* Adds the stream to the list of `first`, and returns false if that is full. */

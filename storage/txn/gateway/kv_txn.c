@@ -75,6 +75,7 @@ void kv_txn_free(struct kv_txn *txn)
     buf_done(&txn->rolled_back);
     buf_done(&txn->named);
     buf_done(&txn->named_groups);
+    buf_done(&txn->follower.references);
     arena_done(&txn->arena);
     mem_budget_track(BUDGET_TABLETS, &txn->new_tablet_bytes, 0);
     mem_budget_free(BUDGET_WRITES, txn);
@@ -257,6 +258,7 @@ struct opening {
     uint32_t group;
     bool names; /* ... what the statement does, to meet table locks before its snapshot */
     bool is_below_commits;
+    bool is_leased; /* Whether to try the leases of reference tables, and then whether they held. */
     uint8_t retry;
     hlc_time clock;
     struct buf pending; /* see TXN_OP_OPEN */
@@ -267,6 +269,10 @@ static int open_group(struct task *task, struct opening *o, struct err *err)
 {
     struct txn_call call;
     struct txn_result result = {0};
+    o->clock = o->is_leased ? kv_reference_open(task, o->txn, o->group) : 0;
+    o->is_leased = o->clock != 0;
+    if (o->is_leased)
+        return 0;
     kv_txn_call_init(o->txn, find_part(o->txn, o->group), TXN_OP_OPEN, o->group, &call);
     call.flags = o->is_below_commits ? TXN_CALL_BELOW_COMMITS : 0;
     if (o->names) {
@@ -454,13 +460,17 @@ int kv_txn_open_groups(struct task *task, struct kv_txn *txn, bool names, const 
         openings[i].group = groups[i];
         openings[i].names = names;
         openings[i].is_below_commits = names && !all && kv_txn_precedes_commits(txn);
+        openings[i].is_leased = names && !all && txn->follower.references.len;
     }
     int code = n ? open_groups(task, txn, openings, n, err) : 0;
     for (uint32_t i = 0; i < n && code; i++)
         if (openings[i].retry)
             kv_txn_fail(txn, openings[i].retry);
     if (!code) {
-        hlc_time ts = n ? 0 : hlc_now(txn->kv->hlc);
+        bool has_asked = false;
+        for (uint32_t i = 0; i < n; i++)
+            has_asked |= !openings[i].is_leased;
+        hlc_time ts = has_asked ? 0 : hlc_now(txn->kv->hlc);
         ts = ts > txn->read_ts_min ? ts : txn->read_ts_min;
         for (uint32_t i = 0; i < n; i++)
             ts = openings[i].clock > ts ? openings[i].clock : ts;
@@ -583,6 +593,7 @@ static void name_storages(struct kv_txn *txn, const struct kv_schema *const *sch
     }
     for (uint32_t i = 0; i < n; i++)
         buf_put_le32(&txn->named_groups, groups[i]);
+    kv_reference_name(txn, schemas, n_schemas, modes);
 }
 
 /* Fails if the transaction has rewritten one of the tables with rows that its snapshot must not see

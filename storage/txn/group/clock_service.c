@@ -50,7 +50,8 @@ int txn_eval_clock(struct txn_group *g, const struct txn_call *call, struct txn_
 {
     struct kv *kv = g->kv;
     struct clock_service *service = &g->clock_service;
-    if (call->body_len != 8 || call->group != PLACE_SYSTEM_GROUP)
+    bool is_for_commits = call->body_len == 9;
+    if ((call->body_len != 8 && !is_for_commits) || call->group != PLACE_SYSTEM_GROUP)
         return err_set(err, ERR_PROTOCOL_VIOLATION, "request to the clock service is malformed");
     clock_service_maintain(g);
 
@@ -64,7 +65,8 @@ int txn_eval_clock(struct txn_group *g, const struct txn_call *call, struct txn_
     service->lead_us = later(service->lead_us, (int64_t)wall_us - now_us);
 
     int64_t promised_us = now_us + later(service->lead_us, service->earlier_lead_us);
-    hlc_merge_trusted(kv->hlc, hlc_make((uint64_t)promised_us, 0));
+    if (!is_for_commits)
+        hlc_merge_trusted(kv->hlc, hlc_make((uint64_t)promised_us, 0));
     result->clock = hlc_now(kv->hlc);
     buf_put_le64(&result->body, (uint64_t)(now_us + service->lead_us));
     buf_put_u8(&result->body, service->ready_ns && env_mono_ns(kv->env) >= service->ready_ns);

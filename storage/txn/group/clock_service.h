@@ -1,11 +1,16 @@
 /* clock_service.h: a clock at the leader of the system group that is above every acknowledged
  * commit (transactions.md, R14 and R15). tests/model/clock_explorer.c checks the protocol.
  *
- *     TXN_OP_CLOCK  request   the sender's wall clock in microseconds (u64)
+ *     TXN_OP_CLOCK  request   the sender's wall clock in microseconds (u64), and from REGION_LEVEL
+ *                             on optionally one byte that says that no snapshot will use the answer
  *                   response  base in microseconds (u64), whether snapshots may use the clock (u8)
  *
  * The clock itself is the one that every response carries. The service promises that its clock
  * stays above the base plus the time that has passed since the response.
+ *
+ * A node in another region adds a lead to its wall clock, which makes up for the time that the
+ * response takes. The promise then runs ahead of the real time, as if that node's clock were fast.
+ * Only the requests of snapshots move the hybrid clocks there.
  */
 #ifndef CAIRN_STORAGE_TXN_CLOCK_SERVICE_H
 #define CAIRN_STORAGE_TXN_CLOCK_SERVICE_H

@@ -1,6 +1,9 @@
 #include "storage/txn/group/closed_timestamps.h"
 
+#include <stdlib.h>
+
 #include "base/config/optimization.h"
+#include "base/mem.h"
 
 enum {
     COUNTING_US = 1000000, /* read_lease_reads counts the reads within this time. */
@@ -8,6 +11,11 @@ enum {
     FORCED_LEASE_REQUEST_PAUSE_US = 5000,
     READ_INDEX_PAUSE_US = 1000000,
     STALE_IDLE_US = 60000000,
+};
+
+struct reference_lease {
+    hlc_time granted_ts;
+    uint64_t until_us;
 };
 
 bool table_list_add(struct table_list *list, uint64_t id)
@@ -24,10 +32,13 @@ bool table_list_add(struct table_list *list, uint64_t id)
 void closed_init(struct closed_timestamps *c)
 {
     lock_init(&c->lock);
+    intmap_init(&c->references);
 }
 
 void closed_done(struct closed_timestamps *c)
 {
+    closed_expire_references(c, UINT64_MAX);
+    intmap_done(&c->references);
     lock_done(&c->lock);
 }
 
@@ -68,6 +79,11 @@ bool closed_covers(struct closed_timestamps *c, uint64_t table, hlc_time ts, uin
     lock_take(&c->lock);
     const struct closed_table *entry = find_table(c, table);
     bool covers = ts <= c->group_ts || (entry && ts <= entry->ts);
+    const struct reference_lease *lease = covers ? NULL : intmap_get(&c->references, table);
+    if (lease && ts <= reference_limit(lease->granted_ts)) {
+        raise_to(&c->promised_ts, ts);
+        covers = true;
+    }
     *index = c->index;
     lock_give(&c->lock);
     return covers;
@@ -79,6 +95,18 @@ struct read_index_start closed_start_request(struct closed_timestamps *c, uint64
     struct read_index_start start = {now_us, c->index, c->revocations};
     lock_give(&c->lock);
     return start;
+}
+
+static void store_reference(struct closed_timestamps *c, uint64_t table, hlc_time ts,
+                            uint64_t sent_us)
+{
+    struct reference_lease *lease = intmap_get(&c->references, table);
+    if (!lease) {
+        lease = mem_zalloc(1, sizeof *lease);
+        intmap_put(&c->references, table, lease);
+    }
+    raise_to(&lease->granted_ts, ts);
+    raise_to(&lease->until_us, sent_us + REFERENCE_LEASE_US);
 }
 
 void closed_store(struct closed_timestamps *c, const struct table_list *tables,
@@ -96,6 +124,13 @@ void closed_store(struct closed_timestamps *c, const struct table_list *tables,
     }
     bool accepts_leases = c->revocations == start->revocations || ignores_revocations;
     for (uint32_t i = 0; i < tables->n; i++) {
+        if (response->is_for_references) {
+            if (!response->is_leased[i] || !accepts_leases)
+                continue;
+            store_reference(c, tables->ids[i], response->table_ts[i], start->sent_us);
+            raise_to(&newest, reference_limit(response->table_ts[i]));
+            continue;
+        }
         struct closed_table *table = use_table(c, tables->ids[i], start->sent_us);
         raise_to(&table->ts, response->table_ts[i]);
         raise_to(&newest, response->table_ts[i]);
@@ -175,13 +210,37 @@ hlc_time closed_use_leases(struct closed_timestamps *c, const struct table_list 
     return are_leased ? ts : 0;
 }
 
-void closed_revoke_lease(struct closed_timestamps *c, uint64_t table)
+hlc_time closed_revoke_lease(struct closed_timestamps *c, uint64_t table)
 {
     lock_take(&c->lock);
     struct closed_table *entry = find_table(c, table);
     if (entry)
         entry->lease_until_us = 0;
+    free(intmap_remove(&c->references, table));
     c->revocations++;
+    hlc_time promised_ts = c->promised_ts;
+    lock_give(&c->lock);
+    return promised_ts;
+}
+
+hlc_time closed_find_reference(struct closed_timestamps *c, uint64_t table, uint64_t at_us)
+{
+    lock_take(&c->lock);
+    const struct reference_lease *lease = intmap_get(&c->references, table);
+    hlc_time ts = lease && at_us < lease->until_us ? lease->granted_ts : 0;
+    lock_give(&c->lock);
+    return ts;
+}
+
+void closed_expire_references(struct closed_timestamps *c, uint64_t now_us)
+{
+    lock_take(&c->lock);
+    for (size_t i = 0; i < c->references.entry_count; i++) {
+        const struct intmap_entry *entry = &c->references.entries[i];
+        const struct reference_lease *lease = entry->value;
+        if (lease && now_us >= lease->until_us)
+            free(intmap_remove(&c->references, entry->key));
+    }
     lock_give(&c->lock);
 }
 

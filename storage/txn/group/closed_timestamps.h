@@ -1,10 +1,13 @@
 /* closed_timestamps.h: the timestamps up to which a replica may serve reads without its leader, and
- * the read leases that its node holds (transactions.md, F1 to F8). Pure.
+ * the read leases that its node holds (transactions.md, F1 to F8, F11 and F12). Pure.
  *
  * A timestamp is closed for a table if every version of the table's rows at or below it is in the
  * tablets of a replica that has applied the log up to a known index. This stays true forever. The
  * leader reports one closed timestamp for the whole group, and a possibly later one for each table
  * that it was asked about.
+ *
+ * The lease of a reference table also closes the timestamps up to its *limit*, which is in the
+ * future. A revocation takes that back, except for those that a read has used.
  *
  * Any core may call these functions. `now_us` is the time since the machine booted.
  */
@@ -13,6 +16,7 @@
 
 #include <stdatomic.h>
 
+#include "base/hashmap.h"
 #include "base/lock.h"
 #include "storage/kv.h"
 
@@ -20,7 +24,14 @@ enum {
     CLOSED_TABLES_MAX = 64, /* The number of tables that a replica keeps track of. */
     TABLE_LIST_MAX = 16,
     READ_LEASE_US = 500000,
+    REFERENCE_LEASE_US = 3000000,
 };
+
+/* Returns the limit of a reference table's lease that was granted at `ts`. */
+static inline hlc_time reference_limit(hlc_time ts)
+{
+    return ts + hlc_make(REFERENCE_LEASE_US, 0);
+}
 
 struct table_list {
     uint32_t n;
@@ -33,6 +44,7 @@ struct read_index {
     hlc_time group_ts;
     hlc_time table_ts[TABLE_LIST_MAX];
     bool is_leased[TABLE_LIST_MAX];
+    bool is_for_references; /* The leases are those of reference tables. */
 };
 
 /* The replica's state at the time when a read index request was sent. */
@@ -66,6 +78,8 @@ struct closed_timestamps {
     uint64_t stale_until_us, stale_bound_us, stale_sent_us;
     hlc_time stale_ts;
     struct closed_table tables[CLOSED_TABLES_MAX];
+    struct intmap references; /* Maps a reference table to its lease. */
+    hlc_time promised_ts;     /* The largest snapshot that only such a lease has closed. */
 };
 
 /* Adds a table unless the list has it. Returns false if the list is full. */
@@ -95,7 +109,14 @@ bool closed_is_paused(struct closed_timestamps *c, const struct table_list *tabl
  * caller should request or renew. */
 hlc_time closed_use_leases(struct closed_timestamps *c, const struct table_list *tables,
                            uint64_t now_us, uint64_t round_trip_us, struct table_list *wanted);
-void closed_revoke_lease(struct closed_timestamps *c, uint64_t table);
+/* Gives up the table's lease, and returns a timestamp above which its next write must commit. */
+hlc_time closed_revoke_lease(struct closed_timestamps *c, uint64_t table);
+
+/* If the lease of the reference table lasts beyond `at_us`, this returns a timestamp at or above
+ * all commits of the table, and otherwise 0. */
+hlc_time closed_find_reference(struct closed_timestamps *c, uint64_t table, uint64_t at_us);
+/* Frees the leases of reference tables that have expired. */
+void closed_expire_references(struct closed_timestamps *c, uint64_t now_us);
 
 /* Announces stale reads that accept an age of `bound_us`. Returns the timestamp for them, or 0.
  * *age_us is the time since that timestamp was requested. */

@@ -29,6 +29,7 @@
 #include "storage/txn/group/clock_state.h"
 #include "storage/txn/group/exported_snapshots.h"
 #include "storage/txn/group/kv_part.h"
+#include "storage/txn/group/reference_set.h"
 #include "storage/txn/group/temp_storage.h"
 
 enum txn_method {
@@ -127,6 +128,7 @@ struct kv {
     /* The table sizes of each group (kv_size.h), protected by sizes_lock. */
     struct kv_sizes *sizes[PLACE_DATA_GROUPS_MAX + 2];
     struct temp_map temps;
+    struct reference_set references;
 };
 
 /* A strong table lock that was granted to the transaction. */
@@ -181,6 +183,10 @@ struct kv_locked_ahead {
 struct kv_follower_state {
     const struct kv_follower_start *start; /* Set while a statement begins on a follower. */
     hlc_time stale_ts;                     /* The last snapshot that was chosen as a stale one. */
+    hlc_time closed_ts; /* The last snapshot that was a replica's closed timestamp. */
+    /* The statement's tables in the groups in which it only reads reference tables, as an array of
+     * struct reference. */
+    struct buf references;
     /* The number of scans at the snapshot `counted_ts` that went to a leader, hashed by group. */
     hlc_time counted_ts;
     uint8_t remote_scans[16];

@@ -8,23 +8,39 @@
 #include "storage/tablet/node_fan_out.h"
 
 enum {
-    METHOD_REVOKE = 205, /* The request is a group (u32) and a table (u64). */
+    METHOD_REVOKE = 205,
+    REVOCATION_BYTES = 12, /* Both the request and the response have this size. */
     /* How long the leader honors a lease. The excess allows for clocks that run at different rates.
      */
     HONORED_US = READ_LEASE_US + READ_LEASE_US / 50,
+    REFERENCE_HONORED_US = REFERENCE_LEASE_US + REFERENCE_LEASE_US / 50,
     UNWRITTEN_US = 1000000, /* A table gets leases if it has not been written for this long. */
     UNUSED_US = 5000000,
     RETRY_US = 10000,
     TABLES_MAX = 256,
 };
 
+struct lease {
+    uint64_t until_us;
+    hlc_time limit_ts; /* It outlasts `until_us`, and is 0 unless the table is a reference table. */
+    uint32_t boot_epoch;
+};
+
 struct leased_table {
     uint64_t id;
     uint64_t requested_us, granted_us, written_us;
-    uint64_t inherited_until_us; /* Until then, an earlier leader's lease may be in use. */
-    bool is_logging;             /* An entry that writes or removes the 'L' key is in flight. */
-    uint64_t held_until_us[TXN_NODES_MAX + 1];
+    /* Until then, a lease of an earlier leader, or of a holder's earlier process, may be in use. */
+    uint64_t inherited_until_us;
+    hlc_time inherited_limit_ts;
+    bool is_logging; /* An entry that writes or removes the 'L' key is in flight. */
+    bool has_limits; /* The table may have been leased as a reference table. */
+    struct lease leases[TXN_NODES_MAX + 1];
 };
+
+static uint64_t larger(uint64_t a, uint64_t b)
+{
+    return a > b ? a : b;
+}
 
 static uint64_t clock_us(const struct txn_group *g)
 {
@@ -58,8 +74,18 @@ void read_leases_start(struct txn_group *g)
     group_state_seek(g->group, &it, "L", 1, NULL, 0);
     while (group_state_next(&it, &item)) {
         struct leased_table *table = add_table(g, load_be64(item.key + 1));
-        if (!(g->kv->faults & TXN_FAULT_READ_LEASE_FORGOTTEN))
-            table->inherited_until_us = clock_us(g) + HONORED_US;
+        if (g->kv->faults & TXN_FAULT_READ_LEASE_FORGOTTEN)
+            continue;
+        table->inherited_until_us = clock_us(g) + HONORED_US;
+        table->has_limits = item.value_len > 0;
+        if (!table->has_limits)
+            continue;
+        /* The longer wait lets the wall clock reach the limit, so that the clock need not jump. */
+        hlc_time now = hlc_now(g->kv->hlc), start_ts = larger(g->read_floor, now);
+        uint64_t lead_us = hlc_micros(start_ts) - hlc_micros(now);
+        table->inherited_limit_ts = reference_limit(start_ts);
+        table->inherited_until_us = clock_us(g) + REFERENCE_HONORED_US +
+                                    (lead_us < g->kv->offset_us ? lead_us : g->kv->offset_us);
     }
 }
 
@@ -72,12 +98,13 @@ void read_leases_stop(struct txn_group *g)
 
 /* ---- granting ---- */
 
-static bool is_logged(const struct txn_group *g, uint64_t table)
+static bool is_logged(const struct txn_group *g, uint64_t table, bool is_reference)
 {
     uint8_t key[TXN_KEY_MAX];
     const uint8_t *value;
     size_t len;
-    return group_state_get(g->group, key, txn_key_storage(key, 'L', table), &value, &len);
+    return group_state_get(g->group, key, txn_key_storage(key, 'L', table), &value, &len) &&
+           (len || !is_reference);
 }
 
 /* Writes (LOCK_OP_PUT) or removes (LOCK_OP_DELETE) the table's 'L' key, if the log takes the entry.
@@ -90,7 +117,10 @@ static void log_key(struct task *task, struct txn_group *g, struct leased_table 
     uint8_t status;
     raft_term term = g->term;
     txn_command_begin(&entry, &(struct txn_command){.kind = TXN_LEASE, .n_items = 1}, NULL);
-    txn_item_put(&entry, &(struct txn_item){.storage = table->id, .op = op});
+    txn_item_put(&entry, &(struct txn_item){.storage = table->id,
+                                            .op = op,
+                                            .data = (const uint8_t *)"R",
+                                            .data_len = op == LOCK_OP_PUT && table->has_limits});
     table->is_logging = true;
     (void)!txn_group_propose(task, g, &entry, &status, &answer, &err);
     buf_done(&entry);
@@ -100,10 +130,11 @@ static void log_key(struct task *task, struct txn_group *g, struct leased_table 
 }
 
 /* Returns whether the table has neither a recent write, nor an uncommitted one, nor a strong lock.
- */
-static bool is_quiet(const struct txn_group *g, const struct leased_table *table)
+ * A recent write does not count for a reference table. */
+static bool is_quiet(const struct txn_group *g, const struct leased_table *table, bool is_reference)
 {
-    if (clock_us(g) < table->written_us + UNWRITTEN_US && !OPTIMIZATION_IS_FORCED(read_leases))
+    if (!is_reference && clock_us(g) < table->written_us + UNWRITTEN_US &&
+        !OPTIMIZATION_IS_FORCED(read_leases))
         return false;
     if (lock_table_find(&g->locks, table->id, LOCK_SHARD_CHANGES, "", 0))
         return false;
@@ -115,28 +146,43 @@ static bool is_quiet(const struct txn_group *g, const struct leased_table *table
     return true;
 }
 
-void read_leases_prepare(struct task *task, struct txn_group *g, uint64_t id)
+void read_leases_prepare(struct task *task, struct txn_group *g, uint64_t id, bool is_reference)
 {
     struct leased_table *table = intmap_get(&g->leased_tables, id);
-    if (!g->leading || (!table && g->leased_tables.count >= TABLES_MAX))
+    if (!g->leading || (!table && !is_reference && g->leased_tables.count >= TABLES_MAX))
         return;
     if (!table)
         table = add_table(g, id);
     table->requested_us = clock_us(g);
-    if (table->is_logging || is_logged(g, id) || !is_quiet(g, table))
+    if (table->is_logging || is_logged(g, id, is_reference) || !is_quiet(g, table, is_reference))
         return;
+    table->has_limits |= is_reference;
     table->granted_us = clock_us(g);
     log_key(task, g, table, LOCK_OP_PUT);
 }
 
-bool read_leases_grant(struct txn_group *g, uint64_t id, node_id node)
+bool read_leases_grant(struct txn_group *g, uint64_t id, const struct kv_txn_id *holder,
+                       hlc_time limit_ts)
 {
     struct leased_table *table = intmap_get(&g->leased_tables, id);
-    if (!table || table->is_logging || !is_logged(g, id) || !is_quiet(g, table) ||
-        node == g->kv->self || node > TXN_NODES_MAX)
+    bool is_reference = limit_ts != 0;
+    if (!table || table->is_logging || !is_logged(g, id, is_reference) ||
+        !is_quiet(g, table, is_reference) || holder->gateway == g->kv->self ||
+        holder->gateway > TXN_NODES_MAX)
         return false;
+    struct lease *lease = &table->leases[holder->gateway];
+    if (lease->limit_ts && lease->boot_epoch != holder->boot_epoch) {
+        table->inherited_until_us = larger(table->inherited_until_us, lease->until_us);
+        table->inherited_limit_ts = larger(table->inherited_limit_ts, lease->limit_ts);
+    }
     table->granted_us = clock_us(g);
-    table->held_until_us[node] = table->granted_us + HONORED_US;
+    table->has_limits |= is_reference;
+    /* Each grant changes this time, by which revoke_at_node recognizes it. */
+    lease->until_us =
+        larger(lease->until_us + 1,
+               table->granted_us + (is_reference ? REFERENCE_HONORED_US : HONORED_US));
+    lease->limit_ts = larger(lease->limit_ts, limit_ts);
+    lease->boot_epoch = holder->boot_epoch;
     return true;
 }
 
@@ -145,7 +191,7 @@ bool read_leases_grant(struct txn_group *g, uint64_t id, node_id node)
 static node_id find_holder(const struct leased_table *table, uint64_t now_us)
 {
     for (node_id node = 1; node <= TXN_NODES_MAX; node++)
-        if (now_us < table->held_until_us[node])
+        if (now_us < table->leases[node].until_us)
             return node;
     return 0;
 }
@@ -153,13 +199,24 @@ static node_id find_holder(const struct leased_table *table, uint64_t now_us)
 static bool may_be_held(const struct leased_table *table, uint64_t now_us)
 {
     return now_us < table->inherited_until_us ||
-           (now_us < table->granted_us + HONORED_US && find_holder(table, now_us));
+           ((table->has_limits || now_us < table->granted_us + HONORED_US) &&
+            find_holder(table, now_us));
 }
 
-static bool send_revocation(struct task *task, struct txn_group *g, uint64_t table, node_id node,
-                            uint64_t timeout_us)
+/* Returns the largest limit of the leases that have not been given up, or 0. */
+static hlc_time find_limit(const struct leased_table *table)
 {
-    uint8_t request[12];
+    hlc_time limit_ts = table->inherited_limit_ts;
+    for (node_id node = 1; table->has_limits && node <= TXN_NODES_MAX; node++)
+        limit_ts = larger(limit_ts, table->leases[node].limit_ts);
+    return limit_ts;
+}
+
+/* Returns whether the node has given up the lease. */
+static bool send_revocation(struct task *task, struct txn_group *g, uint64_t table, node_id node,
+                            const struct lease *lease, uint64_t timeout_us)
+{
+    uint8_t request[REVOCATION_BYTES];
     struct rpc_reply reply;
     struct err err;
     store_le32(request, group_id(g->group));
@@ -172,8 +229,13 @@ static bool send_revocation(struct task *task, struct txn_group *g, uint64_t tab
                             .timeout_ns = timeout_us * 1000};
     if (rpc_call(task, g->kv->rpc, &call, &reply, &err))
         return false;
+    /* A holder that has restarted has forgotten the snapshots that it has served. */
+    bool is_known =
+        reply.msg_len == REVOCATION_BYTES && load_le32(reply.msg + 8) == lease->boot_epoch;
+    if (is_known && lease->limit_ts)
+        hlc_merge_trusted(g->kv->hlc, load_le64(reply.msg));
     rpc_reply_done(&reply);
-    return true;
+    return is_known || !lease->limit_ts;
 }
 
 struct revocation {
@@ -186,17 +248,18 @@ static int revoke_at_node(struct task *task, void *arg, uint32_t node, struct er
 {
     struct revocation *r = arg;
     struct leased_table *table = intmap_get(&r->g->leased_tables, r->table);
-    uint64_t now_us = clock_us(r->g), until_us = table ? table->held_until_us[node] : 0;
-    if (now_us >= until_us)
+    struct lease lease = table ? table->leases[node] : (struct lease){0};
+    uint64_t now_us = clock_us(r->g);
+    if (now_us >= lease.until_us)
         return 0;
-    if (!send_revocation(task, r->g, r->table, node, until_us - now_us)) {
+    if (!send_revocation(task, r->g, r->table, node, &lease, lease.until_us - now_us)) {
         r->must_wait = true;
         return 0;
     }
     /* If the caller's transaction has ended meanwhile, the node may have a new lease. */
     table = intmap_get(&r->g->leased_tables, r->table);
-    if (table && table->held_until_us[node] == until_us)
-        table->held_until_us[node] = 0;
+    if (table && table->leases[node].until_us == lease.until_us)
+        table->leases[node] = (struct lease){0};
     return 0;
 }
 
@@ -207,11 +270,15 @@ int read_leases_revoke(struct task *task, struct txn_group *g, uint64_t id, stru
     while (!code && txn_group_is_leading(g, term)) {
         const struct leased_table *table = intmap_get(&g->leased_tables, id);
         uint64_t now_us = clock_us(g);
-        if (!table || !may_be_held(table, now_us))
+        if (!table)
             break;
+        if (!may_be_held(table, now_us)) {
+            hlc_merge_trusted(g->kv->hlc, find_limit(table));
+            break;
+        }
         struct node_set holders = NODE_SET_EMPTY;
         for (node_id node = 1; node <= TXN_NODES_MAX; node++)
-            if (now_us < table->held_until_us[node])
+            if (now_us < table->leases[node].until_us)
                 node_set_add(&holders, node);
         struct revocation r = {g, id, node_set_is_empty(holders)};
         code = node_fan_out(task, "revoke_lease", holders, revoke_at_node, &r, err);
@@ -221,17 +288,28 @@ int read_leases_revoke(struct task *task, struct txn_group *g, uint64_t id, stru
     return code;
 }
 
+/* Records a write of the table, and returns whether it may be leased. */
+static bool note_write(struct txn_group *g, struct leased_table *table)
+{
+    table->written_us = clock_us(g);
+    if (may_be_held(table, table->written_us))
+        return true;
+    hlc_merge_trusted(g->kv->hlc, find_limit(table));
+    return false;
+}
+
 /* Records the transaction's writes, and returns a written table that may be leased, or 0. */
 static uint64_t note_writes(struct txn_group *g, const struct kv_txn_id *id)
 {
     const struct lock_txn *txn = lock_table_txn(&g->locks, id);
-    uint64_t now_us = clock_us(g);
     for (uint32_t i = 0; txn && i < txn->n_uses; i++) {
         struct leased_table *table = intmap_get(&g->leased_tables, txn->uses[i].storage);
-        if (!table || txn->uses[i].mode < KV_ROW_EXCLUSIVE)
-            continue;
-        table->written_us = now_us;
-        if (may_be_held(table, now_us))
+        if (table && txn->uses[i].mode >= KV_ROW_EXCLUSIVE && note_write(g, table))
+            return table->id;
+    }
+    for (size_t i = 0; txn && txn->uses_unknown && i < g->leased_tables.entry_count; i++) {
+        struct leased_table *table = g->leased_tables.entries[i].value;
+        if (table && note_write(g, table))
             return table->id;
     }
     return 0;
@@ -252,11 +330,14 @@ int read_leases_revoke_written(struct task *task, struct txn_group *g, const str
 static int serve_revocation(struct task *task, void *ctx, const struct rpc_in *in,
                             struct rpc_out *out, struct err *err)
 {
-    if (in->msg_len != 12)
+    if (in->msg_len != REVOCATION_BYTES)
         return err_set(err, ERR_PROTOCOL_VIOLATION, "revocation of a read lease is malformed");
     struct txn_group *g = txn_local_group(ctx, load_le32(in->msg));
-    if (g)
-        closed_revoke_lease(&g->closed, load_le64(in->msg + 4));
+    hlc_time promised_ts = g ? closed_revoke_lease(&g->closed, load_le64(in->msg + 4)) : 0;
+    if (g && out) {
+        buf_put_le64(&out->msg, promised_ts);
+        buf_put_le32(&out->msg, g->kv->boot_epoch);
+    }
     return 0;
 }
 
@@ -267,13 +348,25 @@ void read_leases_register(struct kv *kv)
 
 /* ---- forgetting ---- */
 
+/* Returns whether this leader and all later ones commit above the limits of the table's leases. */
+static bool are_limits_closed(const struct txn_group *g, const struct leased_table *table)
+{
+    hlc_time limit_ts = find_limit(table);
+    if (!limit_ts)
+        return true;
+    hlc_merge_trusted(g->kv->hlc, limit_ts);
+    /* The question wakes a quiescent group, whose read limit stands still. */
+    return group_lease_ok(g->group) && group_read_limit(g->group) >= limit_ts;
+}
+
 static struct leased_table *find_unused(const struct txn_group *g)
 {
     uint64_t now_us = clock_us(g);
     for (size_t i = 0; i < g->leased_tables.entry_count; i++) {
         struct leased_table *table = g->leased_tables.entries[i].value;
         if (table && !table->is_logging && now_us >= table->granted_us + UNUSED_US &&
-            (is_logged(g, table->id) || now_us >= table->requested_us + UNUSED_US))
+            (is_logged(g, table->id, false) || now_us >= table->requested_us + UNUSED_US) &&
+            !may_be_held(table, now_us) && are_limits_closed(g, table))
             return table;
     }
     return NULL;
@@ -284,13 +377,12 @@ void read_leases_maintain(struct task *task, struct txn_group *g)
     struct leased_table *table;
     while ((table = find_unused(g))) {
         uint64_t id = table->id;
-        assert(!may_be_held(table, clock_us(g)));
-        if (!is_logged(g, id)) {
+        if (!is_logged(g, id, false)) {
             free(intmap_remove(&g->leased_tables, id));
             continue;
         }
         log_key(task, g, table, LOCK_OP_DELETE);
-        if (is_logged(g, id))
+        if (is_logged(g, id, false))
             return;
     }
 }

@@ -1,8 +1,17 @@
-/* read_leases.h: the read leases that a group's leader has granted (transactions.md, F5 to F7).
+/* read_leases.h: the read leases that a group's leader has granted (transactions.md, F5 to F7,
+ * F11 and F12).
  *
  * A lease promises a node that no write to a table commits for READ_LEASE_US unless the node has
  * been told first. The holders are known only in the leader's memory. The key 'L' + table in the
  * state store tells a new leader that there may be some.
+ *
+ * The lease of a reference table lasts REFERENCE_LEASE_US, and its holder serves snapshots up to the
+ * lease's limit (closed_timestamps.h). A write therefore commits above the snapshot that the holder
+ * names in its answer, or above the limit if there is no answer. The key then has one byte as its
+ * value. tests/model/reference_explorer.c checks these rules.
+ *
+ *     revocation  request   group (u32), table (u64)
+ *                 response  the largest snapshot served (u64), the holder's boot epoch (u32)
  *
  * All functions except read_leases_register must be called on the group's core. A function that
  * takes a task may wait, and the leadership may have ended when it returns.
@@ -19,9 +28,11 @@ bool lock_txn_may_write(const struct lock_txn *txn, uint64_t table);
 void read_leases_start(struct txn_group *g);
 void read_leases_stop(struct txn_group *g);
 /* Notes a request for a lease on the table `id`, and writes its 'L' key if one could be granted. */
-void read_leases_prepare(struct task *task, struct txn_group *g, uint64_t id);
-/* Returns whether `node` holds a lease from now on. The caller must be serving as the leader. */
-bool read_leases_grant(struct txn_group *g, uint64_t id, node_id node);
+void read_leases_prepare(struct task *task, struct txn_group *g, uint64_t id, bool is_reference);
+/* Returns whether the node of `holder` holds a lease from now on. `limit_ts` is 0 unless it is the
+ * lease of a reference table. The caller must be serving as the leader. */
+bool read_leases_grant(struct txn_group *g, uint64_t id, const struct kv_txn_id *holder,
+                       hlc_time limit_ts);
 /* Waits until no node holds a lease on the table. The caller must prevent new ones. Fails only if
  * the task is canceled. */
 int read_leases_revoke(struct task *task, struct txn_group *g, uint64_t id,

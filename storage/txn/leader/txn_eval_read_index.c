@@ -26,16 +26,17 @@ static hlc_time close_below_commits(const struct txn_group *g, uint64_t table, h
 
 /* Must not wait. Later commits of this leader are above its clock (C4), and those of later leaders
  * are above the read limit (R6). */
-static void put_closed(struct txn_group *g, const struct table_list *tables, node_id lease_holder,
-                       struct buf *out)
+static void put_closed(struct txn_group *g, const struct table_list *tables, uint8_t flags,
+                       const struct kv_txn_id *sender, struct buf *out)
 {
     hlc_time now = hlc_now(g->kv->hlc), limit = group_read_limit(g->group);
     hlc_time ts = now < limit ? now : limit;
+    hlc_time lease_limit = flags & READ_INDEX_REFERENCES ? reference_limit(now) : 0;
     for (uint32_t i = 0; i < tables->n; i++) {
         hlc_time closed = close_below_commits(g, tables->ids[i], ts);
         buf_put_le64(out, closed);
-        buf_put_u8(out, lease_holder && closed == now &&
-                            read_leases_grant(g, tables->ids[i], lease_holder));
+        buf_put_u8(out, flags & READ_INDEX_LEASES && closed == now &&
+                            read_leases_grant(g, tables->ids[i], sender, lease_limit));
     }
     buf_put_le64(out, close_below_commits(g, 0, ts));
     /* Unlike group_applied, this includes a large entry that is still being applied, and that may
@@ -58,7 +59,7 @@ int txn_eval_read_index(struct task *task, struct txn_group *g, const struct txn
     if (in.bad)
         return err_set(err, ERR_PROTOCOL_VIOLATION, "read index request is malformed");
     for (uint32_t i = 0; flags & READ_INDEX_LEASES && i < tables.n; i++)
-        read_leases_prepare(task, g, tables.ids[i]);
+        read_leases_prepare(task, g, tables.ids[i], flags & READ_INDEX_REFERENCES);
     raft_index applied = g->applied;
     if (flags & READ_INDEX_OPENS) {
         struct txn_call open = *call;
@@ -74,7 +75,7 @@ int txn_eval_read_index(struct task *task, struct txn_group *g, const struct txn
     /* The body lists the undecided transactions. If entries were applied, the request has waited
      * for the holder of a table lock, which may have committed in other groups only. */
     bool needs_clock = result->body.len || g->applied != applied;
-    put_closed(g, &tables, flags & READ_INDEX_LEASES ? call->txn.gateway : 0, &result->body);
+    put_closed(g, &tables, flags, &call->txn, &result->body);
     if (flags & READ_INDEX_FLOOR)
         buf_put_le64(&result->body, needs_clock ? result->clock : txn_group_find_floor(g));
     /* The leader may have been paused since the check above (R5). */

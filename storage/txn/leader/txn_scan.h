@@ -88,6 +88,7 @@ void txn_scan_request_encode(const struct kv_read *read, const struct txn_scan_s
 
 /* A decoded request. The scan always reads the key and span columns, to say where to go on. */
 struct txn_scan_request {
+    bool is_at_replica; /* The call has TXN_CALL_AT_REPLICA. This is not part of the format. */
     struct kv_read read;
     struct txn_scan_spec spec;
     uint32_t rows_max;

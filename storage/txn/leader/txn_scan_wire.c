@@ -4,6 +4,7 @@
 #include "base/config/optimization.h"
 #include "base/encoding/row.h"
 #include "base/mem_tag.h"
+#include "base/metric.h"
 #include "storage/lsm/lsm_scan_pause.h"
 #include "storage/txn/entry/txn_batch.h"
 #include "storage/txn/leader/txn_leader.h"
@@ -274,6 +275,19 @@ static void take_stats(struct buf_reader *in, struct kv_scan_stats *s)
         *values[i] = buf_take_varint(in);
 }
 
+static int open_requested(struct task *task, struct txn_group *g,
+                          const struct txn_scan_request *request, struct txn_scan **out,
+                          struct txn_result *result, struct err *err)
+{
+    if (!request->is_at_replica)
+        return txn_scan_open(task, g, &request->read, &request->spec, out, result, err);
+    int code = txn_scan_open_closed(task, g, &request->read, &request->spec, out, err);
+    result->status = *out ? TXN_OK : TXN_ELSEWHERE;
+    if (*out && !g->leading)
+        metric_add(task_core(task)->metrics, METRIC_sql_follower_reads, 1);
+    return code;
+}
+
 int txn_scan_serve_request(struct task *task, struct txn_group *g,
                            const struct txn_scan_request *request, struct txn_scan_keys *found,
                            struct txn_result *result, struct err *err)
@@ -283,7 +297,7 @@ int txn_scan_serve_request(struct task *task, struct txn_group *g,
     uint32_t span = 0, n_batches = 0;
     bool done = false, was_leading = g->leading;
     buf_reset(&result->body);
-    int code = txn_scan_open(task, g, &request->read, &request->spec, &scan, result, err);
+    int code = open_requested(task, g, request, &scan, result, err);
     if (!code && result->status == TXN_OK) {
         struct kv_scan_stats stats = {0};
         code = fill_answer(task, scan, request, found, &batches, &n_batches, &done, &span, &key,
@@ -327,6 +341,7 @@ int txn_scan_serve(struct task *task, struct txn_group *g, const struct txn_call
     result->status = TXN_FAILED;
     result->retry = KV_RETRY_NONE;
     int code = txn_scan_request_decode(call->body, call->body_len, &arena, &request, err);
+    request.is_at_replica = call->flags & TXN_CALL_AT_REPLICA;
     if (!code)
         code = txn_scan_serve_request(task, g, &request, NULL, result, err);
     arena_done(&arena);

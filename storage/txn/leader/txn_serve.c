@@ -7,6 +7,7 @@
 #include "storage/txn/leader/txn_combined.h"
 #include "storage/txn/leader/txn_first_scan.h"
 #include "storage/txn/leader/txn_leader.h"
+#include "storage/txn/leader/txn_replica_serve.h"
 #include "storage/txn/leader/txn_scan.h"
 #include "storage/txn/leader/txn_scan_list.h"
 #include "storage/txn/leader/txn_shared_read.h"
@@ -241,6 +242,8 @@ static int serve_on_own_core(struct task *task, struct txn_group *g, const struc
 int txn_serve_covered(struct task *task, struct txn_group *g, const struct txn_call *call,
                       struct txn_result *result, struct err *err)
 {
+    if (call->flags & TXN_CALL_AT_REPLICA)
+        return txn_replica_serve(task, g, call, result, err);
     int code = txn_group_is_here(g) ? serve_on_own_core(task, g, call, result, err)
                                     : txn_serve(task, g, call, result, err);
     if (reads_newest_rows(call) && (code || result->status == TXN_OK))

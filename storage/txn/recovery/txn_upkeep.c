@@ -19,6 +19,7 @@
 #include "storage/kv_availability.h"
 #include "storage/kv_lock_lease.h"
 #include "storage/tablet/group_activity.h"
+#include "storage/tablet/group_follower.h"
 #include "storage/tablet/store_sparse.h"
 #include "storage/txn/entry/txn_hold.h"
 #include "storage/txn/entry/txn_stage.h"
@@ -29,6 +30,8 @@
 #include "storage/txn/group/read_leases.h"
 #include "storage/txn/group/txn_prepared_set.h"
 #include "storage/txn/recovery/txn_recovery.h"
+#include "storage/txn/route/kv_clock.h"
+#include "storage/txn/route/nearest_replica.h"
 #include "storage/txn/route/read_index_request.h"
 #include "storage/txn/route/txn_route.h"
 
@@ -560,11 +563,25 @@ static void tend_threshold(struct task *task, struct txn_group *g)
 
 /* ---- the fiber ------------------------------------------------------------------------------ */
 
+/* A quiescent group has no lease, and the first statement after a pause would wait for one from
+ * another region. */
+static void keep_awake(const struct txn_group *g)
+{
+    struct store_route route = {0};
+    bool is_spread = false;
+    store_route(g->kv->store, group_id(g->group), &route);
+    for (uint32_t i = 0; i < route.n_replicas; i++)
+        is_spread |= txn_node_is_far(g->kv, route.nodes[i]);
+    if (is_spread)
+        group_keep_awake(g->group);
+}
+
 static void tend_group(struct task *task, struct txn_group *g, uint32_t turn)
 {
     raft_term term = g->term;
     if (turn % 2 == 0)
         kv_sizes_tell(g, task_core(task));
+    keep_awake(g);
     replaced_log_expire(&g->replaced, group_gc_threshold(g->group));
     if (group_id(g->group) == PLACE_SYSTEM_GROUP)
         clock_service_maintain(g);
@@ -598,6 +615,7 @@ static void run_upkeep(struct task *task, void *arg)
             (void)!periodic_sleep(task, 100 * TXN_MS, &err);
         if (clock_service_is_used(kv))
             core->clock.required_until_ns = env_mono_ns(kv->env) + READ_REPORT_NS;
+        kv_clock_maintain(core);
         hlc_time stale = read_index_maintain(core), oldest = oldest_of_core(core);
         atomic_store(&core->oldest_read, stale < oldest ? stale : oldest);
         if (core->index == 0 && turn % 2 == 0)

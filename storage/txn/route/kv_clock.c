@@ -6,13 +6,18 @@
 #include "base/config/optimization.h"
 #include "base/mem.h"
 #include "storage/kv_availability.h"
+#include "storage/tablet/store_link.h"
+#include "storage/tablet/store_regions.h"
 #include "storage/txn/group/clock_service.h"
+#include "storage/txn/route/nearest_replica.h"
 #include "storage/txn/route/txn_route.h"
 
 /* A commit asks the service in advance if the last response is older than this. */
 #define GRANT_FRESH_NS (20 * TXN_MS)
 /* A wait for the service checks this often whether it is still necessary. */
 #define RECHECK_NS (10 * TXN_MS)
+/* A lead also covers the drift that a gateway assumes between two renewals, and some clock skew. */
+enum { LEAD_MARGIN_US = 20000 };
 
 struct round {
     struct kv_core *core;
@@ -32,6 +37,25 @@ static bool is_service_required(const struct kv_core *core)
 {
     return clock_service_is_used(core->kv) ||
            env_mono_ns(core->kv->env) < core->clock.required_until_ns;
+}
+
+bool kv_clock_is_far(const struct kv *kv)
+{
+    return txn_group_is_far(kv, PLACE_SYSTEM_GROUP) && store_level(kv->store) >= REGION_LEVEL &&
+           clock_service_is_used(kv) && OPTIMIZATION(distant_clock_service);
+}
+
+/* Returns what to add to the wall clock, so that the promise has not fallen behind it when the
+ * response arrives. The promise leads the real time by at most a fifth of max_clock_offset, which is
+ * what remains beside the skew at which a node fences itself (hlc.h). */
+static uint64_t choose_lead_us(const struct kv *kv)
+{
+    struct store_route route;
+    if (!kv_clock_is_far(kv) || !store_route(kv->store, PLACE_SYSTEM_GROUP, &route))
+        return 0;
+    uint64_t one_way_us = store_round_trip_us(kv->store, route.leader_node) / 2;
+    uint64_t lead_us = one_way_us + LEAD_MARGIN_US, lead_us_max = kv->offset_us / 5;
+    return one_way_us + (lead_us < lead_us_max ? lead_us : lead_us_max);
 }
 
 /* ---- the sources of a timestamp ---- */
@@ -58,14 +82,16 @@ static bool ask_service(struct task *task, struct round *round)
     struct txn_call call = make_call(round, TXN_OP_CLOCK, PLACE_SYSTEM_GROUP);
     struct txn_result result = {0};
     struct err ignored;
-    uint8_t body[8];
+    uint8_t body[9] = {0};
+    bool is_for_commits = !round->is_for_snapshot && store_has_regions(kv->store) &&
+                          store_level(kv->store) >= REGION_LEVEL;
     uint64_t expires_ns = env_boot_ns(kv->env) + CLOCK_GRANT_NS;
-    store_le64(body, hlc_wall_us(kv->hlc));
+    store_le64(body, hlc_wall_us(kv->hlc) + choose_lead_us(kv));
     call.body = body;
-    call.body_len = sizeof body;
+    call.body_len = sizeof(uint64_t) + is_for_commits;
     bool is_answered = !txn_send(task, kv, &call, true, &result, &ignored) &&
                        result.status == TXN_OK && result.body.len == CLOCK_RESPONSE_BYTES;
-    bool is_ready = is_answered && result.body.data[8];
+    bool is_ready = is_answered && result.body.data[8] && !is_for_commits;
     if (is_answered) {
         note_clock(round, result.clock);
         if (result.clock > rounds->covered_ts)
@@ -244,6 +270,12 @@ struct kv_clock_request kv_clock_request_start(struct kv_core *core)
     return request;
 }
 
+bool kv_clock_request_is_over(const struct kv_core *core, const struct kv_clock_request *request)
+{
+    return core->clock.bound_round >= request->first_round ||
+           env_mono_ns(core->kv->env) >= request->deadline_ns;
+}
+
 int kv_clock_request_wait(struct task *task, struct kv_txn *txn,
                           const struct kv_clock_request *request, hlc_time *ts, struct err *err)
 {
@@ -292,6 +324,12 @@ void kv_clock_expect_commit(struct kv_core *core)
     if (!core->clock.running && is_service_required(core) &&
         env_mono_ns(core->kv->env) - core->clock.grant.received_ns > GRANT_FRESH_NS)
         start_round(core, false);
+}
+
+void kv_clock_maintain(struct kv_core *core)
+{
+    if (kv_clock_is_far(core->kv))
+        kv_clock_expect_commit(core);
 }
 
 /* Returns whether snapshots cover `ts` without the help of the service. Only a node with the

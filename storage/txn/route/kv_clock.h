@@ -19,6 +19,8 @@ struct kv_clock_request {
 
 /* Starts to look for a timestamp in the background. The request may be abandoned. */
 struct kv_clock_request kv_clock_request_start(struct kv_core *core);
+/* Returns whether kv_clock_request_wait would return at once. */
+bool kv_clock_request_is_over(const struct kv_core *core, const struct kv_clock_request *request);
 /* Returns a timestamp at or above every commit that was acknowledged before the request started.
  * It takes at most about max_clock_offset, and fails only if the transaction is canceled or times
  * out. */
@@ -26,6 +28,10 @@ int kv_clock_request_wait(struct task *task, struct kv_txn *txn,
                           const struct kv_clock_request *request, hlc_time *ts,
                           struct err *err) MUST_CHECK;
 
+/* Returns whether the clock service is in use, and runs in another region. */
+bool kv_clock_is_far(const struct kv *kv);
+/* Keeps the promise of such a service renewed. Each core calls it twice a second. */
+void kv_clock_maintain(struct kv_core *core);
 /* Called when a commit begins, so that kv_clock_cover_commit will rarely have to wait. */
 void kv_clock_expect_commit(struct kv_core *core);
 /* Waits until every later request will return `commit_ts` or more. It must be called before a

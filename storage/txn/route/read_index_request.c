@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "storage/tablet/group_follower.h"
 #include "storage/tablet/store_link.h"
+#include "storage/tablet/store_regions.h"
 #include "storage/txn/entry/txn_read_index.h"
 #include "storage/txn/route/txn_route.h"
 
@@ -30,7 +31,7 @@ struct txn_group *read_index_replica(struct kv *kv, uint32_t group)
     for (uint32_t i = 0; i < route.n_replicas; i++)
         if (route.nodes[i] == kv->self)
             return g;
-    return NULL;
+    return node_set_has(store_group_readers(kv->store, group), kv->self) ? g : NULL;
 }
 
 /* Removes the closed timestamps from the end of `body`. */
@@ -46,6 +47,7 @@ static bool take_response(struct request *r, struct buf *body)
         r->response.table_ts[i] = buf_take_le64(&in);
         r->response.is_leased[i] = buf_take_u8(&in);
     }
+    r->response.is_for_references = r->flags & READ_INDEX_REFERENCES;
     r->response.group_ts = buf_take_le64(&in);
     r->response.index = buf_take_le64(&in);
     hlc_time floor_ts = r->flags & READ_INDEX_FLOOR ? buf_take_le64(&in) : 0;
@@ -174,13 +176,63 @@ static void run_lease_request(struct task *task, void *arg)
     txn_background_done(r.g->kv);
 }
 
-void read_index_request_leases(struct txn_group *g, const struct table_list *tables)
+static void request_leases(struct txn_group *g, const struct table_list *tables, uint8_t flags)
 {
     if (atomic_load(&g->kv->stopping))
         return;
     struct request *r = mem_alloc(sizeof *r);
-    *r = (struct request){.g = g, .tables = *tables, .flags = READ_INDEX_LEASES};
+    *r = (struct request){.g = g, .tables = *tables, .flags = READ_INDEX_LEASES | flags};
     txn_background(g->kv, core_running(), "kv_read_lease", run_lease_request, r);
+}
+
+hlc_time read_index_use_leases(struct txn_group *g, const struct table_list *tables)
+{
+    struct table_list wanted;
+    struct store_route route = {0};
+    store_route(g->kv->store, group_id(g->group), &route);
+    hlc_time ts = closed_use_leases(&g->closed, tables, read_index_clock_us(g->kv),
+                                    store_round_trip_us(g->kv->store, route.leader_node), &wanted);
+    if (wanted.n)
+        request_leases(g, &wanted, 0);
+    return ts;
+}
+
+hlc_time read_index_find_stale(struct txn_group *g, uint64_t bound_us)
+{
+    struct kv *kv = g->kv;
+    uint64_t age_us;
+    hlc_time ts = closed_use_stale(&g->closed, bound_us, read_index_clock_us(kv), &age_us);
+    /* The timestamp is older than its request if a commit was in progress. The age of the request
+     * matters if the hybrid logical clock is ahead of the wall clock, and so does not advance. */
+    uint64_t now_us = hlc_micros(hlc_now(kv->hlc));
+    if (now_us > hlc_micros(ts) + age_us)
+        age_us = now_us - hlc_micros(ts);
+    if (kv->faults & TXN_FAULT_STALENESS_UNBOUNDED && ts)
+        return ts;
+    if (age_us > bound_us / 2)
+        read_index_refresh(g);
+    return age_us <= bound_us ? ts : 0;
+}
+
+/* Asks for the leases of the group's reference tables that are missing or have used a third of their
+ * time (F11). */
+static void renew_references(struct txn_group *g)
+{
+    struct buf ids = {0};
+    struct table_list due = {0};
+    uint64_t now_us = read_index_clock_us(g->kv);
+    reference_set_list(&g->kv->references, group_id(g->group), &ids);
+    for (size_t at = 0; at < ids.len; at += sizeof(uint64_t)) {
+        uint64_t id;
+        memcpy(&id, ids.data + at, sizeof id);
+        if (!closed_find_reference(&g->closed, id, now_us + (uint64_t)REFERENCE_LEASE_US / 3 * 2))
+            due.ids[due.n++] = id;
+        if (due.n == TABLE_LIST_MAX || (due.n && at + sizeof id == ids.len)) {
+            request_leases(g, &due, READ_INDEX_REFERENCES);
+            due.n = 0;
+        }
+    }
+    buf_done(&ids);
 }
 
 hlc_time read_index_maintain(struct kv_core *core)
@@ -190,10 +242,14 @@ hlc_time read_index_maintain(struct kv_core *core)
     uint32_t n_groups = store_group_count(kv->store);
     for (uint32_t id = 1; id <= n_groups; id++) {
         struct txn_group *g = txn_local_group(kv, id);
-        if (g && store_group_core(kv->store, id) == core->core &&
-            closed_maintain_stale(&g->closed, read_index_clock_us(kv), &oldest_read) &&
+        if (!g || store_group_core(kv->store, id) != core->core)
+            continue;
+        if (closed_maintain_stale(&g->closed, read_index_clock_us(kv), &oldest_read) &&
             read_index_replica(kv, id))
             read_index_refresh(g);
+        closed_expire_references(&g->closed, read_index_clock_us(kv));
+        if (kv->references.is_used && !g->leading && read_index_replica(kv, id))
+            renew_references(g);
     }
     return oldest_read;
 }

@@ -22,10 +22,14 @@ int read_index_open(struct task *task, struct txn_group *g, const struct table_l
 void read_index_request(struct task *task, struct txn_group *g, const struct table_list *tables);
 /* Starts to do the same for the whole group in the background, unless that is in progress. */
 void read_index_refresh(struct txn_group *g);
-/* Asks for read leases in the background. */
-void read_index_request_leases(struct txn_group *g, const struct table_list *tables);
-/* Refreshes the closed timestamps of the core's groups while stale reads are expected. Returns the
- * oldest timestamp that such a read may choose, or HLC_MAX. */
+/* Acts as closed_use_leases, and asks for the leases that are due in the background. */
+hlc_time read_index_use_leases(struct txn_group *g, const struct table_list *tables);
+/* Returns the group's timestamp for stale reads if it is at most `bound_us` old, and otherwise 0.
+ * It is refreshed in the background when half of that time has passed. */
+hlc_time read_index_find_stale(struct txn_group *g, uint64_t bound_us);
+/* Renews the leases of reference tables in the core's groups, and refreshes their closed timestamps
+ * while stale reads are expected. Returns the oldest timestamp that such a read may choose, or
+ * HLC_MAX. */
 hlc_time read_index_maintain(struct kv_core *core);
 
 #endif

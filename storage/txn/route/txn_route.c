@@ -267,6 +267,21 @@ static uint64_t attempt_timeout_ns(const struct kv *kv, const struct txn_call *c
     return may_wait(call->op) || has_rows || left < usual ? left : usual;
 }
 
+bool txn_try_node(struct task *task, struct kv *kv, node_id to, const struct txn_call *call,
+                  struct txn_result *result)
+{
+    struct err ignored;
+    bool maybe;
+    uint64_t now = env_mono_ns(kv->env), left = TXN_CALL_NS / 2;
+    if (call->deadline_ns && call->deadline_ns <= now)
+        return false;
+    if (call->deadline_ns && call->deadline_ns - now < left)
+        left = call->deadline_ns - now;
+    err_clear(&ignored);
+    return !send_once(task, kv, to, call, left, result, &maybe, &ignored) &&
+           result->status == TXN_OK;
+}
+
 /* Lets the call expire, and sets *may_send if this node has its lease (R20) and the session its
  * locks (L9). The clock is read first, so that a pause after the check cannot extend its life. */
 static int check_lease(struct kv *kv, struct txn_call *call, uint32_t attempt,

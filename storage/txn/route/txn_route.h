@@ -42,5 +42,8 @@ bool txn_body_is_payload(const struct kv *kv, node_id node, size_t body_len);
 /* Makes a call that commits depend on the leases of its node (R20) and of its session's advisory
  * locks (L9). Returns whether either applies, in which case the call expires. */
 bool txn_call_fence(const struct kv_txn *txn, struct txn_call *call);
+/* Sends a request that changes nothing once to another node, and returns whether it succeeded. */
+bool txn_try_node(struct task *task, struct kv *kv, node_id to, const struct txn_call *call,
+                  struct txn_result *result);
 
 #endif

@@ -1,0 +1,145 @@
+/* kv_reference.c: finds the groups that a statement need not ask for its snapshot, because it only
+ * reads reference tables there. */
+#include "storage/kv_reference.h"
+
+#include "base/config/optimization.h"
+#include "storage/txn/gateway/kv_first_scan.h"
+#include "storage/txn/gateway/kv_follower_int.h"
+#include "storage/txn/route/nearest_replica.h"
+
+void kv_set_references(struct kv *kv, const struct kv_schema *const *tables, size_t count)
+{
+    struct buf members = {0};
+    for (size_t i = 0; i < count && store_level(kv->store) >= REGION_LEVEL; i++) {
+        for (uint32_t shard = 0; shard < tables[i]->n_shards; shard++) {
+            struct reference member = {tables[i]->home, kv_group_of(kv, tables[i], shard)};
+            buf_put(&members, &member, sizeof member);
+        }
+    }
+    reference_set_replace(&kv->references, &members);
+}
+
+bool kv_is_reference(struct kv *kv, const struct kv_schema *schema)
+{
+    return kv->references.is_used && !kv_is_temp(schema->id) &&
+           reference_set_has(&kv->references, kv_group_of(kv, schema, 0), schema->home);
+}
+
+/* A transaction that has made no request for locks in a group has no rows there. */
+bool kv_reference_may_read(const struct kv_txn *txn, const struct kv_schema *schema, uint32_t group)
+{
+    if (txn->serializable || txn->gates || txn->privates ||
+        !reference_set_has(&txn->kv->references, group, schema->home))
+        return false;
+    for (uint32_t i = 0; i < txn->n_parts; i++)
+        if (txn->parts[i].group == group)
+            return false;
+    return true;
+}
+
+/* Appends a struct reference for each table in the groups that the statement need not ask. */
+static void list_references(const struct kv_txn *txn, const struct kv_schema *const *schemas,
+                            uint32_t n_schemas, const uint8_t *modes, struct buf *out)
+{
+    if (!txn->kv->references.is_used || !modes || txn->options.isolation != KV_READ_COMMITTED ||
+        !OPTIMIZATION(reference_leases))
+        return;
+    bool must_ask[TXN_GROUP_ID_MAX + 1] = {0};
+    for (uint32_t i = 0; i < n_schemas; i++) {
+        const struct kv_schema *schema = schemas[i];
+        for (uint32_t shard = 0; !kv_is_temp(schema->id) && shard < schema->n_shards; shard++) {
+            struct reference table = {schema->home, kv_group_of(txn->kv, schema, shard)};
+            must_ask[table.group] = must_ask[table.group] || modes[i] > KV_ROW_SHARE ||
+                                    !kv_group_is_remote(txn->kv, table.group) ||
+                                    !kv_reference_may_read(txn, schema, table.group);
+            if (!must_ask[table.group])
+                buf_put(out, &table, sizeof table);
+        }
+    }
+    struct reference *tables = (void *)out->data;
+    size_t kept = 0;
+    for (size_t i = 0; i < out->len / sizeof *tables; i++)
+        if (!must_ask[tables[i].group])
+            tables[kept++] = tables[i];
+    out->len = kept * sizeof *tables;
+}
+
+void kv_reference_name(struct kv_txn *txn, const struct kv_schema *const *schemas,
+                       uint32_t n_schemas, const uint8_t *modes)
+{
+    buf_reset(&txn->follower.references);
+    list_references(txn, schemas, n_schemas, modes, &txn->follower.references);
+}
+
+/* Returns the node whose leases spare this node, which has no replica, a trip to another region. */
+static node_id find_holder(struct kv *kv, uint32_t group)
+{
+    return txn_group_is_far(kv, group) ? nearest_replica_find(kv, group) : 0;
+}
+
+static hlc_time find_own_lease(struct kv *kv, const struct reference *table)
+{
+    struct txn_group *g = read_index_replica(kv, table->group);
+    return g ? closed_find_reference(&g->closed, table->table, read_index_clock_us(kv)) : 0;
+}
+
+bool kv_reference_is_expected(struct kv_txn *txn, const struct kv_schema *const *schemas,
+                              uint32_t n_schemas, const uint8_t *modes)
+{
+    struct buf list = {0};
+    bool is_expected = false;
+    list_references(txn, schemas, n_schemas, modes, &list);
+    const struct reference *tables = (const void *)list.data;
+    for (size_t i = 0; !is_expected && i < list.len / sizeof *tables; i++)
+        is_expected = find_own_lease(txn->kv, &tables[i]) || find_holder(txn->kv, tables[i].group);
+    buf_done(&list);
+    return is_expected;
+}
+
+hlc_time kv_reference_open(struct task *task, struct kv_txn *txn, uint32_t group)
+{
+    const struct reference *tables = (const void *)txn->follower.references.data;
+    node_id holder = find_holder(txn->kv, group);
+    struct buf question = {0};
+    hlc_time newest = 0;
+    for (size_t i = 0; i < txn->follower.references.len / sizeof *tables; i++) {
+        if (tables[i].group != group)
+            continue;
+        if (holder) {
+            if (!question.len)
+                nearest_replica_begin(&question, REPLICA_REFERENCE, 0);
+            nearest_replica_add(&question, &(struct kv_schema){.home = tables[i].table}, 0);
+            continue;
+        }
+        hlc_time ts = find_own_lease(txn->kv, &tables[i]);
+        if (!ts)
+            return 0;
+        newest = ts > newest ? ts : newest;
+    }
+    return question.len ? nearest_replica_ask(task, txn->kv, holder, group, &question) : newest;
+}
+
+static bool is_listed(const struct kv_txn *txn, uint32_t group)
+{
+    const struct reference *tables = (const void *)txn->follower.references.data;
+    for (size_t i = 0; i < txn->follower.references.len / sizeof *tables; i++)
+        if (tables[i].group == group)
+            return true;
+    return false;
+}
+
+/* A fragment for a reference table would go to its leader. */
+bool kv_reference_is_local(const struct kv_txn *txn, bool is_short)
+{
+    bool has_far_reference = false, are_others_near = true, are_others_here = true;
+    for (size_t at = 0; at < txn->named_groups.len; at += sizeof(uint32_t)) {
+        uint32_t group = load_le32(txn->named_groups.data + at);
+        if (is_listed(txn, group)) {
+            has_far_reference |= txn_group_is_far(txn->kv, group);
+        } else {
+            are_others_near &= !txn_group_is_far(txn->kv, group);
+            are_others_here &= !kv_group_is_remote(txn->kv, group);
+        }
+    }
+    return has_far_reference ? are_others_near : is_short && are_others_here;
+}
