@@ -158,7 +158,7 @@ list_cluster_scripts() {
         # These depend on how fast a statement runs.
         admission | cost_model | greedy) script alone "$name" ;;
         # These expect that no leader changes and no node seems slow unless the script causes it.
-        colocation | console_incidents | follower_reads | group_recovery | leader_check | leaders | lost_group | machines | members | pause | rolling_restart | shares | stall | tablets | transfers | zones)
+        colocation | console_incidents | follower_reads | reference_tables | group_recovery | leader_check | leaders | lost_group | machines | members | pause | rolling_restart | shares | stall | tablets | transfers | zones)
             script sensitive "$name"
             ;;
         # These mount file systems and check what the nodes report about their disks.
@@ -230,6 +230,7 @@ list_simulations() {
     simulation cluster_fence cluster --seeds 1..3 --fence --optimizations lock_log_bytes=65536
     simulation cluster_slow_links cluster --seeds 1..1 --slow-links --optimizations follower_backlog_bytes=65536
     simulation cluster_round_trips cluster --round-trips
+    simulation cluster_regions cluster --seeds 1..1 --regions
     simulation cluster_scale cluster --scale 12,24
     simulation cluster_sparse cluster --seeds 9..11 --members --ms 4000 \
         --optimizations sparse_heartbeat_nodes=eager

@@ -24,6 +24,7 @@
  *       --commit-costs             checks that concurrent commits share their WAL syncs
  *       --load                     checks that many clients do not make each call more expensive
  *       --scale N,...              measures clusters of these sizes (cluster_scale.h)
+ *       --regions                  nine nodes run in three regions (cluster_regions.h)
  *       --high-numbers N           forms a cluster of N nodes, and uses the last one
  *       --forwarding               statements run at the leader; with --calm, like local ones
  *       --freeze                   a node is frozen until its commits are forgotten
@@ -50,6 +51,7 @@
 
 #include "base/config/optimization.h"
 #include "tests/sim/cluster/cluster_change.h"
+#include "tests/sim/cluster/cluster_regions.h"
 #include "tests/sim/cluster/cluster_scale.h"
 
 enum { SEED_CPU_SECONDS_MAX = 300 };
@@ -114,7 +116,7 @@ static int usage(void)
                     "[--lists] [--failovers] [--round-trips] [--forwarding] [--optimizations TEXT] "
                     "[--scale N,...] [--high-numbers N] [--recovery] [--queries] [--freeze] "
                     "[--slow-links] [--fence] [--targets] "
-                    "[--links] [--commit-costs] [--load] [--verbose]\n");
+                    "[--regions] [--links] [--commit-costs] [--load] [--verbose]\n");
     return 2;
 }
 
@@ -171,7 +173,7 @@ static void print_totals(const struct cluster_config *config, const struct clust
 struct orders {
     unsigned long long from, to;
     double patience;
-    bool twice;
+    bool twice, regions;
     const char *scale, *high_numbers;
     struct cluster_config config;
 };
@@ -213,15 +215,15 @@ static bool take_flag(struct orders *o, const char *name)
     const struct {
         const char *name;
         bool *is_set;
-    } flags[] = {{"--twice", &o->twice},         {"--calm", &c->calm},
-                 {"--lanes", &c->lanes},         {"--big", &c->big},
-                 {"--members", &c->members},     {"--slow-disk", &c->slow_disk},
-                 {"--sequence", &c->sequence},   {"--queries", &c->queries},
-                 {"--links", &c->links},
-                 {"--damage", &c->damage},       {"--versions", &c->versions},
-                 {"--backup", &c->backup},       {"--verbose", &c->verbose},
-                 {"--starved", &c->starved},     {"--duplicates", &c->duplicates},
-                 {"--lists", &c->lists},         {"--recovery", &c->recovery}};
+    } flags[] = {{"--twice", &o->twice},       {"--calm", &c->calm},
+                 {"--lanes", &c->lanes},       {"--big", &c->big},
+                 {"--members", &c->members},   {"--slow-disk", &c->slow_disk},
+                 {"--sequence", &c->sequence}, {"--queries", &c->queries},
+                 {"--links", &c->links},       {"--regions", &o->regions},
+                 {"--damage", &c->damage},     {"--versions", &c->versions},
+                 {"--backup", &c->backup},     {"--verbose", &c->verbose},
+                 {"--starved", &c->starved},   {"--duplicates", &c->duplicates},
+                 {"--lists", &c->lists},       {"--recovery", &c->recovery}};
     for (size_t i = 0; i < sizeof flags / sizeof *flags; i++)
         if (!strcmp(name, flags[i].name))
             return *flags[i].is_set = true;
@@ -264,6 +266,8 @@ int main(int argc, char **argv)
         i++;
     }
     config->seed = o.from;
+    if (o.regions)
+        return regions_main(config, o.to);
     if (o.scale || o.high_numbers)
         return scale_main(config, o.scale ? o.scale : o.high_numbers, !o.scale);
     double start = seconds();

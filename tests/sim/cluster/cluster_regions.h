@@ -1,0 +1,69 @@
+/* cluster_regions.h: `cluster_sim --regions`, which runs nine nodes in three regions that are 30, 70
+ * and 100 ms apart, and checks in virtual time what their clients wait for.
+ *
+ *     cluster_regions.c         forms the cluster, and creates its tablespaces and tables
+ *     cluster_regions_local.c   the waits of transfers and of local reads
+ *     cluster_regions_cut.c     transfers and reference tables while each region is cut off in turn
+ *
+ * tests/bench/regions.py takes the same measurements on real nodes.
+ */
+#ifndef CAIRN_TESTS_SIM_CLUSTER_CLUSTER_REGIONS_H
+#define CAIRN_TESTS_SIM_CLUSTER_CLUSTER_REGIONS_H
+
+#include "tests/sim/cluster/cluster_sim.h"
+#include "tests/sim/cluster/sql_client.h"
+#include "tests/sim/env_sim.h"
+
+enum {
+    REGION_COUNT = 3,
+    REGION_NODES = 3,
+    REGION_MACHINES = REGION_COUNT * REGION_NODES,
+    REGION_ACCOUNTS = 20, /* Each partition has this many accounts, whose balances start at 0. */
+};
+
+extern const char *const region_names[REGION_COUNT];
+
+/* Machine i is node i + 1, and is in region i / REGION_NODES. */
+struct region_machine {
+    struct region_world *w;
+    struct node *node;
+    char host[16], sql[24], rpc[24];
+    bool is_ready;
+};
+
+struct region_world {
+    const struct cluster_config *config;
+    struct sim *sim; /* The clients run on one more machine, which is close to every node. */
+    struct region_machine machines[REGION_MACHINES];
+    uint32_t transfer_count; /* It numbers the transfers. */
+    bool is_done;
+};
+
+struct region_client {
+    struct region_world *w;
+    struct task *task;
+    uint32_t machine;
+    struct sql_client c;
+};
+
+/* Runs one cluster for each seed, and returns the exit status. */
+int regions_main(struct cluster_config *config, uint64_t last_seed);
+/* Prints the reason and ends the process of this cluster. */
+_Noreturn void regions_fail(const struct region_world *w, const char *fmt, ...)
+    __attribute__((format(printf, 2, 3)));
+uint32_t regions_round_trip_ms(uint32_t a, uint32_t b);
+void regions_pause(struct region_client *client, uint64_t ms);
+/* Connects to the machine, and returns false if that fails. */
+bool regions_connect(struct region_client *client, uint32_t machine);
+/* Runs a statement that must succeed, and returns how many milliseconds it took. */
+double regions_must(struct region_client *client, const char *fmt, ...)
+    __attribute__((format(printf, 2, 3)));
+/* Runs transfer `number` in the region's partition of the tables whose names start with `kind`, which
+ * is "zone" or "region". Returns whether its commit was acknowledged. */
+bool regions_transfer(struct region_client *client, const char *kind, uint32_t region,
+                      uint32_t number);
+
+void regions_check_local(struct region_client *client);
+void regions_check_cuts(struct region_client *client);
+
+#endif
