@@ -583,14 +583,14 @@ static int assign_regions(struct demo *d, const struct options *o)
         return complain("--nodes must be at least the number of", "--regions");
     network->node_count = d->n;
     network->dir = d->dir;
-    network->advertised_port = (uint16_t)(o->sql_port + 100);
-    network->real_port = (uint16_t)(o->sql_port + 300);
+    network->first_port = (uint16_t)(o->sql_port + 100);
     for (int i = 0; o->regions && i < d->n; i++) {
         struct demo_node *n = &d->nodes[i];
         int region = demo_network_region_of(network, i);
         n->region = network->regions[region];
-        demo_network_source_host(region, n->source_host);
-        snprintf(n->proxied_rpc, sizeof n->proxied_rpc, "127.0.0.1:%d", network->real_port + i);
+        demo_network_host_of(region, n->source_host);
+        snprintf(n->proxied_rpc, sizeof n->proxied_rpc, "%s:%d", n->source_host,
+                 network->first_port + i);
         if (!o->zones)
             snprintf(n->zone, sizeof n->zone, "%s-%c", n->region, 'a' + i % 3);
     }
@@ -675,16 +675,16 @@ static enum knock knock(const char *address, bool ask)
 /* Another demo's nodes would answer in the place of ours, which cannot start: look first. */
 static bool are_ports_free(const struct demo *d)
 {
-    for (int i = 0; i < d->n * 4; i++) {
-        const struct demo_node *n = &d->nodes[i / 4];
-        const char *address = (const char *[]){n->sql, n->rpc, n->http, n->proxied_rpc}[i % 4];
-        if (!*address || knock(address, false) == NOBODY)
+    for (int i = 0; i < d->n * 3; i++) {
+        const struct demo_node *n = &d->nodes[i / 3];
+        const char *address = i % 3 == 0 ? n->sql : i % 3 == 1 ? n->rpc : n->http;
+        if (knock(address, false) == NOBODY)
             continue;
         fprintf(
             stderr,
             "cairnd: %s is in use, possibly by another demo. Choose other ports with --sql-port "
-            "PORT (each node uses one port from PORT, PORT + 100 and PORT + 200 on%s)\n",
-            address, n->region ? ", and one from PORT + 300 on" : "");
+            "PORT (the demo uses three ports each from PORT, PORT + 100 and PORT + 200)\n",
+            address);
         return false;
     }
     return true;

@@ -20,7 +20,7 @@ enum {
     CUT_CHECK_NS = 100 * 1000 * 1000,
 };
 
-#define SOURCE_PREFIX "127.0.1."
+#define HOST_PREFIX "127.0.2."
 
 /* ---- the options ---- */
 
@@ -90,9 +90,9 @@ int demo_network_region_of(const struct demo_network *network, int node)
     return node * network->region_count / network->node_count;
 }
 
-void demo_network_source_host(int region, char out[DEMO_HOST_BYTES])
+void demo_network_host_of(int region, char out[DEMO_HOST_BYTES])
 {
-    snprintf(out, DEMO_HOST_BYTES, SOURCE_PREFIX "%u", (uint8_t)(region + 1));
+    snprintf(out, DEMO_HOST_BYTES, HOST_PREFIX "%u", (uint8_t)(region + 1));
 }
 
 /* ---- connections ---- */
@@ -221,11 +221,13 @@ static void serve_connection(struct task *task, void *arg)
 {
     struct connection *c = arg;
     struct err err;
-    uint16_t port = (uint16_t)(c->proxy->network->real_port + c->to_node);
+    uint16_t port = (uint16_t)(c->proxy->network->first_port + c->to_node);
+    char host[DEMO_HOST_BYTES];
+    demo_network_host_of(c->to_region, host);
     if (is_cut(c)) {
         ignore_caller(task, c);
     } else if (!task_sleep(task, round_trip_ns(c), &err) && /* TCP's handshake */
-               !sock_connect(task, "127.0.0.1", port, &c->callee, &err)) {
+               !sock_connect(task, host, port, &c->callee, &err)) {
         copy_both_ways(task, c);
         sock_close(c->callee);
     }
@@ -244,9 +246,9 @@ struct port {
 /* A node that was added by hand has no source address of a region, and is near every node. */
 static int find_source_region(const struct demo_network *network, const char *peer, int otherwise)
 {
-    if (strncmp(peer, SOURCE_PREFIX, strlen(SOURCE_PREFIX)) != 0)
+    if (strncmp(peer, HOST_PREFIX, strlen(HOST_PREFIX)) != 0)
         return otherwise;
-    long number = strtol(peer + strlen(SOURCE_PREFIX), NULL, 10);
+    long number = strtol(peer + strlen(HOST_PREFIX), NULL, 10);
     return number >= 1 && number <= network->region_count ? (int)number - 1 : otherwise;
 }
 
@@ -298,8 +300,8 @@ static void run_proxy(struct task *task, void *arg)
     struct port ports[DEMO_NODES_MAX];
     for (int i = 0; i < network->node_count && !network->has_failed; i++) {
         ports[i] = (struct port){.proxy = proxy, .node = i};
-        if (sock_listen(task, "127.0.0.1", (uint16_t)(network->advertised_port + i),
-                        &ports[i].listener, &network->failure))
+        if (sock_listen(task, "127.0.0.1", (uint16_t)(network->first_port + i), &ports[i].listener,
+                        &network->failure))
             network->has_failed = true;
         else
             task_spawn(task->core, TASK_TXN, "demo_accept", accept_connections, &ports[i]);

@@ -1,11 +1,11 @@
 /* demo_network.h: the simulated network between the regions of "cairnd demo".
  *
- *     node in fra ──> advertised RPC port ── delay ──> real RPC port of a node in ams
+ *     node in fra ──> 127.0.0.1:PORT ── delay ──> 127.0.2.2:PORT, a node in ams
  *
- * A proxy owns the ports that the nodes advertise, and copies each connection's bytes after half of
+ * Each region has its own loopback address, at which its nodes listen and from which they connect.
+ * They advertise 127.0.0.1, where a proxy listens. It copies each connection's bytes after half of
  * the round trip between the two regions. The nodes run the same code as on a real network, and the
- * proxy needs no privileges. It learns a connection's region from the source address, because each
- * region's nodes connect from their own loopback address.
+ * proxy needs no privileges.
  *
  * While the file cut-REGION exists in the demo's directory, no bytes enter or leave that region.
  * Connections stay open, as they do when packets are lost.
@@ -26,8 +26,7 @@ struct demo_network {
     char regions[DEMO_REGIONS_MAX][STORE_ZONE_MAX];
     uint32_t round_trip_ms[DEMO_REGIONS_MAX][DEMO_REGIONS_MAX];
     int node_count;
-    /* The ports of the first node. Those of the others follow. */
-    uint16_t advertised_port, real_port;
+    uint16_t first_port; /* The RPC port of the first node. Those of the others follow. */
     const char *dir;
     /* The proxy sets these if it cannot open its ports. */
     struct err failure;
@@ -39,8 +38,8 @@ MUST_CHECK int demo_network_parse(struct demo_network *network, const char *regi
                                   const char *delays, struct err *err);
 /* Returns the region of the node with this index. The nodes of a region are consecutive. */
 int demo_network_region_of(const struct demo_network *network, int node);
-/* Writes the address from which the nodes of a region must connect. */
-void demo_network_source_host(int region, char out[DEMO_HOST_BYTES]);
+/* Writes the loopback address of a region. */
+void demo_network_host_of(int region, char out[DEMO_HOST_BYTES]);
 /* Starts the proxy in a thread, which uses the arguments until the process exits. */
 MUST_CHECK int demo_network_start(struct demo_network *network, struct env *env,
                                   const struct env_local *local, struct err *err);
