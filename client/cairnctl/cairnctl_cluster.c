@@ -38,6 +38,7 @@ bool cluster_learn(struct ctl_cluster *c, const char *status)
         json_text(n, "sql", node->sql, sizeof node->sql);
         json_text(n, "http", node->http, sizeof node->http);
         json_text(n, "why", node->why, sizeof node->why);
+        json_text(n, "region", node->region, sizeof node->region);
         json_text(n, "zone", node->zone, sizeof node->zone);
         node->votes = json_true(n, "votes");
         node->alive = json_true(n, "alive");
@@ -130,6 +131,8 @@ static void take_links(struct ctl_node *node, const char *status)
     const char *links = json_member(status, "links");
     bool has_quorum = json_true(status, "quorum");
     char state[16];
+    node->links = links;
+    node->is_cut_off = json_member(status, "quorum") && !has_quorum;
     memset(node->broken_links, 0, sizeof node->broken_links);
     for (const char *link = json_next(links, NULL); link; link = json_next(links, link)) {
         uint64_t peer = json_number(link, "peer");
@@ -157,6 +160,27 @@ int cluster_count_broken_links(const struct ctl_cluster *c)
         for (int k = 0; k < i; k++)
             count += cluster_link_is_broken(&c->nodes[i], &c->nodes[k]);
     return count;
+}
+
+bool cluster_is_same_zone(const struct ctl_node *a, const struct ctl_node *b)
+{
+    return strcmp(a->zone, b->zone) == 0 && strcmp(a->region, b->region) == 0;
+}
+
+uint64_t cluster_round_trip_us(const struct ctl_cluster *c, const char *from, const char *to)
+{
+    uint64_t least_us = 0;
+    for (const struct ctl_node *n = c->nodes; n < c->nodes + c->n_nodes; n++) {
+        if (strcmp(n->region, from) != 0)
+            continue;
+        for (const char *link = json_next(n->links, NULL); link; link = json_next(n->links, link)) {
+            const struct ctl_node *peer = cluster_node(c, (uint32_t)json_number(link, "peer"));
+            uint64_t us = json_number(link, "round_trip_us");
+            if (us && peer && strcmp(peer->region, to) == 0 && (!least_us || us < least_us))
+                least_us = us;
+        }
+    }
+    return least_us;
 }
 
 void cluster_take(struct ctl_cluster *c, const char *status)
@@ -213,13 +237,14 @@ bool cluster_is_behind(const struct ctl_cluster *c, uint32_t node)
 
 static void judge_group(struct ctl_cluster *c, struct ctl_group *g)
 {
-    int alive = 0;
+    int alive = 0, cut_off = 0;
     uint32_t missing = 0;
     const struct ctl_replica *late = NULL;
     for (int i = 0; i < g->n_replicas; i++) {
         const struct ctl_node *node = cluster_node(c, g->replicas[i].node);
         bool is_alive = node && node->alive;
         alive += is_alive;
+        cut_off += is_alive && node->is_cut_off;
         if (!is_alive)
             missing = g->replicas[i].node;
         else if (g->replicas[i].answered &&
@@ -237,6 +262,9 @@ static void judge_group(struct ctl_cluster *c, struct ctl_group *g)
         g->state = CTL_DOWN;
         g->leader = 0;
         snprintf(g->note, sizeof g->note, "no leader yet");
+    } else if (cut_off > g->n_replicas / 2) { /* They can elect a leader, but it serves nothing. */
+        g->state = CTL_DOWN;
+        snprintf(g->note, sizeof g->note, "cut off from the cluster");
     } else if (g->coming) {
         snprintf(g->note, sizeof g->note, "being copied to node %u", g->coming);
     } else if (missing) {

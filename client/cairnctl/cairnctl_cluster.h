@@ -34,16 +34,18 @@ enum ctl_state {
 struct ctl_node {
     uint32_t id;
     char rpc[128], sql[128], http[128];
-    char zone[64]; /* Empty if the node has none. */
+    char region[64], zone[64]; /* Empty if the node has none. */
     bool votes;
     bool alive;    /* somebody believes so */
     bool answered; /* itself, from here */
     bool ready, leaving;
+    bool is_cut_off;      /* It answers, but reaches no majority of the voting nodes. */
     char why[200];        /* it cannot be reached, says the first that answered */
     const char *troubles; /* JSON array: what keeps it from its work, in its own words */
     const char *warnings; /* likewise, of trouble to come */
     uint64_t uptime_us, memory_bytes;
     uint32_t sessions, leads;
+    const char *links; /* A JSON array with its link to each peer. */
     uint8_t broken_links[CTL_NODES_MAX / 8 + 1]; /* A bit for the ID of each such peer. */
 };
 
@@ -93,6 +95,11 @@ void cluster_take_starting(struct ctl_cluster *c, uint32_t id, const char *statu
 bool cluster_is_behind(const struct ctl_cluster *c, uint32_t node);
 /* Returns whether both nodes have answered, and one of them cannot reach the other directly. */
 bool cluster_link_is_broken(const struct ctl_node *a, const struct ctl_node *b);
+/* Zones of different regions are different zones, even if they have the same name. */
+bool cluster_is_same_zone(const struct ctl_node *a, const struct ctl_node *b);
+/* Returns the shortest round trip from a node of one region to a node of another, or 0 if none of
+ * the links works. */
+uint64_t cluster_round_trip_us(const struct ctl_cluster *c, const char *from, const char *to);
 int cluster_count_broken_links(const struct ctl_cluster *c);
 void cluster_judge(struct ctl_cluster *c);
 void cluster_done(struct ctl_cluster *c);

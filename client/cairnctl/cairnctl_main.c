@@ -243,6 +243,7 @@ static void print_node_json(const struct ctl_cluster *c, const struct ctl_node *
     const char *members[][2] = {{"host", ctl_address_host(n->rpc, host)},
                                 {"state", state_of(n)},
                                 {"zone", n->zone},
+                                {"region", n->region},
                                 {"sql", n->sql},
                                 {"http", n->http},
                                 {"rpc", n->rpc}};
@@ -310,7 +311,7 @@ static void print_troubles(const struct ctl_cluster *c)
             const char *kind = json_text(w, "kind", text, sizeof text);
             if (n->id != c->first &&
                 (strcmp(kind, "backup") == 0 || strcmp(kind, "replication") == 0 ||
-                 strcmp(kind, "standby") == 0))
+                 strcmp(kind, "standby") == 0 || strcmp(kind, "placement") == 0))
                 continue; /* All nodes report the same. */
             printf("warning: node %u: %s\n", n->id, json_text(w, "text", text, sizeof text));
             any = true;
@@ -460,27 +461,62 @@ static size_t add_table(const struct ctl_cluster *c, struct sheet *s, const stru
     return k;
 }
 
-static void print_zones(const struct ctl_cluster *c, const struct options *o)
+static bool is_first_of_region(const struct ctl_cluster *c, const struct ctl_node *node)
 {
-    static const char *const headers[] = {"zone", "nodes", ">up", ">leads", NULL};
-    struct sheet s = sheet_of("Zones", headers);
+    const struct ctl_node *first = c->nodes;
+    while (strcmp(first->region, node->region) != 0)
+        first++;
+    return first == node && *node->region;
+}
+
+/* Prints the zones, or the regions with the round trips from each to the others. */
+static void print_places(const struct ctl_cluster *c, bool by_region, const struct options *o)
+{
+    const char *const headers[] = {by_region ? "region" : "zone",    "nodes", ">up", ">leads",
+                                   by_region ? "round trips" : NULL, NULL};
+    struct sheet s = sheet_of(by_region ? "Regions" : "Zones", headers);
     bool listed[CTL_NODES_MAX] = {0};
-    for (int i = 0; i < c->n_nodes; i++) {
+    for (const struct ctl_node *n = c->nodes; n < c->nodes + c->n_nodes; n++) {
         bool members[CTL_NODES_MAX] = {0};
         uint32_t up = 0, leads = 0;
         char nodes[CELL], up_text[CELL], leads_text[CELL];
-        if (listed[i])
+        struct buf trips = {0};
+        if (listed[n - c->nodes])
             continue;
-        for (int k = i; k < c->n_nodes; k++) {
-            if (strcmp(c->nodes[k].zone, c->nodes[i].zone) != 0)
-                continue;
-            listed[k] = members[k] = true;
-            up += c->nodes[k].alive;
-            leads += c->nodes[k].leads;
+        for (int k = 0; k < c->n_nodes; k++) {
+            const struct ctl_node *other = &c->nodes[k];
+            if (by_region ? !strcmp(other->region, n->region) : cluster_is_same_zone(other, n)) {
+                listed[k] = members[k] = true;
+                up += other->alive;
+                leads += other->leads;
+            } else if (by_region && is_first_of_region(c, other)) {
+                uint64_t us = cluster_round_trip_us(c, n->region, other->region);
+                buf_printf(&trips, "%s%s ", trips.len ? ", " : "", other->region);
+                buf_printf(&trips, us ? "%.0f ms" : "DOWN", (double)us / 1000);
+            }
         }
-        add_row(&s, (char *[]){*c->nodes[i].zone ? (char *)c->nodes[i].zone : "(none)",
-                               node_set(c, members, nodes), number_text(up, up_text),
-                               number_text(leads, leads_text)});
+        const char *name = by_region ? n->region : n->zone;
+        add_row(&s, (char *[]){*name ? (char *)name : "(none)", node_set(c, members, nodes),
+                               number_text(up, up_text), number_text(leads, leads_text),
+                               (char *)buf_text(&trips)});
+        buf_done(&trips);
+    }
+    print_sheet(&s, o);
+}
+
+static void print_tablespaces(const char *list, const struct options *o)
+{
+    static const char *const headers[] = {"tablespace", "regions",      "leaders", "read regions",
+                                          "survive",    "survives now", NULL};
+    static const char *const members[] = {"name",         "regions", "leaders",
+                                          "read_regions", "survive", "survives_now"};
+    enum { COUNT = sizeof members / sizeof *members };
+    struct sheet s = sheet_of("Tablespaces", headers);
+    for (const char *t = json_next(list, NULL); t; t = json_next(list, t)) {
+        char texts[COUNT][2 * CELL], *cells[COUNT];
+        for (int i = 0; i < COUNT; i++)
+            cells[i] = (char *)json_text(t, members[i], texts[i], sizeof texts[i]);
+        add_row(&s, cells);
     }
     print_sheet(&s, o);
 }
@@ -555,12 +591,20 @@ static int run_status(const struct ctl_cluster *c, const char *first, const stru
         print_troubles(c);
         ctl_print_lost_groups(c);
         print_nodes(c, o);
+        const char *tablespaces = json_member(first, "tablespaces");
+        if (tablespaces)
+            print_places(c, true, o);
         if (survival.has_zones)
-            print_zones(c, o);
+            print_places(c, false, o);
+        if (tablespaces && json_next(tablespaces, json_next(tablespaces, NULL)))
+            print_tablespaces(tablespaces, o);
         print_groups(c, o);
         print_tables(c, o);
         ctl_print_backup_age(first);
         ctl_role_print_line(first);
+        char region_loss[1000];
+        if (*json_text(first, "region_loss", region_loss, sizeof region_loss))
+            printf("%s\n", region_loss);
         printf("the cluster %s\n", survival.text);
     }
     return o->json && !o->wait ? CTL_DONE : exit_of(c);

@@ -6,14 +6,14 @@
 
 /* The nodes that are assumed to fail. Either member may be NULL. */
 struct loss {
-    const char *zone;
+    const struct ctl_node *zone; /* Any node of the zone. */
     const struct ctl_node *node;
 };
 
 static bool remains(const struct ctl_node *node, struct loss loss)
 {
     return node->answered && node != loss.node &&
-           (!loss.zone || strcmp(node->zone, loss.zone) != 0);
+           (!loss.zone || !cluster_is_same_zone(node, loss.zone));
 }
 
 /* Marks the remaining nodes that the node at index `first` reaches, also through others. */
@@ -88,7 +88,7 @@ static void describe_zones(const struct ctl_cluster *c, struct ctl_survival *out
     size_t room = sizeof out->text - len;
     for (const struct ctl_node *node = c->nodes; node < c->nodes + c->n_nodes; node++) {
         uint32_t group = 0;
-        if (*node->zone ? find_margin(c, (struct loss){.zone = node->zone}, &group) >= 0
+        if (*node->zone ? find_margin(c, (struct loss){.zone = node}, &group) >= 0
                         : node->leaving)
             continue;
         if (!*node->zone)

@@ -58,8 +58,24 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot reach node {{ $labels.peer }} directly."
           description: "Check the firewalls, the routes and the MTU between the two nodes."
+      - alert: CairnRegionDown
+        expr: max by (job) (cairn_regions_live) < max by (job) (cairn_regions)
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "No node of {{ $labels.job }} reaches all regions."
+          description: "cairnctl status shows the region, and the tablespaces that are unavailable."
+      - alert: CairnPolicyUnmet
+        expr: min by (job, tablespace) (cairn_tablespace_policy_unmet) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The replicas of tablespace {{ $labels.tablespace }} are not where its policy demands."
+          description: "cairnctl status says why. Start or add nodes in its regions, or change the policy."
       - alert: CairnNodeProblem
-        expr: cairn_trouble{kind!~"replication|link"} > 0
+        expr: cairn_trouble{kind!~"replication|link|placement"} > 0
         for: 5m
         labels:
           severity: warning

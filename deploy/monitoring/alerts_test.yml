@@ -378,3 +378,28 @@ tests:
             exp_annotations:
               summary: "n1 cannot reach node 2 directly."
               description: "Check the firewalls, the routes and the MTU between the two nodes."
+  - interval: 1m
+    input_series:
+      - series: 'cairn_regions{job="cairn",instance="n1"}'
+        values: 3x90
+      - series: 'cairn_regions_live{job="cairn",instance="n1"}'
+        values: 3x29 2x60
+      - series: 'cairn_tablespace_policy_unmet{job="cairn",instance="n1",tablespace="eu"}'
+        values: 0x29 1x60
+    alert_rule_test:
+      - {alertname: CairnRegionDown, eval_time: 29m, exp_alerts: []}
+      - alertname: CairnRegionDown
+        eval_time: 33m
+        exp_alerts:
+          - exp_labels: {job: cairn, severity: critical}
+            exp_annotations:
+              summary: "No node of cairn reaches all regions."
+              description: "cairnctl status shows the region, and the tablespaces that are unavailable."
+      - {alertname: CairnPolicyUnmet, eval_time: 40m, exp_alerts: []}
+      - alertname: CairnPolicyUnmet
+        eval_time: 47m
+        exp_alerts:
+          - exp_labels: {job: cairn, tablespace: eu, severity: warning}
+            exp_annotations:
+              summary: "The replicas of tablespace eu are not where its policy demands."
+              description: "cairnctl status says why. Start or add nodes in its regions, or change the policy."

@@ -12,6 +12,7 @@
 #include "server/security/login.h"
 #include "server/status/backup_status.h"
 #include "server/status/link_status.h"
+#include "server/status/region_status.h"
 #include "server/status/replication_status.h"
 #include "server/status/standby_status.h"
 #include "server/status/storage_status.h"
@@ -230,6 +231,8 @@ void metrics_page(struct task *task, struct sql_node *node, struct buf *out)
         backup_status_put_metrics(node, out);
     if (ready)
         standby_status_put_metrics(node, out);
+    if (ready)
+        region_status_put_metrics(task, node, out);
     if (ready)
         job_node_put_metrics(node, out);
     if (ready)

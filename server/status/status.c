@@ -11,6 +11,7 @@
 #include "server/status/backup_status.h"
 #include "server/status/group_tables.h"
 #include "server/status/link_status.h"
+#include "server/status/region_status.h"
 #include "server/status/replication_status.h"
 #include "server/status/standby_status.h"
 #include "server/status/storage_status.h"
@@ -322,6 +323,7 @@ static void put_status(struct task *task, struct sql_node *node, bool is_summary
         storage_status_put_json(task, node, out);
         put_nodes(task, node, &arena, out);
         link_status_put_json(node, out);
+        region_status_put_json(task, node, out);
         put_groups(task, node, is_summary, &arena, out);
         if (is_summary)
             put_disk(task, node, out);

@@ -10,6 +10,7 @@
 #include "server/security/login.h"
 #include "server/status/backup_status.h"
 #include "server/status/link_status.h"
+#include "server/status/region_status.h"
 #include "server/status/replication_status.h"
 #include "server/status/standby_status.h"
 #include "storage/lsm/lsm.h"
@@ -28,7 +29,8 @@ const char *trouble_name(enum trouble_kind kind)
     static const char *const names[TROUBLE_KINDS] = {
         "waiting",  "starting", "majority",   "clock",    "disk_full",   "damage", "joining",
         "draining", "claimed",  "disk_stall", "icu", "unreachable", "disk_low", "clock_drift",
-        "lag", "link", "certificate", "backup", "write_stall", "replication", "standby"};
+        "lag", "link", "certificate", "backup", "write_stall", "replication", "standby",
+        "placement"};
     return names[kind];
 }
 
@@ -298,6 +300,12 @@ static void list_replication(struct sql_node *node, struct troubles *t)
         snprintf(add(t, TROUBLE_STANDBY)->text, sizeof text, "%s", text);
 }
 
+static void add_placement(void *troubles, const char *text)
+{
+    struct trouble *one = add(troubles, TROUBLE_PLACEMENT);
+    snprintf(one->text, sizeof one->text, "%s", text);
+}
+
 size_t trouble_list(struct task *task, struct sql_node *node, struct arena *arena,
                     struct trouble **out)
 {
@@ -325,6 +333,7 @@ size_t trouble_list(struct task *task, struct sql_node *node, struct arena *aren
             list_replicas(task, node, &t);
             list_backups(node, &t);
             list_replication(node, &t);
+            region_status_list_problems(task, node, add_placement, &t);
         }
     }
     *out = t.list;

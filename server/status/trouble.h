@@ -27,6 +27,7 @@
  *     write_stall flushes or compactions are behind, so writers are slowed down
  *     replication a subscription or a replication slot has stopped or is far behind
  *     standby     the standby has stopped or is far behind, or the cluster is demoted
+ *     placement   the replicas of a tablespace are not where its policy demands
  */
 #ifndef CAIRN_SERVER_STATUS_TROUBLE_H
 #define CAIRN_SERVER_STATUS_TROUBLE_H
@@ -55,6 +56,7 @@ enum trouble_kind {
     TROUBLE_WRITE_STALL,
     TROUBLE_REPLICATION,
     TROUBLE_STANDBY,
+    TROUBLE_PLACEMENT,
     TROUBLE_KINDS
 };
 

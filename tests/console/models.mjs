@@ -5,6 +5,7 @@ import { mergeGroups } from "../../client/console/model/cluster";
 import { toCsv } from "../../client/console/model/csv";
 import { describeSurvival, groupState, judge } from "../../client/console/model/health";
 import { buildChains } from "../../client/console/model/locks";
+import { listRegions, regionState, roundTripUs } from "../../client/console/model/regions";
 import { timeline } from "../../client/console/model/timeline";
 import { runSteps } from "./support.mjs";
 
@@ -28,7 +29,7 @@ function cluster(zones, placements, silent = [], coming = []) {
     };
     return { id, zone, votes: true, status: silent.includes(id) ? undefined : status };
   });
-  return { nodes, groups: mergeGroups(nodes) };
+  return { local: {}, nodes, groups: mergeGroups(nodes) };
 }
 
 /** In the argument, "2>1" means that 2 waits for 1. In the result, a dot is one level of depth. */
@@ -54,6 +55,18 @@ await runSteps({
       /1 of 2 Raft groups/,
     );
     assert.equal(groupState(cluster("abcd", three, [], [4]).groups[0]).label, "Copying to node 4");
+  },
+
+  regions() {
+    const value = cluster("aaab", [[1, 2, 3]], [4]);
+    ["fra", "ams", "iad", "iad"].forEach((region, index) => (value.nodes[index].region = region));
+    value.nodes[0].status.links = [3, 4].map((peer) => ({ peer, round_trip_us: (4 - peer) * 70 }));
+    const [fra, ams, iad] = listRegions(value);
+    assert.deepEqual(regionState(iad), { label: "1 of 2 up", tone: "warning" });
+    assert.deepEqual([roundTripUs(fra, iad), roundTripUs(fra, ams)], [70, undefined]);
+    value.nodes.pop();
+    value.local.region_loss = "all data survives";
+    assert.match(describeSurvival(value), /or of any one zone\. All data survives\.$/);
   },
 
   survival() {

@@ -15,6 +15,7 @@ interface Member {
   votes: boolean;
   leaving?: boolean;
   why?: string;
+  region?: string;
   zone?: string;
   rpc: string;
   sql: string;
@@ -68,12 +69,24 @@ export interface Link {
   relays: number[];
 }
 
+/** The lists of regions are separated by commas. An empty one allows any region. */
+export interface Tablespace {
+  name: string;
+  regions: string;
+  leaders: string;
+  read_regions: string;
+  survives_now: "unavailable" | "nothing" | "node" | "zone" | "region";
+  unmet: string;
+}
+
 export interface NodeStatus {
   node?: number;
   version: string;
   uptime_us: number;
   memory_bytes: number;
   cores: number;
+  /** Whether the node reaches a majority of the voting nodes. */
+  quorum?: boolean;
   troubles: Trouble[];
   warnings: Trouble[];
   disk?: { free_bytes: number; total_bytes: number };
@@ -109,6 +122,9 @@ export interface NodeStatus {
   subscriptions?: Subscription[];
   nodes?: Member[];
   links?: Link[];
+  tablespaces?: Tablespace[];
+  /** A sentence that says what the loss of a region would stop. */
+  region_loss?: string;
   groups?: GroupStatus[];
   leaderless?: { id: number; replicas: number[] }[];
 }
@@ -156,7 +172,9 @@ function mergeGroup(reports: GroupStatus[], nodes: Map<number, ClusterNode>): Gr
   );
   const { id, leader, replicas, coming, tablets } = newest;
   const usable = replicas.filter((node) => replicaOf(nodes.get(node), id)?.quarantined === false);
-  const isLed = nodes.get(leader)?.status && usable.length > replicas.length / 2;
+  // The replicas in a region that is cut off can elect a leader, but it serves nothing.
+  const reached = usable.filter((node) => nodes.get(node)?.status?.quorum !== false);
+  const isLed = nodes.get(leader)?.status && reached.length > replicas.length / 2;
   return {
     id,
     leader: isLed ? leader : undefined,

@@ -1,6 +1,6 @@
 // Judges a cluster: its state, and the failures that it would survive. The states and the rules for
 // survival are those of cairnctl status (client/cairnctl/cairnctl_survival.c).
-import { plural } from "../base/format";
+import { capitalize, plural } from "../base/format";
 import type { Cluster, ClusterNode, Group } from "./cluster";
 
 export type Tone = "good" | "info" | "warning" | "critical" | "neutral";
@@ -15,6 +15,7 @@ export const CLUSTER_WARNINGS: Record<string, string> = {
   backup: "Backups",
   replication: "Replication",
   standby: "Standby",
+  placement: "Placement",
 };
 
 export function nodeState({ status, leaving }: ClusterNode): State {
@@ -124,7 +125,12 @@ function margin({ nodes, groups }: Cluster, isLost?: (node: ClusterNode) => bool
   );
 }
 
-export function describeSurvival(cluster: Cluster): string {
+/** Zones of different regions are different zones, even if they have the same name. */
+export function zoneKey({ region, zone }: ClusterNode): string {
+  return `${region ?? ""}/${zone ?? ""}`;
+}
+
+function describeNodeLoss(cluster: Cluster): string {
   const spare = margin(cluster);
   if (spare < 0) return "The cluster may have lost a quorum. Start the missing nodes.";
   if (spare === 0) {
@@ -140,16 +146,21 @@ export function describeSurvival(cluster: Cluster): string {
   const text = `The cluster survives the loss of any ${spare === 1 || isRelayed ? "one node" : `${spare} nodes`}`;
   if (!cluster.nodes.some(({ zone }) => zone)) return `${text}.`;
   const survivesZone = new Map(
-    [...new Set(cluster.nodes.map(({ zone }) => zone))].map((zone) => [
+    [...new Set(cluster.nodes.map(zoneKey))].map((zone) => [
       zone,
-      margin(cluster, (node) => node.zone === zone) >= 0,
+      margin(cluster, (node) => zoneKey(node) === zone) >= 0,
     ]),
   );
-  const weak = cluster.nodes.find(({ zone, leaving }) =>
-    zone ? !survivesZone.get(zone) : !leaving,
+  const weak = cluster.nodes.find((node) =>
+    node.zone ? !survivesZone.get(zoneKey(node)) : !node.leaving,
   );
   if (!weak) return `${text}, or of any one zone.`;
   return weak.zone
     ? `${text}, but not of zone ${weak.zone}.`
     : `${text}; node ${weak.id} has no zone.`;
+}
+
+export function describeSurvival(cluster: Cluster): string {
+  const regionLoss = cluster.local.region_loss;
+  return describeNodeLoss(cluster) + (regionLoss ? ` ${capitalize(regionLoss)}.` : "");
 }

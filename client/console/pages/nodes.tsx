@@ -21,6 +21,7 @@ import { type Column, Table } from "../ui/table";
 import type { Context } from "./context";
 import { historyCharts } from "./history";
 import { loadCard, loadPlan } from "./load_card";
+import { regionCards } from "./region_cards";
 
 const SYSTEM_GROUP = 1;
 const LOW_DISK_SHARE = 0.9;
@@ -49,7 +50,11 @@ function nodeTable({ nodes, groups }: Cluster): JSX.Element {
       ],
     },
     { title: "State", cell: (node) => <Badge {...nodeState(node)} /> },
-    { title: "Zone", style: "wide", cell: ({ zone }) => zone ?? UNKNOWN },
+    {
+      title: "Zone",
+      style: "wide",
+      cell: ({ zone, region }) => [zone ?? UNKNOWN, region && <small>{region}</small>],
+    },
     {
       title: "Uptime",
       style: "number wide",
@@ -138,6 +143,7 @@ export function nodesPage({ signal, cluster }: Context): JSX.Element {
     <Page title="Nodes" note={optional(signal, cluster, describeSurvival)}>
       {live(signal, cluster, (value) => [
         <section class="card">{nodeTable(value)}</section>,
+        regionCards(value),
         groupCard(value.groups),
       ])}
       {optional(signal, new Source(signal, PLAN_REFRESH_MS, loadPlan), loadCard)}
@@ -172,6 +178,7 @@ function nodeDetails(node: ClusterNode): JSX.Element {
   const { status } = node;
   const entries: [string, Child][] = [
     ["State", <Badge {...nodeState(node)} />],
+    ["Region", node.region ?? UNKNOWN],
     ["Zone", node.zone ?? UNKNOWN],
     ["SQL address", node.sql],
     ["RPC address", node.rpc],

@@ -5,7 +5,7 @@ import { groupBy, sum } from "../base/lists";
 import { link } from "../base/route";
 import { Source } from "../base/source";
 import { type Cluster, diskShare } from "../model/cluster";
-import { CLUSTER_WARNINGS, describeSurvival, judge, type Tone } from "../model/health";
+import { CLUSTER_WARNINGS, describeSurvival, judge, type Tone, zoneKey } from "../model/health";
 import type { Insight } from "../model/insights";
 import { loadWaits, type Wait } from "../model/locks";
 import { Icon } from "../ui/icon";
@@ -39,7 +39,7 @@ function nodeAlerts({ nodes }: Cluster): Child {
       status.warnings.map(({ kind, text }) => {
         const title = CLUSTER_WARNINGS[kind];
         return title
-          ? self && alert("warning", title, text, link("jobs"))
+          ? self && alert("warning", title, text, link(kind === "placement" ? "nodes" : "jobs"))
           : alert("warning", `Node ${id}`, text, href);
       }),
     ];
@@ -87,7 +87,7 @@ function standbyFigure({ standby }: Cluster["local"]): Child {
 
 function figures({ local, nodes, groups }: Cluster): JSX.Element {
   const up = nodes.filter(({ status }) => status).length;
-  const zones = new Set(nodes.flatMap(({ zone }) => zone ?? [])).size;
+  const zones = new Set(nodes.filter(({ zone }) => zone).map(zoneKey)).size;
   const short = groups.filter(({ usable, replicas }) => usable.length < replicas.length).length;
   const [fullest] = nodes
     .filter(({ status }) => status?.disk)
