@@ -1,7 +1,7 @@
 #!/bin/bash
 # The steps that the Helm chart runs in its pods. The chart sets the variables that they read.
 #
-#   cairn-kubernetes start       starts the node in the zone of its Kubernetes node
+#   cairn-kubernetes start       starts the node in the zone and region of its Kubernetes node
 #   cairn-kubernetes pre-stop    decommissions a node that is scaled away, or delays an unsafe upgrade
 #   cairn-kubernetes shrink N    decommissions the nodes of all pods with an ordinal of N or more
 #   cairn-kubernetes backup ...  waits for the cluster, and runs `cairnctl backup ...`
@@ -23,22 +23,29 @@ get_object() {
             --cacert $ACCOUNT/ca.crt -H @- -H 'Accept: application/yaml' "https://$host:$KUBERNETES_SERVICE_PORT$1"
 }
 
-find_zone() {
-    get_object "/api/v1/nodes/$NODE_NAME" | awk -v key="$ZONE_LABEL:" '
+# Prints the value of a label of the object on standard input.
+find_label() {
+    awk -v key="$1:" '
         /^ ? ?[^ ]/ { in_labels = $0 == "  labels:" }
         in_labels && $1 == key { gsub(/"/, "", $2); print $2 }'
 }
 
 start() {
+    local object
     if [ -z "${ZONE_LABEL:-}" ]; then
         :
-    elif CAIRN_ZONE=$(find_zone); then
+    elif object=$(get_object "/api/v1/nodes/$NODE_NAME"); then
+        CAIRN_ZONE=$(find_label "$ZONE_LABEL" <<<"$object")
         export CAIRN_ZONE
         [ -n "$CAIRN_ZONE" ] || note "the Kubernetes node $NODE_NAME has no label $ZONE_LABEL"
+        if [ -n "${REGION_LABEL:-}" ]; then
+            CAIRN_REGION=$(find_label "$REGION_LABEL" <<<"$object")
+            export CAIRN_REGION
+        fi
     else
         note "could not read the zone of the Kubernetes node $NODE_NAME"
         [ -e "$CAIRN_STORE/IDENTITY" ] || exit 1
-        note "the node keeps the zone that it had"
+        note "the node keeps the zone and the region that it had"
     fi
     exec cairn-entrypoint
 }

@@ -72,7 +72,7 @@ has_all_writes() {
 
 prepare() {
     $KUBE load "$ARCHIVE" && $KUBE run ctr -n k8s.io images tag localhost/cairn:test localhost/cairn:next &&
-        kubectl label node node topology.kubernetes.io/zone=zone-a &&
+        kubectl label node node topology.kubernetes.io/zone=zone-a topology.kubernetes.io/region=west &&
         kubectl label namespace default pod-security.kubernetes.io/enforce=restricted &&
         kubectl create secret generic key --from-literal "key=$(openssl rand -hex 32)" &&
         kubectl create -f - <<'END'
@@ -83,6 +83,7 @@ spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}
 END
 }
 list_zones() { ctl node ls --plain | cut -f 5 | sort -u; }
+list_regions() { ctl node ls --json | grep -o '"region":"[^"]*"' | sort -u; }
 scrape() {
     $KUBE run curl -fsS --cacert "$PGSSLROOTCERT" -u "monitor:$(secret cairn-auth monitor-password)" "https://$PGHOST:7480/metrics"
 }
@@ -167,6 +168,7 @@ connect_to cairn
 secret cairn-auth ca.crt >"$PGSSLROOTCERT"
 step 'pgbench loads its tables' $KUBE run pgbench -i -q
 check 'the nodes know their zone' eventually prints zone-a list_zones
+check 'the nodes know their region' eventually prints '"region":"west"' list_regions
 check 'the monitoring role reads the metrics' scrape
 
 run_load &

@@ -49,7 +49,8 @@ resources:
 
 zones:
   label: topology.kubernetes.io/zone
-  # Each node reads its zone from its Kubernetes node. This needs a ClusterRole.
+  regionLabel: topology.kubernetes.io/region # If it is empty, the nodes have no region.
+  # Each node reads its zone and region from its Kubernetes node. This needs a ClusterRole.
   tellNodes: true
 # With "required", a pod stays pending rather than share a machine or unbalance the zones.
 spread: preferred

@@ -15,6 +15,10 @@ spec:
       maxSkew: 1
       whenUnsatisfiable: {{ eq .Values.spread "required" | ternary "DoNotSchedule" "ScheduleAnyway" }}
       labelSelector: {{ toJson $nodes }}
+    {{- with .Values.zones.regionLabel }}
+    {{- /* This is never required, because a machine without the label would then get no pod. */}}
+    - {topologyKey: {{ quote . }}, maxSkew: 1, whenUnsatisfiable: ScheduleAnyway, labelSelector: {{ toJson $nodes }}}
+    {{- end }}
   affinity:
     podAntiAffinity:
       {{- if eq .Values.spread "required" }}
@@ -35,6 +39,7 @@ spec:
         {{- if .Values.zones.tellNodes }}
         - {name: NODE_NAME, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
         - {name: ZONE_LABEL, value: {{ quote .Values.zones.label }}}
+        - {name: REGION_LABEL, value: {{ .Values.zones.regionLabel | default "" | quote }}}
         {{- end }}
         - {name: CAIRN_STORE, value: /var/lib/cairn/store}
         - {name: CAIRN_SETTINGS, value: /etc/cairn/settings/cairn.conf}

@@ -22,7 +22,7 @@ subjects:
 {{- if .Values.zones.tellNodes }}
 {{- $role := printf "%s:%s:zone" .Release.Namespace $name | quote }}
 ---
-# A starting pod reads the zone label of its Kubernetes node.
+# A starting pod reads the zone and region labels of its Kubernetes node.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
