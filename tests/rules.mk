@@ -29,6 +29,7 @@ PROTOCOLS := reclaim cutover subscription txid journal position release shared a
 PROTOCOLS += relay closed_port reference
 PROTOCOLS += switchover
 PROTOCOLS += tablespace
+PROTOCOLS += standby
 EXPLORERS := $(PROTOCOLS:%=$(B)/tests/model/%_explorer)
 define EXPLORER_RULES
 $(B)/tests/model/$(1)_explorer: $(patsubst %.c,$(B)/obj/%.o,$(sort $(wildcard tests/model/$(1)_*.c))) $(OBJ_explorer)
@@ -316,7 +317,7 @@ $(B)/tests/fuzz/fuzz_raft_msg: $(B)/obj/tests/fuzz/fuzz_raft_msg.o $(B)/lib/libr
 
 # Fuzzers for client input, which an in-process node handles, for notifications from other nodes,
 # and for calibrations.
-FUZZ_SERVER := change conninfo restore_layout plan_memory http metric_history normalize statistics login pgwire notes cost_machine fragment job journal replication rewrite_plan report_table vector_index
+FUZZ_SERVER := change conninfo restore_layout standby plan_memory http metric_history normalize statistics login pgwire notes cost_machine fragment job journal replication rewrite_plan report_table vector_index
 $(foreach f,$(FUZZ_SERVER),$(B)/obj/tests/fuzz/fuzz_$(f).o): CFLAGS_ALL += -DFUZZ_STANDALONE
 $(foreach f,$(FUZZ_SERVER),$(B)/obj/tests/fuzz/fuzz_$(f).o): | $(foreach n,server $(NEEDS_server),$(GEN_HDR_$(n)))
 $(foreach f,$(FUZZ_SERVER),$(B)/tests/fuzz/fuzz_$(f)): $(B)/tests/fuzz/%: $(B)/obj/tests/fuzz/%.o \

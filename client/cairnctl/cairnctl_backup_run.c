@@ -1,4 +1,4 @@
-/* cairnctl_backup_run.c: connects a scheduled backup to the node that started it. */
+/* cairnctl_backup_run.c: connects a scheduled backup or a follower to the node that started it. */
 #include "client/cairnctl/cairnctl_backup_run.h"
 
 #include <libpq-fe.h>
@@ -13,8 +13,14 @@
 #include "base/config/tool_session.h"
 #include "client/backup/backup_file.h"
 #include "client/backup/backup_run.h"
+#include "client/backup/standby_follower.h"
 #include "client/cairnctl/cairnctl_arguments.h"
 #include "client/cairnctl/cairnctl_node_name.h"
+
+static bool is_follower(const struct ctl_arguments *a)
+{
+    return ctl_subcommand_is_in(a->command, "standby");
+}
 
 /* The address is the path of a Unix socket, or HOST:PORT. */
 static struct pg_conn *connect_node(const void *ctx, size_t at)
@@ -34,7 +40,7 @@ static struct pg_conn *connect_node(const void *ctx, size_t at)
                             port ? port + 1 : address,
                             ctl_argument(a, "--user"),
                             ctl_argument(a, "--database"),
-                            "scheduled backup",
+                            is_follower(a) ? "standby follower" : "scheduled backup",
                             "10",
                             (TOOL_SESSION_ADMINISTRATIVE),
                             NULL};
@@ -77,6 +83,8 @@ int ctl_backup_run_main(int argc, char **argv)
         return CTL_REFUSED;
     }
     pthread_detach(watcher);
+    if (is_follower(&a))
+        return standby_follow(a.operands[0], &link) ? CTL_DONE : CTL_REFUSED;
     return backup_run_schedule(a.operands[0], &link, ctl_argument(&a, "--verify")) ? CTL_DONE
                                                                                    : CTL_REFUSED;
 }

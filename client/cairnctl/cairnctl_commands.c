@@ -16,6 +16,7 @@
 #include "client/cairnctl/cairnctl_role.h"
 #include "client/cairnctl/cairnctl_schedule.h"
 #include "client/cairnctl/cairnctl_security.h"
+#include "client/cairnctl/cairnctl_standby.h"
 #include "client/cairnctl/cairnctl_top.h"
 #include "client/cairnctl/cairnctl_user.h"
 
@@ -276,6 +277,26 @@ const struct ctl_subcommand ctl_subcommands[] = {
      "  cairnctl restore DIR --as-of '2026-12-19 14:31:07+01' --table orders --as before\n"
      "  cairnctl restore DIR --as-of '2026-12-19 14:31:07+01' --database app --as before\n",
      ctl_backup_main},
+    {"standby follow", "SOURCE", "Make this cluster a standby of an archive.",
+     "--url --json --delay --wait --timeout " STORE_OPTIONS,
+     "SOURCE is the destination of the primary's \"backup schedule --continuous\n"
+     "--with-indexes\". The nodes read it, so they all need the directory, or $AWS_* and\n"
+     "the file of --key. The cluster must have no tables, or be a demoted primary. Its\n"
+     "roles, databases and data are replaced when the first load ends, which --wait waits\n"
+     "for. Run the command again to change the delay or the source.\n"
+     "\n"
+     "Example\n"
+     "  cairnctl standby follow s3://dr/east --delay 1h\n",
+     ctl_standby_follow_main},
+    {"standby promote", "", "Make a standby accept writes.", "--url --json --now --as-of",
+     "The standby first applies the rest of the archive, or its files up to --as-of TIME.\n"
+     "A delayed standby needs --now, --as-of TIME or --as-of latest. Stop the clients of\n"
+     "the old primary first. It demotes itself only if it can still reach its archive.\n",
+     ctl_standby_promote_main},
+    {"standby run", "ARGUMENT...", "Apply the archive. Only cairnd uses this.", "--user --database",
+     "The arguments are the source with its options, the node's Unix socket or SQL\n"
+     "address, and the cluster ID.\n",
+     ctl_backup_run_main},
     {"import postgresql://...", "", "Move a running PostgreSQL database in.",
      "--url --database --dry-run --once --cutover --abandon --jobs --no-owner --skip-unsupported "
      "--on-switch --max-pause --follow-back --revert --force",
@@ -422,7 +443,9 @@ const struct ctl_option ctl_options[] = {
     {"--pace", "PERCENT", "The share of time spent reading whole tables. Default: 10"},
     {"--allow-partial", NULL,
      "Leave out the tables of unavailable Raft groups, or restore them empty."},
-    {"--as-of", "TIME", "Restore this point in time instead of the latest."},
+    {"--as-of", "TIME", "Use this point in time instead of the latest."},
+    {"--delay", "INTERVAL", "Apply each change only after this time. Default: 0"},
+    {"--now", NULL, "Promote with the data that has been applied, without reading the archive."},
     {"--table", "[SCHEMA.]NAME",
      "Restore only this table, into a running cluster. Spell the name as \\dt shows it."},
     {"--tables", "NAME,...", "Restore these tables together, so that they refer to each other."},

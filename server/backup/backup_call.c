@@ -12,6 +12,7 @@
 #include "server/backup/backup_sources.h"
 #include "server/backup/restore_call.h"
 #include "server/backup/role_call.h"
+#include "server/backup/standby_call.h"
 #include "server/catalog/node_catalog.h"
 #include "server/job/job_archive.h"
 #include "server/monitor/measurement.h"
@@ -42,6 +43,7 @@ struct call {
     struct buf offers;    /* The staged tables that jobs offered before the last OPEN. */
     struct intmap staged; /* Maps the ID of each that is not in the catalog to its schema. */
     struct restore_call *restore; /* It is NULL before the first request of a restore. */
+    struct standby_call *standby; /* It is NULL before the first request of a standby. */
     bool has_ended;
     bool is_audited; /* True once this backup has been written to the audit log. */
 };
@@ -383,6 +385,13 @@ static int serve(struct call *c, struct err *err)
 {
     struct buf_reader in = buf_reader_of(c->request.data, c->request.len);
     uint8_t request = buf_take_u8(&in);
+    if (standby_call_serves(request) && !c->keeper && !c->restore) {
+        if (!c->standby)
+            c->standby = standby_call_create(c->task, c->s, &c->answer);
+        return standby_call_serve(c->standby, request, &in, err);
+    }
+    if (c->standby && request != BACKUP_ASK_END)
+        return refuse_request(err);
     switch (request) {
     case BACKUP_ASK_HELLO:
         return serve_hello(c);
@@ -454,7 +463,7 @@ static int await_backup_request(struct call *c, struct err *err)
 static int serve_one_request(struct call *c, struct err *err)
 {
     struct session_client *client = c->s->client;
-    int rc = c->keeper ? await_backup_request(c, err) : read_request(c, err);
+    int rc = c->keeper || c->standby ? await_backup_request(c, err) : read_request(c, err);
     /* A schedule stops its archive by ending the process. Only a restore leaves work undone. */
     if (rc == ERR_CONNECTION_FAILURE && !c->restore) {
         c->has_ended = true;
@@ -494,6 +503,10 @@ int backup_call_run(struct task *task, struct utility_run *u, struct err *err)
     intmap_init(&c.staged);
     while (!rc && !c.has_ended)
         rc = serve_one_request(&c, err);
+    /* The statement must not commit a part of a step. */
+    if (!rc && standby_call_is_in_step(c.standby))
+        rc = err_set(err, ERR_CONNECTION_FAILURE, "the follower has ended within a step");
+    standby_call_destroy(c.standby);
     if (c.restore)
         restore_call_destroy(c.restore, rc ? err : NULL);
     if (c.keeper)

@@ -4,26 +4,25 @@
 
 #include "base/hash.h"
 #include "base/mem.h"
-#include "base/os/child_process.h"
 #include "base/rpc/rpc.h"
-#include "planner/catalog/database.h"
 #include "server/backup/backup.h"
-#include "server/catalog/node_catalog.h"
+#include "server/backup/backup_child.h"
+#include "server/backup/standby_runner.h"
 #include "server/status/backup_status.h"
 #include "storage/kv_hold.h"
 #include "storage/tablet/store.h"
-#include "storage/tablet/store_dir.h"
 
 #define SECOND_NS UINT64_C(1000000000)
 
 enum { METHOD_BACKUP_EVENTS = 227, CLUSTER_ID_BYTES = 16, HASH_BYTES = 8 };
 enum { STARTUP_S = 3 };
-enum { GOSSIP_S = 5, HEARTBEAT_S = 10, TAKEOVER_S = 30, POLLS_PER_S = 10, KILL_POLLS_MAX = 20 };
+enum { GOSSIP_S = 5, HEARTBEAT_S = 10, TAKEOVER_S = 30, POLLS_PER_S = 10 };
 
 struct backup_scheduler {
     struct sql_node *node;
     struct buf address, path;
     struct task *fiber;
+    struct standby_runner follower;
     bool is_loaded, had_schedule;
     uint32_t gossip_node; /* The node that was last sent the unchanged events. */
     mono_ns gossip_ns;
@@ -143,7 +142,6 @@ static void publish_events(struct task *task, struct backup_scheduler *b)
 
 struct run {
     uint64_t schedule_hash;
-    const char *const *argv;
     struct child_process child;
     struct buf output;
     bool has_result;
@@ -195,53 +193,13 @@ static void take_output(struct sql_node *node, struct run *run)
     }
 }
 
-/* Finds the oldest superuser and database that accept a login, because "cairn" may not. */
-static void choose_login(struct task *task, struct sql_node *node, struct arena *arena,
-                         const char **role_name, const char **database_name)
-{
-    uint64_t number;
-    struct catalog *catalog = node_catalog_get(node->catalog, &number);
-    const struct cat_object *role = NULL, *database = NULL, *obj;
-    for (uint64_t at = 0; (obj = catalog_next(catalog, &at)); task_tick(task, 1)) {
-        if (obj->class_oid == CLASS_ROLE && obj->role->superuser && obj->role->login &&
-            (!role || obj->oid < role->oid))
-            role = obj;
-        if (obj->class_oid != CLASS_DATABASE || (database && database->oid < obj->oid))
-            continue;
-        struct database_attributes attributes = database_attributes_get(obj);
-        if (attributes.allows_connections && !attributes.is_template)
-            database = obj;
-    }
-    *role_name = arena_strdup(arena, role ? role->name : "cairn");
-    *database_name = arena_strdup(arena, database ? database->name : "cairn");
-    catalog_unref(catalog);
-}
-
-static void spawn_child(struct task *task, void *arg)
-{
-    struct run *run = arg;
-    run->err.code = child_process_start(run->argv, &run->child, &run->err);
-}
-
 static int start_child(struct task *task, struct backup_scheduler *b, struct run *run)
 {
     struct backup_status *s = b->node->backups;
-    struct arena arena;
-    const char *role, *database;
-    char cluster[33];
-    arena_init(&arena, NULL);
-    const char *schedule = arena_strdup(&arena, buf_text(&s->declaration));
     bool verifies = backup_status_needs_verification(s, env_wall_us(task->env));
-    choose_login(task, b->node, &arena, &role, &database);
-    store_cluster_text(store_cluster_id(b->node->store), cluster);
-    const char *argv[] = {
-        "cairnctl", "backup", "run",        schedule, buf_text(&b->address),        cluster,
-        "--user",   role,     "--database", database, verifies ? "--verify" : NULL, NULL};
-    run->argv = argv;
-    job_run(task, spawn_child, run);
-    run->argv = NULL;
-    arena_done(&arena);
-    return run->err.code;
+    struct backup_command command = {"backup", buf_text(&s->declaration), buf_text(&b->address),
+                                     verifies ? "--verify" : NULL};
+    return backup_child_start(task, b->node, command, &run->child, &run->err);
 }
 
 /* Settles a conflict between two continuous runs. Returns false if this one is to end. */
@@ -280,17 +238,6 @@ static bool follow_child(struct task *task, struct backup_scheduler *b, struct r
     return false;
 }
 
-/* A child that hangs in the kernel is abandoned. A node that stops does not wait at all. */
-static void kill_child(struct task *task, struct run *run)
-{
-    int status;
-    child_process_kill(&run->child);
-    for (int i = 0; i < KILL_POLLS_MAX && !child_process_poll(&run->child, &run->output, &status);
-         i++)
-        if (task_sleep(task, SECOND_NS / POLLS_PER_S, &run->err))
-            return;
-}
-
 static void run_backup(struct task *task, struct backup_scheduler *b)
 {
     struct run run = {.schedule_hash = b->node->backups->schedule_hash};
@@ -298,7 +245,7 @@ static void run_backup(struct task *task, struct backup_scheduler *b)
     if (start_child(task, b, &run)) {
         note(b->node, BACKUP_EVENT_FAILED, run.err.message);
     } else if (!follow_child(task, b, &run, &status)) {
-        kill_child(task, &run);
+        backup_child_kill(task, &run.child);
     } else if (!run.has_result) {
         char text[80];
         snprintf(text, sizeof text, "cairnctl ended with %s %d and no result",
@@ -369,6 +316,7 @@ struct backup_scheduler *backup_scheduler_create(struct sql_node *node, const ch
     struct backup_scheduler *b = mem_zalloc(1, sizeof *b);
     b->node = node;
     buf_put_text(&b->address, address);
+    b->follower = (struct standby_runner){node, buf_text(&b->address)};
     buf_printf(&b->path, "%s/backup-events", node->store_path);
     rpc_handle(node->rpc, METHOD_BACKUP_EVENTS, "backup_events", receive_events, node);
     return b;
@@ -376,6 +324,8 @@ struct backup_scheduler *backup_scheduler_create(struct sql_node *node, const ch
 
 void backup_scheduler_tick(struct task *task, struct backup_scheduler *b)
 {
+    if (b)
+        standby_runner_tick(task, &b->follower);
     if (!b || b->fiber)
         return;
     const struct backup_status *s = backup_status_get(b->node);
@@ -390,6 +340,8 @@ void backup_scheduler_tick(struct task *task, struct backup_scheduler *b)
 
 void backup_scheduler_stop(struct task *task, struct backup_scheduler *b)
 {
+    if (b)
+        standby_runner_stop(task, &b->follower);
     if (b && b->fiber) {
         task_cancel(b->fiber, ERR_ADMIN_SHUTDOWN, "the server is shutting down");
         task_join(task, b->fiber);

@@ -1,0 +1,375 @@
+/* cairnctl_standby.c: makes a cluster a standby, and promotes it. */
+#include "client/cairnctl/cairnctl_standby.h"
+
+#include <libpq-fe.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "base/config/backup_schedule.h"
+#include "base/hash.h"
+#include "base/mem.h"
+#include "client/backup/backup_env.h"
+#include "client/backup/backup_text.h"
+#include "client/cairnctl/admin_command.h"
+#include "client/cairnctl/cairnctl_contact.h"
+#include "client/cairnctl/cairnctl_sql.h"
+
+enum { POLL_MS = 200, PATIENCE_MS = 60000, FIRST_REPORT_MS = 20000, MARKER_MS = 10000 };
+
+struct contact {
+    const struct ctl_cluster *cluster;
+    const struct ctl_node *nodes[CTL_NODES_MAX]; /* The nodes whose SQL address is known. */
+    struct backup_link link;
+    bool has_answered;
+    struct standby_state state;
+    uint64_t shown_us;
+    struct err err;
+};
+
+/* ---- requests ---- */
+
+static struct pg_conn *connect_node(const void *ctx, size_t at)
+{
+    const struct contact *c = ctx;
+    return ctl_sql_connect(c->cluster, c->nodes[at], NULL);
+}
+
+static struct contact *open_contact(const struct ctl_cluster *cluster)
+{
+    struct contact *c = mem_zalloc(1, sizeof *c);
+    c->cluster = cluster;
+    c->link = (struct backup_link){
+        .cluster = cluster->id, .connect = connect_node, .ctx = c, .probes = true};
+    for (int i = 0; i < cluster->n_nodes; i++) {
+        if (cluster->nodes[i].id == cluster->first)
+            c->link.turn = c->link.n_nodes;
+        if (*cluster->nodes[i].sql)
+            c->nodes[c->link.n_nodes++] = &cluster->nodes[i];
+    }
+    return c;
+}
+
+static bool may_retry(int code)
+{
+    return backup_link_may_retry(code) || code == ERR_STATEMENT_COMPLETION_UNKNOWN;
+}
+
+/* Prints the error, if `rc` is one, and returns the exit status. */
+static enum ctl_exit close_contact(struct contact *take_c, int rc, bool json)
+{
+    backup_progress_clear();
+    if (rc)
+        ctl_print_error(take_c->err.message, take_c->err.hint, err_sqlstate(take_c->err.code), json);
+    else
+        backup_link_end(&take_c->link);
+    backup_link_done(&take_c->link);
+    free(take_c);
+    if (rc == ERR_CONNECTION_FAILURE)
+        return CTL_NO_ANSWER;
+    return !rc ? CTL_DONE : may_retry(rc) || rc == ERR_QUERY_CANCELED ? CTL_NOT_YET : CTL_REFUSED;
+}
+
+static int ask_once(struct contact *c, uint8_t request, const struct buf *arguments)
+{
+    struct backup_link *link = &c->link;
+    if (!link->conn && backup_link_connect(link, &c->err))
+        return c->err.code;
+    c->has_answered = true;
+    if (link->level < CLUSTER_ROLE_LEVEL && request != STANDBY_ASK_FOLLOW)
+        return err_set(&c->err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                       "the cluster is not a standby");
+    buf_put(backup_link_request(link, request), arguments->data, arguments->len);
+    if (backup_link_ask(link, &c->err))
+        return c->err.code;
+    if (!standby_state_take(buf_reader_of(link->answer.data, link->answer.len), &c->state))
+        return backup_link_fail_answer(&c->err);
+    return 0;
+}
+
+/* Sends a request, and reads the state. It goes on through the loss of a node. */
+static int ask(struct contact *c, uint8_t request, const struct buf *arguments)
+{
+    for (uint64_t until_ms = ctl_clock_ms() + PATIENCE_MS;; ctl_sleep_ms(POLL_MS)) {
+        err_clear(&c->err);
+        int rc = ask_once(c, request, arguments);
+        if (rc)
+            backup_env_disconnect(&c->link);
+        if (!may_retry(rc) || !c->has_answered || ctl_clock_ms() > until_ms)
+            return rc;
+        backup_progress(&c->shown_us, "waiting for the cluster: %s", c->err.message);
+    }
+}
+
+static int ask_state(struct contact *c)
+{
+    return ask(c, STANDBY_ASK_STATE, &(struct buf){0});
+}
+
+/* ---- following ---- */
+
+static int ask_follow(struct contact *c, const char *source, uint64_t delay_s)
+{
+    struct buf arguments = {0};
+    buf_put_sized(&arguments, source, strlen(source));
+    buf_put_le64(&arguments, delay_s);
+    int rc = ask(c, STANDBY_ASK_FOLLOW, &arguments);
+    buf_done(&arguments);
+    return rc;
+}
+
+enum ctl_exit ctl_standby_follow(const struct ctl_cluster *cluster, const char *source,
+                                 uint64_t delay_s, bool json)
+{
+    struct contact *c = open_contact(cluster);
+    return close_contact(c, ask_follow(c, source, delay_s), json);
+}
+
+/* Waits for the first sign of the follower or, if `is_for_load`, until the tables are loaded. */
+static int await_follower(struct contact *c, bool is_for_load, uint64_t until_ms)
+{
+    const struct standby_state *state = &c->state;
+    while (!state->position && !*state->error && (is_for_load || !*state->progress)) {
+        if (ctl_clock_ms() >= until_ms)
+            return is_for_load ? err_set(&c->err, ERR_QUERY_CANCELED,
+                                         "the standby has not loaded the archive yet")
+                               : 0;
+        backup_progress(&c->shown_us, "%s", *state->progress ? state->progress : "starting");
+        ctl_sleep_ms(POLL_MS);
+        if (ask_state(c))
+            return c->err.code;
+    }
+    if (!*state->error)
+        return 0;
+    err_set(&c->err, ERR_IO_ERROR, "%s", state->error);
+    return err_hint(&c->err, "The cluster is a standby now, and keeps trying. To correct the "
+                             "source or its options, run this command again.");
+}
+
+static void print_note(const struct standby_state *state)
+{
+    if (*state->note)
+        fprintf(stderr, "warning: %s\n", state->note);
+}
+
+static void print_following(const struct standby_state *state, const char *place, bool json)
+{
+    backup_progress_clear();
+    print_note(state);
+    if (json)
+        print_json("{\"role\":\"standby\",\"source\":\"%s\",\"delay_seconds\":%llu,\"loaded\":%s}\n",
+                   place, (unsigned long long)state->delay_s, state->position ? "true" : "false");
+    else if (state->position)
+        printf("following %s, applied up to %s\n", place, backup_text_timestamp(state->position).s);
+    else
+        printf("following %s; \"cairnctl standby status\" shows the progress of the first load\n",
+               place);
+}
+
+/* The options have the syntax of a schedule's. */
+static enum ctl_exit read_source(const struct ctl_arguments *a, struct buf *text, uint64_t *delay_s)
+{
+    static const enum backup_schedule_field fields[] = {SCHEDULE_KEY, SCHEDULE_ENDPOINT,
+                                                        SCHEDULE_REGION, SCHEDULE_ADDRESSING};
+    const char *delay = ctl_argument(a, "--delay");
+    struct backup_schedule parsed;
+    struct err err;
+    if (delay && strcmp(delay, "0") != 0 && strcmp(delay, "0s") != 0) {
+        backup_schedule_put(text, SCHEDULE_TO, "/");
+        backup_schedule_put(text, SCHEDULE_EVERY, delay);
+        if (backup_schedule_parse(buf_text(text), &parsed, &err) ||
+            parsed.every_us / 1000000 > INT32_MAX)
+            return ctl_arguments_refuse(a, "--delay must be 0 or a duration such as 30s, 15min, "
+                                           "6h or 7d");
+        *delay_s = parsed.every_us / 1000000;
+        buf_reset(text);
+    }
+    backup_schedule_put(text, SCHEDULE_TO, a->operands[0]);
+    if (backup_schedule_parse(buf_text(text), &parsed, &err))
+        return ctl_arguments_refuse(a, "the source must be an absolute directory or "
+                                       "s3://BUCKET/PREFIX, with at most 511 bytes");
+    for (size_t i = 0; i < sizeof fields / sizeof *fields; i++) {
+        char option[32];
+        snprintf(option, sizeof option, "--%s", backup_schedule_field_name(fields[i]));
+        if (ctl_argument(a, option))
+            backup_schedule_put(text, fields[i], ctl_argument(a, option));
+    }
+    if (backup_schedule_parse(buf_text(text), &parsed, &err))
+        return ctl_arguments_refuse(a, "invalid option%s", strchrnul(err.message, ':'));
+    return CTL_DONE;
+}
+
+int ctl_standby_follow_main(int argc, char **argv)
+{
+    struct ctl_arguments a;
+    struct ctl_cluster cluster = {0};
+    struct buf source = {0}, status_text = {0};
+    uint64_t delay_s = 0;
+    char *end = NULL;
+    if (ctl_arguments_read(argc, argv, 1, 1, &a))
+        return CTL_WRONG_ARGUMENTS;
+    const char *timeout = ctl_argument(&a, "--timeout");
+    bool waits = ctl_argument(&a, "--wait"), json = ctl_argument(&a, "--json");
+    double seconds = timeout ? strtod(timeout, &end) : 1e9;
+    if (timeout && (!waits || end == timeout || *end || !(seconds >= 0 && seconds <= 1e9)))
+        return ctl_arguments_refuse(&a, "--timeout requires --wait and must be a number of seconds");
+    enum ctl_exit status = read_source(&a, &source, &delay_s);
+    if (!status)
+        status = ctl_contact(ctl_argument(&a, "--url"), json, &cluster, &status_text);
+    if (!status) {
+        struct contact *c = open_contact(&cluster);
+        uint64_t until_ms = ctl_clock_ms() + (waits ? (uint64_t)(seconds * 1000) : FIRST_REPORT_MS);
+        int rc = ask_follow(c, buf_text(&source), delay_s);
+        if (!rc && !(rc = await_follower(c, waits, until_ms)))
+            print_following(&c->state, a.operands[0], json);
+        status = close_contact(c, rc, json);
+    }
+    buf_done(&source);
+    buf_done(&status_text);
+    return status;
+}
+
+/* ---- promoting ---- */
+
+/* Has the follower apply what the archive has up to `until`. */
+static int catch_up(struct contact *c, hlc_time until)
+{
+    const struct standby_state *state = &c->state;
+    uint64_t seed[] = {backup_clock_us(), (uint64_t)getpid()};
+    uint64_t number = hash_bytes(seed, sizeof seed, 0) | 1;
+    struct buf arguments = {0};
+    buf_put_le64(&arguments, number);
+    buf_put_le64(&arguments, until);
+    int rc;
+    while (!(rc = ask(c, STANDBY_ASK_HURRY, &arguments)) && state->is_standby &&
+           state->answered != number) {
+        if (*state->progress)
+            backup_progress(&c->shown_us, "%s", state->progress);
+        else
+            backup_progress(&c->shown_us, "applying the rest of the archive, now at %s",
+                            backup_text_timestamp(state->applied_ts).s);
+        ctl_sleep_ms(POLL_MS);
+    }
+    buf_done(&arguments);
+    if (rc || !state->is_standby || !*state->answer)
+        return rc;
+    err_set(&c->err, ERR_IO_ERROR, "the standby was not promoted: %s", state->answer);
+    if (!state->applied_ts)
+        return c->err.code;
+    return err_hint(&c->err, "With --now, it is promoted with its data as of %s.",
+                    backup_text_timestamp(state->applied_ts).s);
+}
+
+/* A repeated request is refused if the first one has committed. */
+static int ask_promote(struct contact *c, hlc_time until)
+{
+    struct buf arguments = {0};
+    uint64_t generation = c->state.generation;
+    buf_put_le64(&arguments, until);
+    int rc = ask(c, STANDBY_ASK_PROMOTE, &arguments);
+    struct err failure = c->err;
+    buf_done(&arguments);
+    if (rc == ERR_OBJECT_NOT_IN_PREREQUISITE_STATE && !ask_state(c) && !c->state.is_standby &&
+        c->state.generation > generation)
+        return 0;
+    c->err = failure;
+    return rc;
+}
+
+static void print_promotion(const struct standby_state *state, const struct ctl_promotion *how,
+                            bool is_new)
+{
+    struct buf_reader names = is_new ? state->prepared : buf_reader_of("", 0);
+    bool prints_json = how->json && !how->is_quiet;
+    struct backup_text applied = backup_text_timestamp(state->applied_ts);
+    backup_progress_clear();
+    if (prints_json)
+        print_json("{\"role\":\"primary\",\"generation\":%llu,\"applied\":\"%s\","
+                   "\"lost_prepared_transactions\":[",
+                   (unsigned long long)state->generation, state->applied_ts ? applied.s : "");
+    else if (!how->is_quiet && is_new)
+        printf("promoted to generation %llu, with the data as of %s\n",
+               (unsigned long long)state->generation, applied.s);
+    else if (!how->is_quiet)
+        printf("the cluster is a primary already\n");
+    for (bool is_first = true; buf_reader_left(&names) && !names.bad; is_first = false) {
+        char name[STANDBY_TEXT_BYTES];
+        standby_take_text(&names, name, sizeof name);
+        if (prints_json)
+            print_json("%s\"%s\"", is_first ? "" : ",", name);
+        else
+            fprintf(how->is_quiet ? stderr : stdout, "lost prepared transaction: %s\n", name);
+    }
+    if (prints_json)
+        printf("]}\n");
+    fflush(stdout);
+    print_note(state);
+}
+
+/* The cluster keeps trying to write the marker, so the promotion does not depend on it. */
+static void await_marker(struct contact *c)
+{
+    uint64_t until_ms = ctl_clock_ms() + MARKER_MS;
+    while (*c->state.source && !*c->state.error && ctl_clock_ms() < until_ms && !ask_state(c))
+        ctl_sleep_ms(*c->state.source ? POLL_MS : 0);
+    if (*c->state.source)
+        fprintf(stderr,
+                "warning: the archive has no marker of the promotion yet%s%s\n"
+                "Stop the clients of the old primary, which may still accept writes.\n",
+                *c->state.error ? ": " : "", c->state.error);
+}
+
+static int promote(struct contact *c, const struct ctl_promotion *how, bool accepts_delay)
+{
+    hlc_time until = how->as_of ? how->as_of : HLC_MAX;
+    if (ask_state(c))
+        return c->err.code;
+    bool is_new = c->state.is_standby;
+    if (c->state.is_demoted) {
+        err_set(&c->err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                "the cluster is a demoted primary, and not a standby");
+        return err_hint(&c->err, "Let it follow the new primary with \"cairnctl standby follow\".");
+    }
+    if (is_new && c->state.delay_s && !accepts_delay) {
+        err_set(&c->err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                "the standby is delayed, and has the data as of %s",
+                c->state.applied_ts ? backup_text_timestamp(c->state.applied_ts).s : "no time yet");
+        return err_hint(&c->err, "Choose what to apply first: --now for nothing, --as-of TIME, "
+                                 "or --as-of latest for everything.");
+    }
+    if (is_new && ((!how->is_immediate && catch_up(c, until)) || ask_promote(c, until)))
+        return c->err.code;
+    print_promotion(&c->state, how, is_new);
+    await_marker(c);
+    return 0;
+}
+
+enum ctl_exit ctl_standby_promote(const struct ctl_cluster *cluster,
+                                  const struct ctl_promotion *how)
+{
+    struct contact *c = open_contact(cluster);
+    return close_contact(c, promote(c, how, true), how->json);
+}
+
+int ctl_standby_promote_main(int argc, char **argv)
+{
+    struct ctl_arguments a;
+    struct ctl_cluster cluster = {0};
+    struct buf status_text = {0};
+    if (ctl_arguments_read(argc, argv, 0, 0, &a))
+        return CTL_WRONG_ARGUMENTS;
+    const char *as_of = ctl_argument(&a, "--as-of");
+    struct ctl_promotion how = {.is_immediate = ctl_argument(&a, "--now"),
+                                .json = ctl_argument(&a, "--json")};
+    if (as_of && how.is_immediate)
+        return ctl_arguments_refuse(&a, "--now cannot be combined with --as-of");
+    if (as_of && strcmp(as_of, "latest") != 0 && !(how.as_of = backup_text_parse_timestamp(as_of)))
+        return ctl_arguments_refuse(&a, "--as-of must be \"latest\", or a date, time and zone such "
+                                        "as '2026-12-19 14:31:07.811+01'");
+    enum ctl_exit status = ctl_contact(ctl_argument(&a, "--url"), how.json, &cluster, &status_text);
+    buf_done(&status_text);
+    if (status)
+        return status;
+    struct contact *c = open_contact(&cluster);
+    return close_contact(c, promote(c, &how, as_of || how.is_immediate), how.json);
+}
