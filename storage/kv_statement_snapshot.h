@@ -5,6 +5,10 @@
 
 #include "storage/kv.h"
 
+/* This may be added to a mode of kv_stmt_begin if only the checks of foreign keys use the table. A
+ * READ COMMITTED snapshot then does not ask its leaders in other regions, as under R11. */
+enum { KV_ONLY_CHECKED = 0x80 };
+
 /* Acts as kv_stmt_begin, but acquires a snapshot that is valid for every table, including those not
  * in `schemas`. It contacts all Raft groups, as REPEATABLE READ does. */
 int kv_stmt_begin_all_groups(struct task *task, struct kv_txn *txn,

@@ -523,7 +523,8 @@ static int search_each_row(struct level *l, const struct prune_input *input,
     bool waits = false;
     one.cap_candidates = 0;
     one.tests = arena_array(l->p->arena, struct key_test, l->n_parts);
-    if (row_count > (uint64_t)index->n_partitions * ROWS_FOR_PARTITION_MAX)
+    if (row_count > (uint64_t)index->n_partitions * ROWS_FOR_PARTITION_MAX &&
+        !index->spans_tablespaces)
         return 0;
     for (uint32_t at = 0; at < row_count; at++) {
         if (read_values_row(&one, input, at, err))
@@ -539,7 +540,8 @@ static int search_each_row(struct level *l, const struct prune_input *input,
         }
     }
     l->waits_for_values =
-        waits && row_count * PARTITIONS_FOR_PARAMETER_ROW_MIN <= index->n_partitions;
+        waits && (index->spans_tablespaces ||
+                  row_count * PARTITIONS_FOR_PARAMETER_ROW_MIN <= index->n_partitions);
     *is_found = !waits;
     return 0;
 }

@@ -75,14 +75,25 @@ void emit_base(struct planner *p, const struct pnode *n, const plan_off *childre
     }
 }
 
-uint32_t emit_schema(struct planner *p, const struct kv_schema *schema)
+uint32_t emit_checked_schema(struct planner *p, const struct kv_schema *schema)
 {
     for (uint32_t i = 0; i < p->n_schemas; i++)
         if (p->schemas[i]->id == schema->id && p->schemas[i]->version == schema->version)
             return i;
+    uint32_t capacity = p->cap_schemas;
+    p->are_only_checked =
+        bind_grow(p->b, p->are_only_checked, p->n_schemas, &capacity, sizeof *p->are_only_checked);
+    p->are_only_checked[p->n_schemas] = true;
     p->schemas = bind_grow(p->b, p->schemas, p->n_schemas, &p->cap_schemas, sizeof *p->schemas);
     p->schemas[p->n_schemas] = schema;
     return p->n_schemas++;
+}
+
+uint32_t emit_schema(struct planner *p, const struct kv_schema *schema)
+{
+    uint32_t at = emit_checked_schema(p, schema);
+    p->are_only_checked[at] = false;
+    return at;
 }
 
 static int emit_one(struct planner *p, const struct pnode *input, struct expr *e, plan_off *out,
@@ -879,6 +890,8 @@ static struct plan_list emit_schemas(struct planner *p)
         buf_init(&bytes);
         kv_schema_encode(p->schemas[i], &bytes);
         plan_unread_encode(value_needs_find_unread(p, p->schemas[i]), &bytes);
+        if (p->are_only_checked[i])
+            buf_put_u8(&bytes, PLAN_ONLY_CHECKED_MARK);
         struct plan_bytes b = {.len = (uint32_t)bytes.len,
                                .at = plan_put(&p->pb, bytes.data, (uint32_t)bytes.len)};
         items[i] = plan_put(&p->pb, &b, sizeof b);

@@ -147,9 +147,9 @@ static void emit_searched(struct planner *p, const struct cat_relation *r,
 {
     bool is_table = !x || x->primary;
     f->full_scan = !x;
-    f->schema = (uint16_t)emit_schema(p, is_table ? r->schema : x->schema);
+    f->schema = (uint16_t)emit_checked_schema(p, is_table ? r->schema : x->schema);
     f->key = emit_key_parts(p, r, is_table ? NULL : x);
-    f->table_schema = (uint16_t)emit_schema(p, r->schema);
+    f->table_schema = (uint16_t)emit_checked_schema(p, r->schema);
     if (!is_table)
         emit_table_key(p, r, f);
 }

@@ -194,6 +194,7 @@ struct planner {
     uint32_t *fragments, n_fragments, cap_fragments;
     uint32_t *subplans, n_subplans, cap_subplans;
     struct kv_schema const **schemas;
+    bool *are_only_checked; /* Whether only the checks of foreign keys use each of `schemas`. */
     uint32_t n_schemas, cap_schemas;
     struct value_needs *value_needs; /* What the writers need of their tables' long values. */
     bool writes, is_volatile, in_fragment;
@@ -377,6 +378,7 @@ int emit_node(struct planner *p, struct pnode *n, plan_off *out, struct err *err
 int emit_program(struct planner *p, const struct pnode *left, const struct pnode *right,
                  struct expr *const *outs, uint32_t n, bool filter, plan_off *out, struct err *err);
 uint32_t emit_schema(struct planner *p, const struct kv_schema *schema);
+uint32_t emit_checked_schema(struct planner *p, const struct kv_schema *schema);
 void emit_base(struct planner *p, const struct pnode *n, const plan_off *children,
                struct plan_op *op);
 struct plan_list emit_key_parts(struct planner *p, const struct cat_relation *r,

@@ -5,7 +5,9 @@
 #include "base/runtime/compute.h"
 #include "planner/catalog/publication/publication.h"
 #include "planner/catalog/system_layout.h"
+#include "planner/plan/plan_unread.h"
 #include "server/query/plan/planning.h"
+#include "storage/kv_statement_snapshot.h"
 
 uint64_t core_cache_limit(const struct sql_node *node, uint64_t most)
 {
@@ -74,6 +76,13 @@ static void fill_locks(struct session *s, const struct plan *plan, struct cached
     intmap_done(&by_home);
     p->locks = locks;
     p->schema_locks = of_schemas;
+    uint8_t *modes = arena_memdup(&p->arena, of_schemas, n + 1);
+    for (uint32_t k = 0; k < n; k++) {
+        const struct plan_bytes *bytes =
+            plan_at(plan, plan_list_get(plan, h->schemas, k), struct plan_bytes);
+        modes[k] |= plan_is_only_checked(plan->data + bytes->at, bytes->len) ? KV_ONLY_CHECKED : 0;
+    }
+    p->snapshot_modes = modes;
 }
 
 int plan_load(struct session *s, const struct plan *plan, struct cached_plan **out, struct err *err)

@@ -34,6 +34,7 @@ struct cached_plan {
     const uint32_t *depends;
     const uint8_t *locks;        /* enum kv_table_lock of each */
     const uint8_t *schema_locks; /* of each storage the plan reads or writes */
+    const uint8_t *snapshot_modes; /* The same, with KV_ONLY_CHECKED where it applies. */
     uint64_t *versions;
     uint64_t catalog_number;      /* The last session.view_state.number that it was valid for. */
     uint64_t publication_stamp;   /* It is 0 for a plan that only reads. */

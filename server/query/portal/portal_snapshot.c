@@ -144,9 +144,10 @@ int portal_begin_reading(struct task *task, struct session *s, struct portal *p,
             portal_allow_shard_lease(s, p);
         return 0;
     }
-    int rc = uses_follower  ? portal_begin_on_follower(task, s, p, err)
-             : calls_stable ? kv_stmt_begin_all_groups(task, kv, schemas, n, modes, &p->read, err)
-                            : kv_stmt_begin(task, kv, schemas, n, modes, &p->read, err);
+    int rc = uses_follower ? portal_begin_on_follower(task, s, p, err)
+             : calls_stable
+                 ? kv_stmt_begin_all_groups(task, kv, schemas, n, modes, &p->read, err)
+                 : kv_stmt_begin(task, kv, schemas, n, p->plan->snapshot_modes, &p->read, err);
     if (rc)
         return rc;
     if (s->txn.reads_latest && !is_read_committed)

@@ -3,6 +3,7 @@
 #include "storage/kv_reference.h"
 
 #include "base/config/optimization.h"
+#include "storage/kv_statement_snapshot.h"
 #include "storage/txn/gateway/kv_first_scan.h"
 #include "storage/txn/gateway/kv_follower_int.h"
 #include "storage/txn/route/nearest_replica.h"
@@ -49,7 +50,8 @@ static void list_references(const struct kv_txn *txn, const struct kv_schema *co
         const struct kv_schema *schema = schemas[i];
         for (uint32_t shard = 0; !kv_is_temp(schema->id) && shard < schema->n_shards; shard++) {
             struct reference table = {schema->home, kv_group_of(txn->kv, schema, shard)};
-            must_ask[table.group] = must_ask[table.group] || modes[i] > KV_ROW_SHARE ||
+            must_ask[table.group] = must_ask[table.group] ||
+                                    (modes[i] & ~KV_ONLY_CHECKED) > KV_ROW_SHARE ||
                                     !kv_group_is_remote(txn->kv, table.group) ||
                                     !kv_reference_may_read(txn, schema, table.group);
             if (!must_ask[table.group])

@@ -14,6 +14,7 @@
 #include "storage/txn/gateway/kv_follower_int.h"
 #include "storage/txn/gateway/kv_lazy_snapshot.h"
 #include "storage/txn/gateway/kv_sampler.h"
+#include "storage/txn/route/nearest_replica.h"
 
 struct kv_txn *kv_txn_begin(struct kv *kv, const struct kv_txn_options *options)
 {
@@ -437,15 +438,19 @@ static uint32_t count_groups(const struct kv_txn *txn, const struct kv_schema *c
 /* What a statement opens: the groups it names; under REPEATABLE READ the transaction opens all. */
 static uint32_t list_groups(const struct kv_txn *txn, bool all,
                             const struct kv_schema *const *schemas, uint32_t n_schemas,
-                            uint32_t *groups, uint32_t max)
+                            const uint8_t *modes, uint32_t *groups, uint32_t max)
 {
     uint32_t n = 0;
     for (uint32_t group = PLACE_SYSTEM_GROUP; all && group <= max; group++)
         add_group(groups, &n, group);
     for (uint32_t i = 0; i < n_schemas; i++) {
         uint32_t n_shards = kv_is_temp(schemas[i]->id) ? 0 : schemas[i]->n_shards;
-        for (uint32_t shard = 0; shard < n_shards && n < max; shard++)
-            add_group(groups, &n, kv_group_of(txn->kv, schemas[i], shard));
+        bool is_only_checked = modes && modes[i] & KV_ONLY_CHECKED;
+        for (uint32_t shard = 0; shard < n_shards && n < max; shard++) {
+            uint32_t group = kv_group_of(txn->kv, schemas[i], shard);
+            if (!is_only_checked || !txn_group_is_far(txn->kv, group))
+                add_group(groups, &n, group);
+        }
     }
     assert(n <= max);
     return n;
@@ -487,7 +492,7 @@ int kv_txn_open_groups(struct task *task, struct kv_txn *txn, bool names, const 
 
 static int choose_snapshot(struct task *task, struct kv_txn *txn, bool names, bool whole,
                            const struct kv_schema *const *schemas, uint32_t n_schemas,
-                           struct err *err)
+                           const uint8_t *modes, struct err *err)
 {
     if (kv_follower_take_snapshot(txn))
         return 0;
@@ -496,12 +501,12 @@ static int choose_snapshot(struct task *task, struct kv_txn *txn, bool names, bo
         return err->code;
     uint32_t groups[max];
     bool all = whole || txn->options.isolation != KV_READ_COMMITTED;
-    uint32_t n = list_groups(txn, false, schemas, n_schemas, groups, max);
+    uint32_t n = list_groups(txn, false, schemas, n_schemas, all ? NULL : modes, groups, max);
     struct kv_snapshot_request request = {schemas, n_schemas, names, max, groups, n};
     if (kv_lazy_snapshot_is_chosen(txn, &request, all))
         return kv_lazy_snapshot_acquire(task, txn, &request, err);
     if (all)
-        n = list_groups(txn, true, schemas, n_schemas, groups, max);
+        n = list_groups(txn, true, schemas, n_schemas, NULL, groups, max);
     return names ? kv_closed_snapshot_acquire(task, txn, groups, n, n == max, err)
                  : kv_txn_open_groups(task, txn, false, groups, n, n == max, err);
 }
@@ -577,16 +582,17 @@ static void name_storages(struct kv_txn *txn, const struct kv_schema *const *sch
 {
     uint32_t max = count_groups(txn, schemas, n_schemas);
     uint32_t groups[max];
-    uint32_t n = list_groups(txn, false, schemas, n_schemas, groups, max);
+    uint32_t n = list_groups(txn, false, schemas, n_schemas, NULL, groups, max);
     txn->named_seq = txn->seq;
     buf_reset(&txn->named);
     buf_reset(&txn->named_groups);
     for (uint32_t i = 0; i < n_schemas; i++) {
-        uint8_t mode = modes ? modes[i] : KV_ACCESS_SHARE;
+        uint8_t mode = modes ? modes[i] & ~KV_ONLY_CHECKED : KV_ACCESS_SHARE;
         assert(mode >= KV_ACCESS_SHARE && mode <= KV_ACCESS_EXCLUSIVE);
         if (kv_is_temp(schemas[i]->id))
             continue;
-        if (i && schemas[i]->home == schemas[i - 1]->home && (!modes || mode <= modes[i - 1]))
+        if (i && schemas[i]->home == schemas[i - 1]->home &&
+            (!modes || mode <= (modes[i - 1] & ~KV_ONLY_CHECKED)))
             continue;
         buf_put_varint(&txn->named, schemas[i]->home);
         buf_put_u8(&txn->named, mode);
@@ -639,7 +645,7 @@ static int begin_statement(struct task *task, struct kv_txn *txn, bool whole,
     if (entered)
         return entered;
     for (bool again = txn->options.isolation == KV_READ_COMMITTED || !txn->read_ts; again;) {
-        int code = choose_snapshot(task, txn, true, whole, schemas, n_schemas, err);
+        int code = choose_snapshot(task, txn, true, whole, schemas, n_schemas, modes, err);
         again = false;
         if (!code && txn->serial && txn->defers)
             code = kv_serial_defer(task, txn, &again, err);
@@ -713,7 +719,7 @@ static int read_latest(struct task *task, struct kv_txn *txn, bool whole,
     uint32_t n_opened = txn->n_opened, n_pending = txn->n_pending;
     const uint32_t *opened = txn->opened;
     const struct kv_pending *pending = txn->pending;
-    int code = choose_snapshot(task, txn, false, whole, schemas, n_schemas, err);
+    int code = choose_snapshot(task, txn, false, whole, schemas, n_schemas, NULL, err);
     txn->seq++;
     if (!code)
         fill_read(txn, txn->seq, read);

@@ -1,16 +1,24 @@
 /* cluster_regions_cut.c: cuts off each region in turn, while clients in all regions transfer money
  * in all partitions. Other clients change a reference table together with a table of another region,
  * and join the two. */
+#include <assert.h>
+
 #include "tests/sim/cluster/cluster_regions.h"
 
-enum { SERVED_MS_MAX = 10000, CUT_MS = 12000, HEALED_MS = 12000, READERS = 4 };
+enum {
+    SERVED_MS_MAX = 10000,
+    CUT_MS = 12000,
+    HEALED_MS = 12000,
+    READERS = 4,
+    TRANSFERS_MAX = 10000
+};
 
 struct cut_run {
     struct region_world *w;
     uint64_t cut_at;
     /* For each client of the transfers, when it last committed, and its longest wait in this cut. */
     uint64_t served_at[REGION_MACHINES], gap_ns[REGION_MACHINES];
-    struct buf acknowledged; /* The numbers of the transfers, separated by commas. */
+    bool is_acknowledged[TRANSFERS_MAX];
     int64_t acknowledged_count, rate, join_count;
     bool is_over;
 };
@@ -53,7 +61,9 @@ static void run_transfers(struct task *task, void *arg)
         is_done = regions_transfer(&client, "region", worker->machine % REGION_COUNT, number);
         if (!is_done)
             continue;
-        buf_printf(&run->acknowledged, "%s%u", run->acknowledged_count++ ? "," : "", number);
+        assert(number < TRANSFERS_MAX);
+        run->is_acknowledged[number] = true;
+        run->acknowledged_count++;
         note_served(run, worker->machine);
     }
 }
@@ -121,11 +131,13 @@ static void cut_region(struct region_client *client, struct cut_run *run, uint32
 static void check_transfers(struct region_client *client, struct cut_run *run)
 {
     regions_connect(client, 0);
-    if (sql_run(client->task, &client->c, "SELECT count(*) FROM region_transfers WHERE id IN (%s)",
-                buf_text(&run->acknowledged)) != SQL_DONE ||
-        sql_number(&client->c, 0) != run->acknowledged_count)
-        regions_fail(run->w, "%s of %lld acknowledged transfers remain %s", sql_cell(&client->c, 0),
-                     (long long)run->acknowledged_count, client->c.message);
+    regions_must(client, "SELECT id FROM region_transfers");
+    int64_t found = 0;
+    for (uint32_t i = 0; i < client->c.n_rows; i++)
+        found += run->is_acknowledged[sql_number(&client->c, i)];
+    if (found != run->acknowledged_count)
+        regions_fail(run->w, "only %lld of %lld acknowledged transfers remain", (long long)found,
+                     (long long)run->acknowledged_count);
     regions_must(client,
                  "SELECT count(*) FROM region_accounts a WHERE abs(balance) <> (SELECT count(*) "
                  "FROM region_transfers t WHERE t.region = a.region AND payee %% %d = a.id %% %d)",
@@ -157,5 +169,4 @@ void regions_check_cuts(struct region_client *client)
     for (uint32_t i = 0; i < count; i++)
         task_join(client->task, workers[i].fiber);
     check_transfers(client, &run);
-    buf_done(&run.acknowledged);
 }

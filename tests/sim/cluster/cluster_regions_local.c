@@ -44,6 +44,35 @@ static void check_transfers(struct region_client *client, const char *kind, uint
            slowest_ms);
 }
 
+/* Each of these statements could use any partition, unless it is planned for its values. */
+static void check_statements(struct region_client *client)
+{
+    static const char *const statements[] = {
+        "INSERT INTO zone_accounts VALUES ('ams', 100), ('ams', 101), ('ams', 102)",
+        "INSERT INTO zone_accounts VALUES ('ams', 100) ON CONFLICT (id, region) DO UPDATE "
+        "SET currency = 2 RETURNING id",
+        "EXECUTE balance('ams', 100)",
+        "SELECT * FROM zone_accounts WHERE region = 'ams' AND id = 100 FOR UPDATE",
+        "INSERT INTO zone_transfers SELECT 'ams', -id, id FROM zone_accounts "
+        "WHERE region = 'ams' AND id >= 100",
+        "SELECT count(*) FROM zone_accounts a JOIN zone_transfers t "
+        "ON t.region = a.region AND payee = a.id WHERE a.region = 'ams'",
+        "SELECT pay('ams', 100)",
+        "SELECT * FROM zone_accounts WHERE region = current_setting('app.region') AND id = 100",
+        "DELETE FROM zone_transfers WHERE region = 'ams' AND id < 0",
+        "DELETE FROM zone_accounts WHERE region = 'ams' AND id >= 100",
+    };
+    regions_connect(client, REGION_NODES);
+    regions_must(client, "CREATE FUNCTION pay(r text, n int) RETURNS void LANGUAGE plpgsql AS $$ "
+                         "BEGIN UPDATE zone_accounts SET currency = 3 WHERE region = r AND id = n; "
+                         "INSERT INTO zone_transfers VALUES (r, -1, n); END $$");
+    regions_must(client, "PREPARE balance AS SELECT balance FROM zone_accounts "
+                         "WHERE region = $1 AND id = $2; SET app.region = 'ams'");
+    for (uint32_t run = 0; run < 6; run++)
+        for (size_t i = 0; i < sizeof statements / sizeof *statements; i++)
+            expect_time(client, statements[i], regions_must(client, "%s", statements[i]), 0);
+}
+
 static void check_reference_reads(struct region_client *client, int64_t rate)
 {
     for (uint32_t machine = 0; machine < REGION_MACHINES; machine++) {
@@ -133,6 +162,7 @@ void regions_check_local(struct region_client *client)
         check_transfers(client, "zone", region, 0);
         check_transfers(client, "region", region, regions_round_trip_ms(region, !region));
     }
+    check_statements(client);
     check_final_snapshots(client);
     check_reference_reads(client, 0);
     regions_connect(client, 0);
