@@ -234,6 +234,7 @@ list_simulations() {
     simulation cluster_scale cluster --scale 12,24
     simulation cluster_sparse cluster --seeds 9..11 --members --ms 4000 \
         --optimizations sparse_heartbeat_nodes=eager
+    simulation cluster_policies cluster --seeds 1..2 --policies --ms 8000
     simulation cluster_queries cluster --seeds 1..2 --queries --lanes --optimizations eager
     simulation cluster_commit_costs cluster --seeds 1..1 --commit-costs
     simulation cluster_load cluster --seeds 1..1 --load

@@ -14,7 +14,27 @@ const char *members_zone(const struct cluster_config *config, uint32_t machine)
 {
     static const char *const layouts[2][CLUSTER_NODES_MAX] = {{"a", "a", "b", "c", "b"},
                                                               {"a", "a", "b", "c", "a"}};
-    return config->members && config->seed % 2 ? layouts[config->seed / 2 % 2][machine] : NULL;
+    return config->members && !config->policies && config->seed % 2
+               ? layouts[config->seed / 2 % 2][machine]
+               : NULL;
+}
+
+const char *members_region(uint32_t machine)
+{
+    static const char *const regions[CLUSTER_NODES_MAX] = {"a", "a", "b", "c", "d"};
+    return regions[machine];
+}
+
+static void change_policy(struct client *cl)
+{
+    static const char *const policies[] = {
+        "regions = 'a,b,c', read_regions = 'd'", "regions = 'd,b,a', read_regions = 'c'",
+        "regions = 'c,d,b', read_regions = 'a'", "regions = 'b,a,d,c', read_regions = 'a,c'"};
+    const char *policy = policies[client_draw(cl, sizeof policies / sizeof *policies)];
+    if (client_change_node(cl) &&
+        sql_run(cl->task, &cl->c, "ALTER TABLESPACE wide SET (%s)", policy) == SQL_REFUSED &&
+        strcmp(cl->c.sqlstate, "55000") != 0)
+        work_judge(cl->w, &cl->c, "a policy");
 }
 
 static void set_replication(struct client *cl, uint32_t factor)
@@ -62,6 +82,8 @@ void members_operate(struct task *task, void *arg)
             work_judge(w, &cl.c, verb);
         if (client_draw(&cl, 3) == 0)
             set_replication(&cl, client_draw(&cl, 2) ? PLACE_REPLICAS_MAX : PLACE_REPLICAS);
+        if (w->policies)
+            change_policy(&cl);
     }
     struct err err;
     (void)!task_sleep(task, 20 * SIM_SECOND, &err);
@@ -134,6 +156,27 @@ static bool is_spread_over_zones(const struct store_identity *id)
             return false;
     }
     return true;
+}
+
+bool members_follow_policy(const struct store *store)
+{
+    const struct store_identity *id = &store->dir->identity;
+    const struct place_policy *policy = &id->roster.tablespaces.slots[1].policy;
+    char why[BALANCE_TEXT_MAX];
+    struct node_set first = region_members(id, policy->regions.names[0]);
+    bool is_drained = false;
+    for (uint32_t node = 0; (node = node_set_next(first, node));)
+        is_drained |= store_node_drains(store, node);
+    for (uint32_t group = PLACE_DATA_GROUP_FIRST; group <= store_group_count(store); group++) {
+        const struct store_route_entry *route = store_find(store, group);
+        if (id->roster.tablespaces.slot_of[group] != 1)
+            continue;
+        if (store_route_has(route, id->node_id) ? !route->group->applied : route->group->n_tablets)
+            return false;
+        if (atomic_load(&route->leads) && !node_set_has(first, id->node_id) && !is_drained)
+            return false;
+    }
+    return policy->survive && region_is_policy_met(id, store_nodes(store), 1, why, sizeof why);
 }
 
 bool members_have_share(const struct store *store)

@@ -25,5 +25,10 @@ uint32_t members_settled(const struct store *store);
 /* Returns true if this node has its fair share of data replicas and no tablets of groups that moved
  * away, and if there are enough groups and all accept tablets. */
 bool members_have_share(const struct store *store);
+/* Returns the region of the machine with this index, in a run with policies. */
+const char *members_region(uint32_t machine);
+/* Returns whether the tablespace's policy is met, its leaders are in their first region, and the
+ * store has the tablets of exactly the groups of which it should have a replica. */
+bool members_follow_policy(const struct store *store);
 
 #endif

@@ -167,6 +167,8 @@ static void boot(struct world *w, uint32_t i)
                                            .fatal = note_fatal,
                                            .ended = note_ended,
                                            .arg = m};
+    if (w->config->policies)
+        m->node->config.region = members_region(i);
     give_key(w, i, m->node);
     world_say(w, "node %u starts, at level %u", i + 1, level);
     w->result->boots++;
@@ -384,7 +386,9 @@ static bool is_settled(struct sim *sim, void *arg)
 {
     struct world *w = arg;
     bool settled = !w->work->running && world_count_settled(w) == w->n;
-    for (uint32_t i = 0; settled && w->evens_out && i < w->n; i++)
+    for (uint32_t i = 0; settled && w->config->policies && i < w->n; i++)
+        settled = members_follow_policy(w->machines[i].node->store);
+    for (uint32_t i = 0; settled && w->evens_out && !w->config->policies && i < w->n; i++)
         settled = members_have_share(w->machines[i].node->store);
     return w->result->failed || settled;
 }
@@ -543,12 +547,14 @@ static void prepare(struct world *w)
     work->takes_orders_back = w->config->duplicates;
     work->n_clients = 2 + (uint32_t)prng_below(prng, w->config->members ? 2 : 7);
     work->members = w->config->members;
+    work->policies = w->config->policies;
     work->backs_up = w->config->backup;
     work->has_sequence = w->config->sequence;
     work->upgrades = w->config->versions;
     work->meets_damage = w->config->damage;
     work->n_nodes = w->n;
-    work->n_founders = work->members ? 1 + (uint32_t)prng_below(prng, w->n) : w->n;
+    work->n_founders =
+        work->members && !work->policies ? 1 + (uint32_t)prng_below(prng, w->n) : w->n;
     work->tablets = prng_chance(prng, 0.5) ? 3 : 1;
     if (w->config->lists)
         lists_create(work, w->config->seed);
@@ -588,7 +594,9 @@ void cluster_sim_run(const struct cluster_config *config, struct cluster_result 
     w->result = result;
     w->work = work;
     w->n = config->members ? CLUSTER_NODES + (uint32_t)(config->seed % 3) : CLUSTER_NODES;
-    w->n = config->recovery || (config->links && config->seed % 2 == 0) ? CLUSTER_NODES_MAX : w->n;
+    w->n = config->recovery || config->policies || (config->links && config->seed % 2 == 0)
+               ? CLUSTER_NODES_MAX
+               : w->n;
     w->n = config->fence && config->seed % 3 == 0 ? 1 : w->n;
     w->evens_out = config->members && config->seed % 4;
     /* An Execute is forwarded only if its Sync has arrived with it, and these checks assert where

@@ -39,6 +39,7 @@ struct cluster_config {
     uint32_t store_bugs; /* and those of storage/tablet/store.h */
     uint32_t changes; /* kinds of schema changes: cluster_change.h */
     bool members;     /* nodes join, leave, stay dead and lose their disks; all is evened out */
+    bool policies;    /* With `members`: the tables are in a tablespace whose policy changes. */
     bool lanes;       /* two cores a node, and every scan that can be cut runs on both */
     bool slow_disk;   /* one node has, beside the rest */
     bool damage;      /* the disk of one machine flips bits */

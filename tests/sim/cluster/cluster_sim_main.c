@@ -17,6 +17,7 @@
  *       --sequence                 further clients call nextval, setval and ALTER SEQUENCE
  *       --backup                   a backup is taken all along, and restored
  *       --big                      a few rows make a big transaction, whose files are adopted
+ *       --policies                 the same in four regions, under changing placement policies
  *       --everything               members, all changes, damage, versions and backup
  *       --lists                    clients append to lists, and their history is checked
  *       --round-trips              measures typical transactions, and fails above their limits
@@ -246,6 +247,8 @@ static bool take_flag(struct orders *o, const char *name)
         o->to = o->from;
         return c->calm = c->round_trips = true;
     }
+    if (!strcmp(name, "--policies"))
+        return c->members = c->policies = true;
     if (strcmp(name, "--everything") != 0)
         return false;
     c->members = c->damage = c->versions = c->backup = true;

@@ -555,11 +555,18 @@ static void make_tables(struct task *task, struct cluster_work *w)
         "accounts (id int PRIMARY KEY, tag int NOT NULL, balance bigint NOT NULL)",
         "journal (id int PRIMARY KEY, src int, dst int, amount int)",
         "notes (id int PRIMARY KEY, what text)", "counters (id int PRIMARY KEY, n bigint)"};
+    if (w->policies)
+        work_insist(task, w, &c,
+                    "CREATE TABLESPACE wide LOCATION '' WITH (regions = 'a,b,c', survive = "
+                    "'region', read_regions = 'd')",
+                    "42710");
     for (size_t i = 0; i < sizeof tables / sizeof *tables; i++) {
         uint32_t tablets = prng_chance(&w->prng, 0.8) ? w->tablets : 1;
         int len = snprintf(text, sizeof text, "CREATE TABLE %s", tables[i]);
         if (tablets > 1) /* else it may grow by itself */
-            snprintf(text + len, sizeof text - (size_t)len, " WITH (tablets = %u)", tablets);
+            len += snprintf(text + len, sizeof text - (size_t)len, " WITH (tablets = %u)", tablets);
+        if (w->policies)
+            snprintf(text + len, sizeof text - (size_t)len, " TABLESPACE wide");
         work_insist(task, w, &c, text, "42P07");
     }
     work_insist(task, w, &c, "CREATE INDEX accounts_tag ON accounts (tag)", "42P07");

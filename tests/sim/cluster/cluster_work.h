@@ -41,6 +41,7 @@ struct cluster_work {
     uint32_t n_clients, tablets;
     uint32_t n_nodes, n_founders; /* machines; those that are there from the start */
     bool members;                 /* an operator is among the clients */
+    bool policies;                /* It also changes the policy of the tables' tablespace. */
     bool backs_up, upgrades;      /* likewise */
     bool has_sequence;            /* Further clients call nextval. */
     bool meets_damage;            /* rows may be unreadable while the whole copies are away */
