@@ -746,6 +746,7 @@ static void stop_all(struct task *task, struct node *node)
     if (!drain_sessions(task, node, 1000))
         log_event(node->sql.log, LOG_WARN, "sessions_left_at_shutdown",
                   LOG_U64("sessions", atomic_load(&node->sql.n_sessions)));
+    notify_flush(task, &node->sql);
     ledger_hand_over(task, &node->sql);
     /* A follower does this too, because the leader may have no majority once this node is gone. */
     if (node->kv_started)

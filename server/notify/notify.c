@@ -27,8 +27,7 @@ struct notify_step {
 struct notify_session {
     /* NULL if the session listens on no channel and has no queued notifications. */
     struct subscriber *subscriber;
-    struct relay_txn txn;
-    bool commits; /* True from the time `txn` is started until its outcome is sent. */
+    struct relay_txn *txn; /* It is set while a transaction with notifications commits. */
 };
 
 static struct notify_session *need_state(struct session *s)
@@ -165,21 +164,26 @@ int notify_before_commit(struct task *task, struct session *s, struct err *err)
         return rc;
     struct notify_session *n = s->notify;
     struct buf notes = {0};
-    relay_begin(s->node, &n->txn);
-    n->commits = true;
-    notify_codec_begin(&notes, &n->txn.id, s->db_oid, s->pid);
+    n->txn = relay_begin(s->node);
+    notify_codec_begin(&notes, &n->txn->id, s->db_oid, s->pid);
     rc = write_notes(task, first, &notes, err);
     if (!rc)
-        rc = relay_intend(task, s->node, &n->txn, &notes, err);
+        rc = relay_intend(task, s->node, n->txn, &notes, err);
     buf_done(&notes);
     return rc;
 }
 
-static void change_channels(struct task *task, struct session *s, struct subscriber *l)
+/* `own` is the transaction's ID if it has sent notifications, and otherwise NULL. */
+static void change_channels(struct task *task, struct session *s, struct subscriber *l,
+                            const struct kv_txn_id *own)
 {
-    bool notifies;
+    bool notifies, has_caught_up = false;
     for (const struct notify_step *step = order_steps(task, s, &notifies); step;
          step = step->after) {
+        if (step->kind == STEP_LISTEN && !has_caught_up) {
+            relay_catch_up(task, s->node, NULL, own);
+            has_caught_up = true;
+        }
         if (step->kind == STEP_LISTEN)
             subscriber_add(l, step->text);
         else if (step->kind == STEP_UNLISTEN)
@@ -194,17 +198,23 @@ void notify_end(struct task *task, struct session *s, enum notify_outcome outcom
     if (!n)
         return;
     struct subscriber *l = n->subscriber;
+    struct kv_txn_id id = n->txn ? n->txn->id : (struct kv_txn_id){0};
+    /* This comes before any wait, because listeners elsewhere may be waiting for the outcome. */
+    if (n->txn)
+        relay_tell_outcome(task, n->txn, outcome);
+    n->txn = NULL;
     if (l && outcome == NOTIFY_COMMITTED)
-        change_channels(task, s, l);
+        change_channels(task, s, l, id.number ? &id : NULL);
     /* As in PostgreSQL, notifications that arrived during a transaction that unsubscribed from all
      * channels are discarded. */
     if (l && !l->channels.count) {
         relay_unlisten(l);
         n->subscriber = NULL;
     }
-    if (n->commits)
-        relay_end(task, s->node, &n->txn, outcome);
-    n->commits = false;
+    if (id.number)
+        relay_deliver(task, s->node, &id, outcome);
+    if (n->subscriber && outcome == NOTIFY_COMMITTED)
+        relay_catch_up(task, s->node, l, NULL);
 }
 
 void notify_session_done(struct session *s)

@@ -13,6 +13,9 @@
  *    nodes.
  * 3. A sender never waits for a listener's client. Each listener's queue is bounded, and a listener
  *    whose queue overflows is disconnected as in invariant 1.
+ * 4. A sender answers its client before other nodes know the outcome. A listener therefore waits
+ *    for the outcomes at the end of each of its own transactions, so that it has the notifications
+ *    of every commit that was acknowledged before, and no later LISTEN receives them.
  */
 #ifndef CAIRN_SERVER_NOTIFY_NOTIFY_H
 #define CAIRN_SERVER_NOTIFY_NOTIFY_H
@@ -24,6 +27,8 @@
 
 void notify_open(struct sql_node *node);
 void notify_start(struct sql_node *node);
+/* Waits a short time until the other nodes know the outcomes of this node's transactions. */
+void notify_flush(struct task *task, struct sql_node *node);
 void notify_stop(struct task *task, struct sql_node *node);
 void notify_close(struct sql_node *node);
 /* Returns the fraction, from 0 to 1, of the node's queue of undelivered transactions that is in

@@ -25,6 +25,7 @@ struct held_txn {
     struct notes notes;
     uint8_t *data;
     size_t bytes; /* The total memory that this entry uses. */
+    uint64_t number;
     mono_ns since;
     bool ended, in_doubt, aborted;
     /* The number of cores that have not delivered the transaction's notifications yet. */
@@ -39,6 +40,7 @@ void notify_pending_init(struct held *h, struct runtime *runtime)
     for (uint32_t i = 0; i < runtime->core_count; i++) {
         subscribers_init(&h->cores[i].subscribers);
         list_init(&h->cores[i].inbox);
+        wait_queue_init(&h->cores[i].changed);
     }
     lock_init(&h->lock);
     list_init(&h->queue);
@@ -86,6 +88,7 @@ int notify_pending_add(struct held *h, const uint8_t *data, size_t len, mono_ns 
     bool fits = h->bytes + t->bytes <= held_bytes_max();
     if (is_new && fits) {
         h->bytes += t->bytes;
+        t->number = ++h->last_number;
         list_push_back(&h->queue, &t->link);
     }
     lock_give(&h->lock);
@@ -113,18 +116,20 @@ static void deliver_inbox(struct task *task, void *arg)
     struct notify_queue_core *core = &h->cores[task->core->index];
     if (core->giving)
         return;
-    core->giving = true;
     lock_take(&h->lock);
     for (struct list_node *at; (at = list_pop_front(&core->inbox));) {
         struct held_txn *t = container_of(at, struct held_copy, link)->txn;
+        core->giving = t->number;
         lock_give(&h->lock);
         subscribers_give(task, &core->subscribers, t->notes, t->in_doubt);
+        wait_queue_wake_all(&core->changed);
         lock_take(&h->lock);
         if (--t->n_left == 0)
             release_txn(h, t);
     }
     lock_give(&h->lock);
-    core->giving = false;
+    core->giving = 0;
+    wait_queue_wake_all(&core->changed);
 }
 
 /* Moves the ended transactions at the head of the queue into every core's inbox, and drops those
@@ -135,6 +140,7 @@ static bool release_ended(struct held *h)
     for (struct held_txn *t; (t = first_txn(h)) && t->ended;) {
         list_remove(&t->link);
         if (t->aborted) {
+            any |= h->waiter_count != 0;
             release_txn(h, t);
             continue;
         }
@@ -162,6 +168,60 @@ void notify_pending_end(struct task *task, struct held *h, const struct kv_txn_i
     lock_give(&h->lock);
     for (uint32_t i = 0; any && i < h->runtime->core_count; i++)
         core_call(task, h->runtime->cores[i], TASK_TXN, deliver_inbox, h);
+}
+
+/* Long messages are not searched, because the caller holds h->lock. */
+static bool concerns(const struct held_txn *t, const struct subscriber *l)
+{
+    enum { SEARCHED_BYTES_MAX = 16384 };
+    struct notes notes = t->notes;
+    const char *channel = NULL, *payload = NULL;
+    if (!l)
+        return true;
+    if (notes.db_oid != l->session->db_oid)
+        return false;
+    if (t->bytes > SEARCHED_BYTES_MAX)
+        return true;
+    while (notify_codec_next(&notes, &channel, &payload))
+        if (hashmap_get(&l->channels, channel, strlen(channel)))
+            return true;
+    return false;
+}
+
+/* Returns the number of the first transaction that the core has yet to deliver, or UINT64_MAX. The
+ * caller must hold h->lock. */
+static uint64_t find_first_undelivered(const struct held *h, const struct notify_queue_core *core)
+{
+    const struct list_node *first = list_first(&core->inbox);
+    if (core->giving)
+        return core->giving;
+    if (first)
+        return container_of(first, struct held_copy, link)->txn->number;
+    return first_txn(h) ? first_txn(h)->number : UINT64_MAX;
+}
+
+void notify_pending_await(struct task *task, struct held *h, const struct subscriber *l,
+                          const struct kv_txn_id *own, node_id self)
+{
+    struct notify_queue_core *core = &h->cores[task->core->index];
+    lock_take(&h->lock);
+    uint64_t last = first_txn(h) ? first_txn(h)->number - 1 : h->last_number;
+    list_each(struct held_txn, t, &h->queue, link)
+    {
+        if (own && memcmp(&t->notes.id, own, sizeof *own) == 0)
+            break;
+        /* A session of this node records its outcome here before it answers its client. */
+        if ((t->ended ? !t->aborted : t->notes.id.gateway != self) && concerns(t, l))
+            last = t->number;
+    }
+    h->waiter_count++;
+    for (bool is_canceled = false; !is_canceled && find_first_undelivered(h, core) <= last;) {
+        lock_give(&h->lock);
+        is_canceled = wait_queue_wait(task, &core->changed, TASK_FOREVER) == PARK_CANCELED;
+        lock_take(&h->lock);
+    }
+    h->waiter_count--;
+    lock_give(&h->lock);
 }
 
 bool notify_pending_first(struct held *h, struct kv_txn_id *id, mono_ns *since)

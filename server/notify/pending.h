@@ -9,6 +9,7 @@
 #ifndef CAIRN_SERVER_NOTIFY_PENDING_H
 #define CAIRN_SERVER_NOTIFY_PENDING_H
 
+#include "base/runtime/sync.h"
 #include "server/notify/subscribers.h"
 
 struct notify_queue_core {
@@ -16,7 +17,10 @@ struct notify_queue_core {
     /* The transactions whose notifications this core must deliver, linked by held_copy.link.
      * Protected by held.lock. */
     struct list inbox;
-    bool giving; /* True while a fiber is draining the inbox. */
+    /* The number of the transaction that a fiber is delivering, or 0 if no fiber drains the inbox.
+     */
+    uint64_t giving;
+    struct wait_queue changed; /* It is woken when transactions have left the queue or the inbox. */
 };
 
 struct held {
@@ -25,6 +29,8 @@ struct held {
     struct lock lock;
     struct list queue;
     uint64_t bytes;
+    uint64_t last_number;  /* Transactions are numbered in order of arrival. */
+    uint32_t waiter_count; /* The sessions in notify_pending_await. */
 };
 
 void notify_pending_init(struct held *h, struct runtime *runtime);
@@ -37,6 +43,12 @@ int notify_pending_add(struct held *h, const uint8_t *data, size_t len, mono_ns 
  * transaction is not queued or has already ended. */
 void notify_pending_end(struct task *task, struct held *h, const struct kv_txn_id *id,
                         enum notify_outcome outcome);
+/* Waits until the task's core has delivered the queued transactions that their senders may have
+ * reported as committed, and that concern the subscriber `l`. If `l` is NULL, all concern it.
+ * Transactions behind `own`, which may be NULL, do not count. `self` is this node. The wait ends
+ * early if the task is canceled. */
+void notify_pending_await(struct task *task, struct held *h, const struct subscriber *l,
+                          const struct kv_txn_id *own, node_id self);
 /* Returns the ID and arrival time of the transaction at the head of the queue, which all others
  * wait for. Returns false if the queue is empty. */
 bool notify_pending_first(struct held *h, struct kv_txn_id *id, mono_ns *since);

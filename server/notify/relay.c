@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "base/config/optimization.h"
 #include "base/mem.h"
 #include "base/runtime/periodic.h"
 #include "server/catalog/catalog_lease.h"
@@ -175,14 +176,17 @@ static int send_to_all(struct task *task, struct broadcast *t, struct err *err)
     return task_group_wait(task, &group, err);
 }
 
-void relay_begin(struct sql_node *node, struct relay_txn *t)
+struct relay_txn *relay_begin(struct sql_node *node)
 {
     struct notify_node *n = node->notify;
-    *t = (struct relay_txn){.id = {store_node_id(node->store), store_boot_epoch(node->store)}};
+    struct relay_txn *t = mem_alloc(sizeof *t);
+    *t = (struct relay_txn){.node = node,
+                            .id = {store_node_id(node->store), store_boot_epoch(node->store)}};
     lock_take(&n->lock);
     t->id.number = ++n->last_number;
     list_push_back(&n->open, &t->link);
     lock_give(&n->lock);
+    return t;
 }
 
 /* Returns the other nodes that may have listeners. Sets *n_listens to n->n_listens, with which the
@@ -234,16 +238,16 @@ int relay_intend(struct task *task, struct sql_node *node, struct relay_txn *t,
     return rc;
 }
 
-void relay_end(struct task *task, struct sql_node *node, struct relay_txn *t,
-               enum notify_outcome outcome)
+static void send_outcome(struct task *task, void *take_txn)
 {
+    struct relay_txn *t = take_txn;
+    struct sql_node *node = t->node;
     struct notify_node *n = node->notify;
     struct buf msg = {0};
     struct broadcast all = {node, METHOD_OUTCOME, &msg, .left = t->told};
     struct err err;
     notify_codec_put_id(&msg, &t->id);
-    buf_put_u8(&msg, (uint8_t)outcome);
-    notify_pending_end(task, &n->held, &t->id, outcome);
+    buf_put_u8(&msg, (uint8_t)t->outcome);
     task_mask(task);
     /* A node that was not reached will ask whether the transaction is still committing (IS_OPEN),
      * and then treat its outcome as unknown. */
@@ -255,6 +259,30 @@ void relay_end(struct task *task, struct sql_node *node, struct relay_txn *t,
     lock_take(&n->lock);
     list_remove(&t->link);
     lock_give(&n->lock);
+    free(t);
+}
+
+void relay_tell_outcome(struct task *task, struct relay_txn *take_txn, enum notify_outcome outcome)
+{
+    take_txn->outcome = outcome;
+    if (!node_set_is_empty(take_txn->told) && OPTIMIZATION(notify_outcome_in_background) &&
+        store_level(take_txn->node->store) >= NOTIFY_CATCH_UP_LEVEL)
+        task_spawn(task_core(task), TASK_TXN, "notify_outcome", send_outcome, take_txn);
+    else
+        send_outcome(task, take_txn);
+}
+
+void relay_deliver(struct task *task, struct sql_node *node, const struct kv_txn_id *id,
+                   enum notify_outcome outcome)
+{
+    notify_pending_end(task, &node->notify->held, id, outcome);
+}
+
+void relay_catch_up(struct task *task, struct sql_node *node, const struct subscriber *l,
+                    const struct kv_txn_id *own)
+{
+    if (store_level(node->store) >= NOTIFY_CATCH_UP_LEVEL)
+        notify_pending_await(task, &node->notify->held, l, own, store_node_id(node->store));
 }
 
 /* ---- when nodes fail ---- */
@@ -330,10 +358,25 @@ void notify_start(struct sql_node *node)
         task_spawn_joinable(node->runtime->cores[0], TASK_TXN, "notify_watch", watch, node->notify);
 }
 
+static void await_outcomes(struct task *task, struct notify_node *n, mono_ns until)
+{
+    task_mask(task);
+    while (is_open(n, 0, UINT64_MAX) && env_mono_ns(task->env) < until)
+        (void)task_park(task, env_mono_ns(task->env) + MS);
+    task_unmask(task);
+}
+
+void notify_flush(struct task *task, struct sql_node *node)
+{
+    if (node->notify)
+        await_outcomes(task, node->notify, env_mono_ns(task->env) + ASK_NS);
+}
+
 void notify_stop(struct task *task, struct sql_node *node)
 {
     if (!node->notify || !node->notify->watch)
         return;
+    await_outcomes(task, node->notify, TASK_FOREVER);
     task_cancel(node->notify->watch, ERR_ADMIN_SHUTDOWN, "the server is shutting down");
     task_join(task, node->notify->watch);
 }

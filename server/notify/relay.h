@@ -21,7 +21,9 @@
  * has not finished telling them whether it committed (OUTCOME). */
 struct relay_txn {
     struct list_node link;
+    struct sql_node *node;
     struct kv_txn_id id;
+    enum notify_outcome outcome;
     struct node_set told; /* The nodes that may have queued the transaction's notifications. */
 };
 
@@ -31,15 +33,21 @@ int relay_listen(struct task *task, struct session *s, struct subscriber **out,
                  struct err *err) MUST_CHECK;
 void relay_unlisten(struct subscriber *take_subscriber);
 
-/* Assigns the transaction its ID. The caller must call relay_end afterward, even if relay_intend
- * fails. */
-void relay_begin(struct sql_node *node, struct relay_txn *t);
+/* Creates a transaction. The caller must pass it to relay_tell_outcome, even if relay_intend fails,
+ * and then call relay_deliver. */
+struct relay_txn *relay_begin(struct sql_node *node) MUST_CHECK;
 /* Sends INTENT with the transaction's notifications to every node that may have listeners. Fails if
  * a node's queue is full or a node cannot be reached. */
 int relay_intend(struct task *task, struct sql_node *node, struct relay_txn *t,
                  const struct buf *notes, struct err *err) MUST_CHECK;
-/* Sends the transaction's OUTCOME to the nodes that may have queued its notifications. */
-void relay_end(struct task *task, struct sql_node *node, struct relay_txn *t,
-               enum notify_outcome outcome);
+/* Sends the transaction's OUTCOME to the other nodes that may have queued its notifications. From
+ * NOTIFY_CATCH_UP_LEVEL on, it does not wait for them, because their listeners do. */
+void relay_tell_outcome(struct task *task, struct relay_txn *take_txn, enum notify_outcome outcome);
+/* Records the outcome of one of this node's transactions in this node's own queue. */
+void relay_deliver(struct task *task, struct sql_node *node, const struct kv_txn_id *id,
+                   enum notify_outcome outcome);
+/* Calls notify_pending_await on this node's queue. */
+void relay_catch_up(struct task *task, struct sql_node *node, const struct subscriber *l,
+                    const struct kv_txn_id *own);
 
 #endif
