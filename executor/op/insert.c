@@ -663,7 +663,9 @@ static int run_insert(struct insert_op *ins, struct err *err)
     ins->target.gathers = !looks && !ins->op.by_row && !ins->plan->role.shares && !x->env.source &&
                           ins->plan->on_conflict == PLAN_CONFLICT_ERROR;
     struct upsert upsert = {ins->plan, &ins->target, ins->set, &ins->where, ins->lock};
-    bool may_batch = upsert_may_batch(&upsert);
+    bool may_batch = !looks && upsert_may_batch(&upsert);
+    if (may_batch && ins->target.triggers && triggers_check_purity(&ins->target, &may_batch, err))
+        return err->code;
     while (!ins->op.by_row || batch_queue_is_empty(&ins->out)) {
         struct batch *in;
         /* DO UPDATE must see each of its own rows, unless upsert_batch.h can write them. */

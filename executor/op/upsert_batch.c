@@ -56,8 +56,7 @@ bool upsert_may_batch(const struct upsert *upsert)
     const struct target *t = upsert->target;
     struct exec *x = t->x;
     if (!OPTIMIZATION(batched_upsert) || upsert->plan->on_conflict != PLAN_CONFLICT_UPDATE ||
-        upsert->plan->arbiters.n != 1 || t->triggers ||
-        (upsert->plan->role.shares && !writers_are_disjoint(x)))
+        upsert->plan->arbiters.n != 1 || (upsert->plan->role.shares && !writers_are_disjoint(x)))
         return false;
     for (uint32_t i = 0; i < t->n_indexes; i++) {
         const struct target_index *index = &t->indexes[i];
@@ -321,24 +320,54 @@ static struct batch *pair_rows(struct attempt *a)
     return pairs;
 }
 
-/* Drops the existing rows that fail the WHERE clause. They stay locked. */
+static void select_rows(struct attempt *a, struct batch **rows, const uint16_t *sel, uint32_t count)
+{
+    struct batch *all = *rows, selected = batch_view(all, sel, count);
+    *rows = count ? batch_slice(a->x, &selected, 0, count) : NULL;
+    batch_destroy(all);
+}
+
+/* Drops all existing rows but the selected ones. They stay locked. */
+static void select_existing(struct attempt *a, const uint16_t *sel, uint32_t count)
+{
+    a->n_existing = count;
+    for (uint32_t i = 0; i < count; i++) {
+        a->positions[i] = a->positions[sel[i]];
+        a->table_keys[i] = a->table_keys[sel[i]];
+    }
+    select_rows(a, &a->result->old, sel, count);
+    if (a->result->new_rows)
+        select_rows(a, &a->result->new_rows, sel, count);
+}
+
+/* Drops the existing rows that fail the WHERE clause. */
 static int filter_existing(struct attempt *a, struct err *err)
 {
-    struct batch *pairs = pair_rows(a), *all = a->result->old;
+    struct batch *pairs = pair_rows(a);
     uint32_t n_seen;
     int rc = program_filter(a->x, a->upsert->where, pairs, BATCH_ROWS, &n_seen, err);
-    if (!rc) {
-        struct batch passed = batch_view(all, pairs->sel, pairs->n_sel);
-        a->n_existing = pairs->n_sel;
-        for (uint32_t i = 0; i < a->n_existing; i++) {
-            a->positions[i] = a->positions[pairs->sel[i]];
-            a->table_keys[i] = a->table_keys[pairs->sel[i]];
-        }
-        a->result->old = a->n_existing ? batch_slice(a->x, &passed, 0, a->n_existing) : NULL;
-        batch_destroy(all);
-    }
+    if (!rc)
+        select_existing(a, pairs->sel, pairs->n_sel);
     batch_destroy(pairs);
     return rc;
+}
+
+/* Fires the BEFORE UPDATE triggers, and drops the rows that they skip. A trigger can raise any
+ * error, so every error is left to the rows' own order. A cancellation is then noticed again. */
+static int fire_triggers(struct attempt *a, struct err *err)
+{
+    struct upsert_result *result = a->result;
+    bool *live = memset(arena_alloc(a->arena, a->n_existing), true, a->n_existing);
+    uint16_t *sel = arena_array(a->arena, uint16_t, a->n_existing);
+    uint32_t count = 0;
+    if (triggers_before(a->target, result->old, NULL, result->new_rows, live, err))
+        return task_check(a->x->env.task, err) ? (int)err->code : NEEDS_ORDER;
+    for (uint32_t i = 0; i < a->n_existing; i++)
+        if (live[i])
+            sel[count++] = (uint16_t)i;
+    if (count < a->n_existing)
+        select_existing(a, sel, count);
+    return 0;
 }
 
 static int compute_updates(struct attempt *a, struct err *err)
@@ -355,7 +384,9 @@ static int compute_updates(struct attempt *a, struct err *err)
     if (!rc)
         a->result->new_rows = batch_slice(a->x, &values, 0, a->n_existing);
     batch_destroy(pairs);
-    return rc ? rc : target_complete_upsert(a->target, a->result->new_rows, err);
+    if (!rc && triggers_precede_changes(a->target))
+        rc = fire_triggers(a, err);
+    return rc || !a->n_existing ? rc : target_complete_upsert(a->target, a->result->new_rows, err);
 }
 
 /* An update that changes a unique key could change the outcome for another row of the batch. */
@@ -363,10 +394,11 @@ static int expect_same_unique_keys(struct attempt *a, struct err *err)
 {
     struct target *t = a->target;
     struct bytes_view *keys = arena_array(a->arena, struct bytes_view, a->n_existing);
+    bool may_change = a->upsert->lock == KV_LOCK_UPDATE || triggers_precede_changes(t);
     int rc = 0;
     for (uint32_t index = 0; !rc && index < t->n_indexes; index++) {
         const struct plan_target_index *plan = t->indexes[index].plan;
-        if (!plan->unique || (a->upsert->lock != KV_LOCK_UPDATE && !plan->inputs.n))
+        if (!plan->unique || (!may_change && !plan->inputs.n))
             continue;
         rc = target_keys(t, index, a->result->old, NULL, keys, a->arena, err);
         if (!rc)

@@ -26,7 +26,8 @@ struct upsert_result {
     const uint8_t *actions;
 };
 
-/* Returns whether the statement's table and expressions allow upsert_batch_write. */
+/* Returns whether the statement's table and expressions allow upsert_batch_write. Its triggers
+ * must also pass triggers_check_purity, and the caller fires those for BEFORE INSERT. */
 bool upsert_may_batch(const struct upsert *upsert);
 /* Inserts or updates all rows of `in`, or none of them. It records the rows as written by the
  * statement (writers_claim), but queues no AFTER events. Call upsert_result_done in any case. */

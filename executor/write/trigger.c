@@ -179,6 +179,25 @@ int triggers_begin(struct target *t, bool *by_row, struct err *err)
     return rc;
 }
 
+int triggers_check_purity(struct target *t, bool *are_pure, struct err *err)
+{
+    const struct trigger_host *host = t->x->env.triggers;
+    struct task *task = t->x->env.task;
+    int rc = 0;
+    *are_pure = true;
+    for (uint32_t i = 0; !rc && *are_pure && i < t->triggers->n; i++) {
+        const struct trigger *g = &t->triggers->items[i];
+        if (!g->is_enabled || !(g->plan->type & TRIGGER_ROW))
+            continue;
+        *are_pure = !(g->when.traits & (EXPR_IN_TURN | EXPR_WAITS | EXPR_HAS_HOST));
+        bool computes = compute_hold(task);
+        if (*are_pure && g->plan->type & TRIGGER_BEFORE)
+            rc = host->is_pure(host->ctx, task, g->plan->oid, are_pure, err);
+        compute_close(task, computes);
+    }
+    return rc;
+}
+
 /* ---- BEFORE ROW ---- */
 
 static struct datum *read_row(const struct vec *cols, uint32_t width, uint32_t row,
@@ -284,7 +303,7 @@ int triggers_before(struct target *t, struct batch *old, const struct bytes_view
         if (new_rows && !call.skips)
             write_back(t, new_rows, row, own);
     }
-    return event == TRIGGER_UPDATE ? lock_for_keys(t, keys, rows, own, err) : 0;
+    return event == TRIGGER_UPDATE && keys ? lock_for_keys(t, keys, rows, own, err) : 0;
 }
 
 /* ---- AFTER ---- */

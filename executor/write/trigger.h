@@ -23,8 +23,12 @@ int triggers_open(struct target *t, struct err *err) MUST_CHECK;
 /* Fires the BEFORE STATEMENT triggers on the first call. Sets *by_row if the caller must process
  * rows one at a time. */
 int triggers_begin(struct target *t, bool *by_row, struct err *err) MUST_CHECK;
+/* Sets *are_pure if the BEFORE ROW triggers and the WHEN conditions of all row triggers can be
+ * evaluated again, and in any order of the rows. */
+int triggers_check_purity(struct target *t, bool *are_pure, struct err *err) MUST_CHECK;
 /* Fires the BEFORE ROW triggers for each row. `old` and `new_rows` are dense batches, or NULL if
- * the event has no such rows. `keys` holds the table keys of the old rows. Applies the triggers'
+ * the event has no such rows. `keys` holds the table keys of the old rows, or is NULL if the
+ * caller itself deals with a changed unique key, which needs a stronger lock. Applies the triggers'
  * changes to `new_rows`, and clears live[i] for each row that a trigger skips. */
 int triggers_before(struct target *t, struct batch *old, const struct bytes_view *keys,
                     struct batch *new_rows, bool *live, struct err *err) MUST_CHECK;

@@ -51,6 +51,48 @@ static int is_quiet(void *session, struct task *task, uint32_t trigger_oid, bool
     return 0;
 }
 
+/* Statements that are nested too deeply are assumed to send a notice. */
+static bool may_send_notice(const struct pl_stmt *stmt, uint32_t depth)
+{
+    enum { DEPTH_MAX = 32 };
+    for (; stmt; stmt = stmt->next) {
+        if (depth > DEPTH_MAX || may_send_notice(stmt->body, depth + 1) ||
+            (stmt->kind == PL_RAISE && stmt->level && strcmp(stmt->level, "ERROR") != 0))
+            return true;
+        for (const struct pl_arm *arm = stmt->arms; arm; arm = arm->next)
+            if (may_send_notice(arm->body, depth + 1))
+                return true;
+    }
+    return false;
+}
+
+static bool may_be_volatile(const char *name)
+{
+    uint32_t first = 0, count = func_find(name, strlen(name), &first);
+    for (uint32_t i = 0; i < count; i++)
+        if (func_by_name(first + i)->volatility == 'v')
+            return strcmp(name, "clock_timestamp") != 0;
+    return false;
+}
+
+static int check_purity(void *session, struct task *task, uint32_t trigger_oid, bool *is_pure,
+                        struct err *err)
+{
+    const struct cat_object *trigger = NULL;
+    struct routine *r = NULL;
+    *is_pure = true;
+    if (is_quiet(session, task, trigger_oid, is_pure, err) ||
+        find_routine(task, session, trigger_oid, &trigger, &r, err))
+        return err->code;
+    if (!r)
+        return 0;
+    *is_pure &= !may_send_notice(r->pl.body, 0);
+    for (uint32_t i = 0; *is_pure && i < ast_count(r->pl.called); i++)
+        *is_pure = !may_be_volatile(ast_string_at(r->pl.called, i));
+    routine_unref(r);
+    return 0;
+}
+
 /* ---- trigger variables ---- */
 
 static int put_row(struct frame *f, struct slot *slot, const struct datum *values, struct err *err)
@@ -369,6 +411,7 @@ void routine_session_init(struct session *s)
     s->triggers = (struct trigger_host){.ctx = s,
                                         .fire = fire,
                                         .is_quiet = is_quiet,
+                                        .is_pure = check_purity,
                                         .run_step = statement_run_step,
                                         .is_order_free = cascade_is_order_free,
                                         .hide_detail = foreign_hide_detail};
