@@ -38,6 +38,7 @@
 #include "server/schema/tablespace/ddl_move.h"
 #include "types/expr/tree.h"
 #include "types/type/type.h"
+#include "server/schema/common/ddl_batch.h"
 
 static struct cat_column *column_of(struct cat_object *table, const struct cat_column *c)
 {
@@ -965,6 +966,8 @@ int ddl_alter_table(struct ddl *d, const struct ast_alter_table_stmt *stmt, stru
                         : stmt->kind == AST_OBJ_MATVIEW  ? "m"
                         : stmt->kind == AST_OBJ_SEQUENCE ? "S"
                                                          : "rvSm";
+    if (ddl_batch_lock_foreign_key(d, stmt, err))
+        return err->code;
     int rc = ddl_find(d, stmt->relation, kinds, lock_of(stmt), stmt->missing_ok, &obj, err);
     if (rc || !obj)
         return rc;

@@ -241,6 +241,25 @@ int ddl_batch_lock_named(struct ddl *d, const struct ast_list *names, enum kv_ta
     }
 }
 
+static uint32_t need_ownership(const struct ddl *d, const struct ast_range_var *name)
+{
+    return DDL_NEEDS_OWNER;
+}
+
+int ddl_batch_lock_foreign_key(struct ddl *d, const struct ast_alter_table_stmt *stmt,
+                               struct err *err)
+{
+    const struct ast_alter_table_cmd *cmd =
+        ast_count(stmt->cmds) == 1 ? ast_to(alter_table_cmd, stmt->cmds->items[0]) : NULL;
+    const struct ast_constraint *constraint =
+        cmd && cmd->kind == AST_AT_ADD_CONSTRAINT ? ast_to(constraint, cmd->def) : NULL;
+    if (stmt->kind != AST_OBJ_TABLE || !constraint || constraint->kind != AST_CONSTR_FOREIGN)
+        return 0;
+    struct ast_list *names = ast_list_add(d->arena, NULL, stmt->relation);
+    return ddl_batch_lock_named(d, ast_list_add(d->arena, names, constraint->pk_table),
+                                KV_SHARE_ROW_EXCLUSIVE, need_ownership, &(struct ddl_oids){0}, err);
+}
+
 /* ---- changes ---- */
 
 int ddl_batch_end_changes(struct ddl *d, enum kv_buffering outer, int rc, struct err *err)

@@ -38,6 +38,10 @@ MUST_CHECK int ddl_batch_lock_named(struct ddl *d, const struct ast_list *names,
                                     enum kv_table_lock mode, ddl_needs_fn *needs_of,
                                     struct ddl_oids *locked, struct err *err);
 
+/* Locks both tables together if the statement only adds a foreign key, and the user owns them. */
+MUST_CHECK int ddl_batch_lock_foreign_key(struct ddl *d, const struct ast_alter_table_stmt *stmt,
+                                          struct err *err);
+
 /* Ends a section that began with kv_buffer_changes, which has returned `outer`. Returns `rc` if
  * that is an error, and otherwise sends the buffered changes unless an outer section goes on. */
 MUST_CHECK int ddl_batch_end_changes(struct ddl *d, enum kv_buffering outer, int rc,
