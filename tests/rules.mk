@@ -30,6 +30,7 @@ PROTOCOLS += relay closed_port reference
 PROTOCOLS += switchover
 PROTOCOLS += tablespace
 PROTOCOLS += standby
+PROTOCOLS += delegate advisory_home
 EXPLORERS := $(PROTOCOLS:%=$(B)/tests/model/%_explorer)
 define EXPLORER_RULES
 $(B)/tests/model/$(1)_explorer: $(patsubst %.c,$(B)/obj/%.o,$(sort $(wildcard tests/model/$(1)_*.c))) $(OBJ_explorer)
@@ -236,7 +237,7 @@ $(B)/tests/unit/sim/test_list_history: $(B)/obj/tests/unit/sim/test_list_history
 
 # Fuzzers for the storage engine's decoders and for settings files. Build one with, for
 # example, make VARIANT=asan build/asan/tests/fuzz/fuzz_sst.
-FUZZ_ENGINE := seal key row sst sst_index wal manifest roster settings txn_command handover
+FUZZ_ENGINE := seal key row sst sst_index wal manifest roster settings txn_command handover delegate_call
 $(foreach f,$(FUZZ_ENGINE),$(B)/obj/tests/fuzz/fuzz_$(f).o): CFLAGS_ALL += -DFUZZ_STANDALONE
 $(foreach f,$(FUZZ_ENGINE),$(B)/obj/tests/fuzz/fuzz_$(f).o): | $(GEN_HDR_base) $(GEN_HDR_raft) $(GEN_HDR_storage)
 $(foreach f,$(FUZZ_ENGINE),$(B)/tests/fuzz/fuzz_$(f)): $(B)/tests/fuzz/%: $(B)/obj/tests/fuzz/%.o $(B)/lib/libstorage.a \

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { OID_TEMPLATE1 = 1, ATTRIBUTE_COUNT = 5, LOCALE_PART_COUNT = 9 };
+enum { OID_TEMPLATE1 = 1, ATTRIBUTE_COUNT = 6, LOCALE_PART_COUNT = 9 };
 
 static const char *const locale_parts[LOCALE_PART_COUNT] = {
     "locale.collate", "locale.ctype",   "locale.icu",     "locale.order", "locale.letters",
@@ -30,6 +30,7 @@ struct database_attributes database_attributes_get(const struct cat_object *data
         .allows_connections = get_attribute(database, "allow_connections", true),
         .capture = (enum capture_level)get_attribute(database, "capture", CAPTURE_NONE),
         .tablespace = (uint32_t)get_attribute(database, "tablespace", 0),
+        .former_tablespace = (uint32_t)get_attribute(database, "former_tablespace", 0),
         .connection_limit = get_attribute(database, "connection_limit", -1)};
 }
 
@@ -59,6 +60,8 @@ void database_attributes_set(struct cat_object *database, struct database_attrib
         add_attribute(database, "capture", (int32_t)attributes.capture);
     if (attributes.tablespace != defaults.tablespace)
         add_attribute(database, "tablespace", (int32_t)attributes.tablespace);
+    if (attributes.former_tablespace != defaults.former_tablespace)
+        add_attribute(database, "former_tablespace", (int32_t)attributes.former_tablespace);
 }
 
 struct database_locale database_locale_get(const struct cat_object *database)

@@ -19,6 +19,8 @@ struct database_attributes {
     int32_t connection_limit; /* The maximum number of connections, or -1 for no limit. */
     enum capture_level capture;
     uint32_t tablespace; /* It is 0 for pg_default. */
+    /* The public OID of the tablespace in which advisory locks are still taken too, or 0. */
+    uint32_t former_tablespace;
 };
 
 struct database_attributes database_attributes_get(const struct cat_object *database);

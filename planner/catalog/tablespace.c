@@ -64,7 +64,8 @@ const struct cat_object *tablespace_find_user(const struct catalog_view *view,
 {
     struct catalog_view inside = *view;
     const struct cat_object *table;
-    if (tablespace_of_database(database) == tablespace)
+    if (tablespace_of_database(database) == tablespace ||
+        database_attributes_get(database).former_tablespace == tablespace_public_oid(tablespace))
         return database;
     inside.db_oid = database->oid;
     for (uint64_t at = 0; (table = catalog_view_next(&inside, CLASS_RELATION, &at));

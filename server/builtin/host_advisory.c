@@ -1,14 +1,14 @@
 /* host_advisory.c: pg_advisory_lock and related functions, implemented with session/advisory.h. */
 #include "server/builtin/host_int.h"
-#include "server/session/advisory.h"
+#include "server/lock/advisory_home.h"
 
 static struct advisory_key key_of(const struct host_answer *a)
 {
-    int64_t db = a->host->session->db_oid;
+    uint32_t db = a->host->session->db_oid;
     if (a->n_args < 2)
-        return (struct advisory_key){-2 * db, a->args[0].u.i64};
+        return (struct advisory_key){advisory_space(db, false), a->args[0].u.i64};
     uint64_t high = (uint32_t)a->args[0].u.i32, low = (uint32_t)a->args[1].u.i32;
-    return (struct advisory_key){-2 * db - 1, (int64_t)(high << 32 | low)};
+    return (struct advisory_key){advisory_space(db, true), (int64_t)(high << 32 | low)};
 }
 
 enum { SHARED = 1, TRY = 2, OF_TXN = 4, UNLOCK = 8, UNLOCK_ALL = 16 };
@@ -54,7 +54,10 @@ int host_advisory_call(struct task *task, struct host_answer *a, enum host_func 
         answer_text(a, "");
         return 0;
     }
-    struct advisory_wish wish = {.key = key_of(a), .shared = form & SHARED, .try = form & TRY};
+    struct advisory_wish wish = {.key = key_of(a),
+                                 .shared = form & SHARED,
+                                 .try = form & TRY,
+                                 .find_homes = advisory_home_find};
     if (form & UNLOCK) {
         answer_bool(a, advisory_unlock(task, s, &wish));
         return 0;

@@ -178,6 +178,8 @@ static int copy_sequence(struct ddl *d, const struct pair *pair, struct err *err
     row_update_cancel(d->task, &u);
     if (!found)
         return 0;
+    if (sequence_row_exclude_unused(d->task, &u, values, err))
+        return err->code;
     key[0] = datum_i64(pair->to->db_oid);
     key[1] = datum_i64(pair->to->oid);
     u.looks = false;

@@ -11,7 +11,7 @@
 #include "server/catalog/node_catalog.h"
 #include "server/catalog/session_catalog.h"
 #include "server/lock/object_lock.h"
-#include "server/sequence/sequence_draw.h"
+#include "server/sequence/sequence_delegate.h"
 #include "server/sequence/sequence_lease.h"
 
 /* ---- what a session remembers ---- */
@@ -308,8 +308,9 @@ static int64_t lease_threshold(struct task *task, struct kv *kv)
                                            : OPTIMIZATION(sequence_remote_calls);
 }
 
-static int draw_from(struct task *task, struct session *s, const struct cat_object *obj,
-                     struct kv_txn *changer, uint32_t n, struct seq_memory *m, struct err *err)
+static int draw_from(struct task *task, struct session *s, const struct catalog_view *view,
+                     const struct cat_object *obj, struct kv_txn *changer, uint32_t n,
+                     struct seq_memory *m, struct err *err)
 {
     enum { FEW = 64 };
     const struct cat_sequence *q = obj->relation->sequence;
@@ -328,13 +329,16 @@ static int draw_from(struct task *task, struct session *s, const struct cat_obje
         struct sequence_row row;
         init_row(&row, s, obj, changer);
         bool is_shared = !changer && !row.update.memory;
-        int64_t threshold = lease_threshold(task, s->node->kv);
+        bool is_delegated = is_shared && sequence_delegate_applies(view->catalog, obj);
+        int64_t threshold = is_delegated ? OPTIMIZATION_NEVER : lease_threshold(task, s->node->kv);
         if (m->n_draws >= threshold && n < FEW && is_shared && borrow(task, s, &row, obj, m, err))
             return err->code;
         m->n_draws += m->n_draws < threshold;
         if (!m->loan) {
             struct kv_counter_range range;
-            int rc = sequence_draw(task, &row.update, q, wanted, &range, err);
+            int rc = is_delegated
+                         ? sequence_delegate_draw(task, &row.update, obj, wanted, &range, err)
+                         : sequence_draw(task, &row.update, q, wanted, &range, err);
             return rc ? rc : keep_range(obj, range, m, err);
         }
     }
@@ -365,7 +369,7 @@ static int draw(struct task *task, struct session *s, const struct catalog_view 
         m->is_cached = may_cache;
         m->cached_version = now->version;
         m->cached_catalog_read = catalog_read;
-        rc = draw_from(task, s, now, changer, n, m, err);
+        rc = draw_from(task, s, view, now, changer, n, m, err);
     }
     cat_object_unref(now);
     return rc;
@@ -489,9 +493,12 @@ static int change_row(struct task *task, struct row_update *u, const struct datu
         int rc = row_update_begin(task, u, values, &found, err);
         if (rc)
             return rc;
-        if (!found && !after) {
+        rc = found ? sequence_delegate_recall(task, u, values, err) : 0;
+        if (rc || (!found && !after)) {
             row_update_cancel(task, u);
-            return 0;
+            if (rc == ERR_SERIALIZATION_FAILURE && !u->within)
+                continue;
+            return rc;
         }
         rc = row_update_end(task, u, after, &again, err);
         if (rc || !again)
@@ -573,7 +580,11 @@ int sequence_peek(struct task *task, struct session *s, const struct catalog_vie
     }
     if (rc)
         return rc;
+    if (found && !row.update.within)
+        rc = sequence_row_exclude_unused(task, &row.update, values, err);
     row_update_cancel(task, &row.update);
+    if (rc)
+        return rc;
     *called = found && values[1].u.b;
     *last = found ? values[0].u.i64 : obj->relation->sequence->start;
     return 0;
@@ -595,6 +606,8 @@ int sequence_lock(struct task *task, struct session *s, const struct cat_object 
         if (!rc && !found) /* what is not there keeps nobody out */
             sequence_state_put((struct kv_counter_state){.last = obj->relation->sequence->start},
                                values);
+        if (!rc && found && !was_held)
+            rc = sequence_delegate_recall(task, &row.update, values, err);
         /* The exact state replaces the ceiling, because the transaction continues from the row. */
         if (!rc)
             rc = row_update_end(task, &row.update, values, &again, err);

@@ -11,6 +11,8 @@
  * A statement that draws very often from a counter on another core or node, as in a loop or a
  * trigger, leases the row for some milliseconds at a time (sequence_lease.h).
  *
+ * A leader in the sequence's tablespace counts instead, if it has one (sequence_delegate.h).
+ *
  * Per session: what currval and lastval answer.
  */
 #ifndef CAIRN_SERVER_SEQUENCE_SEQUENCE_H
@@ -70,5 +72,9 @@ void sequence_discard(struct session *s); /* DISCARD SEQUENCES */
  * be used in a transaction that has already written the row. */
 int sequence_row_begin(struct task *task, struct row_update *row, struct datum *columns,
                        bool *found, struct err *err) MUST_CHECK;
+/* Takes the values that a delegate has borrowed but not handed out (sequence_delegate.h) out of the
+ * state that sequence_row_begin has returned. The result must not be written to the same row. */
+int sequence_row_exclude_unused(struct task *task, const struct row_update *row,
+                                struct datum *columns, struct err *err) MUST_CHECK;
 
 #endif

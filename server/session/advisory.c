@@ -7,6 +7,7 @@
 #include "base/mem_budget.h"
 #include "base/runtime/task.h"
 #include "server/session/advisory_lease.h"
+#include "storage/kv_advisory.h"
 #include "storage/kv_fence.h"
 #include "storage/tablet/store.h"
 
@@ -52,6 +53,12 @@ static void put_key(struct advisory_key key, struct buf *out)
         key_append(out, &(struct key_part){.kind = PHYS_INT64, .dec_scale = -1}, &parts[i]);
 }
 
+void advisory_put_span(uint32_t db_oid, struct buf *start, struct buf *end)
+{
+    put_key((struct advisory_key){advisory_space(db_oid, true), INT64_MIN}, start);
+    put_key((struct advisory_key){advisory_space(db_oid, false) + 1, INT64_MIN}, end);
+}
+
 /* The row that stands for the key. Made by another at the same time: as good. */
 static int make_row(struct task *task, struct session *s, const struct bytes_view *key,
                     struct err *err)
@@ -82,10 +89,12 @@ static int make_row(struct task *task, struct session *s, const struct bytes_vie
 }
 
 /* *taken false: another has it. */
-static int lock_key(struct task *task, struct session *s, struct kv_txn *txn,
-                    const struct advisory_wish *wish, bool *taken, struct err *err)
+static int lock_in_group(struct task *task, struct session *s, struct kv_txn *txn, uint32_t group,
+                         const struct advisory_wish *wish, bool *taken, struct err *err)
 {
-    const struct kv_schema *schema = catalog_storage_schema(CATALOG_SEQUENCE);
+    struct kv_schema placed = *catalog_storage_schema(CATALOG_SEQUENCE);
+    const struct kv_schema *schema = &placed;
+    placed.groups = &group;
     struct buf bytes = {0};
     struct kv_read read = {.isolation = KV_READ_COMMITTED, .read_ts = HLC_MAX};
     struct err old;
@@ -121,6 +130,75 @@ static int lock_key(struct task *task, struct session *s, struct kv_txn *txn,
     return rc;
 }
 
+/* Returns the first of the homes that is not among the `count` groups, or 0 if there is none. */
+static uint32_t find_missing(const struct advisory_homes *homes, const uint32_t *groups,
+                             uint32_t count)
+{
+    for (uint32_t i = 0; i < homes->count; i++) {
+        bool is_there = false;
+        for (uint32_t k = 0; k < count; k++)
+            is_there |= groups[k] == homes->groups[i];
+        if (!is_there)
+            return homes->groups[i];
+    }
+    return 0;
+}
+
+/* Locks the key in all its homes, which may change meanwhile. *taken false: another has it. */
+static int lock_key(struct task *task, struct session *s, struct kv_txn *txn,
+                    const struct advisory_wish *wish, bool *taken, struct err *err)
+{
+    enum { GROUPS_MAX = 8 };
+    struct advisory_homes homes;
+    uint32_t locked[GROUPS_MAX], count = 0;
+    uint32_t since = wish->try ? kv_savepoint(txn) : 0;
+    int rc = wish->find_homes(task, s, false, &homes, err);
+    *taken = true;
+    for (uint32_t group; !rc && *taken && (group = find_missing(&homes, locked, count));) {
+        if (count == GROUPS_MAX)
+            return err_set(err, ERR_SERIALIZATION_FAILURE,
+                           "could not obtain an advisory lock because its database keeps moving");
+        rc = lock_in_group(task, s, txn, group, wish, taken, err);
+        if (!rc && *taken) {
+            locked[count++] = group;
+            rc = wish->find_homes(task, s, true, &homes, err);
+        }
+    }
+    if (!rc && !*taken && count)
+        kv_unlock_since(task, txn, since);
+    *taken &= !rc;
+    return rc;
+}
+
+/* Takes a free session lock in one request, if another node leads its only home. Sets *is_tried if
+ * it has sent that request. */
+static int try_at_once(struct task *task, struct session *s, struct kv_txn *txn,
+                       const struct advisory_wish *wish, bool *is_tried, bool *taken,
+                       struct err *err)
+{
+    struct kv_schema placed = *catalog_storage_schema(CATALOG_SEQUENCE);
+    struct advisory_homes homes, later;
+    struct buf key = {0};
+    if (wish->find_homes(task, s, false, &homes, err))
+        return err->code;
+    *is_tried = homes.count == 1 && kv_advisory_may_try(s->node->kv, homes.groups[0]);
+    if (!*is_tried)
+        return 0;
+    placed.groups = homes.groups;
+    put_key(wish->key, &key);
+    struct bytes_view view = view_of(key.data, (uint32_t)key.len);
+    int rc = kv_advisory_try_session_lock(task, txn, &placed, view,
+                                          wish->shared ? KV_LOCK_SHARE : KV_LOCK_UPDATE, taken, err);
+    buf_done(&key);
+    if (rc || !*taken)
+        return rc;
+    if (wish->find_homes(task, s, true, &later, err))
+        return err->code;
+    return find_missing(&later, homes.groups, 1)
+               ? err_set(err, ERR_SERIALIZATION_FAILURE, "the advisory locks have moved")
+               : 0;
+}
+
 /* The transaction's own lock on the key, an exclusive one first. */
 static const struct advisory_wish *find_held(const struct session *s, struct advisory_key key)
 {
@@ -152,8 +230,17 @@ static int take_kept(struct task *task, struct session *s, const struct advisory
 {
     struct kv_txn_options options = session_kv_options(s);
     struct kv_txn *txn = kv_txn_begin(s->node->kv, &options);
-    int rc = lock_key(task, s, txn, wish, taken, err);
-    if (!rc && *taken)
+    bool is_tried = false;
+    *taken = false;
+    int rc = try_at_once(task, s, txn, wish, &is_tried, taken, err);
+    if (!rc && is_tried && !*taken && !wish->try) {
+        kv_abort(task, txn);
+        txn = kv_txn_begin(s->node->kv, &options);
+        is_tried = false;
+    }
+    if (!rc && !is_tried)
+        rc = lock_key(task, s, txn, wish, taken, err);
+    if (!rc && !is_tried && *taken)
         rc = kv_session_lock_persist(task, txn, err);
     if (rc || !*taken) {
         kv_abort(task, txn);

@@ -4,7 +4,8 @@
  * sequences. A session's lock is held by a storage transaction of its own, ended by the unlock, and
  * kept in the group's log: it outlives the group's leader (kv_session_lock_persist). A
  * transaction's lock is held by the transaction. Nodes of the first version lock a row, which then
- * stays: while there is such a node, it is made.
+ * stays: while there is such a node, it is made. The database's tablespace decides which Raft
+ * groups hold the lock (lock/advisory_home.h).
  *
  * A transaction that locks a key which its session holds borrows the session's lock. That lock then
  * stays until both the session and the transaction have given it up.
@@ -19,10 +20,28 @@ struct advisory_key {
     int64_t space, number;
 };
 
+/* The groups in which a key must be locked, in this order. */
+struct advisory_homes {
+    uint32_t count;
+    uint32_t groups[2];
+};
+/* Finds the current homes. With `needs_lease`, it first waits for the node's catalog lease. */
+typedef int advisory_find_homes(struct task *task, struct session *s, bool needs_lease,
+                                struct advisory_homes *homes, struct err *err);
+
+/* Returns advisory_key.space for a database's keys of one number or of two. */
+static inline int64_t advisory_space(uint32_t db_oid, bool is_pair)
+{
+    return (-2 * (int64_t)db_oid) - is_pair;
+}
+/* Appends the first storage key of a database's locks, and the first one after them. */
+void advisory_put_span(uint32_t db_oid, struct buf *start, struct buf *end);
+
 struct advisory_wish {
     struct advisory_key key;
     bool shared, try;
     uint64_t since_us; /* wall clock: it is waited for; 0: it is held */
+    advisory_find_homes *find_homes; /* Only taking a lock needs it. */
 };
 
 /* For the session, or until the transaction ends. *taken false: `try`, and another has it. */

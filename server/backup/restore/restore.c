@@ -321,6 +321,7 @@ static int put_without_rows(struct ddl *d, struct cat_object *obj, struct err *e
     if (obj->class_oid == CLASS_DATABASE) {
         struct database_attributes attributes = database_attributes_get(obj);
         attributes.capture = CAPTURE_NONE;
+        attributes.former_tablespace = 0;
         database_attributes_set(obj, attributes);
     }
     return ddl_put(d, NULL, cat_object_ref(obj), err);

@@ -39,6 +39,7 @@ static int place_database(struct restore_plan *p, uint32_t *tablespace, struct e
     struct database_attributes attributes = database_attributes_get(database);
     if (p->request->omits_tablespaces)
         attributes.tablespace = 0;
+    attributes.former_tablespace = 0;
     if (match(p, &attributes.tablespace, err))
         return err->code;
     database_attributes_set(database, attributes);

@@ -6,6 +6,7 @@
 #include "server/schema/common/ddl_complete.h"
 #include "server/schema/partition/ddl_inherit.h"
 #include "server/schema/rows/ddl_proof.h"
+#include "server/schema/common/ddl_shared_sequence.h"
 
 /* ---- checks for becoming a partition ---- */
 
@@ -238,6 +239,8 @@ int ddl_partition_attach(struct ddl *d, ddl_command *command, uint32_t parent_oi
     if (ddl_partition_put_both(d, parent, copy, err) ||
         ddl_partition_complete(d, command, oid, err))
         return err->code;
+    table = catalog_view_object(d->view, oid);
+    ddl_shared_sequence_advise(d, table, table->relation->tablespace);
     return ddl_partition_pass_triggers(d, parent_oid, oid, true, err);
 }
 

@@ -12,8 +12,10 @@
 #include "planner/catalog/deparse/partition.h"
 #include "planner/catalog/distribution.h"
 #include "planner/catalog/relkind.h"
+#include "server/lock/advisory_home.h"
 #include "server/schema/common/ddl_access.h"
 #include "server/schema/common/ddl_deferral.h"
+#include "server/schema/common/ddl_shared_sequence.h"
 #include "server/schema/common/ddl_tablespace_use.h"
 #include "server/schema/rows/ddl_backfill.h"
 #include "server/schema/rows/ddl_reshard.h"
@@ -29,6 +31,8 @@ struct move {
     struct ddl_oids tables;
     bool is_complete;
     bool discards_copy; /* The recorded copy needs row versions that are gone. */
+    /* The running step has written the database. Once it has committed, every node knows that. */
+    bool announces, has_announced;
 };
 
 /* ---- steps ---- */
@@ -36,7 +40,8 @@ struct move {
 static bool is_due(const struct move *m, const struct cat_object *table)
 {
     const struct cat_relation *r = table ? table->relation : NULL;
-    return r && r->schema && !r->system && !kv_is_temp(r->storage) && r->tablespace == m->source;
+    return r && r->schema && !r->system && !kv_is_temp(r->storage) && r->tablespace == m->source &&
+           m->source != m->target;
 }
 
 /* `copy` is NULL outside a job. The table may have been dropped or moved since it was listed. */
@@ -68,8 +73,41 @@ static uint32_t find_latecomer(struct ddl *d, const struct move *m)
     return 0;
 }
 
-/* Sets the database's tablespace. Sets *is_done instead if that has happened before. */
-static int switch_database(struct ddl *d, const struct move *m, bool *is_done, struct err *err)
+static void report_former_home(struct ddl *d, const struct cat_object *database, const char *detail,
+                               const char *hint)
+{
+    uint32_t former = database_attributes_get(database).former_tablespace;
+    struct err notice;
+    if (!former)
+        return;
+    err_set(&notice, ERR_OK, "the advisory locks of database \"%s\" also use tablespace \"%s\"",
+            database->name, tablespace_name(d->view, former));
+    err_detail(&notice, "%s", detail);
+    err_hint(&notice, "%s", hint);
+    session_notice_err(d->s, "NOTICE", &notice);
+}
+
+/* Stops taking advisory locks in the database's former tablespace (advisory_home.h). */
+static int finish_advisory_move(struct ddl *d, const struct cat_object *database, struct err *err)
+{
+    struct database_attributes attributes = database_attributes_get(database);
+    bool are_gone = false;
+    if (advisory_home_await(d->task, d->s->node, database, &are_gone, err))
+        return err->code;
+    if (!are_gone) {
+        report_former_home(d, database, "A session still holds a lock from before the move.",
+                           "Repeat the statement after that lock has been released.");
+        return 0;
+    }
+    struct cat_object *changed = cat_object_copy(database);
+    attributes.former_tablespace = 0;
+    database_attributes_set(changed, attributes);
+    return ddl_put(d, database, changed, err);
+}
+
+/* Sets the database's tablespace, and in a later step moves its advisory locks. A resumed job
+ * writes the database again, because the first step may not have reached every node. */
+static int switch_database(struct ddl *d, struct move *m, struct err *err)
 {
     if (ddl_lock_object(d, m->db_oid, KV_SHARE_UPDATE_EXCLUSIVE, err) ||
         ddl_tablespace_lock(d, m->target, err))
@@ -78,15 +116,22 @@ static int switch_database(struct ddl *d, const struct move *m, bool *is_done, s
     if (!database)
         return err_set(err, ERR_INVALID_CATALOG_NAME, "the database was dropped during its move");
     struct database_attributes attributes = database_attributes_get(database);
-    *is_done = attributes.tablespace == m->target;
-    if (*is_done)
-        return 0;
-    if (attributes.tablespace != m->source)
+    bool is_there = attributes.tablespace == m->target;
+    m->is_complete = is_there && (m->has_announced || !attributes.former_tablespace);
+    if (m->is_complete)
+        return attributes.former_tablespace ? finish_advisory_move(d, database, err) : 0;
+    if (!is_there && attributes.tablespace != m->source)
         return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
                        "another session has moved database \"%s\"", database->name);
+    /* After an unfinished move, the oldest tablespace is the one that has all the locks. */
+    if (!attributes.former_tablespace)
+        attributes.former_tablespace = tablespace_public_oid(attributes.tablespace);
+    if (attributes.former_tablespace == tablespace_public_oid(m->target))
+        attributes.former_tablespace = 0;
     struct cat_object *changed = cat_object_copy(database);
     attributes.tablespace = m->target;
     database_attributes_set(changed, attributes);
+    m->announces = true;
     return ddl_put(d, database, changed, err);
 }
 
@@ -100,13 +145,14 @@ static int move_next(struct ddl *d, struct move *m, uint32_t *position, struct r
     m->is_complete = !m->moves_database && *position == m->tables.count;
     if (oid)
         return move_one(d, m, oid, copy, err);
-    return m->moves_database ? switch_database(d, m, &m->is_complete, err) : 0;
+    return m->moves_database ? switch_database(d, m, err) : 0;
 }
 
 static int move_next_inside(struct ddl *d, struct move *m, uint32_t *position,
                             struct reshard_copy *copy, struct err *err)
 {
     uint32_t own = d->s->db_oid;
+    m->announces = false;
     struct err later;
     int rc = ddl_switch_database(d, m->db_oid, err);
     if (!rc)
@@ -177,8 +223,10 @@ static int run_job(struct task *task, struct job *job, struct err *err)
         m.is_complete = false;
         rc = 0;
     }
-    while (!rc && !m.is_complete)
+    while (!rc && !m.is_complete) {
+        m.has_announced = m.announces;
         rc = job_transact(task, job, take_step, &m, err);
+    }
     arena_done(&arena);
     return rc;
 }
@@ -235,9 +283,13 @@ static int start(struct ddl *d, struct move *m, bool may_be_job, struct err *err
 {
     if (may_be_job && reshard_job_is_possible(d))
         return create_job(d, m, err);
-    for (uint32_t position = 0; !m->is_complete;)
+    for (uint32_t position = 0; !m->is_complete && !m->announces;)
         if (move_next_inside(d, m, &position, NULL, err))
             return err->code;
+    if (m->announces) /* The last step needs a transaction of its own. */
+        report_former_home(d, catalog_view_object(d->view, m->db_oid),
+                           "The statement could not run as a job.",
+                           "Repeat the statement outside a pipeline.");
     return 0;
 }
 
@@ -285,6 +337,7 @@ int ddl_move_table(struct ddl *d, const struct cat_object *table, const char *na
     }
     if (ddl_tablespace_use(d, m.target, ddl_tablespace_usual(d), err))
         return err->code;
+    ddl_shared_sequence_advise(d, table, m.target);
     ddl_oids_add(&m.tables, table->oid, d->arena);
     if (moves_with_family(table))
         list_family(d, table, &m);
@@ -301,7 +354,7 @@ int ddl_move_database(struct ddl *d, const struct cat_object *database, const ch
     const struct cat_object *table;
     if (tablespace_find(d->view, name, &m.target, err))
         return err->code;
-    if (m.target == m.source)
+    if (m.target == m.source && !database_attributes_get(database).former_tablespace)
         return 0;
     for (uint64_t at = 0; (table = catalog_view_next(&inside, CLASS_RELATION, &at));
          task_tick(d->task, TICK_TABLE))

@@ -192,6 +192,10 @@ static int check_empty(struct ddl *d, const struct cat_object *tablespace, struc
         return ddl_move_check_no_job(d, tablespace, err);
     err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "tablespace \"%s\" is not empty",
             tablespace->name);
+    if (user == database && tablespace_of_database(database) != tablespace->oid) {
+        err_detail(err, "It holds advisory locks of database \"%s\".", user->name);
+        return err_hint(err, "Repeat ALTER DATABASE ... SET TABLESPACE to move them.");
+    }
     if (user == database)
         return err_detail(err, "It is the tablespace of database \"%s\".", user->name);
     return err_detail(err, "It holds %s \"%s\" of database \"%s\".",

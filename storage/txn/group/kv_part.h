@@ -53,6 +53,7 @@ struct kv_part {
     bool asking;      /* Whether a request that may wait for a lock is in flight. */
     /* Whether a request that may take row locks has ended without a response from the leader. */
     bool has_abandoned_request;
+    bool has_advisory_lock; /* Whether it has locked a key without a row in the group. */
     struct txn_wait wait;
     struct kv_write_lock write_lock;
     struct buf buffered;     /* The writes that the leader may not have yet (txn_buffer.h). */

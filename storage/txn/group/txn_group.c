@@ -7,6 +7,7 @@
 #include "base/hash.h"
 #include "base/mem.h"
 #include "base/mem_budget.h"
+#include "storage/txn/group/delegate_table.h"
 #include "storage/txn/group/leader_handover.h"
 #include "storage/txn/group/read_leases.h"
 
@@ -51,6 +52,8 @@ static void drop_reads(struct txn_group *g)
     resolve_queue_clear(&g->resolves);
     serial_table_clear(&g->serial);
     counter_table_clear(&g->counters);
+    delegate_table_destroy(g->delegates);
+    g->delegates = NULL;
     replaced_log_expire(&g->replaced, HLC_MAX);
     read_leases_stop(g);
     mem_budget_free(BUDGET_HISTORY, g->outcomes);

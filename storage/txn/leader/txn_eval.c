@@ -239,7 +239,8 @@ static bool is_serving_another(struct txn_group *g, const struct txn_call *call)
 static bool is_kept_out(struct txn_group *g, const struct txn_call *call)
 {
     bool locks = call->op == TXN_OP_WRITE || call->op == TXN_OP_LOCK || call->op == TXN_OP_CHANGE ||
-                 call->op == TXN_OP_GATE || call->op == TXN_OP_ADOPT;
+                 call->op == TXN_OP_GATE || call->op == TXN_OP_ADOPT ||
+                 (call->op == TXN_OP_KEEP && call->body_len);
     if (g->lull && kv_txn_id_equal(&call->txn, &g->counter_writer.txn))
         return false;
     if (g->lull && call->op == TXN_OP_ENROLL)
@@ -252,6 +253,8 @@ static int eval_session_lock(struct task *task, struct txn_group *g, const struc
 {
     if (call->op == TXN_OP_KEEP)
         return txn_eval_keep(task, g, call, result, err);
+    if (call->op == TXN_OP_ADVISORY_HOLDERS)
+        return txn_eval_advisory_holders(g, call, result, err);
     txn_eval_kept(g, call, result);
     return 0;
 }
@@ -281,6 +284,22 @@ static int eval_prepared(struct task *task, struct txn_group *g, const struct tx
         return txn_eval_adopt(g, call, result, err);
     return call->op == TXN_OP_PARK ? txn_eval_park(task, g, call, result, err)
                                    : txn_eval_parked(task, g, call, result, err);
+}
+
+static int eval_table_lock(struct task *task, struct txn_group *g, const struct txn_call *call,
+                           struct txn_result *result, struct err *err)
+{
+    if (call->op == TXN_OP_DRAIN)
+        return txn_eval_drain(task, g, call, result, err);
+    return call->op == TXN_OP_GATE ? txn_eval_table_lock(task, g, call, result, err)
+                                   : txn_eval_table_lock_wait(task, g, call, result, err);
+}
+
+static int eval_sequence(struct task *task, struct txn_group *g, const struct txn_call *call,
+                         struct txn_result *result, struct err *err)
+{
+    return call->op == TXN_OP_COUNTER ? txn_eval_counter(task, g, call, result, err)
+                                      : txn_eval_delegate(task, g, call, result, err);
 }
 
 static int dispatch_call(struct task *task, struct txn_group *g, const struct txn_call *call,
@@ -320,13 +339,12 @@ static int dispatch_call(struct task *task, struct txn_group *g, const struct tx
     case TXN_OP_UNLOCK:
         return txn_eval_unlock(task, g, call, result, err);
     case TXN_OP_GATE:
-        return txn_eval_table_lock(task, g, call, result, err);
     case TXN_OP_DRAIN:
-        return txn_eval_drain(task, g, call, result, err);
     case TXN_OP_GATE_WAIT:
-        return txn_eval_table_lock_wait(task, g, call, result, err);
+        return eval_table_lock(task, g, call, result, err);
     case TXN_OP_KEEP:
     case TXN_OP_KEPT:
+    case TXN_OP_ADVISORY_HOLDERS:
         return eval_session_lock(task, g, call, result, err);
     case TXN_OP_HISTORY:
     case TXN_OP_COPY_READ:
@@ -339,7 +357,8 @@ static int dispatch_call(struct task *task, struct txn_group *g, const struct tx
     case TXN_OP_JOURNAL:
         return txn_eval_journal(task, g, call, result, err);
     case TXN_OP_COUNTER:
-        return txn_eval_counter(task, g, call, result, err);
+    case TXN_OP_DELEGATE:
+        return eval_sequence(task, g, call, result, err);
     case TXN_OP_ENROLL:
         return eval_enroll(task, g, call, result, err);
     case TXN_OP_CERTIFY:
@@ -350,8 +369,6 @@ static int dispatch_call(struct task *task, struct txn_group *g, const struct tx
     case TXN_OP_ADOPT:
     case TXN_OP_PARKED:
         return eval_prepared(task, g, call, result, err);
-    case TXN_OP_DELEGATE:
-    case TXN_OP_ADVISORY_HOLDERS:
     case TXN_OP_END:
     case TXN_OP_SCAN:
     case TXN_OP_FIRST_SCAN:

@@ -817,10 +817,10 @@ static uint8_t mark_wait(const struct serving *s, uint8_t mode, uint8_t answer)
     return is_marked ? answer | TXN_ROW_WAITED : answer;
 }
 
-/* In the system group, a lock on a key without a row is an advisory lock (L9). */
+/* In a catalog table, a lock on a key without a row is an advisory lock (L9). */
 static uint8_t grant_key(const struct serving *s)
 {
-    s->txn->is_leased = s->call->group == PLACE_SYSTEM_GROUP;
+    s->txn->is_leased |= s->call->group == PLACE_SYSTEM_GROUP || s->storage < PLACE_SYSTEM_STORAGES;
     s->txn->heard_ns = 0;
     return KV_ROW_OK;
 }

@@ -5,6 +5,12 @@
  * could tell it. Its locks are entries in the group's log (TXN_KEEP) as long as it has them, and a
  * new leader begins with them. They end by an entry too: when the session gives them back, or when
  * its node is down and their lease has run out (kv_lock_lease.h).
+ *
+ * From REGION_LEVEL on, two more messages exist (kv_advisory.h):
+ *
+ *     KEEP with the body of a LOCK          -> u8 enum kv_row_result
+ *     ADVISORY_HOLDERS table (varint),      -> n x (u32 node, u32 boot epoch, u64 transaction,
+ *                      start, end (sized)           u8 is a session lock)
  */
 #include <assert.h>
 
@@ -26,8 +32,8 @@ static void build_entry(const struct lock_txn *txn, struct buf *out)
                                          .key_len = h->row->key_len});
 }
 
-int txn_eval_keep(struct task *task, struct txn_group *g, const struct txn_call *call,
-                  struct txn_result *result, struct err *err)
+static int keep_lock(struct task *task, struct txn_group *g, const struct txn_call *call,
+                     struct txn_result *result, struct err *err)
 {
     struct lock_txn *txn = lock_table_txn(&g->locks, &call->txn);
     struct buf entry = {0};
@@ -44,6 +50,66 @@ int txn_eval_keep(struct task *task, struct txn_group *g, const struct txn_call 
     int code = txn_group_propose(task, g, &entry, &result->status, &answer, err);
     buf_done(&entry);
     return code;
+}
+
+int txn_eval_keep(struct task *task, struct txn_group *g, const struct txn_call *call,
+                  struct txn_result *result, struct err *err)
+{
+    if (!call->body_len)
+        return keep_lock(task, g, call, result, err);
+    struct txn_call step = *call;
+    step.op = TXN_OP_LOCK;
+    int code = txn_eval_lock(task, g, &step, result, err);
+    if (code || result->status != TXN_OK || result->body.len != 1 ||
+        result->body.data[0] != KV_ROW_OK)
+        return code;
+    step.lock_epoch = result->lock_epoch;
+    step.incarnation = result->incarnation;
+    return keep_lock(task, g, &step, result, err);
+}
+
+static bool has_key_in(struct lock_txn *txn, storage_id storage, struct bytes_view start,
+                       struct bytes_view end)
+{
+    list_each(struct lock_holder, h, &txn->holders, txn_link)
+    {
+        struct bytes_view key = view_of(h->row->key, h->row->key_len);
+        if (h->row->space->storage == storage && view_compare(&key, &start) >= 0 &&
+            view_compare(&key, &end) < 0)
+            return true;
+    }
+    return false;
+}
+
+static struct bytes_view take_key(struct buf_reader *in)
+{
+    size_t len = 0;
+    const uint8_t *key = buf_take_sized(in, &len);
+    return view_of(in->bad ? (const uint8_t *)"" : key, in->bad ? 0 : (uint32_t)len);
+}
+
+int txn_eval_advisory_holders(struct txn_group *g, const struct txn_call *call,
+                              struct txn_result *result, struct err *err)
+{
+    struct buf_reader in = buf_reader_of(call->body, call->body_len);
+    storage_id storage = buf_take_varint(&in);
+    struct bytes_view start = take_key(&in);
+    struct bytes_view end = take_key(&in);
+    if (in.bad)
+        return err_set(err, ERR_PROTOCOL_VIOLATION, "request for advisory locks is malformed");
+    for (size_t i = 0; i < g->locks.txns.entry_count; i++) {
+        struct lock_txn *txn = g->locks.txns.entries[i].value;
+        /* A commit that a new leader has inherited is not marked as leased. */
+        if (!txn || txn->parked || (!txn->is_leased && !txn->kept && txn->phase == LOCK_ACTIVE))
+            continue;
+        if (!(txn->is_leased && txn->spill) && !has_key_in(txn, storage, start, end))
+            continue;
+        buf_put_le32(&result->body, txn->id.gateway);
+        buf_put_le32(&result->body, txn->id.boot_epoch);
+        buf_put_le64(&result->body, txn->id.number);
+        buf_put_u8(&result->body, txn->kept && !txn->gated);
+    }
+    return 0;
 }
 
 void txn_eval_kept(struct txn_group *g, const struct txn_call *call, struct txn_result *result)

@@ -41,6 +41,10 @@ int txn_eval_void(struct task *task, struct txn_group *g, const struct txn_call 
                   struct txn_result *result, struct err *err) MUST_CHECK;
 int txn_eval_history(struct task *task, struct txn_group *g, const struct txn_call *call,
                      struct txn_result *result, struct err *err) MUST_CHECK;
+int txn_eval_delegate(struct task *task, struct txn_group *g, const struct txn_call *call,
+                      struct txn_result *result, struct err *err) MUST_CHECK;
+int txn_eval_advisory_holders(struct txn_group *g, const struct txn_call *call,
+                              struct txn_result *result, struct err *err) MUST_CHECK;
 int txn_eval_counter(struct task *task, struct txn_group *g, const struct txn_call *call,
                      struct txn_result *result, struct err *err) MUST_CHECK;
 int txn_eval_read_index(struct task *task, struct txn_group *g, const struct txn_call *call,

@@ -105,6 +105,12 @@ int txn_check_schema(struct task *task, struct txn_group *g, struct txn_use *use
         if (code || result->status != TXN_OK)
             return code;
     }
+    /* Any group can hold the advisory locks of a catalog table (kv_advisory.h). */
+    if (!schema && use->storage < PLACE_SYSTEM_STORAGES && use->mode == KV_ROW_SHARE &&
+        group_id(g->group) != PLACE_SYSTEM_GROUP) {
+        *lsm = NULL;
+        return 0;
+    }
     bool fits = schema && kv_version_form(schema->version) == kv_version_form(use->version);
     bool writes = use->mode >= KV_ROW_EXCLUSIVE && !use->is_replay;
     if ((!fits || (writes && schema->version != use->version)) && !is_changing(g, use))

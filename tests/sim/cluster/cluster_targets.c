@@ -10,6 +10,9 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "server/node/node.h"
+#include "storage/tablet/place.h"
+#include "storage/tablet/store.h"
 #include "tests/sim/cluster/cluster_world.h"
 #include "tests/sim/cluster/sql_script.h"
 
@@ -32,7 +35,8 @@ struct target_run {
     struct task *task;
     struct sql_client client, listeners[CLUSTER_NODES];
     uint32_t machine;
-    long number; /* The value of :i, which is different in each run. */
+    long number;        /* The value of :i, which is different in each run. */
+    bool needs_leaders; /* The client waits for place_leaders. */
     bool is_done;
 };
 
@@ -132,7 +136,8 @@ static bool read_target(FILE *file, struct target *target)
     return true;
 }
 
-static void check_targets(struct target_run *r)
+/* Returns how many cases exceed a limit. */
+static uint32_t check_targets(struct target_run *r)
 {
     FILE *file = fopen(FOLDER "targets.txt", "r");
     uint32_t count = 0, missed_count = 0;
@@ -142,8 +147,74 @@ static void check_targets(struct target_run *r)
     if (!file || fclose(file) != 0 || !count)
         cluster_work_fail(r->w->work, "could not read " FOLDER "targets.txt");
     (void)fflush(stdout);
-    if (missed_count)
-        cluster_work_fail(r->w->work, "%u cases take too many round trips", missed_count);
+    return missed_count;
+}
+
+/* Returns how many notifications the listener has received when it has run the statement. */
+static uint32_t count_notifications(struct target_run *r, uint32_t machine, const char *text)
+{
+    struct buf messages = {0};
+    uint32_t count = 0;
+    r->listeners[machine].transcript = &messages;
+    work_ask(r->task, r->w->work, &r->listeners[machine], machine, text);
+    r->listeners[machine].transcript = NULL;
+    for (size_t at = 0; at < messages.len; at += 1 + load_be32(messages.data + at + 1))
+        count += messages.data[at] == 'A';
+    buf_done(&messages);
+    return count;
+}
+
+/* A listener is quicker than the outcome of a distant commit, which it must wait for. */
+static void check_notifications(struct target_run *r)
+{
+    struct cluster_work *work = r->w->work;
+    r->machine = 0;
+    connect_client(r);
+    (void)count_notifications(r, 1, "SELECT 1");
+    work_ask(r->task, work, &r->client, 0, "NOTIFY jobs");
+    if (count_notifications(r, 1, "SELECT 1") != 1)
+        cluster_work_fail(work, "a listener lacks the notification of an earlier commit");
+    work_ask(r->task, work, &r->client, 0, "NOTIFY later");
+    if (count_notifications(r, 1, "LISTEN later") != 0)
+        cluster_work_fail(work, "a listener got a notification from before its LISTEN");
+}
+
+/* Returns how many round trips the statement takes in all of `count` runs together. */
+static uint64_t count_trips(struct target_run *r, const char *text, uint32_t count)
+{
+    struct err err;
+    uint64_t ns = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        work_ask(r->task, r->w->work, &r->client, r->machine, text);
+        ns += r->client.took_ns;
+        (void)!task_sleep(r->task, PAUSE_NS, &err);
+    }
+    return (ns + FAR_DELAY_NS) / (2 * FAR_DELAY_NS);
+}
+
+/* Node 1 leads the groups of a tablespace, and node 2 the system group. The sequence is used until
+ * its delegate has borrowed values several times. */
+static void check_tablespace(struct target_run *r)
+{
+    enum { RUNS = 40 };
+    struct cluster_work *work = r->w->work;
+    work_ask(r->task, work, &r->client, 0, "CREATE TABLESPACE near LOCATION ''");
+    work_ask(r->task, work, &r->client, 0, "CREATE DATABASE near TABLESPACE near");
+    r->client.database = "near";
+    connect_client(r);
+    work_ask(r->task, work, &r->client, 0, "CREATE TABLE t (id bigserial); CREATE SEQUENCE s");
+    r->needs_leaders = true;
+    while (r->needs_leaders && !r->w->result->failed)
+        (void)count_trips(r, "SELECT 1", 1);
+    (void)count_trips(r, "SELECT nextval('t_id_seq'), nextval('s')", 1);
+    uint64_t trips = count_trips(r,
+                                 "SELECT max(nextval('t_id_seq')), max(nextval('s')), "
+                                 "pg_advisory_xact_lock(1) FROM generate_series(1, 100)",
+                                 RUNS);
+    (void)printf("%-20s %9llu %6d\n", "tablespace", (unsigned long long)trips, 0);
+    (void)fflush(stdout);
+    if (trips)
+        cluster_work_fail(work, "sequences or advisory locks wait for the system group");
 }
 
 static void run_client(struct task *task, void *arg)
@@ -156,16 +227,37 @@ static void run_client(struct task *task, void *arg)
         r->listeners[i].answer_ns = r->client.answer_ns;
         work_ask(task, r->w->work, &r->listeners[i], i, "LISTEN jobs");
     }
-    check_targets(r);
+    uint32_t missed_count = check_targets(r);
+    check_notifications(r);
+    check_tablespace(r);
+    if (missed_count)
+        cluster_work_fail(r->w->work, "%u cases take too many round trips", missed_count);
     for (uint32_t i = 0; i < CLUSTER_NODES; i++)
         sql_done(&r->listeners[i]);
     sql_done(&r->client);
     r->is_done = true;
 }
 
-static bool is_done(struct sim *sim, void *arg)
+static bool needs_driver(struct sim *sim, void *arg)
 {
-    return ((const struct target_run *)arg)->is_done;
+    const struct target_run *r = arg;
+    return r->is_done || r->needs_leaders;
+}
+
+static void place_leaders(struct world *w)
+{
+    for (int seconds = 0; seconds < 60; seconds++) {
+        bool are_placed = true;
+        for (uint32_t group = store_group_count(w->machines[0].node->store); group; group--) {
+            const struct machine *home = &w->machines[group == PLACE_SYSTEM_GROUP];
+            are_placed &= leaders_find(w, group) == home;
+            leaders_move(w, group, home, false);
+        }
+        if (are_placed)
+            return;
+        sim_run_for(w->sim, SIM_SECOND);
+    }
+    cluster_work_fail(w->work, "the leaders did not move");
 }
 
 void targets_run(struct world *w)
@@ -176,7 +268,11 @@ void targets_run(struct world *w)
     sim_net_delay(w->sim, NEAR_DELAY_NS, NEAR_DELAY_NS);
     leaders_gather(w);
     sim_node_start(w->sim, w->n, run_client, r);
-    if (!sim_run_until(w->sim, is_done, r, 900 * SIM_SECOND))
+    while (sim_run_until(w->sim, needs_driver, r, 900 * SIM_SECOND) && !r->is_done) {
+        place_leaders(w);
+        r->needs_leaders = false;
+    }
+    if (!r->is_done)
         cluster_work_fail(w->work, "the cases did not end");
     free(r);
 }
