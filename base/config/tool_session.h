@@ -24,6 +24,10 @@
  * it would evaluate a domain's constraint, which is the only code of users that it can run. */
 #define TOOL_SESSION_PLANS_ONLY "cairn.plans_only"
 
+/* A standby's follower sets this before it terminates the sessions that block it. They then report
+ * a conflict with recovery. */
+#define TOOL_SESSION_RECOVERY "cairn.recovery"
+
 /* These are values for libpq's parameter "options". The further settings are for a node of an older
  * version, which takes the first one for a custom setting. */
 #define TOOL_SESSION_ADMINISTRATIVE                                                                \

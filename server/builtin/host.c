@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/config/tool_session.h"
 #include "base/runtime/wait_event.h"
 #include "planner/canonical/canonical.h"
 #include "planner/catalog/catalog_temp.h"
@@ -409,6 +410,9 @@ static void answer_cancel(struct task *task, struct host_answer *a, bool termina
     struct session *s = a->host->session;
     int32_t pid = a->args[0].u.i32;
     struct activity_end end = {.pid = pid > 0 ? (uint32_t)pid : 0, .terminate = terminate};
+    char word[8];
+    end.is_conflict = terminate && sql_node_is_in_recovery(s->node) &&
+                      session_settings_plain(s->settings, TOOL_SESSION_RECOVERY, word, sizeof word);
     bool done = activity_cancel(task, s->node, &end);
     if (!done)
         session_notice(s, "WARNING", ERR_WARNING, "PID %d is not a PostgreSQL backend process",

@@ -15,6 +15,7 @@
 #include "server/http/json_result.h"
 #include "server/monitor/history/monitor_history.h"
 #include "server/security/login.h"
+#include "server/session/session_standby.h"
 #include "server/session/transaction_timeout.h"
 #include "types/type/array.h"
 
@@ -71,6 +72,8 @@ static int check_running(const struct run *run, struct err *err)
         return err_set(err, ERR_QUERY_CANCELED, CLIENT_LOST);
     if (run->result.session->has_transaction_timed_out)
         return err_set(err, ERR_TRANSACTION_TIMEOUT, TRANSACTION_TIMEOUT_MESSAGE);
+    if (run->result.session->has_recovery_conflict)
+        return session_fail_recovery_conflict(err);
     if (run->result.is_terminated)
         return err_set(err, ERR_ADMIN_SHUTDOWN,
                        "terminating connection due to administrator command");

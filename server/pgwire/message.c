@@ -8,6 +8,7 @@
 #include "planner/catalog/public_type.h"
 #include "server/notify/notify.h"
 #include "server/pgwire/pgwire_int.h"
+#include "server/session/session_standby.h"
 #include "server/session/statement_log.h"
 #include "server/session/transaction_timeout.h"
 #include "storage/kv_lock_lease.h"
@@ -213,6 +214,8 @@ static void client_terminate(struct session_client *client)
     c->ending = true;
     if (c->session && c->session->has_transaction_timed_out)
         err_set(&c->end_error, ERR_TRANSACTION_TIMEOUT, TRANSACTION_TIMEOUT_MESSAGE);
+    else if (c->session && c->session->has_recovery_conflict)
+        session_fail_recovery_conflict(&c->end_error);
     else if (c->session && c->session->kv_client.has_lost_lock)
         kv_lock_lease_fail(&c->end_error);
     else

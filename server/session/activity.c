@@ -10,6 +10,7 @@
 #include "server/session/login_facts.h"
 #include "server/session/session_forward.h"
 #include "server/session/session_locks.h"
+#include "server/session/session_standby.h"
 #include "server/session/session_txid.h"
 #include "server/session/wait_name.h"
 #include "storage/tablet/store.h"
@@ -205,11 +206,14 @@ static void end_there(struct task *task, void *arg)
         return;
     *(struct activity_end **)arg = NULL; /* found */
     if (end->terminate) {
+        s->has_recovery_conflict = end->is_conflict;
         s->terminate = true;
         s->client->ops->terminate(s->client);
     }
     if (s->task && s->activity == SESSION_ACTIVE) {
-        if (end->terminate)
+        if (end->is_conflict)
+            task_cancel(s->task, ERR_ADMIN_SHUTDOWN, RECOVERY_CONFLICT_MESSAGE);
+        else if (end->terminate)
             task_cancel(s->task, ERR_ADMIN_SHUTDOWN,
                         "terminating connection due to administrator command");
         else
@@ -362,7 +366,9 @@ static int serve_end(struct task *task, void *ctx, const struct rpc_in *in, stru
     uint8_t version = buf_take_u8(&msg);
     struct activity_end end = {.pid = buf_take_le32(&msg), .secret = buf_take_le32(&msg)};
     end.check_secret = buf_take_u8(&msg) != 0;
-    end.terminate = buf_take_u8(&msg) != 0;
+    uint8_t ending = buf_take_u8(&msg); /* 0 cancels, 1 terminates, and 2 is for a conflict. */
+    end.terminate = ending != 0;
+    end.is_conflict = ending == 2;
     if (msg.bad || version != MESSAGE_VERSION || !out)
         return err_set(err, ERR_PROTOCOL_VIOLATION, "malformed request to end a session");
     buf_put_u8(&out->msg, end_here(task, ctx, end));
@@ -504,7 +510,7 @@ bool activity_cancel(struct task *task, struct sql_node *node, const struct acti
     buf_put_le32(&msg, end->pid);
     buf_put_le32(&msg, end->secret);
     buf_put_u8(&msg, end->check_secret);
-    buf_put_u8(&msg, end->terminate);
+    buf_put_u8(&msg, end->terminate ? 1 + end->is_conflict : 0);
     bool done = false;
     if (!ask(task, node, owner, METHOD_END, &msg, &reply, &err)) {
         done = reply.msg_len == 1 && reply.msg[0];

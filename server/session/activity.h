@@ -58,6 +58,7 @@ struct activity_end {
     uint32_t secret; /* counts if check_secret: a client's cancel request */
     bool check_secret;
     bool terminate; /* else its statement alone is cancelled */
+    bool is_conflict; /* The session is terminated because it blocks a standby's follower. */
 };
 /* False: no such session, or its node does not answer. */
 bool activity_cancel(struct task *task, struct sql_node *node, const struct activity_end *end);

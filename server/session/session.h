@@ -135,7 +135,7 @@ struct session {
     uint64_t activity_us, statement_us, transaction_us; /* wall clock */
     mono_ns deadline; /* statement_timeout, from a statement's first message on; 0: does not run */
     struct core_timer transaction_timer; /* transaction_timeout.h */
-    bool has_transaction_timed_out;
+    bool has_transaction_timed_out, has_recovery_conflict;
     uint64_t statement_count;
     uint8_t activity;
     bool begin_again; /* a command's plan was void before it ran: the command runs again */

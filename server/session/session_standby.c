@@ -48,6 +48,14 @@ int session_admit_in_recovery(struct session *s, const struct ast_node *stmt, co
     return err_hint(err, "Change the setting on the primary, from which a standby receives it.");
 }
 
+int session_fail_recovery_conflict(struct err *err)
+{
+    err_set(err, ERR_SERIALIZATION_FAILURE, RECOVERY_CONFLICT_MESSAGE);
+    err_detail(err, "User was holding a relation lock for too long.");
+    return err_hint(err, "In a moment you should be able to reconnect to the database and repeat "
+                         "your command.");
+}
+
 void session_report_recovery(struct session *s)
 {
     bool is_in_recovery = sql_node_is_in_recovery(s->node);

@@ -10,6 +10,8 @@
 #include "planner/catalog/cluster_role.h"
 #include "server/session/session.h"
 
+#define RECOVERY_CONFLICT_MESSAGE "terminating connection due to conflict with recovery"
+
 static inline bool sql_node_is_in_recovery(const struct sql_node *node)
 {
     return atomic_load_explicit(&node->role, memory_order_relaxed) != CLUSTER_PRIMARY;
@@ -25,6 +27,8 @@ int session_forbid_recovery(const struct session *s, const char *command,
  * only the cluster's own configuration are allowed to commit. */
 int session_admit_in_recovery(struct session *s, const struct ast_node *stmt, const char *tag,
                               struct err *err) MUST_CHECK;
+/* Fails with serialization_failure (40001), for a session that has blocked the follower. */
+int session_fail_recovery_conflict(struct err *err);
 /* Tells the client the parameter in_hot_standby, unless the client has its current value. */
 void session_report_recovery(struct session *s);
 
