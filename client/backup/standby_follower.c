@@ -7,6 +7,7 @@
 #include <time.h>
 
 #include "base/config/backup_schedule.h"
+#include "base/config/tool_session.h"
 #include "base/encoding/standby_wire.h"
 #include "base/mem.h"
 #include "base/os/env_uv_key.h"
@@ -87,6 +88,7 @@ static void end_blocking_sessions(const struct follower *f)
     char sql[200];
     PGconn *conn = f->link.connect(f->link.ctx, 0);
     snprintf(sql, sizeof sql,
+             "SET " TOOL_SESSION_RECOVERY " = on; "
              "SELECT string_agg(p::text, ',') FROM unnest(pg_blocking_pids(%d)) p "
              "WHERE pg_terminate_backend(p)",
              PQbackendPID(f->link.conn));

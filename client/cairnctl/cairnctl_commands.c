@@ -288,10 +288,18 @@ const struct ctl_subcommand ctl_subcommands[] = {
      "Example\n"
      "  cairnctl standby follow s3://dr/east --delay 1h\n",
      ctl_standby_follow_main},
-    {"standby promote", "", "Make a standby accept writes.", "--url --json --now --as-of",
+    {"standby promote", "", "Make a standby accept writes.",
+     "--url --json --now --as-of --from --timeout",
      "The standby first applies the rest of the archive, or its files up to --as-of TIME.\n"
      "A delayed standby needs --now, --as-of TIME or --as-of latest. Stop the clients of\n"
-     "the old primary first. It demotes itself only if it can still reach its archive.\n",
+     "the old primary first. It demotes itself only if it can still reach its archive.\n"
+     "\n"
+     "If the primary is running, --from ADDRESS switches over without losing a write, and\n"
+     "the old primary becomes the standby. Repeat the command if it is interrupted. It\n"
+     "gives up if the standby makes no progress for --timeout, by default 60 seconds.\n"
+     "\n"
+     "Example\n"
+     "  cairnctl standby promote --url west1:7480 --from east1:7480\n",
      ctl_standby_promote_main},
     {"standby run", "ARGUMENT...", "Apply the archive. Only cairnd uses this.", "--user --database",
      "The arguments are the source with its options, the node's Unix socket or SQL\n"
@@ -493,7 +501,9 @@ const struct ctl_option ctl_options[] = {
     {"--client-cert", "FILE", "A certificate to log in with."},
     {"--client-key", "FILE", "The private key of that certificate."},
     {"--into", "TABLE", "The table, written as in SQL. Default: the file's name"},
-    {"--from", "NAME", "Load only this sheet of a workbook, or this SQLite table or view."},
+    {"--from", "NAME",
+     "With import, load only this sheet of a workbook, or this SQLite table or view. With standby "
+     "promote, the address of the primary."},
     {"--types", "COLUMN=TYPE,...", "The types of some columns of the new table."},
     {"--primary-key", "COLUMN,...", "The primary key of the new table."},
     {"--scan-all", NULL, "Examine the whole file before loading it, not only the first 4 MB."},

@@ -14,6 +14,7 @@
 #include "client/cairnctl/admin_command.h"
 #include "client/cairnctl/cairnctl_contact.h"
 #include "client/cairnctl/cairnctl_sql.h"
+#include "client/cairnctl/cairnctl_switchover.h"
 
 enum { POLL_MS = 200, PATIENCE_MS = 60000, FIRST_REPORT_MS = 20000, MARKER_MS = 10000 };
 
@@ -358,6 +359,10 @@ int ctl_standby_promote_main(int argc, char **argv)
     struct buf status_text = {0};
     if (ctl_arguments_read(argc, argv, 0, 0, &a))
         return CTL_WRONG_ARGUMENTS;
+    if (ctl_argument(&a, "--from"))
+        return ctl_switchover(&a);
+    if (ctl_argument(&a, "--timeout"))
+        return ctl_arguments_refuse(&a, "--timeout requires --from");
     const char *as_of = ctl_argument(&a, "--as-of");
     struct ctl_promotion how = {.is_immediate = ctl_argument(&a, "--now"),
                                 .json = ctl_argument(&a, "--json")};

@@ -300,6 +300,7 @@ static int serve_promote(struct standby_call *c, struct buf_reader *in, struct e
                                     .generation = role.generation + 1,
                                     .applied_ts = role.applied_ts,
                                     .access = role.access,
+                                    .origin = role.origin,
                                     .note = role.note};
     if (ddl_set_cluster_role(&sb->d, &promoted, err) || standby_commit(sb, err))
         return err->code;
