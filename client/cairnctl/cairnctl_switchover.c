@@ -84,6 +84,8 @@ static enum ctl_exit await_standby(struct switchover *s, uint64_t ts)
             return fail_stalled(s);
         seen_ts = applied_ts;
         memcpy(seen_progress, progress, sizeof progress);
+        if (ctl_role_has(&s->new, "error"))
+            json_text(s->new.standby, "error", progress, sizeof progress);
         backup_progress(&shown_us, "waiting for the standby to catch up%s%s", *progress ? ": " : "",
                         progress);
         ctl_sleep_ms(POLL_MS);
@@ -203,8 +205,9 @@ static enum ctl_exit run(struct switchover *s)
         return status;
     /* Following discards the old primary's data, which may have writes that the new one lacks. */
     if (!json_true(s->old.standby, "replaced") || !ctl_role_timestamp(&s->old, "final_ts"))
-        return refuse(s, "this cluster was promoted without a switchover",
-                      "Run cairnctl standby demote and cairnctl standby follow on the old primary.");
+        return refuse(
+            s, "this cluster was promoted without a switchover",
+            "Run cairnctl standby demote and cairnctl standby follow on the old primary.");
     return follow_in_turn(s);
 }
 

@@ -356,7 +356,8 @@ static int serve_note(struct call *c, struct buf_reader *in, struct err *err)
     return 0;
 }
 
-/* A switchover waits for the first round after the last commit of a demoted cluster. */
+/* A switchover waits for the first round after the last commit of a demoted cluster. The old
+ * primary then waits for the first round of the new generation. */
 static bool needs_final_round(const struct call *c)
 {
     struct cluster_role role;
@@ -364,7 +365,8 @@ static bool needs_final_round(const struct call *c)
     struct catalog *catalog = node_catalog_get(c->s->node->catalog, &number);
     cluster_role_read(catalog, &role);
     catalog_unref(catalog);
-    return role.kind == CLUSTER_DEMOTED && role.final_ts && !c->sources.is_final;
+    return (role.kind == CLUSTER_DEMOTED && role.final_ts && !c->sources.is_final) ||
+           role.generation > c->sources.generation;
 }
 
 static int serve_indexed(struct call *c, uint8_t request, struct buf_reader *in, struct err *err)

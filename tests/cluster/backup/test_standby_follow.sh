@@ -86,7 +86,7 @@ eventually holds 2 "SELECT count(*) = 1 FROM pg_stat_activity WHERE wait_event =
 change 'DROP TABLE truncated'
 await_applied 2 4
 wait "$blocker"
-check 'the blocking session' 1 "$(grep -c 'terminating connection' "$DIR/blocker")"
+check 'the blocking session' 1 "$(grep -c 'terminating connection due to conflict with recovery' "$DIR/blocker")"
 
 # ---- promotion ----
 check 'a slot' old "$(on 4 "SELECT slot_name FROM pg_create_logical_replication_slot('old', 'pgoutput')")"
