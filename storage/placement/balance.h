@@ -115,7 +115,7 @@ struct balance_step {
     struct node_set
         holders; /* For BALANCE_ADD, the nodes that get the replicas of the new group. */
     char text[BALANCE_TEXT_MAX];
-    bool prepares_move; /* For BALANCE_LEAD, whether the leader's replica is about to move. */
+    bool prepares_move;  /* For BALANCE_LEAD, whether the leader's replica is about to move. */
     bool follows_region; /* For BALANCE_ATTRACT, whether the leader is in the wrong region. */
 };
 

@@ -82,7 +82,7 @@ struct watch {
     struct node_set nodes;  /* The nodes that were eligible for replicas at the last check. */
     mono_ns nodes_since;    /* When `nodes` last changed, or 0 before the first check. */
     bool is_at_rest;
-    bool has_prepared;      /* Whether the last batch moved leaders off replicas that will move. */
+    bool has_prepared; /* Whether the last batch moved leaders off replicas that will move. */
     /* The numbers of groups that resharding has asked for, by the tablespaces' slots. */
     uint32_t groups_needed[1 + TABLESPACES_MAX];
     uint32_t sampled_rounds_left;

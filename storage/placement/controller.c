@@ -44,7 +44,7 @@ struct placement_controller {
     struct balancer *balancer;
     controller_repair_fn *repair;
     void *repair_arg;
-    char zone[STORE_ZONE_MAX]; /* The zone with which this node was started, or empty. */
+    char zone[STORE_ZONE_MAX];     /* The zone with which this node was started, or empty. */
     char region[REGION_NAME_SIZE]; /* The same for its region. */
     mono_ns started_at;
     /* How long each node has been unresponsive. It is counted in iterations of the controller's

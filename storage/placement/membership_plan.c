@@ -83,8 +83,13 @@ uint32_t membership_wanted_replicas(const struct store_identity *id, uint32_t gr
     struct zone_map zones;
     struct node_set staying = store_identity_staying(id);
     uint32_t factor = store_identity_replication_factor(id);
-    if (group != PLACE_SYSTEM_GROUP || id->level < STORE_ZONE_LEVEL ||
-        node_set_count(staying) < PLACE_REPLICAS_MAX)
+    if (group != PLACE_SYSTEM_GROUP || id->level < STORE_ZONE_LEVEL)
+        return factor;
+    /* A node that is joining has yet to record its region, and must not pass for a new one. */
+    struct node_set labeled = region_find_labeled(id);
+    if (!node_set_is_empty(labeled))
+        staying = node_set_minus(staying, node_set_minus(id->roster.aside, labeled));
+    if (node_set_count(staying) < PLACE_REPLICAS_MAX)
         return factor;
     region_map_init(&zones, id);
     if (spreads_only_three(&zones, staying))

@@ -18,8 +18,9 @@
  * Invariants (membership.md):
  * 1. Each record changes the vote of at most one node, and only after the previous record has
  *    propagated.
- * 2. A replica is given up only in exchange for one on a live node. The number of replicas
- *    falls only after a command, and only live nodes keep theirs.
+ * 2. A voting replica is given up only in exchange for one on a live node that its tablespace
+ *    allows (region_rules.h). The number of replicas falls only after a command, and only live
+ *    nodes keep theirs.
  * 3. No step leaves the voting nodes without a live majority.
  * 4. A node is removed only by a command. It comes from an operator, or from an empty store that
  *    joins at the same address.

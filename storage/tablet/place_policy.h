@@ -6,6 +6,8 @@
  *
  *     policy   u8 survive | list regions | list leaders | list read regions
  *     list     u8 count | sized name, for each region
+ *
+ * A zeroed policy is only its first byte.
  */
 #ifndef CAIRN_STORAGE_TABLET_PLACE_POLICY_H
 #define CAIRN_STORAGE_TABLET_PLACE_POLICY_H
@@ -64,8 +66,8 @@ void region_list_print(const struct region_list *list, struct buf *out);
 int region_list_find(const struct region_list *list, const char *name);
 
 /* Builds a policy from the texts of the options, which may be NULL. If all are, the policy is
- * zeroed. The default of `survive` is "zone". Fails with invalid_parameter_value (22023) if an option is
- * invalid or contradicts another one. It does not look at the nodes. */
+ * zeroed. The default of `survive` is "zone". Fails with invalid_parameter_value (22023) if an
+ * option is invalid or contradicts another one. It does not look at the nodes. */
 int place_policy_parse(const char *regions, const char *leaders, const char *survive,
                        const char *read_regions, struct place_policy *out,
                        struct err *err) MUST_CHECK;

@@ -21,8 +21,8 @@
  *                   from level 11 on: varint generation, first group, joined and removed version
  *         From level 11 on, each set of nodes is written by node_set_put instead of as a u64.
  *         If a group has been recovered, the section in recovery_record.h follows.
- *         From level 14 on, if there are regions or tablespaces, bit 1 of `complete` is set, and the
- *         section in tablespace_record.h precedes that one.
+ *         From level 14 on, if there are regions or tablespaces, bit 1 of `complete` is set, and
+ *         the section in tablespace_record.h precedes that one.
  *
  * The nodes and who holds which group are the roster (membership.md). As long as it is the one the
  * cluster was formed with, version 0, none is written. The file has the lowest format that can say

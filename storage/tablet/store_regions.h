@@ -1,6 +1,6 @@
 /* store_regions.h: what this node's membership record says about regions and tablespaces. The
- * functions may be called on any core, and only the last one waits. A tablespace is identified by the OID that
- * its creator chose, or by TABLESPACE_DEFAULT. */
+ * functions may be called on any core, and only the last one waits. A tablespace is identified by
+ * the OID that its creator chose, or by TABLESPACE_DEFAULT. */
 #ifndef CAIRN_STORAGE_TABLET_STORE_REGIONS_H
 #define CAIRN_STORAGE_TABLET_STORE_REGIONS_H
 

@@ -1,8 +1,8 @@
 /* zone_map.h: which nodes fail together, and whether a set of replicas survives that. The functions
  * do no I/O.
  *
- * A zone is a set of nodes that were started with the same --zone and --region. A node without a zone counts as
- * a zone of its own, so a cluster without zones meets every rule here.
+ * A zone is a set of nodes that were started with the same --zone and --region. A node without a
+ * zone counts as a zone of its own, so a cluster without zones meets every rule here.
  *
  * A Raft group survives the loss of a zone if the zone holds fewer than half of its replicas. The
  * *excess* of a group is the number of its replicas beyond that limit, summed over the zones.
