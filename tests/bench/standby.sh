@@ -1,0 +1,276 @@
+#!/bin/sh
+# standby.sh BUILD_DIR [PART...] tests a standby cluster over a MinIO server on loopback. It runs all
+# parts by default:
+#
+#   disasters     RUNS times (default: 100), runs transfers for DURATION seconds (6) beside DDL,
+#                 resharding, role changes and new chains. It kills a node of each cluster, and then the
+#                 whole primary. The promoted standby must equal a restore to the time that it applied.
+#                 FIRST_RUN numbers the first run, which is the seed of its choices.
+#   lag           reports the standby's largest lag while a growing table is resharded automatically
+#   promotion     reports the time of a promotion for each size in MEGABYTES ("100 1000")
+#   cpu           compares the CPU time of both clusters during SECONDS_OF_LOAD (30) seconds of transfers
+#   switchovers   switches there and back SWITCHES times (10) while a client writes
+# shellcheck source=tests/cluster/support/common.sh
+. "$(dirname "$0")/../cluster/support/common.sh"
+[ -n "${ON_DISK:-}" ] || use_ram_disk
+# shellcheck source=tests/cluster/support/sites.sh
+. "$(dirname "$0")/../cluster/support/sites.sh"
+shift
+: "${RUNS:=100}" "${FIRST_RUN:=1}" "${DURATION:=6}" "${MEGABYTES:=100 1000}" "${SECONDS_OF_LOAD:=30}" "${SWITCHES:=10}"
+ACCOUNTS=1000
+CLIENTS=
+
+must() { "$@" >"$ROOT/said" 2>&1 || { cat "$ROOT/said" && round_is "$*" 1 && end_rounds; }; }
+milliseconds() { date +%s%3N; }
+has_applied() { [ "$(query "SELECT applied > '$1' FROM cairn_stat_standby")" = t ]; }
+catch_up() { site "$1" && now=$(query 'SELECT clock_timestamp()') && site "$2" && eventually has_applied "$now"; }
+
+# start_pair NAME NODES [OPTION...] starts the primary east with the accounts, and its standby west.
+start_pair() {
+    DEST=s3://vault/$1
+    start_site west "$2"
+    start_site east "$2"
+    shift 2
+    must query "CREATE TABLE account (id int PRIMARY KEY, balance bigint NOT NULL, tags int[]);
+        CREATE INDEX ON account (balance);
+        CREATE INDEX ON account USING gin (tags);
+        INSERT INTO account SELECT i, 0, ARRAY[i % 10] FROM generate_series(1, $ACCOUNTS) i;
+        CREATE TABLE transfer (id bigserial PRIMARY KEY, source int, target int, amount int) WITH (tablets = 2);
+        CREATE INDEX ON transfer (source)"
+    must status backup schedule "$DEST" --continuous --with-indexes --pace 100 --wait "$@"
+    site west
+    must status standby follow "$DEST"
+    catch_up east west
+}
+remove_pair() {
+    remove_site east
+    remove_site west
+    rm -rf "${OBJECTS:?}/vault/${DEST##*/}"*
+}
+
+# ---- clients, which run until stop_clients ----
+
+start_client() {
+    rm -f "$ROOT/stop"
+    (trap - EXIT && "$@") >>"$ROOT/clients.log" 2>&1 &
+    CLIENTS="$CLIENTS $!"
+}
+is_running() { [ -d "$ROOT" ] && [ ! -e "$ROOT/stop" ]; }
+stop_clients() {
+    touch "$ROOT/stop"
+    for pid in $CLIENTS; do wait "$pid"; done
+    CLIENTS=
+}
+
+cat >"$ROOT/transfer.sql" <<SQL
+\\set source random(1, $ACCOUNTS / 2)
+\\set target random($ACCOUNTS / 2 + 1, $ACCOUNTS)
+\\set amount random(1, 100)
+BEGIN;
+UPDATE account SET balance = balance - :amount, tags = ARRAY[:amount] WHERE id = :source;
+UPDATE account SET balance = balance + :amount WHERE id = :target;
+INSERT INTO transfer (source, target, amount) VALUES (:source, :target, :amount);
+COMMIT;
+SQL
+run_transfers() { # NODE PGBENCH_OPTION...
+    url=$(node_url "$1") && shift
+    while is_running; do pgbench -n -T 1 -f "$ROOT/transfer.sql" "$@" "$url" >/dev/null || sleep 0.2; done
+}
+
+# Prints one of the statements. Some fail, because an earlier one was interrupted.
+choose_statement() { # SEED
+    awk -v seed="$1" 'BEGIN { srand(seed) } { line[NR] = $0 }
+        END { text = line[int(rand() * NR) + 1]; gsub(/@/, int(rand() * 3) + 1, text); print text }' <<'SQL'
+ALTER TABLE account SET (tablets = @)
+ALTER TABLE transfer SET (tablets = @)
+ALTER TABLE transfer ALTER amount TYPE numeric(1@, 0) USING amount + 0
+ALTER TABLE account ADD IF NOT EXISTS extra@ int DEFAULT @
+ALTER TABLE account DROP IF EXISTS extra@
+CREATE INDEX CONCURRENTLY IF NOT EXISTS by_target@ ON transfer (target)
+CREATE INDEX IF NOT EXISTS by_amount@ ON transfer (amount) WHERE amount > @0
+DROP INDEX IF EXISTS by_target@, by_amount@
+REINDEX TABLE CONCURRENTLY account
+CREATE TABLE IF NOT EXISTS copy@ AS SELECT * FROM account; CREATE INDEX ON copy@ (id)
+TRUNCATE copy@; INSERT INTO copy@ (id) SELECT id FROM account
+DROP TABLE IF EXISTS copy@
+CREATE ROLE clerk@ LOGIN; GRANT SELECT ON account TO clerk@
+ALTER ROLE clerk@ CONNECTION LIMIT @
+DROP OWNED BY clerk@; DROP ROLE clerk@
+CREATE DATABASE other@
+DROP DATABASE IF EXISTS other@
+SELECT lo_from_bytea(0, 'large @')
+SQL
+}
+run_changes() { # SEED
+    turn=0
+    while is_running; do
+        turn=$((turn + 1))
+        sql "$(node_url $((turn % NODES + 1)))" -c "$(choose_statement $(($1 * 1000 + turn)))"
+        sleep 0.1
+    done
+}
+
+# ---- disasters ----
+
+restart_node() {
+    kill_node "$1"
+    stop_node "$1" 2>/dev/null
+    start_node "$1"
+}
+promote() { status standby promote --force --json >"$ROOT/promoted"; }
+
+run_disaster() {
+    start_pair "run$1" 3 --full-every 2s
+    site east
+    start_client run_transfers 1 -R 50
+    start_client run_transfers 2 -R 50
+    start_client run_changes "$1"
+    sleep $((DURATION / 3))
+    site west && restart_node $(($1 % 3 + 1))
+    sleep $((DURATION / 3))
+    site east && restart_node $(($1 / 3 % 3 + 1))
+    sleep "$((DURATION / 3)).$(($1 % 10))"
+    lose_site east
+    stop_clients
+    site west
+    must wait_healthy
+    must promote
+    applied=$(jq -r .as_of "$ROOT/promoted")
+    must status check
+    check "run $1 has whole transfers" t "$(query "SELECT sum(balance) = 0 AND sum(balance) FILTER (WHERE id > $ACCOUNTS / 2) =
+        (SELECT coalesce(sum(amount), 0) FROM transfer) FROM account")"
+    transfers=$(query 'SELECT count(*) FROM transfer')
+    dump_site >"$ROOT/promoted.sql" || round_is 'the dump of the standby' 1
+    start_site spare 1
+    must status restore "$DEST" --as-of "$applied"
+    check "run $1 equals the restore" '' "$(dump_site | diff - "$ROOT/promoted.sql" | head -n 20)"
+    echo "run $1: $transfers transfers, $(find "$OBJECTS/vault/run$1" -maxdepth 1 -name '2*' | wc -l) chains"
+    [ "$failed" -eq 0 ] || end_rounds
+    remove_site spare
+    remove_pair
+}
+disasters() {
+    OPTIMIZATIONS=backup_round_ms=300,archive_staged_bytes=0,online_rewrite_bytes=0
+    for run in $(seq "$FIRST_RUN" $((FIRST_RUN + RUNS - 1))); do run_disaster "$run"; done
+    OPTIMIZATIONS=
+}
+
+# ---- lag, promotion and CPU time ----
+
+# Adds about ten megabytes that do not compress.
+add_rows() { # NUMBER
+    query "INSERT INTO bulk SELECT i, i % 1000, (SELECT string_agg(sha512((i * 16 + k)::text::bytea), '') FROM generate_series(0, 15) k)
+        FROM generate_series($1 * 10000 + 1, $1 * 10000 + 10000) i"
+}
+create_bulk() { must query 'CREATE TABLE bulk (id bigint PRIMARY KEY, n int, noise bytea); CREATE INDEX ON bulk (n)'; }
+watch_lag() { while is_running; do standby lag_seconds >>"$ROOT/lags"; sleep 0.5; done; }
+is_resharded() { [ "$(query "SELECT count(*) FROM cairn_jobs WHERE kind = 'reshard' AND state = 'succeeded'")" -gt 0 ]; }
+
+lag() {
+    start_pair lag 3
+    start_client watch_lag
+    site east
+    create_bulk
+    start_client run_transfers 1 -R 50
+    batches=0
+    until is_resharded; do
+        add_rows $batches >/dev/null && batches=$((batches + 1))
+        [ $batches -lt 300 ] || { round_is 'the table is resharded automatically' 1 && end_rounds; }
+        sleep 2
+    done
+    catch_up east west
+    stop_clients
+    echo "lag: at most $(sort -n "$ROOT/lags" | tail -n 1) s, with automatic resharding at $((batches * 10)) MB"
+    check 'the standby has all rows' $((batches * 10000)) "$(query 'SELECT count(*) FROM bulk')"
+    remove_pair
+}
+
+promotion() {
+    for size in $MEGABYTES; do
+        start_pair "size$size" 1
+        site east
+        create_bulk
+        for batch in $(seq $((size / 10))); do must add_rows "$batch"; done
+        catch_up east west
+        lose_site east
+        site west
+        began=$(milliseconds)
+        must promote
+        must query "INSERT INTO bulk VALUES (0, 0, '')"
+        echo "promotion: $(($(milliseconds) - began)) ms to the first write, at $size MB"
+        remove_pair
+    done
+}
+
+# Prints the clock ticks of a cluster's nodes and of their children, which archive and follow.
+ticks_of_site() {
+    site "$1"
+    cat /proc/[0-9]*/stat 2>/dev/null | sed 's/(.*)/name/' |
+        awk -v pids=" $(for node in $(seq "$NODES"); do node_pid "$node"; done | paste -sd ' ' -) " \
+            'index(pids, " " $1 " ") || index(pids, " " $4 " ") { n += $14 + $15 + $16 + $17 } END { print n }'
+}
+cpu() {
+    start_pair cpu 3
+    east_ticks=$(ticks_of_site east) west_ticks=$(ticks_of_site west)
+    site east
+    must pgbench -n -c 4 -R 500 -T "$SECONDS_OF_LOAD" -f "$ROOT/transfer.sql" "$(node_url 1)"
+    catch_up east west
+    east_ticks=$(($(ticks_of_site east) - east_ticks)) west_ticks=$(($(ticks_of_site west) - west_ticks))
+    echo "cpu: the standby took $west_ticks ticks and the primary $east_ticks, which is $((100 * west_ticks / east_ticks))%," \
+        "for $(query 'SELECT count(*) FROM transfer') transfers"
+    remove_pair
+}
+
+# ---- switchovers ----
+
+# Writes to whichever cluster accepts it, and records each acknowledged sequence value.
+run_inserts() {
+    while is_running; do
+        for name in east west; do
+            site $name
+            yes 'INSERT INTO acknowledged DEFAULT VALUES RETURNING id;' | head -n 20 | sql "$(node_url 1)" >>"$ROOT/acknowledged"
+        done
+        sleep 0.05
+    done
+}
+has_written() { [ "$(wc -l <"$ROOT/acknowledged")" -gt "$1" ]; }
+switch_over() { # FROM TO
+    catch_up "$1" "$2"
+    began=$(milliseconds)
+    must status standby promote --from "$(site_url "$1")"
+    echo "switchover from $1 to $2: $(($(milliseconds) - began)) ms"
+    eventually has_written "$(wc -l <"$ROOT/acknowledged")"
+}
+switchovers() {
+    start_pair switch 3
+    must status backup schedule "$DEST-back" --continuous --with-indexes --pace 100 --wait
+    site east
+    must query 'CREATE TABLE acknowledged (id bigserial)'
+    : >"$ROOT/acknowledged"
+    start_client run_inserts
+    for _ in $(seq "$SWITCHES"); do
+        switch_over east west
+        switch_over west east
+    done
+    stop_clients
+    query 'SELECT id FROM acknowledged' | sort >"$ROOT/stored"
+    check 'lost writes' 0 "$(sort "$ROOT/acknowledged" | comm -23 - "$ROOT/stored" | wc -l)"
+    check 'repeated sequence values' 0 "$(uniq -d "$ROOT/stored" | wc -l)"
+    must status check
+    echo "switchovers: $(wc -l <"$ROOT/acknowledged") acknowledged writes"
+    remove_pair
+}
+
+[ $# -gt 0 ] || set -- disasters lag promotion cpu switchovers
+start_object_store
+for part in "$@"; do
+    case $part in
+    disasters) disasters ;;
+    lag) lag ;;
+    promotion) promotion ;;
+    cpu) cpu ;;
+    switchovers) switchovers ;;
+    *) echo "standby.sh: there is no part \"$part\"" && exit 2 ;;
+    esac
+done
+end_rounds
