@@ -1,7 +1,8 @@
 /* backup_origin.h: what a backup with indexes records about its cluster at a round's timestamp.
  *
  *     origin   0  u64 generation    8  u8 flags (1: final; 2: primary)
- *              9  prepared transactions (sized; name (sized) x n), staged tables (sized; staged x n)
+ *              9  prepared transactions (sized; name (sized) x n),
+ *                 staged tables (sized; staged x n)
  *     staged   0  u64 storage    8  u16 shards    10  u64 stable timestamp
  *             18  the encoded struct kv_schema (sized)
  *

@@ -48,7 +48,7 @@ struct backup_step {
 /* What a reader has of a physical table at the start of a step. */
 enum backup_holding {
     BACKUP_HOLDS_NOTHING,
-    BACKUP_HOLDS_STAGED, /* The table was in the list of staged tables, and has been kept current. */
+    BACKUP_HOLDS_STAGED, /* The table was staged, and the reader has kept it current. */
     BACKUP_HOLDS_ROWS,   /* The table was in the catalog. */
 };
 
@@ -60,8 +60,8 @@ void backup_feed_close(struct backup_feed *feed); /* Accepts NULL. */
 /* Finds the step from `applied`, which is 0 at first, to a file at or before `until`, and
  * verifies it unless it is a reload. A reader that is far behind gets several steps. Sets *step to
  * NULL if there is none yet. It does not wait. Without news, it costs an object store one request,
- * and three more each second. To repeat a step that was begun, pass its timestamp as `until`, and check that the
- * step ends there. */
+ * and three more each second. To repeat a step that was begun, pass its timestamp as `until`, and
+ * check that the step ends there. */
 int backup_feed_next(struct backup_feed *feed, hlc_time applied, hlc_time until,
                      const struct backup_step **step, struct err *err) MUST_CHECK;
 

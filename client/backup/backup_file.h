@@ -125,9 +125,8 @@ bool backup_file_load_summarized(struct backup_store *store, uint64_t number,
 /* Reads the header and the index of a file that was loaded from a summary, and compares them. */
 int backup_file_verify_index(const struct backup_file *f, struct err *err) MUST_CHECK;
 /* Decodes a file's index into *out, whose runs then point into `index`. The caller sets
- * out->is_partial, out->has_segments and out->has_indexes. Returns the file offset at which the blocks end, or 0 if
- * the index is malformed.
- */
+ * out->is_partial, out->has_segments and out->has_indexes. Returns the file offset at which the
+ * blocks end, or 0 if the index is malformed. */
 uint64_t backup_index_decode(const uint8_t *index, size_t len, struct arena *arena,
                              struct backup_file *out);
 

@@ -10,6 +10,7 @@
 #   promotion     reports the time of a promotion for each size in MEGABYTES ("100 1000")
 #   cpu           compares the CPU time of both clusters during SECONDS_OF_LOAD (30) seconds of transfers
 #   switchovers   switches there and back SWITCHES times (10) while a client writes
+# shellcheck disable=SC2317 # Many functions are called through others.
 # shellcheck source=tests/cluster/support/common.sh
 . "$(dirname "$0")/../cluster/support/common.sh"
 [ -n "${ON_DISK:-}" ] || use_ram_disk
@@ -39,7 +40,7 @@ start_pair() {
         CREATE INDEX ON transfer (source)"
     must status backup schedule "$DEST" --continuous --with-indexes --pace 100 --wait "$@"
     site west
-    must status standby follow "$DEST"
+    must status standby follow "$DEST" --wait
     catch_up east west
 }
 remove_pair() {
@@ -117,7 +118,7 @@ restart_node() {
     stop_node "$1" 2>/dev/null
     start_node "$1"
 }
-promote() { status standby promote --force --json >"$ROOT/promoted"; }
+promote() { status standby promote --json >"$ROOT/promoted"; }
 
 run_disaster() {
     start_pair "run$1" 3 --full-every 2s
@@ -135,7 +136,7 @@ run_disaster() {
     site west
     must wait_healthy
     must promote
-    applied=$(jq -r .as_of "$ROOT/promoted")
+    applied=$(jq -r .applied "$ROOT/promoted")
     must status check
     check "run $1 has whole transfers" t "$(query "SELECT sum(balance) = 0 AND sum(balance) FILTER (WHERE id > $ACCOUNTS / 2) =
         (SELECT coalesce(sum(amount), 0) FROM transfer) FROM account")"
@@ -227,7 +228,7 @@ cpu() {
 run_inserts() {
     while is_running; do
         for name in east west; do
-            site $name
+            site "$name"
             yes 'INSERT INTO acknowledged DEFAULT VALUES RETURNING id;' | head -n 20 | sql "$(node_url 1)" >>"$ROOT/acknowledged"
         done
         sleep 0.05

@@ -22,7 +22,7 @@ static const struct subsystem subsystems[] = {
     {"server/sequence/", {"sequence.h"}},
     {"server/security/", {"login.h", "auth/"}},
     {"server/monitor/", {NULL}},
-    {"server/job/", {"job.h", "job_store.h"}},
+    {"server/job/", {"job.h", "job_store.h", "job_archive.h"}},
     {"server/subscription/", {NULL}},
     {"server/status/", {NULL}},
     {"server/builtin/", {"host.h", "host_answer.h"}},

@@ -63,7 +63,7 @@ struct kv_private *kv_txn_private(const struct kv_txn *txn, storage_id id);
 int kv_storage_announce(struct task *task, struct kv_txn *txn, const struct kv_schema *schema,
                         bool rewritten, struct err *err) MUST_CHECK;
 struct kv_private *kv_txn_add_private(struct kv_txn *txn, const struct kv_schema *schema);
-/* kv_history_read with a choice of operation. `prefix` has the groups or the mark, if it needs any. */
+/* kv_history_read with a choice of operation. `prefix` has its groups or its mark, if any. */
 struct history_range;
 int kv_history_request(struct task *task, struct kv_txn *txn, uint8_t op,
                        const struct buf *prefix, const struct kv_schema *schema,

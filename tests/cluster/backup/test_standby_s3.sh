@@ -75,7 +75,7 @@ for harm in corrupt missing; do
     fi
     after=$(balances)
     site west
-    ends 0 '' standby follow "$DEST" --delay 0s
+    ends 0 '' standby follow "$DEST" --delay 0
     eventually has_error "${file##*/} is $harm"
     ends 3 "${file##*/} is $harm" standby status
     check "whole transactions before a $harm file" t "$(query 'SELECT min(d.n) = max(d.n) AND bool_and(d.n = -c.n)
@@ -89,7 +89,7 @@ done
 site east
 dump_site | grep -v '^SELECT pg_catalog.setval' >"$ROOT/wanted"
 site west
-ends 0 'in doubt' standby promote --force
+ends 0 'in doubt' standby promote
 check 'the dump' '' "$(dump_site | grep -v '^SELECT pg_catalog.setval' | diff "$ROOT/wanted" -)"
 check 'the sequence continues' t "$(query "SELECT nextval('debit_id_seq') > 100")"
 ends 0 '' check
