@@ -17,7 +17,7 @@
 
 /* A reader applies a step at once, so a step ends with the file that takes it past these limits. */
 enum { STEP_BYTES = 32 << 20, STEP_FILES = 1000 };
-enum { CORRUPT_CHAINS_MAX = 8 };
+enum { CORRUPT_CHAINS_MAX = 8, SEARCH_REST_FACTOR = 3 };
 
 /* What a chain offers to a reader. A later value is better. */
 enum fit { FIT_NOTHING, FIT_RELOAD, FIT_FULL_BACKUP, FIT_CHANGES };
@@ -377,6 +377,13 @@ static int make_step(struct backup_feed *f, bool *must_repeat, struct err *err)
     return 0;
 }
 
+/* A search that has to open long chains is repeated less often. */
+static void postpone_search(struct backup_feed *f, uint64_t began_us)
+{
+    uint64_t now_us = backup_clock_us(), rest_us = SEARCH_REST_FACTOR * (now_us - began_us);
+    f->search_due_us = now_us + (rest_us > SEARCH_US ? rest_us : SEARCH_US);
+}
+
 static int find_step(struct backup_feed *f, struct err *err)
 {
     if (f->source && refresh(f->source, err))
@@ -386,9 +393,11 @@ static int find_step(struct backup_feed *f, struct err *err)
         enum fit fit = f->source ? find_fit(f, f->source) : FIT_NOTHING;
         bool is_urgent = fit == FIT_RELOAD || (f->source && f->source->chain.broken.code);
         if (fit < FIT_FULL_BACKUP && (is_urgent || backup_clock_us() >= f->search_due_us)) {
-            f->search_due_us = backup_clock_us() + SEARCH_US;
-            if (choose_source(f, err))
-                return err->code;
+            uint64_t began_us = backup_clock_us();
+            int failure = choose_source(f, err);
+            postpone_search(f, began_us);
+            if (failure)
+                return failure;
             fit = f->source ? find_fit(f, f->source) : FIT_NOTHING;
         }
         int rc = fit ? make_step(f, &must_repeat, err) : 0;
@@ -422,7 +431,8 @@ int backup_feed_next(struct backup_feed *feed, hlc_time applied, hlc_time until,
         return 0;
     }
     feed->failure = *err;
-    feed->search_due_us = backup_clock_us() + SEARCH_US;
+    if (feed->search_due_us < backup_clock_us())
+        postpone_search(feed, backup_clock_us());
     if (rc != ERR_CONNECTION_FAILURE) { /* The file may be replaced, so nothing of it is kept. */
         close_source(feed->source);
         feed->source = NULL;
