@@ -230,18 +230,29 @@ static bool is_worth_archiving(const struct online_copy *copy)
            !backup_schedule_parse(text, schedule, &ignored) && schedule->has_indexes;
 }
 
-static bool must_await_archive(const struct online_copy *copy,
-                               const struct job_archive_state *state)
+/* Returns false if the archive is close enough, or has completed a pass without coming closer. */
+static bool is_archive_gaining(struct online_copy *copy, hlc_time copied_ts)
 {
-    uint64_t lag_us = ARCHIVE_LAG_ROUNDS * (uint64_t)OPTIMIZATION(backup_round_ms) * 1000;
+    uint64_t ts_us = hlc_micros(copy->round.ts);
+    uint64_t lag_us = ts_us - lesser(hlc_micros(copied_ts), ts_us);
+    if (copied_ts != copy->archived_ts) {
+        if (copy->archived_ts && lag_us >= copy->archive_lag_us)
+            return false;
+        copy->archived_ts = copied_ts;
+        copy->archive_lag_us = lag_us;
+    }
+    return lag_us > ARCHIVE_LAG_ROUNDS * (uint64_t)OPTIMIZATION(backup_round_ms) * 1000;
+}
+
+static bool must_await_archive(struct online_copy *copy, const struct job_archive_state *state)
+{
     uint64_t waited_ms = (now_ns(copy) - copy->archive_wait_began) / MS;
     bool is_active = state->reported_us + (ARCHIVE_PATIENCE_MS * UINT64_C(1000)) >
                      env_wall_us(copy->d->task->env);
     uint64_t limit_ms = (uint64_t)OPTIMIZATION(archive_wait_s) * 1000;
     if (copy->is_urgent || !is_active)
         limit_ms = lesser(limit_ms, ARCHIVE_PATIENCE_MS);
-    return hlc_micros(state->copied_ts) + lag_us < hlc_micros(copy->round.ts) &&
-           waited_ms < limit_ms;
+    return waited_ms < limit_ms && is_archive_gaining(copy, state->copied_ts);
 }
 
 /* Catches up, and keeps up with the writers until the archive has nearly all of the targets. */

@@ -61,6 +61,8 @@ struct online_copy {
     mono_ns unlock_at, held_at;
     bool is_archived; /* An archive with indexes is scheduled, and the tables are large. */
     mono_ns archive_wait_began;
+    hlc_time archived_ts;    /* The archive's last complete pass. */
+    uint64_t archive_lag_us; /* Its distance from the round at which the copy first saw it. */
     hlc_time hold;
     uint32_t *order;
 };
