@@ -52,6 +52,9 @@ struct copying {
     uint16_t shard;
     uint64_t shard_rows, shard_work;
     bool is_staged; /* The round has come to the staged tables. */
+    /* The staged shards that are furthest behind come first, so that no shard is starved. */
+    hlc_time laggard_ts;
+    bool has_passed_laggards;
     struct buf_reader staged;
     hlc_time stable_ts;
     uint64_t work_done; /* The work of the finished shards. */
@@ -203,14 +206,33 @@ static hlc_time get_copied_ts(const struct backup_run *run)
     return run->pass.after_len ? run->pass.known : run->pass.stable_ts;
 }
 
+/* Returns the timestamp up to which the chain has all shards of a staged table. */
+static hlc_time find_copied_ts(const struct backup_chain *chain, const struct backup_staged *table)
+{
+    hlc_time lowest = table->stable_ts;
+    for (uint16_t shard = 0; shard < table->shard_count; shard++) {
+        hlc_time ts = get_copied_ts(find_base(chain, table->storage, shard));
+        lowest = ts < lowest ? ts : lowest;
+    }
+    return lowest;
+}
+
+static hlc_time find_laggard_ts(const struct backup_round *r)
+{
+    struct backup_staged table;
+    hlc_time lowest = HLC_MAX;
+    for (struct buf_reader in = r->file.origin.staged; backup_staged_take(&in, &table);) {
+        hlc_time ts = find_copied_ts(&r->job->chain, &table);
+        lowest = ts < table.stable_ts && ts < lowest ? ts : lowest;
+    }
+    return lowest;
+}
+
 void backup_copy_list_staged(const struct backup_round *r, struct buf *out)
 {
     struct backup_staged table;
     for (struct buf_reader in = r->file.origin.staged; backup_staged_take(&in, &table);) {
-        for (uint16_t shard = 0; shard < table.shard_count; shard++) {
-            hlc_time ts = get_copied_ts(find_base(&r->job->chain, table.storage, shard));
-            table.stable_ts = ts < table.stable_ts ? ts : table.stable_ts;
-        }
+        table.stable_ts = find_copied_ts(&r->job->chain, &table);
         table.schema = buf_reader_of(NULL, 0);
         backup_staged_put(out, &table);
     }
@@ -221,6 +243,10 @@ static bool find_staged_shard(struct copying *c)
     struct backup_staged table;
     if (c->shard < c->table.n_shards)
         return true;
+    if (!buf_reader_left(&c->staged) && !c->has_passed_laggards) {
+        c->has_passed_laggards = true;
+        c->staged = c->r->file.origin.staged;
+    }
     if (!backup_staged_take(&c->staged, &table))
         return false;
     c->table = (struct backup_table){.storage = table.storage, .n_shards = table.shard_count};
@@ -236,7 +262,8 @@ static void open_staged_lane(struct copying *c, struct lane *l)
     const struct backup_run *had = find_base(&r->job->chain, c->table.storage, c->shard);
     bool continues = had && had->pass.after_len;
     hlc_time known = get_copied_ts(had);
-    if ((!continues && known >= c->stable_ts) || (had && !had->is_staged)) {
+    if ((!continues && known >= c->stable_ts) || (had && !had->is_staged) ||
+        (known == c->laggard_ts) == c->has_passed_laggards) {
         c->shard++;
         return;
     }
@@ -396,6 +423,7 @@ static int copy_staged(struct copying *c, struct err *err)
     uint64_t until_us = backup_clock_us() + (r->job->suggested_every_us / STAGED_TIME_DIVISOR);
     bool has_ended = false;
     c->is_staged = true;
+    c->laggard_ts = find_laggard_ts(r);
     c->staged = r->file.origin.staged;
     do {
         if (read_pages(c, &has_ended, err))

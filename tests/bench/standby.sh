@@ -2,9 +2,9 @@
 # standby.sh BUILD_DIR [PART...] tests a standby cluster over a MinIO server on loopback. It runs all
 # parts by default:
 #
-#   disasters     RUNS times (default: 100), runs transfers for DURATION seconds (6) beside DDL,
-#                 resharding, role changes and new chains. It kills a node of each cluster, and then the
-#                 whole primary. The promoted standby must equal a restore to the time that it applied.
+#   disasters     RUNS times (default: 100), runs transfers beside new chains and CHANGES (18)
+#                 statements of DDL, resharding and role changes. It kills a node of each cluster, and then
+#                 the whole primary. The promoted standby must equal a restore to the time that it applied.
 #                 FIRST_RUN numbers the first run, which is the seed of its choices.
 #   lag           reports the standby's largest lag while a growing table is resharded automatically
 #   promotion     reports the time of a promotion for each size in MEGABYTES ("100 1000")
@@ -17,7 +17,7 @@
 # shellcheck source=tests/cluster/support/sites.sh
 . "$(dirname "$0")/../cluster/support/sites.sh"
 shift
-: "${RUNS:=100}" "${FIRST_RUN:=1}" "${DURATION:=6}" "${MEGABYTES:=100 1000}" "${SECONDS_OF_LOAD:=30}" "${SWITCHES:=10}"
+: "${RUNS:=100}" "${FIRST_RUN:=1}" "${CHANGES:=18}" "${MEGABYTES:=100 1000}" "${SECONDS_OF_LOAD:=30}" "${SWITCHES:=10}"
 ACCOUNTS=1000
 CLIENTS=
 
@@ -107,9 +107,12 @@ run_changes() { # SEED
     while is_running; do
         turn=$((turn + 1))
         sql "$(node_url $((turn % NODES + 1)))" -c "$(choose_statement $(($1 * 1000 + turn)))"
-        sleep 0.1
+        echo "$turn" >>"$ROOT/turns"
+        sleep 0.05
     done
 }
+has_changed() { [ "$(wc -l <"$ROOT/turns")" -ge "$1" ]; }
+await_changes() { eventually has_changed $(($(wc -l <"$ROOT/turns") + CHANGES / 3)); }
 
 # ---- disasters ----
 
@@ -125,12 +128,16 @@ run_disaster() {
     site east
     start_client run_transfers 1 -R 50
     start_client run_transfers 2 -R 50
+    : >"$ROOT/turns"
     start_client run_changes "$1"
-    sleep $((DURATION / 3))
+    await_changes
     site west && restart_node $(($1 % 3 + 1))
-    sleep $((DURATION / 3))
+    await_changes
     site east && restart_node $(($1 / 3 % 3 + 1))
-    sleep "$((DURATION / 3)).$(($1 % 10))"
+    # Every fourth run also waits until the archive and the follower have resumed.
+    [ $(($1 % 4)) -ne 0 ] || { must wait_healthy && catch_up east west; }
+    await_changes
+    sleep "0.$(($1 % 10))"
     lose_site east
     stop_clients
     site west

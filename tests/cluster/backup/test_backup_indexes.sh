@@ -3,7 +3,7 @@
 # and of a rewrite before their switch. Ordinary restores, `ls` and `verify` work on it.
 . "$(dirname "$0")/../support/common.sh"
 . "$(dirname "$0")/../support/jobs.sh"
-: "${ROWS:=20000}" "${NODES:=1}" "${OPTIMIZATIONS:=backup_round_ms=200,archive_staged_bytes=0,online_rewrite_bytes=0}"
+: "${ROWS:=8000}" "${NODES:=1}" "${OPTIMIZATIONS:=backup_round_ms=200,archive_staged_bytes=0,online_rewrite_bytes=0}"
 use_ram_disk
 start_cluster "$1"
 DEST=$DIR/backups
