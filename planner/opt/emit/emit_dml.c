@@ -21,6 +21,7 @@
 #include "planner/opt/emit/emit_index.h"
 #include "planner/opt/emit/emit_trigger.h"
 #include "planner/opt/emit/slots.h"
+#include "planner/opt/emit/referrer_pruning.h"
 #include "planner/opt/node/value_needs.h"
 #include "planner/opt/partitioned.h"
 
@@ -355,6 +356,7 @@ static int add_keys_to(struct planner *p, const struct rel *rel, const struct ca
                        struct key_list *keys, struct err *err)
 {
     const struct cat_object *self = rel->object;
+    struct referrer_pruning pruning = {p->opt->view, self};
     for (uint32_t i = 0; i < above->relation->n_referenced_by; i++) {
         const struct cat_object *other =
             catalog_view_object(p->opt->view, above->relation->referenced_by[i]);
@@ -365,6 +367,7 @@ static int add_keys_to(struct planner *p, const struct rel *rel, const struct ca
                 (is_partition(other) && !partition_is_detaching(other) &&
                  inherit_count_constraint(p->opt->view, other, c)) != of_partitions)
                 continue;
+            bool is_pruned = referrer_is_pruned(&pruning, other, c);
             c = key_into(p, c, above, self);
             if (command != PLAN_DELETE &&
                 !sets_any(self->relation, set, c->ref_columns, c->n_columns))
@@ -373,6 +376,10 @@ static int add_keys_to(struct planner *p, const struct rel *rel, const struct ca
             char action = command == PLAN_DELETE && !follows_move ? c->on_delete : c->on_update;
             if ((rel->left_within && !follows_move) || (of_partitions && action != 'r'))
                 action = 'a';
+            if (is_pruned && (action == 'a' || action == 'r')) {
+                bind_use(p->b, other->oid, KV_ROW_SHARE);
+                continue;
+            }
             if (emit_foreign_key(p, self, other, c, true, action, &f, err))
                 return err->code;
             f.follows_move = follows_move;

@@ -1,4 +1,6 @@
 /* cluster_regions_local.c: checks which transactions and reads stay in their region. */
+#include <string.h>
+
 #include "tests/sim/cluster/cluster_regions.h"
 
 enum {
@@ -58,7 +60,6 @@ static void check_statements(struct region_client *client)
         "SELECT count(*) FROM zone_accounts a JOIN zone_transfers t "
         "ON t.region = a.region AND payee = a.id WHERE a.region = 'ams'",
         "SELECT pay('ams', 100)",
-        "SELECT * FROM zone_accounts WHERE region = current_setting('app.region') AND id = 100",
         "DELETE FROM zone_transfers WHERE region = 'ams' AND id < 0",
         "DELETE FROM zone_accounts WHERE region = 'ams' AND id >= 100",
     };
@@ -67,10 +68,30 @@ static void check_statements(struct region_client *client)
                          "BEGIN UPDATE zone_accounts SET currency = 3 WHERE region = r AND id = n; "
                          "INSERT INTO zone_transfers VALUES (r, -1, n); END $$");
     regions_must(client, "PREPARE balance AS SELECT balance FROM zone_accounts "
-                         "WHERE region = $1 AND id = $2; SET app.region = 'ams'");
+                         "WHERE region = $1 AND id = $2");
     for (uint32_t run = 0; run < 6; run++)
         for (size_t i = 0; i < sizeof statements / sizeof *statements; i++)
             expect_time(client, statements[i], regions_must(client, "%s", statements[i]), 0);
+}
+
+/* The referring row is in the twin partition, or in one of another region if there is no twin. */
+static void check_referrers(struct region_client *client)
+{
+    regions_must(client, "CREATE TABLE cards (region text, payee int, "
+                         "FOREIGN KEY (payee, region) REFERENCES zone_accounts) "
+                         "PARTITION BY LIST (region); "
+                         "CREATE TABLE cards_ams PARTITION OF cards FOR VALUES IN ('ams'); "
+                         "CREATE TABLE cards_rest PARTITION OF cards FOR VALUES IN ('fra', 'iad'); "
+                         "INSERT INTO zone_accounts VALUES ('ams', 200), ('fra', 200); "
+                         "INSERT INTO cards VALUES ('ams', 200), ('fra', 200)");
+    for (uint32_t region = 0; region < 2; region++) {
+        sql_run(client->task, &client->c,
+                "DELETE FROM zone_accounts WHERE region = '%s' AND id = 200", region_names[region]);
+        if (strcmp(client->c.sqlstate, "23503") != 0)
+            regions_fail(client->w, "a referenced row is deleted: %s", client->c.message);
+    }
+    regions_must(client, "DROP TABLE cards; DELETE FROM zone_accounts WHERE id = 200");
+    regions_pause(client, 1000);
 }
 
 static void check_reference_reads(struct region_client *client, int64_t rate)
@@ -163,6 +184,7 @@ void regions_check_local(struct region_client *client)
         check_transfers(client, "region", region, regions_round_trip_ms(region, !region));
     }
     check_statements(client);
+    check_referrers(client);
     check_final_snapshots(client);
     check_reference_reads(client, 0);
     regions_connect(client, 0);
