@@ -328,7 +328,8 @@ void kv_clock_expect_commit(struct kv_core *core)
 
 void kv_clock_maintain(struct kv_core *core)
 {
-    if (kv_clock_is_far(core->kv))
+    /* The first core also asks a service that seems near, and so learns when it has moved. */
+    if (kv_clock_is_far(core->kv) || (!core->index && store_has_regions(core->kv->store)))
         kv_clock_expect_commit(core);
 }
 

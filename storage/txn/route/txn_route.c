@@ -14,6 +14,7 @@
 #include "storage/tablet/store_stall.h"
 #include "storage/txn/group/txn_group.h"
 #include "storage/txn/route/lock_log.h"
+#include "storage/txn/route/nearest_replica.h"
 #include "storage/txn/route/txn_buffer.h"
 
 enum { ROWS_BODY_BYTES = 32 << 10, NEAR_ROUND_TRIP_US = 5000 };
@@ -122,6 +123,9 @@ static node_id choose_node(struct kv *kv, uint32_t group, uint32_t attempt, node
         return hint;
     if (route.leader_node)
         return route.leader_node;
+    for (uint32_t i = 0; !attempt && i < route.n_replicas; i++)
+        if (!txn_node_is_far(kv, route.nodes[i]))
+            return route.nodes[i];
     return route.n_replicas ? route.nodes[attempt % route.n_replicas] : 0;
 }
 
