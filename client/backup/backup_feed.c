@@ -220,10 +220,11 @@ static int examine(struct backup_feed *f, const char *place, struct search *sear
         return err->code;
     enum fit fit = find_fit(f, s);
     const struct backup_file *last = backup_chain_last(&s->chain);
-    bool is_applied = last && last->ts <= f->step.applied;
+    bool is_at_end = last && last->ts == f->step.applied;
     note_problem(s, search);
-    search->has_ended = fit == FIT_CHANGES || is_applied || (fit && !f->step.applied);
-    if (fit > search->fit || (!search->best && is_applied)) {
+    /* A chain that ends earlier may be a new one, whose predecessor has gone further. */
+    search->has_ended = fit == FIT_CHANGES || is_at_end || (fit && !f->step.applied);
+    if (fit > search->fit || (!search->best && is_at_end)) {
         struct source *worse = search->best;
         search->best = s;
         search->fit = fit;

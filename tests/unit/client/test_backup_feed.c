@@ -194,12 +194,28 @@ static void test_overlapping_chains(void **state)
 {
     struct fixture *f = *state;
     start_chain(f, 40, 45);
-    write_round(f, 1, 45, 70);
     assert_int_equal(follow(f, HLC_MAX), 0);
+    assert_int_equal(f->applied, 50);
+    write_round(f, 1, 45, 70);
+    assert_int_equal(restart_and_follow(f), 0);
     assert_int_equal(f->applied, 70);
     start_chain(f, 70, 90);
     assert_int_equal(restart_and_follow(f), 0);
     assert_int_equal(f->applied, 90);
+    assert_int_equal(f->reload_count, 0);
+}
+
+/* The old chain has gone further than the full backup, and is then deleted. */
+static void test_early_retention(void **state)
+{
+    struct fixture *f = *state;
+    assert_int_equal(follow(f, HLC_MAX), 0);
+    start_chain(f, 40, 45);
+    assert_int_equal(restart_and_follow(f), 0);
+    write_round(f, 1, 45, 60);
+    assert_int_equal(backup_series_delete(&f->series, 0, &f->err), 0);
+    assert_int_equal(restart_and_follow(f), 0);
+    assert_int_equal(f->applied, 60);
     assert_int_equal(f->reload_count, 0);
 }
 
@@ -279,6 +295,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_delay_and_long_steps, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_overlapping_chains, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_early_retention, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_deleted_chain, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_corrupt_block, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_new_chain_after_corruption, set_up, tear_down),
