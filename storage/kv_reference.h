@@ -1,9 +1,9 @@
 /* kv_reference.h: reference tables, which every replica can read at a current snapshot without
  * asking the leader (transactions.md, F11 and F12).
  *
- * A READ COMMITTED statement does not ask a group for its snapshot if it only reads reference tables
- * there, and this node or the nearest replica holds their leases. kv_stmt_begin and the scans do
- * that by themselves.
+ * A READ COMMITTED statement does not ask a group for its snapshot if it only reads reference
+ * tables there, and this node or the nearest replica holds their leases. kv_stmt_begin and the
+ * scans do that by themselves.
  */
 #ifndef CAIRN_STORAGE_KV_REFERENCE_H
 #define CAIRN_STORAGE_KV_REFERENCE_H

@@ -9,6 +9,7 @@ acknowledged transfer is lost. `cluster_sim --regions` checks the same in virtua
 import argparse
 import itertools
 import pathlib
+import shutil
 import socket
 import statistics
 import struct
@@ -166,20 +167,24 @@ def main() -> int:
     parser.add_argument("build", type=pathlib.Path, help="the folder with cairnd")
     parser.add_argument("port", type=int, help="the first SQL port; the nodes also use ports up to 310 above")
     args = parser.parse_args()
-    with tempfile.TemporaryDirectory() as name:
-        folder = pathlib.Path(name) / "demo"
+    folder = pathlib.Path(tempfile.mkdtemp(prefix="regions-"))
+    print(f"the logs are in {folder}, which is removed after a success", file=sys.stderr)
+    with open(folder / "demo.log", "wb") as log:
         demo = subprocess.Popen(
             [args.build / "cairnd", "demo", "--regions", ",".join(REGIONS), "--delays", "30,70,100", "--no-shell",
-             "--insecure", "--dir", folder, "--sql-port", str(args.port)], stdout=subprocess.DEVNULL)
-        try:
-            sessions = [connect_when_ready(args.port + node, demo) for node in range(NODES)]
-            create_schema(sessions[0])
-            time.sleep(10)  # The leaders move to their regions, and the first transfers follow a pause.
-            measure(args.port)
-            return 0 if cut_regions(args.port, folder) else 1
-        finally:
-            demo.terminate()
-            demo.wait()
+             "--insecure", "--dir", folder / "demo", "--sql-port", str(args.port)], stdout=log, stderr=log)
+    try:
+        sessions = [connect_when_ready(args.port + node, demo) for node in range(NODES)]
+        create_schema(sessions[0])
+        time.sleep(10)  # The leaders move to their regions, and the first transfers follow a pause.
+        measure(args.port)
+        if not cut_regions(args.port, folder / "demo"):
+            return 1
+    finally:
+        demo.terminate()
+        demo.wait()
+    shutil.rmtree(folder)
+    return 0
 
 
 if __name__ == "__main__":

@@ -36,8 +36,8 @@ struct partition_index {
 int partition_index_compare(uint32_t type, const char *rules, const struct partition_limit *a,
                             const struct partition_limit *b);
 /* Returns the partition index of a table whose first key part has the type `type`. Returns NULL if
- * the table has few partitions in one tablespace, or if the transaction's uncommitted changes may have altered them.
- * `rules` are those of the locale that orders the limits, or NULL. */
+ * the table has few partitions in one tablespace, or if the transaction's uncommitted changes may
+ * have altered them. `rules` are those of the locale that orders the limits, or NULL. */
 const struct partition_index *partition_index_of(const struct catalog_view *view,
                                                  const struct type_env *env,
                                                  const struct cat_object *table, uint32_t type,

@@ -8,8 +8,8 @@
  *
  * For a table with many partitions, a binary search finds the few bounds that have to be checked
  * (catalog/deparse/partition_index.h), and the statement is planned for the parameter values of
- * each execution (planner_pruning in planner.h). The same applies to a table whose partitions are in
- * several tablespaces, so that a statement does not wait for the regions of those that it skips.
+ * each execution (planner_pruning in planner.h). The same applies to a table whose partitions are
+ * in several tablespaces, so that a statement does not wait for the regions of those that it skips.
  */
 #ifndef CAIRN_PLANNER_OPT_ACCESS_PARTITION_PRUNING_H
 #define CAIRN_PLANNER_OPT_ACCESS_PARTITION_PRUNING_H

@@ -20,8 +20,8 @@
 #include "planner/opt/emit/emit_capture.h"
 #include "planner/opt/emit/emit_index.h"
 #include "planner/opt/emit/emit_trigger.h"
-#include "planner/opt/emit/slots.h"
 #include "planner/opt/emit/referrer_pruning.h"
+#include "planner/opt/emit/slots.h"
 #include "planner/opt/node/value_needs.h"
 #include "planner/opt/partitioned.h"
 

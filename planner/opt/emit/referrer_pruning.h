@@ -1,8 +1,8 @@
 /* referrer_pruning.h: finds the partitions that cannot refer to a row of another partition, so that
  * deleting the row does not wait for their regions.
  *
- * Two tables may be partitioned by columns that a foreign key pairs. If two of their partitions then
- * have the same bound, all rows that refer to one are in the other, its *twin*.
+ * Two tables may be partitioned by columns that a foreign key pairs. If two of their partitions
+ * then have the same bound, all rows that refer to one are in the other, its *twin*.
  */
 #ifndef CAIRN_PLANNER_OPT_EMIT_REFERRER_PRUNING_H
 #define CAIRN_PLANNER_OPT_EMIT_REFERRER_PRUNING_H
@@ -18,8 +18,8 @@ struct referrer_pruning {
     uint32_t referenced_root_oid;
 };
 
-/* Returns true if `referrer`, which has the foreign key `key`, is in another tablespace and stores no
- * row that refers to the referenced table. */
+/* Returns true if `referrer`, which has the foreign key `key`, is in another tablespace and stores
+ * no row that refers to the referenced table. */
 bool referrer_is_pruned(struct referrer_pruning *pruning, const struct cat_object *referrer,
                         const struct cat_constraint *key);
 

@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "planner/bind/bind_partition.h"
-#include "planner/catalog/catalog_trait.h"
 #include "planner/catalog/catalog_extension.h"
+#include "planner/catalog/catalog_trait.h"
 #include "planner/catalog/collation.h"
 #include "planner/catalog/index_kind.h"
 #include "server/schema/common/ddl_column_name.h"

@@ -1,8 +1,8 @@
 /* ddl_table_option.h: table storage parameters, CLUSTER and REPLICA IDENTITY.
  *
  * Except for `tablets`, `distribute_by`, `colocate_with` and `reference`, these settings describe
- * PostgreSQL's storage and have no effect in Cairn. They are validated and stored so that a dump reproduces
- * them.
+ * PostgreSQL's storage and have no effect in Cairn. They are validated and stored so that a dump
+ * reproduces them.
  */
 #ifndef CAIRN_SERVER_SCHEMA_TABLE_DDL_TABLE_OPTION_H
 #define CAIRN_SERVER_SCHEMA_TABLE_DDL_TABLE_OPTION_H

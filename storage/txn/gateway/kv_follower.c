@@ -165,7 +165,8 @@ static bool mark_groups(const struct kv_txn *txn, const struct kv_follower_state
 }
 
 /* Returns the stale timestamp of the nearest replica if the statement can be read at it, or 0. The
- * snapshot may be older. Its tables exist then, unless the caller finds that its catalog is newer. */
+ * snapshot may be older. Its tables exist then, unless the caller finds that its catalog is
+ * newer. */
 static hlc_time ask_for_stale_ts(struct task *task, struct kv *kv, uint32_t group,
                                  const struct kv_follower_statement *statement, uint64_t bound_us)
 {

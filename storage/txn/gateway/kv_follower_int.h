@@ -43,7 +43,8 @@ int kv_stream_open_follower(struct task *task, struct kv_stream *s, struct err *
 /* Returns another node in this region whose replica is expected to serve the stream, or 0. */
 node_id kv_stream_find_nearest(const struct kv_stream *s);
 
-/* Returns whether a replica may serve the group's part of the table as that of a reference table. */
+/* Returns whether a replica may serve the group's part of the table as that of a reference
+ * table. */
 bool kv_reference_may_read(const struct kv_txn *txn, const struct kv_schema *schema,
                            uint32_t group);
 /* Fills txn->follower.references for a statement that begins. */

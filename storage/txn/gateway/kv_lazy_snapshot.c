@@ -123,7 +123,8 @@ int kv_lazy_snapshot_acquire(struct task *task, struct kv_txn *txn,
     return 0;
 }
 
-/* Returns whether a group in this region has named each of the snapshot's undecided transactions. */
+/* Returns whether a group in this region has named each of the snapshot's undecided
+ * transactions. */
 static bool are_pending_near(const struct kv_txn *txn, const struct kv_read *read)
 {
     for (uint32_t i = 0; i < read->n_pending; i++)

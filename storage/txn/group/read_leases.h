@@ -5,10 +5,10 @@
  * been told first. The holders are known only in the leader's memory. The key 'L' + table in the
  * state store tells a new leader that there may be some.
  *
- * The lease of a reference table lasts REFERENCE_LEASE_US, and its holder serves snapshots up to the
- * lease's limit (closed_timestamps.h). A write therefore commits above the snapshot that the holder
- * names in its answer, or above the limit if there is no answer. The key then has one byte as its
- * value. tests/model/reference_explorer.c checks these rules.
+ * The lease of a reference table lasts REFERENCE_LEASE_US, and its holder serves snapshots up to
+ * the lease's limit (closed_timestamps.h). A write therefore commits above the snapshot that the
+ * holder names in its answer, or above the limit if there is no answer. The key then has one byte
+ * as its value. tests/model/reference_explorer.c checks these rules.
  *
  *     revocation  request   group (u32), table (u64)
  *                 response  the largest snapshot served (u64), the holder's boot epoch (u32)

@@ -46,8 +46,8 @@ bool kv_clock_is_far(const struct kv *kv)
 }
 
 /* Returns what to add to the wall clock, so that the promise has not fallen behind it when the
- * response arrives. The promise leads the real time by at most a fifth of max_clock_offset, which is
- * what remains beside the skew at which a node fences itself (hlc.h). */
+ * response arrives. The promise leads the real time by at most a fifth of max_clock_offset, which
+ * is what remains beside the skew at which a node fences itself (hlc.h). */
 static uint64_t choose_lead_us(const struct kv *kv)
 {
     struct store_route route;

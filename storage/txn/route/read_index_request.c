@@ -214,8 +214,8 @@ hlc_time read_index_find_stale(struct txn_group *g, uint64_t bound_us)
     return age_us <= bound_us ? ts : 0;
 }
 
-/* Asks for the leases of the group's reference tables that are missing or have used a third of their
- * time (F11). */
+/* Asks for the leases of the group's reference tables that are missing or have used a third of
+ * their time (F11). */
 static void renew_references(struct txn_group *g)
 {
     struct buf ids = {0};

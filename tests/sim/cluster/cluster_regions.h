@@ -1,5 +1,5 @@
-/* cluster_regions.h: `cluster_sim --regions`, which runs nine nodes in three regions that are 30, 70
- * and 100 ms apart, and checks in virtual time what their clients wait for.
+/* cluster_regions.h: `cluster_sim --regions`, which runs nine nodes in three regions that are 30,
+ * 70 and 100 ms apart, and checks in virtual time what their clients wait for.
  *
  *     cluster_regions.c         forms the cluster, and creates its tablespaces and tables
  *     cluster_regions_local.c   the waits of transfers and of local reads
@@ -58,8 +58,8 @@ bool regions_connect(struct region_client *client, uint32_t machine);
 /* Runs a statement that must succeed, and returns how many milliseconds it took. */
 double regions_must(struct region_client *client, const char *fmt, ...)
     __attribute__((format(printf, 2, 3)));
-/* Runs transfer `number` in the region's partition of the tables whose names start with `kind`, which
- * is "zone" or "region". Returns whether its commit was acknowledged. */
+/* Runs transfer `number` in the region's partition of the tables whose names start with `kind`,
+ * which is "zone" or "region". Returns whether its commit was acknowledged. */
 bool regions_transfer(struct region_client *client, const char *kind, uint32_t region,
                       uint32_t number);
 

@@ -1,6 +1,6 @@
 /* cluster_regions_cut.c: cuts off each region in turn, while clients in all regions transfer money
- * in all partitions. Other clients change a reference table together with a table of another region,
- * and join the two. */
+ * in all partitions. Other clients change a reference table together with a table of another
+ * region, and join the two. */
 #include <assert.h>
 
 #include "tests/sim/cluster/cluster_regions.h"
@@ -16,7 +16,8 @@ enum {
 struct cut_run {
     struct region_world *w;
     uint64_t cut_at;
-    /* For each client of the transfers, when it last committed, and its longest wait in this cut. */
+    /* For each client of the transfers, when it last committed, and its longest wait in this
+     * cut. */
     uint64_t served_at[REGION_MACHINES], gap_ns[REGION_MACHINES];
     bool is_acknowledged[TRANSFERS_MAX];
     int64_t acknowledged_count, rate, join_count;
