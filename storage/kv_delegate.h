@@ -14,8 +14,8 @@
  *
  * Invariants (transactions.md, S35):
  * 1. The values of a FILL are committed in the row, and a ticket admits one FILL.
- * 2. RECALL discards the values and the ticket. Since a ticket is claimed under the row's lock, a
- *    recall under that lock leaves nothing that was derived from the row's earlier state.
+ * 2. RECALL ends the ticket, and suspends the values until the next FILL. A ticket is claimed under
+ *    the row's lock, and the CLAIM discards the values unless the recall's transaction has aborted.
  */
 #ifndef CAIRN_STORAGE_KV_DELEGATE_H
 #define CAIRN_STORAGE_KV_DELEGATE_H
@@ -23,12 +23,12 @@
 #include "storage/kv_counter.h"
 
 enum kv_delegate_kind {
-    KV_DELEGATE_TAKE = 1, /* Takes up to `count` values. */
+    KV_DELEGATE_TAKE = 1, /* Takes `count` values, or fewer at the sequence's limit. */
     KV_DELEGATE_CLAIM,    /* The answer's range.count says how many values to borrow. */
     KV_DELEGATE_FILL,     /* Adds the `count` values that follow `base`, and ends the ticket. */
     KV_DELEGATE_ABANDON,  /* Ends the ticket without values. */
     KV_DELEGATE_PEEK,     /* Reads the state and the ceiling. */
-    KV_DELEGATE_RECALL,   /* Acts as PEEK, and then forgets the sequence. */
+    KV_DELEGATE_RECALL,   /* Acts as PEEK, and then stops using the values. */
 };
 
 struct kv_delegate_request {
@@ -39,9 +39,9 @@ struct kv_delegate_request {
     uint64_t tag;
     uint64_t ticket;
     uint64_t count;
-    struct kv_counter_options options; /* The remaining fields are for FILL. */
+    struct kv_counter_options options; /* This and `base` are for FILL. */
     struct kv_counter_state base;
-    bool continues; /* The row's previous delegate was this group. */
+    bool continues; /* CLAIM: this group is still recorded as the delegate. */
 };
 
 enum kv_delegate_outcome {

@@ -204,12 +204,12 @@ static int plan_fill(struct task *task, struct borrowing *b, struct datum *colum
     claim.kind = KV_DELEGATE_CLAIM;
     if (read_record(task, &b->row, b->row.txn, &record, err))
         return err->code;
-    b->fill.continues = record.group == b->group;
-    *is_due = b->fill.continues || b->wanted;
+    claim.continues = record.group == b->group;
+    *is_due = claim.continues || b->wanted;
     if (!*is_due)
         return 0;
     /* The recall comes first, because a claim makes other recalls wait for this caller. */
-    if ((record.group && !b->fill.continues &&
+    if ((record.group && !claim.continues &&
          ask_delegate(task, &b->row, record.group, KV_DELEGATE_RECALL, columns, err)) ||
         kv_delegate_send(task, b->row.node->kv, b->group, &claim, b->row.options.deadline_ns,
                          &answer, err))
@@ -221,7 +221,7 @@ static int plan_fill(struct task *task, struct borrowing *b, struct datum *colum
     b->fill.count =
         kv_counter_advance(&b->fill.options, &state, choose_count(b, answer.range.count)).count;
     sequence_state_put(state, columns);
-    return b->fill.continues ? 0 : write_record(task, &record, b->group, err);
+    return claim.continues ? 0 : write_record(task, &record, b->group, err);
 }
 
 /* Makes one attempt, because the caller of another would keep the ticket claimed while it waits for

@@ -11,7 +11,7 @@
  * is read and written only under the lock of the sequence's row.
  *
  * Invariants:
- * 1. Only the recorded group has values. Whoever changes the row otherwise than by drawing from it,
+ * 1. Only the recorded group hands out values. Whoever changes the row otherwise than by drawing from it,
  *    or borrows for another group, first recalls them.
  * 2. Unused values return to the row only if nothing was drawn from it since they were borrowed.
  *
@@ -24,12 +24,11 @@
 
 /* Returns whether the sequence belongs to a tablespace other than pg_default. */
 bool sequence_delegate_applies(const struct catalog *catalog, const struct cat_object *sequence);
-/* Acts as sequence_draw, through the delegate if the sequence still has one. It may return fewer
- * values than are wanted and available. */
+/* Acts as sequence_draw, through the delegate if the sequence still has one. */
 int sequence_delegate_draw(struct task *task, struct row_update *row,
                            const struct cat_object *sequence, uint64_t wanted,
                            struct kv_counter_range *range, struct err *err) MUST_CHECK;
-/* Makes the delegate discard its values. The caller has locked `row`, and will write or delete it.
+/* Stops the delegate, for good if the transaction commits. The caller has locked `row`, and will write or delete it.
  * `columns` has its exact state, and receives the state without the unused values. */
 int sequence_delegate_recall(struct task *task, struct row_update *row, struct datum *columns,
                              struct err *err) MUST_CHECK;

@@ -187,8 +187,8 @@ static int try_at_once(struct task *task, struct session *s, struct kv_txn *txn,
     placed.groups = homes.groups;
     put_key(wish->key, &key);
     struct bytes_view view = view_of(key.data, (uint32_t)key.len);
-    int rc = kv_advisory_try_session_lock(task, txn, &placed, view,
-                                          wish->shared ? KV_LOCK_SHARE : KV_LOCK_UPDATE, taken, err);
+    enum kv_lock_mode mode = wish->shared ? KV_LOCK_SHARE : KV_LOCK_UPDATE;
+    int rc = kv_advisory_try_session_lock(task, txn, &placed, view, mode, taken, err);
     buf_done(&key);
     if (rc || !*taken)
         return rc;

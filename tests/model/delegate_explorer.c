@@ -16,6 +16,7 @@ enum rule {
     ONE_FILL,
     COMMIT_FIRST,
     SAME_CEILING,
+    DISCARD,
     RULES
 };
 static const struct rule_words rules[RULES] = {
@@ -25,6 +26,7 @@ static const struct rule_words rules[RULES] = {
     {"one-fill", "S35", "a FILL needs the current ticket, and ends it"},
     {"commit-first", "S35", "a FILL follows the commit"},
     {"same-ceiling", "S35", "unused values return only to a row that nothing else has drawn from"},
+    {"discard", "S35", "a claim discards the values of a group that is not recorded"},
 };
 
 enum violation { NONE, REPEATED, SKIPPED, STUCK };
@@ -34,11 +36,11 @@ static const char *const violations[] = {"none", "a value is handed out twice",
 enum phase { IDLE, HAS_TICKET, FILLING };
 
 struct delegate {
-    uint8_t has_state, last, ceiling, ticket;
+    uint8_t has_state, is_usable, last, ceiling, ticket;
 };
 
 struct borrower {
-    uint8_t phase, group, ticket, base, continues;
+    uint8_t phase, group, ticket, base;
     uint8_t is_outdated; /* setval has recalled its ticket. */
 };
 
@@ -62,7 +64,7 @@ static void hand_out(struct state *s, uint8_t value)
 static uint8_t recall(const bool *on, struct state *s)
 {
     struct delegate was = s->delegates[s->record - 1];
-    s->delegates[s->record - 1] = (struct delegate){0};
+    s->delegates[s->record - 1].is_usable = s->delegates[s->record - 1].ticket = 0;
     return was.has_state && (was.ceiling == s->row || !on[SAME_CEILING]) ? was.last : s->row;
 }
 
@@ -70,7 +72,7 @@ static void move_delegate(const struct state *s, uint8_t group, struct taker *ta
 {
     const struct delegate *d = &s->delegates[group];
     struct state next = *s;
-    if (d->last < d->ceiling) {
+    if (d->is_usable && d->last < d->ceiling) {
         hand_out(&next, ++next.delegates[group].last);
         taker_step(taker, &next, "a caller takes a value from a delegate");
     }
@@ -91,14 +93,17 @@ static void move_delegate(const struct state *s, uint8_t group, struct taker *ta
 static void advance_row(const bool *on, struct state next, int index, struct taker *taker)
 {
     struct borrower *b = &next.borrowers[index];
-    b->continues = next.record == b->group + 1;
-    b->base = next.record && !b->continues && on[RECALL_FOR_MOVE] ? recall(on, &next) : next.row;
+    struct delegate *d = &next.delegates[b->group];
+    bool continues = next.record == b->group + 1;
+    b->base = next.record && !continues && on[RECALL_FOR_MOVE] ? recall(on, &next) : next.row;
     b->phase = FILLING;
+    if (!continues && on[DISCARD] && (d->ticket == b->ticket || !on[CLAIM]))
+        *d = (struct delegate){.ticket = d->ticket};
     struct state aborted = next;
     if (on[COMMIT_FIRST])
         aborted.borrowers[index] = (struct borrower){0};
     taker_step(taker, &aborted, "a borrower aborts");
-    if ((on[CLAIM] && next.delegates[b->group].ticket != b->ticket) || b->base + RANGE > LAST_MAX)
+    if ((on[CLAIM] && d->ticket != b->ticket) || b->base + RANGE > LAST_MAX)
         return;
     next.row = b->base + RANGE;
     next.record = b->group + 1;
@@ -117,9 +122,10 @@ static void deliver_fill(const bool *on, const struct state *s, int index, struc
     struct delegate *d = &next.delegates[b->group];
     if (on[ONE_FILL] && d->ticket != b->ticket)
         return;
-    if (!d->has_state || !b->continues || d->ceiling != b->base)
+    if (!d->has_state || d->ceiling != b->base)
         d->last = b->base;
-    *d = (struct delegate){.has_state = true, .last = d->last, .ceiling = b->base + RANGE};
+    *d = (struct delegate){
+        .has_state = true, .is_usable = true, .last = d->last, .ceiling = b->base + RANGE};
     taker_step(taker, &next, "a FILL arrives");
 }
 
@@ -164,8 +170,7 @@ static bool is_at_rest(const void *model, const void *state)
 
 static struct world world_at(int i)
 {
-    return (struct world){"move", "a sequence is used and reset while it moves", true, true,
-                          125448};
+    return (struct world){"move", "a sequence is used and reset while it moves", true, true, 0};
 }
 
 static const struct planted planted[] = {{"move", {"recall-for-setval"}, REPEATED},
@@ -173,6 +178,7 @@ static const struct planted planted[] = {{"move", {"recall-for-setval"}, REPEATE
                                          {"move", {"claim"}, SKIPPED},
                                          {"move", {"one-fill"}, REPEATED},
                                          {"move", {"commit-first"}, REPEATED},
-                                         {"move", {"same-ceiling"}, REPEATED}};
+                                         {"move", {"same-ceiling"}, REPEATED},
+                                         {"move", {"discard"}, REPEATED}};
 
 const struct protocol protocol = PROTOCOL("delegate_explorer", 1, NULL, NULL);

@@ -4,9 +4,9 @@
 #include "planner/catalog/not_null.h"
 #include "server/schema/common/ddl_batch.h"
 #include "server/schema/common/ddl_complete.h"
+#include "server/schema/common/ddl_shared_sequence.h"
 #include "server/schema/partition/ddl_inherit.h"
 #include "server/schema/rows/ddl_proof.h"
-#include "server/schema/common/ddl_shared_sequence.h"
 
 /* ---- checks for becoming a partition ---- */
 

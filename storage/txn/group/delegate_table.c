@@ -13,6 +13,8 @@
 #define TICKET_LIFE_NS (5 * SECOND_NS)
 /* After an attempt that has brought no values, the next one in the background waits this long. */
 #define PAUSE_NS SECOND_NS
+/* Recalled values are kept this long, in case the transaction that has recalled them aborts. */
+#define RECALLED_LIFE_NS (600 * SECOND_NS)
 
 enum { GROWTH_MAX = 1024 };
 
@@ -21,11 +23,11 @@ struct delegate {
     struct kv_counter_state state, ceiling;
     uint64_t left; /* The number of values after `state`, up to the ceiling. */
     uint64_t tag;
-    bool is_usable;    /* A FILL has arrived since the tag changed. */
+    bool is_usable;    /* A FILL has arrived since the last recall or change of the tag. */
     bool has_state;    /* A FILL has arrived at all. */
     uint32_t growth;   /* The multiple of sequence_delegate_values that is borrowed next. */
     uint64_t borrowed; /* The number of values of the last FILL. */
-    uint64_t filled_at_ns;
+    uint64_t filled_at_ns, recalled_at_ns;
     uint64_t ticket; /* It is 0 if no caller is borrowing values. */
     node_id borrower;
     bool is_claimed;
@@ -35,6 +37,7 @@ struct delegate {
 struct delegate_table {
     struct intmap sequences;
     uint64_t last_ticket;
+    uint64_t swept_at_ns;
 };
 
 struct delegate_table *delegate_table_create(uint64_t term)
@@ -63,6 +66,12 @@ static void end_ticket(struct delegate *d, uint64_t pause_until_ns)
     d->until_ns = pause_until_ns;
 }
 
+static bool is_at_limit(const struct delegate *d)
+{
+    int128 next = (int128)d->ceiling.last + d->options.increment;
+    return next < d->options.min || next > d->options.max;
+}
+
 static struct kv_delegate_answer take(struct delegate_table *table, struct delegate *d,
                                       const struct kv_delegate_request *request, node_id sender,
                                       uint64_t now_ns)
@@ -72,7 +81,7 @@ static struct kv_delegate_answer take(struct delegate_table *table, struct deleg
         return answer;
     d->is_usable &= d->tag == request->tag;
     d->tag = request->tag;
-    if (d->is_usable && d->left) {
+    if (d->is_usable && d->left && (d->left >= request->count || is_at_limit(d))) {
         uint64_t count = request->count < d->left ? request->count : d->left;
         answer.range = kv_counter_advance(&d->options, &d->state, count);
         d->left = answer.range.count ? d->left - answer.range.count : 0;
@@ -98,7 +107,7 @@ static bool is_same_state(struct kv_counter_state a, struct kv_counter_state b)
 static void fill(struct delegate *d, const struct kv_delegate_request *request, uint64_t now_ns)
 {
     /* If others have used the row meanwhile, the old values would come out of order. */
-    if (!d->has_state || !request->continues || !is_same_state(d->ceiling, request->base)) {
+    if (!d->has_state || !is_same_state(d->ceiling, request->base)) {
         d->state = request->base;
         d->left = 0;
     }
@@ -122,6 +131,8 @@ serve_borrower(struct delegate *d, const struct kv_delegate_request *request, ui
     struct kv_delegate_answer answer = {.outcome = KV_DELEGATE_DONE};
     if (request->kind == KV_DELEGATE_CLAIM) {
         d->is_claimed = true;
+        d->has_state &= request->continues;
+        d->is_usable &= request->continues;
         d->until_ns = now_ns + TICKET_LIFE_NS;
         answer.range.count = d->growth * (uint64_t)OPTIMIZATION(sequence_delegate_values);
     } else if (request->kind == KV_DELEGATE_FILL) {
@@ -133,8 +144,21 @@ serve_borrower(struct delegate *d, const struct kv_delegate_request *request, ui
     return answer;
 }
 
+/* Forgets the sequences that were recalled long ago, as dropped ones are. */
+static void sweep(struct delegate_table *table, uint64_t now_ns)
+{
+    if (now_ns - table->swept_at_ns < RECALLED_LIFE_NS)
+        return;
+    table->swept_at_ns = now_ns;
+    for (size_t i = 0; i < table->sequences.entry_count; i++) {
+        struct delegate *d = table->sequences.entries[i].value;
+        if (d && !d->is_usable && !d->ticket && now_ns - d->recalled_at_ns >= RECALLED_LIFE_NS)
+            free(intmap_remove(&table->sequences, table->sequences.entries[i].key));
+    }
+}
+
 static struct kv_delegate_answer report(struct delegate_table *table, struct delegate *d,
-                                        const struct kv_delegate_request *request)
+                                        const struct kv_delegate_request *request, uint64_t now_ns)
 {
     if (d->is_claimed)
         return (struct kv_delegate_answer){.outcome = KV_DELEGATE_WAIT};
@@ -143,8 +167,10 @@ static struct kv_delegate_answer report(struct delegate_table *table, struct del
                                         .state = d->state,
                                         .ceiling = d->ceiling};
     if (request->kind == KV_DELEGATE_RECALL) {
-        intmap_remove(&table->sequences, request->sequence);
-        free(d);
+        end_ticket(d, 0);
+        d->is_usable = false;
+        d->recalled_at_ns = now_ns;
+        sweep(table, now_ns);
     }
     return answer;
 }
@@ -167,7 +193,7 @@ struct kv_delegate_answer delegate_table_serve(struct delegate_table *table,
     if (request->kind == KV_DELEGATE_TAKE)
         return take(table, d, request, sender, now_ns);
     if (request->kind == KV_DELEGATE_PEEK || request->kind == KV_DELEGATE_RECALL)
-        return report(table, d, request);
+        return report(table, d, request, now_ns);
     return d->ticket && d->ticket == request->ticket ? serve_borrower(d, request, now_ns) : none;
 }
 
