@@ -307,16 +307,19 @@ static int session_call(struct host_answer *a, enum host_func func, struct err *
         answer_int(a, s->pid);
         return 0;
     case HOST_PG_POSTMASTER_START_TIME:
-        answer_int(a, (int64_t)(s->node->boot_us - SQL_EPOCH_US));
+        answer_int(a, (int64_t)(session_origin_node(s).boot_us - SQL_EPOCH_US));
         return 0;
     case HOST_PG_CONF_LOAD_TIME:
-        answer_int(a, (int64_t)(atomic_load(&s->node->loaded_us) - SQL_EPOCH_US));
+        answer_int(a, (int64_t)(session_origin_node(s).loaded_us - SQL_EPOCH_US));
         return 0;
     case HOST_PG_CONTROL_SYSTEM:
         answer_control_system(a, s->node);
         return 0;
     case HOST_PG_RELOAD_CONF:
-        atomic_store(&s->node->reload_asked, true);
+        if (session_handoff(s))
+            session_handoff(s)->asks_reload = true;
+        else
+            atomic_store(&s->node->reload_asked, true);
         answer_bool(a, true);
         return 0;
     case HOST_PG_IS_IN_RECOVERY:
@@ -330,11 +333,11 @@ static int session_call(struct host_answer *a, enum host_func func, struct err *
         return 0;
     case HOST_INET_SERVER_PORT:
     case HOST_INET_CLIENT_PORT:
-        answer_port(a, func == HOST_INET_SERVER_PORT ? s->node->sql_address : s->client_address);
+        answer_port(a, func == HOST_INET_SERVER_PORT ? host_server_address(s) : s->client_address);
         return 0;
     case HOST_INET_SERVER_ADDR:
     case HOST_INET_CLIENT_ADDR:
-        answer_address(a, func == HOST_INET_SERVER_ADDR ? s->node->sql_address : s->client_address);
+        answer_address(a, func == HOST_INET_SERVER_ADDR ? host_server_address(s) : s->client_address);
         return 0;
     case HOST_PG_MY_TEMP_SCHEMA:
         answer_int(a, a->view->temp_oid);
@@ -486,7 +489,9 @@ static int dump_call(struct task *task, struct host_answer *a, enum host_func fu
     if (func == HOST_PG_LOGICAL_EMIT_MESSAGE_TEXT || func == HOST_PG_LOGICAL_EMIT_MESSAGE_BYTEA)
         return host_publication_emit_message(task, a, err);
     if (func >= HOST_SLOT_DROP && func <= HOST_SLOT_RESET_STATISTICS)
-        return a->host->session->node->replication->call(a, func, err);
+        return session_announce_effect(task, a->host->session, err)
+                   ? err->code
+                   : a->host->session->node->replication->call(a, func, err);
     if (func >= HOST_PG_CURRENT_WAL_LSN && func <= HOST_PG_CURRENT_WAL_FLUSH_LSN)
         return host_server_call(a, func, err);
     if (func == HOST_PG_GET_SEQUENCE_DATA)
@@ -558,7 +563,9 @@ static int wait_call(struct task *task, struct expr_host *host, enum host_func f
     case HOST_LO_CREAT ... HOST_LO_PUT:
         return s->above->large_call(task, s, func, args, arena, out, err);
     case HOST_JOB_RESULT ... HOST_JOB_END:
-        return job_sql_call(task, s, func, args, arena, out, err);
+        return session_announce_effect(task, s, err)
+                   ? err->code
+                   : job_sql_call(task, s, func, args, arena, out, err);
     case HOST_PG_EXTENSION_CONFIG_DUMP ... HOST_UNINSTALL_EXTENSION:
         answer_text(&a, ""); /* void */
         return s->above->extension_call(task, s, func, args, err);

@@ -24,6 +24,8 @@ struct session_host {
 /* Cheap: it runs for every statement. view and read outlive the host. */
 void session_host_init(struct session_host *h, struct session *s, const struct catalog_view *view,
                        int64_t statement_us);
+/* Returns where the session keeps the time of its last uuidv7(). */
+int64_t *host_uuid_ticks(struct session *s);
 /* Adopts the session's current time zone and output formats. */
 void session_host_refresh(struct session_host *h);
 /* Makes `view` print definitions for the session's client, in PostgreSQL's canonical form. */

@@ -1,7 +1,7 @@
 /* host_forward.c: lists the built-in functions that a proxy session can answer. */
 #include "server/builtin/host_forward.h"
 
-#include "server/session/session_forward.h"
+#include "base/mem.h"
 
 /* The cached values of a sequence belong to the session that has drawn them. */
 static bool is_cached_sequence(const struct host_answer *a)
@@ -45,4 +45,16 @@ int host_check_forwarding(const struct host_answer *a, enum host_func func, stru
 {
     const struct session *s = a->host->session;
     return s->forward && !works_in_proxy(a, func) ? session_require_origin(s, err) : 0;
+}
+
+const char *host_server_address(const struct session *s)
+{
+    return session_handoff(s) ? session_handoff(s)->node.sql_address : s->node->sql_address;
+}
+
+int64_t *host_uuid_ticks(struct session *s)
+{
+    if (!s->builtins)
+        s->builtins = mem_zalloc(1, sizeof *s->builtins);
+    return &s->builtins->last_uuid_ticks;
 }

@@ -3,9 +3,12 @@
 #define CAIRN_SERVER_BUILTIN_HOST_FORWARD_H
 
 #include "server/builtin/host_int.h"
+#include "server/session/session_forward.h"
 
 /* Calls session_require_origin unless the function gives the same result in a proxy session. */
 int host_check_forwarding(const struct host_answer *a, enum host_func func,
                           struct err *err) MUST_CHECK;
+/* Returns the SQL address of the node to which the session's client is connected. */
+const char *host_server_address(const struct session *s);
 
 #endif

@@ -310,6 +310,7 @@ static int open_rpc(struct task *task, struct node *node, struct err *err)
     learned_sync_serve(&node->sql);
     reset_serve(&node->sql);
     forward_serve(&node->sql);
+    pgwire_serve_handoffs(&node->sql);
     role_call_serve(&node->sql);
     first_start_serve(node);
     session_txids_open(&node->sql);

@@ -31,6 +31,8 @@ struct sock;
 
 /* Serves the connection; owns the socket. On its core. */
 void pgwire_accept(struct core *core, struct sql_node *node, struct sock *take_sock);
+/* Lets other nodes hand sessions to this one (handoff_int.h). Call it before rpc_listen. */
+void pgwire_serve_handoffs(struct sql_node *node);
 /* Asks every connection of the running core to end; true when none is left. One that is at work
  * has a moment to end its transaction: call again. */
 bool pgwire_stop_core(struct core *core);

@@ -13,6 +13,7 @@
 #include "server/lock/object_lock.h"
 #include "server/sequence/sequence_delegate.h"
 #include "server/sequence/sequence_lease.h"
+#include "storage/tablet/store.h"
 
 /* ---- what a session remembers ---- */
 
@@ -30,6 +31,7 @@ struct seq_memory {
     bool is_cached;
     hlc_time cached_version;
     uint64_t cached_catalog_read;
+    hlc_time cached_at; /* The node's clock before the values were drawn. */
     uint64_t statement_us; /* of the client's statement that drew last, */
     uint32_t n_draws;      /* and how often it has */
     uint64_t adopted_us;   /* The last statement that took `last` from a worker. */
@@ -369,6 +371,7 @@ static int draw(struct task *task, struct session *s, const struct catalog_view 
         m->is_cached = may_cache;
         m->cached_version = now->version;
         m->cached_catalog_read = catalog_read;
+        m->cached_at = may_cache ? hlc_now(store_hlc(s->node->store)) : 0;
         rc = draw_from(task, s, view, now, changer, n, m, err);
     }
     cat_object_unref(now);
@@ -446,6 +449,43 @@ void sequence_currvals_take(struct session *s, struct buf_reader *in)
     uint32_t last_oid = buf_take_le32(in);
     if (find_memory(s, last_oid))
         ((struct session_sequences *)s->sequences)->last_oid = last_oid;
+}
+
+void sequence_session_put(struct session *s, bool gives_cache, struct buf *out)
+{
+    uint64_t catalog_read = node_catalog_read_at(s->node->catalog);
+    sequence_currvals_put(s, out);
+    for (struct seq_memory *m = s->sequences ? s->sequences->first : NULL; m; m = m->next) {
+        if (!gives_cache || !m->is_cached || !m->n_ahead || m->cached_catalog_read != catalog_read)
+            continue;
+        buf_put_le32(out, m->oid);
+        buf_put_le64(out, (uint64_t)m->ahead);
+        buf_put_le64(out, m->n_ahead);
+        buf_put_le64(out, (uint64_t)m->increment);
+        buf_put_le64(out, m->cached_version);
+        buf_put_le64(out, m->cached_at);
+        m->n_ahead = 0;
+    }
+    buf_put_le32(out, 0);
+}
+
+void sequence_session_take(struct session *s, struct buf_reader *in)
+{
+    uint64_t catalog_read = node_catalog_read_at(s->node->catalog);
+    sequence_discard(s);
+    sequence_currvals_take(s, in);
+    for (uint32_t oid; (oid = buf_take_le32(in));) {
+        struct seq_memory *m = need_memory(s, oid);
+        m->is_cached = true;
+        m->ahead = (int64_t)buf_take_le64(in);
+        m->n_ahead = buf_take_le64(in);
+        m->increment = (int64_t)buf_take_le64(in);
+        m->cached_version = buf_take_le64(in);
+        m->cached_at = buf_take_le64(in);
+        m->cached_catalog_read = catalog_read;
+        if (catalog_read > m->cached_at) /* This node's reload may hide a RESTART. */
+            m->n_ahead = 0;
+    }
 }
 
 void sequence_currvals_adopt(struct session *s, const struct session *worker)

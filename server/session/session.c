@@ -274,7 +274,7 @@ static void log_if_slow(const struct session *s, uint64_t us)
 void session_activity_end(struct session *s)
 {
     transaction_timeout_update(s);
-    uint64_t now_us = env_wall_us(s->node->env);
+    uint64_t now_us = session_wall_us(s);
     session_admission_end(s, now_us - s->statement_us);
     s->deadline = 0;
     if (s->task) {

@@ -38,6 +38,7 @@ struct forward_core *forward_core_create(void)
 {
     struct forward_core *core = mem_zalloc(1, sizeof *core);
     intmap_init(&core->hints);
+    handoff_core_init(&core->handoff);
     forward_channels_init(core);
     list_init(&core->proxies);
     list_init(&core->closed_proxies);
@@ -61,6 +62,7 @@ void forward_core_destroy(struct forward_core *core)
 {
     forget_hints(core);
     intmap_done(&core->hints);
+    handoff_core_done(&core->handoff);
     forward_proxies_trim(core, 0);
     buf_done(&core->retired_slots);
     free(core);
@@ -68,15 +70,13 @@ void forward_core_destroy(struct forward_core *core)
 
 /* ---- hints ---- */
 
-/* Hashes the text without its numbers and quoted strings. Two different statements may get the same
- * key, because a hint affects only where a statement is tried first. */
-static uint64_t hint_key(const struct session *s, const struct forward_run *run)
+uint64_t forward_hash_text(const struct session *s, const char *text, size_t len)
 {
     const uint64_t prime = UINT64_C(0x100000001b3);
     uint64_t hash = ((uint64_t)s->db_oid << 32 | s->role_oid) * prime;
     bool in_string = false, in_name = false;
-    for (size_t i = 0; i < run->len; i++) {
-        unsigned char c = (unsigned char)run->text[i];
+    for (size_t i = 0; i < len; i++) {
+        unsigned char c = (unsigned char)text[i];
         in_string ^= c == '\'';
         in_name = isalpha(c) || c == '_' || (in_name && isdigit(c));
         if (!in_string && (in_name || !(isdigit(c) || c == '-' || c == '.' || c == '\'')))
@@ -108,7 +108,7 @@ static struct forward_hint *need_hint(struct session *s, uint64_t key)
     return hint;
 }
 
-static node_id leader_of(const struct session *s, uint32_t group)
+node_id forward_leader_of(const struct session *s, uint32_t group)
 {
     struct store_route route;
     return store_route(s->node->store, group, &route) ? route.leader_node : 0;
@@ -116,9 +116,9 @@ static node_id leader_of(const struct session *s, uint32_t group)
 
 static bool has_one_remote_leader(const struct session *s, const struct kv_usage *usage)
 {
-    node_id leader = usage->n_groups ? leader_of(s, usage->groups[0]) : 0;
+    node_id leader = usage->n_groups ? forward_leader_of(s, usage->groups[0]) : 0;
     for (uint32_t i = 1; i < usage->n_groups; i++)
-        if (leader_of(s, usage->groups[i]) != leader)
+        if (forward_leader_of(s, usage->groups[i]) != leader)
             return false;
     return leader && leader != kv_self(s->node->kv);
 }
@@ -139,7 +139,7 @@ static void learn_from_local_run(struct session *s, const struct forward_run *ru
     if (!needs_origin && (trips < OPTIMIZATION(run_at_leader_round_trips) ||
                           !has_one_remote_leader(s, &state->usage)))
         return;
-    struct forward_hint *hint = need_hint(s, hint_key(s, run));
+    struct forward_hint *hint = need_hint(s, forward_hash_text(s, run->text, run->len));
     hint->needs_origin |= needs_origin;
     hint->group = state->usage.groups[0];
     hint->round_trips = trips;
@@ -194,7 +194,7 @@ static bool is_portal_portable(const struct session *s, const struct portal *p)
            (!pr->settings || pr->settings->plan_hash == s->settings->plan_hash);
 }
 
-static bool accepts_statements(const struct session *s, node_id leader)
+bool forward_accepts_statements(const struct session *s, node_id leader)
 {
     struct sql_node *node = s->node;
     node_id self = kv_self(node->kv);
@@ -205,8 +205,7 @@ static bool accepts_statements(const struct session *s, node_id leader)
            rpc_version_of(node->rpc, leader).build == rpc_version_of(node->rpc, self).build;
 }
 
-/* The leader does not count a proxy's requests, so that leaders still follow their clients. */
-static void count_requests(struct session *s, const struct kv_usage *usage)
+void forward_count_requests(struct session *s, const struct kv_usage *usage)
 {
     for (uint32_t i = 0; i < usage->n_groups; i++)
         for (uint32_t n = 0; n < usage->requests[i] && n < REQUESTS_MAX; n++)
@@ -217,12 +216,15 @@ static bool run_at_leader(struct task *task, struct session *s, const struct for
                           struct err *err)
 {
     struct forward_core *core = s->sql_core->forward;
-    uint64_t key = hint_key(s, run);
+    uint64_t key = forward_hash_text(s, run->text, run->len);
     const struct forward_hint *hint = find_hint(s, key);
     if (!hint || hint->runs_left || hint->needs_origin)
         return false;
-    node_id leader = leader_of(s, hint->group);
-    if (!accepts_statements(s, leader) || (run->portal && !is_portal_portable(s, run->portal)))
+    node_id leader = forward_leader_of(s, hint->group);
+    if (!forward_accepts_statements(s, leader) || (run->portal && !is_portal_portable(s, run->portal)))
+        return false;
+    /* The same text may have used another region's partition before. */
+    if (handoff_is_out_of_region(s, leader))
         return false;
     /* Only the origin knows the last name of a dropped role, which SHOW and the logs print. */
     if (!role_name(&s->view, s->role_oid) || !role_name(&s->view, s->session_role_oid))
@@ -241,7 +243,7 @@ static bool run_at_leader(struct task *task, struct session *s, const struct for
         core->declined_until[leader] = s->core->now + FORWARD_SECOND;
     if (answer.done.status != FORWARD_COMMITTED && answer.done.status != FORWARD_FAILED)
         return false;
-    count_requests(s, &answer.usage);
+    forward_count_requests(s, &answer.usage);
     metric_add(s->core->metrics, METRIC_sql_statements_forwarded, 1);
     return true;
 }
@@ -307,9 +309,20 @@ int forward_note_command(struct session *s, const struct ast_node *node, struct 
     return session_require_origin(s, err);
 }
 
+int forward_commit_last(struct task *task, struct session *s, const char *tag, struct err *err)
+{
+    struct session_handoff *handoff = session_handoff(s);
+    if (!handoff)
+        return txn_commit(task, s, err);
+    handoff->last_tag = tag;
+    int rc = txn_commit(task, s, err);
+    handoff->last_tag = NULL;
+    return rc;
+}
+
 int forward_before_commit(struct task *task, struct session *s, struct err *err)
 {
-    if (s->txn.kv && !s->forward->is_excluded)
+    if (s->txn.kv && (!s->forward->is_excluded || session_handoff(s)))
         kv_txn_usage(s->txn.kv, &s->forward->usage);
     return session_is_proxy(s) ? forward_proxy_before_commit(task, s, err) : 0;
 }

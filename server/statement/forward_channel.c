@@ -144,8 +144,9 @@ static void release_channel(struct exchange *x)
 
 /* Returns the commit timestamp of the last DDL that this node was told of, or 0 if it has read the
  * whole catalog since then. */
-static hlc_time last_announced_change(struct node_catalog *nc)
+hlc_time forward_catalog_version(struct sql_node *node)
 {
+    struct node_catalog *nc = node->catalog;
     lock_take(&nc->lock);
     hlc_time version = catalog_version(nc->current);
     version = version > nc->read_ts ? version : 0;
@@ -171,7 +172,7 @@ static int send_request(struct exchange *x, const struct forward_run *run, uint3
     struct buf msg = {0};
     memset(&head, 0, sizeof head);
     head.clock = hlc_now(store_hlc(s->node->store));
-    head.catalog_version = last_announced_change(s->node->catalog);
+    head.catalog_version = forward_catalog_version(s->node);
     head.wall_us = env_wall_us(s->node->env);
     head.transaction_start_us = s->txn.start_us;
     head.pid = s->pid;

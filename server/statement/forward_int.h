@@ -3,6 +3,7 @@
 #define CAIRN_SERVER_STATEMENT_FORWARD_INT_H
 
 #include "server/statement/forward_wire.h"
+#include "server/statement/handoff.h"
 #include "storage/tablet/node_set.h"
 
 #define FORWARD_SECOND UINT64_C(1000000000)
@@ -10,7 +11,24 @@
 #define FORWARD_CHANNEL_IDLE_NS (30 * FORWARD_SECOND)
 #define FORWARD_PROXY_IDLE_NS (45 * FORWARD_SECOND)
 
+/* What a core knows for the decisions of handoff_choice.c. */
+struct handoff_core {
+    struct intmap hints;     /* Maps the hash of a statement to its struct handoff_hint. */
+    struct intmap databases; /* Maps the OID of a database to its struct group_list. */
+    uint64_t catalog_number; /* Both maps are valid for this version of the node's catalog. */
+    mono_ns checked_until;   /* has_distant_node is computed again after this time. */
+    bool has_distant_node;
+    uint32_t proxy_count;
+};
+void handoff_core_init(struct handoff_core *core);
+void handoff_core_done(struct handoff_core *core);
+/* Returns true if `node` is in another region, and this node's region leads a table of the
+ * session's database. */
+bool handoff_is_out_of_region(const struct session *s, node_id node);
+
 struct forward_core {
+    struct handoff_core handoff;
+
     /* The state of this core as an origin. */
     struct intmap hints;      /* Maps the hash of a statement to its struct forward_hint. */
     uint64_t catalog_number;  /* The hints are valid for this version of the node's catalog. */
@@ -29,6 +47,16 @@ struct forward_core {
     uint64_t sampled_busy_ns;
     bool is_saturated;
 };
+
+/* Hashes the text without its numbers and quoted strings. Two different statements may get the same
+ * key, because a hint affects only where a statement is tried first. */
+uint64_t forward_hash_text(const struct session *s, const char *text, size_t len);
+/* Returns the node that leads the group, or 0 if it is unknown. */
+node_id forward_leader_of(const struct session *s, uint32_t group);
+/* Returns true if `leader` is another node, which can and will run a proxy. */
+bool forward_accepts_statements(const struct session *s, node_id leader);
+/* The leader does not count a proxy's requests, so that leaders still follow their clients. */
+void forward_count_requests(struct session *s, const struct kv_usage *usage);
 
 /* What the origin learns from a statement that it has sent to a proxy. */
 struct forward_answer {

@@ -22,8 +22,6 @@
 #include "types/type/collator.h"
 
 enum { PROXIES_MAX = 256, CLOSED_PROXIES_MAX = 64, RETIRED_SLOTS_MAX = 4096 };
-/* A ticket expires long before the record of its abort does (transactions.md, X5). */
-#define TICKET_LIFE_NS (120 * FORWARD_SECOND)
 /* The slot of a closed proxy is not reused while its origin may still look up an outcome. */
 #define SLOT_REST_NS (120 * FORWARD_SECOND)
 #define LOAD_SAMPLE_NS (FORWARD_SECOND / 4)
@@ -174,7 +172,7 @@ static void issue_ticket(struct proxy *p, struct kv_txn_id txn)
 static bool is_ticket_valid(const struct proxy *p, const struct kv_commit_ticket *wanted)
 {
     static const struct kv_commit_ticket none;
-    bool is_fresh = env_mono_ns(p->node->env) - p->ticket_issued_ns < TICKET_LIFE_NS;
+    bool is_fresh = env_mono_ns(p->node->env) - p->ticket_issued_ns < FORWARD_TICKET_LIFE_NS;
     return kv_ticket_covers(p->node->kv, p->origin_has_ticket && is_fresh ? &p->ticket : &none,
                             wanted);
 }
@@ -241,7 +239,7 @@ static bool is_saturated(struct proxy *p, const struct core *core)
     return fc->is_saturated && !OPTIMIZATION_IS_FORCED(run_at_leader);
 }
 
-static bool has_catalog(struct sql_node *node, hlc_time version)
+bool forward_has_catalog(struct sql_node *node, hlc_time version)
 {
     uint64_t number;
     struct catalog *catalog = node_catalog_get(node->catalog, &number);
@@ -346,7 +344,7 @@ static uint8_t run_request(struct task *task, struct proxy *p)
     const uint8_t *bytes = buf_take_sized(&in, &len);
     if (p->is_closing || in.bad || is_saturated(p, task->core))
         return FORWARD_DECLINED;
-    if (!has_catalog(p->node, head.catalog_version))
+    if (!forward_has_catalog(p->node, head.catalog_version))
         return FORWARD_RETURNED;
     arena_init(&arena, &s->account);
     const char *text = arena_strndup(&arena, (const char *)bytes, len);
@@ -473,27 +471,24 @@ static void receive_messages(struct task *task, struct proxy *p)
         task_join(task, p->worker);
 }
 
-static uint64_t take_slot(struct proxy *p, mono_ns now)
+uint64_t forward_slot_take(struct sql_core *core, mono_ns now)
 {
-    struct buf *retired = &p->core->retired_slots;
+    struct buf *retired = &core->forward->retired_slots;
     struct retired_slot oldest = {.since = now};
     if (retired->len)
         memcpy(&oldest, retired->data, sizeof oldest);
-    if (now - oldest.since < SLOT_REST_NS)
-        return kv_slot_reserve(p->node->kv);
-    buf_consume(retired, sizeof oldest);
-    return oldest.slot;
+    if (now - oldest.since >= SLOT_REST_NS) {
+        buf_consume(retired, sizeof oldest);
+        return oldest.slot;
+    }
+    bool has_room = retired->len < RETIRED_SLOTS_MAX * sizeof oldest;
+    return has_room ? kv_slot_reserve(core->node->kv) : 0;
 }
 
-static bool has_room(const struct forward_core *core, mono_ns now)
+void forward_slot_retire(struct sql_core *core, uint64_t slot, mono_ns now)
 {
-    struct retired_slot oldest;
-    if (core->n_proxies >= PROXIES_MAX)
-        return false;
-    if (core->retired_slots.len < RETIRED_SLOTS_MAX * sizeof oldest)
-        return true;
-    memcpy(&oldest, core->retired_slots.data, sizeof oldest);
-    return now - oldest.since >= SLOT_REST_NS;
+    struct retired_slot retired = {slot, now};
+    buf_put(&core->forward->retired_slots, &retired, sizeof retired);
 }
 
 static int open_session(struct task *task, struct proxy *p, const struct forward_login *login,
@@ -521,14 +516,11 @@ static int open_session(struct task *task, struct proxy *p, const struct forward
 
 static void run_proxy(struct task *task, struct proxy *p)
 {
-    p->ticket.slot = take_slot(p, task->core->now);
     issue_ticket(p, kv_txn_reserve_id(p->node->kv));
     list_push_back(&p->core->proxies, &p->link);
     p->core->n_proxies++;
     receive_messages(task, p);
     p->core->n_proxies--;
-    struct retired_slot retired = {p->ticket.slot, task->core->now};
-    buf_put(&p->core->retired_slots, &retired, sizeof retired);
     atomic_fetch_add(&p->node->n_sessions, 1);
     session_destroy(task, p->s);
     list_remove(&p->link);
@@ -555,7 +547,9 @@ static int serve_stream(struct task *task, void *ctx, const struct rpc_in *in,
     struct forward_login login;
     if (in->msg_len != sizeof login)
         return err_set(err, ERR_PROTOCOL_VIOLATION, "malformed request for a proxy session");
-    if (!atomic_load(&node->accepting) || !has_room(core, task->core->now))
+    bool has_room = atomic_load(&node->accepting) && core->n_proxies < PROXIES_MAX;
+    uint64_t slot = has_room ? forward_slot_take(sql_core_of(task->core), task->core->now) : 0;
+    if (!slot)
         return err_set(err, ERR_CANNOT_CONNECT_NOW, "this node accepts no more proxy sessions");
     memcpy(&login, in->msg, sizeof login);
     struct proxy *p = mem_zalloc(1, sizeof *p);
@@ -565,11 +559,13 @@ static int serve_stream(struct task *task, void *ctx, const struct rpc_in *in,
     p->node = node;
     p->core = core;
     p->stream = stream;
+    p->ticket.slot = slot;
     p->receiver = task;
     p->idle_since = task->core->now;
     int rc = open_session(task, p, &login, err);
     if (!rc)
         run_proxy(task, p);
+    forward_slot_retire(sql_core_of(task->core), p->ticket.slot, task->core->now);
     buf_done(&p->request);
     if (!p->committing.number) {
         free_proxy(p);

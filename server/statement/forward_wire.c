@@ -77,7 +77,7 @@ void forward_take_error(struct buf_reader *in, struct err *err)
 
 /* ---- parameters and columns ---- */
 
-static void put_shape(struct buf *out, const struct result_shape *shape)
+void forward_put_shape(struct buf *out, const struct result_shape *shape)
 {
     buf_put_u8(out, shape->has_rows);
     buf_put_le32(out, shape->n);
@@ -91,7 +91,7 @@ static void put_shape(struct buf *out, const struct result_shape *shape)
     }
 }
 
-static void take_shape(struct buf_reader *in, struct arena *arena, struct result_shape *shape)
+void forward_take_shape(struct buf_reader *in, struct arena *arena, struct result_shape *shape)
 {
     shape->has_rows = buf_take_u8(in);
     shape->n = take_count(in);
@@ -137,7 +137,7 @@ void forward_put_binding(struct buf *out, const struct portal *p)
         buf_put_le32(out, p->prepared->types[i]);
         put_datum(out, &p->params[i]);
     }
-    put_shape(out, &p->shape);
+    forward_put_shape(out, &p->shape);
 }
 
 void forward_take_binding(struct buf_reader *in, struct arena *arena, struct forward_binding *out)
@@ -149,7 +149,7 @@ void forward_take_binding(struct buf_reader *in, struct arena *arena, struct for
         out->types[i] = buf_take_le32(in);
         take_datum(in, &out->values[i]);
     }
-    take_shape(in, arena, &out->shape);
+    forward_take_shape(in, arena, &out->shape);
 }
 
 /* ---- output ---- */
@@ -157,7 +157,7 @@ void forward_take_binding(struct buf_reader *in, struct arena *arena, struct for
 void forward_put_description(struct buf *out, const struct result_shape *shape)
 {
     buf_put_u8(out, RECORD_DESCRIPTION);
-    put_shape(out, shape);
+    forward_put_shape(out, shape);
 }
 
 void forward_put_notice(struct buf *out, const struct err *notice, const char *severity)
@@ -229,7 +229,7 @@ static void send_description(struct session *s, struct buf_reader *in)
     struct arena arena;
     struct result_shape shape;
     arena_init(&arena, &s->account);
-    take_shape(in, &arena, &shape);
+    forward_take_shape(in, &arena, &shape);
     if (!in->bad)
         s->client->ops->describe(s->client, &shape);
     arena_done(&arena);

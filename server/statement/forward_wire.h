@@ -76,6 +76,9 @@ void forward_take(struct buf_reader *in, void *out, size_t size);
 void forward_put_error(struct buf *out, const struct err *err);
 void forward_take_error(struct buf_reader *in, struct err *err);
 
+void forward_put_shape(struct buf *out, const struct result_shape *shape);
+void forward_take_shape(struct buf_reader *in, struct arena *arena, struct result_shape *shape);
+
 /* The parameters and result columns of a bound portal. */
 struct forward_binding {
     uint32_t n_params;

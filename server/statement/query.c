@@ -33,7 +33,7 @@ static int run_and_commit(struct task *task, struct session *s, struct portal *p
     uint64_t mark = s->client->ops->mark(s->client);
     bool alone = commit && txn_is_new(s);
     uint64_t slot_changes = s->replication.slot_changes;
-    if (alone && !session_is_proxy(s)) /* A proxy commits only through its guard (X3). */
+    if (alone && !session_has_origin(s)) /* A proxy commits only through its guard (X3). */
         kv_txn_expect_commit(session_kv(s));
     for (int attempt = 0;; attempt++) {
         int rc = portal_run_retrying(task, s, p, target, alone, err);
@@ -48,7 +48,7 @@ static int run_and_commit(struct task *task, struct session *s, struct portal *p
                      s->replication.slot_changes == slot_changes;
         if (commit) {
             bool is_postponed = kv_has_postponed_writes(s->txn.kv);
-            rc = txn_commit(task, s, err);
+            rc = forward_commit_last(task, s, tag, err);
             if (rc && is_postponed)
                 portal_cut_detail(s, p->plan, err);
             if (rc && is_postponed && p->shape.has_rows) /* A failed write returns no rows. */
@@ -106,7 +106,7 @@ static int run_utility_statement(struct task *task, struct session *s, const str
                             .last = last};
     int rc = utility_execute(task, &u, err);
     if (!rc && last && !txn_in_block(s) && s->txn.settings)
-        rc = txn_commit(task, s, err);
+        rc = forward_commit_last(task, s, u.tag, err);
     if (!rc)
         s->client->ops->complete(s->client, u.tag);
     return rc;
@@ -578,7 +578,7 @@ static int run_utility(struct task *task, struct session *s, struct portal *p, b
     int rc = utility_execute(task, &u, err);
     s->params = NULL;
     if (!rc && (last || s->txn.apart) && !txn_in_block(s) && s->txn.settings)
-        rc = txn_commit(task, s, err);
+        rc = forward_commit_last(task, s, last && !in_parts ? u.tag : NULL, err);
     p->stores = true;
     p->state = rc ? PORTAL_FAILED : PORTAL_DONE;
     p->tag = arena_strdup(&p->arena, u.tag);
