@@ -15,7 +15,8 @@
  *
  * The origin may send CANCEL at any time. During COPY FROM, it sends data without asking for
  * answers. The stream serves one session, and stays open for a while after the session has returned.
- * Both nodes run the same build, so structs without pointers are sent as they are.
+ * If the stream breaks, the call HANDOFF_METHOD_RESULT returns the COMMIT for a struct kv_txn_id
+ * once more. Both nodes run the same build, so structs without pointers are sent as they are.
  *
  * Invariants:
  * 1. The origin's session is a copy of the proxy's as of the last output that the client was given,
@@ -32,6 +33,7 @@
 
 enum {
     HANDOFF_METHOD = 202,
+    HANDOFF_METHOD_RESULT = 203,
     /* The RPC layer sends a message of this size as a whole or not at all. */
     HANDOFF_INPUT_BYTES = 32 * 1024,
     HANDOFF_OUTPUT_BYTES = 256 * 1024,
@@ -83,11 +85,12 @@ struct handoff_update {
 };
 
 /* The start of a COMMIT. If `has_result` is set, the commit is the last step of the request. Then
- * the state after the commit follows, and the payload is the output that precedes the tag. */
+ * the output that precedes the tag follows with its length, and then the state after the commit. */
 struct handoff_commit {
     struct kv_commit_ticket ticket;
     bool needs_confirmation, has_result, is_pinned;
-    bool has_effects; /* The request may have effects even if this commit fails. */
+    bool has_effects;      /* The request may have effects even if this commit fails. */
+    uint64_t update_count; /* The result continues so many UPDATEs of the stream. */
     char tag[COMMAND_TAG_BYTES];
 };
 

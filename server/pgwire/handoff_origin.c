@@ -28,6 +28,7 @@ struct handoff_origin {
     struct handoff_choice choice;
     struct kv_commit_ticket ticket;
     uint32_t proxy_pid;
+    uint64_t update_count;
     bool is_away;
     bool is_over;  /* The receiver has ended. */
     bool was_used; /* The session has been away since the receiver last looked. */
@@ -40,7 +41,7 @@ struct handoff_origin {
     bool is_answered, has_output, has_effects, must_confirm, was_canceled;
     uint32_t round_trips;
     struct handoff_commit commit;
-    struct buf commit_state, commit_output;
+    struct buf result; /* What follows `commit` in its message. */
 };
 
 /* The client's messages that are sent together. */
@@ -62,7 +63,8 @@ static struct request find_request(const struct pg_conn *c, const uint8_t *first
 {
     const uint8_t *at = c->in + c->in_at;
     const uint8_t *end = c->in + c->in_len;
-    struct request r = {.bytes = first, .last = (char)*first, .is_data = is_copying && *first == 'd'};
+    struct request r = {
+        .bytes = first, .last = (char)*first, .is_data = is_copying && *first == 'd'};
     while (!ends_request(r.last) && end - at >= MESSAGE_HEAD_BYTES) {
         size_t size = (size_t)load_be32(at + 1) + 1;
         if (size < MESSAGE_HEAD_BYTES || size > (size_t)(end - at) || *at == 'X' ||
@@ -123,6 +125,7 @@ static bool take_update(struct task *task, struct handoff_origin *o, struct buf_
     memcpy(&head, bytes, sizeof head);
     o->has_news = o->has_output = o->is_within_message = true;
     o->commit.has_result = false;
+    o->update_count++;
     if (!head.is_partial && !take_state(o, in))
         return false;
     handoff_skip_report(c);
@@ -143,8 +146,7 @@ static bool take_update(struct task *task, struct handoff_origin *o, struct buf_
     return true;
 }
 
-static bool take_commit(struct handoff_origin *o, struct buf_reader *in,
-                        const struct rpc_in *message)
+static bool take_commit(struct handoff_origin *o, struct buf_reader *in)
 {
     const uint8_t *bytes = buf_take(in, sizeof o->commit);
     if (!bytes)
@@ -154,10 +156,8 @@ static bool take_commit(struct handoff_origin *o, struct buf_reader *in,
     o->ticket = o->commit.ticket;
     o->has_effects |= o->commit.has_effects;
     o->must_confirm |= o->commit.needs_confirmation;
-    buf_reset(&o->commit_state);
-    buf_put(&o->commit_state, in->at, buf_reader_left(in));
-    buf_reset(&o->commit_output);
-    buf_put(&o->commit_output, message->payload, message->payload_len);
+    buf_reset(&o->result);
+    buf_put(&o->result, in->at, buf_reader_left(in));
     return true;
 }
 
@@ -182,7 +182,7 @@ static bool receive_message(struct task *task, struct handoff_origin *o)
     o->was_used = true;
     task->tag.recent_ns = 0; /* The receiver serves many requests, and is always quick. */
     return kind == HANDOFF_MESSAGE_UPDATE   ? take_update(task, o, &in, &message)
-           : kind == HANDOFF_MESSAGE_COMMIT ? take_commit(o, &in, &message)
+           : kind == HANDOFF_MESSAGE_COMMIT ? take_commit(o, &in)
                                             : false;
 }
 
@@ -244,8 +244,7 @@ void handoff_origin_close(struct task *task, struct pg_conn *c)
     stop_receiver(task, o);
     c->origin = NULL;
     handoff_shared_done(&o->shared);
-    buf_done(&o->commit_state);
-    buf_done(&o->commit_output);
+    buf_done(&o->result);
     free(o);
 }
 
@@ -407,22 +406,37 @@ static void report_unknown(struct handoff_origin *o, bool is_committed)
     c->ending = true;
     err_set(&c->end_error, ERR_STATEMENT_COMPLETION_UNKNOWN,
             "lost the connection to node %u, which was running the transaction", o->node);
-    err_detail(&c->end_error, is_committed
-                                  ? "A transaction was committed, but its result was lost."
-                                  : "The transaction may or may not have been committed.");
+    err_detail(&c->end_error, is_committed ? "A transaction was committed, but its result was lost."
+                                           : "The transaction may or may not have been committed.");
 }
 
-/* Gives the client the result that the proxy sent before its commit. */
-static void report_committed(struct handoff_origin *o, const struct request *r)
+/* Returns true if the origin has the result that the proxy sent before its commit. */
+static bool fetch_result(struct task *task, struct handoff_origin *o)
+{
+    struct rpc_reply reply;
+    if (!o->commit.has_result &&
+        forward_fetch_result(task, o->conn->node, o->node, HANDOFF_METHOD_RESULT, &o->ticket.txn,
+                             &reply)) {
+        struct buf_reader in = buf_reader_of(reply.msg, reply.msg_len);
+        if (buf_take_u8(&in) == HANDOFF_MESSAGE_COMMIT)
+            (void)take_commit(o, &in);
+        rpc_reply_done(&reply);
+    }
+    return o->commit.has_result && o->commit.update_count == o->update_count;
+}
+
+static void report_committed(struct task *task, struct handoff_origin *o, const struct request *r)
 {
     struct pg_conn *c = o->conn;
-    struct buf_reader state = buf_reader_of(o->commit_state.data, o->commit_state.len);
-    if (!o->commit.has_result || o->is_copying || (r->last != 'Q' && r->last != 'S') ||
-        !take_state(o, &state)) {
+    bool has_result = !o->is_copying && (r->last == 'Q' || r->last == 'S') && fetch_result(task, o);
+    struct buf_reader in = buf_reader_of(o->result.data, o->result.len);
+    size_t output_len = 0;
+    const uint8_t *output = buf_take_sized(&in, &output_len);
+    if (!has_result || !take_state(o, &in)) {
         report_unknown(o, true);
         return;
     }
-    buf_put(&c->out, o->commit_output.data, o->commit_output.len);
+    buf_put(&c->out, output, output_len);
     if (*o->commit.tag)
         c->client.ops->complete(&c->client, o->commit.tag);
     c->skipping = false;
@@ -464,17 +478,19 @@ static bool recover(struct task *task, struct handoff_origin *o, const struct re
 {
     struct pg_conn *c = o->conn;
     stop_receiver(task, o);
-    if (is_sent && !r->is_data && o->is_answered && !o->is_copying) /* It came at the last moment. */
+    if (is_sent && !r->is_data && o->is_answered &&
+        !o->is_copying) /* It came at the last moment. */
         return true;
-    handoff_avoid(c->session, o->node);
+    if (!c->ending)
+        handoff_avoid(c->session, o->node);
     c->broken |= o->is_within_message;
     bool may_be_committed = is_sent && !c->broken && o->ticket.slot && o->ticket.txn.number;
-    enum kv_ticket_outcome outcome = may_be_committed
-                                         ? kv_ticket_resolve(task, c->node->kv, &o->ticket, o->sent_at)
-                                         : KV_TICKET_ABORTED;
+    enum kv_ticket_outcome outcome =
+        may_be_committed ? kv_ticket_resolve(task, c->node->kv, &o->ticket, o->sent_at)
+                         : KV_TICKET_ABORTED;
     o->is_away = false;
     if (outcome == KV_TICKET_COMMITTED)
-        report_committed(o, r);
+        report_committed(task, o, r);
     else if (outcome == KV_TICKET_UNKNOWN || (is_sent && o->has_effects))
         report_unknown(o, false);
     else if (o->is_pinned || o->is_copying || c->broken || c->ending)

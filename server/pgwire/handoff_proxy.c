@@ -39,6 +39,8 @@ struct handoff_proxy {
     size_t input_at;
     struct list outbox;
     size_t outbox_bytes;
+    uint64_t update_count;
+    struct handoff_result result; /* The last result that was sent ahead of a commit. */
 
     struct kv_commit_ticket ticket;
     mono_ns ticket_issued_ns;
@@ -140,6 +142,7 @@ static void send_update(struct task *task, struct handoff_proxy *p, struct hando
             handoff_state_put(c->session, &p->shared,
                               head->is_returned ? HANDOFF_MOVE : HANDOFF_MIRROR, &out->msg);
         post_message(p, out);
+        p->update_count++;
         if (!head->is_partial)
             return;
         if (task) {
@@ -219,15 +222,19 @@ static int send_commit(struct task *task, struct handoff_proxy *p, const char *t
     memset(&head, 0, sizeof head);
     head.ticket = p->ticket;
     head.needs_confirmation = !p->origin_has_ticket;
+    head.update_count = p->update_count;
     head.has_effects = p->has_effects;
     head.is_pinned = handoff_is_pinned(c->session);
     head.has_result = p->has_sent_result = tag && c->out.len <= HANDOFF_OUTPUT_BYTES;
     (void)snprintf(head.tag, sizeof head.tag, "%s", tag ? tag : "");
     struct outgoing *out = start_message(HANDOFF_MESSAGE_COMMIT, &head, sizeof head);
-    if (head.has_result)
+    if (head.has_result) {
+        buf_put_sized(&out->msg, buf_text(&c->out) + c->out_sent, c->out.len - c->out_sent);
         handoff_state_put(c->session, &p->shared, HANDOFF_AFTER_COMMIT, &out->msg);
-    if (head.has_result && c->out.len)
-        buf_put(&out->payload, c->out.data + c->out_sent, c->out.len - c->out_sent);
+        p->result.txn = p->ticket.txn;
+        buf_reset(&p->result.message);
+        buf_put(&p->result.message, out->msg.data, out->msg.len);
+    }
     post_message(p, out);
     /* The wait is not canceled, because a late CONFIRM could be taken for that of a later ticket. */
     while (!p->origin_has_ticket && !p->is_disconnected)
@@ -290,7 +297,8 @@ static void send_answer(struct task *task, struct handoff_proxy *p)
     head.ticket = p->ticket;
     head.report = (struct handoff_report){p->forward.usage, p->has_written, head.is_pinned};
     p->hooks.is_present = !head.is_returned;
-    p->owes_answer = p->has_sent_result = p->has_effects = p->has_announced = p->has_written = false;
+    p->owes_answer = p->has_sent_result = p->has_effects = p->has_announced = p->has_written =
+        false;
     p->round_trips = p->forward.usage.n_groups = 0;
     send_all(task, p, &head);
 }
@@ -315,7 +323,8 @@ int handoff_proxy_read(struct task *task, struct handoff_proxy *p, void *out, si
     int rc = 0;
     p->is_reading = true;
     while (!rc && !p->input.len && !p->is_disconnected)
-        if (!send_rest(task, p) && wait_queue_wait(task, &p->changed, TASK_FOREVER) == PARK_CANCELED)
+        if (!send_rest(task, p) &&
+            wait_queue_wait(task, &p->changed, TASK_FOREVER) == PARK_CANCELED)
             rc = task_cancel_error(task, err);
     p->is_reading = false;
     if (rc)
@@ -399,6 +408,7 @@ static void close_proxy(struct task *task, struct handoff_proxy *p, const struct
     c->broken = true;
     c->session->monitor.ending = SESSION_CLOSED;
     forward_slot_retire(c->session->sql_core, p->ticket.slot, task->core->now);
+    handoff_result_keep(c->session->sql_core, &p->result);
     handoff_shared_done(&p->shared);
     intmap_remove(&c->session->sql_core->by_pid, p->own_pid);
     atomic_fetch_add(&c->node->n_sessions, 1);
@@ -439,6 +449,7 @@ static bool take_message(struct handoff_proxy *p, const struct rpc_in *in)
     if (kind == HANDOFF_MESSAGE_MOVE && !p->hooks.is_present && !p->move.len) {
         buf_put(&p->move, in->msg + 1, in->msg_len - 1);
     } else if (kind == HANDOFF_MESSAGE_INPUT || kind == HANDOFF_MESSAGE_LAST_INPUT) {
+        p->result.txn.number = 0; /* The origin has the last answer. */
         buf_put(&p->input, in->payload, in->payload_len);
         p->owes_answer |= kind == HANDOFF_MESSAGE_LAST_INPUT;
     } else if (kind == HANDOFF_MESSAGE_CONFIRM) {
@@ -554,7 +565,28 @@ static int serve_stream(struct task *task, void *ctx, const struct rpc_in *in,
     return rc;
 }
 
+/* A call reaches the same core as the stream of the caller's core did. */
+static int serve_result(struct task *task, void *ctx, const struct rpc_in *in, struct rpc_out *out,
+                        struct err *err)
+{
+    struct sql_core *core = sql_core_of(task->core);
+    struct kv_txn_id txn = {0};
+    if (in->msg_len == sizeof txn)
+        memcpy(&txn, in->msg, sizeof txn);
+    const struct handoff_result *result = handoff_result_find(core, &txn);
+    list_each(struct pg_conn, c, &core->connections, link)
+    {
+        if (c->proxy && memcmp(&c->proxy->result.txn, &txn, sizeof txn) == 0)
+            result = result ? result : &c->proxy->result;
+    }
+    if (!result || !txn.number || !out)
+        return err_set(err, ERR_NO_DATA, "the result of the transaction is no longer available");
+    buf_put(&out->msg, result->message.data, result->message.len);
+    return 0;
+}
+
 void pgwire_serve_handoffs(struct sql_node *node)
 {
+    rpc_handle(node->rpc, HANDOFF_METHOD_RESULT, "handoff_result", serve_result, NULL);
     rpc_handle_stream(node->rpc, HANDOFF_METHOD, "handoff", serve_stream, node);
 }

@@ -105,8 +105,3 @@ int run_close(struct frame *f, const struct pl_stmt *stmt, struct err *err)
     portal_drop(f->task, f->s, p);
     return 0;
 }
-
-uint64_t *routine_cursor_count(struct session *s)
-{
-    return &s->routines->portal_count;
-}

@@ -84,6 +84,17 @@ static struct routine_session *routines_of(struct session *s)
     return s->routines;
 }
 
+uint64_t routine_cursor_count(const struct session *s)
+{
+    return s->routines ? s->routines->portal_count : 0;
+}
+
+void routine_set_cursor_count(struct session *s, uint64_t count)
+{
+    if (count || s->routines)
+        routines_of(s)->portal_count = count;
+}
+
 /* Describes the routine's signature for the parser. The output parameters of an SQL function are
  * left out, because they are not variables in its body. */
 static void describe_head(struct routine *r, struct pl_head *head)

@@ -53,8 +53,9 @@ int routine_call_event_trigger(struct task *task, struct session *s, uint32_t fu
                                const char *event, const char *tag, struct err *err) MUST_CHECK;
 
 void routine_session_init(struct session *s);
-/* Returns where the session counts the cursors for which it has generated a name. */
-uint64_t *routine_cursor_count(struct session *s);
+/* These get and set the number of cursors for which the session has generated a name. */
+uint64_t routine_cursor_count(const struct session *s);
+void routine_set_cursor_count(struct session *s, uint64_t count);
 /* Frees the session's cached routines. No routine may be running. */
 void routine_session_done(struct session *s);
 

@@ -272,23 +272,30 @@ static void await_answer(struct exchange *x)
     }
 }
 
-/* Asks the proxy's node for the result of a committed statement, over a new connection. */
-static void fetch_result(struct exchange *x, const struct kv_txn_id *txn, node_id leader)
+bool forward_fetch_result(struct task *task, struct sql_node *sql, node_id node, uint16_t method,
+                          const struct kv_txn_id *txn, struct rpc_reply *reply)
 {
     enum { ATTEMPTS = 10 };
-    struct rpc_call call = {.to = leader,
-                            .method = FORWARD_METHOD_RESULT,
+    struct rpc_call call = {.to = node,
+                            .method = method,
                             .cls = RPC_STATEMENT,
                             .msg = txn,
                             .msg_len = sizeof *txn,
                             .timeout_ns = FORWARD_SECOND / 2};
-    struct rpc_reply reply;
     struct err err;
-    int rc = rpc_call(x->task, x->s->node->rpc, &call, &reply, &err);
+    task_mask(task);
+    int rc = rpc_call(task, sql->rpc, &call, reply, &err);
     for (int i = 1; rc && rc != ERR_NO_DATA && i < ATTEMPTS; i++)
-        if (!task_sleep(x->task, FORWARD_SECOND / 10, &err))
-            rc = rpc_call(x->task, x->s->node->rpc, &call, &reply, &err);
-    if (rc)
+        if (!task_sleep(task, FORWARD_SECOND / 10, &err))
+            rc = rpc_call(task, sql->rpc, &call, reply, &err);
+    task_unmask(task);
+    return !rc;
+}
+
+static void fetch_result(struct exchange *x, const struct kv_txn_id *txn, node_id leader)
+{
+    struct rpc_reply reply;
+    if (!forward_fetch_result(x->task, x->s->node, leader, FORWARD_METHOD_RESULT, txn, &reply))
         return;
     struct buf_reader in = buf_reader_of(reply.msg, reply.msg_len);
     if (buf_take_u8(&in) == FORWARD_RESULT)
@@ -303,10 +310,8 @@ static uint8_t recover_status(struct exchange *x, const struct kv_commit_ticket 
     enum kv_ticket_outcome outcome =
         ticket->slot ? kv_ticket_resolve(x->task, x->s->node->kv, ticket, x->sent_at)
                      : KV_TICKET_ABORTED;
-    task_mask(x->task);
     if (outcome == KV_TICKET_COMMITTED && !x->has_result)
         fetch_result(x, &ticket->txn, leader);
-    task_unmask(x->task);
     if (outcome == KV_TICKET_COMMITTED && x->has_result)
         return FORWARD_COMMITTED;
     x->has_result = false;

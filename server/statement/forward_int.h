@@ -11,14 +11,17 @@
 #define FORWARD_CHANNEL_IDLE_NS (30 * FORWARD_SECOND)
 #define FORWARD_PROXY_IDLE_NS (45 * FORWARD_SECOND)
 
-/* What a core knows for the decisions of handoff_choice.c. */
+enum { HANDOFF_RESULTS_MAX = 256 };
+
+/* What a core keeps for handoffs (handoff_choice.c). */
 struct handoff_core {
     struct intmap hints;     /* Maps the hash of a statement to its struct handoff_hint. */
     struct intmap databases; /* Maps the OID of a database to its struct group_list. */
     uint64_t catalog_number; /* Both maps are valid for this version of the node's catalog. */
     mono_ns checked_until;   /* has_distant_node is computed again after this time. */
     bool has_distant_node;
-    uint32_t proxy_count;
+    uint32_t proxy_count, next_result;
+    struct handoff_result results[HANDOFF_RESULTS_MAX]; /* Those of closed proxies. */
 };
 void handoff_core_init(struct handoff_core *core);
 void handoff_core_done(struct handoff_core *core);

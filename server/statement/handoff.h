@@ -88,6 +88,22 @@ hlc_time forward_catalog_version(struct sql_node *node);
 /* Returns whether the catalog of this node has reached that version. */
 bool forward_has_catalog(struct sql_node *node, hlc_time version);
 
+/* ---- the results of lost answers (X4) ---- */
+
+struct handoff_result {
+    struct kv_txn_id txn; /* Its number is 0 if there is no result. */
+    struct buf message;
+};
+/* Takes over the message of a proxy that closes. A core keeps only the newest of these. */
+void handoff_result_keep(struct sql_core *core, struct handoff_result *take_result);
+/* Returns a kept result, or NULL. It is valid until the task waits. */
+const struct handoff_result *handoff_result_find(const struct sql_core *core,
+                                                 const struct kv_txn_id *txn);
+/* Asks `node` for the result of a committed transaction with an RPC method, for about a second.
+ * Returns false if there is none. Otherwise the caller must free the reply. */
+bool forward_fetch_result(struct task *task, struct sql_node *sql, node_id node, uint16_t method,
+                          const struct kv_txn_id *txn, struct rpc_reply *reply);
+
 /* ---- the outcome slots of proxies (X5) ---- */
 
 /* A ticket expires long before the record of its abort does. */

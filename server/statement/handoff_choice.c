@@ -75,6 +75,8 @@ void handoff_core_done(struct handoff_core *core)
     clear_map(&core->databases);
     intmap_done(&core->hints);
     intmap_done(&core->databases);
+    for (size_t i = 0; i < HANDOFF_RESULTS_MAX; i++)
+        buf_done(&core->results[i].message);
 }
 
 /* What the result points to is valid until the task waits. */
@@ -306,16 +308,17 @@ bool handoff_is_possible(struct session *s)
         core->checked_until = s->core->now + DISTANCE_CHECK_NS;
         core->has_distant_node =
             store && store_level(store) >= HANDOFF_LEVEL &&
-            OPTIMIZATION_CHOOSES(session_handoff, store_round_trip_us_max(store) >=
-                                                      (uint64_t)OPTIMIZATION(handoff_round_trip_us));
+            OPTIMIZATION_CHOOSES(session_handoff,
+                                 store_round_trip_us_max(store) >=
+                                     (uint64_t)OPTIMIZATION(handoff_round_trip_us));
     }
     return core->has_distant_node && handoff_is_blank(s) && !handoff_is_pinned(s);
 }
 
 static bool may_gain(const struct session *s, const struct handoff_hint *hint)
 {
-    bool is_read_only = s->txn.settings ? s->txn.read_only
-                                        : s->settings->s.default_transaction_read_only;
+    bool is_read_only =
+        s->txn.settings ? s->txn.read_only : s->settings->s.default_transaction_read_only;
     if (is_read_only || hint->kind == KIND_NEUTRAL || hint->kind == KIND_LOCAL)
         return false;
     /* A session that accepts stale reads must not wait for a leader that it could do without. */
@@ -392,7 +395,31 @@ void handoff_avoid(struct session *s, node_id node)
     s->sql_core->forward->declined_until[node] = s->core->now + FORWARD_SECOND;
 }
 
+/* ---- what a core keeps for its proxies ---- */
+
 uint32_t *handoff_proxy_count_of(struct sql_core *core)
 {
     return &core->forward->handoff.proxy_count;
+}
+
+void handoff_result_keep(struct sql_core *core, struct handoff_result *take_result)
+{
+    struct handoff_core *handoff = &core->forward->handoff;
+    struct handoff_result *oldest = &handoff->results[handoff->next_result % HANDOFF_RESULTS_MAX];
+    buf_done(take_result->txn.number ? &oldest->message : &take_result->message);
+    if (take_result->txn.number) {
+        *oldest = *take_result;
+        handoff->next_result++;
+    }
+    *take_result = (struct handoff_result){0};
+}
+
+const struct handoff_result *handoff_result_find(const struct sql_core *core,
+                                                 const struct kv_txn_id *txn)
+{
+    const struct handoff_result *results = core->forward->handoff.results;
+    for (size_t i = 0; i < HANDOFF_RESULTS_MAX; i++)
+        if (memcmp(&results[i].txn, txn, sizeof *txn) == 0)
+            return &results[i];
+    return NULL;
 }

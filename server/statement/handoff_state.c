@@ -277,7 +277,7 @@ static void put_head(struct session *s, enum handoff_copy copy, struct buf *out)
     head.clock = hlc_now(store_hlc(s->node->store));
     head.random = s->random;
     head.is_seeded = s->random_seeded;
-    head.cursor_count = *routine_cursor_count(s);
+    head.cursor_count = routine_cursor_count(s);
     head.uuid_ticks = *host_uuid_ticks(s);
     head.is_in_transaction = t->settings && copy != HANDOFF_AFTER_COMMIT;
     head.start_us = t->start_us;
@@ -342,7 +342,7 @@ bool handoff_state_take(struct session *s, struct handoff_shared *shared, struct
     (void)!hlc_merge(store_hlc(s->node->store), head.clock);
     s->random = head.random;
     s->random_seeded = head.is_seeded;
-    *routine_cursor_count(s) = head.cursor_count;
+    routine_set_cursor_count(s, head.cursor_count);
     *host_uuid_ticks(s) = head.uuid_ticks;
     take_settings(s, shared, in, &s->settings_start);
     take_settings(s, shared, in, &s->settings);

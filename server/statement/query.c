@@ -545,7 +545,9 @@ int session_describe_statement(struct task *task, struct session *s, const char 
 static struct portal *need_portal(struct session *s, const char *name, struct err *err)
 {
     struct portal *p = portal_find(s, name);
-    if (!p)
+    if (!p && s->txn.loss == TXN_LOSS_UNREPORTED)
+        (void)session_report_loss(err);
+    else if (!p)
         err_set(err, ERR_INVALID_CURSOR_NAME, "portal \"%s\" does not exist", name);
     return p;
 }

@@ -41,7 +41,11 @@ static const struct scenario {
     {{"block", "the COMMIT of a block", true, true, 0}, "c", 1, true, false},
     {{"two", "a request with two commits", true, true, 0}, "cc", 1, false, false},
     {{"prepare", "PREPARE TRANSACTION, and then a commit", true, true, 0}, "pc", 1, true, false},
-    {{"temporary", "a commit that creates a temporary table", true, true, 0}, "tc", 1, false, false},
+    {{"temporary", "a commit that creates a temporary table", true, true, 0},
+     "tc",
+     1,
+     false,
+     false},
     {{"pinned", "a session that has a temporary table", true, true, 0}, "c", 1, false, true},
 };
 
@@ -170,7 +174,7 @@ static void recover(const struct model *m, const struct state *s, struct taker *
         taker->take(taker, &next, "the origin ends the connection");
     } else {
         next.is_denied = true;
-        next.violation = m->scenario->is_pinned                            ? FORGOTTEN
+        next.violation = m->scenario->is_pinned                           ? FORGOTTEN
                          : m->scenario->is_in_block && !m->on[ONLY_FIRST] ? PARTIAL
                                                                           : NONE;
         taker->take(taker, &next, "the origin fails the block or runs the request itself");
@@ -225,9 +229,9 @@ static const void *make_model(int i, const bool *on)
 }
 
 static const struct planted planted[] = {
-    {"new", {"confirmed"}, DENIED},     {"two", {"effects"}, DENIED},
-    {"prepare", {"announced"}, DENIED}, {"two", {"named"}, INVENTED},
-    {"two", {"only-last"}, INVENTED},   {"block", {"only-first"}, PARTIAL},
+    {"new", {"confirmed"}, DENIED},       {"two", {"effects"}, DENIED},
+    {"prepare", {"announced"}, DENIED},   {"two", {"named"}, INVENTED},
+    {"two", {"only-last"}, INVENTED},     {"block", {"only-first"}, PARTIAL},
     {"temporary", {"pinned"}, FORGOTTEN}, {"pinned", {"pinned"}, FORGOTTEN},
 };
 

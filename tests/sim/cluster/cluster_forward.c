@@ -54,8 +54,7 @@ void forward_scene_gather(struct forward_scene *f)
     }
 }
 
-/* Connects the clients to the current leader and to another node. */
-static void take_places(struct forward_scene *f)
+void forward_scene_take_places(struct forward_scene *f)
 {
     struct world *w = f->w;
     while (!w->result->failed && w->n > 1 &&
@@ -75,7 +74,7 @@ static void heal_links(struct sim *sim, void *arg)
     sim_net_heal(sim);
 }
 
-static void injure(struct sim *sim, void *arg)
+void forward_scene_injure(struct sim *sim, void *arg)
 {
     struct forward_scene *f = arg;
     uint32_t leader = f->leader->i, origin = f->origin->i;
@@ -153,10 +152,10 @@ static void check_faults(struct forward_scene *f)
         for (uint32_t i = round % 3 == 2 ? FORWARD_WARM_UP_RUNS : 0; i < FORWARD_WARM_UP_RUNS; i++)
             call(f, &calls, false);
         forwarded += forward_scene_count(f) - before;
-        sim_after(f->w->sim, prng_below(prng, CALL_US_MAX) * SIM_US, injure, f);
+        sim_after(f->w->sim, prng_below(prng, CALL_US_MAX) * SIM_US, forward_scene_injure, f);
         call(f, &calls, prng_chance(prng, 0.2));
         forward_scene_pause(f, 1100 * SIM_MS);
-        take_places(f);
+        forward_scene_take_places(f);
     }
     check_journal(f, &calls);
     if (forwarded < ROUNDS / 2)
@@ -167,13 +166,15 @@ static void run_clients(struct task *task, void *arg)
 {
     struct forward_scene *f = arg;
     f->task = task;
-    take_places(f);
+    forward_scene_take_places(f);
     if (f->w->config->freeze)
         forward_check_freeze(f);
     else if (f->w->config->slow_links)
         forward_check_slow_links(f);
     else if (f->w->config->fence)
         forward_check_fence(f);
+    else if (f->w->config->handoff)
+        handoff_scene_run(f);
     else if (f->w->config->calm)
         forward_check_behavior(f);
     else

@@ -26,6 +26,10 @@ void forward_scene_must(struct forward_scene *f, struct sql_client *c, const cha
 void forward_scene_send(struct forward_scene *f, struct sql_client *c, const char *text);
 /* Moves the leadership of every group to f->leader. */
 void forward_scene_gather(struct forward_scene *f);
+/* Connects both clients anew, to the current leader and to another node. */
+void forward_scene_take_places(struct forward_scene *f);
+/* Breaks the connections between the two nodes, or makes the leader fail. `arg` is the scene. */
+void forward_scene_injure(struct sim *sim, void *arg);
 /* Returns how many statements the origin's node has forwarded. */
 int64_t forward_scene_count(const struct forward_scene *f);
 void forward_scene_pause(struct forward_scene *f, uint64_t ns);
@@ -37,5 +41,13 @@ void forward_check_freeze(struct forward_scene *f);
 void forward_check_slow_links(struct forward_scene *f);
 /* Checks that a session that has lost an advisory lock is ended and commits nothing. */
 void forward_check_fence(struct forward_scene *f);
+
+/* The delay of each message in the scenario of `--handoff`, which makes all nodes distant. */
+#define HANDOFF_DELAY_NS (5 * SIM_MS)
+void handoff_scene_run(struct forward_scene *f);
+/* Returns how often the origin's node has handed a session off. */
+int64_t handoff_scene_count(const struct forward_scene *f);
+/* Checks in a calm cluster that sessions that are handed off behave like local ones. */
+void handoff_check_behavior(struct forward_scene *f);
 
 #endif

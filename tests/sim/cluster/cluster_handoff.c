@@ -1,0 +1,136 @@
+/* cluster_handoff.c: sessions that are handed to a distant leader (transactions.md, X8 to X11).
+ *
+ * A client runs transactions that append their number to two tables without keys. At a random moment
+ * of one, the connection between the two nodes breaks, or the leader fails. Each transaction must
+ * take effect as the client was told, and the session must keep its state. With --calm, the checks
+ * of cluster_handoff_behavior.c run instead.
+ */
+#include <string.h>
+
+#include "base/metric.h"
+#include "server/node/node.h"
+#include "tests/sim/cluster/cluster_forward.h"
+
+enum { ROUNDS = 16, RUNS = 2, TRANSACTIONS = ROUNDS * RUNS };
+enum shape { ALONE, BLOCK, TWO_COMMITS, SAVEPOINT, SHAPES };
+
+int64_t handoff_scene_count(const struct forward_scene *f)
+{
+    return metric_total(f->origin->node->runtime->metrics, METRIC_sql_handoffs);
+}
+
+/* Returns the result of the first statement that does not succeed, or of the last one. */
+static enum sql_result run_shape(struct forward_scene *f, enum shape shape, uint32_t id)
+{
+    static const char *const shapes[SHAPES][7] = {
+        [ALONE] = {"SELECT append(?), set_config('app.last', '?', false)"},
+        [BLOCK] = {"BEGIN", "INSERT INTO heads VALUES (?)", "SET app.last = ?",
+                   "INSERT INTO tails VALUES (?)", "COMMIT"},
+        [TWO_COMMITS] = {"DO $$ BEGIN PERFORM append(?); SET app.last = ?; COMMIT;"
+                         "  UPDATE total SET n = n + 1; END $$"},
+        [SAVEPOINT] = {"BEGIN ISOLATION LEVEL SERIALIZABLE", "SET app.last = ?", "SAVEPOINT a",
+                       "SELECT append(?)", "ROLLBACK TO a", "SELECT append(?)", "END"},
+    };
+    enum sql_result result = SQL_DONE;
+    for (size_t i = 0; i < 7 && shapes[shape][i] && result == SQL_DONE; i++) {
+        struct buf text = {0};
+        if (shape == ALONE) /* A query is handed off only after it has run here. */
+            buf_put_text(&text, "INSERT INTO total SELECT 0 FROM (");
+        for (const char *at = shapes[shape][i]; *at; at++)
+            *at == '?' ? buf_printf(&text, "%u", id) : buf_put(&text, at, 1);
+        buf_put_text(&text, shape == ALONE ? ") t" : "");
+        result = sql_run(f->task, &f->far, "%s", buf_text(&text));
+        buf_done(&text);
+    }
+    return result;
+}
+
+/* The prepared statement and the setting must outlive the loss of a proxy. */
+static uint8_t run_transaction(struct forward_scene *f, enum shape shape, uint32_t id)
+{
+    struct sql_client *c = &f->far;
+    c->extended = id / RUNS % 2;
+    enum sql_result result = run_shape(f, shape, id);
+    c->extended = false;
+    if (result == SQL_LOST || strcmp(c->sqlstate, "40003") == 0) {
+        if (strcmp(c->sqlstate, "40003") != 0 || (!f->may_lose_result && shape != TWO_COMMITS))
+            cluster_work_fail(f->w->work, "transaction %u ended with %s %s", id, c->sqlstate,
+                              c->message);
+        return FATE_UNKNOWN;
+    }
+    if (result == SQL_REFUSED) {
+        work_judge(f->w->work, c, "a transaction");
+        if (shape == ALONE && strstr(c->message, "was running"))
+            cluster_work_fail(f->w->work, "statement %u was not run again", id);
+        forward_scene_must(f, c, "ROLLBACK");
+    } else if (strcmp(c->tag, "ROLLBACK") == 0) {
+        cluster_work_fail(f->w->work, "transaction %u was rolled back without an error", id);
+    }
+    forward_scene_must(f, c, "EXECUTE last");
+    bool has_committed = sql_number(c, 0) == id;
+    if (has_committed != (result == SQL_DONE) && !(has_committed && shape == TWO_COMMITS))
+        cluster_work_fail(f->w->work, "transaction %u left app.last = %s", id, sql_cell(c, 0));
+    return has_committed ? FATE_DONE : FATE_NOT;
+}
+
+static void check_effects(struct forward_scene *f, const uint8_t *fates)
+{
+    for (uint32_t id = 1; id <= TRANSACTIONS && !f->w->result->failed; id++) {
+        char text[120];
+        (void)snprintf(text, sizeof text,
+                       "SELECT count(*), (SELECT count(*) FROM tails WHERE id = %u) FROM heads "
+                       "WHERE id = %u",
+                       id, id);
+        work_ask(f->task, f->w->work, &f->near, f->leader->i, text);
+        int64_t count = sql_number(&f->near, 0);
+        if (count != sql_number(&f->near, 1) || count > (fates[id] != FATE_NOT) ||
+            count < (fates[id] == FATE_DONE))
+            cluster_work_fail(f->w->work, "transaction %u took effect %lld and %lld times", id,
+                              (long long)count, (long long)sql_number(&f->near, 1));
+        f->w->result->committed += fates[id] == FATE_DONE;
+        f->w->result->unknown += fates[id] == FATE_UNKNOWN;
+        f->w->result->refused += fates[id] == FATE_NOT;
+    }
+}
+
+static void check_faults(struct forward_scene *f)
+{
+    struct prng *prng = sim_prng(f->w->sim);
+    uint8_t fates[TRANSACTIONS + 1] = {0};
+    int64_t handoffs = 0;
+    forward_scene_must(f, &f->near,
+                       "CREATE TABLE heads (id int); CREATE TABLE tails (id int);"
+                       "CREATE TABLE total (n int); INSERT INTO total VALUES (0);"
+                       "CREATE FUNCTION append(id int) RETURNS int LANGUAGE plpgsql AS $$ BEGIN"
+                       "  INSERT INTO heads VALUES (id); INSERT INTO tails VALUES (id); RETURN id;"
+                       "END $$");
+    for (uint32_t round = 0; round < ROUNDS && !f->w->result->failed; round++) {
+        enum shape shape = (enum shape)prng_below(prng, SHAPES);
+        uint32_t id = (round * RUNS) + 1;
+        int64_t before = handoff_scene_count(f);
+        forward_scene_must(f, &f->far, "PREPARE last AS SELECT current_setting('app.last', true)");
+        f->may_lose_result = false;
+        uint64_t start = sim_now(f->w->sim);
+        fates[id] = run_transaction(f, shape, id);
+        handoffs += handoff_scene_count(f) > before;
+        sim_after(f->w->sim, prng_below(prng, sim_now(f->w->sim) - start), forward_scene_injure, f);
+        fates[id + 1] = run_transaction(f, shape, id + 1);
+        forward_scene_pause(f, 2500 * SIM_MS);
+        forward_scene_take_places(f);
+    }
+    check_effects(f, fates);
+    if (handoffs < ROUNDS / 2)
+        cluster_work_fail(f->w->work, "only %lld sessions were handed off", (long long)handoffs);
+}
+
+void handoff_scene_run(struct forward_scene *f)
+{
+    for (uint32_t from = 0; from < f->w->n; from++)
+        for (uint32_t to = 0; to < f->w->n; to++)
+            sim_net_link_delay(f->w->sim, from, to, HANDOFF_DELAY_NS, HANDOFF_DELAY_NS);
+    forward_scene_pause(f, 10 * SIM_SECOND); /* The measured round trips rise slowly. */
+    if (f->w->config->calm)
+        handoff_check_behavior(f);
+    else
+        check_faults(f);
+}
