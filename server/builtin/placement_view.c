@@ -92,10 +92,17 @@ static int set_verdict(struct survey *s, uint32_t tablespace, struct err *err)
     struct admin_result *progress = intmap_get(&s->progress, tablespace);
     if (!progress) {
         progress = arena_new(&s->arena, struct admin_result);
-        progress->done = true;
-        if (tablespace && tablespace_get_progress(v->task, v->session->node->placement_controller,
-                                                  tablespace, progress, err))
-            return err->code;
+        progress->done = !tablespace;
+        int rc = tablespace
+                     ? tablespace_get_progress(v->task, v->session->node->placement_controller,
+                                               tablespace, progress, err)
+                     : 0;
+        if (rc && rc != ERR_UNDEFINED_OBJECT)
+            return rc;
+        if (rc) {
+            err_clear(err);
+            *progress = (struct admin_result){.text = "the policy has not been applied yet"};
+        }
         intmap_put(&s->progress, tablespace, progress);
     }
     view_set_int(v, "policy_met", progress->done);

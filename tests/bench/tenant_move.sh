@@ -2,9 +2,11 @@
 # tenant_move.sh BUILD_DIR moves a tenant's partition, and then its whole database, to another region
 # of a nine-node cluster with round trips of 30, 70 and 100 ms. Clients in both regions write
 # meanwhile. It prints the time of each move and the longest transaction, and fails on any error or
-# lost write. ROWS is the size of the partition (default: 100000).
+# lost write. ROWS is the size of the partition (default: 100000), and DURATION the seconds of
+# writes for each move. RAM_DISK=1 keeps the stores in memory.
 # shellcheck source=tests/cluster/support/common.sh
 . "$(dirname "$0")/../cluster/support/common.sh"
+[ -z "${RAM_DISK:-}" ] || use_ram_disk
 NODES=9 REGIONS=fra,ams,iad DELAYS=30,70,100 start_cluster "$1"
 shop() { url=$(node_url "$1") && echo "${url%/*}/shop"; }
 sql "$(node_url 1)" -c "CREATE TABLESPACE eu LOCATION '' WITH (regions = 'fra')" \

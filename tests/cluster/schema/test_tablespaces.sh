@@ -22,7 +22,19 @@ check 'temp_tablespaces' 1 "$(said 'SET temp_tablespaces = disk' | grep -c '^WAR
 check 'a policy without regions' 1 "$(said "ALTER TABLESPACE disk SET (regions = 'fra')" | grep -c '^ERROR:  cannot place tablespace "disk"')"
 check '\db' 'disk|cairn| pg_default|cairn| pg_global|cairn| two|cairn|' "$(said '\db' | xargs)"
 
-sql "$URL" -c 'CREATE DATABASE imported'
-imports 0 '' --database imported
-check 'an import' '0|4095' "$(sql "${URL%/*}/imported" -c 'SELECT count(tablespace), (SELECT sum(n) FROM item) FROM pg_tables')"
+sql "$URL" -c 'ALTER TABLESPACE two RENAME TO "No. 2"' -c 'SET default_tablespace = "No. 2"' -c 'CREATE TABLE quoted ()' \
+    -c "CREATE FUNCTION watch() RETURNS event_trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_event_trigger_ddl_commands(); END'" \
+    -c 'CREATE EVENT TRIGGER watch ON ddl_command_end EXECUTE FUNCTION watch()' -c 'SET client_min_messages = warning' \
+    -c 'ALTER TABLE ALL IN TABLESPACE "No. 2" SET TABLESPACE pg_default' -c 'DROP EVENT TRIGGER watch' \
+    -c "SELECT FROM lo_from_bytea(77, 'x')" -c 'ALTER DATABASE cairn SET TABLESPACE disk' >/dev/null
+check 'the own database moves with its large objects' 'disk|\x78' \
+    "$(said "SELECT DISTINCT tablespace, lo_get(77) FROM cairn_table_placement WHERE relation::text <> 'total'")"
+
+sql "$SOURCE" -c 'CREATE DATABASE shop TABLESPACE two' -c 'ALTER DATABASE shop SET default_tablespace = two' \
+    -c 'ALTER ROLE keeper SET temp_tablespaces = two'
+SOURCE=${SOURCE%/*}/shop
+sql "$SOURCE" -c 'CREATE TABLE item (n int PRIMARY KEY) TABLESPACE pg_default; INSERT INTO item VALUES (7)'
+sql "$URL" -c 'CREATE DATABASE imported TABLESPACE disk'
+imports 0 'are equal' --database imported --once
+check 'an import' 'disk|7' "$(sql "${URL%/*}/imported" -c "SELECT tablespace, (TABLE item) FROM cairn_table_placement WHERE relation = 'item'::regclass")"
 end_rounds
