@@ -17,14 +17,14 @@ static void check_answer(const uint8_t *data, size_t len)
     assert(len == sizeof copy && memcmp(copy, data, len) == 0);
 }
 
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct delegate_table *table = delegate_table_create(0);
     struct kv_delegate_request request;
     uint8_t copy[TXN_DELEGATE_REQUEST_BYTES];
     int128 balance = 0;
-    check_answer(data, len < TXN_DELEGATE_ANSWER_BYTES ? len : TXN_DELEGATE_ANSWER_BYTES);
-    for (size_t at = 0; at + sizeof copy <= len; at += sizeof copy) {
+    check_answer(data, size < TXN_DELEGATE_ANSWER_BYTES ? size : TXN_DELEGATE_ANSWER_BYTES);
+    for (size_t at = 0; at + sizeof copy <= size; at += sizeof copy) {
         if (!txn_delegate_request_decode(data + at, sizeof copy, &request))
             continue;
         txn_delegate_request_encode(&request, copy);

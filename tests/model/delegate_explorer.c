@@ -170,7 +170,8 @@ static bool is_at_rest(const void *model, const void *state)
 
 static struct world world_at(int i)
 {
-    return (struct world){"move", "a sequence is used and reset while it moves", true, true, 0};
+    return (struct world){"move", "a sequence is used and reset while it moves", true, true,
+                          461028};
 }
 
 static const struct planted planted[] = {{"move", {"recall-for-setval"}, REPEATED},

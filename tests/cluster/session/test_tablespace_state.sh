@@ -23,7 +23,7 @@ say() { # FD TEXT
     eventually grep -q '^\.$' "$DIR/out$1"
     grep -v '^\.$' "$DIR/out$1"
 }
-is_free() { on "$1" -c "SELECT pg_try_advisory_xact_lock($2), pg_try_advisory_lock($2, 0)" | cut -c 1; }
+is_free() { on "$1" -c "SELECT pg_try_advisory_xact_lock($2)"; }
 
 on 1 -c "CREATE TABLESPACE a LOCATION ''" -c "CREATE TABLESPACE b LOCATION ''" \
     -c 'CREATE TABLE t (id bigserial PRIMARY KEY, v int) TABLESPACE a' >/dev/null
@@ -36,6 +36,8 @@ check 'last_value is exact' '200|t' "$(on 3 -c 'SELECT last_value, is_called FRO
 check 'setval takes effect on other nodes' '50 51' "$(on 1 -c "SELECT setval('t_id_seq', 50)") $(next 2)"
 on 3 -c 'ALTER SEQUENCE t_id_seq INCREMENT 10' >/dev/null
 check 'ALTER SEQUENCE continues without a gap' 61 "$(next 1)"
+on 3 -c 'BEGIN; ALTER SEQUENCE t_id_seq RESTART 5; ROLLBACK' >/dev/null
+check 'so does one that is rolled back' 71 "$(next 2)"
 on 2 -c 'ALTER SEQUENCE t_id_seq INCREMENT 1' -c 'TRUNCATE t RESTART IDENTITY' >/dev/null
 check 'RESTART IDENTITY takes effect' 1 "$(next 3)"
 on 1 -c 'ALTER TABLE t SET TABLESPACE b' >/dev/null
@@ -88,14 +90,24 @@ check 'a large transaction can hold one too' ' 60000' "$(on 3 -c "SELECT pg_advi
 
 # ---- The death of a leader ----
 
+# The first group of tablespace a follows the four groups of a new cluster.
+find_home() {
+    for victim in 1 2 3; do
+        curl -s --noproxy '*' "http://$(node_http $victim)/metrics" | grep -q '^cairn_group_leads{group="5"} 1' && return
+    done
+    return 1
+}
 exec 3>&-
-victim=$(leader_of t)
+eventually find_home
 survivor=$((victim % 3 + 1))
+other=$((survivor % 3 + 1))
 open_session 4 $survivor
+on $survivor -c 'CREATE SEQUENCE free' >/dev/null
+before=$(next $survivor free)
 say 4 'SELECT pg_advisory_lock(11);' >/dev/null
-before=$(next $survivor)
 kill_node "$victim"
-check 'a new leader continues above all values' t "$(on $survivor -c "SELECT nextval('t_id_seq') > $before")"
-check 'a session lock survives' f "$(is_free $((survivor % 3 + 1)) 11)"
+check 'a new leader continues above all values' t "$(on $other -c "SELECT nextval('free') > $before")"
+check 'a session lock survives' f "$(is_free $other 11)"
+check 'and is released' 't t' "$(say 4 'SELECT pg_advisory_unlock(11);') $(is_free $other 11)"
 exec 4>&-
 end_rounds
