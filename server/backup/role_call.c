@@ -13,7 +13,7 @@
 #include "server/catalog/node_catalog.h"
 #include "server/routine/routine.h"
 #include "server/schema/common/ddl_cluster_role.h"
-#include "server/schema/common/ddl_int.h"
+#include "server/session/audit.h"
 #include "server/session/prepared_txn.h"
 #include "server/session/session_standby.h"
 #include "storage/kv_fence.h"
@@ -244,5 +244,10 @@ int role_call_run(struct task *task, struct utility_run *u, struct err *err)
     }
     if (session_forbid_block(u->s, "CALL cairn_set_role()", err) || transact(&c, change, err))
         return err->code;
+    struct audit_statement line = {.class = AUDIT_ROLE | AUDIT_DDL,
+                                   .command = "SET CLUSTER ROLE",
+                                   .text = name,
+                                   .len = strlen(name)};
+    audit_statement(u->s, &line);
     return change == begin_demotion && !c.is_drained ? transact(&c, finish_demotion, err) : 0;
 }

@@ -263,8 +263,8 @@ int host_server_call(struct host_answer *a, enum host_func func, struct err *err
         answer_bool(a, false);
         return 0;
     default:
-        /* The others ask about received WAL, a log collector, a relation's own file, a libc locale or
-         * a TOAST value. PostgreSQL, too, says NULL if there is none. */
+        /* The others ask about received WAL, a log collector, a relation's own file, a libc locale
+         * or a TOAST value. PostgreSQL, too, says NULL if there is none. */
         answer_null(a);
         return 0;
     }

@@ -22,6 +22,7 @@
 #include "server/session/pg_setting.h"
 #include "server/session/prepared_txn.h"
 #include "server/session/session_forward.h"
+#include "server/session/session_standby.h"
 #include "server/session/wait_name.h"
 #include "types/type/array.h"
 
@@ -114,6 +115,8 @@ static void find_values(struct session *s, const struct settings *boot,
         session_settings_plain(s->settings_start, l->name, v->start, sizeof v->start);
         snprintf(v->first, sizeof v->first, "%s", l->pg->boot);
         pg_setting_show_mode(l->pg, v->now);
+        if (sql_node_is_in_recovery(s->node) && strcmp(l->name, "in_hot_standby") == 0)
+            snprintf(v->now, sizeof v->now, "on");
         return;
     }
     enum setting which = (enum setting)setting_find(l->name);

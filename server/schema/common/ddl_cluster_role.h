@@ -3,8 +3,7 @@
 #define CAIRN_SERVER_SCHEMA_COMMON_DDL_CLUSTER_ROLE_H
 
 #include "planner/catalog/cluster_role.h"
-
-struct ddl;
+#include "server/schema/common/ddl_int.h"
 
 /* Locks the role until the transaction ends, and reads its latest value. */
 int ddl_take_cluster_role(struct ddl *d, struct cluster_role *out, struct err *err) MUST_CHECK;

@@ -73,6 +73,7 @@ SELECT count(*) FROM t|2
 BEGIN; LOCK t IN ACCESS SHARE MODE; SELECT pg_try_advisory_lock(1)|t
 SHOW transaction_read_only|on
 SHOW in_hot_standby|on
+SELECT setting FROM pg_settings WHERE name = 'in_hot_standby'|on
 SELECT pg_is_in_recovery()|t
 END
 check 'ALTER SYSTEM' '25006: cannot execute ALTER SYSTEM during recovery' "$(on 1 "ALTER SYSTEM SET work_mem = '9MB'")"
@@ -82,6 +83,9 @@ check 'pg_dump' 1 "$(pg_dump "$(node_url 2)" | grep -c '^COPY public.t ')"
 ends 3 'demoted and accepts no writes' standby status
 ends 0 'the cluster is demoted, and accepts no writes' status --wait
 ends 0 '' check --quiet
+ends 0 cairn1_ token new
+ends 0 'draining node 3' node drain 3
+ends 0 'remains in the cluster' node recommission 3
 ends 0 '' backup create "$DIR/backup"
 check 'the metric' 'cairn_cluster_role 2' "$(curl -s "http://$(node_http 2)/metrics" | grep '^cairn_cluster_role')"
 
