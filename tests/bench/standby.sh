@@ -5,7 +5,8 @@
 #   disasters     RUNS times (default: 100), runs transfers beside new chains and CHANGES (18)
 #                 statements of DDL, resharding and role changes. It kills a node of each cluster, and then
 #                 the whole primary. The promoted standby must equal a restore to the time that it applied.
-#                 FIRST_RUN numbers the first run, which is the seed of its choices.
+#                 FIRST_RUN numbers the first run, which is the seed of its choices. SITE_NODES (3)
+#                 is the size of each cluster.
 #   lag           reports the standby's largest lag while a growing table is resharded automatically
 #   promotion     reports the time of a promotion for each size in MEGABYTES ("100 1000")
 #   cpu           compares the CPU time of both clusters during SECONDS_OF_LOAD (30) seconds of transfers
@@ -124,16 +125,16 @@ restart_node() {
 promote() { status standby promote --json >"$ROOT/promoted"; }
 
 run_disaster() {
-    start_pair "run$1" 3 --full-every 2s
+    start_pair "run$1" "${SITE_NODES:-3}" --full-every 4s
     site east
     start_client run_transfers 1 -R 50
-    start_client run_transfers 2 -R 50
+    start_client run_transfers "$NODES" -R 50
     : >"$ROOT/turns"
     start_client run_changes "$1"
     await_changes
-    site west && restart_node $(($1 % 3 + 1))
+    site west && restart_node $(($1 % NODES + 1))
     await_changes
-    site east && restart_node $(($1 / 3 % 3 + 1))
+    site east && restart_node $(($1 / 3 % NODES + 1))
     # Every fourth run also waits until the archive and the follower have resumed.
     [ $(($1 % 4)) -ne 0 ] || { must wait_healthy && catch_up east west; }
     await_changes
