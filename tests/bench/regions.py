@@ -10,6 +10,7 @@ import argparse
 import itertools
 import pathlib
 import shutil
+import signal
 import socket
 import statistics
 import struct
@@ -172,7 +173,9 @@ def main() -> int:
     with open(folder / "demo.log", "wb") as log:
         demo = subprocess.Popen(
             [args.build / "cairnd", "demo", "--regions", ",".join(REGIONS), "--delays", "30,70,100", "--no-shell",
-             "--insecure", "--dir", folder / "demo", "--sql-port", str(args.port)], stdout=log, stderr=log)
+             "--insecure", "--dir", folder / "demo", "--sql-port", str(args.port)], stdout=log, stderr=log,
+            start_new_session=True)  # The kernel then schedules it apart from other work of this terminal.
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
     try:
         sessions = [connect_when_ready(args.port + node, demo) for node in range(NODES)]
         create_schema(sessions[0])
