@@ -610,7 +610,9 @@ static pid_t spawn_node(const char *program, struct demo *d, struct demo_node *n
     if (fd < 0 || null < 0 || dup2(null, 0) < 0 || dup2(fd, 1) < 0 || dup2(fd, 2) < 0)
         _exit(1);
     prctl(PR_SET_PDEATHSIG, SIGTERM);
-    setpgid(0, 0); /* Ctrl-C reaches the demo alone, which stops the nodes in order */
+    /* The kernel shares the CPU among sessions, and nodes must not starve the demo's links. */
+    if (!n->region || setsid() < 0)
+        setpgid(0, 0); /* Ctrl-C reaches the demo alone, which stops the nodes in order */
     sigset_t none;
     sigemptyset(&none);
     sigprocmask(SIG_SETMASK, &none, NULL);

@@ -84,7 +84,7 @@ def transfer(session: Session, kind: str, region: str) -> int:
 
 
 def measure(port: int) -> None:
-    print(f"{'milliseconds':26}{'region':8}{'first':>8}{'median':>8}{'slowest':>8}")
+    print(f"{'milliseconds':26}{'region':8}{'first':>8}{'fastest':>8}{'median':>8}{'slowest':>8}")
     for (index, region), kind in itertools.product(enumerate(REGIONS), ("zone", "region", "reference")):
         times = []
         for node in range(3 * index, 3 * index + 3):
@@ -97,7 +97,8 @@ def measure(port: int) -> None:
                     transfer(session, kind, region)
                 times.append(1000 * (time.monotonic() - began))
         name = "join with a reference" if kind == "reference" else f"transfer, survive {kind}"
-        print(f"{name:26}{region:8}{times[0]:8.1f}{statistics.median(times):8.1f}{max(times):8.1f}", flush=True)
+        print(f"{name:26}{region:8}{times[0]:8.1f}{min(times):8.1f}{statistics.median(times):8.1f}{max(times):8.1f}",
+              flush=True)
 
 
 class Client(threading.Thread):
@@ -167,6 +168,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("build", type=pathlib.Path, help="the folder with cairnd")
     parser.add_argument("port", type=int, help="the first SQL port; the nodes also use ports up to 310 above")
+    parser.add_argument("--no-cuts", action="store_true", help="only measure the times")
     args = parser.parse_args()
     folder = pathlib.Path(tempfile.mkdtemp(prefix="regions-"))
     print(f"the logs are in {folder}, which is removed after a success", file=sys.stderr)
@@ -181,7 +183,7 @@ def main() -> int:
         create_schema(sessions[0])
         time.sleep(10)  # The leaders move to their regions, and the first transfers follow a pause.
         measure(args.port)
-        if not cut_regions(args.port, folder / "demo"):
+        if not args.no_cuts and not cut_regions(args.port, folder / "demo"):
             return 1
     finally:
         demo.terminate()

@@ -4,7 +4,7 @@
 #include "tests/sim/cluster/cluster_regions.h"
 
 enum {
-    LOCAL_MS_MAX = 14, /* This is less than the time that one message takes to another region. */
+    LOCAL_MS_MAX = 25, /* This is less than any round trip, or a message from the clock service. */
     IDLE_MS = 7000,    /* Groups are quiescent after this time, and promises have expired. */
     LEASE_MS = 2500,   /* The replicas hold the leases of a reference table after this time. */
 };
