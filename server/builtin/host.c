@@ -316,10 +316,7 @@ static int session_call(struct host_answer *a, enum host_func func, struct err *
         answer_control_system(a, s->node);
         return 0;
     case HOST_PG_RELOAD_CONF:
-        if (session_handoff(s))
-            session_handoff(s)->asks_reload = true;
-        else
-            atomic_store(&s->node->reload_asked, true);
+        host_ask_reload(s);
         answer_bool(a, true);
         return 0;
     case HOST_PG_IS_IN_RECOVERY:
@@ -333,11 +330,11 @@ static int session_call(struct host_answer *a, enum host_func func, struct err *
         return 0;
     case HOST_INET_SERVER_PORT:
     case HOST_INET_CLIENT_PORT:
-        answer_port(a, func == HOST_INET_SERVER_PORT ? host_server_address(s) : s->client_address);
+        answer_port(a, host_address(s, func == HOST_INET_SERVER_PORT));
         return 0;
     case HOST_INET_SERVER_ADDR:
     case HOST_INET_CLIENT_ADDR:
-        answer_address(a, func == HOST_INET_SERVER_ADDR ? host_server_address(s) : s->client_address);
+        answer_address(a, host_address(s, func == HOST_INET_SERVER_ADDR));
         return 0;
     case HOST_PG_MY_TEMP_SCHEMA:
         answer_int(a, a->view->temp_oid);
@@ -563,9 +560,8 @@ static int wait_call(struct task *task, struct expr_host *host, enum host_func f
     case HOST_LO_CREAT ... HOST_LO_PUT:
         return s->above->large_call(task, s, func, args, arena, out, err);
     case HOST_JOB_RESULT ... HOST_JOB_END:
-        return session_announce_effect(task, s, err)
-                   ? err->code
-                   : job_sql_call(task, s, func, args, arena, out, err);
+        rc = session_announce_effect(task, s, err);
+        return rc ? rc : job_sql_call(task, s, func, args, arena, out, err);
     case HOST_PG_EXTENSION_CONFIG_DUMP ... HOST_UNINSTALL_EXTENSION:
         answer_text(&a, ""); /* void */
         return s->above->extension_call(task, s, func, args, err);

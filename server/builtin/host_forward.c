@@ -47,8 +47,18 @@ int host_check_forwarding(const struct host_answer *a, enum host_func func, stru
     return s->forward && !works_in_proxy(a, func) ? session_require_origin(s, err) : 0;
 }
 
-const char *host_server_address(const struct session *s)
+void host_ask_reload(const struct session *s)
 {
+    if (session_handoff(s))
+        session_handoff(s)->asks_reload = true;
+    else
+        atomic_store(&s->node->reload_asked, true);
+}
+
+const char *host_address(const struct session *s, bool of_server)
+{
+    if (!of_server)
+        return s->client_address;
     return session_handoff(s) ? session_handoff(s)->node.sql_address : s->node->sql_address;
 }
 

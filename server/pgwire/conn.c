@@ -554,8 +554,8 @@ bool pgwire_stop_core(struct core *core)
     list_each_safe(struct pg_conn, c, &sc->connections, link)
     {
         mono_ns now = env_mono_ns(c->node->env);
-        bool is_at_work = c->phase == CONN_READY && (c->task || session_status(c->session) != 'I') &&
-                          !(c->proxy && session_is_vacant(c->session));
+        bool is_at_work = c->phase == CONN_READY && !session_is_vacant(c->session) &&
+                          (c->task || session_status(c->session) != 'I');
         c->stop_by = c->stop_by ? c->stop_by : now + STOP_GRACE_NS;
         if (c->ending || (is_at_work && now < c->stop_by))
             continue;

@@ -14,7 +14,7 @@
  *              <─────────────────  UPDATE   the answer: output, state and the next ticket
  *
  * The origin may send CANCEL at any time. During COPY FROM, it sends data without asking for
- * answers. The stream serves one session, and stays open for a while after the session has returned.
+ * answers. The stream serves one session, and stays open for a while after it has returned.
  * If the stream breaks, the call HANDOFF_METHOD_RESULT returns the COMMIT for a struct kv_txn_id
  * once more. Both nodes run the same build, so structs without pointers are sent as they are.
  *
@@ -56,8 +56,8 @@ struct handoff_login {
     uint64_t connected_us;
     char client_address[64];
     bool has_facts;
-    struct login_facts facts; /* Its `method` is NULL. */
-    char method[32];
+    struct login_facts facts; /* Its pointers are NULL, and their texts follow. */
+    char method[32], tls_version[32], tls_cipher[64];
     struct session_origin_node node;
 };
 

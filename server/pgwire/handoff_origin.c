@@ -248,6 +248,12 @@ void handoff_origin_close(struct task *task, struct pg_conn *c)
     free(o);
 }
 
+static void move_text(const char **text, char *out, size_t size)
+{
+    (void)snprintf(out, size, "%s", *text ? *text : "");
+    *text = NULL;
+}
+
 static void describe_login(const struct session *s, struct handoff_login *login)
 {
     memset(login, 0, sizeof *login);
@@ -261,9 +267,9 @@ static void describe_login(const struct session *s, struct handoff_login *login)
     if (!s->login)
         return;
     login->facts = *s->login;
-    login->facts.method = NULL;
-    (void)snprintf(login->method, sizeof login->method, "%s",
-                   s->login->method ? s->login->method : "");
+    move_text(&login->facts.method, login->method, sizeof login->method);
+    move_text(&login->facts.tls.version, login->tls_version, sizeof login->tls_version);
+    move_text(&login->facts.tls.cipher, login->tls_cipher, sizeof login->tls_cipher);
 }
 
 /* Returns the connection's stream to `node`, or NULL if the node cannot be reached. */
@@ -447,7 +453,7 @@ static void report_committed(struct task *task, struct handoff_origin *o, const 
 }
 
 /* Fails the transaction. Returns true if that has also answered the request. Otherwise the request
- * is handled here, where it starts anew or finds its block failed. */
+ * is handled here, where it starts again or finds its block failed. */
 static bool report_aborted(struct task *task, struct handoff_origin *o, const struct request *r)
 {
     struct pg_conn *c = o->conn;

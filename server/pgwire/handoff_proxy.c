@@ -1,7 +1,7 @@
 /* handoff_proxy.c: runs the sessions that other nodes have handed to this one (handoff_int.h).
  *
- * A proxy has three fibers. The handler of its stream only receives, so that it sees a cancel at any
- * time. The worker is the fiber of the connection. The sender empties the outbox, into which the
+ * A proxy has three fibers. The handler of its stream only receives, so that it always sees a
+ * cancel. The worker is the fiber of the connection. The sender empties the outbox, into which the
  * worker and the timer for notices put their messages.
  */
 #include <stdio.h>
@@ -214,7 +214,7 @@ static void guard_transaction(struct session_handoff *hooks, struct kv_txn *txn)
     kv_txn_set_guard(txn, &p->guard);
 }
 
-/* Sends a COMMIT, with the request's result if `tag` is not NULL, and waits if it must be confirmed. */
+/* Sends a COMMIT, with the request's result unless `tag` is NULL, and awaits any confirmation. */
 static int send_commit(struct task *task, struct handoff_proxy *p, const char *tag, struct err *err)
 {
     struct pg_conn *c = p->conn;
@@ -236,7 +236,7 @@ static int send_commit(struct task *task, struct handoff_proxy *p, const char *t
         buf_put(&p->result.message, out->msg.data, out->msg.len);
     }
     post_message(p, out);
-    /* The wait is not canceled, because a late CONFIRM could be taken for that of a later ticket. */
+    /* The wait cannot be canceled, or a late CONFIRM could be taken for a later ticket's. */
     while (!p->origin_has_ticket && !p->is_disconnected)
         wait_queue_wait_always(task, &p->changed);
     task->round_trips += head.needs_confirmation;
@@ -507,6 +507,8 @@ static int open_session(struct task *task, struct handoff_proxy *p, struct err *
     s->pid = s->kv_client.process = login->pid;
     s->connected_us = login->connected_us;
     login->facts.method = login->method;
+    login->facts.tls.version = login->tls_version;
+    login->facts.tls.cipher = login->tls_cipher;
     s->login = login->has_facts ? &login->facts : NULL;
     s->forward = &p->forward;
     conn_drop_output(c);

@@ -465,7 +465,7 @@ static int compare_infos(const void *a, const void *b)
 }
 
 /* Removes the proxies from a sorted list. A proxy has the process ID of its origin, which shows the
- * proxy's wait and locks as its own. If the whole session was handed off, the proxy has its state. */
+ * proxy's wait and locks as its own. A session that was handed off has all its state there. */
 static void merge_proxies(struct list_call *call)
 {
     uint32_t n = 0;

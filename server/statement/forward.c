@@ -221,7 +221,8 @@ static bool run_at_leader(struct task *task, struct session *s, const struct for
     if (!hint || hint->runs_left || hint->needs_origin)
         return false;
     node_id leader = forward_leader_of(s, hint->group);
-    if (!forward_accepts_statements(s, leader) || (run->portal && !is_portal_portable(s, run->portal)))
+    if (!forward_accepts_statements(s, leader) ||
+        (run->portal && !is_portal_portable(s, run->portal)))
         return false;
     /* The same text may have used another region's partition before. */
     if (handoff_is_out_of_region(s, leader))

@@ -46,7 +46,7 @@ bool forward_try(struct task *task, struct session *s, struct forward_run *run, 
                  struct err *err);
 void forward_end(struct task *task, struct session *s, struct forward_run *run);
 
-/* Commits like txn_commit. Unless `tag` is NULL, the commit is the last step of the client's request,
+/* Commits like txn_commit. Unless `tag` is NULL, the commit is the last step of the request,
  * and only the command tag follows it. The tag of a Sync is "". */
 int forward_commit_last(struct task *task, struct session *s, const char *tag,
                         struct err *err) MUST_CHECK;

@@ -24,6 +24,10 @@ run() {
     check "$name ran at the leader" 1 "$(($(handoffs) > before))"
 }
 
+check "a block is shown once, with its TLS" "active|t" "$(sql "$URLS" -c BEGIN -c \
+    "SELECT state, ssl AND version LIKE 'TLS%' FROM pg_stat_activity JOIN pg_stat_ssl USING (pid)
+     WHERE pid = pg_backend_pid()" -c COMMIT)"
+
 [ -n "${ALL:-}" ] || SQL_FOLDER=statement
 # shellcheck disable=SC2046
 run "the SQL files" slt_everywhere "$1" $(pg_files)

@@ -26,7 +26,7 @@ void forward_scene_must(struct forward_scene *f, struct sql_client *c, const cha
 void forward_scene_send(struct forward_scene *f, struct sql_client *c, const char *text);
 /* Moves the leadership of every group to f->leader. */
 void forward_scene_gather(struct forward_scene *f);
-/* Connects both clients anew, to the current leader and to another node. */
+/* Connects both clients again, to the current leader and to another node. */
 void forward_scene_take_places(struct forward_scene *f);
 /* Breaks the connections between the two nodes, or makes the leader fail. `arg` is the scene. */
 void forward_scene_injure(struct sim *sim, void *arg);

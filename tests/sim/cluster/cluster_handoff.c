@@ -1,6 +1,6 @@
 /* cluster_handoff.c: sessions that are handed to a distant leader (transactions.md, X8 to X11).
  *
- * A client runs transactions that append their number to two tables without keys. At a random moment
+ * A client runs transactions that add their number to two tables without keys. At a random moment
  * of one, the connection between the two nodes breaks, or the leader fails. Each transaction must
  * take effect as the client was told, and the session must keep its state. With --calm, the checks
  * of cluster_handoff_behavior.c run instead.
