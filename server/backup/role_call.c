@@ -22,7 +22,7 @@
 
 #define DRAIN_NS (UINT64_C(60) * 1000000000)
 
-enum { METHOD_DRAIN = 244 };
+enum { METHOD_DRAIN = 244, NODE_POLLS_MAX = 50, NODE_POLL_NS = 100000000 };
 
 struct call {
     struct task *task;
@@ -103,9 +103,14 @@ static int refuse_standby(struct err *err)
     return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "this cluster is a standby");
 }
 
-static int check_nodes(const struct store *store, struct err *err)
+/* A busy node can miss a few heartbeats, so the check waits for some seconds. */
+static int check_nodes(struct task *task, const struct store *store, struct err *err)
 {
+    uint32_t polls = 0;
     for (uint32_t id = 0; (id = node_set_next(store_nodes(store), id));) {
+        while (!store_node_alive(store, id) && polls++ < NODE_POLLS_MAX)
+            if (task_sleep(task, NODE_POLL_NS, err))
+                return err->code;
         if (store_node_alive(store, id))
             continue;
         err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
@@ -136,7 +141,7 @@ static int begin_demotion(struct call *c, struct cluster_role *role, struct err 
     c->is_drained = role->kind == CLUSTER_DEMOTED && role->final_ts;
     if (role->kind == CLUSTER_DEMOTED)
         return 0;
-    if (check_nodes(c->s->node->store, err) || check_prepared(c, err))
+    if (check_nodes(c->task, c->s->node->store, err) || check_prepared(c, err))
         return err->code;
     *role = (struct cluster_role){CLUSTER_DEMOTED, role->generation};
     return 0;

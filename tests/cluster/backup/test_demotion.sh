@@ -8,6 +8,7 @@ start_cluster "$1"
 # Prints the rows, or the SQLSTATE and message of the first error.
 on() { sql "$(node_url "$1")" -v VERBOSITY=verbose -c "$2" 2>&1 | sed -n '1{s/^ERROR:  //;p}'; }
 demote() { on 1 "CALL cairn_set_role('demoted')"; }
+is_down() { status status | grep -q 'node 3 is unreachable'; }
 wants() { sql "$(node_url 2)?target_session_attrs=$1" -c "SELECT 'accepted'" 2>&1 | grep -c accepted; }
 # The session reads its statements from a pipe, so that it outlives changes of the role.
 tell() {
@@ -84,7 +85,7 @@ ends 3 'demoted and accepts no writes' standby status
 ends 0 'the cluster is demoted, and accepts no writes' status --wait
 ends 0 '' check --quiet
 ends 0 cairn1_ token new
-ends 0 'draining node 3' node drain 3
+ends 0 'leads nothing' node drain 3 --wait
 ends 0 'remains in the cluster' node recommission 3
 ends 0 '' backup create "$DIR/backup"
 check 'the metric' 'cairn_cluster_role 2' "$(curl -s "http://$(node_http 2)/metrics" | grep '^cairn_cluster_role')"
@@ -104,4 +105,7 @@ ends 0 '"replaced":true' standby demote --json
 ends 5 'a standby may have been promoted' standby cancel
 ends 0 'generation  3' standby cancel --force
 check 'a reinstated cluster' 62 "$(on 2 'INSERT INTO t VALUES (62) RETURNING id')"
+stop_node 3
+eventually is_down
+check 'a node is down' '55000: cannot demote the cluster while its node 3 is down' "$(demote)"
 end_rounds

@@ -60,7 +60,8 @@ on 4 "BEGIN; INSERT INTO acked VALUES (-1); PREPARE TRANSACTION 'open'"
 switch 1 4 5 'transaction "open" is prepared'
 on 4 "ROLLBACK PREPARED 'open'"
 at 4 0 'none' backup unschedule
-switch 1 4 6 'the primary accepts writes' --timeout 1
+eventually holds 4 "SELECT count(*) = 0 FROM pg_stat_activity WHERE query = 'CALL cairn_backup()'"
+switch 1 4 6 'the standby does not advance' --timeout 1
 check 'the primary after the undo' f "$(on 4 'SELECT pg_is_in_recovery()')"
 at 4 0 'with-indexes=on' backup schedule "$DIR/east" --continuous --with-indexes --pace 100
 
