@@ -26,7 +26,7 @@ enum violation { NONE, CHANGED_SNAPSHOT, STUCK };
 static const char *const violations[] = {"none", "a write commits below a snapshot", "stuck"};
 
 static const struct world scenario = {
-    "reference", "two writes, a restart and two changes of leader", false, true, 0};
+    "reference", "two writes, a restart and two changes of leader", false, true, 442526};
 enum { WRITES = 2, RESTARTS = 1, LEADER_CHANGES = 2 };
 
 enum request_step { NO_REQUEST, SENT, GRANTED };

@@ -165,7 +165,7 @@ static void check_final_snapshots(struct region_client *client)
         double ms = regions_must(client, "SELECT sum(balance + (random() * 0)::int) "
                                          "FROM zone_accounts WHERE region = 'ams'");
         expect_number(client, 0);
-        if (ms >= regions_round_trip_ms(1, 2) / 2)
+        if (ms >= regions_round_trip_ms(1, 2) / 2.0)
             regions_fail(client->w, "a final snapshot takes %.1f ms", ms);
     }
     task_join(client->task, writer);
