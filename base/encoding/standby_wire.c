@@ -3,7 +3,7 @@
 
 void standby_state_put(struct buf *out, const struct standby_state *state)
 {
-    const uint64_t numbers[] = {state->is_standby, state->is_demoted,      state->generation,
+    const uint64_t numbers[] = {state->is_standby, state->is_demoted,    state->generation,
                                 state->delay_s,    state->applied_ts,    state->position,
                                 state->goal,       state->query_wait_ms, state->answered};
     const char *texts[] = {state->source, state->progress, state->note, state->error,

@@ -1,5 +1,5 @@
 /* standby_wire.h: the requests of a standby cluster's follower and of `cairnctl standby`. They
- * extend backup_wire.h, and need CLUSTER_ROLE_LEVEL. docs/internals/recovery/standby.md has the rules.
+ * extend backup_wire.h, and need CLUSTER_ROLE_LEVEL. recovery/standby.md has the rules.
  *
  * These requests come from the administrator:
  *

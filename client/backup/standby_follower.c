@@ -34,8 +34,8 @@ struct follower {
     struct operator_keys keys;
     struct backup_access access;
     struct backup_feed *feed;
-    struct standby_state state;     /* As the cluster has stored it. */
-    uint64_t hurry;                 /* The number of the current HURRY, or 0. */
+    struct standby_state state; /* As the cluster has stored it. */
+    uint64_t hurry;             /* The number of the current HURRY, or 0. */
     hlc_time hurry_until, hurry_since;
     char failure[STANDBY_TEXT_BYTES]; /* An error that the cluster has not been told yet, or "". */
     bool is_failure_final;            /* That error also ends the HURRY. */
@@ -123,9 +123,9 @@ static int report_load(struct follower *f, struct err *err)
         return 0;
     f->report_due_us = now_us + REPORT_US;
     snprintf(text, sizeof text, "%s: %llu of %llu tablets, %s",
-             !f->step->is_reload  ? "loading new tables"
+             !f->step->is_reload ? "loading new tables"
              : f->state.position ? "loading all tables again, because the archive has a gap"
-                                  : "loading the archive",
+                                 : "loading the archive",
              (unsigned long long)f->sent_shard_count, (unsigned long long)f->shard_count,
              backup_text_size(f->sent_bytes).s);
     /* An error stays until the new attempt has gone on for a while. */
@@ -286,8 +286,9 @@ static int find_step(struct follower *f, struct err *err)
 {
     hlc_time position = f->state.position, goal = f->state.goal, limit = find_limit(f);
     struct err ignored; /* The search without a goal reports it too. */
-    if (goal && goal != HLC_MAX && goal <= limit && !backup_feed_next(f->feed, position, goal, &f->step, &ignored) &&
-        f->step && f->step->file->ts == goal)
+    if (goal && goal != HLC_MAX && goal <= limit &&
+        !backup_feed_next(f->feed, position, goal, &f->step, &ignored) && f->step &&
+        f->step->file->ts == goal)
         return 0;
     return backup_feed_next(f->feed, position, limit, &f->step, err);
 }
@@ -322,8 +323,9 @@ static int follow(struct follower *f, struct err *err)
             return err->code;
         f->failure_count = 0;
         const char *progress = f->state.position ? ""
-                               : f->state.delay_s ? "waiting for a file that is older than the delay"
-                                                  : "waiting for the first backup in the archive";
+                               : f->state.delay_s
+                                   ? "waiting for a file that is older than the delay"
+                                   : "waiting for the first backup in the archive";
         /* A primary that is still writing would otherwise keep the HURRY waiting forever. */
         bool has_caught_up = !f->step || f->state.position >= f->hurry_since;
         if (report(f, has_caught_up ? f->hurry : 0, progress, "", err))
@@ -380,13 +382,17 @@ static int rest(struct follower *f, struct err *err)
 static int claim(struct follower *f, struct err *err)
 {
     struct backup_link *link = &f->link;
+    bool was_standby = f->state.is_standby;
     if (backup_link_connect(link, err))
         return err->code;
+    err_clear(err);
     backup_link_request(link, STANDBY_ASK_CLAIM);
     if (backup_link_ask(link, err))
         return err->code;
     if (!standby_state_take(buf_reader_of(link->answer.data, link->answer.len), &f->state))
         return backup_link_fail_answer(err);
+    if (was_standby && !f->state.is_standby)
+        *f->failure = 0;
     return 0;
 }
 
@@ -398,7 +404,8 @@ bool standby_follow(const char *source, const struct backup_link *link)
     f->link = *link;
     f->source = source;
     while (!is_done && !claim(f, &err) && strcmp(f->state.source, source) == 0) {
-        is_done = !rest(f, &err) && !(f->state.is_standby ? follow(f, &err) : write_marker(f, &err));
+        is_done =
+            !rest(f, &err) && !(f->state.is_standby ? follow(f, &err) : write_marker(f, &err));
         if (!is_done)
             note_failure(f, &err);
         err_clear(&err);

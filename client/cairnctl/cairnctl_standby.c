@@ -61,7 +61,8 @@ static enum ctl_exit close_contact(struct contact *take_c, int rc, bool json)
 {
     backup_progress_clear();
     if (rc)
-        ctl_print_error(take_c->err.message, take_c->err.hint, err_sqlstate(take_c->err.code), json);
+        ctl_print_error(take_c->err.message, take_c->err.hint, err_sqlstate(take_c->err.code),
+                        json);
     else
         backup_link_end(&take_c->link);
     backup_link_done(&take_c->link);
@@ -158,8 +159,9 @@ static void print_following(const struct standby_state *state, const char *place
     backup_progress_clear();
     print_note(state);
     if (json)
-        print_json("{\"role\":\"standby\",\"source\":\"%s\",\"delay_seconds\":%llu,\"loaded\":%s}\n",
-                   place, (unsigned long long)state->delay_s, state->position ? "true" : "false");
+        print_json(
+            "{\"role\":\"standby\",\"source\":\"%s\",\"delay_seconds\":%llu,\"loaded\":%s}\n",
+            place, (unsigned long long)state->delay_s, state->position ? "true" : "false");
     else if (state->position)
         printf("following %s, applied up to %s\n", place, backup_text_timestamp(state->position).s);
     else
@@ -213,7 +215,8 @@ int ctl_standby_follow_main(int argc, char **argv)
     bool waits = ctl_argument(&a, "--wait"), json = ctl_argument(&a, "--json");
     double seconds = timeout ? strtod(timeout, &end) : 1e9;
     if (timeout && (!waits || end == timeout || *end || !(seconds >= 0 && seconds <= 1e9)))
-        return ctl_arguments_refuse(&a, "--timeout requires --wait and must be a number of seconds");
+        return ctl_arguments_refuse(&a,
+                                    "--timeout requires --wait and must be a number of seconds");
     enum ctl_exit status = read_source(&a, &source, &delay_s);
     if (!status)
         status = ctl_contact(ctl_argument(&a, "--url"), json, &cluster, &status_text);

@@ -83,6 +83,8 @@ static int check_origin(const struct standby_step *step, uint32_t level, struct 
     char own[33];
     cluster_role_read(sb->s->view.catalog, &role);
     store_cluster_text(store_cluster_id(store), own);
+    if (role.kind != CLUSTER_STANDBY)
+        return err_set(err, ERR_SERIALIZATION_FAILURE, "the standby was promoted");
     if (level > store_level(store)) {
         err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                 "the archive continues with cluster version %u, but the standby has version %u",
@@ -102,7 +104,8 @@ static int check_origin(const struct standby_step *step, uint32_t level, struct 
                 (unsigned long long)step->origin.generation, (unsigned long long)role.generation);
     else
         return 0;
-    return err_hint(err, "Run \"cairnctl standby follow\" with the archive of the current primary.");
+    return err_hint(err,
+                    "Run \"cairnctl standby follow\" with the archive of the current primary.");
 }
 
 static void reset_tables(struct standby *sb, const struct intmap *tables)
@@ -451,7 +454,8 @@ int standby_step_plan(struct standby_step *step, struct buf_reader *in, struct b
     if (step->is_reload)
         drop_missing_objects(step);
     /* Most steps change only rows, and need no further transaction. */
-    if ((standby_step_changes_objects(step) || sb->staged.count || buf_reader_left(&step->origin.staged)) &&
+    if ((standby_step_changes_objects(step) || sb->staged.count ||
+         buf_reader_left(&step->origin.staged)) &&
         (define_tablespaces(step, err) || prepare_tablets(step, discarded, err)))
         return err->code;
     for (size_t at = 0; (table = standby_next_table(&sb->staged, &at));) {

@@ -24,9 +24,9 @@ struct standby_step {
     char cluster[33];
     struct backup_origin origin; /* Its lists are in the arena. */
     struct arena arena;
-    struct intmap changes;  /* It maps OIDs to struct standby_change. */
-    struct buf unplaced;    /* The names of tablespaces whose policy this cluster cannot meet. */
-    struct intmap written;  /* Its keys are this cluster's IDs of the tables that got rows. */
+    struct intmap changes; /* It maps OIDs to struct standby_change. */
+    struct buf unplaced;   /* The names of tablespaces whose policy this cluster cannot meet. */
+    struct intmap written; /* Its keys are this cluster's IDs of the tables that got rows. */
     struct standby_table *loading; /* The table of `writer`. */
     struct kv_stage_writer *writer;
     mono_ns saved_at;

@@ -31,7 +31,7 @@ struct standby_head {
     uint64_t closing; /* An earlier stage whose tablets may still exist, or 0. */
     uint64_t step_count;
     hlc_time position, goal; /* These and the next fields are explained in standby_wire.h. */
-    char origin[33]; /* The ID of the primary, or "" if any is accepted. */
+    char origin[33];         /* The ID of the primary, or "" if any is accepted. */
     struct buf prepared;
 };
 

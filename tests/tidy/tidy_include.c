@@ -98,6 +98,7 @@ static const struct {
     {"planner/opt/access/", "planner/opt/"},
     {"server/schema/common/", "server/schema/"},
     {"server/schema/common/", "server/backup/restore/"},
+    {"server/schema/common/", "server/backup/standby_"},
     {"types/func/aggregate/", "extensions/"},
 };
 

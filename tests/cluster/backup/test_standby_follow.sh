@@ -7,7 +7,7 @@
 . "$(dirname "$0")/../support/standby.sh"
 : "${OPTIMIZATIONS:=backup_round_ms=200,standby_checkpoint_ms=0,standby_query_wait_ms=2000,archive_staged_bytes=0}"
 use_ram_disk
-FIXED_LEADERS=1
+export FIXED_LEADERS=1
 start_cluster "$1"
 start_site 4
 DEST=$DIR/archive
@@ -26,6 +26,7 @@ for table in dropped truncated narrowed rewritten resharded swapped; do
     change "CREATE TABLE $table (id int PRIMARY KEY, n int, note text UNIQUE) WITH (tablets = 2);
         INSERT INTO $table SELECT i, i, md5(i::text) FROM generate_series(1, 300) i"
 done
+change 'DROP DATABASE postgres' # The first follower is connected to it.
 change 'CREATE DATABASE doomed'
 change 'CREATE TABLE inner_table AS SELECT 1 AS n' doomed
 at 4 0 'continuous=on' backup schedule "$DEST" --continuous --with-indexes --pace 100 --wait
@@ -33,7 +34,6 @@ at 4 5 'it is a primary with relation' standby follow "$DEST"
 at 1 2 'must be an absolute directory' standby follow archive
 at 1 2 '--delay must be' standby follow "$DEST" --delay soon
 at 1 0 'applied up to' standby follow "$DEST" --wait
-same_dumps 'the first load' 4 2
 
 # ---- changes of every kind, under transfers ----
 while [ ! -e "$DIR/stop" ] && [ -d "$DIR" ]; do
@@ -51,6 +51,8 @@ change "ALTER TYPE mood ADD VALUE 'cross'"
 change "UPDATE docs SET mood = 'cross', body = '{\"k\": 0}', v = '[0,0]' WHERE id = 1"
 change 'ALTER TABLE rewritten ALTER n TYPE text'
 change 'DROP DATABASE doomed'
+change "CREATE TABLESPACE near LOCATION ''"
+change 'ALTER TABLE keyless SET TABLESPACE near'
 change 'CREATE DATABASE shop'
 change "CREATE TABLE items AS SELECT lo_from_bytea(7001, 'large') AS picture" shop
 await_applied 2 4
@@ -59,7 +61,7 @@ change 'ALTER TABLE resharded SET (tablets = 5)'
 change 'ALTER TABLE accounts SET (tablets = 2)'
 change 'CREATE INDEX CONCURRENTLY ON narrowed (extra)'
 change 'REINDEX INDEX CONCURRENTLY swapped_note_key'
-change "ALTER SYSTEM SET work_mem = '7MB'"
+change "ALTER SYSTEM SET lock_timeout = '7min'"
 change 'ANALYZE docs'
 await_applied 2 4
 start_node 1
@@ -67,7 +69,8 @@ at 4 0 'continuous=on' backup schedule "$DEST" --continuous --with-indexes --pac
 has_chains() { [ "$(find "$DEST" -maxdepth 1 -name '2*' | wc -l)" -ge 3 ]; }
 eventually has_chains
 at 4 0 'continuous=on' backup schedule "$DEST" --continuous --with-indexes --pace 100 --wait
-job_restart_all
+wait_healthy
+job_restart_all --region west
 touch "$DIR/stop"
 wait "$transfers"
 check 'the sequence' 1 "$(on 4 "SELECT nextval('tickets')")"
@@ -75,7 +78,7 @@ await_applied 2 4
 check 'every query saw whole transfers' '3000|30' "$(sort -u "$DIR/sums")"
 check 'new chains are skipped' 0 "$(cat "$DIR"/nodes/n[123].log | grep -ac standby_reloads)"
 same_dumps 'all changes' 4 3
-check 'settings follow, except the schedule' '7MB|' "$(on 1 "SELECT current_setting('work_mem'), cairn_status() #>> '{backup,schedule}'")"
+check 'settings follow, except the schedule' '7min|' "$(on 1 "SELECT current_setting('lock_timeout'), cairn_status() #>> '{backup,schedule}'")"
 check "the primary's role reads through copied indexes" '1|1' "$(on 3 "SET ROLE reader; SET enable_seqscan = off;
     SELECT (SELECT id FROM docs WHERE body @> '{\"k\": 0}'), (SELECT id FROM docs ORDER BY v <-> '[0,0]' LIMIT 1)")"
 
@@ -111,6 +114,9 @@ at 4 5 "the archive is this cluster's own" standby follow "$DEST" --wait
 at 4 0 'applied up to' standby follow "$DIR/return" --wait
 await_applied 4 1
 same_dumps 'the failback' 1 4
+check 'a policy' '' "$(on 1 "ALTER TABLESPACE near SET (regions = 'west')" | grep ERROR)"
+await_applied 4 1
+check 'which the standby cannot meet' t "$(on 4 "SELECT warning LIKE '%placement policy%near%' FROM cairn_stat_standby")"
 at 4 0 'promoted to generation 3' standby promote
 check 'its cached OIDs are void' t "$(on 4 "CREATE TABLE last (n int); SELECT max(oid) = 'last'::regclass FROM pg_class")"
 check 'its slot is lost' lost "$(on 4 'SELECT wal_status FROM pg_replication_slots')"

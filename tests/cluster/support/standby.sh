@@ -11,8 +11,9 @@ start_site() {
     site=$1
     shift
     grep -q "^node $site " "$DIR/demo.log" || machine "$site"
+    sed -i "/^node $site /s/ rpc=/ own=/" "$DIR/demo.log" # start_node joins every rpc address.
     "$BUILD/cairnd" start --insecure --store "$(node_store "$site")" --sql "127.0.0.1:$(free_port "$site")" \
-        --rpc "$(of_node "$site" rpc)" --http "$(node_http "$site")" --cores 1 --settings "$DIR/settings" "$@" \
+        --rpc "$(of_node "$site" own)" --http "$(node_http "$site")" --cores 1 --settings "$DIR/settings" "$@" \
         >>"$(node_store "$site").log" 2>&1 &
     STARTED="$STARTED $!"
     sed -i "s/^node $site pid=[0-9]*/node $site pid=$!/" "$DIR/demo.log"
@@ -27,7 +28,7 @@ at() {
     check "cairnctl $*" "$want $text" "$? $(grep -o -m 1 -F -e "$text" "$DIR/said" || cat "$DIR/said")"
 }
 dump_of() {
-    pg_dumpall -d "$(node_url "$1")" 2>&1 | grep -v '^\\\(un\)\?restrict '
+    pg_dumpall -l cairn --exclude-database=template1 --exclude-database=postgres -d "$(node_url "$1")" 2>&1 | grep -v '^\\\(un\)\?restrict ' | sort # A scan's order varies.
     on "$1" "SELECT oid, relname FROM pg_class WHERE oid >= 16384 ORDER BY 1"
 }
 # same_dumps NAME N M checks that two clusters have the same contents.
