@@ -97,8 +97,7 @@ static const struct {
     {"executor/write/", "executor/op/"},
     {"planner/opt/access/", "planner/opt/"},
     {"server/schema/common/", "server/schema/"},
-    {"server/schema/common/", "server/backup/restore/"},
-    {"server/schema/common/", "server/backup/standby_"},
+    {"server/schema/common/", "server/backup/"},
     {"types/func/aggregate/", "extensions/"},
 };
 
