@@ -4,7 +4,7 @@
 
 #include "tests/tidy/tidy.h"
 
-enum { PUBLIC_MAX = 2 };
+enum { PUBLIC_MAX = 3 };
 
 struct subsystem {
     const char *folder;
