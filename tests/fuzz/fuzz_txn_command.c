@@ -1,9 +1,11 @@
 /* Fuzzes the decoders of transaction log entries. Accepted items must lie within the entry, and
- * FINISH items must survive a round trip through their compact form. */
+ * FINISH items must survive a round trip through their compact form. The same bytes also
+ * serve as the tablets of a question to a replica. */
 #include <assert.h>
 
 #include "storage/txn/entry/kv_read.h"
 #include "storage/txn/entry/txn_command.h"
+#include "storage/txn/route/nearest_replica.h"
 #include "tests/fuzz/fuzz_main.h"
 
 static void check_round_trip(const struct txn_finish *item)
@@ -39,8 +41,20 @@ static void check_items(struct txn_command command, const uint8_t *end)
     }
 }
 
+static void check_tablets(const uint8_t *data, size_t size)
+{
+    struct buf_reader in = buf_reader_of(data, size);
+    struct kv_schema schema = {0};
+    struct buf copy = {0};
+    for (uint16_t shard; nearest_replica_take(&in, &schema, &shard);)
+        nearest_replica_add(&copy, &schema, shard);
+    assert((in.bad || copy.len == size) && (!copy.len || !memcmp(copy.data, data, copy.len)));
+    buf_done(&copy);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
+    check_tablets(data, size);
     struct buf_reader in = buf_reader_of(data, size);
     struct txn_command command;
     if (txn_resolves_take(&in, &command))

@@ -5,23 +5,11 @@
 #include "storage/txn/route/nearest_replica.h"
 #include "storage/txn/route/read_index_request.h"
 
-static bool take_tablet(struct buf_reader *in, struct kv_schema *schema, uint16_t *shard)
-{
-    if (!buf_reader_left(in))
-        return false;
-    schema->home = buf_take_le64(in);
-    schema->id = buf_take_le64(in);
-    schema->version = buf_take_le32(in);
-    *shard = buf_take_le16(in);
-    in->bad |= schema->home < PLACE_SYSTEM_STORAGES;
-    return !in->bad;
-}
-
 static hlc_time find_lease(struct txn_group *g, struct buf_reader *in)
 {
     struct table_list tables = {0};
     struct kv_schema schema = {0};
-    for (uint16_t shard; take_tablet(in, &schema, &shard);)
+    for (uint16_t shard; nearest_replica_take(in, &schema, &shard);)
         in->bad |= !table_list_add(&tables, schema.home);
     return in->bad || g->leading ? 0 : read_index_use_leases(g, &tables);
 }
@@ -30,7 +18,7 @@ static hlc_time find_references(struct txn_group *g, struct buf_reader *in)
 {
     struct kv_schema schema = {0};
     hlc_time newest = 0;
-    for (uint16_t shard; take_tablet(in, &schema, &shard);) {
+    for (uint16_t shard; nearest_replica_take(in, &schema, &shard);) {
         hlc_time ts = closed_find_reference(&g->closed, schema.home, read_index_clock_us(g->kv));
         if (!ts)
             return 0;
@@ -46,7 +34,7 @@ static hlc_time find_stale(struct task *task, struct txn_group *g, uint64_t stal
     if (g->leading)
         read_index_request(task, g, &(struct table_list){0});
     hlc_time ts = read_index_find_stale(g, staleness_us);
-    for (uint16_t shard; ts && take_tablet(in, &schema, &shard);)
+    for (uint16_t shard; ts && nearest_replica_take(in, &schema, &shard);)
         if (!txn_follower_has_rows(g, &schema, shard, ts))
             return 0;
     return ts;

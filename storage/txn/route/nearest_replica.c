@@ -52,6 +52,18 @@ void nearest_replica_add(struct buf *body, const struct kv_schema *schema, uint1
     buf_put_le16(body, shard);
 }
 
+bool nearest_replica_take(struct buf_reader *in, struct kv_schema *schema, uint16_t *shard)
+{
+    if (!buf_reader_left(in))
+        return false;
+    schema->home = buf_take_le64(in);
+    schema->id = buf_take_le64(in);
+    schema->version = buf_take_le32(in);
+    *shard = buf_take_le16(in);
+    in->bad |= schema->home < PLACE_SYSTEM_STORAGES;
+    return !in->bad;
+}
+
 bool nearest_replica_send(struct task *task, struct kv *kv, node_id node, struct txn_call call,
                           struct txn_result *result)
 {

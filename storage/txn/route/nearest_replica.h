@@ -32,6 +32,8 @@ node_id nearest_replica_find(struct kv *kv, uint32_t group);
 /* Starts a question in the empty buffer `body`. */
 void nearest_replica_begin(struct buf *body, enum replica_question question, uint64_t staleness_us);
 void nearest_replica_add(struct buf *body, const struct kv_schema *schema, uint16_t shard);
+/* Reads what nearest_replica_add wrote. Returns false at the end, or after setting in->bad. */
+bool nearest_replica_take(struct buf_reader *in, struct kv_schema *schema, uint16_t *shard);
 /* Sends the question to `node`, and returns its timestamp, or 0. */
 hlc_time nearest_replica_ask(struct task *task, struct kv *kv, node_id node, uint32_t group,
                              struct buf *take_body);
