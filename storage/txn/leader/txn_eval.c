@@ -302,6 +302,26 @@ static int eval_sequence(struct task *task, struct txn_group *g, const struct tx
                                       : txn_eval_delegate(task, g, call, result, err);
 }
 
+/* Serves the requests that read past changes, and refuses unknown ones. */
+static int dispatch_history(struct task *task, struct txn_group *g, const struct txn_call *call,
+                            struct txn_result *result, struct err *err)
+{
+    switch (call->op) {
+    case TXN_OP_HISTORY:
+    case TXN_OP_COPY_READ:
+    case TXN_OP_HISTORY_HELD:
+    case TXN_OP_HISTORY_MARKED:
+    case TXN_OP_HISTORY_WITHOUT:
+        return txn_eval_history(task, g, call, result, err);
+    case TXN_OP_COPY_CONFLICTS:
+        return txn_eval_copy_conflicts(task, g, call, result, err);
+    case TXN_OP_JOURNAL:
+        return txn_eval_journal(task, g, call, result, err);
+    default:
+        return err_set(err, ERR_PROTOCOL_VIOLATION, "unknown transaction request %u", call->op);
+    }
+}
+
 static int dispatch_call(struct task *task, struct txn_group *g, const struct txn_call *call,
                          struct txn_result *result, struct err *err)
 {
@@ -346,16 +366,6 @@ static int dispatch_call(struct task *task, struct txn_group *g, const struct tx
     case TXN_OP_KEPT:
     case TXN_OP_ADVISORY_HOLDERS:
         return eval_session_lock(task, g, call, result, err);
-    case TXN_OP_HISTORY:
-    case TXN_OP_COPY_READ:
-    case TXN_OP_HISTORY_HELD:
-    case TXN_OP_HISTORY_MARKED:
-    case TXN_OP_HISTORY_WITHOUT:
-        return txn_eval_history(task, g, call, result, err);
-    case TXN_OP_COPY_CONFLICTS:
-        return txn_eval_copy_conflicts(task, g, call, result, err);
-    case TXN_OP_JOURNAL:
-        return txn_eval_journal(task, g, call, result, err);
     case TXN_OP_COUNTER:
     case TXN_OP_DELEGATE:
         return eval_sequence(task, g, call, result, err);
@@ -369,12 +379,9 @@ static int dispatch_call(struct task *task, struct txn_group *g, const struct tx
     case TXN_OP_ADOPT:
     case TXN_OP_PARKED:
         return eval_prepared(task, g, call, result, err);
-    case TXN_OP_END:
-    case TXN_OP_SCAN:
-    case TXN_OP_FIRST_SCAN:
-        break;
+    default:
+        return dispatch_history(task, g, call, result, err);
     }
-    return err_set(err, ERR_PROTOCOL_VIOLATION, "unknown transaction request %u", call->op);
 }
 
 int txn_eval(struct task *task, struct txn_group *g, const struct txn_call *call,
