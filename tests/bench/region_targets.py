@@ -53,17 +53,15 @@ def read_statements(name: str, number: int) -> list[str]:
 
 
 def await_leaders(args: argparse.Namespace, demo: subprocess.Popen[bytes]) -> None:
+    assert demo.stdout
+    if not any(line.startswith(b"ready") for line in demo.stdout):
+        sys.exit("cairnd demo has ended")
     opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
     for _ in range(240):
-        if demo.poll() is not None:
-            sys.exit("cairnd demo has ended")
+        with opener.open(f"http://127.0.0.1:{args.port + HTTP_OFFSET}/metrics") as response:
+            if len(re.findall(rb"(?m)^cairn_group_leads\S* 1", response.read())) >= GROUPS:
+                return
         time.sleep(0.5)
-        try:
-            with opener.open(f"http://127.0.0.1:{args.port + HTTP_OFFSET}/metrics") as response:
-                if len(re.findall(rb"(?m)^cairn_group_leads\S* 1", response.read())) >= GROUPS:
-                    return
-        except OSError:
-            continue
     sys.exit("node 1 does not lead all groups after two minutes")
 
 
@@ -116,7 +114,7 @@ def main() -> int:
         with subprocess.Popen([args.build / "cairnd", "demo", "--regions", "a,b,c", "--nodes", str(NODES),
                                "--delays", str(args.round_trip), "--cores", "1", "--insecure", "--no-shell",
                                "--dir", f"{folder}/nodes", "--sql-port", str(args.port), "--settings", settings],
-                              stdout=subprocess.DEVNULL) as demo:
+                              stdout=subprocess.PIPE) as demo:
             try:
                 await_leaders(args, demo)
                 return 0 if measure(args) else 1
