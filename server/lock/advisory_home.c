@@ -1,6 +1,7 @@
 /* advisory_home.c: maps a database to the groups of its advisory locks. */
 #include "server/lock/advisory_home.h"
 
+#include "planner/catalog/cluster_role.h"
 #include "planner/catalog/database.h"
 #include "planner/catalog/tablespace.h"
 #include "server/catalog/catalog_lease.h"
@@ -34,11 +35,10 @@ static int find_group(struct task *task, const struct sql_node *node, uint32_t t
     return 0;
 }
 
-static int find_homes(struct task *task, const struct sql_node *node,
-                      struct database_attributes attributes, struct advisory_homes *homes,
-                      struct err *err)
+static int add_homes(struct task *task, const struct sql_node *node,
+                     struct database_attributes attributes, struct advisory_homes *homes,
+                     struct err *err)
 {
-    homes->count = 0;
     if (attributes.former_tablespace &&
         find_group(task, node, attributes.former_tablespace, &homes->groups[homes->count++], err))
         return err->code;
@@ -55,16 +55,22 @@ int advisory_home_find(struct task *task, struct session *s, bool needs_lease,
     const struct cat_object *database = catalog_find(catalog, s->db_oid);
     struct database_attributes attributes =
         database ? database_attributes_get(database) : (struct database_attributes){0};
+    struct cluster_role role = {.kind = CLUSTER_PRIMARY};
+    if (attributes.tablespace || attributes.former_tablespace)
+        cluster_role_read(catalog, &role);
     catalog_unref(catalog);
-    return find_homes(task, s->node, attributes, homes, err);
+    homes->count = 0;
+    if (role.kind != CLUSTER_PRIMARY)
+        homes->groups[homes->count++] = PLACE_SYSTEM_GROUP;
+    return add_homes(task, s->node, attributes, homes, err);
 }
 
 int advisory_home_await(struct task *task, struct sql_node *node, const struct cat_object *database,
                         bool *are_gone, struct err *err)
 {
-    struct advisory_homes homes;
+    struct advisory_homes homes = {0};
     struct buf start = {0}, end = {0};
-    if (find_homes(task, node, database_attributes_get(database), &homes, err))
+    if (add_homes(task, node, database_attributes_get(database), &homes, err))
         return err->code;
     advisory_put_span(database->oid, &start, &end);
     struct kv_advisory_move move = {.storage = CATALOG_SEQUENCE,

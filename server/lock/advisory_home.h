@@ -6,7 +6,8 @@
  * The home of a tablespace is its first group, and that of pg_default is the system group. A
  * database that moves passes through the state in the middle. Nodes in neighboring states share a
  * group, so no lock has two holders even if a node learns of a step late.
- * tests/model/advisory_home_explorer.c checks the protocol.
+ * tests/model/advisory_home_explorer.c checks the protocol. A standby follows the steps without
+ * waiting for its own sessions, so these also lock every key in its system group.
  *
  * Invariants (transactions.md, L11):
  * 1. After it has locked a key, a session reads the homes again under the catalog lease, and also

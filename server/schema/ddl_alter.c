@@ -12,6 +12,7 @@
 #include "planner/catalog/physical.h"
 #include "planner/catalog/relkind.h"
 #include "server/schema/common/ddl_access.h"
+#include "server/schema/common/ddl_batch.h"
 #include "server/schema/common/ddl_column_name.h"
 #include "server/schema/common/ddl_deferral.h"
 #include "server/schema/common/ddl_virtual.h"
@@ -38,7 +39,6 @@
 #include "server/schema/tablespace/ddl_move.h"
 #include "types/expr/tree.h"
 #include "types/type/type.h"
-#include "server/schema/common/ddl_batch.h"
 
 static struct cat_column *column_of(struct cat_object *table, const struct cat_column *c)
 {

@@ -11,8 +11,8 @@
  * is read and written only under the lock of the sequence's row.
  *
  * Invariants:
- * 1. Only the recorded group hands out values. Whoever changes the row otherwise than by drawing from it,
- *    or borrows for another group, first recalls them.
+ * 1. Only the recorded group hands out values. A transaction that sets or deletes the row, or that
+ *    borrows for another group, first recalls them.
  * 2. Unused values return to the row only if nothing was drawn from it since they were borrowed.
  *
  * No value is therefore repeated, whichever delegates the nodes choose while a table moves.
@@ -28,8 +28,8 @@ bool sequence_delegate_applies(const struct catalog *catalog, const struct cat_o
 int sequence_delegate_draw(struct task *task, struct row_update *row,
                            const struct cat_object *sequence, uint64_t wanted,
                            struct kv_counter_range *range, struct err *err) MUST_CHECK;
-/* Stops the delegate, for good if the transaction commits. The caller has locked `row`, and will write or delete it.
- * `columns` has its exact state, and receives the state without the unused values. */
+/* Stops the delegate, for good if the transaction commits. The caller has locked `row`, and will
+ * write or delete it. `columns` has its exact state, and loses the unused values. */
 int sequence_delegate_recall(struct task *task, struct row_update *row, struct datum *columns,
                              struct err *err) MUST_CHECK;
 

@@ -23,7 +23,7 @@ struct advisory_key {
 /* The groups in which a key must be locked, in this order. */
 struct advisory_homes {
     uint32_t count;
-    uint32_t groups[2];
+    uint32_t groups[3];
 };
 /* Finds the current homes. With `needs_lease`, it first waits for the node's catalog lease. */
 typedef int advisory_find_homes(struct task *task, struct session *s, bool needs_lease,
