@@ -486,7 +486,7 @@ static int dump_call(struct task *task, struct host_answer *a, enum host_func fu
     if (func == HOST_PG_LOGICAL_EMIT_MESSAGE_TEXT || func == HOST_PG_LOGICAL_EMIT_MESSAGE_BYTEA)
         return host_publication_emit_message(task, a, err);
     if (func >= HOST_SLOT_DROP && func <= HOST_SLOT_RESET_STATISTICS)
-        return session_announce_effect(task, a->host->session, err)
+        return session_announce_effect(task_running(), a->host->session, err)
                    ? err->code
                    : a->host->session->node->replication->call(a, func, err);
     if (func >= HOST_PG_CURRENT_WAL_LSN && func <= HOST_PG_CURRENT_WAL_FLUSH_LSN)
@@ -560,7 +560,7 @@ static int wait_call(struct task *task, struct expr_host *host, enum host_func f
     case HOST_LO_CREAT ... HOST_LO_PUT:
         return s->above->large_call(task, s, func, args, arena, out, err);
     case HOST_JOB_RESULT ... HOST_JOB_END:
-        rc = session_announce_effect(task, s, err);
+        rc = session_announce_effect(task_running(), s, err);
         return rc ? rc : job_sql_call(task, s, func, args, arena, out, err);
     case HOST_PG_EXTENSION_CONFIG_DUMP ... HOST_UNINSTALL_EXTENSION:
         answer_text(&a, ""); /* void */

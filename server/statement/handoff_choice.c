@@ -246,7 +246,7 @@ static struct handoff_hint find_hint(struct task *task, struct session *s, uint6
 static bool is_distant(const struct session *s, node_id node)
 {
     const struct store *store = s->node->store;
-    return store_round_trip_us(store, node) >= (uint64_t)OPTIMIZATION(handoff_round_trip_us) &&
+    return store_node_is_distant(store, node) &&
            !node_set_has(store_region_nodes(store, kv_self(s->node->kv)), node);
 }
 
@@ -286,13 +286,17 @@ static void choose_place(const struct session *s, const struct handoff_hint *hin
     const struct cat_relation *relation = table ? table->relation : NULL;
     const struct kv_schema *schema =
         relation && !relation->partition_key.n && !relation->had_heirs ? relation->schema : NULL;
-    const struct group_list *all = schema && schema->groups ? NULL : database_groups(s);
-    const uint32_t *groups = all ? all->groups : schema->groups;
+    const uint32_t *groups = schema ? schema->groups : NULL;
+    uint32_t count = schema ? schema->n_shards : 0;
+    if (!groups) {
+        const struct group_list *all = database_groups(s);
+        groups = all->groups;
+        count = all->count;
+    }
     node_id node = forward_leader_of(s, groups[0]);
     if (!forward_accepts_statements(s, node))
         return;
-    bool pays = is_distant(s, node) &&
-                leads_nearby(s, node, groups, all ? all->count : schema->n_shards) &&
+    bool pays = is_distant(s, node) && leads_nearby(s, node, groups, count) &&
                 (hint->kind != KIND_DDL || leads_nearby(s, node, &system_group, 1));
     choice->node = OPTIMIZATION_CHOOSES(session_handoff, pays) ? node : 0;
     choice->group = hint->group ? hint->group : groups[0];
@@ -300,17 +304,22 @@ static void choose_place(const struct session *s, const struct handoff_hint *hin
 
 /* ---- the decision ---- */
 
+static void check_distance(struct handoff_core *core, const struct store *store)
+{
+    struct node_set nodes = store_nodes(store);
+    bool is_far = false;
+    for (uint32_t node = 0; !is_far && (node = node_set_next(nodes, node));)
+        is_far = store_node_is_distant(store, node);
+    core->has_distant_node =
+        store_level(store) >= HANDOFF_LEVEL && OPTIMIZATION_CHOOSES(session_handoff, is_far);
+}
+
 bool handoff_is_possible(struct session *s)
 {
     struct handoff_core *core = &s->sql_core->forward->handoff;
-    if (s->core->now >= core->checked_until) {
-        struct store *store = s->node->remote ? s->node->store : NULL;
+    if (s->core->now >= core->checked_until && s->node->remote) {
         core->checked_until = s->core->now + DISTANCE_CHECK_NS;
-        core->has_distant_node =
-            store && store_level(store) >= HANDOFF_LEVEL &&
-            OPTIMIZATION_CHOOSES(session_handoff,
-                                 store_round_trip_us_max(store) >=
-                                     (uint64_t)OPTIMIZATION(handoff_round_trip_us));
+        check_distance(core, s->node->store);
     }
     return core->has_distant_node && handoff_is_blank(s) && !handoff_is_pinned(s);
 }

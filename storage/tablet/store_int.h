@@ -71,6 +71,9 @@ struct store_peer {
     uint64_t ping_turn;       /* The first heartbeat turn in which it may be pinged again. */
     _Atomic uint8_t pressure; /* Its write pressure (store_stall.h). */
     _Atomic uint64_t round_trip_us; /* See store_link.h. */
+    _Atomic bool is_distant;
+    uint32_t slow_count;    /* The number of slow answers to heartbeats in a row. */
+    uint64_t slow_since_us; /* When the first of them arrived. */
     uint64_t unanswered_us;         /* Core 0: the time of the first ping since its last pong. */
     struct shared_node_set region;  /* See store_region_nodes. */
     _Atomic bool is_switching;      /* The path to it is being replaced (links.md, N6). */

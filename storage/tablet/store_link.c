@@ -1,6 +1,7 @@
 /* store_link.c: what a node has measured about its links to the other nodes. */
 #include "storage/tablet/store_link.h"
 
+#include "base/config/optimization.h"
 #include "base/rpc/rpc_link.h"
 #include "storage/tablet/store_int.h"
 
@@ -19,6 +20,23 @@ uint64_t store_round_trip_us_max(const struct store *store)
         if (store_round_trip_us(store, node) > longest_us && store->peers[node].was_alive)
             longest_us = store_round_trip_us(store, node);
     return longest_us;
+}
+
+bool store_node_is_distant(const struct store *store, uint32_t node)
+{
+    return node && node <= store->n_nodes && atomic_load(&store->peers[node].is_distant);
+}
+
+void store_link_sample(struct store_peer *peer, uint64_t round_trip_us, uint64_t now_us)
+{
+    enum { SLOW_COUNT_MIN = 8, SLOW_US_MIN = 1400000 };
+    bool is_slow = round_trip_us >= (uint64_t)OPTIMIZATION(handoff_round_trip_us);
+    peer->slow_since_us = peer->slow_count ? peer->slow_since_us : now_us;
+    peer->slow_count = is_slow ? peer->slow_count + (peer->slow_count < SLOW_COUNT_MIN) : 0;
+    bool is_distant =
+        peer->slow_count == SLOW_COUNT_MIN && now_us >= peer->slow_since_us + SLOW_US_MIN;
+    if (is_distant != atomic_load(&peer->is_distant))
+        atomic_store(&peer->is_distant, is_distant);
 }
 
 /* Returns whether this node and the live peers that accept new connections are a majority. */

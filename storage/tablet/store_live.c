@@ -334,9 +334,10 @@ static void sample_clock(struct store *store, uint32_t node, const struct heartb
         hlc_sample(&store->hlc, node, hb->sent_wall_us, hb->wall_us, env_wall_us(store->env));
 }
 
-static void sample_round_trip(struct store_peer *peer, uint64_t sample_us)
+static void sample_round_trip(struct store_peer *peer, uint64_t sample_us, uint64_t now_us)
 {
     enum { RISE_DIVISOR = 16 };
+    store_link_sample(peer, sample_us, now_us);
     uint64_t known_us = atomic_load(&peer->round_trip_us);
     if (sample_us > SUPPORT_US)
         sample_us = SUPPORT_US;
@@ -350,7 +351,7 @@ static void hear_pong(struct store *store, struct store_peer *peer, const struct
     uint64_t now_us = store_now_us(store), until = hb->sent_us + SUPPORT_US;
     if (hb->sent_us > now_us || hb->sent_us < store->boot_us)
         return; /* to an earlier boot of ours */
-    sample_round_trip(peer, now_us - hb->sent_us);
+    sample_round_trip(peer, now_us - hb->sent_us, now_us);
     peer->unanswered_us = 0;
     /* membership.md, M3 */
     if (hb->report.roster_version <= store_roster_version(store) && until > peer->counts_until_us) {

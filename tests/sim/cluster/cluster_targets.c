@@ -21,6 +21,8 @@
 #define FAR_DELAY_NS (15 * SIM_MS)
 /* The pause between two runs, in which the background work of the first one ends. */
 #define PAUSE_NS (100 * SIM_MS)
+/* The time in which the nodes find that they are far apart. */
+#define SETTLE_NS (2 * SIM_SECOND)
 
 enum { NAME_BYTES = 40, RUNS_MAX = 5, COLUMNS = 2 };
 
@@ -97,6 +99,7 @@ static int64_t time_case(struct target_run *r, const struct target *target, uint
     int64_t times[RUNS_MAX];
     size_t count = target->warm_ups ? RUNS_MAX : 1;
     set_delay(r->w, delay_ns);
+    (void)!task_sleep(r->task, SETTLE_NS, &(struct err){0});
     for (long i = 0; i < target->warm_ups; i++)
         (void)time_once(r, target);
     for (size_t i = 0; i < count; i++)
