@@ -5,12 +5,14 @@
 #   disasters     RUNS times (default: 100), runs transfers beside new chains and CHANGES (18)
 #                 statements of DDL, resharding and role changes. It kills a node of each cluster, and then
 #                 the whole primary. The promoted standby must equal a restore to the time that it applied.
-#                 FIRST_RUN numbers the first run, which is the seed of its choices. SITE_NODES (3)
-#                 is the size of each cluster.
-#   lag           reports the standby's largest lag while a growing table is resharded automatically
+#                 FIRST_RUN numbers the first run, which is the seed of its choices.
+#   lag           reports the standby's largest lag while a growing table is resharded automatically,
+#                 which happens at TABLET_MEGABYTES (512)
 #   promotion     reports the time of a promotion for each size in MEGABYTES ("100 1000")
 #   cpu           compares the CPU time of both clusters during SECONDS_OF_LOAD (30) seconds of transfers
 #   switchovers   switches there and back SWITCHES times (10) while a client writes
+#
+# SITE_NODES (3) is the size of each cluster. The stores are in memory unless ON_DISK is set.
 # shellcheck disable=SC2317 # Many functions are called through others.
 # shellcheck source=tests/cluster/support/common.sh
 . "$(dirname "$0")/../cluster/support/common.sh"
@@ -176,7 +178,9 @@ watch_lag() { while is_running; do standby lag_seconds >>"$ROOT/lags"; sleep 0.5
 is_resharded() { [ "$(query "SELECT count(*) FROM cairn_jobs WHERE kind = 'reshard' AND state = 'succeeded'")" -gt 0 ]; }
 
 lag() {
-    start_pair lag 3
+    SETTINGS="tablet_size_max = '${TABLET_MEGABYTES:-512}MB'"
+    start_pair lag "${SITE_NODES:-3}"
+    SETTINGS=
     start_client watch_lag
     site east
     create_bulk
@@ -219,10 +223,10 @@ ticks_of_site() {
             'index(pids, " " $1 " ") || index(pids, " " $4 " ") { n += $14 + $15 + $16 + $17 } END { print n }'
 }
 cpu() {
-    start_pair cpu 3
+    start_pair cpu "${SITE_NODES:-3}"
     east_ticks=$(ticks_of_site east) west_ticks=$(ticks_of_site west)
     site east
-    must pgbench -n -c 4 -R 500 -T "$SECONDS_OF_LOAD" -f "$ROOT/transfer.sql" "$(node_url 1)"
+    must pgbench -n -c 8 -R 500 -T "$SECONDS_OF_LOAD" -f "$ROOT/transfer.sql" "$(node_url 1)"
     catch_up east west
     east_ticks=$(($(ticks_of_site east) - east_ticks)) west_ticks=$(($(ticks_of_site west) - west_ticks))
     echo "cpu: the standby took $west_ticks ticks and the primary $east_ticks, which is $((100 * west_ticks / east_ticks))%," \
@@ -251,7 +255,7 @@ switch_over() { # FROM TO
     eventually has_written "$(wc -l <"$ROOT/acknowledged")"
 }
 switchovers() {
-    start_pair switch 3
+    start_pair switch "${SITE_NODES:-3}"
     must status backup schedule "$DEST-back" --continuous --with-indexes --pace 100 --wait
     site east
     must query 'CREATE TABLE acknowledged (id bigserial)'
