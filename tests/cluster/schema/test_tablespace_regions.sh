@@ -45,16 +45,20 @@ TENANTS="CREATE TABLE sale (tenant int, id bigint GENERATED ALWAYS AS IDENTITY, 
     INSERT INTO sale (tenant, n) SELECT 1 + i % 2, 0 FROM generate_series(1, ${ROWS:-4000}) i"
 run 'CREATE DATABASE shop TABLESPACE eu'
 sql "$SHOP" -c "$TENANTS" || exit 1
-write() { # URL: repeats a transaction until the file "stop" exists
-    while [ ! -e "$DIR/stop" ]; do
+# write URL repeats a transaction until the file "stop" exists. It sends one only while the two
+# writers keep up, so that none is left waiting in the pipe.
+write() {
+    sent=0
+    while sleep 0.05 && [ ! -e "$DIR/stop" ]; do
+        has_written $((2 * sent - 2)) || continue
         echo 'BEGIN; INSERT INTO sale (tenant, n) VALUES (1, 1); UPDATE tally SET n = n + 1; COMMIT; SELECT 1;'
-        sleep 0.03
+        sent=$((sent + 1))
     done | psql -X -q -A -t -v VERBOSITY=sqlstate "${1%/*}/shop" >>"$DIR/written" 2>&1
 }
 has_written() { [ "$(wc -l <"$DIR/written")" -ge "$1" ]; }
 move() { # STATEMENT
     eventually has_written $(($(wc -l <"$DIR/written") + 4))
-    sql "$SHOP" -c "$1" || exit 1
+    sql "$SHOP" -c 'SET client_min_messages = warning' -c "$1" || exit 1
     eventually has_written $(($(wc -l <"$DIR/written") + 4))
 }
 eventually is_true 'bool_and(policy_met) FROM cairn_table_placement'
