@@ -7,7 +7,8 @@
 # shellcheck source=tests/cluster/support/common.sh
 . "$(dirname "$0")/../cluster/support/common.sh"
 [ -z "${RAM_DISK:-}" ] || use_ram_disk
-NODES=9 REGIONS=fra,ams,iad DELAYS=30,70,100 start_cluster "$1"
+: "${NODES:=9}" "${REGIONS:=fra,ams,iad}" "${DELAYS:=30,70,100}"
+start_cluster "$1"
 shop() { url=$(node_url "$1") && echo "${url%/*}/shop"; }
 sql "$(node_url 1)" -c "CREATE TABLESPACE eu LOCATION '' WITH (regions = 'fra')" \
     -c "CREATE TABLESPACE us LOCATION '' WITH (regions = 'iad')" -c 'CREATE DATABASE shop TABLESPACE eu' || exit 1
@@ -31,8 +32,8 @@ total=0
 move() { # STATEMENT
     rm -f "$DIR"/latency.*
     writers=
-    for node in 2 8; do
-        pgbench -n -c 2 -T "${DURATION:-25}" -f "$DIR/write.sql" -l --log-prefix "$DIR/latency.$node" "$(shop $node)" \
+    for node in 2 "$NODES"; do
+        pgbench -n -c 2 -T "${DURATION:-25}" -f "$DIR/write.sql" -l --log-prefix "$DIR/latency.$node" "$(shop "$node")" \
             >"$DIR/pgbench.$node" 2>&1 &
         writers="$writers $!"
     done
