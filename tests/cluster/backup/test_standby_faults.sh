@@ -26,10 +26,10 @@ on 4 "CREATE TABLE ticks (at timestamptz); INSERT INTO ticks VALUES (now());
     CREATE TABLE a (id int PRIMARY KEY, n int) WITH (tablets = 2); CREATE TABLE b (LIKE a INCLUDING ALL);
     CREATE INDEX ON b (n); INSERT INTO a SELECT i, 0 FROM generate_series(1, 500) i; INSERT INTO b TABLE a"
 at 1 0 'a primary already' standby promote
-at 1 5 'there is no backup' standby follow "$DEST"
+at 1 5 'there is no backup' standby follow "$DEST" --wait
 at 1 5 'before it has loaded' standby promote --now
 schedule --key "$KEY"
-at 1 5 'encrypted' standby follow "$DEST"
+at 1 5 'encrypted' standby follow "$DEST" --wait
 at 1 0 'applied up to' standby follow "$DEST" --key "$KEY" --wait
 at 5 0 'applied up to' standby follow "$DEST" --key "$KEY" --wait
 
@@ -117,7 +117,7 @@ mv "$DIR/copy" "$DEST"
 at 5 0 'following' standby follow "$DEST" --key "$KEY" --delay 3h
 at 5 0 'promoted to generation 2' standby promote --as-of "$BETWEEN"
 check 'the point in time' '2|2|500' "$(state_of 5)"
-check 'the marker' 1 "$(find "$DEST/promoted" -name '*.backup' | wc -l)"
+eventually test -s "$DEST/promoted/0000000002.backup"
 rm -r "$DEST"
 at 1 5 'With --now' standby promote
 at 1 0 '"generation":2' standby promote --now --json

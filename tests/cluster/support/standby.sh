@@ -27,8 +27,10 @@ at() {
     "$BUILD/cairnctl" "$@" --url "$(node_http "$site")" >"$DIR/said" 2>&1
     check "cairnctl $*" "$want $text" "$? $(grep -o -m 1 -F -e "$text" "$DIR/said" || cat "$DIR/said")"
 }
+# The order of a scan varies, and an archive may have a sequence's ceiling instead of its value.
 dump_of() {
-    pg_dumpall -l cairn --exclude-database=template1 --exclude-database=postgres -d "$(node_url "$1")" 2>&1 | grep -v '^\\\(un\)\?restrict ' | sort # A scan's order varies.
+    pg_dumpall -l cairn --exclude-database=template1 --exclude-database=postgres -d "$(node_url "$1")" 2>&1 | grep -v '^\\\(un\)\?restrict ' |
+        grep -v 'pg_catalog.setval' | sort
     on "$1" "SELECT oid, relname FROM pg_class WHERE oid >= 16384 ORDER BY 1"
 }
 # same_dumps NAME N M checks that two clusters have the same contents.
