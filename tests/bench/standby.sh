@@ -12,7 +12,8 @@
 #   cpu           compares the CPU time of both clusters during SECONDS_OF_LOAD (30) seconds of transfers
 #   switchovers   switches there and back SWITCHES times (10) while a client writes
 #
-# SITE_NODES (3) is the size of each cluster. The stores are in memory unless ON_DISK is set.
+# SITE_NODES (3) is the size of each cluster, except for lag and promotion. The stores are in memory
+# unless ON_DISK is set.
 # shellcheck disable=SC2317 # Many functions are called through others.
 # shellcheck source=tests/cluster/support/common.sh
 . "$(dirname "$0")/../cluster/support/common.sh"
@@ -179,7 +180,7 @@ is_resharded() { [ "$(query "SELECT count(*) FROM cairn_jobs WHERE kind = 'resha
 
 lag() {
     SETTINGS="tablet_size_max = '${TABLET_MEGABYTES:-512}MB'"
-    start_pair lag "${SITE_NODES:-3}"
+    start_pair lag 3 # Smaller clusters do not reshard automatically.
     SETTINGS=
     start_client watch_lag
     site east
