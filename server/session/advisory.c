@@ -151,8 +151,10 @@ static int lock_key(struct task *task, struct session *s, struct kv_txn *txn,
     enum { GROUPS_MAX = 8 };
     struct advisory_homes homes;
     uint32_t locked[GROUPS_MAX], count = 0;
-    uint32_t since = wish->try ? kv_savepoint(txn) : 0;
     int rc = wish->find_homes(task, s, false, &homes, err);
+    /* A savepoint ends bulk loads. Without one, a failed try just as a move begins keeps its first
+     * lock until the transaction ends. */
+    uint32_t since = !rc && wish->try && homes.count > 1 ? kv_savepoint(txn) : 0;
     *taken = true;
     for (uint32_t group; !rc && *taken && (group = find_missing(&homes, locked, count));) {
         if (count == GROUPS_MAX)
@@ -164,7 +166,7 @@ static int lock_key(struct task *task, struct session *s, struct kv_txn *txn,
             rc = wish->find_homes(task, s, true, &homes, err);
         }
     }
-    if (!rc && !*taken && count)
+    if (!rc && !*taken && count && since)
         kv_unlock_since(task, txn, since);
     *taken &= !rc;
     return rc;

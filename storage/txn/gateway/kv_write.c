@@ -567,7 +567,9 @@ static int lock_share(struct task *task, const struct share_work *work, const st
         kv_note_lock(txn, share->group, request->schema, request->mode, flags);
     if (!code)
         code = take_answers(work, share, &result.body, err);
-    if (!code && request->without_row && work->results[share->rows[0]] == KV_ROW_OK)
+    /* Constraints also lock keys without rows, but not in a catalog table. */
+    if (!code && request->without_row && request->schema->id < PLACE_SYSTEM_STORAGES &&
+        work->results[share->rows[0]] == KV_ROW_OK)
         kv_txn_part(txn, share->group)->has_advisory_lock = true;
     buf_done(&body);
     buf_done(&result.body);

@@ -30,6 +30,12 @@ say() {
 try() { sql "$(node_url "$1")" -c 'SELECT pg_try_advisory_lock(42)'; }
 take() { sql "$(node_url "$1")" -c "SET lock_timeout = '60s'" -c 'SELECT 1 FROM pg_advisory_lock(42)'; }
 
+# The pause outlasts a renewal, which must not take the constraint's lock for an advisory one.
+check 'a transaction keeps its lock beside an exclusion constraint' 1 "$(sql "$(node_url 1)" \
+    -c 'CREATE TABLE booking (during int4range, EXCLUDE USING gist (during WITH &&))' \
+    -c "DO \$\$BEGIN PERFORM pg_advisory_xact_lock(1); INSERT INTO booking VALUES ('[1,2)'); PERFORM pg_sleep(1.5); END\$\$" \
+    -c 'SELECT count(*) FROM booking' 2>&1)"
+
 for round in $(seq "$ROUNDS"); do
     leader=$(catalog_leader)
     mine=$((leader % 3 + 1))
