@@ -218,7 +218,7 @@ void notify_end(struct task *task, struct session *s, enum notify_outcome outcom
     }
     if (id.number)
         relay_deliver(task, s->node, &id, outcome);
-    if (n->subscriber && outcome == NOTIFY_COMMITTED)
+    if (n->subscriber)
         relay_catch_up(task, s->node, l, NULL);
 }
 

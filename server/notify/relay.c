@@ -326,7 +326,8 @@ static void watch(struct task *task, void *arg)
     while (!periodic_sleep(task, WATCH_NS, &err)) {
         struct kv_txn_id id;
         mono_ns since;
-        while (notify_pending_first(&n->held, &id, &since) &&
+        /* A session of this node records its outcome itself, perhaps after IS_OPEN denies it. */
+        while (notify_pending_first(&n->held, &id, &since) && id.gateway != store_node_id(store) &&
                env_mono_ns(task->env) > since + ASK_NS && !outcome_will_arrive(task, n->node, &id))
             notify_pending_end(task, &n->held, &id, NOTIFY_UNKNOWN);
         if (store_has_quorum_since(store, leased_us))

@@ -253,6 +253,7 @@ void session_destroy(struct task *task, struct session *s)
     task_cancel_clear(task);
     admit_end(&s->ticket);
     s->task = task;
+    notify_session_done(s); /* The abort must not wait for notifications. */
     txn_abort(task, s);
     portal_drop_all(task, s);
     advisory_release_all(task, s);
@@ -261,7 +262,6 @@ void session_destroy(struct task *task, struct session *s)
         s->node->replication->release_slots(task, s);
     host_session_done(s);
     routine_session_done(s);
-    notify_session_done(s);
     counters_end_session(s);
     lock_wait_log_end(s, false);
     list_remove(&s->link);

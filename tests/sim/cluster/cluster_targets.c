@@ -177,6 +177,10 @@ static void check_notifications(struct target_run *r)
     work_ask(r->task, work, &r->client, 0, "NOTIFY jobs");
     if (count_notifications(r, 1, "SELECT 1") != 1)
         cluster_work_fail(work, "a listener lacks the notification of an earlier commit");
+    (void)count_notifications(r, 1, "BEGIN");
+    work_ask(r->task, work, &r->client, 0, "NOTIFY jobs");
+    if (count_notifications(r, 1, "ROLLBACK") != 1)
+        cluster_work_fail(work, "a listener lacks that notification after a rollback");
     work_ask(r->task, work, &r->client, 0, "NOTIFY later");
     if (count_notifications(r, 1, "LISTEN later") != 0)
         cluster_work_fail(work, "a listener got a notification from before its LISTEN");
