@@ -4,6 +4,8 @@ CREATE TABLE orders (id bigserial PRIMARY KEY, user_id bigint REFERENCES users, 
 CREATE TABLE jobs (id int PRIMARY KEY, state text, due int);
 CREATE INDEX ON jobs (due) WHERE state = 'new';
 CREATE TABLE migrations (version bigint PRIMARY KEY);
+CREATE TABLE rates (id int PRIMARY KEY, rate int) WITH (reference);
+INSERT INTO rates SELECT g, g FROM generate_series(1, 1000) g;
 INSERT INTO users (email) SELECT 'u' || generate_series(1, 1000);
 INSERT INTO jobs SELECT g, 'new', g FROM generate_series(1, 1000) g;
 CREATE FUNCTION touch() RETURNS trigger LANGUAGE plpgsql AS $$
