@@ -52,8 +52,8 @@ struct trigger_host {
      * function cannot observe whether the statement's earlier rows have been stored yet. */
     int (*is_quiet)(void *ctx, struct task *task, uint32_t trigger_oid, bool *quiet,
                     struct err *err);
-    /* Sets *is_pure if the function is quiet, sends no notice and calls nothing volatile but the
-     * clock. Its calls can then be repeated and reordered. */
+    /* Sets *is_pure if the function is quiet, sends no notice, and calls nothing that is volatile
+     * or reads a setting. Its calls can then be repeated and reordered. */
     int (*is_pure)(void *ctx, struct task *task, uint32_t trigger_oid, bool *is_pure,
                    struct err *err);
     int (*run_step)(void *ctx, struct task *task, struct step_call *call, struct err *err);

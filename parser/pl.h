@@ -237,10 +237,10 @@ struct pl_routine {
     /* True if the body contains COMMIT or ROLLBACK, or a CALL or DO that could commit. */
     bool may_commit;
     /* These describe what the body may access besides its variables. has_queries is true if it may
-     * access tables, and `called` lists the names of the functions that it calls. Expressions are
-     * examined for these only in trigger functions. */
+     * access tables. `called` and `operators` list the names of the functions and operators that it
+     * uses. Expressions are examined for these only in trigger functions. */
     bool has_queries;
-    struct ast_list *called;
+    struct ast_list *called, *operators;
     bool has_handlers; /* True if a block has an EXCEPTION clause. */
     bool fetches_back; /* True if a FETCH or MOVE needs a scrollable cursor. */
 };

@@ -321,6 +321,14 @@ static void note_mentions(struct pl_reader *r, const struct pl_piece *piece)
     }
 }
 
+static bool is_operator(int code)
+{
+    return code == TK_OP || code == TK_PLUS || code == TK_MINUS || code == TK_STAR ||
+           code == TK_SLASH || code == TK_PERCENT || code == TK_CARET || code == TK_LT ||
+           code == TK_GT || code == TK_EQ || code == TK_LESS_EQUALS || code == TK_GREATER_EQUALS ||
+           code == TK_NOT_EQUALS;
+}
+
 static void note_queries_and_calls(struct pl_reader *r, const struct pl_piece *piece)
 {
     struct pl_routine *routine = r->routine;
@@ -332,10 +340,10 @@ static void note_queries_and_calls(struct pl_reader *r, const struct pl_piece *p
         bool elsewhere = calls && token[-1].code == TK_DOT && !pl_is(r, &token[-2], "pg_catalog");
         routine->has_queries = elsewhere || token->code == TK_SELECT || token->code == TK_TABLE ||
                                (token->code == TK_FROM && !pl_is(r, &token[-1], "distinct"));
-        if (calls)
-            routine->called =
-                ast_list_add(r->arena, routine->called,
-                             ast_new_string(r->arena, arena_strdup(r->arena, token->t.text)));
+        struct ast_list **names = calls ? &routine->called : &routine->operators;
+        if (calls || is_operator(token->code))
+            *names = ast_list_add(r->arena, *names,
+                                  ast_new_string(r->arena, arena_strdup(r->arena, token->t.text)));
     }
 }
 

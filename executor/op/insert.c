@@ -607,21 +607,56 @@ static int take_upserts(struct insert_op *ins, const struct upsert *upsert, stru
     return rc;
 }
 
-/* BEFORE ROW: *in becomes the rows that the triggers make of it, each in its place. */
-static int run_triggers(struct insert_op *ins, struct batch **in, struct err *err)
+/* BEFORE ROW: *out gets the rows that the triggers make of `given`, each in its place. The caller
+ * destroys it, also after an error. */
+static int run_triggers(struct insert_op *ins, struct batch *given, struct batch **out,
+                        struct err *err)
 {
     struct exec *x = ins->op.x;
-    struct batch *given = *in, *rows = *in = batch_slice(x, given, 0, batch_count(given));
+    struct batch *rows = *out = batch_slice(x, given, 0, batch_count(given));
     uint16_t *sel = arena_array(rows->arena, uint16_t, rows->n_rows + 1);
     bool *live = memset(arena_alloc(rows->arena, rows->n_rows), 1, rows->n_rows);
     int rc = triggers_before(&ins->target, NULL, NULL, rows, live, err);
     if (rc && x->env.failed_row)
         *x->env.failed_row = batch_row(given, ins->target.failed_row);
-    batch_destroy(given);
     for (uint32_t i = 0; i < rows->n_rows; i++)
         if (live[i])
             sel[rows->n_sel++] = (uint16_t)i;
     rows->sel = sel;
+    return rc;
+}
+
+/* Fires the triggers of each row only after the earlier rows have been written. */
+static int take_in_order(struct insert_op *ins, struct batch *in, struct err *err)
+{
+    int rc = 0;
+    for (uint32_t i = 0; !rc && i < batch_count(in); i++) {
+        struct batch *given = batch_slice(ins->op.x, in, i, 1), *row = NULL;
+        rc = run_triggers(ins, given, &row, err);
+        if (!rc)
+            rc = take_until_written(ins, row, err);
+        batch_destroy(row);
+        batch_destroy(given);
+    }
+    return rc;
+}
+
+/* Fires the BEFORE ROW triggers, and writes the rows. `upsert` is NULL unless they may be written
+ * as one batch of DO UPDATE, whose triggers are pure. */
+static int take_input(struct insert_op *ins, const struct upsert *upsert, struct batch *in,
+                      struct err *err)
+{
+    struct batch *changed = NULL;
+    int rc = ins->target.triggers ? run_triggers(ins, in, &changed, err) : 0;
+    struct batch *rows = changed ? changed : in;
+    if (!rc) {
+        rc = upsert && batch_count(rows) > 1 ? take_upserts(ins, upsert, rows, err)
+                                             : take_until_written(ins, rows, err);
+    } else if (upsert && ins->target.failed_row && !task_check(ins->op.x->env.task, err)) {
+        err_clear(err); /* An earlier row may have another error. */
+        rc = take_in_order(ins, in, err);
+    }
+    batch_destroy(changed);
     return rc;
 }
 
@@ -682,11 +717,7 @@ static int run_insert(struct insert_op *ins, struct err *err)
         if (!single && should_extend(ins, in))
             in = short_batch_extend(ins->op.child[0], in);
         ins->bulk &= x->wrote || is_worth_bulk(ins, in);
-        if (ins->target.triggers)
-            rc = run_triggers(ins, &in, err);
-        if (!rc)
-            rc = updates && !single && batch_count(in) > 1 ? take_upserts(ins, &upsert, in, err)
-                                                           : take_until_written(ins, in, err);
+        rc = take_input(ins, updates && !single ? &upsert : NULL, in, err);
         batch_destroy(in);
         if (rc)
             return rc;

@@ -6,6 +6,8 @@
  */
 #include <string.h>
 
+#include "planner/catalog/catalog_cast.h"
+#include "planner/catalog/catalog_lookup.h"
 #include "server/query/constraint/cascade_order.h"
 #include "server/query/constraint/deferred_events.h"
 #include "server/query/constraint/foreign.h"
@@ -66,18 +68,33 @@ static bool may_send_notice(const struct pl_stmt *stmt, uint32_t depth)
     return false;
 }
 
-static bool may_be_volatile(const char *name)
+/* A setting counts too, because the statement's source may change it for each row. */
+static bool may_depend_on_order(const char *name)
 {
     uint32_t first = 0, count = func_find(name, strlen(name), &first);
     for (uint32_t i = 0; i < count; i++)
         if (func_by_name(first + i)->volatility == 'v')
-            return strcmp(name, "clock_timestamp") != 0;
+            return true;
+    return strcmp(name, "current_setting") == 0;
+}
+
+/* Returns whether the body may reach a user-defined function through an operator or a cast. */
+static bool may_call_indirectly(const struct catalog_view *view, const struct pl_routine *body)
+{
+    const struct cat_object *cast = NULL;
+    for (uint32_t i = 0; i < ast_count(body->operators); i++)
+        if (catalog_view_next_called(view, ast_string_at(body->operators, i), &(uint64_t){0}))
+            return true;
+    for (uint64_t at = 0; (cast = catalog_view_next(view, CLASS_CAST, &at));)
+        if (cat_cast_info(cast).method == 'f')
+            return true;
     return false;
 }
 
 static int check_purity(void *session, struct task *task, uint32_t trigger_oid, bool *is_pure,
                         struct err *err)
 {
+    const struct session *s = session;
     const struct cat_object *trigger = NULL;
     struct routine *r = NULL;
     *is_pure = true;
@@ -86,9 +103,9 @@ static int check_purity(void *session, struct task *task, uint32_t trigger_oid, 
         return err->code;
     if (!r)
         return 0;
-    *is_pure &= !may_send_notice(r->pl.body, 0);
+    *is_pure &= !may_send_notice(r->pl.body, 0) && !may_call_indirectly(&s->view, &r->pl);
     for (uint32_t i = 0; *is_pure && i < ast_count(r->pl.called); i++)
-        *is_pure = !may_be_volatile(ast_string_at(r->pl.called, i));
+        *is_pure = !may_depend_on_order(ast_string_at(r->pl.called, i));
     routine_unref(r);
     return 0;
 }
