@@ -57,11 +57,12 @@ static bool is_settled(const struct store_identity *id, const struct cluster_obs
     return true;
 }
 
-/* The same, but ignores the groups of tablespaces that are down with their regions. */
+/* The same for the groups from `first` on. It ignores those of tablespaces that are down with their
+ * regions. */
 static bool is_settled_where_up(const struct store_identity *id,
-                                const struct cluster_observation *sight)
+                                const struct cluster_observation *sight, uint32_t first)
 {
-    for (uint32_t i = 0; i <= id->n_data_groups; i++) {
+    for (uint32_t i = first - 1; i <= id->n_data_groups; i++) {
         bool is_down = id->roster.tablespaces.slot_of[i + 1] &&
                        !node_set_is_majority(sight->alive, id->roster.holders[i]);
         if (!is_down && !node_set_is_majority(sight->in_place, id->roster.holders[i]))
@@ -92,7 +93,7 @@ uint32_t membership_wanted_replicas(const struct store_identity *id, uint32_t gr
     if (node_set_count(staying) < PLACE_REPLICAS_MAX)
         return factor;
     region_map_init(&zones, id);
-    if (spreads_only_three(&zones, staying))
+    if (region_has_several(id) && spreads_only_three(&zones, staying))
         return factor;
     zone_map_init(&zones, id);
     return spreads_only_three(&zones, staying) ? factor : PLACE_REPLICAS_MAX;
@@ -307,7 +308,7 @@ static bool update_voting_nodes(struct store_identity *id, const struct cluster_
         if (node_set_is_majority(sight->alive, node_set_without(counted, node)))
             node_set_add(&needless, node);
     if (!node_set_is_subset(needless, sight->alive))
-        return is_settled_where_up(id, sight) &&
+        return is_settled_where_up(id, sight, PLACE_SYSTEM_GROUP) &&
                revoke_vote(id, node_set_minus(needless, sight->alive), out);
     struct node_set ready = node_set_minus(node_set_intersect(sight->in_place, wanted), counted);
     if (set_node_state(id, find_by_region_votes(id, ready, false), VOTING, out))
@@ -329,12 +330,9 @@ static bool update_voting_nodes(struct store_identity *id, const struct cluster_
 static bool open_groups(struct store_identity *id, const struct cluster_observation *sight,
                         struct admin_result *out)
 {
-    if (!id->roster.n_closed)
+    uint32_t first_closed = PLACE_DATA_GROUP_FIRST + id->n_data_groups - id->roster.n_closed;
+    if (!id->roster.n_closed || !is_settled_where_up(id, sight, first_closed))
         return false;
-    /* The groups of another tablespace may be down with their region. */
-    for (uint32_t i = 0; i < id->roster.n_closed; i++)
-        if (!node_set_is_majority(sight->in_place, id->roster.holders[id->n_data_groups - i]))
-            return false;
     id->roster.n_closed = 0;
     append_text(out, "%u data groups accept tablets", id->n_data_groups);
     return true;

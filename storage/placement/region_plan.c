@@ -85,14 +85,18 @@ static void assign_readers(struct planner *p, uint32_t group, const struct regio
 {
     struct store_roster *r = &p->id->roster;
     struct node_set lasting = node_set_minus(store_identity_staying(p->id), p->sight->dead);
-    struct node_set readers = NODE_SET_EMPTY;
-    for (uint32_t i = 0; r->recovery.phases[group] == RECOVERY_NONE && i < regions->count; i++) {
+    bool is_recovering = r->recovery.phases[group] != RECOVERY_NONE;
+    bool is_up = node_set_is_majority(p->sight->alive, r->holders[group - 1]);
+    /* A group that is down cannot change its members, so it loses only those that are leaving. */
+    struct node_set readers =
+        is_up ? NODE_SET_EMPTY : node_set_minus(r->tablespaces.readers[group], r->leaving);
+    for (uint32_t i = 0; is_up && !is_recovering && i < regions->count; i++) {
         struct node_set region =
             node_set_intersect(region_members(p->id, regions->names[i]), lasting);
         if (node_set_overlaps(region, r->holders[group - 1]))
             continue;
         uint32_t node = node_set_next(node_set_intersect(region, r->tablespaces.readers[group]), 0);
-        if (!node && node_set_is_majority(p->sight->alive, r->holders[group - 1])) {
+        if (!node) {
             node = find_lightest(p, node_set_intersect(region, p->takers));
             count_move(p, 0, node);
         }
@@ -198,8 +202,10 @@ static void plan_slot(struct planner *p, uint32_t slot)
     const struct tablespace_slot *entry = &p->id->roster.tablespaces.slots[slot];
     struct node_set lasting = node_set_minus(store_identity_staying(p->id), p->sight->dead);
     begin_slot(p, slot);
-    /* While nodes are still being given their regions, moves of other groups would be wasted. */
-    if (entry->policy.survive || node_set_is_subset(lasting, region_find_labeled(p->id)))
+    /* While nodes are still being given their regions, moves of other groups would be wasted.
+     * Within a single region, the balancer spreads them at its own pace. */
+    if (entry->policy.survive ||
+        (region_has_several(p->id) && node_set_is_subset(lasting, region_find_labeled(p->id))))
         improve_groups(p, slot);
     if (entry->tablespace > TABLESPACE_DROPPED)
         add_groups(p, slot);
@@ -226,13 +232,24 @@ bool region_plan_next_step(struct store_identity *id, const struct cluster_obser
 
 /* ---- commands ---- */
 
+/* Returns whether the slot can be taken over. Groups that are down could not move. */
+static bool is_free(const struct store_identity *id, struct node_set alive, int slot)
+{
+    for (uint32_t group = PLACE_DATA_GROUP_FIRST; group <= 1 + id->n_data_groups; group++)
+        if (id->roster.tablespaces.slot_of[group] == slot &&
+            !node_set_is_majority(alive, id->roster.holders[group - 1]))
+            return false;
+    return id->roster.tablespaces.slots[slot].tablespace == TABLESPACE_DROPPED;
+}
+
 /* Returns the slot for a new tablespace, or fails if there is none. */
-static int take_slot(struct store_identity *id, int *slot, struct err *err)
+static int take_slot(struct store_identity *id, struct node_set alive, int *slot, struct err *err)
 {
     struct tablespace_record *record = &id->roster.tablespaces;
-    *slot = tablespace_record_find(record, TABLESPACE_DROPPED);
-    if (*slot >= 0)
-        return 0;
+    for (*slot = 1; *slot <= record->last_slot; ++*slot)
+        if (is_free(id, alive, *slot))
+            return 0;
+    *slot = -1;
     if (record->last_slot == TABLESPACES_MAX)
         err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED, "a cluster can have at most %d tablespaces",
                 TABLESPACES_MAX);
@@ -242,11 +259,12 @@ static int take_slot(struct store_identity *id, int *slot, struct err *err)
                 TABLESPACE_GROUPS_MIN, id->n_data_groups, PLACE_DATA_GROUPS_MAX);
     else
         *slot = ++record->last_slot;
-    return *slot < 0 ? err_hint(err, "Drop another tablespace first.") : 0;
+    return *slot < 0 ? err_hint(err, "First drop another tablespace whose nodes are up.") : 0;
 }
 
-static int set_policy(struct store_identity *id, const struct admin_command *order, int slot,
-                      struct admin_result *out, struct err *err)
+static int set_policy(struct store_identity *id, struct node_set alive,
+                      const struct admin_command *order, int slot, struct admin_result *out,
+                      struct err *err)
 {
     struct tablespace_slot *slots = id->roster.tablespaces.slots;
     uint32_t tablespace = (uint32_t)order->node.nonce;
@@ -256,7 +274,7 @@ static int set_policy(struct store_identity *id, const struct admin_command *ord
         return 0;
     if (region_check_policy(id, store_identity_staying(id), store_identity_replication_factor(id),
                             &order->policy, err) ||
-        (slot < 0 && take_slot(id, &slot, err)))
+        (slot < 0 && take_slot(id, alive, &slot, err)))
         return err->code;
     slots[slot] = (struct tablespace_slot){tablespace, order->policy};
     (void)snprintf(out->text, sizeof out->text, "tablespace %u has a new placement policy",
@@ -311,7 +329,7 @@ int region_plan_apply_command(struct store_identity *id, const struct cluster_ob
         return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
                        "the default tablespace has no placement policy");
     if (order->verb == ADMIN_SET_TABLESPACE)
-        return set_policy(id, order, slot, out, err);
+        return set_policy(id, sight->alive, order, slot, out, err);
     if (order->verb == ADMIN_SHOW_TABLESPACE && slot < 0)
         return err_set(err, ERR_UNDEFINED_OBJECT, "tablespace %u has no Raft groups", tablespace);
     if (order->verb == ADMIN_SHOW_TABLESPACE) {

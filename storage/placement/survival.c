@@ -33,8 +33,8 @@ static struct node_set find_lost(const struct judge *j, enum survival_level leve
     return lost;
 }
 
-static void describe_limit(const struct store_node *node, enum survival_level level, uint32_t group,
-                           struct survival *out)
+static void describe_limit(const struct store_identity *id, const struct store_node *node,
+                           enum survival_level level, uint32_t group, struct survival *out)
 {
     char victim[sizeof "the voting nodes"] = "the voting nodes";
     if (group)
@@ -50,7 +50,7 @@ static void describe_limit(const struct store_node *node, enum survival_level le
                        node->zone, *node->region ? " in region " : "", node->region, victim);
     else
         (void)snprintf(out->limit, sizeof out->limit, "the loss of region %s would stop %s",
-                       node->region, victim);
+                       region_of(id, node->id), victim);
 }
 
 /* Lowers *out to what a majority of `members` survives. Group 0 stands for the voting nodes. */
@@ -61,7 +61,7 @@ static void judge_members(const struct judge *j, struct node_set members, uint32
         for (uint32_t node = 0; (node = node_set_next(members, node));) {
             if (node_set_is_majority(node_set_minus(j->alive, find_lost(j, level, node)), members))
                 continue;
-            describe_limit(&j->id->nodes[node - 1], level, group, out);
+            describe_limit(j->id, &j->id->nodes[node - 1], level, group, out);
             return;
         }
     }

@@ -36,23 +36,52 @@ struct node_set region_find_labeled(const struct store_identity *id)
     return node_set_intersect(labeled, store_identity_known(id));
 }
 
+/* Returns the region of the labeled ones of `nodes`, or NULL if they are in several. */
+static const char *find_common_region(const struct store_identity *id, struct node_set nodes)
+{
+    nodes = node_set_intersect(nodes, region_find_labeled(id));
+    if (node_set_is_empty(nodes))
+        return "";
+    const char *region = id->nodes[node_set_next(nodes, 0) - 1].region;
+    return node_set_is_subset(nodes, region_members(id, region)) ? region : NULL;
+}
+
+bool region_has_several(const struct store_identity *id)
+{
+    return !find_common_region(id, store_identity_known(id));
+}
+
+const char *region_of(const struct store_identity *id, uint32_t node)
+{
+    const struct store_node *n = &id->nodes[node - 1];
+    const char *region = *n->region ? n->region : find_common_region(id, zone_members(id, n->zone));
+    return region ? region : "";
+}
+
+static void init_map(struct zone_map *map, const struct store_identity *id, bool joins_regions)
+{
+    const char *regions[NODE_SET_MAX + 1];
+    *map = (struct zone_map){0};
+    for (uint32_t node = 1; node <= id->n_nodes; node++)
+        regions[node] = region_of(id, node);
+    for (uint32_t node = 1; node <= id->n_nodes; node++) {
+        struct node_set candidates = joins_regions && *regions[node]
+                                         ? store_identity_known(id)
+                                         : zone_members(id, id->nodes[node - 1].zone);
+        for (uint32_t other = 0; (other = node_set_next(candidates, other));)
+            if (other != node && strcmp(regions[other], regions[node]) == 0)
+                node_set_add(&map->others[node], other);
+    }
+}
+
 void zone_map_init(struct zone_map *map, const struct store_identity *id)
 {
-    struct node_set labeled = region_find_labeled(id);
-    *map = (struct zone_map){0};
-    for (uint32_t node = 1; node <= id->n_nodes; node++) {
-        const struct store_node *n = &id->nodes[node - 1];
-        struct node_set others = node_set_without(zone_members(id, n->zone), node);
-        map->others[node] = *n->region ? node_set_intersect(others, region_members(id, n->region))
-                                       : node_set_minus(others, labeled);
-    }
+    init_map(map, id, false);
 }
 
 void region_map_init(struct zone_map *map, const struct store_identity *id)
 {
-    *map = (struct zone_map){0};
-    for (uint32_t node = 1; node <= id->n_nodes; node++)
-        map->others[node] = node_set_without(region_members(id, id->nodes[node - 1].region), node);
+    init_map(map, id, true);
 }
 
 /* Returns how many of a group's replicas one zone may hold. */

@@ -27,7 +27,13 @@ void zone_map_init(struct zone_map *map, const struct store_identity *id);
 struct node_set region_members(const struct store_identity *id, const char *name);
 /* Returns the nodes that have a region. */
 struct node_set region_find_labeled(const struct store_identity *id);
-/* Builds a map whose zones are the regions, so that the functions below apply to regions. */
+/* Returns whether the nodes name at least two regions. */
+bool region_has_several(const struct store_identity *id);
+/* Returns the region with which the node fails, or the empty name. Nodes get their regions one at a
+ * time, so a node without one is presumed to be in that of its zone's other nodes. */
+const char *region_of(const struct store_identity *id, uint32_t node);
+/* Builds a map whose zones are the regions, so that the functions below apply to regions. A zone
+ * outside all regions counts as one. */
 void region_map_init(struct zone_map *map, const struct store_identity *id);
 
 /* Returns the excess of `nodes` as all or part of a group that has `replicas` replicas. */

@@ -68,6 +68,14 @@ static int set_policy(uint32_t tablespace, const char *regions, const char *lead
     return rc ? rc : send_command(order);
 }
 
+/* The region '-' stands for none. */
+static void label(uint32_t node, char region, char zone)
+{
+    struct admin_command order = {region == '-' ? ADMIN_SET_ZONE : ADMIN_SET_REGION,
+                                  .node = {.id = node, .region = {region}, .zone = {zone}}};
+    assert_int_equal(send_command(order), 0);
+}
+
 /* Forms a cluster. Each node is described by the letter of its region and the digit of its zone. */
 static void form(const char *layout)
 {
@@ -81,11 +89,8 @@ static void form(const char *layout)
     preferred.count = 0;
     for (uint32_t i = 0; i < id.n_nodes; i++)
         id.nodes[i].id = i + 1;
-    for (uint32_t node = 1; node <= id.n_nodes; node++, layout += 2) {
-        struct admin_command order = {
-            ADMIN_SET_REGION, .node = {.id = node, .region = {layout[0]}, .zone = {layout[1]}}};
-        assert_int_equal(send_command(order), 0);
-    }
+    for (uint32_t node = 1; node <= id.n_nodes; node++, layout += 2)
+        label(node, layout[0], layout[1]);
 }
 
 static void fill_view(void)
@@ -400,6 +405,67 @@ static void test_leaders_follow_live_regions(void **state)
     assert_true(node_set_equal(store_identity_counted(&id), id.roster.holders[0]));
 }
 
+/* Only the balancer, which minds rebalance_delay and the disks, spreads replicas over zones. */
+static void test_one_region_leaves_zones_to_the_balancer(void **state)
+{
+    form("a1a1a2a3");
+    id.roster.holders[1] = node_set_upto(3);
+    do {
+        observe();
+        membership_next_step(&id, &sight, &outcome);
+    } while (outcome.changed);
+    assert_true(node_set_equal(id.roster.holders[1], node_set_upto(3)));
+    settle();
+    assert_int_equal(survival.all_data.level, SURVIVAL_ZONE);
+}
+
+/* Gives the nodes their regions one at a time, as a rolling restart does. */
+static void expect_labels_move_nothing(const char *layout, const char *regions)
+{
+    static struct store_roster before;
+    form(layout);
+    settle();
+    before = id.roster;
+    for (uint32_t node = 1; node <= id.n_nodes; node++) {
+        label(node, regions[node - 1], id.nodes[node - 1].zone[0]);
+        settle();
+        assert_memory_equal(id.roster.holders, before.holders, sizeof before.holders);
+    }
+}
+
+static void test_nodes_get_regions_in_turn(void **state)
+{
+    expect_labels_move_nothing("-1-2-3-2-3-3", "aaaaaa");
+    expect_labels_move_nothing("-1-2-3-2-3-3", "abcbcc");
+    expect_labels_move_nothing("-1-2-3-4-5", "aaaaa");
+}
+
+static void test_lost_region_delays_no_other(void **state)
+{
+    form("a1a2a3b1b2b3c1c2c3");
+    assert_int_equal(set_policy(FIRST_OID, "a", NULL, NULL, "b,c"), 0);
+    settle();
+    uint32_t group = 1 + id.n_data_groups;
+    while (!id.roster.tablespaces.slot_of[group])
+        group--;
+    struct node_set readers = id.roster.tablespaces.readers[group];
+    /* The region fails just after the groups of a second tablespace have been added. */
+    assert_int_equal(set_policy(FIRST_OID + 1, "a", NULL, NULL, NULL), 0);
+    assert_true(take_step() && id.roster.n_closed);
+    dead = region_members(&id, "a");
+    /* A group that is down cannot change its members, so their nodes would never be in place. */
+    assert_int_equal(set_policy(FIRST_OID, "a", NULL, NULL, "b"), 0);
+    assert_int_equal(command(ADMIN_DROP_TABLESPACE, 0, FIRST_OID + 1), 0);
+    assert_int_equal(set_policy(FIRST_OID + 2, "b", NULL, NULL, NULL), 0);
+    settle();
+    assert_int_equal(command(ADMIN_SHOW_TABLESPACE, 0, FIRST_OID + 2), 0);
+    assert_true(outcome.done);
+    assert_true(node_set_equal(id.roster.tablespaces.readers[group], readers));
+    dead = NODE_SET_EMPTY;
+    settle();
+    expect_policies_met();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -408,6 +474,9 @@ int main(void)
         cmocka_unit_test(test_refusals),
         cmocka_unit_test(test_group_stays_in_its_region),
         cmocka_unit_test(test_leaders_follow_live_regions),
+        cmocka_unit_test(test_one_region_leaves_zones_to_the_balancer),
+        cmocka_unit_test(test_nodes_get_regions_in_turn),
+        cmocka_unit_test(test_lost_region_delays_no_other),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
