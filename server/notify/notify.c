@@ -204,6 +204,9 @@ void notify_end(struct task *task, struct session *s, enum notify_outcome outcom
         return;
     struct subscriber *l = n->subscriber;
     struct kv_txn_id id = n->txn ? n->txn->id : (struct kv_txn_id){0};
+    bool may_wait = l != NULL;
+    if (n->txn && !may_wait)
+        relay_deliver(task, s->node, &id, outcome);
     /* This comes before any wait, because listeners elsewhere may be waiting for the outcome. */
     if (n->txn)
         relay_tell_outcome(task, n->txn, outcome);
@@ -216,7 +219,7 @@ void notify_end(struct task *task, struct session *s, enum notify_outcome outcom
         relay_unlisten(l);
         n->subscriber = NULL;
     }
-    if (id.number)
+    if (id.number && may_wait)
         relay_deliver(task, s->node, &id, outcome);
     if (n->subscriber)
         relay_catch_up(task, s->node, l, NULL);

@@ -13,9 +13,9 @@
  *    nodes.
  * 3. A sender never waits for a listener's client. Each listener's queue is bounded, and a listener
  *    whose queue overflows is disconnected as in invariant 1.
- * 4. A sender answers its client before other nodes know the outcome. A listener therefore waits
- *    for the outcomes at the end of each of its own transactions, so that it has the notifications
- *    of every commit that was acknowledged before, and no later LISTEN receives them.
+ * 4. A sender with a distant listener answers its client before other nodes know the outcome. A
+ *    listener waits for such outcomes at the end of each of its own transactions. It then has the
+ *    notifications of every commit that was acknowledged before, and no later LISTEN gets them.
  */
 #ifndef CAIRN_SERVER_NOTIFY_NOTIFY_H
 #define CAIRN_SERVER_NOTIFY_NOTIFY_H

@@ -27,7 +27,7 @@ struct held_txn {
     size_t bytes; /* The total memory that this entry uses. */
     uint64_t number;
     mono_ns since;
-    bool ended, in_doubt, aborted;
+    bool is_early, ended, in_doubt, aborted;
     /* The number of cores that have not delivered the transaction's notifications yet. */
     uint32_t n_left;
     struct held_copy copies[]; /* One inbox link per core. */
@@ -74,7 +74,7 @@ static struct held_txn *find_txn(struct held *h, const struct kv_txn_id *id)
     return NULL;
 }
 
-int notify_pending_add(struct held *h, const uint8_t *data, size_t len, mono_ns now,
+int notify_pending_add(struct held *h, const uint8_t *data, size_t len, bool is_early, mono_ns now,
                        struct err *err)
 {
     size_t own = sizeof(struct held_txn) + h->runtime->core_count * sizeof(struct held_copy);
@@ -82,6 +82,7 @@ int notify_pending_add(struct held *h, const uint8_t *data, size_t len, mono_ns 
     t->data = memcpy(mem_budget_alloc(BUDGET_NOTIFICATIONS, len + 1), data, len);
     t->bytes = own + len;
     t->since = now;
+    t->is_early = is_early;
     int rc = notify_codec_decode(t->data, len, &t->notes, err);
     lock_take(&h->lock);
     bool is_new = !rc && !find_txn(h, &t->notes.id);
@@ -206,12 +207,15 @@ void notify_pending_await(struct task *task, struct held *h, const struct subscr
     struct notify_queue_core *core = &h->cores[task->core->index];
     lock_take(&h->lock);
     uint64_t last = first_txn(h) ? first_txn(h)->number - 1 : h->last_number;
+    bool follows_early = false;
     list_each(struct held_txn, t, &h->queue, link)
     {
         if (own && memcmp(&t->notes.id, own, sizeof *own) == 0)
             break;
+        follows_early |= t->is_early;
         /* A session of this node records its outcome here before it answers its client. */
-        if ((t->ended ? !t->aborted : t->notes.id.gateway != self) && concerns(t, l))
+        bool may_be_answered = t->ended ? !t->aborted : t->is_early && t->notes.id.gateway != self;
+        if (follows_early && may_be_answered && concerns(t, l))
             last = t->number;
     }
     h->waiter_count++;

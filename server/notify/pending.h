@@ -37,7 +37,7 @@ void notify_pending_init(struct held *h, struct runtime *runtime);
 void notify_pending_done(struct held *h);
 /* Queues a transaction's notifications, given in the format of notify_codec.h. Does nothing if the
  * transaction is already queued. Fails with program_limit_exceeded (54000) if the queue is full. */
-int notify_pending_add(struct held *h, const uint8_t *data, size_t len, mono_ns now,
+int notify_pending_add(struct held *h, const uint8_t *data, size_t len, bool is_early, mono_ns now,
                        struct err *err) MUST_CHECK;
 /* Records a transaction's outcome and delivers whatever that unblocks. Does nothing if the
  * transaction is not queued or has already ended. */
@@ -45,8 +45,8 @@ void notify_pending_end(struct task *task, struct held *h, const struct kv_txn_i
                         enum notify_outcome outcome);
 /* Waits until the task's core has delivered the queued transactions that their senders may have
  * reported as committed, and that concern the subscriber `l`. If `l` is NULL, all concern it.
- * Transactions behind `own`, which may be NULL, do not count. `self` is this node. The wait ends
- * early if the task is canceled. */
+ * Only those from the first with `is_early` (relay.h) up to `own`, which may be NULL, count. `self`
+ * is this node. The wait ends if the task is canceled. */
 void notify_pending_await(struct task *task, struct held *h, const struct subscriber *l,
                           const struct kv_txn_id *own, node_id self);
 /* Returns the ID and arrival time of the transaction at the head of the queue, which all others

@@ -8,8 +8,9 @@
 #include "base/runtime/periodic.h"
 #include "server/catalog/catalog_lease.h"
 #include "server/notify/pending.h"
+#include "storage/tablet/store_link.h"
 
-enum { METHOD_LISTENS = 180, METHOD_INTENT, METHOD_OUTCOME, METHOD_IS_OPEN };
+enum { METHOD_LISTENS = 180, METHOD_INTENT, METHOD_OUTCOME, METHOD_IS_OPEN, METHOD_EARLY_INTENT };
 enum intent_answer { INTENT_NOBODY, INTENT_HELD, INTENT_NO_ROOM };
 
 #define MS UINT64_C(1000000)
@@ -60,11 +61,12 @@ static int note_listener(struct task *task, struct notify_node *n, node_id at, s
     return rc;
 }
 
-static int take_intent(struct notify_node *n, const uint8_t *notes, size_t len, uint8_t *answer,
-                       struct err *err)
+static int take_intent(struct notify_node *n, const uint8_t *notes, size_t len, bool is_early,
+                       uint8_t *answer, struct err *err)
 {
     *answer = atomic_load(&n->n_listeners) ? INTENT_HELD : INTENT_NOBODY;
-    int rc = *answer ? notify_pending_add(&n->held, notes, len, env_mono_ns(n->node->env), err) : 0;
+    mono_ns now = env_mono_ns(n->node->env);
+    int rc = *answer ? notify_pending_add(&n->held, notes, len, is_early, now, err) : 0;
     if (rc != ERR_PROGRAM_LIMIT_EXCEEDED)
         return rc;
     *answer = INTENT_NO_ROOM;
@@ -88,8 +90,8 @@ static int serve(struct task *task, void *ctx, const struct rpc_in *in, struct r
     int rc = 0;
     if (in->method == METHOD_LISTENS)
         rc = note_listener(task, n, id.gateway, err);
-    else if (in->method == METHOD_INTENT)
-        rc = take_intent(n, in->msg, in->msg_len, &answer, err);
+    else if (in->method == METHOD_INTENT || in->method == METHOD_EARLY_INTENT)
+        rc = take_intent(n, in->msg, in->msg_len, in->method == METHOD_EARLY_INTENT, &answer, err);
     else if (in->method == METHOD_OUTCOME)
         notify_pending_end(task, &n->held, &id, (enum notify_outcome)outcome);
     /* This is an IS_OPEN request, which asks whether a transaction is still committing. The boot
@@ -207,6 +209,16 @@ static struct node_set find_listening_nodes(struct notify_node *n, uint64_t *n_l
     return listening;
 }
 
+/* An early answer makes listeners wait, which pays only if it saves a long round trip. */
+static bool should_answer_early(const struct store *store, struct node_set listening)
+{
+    bool is_any_distant = false;
+    for (node_id id = 0; (id = node_set_next(listening, id));)
+        is_any_distant |= store_node_is_distant(store, id);
+    return !node_set_is_empty(listening) && store_level(store) >= NOTIFY_CATCH_UP_LEVEL &&
+           OPTIMIZATION_CHOOSES(notify_outcome_in_background, is_any_distant);
+}
+
 int relay_intend(struct task *task, struct sql_node *node, struct relay_txn *t,
                  const struct buf *notes, struct err *err)
 {
@@ -214,12 +226,14 @@ int relay_intend(struct task *task, struct sql_node *node, struct relay_txn *t,
     uint64_t n_listens;
     uint8_t here;
     int rc = catalog_lease_hold(task, node, err);
-    if (!rc)
-        rc = take_intent(n, notes->data, notes->len, &here, err);
     if (rc)
         return rc;
-    struct broadcast all = {node, METHOD_INTENT, notes,
-                            .left = find_listening_nodes(n, &n_listens)};
+    struct node_set listening = find_listening_nodes(n, &n_listens);
+    t->is_early = should_answer_early(node->store, listening);
+    if (take_intent(n, notes->data, notes->len, t->is_early, &here, err))
+        return err->code;
+    struct broadcast all = {node, t->is_early ? METHOD_EARLY_INTENT : METHOD_INTENT, notes,
+                            .left = listening};
     t->told = all.left;
     rc = send_to_all(task, &all, err);
     t->told = node_set_minus(t->told, all.nobody);
@@ -265,8 +279,7 @@ static void send_outcome(struct task *task, void *take_txn)
 void relay_tell_outcome(struct task *task, struct relay_txn *take_txn, enum notify_outcome outcome)
 {
     take_txn->outcome = outcome;
-    if (!node_set_is_empty(take_txn->told) && OPTIMIZATION(notify_outcome_in_background) &&
-        store_level(take_txn->node->store) >= NOTIFY_CATCH_UP_LEVEL)
+    if (take_txn->is_early && !node_set_is_empty(take_txn->told))
         task_spawn(task_core(task), TASK_TXN, "notify_outcome", send_outcome, take_txn);
     else
         send_outcome(task, take_txn);
@@ -281,8 +294,7 @@ void relay_deliver(struct task *task, struct sql_node *node, const struct kv_txn
 void relay_catch_up(struct task *task, struct sql_node *node, const struct subscriber *l,
                     const struct kv_txn_id *own)
 {
-    if (store_level(node->store) >= NOTIFY_CATCH_UP_LEVEL)
-        notify_pending_await(task, &node->notify->held, l, own, store_node_id(node->store));
+    notify_pending_await(task, &node->notify->held, l, own, store_node_id(node->store));
 }
 
 /* ---- when nodes fail ---- */
@@ -349,6 +361,7 @@ void notify_open(struct sql_node *node)
     list_init(&n->open);
     rpc_handle(node->rpc, METHOD_LISTENS, "notify_listens", serve, n);
     rpc_handle(node->rpc, METHOD_INTENT, "notify_intent", serve, n);
+    rpc_handle(node->rpc, METHOD_EARLY_INTENT, "notify_early_intent", serve, n);
     rpc_handle(node->rpc, METHOD_OUTCOME, "notify_outcome", serve, n);
     rpc_handle(node->rpc, METHOD_IS_OPEN, "notify_is_open", serve, n);
 }

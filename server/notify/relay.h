@@ -6,6 +6,9 @@
  *     OUTCOME  transaction, u8    The u8 is an enum notify_outcome.
  *     IS_OPEN  transaction        The reply is a u8, true if its node will still send OUTCOME.
  *
+ * From NOTIFY_CATCH_UP_LEVEL on, EARLY_INTENT replaces INTENT if the sender will answer its client
+ * before OUTCOME has arrived.
+ *
  * A message counts as delivered when it has been answered, or when the receiver has lost its
  * catalog lease (catalog/catalog_lease.h). A node whose lease has lapsed may therefore have missed
  * messages. It disconnects its listeners and forgets which other nodes have none. A transaction
@@ -24,6 +27,7 @@ struct relay_txn {
     struct sql_node *node;
     struct kv_txn_id id;
     enum notify_outcome outcome;
+    bool is_early;        /* It has sent EARLY_INTENT. */
     struct node_set told; /* The nodes that may have queued the transaction's notifications. */
 };
 
@@ -40,8 +44,8 @@ struct relay_txn *relay_begin(struct sql_node *node) MUST_CHECK;
  * a node's queue is full or a node cannot be reached. */
 int relay_intend(struct task *task, struct sql_node *node, struct relay_txn *t,
                  const struct buf *notes, struct err *err) MUST_CHECK;
-/* Sends the transaction's OUTCOME to the other nodes that may have queued its notifications. From
- * NOTIFY_CATCH_UP_LEVEL on, it does not wait for them, because their listeners do. */
+/* Sends the transaction's OUTCOME to the other nodes that may have queued its notifications. After
+ * EARLY_INTENT, it does not wait for them, because their listeners do. */
 void relay_tell_outcome(struct task *task, struct relay_txn *take_txn, enum notify_outcome outcome);
 /* Records the outcome of one of this node's transactions in this node's own queue. */
 void relay_deliver(struct task *task, struct sql_node *node, const struct kv_txn_id *id,

@@ -186,6 +186,19 @@ static void check_notifications(struct target_run *r)
         cluster_work_fail(work, "a listener got a notification from before its LISTEN");
 }
 
+/* A sender waits for nearby nodes to learn its outcome, so not even UNLISTEN overtakes it. */
+static void check_near_notifications(struct target_run *r)
+{
+    struct err err;
+    (void)count_notifications(r, 1, "LISTEN near");
+    set_delay(r->w, SIM_MS);
+    (void)!task_sleep(r->task, SIM_SECOND, &err);
+    work_ask(r->task, r->w->work, &r->client, 0, "NOTIFY near");
+    if (count_notifications(r, 1, "UNLISTEN near") != 1)
+        cluster_work_fail(r->w->work, "UNLISTEN has lost the notification of an earlier commit");
+    set_delay(r->w, FAR_DELAY_NS);
+}
+
 /* Returns how many round trips the statement takes in all of `count` runs together. */
 static uint64_t count_trips(struct target_run *r, const char *text, uint32_t count)
 {
@@ -236,6 +249,7 @@ static void run_client(struct task *task, void *arg)
     }
     uint32_t missed_count = check_targets(r);
     check_notifications(r);
+    check_near_notifications(r);
     check_tablespace(r);
     if (missed_count)
         cluster_work_fail(r->w->work, "%u cases take too many round trips", missed_count);
