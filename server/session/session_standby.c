@@ -40,6 +40,9 @@ int session_admit_in_recovery(struct session *s, const struct ast_node *stmt, co
         return session_forbid_recovery(s, tag, err);
     const char *name = ast_to(alter_system_stmt, stmt)->set->name;
     if (name && cluster_role_keeps_setting(name)) {
+        /* The pass outlives a rollback to a savepoint, so the statement must be alone. */
+        if (session_forbid_block(s, tag, err))
+            return err->code;
         kv_txn_pass_fence(session_kv(s));
         return 0;
     }
