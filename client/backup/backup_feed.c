@@ -441,6 +441,11 @@ int backup_feed_next(struct backup_feed *feed, hlc_time applied, hlc_time until,
     return rc;
 }
 
+void backup_feed_look_again(struct backup_feed *feed)
+{
+    feed->search_due_us = feed->listing_due_us = 0;
+}
+
 /* ---- reading a step ---- */
 
 static bool is_staged(const struct backup_file *file, uint64_t storage)

@@ -64,6 +64,9 @@ void backup_feed_close(struct backup_feed *feed); /* Accepts NULL. */
  * check that the step ends there. */
 int backup_feed_next(struct backup_feed *feed, hlc_time applied, hlc_time until,
                      const struct backup_step **step, struct err *err) MUST_CHECK;
+/* The feed searches the destination only now and then. After this call, the next backup_feed_next
+ * does so in full, and "no step" means that the archive has nothing more. */
+void backup_feed_look_again(struct backup_feed *feed);
 
 /* Returns false if the reader must discard what it holds of the table, and read the table with
  * BACKUP_HOLDS_NOTHING. For BACKUP_HOLDS_ROWS, that happens only in a reload. */

@@ -282,15 +282,49 @@ static hlc_time find_limit(const struct follower *f)
 }
 
 /* An interrupted step is repeated if the archive still has it, so that its loaded rows are kept. */
+static bool find_interrupted_step(struct follower *f)
+{
+    struct err ignored; /* The search without a goal reports it too. */
+    backup_feed_look_again(f->feed);
+    if (!backup_feed_next(f->feed, f->state.position, f->state.goal, &f->step, &ignored)) {
+        if (f->step && f->step->file->ts == f->state.goal)
+            return true;
+        f->state.goal = 0;
+    }
+    backup_feed_look_again(f->feed);
+    return false;
+}
+
+/* After a switchover, the new primary's archive can still end at a time when it was a standby. */
+static bool precedes_promotion(const struct follower *f)
+{
+    const struct backup_file *file = f->step->file;
+    return !f->state.position && !file->origin.is_primary &&
+           file->origin.generation + 1 == f->state.generation &&
+           strcmp(file->cluster, f->link.cluster) != 0;
+}
+
 static int find_step(struct follower *f, struct err *err)
 {
-    hlc_time position = f->state.position, goal = f->state.goal, limit = find_limit(f);
-    struct err ignored; /* The search without a goal reports it too. */
-    if (goal && goal != HLC_MAX && goal <= limit &&
-        !backup_feed_next(f->feed, position, goal, &f->step, &ignored) && f->step &&
-        f->step->file->ts == goal)
+    hlc_time goal = f->state.goal, limit = find_limit(f);
+    if (goal && goal != HLC_MAX && goal <= limit && find_interrupted_step(f))
         return 0;
-    return backup_feed_next(f->feed, position, limit, &f->step, err);
+    if (f->hurry && f->hurry != f->state.answered)
+        backup_feed_look_again(f->feed);
+    if (backup_feed_next(f->feed, f->state.position, limit, &f->step, err))
+        return err->code;
+    if (f->step && precedes_promotion(f))
+        f->step = NULL;
+    return 0;
+}
+
+static const char *describe_wait(const struct standby_state *state)
+{
+    if (state->position)
+        return "";
+    return state->delay_s      ? "waiting for a file that is older than the delay"
+           : state->applied_ts ? "waiting for the new primary's archive"
+                               : "waiting for the first backup in the archive";
 }
 
 static const char *get_value(const struct follower *f, enum backup_schedule_field field)
@@ -322,13 +356,9 @@ static int follow(struct follower *f, struct err *err)
         if (find_step(f, err) || (f->step && take_step(f, err)))
             return err->code;
         f->failure_count = 0;
-        const char *progress = f->state.position ? ""
-                               : f->state.delay_s
-                                   ? "waiting for a file that is older than the delay"
-                                   : "waiting for the first backup in the archive";
         /* A primary that is still writing would otherwise keep the HURRY waiting forever. */
         bool has_caught_up = !f->step || f->state.position >= f->hurry_since;
-        if (report(f, has_caught_up ? f->hurry : 0, progress, "", err))
+        if (report(f, has_caught_up ? f->hurry : 0, describe_wait(&f->state), "", err))
             return err->code;
         if (!f->step)
             backup_sleep_us(POLL_US);

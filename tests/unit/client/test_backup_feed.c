@@ -270,6 +270,29 @@ static void test_missing_files(void **state)
     assert_non_null(strstr(f->err.message, "ends before"));
 }
 
+/* A promotion must not take a search that is not due yet for the end of the archive. */
+static void test_looking_again(void **state)
+{
+    struct fixture *f = *state;
+    char path[PATH_BYTES];
+    start_chain(f, 60, 60);
+    assert_int_equal(follow(f, 55), 0);
+    assert_int_equal(f->applied, 50);
+    backup_feed_look_again(f->feed);
+    assert_int_equal(follow(f, HLC_MAX), 0);
+    assert_int_equal(f->applied, 60);
+    for (hlc_time ts = 60; ts < 90; ts += 10)
+        write_round(f, 1, ts, ts + 10);
+    for (uint64_t number = 2; number <= 3; number++) {
+        snprintf(path, sizeof path, "%s/%s", f->series.folders[1].place,
+                 backup_store_name_of(number).s);
+        assert_int_equal(unlink(path), 0);
+    }
+    backup_feed_look_again(f->feed);
+    assert_int_equal(follow(f, HLC_MAX), ERR_IO_ERROR);
+    assert_non_null(strstr(f->err.message, "0000000002.backup is missing"));
+}
+
 static void test_marker(void **state)
 {
     struct fixture *f = *state;
@@ -300,6 +323,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_corrupt_block, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_new_chain_after_corruption, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_missing_files, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_looking_again, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_marker, set_up, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
