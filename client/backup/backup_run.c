@@ -200,7 +200,7 @@ static int obey_marker(struct run *r, struct err *err)
     if (origin->is_primary &&
         backup_markers_find(&r->markers, origin->generation + 1, &is_found, err))
         return err->code;
-    return is_found ? backup_tracker_demote(r->archive, err) : 0;
+    return is_found ? backup_tracker_demote(r->archive, origin->generation, err) : 0;
 }
 
 /* The interval counts from the end of a round, so that slow rounds leave time for other work. */
@@ -404,6 +404,9 @@ static int run_continuously(struct run *r, bool verifies, struct err *err)
     r->series.yield_context = r;
     if (resume_archive(r, &is_unfinished, err))
         return err->code;
+    /* The first round after an outage can be long, or fail. It ends with the same check. */
+    if (r->archive && obey_marker(r, err))
+        err_clear(err);
     for (;; is_unfinished = false) {
         if (r->archive)
             r->archive->supersedes = !is_unfinished;

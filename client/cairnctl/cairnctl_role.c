@@ -48,26 +48,36 @@ uint64_t ctl_role_timestamp(const struct ctl_role *r, const char *name)
     return strtoull(json_text(r->standby, name, text, sizeof text), NULL, 10);
 }
 
-enum ctl_exit ctl_role_set(struct ctl_role *r, const char *name, uint64_t final_ts)
+static enum ctl_exit call(struct ctl_role *r, const char *sql)
 {
     PGconn *conn = NULL;
-    struct buf sql = {0};
-    buf_printf(&sql, "CALL cairn_set_role('%s'", name);
-    if (final_ts)
-        buf_printf(&sql, ", '%llu'", (unsigned long long)final_ts);
-    buf_put_text(&sql, ")");
     enum ctl_exit status = ctl_connect_node(&r->cluster, r->cluster.first,
                                             TOOL_SESSION_ADMINISTRATIVE, r->json, &conn);
     if (!status) {
-        PGresult *result = PQexec(conn, buf_text(&sql));
+        PGresult *result = PQexec(conn, sql);
         status = PQresultStatus(result) == PGRES_COMMAND_OK
                      ? ctl_role_refresh(r)
                      : ctl_report_failure(conn, result, r->json);
         PQclear(result);
     }
     PQfinish(conn);
-    buf_done(&sql);
     return status;
+}
+
+enum ctl_exit ctl_role_set(struct ctl_role *r, const char *name)
+{
+    char sql[TEXT_BYTES];
+    snprintf(sql, sizeof sql, "CALL cairn_set_role('%s')", name);
+    return call(r, sql);
+}
+
+enum ctl_exit ctl_role_hand_over(struct ctl_role *r, uint64_t final_ts, const char *successor)
+{
+    char sql[TEXT_BYTES];
+    int len = (int)strspn(successor, "0123456789abcdef"); /* Another cluster has sent this text. */
+    snprintf(sql, sizeof sql, "CALL cairn_set_role('handed over', '%llu', '%.*s')",
+             (unsigned long long)final_ts, len, successor);
+    return call(r, sql);
 }
 
 /* ---- showing ---- */
@@ -150,7 +160,7 @@ static enum ctl_exit run(const struct ctl_arguments *a, const char *name)
         status = CTL_REFUSED;
     }
     if (!status && name)
-        status = ctl_role_set(&r, name, 0);
+        status = ctl_role_set(&r, name);
     if (!status)
         ctl_role_print(&r);
     if (!status && !name && has_value(r.standby, "problem"))

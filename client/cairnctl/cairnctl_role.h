@@ -25,8 +25,9 @@ bool ctl_role_is(const struct ctl_role *r, const char *name);
 bool ctl_role_has(const struct ctl_role *r, const char *name);
 /* Returns the timestamp "applied_ts" or "final_ts", or 0 if the cluster has none. */
 uint64_t ctl_role_timestamp(const struct ctl_role *r, const char *name);
-/* Calls cairn_set_role (server/backup/role_call.h), and refreshes. `final_ts` may be 0. */
-enum ctl_exit ctl_role_set(struct ctl_role *r, const char *name, uint64_t final_ts);
+/* These functions call cairn_set_role (server/backup/role_call.h), and refresh. */
+enum ctl_exit ctl_role_set(struct ctl_role *r, const char *name);
+enum ctl_exit ctl_role_hand_over(struct ctl_role *r, uint64_t final_ts, const char *successor);
 void ctl_role_print(const struct ctl_role *r);
 /* Prints the line of `cairnctl status` about the role. A primary has none. */
 void ctl_role_print_line(const char *status);

@@ -35,13 +35,13 @@ static void tell(const struct switchover *s, const char *line)
     fflush(stdout);
 }
 
-/* A standby that has applied nothing does not know its primary yet. */
+/* A standby that has not loaded its archive does not know its primary yet. */
 static enum ctl_exit check_origin(const struct switchover *s)
 {
     char origin[sizeof s->old.cluster.id];
     json_text(s->new.standby, "origin", origin, sizeof origin);
     if (strcmp(origin, s->old.cluster.id) == 0 ||
-        (ctl_role_is(&s->new, "standby") && !ctl_role_timestamp(&s->new, "applied_ts")))
+        (ctl_role_is(&s->new, "standby") && !ctl_role_has(&s->new, "origin")))
         return CTL_DONE;
     return refuse(s, "this cluster is not a standby of the cluster at --from",
                   "--url names the standby, and --from its primary.");
@@ -51,10 +51,10 @@ static enum ctl_exit check_origin(const struct switchover *s)
 
 static bool has_reached(const struct ctl_role *standby, uint64_t ts)
 {
-    uint64_t applied_ts = ctl_role_timestamp(standby, "applied_ts");
-    if (ts || !applied_ts)
-        return applied_ts && applied_ts >= ts;
-    return json_number(standby->standby, "lag_seconds") < LAG_SECONDS_MAX;
+    if (!ctl_role_has(standby, "origin"))
+        return false;
+    return ts ? ctl_role_timestamp(standby, "applied_ts") >= ts
+              : json_number(standby->standby, "lag_seconds") < LAG_SECONDS_MAX;
 }
 
 static enum ctl_exit fail_stalled(const struct switchover *s)
@@ -96,18 +96,21 @@ static enum ctl_exit await_standby(struct switchover *s, uint64_t ts)
     return check_origin(s);
 }
 
-/* The primary keeps serving during this step, which keeps the outage short. */
-static enum ctl_exit catch_up(struct switchover *s)
+static enum ctl_exit set_delay(struct switchover *s, uint64_t delay_s)
 {
     char declaration[TEXT_BYTES];
-    enum ctl_exit status = CTL_DONE;
-    if (json_number(s->new.standby, "delay_seconds")) {
-        json_text(s->new.standby, "declaration", declaration, sizeof declaration);
-        status = ctl_standby_follow(&s->new.cluster, declaration, 0, s->json);
-        if (!status && !(status = ctl_role_refresh(&s->new)))
-            tell(s, "removed the standby's delay");
-    }
-    return status ? status : await_standby(s, 0);
+    json_text(s->new.standby, "declaration", declaration, sizeof declaration);
+    enum ctl_exit status = ctl_standby_follow(&s->new.cluster, declaration, delay_s, s->new.json);
+    if (!status && !(status = ctl_role_refresh(&s->new)))
+        tell(s, delay_s ? "restored the standby's delay" : "removed the standby's delay");
+    return status;
+}
+
+static void restore_delay(struct switchover *s, uint64_t delay_s)
+{
+    s->new.json = false; /* The command has already printed its one line of JSON. */
+    if (ctl_role_refresh(&s->new) || (ctl_role_is(&s->new, "standby") && set_delay(s, delay_s)))
+        fputs("The standby has no delay now. Set it again with cairnctl standby follow.\n", stderr);
 }
 
 /* ---- exchanging the roles ---- */
@@ -117,7 +120,7 @@ static void undo(struct switchover *s)
     s->old.json = false; /* The command has already printed its one line of JSON. */
     if (!ctl_role_refresh(&s->old) &&
         (ctl_role_is(&s->old, "primary") ||
-         (!json_true(s->old.standby, "replaced") && !ctl_role_set(&s->old, "primary", 0))))
+         (!json_true(s->old.standby, "replaced") && !ctl_role_set(&s->old, "primary"))))
         fputs("The switchover did not take place, and the primary accepts writes.\n", stderr);
     else
         fputs("The primary may be demoted. Repeat the command, or run cairnctl standby cancel on "
@@ -127,7 +130,7 @@ static void undo(struct switchover *s)
 
 static enum ctl_exit hand_over(struct switchover *s)
 {
-    enum ctl_exit status = ctl_role_set(&s->old, "demoted", 0);
+    enum ctl_exit status = ctl_role_set(&s->old, "demoted");
     uint64_t final_ts = ctl_role_timestamp(&s->old, "final_ts");
     if (!status && !final_ts)
         status = refuse(s, "another command has undone the demotion", "");
@@ -140,15 +143,19 @@ static enum ctl_exit hand_over(struct switchover *s)
         return status;
     }
     tell(s, "the standby has every write");
-    return ctl_role_set(&s->old, "replaced", final_ts);
+    return ctl_role_hand_over(&s->old, final_ts, s->new.cluster.id);
 }
 
 static enum ctl_exit promote(struct switchover *s)
 {
     struct ctl_promotion how = {.is_immediate = true, .json = s->json, .is_quiet = true};
-    enum ctl_exit status = catch_up(s);
-    if (!status)
-        status = hand_over(s);
+    uint64_t delay_s = (uint64_t)json_number(s->new.standby, "delay_seconds");
+    enum ctl_exit status = delay_s ? set_delay(s, 0) : CTL_DONE;
+    if (status)
+        return status;
+    /* The primary keeps serving during the first wait, which keeps the outage short. */
+    if (((status = await_standby(s, 0)) || (status = hand_over(s))) && delay_s)
+        restore_delay(s, delay_s);
     if (!status && (status = ctl_standby_promote(&s->new.cluster, &how)))
         fputs("The old primary stays demoted. Repeat the command.\n", stderr);
     if (!status && !(status = ctl_role_refresh(&s->new)))
@@ -204,7 +211,9 @@ static enum ctl_exit run(struct switchover *s)
     if (status || ctl_role_is(&s->old, "standby"))
         return status;
     /* Following discards the old primary's data, which may have writes that the new one lacks. */
-    if (!json_true(s->old.standby, "replaced") || !ctl_role_timestamp(&s->old, "final_ts"))
+    char successor[sizeof s->new.cluster.id];
+    json_text(s->old.standby, "successor", successor, sizeof successor);
+    if (strcmp(successor, s->new.cluster.id) != 0)
         return refuse(
             s, "this cluster was promoted without a switchover",
             "Run cairnctl standby demote and cairnctl standby follow on the old primary.");

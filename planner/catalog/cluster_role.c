@@ -31,6 +31,7 @@ static const struct field texts[] = {
     {"error", offsetof(struct cluster_role, error)},
     {"progress", offsetof(struct cluster_role, progress)},
     {"note", offsetof(struct cluster_role, note)},
+    {"successor", offsetof(struct cluster_role, successor)},
 };
 
 enum {

@@ -35,6 +35,8 @@ struct cluster_role {
     /* These describe a demoted cluster. */
     hlc_time final_ts; /* No acknowledged write is later, or 0 while commits may be under way. */
     bool is_replaced;  /* A standby may have been promoted, so the demotion cannot be undone. */
+    /* The ID of the one standby that a switchover may promote. It has every write. */
+    const char *successor;
 };
 
 /* Reads the role from the object OID_CLUSTER, which may be NULL. The texts belong to the object. */

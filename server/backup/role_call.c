@@ -27,7 +27,8 @@ enum { METHOD_DRAIN = 244, NODE_POLLS_MAX = 50, NODE_POLL_NS = 100000000 };
 struct call {
     struct task *task;
     struct session *s;
-    hlc_time expected_ts; /* The caller's second argument, or 0. */
+    uint64_t number;       /* The second argument, or 0. */
+    const char *successor; /* The third argument, or "". */
     hlc_time last_ts;
     bool is_drained;
 };
@@ -165,8 +166,23 @@ static int finish_demotion(struct call *c, struct cluster_role *role, struct err
 
 static int hand_over(struct call *c, struct cluster_role *role, struct err *err)
 {
-    if (c->expected_ts && (role->kind != CLUSTER_DEMOTED || role->final_ts != c->expected_ts))
+    if (role->kind != CLUSTER_DEMOTED || role->final_ts != c->number)
         return err_set(err, ERR_OBJECT_IN_USE, "another command has undone the demotion");
+    if (role->is_replaced && strcmp(role->successor, c->successor) != 0) {
+        err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                "cannot switch over, because another cluster may have been promoted");
+        return err_hint(err, "Let this standby follow the new primary. If there is none, run "
+                             "cairnctl standby cancel --force on the old primary first.");
+    }
+    role->is_replaced = true;
+    role->successor = c->successor;
+    return 0;
+}
+
+static int replace(struct call *c, struct cluster_role *role, struct err *err)
+{
+    if (c->number && role->generation > c->number)
+        return 0;
     if (role->kind == CLUSTER_PRIMARY)
         *role = (struct cluster_role){CLUSTER_DEMOTED, role->generation};
     role->is_replaced = role->kind == CLUSTER_DEMOTED;
@@ -229,21 +245,31 @@ bool role_call_is(const struct ast_node *stmt)
     return f && ast_count(f->name) == 1 && strcmp(ast_string_at(f->name, 0), "cairn_set_role") == 0;
 }
 
+static transition_fn *find_transition(const char *name, const struct call *c, uint32_t arg_count)
+{
+    enum { CLUSTER_ID_CHARS = 32 };
+    if (strcmp(name, "handed over") == 0 && arg_count == 3)
+        return c->number && strlen(c->successor) == CLUSTER_ID_CHARS ? hand_over : NULL;
+    if (strcmp(name, "replaced") == 0)
+        return arg_count == (c->number ? 2 : 1) ? replace : NULL;
+    return arg_count != 1                    ? NULL
+           : strcmp(name, "demoted") == 0    ? begin_demotion
+           : strcmp(name, "primary") == 0    ? undo_demotion
+           : strcmp(name, "reinstated") == 0 ? reinstate
+                                             : NULL;
+}
+
 int role_call_run(struct task *task, struct utility_run *u, struct err *err)
 {
     const struct ast_func_call *f = ast_to(call_stmt, u->node)->call;
     const char *name = text_argument(f, 0);
     char *end;
-    struct call c = {task, u->s, strtoull(text_argument(f, 1), &end, 10)};
-    transition_fn *change = strcmp(name, "demoted") == 0      ? begin_demotion
-                            : strcmp(name, "replaced") == 0   ? hand_over
-                            : strcmp(name, "primary") == 0    ? undo_demotion
-                            : strcmp(name, "reinstated") == 0 ? reinstate
-                                                              : NULL;
+    struct call c = {task, u->s, strtoull(text_argument(f, 1), &end, 10), text_argument(f, 2)};
+    transition_fn *change = find_transition(name, &c, ast_count(f->args));
     if (!role_is_superuser(&u->s->view, u->s->role_oid))
         return err_set(err, ERR_INSUFFICIENT_PRIVILEGE,
                        "must be superuser to change the role of the cluster");
-    if (!change || *end || ast_count(f->args) != (change == hand_over && c.expected_ts ? 2 : 1)) {
+    if (!change || *end) {
         err_set(err, ERR_INVALID_PARAMETER_VALUE, "invalid arguments for cairn_set_role");
         return err_hint(err, "Use cairnctl standby to change the role of the cluster.");
     }

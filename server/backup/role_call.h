@@ -1,13 +1,17 @@
 /* role_call.h: CALL cairn_set_role(), the old primary's side of a switchover.
  *
  *     'demoted'     Refuses all writes, waits for the commits under way, and stores final_ts.
- *     'replaced'    Records that a standby may have been promoted. A primary is demoted at once.
- *     'primary'     Undoes a demotion, unless the cluster has been replaced.
+ *     'handed over', final_ts, successor
+ *                   Lets that standby be promoted. It fails if the demotion with this final_ts has
+ *                   been undone, or if another cluster may have been promoted.
+ *     'replaced' [, generation]
+ *                   Records that a standby has been promoted, and demotes a primary at once. It has
+ *                   no effect on a cluster that has passed that generation.
+ *     'primary'     Undoes a demotion, unless the cluster has been handed over or replaced.
  *     'reinstated'  Makes a demoted cluster a primary in any case, because its standby is lost.
  *
- * A second argument must equal final_ts, so that a command cannot hand over on the strength of an
- * earlier demotion that has been undone since. Every call can be repeated. Only superusers may call
- * it, and not inside a transaction block. tests/model/switchover_explorer.c checks the protocol.
+ * All arguments are strings. Every call can be repeated. Only superusers may call it, and not
+ * inside a transaction block. tests/model/switchover_explorer.c checks the protocol.
  */
 #ifndef CAIRN_SERVER_BACKUP_ROLE_CALL_H
 #define CAIRN_SERVER_BACKUP_ROLE_CALL_H

@@ -120,7 +120,9 @@ static int check_replaceable(struct standby *sb, const struct cluster_role *role
 }
 
 /* The next step is a reload, and the staged tables of an interrupted one are given up. A former
- * primary also forgets its subscriptions' state, so they stay disabled after a promotion. */
+ * primary also forgets its subscriptions' state, so they stay disabled after a promotion. After a
+ * switchover, its data is that of the successor's generation at final_ts. It can then be promoted
+ * before the reload ends, and no earlier state of the successor replaces that data. */
 static int forget_source(struct standby *sb, struct cluster_role *role, struct err *err)
 {
     sb->head.position = 0;
@@ -128,7 +130,11 @@ static int forget_source(struct standby *sb, struct cluster_role *role, struct e
     *sb->head.origin = 0;
     if (role->kind == CLUSTER_STANDBY)
         return 0;
-    *role = (struct cluster_role){.kind = CLUSTER_STANDBY, .generation = role->generation};
+    bool has_successor = *role->successor;
+    *role = (struct cluster_role){.kind = CLUSTER_STANDBY,
+                                  .generation = role->generation + has_successor,
+                                  .applied_ts = has_successor ? role->final_ts : 0};
+    buf_reset(&sb->head.prepared);
     int rc = standby_clear_section(sb, JOB_SECTION_STANDBY, 1, err);
     return rc ? rc : standby_clear_section(sb, JOB_SECTION_SUBSCRIPTION, 0, err);
 }

@@ -82,6 +82,7 @@ void standby_status_put_json(struct sql_node *node, struct buf *out)
     buf_printf(out, ",\"applied_ts\":\"%llu\",\"final_ts\":\"%llu\",\"replaced\":%s",
                (unsigned long long)role->applied_ts, (unsigned long long)role->final_ts,
                role->is_replaced ? "true" : "false");
+    json_printf(out, ",\"successor\":\"%s\"", text_or_null(role->successor));
     json_printf(out, ",\"problem\":\"%s\"}",
                 describe_problem(&r, problem, sizeof problem) ? problem : NULL);
     catalog_unref(r.catalog);

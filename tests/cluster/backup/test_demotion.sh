@@ -39,8 +39,8 @@ exec 8>"$DIR/statements"
 tell 'BEGIN; INSERT INTO t VALUES (60);'
 check 'the demotion' '' "$(demote)"
 check 'it can be repeated' '' "$(demote)"
-tell 'COMMIT;'
-check 'an open transaction cannot commit' 'ERROR:  25006' "$heard"
+tell 'SAVEPOINT a; ALTER SYSTEM RESET backup_schedule; ROLLBACK TO a; COMMIT;'
+check 'an open transaction cannot commit' 'ERROR:  25001 ERROR:  25006' "$heard"
 
 node=0
 while IFS='|' read -r statement error; do
@@ -99,11 +99,17 @@ tell 'INSERT INTO t VALUES (61); SELECT count(*) FROM t;'
 check 'an open session can write again' 3 "$heard"
 exec 8>&-
 
-check 'a handover needs its own demotion' '55006: another command has undone the demotion' \
-    "$(on 1 "CALL cairn_set_role('replaced', '1')")"
+# hand_over TIMESTAMP NUMBER
+hand_over() { on 1 "CALL cairn_set_role('handed over', '$1', '$(printf %032d "$2")')"; }
+demote
+final=$(on 1 "SELECT cairn_status() #>> '{standby,final_ts}'")
+check 'a handover needs its own demotion' '55006: another command has undone the demotion' "$(hand_over 1 1)"
+check 'a handover can be repeated' '' "$(hand_over "$final" 1)$(hand_over "$final" 1)"
+check 'a second standby' '55000: cannot switch over, because another cluster may have been promoted' "$(hand_over "$final" 2)"
 ends 0 '"replaced":true' standby demote --json
 ends 5 'a standby may have been promoted' standby cancel
 ends 0 'generation  3' standby cancel --force
+check 'the marker of an earlier generation' '' "$(on 1 "CALL cairn_set_role('replaced', '1')")"
 check 'a reinstated cluster' 62 "$(on 2 'INSERT INTO t VALUES (62) RETURNING id')"
 stop_node 3
 eventually is_down

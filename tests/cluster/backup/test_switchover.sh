@@ -57,7 +57,9 @@ check 'a snapshot stays while files are applied' '1 2 500500 -500500 read' "$(xa
 
 # ---- switchovers that do not take place ----
 on 4 "BEGIN; INSERT INTO acked VALUES (-1); PREPARE TRANSACTION 'open'"
+at 1 0 'following' standby follow "$DIR/east" --delay 1h
 switch 1 4 5 'transaction "open" is prepared'
+check 'the delay stays' 3600 "$(on 2 'SELECT delay_seconds FROM cairn_stat_standby')"
 on 4 "ROLLBACK PREPARED 'open'"
 at 4 0 'none' backup unschedule
 eventually holds 4 "SELECT count(*) = 0 FROM pg_stat_activity WHERE query = 'CALL cairn_backup()'"
@@ -80,7 +82,6 @@ has_more() { [ "$(wc -l <"$DIR/acked.$1")" -gt "$2" ]; }
 await_write() { eventually has_more "$1" "$(wc -l <"$DIR/acked.$1")"; }
 eventually test -s "$DIR/acked.4"
 
-at 1 0 'following' standby follow "$DIR/east" --delay 1h
 switch 1 4 0 'the old primary now follows the new one'
 switch 1 4 0 'already taken place'
 await_write 2
@@ -93,7 +94,8 @@ check 'libpq follows the switchover' "$PORT $(free_port 4)" "$(chosen read-write
 # This is the state that a command leaves if it ends between the handover and the promotion.
 await_applied 4 1
 on 1 "CALL cairn_set_role('demoted')"
-on 1 "CALL cairn_set_role('replaced')"
+on 1 "CALL cairn_set_role('handed over', '$(on 1 "SELECT cairn_status() #>> '{standby,final_ts}'")',
+    '$(on 4 "SELECT cairn_status() ->> 'cluster'")')"
 at 1 5 'a standby may have been promoted' standby cancel
 switch 4 1 0 '"role":"primary","generation":3' --json
 await_write 4
@@ -114,4 +116,17 @@ for node in 4 2; do
     check "node $node has all $(wc -l <"$DIR/acked") acknowledged writes" 0 "$(grep -cvxFf "$DIR/present" "$DIR/acked")"
 done
 echo "$(wc -l <"$DIR/acked") writes were acknowledged"
+
+# ---- the new primary is lost before its archive has the last writes of the old one ----
+count_files() { find "$DIR/west" -name '*.backup' | wc -l; }
+has_files() { [ "$(count_files)" -ge "$1" ]; }
+eventually has_files $(($(count_files) + 2))
+at 1 0 'none' backup unschedule
+eventually holds 1 "SELECT count(*) = 1 FROM pg_stat_activity WHERE query = 'CALL cairn_backup()'" # The follower remains.
+on 4 'INSERT INTO acked VALUES (-2)'
+switch 1 4 0 'promoted the standby'
+at 4 0 'following' standby follow "$DIR/west"
+eventually holds 4 "SELECT progress = 'waiting for the new primary''s archive' FROM cairn_stat_standby"
+at 4 0 'promoted to generation' standby promote
+check 'the old primary has kept them' 1 "$(on 4 'SELECT count(*) FROM acked WHERE id = -2')"
 end_rounds
