@@ -411,6 +411,8 @@ static void answer_cancel(struct task *task, struct host_answer *a, bool termina
     int32_t pid = a->args[0].u.i32;
     struct activity_end end = {.pid = pid > 0 ? (uint32_t)pid : 0, .terminate = terminate};
     char word[8];
+    if (end.pid == s->pid && session_handoff(s)) /* It must act before the statement ends. */
+        end.pid = session_handoff(s)->own_pid;
     end.is_conflict = terminate && sql_node_is_in_recovery(s->node) &&
                       session_settings_plain(s->settings, TOOL_SESSION_RECOVERY, word, sizeof word);
     bool done = activity_cancel(task, s->node, &end);

@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "server/job/job_int.h"
 #include "server/session/audit.h"
+#include "server/session/session_forward.h"
 
 enum {
     REPORT_MS_MIN = 100,
@@ -152,7 +153,7 @@ static void run_once(struct job_runner *r)
         r->ending->state = JOB_SUCCEEDED;
         return;
     }
-    if (node->stopping)
+    if (session_loses_node(r->job.s))
         return;
     /* Another node that is stopping sends admin_shutdown too. */
     bool is_remote_stop =
@@ -163,7 +164,7 @@ static void run_once(struct job_runner *r)
         log_event(node->log, LOG_INFO, "job_delayed", LOG_U64("id", r->job.id), LOG_ERR(&err));
         rc = task_sleep(r->task, (r->futile_count + 1) * JOB_MS * RETRY_MS, &err);
     }
-    if (rc && !node->stopping)
+    if (rc && !session_loses_node(r->job.s))
         *r->ending = job_ending_of(&err);
 }
 
@@ -253,7 +254,7 @@ static int drive(struct job_runner *r, struct job_record *committed, struct err 
             return err->code;
         if (r->record.state == JOB_RUNNING && r->ending->state == JOB_RUNNING)
             run_once(r);
-        if (node->stopping && r->ending->state == JOB_RUNNING)
+        if (session_loses_node(r->job.s) && r->ending->state == JOB_RUNNING)
             return fail_stopping(err);
         if (r->ending->state != JOB_RUNNING) {
             bool has_client = r->job.epoch == JOB_FIRST_EPOCH;
@@ -326,7 +327,7 @@ static int drive_in_transaction(struct job_runner *r, struct err *err)
             *err = r->ending->error;
             return err->code;
         }
-        if (node->stopping)
+        if (session_loses_node(r->job.s))
             return fail_stopping(err);
         if (job_store_read_record(r->task, node, r->job.id, &r->record, err))
             return err->code;

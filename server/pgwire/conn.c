@@ -560,6 +560,8 @@ bool pgwire_stop_core(struct core *core)
         if (c->ending || (is_at_work && now < c->stop_by))
             continue;
         end_for_stop(c);
+        if (c->proxy)
+            handoff_proxy_wake(c->proxy);
         if (c->task && c->phase == CONN_STARTUP) {
             drop_stranger(c);
         } else if (c->task) {

@@ -326,6 +326,7 @@ static bool move_session(struct task *task, struct pg_conn *c, const struct hand
     if (!o)
         return false;
     o->is_away = true;
+    s->monitor.idle_since_ns = 0;
     o->has_news = o->is_answered = false;
     o->choice = *choice;
     memset(&head, 0, sizeof head);
@@ -386,7 +387,10 @@ static bool await_answer(struct task *task, struct handoff_origin *o)
             o->must_confirm = false;
             goes_on = send_control(task, o, &confirm, 1);
         } else if (wait_queue_wait(task, &o->changed, TASK_FOREVER) == PARK_CANCELED) {
-            goes_on = take_cancel(task, o) && send_control(task, o, &cancel, 1);
+            goes_on = take_cancel(task, o);
+            /* A job is canceled with its session, but outlives a node that stops. */
+            if ((goes_on || !o->conn->node->stopping) && !o->is_answered && !o->is_over)
+                goes_on &= send_control(task, o, &cancel, 1);
         }
     }
     wait_event_end(task, outer);
@@ -409,9 +413,12 @@ static bool exchange(struct task *task, struct handoff_origin *o, const struct r
 static void report_unknown(struct handoff_origin *o, bool is_committed)
 {
     struct pg_conn *c = o->conn;
+    if (c->ending) /* The origin has closed the stream, and the message says why. */
+        c->end_error.code = ERR_STATEMENT_COMPLETION_UNKNOWN;
+    else
+        err_set(&c->end_error, ERR_STATEMENT_COMPLETION_UNKNOWN,
+                "lost the connection to node %u, which was running the transaction", o->node);
     c->ending = true;
-    err_set(&c->end_error, ERR_STATEMENT_COMPLETION_UNKNOWN,
-            "lost the connection to node %u, which was running the transaction", o->node);
     err_detail(&c->end_error, is_committed ? "A transaction was committed, but its result was lost."
                                            : "The transaction may or may not have been committed.");
 }

@@ -12,7 +12,9 @@
 #include "server/catalog/node_catalog.h"
 #include "server/notify/notify.h"
 #include "server/pgwire/handoff_int.h"
+#include "server/session/activity.h"
 #include "server/session/session_admission.h"
+#include "storage/tablet/store_link.h"
 
 /* The limit of proxies is divided among the node's cores. */
 enum { PROXIES_MAX = 2048, INPUT_BYTES_MAX = 1024 * 1024 };
@@ -29,7 +31,6 @@ struct handoff_proxy {
     struct kv_commit_guard guard;
     struct handoff_shared shared;
     struct handoff_login login;
-    uint32_t own_pid;
     struct rpc_stream *stream;
     struct task *receiver, *worker, *sender;
     struct wait_queue changed; /* Each fiber waits here for the others. */
@@ -48,7 +49,7 @@ struct handoff_proxy {
     bool is_id_unused; /* No transaction has taken the ticket's ID yet. */
 
     /* The current request. */
-    bool owes_answer, is_reading;
+    bool owes_answer, is_reading, was_canceled;
     bool has_effects, has_announced, has_written;
     bool has_sent_result; /* An UPDATE would now make the origin discard that result. */
     uint32_t round_trips;
@@ -74,6 +75,7 @@ static void post_message(struct handoff_proxy *p, struct outgoing *take_out)
 static void disconnect(struct handoff_proxy *p)
 {
     p->is_disconnected = true;
+    p->hooks.is_orphaned = !p->was_canceled;
     if (p->conn) {
         p->conn->broken = p->conn->ending = p->conn->session->terminate = true;
         task_cancel(p->worker, ERR_ADMIN_SHUTDOWN, "the node of the session has disconnected");
@@ -119,17 +121,26 @@ static struct handoff_update describe_session(const struct handoff_proxy *p)
     memset(&head, 0, sizeof head);
     head.is_pinned = handoff_is_pinned(p->conn->session);
     head.is_skipping = p->conn->skipping;
-    head.proxy_pid = p->own_pid;
+    head.proxy_pid = p->hooks.own_pid;
     return head;
 }
 
-/* Sends the output up to offset `end`. It waits between the pieces of a long output, without being
- * cancelable, unless `task` is NULL. */
+/* A cancel must not cut a message short. A connection that ends cannot wait for its client, who may
+ * never read again, so it breaks the stream. */
+static void await_room_within_message(struct task *task, struct handoff_proxy *p)
+{
+    while (p->outbox_bytes > HANDOFF_OUTPUT_BYTES && !p->conn->ending)
+        wait_queue_wait_always(task, &p->changed);
+    if (p->outbox_bytes > HANDOFF_OUTPUT_BYTES)
+        disconnect(p);
+}
+
+/* Sends the output up to offset `end`. It waits between the pieces of a long output, unless `task`
+ * is NULL. */
 static void send_update(struct task *task, struct handoff_proxy *p, struct handoff_update *head,
                         size_t end)
 {
     struct pg_conn *c = p->conn;
-    struct err ignored;
     head->asks_reload = p->hooks.asks_reload;
     p->hooks.asks_reload = false;
     for (size_t at = c->out_sent, len; !p->is_disconnected; at += len) {
@@ -145,11 +156,8 @@ static void send_update(struct task *task, struct handoff_proxy *p, struct hando
         p->update_count++;
         if (!head->is_partial)
             return;
-        if (task) {
-            task_mask(task);
-            (void)!await_room(task, p, &ignored);
-            task_unmask(task);
-        }
+        if (task)
+            await_room_within_message(task, p);
     }
 }
 
@@ -237,12 +245,15 @@ static int send_commit(struct task *task, struct handoff_proxy *p, const char *t
     }
     post_message(p, out);
     /* The wait cannot be canceled, or a late CONFIRM could be taken for a later ticket's. */
-    while (!p->origin_has_ticket && !p->is_disconnected)
+    while (!p->origin_has_ticket && !c->ending)
         wait_queue_wait_always(task, &p->changed);
     task->round_trips += head.needs_confirmation;
     p->has_effects = true;
-    return p->is_disconnected ? err_set(err, ERR_CONNECTION_FAILURE, "connection to client lost")
-                              : task_check(task, err);
+    if (task_check(task, err))
+        return err->code;
+    return p->is_disconnected || !p->origin_has_ticket
+               ? err_set(err, ERR_CONNECTION_FAILURE, "connection to client lost")
+               : 0;
 }
 
 /* Lets a commit start once the origin is able to look up its outcome (transactions.md, X3). */
@@ -292,7 +303,8 @@ static void send_answer(struct task *task, struct handoff_proxy *p)
     predict_ticket(p);
     head.is_answer = true;
     head.is_copying = p->is_reading;
-    head.is_returned = !p->is_reading && !s->txn.settings && !head.is_pinned;
+    head.is_returned =
+        !p->is_reading && !s->txn.settings && !head.is_pinned && !handoff_is_heavy(s);
     head.round_trips = p->round_trips;
     head.ticket = p->ticket;
     head.report = (struct handoff_report){p->forward.usage, p->has_written, head.is_pinned};
@@ -355,8 +367,24 @@ void handoff_proxy_wake(struct handoff_proxy *p)
 void handoff_skip_report(struct pg_conn *c)
 {
     size_t len = c->out.len;
+    bool reported_recovery = c->session->reported_recovery;
     session_setting_report(c->session);
+    c->session->reported_recovery = reported_recovery;
     c->out.len = len;
+}
+
+static uint64_t origin_round_trip_us(const struct handoff_proxy *p)
+{
+    return store_round_trip_us(p->conn->node->store, activity_pid_node(p->login.pid));
+}
+
+/* The origin read its clock up to a round trip ago. Clocks that may agree are taken to agree, or
+ * clock_timestamp() could be earlier than in a transaction for which the session has waited. */
+static int64_t estimate_clock_offset_us(const struct handoff_proxy *p, uint64_t origin_wall_us)
+{
+    int64_t least = (int64_t)(origin_wall_us - env_wall_us(p->conn->node->env));
+    int64_t most = least + (int64_t)origin_round_trip_us(p);
+    return least > 0 ? least : most < 0 ? most : 0;
 }
 
 /* Returns false if the session cannot run here. */
@@ -373,23 +401,28 @@ static bool take_session(struct task *task, struct handoff_proxy *p)
     memcpy(&head, bytes, sizeof head);
     buf_done(&p->move);
     s->defaults = s->node->defaults; /* The origin's node provides the defaults. */
-    p->forward.clock_offset_us = (int64_t)(head.wall_us - env_wall_us(s->node->env));
+    p->forward.clock_offset_us = estimate_clock_offset_us(p, head.wall_us);
     p->hooks.node.loaded_us = head.loaded_us;
     p->hooks.is_present = true;
     s->deadline = 0;
     s->activity = SESSION_IDLE;
     p->ticket.anchor_group = head.anchor_group;
+    p->conn->idle_since = env_mono_ns(s->node->env); /* The request may still be on its way. */
+    intmap_put(&s->sql_core->by_pid, s->pid, s);     /* The defense of memory looks it up there. */
     handoff_skip_report(p->conn);
     return forward_has_catalog(s->node, head.catalog_version) ||
            !node_catalog_load(task, s->node, &ignored);
 }
 
-/* Waits for input. The proxy enforces the idle timeouts, because a block can change them. */
+/* Waits for input. The proxy enforces the idle timeouts, because a block can change them. The round
+ * trip to the origin does not count against the client. */
 static void await_request(struct task *task, struct handoff_proxy *p)
 {
     struct pg_conn *c = p->conn;
     int64_t ms = p->hooks.is_present ? conn_idle_timeout_ms(c) : 0;
-    mono_ns until = ms > 0 ? c->idle_since + ((uint64_t)ms * 1000000) : TASK_FOREVER;
+    mono_ns until =
+        ms > 0 ? c->idle_since + ((uint64_t)ms * 1000000) + (origin_round_trip_us(p) * 1000)
+               : TASK_FOREVER;
     task_cancel_clear(task);
     if (wait_queue_wait(task, &p->changed, until) == PARK_TIMEOUT && !p->input.len)
         conn_end_for_idleness(c);
@@ -410,7 +443,7 @@ static void close_proxy(struct task *task, struct handoff_proxy *p, const struct
     forward_slot_retire(c->session->sql_core, p->ticket.slot, task->core->now);
     handoff_result_keep(c->session->sql_core, &p->result);
     handoff_shared_done(&p->shared);
-    intmap_remove(&c->session->sql_core->by_pid, p->own_pid);
+    intmap_remove(&c->session->sql_core->by_pid, p->hooks.own_pid);
     atomic_fetch_add(&c->node->n_sessions, 1);
     p->conn = NULL;
     conn_close(task, c);
@@ -450,6 +483,7 @@ static bool take_message(struct handoff_proxy *p, const struct rpc_in *in)
         buf_put(&p->move, in->msg + 1, in->msg_len - 1);
     } else if (kind == HANDOFF_MESSAGE_INPUT || kind == HANDOFF_MESSAGE_LAST_INPUT) {
         p->result.txn.number = 0; /* The origin has the last answer. */
+        p->was_canceled = false;
         buf_put(&p->input, in->payload, in->payload_len);
         p->owes_answer |= kind == HANDOFF_MESSAGE_LAST_INPUT;
     } else if (kind == HANDOFF_MESSAGE_CONFIRM) {
@@ -457,6 +491,7 @@ static bool take_message(struct handoff_proxy *p, const struct rpc_in *in)
     } else if (kind != HANDOFF_MESSAGE_CANCEL) {
         return false;
     } else if (p->conn && (p->owes_answer || p->conn->session->activity == SESSION_ACTIVE)) {
+        p->was_canceled = true;
         task_cancel(p->worker, ERR_QUERY_CANCELED, "canceling statement due to user request");
     }
     wait_queue_wake_all(&p->changed);
@@ -490,7 +525,7 @@ static int open_session(struct task *task, struct handoff_proxy *p, struct err *
     struct session_start start = {.client = &c->client,
                                   .user = role ? role->name : "",
                                   .database = db ? db->name : "",
-                                  .client_address = login->client_address};
+                                  .client_address = ""}; /* It is not counted as a new client. */
     int rc = session_create(task, c->node, &start, &c->session, err);
     catalog_unref(catalog);
     if (rc)
@@ -503,7 +538,8 @@ static int open_session(struct task *task, struct handoff_proxy *p, struct err *
         return err_set(err, ERR_CANNOT_CONNECT_NOW, "this node accepts no more proxy sessions");
     /* A proxy is not a connection, so it does not count toward max_connections. */
     atomic_fetch_sub(&c->node->n_sessions, 1);
-    p->own_pid = s->pid;
+    p->hooks.own_pid = s->pid;
+    memcpy(s->client_address, login->client_address, sizeof s->client_address);
     s->pid = s->kv_client.process = login->pid;
     s->connected_us = login->connected_us;
     login->facts.method = login->method;
@@ -519,8 +555,9 @@ static void run_proxy(struct task *task, struct handoff_proxy *p)
 {
     struct task_tag tag = p->conn->session->share->tag;
     p->forward.handoff = &p->hooks;
-    p->hooks = (struct session_handoff){
-        .node = p->login.node, .begin = guard_transaction, .announce = announce_effect};
+    p->hooks.node = p->login.node;
+    p->hooks.begin = guard_transaction;
+    p->hooks.announce = announce_effect;
     p->guard.confirm = confirm_commit;
     p->receiver = task;
     p->conn->proxy = p;

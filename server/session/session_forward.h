@@ -23,7 +23,10 @@ struct session_origin_node {
  * lacks nothing, so session_is_proxy is false for it. */
 struct session_handoff {
     struct session_origin_node node;
+    uint32_t own_pid; /* The process ID under which this node can cancel the proxy. */
     bool is_present;  /* It is false while the session is back at its origin. */
+    bool
+        is_orphaned; /* The origin's node has stopped or was lost, without canceling the request. */
     bool asks_reload; /* The origin's node should read its settings file again. */
     /* If the running commit is the last step of the client's request, this is the command tag that
      * follows it, or "" for a Sync. Otherwise it is NULL. */
@@ -75,6 +78,12 @@ static inline bool session_is_vacant(const struct session *s)
 {
     return session_handoff(s) ? !session_handoff(s)->is_present
                               : session_is_proxy(s) && s->activity != SESSION_ACTIVE;
+}
+
+/* Returns true if the statement is ending because the node of its client is gone. */
+static inline bool session_loses_node(const struct session *s)
+{
+    return s->node->stopping || (session_handoff(s) && session_handoff(s)->is_orphaned);
 }
 
 /* Must precede an effect that a rollback does not undo, and that must not happen twice. The origin

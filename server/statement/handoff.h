@@ -77,6 +77,9 @@ bool handoff_state_take(struct session *s, struct handoff_shared *shared,
 
 /* Returns true if the session has state that outlasts its transaction and cannot be copied. */
 bool handoff_is_pinned(const struct session *s);
+/* Returns true if the unnamed statement is long. The next statement usually replaces it, so it is
+ * never copied. The session stays where it is instead, and loses that statement with its proxy. */
+bool handoff_is_heavy(const struct session *s);
 /* Returns true if the session's transaction, if any, has done nothing but BEGIN and SET. */
 bool handoff_is_blank(struct session *s);
 /* Fails the origin's transaction block after the loss of its proxy. The block's next statement gets

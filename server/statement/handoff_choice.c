@@ -321,7 +321,8 @@ bool handoff_is_possible(struct session *s)
         core->checked_until = s->core->now + DISTANCE_CHECK_NS;
         check_distance(core, s->node->store);
     }
-    return core->has_distant_node && handoff_is_blank(s) && !handoff_is_pinned(s);
+    return core->has_distant_node && handoff_is_blank(s) && !handoff_is_pinned(s) &&
+           !handoff_is_heavy(s);
 }
 
 static bool may_gain(const struct session *s, const struct handoff_hint *hint)
@@ -338,9 +339,10 @@ static bool may_gain(const struct session *s, const struct handoff_hint *hint)
 static bool take_view(struct task *task, struct session *s)
 {
     struct err ignored;
-    s->view_state.accepts_old_catalog = true;
+    /* Only the statement may wait for a quorum, because it has a timeout and can be canceled. */
+    if (!store_has_quorum_since(s->node->store, node_catalog_read_at(s->node->catalog)))
+        return false;
     int rc = session_view_take(task, s, &ignored);
-    s->view_state.accepts_old_catalog = false;
     return !rc && role_name(&s->view, s->role_oid) && role_name(&s->view, s->session_role_oid);
 }
 

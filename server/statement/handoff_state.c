@@ -3,6 +3,7 @@
  * Both nodes run the same build, so structs without pointers are sent as they are.
  *
  *     struct state_head
+ *     text        what pg_stat_activity shows as the query
  *     settings    those that RESET restores, those in force, those that a commit keeps, and for an
  *                 open transaction the two with which it began
  *     sequences   see sequence_session_put
@@ -22,6 +23,7 @@
 #include "storage/tablet/store.h"
 
 enum { SETTINGS_SHARED = 0xff, SETTINGS_UNSHARED = 0xfe };
+enum { UNNAMED_BYTES_MAX = 64 * 1024 };
 enum { STATEMENTS_END, STATEMENT_DEFINED, STATEMENT_DROPPED };
 
 struct state_head {
@@ -34,6 +36,7 @@ struct state_head {
     uint64_t timeout_left_ns; /* It is 0 unless transaction_timeout runs and the session moves. */
     uint8_t block, isolation;
     bool is_seeded, is_in_transaction, read_only, deferrable, uncommitted, pipelined;
+    bool has_password, has_syntax_error, reported_recovery;
 };
 
 struct statement_head {
@@ -54,6 +57,11 @@ bool handoff_is_pinned(const struct session *s)
     }
     return s->temp.oid || s->temp.catalog || s->advisory || notify_is_listening(s) ||
            s->replication.origin.id || s->replication.slot_changes;
+}
+
+bool handoff_is_heavy(const struct session *s)
+{
+    return s->unnamed && s->unnamed->whole_len > UNNAMED_BYTES_MAX;
 }
 
 bool handoff_is_blank(struct session *s)
@@ -139,7 +147,9 @@ static void take_settings(struct session *s, struct handoff_shared *shared, stru
 
 static struct prepared *find_statement(const struct session *s, const char *name)
 {
-    return *name ? hashmap_get(&s->prepared, name, strlen(name)) : s->unnamed;
+    if (*name)
+        return hashmap_get(&s->prepared, name, strlen(name));
+    return handoff_is_heavy(s) ? NULL : s->unnamed;
 }
 
 static void unshare_statement(struct handoff_shared *shared, const char *name)
@@ -203,7 +213,7 @@ static void put_statements(struct session *s, struct handoff_shared *shared, enu
     }
     for (size_t i = 0; i < s->prepared.entry_count; i++)
         put_statement(shared, s->prepared.entries[i].value, copy, out);
-    put_statement(shared, s->unnamed, copy, out);
+    put_statement(shared, find_statement(s, ""), copy, out);
     buf_put_u8(out, STATEMENTS_END);
 }
 
@@ -289,7 +299,11 @@ static void put_head(struct session *s, enum handoff_copy copy, struct buf *out)
     head.deferrable = t->deferrable;
     head.uncommitted = t->uncommitted;
     head.pipelined = t->pipelined;
+    head.has_password = s->has_password;
+    head.has_syntax_error = s->has_syntax_error;
+    head.reported_recovery = s->reported_recovery;
     buf_put(out, &head, sizeof head);
+    buf_put_sized(out, s->statement_text, strlen(s->statement_text));
 }
 
 void handoff_state_put(struct session *s, struct handoff_shared *shared, enum handoff_copy copy,
@@ -314,6 +328,7 @@ static void take_transaction(struct session *s, struct handoff_shared *shared,
     struct session_txn *t = &s->txn;
     session_settings_unref(t->settings);
     session_settings_unref(t->settings_session);
+    arena_reset(&t->arena);
     *t = (struct session_txn){.arena = t->arena};
     s->transaction_us = head->is_in_transaction ? head->transaction_us : 0;
     transaction_timeout_resume(s, head->timeout_left_ns);
@@ -336,9 +351,16 @@ static void take_transaction(struct session *s, struct handoff_shared *shared,
 bool handoff_state_take(struct session *s, struct handoff_shared *shared, struct buf_reader *in)
 {
     struct state_head head;
+    size_t text_len;
     forward_take(in, &head, sizeof head);
-    if (in->bad)
+    const uint8_t *text = buf_take_sized(in, &text_len);
+    if (in->bad || text_len >= sizeof s->statement_text)
         return false;
+    memcpy(s->statement_text, text, text_len);
+    s->statement_text[text_len] = 0;
+    s->has_password = head.has_password;
+    s->has_syntax_error = head.has_syntax_error;
+    s->reported_recovery = head.reported_recovery;
     (void)!hlc_merge(store_hlc(s->node->store), head.clock);
     s->random = head.random;
     s->random_seeded = head.is_seeded;

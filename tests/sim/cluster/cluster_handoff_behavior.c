@@ -18,7 +18,9 @@ static const char setup[] =
     "CREATE TABLE lines (t text); CREATE SEQUENCE numbers; CREATE SEQUENCE cached CACHE 10;"
     "CREATE ROLE clerk; GRANT ALL ON tally TO clerk;"
     "CREATE FUNCTION open_cursor() RETURNS refcursor LANGUAGE plpgsql AS $$"
-    "  DECLARE c refcursor; BEGIN OPEN c FOR SELECT 1; RETURN c; END $$";
+    "  DECLARE c refcursor; BEGIN OPEN c FOR SELECT 1; RETURN c; END $$;"
+    "CREATE FUNCTION slow(n int) RETURNS int IMMUTABLE LANGUAGE plpgsql AS $$"
+    "  BEGIN PERFORM pg_sleep(2); RETURN n; END $$";
 
 static const struct script {
     int64_t handoffs;
@@ -63,6 +65,10 @@ static const struct script {
      BLOCK "QSET statement_timeout = 50\nQSELECT pg_sleep(1)\nQROLLBACK\nQSHOW statement_timeout"},
     {1, BLOCK "QPREPARE TRANSACTION 'p'\nQCOMMIT PREPARED 'p'"},
     {1, BLOCK "QSET LOCAL idle_in_transaction_session_timeout = 100\n?Z"},
+    /* The state is so large that the request arrives after it. */
+    {1, "QSET idle_in_transaction_session_timeout = 1000\n"
+        "QSELECT length(set_config('app.big', repeat('x', 262144), false))\n" BLOCK "QEND"},
+    {1, BLOCK "QSELECT pg_cancel_backend(pg_backend_pid())\nQEND"},
     {1, "QSET transaction_timeout = 300\n" BLOCK "QSELECT pg_sleep(1)"},
 };
 
@@ -173,6 +179,41 @@ static void check_administration(struct forward_scene *f)
     forward_scene_must(f, &f->near, WRITE);
 }
 
+/* The proxy outlasts the block, but only the origin is shown and counted. */
+static void check_statistics(struct forward_scene *f)
+{
+    static const char text[] =
+        "SELECT count(*) FROM pg_stat_activity JOIN pg_stat_database USING (datname) "
+        "WHERE query = 'END WORK' AND state = 'idle' AND numbackends = 2";
+    (void)open_block(f);
+    forward_scene_must(f, &f->far, "END WORK");
+    forward_scene_must(f, &f->near, text);
+    expect(f, sql_number(&f->near, 0) == 1, "the statistics are wrong", text);
+}
+
+/* A job ends with its session, but outlives the connection to its client's node. */
+static void check_job(struct forward_scene *f, bool terminates)
+{
+    static const char state[] = "SELECT state FROM cairn_jobs ORDER BY id DESC LIMIT 1";
+    char text[80];
+    forward_scene_gather(f); /* DDL follows the leader of the system group. */
+    (void)snprintf(text, sizeof text, "SELECT pg_terminate_backend(%lld)", open_block(f));
+    forward_scene_must(f, &f->far, "COMMIT");
+    int64_t before = handoff_scene_count(f);
+    forward_scene_send(f, &f->far, "CREATE INDEX CONCURRENTLY ON tally (slow(n))");
+    forward_scene_pause(f, 1500 * SIM_MS);
+    if (terminates)
+        forward_scene_must(f, &f->near, text);
+    else
+        sim_net_reset(f->w->sim, f->leader->i, f->origin->i);
+    (void)sql_await(f->task, &f->far, 'Z', NULL);
+    expect(f, handoff_scene_count(f) == before + 1, "it was not handed off", "CREATE INDEX");
+    forward_scene_pause(f, 15 * SIM_SECOND);
+    forward_scene_must(f, &f->near, state);
+    expect(f, strcmp(sql_cell(&f->near, 0), terminates ? "canceled" : "succeeded") == 0,
+           "the job has the wrong state", sql_cell(&f->near, 0));
+}
+
 /* A session that listens stays at its proxy, and ends with it. Other sessions lose only a block. */
 static void check_loss(struct forward_scene *f)
 {
@@ -200,5 +241,9 @@ void handoff_check_behavior(struct forward_scene *f)
     for (size_t i = 0; i < sizeof scripts / sizeof *scripts && !f->w->result->failed; i++)
         check_script(f, &scripts[i]);
     check_administration(f);
+    check_statistics(f);
     check_loss(f);
+    forward_scene_pause(f, 3 * SIM_SECOND);
+    check_job(f, true);
+    check_job(f, false);
 }
