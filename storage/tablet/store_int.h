@@ -74,6 +74,7 @@ struct store_peer {
     _Atomic bool is_distant;
     uint32_t slow_count;    /* The number of slow answers to heartbeats in a row. */
     uint64_t slow_since_us; /* When the first of them arrived. */
+    uint64_t near_until_us; /* Until then, a fast answer casts doubt on slow ones. */
     uint64_t unanswered_us;         /* Core 0: the time of the first ping since its last pong. */
     struct shared_node_set region;  /* See store_region_nodes. */
     _Atomic bool is_switching;      /* The path to it is being replaced (links.md, N6). */

@@ -29,8 +29,11 @@ bool store_node_is_distant(const struct store *store, uint32_t node)
 
 void store_link_sample(struct store_peer *peer, uint64_t round_trip_us, uint64_t now_us)
 {
-    enum { SLOW_COUNT_MIN = 8, SLOW_US_MIN = 1400000 };
-    bool is_slow = round_trip_us >= (uint64_t)OPTIMIZATION(handoff_round_trip_us);
+    enum { SLOW_COUNT_MIN = 8, SLOW_US_MIN = 1400000, NEAR_US = 30000000, NEAR_FACTOR = 4 };
+    uint64_t least_us = (uint64_t)OPTIMIZATION(handoff_round_trip_us);
+    if (round_trip_us < least_us)
+        peer->near_until_us = now_us + NEAR_US;
+    bool is_slow = round_trip_us >= least_us * (now_us < peer->near_until_us ? NEAR_FACTOR : 1);
     peer->slow_since_us = peer->slow_count ? peer->slow_since_us : now_us;
     peer->slow_count = is_slow ? peer->slow_count + (peer->slow_count < SLOW_COUNT_MIN) : 0;
     bool is_distant =

@@ -15,7 +15,8 @@ uint64_t store_round_trip_us(const struct store *store, uint32_t node);
 uint64_t store_round_trip_us_max(const struct store *store);
 
 /* Returns true if every heartbeat to `node` has taken at least handoff_round_trip_us for over a
- * second. A busy machine raises the measured round trip at times, but rarely delays all answers. */
+ * second. A busy machine can delay all answers for that long, so for 30 seconds after a fast one,
+ * they must take four times as long. */
 bool store_node_is_distant(const struct store *store, uint32_t node);
 /* Takes the round trip of one heartbeat into account for store_node_is_distant. */
 struct store_peer;

@@ -9,6 +9,7 @@
 
 #include "base/metric.h"
 #include "server/node/node.h"
+#include "storage/tablet/store_link.h"
 #include "tests/sim/cluster/cluster_forward.h"
 
 enum { ROUNDS = 16, RUNS = 2, TRANSACTIONS = ROUNDS * RUNS };
@@ -128,7 +129,10 @@ void handoff_scene_run(struct forward_scene *f)
     for (uint32_t from = 0; from < f->w->n; from++)
         for (uint32_t to = 0; to < f->w->n; to++)
             sim_net_link_delay(f->w->sim, from, to, HANDOFF_DELAY_NS, HANDOFF_DELAY_NS);
-    forward_scene_pause(f, 10 * SIM_SECOND); /* The measured round trips rise slowly. */
+    forward_scene_pause(f, 5 * SIM_SECOND);
+    if (store_node_is_distant(f->origin->node->store, store_node_id(f->leader->node->store)))
+        cluster_work_fail(f->w->work, "a short delay has made a near node distant");
+    forward_scene_pause(f, 30 * SIM_SECOND);
     if (f->w->config->calm)
         handoff_check_behavior(f);
     else

@@ -65,9 +65,6 @@ static const struct script {
      BLOCK "QSET statement_timeout = 50\nQSELECT pg_sleep(1)\nQROLLBACK\nQSHOW statement_timeout"},
     {1, BLOCK "QPREPARE TRANSACTION 'p'\nQCOMMIT PREPARED 'p'"},
     {1, BLOCK "QSET LOCAL idle_in_transaction_session_timeout = 100\n?Z"},
-    /* The state is so large that the request arrives after it. */
-    {1, "QSET idle_in_transaction_session_timeout = 1000\n"
-        "QSELECT length(set_config('app.big', repeat('x', 262144), false))\n" BLOCK "QEND"},
     {1, BLOCK "QSELECT pg_cancel_backend(pg_backend_pid())\nQEND"},
     {1, "QSET transaction_timeout = 300\n" BLOCK "QSELECT pg_sleep(1)"},
 };
@@ -179,6 +176,22 @@ static void check_administration(struct forward_scene *f)
     forward_scene_must(f, &f->near, WRITE);
 }
 
+/* On a slow link, the proxy has the session long before it has the request. */
+static void check_late_request(struct forward_scene *f)
+{
+    struct buf text = {0};
+    start_afresh(f);
+    forward_scene_must(f, &f->far, "SET idle_in_transaction_session_timeout = 5000; BEGIN");
+    int64_t before = handoff_scene_count(f);
+    sim_net_rate(f->w->sim, f->origin->i, f->leader->i, 1000000);
+    buf_printf(&text, WRITE "%30000s", "");
+    forward_scene_send(f, &f->far, buf_text(&text));
+    expect(f, sql_await(f->task, &f->far, 'Z', NULL) == SQL_DONE, "it failed", WRITE);
+    sim_net_rate(f->w->sim, f->origin->i, f->leader->i, 0);
+    expect(f, handoff_scene_count(f) == before + 1, "it was not handed off", WRITE);
+    buf_done(&text);
+}
+
 /* The proxy outlasts the block, but only the origin is shown and counted. */
 static void check_statistics(struct forward_scene *f)
 {
@@ -241,6 +254,7 @@ void handoff_check_behavior(struct forward_scene *f)
     for (size_t i = 0; i < sizeof scripts / sizeof *scripts && !f->w->result->failed; i++)
         check_script(f, &scripts[i]);
     check_administration(f);
+    check_late_request(f);
     check_statistics(f);
     check_loss(f);
     forward_scene_pause(f, 3 * SIM_SECOND);
