@@ -65,6 +65,9 @@ enum standby_work {
 
 enum { STANDBY_SOURCE_BYTES = 4096, STANDBY_TEXT_BYTES = 1000 };
 
+/* This is the progress from FOLLOW until the new follower's first REPORT or COMMIT. */
+#define STANDBY_STARTING "starting"
+
 /* It is encoded in this order, with a u64 for each number and flag, and with sized texts. */
 struct standby_state {
     bool is_standby, is_demoted;

@@ -283,7 +283,8 @@ const struct ctl_subcommand ctl_subcommands[] = {
      "--with-indexes\". The nodes read it, so they all need the directory, or $AWS_* and\n"
      "the file of --key. The cluster must have no tables, or be a demoted primary. Its\n"
      "roles, databases and data are replaced when the first load ends, which --wait waits\n"
-     "for. Run the command again to change the delay or the source.\n"
+     "for. Run the command again to change the delay or the source. Repeat the other\n"
+     "options then, because one that is left out returns to its default.\n"
      "\n"
      "Example\n"
      "  cairnctl standby follow s3://dr/east --delay 1h\n",
@@ -297,6 +298,7 @@ const struct ctl_subcommand ctl_subcommands[] = {
      "If the primary is running, --from ADDRESS switches over without losing a write, and\n"
      "the old primary becomes the standby. Repeat the command if it is interrupted. It\n"
      "gives up if the standby makes no progress for --timeout, by default 60 seconds.\n"
+     "The same login and the same file of CA certificates serve for both clusters.\n"
      "\n"
      "Example\n"
      "  cairnctl standby promote --url west1:7480 --from east1:7480\n",

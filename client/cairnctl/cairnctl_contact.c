@@ -17,7 +17,8 @@ static const struct {
                 "Specify the HTTP address of a running node with --url http://HOST:PORT."},
     [TLS_FAILED] = {"could not establish a TLS connection",
                     "Set PGSSLROOTCERT to a file with the output of \"cairnctl cert ca\", and use "
-                    "a host name that the node's certificate lists. An insecure node has no TLS."},
+                    "a host name that the node's certificate lists. A profile's --ca overrides "
+                    "that variable. An insecure node has no TLS."},
     [FORMING] = {"the node has not joined its cluster yet",
                  "The cluster is still forming or starting. Check that a majority of the nodes is "
                  "running, and wait with \"cairnctl status --wait\"."},

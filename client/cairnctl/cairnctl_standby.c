@@ -120,23 +120,19 @@ static int ask_follow(struct contact *c, const char *source, uint64_t delay_s)
     return rc;
 }
 
-enum ctl_exit ctl_standby_follow(const struct ctl_cluster *cluster, const char *source,
-                                 uint64_t delay_s, bool json)
-{
-    struct contact *c = open_contact(cluster);
-    return close_contact(c, ask_follow(c, source, delay_s), json);
-}
-
-/* Waits for the first sign of the follower or, if `is_for_load`, until the tables are loaded. */
+/* Waits until the new follower has tried its source and, if `is_for_load`, until the tables are
+ * loaded. The position alone may be that of an earlier follower. */
 static int await_follower(struct contact *c, bool is_for_load, uint64_t until_ms)
 {
     const struct standby_state *state = &c->state;
-    while (!state->position && !*state->error && (is_for_load || !*state->progress)) {
+    while (!*state->error &&
+           (strcmp(state->progress, STANDBY_STARTING) == 0 || (is_for_load && !state->position))) {
         if (ctl_clock_ms() >= until_ms)
-            return is_for_load ? err_set(&c->err, ERR_QUERY_CANCELED,
-                                         "the standby has not loaded the archive yet")
-                               : 0;
-        backup_progress(&c->shown_us, "%s", *state->progress ? state->progress : "starting");
+            return is_for_load && !state->position
+                       ? err_set(&c->err, ERR_QUERY_CANCELED,
+                                 "the standby has not loaded the archive yet")
+                       : 0;
+        backup_progress(&c->shown_us, "%s", *state->progress ? state->progress : "loading");
         ctl_sleep_ms(POLL_MS);
         if (ask_state(c))
             return c->err.code;
@@ -145,7 +141,19 @@ static int await_follower(struct contact *c, bool is_for_load, uint64_t until_ms
         return 0;
     err_set(&c->err, ERR_IO_ERROR, "%s", state->error);
     return err_hint(&c->err, "The cluster is a standby now, and keeps trying. To correct the "
-                             "source or its options, run this command again.");
+                             "source or its options, run this command again with all options.");
+}
+
+enum ctl_exit ctl_standby_follow(const struct ctl_cluster *cluster, const char *source,
+                                 uint64_t delay_s, bool json)
+{
+    struct contact *c = open_contact(cluster);
+    int rc = ask_follow(c, source, delay_s);
+    if (!rc && await_follower(c, false, ctl_clock_ms() + FIRST_REPORT_MS)) {
+        backup_progress_clear();
+        fprintf(stderr, "warning: the standby cannot follow its archive yet: %s\n", c->err.message);
+    }
+    return close_contact(c, rc, json);
 }
 
 static void print_note(const struct standby_state *state)

@@ -18,7 +18,7 @@ struct ctl_promotion {
 };
 
 /* Makes the cluster follow `source`, which has the syntax of backup_schedule.h, or changes its
- * delay. It does not wait for the follower. */
+ * delay. It waits for the follower's first report, and prints an error in it as a warning. */
 enum ctl_exit ctl_standby_follow(const struct ctl_cluster *c, const char *source, uint64_t delay_s,
                                  bool json);
 /* Promotes a standby, whatever its delay. It succeeds if the cluster is a primary already. */

@@ -163,7 +163,8 @@ static int serve_follow(struct standby_call *c, struct buf_reader *in, struct er
     role.access = c->state.source;
     role.delay_s = delay_s;
     role.epoch = sb->head.epoch;
-    role.error = role.progress = "";
+    role.error = "";
+    role.progress = STANDBY_STARTING;
     if (ddl_set_cluster_role(&sb->d, &role, err) || standby_commit(sb, err))
         return err->code;
     audit(c, "FOLLOW");

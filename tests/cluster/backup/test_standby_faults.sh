@@ -31,6 +31,8 @@ at 1 5 'before it has loaded' standby promote --now
 schedule --key "$KEY"
 at 1 5 'encrypted' standby follow "$DEST" --wait
 at 1 0 'applied up to' standby follow "$DEST" --key "$KEY" --wait
+at 1 5 'encrypted' standby follow "$DEST" --delay 1h # A loaded standby reports wrong options too.
+at 1 0 'applied up to' standby follow "$DEST" --key "$KEY"
 at 5 0 'applied up to' standby follow "$DEST" --key "$KEY" --wait
 
 # ---- the follower dies within a step ----
@@ -70,7 +72,8 @@ at 1 5 'already applied' standby promote --as-of '2020-01-01 00:00:00+00'
 last=$(list_files -size +1k | awk -v before="$before" '$0 > before' | head -n 1)
 cp "$last" "$DIR/intact"
 printf 'broken' | dd of="$last" bs=1 seek=600 conv=notrunc 2>/dev/null
-at 1 0 'following' standby follow "$DEST" --key "$KEY" --delay 2h # A new follower has read nothing yet.
+# A new follower has read nothing yet.
+"$BUILD/cairnctl" standby follow "$DEST" --key "$KEY" --delay 2h --url "$(node_http 1)" >/dev/null 2>&1
 at 1 5 "$last" standby promote --as-of latest
 check 'the standby stops before the corrupt file' '2|2|500' "$(state_of 1)"
 await_archive

@@ -75,7 +75,7 @@ for harm in corrupt missing; do
     fi
     after=$(balances)
     site west
-    ends 0 '' standby follow "$DEST" --delay 0
+    status standby follow "$DEST" --delay 0 >/dev/null 2>&1 # It may already report the error.
     eventually has_error "${file##*/} is $harm"
     ends 3 "${file##*/} is $harm" standby status
     check "whole transactions before a $harm file" t "$(query 'SELECT min(d.n) = max(d.n) AND bool_and(d.n = -c.n)
