@@ -9,6 +9,7 @@
 #include "server/catalog/session_catalog.h"
 #include "server/session/replication_hooks.h"
 #include "server/session/session_forward.h"
+#include "server/session/session_standby.h"
 #include "server/session/session_txid.h"
 #include "storage/kv_cluster_version.h"
 #include "storage/kv_journal.h"
@@ -159,7 +160,8 @@ int host_publication_emit_message(struct task *task, struct host_answer *a, stru
     struct session *s = a->host->session;
     struct kv_journal_position position;
     hlc_time ts = hlc_now(store_hlc(s->node->store));
-    if (kv_level_known(task, s->node->kv, JOURNAL_LEVEL, "emit a logical message", err))
+    if (session_forbid_recovery(s, "pg_logical_emit_message()", err) ||
+        kv_level_known(task, s->node->kv, JOURNAL_LEVEL, "emit a logical message", err))
         return err->code;
     if (a->args[0].u.b) /* A new slot waits for the transactions that have an ID. */
         (void)session_txid(s);

@@ -67,6 +67,7 @@ REINDEX TABLE t|25006: cannot execute REINDEX during recovery
 BEGIN; LOCK t|25006: cannot execute LOCK TABLE during recovery
 BEGIN; PREPARE TRANSACTION 'p'|25006: cannot execute PREPARE TRANSACTION during recovery
 SELECT txid_current()|25006: cannot execute pg_current_xact_id() during recovery
+SELECT pg_logical_emit_message(false, 'p', 'm')|25006: cannot execute pg_logical_emit_message() during recovery
 BEGIN READ WRITE|0A000: cannot set transaction read-write mode during recovery
 SET transaction_read_only = off|0A000: cannot set transaction read-write mode during recovery
 SELECT pg_create_logical_replication_slot('a', 'pgoutput')|0A000: logical decoding cannot be used while in recovery
