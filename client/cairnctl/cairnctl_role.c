@@ -129,6 +129,12 @@ void ctl_role_print(const struct ctl_role *r)
     }
     print_text(s, "progress", "progress");
     print_text(s, "warning", "warning");
+    if (ctl_role_is(r, "primary") && has_value(s, "error")) {
+        char error[TEXT_BYTES];
+        printf("warning     the old primary may still accept writes, because its archive has no "
+               "marker of the promotion: %s\n",
+               json_text(s, "error", error, sizeof error));
+    }
     print_text(s, "problem", "PROBLEM");
 }
 

@@ -123,7 +123,10 @@ check 'the point in time' '2|2|500' "$(state_of 5)"
 eventually test -s "$DEST/promoted/0000000002.backup"
 rm -r "$DEST"
 at 1 5 'With --now' standby promote
+touch "$DEST"
 at 1 0 '"generation":2' standby promote --now --json
+eventually has_error 1 "$DEST"
+at 1 0 'no marker of the promotion' standby status
 check 'the promoted cluster accepts writes' '4|4|400' "$(on 1 'INSERT INTO a VALUES (0, 0)')$(state_of 1)"
 at 1 0 '' check
 end_rounds
