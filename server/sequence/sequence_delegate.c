@@ -9,6 +9,7 @@
 #include "planner/catalog/tablespace.h"
 #include "server/catalog/node_catalog.h"
 #include "server/sequence/sequence.h"
+#include "server/sequence/sequence_sweep.h"
 #include "storage/kv_delegate.h"
 #include "storage/tablet/place.h"
 #include "storage/tablet/store.h"
@@ -16,9 +17,10 @@
 
 #define BACKGROUND_NS UINT64_C(10000000000)
 #define TELL_NS UINT64_C(2000000000)
+#define SWEEP_NS UINT64_C(1000000000)
 
 /* A delegate borrows at most this fraction of all values, which a change of leader skips. */
-enum { SPAN_PER_RANGE = 1024, CLUSTER_ID_BYTES = 16 };
+enum { SPAN_PER_RANGE = 1024, CLUSTER_ID_BYTES = 16, TICK_RELATION = 4 };
 
 /* ---- choosing the delegate ---- */
 
@@ -170,6 +172,69 @@ int sequence_delegate_recall(struct task *task, struct row_update *row, struct d
         (record.group && ask_delegate(task, row, record.group, KV_DELEGATE_RECALL, columns, err)))
         return err->code;
     return record.update.found ? write_record(task, &record, 0, err) : 0;
+}
+
+/* ---- former delegates ---- */
+
+/* Recalls the values of a recorded group other than `group`. A group that does not answer is found
+ * out before the row is locked, so that it does not keep others from the row. */
+static int recall_former(struct task *task, struct sql_node *node,
+                         const struct cat_object *sequence, uint32_t group, struct err *err)
+{
+    struct datum key[2], columns[2];
+    struct row_update row = sequence_row_update(node, sequence->db_oid, sequence->oid, key);
+    struct record record;
+    bool found = false, again = false;
+    row.options = (struct kv_txn_options){.isolation = KV_READ_COMMITTED,
+                                          .class_ = TASK_TXN,
+                                          .deadline_ns = env_mono_ns(task->env) + SWEEP_NS};
+    if (read_record(task, &row, NULL, &record, err))
+        return err->code;
+    if (!record.group || record.group == group)
+        return 0;
+    sequence_state_put((struct kv_counter_state){0}, columns);
+    if (ask_delegate(task, &row, record.group, KV_DELEGATE_PEEK, columns, err) ||
+        sequence_row_begin(task, &row, columns, &found, err))
+        return err->code;
+    int rc = found ? sequence_delegate_recall(task, &row, columns, err) : 0;
+    if (rc || !found) {
+        row_update_cancel(task, &row);
+        return rc;
+    }
+    if (row_update_end(task, &row, columns, &again, err))
+        return err->code;
+    if (again)
+        return err_set(err, ERR_SERIALIZATION_FAILURE, "the sequence has changed concurrently");
+    log_event(node->log, LOG_INFO, "sequence_moved", LOG_U64("oid", sequence->oid),
+              LOG_U64("from_group", record.group));
+    return 0;
+}
+
+void sequence_delegate_sweep(struct task *task, struct sql_node *node, struct catalog *catalog,
+                             struct delegate_sweep *sweep)
+{
+    if (sweep->version == catalog_version(catalog) || !may_have_records(node))
+        return;
+    mono_ns end = env_mono_ns(task->env) + SWEEP_NS;
+    struct intmap checked = {0};
+    const struct cat_object *obj;
+    bool is_complete = true;
+    for (uint64_t at = 0; (obj = catalog_next_of(catalog, CLASS_RELATION, &at));
+         task_tick(task, TICK_RELATION)) {
+        if (!obj->relation->sequence)
+            continue;
+        struct err ignored; /* The next sweep tries again. */
+        uint64_t tag = 0;
+        uint32_t group = choose_group(node, obj, &tag);
+        uint64_t key = hash_u64(tag, obj->oid);
+        if (intmap_get(&sweep->checked, key) ||
+            (env_mono_ns(task->env) < end && !recall_former(task, node, obj, group, &ignored)))
+            intmap_put(&checked, key, sweep);
+        else
+            is_complete = false;
+    }
+    intmap_done(&sweep->checked);
+    *sweep = (struct delegate_sweep){checked, is_complete ? catalog_version(catalog) : 0};
 }
 
 /* ---- borrowing values ---- */

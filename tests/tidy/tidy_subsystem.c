@@ -19,7 +19,7 @@ static const struct subsystem subsystems[] = {
     {"server/catalog/", {NULL}},
     {"server/lock/", {NULL}},
     {"server/notify/", {"notify.h"}},
-    {"server/sequence/", {"sequence.h"}},
+    {"server/sequence/", {"sequence.h", "sequence_sweep.h"}},
     {"server/security/", {"login.h", "auth/"}},
     {"server/monitor/", {NULL}},
     {"server/job/", {"job.h", "job_store.h", "job_archive.h"}},

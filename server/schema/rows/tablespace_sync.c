@@ -8,6 +8,7 @@
 #include "server/catalog/catalog_store.h"
 #include "server/catalog/node_catalog.h"
 #include "server/sequence/sequence.h"
+#include "server/sequence/sequence_sweep.h"
 #include "storage/placement/survival.h"
 #include "storage/placement/tablespace_admin.h"
 #include "storage/tablet/store.h"
@@ -66,9 +67,13 @@ int tablespace_sync_define(struct task *task, struct sql_node *node,
     bool is_new = !store_tablespace_groups(node->store, tablespace->oid, NULL);
     if (set_policy(task, node, tablespace, err))
         return err->code;
-    return is_new && tablespace_await_groups(task, node->placement_controller, tablespace->oid, err)
-               ? explain_refusal(tablespace, err)
-               : 0;
+    if (!is_new || !tablespace_await_groups(task, node->placement_controller, tablespace->oid, err))
+        return 0;
+    /* The watcher removes a new tablespace only if its creator has lost the claim on its row. */
+    if (err->code == ERR_UNDEFINED_OBJECT)
+        return err_set(err, ERR_SERIALIZATION_FAILURE,
+                       "the creation of tablespace \"%s\" was interrupted", tablespace->name);
+    return explain_refusal(tablespace, err);
 }
 
 int tablespace_sync_follow(struct task *task, struct sql_node *node,
@@ -198,6 +203,8 @@ static void compare(struct task *task, struct watcher *w, struct catalog *catalo
 void tablespace_sync_run(struct task *task, void *arg)
 {
     struct watcher w = {.node = arg};
+    struct delegate_sweep sweep = {0};
+    struct cluster_role role;
     struct err err;
     while (!task_sleep(task, CHECK_MS * MS, &err)) {
         if (!store_leads_roster(w.node->store) || store_level(w.node->store) < REGION_LEVEL)
@@ -208,8 +215,12 @@ void tablespace_sync_run(struct task *task, void *arg)
         const struct cluster_survival *record = survival_of_store(task, w.node->store, &arena);
         struct catalog *catalog = node_catalog_get(w.node->catalog, &number);
         compare(task, &w, catalog, record);
+        cluster_role_read(catalog, &role);
+        if (role.kind == CLUSTER_PRIMARY)
+            sequence_delegate_sweep(task, w.node, catalog, &sweep);
         catalog_unref(catalog);
         arena_done(&arena);
     }
+    intmap_done(&sweep.checked);
     intmap_done(&w.seen);
 }

@@ -1,7 +1,8 @@
 /* tablespace_sync.h: keeps the membership record in agreement with the catalog's tablespaces.
  *
  * The catalog decides, because only it is transactional. A watcher on the leader of the system
- * group compares the two every second, and corrects the record.
+ * group compares the two every second, and corrects the record. It also makes sequences follow
+ * their tables to other tablespaces (sequence_delegate_sweep).
  *
  * Invariants:
  * 1. A statement changes a tablespace in the record only while it holds the tablespace's catalog
