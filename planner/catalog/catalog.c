@@ -52,6 +52,7 @@ void cat_object_unref(const struct cat_object *obj)
 
 struct catalog {
     hlc_time version;
+    hlc_time changed_at;
     int32_t refs; /* atomic */
     struct trie index;
     struct catalog_memo *memos; /* atomic; only ever pushed to */
@@ -63,7 +64,7 @@ struct catalog {
 struct catalog *catalog_create(hlc_time version)
 {
     struct catalog *c = mem_zalloc(1, sizeof *c);
-    c->version = version;
+    c->version = c->changed_at = version;
     c->refs = 1;
     catalog_index_init(&c->index);
     return c;
@@ -119,11 +120,18 @@ hlc_time catalog_version(const struct catalog *c)
     return c->version;
 }
 
+hlc_time catalog_changed_at(const struct catalog *c)
+{
+    return c->changed_at;
+}
+
 struct catalog *catalog_apply(const struct catalog *base, const struct catalog_change *changes,
                               uint32_t n, hlc_time version)
 {
     struct catalog *c = catalog_create(version);
     c->index = trie_share(&base->index);
+    if (!n)
+        c->changed_at = base->changed_at;
     for (uint32_t i = 0; i < n; i++) {
         const struct cat_object *old = catalog_find(base, changes[i].oid);
         if (old)

@@ -18,6 +18,7 @@
 
 #include "planner/catalog/catalog_index.h"
 
+struct catalog;
 struct catalog_recorder;
 struct catalog_reads;
 
@@ -40,5 +41,8 @@ void catalog_recorder_note_all(struct catalog_recorder *recorder, const struct c
 uint64_t catalog_reads_hash_all(const struct trie *index, const struct catalog_key *prefix);
 /* Returns whether all the lookups have the same results in `index`. */
 bool catalog_reads_hold(const struct catalog_reads *reads, const struct trie *index);
+/* Returns a time since which `c` has had its present contents. It is earlier than catalog_version
+ * if the catalog was read again and found unchanged. */
+hlc_time catalog_changed_at(const struct catalog *c);
 
 #endif

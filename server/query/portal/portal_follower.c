@@ -1,5 +1,7 @@
 #include "server/query/portal/portal_follower.h"
 
+#include "planner/catalog/catalog_reads.h"
+
 int portal_plan_for_description(struct task *task, struct session *s, struct prepared *pr,
                                 struct cached_plan **out, struct err *err)
 {
@@ -56,7 +58,7 @@ bool portal_choose_stale(struct task *task, struct session *s, struct portal *p)
     if (!kv_follower_choose_stale(task, session_kv(s), &statement, staleness_us, &p->follower))
         return false;
     /* A catalog that is newer than the rows could show a state that never existed. */
-    if (p->follower.ts && p->follower.ts < catalog_version(s->view.catalog))
+    if (p->follower.ts && p->follower.ts < catalog_changed_at(s->view.catalog))
         p->follower = (struct kv_follower_choice){.kind = KV_FOLLOWER_NONE};
     return p->follower.kind == KV_FOLLOWER_STALE;
 }

@@ -11,6 +11,7 @@
 
 #include "base/prng.h"
 #include "planner/catalog/catalog.h"
+#include "planner/catalog/catalog_reads.h"
 
 enum { SLOTS = 60, FIRST = 20000, NAMES = 90, DB = 5, STEPS = 3000, SAVEPOINTS = 4 };
 
@@ -189,6 +190,22 @@ static void test_changes_against_arrays(void **state)
     catalog_unref(first);
 }
 
+/* A node reads the catalog again when it loses a peer, which must not end its stale reads. */
+static void test_time_of_last_change(void **state)
+{
+    struct cat_object *obj = make_table(FIRST, "t", OID_PUBLIC);
+    struct catalog *empty = catalog_create(1);
+    struct catalog *changed = catalog_apply(empty, &(struct catalog_change){obj->oid, obj}, 1, 2);
+    struct catalog *reread = catalog_apply(changed, NULL, 0, 3);
+    assert_int_equal(catalog_changed_at(changed), 2);
+    assert_int_equal(catalog_changed_at(reread), 2);
+    assert_int_equal(catalog_version(reread), 3);
+    catalog_unref(reread);
+    catalog_unref(changed);
+    catalog_unref(empty);
+    cat_object_unref(obj);
+}
+
 /* What the version after one table's change has for itself, in a catalog of n tables. */
 static size_t cost_of_change(uint32_t n)
 {
@@ -224,6 +241,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_changes_against_arrays),
+        cmocka_unit_test(test_time_of_last_change),
         cmocka_unit_test(test_a_change_costs_the_same_in_any_catalog),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
