@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/json_writer.h"
+#include "planner/catalog/tablespace.h"
 #include "server/builtin/host_int.h"
 #include "server/session/audit.h"
 #include "server/status/encryption.h"
@@ -57,6 +58,25 @@ static void audit_admin_command(const struct host_answer *a, const char *command
         audit_statement(s, &line);
 }
 
+/* Sends the command. The controller knows tablespaces only by OID, so a refusal gets the name. */
+static int send_order(struct task *task, struct host_answer *a, const struct admin_command *order,
+                      struct admin_result *outcome, struct err *err)
+{
+    if (!controller_send_command(task, a->host->session->node->placement_controller, order, outcome,
+                                 err))
+        return 0;
+    const struct err cause = *err;
+    const char *phrase = "the tablespace with OID ", *at = strstr(cause.message, phrase);
+    char *rest = NULL;
+    uint32_t oid = at ? (uint32_t)strtoul(at + strlen(phrase), &rest, 10) : 0;
+    const char *name = oid ? tablespace_name(a->view, oid) : NULL;
+    if (!name)
+        return cause.code;
+    err_set(err, cause.code, "%.*stablespace \"%s\"%s", (int)(at - cause.message), cause.message,
+            name, rest);
+    return err_hint(err, "%s", cause.hint);
+}
+
 static int run_node_command(struct task *task, struct host_answer *a, uint8_t verb, struct err *err)
 {
     struct admin_command order = {.verb = verb,
@@ -66,8 +86,7 @@ static int run_node_command(struct task *task, struct host_answer *a, uint8_t ve
     char command[32];
     snprintf(command, sizeof command, "ALTER NODE %u", order.node.id);
     audit_admin_command(a, command, order.dry_run);
-    if (controller_send_command(task, a->host->session->node->placement_controller, &order,
-                                &outcome, err))
+    if (send_order(task, a, &order, &outcome, err))
         return err->code;
     struct buf json = {0};
     json_printf(&json, "{\"node\":%u,", outcome.node);
@@ -82,8 +101,7 @@ static int set_replication(struct task *task, struct host_answer *a, struct err 
                                   .node.id = (uint32_t)a->args[0].u.i32};
     struct admin_result outcome;
     audit_admin_command(a, "SET REPLICATION FACTOR", order.dry_run);
-    if (controller_send_command(task, a->host->session->node->placement_controller, &order,
-                                &outcome, err))
+    if (send_order(task, a, &order, &outcome, err))
         return err->code;
     struct buf json = {0};
     json_printf(&json, "{\"replication_factor\":%u,", order.node.id);

@@ -45,7 +45,7 @@ WRITERS=2 start_load
 eventually has_voters 'a b c'
 eventually is_led_from b
 eventually has_tablet 6
-ends 5 'no node is in region c' node decommission 5
+ends 5 'tablespace "t" could not be met: no node is in region c' node decommission 5
 
 kill_node 4
 eventually is_led_from c
