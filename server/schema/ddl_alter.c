@@ -973,6 +973,8 @@ int ddl_alter_table(struct ddl *d, const struct ast_alter_table_stmt *stmt, stru
         return rc;
     uint32_t oid = obj->oid;
     d->alters_only = stmt->relation->only;
+    if (ddl_move_check_commands(stmt, err))
+        return err->code;
     rc = d->s->above->check_unused(d->s, obj, "ALTER TABLE", err);
     const struct ast_alter_table_cmd *first = ast_to(alter_table_cmd, stmt->cmds->items[0]);
     if (!rc && stmt->cmds->count == 1 && first->kind == AST_AT_SET_TABLESPACE)

@@ -250,6 +250,33 @@ int ddl_move_check_no_job(struct ddl *d, const struct cat_object *tablespace, st
     return job_each_pending(d->task, d->s, JOB_MOVE, check_other_target, (void *)&tablespace, err);
 }
 
+struct rival_search {
+    const struct catalog_view *view;
+    const struct cat_object *table;
+    uint32_t target;
+};
+
+/* Fails if the job has yet to move the table elsewhere. One of the two moves would be lost. */
+static int check_no_rival(struct job *job, void *arg, struct err *err)
+{
+    const struct rival_search *search = arg;
+    struct buf_reader in = buf_reader_of(job->arguments, job->arguments_len);
+    (void)buf_take_le32(&in);
+    uint32_t source = buf_take_le32(&in), target = buf_take_le32(&in);
+    const char *name = tablespace_name(search->view, target);
+    bool is_listed = false;
+    (void)buf_take(&in, sizeof(uint8_t) + sizeof(uint64_t));
+    while (!is_listed && buf_reader_left(&in) >= sizeof(uint32_t))
+        is_listed = buf_take_le32(&in) == search->table->oid;
+    if (!is_listed || !name || source != search->table->relation->tablespace ||
+        target == search->target)
+        return 0;
+    err_set(err, ERR_OBJECT_IN_USE, "job %llu is moving table \"%s\" to tablespace \"%s\"",
+            (unsigned long long)job->id, search->table->name, name);
+    return err_hint(err,
+                    "Wait for that job with cairn_job_wait, or cancel it with cairn_job_cancel.");
+}
+
 static int create_job(struct ddl *d, const struct move *m, struct err *err)
 {
     struct buf arguments = {0};
@@ -317,11 +344,24 @@ static void list_family(struct ddl *d, const struct cat_object *table, struct mo
     }
 }
 
+int ddl_move_check_commands(const struct ast_alter_table_stmt *stmt, struct err *err)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < ast_count(stmt->cmds); i++)
+        count += ast_to(alter_table_cmd, stmt->cmds->items[i])->kind == AST_AT_SET_TABLESPACE;
+    return count > 1
+               ? err_set(err, ERR_SYNTAX_ERROR, "cannot have multiple SET TABLESPACE subcommands")
+               : 0;
+}
+
 int ddl_move_table(struct ddl *d, const struct cat_object *table, const char *name, bool is_alone,
                    struct err *err)
 {
     struct move m = {.db_oid = d->s->db_oid, .source = table->relation->tablespace};
     if (tablespace_find(d->view, name, &m.target, err))
+        return err->code;
+    struct rival_search search = {d->view, table, m.target};
+    if (job_each_pending(d->task, d->s, JOB_MOVE, check_no_rival, &search, err))
         return err->code;
     if (m.target == m.source)
         return 0;

@@ -20,5 +20,7 @@ MUST_CHECK int ddl_move_database(struct ddl *d, const struct cat_object *databas
  * moves tables into the tablespace. */
 MUST_CHECK int ddl_move_check_no_job(struct ddl *d, const struct cat_object *tablespace,
                                      struct err *err);
+/* Fails if an ALTER TABLE has more than one SET TABLESPACE. */
+int ddl_move_check_commands(const struct ast_alter_table_stmt *stmt, struct err *err) MUST_CHECK;
 
 #endif

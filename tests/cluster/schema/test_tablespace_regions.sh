@@ -97,6 +97,9 @@ job_start 1 'ALTER TABLE eu_item SET TABLESPACE brief' 1
 run "SELECT cairn_job_pause($JOB)" >/dev/null
 job_await_state "$JOB" paused
 check 'DROP during a paused move' 'ERROR:  55000' "$(state_of 'DROP TABLESPACE brief')"
+for other in eu us; do
+    check "a second move, to $other" 'ERROR:  55006' "$(state_of "ALTER TABLE eu_item SET TABLESPACE $other")"
+done
 run "SELECT cairn_job_resume($JOB)" >/dev/null
 job_await_state "$JOB" succeeded
 check 'a resumed move' 'brief{iad}' "$(places '^eu_(item|part)')"
@@ -118,6 +121,19 @@ check 'pg_dump' "$placed" "$(sql "${B%/*}/dumped" -c "$LIST")"
 ends 0 'as of' backup create "$DIR/backup"
 ends 0 'restored database' restore "$DIR/backup" --database shop --as again
 check 'a restored database' 'us{iad}' "$(places . "${B%/*}/again")"
+
+# ---- A table that has moved does not need its old region ----
+
+run "CREATE TABLE ticket (id serial) TABLESPACE us; INSERT INTO ticket DEFAULT VALUES"
+run 'ALTER TABLE ticket SET TABLESPACE eu'
+oid=$(sql "$A" -c "SELECT 'ticket_id_seq'::regclass::oid")
+has_sequence_moved() { grep -q "event=sequence_moved oid=$oid " "$DIR"/nodes/*.log; }
+eventually has_sequence_moved
+kill_node 4
+kill_node 5
+draws() { sql "$A" -c 'SET statement_timeout = 5000' -c "SELECT nextval('ticket_id_seq')" >"$DIR/drawn"; }
+eventually draws
+check 'its sequence continues' t "$(sql "$A" -c "SELECT $(cat "$DIR/drawn") > 1")"
 
 stop_cluster
 rm -r "$DIR/nodes"
