@@ -124,7 +124,8 @@ check 'a restored database' 'us{iad}' "$(places . "${B%/*}/again")"
 
 # ---- A table that has moved does not need its old region ----
 
-run "CREATE TABLE ticket (id serial) TABLESPACE us; INSERT INTO ticket DEFAULT VALUES"
+run 'CREATE TABLE ticket (id serial) TABLESPACE us'
+run 'INSERT INTO ticket DEFAULT VALUES'
 run 'ALTER TABLE ticket SET TABLESPACE eu'
 oid=$(sql "$A" -c "SELECT 'ticket_id_seq'::regclass::oid")
 has_sequence_moved() { grep -q "event=sequence_moved oid=$oid " "$DIR"/nodes/*.log; }
