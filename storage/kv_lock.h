@@ -77,8 +77,7 @@ int kv_table_lock_drain(struct task *task, struct kv_txn *txn, const struct kv_s
  */
 int kv_session_lock_persist(struct task *task, struct kv_txn *txn, struct err *err) MUST_CHECK;
 /* kv_session_locks_check renews the advisory locks of the `n` transactions, and stores in held[0]
- * to held[n - 1] whether they are still held. The transactions with a session lock come first. All
- * the locks must be in the same Raft group, which is the system group for transaction-level locks.
+ * to held[n - 1] whether they are still held. It asks each Raft group that has one of the locks.
  * The transactions may end during the call. It is due every KV_SESSION_LOCK_CHECK_MS. */
 enum { KV_SESSION_LOCK_CHECK_MS = 1000 };
 int kv_session_locks_check(struct task *task, struct kv_txn *const *txns, uint32_t n, bool *held,
