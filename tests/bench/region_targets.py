@@ -105,9 +105,12 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("cases", nargs="*", help="the cases to run (all)")
     parser.add_argument("--build", type=pathlib.Path, default=pathlib.Path("build"), help="the folder of cairnd")
-    parser.add_argument("--port", type=int, default=7632, help="the first of 303 ports (7632)")
+    parser.add_argument("--port", type=int, default=7632, help="the first of 203 ports (7632)")
     parser.add_argument("--round-trip", type=int, default=70, help="milliseconds between two regions (70)")
     args = parser.parse_args()
+    for name in args.cases:
+        if name != "connect" and not (CASES / f"{name}.sql").exists():
+            parser.error(f"there is no case {name}")
     with tempfile.TemporaryDirectory() as folder:
         settings = pathlib.Path(folder, "settings")
         settings.write_text(SETTINGS)
