@@ -587,12 +587,15 @@ static int assign_regions(struct demo *d, const struct options *o)
     for (int i = 0; o->regions && i < d->n; i++) {
         struct demo_node *n = &d->nodes[i];
         int region = demo_network_region_of(network, i);
+        /* The copies keep GCC from taking the texts below for overlapping ones. */
+        char name[STORE_ZONE_MAX], host[DEMO_HOST_BYTES];
+        memcpy(name, network->regions[region], sizeof name);
+        demo_network_host_of(region, host);
         n->region = network->regions[region];
-        demo_network_host_of(region, n->source_host);
-        snprintf(n->proxied_rpc, sizeof n->proxied_rpc, "%s:%d", n->source_host,
-                 network->first_port + i);
+        memcpy(n->source_host, host, sizeof host);
+        snprintf(n->proxied_rpc, sizeof n->proxied_rpc, "%s:%d", host, network->first_port + i);
         if (!o->zones)
-            snprintf(n->zone, sizeof n->zone, "%s-%c", n->region, 'a' + i % 3);
+            snprintf(n->zone, sizeof n->zone, "%s-%c", name, 'a' + i % 3);
     }
     return 0;
 }

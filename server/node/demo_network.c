@@ -319,8 +319,9 @@ int demo_network_start(struct demo_network *network, struct env *env, const stru
     struct runtime *runtime;
     *proxy = (struct proxy){.network = network, .local = local};
     cond_init(&proxy->repaired);
-    int rc = runtime_start(env, &(struct runtime_config){.core_count = 1}, run_proxy, proxy,
-                           &runtime, err);
+    /* A warning about a stall would appear in the middle of the user's SQL shell. */
+    struct runtime_config config = {.core_count = 1, .stall_ns = UINT64_MAX};
+    int rc = runtime_start(env, &config, run_proxy, proxy, &runtime, err);
     if (rc)
         free(proxy);
     return rc;
