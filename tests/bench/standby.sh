@@ -148,7 +148,10 @@ run_disaster() {
     must wait_healthy
     must promote
     applied=$(jq -r .applied "$ROOT/promoted")
-    must status check
+    # An index that the primary was still building is invalid, and the check may skip only that.
+    status check >"$ROOT/checked" 2>&1
+    check "run $1 passes the check" 'findings: 0' \
+        "$(grep -v '^checking \|^skipped: .*: the index is invalid' "$ROOT/checked" | cut -d , -f 1)"
     check "run $1 has whole transfers" t "$(query "SELECT sum(balance) = 0 AND sum(balance) FILTER (WHERE id > $ACCOUNTS / 2) =
         (SELECT coalesce(sum(amount), 0) FROM transfer) FROM account")"
     transfers=$(query 'SELECT count(*) FROM transfer')
