@@ -88,8 +88,7 @@ static void describe_zones(const struct ctl_cluster *c, struct ctl_survival *out
     size_t room = sizeof out->text - len;
     for (const struct ctl_node *node = c->nodes; node < c->nodes + c->n_nodes; node++) {
         uint32_t group = 0;
-        if (*node->zone ? find_margin(c, (struct loss){.zone = node}, &group) >= 0
-                        : node->leaving)
+        if (*node->zone ? find_margin(c, (struct loss){.zone = node}, &group) >= 0 : node->leaving)
             continue;
         if (!*node->zone)
             (void)snprintf(text, room, "; node %u has no zone", node->id);

@@ -247,8 +247,7 @@ int host_server_call(struct host_answer *a, enum host_func func, struct err *err
     case HOST_PG_LS_TMPDIR:
         return list_files(a, node->spill.dir, err);
     case HOST_PG_LS_TMPDIR_OF:
-        return list_files(a, arg_oid(a, 0) == OID_TABLESPACE_DEFAULT ? node->spill.dir : NULL,
-                          err);
+        return list_files(a, arg_oid(a, 0) == OID_TABLESPACE_DEFAULT ? node->spill.dir : NULL, err);
     case HOST_PG_LS_LOGDIR:
     case HOST_PG_LS_ARCHIVE_STATUSDIR:
         return list_files(a, NULL, err);

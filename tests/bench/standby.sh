@@ -14,7 +14,7 @@
 #
 # SITE_NODES (3) is the size of each cluster, except for lag and promotion. The stores are in memory
 # unless ON_DISK is set.
-# shellcheck disable=SC2317 # Many functions are called through others.
+# shellcheck disable=SC2317,SC2034,SC2154 # Many functions and variables are shared with common.sh.
 # shellcheck source=tests/cluster/support/common.sh
 . "$(dirname "$0")/../cluster/support/common.sh"
 [ -n "${ON_DISK:-}" ] || use_ram_disk

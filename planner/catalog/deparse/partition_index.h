@@ -26,7 +26,7 @@ struct partition_entry {
 
 struct partition_index {
     uint32_t n_partitions;
-    uint32_t default_oid; /* The OID of the default partition, or 0 if there is none. */
+    uint32_t default_oid;   /* The OID of the default partition, or 0 if there is none. */
     bool spans_tablespaces; /* Its partitions, or theirs, are in several tablespaces. */
     uint32_t n_entries;
     struct partition_entry *entries; /* Sorted by `low`, then by `high`. */

@@ -32,8 +32,8 @@ struct cached_plan {
     uint32_t n_keys;                 /* shape.columns beyond shape.n (portal_key.h) */
     uint32_t n_depends;
     const uint32_t *depends;
-    const uint8_t *locks;        /* enum kv_table_lock of each */
-    const uint8_t *schema_locks; /* of each storage the plan reads or writes */
+    const uint8_t *locks;          /* enum kv_table_lock of each */
+    const uint8_t *schema_locks;   /* of each storage the plan reads or writes */
     const uint8_t *snapshot_modes; /* The same, with KV_ONLY_CHECKED where it applies. */
     uint64_t *versions;
     uint64_t catalog_number;      /* The last session.view_state.number that it was valid for. */

@@ -116,7 +116,7 @@ struct kv {
     _Atomic uint32_t generations[PLACE_DATA_GROUPS_MAX + 2];
     _Atomic bool ready; /* Whether the store is open and requests are served. */
     _Atomic bool stopping;
-    _Atomic bool is_fenced; /* See storage/kv_fence.h. */
+    _Atomic bool is_fenced;      /* See storage/kv_fence.h. */
     _Atomic uint32_t background; /* The number of running fibers that txn_background started. */
     /* The rounds of spilled rows that are in memory, and those that are still being read. */
     _Atomic uint32_t settle_round_count, settle_read_count;

@@ -3,7 +3,7 @@
 # open and after a restart. It still serves reads and administration, and drivers see its role.
 . "$(dirname "$0")/../support/common.sh"
 use_ram_disk
-FIXED_LEADERS=1
+export FIXED_LEADERS=1
 start_cluster "$1"
 # Prints the rows, or the SQLSTATE and message of the first error.
 on() { sql "$(node_url "$1")" -v VERBOSITY=verbose -c "$2" 2>&1 | sed -n '1{s/^ERROR:  //;p}'; }

@@ -6,7 +6,7 @@
 . "$(dirname "$0")/../support/standby.sh"
 : "${OPTIMIZATIONS:=backup_round_ms=200}"
 use_ram_disk
-FIXED_LEADERS=1
+export FIXED_LEADERS=1
 start_cluster "$1"
 start_site 4
 state_of() { sql "$(node_url "$1")" -v VERBOSITY=sqlstate -c "$2" 2>&1; }

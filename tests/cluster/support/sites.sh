@@ -1,4 +1,5 @@
 # shellcheck shell=sh
+# shellcheck disable=SC2034 # common.sh reads PORT.
 # sites.sh runs several clusters and a MinIO server in one script. Source it after common.sh.
 #
 #   start_object_store      starts MinIO on loopback with the bucket "vault", and exports AWS_*
