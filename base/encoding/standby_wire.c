@@ -5,7 +5,8 @@ void standby_state_put(struct buf *out, const struct standby_state *state)
 {
     const uint64_t numbers[] = {state->is_standby, state->is_demoted,    state->generation,
                                 state->delay_s,    state->applied_ts,    state->position,
-                                state->goal,       state->query_wait_ms, state->answered};
+                                state->goal,       state->query_wait_ms, state->answered,
+                                state->epoch};
     const char *texts[] = {state->source, state->progress, state->note, state->error,
                            state->answer};
     for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++)
@@ -43,6 +44,7 @@ bool standby_state_take(struct buf_reader in, struct standby_state *out)
     out->goal = buf_take_le64(&in);
     out->query_wait_ms = buf_take_le64(&in);
     out->answered = buf_take_le64(&in);
+    out->epoch = buf_take_le64(&in);
     standby_take_text(&in, out->source, sizeof out->source);
     standby_take_text(&in, out->progress, sizeof out->progress);
     standby_take_text(&in, out->note, sizeof out->note);

@@ -77,6 +77,7 @@ struct standby_state {
     hlc_time goal;     /* The end of an interrupted step that has loaded rows, or 0. */
     uint64_t query_wait_ms;
     uint64_t answered; /* The number of the last HURRY that the follower has answered. */
+    uint64_t epoch;    /* It changes with each FOLLOW. */
     /* After a promotion, the source stays until its marker has been written. */
     char source[STANDBY_SOURCE_BYTES];
     char progress[STANDBY_TEXT_BYTES], note[STANDBY_TEXT_BYTES], error[STANDBY_TEXT_BYTES];

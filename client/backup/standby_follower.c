@@ -35,7 +35,8 @@ struct follower {
     struct backup_access access;
     struct backup_feed *feed;
     struct standby_state state; /* As the cluster has stored it. */
-    uint64_t hurry;             /* The number of the current HURRY, or 0. */
+    uint64_t epoch; /* The epoch of the FOLLOW that this process serves, or 0 before its CLAIM. */
+    uint64_t hurry; /* The number of the current HURRY, or 0. */
     hlc_time hurry_until, hurry_since;
     char failure[STANDBY_TEXT_BYTES]; /* An error that the cluster has not been told yet, or "". */
     bool is_failure_final;            /* That error also ends the HURRY. */
@@ -426,6 +427,14 @@ static int claim(struct follower *f, struct err *err)
     return 0;
 }
 
+/* The node replaces this process after each FOLLOW. Until then, it must not report what it has seen
+ * before, because the administrator would take that for the result of the new attempt. */
+static bool is_current(struct follower *f)
+{
+    f->epoch = f->epoch ? f->epoch : f->state.epoch;
+    return f->epoch == f->state.epoch && strcmp(f->state.source, f->source) == 0;
+}
+
 bool standby_follow(const char *source, const struct backup_link *link)
 {
     struct follower *f = mem_zalloc(1, sizeof *f);
@@ -433,7 +442,7 @@ bool standby_follow(const char *source, const struct backup_link *link)
     bool is_done = false;
     f->link = *link;
     f->source = source;
-    while (!is_done && !claim(f, &err) && strcmp(f->state.source, source) == 0) {
+    while (!is_done && !claim(f, &err) && is_current(f)) {
         is_done =
             !rest(f, &err) && !(f->state.is_standby ? follow(f, &err) : write_marker(f, &err));
         if (!is_done)

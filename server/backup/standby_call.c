@@ -70,6 +70,7 @@ static int serve_state(struct standby_call *c, struct buf_reader *in, struct err
     state->is_standby = role.kind == CLUSTER_STANDBY;
     state->is_demoted = role.kind == CLUSTER_DEMOTED;
     state->generation = role.generation;
+    state->epoch = role.epoch;
     state->delay_s = role.delay_s;
     state->applied_ts = role.applied_ts;
     state->position = head.position;

@@ -51,7 +51,7 @@ static void take_output(const struct sql_node *node, struct buf *output)
     }
 }
 
-/* Returns true if the follower could not start, or has ended by itself. */
+/* Returns true if the follower could not start, or has ended by itself although it is needed. */
 static bool run_follower(struct task *task, const struct standby_runner *r)
 {
     struct buf source = {0}, output = {0};
@@ -76,7 +76,7 @@ static bool run_follower(struct task *task, const struct standby_runner *r)
                   LOG_U64("signal", (uint64_t)-status));
     buf_done(&source);
     buf_done(&output);
-    return has_ended;
+    return has_ended && find_duty(r->node, NULL) == duty;
 }
 
 static void run_followers(struct task *task, void *runner)
