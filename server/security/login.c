@@ -290,7 +290,7 @@ static void try_verifier(struct task *task, void *arg)
     job->match = scram_verifier_match(&job->verifier, job->password);
 }
 
-int login_try_password(struct task *task, struct sql_node *node, const struct login *login,
+int login_try_password(struct task *task, struct sql_node *node, struct login *login,
                        const char *password, struct err *err)
 {
     struct login_node *n = node->login;

@@ -40,7 +40,14 @@ struct login_node {
 struct login {
     struct login_facts *facts;
     const char *role, *database;
+    /* True if the client must still prove itself, with a password or a token as `rule` says. */
     bool wants_password;
+    const struct rule *rule; /* The matching rule, or NULL if the client is exempt or refused. */
+    const char *person;      /* The name that the client claims in an LDAP directory. */
+    /* A hash of the rule's method and options and of the user name maps. What a directory or a
+     * provider has proved stays valid only under the same policy. */
+    uint64_t policy;
+    struct arena arena; /* It lasts until login_done. */
     struct scram_verifier verifier;
     uint64_t password_changes; /* See struct cat_role. */
 };
@@ -52,6 +59,20 @@ void login_facts_collect(const struct sql_node *node, const struct sock *sock,
  * caller must have filled in `facts`, `role` and `database`, and the catalog must be loaded. */
 MUST_CHECK int login_begin(struct task *task, struct sql_node *node, struct login *login,
                            struct err *err);
+/* Frees what login_begin has allocated, whether it failed or not. */
+void login_done(struct login *login);
+
+/* The person or service that an authentication method has verified. */
+struct login_identity {
+    const char *name;
+    const char *const *groups;
+    uint32_t n_groups;
+};
+/* Records the identity for system_user and the audit log, and checks that it may log in as
+ * login->role. The rule's user name map decides, and without a map the names must be equal. Fails
+ * with invalid_authorization_specification (28000). */
+MUST_CHECK int login_accept_identity(struct task *task, struct sql_node *node, struct login *login,
+                                     const struct login_identity *identity, struct err *err);
 /* Records the result of a password check and waits if logins are being throttled. Fails unless
  * the password is right. */
 MUST_CHECK int login_conclude(struct task *task, struct sql_node *node, const struct login *login,
@@ -60,7 +81,7 @@ MUST_CHECK int login_conclude(struct task *task, struct sql_node *node, const st
  * client sent none. Passwords are hashed one at a time, and only if the throttle has room. Must run
  * on core 0. */
 MUST_CHECK int login_try_password(struct task *task, struct sql_node *node,
-                                  const struct login *login, const char *password, struct err *err);
+                                  struct login *login, const char *password, struct err *err);
 
 /* Returns the text of the current authentication rules. The text stays valid as long as the catalog
  * does. */

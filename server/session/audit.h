@@ -33,6 +33,7 @@ struct audit_login {
      */
     const char *role, *database, *address;
     const char *method;        /* The authentication method, such as "scram-sha-256". */
+    const char *identity;      /* The name that the method has verified, or NULL or "". */
     const struct err *failure; /* The error, or NULL if the login succeeded. */
 };
 void audit_login(struct sql_node *node, const struct catalog *catalog,

@@ -6,6 +6,7 @@
 #include "base/runtime/env_local.h"
 
 enum { ADDRESS_TEXT_BYTES = 48 }; /* Room for a numeric IPv4 or IPv6 address. */
+enum { LOGIN_IDENTITY_BYTES = 256 };
 
 /* Describes how a session's client is connected (session.login). */
 struct login_facts {
@@ -16,7 +17,7 @@ struct login_facts {
     bool has_tls;
     struct tls_connection_info tls;
     const char *method; /* The authentication method that was used or required. A static string. */
-    char identity[128]; /* The name that the method verifies, or empty if it verifies none. */
+    char identity[LOGIN_IDENTITY_BYTES]; /* The name that the method verifies, or empty if it verifies none. */
 };
 
 #endif

@@ -14,7 +14,7 @@ enum { FIELDS_MAX = 8, V4_AT = 12 };
 static const uint8_t v4_prefix[V4_AT] = {[10] = 0xff, [11] = 0xff};
 static const char *const kinds[] = {"local", "host", "hostssl", "hostnossl", NULL};
 static const char *const methods[] = {"reject",        "trust", "scram-sha-256", "cert", "peer",
-                                      "peer-or-scram", NULL};
+                                      "peer-or-scram", "password", "ldap", "oauth", "jwt", NULL};
 
 const char *rule_kind_name(enum rule_kind kind)
 {
@@ -197,7 +197,7 @@ static int take_method(struct line *l, struct rule *rule, struct err *err)
     /* Treat "md5" as SCRAM. PostgreSQL also uses SCRAM under this method for a role that has a
      * SCRAM verifier. */
     int method = strcmp(word, "md5") == 0 ? RULE_SCRAM : find_name(methods, word);
-    if (method < 0)
+    if (method < 0 || method > RULE_PEER_OR_SCRAM)
         return refuse(l, "unsupported authentication method", word, err);
     rule->method = (enum rule_method)method;
     while (l->at < l->n_fields) {

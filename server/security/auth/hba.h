@@ -24,7 +24,25 @@
 enum { RULES_BYTES_MAX = 64 * 1024 };
 
 enum rule_kind { RULE_LOCAL, RULE_HOST, RULE_HOSTSSL, RULE_HOSTNOSSL };
-enum rule_method { RULE_REJECT, RULE_TRUST, RULE_SCRAM, RULE_CERT, RULE_PEER, RULE_PEER_OR_SCRAM };
+enum rule_method {
+    RULE_REJECT,
+    RULE_TRUST,
+    RULE_SCRAM,
+    RULE_CERT,
+    RULE_PEER,
+    RULE_PEER_OR_SCRAM,
+    /* The following methods receive the client's secret itself. */
+    RULE_PASSWORD,
+    RULE_LDAP,
+    RULE_OAUTH,
+    RULE_JWT, /* The password is a signed token. */
+};
+enum rule_option {
+#define OPTION(name, accepted, required) RULE_OPTION_##name,
+#include "server/security/auth/rule_option.def"
+#undef OPTION
+    RULE_OPTION_COUNT
+};
 enum rule_place { RULE_ANYWHERE, RULE_SAME_HOST, RULE_NETWORK };
 enum rule_cert { RULE_CERT_NONE, RULE_CERT_VALID, RULE_CERT_OF_ROLE };
 
@@ -43,6 +61,7 @@ struct rule {
     uint8_t address[16], mask[16]; /* IPv4 is stored as ::ffff:a.b.c.d. */
     enum rule_method method;
     enum rule_cert cert;
+    const char *options[RULE_OPTION_COUNT]; /* The values without quotes, or NULL if not given. */
 };
 
 struct rule_client {
