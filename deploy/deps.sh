@@ -6,18 +6,20 @@
 # packages.txt lists, using CC, CFLAGS and LDFLAGS, and names those that are missing.
 #
 # Programs that Debian lacks are installed from conda-forge into build/conda, if micromamba exists.
+# Libraries for Node.js are installed from npm into build/npm, if npm exists.
 set -eu
 HERE=$(cd "$(dirname "$0")" && pwd)
 [ $# -gt 0 ] || set -- build test
 
 # One word per package: the fields of its line after the kind, joined with commas.
-entries= conda_entries=
+entries= conda_entries= npm_entries=
 for kind in "$@"; do
     found=$(awk -v kind="$kind" -v OFS=, '$1 == kind { $1 = ""; print substr($0, 2) }' "$HERE/packages.txt")
     [ -n "$found" ] || { echo "deps.sh: no kind '$kind' in packages.txt" >&2; exit 2; }
     for entry in $found; do
         case $entry in
         conda-forge/*) conda_entries="$conda_entries ${entry#*/}" ;;
+        npm/*) npm_entries="$npm_entries ${entry#*/}" ;;
         *) entries="$entries $entry" ;;
         esac
     done
@@ -134,6 +136,23 @@ install_with_micromamba() {
     [ -z "$missing" ] || install_into "$build/conda" $missing
 }
 
+# ---- with npm ----
+
+# Each package gets a folder of its own, named after its version. The date pins the packages that it
+# depends on. As with micromamba, the tests report a package that is absent.
+install_with_npm() {
+    for entry in $npm_entries; do
+        package=${entry%,*}
+        into=${HERE%/*}/build/npm/$package
+        [ ! -e "$into/installed" ] || continue
+        command -v npm >/dev/null &&
+            npm install --prefix "$into" --before "${entry#*,}" --ignore-scripts --no-audit --no-fund \
+                --no-update-notifier --no-save --no-package-lock --loglevel error "$package" &&
+            : >"$into/installed" ||
+            echo "deps: npm is missing or failed, so $package is not installed. Debian's package is named npm." >&2
+    done
+}
+
 if [ -z "$entries" ]; then
     :
 elif command -v apt-get >/dev/null && command -v dpkg-query >/dev/null; then
@@ -142,3 +161,4 @@ else
     check_without_apt
 fi
 install_with_micromamba
+install_with_npm
