@@ -789,7 +789,7 @@ static void stop_all(struct task *task, struct node *node)
         rpc_destroy(node->rpc);
         store_port_destroy(node->port);
     }
-    security_close(node);
+    security_close(task, node);
     journal_detach(&node->sql);
     on_each_core(task, node, close_core, NULL);
     if (node->vector_cache)

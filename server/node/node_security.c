@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "base/rpc/rpc_guard.h"
 #include "server/catalog/node_catalog.h"
+#include "server/security/auth/oidc.h"
 #include "server/security/login.h"
 
 enum { LOOK_EVERY_S = 10, WAIT_MS_MIN = 10, WAIT_MS_MAX = 320, COMPLAIN_MS = 5000 };
@@ -200,6 +201,7 @@ int security_open(struct task *task, struct node *node, struct err *err)
     s->login.local = config->local;
     s->login.admission = &s->admission;
     s->login.guesses = login_throttle_create(seed);
+    s->login.oidc = oidc_create(task, OIDC_TIMES_DEFAULT);
     mutex_init(&s->login.hashing);
     mutex_init(&s->login.signing);
     node->sql.login = config->is_secure ? &s->login : NULL;
@@ -360,11 +362,13 @@ void security_tick(struct task *task, struct node *node, bool now)
         log_waiting_reasons(node);
 }
 
-void security_close(struct node *node)
+void security_close(struct task *task, struct node *node)
 {
     struct node_security *s = node->security;
     if (!s)
         return;
+    if (s->login.oidc)
+        oidc_destroy(task, s->login.oidc);
     if (s->login.guesses)
         login_throttle_destroy(s->login.guesses);
     if (s->login.credentials)

@@ -25,6 +25,6 @@ MUST_CHECK int security_name(struct task *task, struct node *node, struct err *e
 void security_tick(struct task *task, struct node *node, bool now);
 /* Frees the node's security state. Call it after rpc_stop and after all client connections have
  * ended. */
-void security_close(struct node *node);
+void security_close(struct task *task, struct node *node);
 
 #endif

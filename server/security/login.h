@@ -32,6 +32,7 @@ struct login_node {
     struct credentials *credentials;
     const struct admission *admission; /* Used only on core 0. */
     struct guesses *guesses;
+    struct oidc *oidc;
     struct mutex hashing; /* Held on core 0 while a plaintext password is checked. */
     /* Held on core 0 while the certificate authority is changed on all nodes. */
     struct mutex signing;

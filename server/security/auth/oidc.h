@@ -41,6 +41,8 @@ void oidc_destroy(struct task *task, struct oidc *oidc);
 MUST_CHECK int oidc_check_issuer(const char *url, struct err *err);
 /* Returns the URL of the issuer's discovery document. */
 const char *oidc_discovery_url(const char *issuer_url, struct arena *arena);
+/* Returns true if `identifier` names the configured issuer, apart from a final slash. */
+bool oidc_is_issuer(const char *issuer_url, const char *identifier, struct arena *arena);
 
 /* Sets *out to a URL of the discovery document, such as "authorization_endpoint". */
 MUST_CHECK int oidc_endpoint(struct task *task, struct oidc *oidc, const struct oidc_issuer *issuer,
