@@ -6,6 +6,7 @@
 #include <strings.h>
 
 enum { SEARCHED_BYTES_MAX = 256 << 10, GAP_BYTES_MAX = 512 };
+enum { LDAP_W_AT = 12 }; /* The position of the letter w in "ldapbindpasswd". */
 
 static bool is_word_byte(char c)
 {
@@ -113,6 +114,12 @@ static bool has_uri_password(const char *at, const char *end)
     return false;
 }
 
+/* Few statements contain a slash, so the others are not searched for the word. */
+static bool has_client_secret(const char *text, size_t len)
+{
+    return memchr(text, '/', len) && memmem(text, len, "client_secret=", strlen("client_secret="));
+}
+
 bool password_text_is_secret(const char *text, size_t len)
 {
     if (!len)
@@ -125,6 +132,8 @@ bool password_text_is_secret(const char *text, size_t len)
             const char *word_end = at - text >= 4 ? skip_word(at - 4, end, "password") : NULL;
             if (word_end && precedes_value(word_end, end))
                 return true;
+            if (at - text >= LDAP_W_AT && starts_with(at - LDAP_W_AT, end, "ldapbindpasswd"))
+                return true;
             has_word |= word_end != NULL;
         }
     for (const char *at = text; has_word && at < end; at++)
@@ -132,7 +141,7 @@ bool password_text_is_secret(const char *text, size_t len)
             return true;
     const char *first = skip_gap(text, end);
     return (is_role_command(first, end) && has_unexplained_string(first, end)) ||
-           has_uri_password(text, end);
+           has_uri_password(text, end) || has_client_secret(text, (size_t)(end - text));
 }
 
 void password_text_hide(char *text)

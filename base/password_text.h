@@ -7,6 +7,7 @@
  * - that word anywhere in a text that creates or alters a role
  * - a statement that creates or alters a role and has a string where none but a password belongs
  * - a URI with a password
+ * - a login rule with the option ldapbindpasswd, or with an issuer's URL and client_secret
  */
 #ifndef CAIRN_BASE_PASSWORD_TEXT_H
 #define CAIRN_BASE_PASSWORD_TEXT_H

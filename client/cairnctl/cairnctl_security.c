@@ -1,4 +1,4 @@
-/* cairnctl_security.c: manages join tokens, certificates and login rules. */
+/* cairnctl_security.c: manages join tokens, certificates, login rules and user name maps. */
 #include "client/cairnctl/cairnctl_security.h"
 
 #include <ctype.h>
@@ -211,15 +211,15 @@ static int make_first_token(struct command *c)
     return 0;
 }
 
-/* ---- rules ---- */
+/* ---- rules and maps ---- */
 
-static int show_rules(struct command *c)
+/* An SQL expression that puts a text in double quotes if the rules' syntax requires them. */
+#define QUOTED(text)                                                                               \
+    "CASE WHEN " text " ~ E'[[:space:],#\"\\\\\\\\]|^@' THEN '\"' || replace(" text                \
+    ", '\"', '\"\"') || '\"' ELSE " text " END"
+
+static int print_result(struct command *c, const char *sql)
 {
-    static const char sql[] =
-        "SELECT string_agg(concat_ws(' ', type, array_to_string(database, ','), "
-        "array_to_string(user_name, ','), address, netmask, auth_method, "
-        "array_to_string(options, ' ')) || chr(10), '' ORDER BY line_number) "
-        "FROM pg_catalog.pg_hba_file_rules";
     struct buf text = {0};
     PGconn *conn;
     int rc = security_connect(c->url, &c->cluster, &conn);
@@ -231,9 +231,29 @@ static int show_rules(struct command *c)
     return rc;
 }
 
-/* Sets the login rules from the file given as the argument. Without an argument, restores the
- * default rules. */
-static int set_rules(struct command *c)
+static int show_rules(struct command *c)
+{
+    return print_result(
+        c, "SELECT string_agg(concat_ws(' ', type, array_to_string(database, ','), "
+           "array_to_string(user_name, ','), address, netmask, auth_method, "
+           "(SELECT string_agg(split_part(o, '=', 1) || '=' || " QUOTED(
+               "substr(o, strpos(o, '=') + 1)") ", ' ' ORDER BY n) "
+                                                "FROM unnest(options) WITH ORDINALITY u (o, n))) "
+                                                "|| chr(10), '' ORDER BY line_number) "
+                                                "FROM pg_catalog.pg_hba_file_rules");
+}
+
+static int show_maps(struct command *c)
+{
+    return print_result(c, "SELECT string_agg(concat_ws(' ', " QUOTED(
+                               "map_name") ", sys_name, "
+                                           "pg_username) || chr(10), '' ORDER BY line_number) "
+                                           "FROM pg_catalog.pg_ident_file_mappings");
+}
+
+/* Sets login_rules or login_maps from the file given as the argument. Without an argument, restores
+ * the default. */
+static int set_from_file(struct command *c, const char *noun)
 {
     struct buf text = {0}, sql = {0};
     PGconn *conn = NULL;
@@ -242,18 +262,28 @@ static int set_rules(struct command *c)
         rc = security_connect(c->url, &c->cluster, &conn);
     char *literal = rc ? NULL : PQescapeLiteral(conn, buf_text(&text), text.len);
     if (!rc && !literal)
-        rc = security_fail(CTL_REFUSED, "the login rules are not valid text", PQerrorMessage(conn));
+        rc = security_fail(CTL_REFUSED, "the file is not valid text", PQerrorMessage(conn));
     if (!rc) {
-        buf_printf(&sql, "ALTER SYSTEM SET login_rules = %s", c->argument ? literal : "DEFAULT");
+        buf_printf(&sql, "ALTER SYSTEM SET login_%s = %s", noun, c->argument ? literal : "DEFAULT");
         rc = security_run_sql(conn, buf_text(&sql), NULL);
     }
     if (!rc)
-        puts("the rules apply to new logins on every node");
+        printf("the %s apply to new logins on every node\n", noun);
     PQfreemem(literal);
     PQfinish(conn);
     buf_done(&text);
     buf_done(&sql);
     return rc;
+}
+
+static int set_rules(struct command *c)
+{
+    return set_from_file(c, "rules");
+}
+
+static int set_maps(struct command *c)
+{
+    return set_from_file(c, "maps");
 }
 
 /* ---- cert ---- */
@@ -449,6 +479,9 @@ static const struct verb {
     {"rules", "show", show_rules},
     {"rules", "set", set_rules, true},
     {"rules", "reset", set_rules},
+    {"maps", "show", show_maps},
+    {"maps", "set", set_maps, true},
+    {"maps", "reset", set_maps},
     {"cert", "ls", list_certificates, false, FILES_OR_NODE},
     {"cert", "ca", print_authority},
     {"cert", "create-ca", create_authority, false, FILES_ONLY},

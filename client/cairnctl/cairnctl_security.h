@@ -1,4 +1,4 @@
-/* cairnctl_security.h: the cairnctl commands `token`, `cert` and `rules` (tls.md). */
+/* cairnctl_security.h: the cairnctl commands `token`, `cert`, `rules` and `maps` (tls.md). */
 #ifndef CAIRN_CLIENT_CAIRNCTL_CAIRNCTL_SECURITY_H
 #define CAIRN_CLIENT_CAIRNCTL_CAIRNCTL_SECURITY_H
 

@@ -1,10 +1,11 @@
-/* host_login.c: produces the rows of pg_stat_ssl and pg_hba_file_rules. */
+/* host_login.c: produces the rows of pg_stat_ssl and of the login rules and maps. */
 #include "server/builtin/host_login.h"
 
 #include <string.h>
 
 #include "planner/catalog/role.h"
 #include "server/builtin/host_int.h"
+#include "server/security/auth/rule_options.h"
 #include "server/security/login.h"
 #include "server/session/activity.h"
 #include "types/type/array.h"
@@ -61,20 +62,35 @@ int host_add_tls(struct system_rows *rows, const struct session *s, struct err *
     return rc;
 }
 
-/* Returns a word of an authentication rule as it was written. The quotes are kept, so that the
- * view's rows can be turned back into equivalent rules. */
+static const char *quote(const char *text, struct arena *arena)
+{
+    struct buf doubled = {0};
+    for (; *text; text++)
+        buf_put(&doubled, *text == '"' ? "\"\"" : text, *text == '"' ? 2 : 1);
+    const char *quoted = arena_printf(arena, "\"%s\"", buf_text(&doubled));
+    buf_done(&doubled);
+    return quoted;
+}
+
+/* Returns a word in a spelling that means the same, so that the rows can be turned back into
+ * equivalent rules and maps. A word that is no quoted one must not begin with a quote. */
 static const char *spell_word(const struct rule_word *w, struct arena *arena)
 {
-    return w->is_quoted ? arena_printf(arena, "\"%s\"", w->text) : w->text;
+    if (w->is_quoted)
+        return quote(w->text, arena);
+    if (!strpbrk(w->text, " \t\r,#\"") && w->text[strlen(w->text) - 1] != '\\')
+        return w->text;
+    size_t kept = strncmp(w->text, "group:", strlen("group:")) == 0 ? strlen("group:") : 1;
+    return arena_printf(arena, "%.*s%s", (int)kept, w->text, quote(w->text + kept, arena));
 }
 
 static void add_words(struct system_rows *rows, const char *column, const struct rule_word *words,
-                      struct arena *arena)
+                      bool is_spelled, struct arena *arena)
 {
     struct array_builder b;
     array_begin(&b, TYPE_TEXT);
     for (const struct rule_word *w = words; w; w = w->next) {
-        const char *text = spell_word(w, arena);
+        const char *text = is_spelled ? spell_word(w, arena) : w->text;
         struct datum word = datum_bytes(text, (uint32_t)strlen(text));
         array_add(&b, &word);
     }
@@ -82,22 +98,33 @@ static void add_words(struct system_rows *rows, const char *column, const struct
     system_row_datum(rows, column, &array);
 }
 
+static void add_options(struct system_rows *rows, const struct rule *rule, struct arena *arena)
+{
+    struct rule_word *first = NULL, **next = &first;
+    for (enum rule_option i = 0; i < RULE_OPTION_COUNT; i++) {
+        if (!rule->options[i])
+            continue;
+        *next = arena_new(arena, struct rule_word);
+        (*next)->text = arena_printf(arena, "%s=%s", rule_option_name(i), rule->options[i]);
+        next = &(*next)->next;
+    }
+    if (first)
+        add_words(rows, "options", first, false, arena);
+}
+
 static void add_rule(struct system_rows *rows, const struct rule *rule, struct arena *arena)
 {
     char address[RULE_ADDRESS_BYTES], mask[RULE_ADDRESS_BYTES];
-    struct rule_word option = {.text = rule->cert == RULE_CERT_VALID ? "clientcert=verify-ca"
-                                                                     : "clientcert=verify-full"};
     rule_address_format(rule, address, mask);
     system_row_begin(rows);
     system_row_int(rows, "line_number", rule->line);
     system_row_text(rows, "type", rule_kind_name(rule->kind));
-    add_words(rows, "database", rule->databases, arena);
-    add_words(rows, "user_name", rule->roles, arena);
+    add_words(rows, "database", rule->databases, true, arena);
+    add_words(rows, "user_name", rule->roles, true, arena);
     add_unless_empty(rows, "address", address);
     add_unless_empty(rows, "netmask", mask);
     system_row_text(rows, "auth_method", rule_method_name(rule->method));
-    if (rule->cert)
-        add_words(rows, "options", &option, arena);
+    add_options(rows, rule, arena);
 }
 
 /* On a node that runs with --insecure, the view shows a single rule that trusts every client. */
@@ -115,6 +142,28 @@ int host_add_rules(struct system_rows *rows, const struct session *s, struct err
     for (const struct rule *rule = rules; rule; rule = rule->next) {
         add_rule(rows, rule, &arena);
         system_row_int(rows, "rule_number", ++number);
+    }
+    arena_done(&arena);
+    return rc;
+}
+
+int host_add_maps(struct system_rows *rows, const struct session *s, struct err *err)
+{
+    struct arena arena;
+    struct user_map *maps = NULL;
+    if (!role_is_superuser(&s->view, s->role_oid))
+        return err_set(err, ERR_INSUFFICIENT_PRIVILEGE,
+                       "permission denied for view pg_ident_file_mappings");
+    arena_init(&arena, NULL);
+    int rc = user_map_parse(login_maps(s->view.catalog), &arena, &maps, err);
+    int64_t number = 0;
+    for (const struct user_map *m = maps; m; m = m->next) {
+        system_row_begin(rows);
+        system_row_int(rows, "map_number", ++number);
+        system_row_int(rows, "line_number", m->line);
+        system_row_text(rows, "map_name", m->name);
+        system_row_text(rows, "sys_name", spell_word(m->user, &arena));
+        system_row_text(rows, "pg_username", spell_word(m->role, &arena));
     }
     arena_done(&arena);
     return rc;

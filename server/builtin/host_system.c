@@ -389,6 +389,8 @@ int host_system_rows(void *ctx, uint32_t table_oid, struct system_rows *rows, st
         return host_add_tls(rows, ctx, err);
     else if (table_oid == PG_HBA_FILE_RULES)
         return host_add_rules(rows, ctx, err);
+    else if (table_oid == PG_IDENT_FILE_MAPPINGS)
+        return host_add_maps(rows, ctx, err);
     else if (table_oid == PG_STATS || table_oid == PG_STATISTIC)
         host_add_stats(rows, ctx, table_oid == PG_STATISTIC);
     else if (table_oid == PG_STATS_EXT_EXPRS)

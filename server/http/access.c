@@ -77,6 +77,7 @@ void access_audit_login(const struct http_request *r, const struct http_client *
                                       .database = is_api ? client->database : "",
                                       .address = sock_peer(r->sock),
                                       .method = client->facts.method,
+                                      .identity = login_facts_person(&client->facts),
                                       .failure = failure});
     catalog_unref(catalog);
 }
@@ -96,10 +97,43 @@ static bool is_grant_current(const struct bearer_grant *grant, uint32_t role_oid
 {
     if (grant->role_oid != role_oid)
         return false;
+    if (login->rule && rule_is_central(login->rule))
+        return *grant->identity && grant->policy == login->policy;
     return !login->wants_password ||
            (grant->has_password && login->verifier.is_real &&
             grant->password_changes == login->password_changes &&
             memcmp(grant->stored_key, login->verifier.stored_key, SCRAM_KEY_BYTES) == 0);
+}
+
+static int use_grant(struct http_client *client, uint32_t role_oid, const struct login *login,
+                     struct err *err)
+{
+    bool is_central = login->rule && rule_is_central(login->rule);
+    if (!is_grant_current(&client->grant, role_oid, login))
+        return err_set(err, ERR_INVALID_AUTHORIZATION_SPECIFICATION, "%s: log in again",
+                       is_central ? "the token was issued under other login rules or maps"
+                                  : "the token does not prove the role's current password");
+    if (is_central) {
+        memcpy(client->facts.identity, client->grant.identity, sizeof client->facts.identity);
+        client->facts.is_mapped = true;
+    }
+    return 0;
+}
+
+void access_grant(struct sql_node *node, struct http_client *client, const struct login *login)
+{
+    struct bearer_grant *grant = &client->grant;
+    bool is_central = login->rule && rule_is_central(login->rule);
+    client->role = login->role;
+    *grant = (struct bearer_grant){.role_oid = find_role_oid(node, client->role),
+                                   .has_password = login->wants_password && !is_central,
+                                   .password_changes = login->password_changes,
+                                   .policy = login->policy};
+    snprintf(grant->role, sizeof grant->role, "%.63s", client->role);
+    snprintf(grant->database, sizeof grant->database, "%.63s", client->database);
+    snprintf(grant->identity, sizeof grant->identity, "%s",
+             is_central ? client->facts.identity : "");
+    memcpy(grant->stored_key, login->verifier.stored_key, SCRAM_KEY_BYTES);
 }
 
 static int log_in(struct task *task, struct sql_node *node, struct http_client *client,
@@ -107,23 +141,16 @@ static int log_in(struct task *task, struct sql_node *node, struct http_client *
 {
     struct login login = {
         .facts = &client->facts, .role = client->role, .database = client->database};
-    uint32_t role_oid = find_role_oid(node, client->role);
-    if (node->login && login_begin(task, node, &login, err))
-        return err->code;
-    if (client->has_token)
-        return is_grant_current(&client->grant, role_oid, &login)
-                   ? 0
-                   : err_set(err, ERR_INVALID_AUTHORIZATION_SPECIFICATION,
-                             "the token does not prove the role's current password: log in again");
-    if (login.wants_password && login_try_password(task, node, &login, client->password, err))
-        return err->code;
-    client->grant = (struct bearer_grant){.role_oid = role_oid,
-                                          .has_password = login.wants_password,
-                                          .password_changes = login.password_changes};
-    snprintf(client->grant.role, sizeof client->grant.role, "%.63s", client->role);
-    snprintf(client->grant.database, sizeof client->grant.database, "%.63s", client->database);
-    memcpy(client->grant.stored_key, login.verifier.stored_key, SCRAM_KEY_BYTES);
-    return 0;
+    int rc = node->login ? login_begin(task, node, &login, err) : 0;
+    if (!rc && client->has_token)
+        rc = use_grant(client, find_role_oid(node, client->role), &login, err);
+    else if (!rc && login.wants_password)
+        rc = login_try_password(task, node, &login, client->password, err);
+    if (!rc && !client->has_token)
+        access_grant(node, client, &login);
+    if (node->login)
+        login_done(&login);
+    return rc;
 }
 
 /* Status 401 tells the holder of a token to discard it, which is wrong if the login rules refuse
@@ -153,7 +180,10 @@ bool access_authenticate(struct task *task, const struct http_request *r,
     } else if (log_in(task, r->node, client, &err)) {
         access_audit_login(r, client, &err);
         metric_add(task->core->metrics, METRIC_logins_refused, 1);
-        http_refuse_error(a, has_valid_token(task, r->node, client) ? 403 : 401, &err);
+        int status = err.code == ERR_CANNOT_CONNECT_NOW       ? 503
+                     : has_valid_token(task, r->node, client) ? 403
+                                                              : 401;
+        http_refuse_error(a, status, &err);
     } else {
         return true;
     }

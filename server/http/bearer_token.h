@@ -8,6 +8,7 @@
 
 #include "base/runtime/env.h"
 #include "server/security/auth/scram.h"
+#include "server/session/login_facts.h"
 
 enum { BEARER_TOKEN_LIFE_S = 12 * 3600 };
 
@@ -18,6 +19,9 @@ struct bearer_grant {
     bool has_password;
     uint8_t stored_key[SCRAM_KEY_BYTES]; /* Identifies the password that was proved. */
     uint64_t password_changes;           /* Setting the same password again ends the token too. */
+    /* The person for whom a directory or a provider has vouched, or "", and login.policy then. */
+    char identity[LOGIN_IDENTITY_BYTES];
+    uint64_t policy;
 };
 
 struct bearer_tokens {

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/os/ldap_client.h"
 #include "base/rpc/rpc_guard.h"
 #include "server/catalog/node_catalog.h"
 #include "server/security/auth/oidc.h"
@@ -202,6 +203,7 @@ int security_open(struct task *task, struct node *node, struct err *err)
     s->login.admission = &s->admission;
     s->login.guesses = login_throttle_create(seed);
     s->login.oidc = oidc_create(task, OIDC_TIMES_DEFAULT);
+    s->login.ldap = ldap_client_create();
     mutex_init(&s->login.hashing);
     mutex_init(&s->login.signing);
     node->sql.login = config->is_secure ? &s->login : NULL;
@@ -371,6 +373,8 @@ void security_close(struct task *task, struct node *node)
         oidc_destroy(task, s->login.oidc);
     if (s->login.guesses)
         login_throttle_destroy(s->login.guesses);
+    if (s->login.ldap)
+        ldap_client_unref(s->login.ldap);
     if (s->login.credentials)
         credentials_close(s->login.credentials);
     node->sql.login = NULL;

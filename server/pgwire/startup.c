@@ -15,7 +15,14 @@
 #include "server/session/audit.h"
 
 enum { CODE_SSL = 80877103, CODE_GSS = 80877104, CODE_CANCEL = 80877102 };
-enum { AUTH_OK = 0, AUTH_SASL = 10, AUTH_SASL_CONTINUE = 11, AUTH_SASL_FINAL = 12 };
+enum { CLEARTEXT_BYTES_MAX = 65535 }; /* PostgreSQL has the same limit. */
+enum {
+    AUTH_OK = 0,
+    AUTH_CLEARTEXT = 3,
+    AUTH_SASL = 10,
+    AUTH_SASL_CONTINUE = 11,
+    AUTH_SASL_FINAL = 12
+};
 
 /* ---- the packet ---- */
 
@@ -93,10 +100,10 @@ static void send_auth(struct pg_conn *c, uint32_t kind, const struct buf *data)
     message_end(c, at);
 }
 
-/* Reads the client's next SASL response into *body. Sets *over if the client has disconnected,
- * which psql does in order to prompt for a password. */
-static int read_response(struct task *task, struct pg_conn *c, struct buf_reader *body, bool *over,
-                         struct err *err)
+/* Reads the client's next password or SASL response into *body. Sets *over if the client has
+ * disconnected, which psql does in order to prompt for a password. */
+static int read_response(struct task *task, struct pg_conn *c, uint32_t bytes_max,
+                         struct buf_reader *body, bool *over, struct err *err)
 {
     bool got;
     int rc = conn_need(task, c, 5, &got, err);
@@ -107,7 +114,7 @@ static int read_response(struct task *task, struct pg_conn *c, struct buf_reader
     if (c->in[c->in_at] != 'p')
         return err_set(err, ERR_PROTOCOL_VIOLATION, "expected SASL response, got message type %d",
                        c->in[c->in_at]);
-    if (len < 4 || len > 2 * SCRAM_MESSAGE_MAX)
+    if (len < 4 || len > bytes_max)
         return err_set(err, ERR_PROTOCOL_VIOLATION, "invalid message length");
     rc = conn_need(task, c, (size_t)len + 1, &got, err);
     *over = !got;
@@ -131,7 +138,7 @@ static int begin_scram(struct task *task, struct pg_conn *c, struct scram *scram
     buf_put(say, SCRAM_PLAIN "\0", sizeof SCRAM_PLAIN + 1);
     send_auth(c, AUTH_SASL, say);
     buf_reset(say);
-    int rc = read_response(task, c, &r, over, err);
+    int rc = read_response(task, c, 2 * SCRAM_MESSAGE_MAX, &r, over, err);
     if (rc || *over)
         return rc;
     strncat(mechanism, take_text(&r), sizeof mechanism - 1);
@@ -140,15 +147,15 @@ static int begin_scram(struct task *task, struct pg_conn *c, struct scram *scram
         return err_set(err, ERR_PROTOCOL_VIOLATION, "invalid message format");
     if (len == UINT32_MAX) {
         send_auth(c, AUTH_SASL_CONTINUE, NULL);
-        rc = read_response(task, c, &r, over, err);
+        rc = read_response(task, c, 2 * SCRAM_MESSAGE_MAX, &r, over, err);
     }
     return rc || *over
                ? rc
                : scram_first(scram, mechanism, (const char *)r.at, buf_reader_left(&r), say, err);
 }
 
-static int ask_password(struct task *task, struct pg_conn *c, const struct login *login, bool *over,
-                        struct err *err)
+static int ask_scram(struct task *task, struct pg_conn *c, const struct login *login, bool *over,
+                     struct err *err)
 {
     struct scram scram = {.verifier = login->verifier};
     struct buf say = {0};
@@ -160,7 +167,7 @@ static int ask_password(struct task *task, struct pg_conn *c, const struct login
     if (!rc && !*over) {
         send_auth(c, AUTH_SASL_CONTINUE, &say);
         buf_reset(&say);
-        rc = read_response(task, c, &r, over, err);
+        rc = read_response(task, c, 2 * SCRAM_MESSAGE_MAX, &r, over, err);
     }
     if (!rc && !*over)
         rc = scram_final(&scram, (const char *)r.at, buf_reader_left(&r), &proved, &say, err);
@@ -173,7 +180,38 @@ static int ask_password(struct task *task, struct pg_conn *c, const struct login
     return rc;
 }
 
-static int authenticate(struct task *task, struct pg_conn *c, const struct startup *st, bool *over,
+static int ask_cleartext(struct task *task, struct pg_conn *c, struct login *login, bool *over,
+                         struct err *err)
+{
+    struct buf_reader r = {0};
+    send_auth(c, AUTH_CLEARTEXT, NULL);
+    int rc = read_response(task, c, CLEARTEXT_BYTES_MAX, &r, over, err);
+    if (rc || *over)
+        return rc;
+    char *password = (char *)take_text(&r);
+    if (r.bad || buf_reader_left(&r))
+        return err_set(err, ERR_PROTOCOL_VIOLATION, "invalid password packet size");
+    if (!*password)
+        return err_set(err, ERR_INVALID_PASSWORD, "empty password returned by client");
+    rc = login_try_password(task, c->node, login, password, err);
+    explicit_bzero(password, strlen(password));
+    return rc;
+}
+
+static int ask_password(struct task *task, struct pg_conn *c, struct login *login, bool *over,
+                        struct err *err)
+{
+    switch (login->rule->method) {
+    case RULE_SCRAM:
+    case RULE_PEER_OR_SCRAM:
+        return ask_scram(task, c, login, over, err);
+    default:
+        return ask_cleartext(task, c, login, over, err);
+    }
+}
+
+/* On success, st->user is the role of the session. */
+static int authenticate(struct task *task, struct pg_conn *c, struct startup *st, bool *over,
                         struct err *err)
 {
     c->facts = mem_alloc(sizeof *c->facts);
@@ -184,6 +222,9 @@ static int authenticate(struct task *task, struct pg_conn *c, const struct start
         rc = ask_password(task, c, &login, over, err);
     if (rc)
         metric_add(c->core->metrics, METRIC_logins_refused, 1);
+    else
+        st->user = login.role;
+    login_done(&login);
     return rc;
 }
 
@@ -247,6 +288,7 @@ static int log_in(struct task *task, struct pg_conn *c, struct startup *st, bool
                                       .database = st->database,
                                       .address = sock_peer(c->sock),
                                       .method = c->facts ? c->facts->method : "trust",
+                                      .identity = login_facts_person(c->facts),
                                       .failure = rc ? err : NULL});
     catalog_unref(catalog);
     return rc;

@@ -4,6 +4,7 @@
 #include <strings.h>
 
 #include "base/config/backup_schedule.h"
+#include "base/password_text.h"
 #include "planner/catalog/cluster_role.h"
 #include "planner/catalog/cluster_setting.h"
 #include "server/schema/common/ddl_access.h"
@@ -58,7 +59,12 @@ static int check_backup_schedule(struct ddl *d, const char *value, struct err *e
 
 static int check_login_rules(struct ddl *d, const char *value, struct err *err)
 {
-    return login_check_rules(d->s, value, err);
+    return login_check_rules(d->s, value, login_maps(d->view->catalog), err);
+}
+
+static int check_login_maps(struct ddl *d, const char *value, struct err *err)
+{
+    return login_check_rules(d->s, login_rules(d->view->catalog), value, err);
 }
 
 static int check_revoked(struct ddl *d, const char *value, struct err *err)
@@ -86,6 +92,7 @@ static const struct known_setting {
 } known_settings[] = {
     {"audit", check_audit},
     {"backup_schedule", check_backup_schedule},
+    {"login_maps", check_login_maps, ""},
     {"login_rules", check_login_rules, RULES_DEFAULT},
     {"preferred_leader_region", check_leader_regions},
     {"privileges", check_privileges},
@@ -216,13 +223,38 @@ int ddl_alter_system(struct ddl *d, const struct ast_alter_system_stmt *stmt, st
     return change_setting(d, name, set, err);
 }
 
+/* Returns the value that the new cluster has been given under any name of the setting, or NULL. */
+static const char *find_own_value(const struct ddl *d, const char *name)
+{
+    const struct cat_object *own = catalog_find(d->view->catalog, OID_CLUSTER);
+    for (uint32_t i = 0; own && i < own->n_settings; i++)
+        if (is_same_setting(own->settings[i].name, name))
+            return own->settings[i].value;
+    return NULL;
+}
+
+/* Returns the user name maps that will be in effect after the restore. */
+static const char *find_restored_maps(const struct ddl *d, const struct cat_object *saved)
+{
+    const char *maps = find_own_value(d, "login_maps");
+    for (uint32_t i = 0; !maps && i < saved->n_settings; i++)
+        if (strcmp(saved->settings[i].name, "login_maps") == 0)
+            maps = saved->settings[i].value;
+    return maps ? maps : "";
+}
+
 /* Fails with the reason if a restore must not bring this setting back. */
-static int check_restored(struct ddl *d, const char *name, const char *value, struct err *err)
+static int check_restored(struct ddl *d, const struct cat_object *saved, const char *name,
+                          const char *value, struct err *err)
 {
     if (strcmp(name, "backup_schedule") == 0)
         return err_set(err, ERR_OBJECT_IN_USE, "its destination belongs to the original cluster");
     if (strcmp(name, "login_rules") == 0)
-        return login_check_restored_rules(d->s, value, err);
+        return login_check_restored_rules(d->s, value, find_restored_maps(d, saved), err);
+    if (strcmp(name, "login_maps") == 0) /* New maps can only admit more than no maps do. */
+        return *value ? kv_level_known(d->task, d->s->node->kv, CENTRAL_LOGIN_LEVEL,
+                                       "use user name maps", err)
+                      : 0;
     if (strcmp(name, "privileges") == 0 && strcmp(value, "enforce") != 0)
         return err_set(err, ERR_INSUFFICIENT_PRIVILEGE,
                        "it would stop privileges from being enforced");
@@ -234,16 +266,6 @@ static int check_restored(struct ddl *d, const char *name, const char *value, st
     if (find_setting(name))
         return 0;
     return check_name(name, err) ? err->code : check_value(d, name, value, err);
-}
-
-/* Returns the value that the new cluster has been given under any name of the setting, or NULL. */
-static const char *find_own_value(const struct ddl *d, const char *name)
-{
-    const struct cat_object *own = catalog_find(d->view->catalog, OID_CLUSTER);
-    for (uint32_t i = 0; own && i < own->n_settings; i++)
-        if (is_same_setting(own->settings[i].name, name))
-            return own->settings[i].value;
-    return NULL;
 }
 
 int ddl_restore_system(struct ddl *d, const struct cat_object *saved, struct err *err)
@@ -259,10 +281,13 @@ int ddl_restore_system(struct ddl *d, const struct cat_object *saved, struct err
             continue;
         if (here && *here)
             value = arena_printf(d->arena, "%s,%s", here, value);
-        if (check_restored(d, name, value, &reason))
+        if (check_restored(d, saved, name, value, &reason))
             session_notice(d->s, "WARNING", ERR_WARNING,
                            "setting \"%s\" was not restored: %s. Its value was:\n%s", name,
-                           reason.message, value);
+                           reason.message,
+                           password_text_is_secret(value, strlen(value))
+                               ? "(not shown, because it contains a password)"
+                               : value);
         else
             rc = store(d, name, value, err);
     }

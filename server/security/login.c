@@ -4,10 +4,16 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/hash.h"
+#include "base/runtime/compute.h"
 #include "planner/catalog/cluster_setting.h"
 #include "planner/catalog/role.h"
 #include "server/catalog/node_catalog.h"
+#include "server/security/ldap_login.h"
+#include "storage/kv_cluster_version.h"
 #include "storage/tablet/store.h"
+
+enum { ROLE_NAME_BYTES_MAX = 63 };
 
 void login_facts_collect(const struct sql_node *node, const struct sock *sock,
                          struct login_facts *out)
@@ -32,10 +38,27 @@ const char *login_rules(const struct catalog *catalog)
     return text ? text : RULES_DEFAULT;
 }
 
+const char *login_maps(const struct catalog *catalog)
+{
+    const char *text = cluster_setting(catalog, "login_maps");
+    return text ? text : "";
+}
+
 const char *login_revoked(const struct catalog *catalog)
 {
     const char *text = cluster_setting(catalog, "revoked_certificates");
     return text ? text : "";
+}
+
+/* The catalog, the rules and the maps under which a login is judged. */
+struct policy {
+    const struct catalog_view *view;
+    const char *rules, *maps;
+};
+
+static struct policy policy_of(const struct catalog_view *view)
+{
+    return (struct policy){view, login_rules(view->catalog), login_maps(view->catalog)};
 }
 
 struct membership {
@@ -53,38 +76,77 @@ static bool is_member(const void *arg, const char *of)
     return m->role && group && role_reaches(m->view, m->role->oid, group->oid, ROLE_ANY_CHAIN);
 }
 
-static int find_rule(const struct catalog_view *view, const char *text, const struct login *login,
-                     struct rule *out, struct err *err)
+static const struct rule *match_rule(const struct catalog_view *view, const struct rule *rules,
+                                     const struct login *login, const char *role)
 {
     const struct login_facts *f = login->facts;
-    struct membership membership = {view, catalog_view_named(view, CLASS_ROLE, 0, login->role)};
-    struct rule_client client = {.role = login->role,
+    struct membership membership = {view, catalog_view_named(view, CLASS_ROLE, 0, role)};
+    struct rule_client client = {.role = role,
                                  .database = login->database,
                                  .is_local = f->is_local,
                                  .is_here = f->peer.is_here,
                                  .has_tls = f->has_tls,
                                  .is_member = is_member,
                                  .arg = &membership};
+    memcpy(client.address, f->address, sizeof client.address);
+    return hba_match(rules, &client);
+}
+
+/* An LDAP password does not say whose it is, so the user name carries both the person and the role.
+ * The name of an existing role is never split. */
+static const struct rule *choose_rule(const struct catalog_view *view, const struct rule *rules,
+                                      struct login *login)
+{
+    const char *slash = strchr(login->role, '/');
+    const struct rule *rule = slash && !catalog_view_named(view, CLASS_ROLE, 0, login->role)
+                                  ? match_rule(view, rules, login, slash + 1)
+                                  : NULL;
+    if (!rule || rule->method != RULE_LDAP || !rule->options[RULE_OPTION_map])
+        return match_rule(view, rules, login, login->role);
+    login->person = arena_strndup(&login->arena, login->role, (size_t)(slash - login->role));
+    login->role = slash + 1;
+    return rule;
+}
+
+/* Copies only what the method needs, because clients that have not logged in hold this memory. */
+static void keep_rule(struct login *login, const struct rule *rule, const char *maps)
+{
+    struct rule *kept = arena_new(&login->arena, struct rule);
+    *kept = (struct rule){.line = rule->line, .method = rule->method, .cert = rule->cert};
+    login->policy = rule->method;
+    if (rule->options[RULE_OPTION_map])
+        login->policy = hash_bytes(maps, strlen(maps), login->policy);
+    for (uint32_t i = 0; i < RULE_OPTION_COUNT; i++) {
+        const char *value = rule->options[i];
+        if (!value)
+            continue;
+        kept->options[i] = arena_strdup(&login->arena, value);
+        login->policy = hash_bytes(value, strlen(value), hash_u64(i, login->policy));
+    }
+    login->rule = kept;
+}
+
+static int refuse_client(const struct login *login, const char *reason, struct err *err)
+{
+    const struct login_facts *f = login->facts;
+    return err_set(err, ERR_INVALID_AUTHORIZATION_SPECIFICATION,
+                   "%s for host \"%s\", user \"%.63s\", database \"%.63s\", %s", reason, f->host,
+                   login->role, login->database, f->has_tls ? "SSL encryption" : "no encryption");
+}
+
+static int find_rule(const struct policy *policy, struct login *login, struct err *err)
+{
     struct arena arena;
     struct rule *rules = NULL;
-    memcpy(client.address, f->address, sizeof client.address);
     arena_init(&arena, NULL);
-    int rc = hba_parse(text, &arena, &rules, err);
-    const struct rule *rule = hba_match(rules, &client);
-    if (rule)
-        *out = (struct rule){.method = rule->method, .cert = rule->cert};
+    int rc = hba_parse(policy->rules, &arena, &rules, err);
+    const struct rule *rule = choose_rule(policy->view, rules, login);
+    if (rule && rule->method != RULE_REJECT)
+        keep_rule(login, rule, policy->maps);
     else if (!rc)
-        rc = err_set(err, ERR_INVALID_AUTHORIZATION_SPECIFICATION, "no pg_hba.conf entry");
-    if (rule && rule->method == RULE_REJECT)
-        rc =
-            err_set(err, ERR_INVALID_AUTHORIZATION_SPECIFICATION, "pg_hba.conf rejects connection");
+        rc = refuse_client(login, rule ? "pg_hba.conf rejects connection" : "no pg_hba.conf entry",
+                           err);
     arena_done(&arena);
-    if (rc != ERR_INVALID_AUTHORIZATION_SPECIFICATION)
-        return rc;
-    size_t len = strlen(err->message);
-    snprintf(err->message + len, sizeof err->message - len,
-             " for host \"%s\", user \"%.63s\", database \"%.63s\", %s", f->host, login->role,
-             login->database, f->has_tls ? "SSL encryption" : "no encryption");
     return rc;
 }
 
@@ -93,20 +155,97 @@ static bool is_exempt_from_rules(const struct login_facts *f)
     return f->is_local && f->peer.is_own_user;
 }
 
+/* ---- user name maps ---- */
+
+/* Sets *is_allowed if the identity may log in as the role, by the rule's map or else by name. */
+static int apply_map(struct task *task, const struct policy *policy, const struct login *login,
+                     const struct login_identity *identity, bool *is_allowed, struct err *err)
+{
+    const char *name = login->rule->options[RULE_OPTION_map];
+    *is_allowed = !name && strcmp(identity->name, login->role) == 0;
+    if (!name || !*identity->name || strlen(login->role) > ROLE_NAME_BYTES_MAX)
+        return 0;
+    struct membership membership = {policy->view,
+                                    catalog_view_named(policy->view, CLASS_ROLE, 0, login->role)};
+    struct rule_client client = {.role = login->role, .is_member = is_member, .arg = &membership};
+    struct user_map *maps;
+    struct arena arena;
+    arena_init(&arena, NULL);
+    bool computes = compute_open(task);
+    int rc = user_map_parse(policy->maps, &arena, &maps, err);
+    if (!rc)
+        rc = user_map_match(maps, name, identity, &client, is_allowed, err);
+    compute_close(task, computes);
+    arena_done(&arena);
+    return rc;
+}
+
+int login_accept_identity(struct task *task, struct sql_node *node, struct login *login,
+                          const struct login_identity *identity, struct err *err)
+{
+    struct login_facts *f = login->facts;
+    const char *shown = identity->full_name ? identity->full_name : identity->name;
+    if (strlen(shown) >= sizeof f->identity)
+        return err_set(err, ERR_INVALID_AUTHORIZATION_SPECIFICATION,
+                       "the authenticated name is longer than %zu bytes", sizeof f->identity - 1);
+    snprintf(f->identity, sizeof f->identity, "%s", shown);
+    f->is_mapped = true;
+    uint64_t number;
+    struct catalog_view view = {.catalog = node_catalog_get(node->catalog, &number)};
+    struct policy policy = policy_of(&view);
+    bool is_allowed;
+    int rc = apply_map(task, &policy, login, identity, &is_allowed, err);
+    catalog_unref(view.catalog);
+    if (rc || is_allowed)
+        return rc;
+    const char *map = login->rule->options[RULE_OPTION_map];
+    if (map)
+        return err_set(err, ERR_INVALID_AUTHORIZATION_SPECIFICATION,
+                       "no match in usermap \"%.63s\" for user \"%.63s\" authenticated as \"%s\"",
+                       map, login->role, f->identity);
+    return err_set(err, ERR_INVALID_AUTHORIZATION_SPECIFICATION,
+                   "provided user name (%.63s) and authenticated user name (%s) do not match",
+                   login->role, f->identity);
+}
+
 /* ---- applying the rule's method ---- */
 
 /* Checks the client certificate that a rule requires. A node's certificate never authenticates a
- * role, whatever name it has. */
-static int check_certificate(const struct login *login, enum rule_cert wanted, struct err *err)
+ * role, whatever name it has. Neither does a DN that may have been truncated. */
+static int check_certificate(struct task *task, const struct policy *policy,
+                             const struct login *login, struct err *err)
 {
     const struct tls_connection_info *tls = &login->facts->tls;
-    if (wanted && !tls->has_peer)
+    const struct rule *rule = login->rule;
+    if (rule->cert && !tls->has_peer)
         return err_set(err, ERR_INVALID_AUTHORIZATION_SPECIFICATION,
                        "connection requires a valid client certificate");
-    if (wanted == RULE_CERT_OF_ROLE && (tls->peer_uri[0] || strcmp(tls->peer_name, login->role)))
-        return err_set(err, ERR_INVALID_AUTHORIZATION_SPECIFICATION,
-                       "certificate authentication failed for user \"%.63s\"", login->role);
-    return 0;
+    if (rule->cert != RULE_CERT_OF_ROLE)
+        return 0;
+    const char *field = rule->options[RULE_OPTION_clientname];
+    bool is_dn = field && strcmp(field, "DN") == 0;
+    struct login_identity identity = {.name = is_dn ? tls->peer_dn : tls->peer_name};
+    bool is_usable = !tls->peer_uri[0] && strlen(identity.name) < sizeof tls->peer_dn - 1;
+    bool is_allowed = rule->method == RULE_LDAP && strcmp(identity.name, login->person) == 0;
+    if (!is_allowed && apply_map(task, policy, login, &identity, &is_allowed, err))
+        return err->code;
+    return is_usable && is_allowed
+               ? 0
+               : err_set(err, ERR_INVALID_AUTHORIZATION_SPECIFICATION,
+                         "certificate authentication failed for user \"%.63s\"", login->role);
+}
+
+/* With a map, the node's own system user has no special rights. */
+static int check_peer(struct task *task, const struct policy *policy, const struct login *login,
+                      struct err *err)
+{
+    struct login_identity identity = {.name = login->facts->identity};
+    bool is_allowed = login->facts->peer.is_own_user && !login->rule->options[RULE_OPTION_map];
+    if (!is_allowed && apply_map(task, policy, login, &identity, &is_allowed, err))
+        return err->code;
+    return is_allowed ? 0
+                      : err_set(err, ERR_INVALID_AUTHORIZATION_SPECIFICATION,
+                                "Peer authentication failed for user \"%.63s\"", login->role);
 }
 
 static bool has_same_name(struct task *task, const struct sql_node *node, const struct login *login)
@@ -145,90 +284,152 @@ static void set_method(struct task *task, const struct sql_node *node, struct lo
     struct login_facts *f = login->facts;
     f->method = rule_method_name(method);
     snprintf(f->identity, sizeof f->identity, "%s",
-             method == RULE_SCRAM  ? login->role
-             : method == RULE_CERT ? f->tls.peer_dn
-                                   : "");
+             method == RULE_SCRAM || method == RULE_PASSWORD ? login->role
+             : method == RULE_CERT                           ? f->tls.peer_dn
+                                                             : "");
     if (method == RULE_PEER && f->peer.has_user)
         node->login->local->user_name(task, f->peer.user, f->identity, sizeof f->identity);
 }
 
-static int apply_rule(struct task *task, struct sql_node *node, const struct rule *rule,
-                      bool has_password, struct login *login, struct err *err)
+static int apply_rule(struct task *task, struct sql_node *node, const struct policy *policy,
+                      struct login *login, struct err *err)
 {
     struct login_facts *f = login->facts;
-    enum rule_method method = rule->method;
+    enum rule_method method = login->rule->method;
+    bool has_password = find_verifier(node, policy->view, login);
     if (method == RULE_PEER_OR_SCRAM) {
         bool is_known =
             f->is_local ? has_same_name(task, node, login) : f->peer.is_own_user && !has_password;
         method = is_known ? RULE_PEER : RULE_SCRAM;
     }
     set_method(task, node, login, method);
-    login->wants_password = method == RULE_SCRAM;
-    if (rule->method == RULE_PEER && !f->peer.is_own_user && !has_same_name(task, node, login))
-        return err_set(err, ERR_INVALID_AUTHORIZATION_SPECIFICATION,
-                       "Peer authentication failed for user \"%.63s\"", login->role);
-    return check_certificate(login, rule->cert, err);
+    f->is_mapped = login->rule->options[RULE_OPTION_map] != NULL;
+    bool is_in_clear = method == RULE_PASSWORD || rule_is_central(login->rule);
+    login->wants_password = method == RULE_SCRAM || is_in_clear;
+    if (is_in_clear && !f->has_tls && !f->is_local && !f->peer.is_here) {
+        refuse_client(login, "the authentication method requires SSL", err);
+        return err_hint(err, "Connect with sslmode=verify-full.");
+    }
+    if (login->rule->method == RULE_PEER && check_peer(task, policy, login, err))
+        return err->code;
+    return check_certificate(task, policy, login, err);
 }
 
-static int authenticate(struct task *task, struct sql_node *node, const struct catalog_view *view,
-                        const char *rules, struct login *login, struct err *err)
+static int authenticate(struct task *task, struct sql_node *node, const struct policy *policy,
+                        struct login *login, struct err *err)
 {
-    struct rule rule = {0};
+    arena_init(&login->arena, NULL);
     login->wants_password = false;
+    login->rule = NULL;
+    login->person = login->role;
     if (is_exempt_from_rules(login->facts)) {
         set_method(task, node, login, RULE_PEER);
         return 0;
     }
-    if (cert_serials_have(login_revoked(view->catalog), login->facts->tls.serial))
+    if (cert_serials_have(login_revoked(policy->view->catalog), login->facts->tls.serial))
         return err_set(err, ERR_INVALID_AUTHORIZATION_SPECIFICATION, "certificate %s is revoked",
                        login->facts->tls.serial);
-    bool has_password = find_verifier(node, view, login);
-    int rc = find_rule(view, rules, login, &rule, err);
-    return rc ? rc : apply_rule(task, node, &rule, has_password, login, err);
+    int rc = find_rule(policy, login, err);
+    return rc ? rc : apply_rule(task, node, policy, login, err);
 }
 
 int login_begin(struct task *task, struct sql_node *node, struct login *login, struct err *err)
 {
     uint64_t number;
     struct catalog_view view = {.catalog = node_catalog_get(node->catalog, &number)};
-    int rc = authenticate(task, node, &view, login_rules(view.catalog), login, err);
+    struct policy policy = policy_of(&view);
+    int rc = authenticate(task, node, &policy, login, err);
     catalog_unref(view.catalog);
     return rc;
 }
 
-int login_check_rules(struct session *s, const char *text, struct err *err)
+void login_done(struct login *login)
 {
-    struct arena arena;
-    struct rule *rules;
-    arena_init(&arena, NULL);
-    int rc = hba_parse(text, &arena, &rules, err);
-    arena_done(&arena);
-    if (rc || !s->login)
-        return rc;
-    struct login_facts facts = *s->login;
-    struct login login = {.facts = &facts, .role = s->session_role, .database = s->database};
-    if (!authenticate(s->task, s->node, &s->view, text, &login, err) &&
-        (!login.wants_password || login.verifier.is_real))
-        return 0;
-    err_set(err, ERR_INVALID_PARAMETER_VALUE,
-            "these login rules would lock out the current session");
-    return err_hint(err, "If that is intended, set the rules through a node's Unix socket.");
+    arena_done(&login->arena);
+    login->rule = NULL;
 }
 
-int login_check_restored_rules(struct session *s, const char *text, struct err *err)
+/* ---- checking new rules and maps ---- */
+
+enum prospect { LOCKED_OUT, NEEDS_PASSWORD, ADMITTED };
+
+static bool has_map(const struct user_map *maps, const char *name)
 {
-    int rc = login_check_rules(s, text, err);
-    if (rc || !s->login || strcmp(s->login->method, rule_method_name(RULE_SCRAM)) == 0)
-        return rc;
+    while (maps && strcmp(maps->name, name) != 0)
+        maps = maps->next;
+    return maps != NULL;
+}
+
+/* A directory or a provider cannot be asked without the client. The session's user is therefore
+ * assumed to pass only the method that it has used, and only if the rule's map exists. */
+static bool may_pass_central(const struct session *s, const struct policy *policy,
+                             struct login *login)
+{
+    const char *name = login->rule->options[RULE_OPTION_map];
+    struct user_map *maps;
+    struct err ignored;
+    return strcmp(login->facts->method, s->login->method) == 0 &&
+           (!name ||
+            (!user_map_parse(policy->maps, &login->arena, &maps, &ignored) && has_map(maps, name)));
+}
+
+/* Predicts what the session's client would meet if it logged in again. */
+static enum prospect predict(struct session *s, const struct policy *policy)
+{
     struct login_facts facts = *s->login;
     struct login login = {.facts = &facts, .role = s->session_role, .database = s->database};
-    /* A restored password can be needed under the present rules too. */
-    if (authenticate(s->task, s->node, &s->view, login_rules(s->view.catalog), &login, err) ||
-        login.wants_password)
-        return 0;
-    rc = authenticate(s->task, s->node, &s->view, text, &login, err);
-    if (rc || !login.wants_password)
+    struct err ignored;
+    enum prospect prospect = ADMITTED;
+    if (authenticate(s->task, s->node, policy, &login, &ignored))
+        prospect = LOCKED_OUT;
+    else if (login.wants_password)
+        prospect = (rule_is_central(login.rule) ? may_pass_central(s, policy, &login)
+                                                : login.verifier.is_real)
+                       ? NEEDS_PASSWORD
+                       : LOCKED_OUT;
+    login_done(&login);
+    return prospect;
+}
+
+static int check_syntax(struct session *s, const struct policy *policy, struct err *err)
+{
+    struct arena arena;
+    struct rule *rules = NULL;
+    struct user_map *maps = NULL;
+    arena_init(&arena, NULL);
+    int rc = hba_parse(policy->rules, &arena, &rules, err);
+    if (!rc)
+        rc = user_map_parse(policy->maps, &arena, &maps, err);
+    if (!rc)
+        rc = user_map_check(maps, err);
+    if (!rc && (*policy->maps || (rules && rules->has_new_syntax)))
+        rc = kv_level_known(s->task, s->node->kv, CENTRAL_LOGIN_LEVEL,
+                            "use central login or user name maps", err);
+    arena_done(&arena);
+    return rc;
+}
+
+int login_check_rules(struct session *s, const char *rules, const char *maps, struct err *err)
+{
+    struct policy next = {&s->view, rules, maps};
+    int rc = check_syntax(s, &next, err);
+    if (rc || !s->login || predict(s, &next) != LOCKED_OUT)
         return rc;
+    err_set(err, ERR_INVALID_PARAMETER_VALUE, "these login %s would lock out the current session",
+            strcmp(rules, login_rules(s->view.catalog)) == 0 ? "maps" : "rules");
+    return err_hint(err, "If that is intended, set them through a node's Unix socket.");
+}
+
+int login_check_restored_rules(struct session *s, const char *rules, const char *maps,
+                               struct err *err)
+{
+    struct policy present = policy_of(&s->view), next = {&s->view, rules, maps};
+    int rc = login_check_rules(s, rules, maps, err);
+    if (rc || !s->login || strcmp(s->login->method, rule_method_name(RULE_SCRAM)) == 0)
+        return rc;
+    /* A restored password can be needed under the present rules too. */
+    if (predict(s, &present) != ADMITTED || predict(s, &next) == ADMITTED)
+        return 0;
     return err_set(err, ERR_INVALID_PARAMETER_VALUE,
                    "these login rules ask for a password, which the current session has not given");
 }
@@ -237,7 +438,12 @@ int login_check_restored_rules(struct session *s, const char *text, struct err *
 
 static uint64_t key_of(const struct sql_node *node, const struct login *login)
 {
-    return login_throttle_key(node->login->guesses, login->role, login->facts->address);
+    char folded[LOGIN_IDENTITY_BYTES];
+    bool is_ldap = login->rule && login->rule->method == RULE_LDAP;
+    if (is_ldap)
+        ldap_login_fold(login->person, folded, sizeof folded);
+    return login_throttle_key(node->login->guesses, is_ldap ? folded : login->role,
+                              login->facts->address);
 }
 
 static int wait_turn(struct task *task, const struct login *login, mono_ns turn, struct err *err)
@@ -252,6 +458,9 @@ static int wait_turn(struct task *task, const struct login *login, mono_ns turn,
 
 static int refuse_password(const struct login *login, struct err *err)
 {
+    if (login->rule && login->rule->method == RULE_LDAP)
+        return err_set(err, ERR_INVALID_AUTHORIZATION_SPECIFICATION,
+                       "LDAP authentication failed for user \"%.63s\"", login->person);
     return err_set(err, ERR_INVALID_PASSWORD, "password authentication failed for user \"%.63s\"",
                    login->role);
 }
@@ -290,20 +499,78 @@ static void try_verifier(struct task *task, void *arg)
     job->match = scram_verifier_match(&job->verifier, job->password);
 }
 
+struct hashing_call {
+    struct login_node *node;
+    uint64_t key;
+    struct verifier_job job;
+    bool has_room;
+    int rc;
+    struct err *err;
+};
+
+static void hash_in_turn(struct task *task, void *arg)
+{
+    struct hashing_call *call = arg;
+    struct login_node *n = call->node;
+    call->rc = mutex_lock(task, &n->hashing, call->err);
+    if (call->rc)
+        return;
+    call->has_room =
+        login_throttle_peek(n->guesses, call->key, env_mono_ns(task->env)) != TASK_FOREVER;
+    if (call->job.password && call->has_room)
+        job_run(task, try_verifier, &call->job);
+    mutex_unlock(task, &n->hashing);
+}
+
+static int try_stored_password(struct task *task, struct sql_node *node, const struct login *login,
+                               const char *password, struct err *err)
+{
+    struct hashing_call call = {.node = node->login,
+                                .key = key_of(node, login),
+                                .job = {.password = password, .verifier = login->verifier},
+                                .err = err};
+    if (password && strlen(password) > SCRAM_MESSAGE_MAX)
+        call.job.password = NULL;
+    core_call_cancelable(task, node->runtime->cores[0], TASK_TXN, hash_in_turn, &call);
+    if (call.rc)
+        return call.rc;
+    return call.has_room ? login_conclude(task, node, login, call.job.match, err)
+                         : wait_turn(task, login, TASK_FOREVER, err);
+}
+
+/* A directory that fails is no wrong guess. The error still waits for its turn, because it may have
+ * come after the directory accepted the password. */
+static int try_directory(struct task *task, struct sql_node *node, struct login *login,
+                         const char *password, struct err *err)
+{
+    struct guesses *guesses = node->login->guesses;
+    uint64_t key = key_of(node, login);
+    struct login_identity identity;
+    bool is_right;
+    if (login_throttle_peek(guesses, key, env_mono_ns(node->env)) == TASK_FOREVER)
+        return wait_turn(task, login, TASK_FOREVER, err);
+    if (ldap_login_verify(task, node, login, password, &is_right, &identity, err)) {
+        int rc =
+            wait_turn(task, login, login_throttle_peek(guesses, key, env_mono_ns(node->env)), err);
+        return rc ? rc : err->code;
+    }
+    int rc = login_conclude(task, node, login, is_right ? SCRAM_RIGHT : SCRAM_WRONG, err);
+    return rc ? rc : login_accept_identity(task, node, login, &identity, err);
+}
+
 int login_try_password(struct task *task, struct sql_node *node, struct login *login,
                        const char *password, struct err *err)
 {
-    struct login_node *n = node->login;
-    struct verifier_job job = {.password = password, .verifier = login->verifier};
-    uint64_t key = key_of(node, login);
-    if (mutex_lock(task, &n->hashing, err))
-        return err->code;
-    bool has_room = login_throttle_peek(n->guesses, key, env_mono_ns(node->env)) != TASK_FOREVER;
-    if (password && has_room)
-        job_run(task, try_verifier, &job);
-    mutex_unlock(task, &n->hashing);
-    return has_room ? login_conclude(task, node, login, job.match, err)
-                    : wait_turn(task, login, TASK_FOREVER, err);
+    switch (login->rule->method) {
+    case RULE_SCRAM:
+    case RULE_PEER_OR_SCRAM:
+    case RULE_PASSWORD:
+        return try_stored_password(task, node, login, password, err);
+    case RULE_LDAP:
+        return try_directory(task, node, login, password, err);
+    default:
+        return refuse_password(login, err);
+    }
 }
 
 /* Returns true if `text` is empty or is a verifier of the empty password. A verifier with so many

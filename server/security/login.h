@@ -3,6 +3,9 @@
  *     login_begin      finds the matching rule, then rejects, accepts or requires a password
  *     (the caller)     asks for the password in its protocol and checks it against `verifier`
  *     login_conclude   returns the result, after any delay from login throttling
+ *     login_done       frees the rule
+ *
+ * A caller that receives the password itself calls login_try_password instead of login_conclude.
  *
  * Invariants:
  * 1. The operating system user that runs the node can always log in through the Unix socket, and no
@@ -10,6 +13,7 @@
  * 2. A role that does not exist, has no password, or has an expired password is asked for a
  *    password like any other role, and is refused with the same message.
  * 3. The session checks later whether the role may log in and whether the database exists.
+ * 4. A client on another machine is asked for a password or a token in clear only under TLS.
  *
  * A login fails with invalid_authorization_specification (28000) if the rules refuse it, and with
  * invalid_password (28P01) for a wrong password.
@@ -22,6 +26,7 @@
 #include "server/security/auth/join_auth.h"
 #include "server/security/auth/login_throttle.h"
 #include "server/security/auth/scram.h"
+#include "server/security/auth/user_map.h"
 #include "server/session/login_facts.h"
 #include "server/session/session.h"
 
@@ -32,6 +37,7 @@ struct login_node {
     struct credentials *credentials;
     const struct admission *admission; /* Used only on core 0. */
     struct guesses *guesses;
+    struct ldap_client *ldap;
     struct oidc *oidc;
     struct mutex hashing; /* Held on core 0 while a plaintext password is checked. */
     /* Held on core 0 while the certificate authority is changed on all nodes. */
@@ -57,18 +63,14 @@ struct login {
 void login_facts_collect(const struct sql_node *node, const struct sock *sock,
                          struct login_facts *out);
 /* Applies the authentication rules, and sets login->wants_password if a password is required. The
- * caller must have filled in `facts`, `role` and `database`, and the catalog must be loaded. */
+ * caller must have filled in `facts`, `role` and `database`, and the catalog must be loaded.
+ * Under an `ldap` rule with a map, the name PERSON/ROLE is split, and `role` then points to its
+ * second part. */
 MUST_CHECK int login_begin(struct task *task, struct sql_node *node, struct login *login,
                            struct err *err);
 /* Frees what login_begin has allocated, whether it failed or not. */
 void login_done(struct login *login);
 
-/* The person or service that an authentication method has verified. */
-struct login_identity {
-    const char *name;
-    const char *const *groups;
-    uint32_t n_groups;
-};
 /* Records the identity for system_user and the audit log, and checks that it may log in as
  * login->role. The rule's user name map decides, and without a map the names must be equal. Fails
  * with invalid_authorization_specification (28000). */
@@ -78,24 +80,30 @@ MUST_CHECK int login_accept_identity(struct task *task, struct sql_node *node, s
  * the password is right. */
 MUST_CHECK int login_conclude(struct task *task, struct sql_node *node, const struct login *login,
                               enum scram_match match, struct err *err);
-/* Replaces login_conclude when the client has sent a plaintext password. `password` is NULL if the
- * client sent none. Passwords are hashed one at a time, and only if the throttle has room. Must run
- * on core 0. */
-MUST_CHECK int login_try_password(struct task *task, struct sql_node *node,
-                                  struct login *login, const char *password, struct err *err);
+/* Replaces login_conclude when the client has sent a plaintext password, and checks it with the
+ * rule's method. `password` is NULL if the client sent none. Passwords are hashed one at a time,
+ * and only if the throttle has room. Fails with cannot_connect_now (57P03) if no LDAP server
+ * answers. */
+MUST_CHECK int login_try_password(struct task *task, struct sql_node *node, struct login *login,
+                                  const char *password, struct err *err);
 
 /* Returns the text of the current authentication rules. The text stays valid as long as the catalog
  * does. */
 const char *login_rules(const struct catalog *catalog);
+/* Returns the text of the user name maps, which stays valid as long as the catalog does. */
+const char *login_maps(const struct catalog *catalog);
 /* Returns the list of revoked certificate serial numbers (see cert.h). The text stays valid as long
  * as the catalog does. */
 const char *login_revoked(const struct catalog *catalog);
-/* Validates new authentication rules for ALTER SYSTEM. Fails with invalid_parameter_value (22023)
- * if the text is malformed or would lock the current session out. */
-MUST_CHECK int login_check_rules(struct session *s, const char *text, struct err *err);
+/* Validates a new pair of authentication rules and user name maps for ALTER SYSTEM. Fails with
+ * invalid_parameter_value (22023) if a text is malformed or they would lock the current session
+ * out, and like kv_level_known if they need a newer cluster version. */
+MUST_CHECK int login_check_rules(struct session *s, const char *rules, const char *maps,
+                                 struct err *err);
 /* Acts as login_check_rules, but also fails if the rules would newly ask this client for a
  * password. */
-int login_check_restored_rules(struct session *s, const char *text, struct err *err) MUST_CHECK;
+MUST_CHECK int login_check_restored_rules(struct session *s, const char *rules, const char *maps,
+                                          struct err *err);
 /* Applies PASSWORD 'text' to a role that is being built. An empty password removes the verifier,
  * and a text that already is a verifier is stored unchanged. Otherwise the role keeps its salt,
  * because only then can a SCRAM exchange recognize its former passwords. */

@@ -10,6 +10,7 @@
 #include "parser/redact.h"
 #include "planner/catalog/cluster_setting.h"
 #include "planner/catalog/privilege/acl.h"
+#include "server/session/login_facts.h"
 #include "server/session/session_forward.h"
 
 enum { TEXT_BYTES_MAX = 2000, OBJECTS_MAX = 32, LET_PASS_EVERY_US = 1000000 };
@@ -91,6 +92,7 @@ static void put_session(struct buf *line, const struct session *s)
 {
     json_printf(line, ",\"pid\":%u", s->pid);
     put_field(line, "login", role_name(&s->view, s->who.login_role_oid));
+    put_field(line, "system_user", login_facts_person(s->login));
     put_field(line, "role", s->role);
     put_field(line, "database", s->database);
     put_field(line, "address", s->client_address);
@@ -131,6 +133,7 @@ void audit_login(struct sql_node *node, const struct catalog *catalog,
         return;
     begin_line(&line, node, AUDIT_LOGIN);
     put_field(&line, "login", login->role);
+    put_field(&line, "system_user", login->identity);
     put_field(&line, "database", login->database);
     put_field(&line, "address", login->address);
     put_field(&line, "method", login->method);

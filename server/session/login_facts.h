@@ -17,7 +17,15 @@ struct login_facts {
     bool has_tls;
     struct tls_connection_info tls;
     const char *method; /* The authentication method that was used or required. A static string. */
-    char identity[LOGIN_IDENTITY_BYTES]; /* The name that the method verifies, or empty if it verifies none. */
+    char identity
+        [LOGIN_IDENTITY_BYTES]; /* The name that the method verifies, or empty if it verifies none. */
+    bool is_mapped; /* True if `identity` names a person who need not have the role's name. */
 };
+
+/* Returns the person whom the audit log names beside the role, or NULL. `facts` may be NULL. */
+static inline const char *login_facts_person(const struct login_facts *facts)
+{
+    return facts && facts->is_mapped ? facts->identity : NULL;
+}
 
 #endif

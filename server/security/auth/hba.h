@@ -1,11 +1,11 @@
 /* hba.h: parses and matches host-based authentication rules in the format of pg_hba.conf. The rules
  * say which roles may log in from which addresses, and with which method.
  *
- *     local                       DATABASE  ROLE           METHOD  [OPTION]
- *     host | hostssl | hostnossl  DATABASE  ROLE  ADDRESS  METHOD  [OPTION]
+ *     local                       DATABASE  ROLE           METHOD  [NAME=VALUE]...
+ *     host | hostssl | hostnossl  DATABASE  ROLE  ADDRESS  METHOD  [NAME=VALUE]...
  *
- * The first matching line decides, and a connection that matches no line is rejected. Lists are
- * separated by commas, and double quotes remove the special meaning of a keyword. authentication.md
+ * The first matching line decides, and a connection that matches no line is rejected. rule_line.h
+ * describes lists and quotes, rule_option.def lists the options, and authentication.md
  * lists the keywords. The module does no I/O. It resolves no host names and reads no files.
  *
  * Parse errors are reported as INVALID_PARAMETER_VALUE with the line number.
@@ -13,15 +13,12 @@
 #ifndef CAIRN_SERVER_SECURITY_AUTH_HBA_H
 #define CAIRN_SERVER_SECURITY_AUTH_HBA_H
 
-#include "base/arena.h"
-#include "base/err.h"
+#include "server/security/auth/rule_line.h"
 
 #define RULES_DEFAULT                                                                              \
     "local all all peer-or-scram\n"                                                                \
     "host all all samehost peer-or-scram\n"                                                        \
     "hostssl all all all scram-sha-256\n"
-
-enum { RULES_BYTES_MAX = 64 * 1024 };
 
 enum rule_kind { RULE_LOCAL, RULE_HOST, RULE_HOSTSSL, RULE_HOSTNOSSL };
 enum rule_method {
@@ -46,12 +43,6 @@ enum rule_option {
 enum rule_place { RULE_ANYWHERE, RULE_SAME_HOST, RULE_NETWORK };
 enum rule_cert { RULE_CERT_NONE, RULE_CERT_VALID, RULE_CERT_OF_ROLE };
 
-struct rule_word {
-    struct rule_word *next;
-    const char *text;
-    bool is_quoted;
-};
-
 struct rule {
     struct rule *next;
     uint32_t line;
@@ -62,6 +53,7 @@ struct rule {
     enum rule_method method;
     enum rule_cert cert;
     const char *options[RULE_OPTION_COUNT]; /* The values without quotes, or NULL if not given. */
+    bool has_new_syntax; /* In the first rule: true if the text needs CENTRAL_LOGIN_LEVEL. */
 };
 
 struct rule_client {
@@ -80,7 +72,14 @@ struct rule_client {
 MUST_CHECK int hba_parse(const char *text, struct arena *arena, struct rule **out, struct err *err);
 /* Returns the first rule that matches the client, or NULL if no rule matches. */
 const struct rule *hba_match(const struct rule *rules, const struct rule_client *client);
+/* Returns true if the word is `all`, the client's role, or +ROLE for a role that it belongs to. */
+bool hba_matches_role(const struct rule_word *w, const struct rule_client *client);
 
+/* Returns true if a directory or an identity provider vouches for the client. */
+static inline bool rule_is_central(const struct rule *rule)
+{
+    return rule->method == RULE_LDAP || rule->method == RULE_OAUTH || rule->method == RULE_JWT;
+}
 const char *rule_kind_name(enum rule_kind kind);
 const char *rule_method_name(enum rule_method method);
 /* Parses a numeric IPv4 or IPv6 address. Returns false if `text` is not one. */

@@ -100,7 +100,7 @@ check 'without TLS' 28000 "$(try 'user=dumped password=pencil sslmode=disable')"
 check 'an unknown role hears what a known one does' 28P01 "$(try 'user=ghost password=x')"
 check 'pg_hba_file_rules' '2|hostssl|{+staff}|10.0.0.0|255.0.0.0' \
     "$(ask 1 'SELECT line_number, type, user_name, address, netmask FROM pg_hba_file_rules WHERE line_number = 2')"
-has 'a faulty rule' 'line 1: unsupported authentication method "ldap"' "$(echo 'host all all all ldap' | at 1 rules set -)"
+has 'a faulty rule' 'line 1: unsupported authentication method "gss"' "$(echo 'host all all all gss' | at 1 rules set -)"
 has 'rules that lock their maker out' 'would lock out the current session' "$(echo 'host all all all reject' | at 1 rules set -)"
 for method in cert scram-sha-256; do
     has "or ask for what he lacks: $method" 'would lock out the current session' \

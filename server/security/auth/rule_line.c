@@ -1,0 +1,99 @@
+/* rule_line.c: the tokenizer of login rules and user name maps. */
+#include "server/security/auth/rule_line.h"
+
+#include <string.h>
+
+#include "base/buf.h"
+
+enum { SHOWN_BYTES_MAX = 100 };
+#define BLANKS " \t\r"
+
+int rule_line_refuse(const struct rule_line *l, const char *what, const char *word, struct err *err)
+{
+    if (!word)
+        return err_set(err, ERR_INVALID_PARAMETER_VALUE, "invalid %s on line %u: %s", l->noun,
+                       l->number, what);
+    size_t len = strcspn(word, "=");
+    return err_set(err, ERR_INVALID_PARAMETER_VALUE, "invalid %s on line %u: %s \"%.*s\"", l->noun,
+                   l->number, what, (int)(len < SHOWN_BYTES_MAX ? len : SHOWN_BYTES_MAX), word);
+}
+
+/* Skips line continuations and returns the next character. */
+static char peek(struct rule_line *l)
+{
+    while (*l->rest == '\\') {
+        const char *end = l->rest + 1 + (l->rest[1] == '\r');
+        if (*end != '\n')
+            break;
+        l->rest = end + 1;
+        l->lines_read++;
+        l->has_new_syntax = true;
+    }
+    return *l->rest;
+}
+
+/* Returns NULL if the word is empty or its quote is not closed. */
+static struct rule_word *take_word(struct rule_line *l)
+{
+    struct rule_word *word = arena_new(l->arena, struct rule_word);
+    struct buf text = {0};
+    bool is_in_quotes = false, has_closed = false;
+    word->is_quoted = peek(l) == '"';
+    for (char c; (c = peek(l)) && c != '\n' && (is_in_quotes || !strchr(BLANKS ",#", c));) {
+        l->rest++;
+        l->has_new_syntax |= has_closed || (c == '"' && !word->is_quoted);
+        if (c != '"' || (is_in_quotes && peek(l) == '"')) {
+            buf_put_u8(&text, (uint8_t)c);
+            l->rest += c == '"';
+            l->has_new_syntax |= c == '"';
+        } else {
+            has_closed = is_in_quotes;
+            is_in_quotes = !is_in_quotes;
+        }
+    }
+    word->text = arena_strdup(l->arena, buf_text(&text));
+    buf_done(&text);
+    return *word->text && !is_in_quotes ? word : NULL;
+}
+
+static int split_line(struct rule_line *l, struct err *err)
+{
+    /* Where to link the next word after a comma, or NULL if the next word starts a new field. */
+    struct rule_word **next = NULL;
+    l->number = ++l->lines_read;
+    for (char c; (c = peek(l)) && c != '\n' && c != '#';) {
+        if (strchr(BLANKS, c)) {
+            l->rest++;
+            continue;
+        }
+        if (!next && l->n_fields == RULE_FIELDS_MAX)
+            return rule_line_refuse(l, "too many fields", NULL, err);
+        next = next ? next : &l->fields[l->n_fields++];
+        *next = take_word(l);
+        if (!*next)
+            return rule_line_refuse(l, "a field is empty or incorrectly quoted", NULL, err);
+        next = *l->rest == ',' ? &(*next)->next : NULL;
+        l->rest += next != NULL;
+    }
+    l->rest += strcspn(l->rest, "\n");
+    l->rest += *l->rest == '\n';
+    return 0;
+}
+
+int rule_line_next(struct rule_line *l, struct err *err)
+{
+    if (!l->lines_read && strlen(l->rest) > RULES_BYTES_MAX)
+        return err_set(err, ERR_INVALID_PARAMETER_VALUE, "%ss are longer than %d bytes", l->noun,
+                       RULES_BYTES_MAX);
+    l->n_fields = l->at = 0;
+    while (*l->rest && !l->n_fields)
+        if (split_line(l, err))
+            return err->code;
+    return 0;
+}
+
+const char *rule_line_take(struct rule_line *l)
+{
+    const struct rule_word *word = l->at < l->n_fields ? l->fields[l->at++] : NULL;
+    return word && !word->next ? word->text : "";
+}

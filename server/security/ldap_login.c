@@ -1,0 +1,64 @@
+/* ldap_login.c: tries the servers of an `ldap` rule, and logs why they refuse or fail. */
+#include "server/security/ldap_login.h"
+
+#include <ctype.h>
+
+#include "base/runtime/log.h"
+#include "server/security/auth/ldap_rule.h"
+
+static int ask_servers(struct task *task, struct sql_node *node, struct login *login,
+                       const struct ldap_rule *rule, const struct ldap_request *request,
+                       struct ldap_reply *out, struct err *err)
+{
+    for (uint32_t i = 0; i < rule->n_servers; i++) {
+        const struct ldap_address *server = &rule->servers[i];
+        struct err reason;
+        if (!ldap_client_check(task, node->login->ldap, server, request, &login->arena, out,
+                               &reason))
+            return 0;
+        if (task_check(task, err))
+            return err->code;
+        log_event(node->log, LOG_WARN, "ldap_failed", LOG_TEXT("server", server->host),
+                  LOG_U64("port", server->port), LOG_U64("line", login->rule->line),
+                  LOG_TEXT("reason", reason.message));
+    }
+    err_set(err, ERR_CANNOT_CONNECT_NOW, "could not check the login with the LDAP directory");
+    return err_hint(err, "The event ldap_failed in the server log gives the reason.");
+}
+
+int ldap_login_verify(struct task *task, struct sql_node *node, struct login *login,
+                      const char *password, bool *is_right, struct login_identity *identity,
+                      struct err *err)
+{
+    struct ldap_rule rule;
+    struct ldap_request request;
+    struct ldap_reply reply = {.refusal = "invalid character in user name"};
+    if (bug_if(ldap_rule_read(login->rule, &login->arena, &rule) != NULL, err))
+        return err->code;
+    if (ldap_rule_request(&rule, login->person, &login->arena, &request)) {
+        request.password = password;
+        if (ask_servers(task, node, login, &rule, &request, &reply, err))
+            return err->code;
+    }
+    if (reply.refusal)
+        log_event(node->log, LOG_INFO, "ldap_refused",
+                  LOG_TEXT("user", arena_printf(&login->arena, "%.255s", login->person)),
+                  LOG_U64("line", login->rule->line), LOG_TEXT("reason", reply.refusal));
+    *is_right = !reply.refusal;
+    *identity = (struct login_identity){login->person, reply.groups, reply.n_groups, reply.dn};
+    return 0;
+}
+
+void ldap_login_fold(const char *name, char *out, size_t size)
+{
+    size_t len = 0;
+    for (const unsigned char *at = (const unsigned char *)name; *at && len + 1 < size; at++) {
+        if (!isascii(*at)) {
+            len = 0;
+            break;
+        }
+        if (*at != ' ')
+            out[len++] = (char)tolower(*at);
+    }
+    out[len] = 0;
+}
