@@ -180,8 +180,8 @@ static void run_transfer(struct task *task, void *arg)
     const struct web_request *request = transfer->request;
     struct library curl;
     char reason[CURL_ERROR_SIZE] = "";
-    CURLcode code = load_library(&curl, &transfer->err) ? CURLE_OK
-                                                        : perform(&curl, transfer, reason);
+    CURLcode code =
+        load_library(&curl, &transfer->err) ? CURLE_OK : perform(&curl, transfer, reason);
     if (transfer->is_too_large)
         err_set(&transfer->err, ERR_CONNECTION_FAILURE,
                 "the answer of %.200s is larger than %zu bytes", request->url,

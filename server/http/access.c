@@ -18,6 +18,8 @@
 #include "server/security/login.h"
 #include "server/session/audit.h"
 
+#define STARTING "the node is starting and has not loaded the roles yet"
+
 /* Returns what follows `scheme` in the Authorization header, or NULL for another scheme. */
 static const char *find_credentials(const struct http_request *r, const char *scheme)
 {
@@ -33,18 +35,31 @@ const char *access_token(const struct http_request *r)
     return find_credentials(r, "Bearer");
 }
 
-static void decode_basic(const char *coded, struct http_client *out)
+static void decode_basic(const char *coded, struct buf *decoded, struct http_client *out)
 {
-    size_t len = 0;
-    if (!scram_decode(coded, strlen(coded), (uint8_t *)out->basic, sizeof out->basic - 1, &len))
+    size_t len = 0, coded_len = strlen(coded);
+    buf_reserve(decoded, coded_len + 1);
+    if (!scram_decode(coded, coded_len, decoded->data, coded_len, &len))
         return;
-    out->basic[len] = 0;
-    char *colon = strchr(out->basic, ':');
+    char *text = (char *)decoded->data;
+    text[len] = 0;
+    char *colon = strchr(text, ':');
     if (!colon)
         return;
     *colon = 0;
-    out->role = out->basic;
+    out->role = text;
     out->password = colon + 1;
+}
+
+/* A provider's token takes the place of the password. */
+static void take_signed_token(const struct http_request *r, const char *token,
+                              struct http_client *out)
+{
+    out->password = token;
+    if (!*r->head.role && atomic_load(&r->node->accepting))
+        token_login_guess_role(r->node, token, out->token_user, sizeof out->token_user);
+    if (*r->head.role || *out->token_user)
+        out->role = *r->head.role ? r->head.role : out->token_user;
 }
 
 void access_identify(const struct http_request *r, struct http_client *out)
@@ -57,7 +72,9 @@ void access_identify(const struct http_request *r, struct http_client *out)
         out->facts.peer.has_user = out->facts.peer.is_own_user = false;
     out->role = r->node->login || *r->head.authorization ? out->facts.tls.peer_name : "cairn";
     if (basic)
-        decode_basic(basic, out);
+        decode_basic(basic, &r->conn->basic, out);
+    if (token && r->node->login && jwt_has_form(token))
+        take_signed_token(r, token, out);
     out->has_token =
         token && bearer_token_find(&r->conn->http->tokens, r->node->env, token, &out->grant);
     if (out->has_token) {
@@ -128,7 +145,8 @@ void access_grant(struct sql_node *node, struct http_client *client, const struc
     *grant = (struct bearer_grant){.role_oid = find_role_oid(node, client->role),
                                    .has_password = login->wants_password && !is_central,
                                    .password_changes = login->password_changes,
-                                   .policy = login->policy};
+                                   .policy = login->policy,
+                                   .life_s = login->life_s};
     snprintf(grant->role, sizeof grant->role, "%.63s", client->role);
     snprintf(grant->database, sizeof grant->database, "%.63s", client->database);
     snprintf(grant->identity, sizeof grant->identity, "%s",
@@ -170,13 +188,17 @@ bool access_authenticate(struct task *task, const struct http_request *r,
     struct err err;
     if (r->node->login && !client->facts.has_tls && !client->facts.peer.is_here) {
         http_refuse(a, 426, "this node runs in secure mode: use https");
+    } else if (client->password && !atomic_load(&r->node->accepting)) {
+        http_refuse(a, 503, STARTING);
+    } else if (!*client->role && client->password && access_token(r)) {
+        http_refuse(a, 401, "the token is not signed, or no login rule finds a user name in it");
     } else if (!*client->role && access_token(r)) {
         http_refuse(a, 401, "the token has expired or is unknown to this node: log in again");
     } else if (!*client->role) {
         http_refuse(a, 401, "%sauthenticate with a role and its password",
                     r->node->login ? "this node runs in secure mode: " : "");
     } else if (!atomic_load(&r->node->accepting)) {
-        http_refuse(a, 503, "the node is starting and has not loaded the roles yet");
+        http_refuse(a, 503, STARTING);
     } else if (log_in(task, r->node, client, &err)) {
         access_audit_login(r, client, &err);
         metric_add(task->core->metrics, METRIC_logins_refused, 1);

@@ -100,7 +100,7 @@ static void log_in(struct task *task, const struct http_request *r, const struct
     buf_reset(&a->body);
     json_printf(&a->body, "{\"token\":\"%s\",\"user\":\"%s\"",
                 bearer_token_issue(&r->conn->http->tokens, task->env, &client.grant), client.role);
-    json_printf(&a->body, ",\"expires_in\":%d}\n", BEARER_TOKEN_LIFE_S);
+    json_printf(&a->body, ",\"expires_in\":%u}\n", bearer_token_life_s(&client.grant));
 }
 
 void api_login(struct task *task, const struct http_request *r, struct http_answer *a)

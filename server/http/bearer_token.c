@@ -51,7 +51,7 @@ const char *bearer_token_issue(struct bearer_tokens *tokens, struct env *env,
     make_room(tokens, grant->role_oid, now_ns);
     struct bearer_token *token = mem_zalloc(1, sizeof *token);
     token->grant = *grant;
-    token->expires_ns = now_ns + BEARER_TOKEN_LIFE_S * UINT64_C(1000000000);
+    token->expires_ns = now_ns + bearer_token_life_s(grant) * UINT64_C(1000000000);
     env_random(env, random, sizeof random);
     for (size_t i = 0; i < sizeof random; i++)
         snprintf(token->text + 2 * i, 3, "%02x", random[i]);

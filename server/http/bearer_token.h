@@ -22,11 +22,18 @@ struct bearer_grant {
     /* The person for whom a directory or a provider has vouched, or "", and login.policy then. */
     char identity[LOGIN_IDENTITY_BYTES];
     uint64_t policy;
+    uint64_t life_s; /* A shorter life than BEARER_TOKEN_LIFE_S, or 0. */
 };
 
 struct bearer_tokens {
     struct list list; /* The most recently used token is first. */
 };
+
+static inline uint32_t bearer_token_life_s(const struct bearer_grant *grant)
+{
+    bool is_shorter = grant->life_s && grant->life_s < BEARER_TOKEN_LIFE_S;
+    return is_shorter ? (uint32_t)grant->life_s : BEARER_TOKEN_LIFE_S;
+}
 
 void bearer_tokens_init(struct bearer_tokens *tokens);
 void bearer_tokens_done(struct bearer_tokens *tokens);

@@ -129,6 +129,7 @@ static bool serve_request(struct task *task, struct http_conn *conn, size_t head
         route_request(task, &r, &a);
     conn->http->large_body_bytes -= r.charged_bytes;
     buf_done(&r.body);
+    buf_done(&conn->basic);
     bool is_read = !error.status && r.decoder.state == HTTP_BODY_DONE;
     conn->is_closing |= !is_read;
     conn->is_busy &= a.is_streaming || conn->is_closing;

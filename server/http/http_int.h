@@ -36,7 +36,8 @@ struct http_conn {
     struct sock *sock;
     struct task *task;
     struct core_timer write_timer;
-    struct buf in; /* Bytes that have been received but not parsed. */
+    struct buf in;    /* Bytes that have been received but not parsed. */
+    struct buf basic; /* The decoded Basic credentials of the current request. */
     bool has_received;
     bool is_busy;    /* It serves an accepted request, so it is not closed to make room. */
     bool is_closing; /* It takes no further request. */
@@ -119,7 +120,7 @@ struct http_client {
     const char *database;
     bool has_token;
     struct bearer_grant grant; /* What the client has proved, now or when it got its token. */
-    char basic[64 + SCRAM_MESSAGE_MAX]; /* The decoded Basic credentials. */
+    char token_user[64];       /* The name that a signed bearer token claims. */
 };
 /* Returns the bearer token of the request, or NULL. */
 const char *access_token(const struct http_request *r);

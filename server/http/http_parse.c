@@ -161,6 +161,7 @@ struct http_error http_head_parse(char *text, size_t size, struct http_head *out
     const char *length = absent, *codings = absent, *expect = absent;
     const struct field fields[] = {{"Host", &out->host},
                                    {"Authorization", &out->authorization},
+                                   {"X-Cairn-Role", &out->role},
                                    {"Content-Type", &out->content_type},
                                    {"Content-Encoding", &out->content_encoding},
                                    {"Content-Length", &length},

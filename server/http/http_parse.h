@@ -21,6 +21,7 @@ struct http_head {
     const char *method, *path, *query;
     const char *host, *authorization, *content_type, *content_encoding, *origin, *fetch_site;
     const char *accept_encoding, *accept_language, *user_agent, *if_none_match;
+    const char *role; /* The X-Cairn-Role header. */
     uint64_t content_length;
     bool is_http_1_0, is_chunked;
     bool wants_continue, wants_close, wants_keep_alive;

@@ -10,6 +10,8 @@
 #include "server/monitor/history/monitor_history.h"
 #include "server/pgwire/pgwire_int.h"
 #include "server/pgwire/startup_options.h"
+#include "server/security/auth/oauth_bearer.h"
+#include "server/security/auth/oidc.h"
 #include "server/security/login.h"
 #include "server/session/activity.h"
 #include "server/session/audit.h"
@@ -125,33 +127,45 @@ static int read_response(struct task *task, struct pg_conn *c, uint32_t bytes_ma
     return 0;
 }
 
-/* Offers the SASL mechanisms and processes the client's first SCRAM message. If the client's
+struct sasl_start {
+    char mechanism[sizeof SCRAM_PLUS + 1];
+    struct buf_reader message;
+};
+
+/* Offers SASL mechanisms, and reads the client's choice and its first message. If the client's
  * initial response has no data, the server sends an empty challenge and reads the message
  * separately. */
+static int begin_sasl(struct task *task, struct pg_conn *c, const struct buf *offer,
+                      uint32_t bytes_max, struct sasl_start *out, bool *over, struct err *err)
+{
+    struct buf_reader *r = &out->message;
+    send_auth(c, AUTH_SASL, offer);
+    int rc = read_response(task, c, bytes_max, r, over, err);
+    if (rc || *over)
+        return rc;
+    strncat(out->mechanism, take_text(r), sizeof out->mechanism - 1);
+    uint32_t len = buf_take_be32(r);
+    if (r->bad || buf_reader_left(r) != (len == UINT32_MAX ? 0 : len))
+        return err_set(err, ERR_PROTOCOL_VIOLATION, "invalid message format");
+    if (len != UINT32_MAX)
+        return 0;
+    send_auth(c, AUTH_SASL_CONTINUE, NULL);
+    return read_response(task, c, bytes_max, r, over, err);
+}
+
 static int begin_scram(struct task *task, struct pg_conn *c, struct scram *scram, struct buf *say,
                        bool *over, struct err *err)
 {
-    struct buf_reader r = {0};
-    char mechanism[sizeof SCRAM_PLUS + 1] = "";
+    struct sasl_start start = {0};
     if (scram->binding_len)
         buf_put(say, SCRAM_PLUS, sizeof SCRAM_PLUS);
     buf_put(say, SCRAM_PLAIN "\0", sizeof SCRAM_PLAIN + 1);
-    send_auth(c, AUTH_SASL, say);
+    int rc = begin_sasl(task, c, say, 2 * SCRAM_MESSAGE_MAX, &start, over, err);
     buf_reset(say);
-    int rc = read_response(task, c, 2 * SCRAM_MESSAGE_MAX, &r, over, err);
     if (rc || *over)
         return rc;
-    strncat(mechanism, take_text(&r), sizeof mechanism - 1);
-    uint32_t len = buf_take_be32(&r);
-    if (r.bad || buf_reader_left(&r) != (len == UINT32_MAX ? 0 : len))
-        return err_set(err, ERR_PROTOCOL_VIOLATION, "invalid message format");
-    if (len == UINT32_MAX) {
-        send_auth(c, AUTH_SASL_CONTINUE, NULL);
-        rc = read_response(task, c, 2 * SCRAM_MESSAGE_MAX, &r, over, err);
-    }
-    return rc || *over
-               ? rc
-               : scram_first(scram, mechanism, (const char *)r.at, buf_reader_left(&r), say, err);
+    return scram_first(scram, start.mechanism, (const char *)start.message.at,
+                       buf_reader_left(&start.message), say, err);
 }
 
 static int ask_scram(struct task *task, struct pg_conn *c, const struct login *login, bool *over,
@@ -198,6 +212,58 @@ static int ask_cleartext(struct task *task, struct pg_conn *c, struct login *log
     return rc;
 }
 
+/* Tells the client where to obtain a token. RFC 7628 makes the client acknowledge this challenge
+ * before the server ends the exchange. */
+static int send_oauth_challenge(struct task *task, struct pg_conn *c, struct login *login,
+                                bool *over, struct err *err)
+{
+    const char *const *options = login->rule->options;
+    struct buf challenge = {0};
+    struct buf_reader r = {0};
+    oauth_bearer_put_challenge(oidc_discovery_url(options[RULE_OPTION_issuer], &login->arena),
+                               options[RULE_OPTION_scope], &challenge);
+    send_auth(c, AUTH_SASL_CONTINUE, &challenge);
+    buf_done(&challenge);
+    int rc = read_response(task, c, CLEARTEXT_BYTES_MAX, &r, over, err);
+    if (rc || *over || (buf_reader_left(&r) == 1 && *r.at == OAUTH_BEARER_SEPARATOR))
+        return rc;
+    err_set(err, ERR_PROTOCOL_VIOLATION, "malformed OAUTHBEARER message");
+    return err_detail(err, "Client did not send a kvsep response.");
+}
+
+static int ask_oauth(struct task *task, struct pg_conn *c, struct login *login, bool *over,
+                     struct err *err)
+{
+    struct sasl_start start = {0};
+    struct buf offer = {0};
+    const char *token = NULL;
+    buf_put(&offer, OAUTH_BEARER_MECHANISM "\0", sizeof OAUTH_BEARER_MECHANISM + 1);
+    int rc = begin_sasl(task, c, &offer, CLEARTEXT_BYTES_MAX, &start, over, err);
+    buf_done(&offer);
+    if (rc || *over)
+        return rc;
+    if (strcmp(start.mechanism, OAUTH_BEARER_MECHANISM) != 0)
+        return err_set(err, ERR_PROTOCOL_VIOLATION,
+                       "client selected an invalid SASL authentication mechanism");
+    if (oauth_bearer_parse(start.message.at, buf_reader_left(&start.message), &login->arena, &token,
+                           err))
+        return err->code;
+    rc = token ? token_login_verify(task, c->node, login, token, err)
+               : ERR_INVALID_AUTHORIZATION_SPECIFICATION;
+    if (rc != ERR_INVALID_AUTHORIZATION_SPECIFICATION)
+        return rc;
+    if (send_oauth_challenge(task, c, login, over, err))
+        return err->code;
+    rc = token_login_refuse(login, err);
+    if (token)
+        return rc;
+    /* Discovery precedes every login, so it is neither counted nor audited as a refusal. */
+    if (!*over)
+        message_error(c, err, "FATAL");
+    *over = true;
+    return 0;
+}
+
 static int ask_password(struct task *task, struct pg_conn *c, struct login *login, bool *over,
                         struct err *err)
 {
@@ -205,6 +271,8 @@ static int ask_password(struct task *task, struct pg_conn *c, struct login *logi
     case RULE_SCRAM:
     case RULE_PEER_OR_SCRAM:
         return ask_scram(task, c, login, over, err);
+    case RULE_OAUTH:
+        return ask_oauth(task, c, login, over, err);
     default:
         return ask_cleartext(task, c, login, over, err);
     }

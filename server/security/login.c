@@ -568,6 +568,9 @@ int login_try_password(struct task *task, struct sql_node *node, struct login *l
         return try_stored_password(task, node, login, password, err);
     case RULE_LDAP:
         return try_directory(task, node, login, password, err);
+    case RULE_OAUTH:
+    case RULE_JWT:
+        return token_login_verify(task, node, login, password, err);
     default:
         return refuse_password(login, err);
     }

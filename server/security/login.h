@@ -24,6 +24,7 @@
 #include "base/runtime/sync.h"
 #include "server/security/auth/hba.h"
 #include "server/security/auth/join_auth.h"
+#include "server/security/auth/jwt.h"
 #include "server/security/auth/login_throttle.h"
 #include "server/security/auth/scram.h"
 #include "server/security/auth/user_map.h"
@@ -54,6 +55,7 @@ struct login {
     /* A hash of the rule's method and options and of the user name maps. What a directory or a
      * provider has proved stays valid only under the same policy. */
     uint64_t policy;
+    uint64_t life_s;    /* How long the accepted token stays valid, or 0 for other methods. */
     struct arena arena; /* It lasts until login_done. */
     struct scram_verifier verifier;
     uint64_t password_changes; /* See struct cat_role. */
@@ -109,6 +111,28 @@ MUST_CHECK int login_check_restored_rules(struct session *s, const char *rules, 
  * because only then can a SCRAM exchange recognize its former passwords. */
 MUST_CHECK int login_set_password(struct task *task, struct session *s, struct cat_object *role,
                                   const char *text, struct err *err);
+
+/* ---- signed tokens ---- */
+
+/* token_login.c: the methods oauth and jwt. */
+
+/* Verifies an access token under login->rule, and accepts its identity. It logs the reason for a
+ * refusal, and fails like token_login_refuse. If the provider's keys cannot be obtained, it fails
+ * with cannot_connect_now (57P03). `token` may be NULL. */
+MUST_CHECK int token_login_verify(struct task *task, struct sql_node *node, struct login *login,
+                                  const char *token, struct err *err);
+/* Sets the error that a client gets for every refused token, and returns its code. */
+int token_login_refuse(const struct login *login, struct err *err);
+/* Reads the user and the groups that the rule selects from verified claims. */
+MUST_CHECK int token_login_identity(const struct rule *rule, struct jsonb claims,
+                                    struct arena *arena, struct login_identity *out,
+                                    struct err *err);
+/* Acts as login_accept_identity for verified claims, and obeys delegate_ident_mapping. */
+MUST_CHECK int token_login_accept(struct task *task, struct sql_node *node, struct login *login,
+                                  struct jsonb claims, struct err *err);
+/* Writes the user name of an unverified token, as the first rule for its issuer would read it, or
+ * an empty string. It serves as the role of a client that has named none. */
+void token_login_guess_role(struct sql_node *node, const char *token, char *out, size_t size);
 
 /* ---- connection limits ---- */
 

@@ -16,8 +16,8 @@
 #include "types/type/jsonb.h"
 
 enum {
-    JWT_BYTES_MAX = 65535,  /* This is PostgreSQL's limit for an authentication message. */
-    JWT_CLOCK_SKEW_S = 30,  /* The issuer's clock may differ from the node's by this much. */
+    JWT_BYTES_MAX = 65535, /* This is PostgreSQL's limit for an authentication message. */
+    JWT_CLOCK_SKEW_S = 30, /* The issuer's clock may differ from the node's by this much. */
 };
 
 struct jwt {

@@ -63,13 +63,9 @@ static const char *trim_slash(const char *url, struct arena *arena)
     return arena_strndup(arena, url, len - (len && url[len - 1] == '/'));
 }
 
-int oidc_check_issuer(const char *url, struct err *err)
+bool oidc_is_valid_issuer(const char *url)
 {
-    if (web_url_classify(url) != WEB_URL_REFUSED && !strchr(url, '?'))
-        return 0;
-    err_set(err, ERR_INVALID_PARAMETER_VALUE, "invalid issuer \"%.200s\"", url);
-    return err_hint(err, "An issuer is an HTTPS URL without a user name, query or fragment. Plain "
-                         "HTTP is allowed only for a loopback address.");
+    return web_url_classify(url) != WEB_URL_REFUSED && !strchr(url, '?');
 }
 
 const char *oidc_discovery_url(const char *issuer_url, struct arena *arena)

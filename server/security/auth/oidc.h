@@ -37,8 +37,8 @@ struct oidc_issuer {
 struct oidc *oidc_create(struct task *task, struct oidc_times times);
 void oidc_destroy(struct task *task, struct oidc *oidc);
 
-/* Checks the form of a configured issuer. Fails with invalid_parameter_value (22023). */
-MUST_CHECK int oidc_check_issuer(const char *url, struct err *err);
+/* Returns true if a configured issuer is a URL that the node may fetch. */
+bool oidc_is_valid_issuer(const char *url);
 /* Returns the URL of the issuer's discovery document. */
 const char *oidc_discovery_url(const char *issuer_url, struct arena *arena);
 /* Returns true if `identifier` names the configured issuer, apart from a final slash. */

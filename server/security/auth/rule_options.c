@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "server/security/auth/ldap_rule.h"
+#include "server/security/auth/token_rule.h"
 
 #define FOR(method) (1U << RULE_##method)
 #define FOR_TOKENS (FOR(OAUTH) | FOR(JWT))
@@ -70,6 +71,8 @@ static int check_options(const struct rule_line *l, struct rule *rule, struct er
         return rule_line_refuse(l, "no value is given for the option", "map", err);
     struct ldap_rule ldap;
     const char *problem = rule->method == RULE_LDAP ? ldap_rule_read(rule, l->arena, &ldap) : NULL;
+    if (token_rule_applies(rule))
+        problem = token_rule_check(rule);
     return problem ? rule_line_refuse(l, problem, NULL, err) : check_certificate(l, rule, err);
 }
 
