@@ -19,6 +19,7 @@ static const char ALPHABET[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuv
 
 /* The upper limits bound the time that an unauthenticated client can cost. */
 enum { RSA_BITS_MIN = 2048, RSA_BITS_MAX = 8192, EXPONENT_BYTES_MAX = 8, KEYS_TRIED_MAX = 4 };
+enum { NESTING_MAX = 32, EXPONENT_CHARACTERS_MAX = 3 };
 enum { COORDINATE_BYTES_MAX = 66 };
 
 enum family { FAMILY_PKCS1, FAMILY_PSS, FAMILY_ECDSA, FAMILY_EDDSA };
@@ -50,11 +51,35 @@ struct octets {
 
 /* ---- JSON ---- */
 
+static bool has_long_exponent(const struct json_reader *reader)
+{
+    size_t len = (size_t)(reader->token_end - reader->token);
+    const uint8_t *mark = memchr(reader->token, 'e', len);
+    mark = mark ? mark : memchr(reader->token, 'E', len);
+    return mark && reader->token_end - mark > 1 + EXPONENT_CHARACTERS_MAX;
+}
+
+/* Deep nesting and large exponents would make a short text expensive to convert. */
+static bool is_plain_json(const void *text, size_t len)
+{
+    struct json_reader reader;
+    struct err ignored;
+    bool is_plain;
+    json_open(&reader, text, len, false);
+    do
+        is_plain = !json_next(&reader, &ignored) && json_depth(&reader) <= NESTING_MAX &&
+                   (reader.event != JSON_NUMBER || !has_long_exponent(&reader));
+    while (is_plain && reader.event != JSON_DONE);
+    json_close(&reader);
+    return is_plain;
+}
+
 bool jwt_parse_object(const void *text, size_t len, struct arena *arena, struct jsonb *out)
 {
     struct err ignored; /* Its message would quote the text. */
     struct datum value;
-    if (!len || text_check(text, len, &ignored) || jsonb_in(text, len, arena, &value, &ignored))
+    if (!len || text_check(text, len, &ignored) || !is_plain_json(text, len) ||
+        jsonb_in(text, len, arena, &value, &ignored))
         return false;
     /* A short value is stored inside the datum. */
     out->len = value.u.bytes.len;

@@ -5,7 +5,7 @@
  *
  * Invariants:
  * 1. At most one fetch runs for an issuer, and all logins that need its result wait for it. Every
- *    request has its own thread and a time limit, so a provider that hangs delays only those logins.
+ *    request has its own thread and a time limit, so a hanging provider delays only those logins.
  * 2. Documents older than `fresh_ms` are used while they are fetched again in the background.
  *    Documents older than `usable_ms` are not used.
  * 3. A token with an unknown key causes a fetch. After such a fetch, and after a failed one, there

@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* These declarations mirror libpq-fe.h of version 18. The system's header may be older. */
+/* These declarations mirror those of libpq 18. The system's header may be older. */
 enum { PQAUTHDATA_OAUTH_BEARER_TOKEN = 1 };
 struct bearer_request {
     const char *openid_configuration, *scope;

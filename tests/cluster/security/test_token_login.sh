@@ -17,7 +17,7 @@ PROVIDER="issuer=$ISSUER audience=cairn ca_file=$DIR/oidc.crt"
 
 rules() { printf '%s\n' 'host all cairn samehost peer' "$@" | at 1 rules set -; }
 reason() { grep -a event=token_refused "$DIR/n1.log" | tail -n 1; }
-last_error() { sed 's/.*FATAL: *//' | head -n 1; }
+last_error() { grep -v -e '^HINT' -e 'retrying connection with new bearer token$' | sed 's/.*FATAL: *//'; }
 with_password() { PGPASSWORD=$2 sql -w "$TARGET user=$1" -c "$WHO" 2>&1 | last_error; }
 with_oauth() { # ROLE COMMAND
     OAUTH_COMMAND=$2 LD_PRELOAD=$(realpath "$BUILD/tests/cluster/oauth_hook.so") $PSQL18 -XAtw \
