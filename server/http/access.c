@@ -182,13 +182,22 @@ static bool has_valid_token(struct task *task, struct sql_node *node,
     return client->has_token && !log_in(task, node, &at_login, &ignored);
 }
 
+bool access_check_encryption(const struct http_request *r, const struct http_client *client,
+                             struct http_answer *a)
+{
+    if (!r->node->login || client->facts.has_tls || client->facts.peer.is_here)
+        return true;
+    http_refuse(a, 426, "this node runs in secure mode: use https");
+    return false;
+}
+
 bool access_authenticate(struct task *task, const struct http_request *r,
                          struct http_client *client, struct http_answer *a)
 {
     struct err err;
-    if (r->node->login && !client->facts.has_tls && !client->facts.peer.is_here) {
-        http_refuse(a, 426, "this node runs in secure mode: use https");
-    } else if (client->password && !atomic_load(&r->node->accepting)) {
+    if (!access_check_encryption(r, client, a))
+        return false;
+    if (client->password && !atomic_load(&r->node->accepting)) {
         http_refuse(a, 503, STARTING);
     } else if (!*client->role && client->password && access_token(r)) {
         http_refuse(a, 401, "the token is not signed, or no login rule finds a user name in it");

@@ -12,6 +12,7 @@
 #include "base/runtime/compute.h"
 #include "server/http/api_body.h"
 #include "server/http/http_int.h"
+#include "server/security/console_login.h"
 #include "storage/tablet/store.h"
 
 /* Counts the request against its client address, which may use one second's allowance at once. */
@@ -61,8 +62,8 @@ bool api_admit(const struct http_request *r, struct http_answer *a)
     return false;
 }
 
-static bool parse_body(struct task *task, const struct http_request *r, enum api_body_kind kind,
-                       struct arena *arena, struct api_body *out, struct http_answer *a)
+bool api_parse_body(struct task *task, const struct http_request *r, enum api_body_kind kind,
+                    struct arena *arena, struct api_body *out, struct http_answer *a)
 {
     struct err err;
     bool computes = compute_open(task);
@@ -78,11 +79,29 @@ static bool parse_body(struct task *task, const struct http_request *r, enum api
 void api_session(struct task *task, const struct http_request *r, struct http_answer *a)
 {
     struct http_client client;
+    struct arena arena;
     access_identify(r, &client);
     json_printf(&a->body, "{\"secure\":%s,\"user\":\"%s\"", r->node->login ? "true" : "false",
                 client.has_token ? client.role : NULL);
+    arena_init(&arena, NULL);
+    json_printf(&a->body, ",\"issuer\":\"%s\"", console_login_issuer(r->node, &arena));
+    arena_done(&arena);
     json_printf(&a->body, ",\"node\":%u,\"version\":\"%s\"}\n", store_node_id(r->node->store),
                 CAIRN_VERSION);
+}
+
+void api_issue_token(struct task *task, const struct http_request *r,
+                     const struct http_client *client, const struct api_body *body,
+                     struct http_answer *a)
+{
+    /* A session without statements checks that the role may connect to the database. */
+    if (!api_run(task, r, client, body, a))
+        return;
+    buf_reset(&a->body);
+    json_printf(&a->body, "{\"token\":\"%s\",\"user\":\"%s\"",
+                bearer_token_issue(&r->conn->http->tokens, task->env, &client->grant),
+                client->role);
+    json_printf(&a->body, ",\"expires_in\":%u}\n", bearer_token_life_s(&client->grant));
 }
 
 static void log_in(struct task *task, const struct http_request *r, const struct api_body *body,
@@ -94,13 +113,8 @@ static void log_in(struct task *task, const struct http_request *r, const struct
     client.role = body->user;
     client.password = body->password;
     client.database = body->database;
-    /* A session without statements checks that the role may connect to the database. */
-    if (!access_authenticate(task, r, &client, a) || !api_run(task, r, &client, body, a))
-        return;
-    buf_reset(&a->body);
-    json_printf(&a->body, "{\"token\":\"%s\",\"user\":\"%s\"",
-                bearer_token_issue(&r->conn->http->tokens, task->env, &client.grant), client.role);
-    json_printf(&a->body, ",\"expires_in\":%u}\n", bearer_token_life_s(&client.grant));
+    if (access_authenticate(task, r, &client, a))
+        api_issue_token(task, r, &client, body, a);
 }
 
 void api_login(struct task *task, const struct http_request *r, struct http_answer *a)
@@ -108,7 +122,7 @@ void api_login(struct task *task, const struct http_request *r, struct http_answ
     struct api_body body;
     struct arena arena;
     arena_init(&arena, mem_budget_for_arena(BUDGET_CONNECTIONS));
-    if (parse_body(task, r, API_BODY_LOGIN, &arena, &body, a))
+    if (api_parse_body(task, r, API_BODY_LOGIN, &arena, &body, a))
         log_in(task, r, &body, a);
     arena_done(&arena);
 }
@@ -127,7 +141,7 @@ void api_sql(struct task *task, const struct http_request *r, struct http_answer
     struct api_body body;
     struct arena arena;
     arena_init(&arena, mem_budget_for_arena(BUDGET_CONNECTIONS));
-    if (parse_body(task, r, API_BODY_SQL, &arena, &body, a)) {
+    if (api_parse_body(task, r, API_BODY_SQL, &arena, &body, a)) {
         access_identify(r, &client);
         client.database = body.database;
         if (access_authenticate(task, r, &client, a))

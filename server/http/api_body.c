@@ -17,7 +17,23 @@ struct parser {
     struct err *err;
 };
 
-enum member { USER, PASSWORD, DATABASE, STATEMENTS, SETTINGS, MAX_ROWS, FORMAT, SQL, PARAMS };
+enum member {
+    USER,
+    PASSWORD,
+    DATABASE,
+    STATEMENTS,
+    SETTINGS,
+    MAX_ROWS,
+    FORMAT,
+    SQL,
+    PARAMS,
+    REDIRECT_URI,
+    CODE,
+    VERIFIER,
+    ID_TOKEN,
+    MEMBER_COUNT
+};
+#define HAS(member) (1U << (member))
 
 static const struct {
     const char *name;
@@ -27,11 +43,22 @@ static const struct {
     [DATABASE] = {"database", JSON_STRING}, [STATEMENTS] = {"statements", JSON_ARRAY},
     [SETTINGS] = {"settings", JSON_OBJECT}, [MAX_ROWS] = {"max_rows", JSON_NUMBER},
     [FORMAT] = {"format", JSON_STRING},     [SQL] = {"sql", JSON_STRING},
-    [PARAMS] = {"params", JSON_ARRAY},
+    [PARAMS] = {"params", JSON_ARRAY},      [REDIRECT_URI] = {"redirect_uri", JSON_STRING},
+    [CODE] = {"code", JSON_STRING},         [VERIFIER] = {"verifier", JSON_STRING},
+    [ID_TOKEN] = {"id_token", JSON_STRING},
 };
 
-static void read_object(struct parser *p, enum member first, enum member last,
-                        struct api_statement *statement);
+/* The members of the bodies that have no statements. */
+static const struct {
+    uint32_t required, optional;
+} login_bodies[] = {
+    [API_BODY_LOGIN] = {HAS(USER), HAS(PASSWORD) | HAS(DATABASE)},
+    [API_BODY_OIDC_START] = {HAS(REDIRECT_URI), 0},
+    [API_BODY_OIDC_REDEEM] = {HAS(REDIRECT_URI) | HAS(CODE) | HAS(VERIFIER), HAS(DATABASE)},
+    [API_BODY_OIDC_LOGIN] = {HAS(ID_TOKEN) | HAS(VERIFIER) | HAS(USER), HAS(DATABASE)},
+};
+
+static uint32_t read_object(struct parser *p, uint32_t allowed, struct api_statement *statement);
 
 /* Records an error unless there is one already. After an error, `advance` returns false. */
 static void fail(struct parser *p, const char *message)
@@ -90,7 +117,7 @@ static void read_statements(struct parser *p)
     while (advance(p)) {
         struct api_statement statement = {0};
         if (p->json.event == JSON_OBJECT)
-            read_object(p, SQL, PARAMS, &statement);
+            read_object(p, HAS(SQL) | HAS(PARAMS), &statement);
         if (!statement.sql)
             fail(p, "each element of \"statements\" must be an object with the member \"sql\"");
         buf_put(&p->statements, &statement, sizeof statement);
@@ -149,38 +176,67 @@ static void read_member(struct parser *p, enum member member, struct api_stateme
     case PARAMS:
         read_params(p, statement);
         break;
+    case REDIRECT_URI:
+        p->body.redirect_uri = text;
+        break;
+    case CODE:
+        p->body.code = text;
+        break;
+    case VERIFIER:
+        p->body.verifier = text;
+        break;
+    case ID_TOKEN:
+        p->body.id_token = text;
+        break;
+    case MEMBER_COUNT:
+        break;
     }
 }
 
-/* Reads an object that may have the members from `first` to `last`. */
-static void read_object(struct parser *p, enum member first, enum member last,
-                        struct api_statement *statement)
+/* Reads an object that may have the `allowed` members, and returns those that have a value. */
+static uint32_t read_object(struct parser *p, uint32_t allowed, struct api_statement *statement)
 {
+    uint32_t present = 0;
     for (uint32_t seen = 0; advance(p);) {
         const char *name = buf_text(&p->json.value);
-        enum member member = first;
-        while (member <= last && strcmp(members[member].name, name) != 0)
+        enum member member = USER;
+        while (member < MEMBER_COUNT && strcmp(members[member].name, name) != 0)
             member++;
-        if (member > last || (seen & (1U << member))) {
+        if (!(allowed & ~seen & HAS(member))) {
             err_set(p->err, ERR_PROTOCOL_VIOLATION, "%s member \"%.63s\" in the request body",
-                    member > last ? "unknown" : "repeated", name);
+                    seen & HAS(member) ? "repeated" : "unknown", name);
             err_hint(p->err, "GET /api/v1/openapi.json describes the requests.");
-            return;
+            break;
         }
-        seen |= 1U << member;
+        seen |= HAS(member);
         if (!advance(p) || p->json.event == JSON_NULL)
             continue;
+        present |= HAS(member);
         if (p->json.event == members[member].type)
             read_member(p, member, statement);
         else
             err_set(p->err, ERR_PROTOCOL_VIOLATION, "member \"%s\" must be of type %s",
                     members[member].name, json_event_name(members[member].type));
     }
+    return present;
+}
+
+static void read_login_body(struct parser *p, enum api_body_kind kind)
+{
+    uint32_t required = login_bodies[kind].required;
+    uint32_t present = read_object(p, required | login_bodies[kind].optional, &p->single);
+    for (enum member member = USER; member < MEMBER_COUNT && !p->err->code; member++)
+        if (required & ~present & HAS(member))
+            err_set(p->err, ERR_PROTOCOL_VIOLATION, "the request body must have the member \"%s\"",
+                    members[member].name);
 }
 
 static void read_sql_body(struct parser *p)
 {
-    read_object(p, DATABASE, PARAMS, &p->single);
+    read_object(p,
+                HAS(DATABASE) | HAS(STATEMENTS) | HAS(SETTINGS) | HAS(MAX_ROWS) | HAS(FORMAT) |
+                    HAS(SQL) | HAS(PARAMS),
+                &p->single);
     if (p->body.statements ? p->single.sql || p->single.params : !p->single.sql)
         fail(p, "the request body must have either \"sql\" with its \"params\", or \"statements\"");
     if (p->body.statements)
@@ -205,9 +261,7 @@ int api_body_parse(enum api_body_kind kind, const struct buf *text, struct arena
     if (kind == API_BODY_SQL)
         read_sql_body(&p);
     else
-        read_object(&p, USER, DATABASE, &p.single);
-    if (kind == API_BODY_LOGIN && !p.body.user)
-        fail(&p, "the request body must have the member \"user\"");
+        read_login_body(&p, kind);
     advance(&p); /* This fails if text follows the object. */
     json_close(&p.json);
     if (!err->code)

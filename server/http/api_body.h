@@ -19,6 +19,7 @@ struct api_statement {
 
 struct api_body {
     const char *user, *password, *database; /* NULL if missing. */
+    const char *redirect_uri, *code, *verifier, *id_token;
     const struct api_statement *statements;
     uint32_t statement_count;
     bool is_script; /* The only entry has no parameters, and may hold several statements. */
@@ -28,7 +29,13 @@ struct api_body {
     uint32_t setting_count;      /* The number of pairs. */
 };
 
-enum api_body_kind { API_BODY_LOGIN, API_BODY_SQL };
+enum api_body_kind {
+    API_BODY_LOGIN,
+    API_BODY_SQL,
+    API_BODY_OIDC_START,
+    API_BODY_OIDC_REDEEM,
+    API_BODY_OIDC_LOGIN,
+};
 
 /* Parses `text` into the arena. Fails with protocol_violation (08P01), with program_limit_exceeded
  * (54000), or with the error of the type json. */

@@ -3,6 +3,7 @@
 #ifndef CAIRN_SERVER_HTTP_HTTP_INT_H
 #define CAIRN_SERVER_HTTP_HTTP_INT_H
 
+#include "server/http/api_body.h"
 #include "server/http/bearer_token.h"
 #include "server/http/http.h"
 #include "server/http/http_parse.h"
@@ -129,6 +130,9 @@ void access_identify(const struct http_request *r, struct http_client *out);
 struct login;
 /* Sets client->role and client->grant after a successful login. */
 void access_grant(struct sql_node *node, struct http_client *client, const struct login *login);
+/* Checks that the client of a secure node uses TLS or runs on the node's machine. */
+bool access_check_encryption(const struct http_request *r, const struct http_client *client,
+                             struct http_answer *a);
 /* Checks that the client may log in to its database under the login rules. */
 bool access_authenticate(struct task *task, const struct http_request *r,
                          struct http_client *client, struct http_answer *a);
@@ -149,13 +153,25 @@ bool access_has_right(struct sql_node *node, const char *role, enum http_right r
 /* ---- api.c ---- */
 /* Applies the rate limit and the checks that all API routes share, before the body is read. */
 bool api_admit(const struct http_request *r, struct http_answer *a);
+/* Parses r->body. On failure, returns false and puts the reason in the response. */
+bool api_parse_body(struct task *task, const struct http_request *r, enum api_body_kind kind,
+                    struct arena *arena, struct api_body *out, struct http_answer *a);
+/* Answers with a token for client->grant, if the role may connect to the database. */
+void api_issue_token(struct task *task, const struct http_request *r,
+                     const struct http_client *client, const struct api_body *body,
+                     struct http_answer *a);
 void api_session(struct task *task, const struct http_request *r, struct http_answer *a);
 void api_login(struct task *task, const struct http_request *r, struct http_answer *a);
 void api_logout(struct task *task, const struct http_request *r, struct http_answer *a);
 void api_sql(struct task *task, const struct http_request *r, struct http_answer *a);
 
+/* ---- sign_in.c ---- */
+/* The handlers of the routes under /api/v1/oidc, which only a secure node has. */
+void sign_in_start(struct task *task, const struct http_request *r, struct http_answer *a);
+void sign_in_redeem(struct task *task, const struct http_request *r, struct http_answer *a);
+void sign_in_log_in(struct task *task, const struct http_request *r, struct http_answer *a);
+
 /* ---- api_run.c ---- */
-struct api_body;
 /* Opens a session for an authenticated client, runs the body's statements, and writes their
  * results to the response. Returns false if the session or a statement failed. */
 bool api_run(struct task *task, const struct http_request *r, const struct http_client *client,

@@ -90,6 +90,11 @@ static const struct route {
     {"/api/v1/session", api_session, ROUTE_API},
     {"/api/v1/login", api_login, ROUTE_API, .body_bytes_max = HTTP_SMALL_BODY_BYTES},
     {"/api/v1/logout", api_logout, ROUTE_API, .body_bytes_max = HTTP_SMALL_BODY_BYTES},
+    {"/api/v1/oidc/start", sign_in_start, ROUTE_API, true, .body_bytes_max = HTTP_SMALL_BODY_BYTES},
+    {"/api/v1/oidc/redeem", sign_in_redeem, ROUTE_API, true,
+     .body_bytes_max = HTTP_SMALL_BODY_BYTES},
+    {"/api/v1/oidc/login", sign_in_log_in, ROUTE_API, true,
+     .body_bytes_max = HTTP_SMALL_BODY_BYTES},
     {"/api/v1/sql", api_sql, ROUTE_API, .body_bytes_max = HTTP_BODY_BYTES_MAX},
 };
 

@@ -57,6 +57,10 @@ int token_login_accept(struct task *task, struct sql_node *node, struct login *l
     struct login_identity identity = {.name = ""};
     if (token_login_identity(login->rule, claims, &login->arena, &identity, err))
         return err->code;
+    int64_t end_s = 0;
+    jwt_seconds(claims, "exp", &end_s);
+    int64_t life_s = end_s - (int64_t)(env_wall_us(node->env) / 1000000);
+    login->life_s = life_s > 1 ? (uint64_t)life_s : 1;
     return token_rule_delegates(login->rule)
                ? accept_delegated(login, &identity, err)
                : login_accept_identity(task, node, login, &identity, err);
@@ -80,12 +84,8 @@ static int check_token(struct task *task, struct sql_node *node, struct login *l
                                .audience = rule->options[RULE_OPTION_audience],
                                .scope = token_rule_required_scope(rule, &login->arena)};
     struct jsonb claims;
-    int64_t end_s = 0;
     if (oidc_verify(task, node->login->oidc, &issuer, &check, &login->arena, &claims, err))
         return err->code;
-    jwt_seconds(claims, "exp", &end_s);
-    int64_t life_s = end_s - (int64_t)(env_wall_us(node->env) / 1000000);
-    login->life_s = life_s > 1 ? (uint64_t)life_s : 1;
     return token_login_accept(task, node, login, claims, err);
 }
 

@@ -36,6 +36,12 @@ static void check_json(const struct buf *text)
     arena_init(&arena, NULL);
     if (!api_body_parse(API_BODY_LOGIN, text, &arena, &body, &err))
         assert(body.user && !body.statement_count);
+    if (!api_body_parse(API_BODY_OIDC_START, text, &arena, &body, &err))
+        assert(body.redirect_uri);
+    if (!api_body_parse(API_BODY_OIDC_REDEEM, text, &arena, &body, &err))
+        assert(body.redirect_uri && body.code && body.verifier);
+    if (!api_body_parse(API_BODY_OIDC_LOGIN, text, &arena, &body, &err))
+        assert(body.id_token && body.verifier && body.user && !body.password);
     if (!api_body_parse(API_BODY_SQL, text, &arena, &body, &err))
         assert(!body.user && body.statement_count);
     for (uint32_t i = 0; i < body.statement_count; i++) {

@@ -50,6 +50,8 @@ export interface SqlResponse<Value> {
 export interface Session {
   secure: boolean;
   user: string | null;
+  /** The issuer of the OpenID Connect provider. A node of an older version omits it. */
+  issuer?: string | null;
   node: number;
   version: string;
 }
@@ -121,14 +123,28 @@ export function get<T>(path: string, signal?: AbortSignal): Promise<T> {
   return call(path, { signal, timeoutMs: GET_TIMEOUT_MS });
 }
 
-export async function logIn(user: string, password: string, database: string): Promise<void> {
-  const body = { user, password: password || undefined, database };
-  const { token } = await call<{ token: string }>("api/v1/login", { body });
-  // The editor's draft belongs to the role that wrote it.
-  if (sessionStorage.getItem("user") !== user) sessionStorage.clear();
-  sessionStorage.setItem("user", user);
+export function post<T>(path: string, body: object, timeoutMs = QUERY_TIMEOUT_MS): Promise<T> {
+  return call(path, { body, timeoutMs });
+}
+
+export interface Grant {
+  token: string;
+  user: string;
+}
+
+/** `person` is the name at the identity provider, because several people can share a role. */
+export function keepLogin({ token, user }: Grant, database: string, person = ""): void {
+  // The editor's draft belongs to the user that wrote it.
+  const owner = JSON.stringify([user, person]);
+  if (sessionStorage.getItem("user") !== owner) sessionStorage.clear();
+  sessionStorage.setItem("user", owner);
   sessionStorage.setItem("token", token);
   sessionStorage.setItem("database", database);
+}
+
+export async function logIn(user: string, password: string, database: string): Promise<void> {
+  const body = { user, password: password || undefined, database };
+  keepLogin(await post<Grant>("api/v1/login", body), database);
 }
 
 export async function logOut(): Promise<void> {

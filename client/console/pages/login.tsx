@@ -1,32 +1,64 @@
-// The login form.
+// The login form, and the choice of a role after a sign-in at the identity provider.
 import { ApiError, logIn, loginDatabase } from "../base/api";
-import { h, patch } from "../base/dom";
+import { type Child, h, patch } from "../base/dom";
+import { type Proof, startSignIn, takeRole } from "../base/sign_in";
 import { Notice, ServerMessage } from "../ui/parts";
 
-export function loginPage(hasExpired: boolean, onLogin: () => void): JSX.Element {
-  const message = (
-    <div class="optional">
-      {hasExpired && <Notice tone="info">Your login has expired. Log in again to continue.</Notice>}
-    </div>
+export function Expired(): JSX.Element {
+  return <Notice tone="info">Your login has expired. Log in again to continue.</Notice>;
+}
+
+export function StillSignedIn({ logoutUrl }: { logoutUrl: string }): JSX.Element {
+  return (
+    <Notice tone="info">
+      You have logged out of Cairn, but you may still be signed in at your identity provider.{" "}
+      {logoutUrl && <a href={logoutUrl}>Sign out there too.</a>}
+    </Notice>
   );
+}
+
+/** Disables the button while `action` runs, and shows a failure in `message`. */
+async function attempt(button: Element, message: Element, action: () => Promise<void>): Promise<void> {
+  button.toggleAttribute("disabled", true);
+  try {
+    await action();
+  } catch (cause) {
+    patch(message, <ServerMessage tone="critical" report={ApiError.from(cause).report} />);
+  }
+  button.toggleAttribute("disabled", false);
+}
+
+function providerButton(issuer: string, message: Element, database: HTMLInputElement): Child {
+  const onclick = (event: Event): void => {
+    if (database.reportValidity())
+      void attempt(event.target as Element, message, () => startSignIn(database.value));
+  };
+  return [
+    <button type="button" class="primary" onclick={onclick}>
+      Sign in with {issuer.split("/")[2]}
+    </button>,
+    <p class="divider muted">or</p>,
+  ];
+}
+
+export function loginPage(issuer: string | null, notice: Child, onLogin: () => void): JSX.Element {
+  const message = <div class="optional">{notice}</div>;
   const isLocal = ["127.0.0.1", "localhost", "[::1]"].includes(location.hostname);
-  const submit = <button class="primary">Log in</button>;
-  const onsubmit = async (event: Event): Promise<void> => {
+  const submit = <button class={issuer ? null : "primary"}>Log in</button>;
+  const database = (
+    <input name="database" value={loginDatabase()} autocapitalize="none" required />
+  ) as HTMLInputElement;
+  const onsubmit = (event: Event): void => {
     event.preventDefault();
     const form = new FormData(event.target as HTMLFormElement);
-    submit.toggleAttribute("disabled", true);
-    try {
-      await logIn(
-        String(form.get("user")),
-        String(form.get("password")),
-        String(form.get("database")),
-      );
+    void attempt(submit, message, async () => {
+      await logIn(String(form.get("user")), String(form.get("password")), database.value);
       onLogin();
-    } catch (cause) {
-      patch(message, <ServerMessage tone="critical" report={ApiError.from(cause).report} />);
-      submit.toggleAttribute("disabled", false);
-    }
+    });
   };
+  const advice = isLocal
+    ? "If you started this node yourself, as in the demo, leave the password empty."
+    : "Use your SQL role and its password.";
   return (
     <main class="login">
       <form class="card" onsubmit={onsubmit}>
@@ -34,12 +66,11 @@ export function loginPage(hasExpired: boolean, onLogin: () => void): JSX.Element
         <div>
           <h1>Log in to Cairn</h1>
           <p class="muted">
-            {isLocal
-              ? "If you started this node yourself, as in the demo, leave the password empty."
-              : "Use your SQL role and its password."}
+            {issuer ? "Use your organization's account, or a SQL role and its password." : advice}
           </p>
         </div>
         {message}
+        {issuer && providerButton(issuer, message, database)}
         <label>
           Role
           <input
@@ -56,7 +87,7 @@ export function loginPage(hasExpired: boolean, onLogin: () => void): JSX.Element
         </label>
         <label>
           Database
-          <input name="database" value={loginDatabase()} autocapitalize="none" required />
+          {database}
         </label>
         {submit}
         <small>
@@ -64,6 +95,37 @@ export function loginPage(hasExpired: boolean, onLogin: () => void): JSX.Element
           <br />
           <code>cairnctl user add NAME --monitor</code>
         </small>
+      </form>
+    </main>
+  );
+}
+
+export function rolePage(proof: Proof, onLogin: () => void, onCancel: () => void): JSX.Element {
+  const message = <div class="optional" />;
+  const choose = (role: string) => (event: Event) =>
+    void attempt(event.target as Element, message, async () => {
+      await takeRole(proof, role);
+      onLogin();
+    });
+  return (
+    <main class="login">
+      <form class="card">
+        <img src="console/icon.svg" alt="" width="44" height="44" />
+        <div>
+          <h1>Choose a role</h1>
+          <p class="muted">
+            You are signed in as <strong>{proof.identity}</strong>.
+          </p>
+        </div>
+        {message}
+        {proof.roles.map((role) => (
+          <button type="button" onclick={choose(role)}>
+            {role}
+          </button>
+        ))}
+        <button type="button" class="quiet" onclick={() => onCancel()}>
+          Cancel
+        </button>
       </form>
     </main>
   );

@@ -8,6 +8,7 @@
 
 #include "base/buf.h"
 #include "server/security/auth/rule_options.h"
+#include "server/security/auth/token_rule.h"
 
 enum { V4_AT = 12 };
 
@@ -173,6 +174,9 @@ int hba_parse(const char *text, struct arena *arena, struct rule **out, struct e
         *next = arena_new(arena, struct rule);
         if (take_rule(&l, *next, err))
             return err->code;
+        const char *problem = token_rule_check_same_client(first, *next);
+        if (problem)
+            return rule_line_refuse(&l, problem, NULL, err);
         next = &(*next)->next;
     }
     if (rc)

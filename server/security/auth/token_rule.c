@@ -3,6 +3,38 @@
 
 #include <string.h>
 
+static const char *check_client(const char *const *options)
+{
+    const char *id = options[RULE_OPTION_client_id], *secret = options[RULE_OPTION_client_secret];
+    if (!id)
+        return secret || options[RULE_OPTION_client_scope]
+                   ? "client_secret or client_scope requires the option client_id"
+                   : NULL;
+    if (!*id || (secret && !*secret))
+        return "client_id and client_secret cannot be empty";
+    if (strcmp(id, options[RULE_OPTION_audience]) == 0)
+        return "client_id must differ from audience, or else ID tokens would pass as access tokens";
+    return NULL;
+}
+
+const char *token_rule_check_same_client(const struct rule *first, const struct rule *rule)
+{
+    static const enum rule_option shared[] = {RULE_OPTION_issuer, RULE_OPTION_ca_file,
+                                              RULE_OPTION_client_id, RULE_OPTION_client_secret,
+                                              RULE_OPTION_client_scope};
+    if (!rule->options[RULE_OPTION_client_id])
+        return NULL;
+    while (!first->options[RULE_OPTION_client_id])
+        first = first->next;
+    for (size_t i = 0; i < sizeof shared / sizeof *shared; i++) {
+        const char *a = first->options[shared[i]], *b = rule->options[shared[i]];
+        if (a && b ? strcmp(a, b) != 0 : a != b)
+            return "all rules with a client_id must have the same issuer, ca_file, client_id, "
+                   "client_secret and client_scope";
+    }
+    return NULL;
+}
+
 const char *token_rule_check(const struct rule *rule)
 {
     const char *const *options = rule->options;
@@ -21,7 +53,7 @@ const char *token_rule_check(const struct rule *rule)
         return "delegate_ident_mapping must be 0 or 1";
     if (token_rule_delegates(rule) && options[RULE_OPTION_map])
         return "map cannot be used in combination with delegate_ident_mapping";
-    return ca_file && *ca_file != '/' ? "ca_file must be an absolute path" : NULL;
+    return ca_file && *ca_file != '/' ? "ca_file must be an absolute path" : check_client(options);
 }
 
 struct oidc_issuer token_rule_issuer(const struct rule *rule)

@@ -12,6 +12,9 @@ static inline bool token_rule_applies(const struct rule *rule)
 
 /* Checks the values of a rule's options. Returns NULL, or a description of the mistake. */
 const char *token_rule_check(const struct rule *rule);
+/* Does the same for the demand that the console has only one provider. `rule` must be in the list
+ * that begins at `first`. */
+const char *token_rule_check_same_client(const struct rule *first, const struct rule *rule);
 struct oidc_issuer token_rule_issuer(const struct rule *rule);
 /* Returns the scopes that an access token must have, separated by spaces. */
 const char *token_rule_required_scope(const struct rule *rule, struct arena *arena);
